@@ -17,18 +17,18 @@ import (
 
 // ACCESS.md lists what each kind of credential may do. A test checks that list against all routes.
 
-// accessScope is the level of access that a keeper's request requires.
-type accessScope int
+// keeperAccessLevel is the level of access that a keeper's request requires.
+type keeperAccessLevel int
 
 const (
-	scopeRead  accessScope = iota // any password of the keeper, including an app password
-	scopeWrite                    // only the password of the keeper's account
+	keeperReadAccess  keeperAccessLevel = iota // any password of the keeper, including an app password
+	keeperWriteAccess                          // only the password of the keeper's account
 )
 
 // registerKeeperRoutes registers the routes of the local API that the keeper of this box may use
 // over the network.
 func (a *Appliance) registerKeeperRoutes(mux *http.ServeMux) {
-	local, read, change := a.localAPIHandler(), a.keeperAuthCheck(scopeRead), a.keeperAuthCheck(scopeWrite)
+	local, read, change := a.localAPIHandler(), a.keeperAuthCheck(keeperReadAccess), a.keeperAuthCheck(keeperWriteAccess)
 	for _, route := range []string{"GET /v1/status", "GET /v1/diary", "GET /v1/update"} {
 		mux.Handle(route, guardKeeperRoute(read, local))
 	}
@@ -61,12 +61,12 @@ func (a *Appliance) registerKeeperRoutes(mux *http.ServeMux) {
 // keeperAuthCheck returns a function that reports whether a request carries the login name and
 // password of this box's keeper. When the function returns false, it has already written an error
 // response.
-func (a *Appliance) keeperAuthCheck(required accessScope) func(http.ResponseWriter, *http.Request) bool {
+func (a *Appliance) keeperAuthCheck(required keeperAccessLevel) func(http.ResponseWriter, *http.Request) bool {
 	auth := dav.NewPasswordAuthenticator(a.accounts, account.DigestRealm, nil)
 	return func(w http.ResponseWriter, r *http.Request) bool {
 		who, err := auth.Authenticate(w.Header(), r)
 		if err != nil {
-			if required == scopeWrite { // Digest works only with app passwords, and clients prefer it to Basic
+			if required == keeperWriteAccess { // Digest works only with app passwords, and clients prefer it to Basic
 				w.Header()["Www-Authenticate"] = slices.DeleteFunc(w.Header()["Www-Authenticate"], func(c string) bool { return strings.HasPrefix(c, "Digest") })
 			}
 			dav.WriteAuthError(w, i18n.ForRequest(r), err, "update.who")
@@ -77,7 +77,7 @@ func (a *Appliance) keeperAuthCheck(required accessScope) func(http.ResponseWrit
 			return false
 		}
 		// mutant: an app password administers the box
-		if required == scopeWrite && usesAppPassword(r) {
+		if required == keeperWriteAccess && usesAppPassword(r) {
 			http.Error(w, i18n.ForRequest(r).Translate("update.app-password"), http.StatusForbidden)
 			return false
 		}

@@ -16,9 +16,9 @@ import (
 
 func (a *Appliance) newAlerter() *alert.Notifier {
 	return alert.New(alert.Config{
-		Box: a.id, Vault: a.public.vault, Leader: a.circleLeader, UserLanguage: a.languagePrefs.Preferred,
-		PublicURL: a.publicURL, StateFile: filepath.Join(a.cfg.Dir, statedir.ReportedAlertsFile), Send: a.cfg.SendMail, HourLength: a.cfg.AlertHour, Now: a.localTime, Logger: a.log,
-		Observe: func(ctx context.Context, maxAge time.Duration) (alert.StatusSnapshot, error) {
+		Box: a.id, Vault: a.publicAccess.vault, CircleLeader: a.circleLeader, UserLanguage: a.languagePrefs.Preferred,
+		PublicURL: a.publicURL, StateFile: filepath.Join(a.cfg.Dir, statedir.ReportedAlertsFile), Send: a.cfg.SendMail, BaseDelay: a.cfg.AlertHour, Now: a.localTime, Logger: a.log,
+		ObserveStatus: func(ctx context.Context, maxAge time.Duration) (alert.StatusSnapshot, error) {
 			return a.statusMonitor.Observe(ctx, maxAge)
 		},
 		LoadCircle: func() (c alert.CircleInfo, err error) {
@@ -37,7 +37,7 @@ func (a *Appliance) Alerter() *alert.Notifier { return a.alerter }
 // publicURL returns the URL at which the web UI is reachable from the internet. It returns "" if
 // the circle has no public name or this box has no certificate for the name.
 func (a *Appliance) publicURL() string {
-	if names := a.public.domain.HostNames(); len(names) > 0 && a.public.certs.HasValidCert(names[0]) {
+	if names := a.publicAccess.domain.HostNames(); len(names) > 0 && a.publicAccess.certs.HasValidCert(names[0]) {
 		return "https://" + names[0]
 	}
 	return ""
@@ -45,7 +45,7 @@ func (a *Appliance) publicURL() string {
 
 // userNotifications returns the notifications that a user's apps display.
 func (a *Appliance) userNotifications(r *http.Request, who ident.AccountID, login string) ([]status.Notification, error) {
-	list, err := a.webServer.Notices(r, who, login)
+	list, err := a.webServer.AppNotifications(r, who, login)
 	return append(list, a.alerter.ResolvedNotices(who, i18n.FromContext(r.Context()))...), err
 }
 

@@ -95,20 +95,20 @@ type Config struct {
 
 	RentedRelays []addrbook.RentedRelay // relays outside any circle through which this circle can be reached
 
-	PromoteAfter       time.Duration // see [raftnode.Config]
-	EvictionNoticeHour time.Duration // see [raftnode.Config]
+	PromoteAfter       time.Duration // passed to the Raft node; see [raftnode.Config]
+	EvictionNoticeHour time.Duration // passed to the Raft node; see [raftnode.Config]
 
 	RetryDelay time.Duration // initial retry delay of a degraded box, growing to six times that; 0 means 5s
 
 	CertCheckInterval time.Duration // time between certificate checks; 0 means 10 minutes
 
-	AlertHour time.Duration // see [alert.Config]
+	AlertHour time.Duration // passed to the alerter; see [alert.Config]
 
-	Wifi         *WifiConfig    // nil if the machine has no Wi-Fi or other software manages it
-	Panel        Panel          // screen and status light; the caller must close them
-	Update       *update.Config // where the box installs releases; nil disables updates
-	Clock        *Clock         // for a machine without a real-time clock; nil otherwise
-	CanaryPeriod time.Duration  // how long a release must run well on a peer first; 0 means [update.DefaultCanaryPeriod]
+	Wifi               *WifiConfig    // nil if the machine has no Wi-Fi or other software manages it
+	Panel              Panel          // screen and status light; the caller must close them
+	Update             *update.Config // where the box installs releases; nil disables updates
+	Clock              *Clock         // for a machine without a real-time clock; nil otherwise
+	UpdateCanaryPeriod time.Duration  // how long a release must run well on a peer first; 0 means [update.DefaultCanaryPeriod]
 
 	UpdatePollInterval time.Duration // time between checks of the peers' releases; 0 means 10 minutes
 
@@ -152,66 +152,66 @@ func (c *Config) validate() error {
 
 // Appliance is the running software of a box.
 type Appliance struct {
-	cfg                 Config
-	log                 *slog.Logger
-	id                  ident.BoxID // derived from key, unless the box is keyless
-	key                 ident.Key
-	unlockStateDir      func()
-	raftLog             *raftlog.Log
-	chunks              *chunk.Store
-	host                *p2p.Host
-	peers               *transport.P2PNetwork
-	node                *raftnode.Node
-	accounts            *account.Authenticator
-	revocations         *revocation.Store
-	circle              *circle.Circle
-	handover            *handover.Manager // nil on a keyless box
-	rejoiner            *rejoin.Manager
-	staleRosterNotifier *staleroster.Syncer
-	restoreDetector     *restore.Detector
-	mergeCoordinator    *circlemerge.Coordinator
-	splitManager        *circlesplit.Manager
-	statusMonitor       *status.Monitor
-	alerter             *alert.Notifier
-	importJobs          *jobs.Manager      // nil if HTTP is disabled
-	shareLinks          *sharelink.Manager // nil if HTTP is disabled
-	drills              *drill.Runner
-	firstBoot           *firstboot.Setup    // applies the settings on the SD card
-	wifiControl         *wifiController     // nil if the box does not manage Wi-Fi
-	socketListener      net.Listener        // serves the local API to clients on this machine
-	httpListener        net.Listener        // serves users; nil if HTTP is disabled
-	webServer           *web.Server         // nil if HTTP is disabled
-	siteGate            *access.Gate        // nil if HTTP is disabled
-	nextcloudHandler    *nextcloud.Frontend // only served if HTTP is enabled
-	shared              sharedServices      // used by both the web UI and the Nextcloud frontend
-	languagePrefs       *langpref.Store     // each user's preferred language
-	public              publicAccess        // access from the internet under the circle's public name
-	updater             *update.Updater     // nil if updates are disabled
-	hasPublicName       atomic.Bool         // remote access is set up, so the router may forward the web ports
-	lastKnownOnTrial    atomic.Bool         // last known trial state; see isReleaseOnTrial
-	dataDisks           *dataDiskManager    // nil unless the box runs from an SD card
+	cfg               Config
+	log               *slog.Logger
+	id                ident.BoxID // derived from key, unless the box is keyless
+	key               ident.Key
+	unlockStateDir    func()
+	raftLog           *raftlog.Log
+	chunks            *chunk.Store
+	host              *p2p.Host
+	peerTransport     *transport.P2PNetwork
+	node              *raftnode.Node
+	accounts          *account.Authenticator
+	revocations       *revocation.Store
+	circle            *circle.Circle
+	handover          *handover.Manager // nil on a keyless box
+	rejoiner          *rejoin.Manager
+	staleRosterSyncer *staleroster.Syncer
+	restoreDetector   *restore.Detector
+	mergeCoordinator  *circlemerge.Coordinator
+	splitManager      *circlesplit.Manager
+	statusMonitor     *status.Monitor
+	alerter           *alert.Notifier
+	importJobs        *jobs.Manager      // nil if HTTP is disabled
+	shareLinks        *sharelink.Manager // nil if HTTP is disabled
+	drills            *drill.Runner
+	firstBoot         *firstboot.Setup    // applies the settings on the SD card
+	wifiControl       *wifiController     // nil if the box does not manage Wi-Fi
+	socketListener    net.Listener        // serves the local API to clients on this machine
+	httpListener      net.Listener        // serves users; nil if HTTP is disabled
+	webServer         *web.Server         // nil if HTTP is disabled
+	siteGate          *access.Gate        // nil if HTTP is disabled
+	nextcloudHandler  *nextcloud.Frontend // only served if HTTP is enabled
+	frontendServices  sharedServices      // used by both the web UI and the Nextcloud frontend
+	languagePrefs     *langpref.Store     // each user's preferred language
+	publicAccess      publicAccess        // access from the internet under the circle's public name
+	updater           *update.Updater     // nil if updates are disabled
+	hasPublicName     atomic.Bool         // remote access is set up, so the router may forward the web ports
+	wasReleaseOnTrial atomic.Bool         // last known trial state; see isReleaseOnTrial
+	dataDisks         *dataDiskManager    // nil unless the box runs from an SD card
 
-	claimCode  string // for an unclaimed box, a gift, and a forgotten password
+	claimCode  string // proves ownership of an unclaimed box or a gift, or after a forgotten password
 	hasDisplay bool   // a display is known to be connected to the screen output
 
 	dataFoundAtStart recovery.DiskState // what data of a circle was on the disk at startup
 	keyFiles         keyfile.FilePair   // the key files as found at startup
-	keyRepaired      bool
-	keyless          bool                            // the key is lost, so the box only serves its files for reading
+	wasKeyRepaired   bool
+	isKeyless        bool                            // the key is lost, so the box only serves its files for reading
 	identity         atomic.Pointer[identityRecord]  // never nil
 	fallbackReason   atomic.Pointer[degraded.Reason] // set only on a fallback server, which has no storage, peers or circle
 
 	memoryBudget *budget.Budget // shared by all requests
 
-	releaseTooOld bool // too old for its circle, so the box only waits for an update
+	releaseTooOld bool // the release is too old for the circle, so the box only waits for an update
 
 	repairedStateFiles []string // corrupt state files that were repaired at startup
 
-	resetSignal chan struct{} // signals a reset; has capacity 1
+	factoryResetSignal chan struct{} // tells Run that a factory reset was ordered; has capacity 1
 
-	hostStarted      bool            // host.Run has been started
-	baseServices     *errgroup.Group // runs the Raft log, host and transport, on which the node depends
-	stopBaseServices context.CancelFunc
+	hostStarted          bool            // host.Run has been started
+	nodeDependencyGroup  *errgroup.Group // runs the Raft log, host and transport, on which the node depends
+	stopNodeDependencies context.CancelFunc
 }
 
 // Open opens the box's storage and its ports. The box is reachable and answers requests only once
@@ -224,7 +224,7 @@ func Open(cfg Config) (*Appliance, error) {
 }
 
 func newAppliance(cfg Config) *Appliance {
-	a := &Appliance{cfg: cfg, log: cfg.Logger, unlockStateDir: func() {}, stopBaseServices: func() {}, resetSignal: make(chan struct{}, 1), memoryBudget: budget.New()}
+	a := &Appliance{cfg: cfg, log: cfg.Logger, unlockStateDir: func() {}, stopNodeDependencies: func() {}, factoryResetSignal: make(chan struct{}, 1), memoryBudget: budget.New()}
 	a.identity.Store(&identityRecord{})
 	return a
 }
@@ -242,13 +242,13 @@ func openAppliance(cfg Config, releasePort func()) (_ *Appliance, err error) {
 			a.close()
 		}
 	}()
-	for _, step := range []func() error{a.openStateDir, a.openStorage, a.openIdentity, a.openNetworkAndNode, a.openUpdater, a.openCircleServices, a.openPublicAccess, a.openMergeCoordinator, a.checkLevelAtStartup, a.openFrontends} {
+	for _, step := range []func() error{a.openStateDir, a.openStorage, a.openIdentity, a.openNetworkAndNode, a.openUpdater, a.openCircleServices, a.openPublicAccess, a.openMergeCoordinator, a.checkFormatLevelAtStartup, a.openFrontends} {
 		if err := step(); err != nil {
 			return nil, err
 		}
 	}
 	releasePort()
-	if isArchivePending(cfg.Dir) { // the reset was requested through the fallback server in the meantime
+	if isArchivingResetPending(cfg.Dir) { // the reset was requested through the fallback server in the meantime
 		return nil, raftnode.ErrRestartRequired
 	}
 	if err := a.openHTTPListener(); err != nil {
@@ -269,7 +269,7 @@ func (a *Appliance) openStateDir() error {
 	if err := finishPendingReset(a.cfg.Dir, a.log); err != nil {
 		return err
 	}
-	return finishPendingArchive(a.cfg.Dir, a.log)
+	return finishPendingArchivingReset(a.cfg.Dir, a.log)
 }
 
 func (a *Appliance) openStorage() (err error) {
@@ -320,11 +320,11 @@ func freeSpaceFunc(dir string) func() (int64, error) {
 // depends: the Raft log, the host and the transport.
 func (a *Appliance) openNetworkAndNode() (err error) {
 	hostConfig := p2p.Config{
-		Key: a.key, Port: a.cfg.P2PPort, ListenIP: a.cfg.P2PListenIP, Dir: a.cfg.Dir,
-		MDNS: a.cfg.EnableLAN, PortMap: a.cfg.EnableLAN, ExtraTCPPorts: a.webPortsToForward(), WantsExtraTCPPorts: a.hasPublicName.Load, Logger: a.log,
+		Key: a.key, Port: a.cfg.P2PPort, ListenIP: a.cfg.P2PListenIP, AddrBookDir: a.cfg.Dir,
+		MDNS: a.cfg.EnableLAN, EnablePortMapping: a.cfg.EnableLAN, ExtraTCPPorts: a.webPortsToForward(), WantsExtraTCPPorts: a.hasPublicName.Load, Logger: a.log,
 		DHTFallback: a.cfg.EnableLAN && isPublicDHTEnabled(a.cfg.Dir),
 	}
-	if a.keyless {
+	if a.isKeyless {
 		hostConfig = p2p.Config{Key: a.key, Port: a.cfg.P2PPort, ListenIP: a.cfg.P2PListenIP, Logger: a.log}
 	}
 	if a.cfg.OverrideP2PConfig != nil {
@@ -333,31 +333,31 @@ func (a *Appliance) openNetworkAndNode() (err error) {
 	if a.host, err = p2p.New(hostConfig); err != nil {
 		return permanentError{err}
 	}
-	if a.peers, err = transport.New(transport.Config{Host: a.host, Logger: a.log}); err != nil {
+	if a.peerTransport, err = transport.New(transport.Config{Host: a.host, Logger: a.log}); err != nil {
 		return err
 	}
 	var ctx context.Context
-	ctx, a.stopBaseServices = context.WithCancel(context.Background())
-	a.baseServices = &errgroup.Group{}
-	a.baseServices.Go(func() error { return a.raftLog.Run(ctx) })
+	ctx, a.stopNodeDependencies = context.WithCancel(context.Background())
+	a.nodeDependencyGroup = &errgroup.Group{}
+	a.nodeDependencyGroup.Go(func() error { return a.raftLog.Run(ctx) })
 	a.node, err = raftnode.Open(raftnode.Config{
-		Box: a.id, Dir: a.cfg.Dir, RaftLog: a.raftLog, Chunks: a.chunks, Net: a.peers,
-		Logger: a.log, SecondVoterDelay: a.cfg.PromoteAfter, FallbackPeers: a.knownBoxes(), SalvageLog: a.salvageRaftLog, CircleRemains: a.dataFoundAtStart,
-		KeeperReserveDivisor: keeperReserveDivisor, NoticeHourLength: a.cfg.EvictionNoticeHour,
+		Box: a.id, Dir: a.cfg.Dir, RaftLog: a.raftLog, Chunks: a.chunks, Net: a.peerTransport,
+		Logger: a.log, SecondVoterDelay: a.cfg.PromoteAfter, FallbackPeers: a.knownBoxes(), SalvageLog: a.salvageRaftLog, CircleTracesOnDisk: a.dataFoundAtStart,
+		KeeperDiskReserveDivisor: keeperReserveDivisor, EvictionNoticeHourLength: a.cfg.EvictionNoticeHour,
 	})
 	if err != nil {
 		return err
 	}
-	a.peers.SetUploadLimit(a.uploadLimit)
+	a.peerTransport.SetUploadLimit(a.uploadBandwidthLimit)
 	a.hostStarted = true
-	a.baseServices.Go(func() error { return a.host.Run(ctx) })
-	a.baseServices.Go(func() error { return a.peers.Run(ctx) })
+	a.nodeDependencyGroup.Go(func() error { return a.host.Run(ctx) })
+	a.nodeDependencyGroup.Go(func() error { return a.peerTransport.Run(ctx) })
 	return nil
 }
 
-// uploadLimit returns the upload bandwidth that the keeper of this box currently allows, in bytes
+// uploadBandwidthLimit returns the upload bandwidth that the keeper of this box currently allows, in bytes
 // per second. Zero means unlimited.
-func (a *Appliance) uploadLimit(time.Time) (limit int64) {
+func (a *Appliance) uploadBandwidthLimit(time.Time) (limit int64) {
 	_ = a.node.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no limit
 		limit = v.BoxSettings(a.id).UploadLimitAt(a.localTime())
 		return nil
@@ -368,17 +368,17 @@ func (a *Appliance) uploadLimit(time.Time) (limit int64) {
 // openCircleServices opens the accounts and the components that administer and monitor the circle.
 func (a *Appliance) openCircleServices() (err error) {
 	hasher := account.NewHasher(a.cfg.PasswordHashCost)
-	a.revocations = revocation.Open(revocation.Config{Box: a.id, Node: a.node, File: filepath.Join(a.cfg.Dir, statedir.RevokedSessionsFile), Logger: a.log})
+	a.revocations = revocation.Open(revocation.Config{Box: a.id, RaftNode: a.node, File: filepath.Join(a.cfg.Dir, statedir.RevokedSessionsFile), Logger: a.log})
 	a.accounts, err = account.New(account.Config{
-		Key: a.key, CircleState: a.node, Hasher: hasher, Revocations: a.revocations, KnownAddrsFile: filepath.Join(a.cfg.Dir, statedir.LoginAddressesFile),
+		Key: a.key, CircleState: a.node, Hasher: hasher, Revocations: a.revocations, KnownLoginAddrsFile: filepath.Join(a.cfg.Dir, statedir.LoginAddressHashesFile),
 		OnUserActivity: a.recordUserActivity, CircleTime: a.node.AgreedTime, Logger: a.log,
 	})
 	if err != nil {
 		return err
 	}
 	a.circle, err = circle.New(circle.Config{
-		Key: a.key, Dir: a.cfg.Dir, Node: a.node, Host: a.host,
-		Accounts: a.accounts, Hasher: hasher, Logger: a.log, Status: a.node.Status, Program: a.releaseHooks(),
+		Key: a.key, Dir: a.cfg.Dir, RaftNode: a.node, Host: a.host,
+		Accounts: a.accounts, Hasher: hasher, Logger: a.log, NodeStatus: a.node.Status, ReleaseHooks: a.releaseHooks(),
 		WasMember: a.dataFoundAtStart == recovery.DiskHasCircle, FallbackMembers: a.identity.Load().members(), Now: a.node.AgreedTime,
 	})
 	if err != nil {
@@ -386,38 +386,38 @@ func (a *Appliance) openCircleServices() (err error) {
 	}
 	a.openHandover()
 	a.openFirstBoot()
-	if !a.keyless {
+	if !a.isKeyless {
 		a.applyRelays()
 	}
-	a.rejoiner = rejoin.New(rejoin.Config{Key: a.key, Dir: a.cfg.Dir, Host: a.host, Node: a.node, SetPendingRoster: a.circle.SetPendingRoster, Admit: a.circle.Admit, SupportedLevel: a.guaranteedFormatLevel, Logger: a.log})
+	a.rejoiner = rejoin.New(rejoin.Config{Key: a.key, Dir: a.cfg.Dir, Host: a.host, RaftNode: a.node, SetPendingRoster: a.circle.SetPendingRoster, Admit: a.circle.Admit, SupportedFormatLevel: a.guaranteedFormatLevel, Logger: a.log})
 	a.openRestoreDetector()
-	a.staleRosterNotifier = staleroster.New(staleroster.Config{Host: a.host, Node: a.node, SetPendingRoster: a.circle.SetPendingRoster, Logger: a.log})
+	a.staleRosterSyncer = staleroster.New(staleroster.Config{Host: a.host, Node: a.node, SetPendingRoster: a.circle.SetPendingRoster, Logger: a.log})
 	a.statusMonitor, err = status.New(status.Config{
-		Box: a.id, Node: a.node, LocalStatus: a.node.Status, FreeBytes: a.node.FreeBytesByBox, Quotas: a.node, LostFiles: a.node.BrokenFiles, Links: a.host.Links, Logger: a.log,
+		Box: a.id, RaftNode: a.node, LocalStatus: a.node.Status, FreeBytes: a.node.FreeBytesByBox, Quotas: a.node, LostFiles: a.node.BrokenFiles, PeerLinks: a.host.Links, Logger: a.log,
 		DHTStatus: a.host.DHTFallbackStatus, Relays: a.host.ActiveRentedRelays,
-		InternetReachable: a.host.HasPublicEntryPoint, Reachability: a.host.Reachability, PeerReachability: a.host.ReachabilityOf,
-		Disk:               func() (status.DiskSpace, error) { return status.ReadDiskSpace(a.cfg.Dir) },
-		Hardware:           func() status.Hardware { return status.ReadHardware(a.cfg.MachineFS, canonicalPath(a.cfg.Dir)) },
-		Wifi:               a.wifiStatus,
-		Now:                a.localTime,
-		RejoinState:        a.rejoinStatus,
-		Departure:          a.exclusionStatus,
-		SecretsExposed:     a.secretsExposed,
-		Tickets:            a.circle.Inviter().Tickets,
-		PublicName:         a.publicNameStatus,
-		Activity:           a.node.Activity,
-		LANBoxes:           func() []ident.BoxID { return lanPeersOnOtherMachines(a.host.Links(), lan.CurrentInterfaces()) },
-		CardProblems:       a.cardProblems,
-		RepairedStateFiles: a.repairedStateFiles,
-		HistoryFile:        filepath.Join(a.cfg.Dir, statedir.LastInSyncFile),
+		AnyBoxInternetReachable: a.host.HasPublicEntryPoint, Reachability: a.host.Reachability, PeerReachability: a.host.ReachabilityOf,
+		Disk:                 func() (status.DiskSpace, error) { return status.ReadDiskSpace(a.cfg.Dir) },
+		Hardware:             func() status.Hardware { return status.ReadHardware(a.cfg.MachineFS, canonicalPath(a.cfg.Dir)) },
+		Wifi:                 a.wifiStatus,
+		Now:                  a.localTime,
+		RejoinState:          a.rejoinStatus,
+		Departure:            a.exclusionStatus,
+		SecretsExposed:       a.isSecretRotationDue,
+		Tickets:              a.circle.Inviter().Tickets,
+		PublicName:           a.publicNameStatus,
+		NodeActivity:         a.node.Activity,
+		LANBoxes:             func() []ident.BoxID { return lanPeersOnOtherMachines(a.host.Links(), lan.CurrentInterfaces()) },
+		CardSettingsProblems: a.sdCardProblems,
+		RepairedStateFiles:   a.repairedStateFiles,
+		HistoryFile:          filepath.Join(a.cfg.Dir, statedir.HouseLastSyncTimesFile),
 	})
 	if err != nil {
 		return err
 	}
 	a.splitManager = a.newSplitManager()
 	a.drills = drill.New(drill.Config{
-		Box: a.id, Dir: a.cfg.Dir, Network: a.host, Node: a.node, Accounts: a.accounts,
-		OpenSpace: a.spaceProvider().Space, Status: a.statusMonitor, Now: a.node.AgreedTime, Logger: a.log,
+		Box: a.id, Dir: a.cfg.Dir, Network: a.host, RaftNode: a.node, Accounts: a.accounts,
+		OpenSpace: a.spaceProvider().Space, StatusReporter: a.statusMonitor, Now: a.node.AgreedTime, Logger: a.log,
 	})
 	return nil
 }
@@ -434,18 +434,18 @@ func (a *Appliance) openRestoreDetector() {
 			a.log.Warn("card says that the box was restored", "err", err)
 		}
 	}
-	a.restoreDetector = restore.Open(restore.Config{Box: a.id, StateDir: a.cfg.Dir, Node: a.node, Logger: a.log})
+	a.restoreDetector = restore.Open(restore.Config{Box: a.id, StateDir: a.cfg.Dir, RaftNode: a.node, Logger: a.log})
 }
 
 // openFirstBoot loads the settings from the SD card, and creates the Wi-Fi controller if the box
 // manages Wi-Fi.
 func (a *Appliance) openFirstBoot() {
 	cfg := firstboot.Config{
-		SeedStore: seed.FileStore(filepath.Join(a.cfg.Dir, statedir.SeedConfigFile)), Circle: a.circle,
-		SelfBox: a.ownRosterEntry, CircleChanged: a.circleChanged, BootFaults: a.bootFaults(), NetworkProblem: a.networkProblem, Logger: a.log,
+		ImportedSettingsStore: seed.FileStore(filepath.Join(a.cfg.Dir, statedir.SeedConfigFile)), CircleOperations: a.circle,
+		OwnRosterEntry: a.ownRosterEntry, CircleChanged: a.circleStateChanged, BootFaults: a.bootFaults(), NetworkProblem: a.networkProblem, Logger: a.log,
 	}
 	if a.cfg.BootDir != "" {
-		cfg.Card = seed.DirVolume(a.cfg.BootDir)
+		cfg.BootPartition = seed.DirVolume(a.cfg.BootDir)
 	}
 	a.firstBoot = firstboot.Open(cfg)
 	if a.cfg.Wifi != nil {
@@ -453,9 +453,9 @@ func (a *Appliance) openFirstBoot() {
 	}
 }
 
-// circleChanged returns a channel that is closed at the next change of the circle state. It returns
+// circleStateChanged returns a channel that is closed at the next change of the circle state. It returns
 // nil on a fallback server.
-func (a *Appliance) circleChanged() <-chan struct{} {
+func (a *Appliance) circleStateChanged() <-chan struct{} {
 	if a.node == nil {
 		return nil
 	}
@@ -471,7 +471,7 @@ func (a *Appliance) currentRoster() *roster.State {
 }
 
 // bootFaults returns the faults that the system detected while booting.
-func (a *Appliance) bootFaults() []layout.Fault {
+func (a *Appliance) bootFaults() []layout.BootFault {
 	found, err := layout.ReadFaults(a.cfg.MachineFS)
 	if err != nil {
 		a.log.Warn("what the start found is not known", "err", err)
@@ -479,9 +479,9 @@ func (a *Appliance) bootFaults() []layout.Fault {
 	return found
 }
 
-// cardProblems returns the problems with the SD card, for the status report.
-func (a *Appliance) cardProblems() (all []status.Translatable) {
-	for _, p := range a.firstBoot.State().Problems {
+// sdCardProblems returns the problems with the SD card, for the status report.
+func (a *Appliance) sdCardProblems() (all []status.Translatable) {
+	for _, p := range a.firstBoot.State().CardProblems {
 		all = append(all, p)
 	}
 	return all
@@ -503,7 +503,7 @@ func canonicalPath(dir string) string {
 // for dates. A time that is converted to a zone has no monotonic reading, so differences between
 // such times jump when the clock is set.
 func (a *Appliance) localTime() time.Time {
-	if zone, err := time.LoadLocation(a.firstBoot.Seed().TimeZone); err == nil && a.firstBoot.Seed().TimeZone != "" {
+	if zone, err := time.LoadLocation(a.firstBoot.ImportedSettings().TimeZone); err == nil && a.firstBoot.ImportedSettings().TimeZone != "" {
 		return time.Now().In(zone)
 	}
 	return time.Now()
@@ -523,16 +523,16 @@ func (a *Appliance) Run(ctx context.Context) error {
 	if a.releaseTooOld {
 		return a.runUpdateOnly(ctx)
 	}
-	if a.keyless {
+	if a.isKeyless {
 		return a.runKeyless(ctx)
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	nodeCtx, stopNode := context.WithCancel(context.WithoutCancel(ctx)) // requests in progress still need the node
 	group.Go(func() error { return wrapServiceError("node", a.node.Run(nodeCtx)) })
-	group.Go(func() error { return wrapServiceError("members", a.circle.FollowMembers(nodeCtx)) })
+	group.Go(func() error { return wrapServiceError("members", a.circle.SyncHostMembers(nodeCtx)) })
 	group.Go(func() error { return wrapServiceError("retirement", a.circle.ResumeRetire(ctx)) })
 	group.Go(func() error { return wrapServiceError("card", a.runFirstBoot(nodeCtx)) })
-	group.Go(func() error { return wrapServiceError("card", a.handleCardResetRequest(ctx)) })
+	group.Go(func() error { return wrapServiceError("card", a.handleSDCardResetRequest(ctx)) })
 	group.Go(func() error { return wrapServiceError("name plate", a.maintainIdentityRecord(ctx)) })
 	group.Go(func() error { return wrapServiceError("key", a.reportKeyRepair(ctx)) })
 	group.Go(func() error { return wrapServiceError("wifi", a.runWifi(nodeCtx)) })
@@ -543,11 +543,11 @@ func (a *Appliance) Run(ctx context.Context) error {
 	group.Go(func() error { return wrapServiceError("home", a.rejoiner.Run(nodeCtx)) })
 	group.Go(func() error { return wrapServiceError("partings", a.splitManager.Run(ctx)) })
 	group.Go(func() error { return wrapServiceError("restores", a.restoreDetector.Run(ctx)) })
-	group.Go(func() error { return wrapServiceError("reminder", a.staleRosterNotifier.Run(nodeCtx)) })
+	group.Go(func() error { return wrapServiceError("reminder", a.staleRosterSyncer.Run(nodeCtx)) })
 	group.Go(func() error { return wrapServiceError("marriage", a.mergeCoordinator.Run(ctx)) })
 	group.Go(func() error { return wrapServiceError("diary", a.statusMonitor.Run(ctx)) })
 	group.Go(func() error { return wrapServiceError("alarm", a.alerter.Run(ctx)) })
-	group.Go(func() error { return wrapServiceError("photos", a.shared.photos.Run(ctx)) })
+	group.Go(func() error { return wrapServiceError("photos", a.frontendServices.photos.Run(ctx)) })
 	group.Go(func() error { return wrapServiceError("hang", a.reportPreviousHang(ctx)) })
 	group.Go(func() error { return wrapServiceError("names", a.runMDNSResponder(ctx)) })
 	group.Go(func() error { return wrapServiceError("update", a.runUpdater(ctx)) })
@@ -575,24 +575,24 @@ func wrapServiceError(name string, err error) error {
 
 // close releases what Open acquired, in reverse order.
 func (a *Appliance) close() {
-	for _, l := range []net.Listener{a.socketListener, a.httpListener, a.public.httpsListener} {
+	for _, l := range []net.Listener{a.socketListener, a.httpListener, a.publicAccess.httpsListener} {
 		if l != nil {
 			l.Close() // already closed if it was serving
 		}
 	}
-	a.stopBaseServices()
+	a.stopNodeDependencies()
 	if a.host != nil && !a.hostStarted {
 		a.host.Close() // the host never ran, but its ports must be released
 	}
-	if a.baseServices != nil {
-		if err := a.baseServices.Wait(); err != nil {
+	if a.nodeDependencyGroup != nil {
+		if err := a.nodeDependencyGroup.Wait(); err != nil {
 			a.log.Error("box ends", "err", err)
 		}
 	}
 	if a.node != nil {
 		a.node.Close()
 	}
-	if a.baseServices == nil && a.raftLog != nil {
+	if a.nodeDependencyGroup == nil && a.raftLog != nil {
 		a.raftLog.Close() // the log never ran, so it has nothing to flush
 	}
 	if a.chunks != nil {
@@ -615,13 +615,13 @@ func (a *Appliance) Addr() string {
 // boxes want to rejoin, and whether the circle's history has diverged.
 func (a *Appliance) rejoinStatus() (removed *status.Expulsion, rejoining []status.RejoinRequest, diverged *status.SplitBrain) {
 	if o := a.rejoiner.Removal(); o != nil {
-		removed = &status.Expulsion{Since: o.Since, Box: o.Box, House: o.House, TooOld: o.TooOld}
+		removed = &status.Expulsion{Since: o.RemovedAt, Box: o.Box, House: o.House, NeedsUpdate: o.IsReleaseTooOld}
 	}
 	for _, r := range a.rejoiner.PendingRequests() {
-		rejoining = append(rejoining, status.RejoinRequest{Box: r.Name, House: r.House, Since: r.Since, TooOld: r.TooOld})
+		rejoining = append(rejoining, status.RejoinRequest{Box: r.Name, House: r.House, Since: r.Since, NeedsUpdate: r.IsReleaseTooOld})
 	}
 	if p := a.rejoiner.Fork(); p != nil {
-		diverged = &status.SplitBrain{Since: p.Since, ThisSide: p.LocalHouses, OtherSide: p.RemoteHouses, ChosenHouse: p.ChosenHouse}
+		diverged = &status.SplitBrain{Since: p.Since, ThisSideHouses: p.ThisSideHouses, OtherSideHouses: p.OtherSideHouses, ChosenHouse: p.ChosenHouse}
 	}
 	return removed, rejoining, diverged
 }

@@ -231,11 +231,11 @@ func TestOpen_ReleasesResourcesOnFailure(t *testing.T) {
 
 func TestBoxInfo_HasClaimCodeUntilClaimed(t *testing.T) {
 	b := startBox(t, t.TempDir())
-	if about := b.BoxInfo(); about.Claimed || len(about.ClaimCode) != 8 {
+	if about := b.BoxInfo(); about.IsClaimed || len(about.ClaimCode) != 8 {
 		t.Errorf("fresh box: %+v", about)
 	}
 	b.createCircle(t)
-	if about := b.BoxInfo(); !about.Claimed || about.ClaimCode != "" {
+	if about := b.BoxInfo(); !about.IsClaimed || about.ClaimCode != "" {
 		t.Errorf("claimed box: %+v", about)
 	}
 }

@@ -13,17 +13,17 @@ import (
 type connectivity struct {
 	HasAddress        bool // the box is connected to a network that assigned it an address
 	InternetReachable bool // the internet is not known to be unreachable
-	HasCable          bool // a network cable is connected
-	HasRadio          bool // the box has a Wi-Fi radio
+	HasNetworkCable   bool // a network cable is connected
+	HasWifiRadio      bool // the box has a Wi-Fi radio
 	WifiState         wifi.State
 }
 
 // networkProblem returns the local problem that stops this box from reaching any peer, or the zero
 // value if there is none. While there is such a problem, no other box is to blame.
 func (a *Appliance) networkProblem() firstboot.NetworkProblem {
-	w := connectivity{InternetReachable: !a.host.IsOffline(), HasCable: wifi.HasEthernetLink(a.cfg.MachineFS)}
+	w := connectivity{InternetReachable: !a.host.IsOffline(), HasNetworkCable: wifi.HasEthernetLink(a.cfg.MachineFS)}
 	if a.wifiControl != nil {
-		w.WifiState, w.HasRadio = a.wifiControl.State()
+		w.WifiState, w.HasWifiRadio = a.wifiControl.State()
 	}
 	if a.cfg.OverrideP2PConfig != nil {
 		w.HasAddress = true // a simulated network does not depend on this machine's interfaces
@@ -41,13 +41,13 @@ func (w connectivity) networkProblem() firstboot.NetworkProblem {
 		return firstboot.NetworkProblem{}
 	case w.HasAddress:
 		return firstboot.NetworkProblem{MessageKey: "snag.internet"}
-	case w.HasCable:
+	case w.HasNetworkCable:
 		return firstboot.NetworkProblem{MessageKey: "snag.address"}
 	case w.WifiState.Link.SSID != "":
 		return firstboot.NetworkProblem{MessageKey: "snag.address.wifi", MessageArgs: []any{"name", w.WifiState.Link.SSID}}
-	case w.WifiState.Failure != wifi.NoFailure:
-		return firstboot.NetworkProblem{MessageKey: "wifi.trouble." + string(w.WifiState.Failure), MessageArgs: []any{"name", w.WifiState.Network}}
-	case w.HasRadio:
+	case w.WifiState.JoinFailure != wifi.NoFailure:
+		return firstboot.NetworkProblem{MessageKey: "wifi.trouble." + string(w.WifiState.JoinFailure), MessageArgs: []any{"name", w.WifiState.LastTriedSSID}}
+	case w.HasWifiRadio:
 		return firstboot.NetworkProblem{MessageKey: "snag.cable.wifi"}
 	}
 	return firstboot.NetworkProblem{MessageKey: "snag.cable"}

@@ -12,18 +12,18 @@ import (
 // Each local network problem has its own message. A peer is blamed only if there is no local
 // problem.
 func TestNetworkProblem_HasMessageForEachCause(t *testing.T) {
-	failedWifi := func(t wifi.JoinFailure) wifi.State { return wifi.State{Failure: t, Network: "Attic"} }
+	failedWifi := func(t wifi.JoinFailure) wifi.State { return wifi.State{JoinFailure: t, LastTriedSSID: "Attic"} }
 	for want, w := range map[string]connectivity{
-		"":                                   {HasAddress: true, InternetReachable: true, HasCable: true},
-		"the internet does not answer":       {HasAddress: true, HasCable: true},
+		"":                                   {HasAddress: true, InternetReachable: true, HasNetworkCable: true},
+		"the internet does not answer":       {HasAddress: true, HasNetworkCable: true},
 		"No network cable is plugged in.":    {InternetReachable: true},
-		"and the box knows no Wi-Fi":         {HasRadio: true, InternetReachable: true},
-		"gives the box an address":           {HasCable: true, HasRadio: true, WifiState: failedWifi(wifi.FailureNotInRange)},
-		"“Attic”, but gets no address":       {HasRadio: true, WifiState: wifi.State{Link: wifi.Link{SSID: "Attic"}}},
-		"“Attic” is not in reach":            {HasRadio: true, WifiState: failedWifi(wifi.FailureNotInRange)},
-		"“Attic” does not let the box in":    {HasRadio: true, WifiState: failedWifi(wifi.FailureRejected)},
-		"“Attic” asks who somebody is":       {HasRadio: true, WifiState: failedWifi(wifi.FailureEnterpriseNetwork)},
-		"“Attic” is locked in a way that th": {HasRadio: true, WifiState: failedWifi(wifi.FailureWPA3Unsupported)},
+		"and the box knows no Wi-Fi":         {HasWifiRadio: true, InternetReachable: true},
+		"gives the box an address":           {HasNetworkCable: true, HasWifiRadio: true, WifiState: failedWifi(wifi.FailureNotInRange)},
+		"“Attic”, but gets no address":       {HasWifiRadio: true, WifiState: wifi.State{Link: wifi.Link{SSID: "Attic"}}},
+		"“Attic” is not in reach":            {HasWifiRadio: true, WifiState: failedWifi(wifi.FailureNotInRange)},
+		"“Attic” does not let the box in":    {HasWifiRadio: true, WifiState: failedWifi(wifi.FailureRejected)},
+		"“Attic” asks who somebody is":       {HasWifiRadio: true, WifiState: failedWifi(wifi.FailureEnterpriseNetwork)},
+		"“Attic” is locked in a way that th": {HasWifiRadio: true, WifiState: failedWifi(wifi.FailureWPA3Unsupported)},
 	} {
 		s, got := w.networkProblem(), ""
 		if s.MessageKey != "" {

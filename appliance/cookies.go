@@ -10,7 +10,7 @@ import (
 // frontends. It also protects those frontends from the sites, which could otherwise plant cookies
 // or embed responses.
 func (a *Appliance) withSiteIsolation(next http.Handler) http.Handler {
-	cookies := cookie.Filter{IsOwnHost: a.webServer.IsOwnHost, CircleLevel: a.node.Level, TrustsPlainToken: a.acceptsLegacyCookie}
+	cookies := cookie.Filter{IsOwnHost: a.webServer.IsOwnHost, CircleFormatLevel: a.node.Level, TrustsPlainToken: a.acceptsLegacyCookie}
 	return cookies.Middleware(a.siteGate.Middleware(denyEmbedding(next)))
 }
 
@@ -20,7 +20,7 @@ func (a *Appliance) withSiteIsolation(next http.Handler) http.Handler {
 // exception is safe because nobody can have planted a cookie before the circle's first site exists,
 // and because such tokens expire within a month.
 func (a *Appliance) acceptsLegacyCookie(token string) bool {
-	if !a.accounts.IsLevelOneToken(token) {
+	if !a.accounts.IsFormatLevelOneToken(token) {
 		return false
 	}
 	sites, err := a.Sites().List()

@@ -27,11 +27,11 @@ func (a *Appliance) DegradedReason() degraded.Reason {
 		return *why
 	}
 	switch lacks := a.circle.IsStateMissing(); {
-	case a.keyless && lacks:
+	case a.isKeyless && lacks:
 		return degraded.Reason{Code: degraded.CodeNoBoxKeyOrCircleState}
-	case a.keyless && len(a.circle.Roster().Members()) == 1:
+	case a.isKeyless && len(a.circle.Roster().Members()) == 1:
 		return degraded.Reason{Code: degraded.CodeNoBoxKeySoleBox}
-	case a.keyless:
+	case a.isKeyless:
 		return degraded.Reason{Code: degraded.CodeNoBoxKey}
 	case !lacks:
 		return degraded.Reason{}
@@ -70,14 +70,14 @@ func (a *Appliance) runFirstBoot(ctx context.Context) error {
 	return a.firstBoot.Run(ctx)
 }
 
-// replayGracePeriod is how long after startup a box may take to recover its circle state from its
+// logReplayGracePeriod is how long after startup a box may take to recover its circle state from its
 // log before clients are told that the box is degraded.
-const replayGracePeriod = 2 * time.Second
+const logReplayGracePeriod = 2 * time.Second
 
 // gateWhenDegraded returns a handler that normally passes requests to open. While the box is
 // degraded, it uses the handler that whenDegraded returns instead.
 func (a *Appliance) gateWhenDegraded(open http.Handler, whenDegraded func(degraded.Reason) http.Handler) http.Handler {
-	replayDeadline := time.Now().Add(replayGracePeriod)
+	replayDeadline := time.Now().Add(logReplayGracePeriod)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if a.node != nil && time.Now().Before(replayDeadline) {
 			ctx, cancel := context.WithDeadline(r.Context(), replayDeadline)
@@ -121,7 +121,7 @@ func (a *Appliance) gateNetworkHandler(open http.Handler) http.Handler {
 }
 
 func (a *Appliance) newDegradedPages() (*web.DegradedServer, error) {
-	cfg := web.DegradedConfig{Name: a.identity.Load().Name, Card: a.cfg.BootDir != "", Logger: a.log}
+	cfg := web.DegradedConfig{BoxName: a.identity.Load().Name, BootsFromSDCard: a.cfg.BootDir != "", Logger: a.log}
 	if a.wifiControl != nil {
 		cfg.Wifi = a.wifiControl
 	}
@@ -153,17 +153,17 @@ func (a *Appliance) runKeyless(ctx context.Context) error {
 	})
 	group.Go(func() error { return wrapServiceError("key", a.waitForKeyFileChange(ctx)) })
 	group.Go(func() error { return wrapServiceError("old life", a.waitForReset(ctx)) })
-	a.startRescueServices(ctx, group)
+	a.startDegradedModeServices(ctx, group)
 	return group.Wait()
 }
 
-// startRescueServices starts the services that let a keeper find a degraded box and repair it.
-func (a *Appliance) startRescueServices(ctx context.Context, group *errgroup.Group) {
+// startDegradedModeServices starts the services that let a keeper find a degraded box and repair it.
+func (a *Appliance) startDegradedModeServices(ctx context.Context, group *errgroup.Group) {
 	group.Go(func() error { return wrapServiceError("wifi", a.runWifi(ctx)) })
 	group.Go(func() error { return wrapServiceError("stick", a.importWifiFromUSB(ctx)) })
 	group.Go(func() error { return wrapServiceError("panel", a.runPanel(ctx)) })
 	group.Go(func() error { return wrapServiceError("names", a.runMDNSResponder(ctx)) })
-	group.Go(func() error { return wrapServiceError("card", a.handleCardResetRequest(ctx)) })
+	group.Go(func() error { return wrapServiceError("card", a.handleSDCardResetRequest(ctx)) })
 }
 
 // waitForKeyFileChange returns [raftnode.ErrRestartRequired] when someone has replaced the key

@@ -98,10 +98,10 @@ func assertDegraded(t *testing.T, dir, webAddr string, code degraded.Code) {
 func TestOpen_TreatsBoxAsNewOnlyWithoutCircleData(t *testing.T) {
 	t.Parallel()
 	used, _ := newUsedStateDir(t)
-	for _, name := range []string{statedir.ChunksDir, statedir.RaftLogDir, statedir.ShardsDir, statedir.MembersFile, statedir.NameplateFile} {
+	for _, name := range []string{statedir.ChunksDir, statedir.RaftLogDir, statedir.ShardsDir, statedir.MembersFile, statedir.SignedBoxInfoFile} {
 		dir := t.TempDir()
 		must(t, os.Rename(filepath.Join(used, name), filepath.Join(dir, name)))
-		if name != statedir.NameplateFile { // without its key, an identity record may date from before a reset
+		if name != statedir.SignedBoxInfoFile { // without its key, an identity record may date from before a reset
 			if a, err := Open(testConfig(dir)); err == nil {
 				a.close()
 			}
@@ -111,7 +111,7 @@ func TestOpen_TreatsBoxAsNewOnlyWithoutCircleData(t *testing.T) {
 		}
 		b := startBox(t, dir)
 		err := b.Circle().Create(t.Context(), "Foxes", circle.BoxLocation{House: "Den", Box: "fox"}, circle.UserDetails{Login: "fox", Password: testPassword})
-		if !errors.Is(err, circle.ErrInCircle) || b.BoxInfo().ClaimCode != "" || slices.Contains(b.advertisedLabels(), localname.UnclaimedLabel) {
+		if !errors.Is(err, circle.ErrInCircle) || b.BoxInfo().ClaimCode != "" || slices.Contains(b.advertisedMDNSLabels(), localname.UnclaimedBoxLabel) {
 			t.Errorf("with %s it is new: %v, %+v", name, err, b.BoxInfo())
 		}
 		b.stop(t)
@@ -136,13 +136,13 @@ func TestDegraded_WithoutCircleState(t *testing.T) {
 	if s, light := b.currentPanel(t.Context()); light != panel.LEDError || s.ClaimCode.Value != "" || s.Title != "Mill Lane, hen" || !strings.Contains(s.StatusText, "lost its records") {
 		t.Errorf("screen: %q, %q, code %q, light %v", s.Title, s.StatusText, s.ClaimCode.Value, light)
 	}
-	if !slices.Contains(b.advertisedLabels(), "hen") || (&wifiController{Appliance: b.Appliance, startTime: time.Now()}).hotspotPassword() == "" {
-		t.Errorf("it answers to %q, or its own Wi-Fi is open", b.advertisedLabels())
+	if !slices.Contains(b.advertisedMDNSLabels(), "hen") || (&wifiController{Appliance: b.Appliance, startTime: time.Now()}).hotspotPassword() == "" {
+		t.Errorf("it answers to %q, or its own Wi-Fi is open", b.advertisedMDNSLabels())
 	}
 	if b.node.CollectGarbage(t.Context()) == nil {
 		t.Error("it takes the bytes of the files for garbage")
 	}
-	if !b.firstBoot.Seed().PasswordReset.Requested || b.checkHealth(t.Context()) == nil {
+	if !b.firstBoot.ImportedSettings().PasswordReset.Requested || b.checkHealthAfterUpdate(t.Context()) == nil {
 		t.Error("the card's wish is forgotten, or a release on trial would stay")
 	}
 	b.stop(t)
@@ -166,7 +166,7 @@ func TestDegraded_WithoutKey(t *testing.T) {
 	dir, id := newUsedStateDir(t)
 	removeFiles(t, dir, statedir.KeyFile)
 	b := startBox(t, dir)
-	if now := b.BoxInfo(); now.ID != id || !now.Claimed || b.ArchiveAndReset() == nil || api.NewClient(dir).Reset(t.Context()) == nil {
+	if now := b.BoxInfo(); now.ID != id || !now.IsClaimed || b.ArchiveAndReset() == nil || api.NewClient(dir).Reset(t.Context()) == nil {
 		t.Fatalf("not healed, or it begins anew all the same: %+v", now)
 	}
 	waitUntil(t, "the diary tells", func() bool {
@@ -191,7 +191,7 @@ func TestDegraded_WithoutKey(t *testing.T) {
 	}
 	must(t, os.WriteFile(filepath.Join(dir, statedir.KeyFile), key, 0o600))
 	err = <-b.runResult
-	if b.runResult <- nil; !errors.Is(err, raftnode.ErrRestartRequired) || !startBox(t, dir).BoxInfo().Claimed {
+	if b.runResult <- nil; !errors.Is(err, raftnode.ErrRestartRequired) || !startBox(t, dir).BoxInfo().IsClaimed {
 		t.Errorf("it does not go on with its key: %v", err)
 	}
 }
@@ -279,7 +279,7 @@ func TestServe_ShowsFallbackPageAfterFailedStart(t *testing.T) {
 				t.Errorf("light: %v", light)
 			}
 			must(t, errors.Join(os.Symlink(away, away+".link"), os.Rename(away+".link", path))) // replaces the file atomically
-			if now := s.waitUntilOperational(t); now.ID != id || !now.Claimed || now.WebAddress != first.WebAddress {
+			if now := s.waitUntilOperational(t); now.ID != id || !now.IsClaimed || now.WebAddress != first.WebAddress {
 				t.Errorf("afterwards: %+v", now)
 			}
 		})
@@ -317,7 +317,7 @@ func TestServe_RetriesAfterPanicOrStop(t *testing.T) {
 	}
 }
 
-type onTrialSystem struct{ update.System }
+type onTrialSystem struct{ update.InstallTarget }
 
 func (onTrialSystem) OnTrial() (bool, error) { return true, nil }
 
@@ -328,7 +328,7 @@ func TestServe_ReturnsFatalErrors(t *testing.T) {
 	running, broken := startBox(t, t.TempDir()), t.TempDir()
 	must(t, os.WriteFile(filepath.Join(broken, statedir.ChunksDir), nil, 0o600))
 	for name, change := range map[string]func(*Config){
-		"on trial":              func(c *Config) { c.Dir, c.Update = broken, &update.Config{System: onTrialSystem{}} },
+		"on trial":              func(c *Config) { c.Dir, c.Update = broken, &update.Config{InstallTarget: onTrialSystem{}} },
 		"a second process":      func(c *Config) { c.Dir = running.cfg.Dir },
 		"the port of the pages": func(c *Config) { c.HTTPAddr = running.Addr() },
 		"the same, and stuck":   func(c *Config) { c.Dir, c.HTTPAddr = broken, running.Addr() },
@@ -391,7 +391,7 @@ func TestDegraded_AcceptsWifiSettingsOnHotspot(t *testing.T) {
 
 func TestPanel_ShowsReleaseTooOld(t *testing.T) {
 	d, cfg := &fakeDisplay{lightStates: make(chan panel.LEDState, 100)}, testConfig(t.TempDir())
-	cfg.Panel.Light, cfg.Update = fakeLight{d}, &update.Config{System: onTrialSystem{}}
+	cfg.Panel.Light, cfg.Update = fakeLight{d}, &update.Config{InstallTarget: onTrialSystem{}}
 	a, err := Open(cfg)
 	must(t, err)
 	a.releaseTooOld = true

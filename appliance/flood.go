@@ -15,19 +15,19 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// minFloodReportInterval is the minimum time between two logged flood reports from the same relay.
-// It stops a relay that sends false reports from filling the event log.
+// minFloodReportInterval is the minimum time between two logged reports of a connection flood from
+// the same relay. It stops a relay that sends false reports from filling the event log.
 const minFloodReportInterval = 50 * time.Minute
 
-// floodReportLimiter records when each relay last reported a flood of connections.
-type floodReportLimiter struct {
+// connectionFloodReportLimiter records when each relay last reported a flood of connections.
+type connectionFloodReportLimiter struct {
 	mu         sync.Mutex
 	lastReport map[ident.BoxID]time.Time
 }
 
 // allowReport reports whether the relay may report a flood now. If so, it records the time of the
 // report.
-func (f *floodReportLimiter) allowReport(relay ident.BoxID, now time.Time) bool {
+func (f *connectionFloodReportLimiter) allowReport(relay ident.BoxID, now time.Time) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if last, ok := f.lastReport[relay]; ok && now.Sub(last) < minFloodReportInterval {
@@ -42,21 +42,21 @@ func (f *floodReportLimiter) allowReport(relay ident.BoxID, now time.Time) bool 
 
 // forgetReport discards the relay's last report, so that the report does not count against the
 // limit.
-func (f *floodReportLimiter) forgetReport(relay ident.BoxID) {
+func (f *connectionFloodReportLimiter) forgetReport(relay ident.BoxID) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	delete(f.lastReport, relay)
 }
 
-// reportLocalFlood records in the event log that a flood of connections has hit this box's public
+// logLocalConnectionFlood records in the event log that a flood of connections has hit this box's public
 // listener.
-func (a *Appliance) reportLocalFlood(f ingress.FloodReport) {
-	a.log.Warn("visitors turned away", "number", f.Refused)
+func (a *Appliance) logLocalConnectionFlood(f ingress.FloodReport) {
+	a.log.Warn("visitors turned away", "number", f.RefusedCount)
 	ctx, done := context.WithTimeout(context.Background(), time.Minute)
 	defer done()
 	me := a.ownRosterEntry()
 	house, _ := a.circle.Roster().House(me.House)
-	if err := a.recordFloodEvent(ctx, "visitors-flood", f, "box", me.Name, "house", house.Name); err != nil {
+	if err := a.recordConnectionFloodEvent(ctx, "visitors-flood", f, "box", me.Name, "house", house.Name); err != nil {
 		a.log.Warn("diary", "err", err)
 	}
 }
@@ -71,12 +71,12 @@ func (a *Appliance) handleRelayFloodReport(ctx context.Context, from ident.BoxID
 		return
 	}
 	err := ingress.HandleFloodReport(ctx, s, func(ctx context.Context, f ingress.FloodReport) error {
-		if !a.public.floodLimiter.allowReport(from, time.Now()) {
+		if !a.publicAccess.floodLimiter.allowReport(from, time.Now()) {
 			return nil
 		}
-		err := a.recordFloodEvent(ctx, "relay-flood", f, "at", held[i].Addr.String())
+		err := a.recordConnectionFloodEvent(ctx, "relay-flood", f, "at", held[i].Addr.String())
 		if err != nil {
-			a.public.floodLimiter.forgetReport(from)
+			a.publicAccess.floodLimiter.forgetReport(from)
 		}
 		return err
 	})
@@ -85,10 +85,10 @@ func (a *Appliance) handleRelayFloodReport(ctx context.Context, from ident.BoxID
 	}
 }
 
-// recordFloodEvent appends a flood event to the event log. The attrs are alternating keys and
+// recordConnectionFloodEvent appends a flood event to the event log. The attrs are alternating keys and
 // values.
-func (a *Appliance) recordFloodEvent(ctx context.Context, kind string, f ingress.FloodReport, attrs ...string) error {
-	e := &circlestate.Event{Type: kind, Attrs: map[string]string{"n": strconv.Itoa(f.Refused)}}
+func (a *Appliance) recordConnectionFloodEvent(ctx context.Context, kind string, f ingress.FloodReport, attrs ...string) error {
+	e := &circlestate.Event{Type: kind, Attrs: map[string]string{"n": strconv.Itoa(f.RefusedCount)}}
 	for pair := range slices.Chunk(attrs, 2) {
 		e.Attrs[pair[0]] = pair[1]
 	}

@@ -67,7 +67,7 @@ func TestEventLog_RecordsRelayFloodOnce(t *testing.T) {
 		go b.handleRelayFloodReport(ctx, name, pipeStream{far}) // ends when the stream does
 		return pipeStream{near}, nil
 	}
-	if err := ingress.SendFloodReport(t.Context(), openStream, b.id, ingress.FloodReport{Refused: 500}); err != nil {
+	if err := ingress.SendFloodReport(t.Context(), openStream, b.id, ingress.FloodReport{RefusedCount: 500}); err != nil {
 		t.Error(err)
 	}
 	lines, err := b.statusMonitor.EventLog(nil, 10)

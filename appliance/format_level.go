@@ -28,9 +28,9 @@ func (a *Appliance) checkFormatLevel() error {
 	return nil
 }
 
-// levelReportRetryDelay is the delay between attempts to report this box's format level to the
+// formatLevelReportRetryDelay is the delay between attempts to report this box's format level to the
 // circle.
-const levelReportRetryDelay = 10 * time.Second
+const formatLevelReportRetryDelay = 10 * time.Second
 
 // watchFormatLevel reports to the circle which format level this release reads. It waits until the
 // release is confirmed, because a release on trial may be rolled back. It returns ErrReleaseTooOld,
@@ -42,7 +42,7 @@ func (a *Appliance) watchFormatLevel(ctx context.Context) error {
 			return err
 		}
 		if done, err := a.reportFormatLevel(ctx); !done {
-			retry = time.After(levelReportRetryDelay)
+			retry = time.After(formatLevelReportRetryDelay)
 			if err != nil {
 				a.log.Debug("formats not told", "err", err)
 			}
@@ -81,9 +81,9 @@ func (a *Appliance) isReleaseOnTrial() bool {
 		return false
 	}
 	if trial, err := a.updater.OnTrial(); err == nil {
-		a.lastKnownOnTrial.Store(trial)
+		a.wasReleaseOnTrial.Store(trial)
 	}
-	return a.lastKnownOnTrial.Load()
+	return a.wasReleaseOnTrial.Load()
 }
 
 // guaranteedFormatLevel returns the format level that this box can read even if a release on trial
@@ -96,9 +96,9 @@ func (a *Appliance) guaranteedFormatLevel() uint64 {
 	return min(max(reported, 1), layout.FormatLevel)
 }
 
-// waitForConfirmedLevel waits until the running release is confirmed and returns its format level.
+// waitForConfirmedFormatLevel waits until the running release is confirmed and returns its format level.
 // On a box that is in no circle, a release is confirmed as soon as its web UI responds.
-func (a *Appliance) waitForConfirmedLevel(ctx context.Context) (uint64, error) {
+func (a *Appliance) waitForConfirmedFormatLevel(ctx context.Context) (uint64, error) {
 	for a.isReleaseOnTrial() {
 		select {
 		case <-ctx.Done():
@@ -110,8 +110,8 @@ func (a *Appliance) waitForConfirmedLevel(ctx context.Context) (uint64, error) {
 }
 
 // releaseHooks describes the running release to the code that joins circles and invites boxes.
-func (a *Appliance) releaseHooks() circle.Program {
-	p := circle.Program{SupportedLevel: a.waitForConfirmedLevel}
+func (a *Appliance) releaseHooks() circle.ReleaseHooks {
+	p := circle.ReleaseHooks{SupportedFormatLevel: a.waitForConfirmedFormatLevel}
 	if a.updater != nil {
 		p.ReceiveRelease, p.SendRelease = a.updater.InstallFromStream, a.updater.ServeRelease
 	}
@@ -127,5 +127,5 @@ func (a *Appliance) requiredReleaseHint(tr *i18n.Translator) string {
 	case a.updater == nil:
 		return tr.Translate("ticket.image.newest")
 	}
-	return tr.Translate("ticket.image", "release", a.updater.Running().Release)
+	return tr.Translate("ticket.image", "release", a.updater.RunningRelease().Release)
 }

@@ -21,16 +21,16 @@ func TestFormatLevel_NotAdvertisedWhileOnTrial(t *testing.T) {
 	}
 	simulateTrialBoot(t, card)
 	b, loader := startBoxFromSlot(t, t.TempDir(), newBootPartition(t), layout.SlotA, 10), slot.NewUEFILoader(card, layout.SlotB)
-	a := &Appliance{circle: b.circle, updater: update.New(update.Config{System: update.CardSystem{Loader: loader}})}
+	a := &Appliance{circle: b.circle, updater: update.New(update.Config{InstallTarget: update.SDCardInstallTarget{Loader: loader}})}
 	cancelledCtx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := a.waitForConfirmedLevel(cancelledCtx); !errors.Is(err, context.Canceled) || a.guaranteedFormatLevel() != 1 {
+	if _, err := a.waitForConfirmedFormatLevel(cancelledCtx); !errors.Is(err, context.Canceled) || a.guaranteedFormatLevel() != 1 {
 		t.Errorf("on trial: level %d, %v", a.guaranteedFormatLevel(), err)
 	}
 	if err := loader.Confirm(); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := a.waitForConfirmedLevel(cancelledCtx); got != layout.FormatLevel || a.guaranteedFormatLevel() != layout.FormatLevel {
+	if got, err := a.waitForConfirmedFormatLevel(cancelledCtx); got != layout.FormatLevel || a.guaranteedFormatLevel() != layout.FormatLevel {
 		t.Errorf("confirmed: levels %d and %d, %v", got, a.guaranteedFormatLevel(), err)
 	}
 	b.stop(t)
@@ -39,15 +39,15 @@ func TestFormatLevel_NotAdvertisedWhileOnTrial(t *testing.T) {
 // A box can join like any other if it was started without its boot loader, or if its SD card has
 // lost the boot loader's files.
 func TestFormatLevel_AdvertisedWhenSlotsUnreadable(t *testing.T) {
-	a := &Appliance{updater: update.New(update.Config{System: unreadableSlotsSystem{}})}
+	a := &Appliance{updater: update.New(update.Config{InstallTarget: unreadableSlotsSystem{}})}
 	cancelledCtx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if got, err := a.waitForConfirmedLevel(cancelledCtx); got != layout.FormatLevel {
+	if got, err := a.waitForConfirmedFormatLevel(cancelledCtx); got != layout.FormatLevel {
 		t.Errorf("level %d, %v", got, err)
 	}
 }
 
-type unreadableSlotsSystem struct{ update.System }
+type unreadableSlotsSystem struct{ update.InstallTarget }
 
 func (unreadableSlotsSystem) OnTrial() (bool, error) { return false, errors.New("no such file") }
 
@@ -67,7 +67,7 @@ func TestGift_DoesNotRefetchFailedRelease(t *testing.T) {
 	giver.waitForRestart(t)
 	simulateTrialBoot(t, card)
 	giver = startBoxFromSlot(t, dir, card, layout.SlotB, 11)
-	waitUntil(t, "the giver hands it on", func() bool { _, ok := giver.updater.CurrentOffer(); return ok })
+	waitUntil(t, "the giver hands it on", func() bool { _, ok := giver.updater.CurrentReleaseOffer(); return ok })
 	fetchRelease := func(b *testBox) error {
 		here, there := net.Pipe()
 		go giver.releaseHooks().SendRelease(pipeStream{there}) // ends when the pipe does

@@ -62,8 +62,8 @@ func TestGift_FromCardToFirstLogin(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.Seed.TimeZone = "Asia/Tokyo"
-	gift := startBoxWithCard(t, p.Seed)
+	p.FirstBootSettings.TimeZone = "Asia/Tokyo"
+	gift := startBoxWithCard(t, p.FirstBootSettings)
 	if _, east := gift.localTime().Zone(); east != 9*3600 {
 		t.Errorf("the clock of the card's place is %d s east", east)
 	}

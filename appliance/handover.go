@@ -14,11 +14,11 @@ import (
 func (a *Appliance) HandoverManager() *handover.Manager { return a.handover }
 
 func (a *Appliance) openHandover() {
-	if a.keyless { // a keyless box cannot sign anything or reach its peers
+	if a.isKeyless { // a keyless box cannot sign anything or reach its peers
 		return
 	}
 	a.handover = handover.New(handover.Config{
-		Key: a.key, StateFile: filepath.Join(a.cfg.Dir, statedir.HandoverFile), Node: a.node, Circle: a.circle, Accounts: a.accounts,
+		Key: a.key, StateFile: filepath.Join(a.cfg.Dir, statedir.InheritanceWaitFile), RaftNode: a.node, Circle: a.circle, Accounts: a.accounts,
 		Now: a.node.AgreedTime, InheritanceDelay: a.cfg.InheritanceDelay, Logger: a.log,
 	})
 }

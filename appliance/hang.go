@@ -19,7 +19,7 @@ func (a *Appliance) reportPreviousHang(ctx context.Context) error {
 	a.log.Warn("redhen did not answer any more and was started again", "at", at)
 	for {
 		info := a.BoxInfo()
-		if !info.Claimed {
+		if !info.IsClaimed {
 			return nil // an unclaimed box has no event log
 		}
 		key := fmt.Sprintf("%s %d", info.ID, at.Unix())

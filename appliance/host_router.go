@@ -23,33 +23,33 @@ type hostRouter struct {
 type siteHostStatus int
 
 const (
-	hostNotSite      siteHostStatus = iota
-	hostUnassigned                  // a subdomain of the circle's name that no site uses
-	hostUnverified                  // a custom domain that a site claims, but may still belong to anyone
-	hostAwaitingCert                // a site's name that has no certificate yet
-	hostSiteReady                   // a site's name that this box can serve
-	hostSiteDeclined                // a site's name whose visitors should go to another house
+	hostNotSite                siteHostStatus = iota
+	hostUnassignedSubdomain                   // a subdomain of the circle's name that no site uses
+	hostUnverifiedCustomDomain                // a custom domain that a site claims, but may still belong to anyone
+	hostAwaitingCert                          // a site's name that has no certificate yet
+	hostSiteReady                             // a site's name that this box can serve
+	hostSiteServedElsewhere                   // a site's name whose visitors should go to another house
 )
 
 func (a *Appliance) newHostRouter(next http.Handler) *hostRouter {
-	return &hostRouter{publicNames: a.public.domain.HostNames, hasCert: a.public.certs.HasValidCert, classifySite: a.classifySiteHost, next: next, notReadyHandler: http.HandlerFunc(a.webServer.ServeComingSoon)}
+	return &hostRouter{publicNames: a.publicAccess.domain.HostNames, hasCert: a.publicAccess.certs.HasValidCert, classifySite: a.classifySiteHost, next: next, notReadyHandler: http.HandlerFunc(a.webServer.ServeComingSoon)}
 }
 
 func (a *Appliance) classifySiteHost(host string) siteHostStatus {
-	h := a.public.siteHosts
+	h := a.publicAccess.siteHosts
 	if _, ok := h.ClaimingSite(host); !ok {
-		if _, below := a.public.domain.SiteLabel(host); below {
-			return hostUnassigned
+		if _, below := a.publicAccess.domain.SiteLabel(host); below {
+			return hostUnassignedSubdomain
 		}
 		return hostNotSite
 	}
 	switch _, ok := h.SiteNameForHost(host); {
 	case !ok:
-		return hostUnverified
+		return hostUnverifiedCustomDomain
 	case !h.HasCertificate(host):
 		return hostAwaitingCert
 	case a.declinesSite(host):
-		return hostSiteDeclined
+		return hostSiteServedElsewhere
 	}
 	return hostSiteReady
 }
@@ -64,13 +64,13 @@ func (d *hostRouter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		site = d.classifySite(host)
 	}
 	switch {
-	case site == hostUnassigned:
+	case site == hostUnassignedSubdomain:
 		writePlainError(w, r, http.StatusNotFound, "hosts.nobody")
 	case r.TLS != nil:
 		d.serveEncrypted(w, r, host, site)
-	case site == hostSiteReady || site == hostSiteDeclined:
+	case site == hostSiteReady || site == hostSiteServedElsewhere:
 		http.Redirect(w, r, "https://"+host+r.URL.RequestURI(), http.StatusTemporaryRedirect)
-	case site == hostAwaitingCert || site == hostUnverified && fromInternet:
+	case site == hostAwaitingCert || site == hostUnverifiedCustomDomain && fromInternet:
 		writePlainError(w, r, http.StatusServiceUnavailable, "hosts.soon")
 	case len(names) == 0:
 		rejectInternetPlaintext(d.next).ServeHTTP(w, r)

@@ -47,8 +47,8 @@ func TestHostRouter_RoutesByHostAndScheme(t *testing.T) {
 			hasCert:     func(string) bool { return c.hasCert }, next: respondWith("pages"), notReadyHandler: respondWith("soon"),
 			classifySite: func(host string) siteHostStatus {
 				return map[string]siteHostStatus{
-					"eggs.hens.dedyn.io": hostSiteReady, "off.hens.dedyn.io": hostSiteDeclined, "new.hens.dedyn.io": hostAwaitingCert,
-					"egs.hens.dedyn.io": hostUnassigned, "www.eggs.example": hostUnverified,
+					"eggs.hens.dedyn.io": hostSiteReady, "off.hens.dedyn.io": hostSiteServedElsewhere, "new.hens.dedyn.io": hostAwaitingCert,
+					"egs.hens.dedyn.io": hostUnassignedSubdomain, "www.eggs.example": hostUnverifiedCustomDomain,
 				}[host]
 			},
 		}

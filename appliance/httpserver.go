@@ -44,9 +44,9 @@ const (
 	maxHeaderBytes      = 64 << 10
 	shutdownGracePeriod = 5 * time.Second // how long requests in progress may run after a stop
 
-	// openClaimDuration is how long after startup an unclaimed box can be claimed from its own
+	// codelessClaimDuration is how long after startup an unclaimed box can be claimed from its own
 	// network without the claim code. It applies only if nobody is known to have the code.
-	openClaimDuration = 15 * time.Minute
+	codelessClaimDuration = 15 * time.Minute
 )
 
 // openFrontends opens the local API socket and creates the HTTP frontends. No request is answered
@@ -65,18 +65,18 @@ func (a *Appliance) openFrontends() (err error) {
 		return nil
 	}
 	cfg := web.Config{
-		Organizer: a.shared.organizer, Photos: a.shared.photos, Thumbnails: a.shared.thumbnails, Uploads: a.shared.uploads,
-		Box: a.id, Circle: a.circle, Inviter: a.circle.Inviter(), Sessions: a.accounts, Status: a.statusMonitor, Evictions: a.node,
-		Spaces: a.spaceProvider(), Trash: a.trash(), Albums: new(a.Albums()), LanguagePrefs: a.languagePrefs, ClaimGuard: web.NewClaimPolicy("", a.codelessClaimWindow(), nil).WithAltCode(a.isValidClaimCode),
-		CodeGuard: web.NewClaimPolicy("", 0, nil).WithAltCode(a.isValidClaimCode), FirstBoot: a.firstBoot, HostNames: a.allowedHostNames, Now: a.localTime, MonotonicNow: time.Now, Logger: a.log,
-		NearbyBoxes: func() []ident.BoxID { return lanPeers(a.host.Links(), lan.CurrentInterfaces()) }, Rejoins: a.rejoiner, Maintenance: a.maintenanceConfig(), PublicDomain: a, RequiredImageText: a.requiredReleaseHint, Alerts: a.alerter,
+		Organizer: a.frontendServices.organizer, Photos: a.frontendServices.photos, Thumbnails: a.frontendServices.thumbnails, Uploads: a.frontendServices.uploads,
+		BoxID: a.id, Circle: a.circle, Inviter: a.circle.Inviter(), Sessions: a.accounts, Status: a.statusMonitor, EvictionNode: a.node,
+		Spaces: a.spaceProvider(), TrashPurger: a.trash(), Albums: new(a.Albums()), LanguagePrefs: a.languagePrefs, ClaimGuard: web.NewClaimPolicy("", a.codelessClaimWindow(), nil).WithAltCode(a.isValidClaimCode),
+		SetupCodeGuard: web.NewClaimPolicy("", 0, nil).WithAltCode(a.isValidClaimCode), FirstBoot: a.firstBoot, HostNames: a.allowedHostNames, Now: a.localTime, MonotonicNow: time.Now, Logger: a.log,
+		NearbyBoxes: func() []ident.BoxID { return lanPeers(a.host.Links(), lan.CurrentInterfaces()) }, Rejoins: a.rejoiner, Maintenance: a.maintenanceConfig(), DomainManager: a, RequiredImageText: a.requiredReleaseHint, Alerts: a.alerter,
 		CircleSplits: a.splitManager, Handover: a.handover,
 	}
-	if a.keyless {
+	if a.isKeyless {
 		cfg.ReadOnlyReason = a.DegradedReason
 	} else {
 		cfg.PhotoImport = a.openImporter()
-		cfg.ShareLinks = a.newGuestConfig()
+		cfg.ShareLinks = a.newShareLinkConfig()
 		a.shareLinks = cfg.ShareLinks.Links
 		cfg.CircleMerge = a.mergeCoordinator
 	}
@@ -87,12 +87,12 @@ func (a *Appliance) openFrontends() (err error) {
 		cfg.Wifi = a.wifiControl
 	}
 	if a.cfg.EnableLAN {
-		cfg.FreeDomain = a.public.domain
+		cfg.FreeDomainRegistrar = a.publicAccess.domain
 		cfg.UnclaimedBoxes = (&unclaimedBoxFinder{queryMDNS: localname.Lookup, now: time.Now}).list
 	}
 	a.siteGate = a.newSiteGate()
 	cfg.SiteAccess = a.siteGate
-	cfg.Sites = sitesui.Config{Sites: new(a.Sites()), Hosts: a.SiteHostnames(), Thumbnailer: a.shared.thumbnails}
+	cfg.Sites = sitesui.Config{Sites: new(a.Sites()), Hostnames: a.SiteHostnames(), Thumbnailer: a.frontendServices.thumbnails}
 	a.webServer, err = web.New(cfg)
 	if err != nil {
 		return fmt.Errorf("open the pages: %w", err)
@@ -103,14 +103,14 @@ func (a *Appliance) openFrontends() (err error) {
 // maintenanceConfig returns the maintenance operations for the circle and this box that the web UI
 // offers.
 func (a *Appliance) maintenanceConfig() web.MaintenanceConfig {
-	c := web.MaintenanceConfig{Drills: a.drills, Scrubber: a.node, PublicDHT: a, FactoryReset: a, RecordRestore: a.restoreDetector.MarkRestored}
+	c := web.MaintenanceConfig{Drills: a.drills, Scrubber: a.node, ExternalPeers: a, FactoryReset: a, RecordBackupRestore: a.restoreDetector.MarkRestored}
 	if a.updater != nil {
 		c.Updates = a.updater
 	}
 	if a.dataDisks != nil {
 		c.Disks = a.dataDisks
 	}
-	if b := a.cardWriter(); b != nil {
+	if b := a.sdCardWriter(); b != nil {
 		c.CardWriter = b
 	}
 	return c
@@ -138,7 +138,7 @@ func (a *Appliance) codelessClaimWindow() time.Duration {
 	if a.firstBoot.IsGift() || a.hasDisplay {
 		return 0
 	}
-	return openClaimDuration
+	return codelessClaimDuration
 }
 
 // newClaimCode generates the random code that someone outside the local network needs to claim a
@@ -159,7 +159,7 @@ func (a *Appliance) serveFrontends(ctx context.Context) error {
 	serve(a.socketListener, a.gateLocalAPI(a.localAPIHandler()))
 	if a.httpListener != nil {
 		serve(a.httpListener, a.wifiControl.withCaptivePortal(a.newNetworkHandler(ctx), a.mayHaveKeeper))
-		tlsListener, handler := tls.NewListener(a.public.localListener, a.public.certs.TLSConfig()), a.newNetworkHandler(ctx)
+		tlsListener, handler := tls.NewListener(a.publicAccess.localListener, a.publicAccess.certs.TLSConfig()), a.newNetworkHandler(ctx)
 		group.Go(func() error { return a.serveWithHeaderLimit(ctx, tlsListener, handler, cookie.MaxHeaderBytes) })
 		group.Go(func() error { return a.webServer.Run(ctx) })
 	}
@@ -308,10 +308,10 @@ func (a *Appliance) localAPIHandler() http.Handler { return api.NewHandler(a.api
 
 func (a *Appliance) apiConfig() api.Config {
 	cfg := api.Config{
-		MarkRestored: func(ctx context.Context) error { return a.restoreDetector.MarkRestored(ctx) },
-		SetPublicDHT: a.SetPublicDHTEnabled, Merges: a.mergeCoordinator, Domain: a, Splits: a.splitManager, Handover: a.handover,
+		MarkRestoredFromBackup: func(ctx context.Context) error { return a.restoreDetector.MarkRestored(ctx) },
+		SetPublicDHT:           a.SetPublicDHTEnabled, CircleMergeCoordinator: a.mergeCoordinator, Domain: a, CircleSplitManager: a.splitManager, Handover: a.handover,
 		BoxInfo: a.BoxInfo, Circle: a.circle, Rejoin: a.rejoiner, Status: a.statusMonitor, Spaces: a.spaceProvider(), Maintenance: a.node, Drills: a.drills, Logger: a.log,
-		Sites: a.Sites(), SDCardWriter: a.cardWriter(), VersionHint: a.requiredReleaseHint, LanguagePrefs: a.languagePrefs,
+		Sites: a.Sites(), SDCardWriter: a.sdCardWriter(), VersionHint: a.requiredReleaseHint, LanguagePrefs: a.languagePrefs,
 	}
 	if a.updater != nil {
 		cfg.Updates = a.updater
@@ -324,9 +324,9 @@ func (a *Appliance) apiConfig() api.Config {
 
 // BoxInfo returns the identity, addresses and setup state of this box.
 func (a *Appliance) BoxInfo() api.BoxInfo {
-	b := api.BoxInfo{ID: a.id, WebAddress: a.Addr(), MaxLevel: layout.FormatLevel, DegradedReason: a.DegradedReason()}
+	b := api.BoxInfo{ID: a.id, WebAddress: a.Addr(), MaxFormatLevel: layout.FormatLevel, DegradedReason: a.DegradedReason()}
 	if a.host != nil {
-		b.Port, b.Addresses = a.host.Port(), a.host.Addrs()
+		b.PeerPort, b.Addresses = a.host.Port(), a.host.Addrs()
 	}
 	if !b.DegradedReason.IsZero() {
 		return b
@@ -335,17 +335,17 @@ func (a *Appliance) BoxInfo() api.BoxInfo {
 	if a.firstBoot.IsGift() {
 		b.ClaimCode = "" // a gift does not accept this code
 	}
-	b.CircleLevel, _, _ = a.circle.FormatLevels() // zero if unknown
+	b.CircleFormatLevel, _, _ = a.circle.FormatLevels() // zero if unknown
 	r := a.circle.Roster()
 	if r == nil {
 		return b
 	}
 	me, _ := r.Box(b.ID)
 	h, _ := r.House(me.House)
-	b.IsGift, b.HasLeftCircle = me.Gift, a.circle.HasRetired()
+	b.IsGift, b.HasLeftCircle = me.IsUnclaimedGift, a.circle.HasRetired()
 	if !b.IsGift && !b.HasLeftCircle && b.FirstBoot.Phase != firstboot.StageAwaitingNewPassword {
 		b.ClaimCode = ""
 	}
-	b.Claimed, b.Circle, b.Name, b.House = r.IsActive(b.ID) || me.Status.IsLockedOut(), r.Name(), me.Name, h.Name
+	b.IsClaimed, b.Circle, b.Name, b.House = r.IsActive(b.ID) || me.Status.IsLockedOut(), r.Name(), me.Name, h.Name
 	return b
 }

@@ -53,7 +53,7 @@ func (a *Appliance) initNewBoxKey() (err error) {
 // loadExistingKey selects the key that matches the circle data on the disk, and repairs the key
 // files. If the key is lost, the box enters keyless mode.
 func (a *Appliance) loadExistingKey() (err error) {
-	a.key, err = a.keyFiles.Recover(recovery.ReplicaOwners(a.cfg.Dir), a.knownBoxes(), addrbook.ReadBoxIDs(a.cfg.Dir))
+	a.key, err = a.keyFiles.Recover(recovery.StateFileOwnerBoxes(a.cfg.Dir), a.knownBoxes(), addrbook.ReadBoxIDs(a.cfg.Dir))
 	if errors.Is(err, keyfile.ErrKeyLost) {
 		return a.enterKeylessMode(err)
 	}
@@ -61,7 +61,7 @@ func (a *Appliance) loadExistingKey() (err error) {
 		return err
 	}
 	a.id = a.key.BoxID()
-	if a.keyRepaired = !a.keyFiles.IsPrimaryIntact(a.key); a.keyRepaired {
+	if a.wasKeyRepaired = !a.keyFiles.IsPrimaryIntact(a.key); a.wasKeyRepaired {
 		a.log.Warn("box key was damaged, and is found again")
 	}
 	if err := a.keyFiles.Store(a.key); err != nil {
@@ -74,9 +74,9 @@ func (a *Appliance) loadExistingKey() (err error) {
 // ID. The box generates a temporary key to sign the sessions of this run. That key is never stored,
 // and no other box sees it.
 func (a *Appliance) enterKeylessMode(lostErr error) (err error) {
-	for owner := range recovery.ReplicaOwners(a.cfg.Dir) {
+	for owner := range recovery.StateFileOwnerBoxes(a.cfg.Dir) {
 		a.log.Error("box only shows its files", "err", lostErr)
-		a.id, a.keyless = owner, true
+		a.id, a.isKeyless = owner, true
 		a.key, err = ident.NewKey(nil)
 		return err
 	}
@@ -103,8 +103,8 @@ func (a *Appliance) knownBoxes() (boxes []ident.BoxID) {
 // retries until the event is recorded or ctx is done.
 func (a *Appliance) reportKeyRepair(ctx context.Context) error {
 	key := fmt.Sprintf("%s %d", a.id, time.Now().UnixMilli())
-	for a.keyRepaired {
-		if info := a.BoxInfo(); info.Claimed && a.statusMonitor.LogEvent(ctx, status.KeyRepairEvent(key, info.Name, info.House)) == nil {
+	for a.wasKeyRepaired {
+		if info := a.BoxInfo(); info.IsClaimed && a.statusMonitor.LogEvent(ctx, status.KeyRepairEvent(key, info.Name, info.House)) == nil {
 			break
 		}
 		select {

@@ -20,11 +20,11 @@ import (
 // signs the record. A corrupt record is therefore ignored, and a record from before a reset is
 // recognized as such.
 type identityRecord struct {
-	Box        ident.BoxID   `cbor:"1,keyasint"`
-	Name       string        `cbor:"2,keyasint,omitempty"` // as shown on the screen
-	MDNSLabels []string      `cbor:"3,keyasint,omitempty"` // mDNS labels on the local network
-	Lang       string        `cbor:"4,keyasint,omitempty"` // language of the screen
-	Members    []ident.BoxID `cbor:"5,keyasint,omitempty"`
+	Box            ident.BoxID   `cbor:"1,keyasint"`
+	Name           string        `cbor:"2,keyasint,omitempty"` // as shown on the screen
+	MDNSLabels     []string      `cbor:"3,keyasint,omitempty"` // mDNS labels on the local network
+	ScreenLanguage string        `cbor:"4,keyasint,omitempty"` // language of the screen
+	CircleMembers  []ident.BoxID `cbor:"5,keyasint,omitempty"`
 }
 
 const (
@@ -36,7 +36,7 @@ const (
 // readIdentityRecord returns the identity record in a state directory, or the zero value if there
 // is no valid record.
 func readIdentityRecord(dir string) (p identityRecord) {
-	b, err := atomicfile.Read(filepath.Join(dir, statedir.NameplateFile), maxIdentityRecordSize)
+	b, err := atomicfile.Read(filepath.Join(dir, statedir.SignedBoxInfoFile), maxIdentityRecordSize)
 	sigStart := len(b) - ed25519.SignatureSize
 	if err != nil || sigStart < 0 || wire.Unmarshal(b[:sigStart], &p) != nil || !ident.Verify(p.Box.PublicKey(), identitySignaturePurpose, b[:sigStart], b[sigStart:]) {
 		return identityRecord{}
@@ -45,7 +45,7 @@ func readIdentityRecord(dir string) (p identityRecord) {
 }
 
 func (p identityRecord) members() (list []p2p.Member) {
-	for _, box := range p.Members {
+	for _, box := range p.CircleMembers {
 		list = append(list, p2p.Member{Box: box})
 	}
 	return list
@@ -74,10 +74,10 @@ func (a *Appliance) buildIdentityRecord(ctx context.Context, r *roster.State) id
 	house, _ := r.House(me.House)
 	p := identityRecord{Box: a.id, Name: boxDisplayName(house.Name, me.Name), MDNSLabels: localname.LabelsFor(r).BoxLabels(a.id)}
 	if a.cfg.Panel.Screen != nil {
-		p.Lang = a.screenTranslator(ctx).Lang()
+		p.ScreenLanguage = a.screenTranslator(ctx).Lang()
 	}
 	for _, b := range r.Members() {
-		p.Members = append(p.Members, b.ID)
+		p.CircleMembers = append(p.CircleMembers, b.ID)
 	}
 	return p
 }
@@ -88,7 +88,7 @@ func (a *Appliance) writeIdentityRecord(p identityRecord) error {
 	if bytes.Equal(b, wire.MustMarshal(a.identity.Load())) {
 		return nil
 	}
-	if err := atomicfile.Replace(filepath.Join(a.cfg.Dir, statedir.NameplateFile), append(b, a.key.Sign(identitySignaturePurpose, b)...)); err != nil {
+	if err := atomicfile.Replace(filepath.Join(a.cfg.Dir, statedir.SignedBoxInfoFile), append(b, a.key.Sign(identitySignaturePurpose, b)...)); err != nil {
 		return err
 	}
 	a.identity.Store(&p)

@@ -22,7 +22,7 @@ func (a *Appliance) allowedHostNames() (names []string) {
 	if host, err := os.Hostname(); err == nil {
 		names = append(names, host, host+".local")
 	}
-	names = append(names, a.public.domain.HostNames()...)
+	names = append(names, a.publicAccess.domain.HostNames()...)
 	return append(names, labels[min(1, len(labels)):]...)
 }
 
@@ -43,11 +43,11 @@ func (a *Appliance) runMDNSResponder(ctx context.Context) error {
 	if !a.cfg.EnableLAN || a.httpListener == nil {
 		return nil
 	}
-	names := localname.NewResponder(a.log, localname.DefaultLabel)
+	names := localname.NewResponder(a.log, localname.AnyBoxLabel)
 	go func() { // ends when ctx is done
 		for {
-			changed := a.circleChanged()
-			names.SetNames(a.advertisedLabels()...)
+			changed := a.circleStateChanged()
+			names.SetNames(a.advertisedMDNSLabels()...)
 			select {
 			case <-ctx.Done():
 				return
@@ -58,21 +58,21 @@ func (a *Appliance) runMDNSResponder(ctx context.Context) error {
 	return names.Run(ctx)
 }
 
-// advertisedLabels returns the labels for which this box answers mDNS queries.
-func (a *Appliance) advertisedLabels() []string {
+// advertisedMDNSLabels returns the labels for which this box answers mDNS queries.
+func (a *Appliance) advertisedMDNSLabels() []string {
 	if !a.mayHaveKeeper() {
-		return []string{localname.DefaultLabel, localname.UnclaimedLabel}
+		return []string{localname.AnyBoxLabel, localname.UnclaimedBoxLabel}
 	}
 	labels := a.ownMDNSLabels()
 	if len(labels) == 0 {
 		labels = a.identity.Load().MDNSLabels
 	}
-	return append(slices.Clone(labels), localname.DefaultLabel)
+	return append(slices.Clone(labels), localname.AnyBoxLabel)
 }
 
 const (
-	discoveryTimeout  = 700 * time.Millisecond // how long to collect answers from unclaimed boxes
-	discoveryCacheTTL = 10 * time.Second       // how long the answers are cached
+	mdnsDiscoveryTimeout  = 700 * time.Millisecond // how long to collect mDNS answers from unclaimed boxes
+	mdnsDiscoveryCacheTTL = 10 * time.Second       // how long the mDNS answers are cached
 )
 
 // unclaimedBoxFinder finds the unclaimed boxes on the local network by querying the mDNS name that
@@ -90,10 +90,10 @@ type unclaimedBoxFinder struct {
 func (f *unclaimedBoxFinder) list(ctx context.Context) []netip.Addr {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if now := f.now(); f.lastQueryTime.IsZero() || now.Sub(f.lastQueryTime).Abs() >= discoveryCacheTTL {
-		ctx, cancel := context.WithTimeout(ctx, discoveryTimeout)
+	if now := f.now(); f.lastQueryTime.IsZero() || now.Sub(f.lastQueryTime).Abs() >= mdnsDiscoveryCacheTTL {
+		ctx, cancel := context.WithTimeout(ctx, mdnsDiscoveryTimeout)
 		defer cancel()
-		f.cachedAddrs, _ = f.queryMDNS(ctx, localname.UnclaimedLabel) // if the query fails, no boxes are listed
+		f.cachedAddrs, _ = f.queryMDNS(ctx, localname.UnclaimedBoxLabel) // if the query fails, no boxes are listed
 		f.lastQueryTime = now
 	}
 	return f.cachedAddrs

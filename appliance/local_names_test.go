@@ -17,7 +17,7 @@ func TestUnclaimedBoxFinder_CachesAnswers(t *testing.T) {
 		addrs := []netip.Addr{netip.MustParseAddr("192.168.1.41")}
 		queries := 0
 		f := &unclaimedBoxFinder{now: time.Now, queryMDNS: func(ctx context.Context, label string) ([]netip.Addr, error) {
-			if queries++; label != localname.UnclaimedLabel {
+			if queries++; label != localname.UnclaimedBoxLabel {
 				t.Errorf("asks for %q", label)
 			}
 			<-ctx.Done()
@@ -31,7 +31,7 @@ func TestUnclaimedBoxFinder_CachesAnswers(t *testing.T) {
 		if queries != 1 {
 			t.Errorf("asked %d times", queries)
 		}
-		time.Sleep(discoveryCacheTTL)
+		time.Sleep(mdnsDiscoveryCacheTTL)
 		addrs = nil
 		if got := f.list(t.Context()); len(got) != 0 || queries != 2 {
 			t.Errorf("later: %v, asked %d times", got, queries)

@@ -12,10 +12,10 @@ import (
 
 func (a *Appliance) openMergeCoordinator() error {
 	a.mergeCoordinator = circlemerge.New(circlemerge.Config{
-		Key: a.key, Node: a.node, Host: a.host, Circle: a.circle, Rejoin: a.rejoiner, Vault: a.public.vault, Logger: a.log,
+		Key: a.key, Node: a.node, Host: a.host, Circle: a.circle, Rejoin: a.rejoiner, Vault: a.publicAccess.vault, Logger: a.log,
 		HasRentedRelay: func() bool { return len(a.cfg.RentedRelays)+len(a.RentedRelays()) > 0 },
 		PublicName: func() string {
-			names := a.public.domain.HostNames()
+			names := a.publicAccess.domain.HostNames()
 			return append(names, "")[0]
 		},
 	})
@@ -37,7 +37,7 @@ func (a *Appliance) ownMDNSLabels() []string {
 	var formerLabels []string
 	_ = a.node.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no former names
 		for _, m := range v.CompletedMerges() {
-			if i := slices.IndexFunc(m.OldBoxNames, func(f circlestate.PlannedBox) bool { return f.Box == a.id }); i >= 0 {
+			if i := slices.IndexFunc(m.OldBoxNames, func(f circlestate.JoiningBoxPlan) bool { return f.Box == a.id }); i >= 0 {
 				formerLabels = append(formerLabels, localname.DNSLabel(m.OldBoxNames[i].House), localname.DNSLabel(m.OldBoxNames[i].Name))
 			}
 		}
@@ -59,7 +59,7 @@ func spaceByNameForUser(who ident.AccountID, name string) spaceLookup {
 		sp, ok := v.SpaceByName(name)
 		if sp.PermissionOf(who) == circlestate.PermissionNone && v.HadLoginName(who, name) {
 			acc, _ := v.Account(who)
-			return v.Space(acc.Space)
+			return v.Space(acc.PersonalSpace)
 		}
 		return sp, ok
 	}

@@ -31,26 +31,26 @@ type sharedServices struct {
 }
 
 func (a *Appliance) openSharedServices() {
-	a.shared = sharedServices{uploads: upload.NewManager(nil), thumbnails: thumbnail.New(thumbnail.Config{}), organizer: organizer.New()}
-	a.shared.organizer.TempDir = a.cfg.Dir
-	a.shared.organizer.OnConflict = func(ctx context.Context, who ident.AccountID, title string) {
+	a.frontendServices = sharedServices{uploads: upload.NewManager(nil), thumbnails: thumbnail.New(thumbnail.Config{}), organizer: organizer.New()}
+	a.frontendServices.organizer.TempDir = a.cfg.Dir
+	a.frontendServices.organizer.OnConflict = func(ctx context.Context, who ident.AccountID, title string) {
 		if a.node.Partitioned() { // the conflict copy itself informs the user
 			return
 		}
-		event := circlestate.FileEvent{Kind: circlestate.EditConflict, Owner: who, Names: []string{strings.ReplaceAll(title, "/", "-")}}
+		event := circlestate.FileEvent{Kind: circlestate.EditConflict, Owner: who, FileNames: []string{strings.ReplaceAll(title, "/", "-")}}
 		if _, err := a.node.ProposeCommand(ctx, circlestate.Command{LogEvent: event.ToEvent()}); err != nil {
 			a.log.Warn("conflict copy not in the event log", "err", err)
 		}
 	}
-	a.shared.photos = a.newPhotoLibrary()
+	a.frontendServices.photos = a.newPhotoLibrary()
 }
 
 // newNextcloudHandler returns the frontend that speaks the Nextcloud protocols, for the apps that
 // users already have.
 func (a *Appliance) newNextcloudHandler() *nextcloud.Frontend {
 	return nextcloud.New(nextcloud.Config{
-		Authenticator: nextcloudAuthenticator{a}, AppPasswords: a.circle, Notices: a.userNotifications, Purge: a.purgeFromTrash,
-		Uploads: a.shared.uploads, Thumbnails: a.shared.thumbnails, Organizer: a.shared.organizer, LanguagePrefs: a.languagePrefs, Now: a.localTime, Logger: a.log,
+		Authenticator: nextcloudAuthenticator{a}, AppPasswords: a.circle, Notifications: a.userNotifications, PurgeTrash: a.purgeFromTrash,
+		Uploads: a.frontendServices.uploads, Thumbnails: a.frontendServices.thumbnails, Organizer: a.frontendServices.organizer, LanguagePrefs: a.languagePrefs, Now: a.localTime, Logger: a.log,
 	})
 }
 
@@ -81,11 +81,11 @@ func (u nextcloudAuthenticator) Authenticate(ctx context.Context, name, password
 	}); err != nil {
 		return nextcloud.User{}, err
 	}
-	files, err := u.a.spaceProvider().Space(ctx, id, acc.Name)
+	files, err := u.a.spaceProvider().Space(ctx, id, acc.LoginName)
 	return nextcloud.User{
-		ID: id, Login: acc.Name, FormerLogin: formerLogin, FullName: page.FullName(acc), Space: acc.Space, Files: files, ReadState: readTokenAdapter{u.a.node.Space(acc.Space)},
-		Albums:      nextcloudAlbums{u.a, id},
-		LossHistory: func() string { return u.historyFingerprint(ctx, id) },
+		ID: id, Login: acc.LoginName, FormerLogin: formerLogin, FullName: page.FullName(acc), Space: acc.PersonalSpace, Files: files, ReadState: readTokenAdapter{u.a.node.Space(acc.PersonalSpace)},
+		Albums:              nextcloudAlbums{u.a, id},
+		DataLossFingerprint: func() string { return u.historyFingerprint(ctx, id) },
 	}, err
 }
 

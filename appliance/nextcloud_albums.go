@@ -23,7 +23,7 @@ var _ mounts.AlbumSource = nextcloudAlbums{}
 // albums' spaces.
 func (p nextcloudAlbums) Mounts() (list []mounts.Mount, _ error) {
 	albums := p.a.Albums()
-	all, err := albums.ListForUser(p.user)
+	all, err := albums.GetOrLoad(p.user)
 	if err != nil {
 		return nil, err
 	}
@@ -35,8 +35,8 @@ func (p nextcloudAlbums) Mounts() (list []mounts.Mount, _ error) {
 			}
 			owner, _ := v.Account(a.Owner)
 			list = append(list, mounts.Mount{
-				Space: a.ID, Files: albums.RestrictedFS(sp, p.user, a.UserRight), ReadState: readTokenAdapter{p.a.node.Space(a.ID)},
-				Owner: owner.Name, OwnerName: page.FullName(owner), Title: a.FolderName,
+				Space: a.ID, Files: albums.RestrictedFS(sp, p.user, a.UserPermission), ReadState: readTokenAdapter{p.a.node.Space(a.ID)},
+				OwnerLogin: owner.LoginName, OwnerName: page.FullName(owner), Title: a.FolderName,
 			})
 		}
 		return nil

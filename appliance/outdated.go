@@ -14,9 +14,9 @@ import (
 	"redhen/appliance/system/update"
 )
 
-// checkLevelAtStartup fails if the release is too old for the circle and the box cannot be updated.
+// checkFormatLevelAtStartup fails if the release is too old for the circle and the box cannot be updated.
 // If the box can be updated, it starts in a mode in which it only waits for an update.
-func (a *Appliance) checkLevelAtStartup() error {
+func (a *Appliance) checkFormatLevelAtStartup() error {
 	err := a.checkFormatLevel()
 	if err != nil && a.updater != nil {
 		a.log.Warn("box waits for an update", "err", err)
@@ -30,14 +30,14 @@ func (a *Appliance) checkLevelAtStartup() error {
 // updated.
 func (a *Appliance) needsUpdateToParticipate() bool {
 	o := a.rejoiner.Removal()
-	return a.releaseTooOld || o != nil && o.TooOld
+	return a.releaseTooOld || o != nil && o.IsReleaseTooOld
 }
 
 // runUpdateOnly runs only the services that are needed to receive a release from a peer or from the
 // keeper. The node does not run, because it would misread the stored data.
 func (a *Appliance) runUpdateOnly(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error { return wrapServiceError("members", a.circle.FollowMembers(ctx)) })
+	group.Go(func() error { return wrapServiceError("members", a.circle.SyncHostMembers(ctx)) })
 	group.Go(func() error { return wrapServiceError("wifi", a.runWifi(ctx)) })
 	group.Go(func() error { return wrapServiceError("panel", a.runPanel(ctx)) })
 	group.Go(func() error { return wrapServiceError("names", a.runMDNSResponder(ctx)) })
@@ -57,7 +57,7 @@ func (a *Appliance) runUpdateOnly(ctx context.Context) error {
 
 // updateOnlyHandler returns the web pages of a box that is waiting for an update.
 func (a *Appliance) updateOnlyHandler() http.Handler {
-	mux, checkKeeper := http.NewServeMux(), a.keeperAuthCheck(scopeWrite)
+	mux, checkKeeper := http.NewServeMux(), a.keeperAuthCheck(keeperWriteAccess)
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok\n") })
 	mux.Handle("PUT /update", a.updater.UploadHandler(checkKeeper))
 	mux.Handle("GET /update", guardKeeperRoute(checkKeeper, http.HandlerFunc(a.handleUpdateForm)))
@@ -72,13 +72,13 @@ func (a *Appliance) updateOnlyHandler() http.Handler {
 
 func (a *Appliance) handleUpdateForm(w http.ResponseWriter, r *http.Request) {
 	tr := i18n.ForRequest(r)
-	file := a.updater.Running().Board.ReleaseFileName(".update")
+	file := a.updater.RunningRelease().Board.ReleaseFileName(".update")
 	writeMinimalPage(w, tr, http.StatusOK, tr.Translate("update.title"), tr.Translate("update.file", "file", file), updateFormHTML(tr))
 }
 
 func (a *Appliance) handleUpdateUpload(w http.ResponseWriter, r *http.Request) {
 	tr := i18n.ForRequest(r)
-	r.Body = http.MaxBytesReader(w, r.Body, update.MaxFileSize)
+	r.Body = http.MaxBytesReader(w, r.Body, update.MaxUpdateFileSize)
 	installed, err := a.updater.Install(r.Context(), firstFormPart(r))
 	if err != nil {
 		a.log.Warn("update refused", "err", err)

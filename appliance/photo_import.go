@@ -30,7 +30,7 @@ func (a *Appliance) openImporter() importui.Config {
 		open = func(id string) (jobs.Disk, error) { return removableDisks.Open(id) }
 	}
 	a.importJobs = jobs.Open(jobs.Config{
-		StateFile: filepath.Join(a.cfg.Dir, statedir.ImportJobsFile), OpenSpace: a.spaceProvider().Space, OpenDisk: open, Now: a.localTime, Logger: a.log,
+		StateFile: filepath.Join(a.cfg.Dir, statedir.PhotoImportJobsFile), OpenSpace: a.spaceProvider().Space, OpenDisk: open, Now: a.localTime, Logger: a.log,
 	})
 	pages.Jobs = a.importJobs
 	return pages
@@ -41,5 +41,5 @@ func (a *Appliance) openImporter() importui.Config {
 // that searches every new USB stick for settings does not count as use.
 func (a *Appliance) isExcludedFromImport(d disk.Disk) bool {
 	mountPoint, used := flash.FindDiskUse(a.cfg.MachineFS, d)
-	return used && mountPoint != usbwatch.MountDir || slices.ContainsFunc(d.Parts, func(p disk.Partition) bool { return p.Label == layout.DataPartitionLabel })
+	return used && mountPoint != usbwatch.MountDir || slices.ContainsFunc(d.Partitions, func(p disk.Partition) bool { return p.Label == layout.DataPartitionLabel })
 }

@@ -19,16 +19,16 @@ const minFreeSpaceForThumbnails = 128 << 20
 // newPhotoLibrary returns the photo library of the box. On a keyless box the library neither stores
 // thumbnails nor shares them with peers.
 func (a *Appliance) newPhotoLibrary() *photos.Library {
-	cfg := photos.Config{Generator: a.shared.thumbnails, Now: a.localTime, Logger: a.log}
-	if !a.keyless {
+	cfg := photos.Config{Generator: a.frontendServices.thumbnails, Now: a.localTime, Logger: a.log}
+	if !a.isKeyless {
 		cfg.Dir, cfg.HasFreeSpace = filepath.Join(a.cfg.Dir, statedir.ThumbnailsDir), func() bool { return a.chunks.AvailableBytes() > minFreeSpaceForThumbnails }
-		cfg.Circle, cfg.Box, cfg.Net = spaceLocator{a.node, a.id}, a.id, a.peers
+		cfg.SpaceLocator, cfg.Box, cfg.Net = spaceLocator{a.node, a.id}, a.id, a.peerTransport
 	}
 	return photos.New(cfg)
 }
 
 // Photos returns the photo library of all spaces, which the web UI uses.
-func (a *Appliance) Photos() *photos.Library { return a.shared.photos }
+func (a *Appliance) Photos() *photos.Library { return a.frontendServices.photos }
 
 // spaceLocator tells the photo library which boxes hold which spaces.
 type spaceLocator struct {
@@ -74,5 +74,5 @@ func replicaHolders(v circlestate.View, id ident.ShardID) (boxes []ident.BoxID) 
 
 // ReadOnlyView returns a read-only view of a space.
 func (p spaceLocator) ReadOnlyView(id ident.ShardID) *space.FS {
-	return space.New(space.Config{Store: nodeStore{Space: p.Space(id), node: p.Node}, ReadOnly: true})
+	return space.New(space.Config{Store: raftSpaceStore{Space: p.Space(id), node: p.Node}, ReadOnly: true})
 }

@@ -35,15 +35,15 @@ import (
 
 // publicAccess holds the components that make this box reachable under the circle's public name.
 type publicAccess struct {
-	vault         *vault.Vault
-	domain        *domain.Manager
-	certs         *certs.Manager
-	localListener *ingress.Listener // accepts the visitor connections that this box serves
-	proxy         *ingress.Proxy    // routes visitors to a box; nil if this box has no public listener
-	httpsListener net.Listener      // the listener of proxy
-	siteHosts     *hostnames.Manager
-	shaper        *shaper.Shaper     // limits the bandwidth for visitors of share links and sites
-	floodLimiter  floodReportLimiter // limits flood reports from relays
+	vault           *vault.Vault
+	domain          *domain.Manager
+	certs           *certs.Manager
+	localListener   *ingress.Listener // accepts the visitor connections that this box serves
+	proxy           *ingress.Proxy    // routes visitors to a box; nil if this box has no public listener
+	httpsListener   net.Listener      // the listener of proxy
+	siteHosts       *hostnames.Manager
+	bandwidthShaper *shaper.Shaper               // limits the bandwidth for visitors of share links and sites
+	floodLimiter    connectionFloodReportLimiter // limits how often relays may report connection floods
 }
 
 // ErrPublicListener means that the HTTPS listener for visitors could not be opened.
@@ -51,8 +51,8 @@ var ErrPublicListener = errors.New("open the public door")
 
 // openPublicAccess opens the public HTTPS listener and the components behind it.
 func (a *Appliance) openPublicAccess() (err error) {
-	p := &a.public
-	if p.vault, err = vault.New(vault.Config{Key: a.key, Node: a.node, Logger: a.log}); err != nil {
+	p := &a.publicAccess
+	if p.vault, err = vault.New(vault.Config{Key: a.key, RaftNode: a.node, Logger: a.log}); err != nil {
 		return err
 	}
 	if p.certs, err = certs.New(certs.Config{Vault: p.vault, RenewCheckInterval: a.cfg.CertCheckInterval, Logger: a.log}); err != nil {
@@ -60,21 +60,21 @@ func (a *Appliance) openPublicAccess() (err error) {
 	}
 	p.domain, err = domain.New(domain.Config{
 		Self: a.key.BoxID(), Vault: p.vault, Roster: a.circle.LatestRoster, IsLeader: a.isCircleLeader, PeerLinks: a.host.Links,
-		BoxAddrs: a.host.AddrsOf, OpenStream: a.host.Open, Probe: ingress.Probe, Relays: a.host.ActiveRentedRelays, Logger: a.log,
-		SignupFile: filepath.Join(a.cfg.Dir, statedir.RequestedDomainFile), SitesEnabled: a.supportsSites, IsSiteName: func(name string) bool { return p.siteHosts.WasNameUsed(name) }, IsTrafficExhausted: a.isTrafficExhausted,
+		BoxAddrs: a.host.AddrsOf, OpenStream: a.host.Open, ProbeListener: ingress.Probe, Relays: a.host.ActiveRentedRelays, Logger: a.log,
+		SignupFile: filepath.Join(a.cfg.Dir, statedir.RequestedDomainFile), SitesEnabled: a.supportsSites, IsSiteName: func(name string) bool { return p.siteHosts.WasNameUsed(name) }, IsVisitorTrafficUsedUp: a.isTrafficExhausted,
 	})
 	if err != nil {
 		return err
 	}
 	p.siteHosts = a.newSiteHostnames()
-	p.shaper = shaper.New(shaper.Config{
-		UploadLimit: func() int64 { return a.uploadLimit(time.Time{}) }, RoundTrips: a.remoteHouseRTTs, RequestRoundTrips: a.host.ForceHeartbeats, UsageFile: filepath.Join(a.cfg.Dir, statedir.VisitorTrafficFile), Logger: a.log,
+	p.bandwidthShaper = shaper.New(shaper.Config{
+		UploadLimit: func() int64 { return a.uploadBandwidthLimit(time.Time{}) }, RoundTripTimes: a.remoteHouseRTTs, RequestFreshRoundTripTimes: a.host.ForceHeartbeats, UsageFile: filepath.Join(a.cfg.Dir, statedir.VisitorTrafficFile), Logger: a.log,
 	})
 	p.localListener = ingress.NewListener(a.servesPublicName)
-	p.localListener.IsLocalOnly, p.localListener.OnSent = a.declinesSite, p.shaper.RecordSent
+	p.localListener.AcceptsOnlyFromLocalProxy, p.localListener.OnBytesSent = a.declinesSite, p.bandwidthShaper.RecordSentBytes
 	a.host.SetVisitorHostnames(a.relayedHostNames)
 	a.host.Handle(ingress.ForwardProtocol, p2p.AllowRentedRelays, p.localListener.HandleStream)
-	a.host.Handle(ingress.FloodProtocol, p2p.AllowRentedRelays, a.handleRelayFloodReport)
+	a.host.Handle(ingress.ConnectionFloodProtocol, p2p.AllowRentedRelays, a.handleRelayFloodReport)
 	a.host.Handle(domain.ProbeProtocol, p2p.AllowMembers, p.domain.HandleProbeRequest)
 	if a.cfg.HTTPSAddr == "" {
 		return nil
@@ -88,7 +88,7 @@ func (a *Appliance) openPublicAccess() (err error) {
 		return fmt.Errorf("%w: %w", ErrPublicListener, err)
 	}
 	p.proxy, err = ingress.NewProxy(ingress.Config{
-		Key: a.key, Route: a.routePublicName, OpenStream: a.host.Open, LocalListener: p.localListener, Throttle: a.meterForwardedBytes, OnFlood: a.reportLocalFlood, Logger: a.log,
+		BoxKey: a.key, Route: a.routePublicName, OpenStream: a.host.Open, LocalListener: p.localListener, Throttle: a.meterForwardedBytes, OnConnectionFlood: a.logLocalConnectionFlood, Logger: a.log,
 	})
 	return err
 }
@@ -103,10 +103,10 @@ func (a *Appliance) isCircleLeader(ctx context.Context) (isLeader, hasLeader boo
 // servesPublicName reports whether this box currently serves a public name. The acme flag marks a
 // connection for an ACME challenge.
 func (a *Appliance) servesPublicName(name string, acme bool) bool {
-	if _, known := a.public.domain.BoxesForHost(name); !known {
+	if _, known := a.publicAccess.domain.BoxesForHost(name); !known {
 		return a.servesSiteName(name, acme)
 	}
-	return acme || isServingVisitors(a.cfg.Dir) && a.public.certs.HasValidCert(name)
+	return acme || isServingVisitors(a.cfg.Dir) && a.publicAccess.certs.HasValidCert(name)
 }
 
 // relayedHostNames returns the host names for which relays may forward visitors to this box.
@@ -114,7 +114,7 @@ func (a *Appliance) relayedHostNames() []string {
 	if !isServingVisitors(a.cfg.Dir) {
 		return nil
 	}
-	names := append(a.public.domain.HostNames(), a.public.siteHosts.ServedHosts()...)
+	names := append(a.publicAccess.domain.HostNames(), a.publicAccess.siteHosts.ServedHosts()...)
 	return names[:min(len(names), relayauth.MaxHostnames)]
 }
 
@@ -122,13 +122,13 @@ func (a *Appliance) relayedHostNames() []string {
 // the house that the name refers to, then this box, then the others, nearest first.
 func (a *Appliance) routePublicName(name string) ingress.Route {
 	reachable := a.boxesByProximity()
-	first, known := a.public.domain.BoxesForHost(name)
+	first, known := a.publicAccess.domain.BoxesForHost(name)
 	if !known {
 		return a.routeSiteName(name, reachable)
 	}
 	house := slices.DeleteFunc(slices.Clone(first), func(b ident.BoxID) bool { return !slices.Contains(reachable, b) })
 	others := slices.DeleteFunc(reachable, func(b ident.BoxID) bool { return slices.Contains(house, b) })
-	return ingress.Route{IsKnownHost: true, Boxes: append(house, others...), NumPreferred: len(house)}
+	return ingress.Route{IsKnownHost: true, Boxes: append(house, others...), NumPreferredBoxes: len(house)}
 }
 
 // boxesByProximity returns this box followed by the reachable boxes, nearest first.
@@ -148,14 +148,14 @@ func (a *Appliance) boxesByProximity() []ident.BoxID {
 
 // runPublicAccess maintains the public name and serves visitors until ctx is done.
 func (a *Appliance) runPublicAccess(ctx context.Context) error {
-	p := &a.public
+	p := &a.publicAccess
 	defer p.certs.Close()
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return p.vault.Run(ctx) })
 	group.Go(func() error { return p.domain.Run(ctx) })
 	group.Go(func() error { return p.certs.Run(ctx) })
 	group.Go(func() error { return p.siteHosts.Run(ctx) })
-	group.Go(func() error { return p.shaper.Run(ctx) })
+	group.Go(func() error { return p.bandwidthShaper.Run(ctx) })
 	group.Go(func() error { return a.maintainPublicName(ctx) })
 	if p.proxy != nil {
 		group.Go(func() error { return p.proxy.Serve(ctx, p.httpsListener) })
@@ -188,31 +188,31 @@ func (a *Appliance) maintainPublicName(ctx context.Context) error {
 }
 
 func (a *Appliance) requestCertificates(ctx context.Context) error {
-	s, ok, err := a.public.domain.Settings()
+	s, ok, err := a.publicAccess.domain.Settings()
 	if err == nil {
 		a.hasPublicName.Store(ok)
 	}
 	switch {
-	case errors.Is(err, vault.ErrLocked):
+	case errors.Is(err, vault.ErrSecretNotReceived):
 		return nil // the key to the vault will come from another box
 	case err != nil:
 		return err
 	case !ok:
-		return a.public.certs.SetOrder(ctx, certs.Order{})
+		return a.publicAccess.certs.SetOrder(ctx, certs.Order{})
 	}
 	settingsJSON, err := json.Marshal(s)
 	if err != nil {
 		return err
 	}
-	return a.public.certs.SetOrder(ctx, certs.Order{
+	return a.publicAccess.certs.SetOrder(ctx, certs.Order{
 		Domain: s.Domain, DNSProvider: domain.NewProvider(s).ChallengeProvider(), DirectoryURL: s.ACMEDirectoryURL, RootCAs: s.RootCAs,
-		Email: s.Email, Resolvers: s.Resolvers, Fingerprint: string(settingsJSON),
+		Email: s.Email, Resolvers: s.Resolvers, SettingsFingerprint: string(settingsJSON),
 	})
 }
 
-// lastRotationKey names the vault entry that stores the roster revision of the last theft after
+// lastSecretRotationVaultKey names the vault entry that stores the roster revision of the last theft after
 // which the secrets were rotated.
-const lastRotationKey = "domain/rotated"
+const lastSecretRotationVaultKey = "domain/rotated"
 
 // rotateSecretsAfterTheft rotates the circle's secret and the keys of its certificates once after a
 // box was stolen or has split from the circle. Only the leader does this. Only a user can change
@@ -229,16 +229,16 @@ func (a *Appliance) rotateSecretsAfterTheft(ctx context.Context) error {
 		return err
 	}
 	a.log.Info("secrets that a stolen box knows are changed")
-	if err := errors.Join(a.public.vault.Rotate(ctx), a.public.certs.RotateKeys(ctx)); err != nil {
+	if err := errors.Join(a.publicAccess.vault.Rotate(ctx), a.publicAccess.certs.RotateKeys(ctx)); err != nil {
 		return err
 	}
-	return a.public.vault.Put(ctx, lastRotationKey, strconv.AppendUint(nil, theftRev, 10))
+	return a.publicAccess.vault.Put(ctx, lastSecretRotationVaultKey, strconv.AppendUint(nil, theftRev, 10))
 }
 
 // secretsRotatedSince reports whether the secrets were rotated at or after the given roster
 // revision.
 func (a *Appliance) secretsRotatedSince(rev uint64) (bool, error) {
-	raw, err := a.public.vault.Get(lastRotationKey)
+	raw, err := a.publicAccess.vault.Get(lastSecretRotationVaultKey)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return false, err
 	}
@@ -246,29 +246,30 @@ func (a *Appliance) secretsRotatedSince(rev uint64) (bool, error) {
 	return err == nil && done >= rev, nil
 }
 
-// secretsExposed reports whether a rotation by rotateSecretsAfterTheft is due and is not known to
+// isSecretRotationDue reports whether a rotation by rotateSecretsAfterTheft is due and is not known to
 // have happened.
-func (a *Appliance) secretsExposed() bool {
+func (a *Appliance) isSecretRotationDue() bool {
 	theftRev := a.circle.Roster().LastLockoutRev()
-	if theftRev == 0 || a.public.vault == nil {
+	if theftRev == 0 || a.publicAccess.vault == nil {
 		return false
 	}
 	done, _ := a.secretsRotatedSince(theftRev) // on a read error the rotation counts as not done
 	return !done
 }
 
-// isServingVisitors reports the setting that SetServeVisitors stores.
+// isServingVisitors reports whether this box serves visitors of the public name, as stored by
+// [Appliance.SetServeVisitors].
 func isServingVisitors(dir string) bool {
-	return readToggle(filepath.Join(dir, statedir.ServeVisitorsSwitchFile))
+	return readBoolSetting(filepath.Join(dir, statedir.ServeVisitorsSwitchFile))
 }
 
 // SetServeVisitors sets whether this box serves visitors of the public name. When the setting is
 // off, the box only forwards visitors to other houses.
 func (a *Appliance) SetServeVisitors(on bool) error {
-	return writeToggle(filepath.Join(a.cfg.Dir, statedir.ServeVisitorsSwitchFile), on)
+	return writeBoolSetting(filepath.Join(a.cfg.Dir, statedir.ServeVisitorsSwitchFile), on)
 }
 
-var _ vault.Node = (*raftnode.Node)(nil)
+var _ vault.RaftNode = (*raftnode.Node)(nil)
 
 // webPortsToForward returns the TCP ports that the router should forward for visitors while the
 // circle has a public name.
@@ -288,35 +289,35 @@ func (a *Appliance) webPortsToForward() (ports []int) {
 // publicNameStatus describes the public name for the status monitor. It returns nil if there is no
 // public name.
 func (a *Appliance) publicNameStatus() *status.PublicName {
-	if a.public.domain == nil {
+	if a.publicAccess.domain == nil {
 		return nil
 	}
-	s, ok, err := a.public.domain.Settings()
+	s, ok, err := a.publicAccess.domain.Settings()
 	if err != nil || !ok {
 		return nil
 	}
 	n := &status.PublicName{Domain: s.Domain, Provider: s.ProviderName(), ConfiguredAt: time.UnixMilli(s.CredentialsSetAt)}
-	if r := a.public.domain.LatestReport(); r.Since != 0 {
-		n.Problem, n.ProblemSince = string(r.Problem), time.UnixMilli(r.Since)
+	if r := a.publicAccess.domain.LatestReport(); r.ProblemSince != 0 {
+		n.Problem, n.ProblemSince = string(r.Problem), time.UnixMilli(r.ProblemSince)
 	}
-	cert := a.public.certs.Status(s.Domain)
-	n.CertExpiry, n.RenewalOverdue = cert.Expires, cert.RenewalOverdue
+	cert := a.publicAccess.certs.Status(s.Domain)
+	n.CertExpiry, n.RenewalOverdue = cert.ExpiresAt, cert.RenewalOverdue
 	return n
 }
 
 // PublicName returns the settings and the state of the public name, without any secrets.
 func (a *Appliance) PublicName() (n api.DomainStatus, err error) {
-	s, ok, err := a.public.domain.Settings()
+	s, ok, err := a.publicAccess.domain.Settings()
 	if err != nil || !ok {
 		return n, err
 	}
 	n = api.DomainStatus{
-		Domain: s.Domain, Provider: s.Provider, Zone: s.Zone, Server: s.NameServer, KeyName: s.TSIGKeyName, Email: s.Email, CertAuthority: s.ACMEDirectoryURL,
-		HostNames: a.public.domain.PrimaryHostNames(), ServesVisitors: isServingVisitors(a.cfg.Dir), HasPublicListener: a.public.proxy != nil,
-		ProblemCode: string(a.public.domain.LatestReport().Problem),
+		Domain: s.Domain, DNSProvider: s.Provider, DNSZone: s.Zone, DNSServer: s.NameServer, TSIGKeyName: s.TSIGKeyName, ACMEContactEmail: s.Email, CertAuthority: s.ACMEDirectoryURL,
+		HostNames: a.publicAccess.domain.PrimaryHostNames(), ServesVisitors: isServingVisitors(a.cfg.Dir), HasPublicListener: a.publicAccess.proxy != nil,
+		ProblemCode: string(a.publicAccess.domain.LatestReport().Problem),
 	}
-	cert := a.public.certs.Status(s.Domain)
-	n.CertExpiry = cert.Expires
+	cert := a.publicAccess.certs.Status(s.Domain)
+	n.CertExpiry = cert.ExpiresAt
 	if cert.LastErr != nil {
 		n.CertError = cert.LastErr.Error()
 	}
@@ -328,20 +329,20 @@ func (a *Appliance) SetPublicName(ctx context.Context, s domain.Settings) error 
 	if !a.circle.IsClaimed() {
 		return circle.ErrNoCircle
 	}
-	return a.public.domain.SetSettings(ctx, s)
+	return a.publicAccess.domain.SetSettings(ctx, s)
 }
 
 // RemovePublicName removes the circle's public name.
 func (a *Appliance) RemovePublicName(ctx context.Context) error {
-	return a.public.domain.ClearSettings(ctx)
+	return a.publicAccess.domain.ClearSettings(ctx)
 }
 
 // passkeyConfig returns the configuration for passkey logins at the public name.
 func (a *Appliance) passkeyConfig() passkey.Config {
 	return passkey.Config{
-		Circle: a.circle, Sessions: a.accounts, Passkeys: a.accounts.NewPasskeyAuthenticator(), Languages: a.languagePrefs, Logger: a.log,
+		Store: a.circle, Sessions: a.accounts, Passkeys: a.accounts.NewPasskeyAuthenticator(), LanguagePrefs: a.languagePrefs, Logger: a.log,
 		RelyingParty: func() (p account.RelyingParty, ok bool) {
-			for i, name := range a.public.domain.HostNames() {
+			for i, name := range a.publicAccess.domain.HostNames() {
 				if i == 0 {
 					p.Domain, p.DisplayName, ok = name, a.circle.Roster().Name(), true
 				}

@@ -7,13 +7,13 @@ import (
 )
 
 func isPublicDHTEnabled(dir string) bool {
-	return readToggle(filepath.Join(dir, statedir.PublicDHTSwitchFile))
+	return readBoolSetting(filepath.Join(dir, statedir.PublicDHTSwitchFile))
 }
 
 // SetPublicDHTEnabled enables or disables the use of the public DHT for finding peers, and stores
 // the setting.
 func (a *Appliance) SetPublicDHTEnabled(on bool) error {
-	if err := writeToggle(filepath.Join(a.cfg.Dir, statedir.PublicDHTSwitchFile), on); err != nil {
+	if err := writeBoolSetting(filepath.Join(a.cfg.Dir, statedir.PublicDHTSwitchFile), on); err != nil {
 		return err
 	}
 	a.host.SetDHTFallback(on)

@@ -20,7 +20,7 @@ import (
 func TestEventLog_RecordsPublicListenerFlood(t *testing.T) {
 	b := startBox(t, t.TempDir(), func(c *Config) { c.HTTPSAddr = "127.0.0.1:0" })
 	b.createCircle(t)
-	floodListener(t, b.public.httpsListener.Addr().String())
+	floodListener(t, b.publicAccess.httpsListener.Addr().String())
 	b.waitForEvent(t, "Strangers crowded the door of Mill Lane: 200 or more were turned away.")
 }
 
@@ -88,17 +88,17 @@ func TestPublicListener_ServesCertWhilePartitioned(t *testing.T) {
 	}
 	certificate, key, roots := newExpiringCert(t, "hens.test")
 	for ext, content := range map[string][]byte{"crt": certificate, "key": key, "json": []byte(`{"sans":["hens.test"]}`)} {
-		if err := hen.public.vault.Put(t.Context(), "certs/certificates/127.0.0.1-1-dir/hens.test/hens.test."+ext, content); err != nil {
+		if err := hen.publicAccess.vault.Put(t.Context(), "certs/certificates/127.0.0.1-1-dir/hens.test/hens.test."+ext, content); err != nil {
 			t.Fatal(err)
 		}
 	}
-	waitUntil(t, "the certificate comes to the other box", func() bool { return duck.public.certs.HasValidCert("hens.test") })
+	waitUntil(t, "the certificate comes to the other box", func() bool { return duck.publicAccess.certs.HasValidCert("hens.test") })
 	duck.stop(t)
 	hen.stop(t)
 	duck = startBox(t, dir, withHTTPS)
 	var served *tls.Conn
 	waitUntil(t, "an answer", func() bool {
-		served, err = tls.Dial("tcp", duck.public.httpsListener.Addr().String(), &tls.Config{ServerName: "hens.test", RootCAs: roots})
+		served, err = tls.Dial("tcp", duck.publicAccess.httpsListener.Addr().String(), &tls.Config{ServerName: "hens.test", RootCAs: roots})
 		return err == nil
 	})
 	served.Close()

@@ -16,7 +16,7 @@ import (
 // loadRentedRelays reads the stored list of rented relays. It skips malformed lines and treats an
 // unreadable file as empty.
 func loadRentedRelays(dir string, log *slog.Logger) (list []addrbook.RentedRelay) {
-	b, err := atomicfile.ReadWithBackup(filepath.Join(dir, statedir.RelaysFile), 4<<10)
+	b, err := atomicfile.ReadWithBackup(filepath.Join(dir, statedir.RentedRelaysFile), 4<<10)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		log.Warn("list of relays unreadable, taken for empty", "err", err)
 	}
@@ -41,7 +41,7 @@ func (a *Appliance) SetRentedRelays(relays []addrbook.RentedRelay) error {
 	for _, r := range relays {
 		lines.WriteString(r.String() + "\n")
 	}
-	if err := atomicfile.WriteWithBackup(filepath.Join(a.cfg.Dir, statedir.RelaysFile), []byte(lines.String())); err != nil {
+	if err := atomicfile.WriteWithBackup(filepath.Join(a.cfg.Dir, statedir.RentedRelaysFile), []byte(lines.String())); err != nil {
 		return err
 	}
 	a.applyRelays()

@@ -39,7 +39,7 @@ func (a *Appliance) FactoryReset() error {
 func (a *Appliance) signalReset() {
 	a.log.Info("box begins anew")
 	select {
-	case a.resetSignal <- struct{}{}:
+	case a.factoryResetSignal <- struct{}{}:
 	default: // a reset has already been signalled
 	}
 }
@@ -50,7 +50,7 @@ func (a *Appliance) waitForReset(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 		return nil
-	case <-a.resetSignal:
+	case <-a.factoryResetSignal:
 		return raftnode.ErrRestartRequired
 	}
 }

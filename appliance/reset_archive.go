@@ -40,15 +40,15 @@ func (a *Appliance) ArchiveAndReset() error {
 	return nil
 }
 
-func isArchivePending(dir string) bool {
+func isArchivingResetPending(dir string) bool {
 	info, err := os.Stat(filepath.Join(dir, archiveStagingDir))
 	return err == nil && info.IsDir()
 }
 
-// finishPendingArchive carries out a pending archiving reset, or completes one that a power cut
+// finishPendingArchivingReset carries out a pending archiving reset, or completes one that a power cut
 // interrupted. No file in the state directory may be open.
-func finishPendingArchive(dir string, log *slog.Logger) error {
-	if !isArchivePending(dir) {
+func finishPendingArchivingReset(dir string, log *slog.Logger) error {
+	if !isArchivingResetPending(dir) {
 		return nil
 	}
 	to := filepath.Join(dir, archiveStagingDir)
@@ -81,10 +81,10 @@ func uniquePath(path string) string {
 	}
 }
 
-// handleCardResetRequest resets the box if a flag file on the SD card requests a reset and the box
+// handleSDCardResetRequest resets the box if a flag file on the SD card requests a reset and the box
 // is still degraded after a short delay. The file is always removed, and is removed first, so that
 // it cannot trigger a reset on some later day.
-func (a *Appliance) handleCardResetRequest(ctx context.Context) error {
+func (a *Appliance) handleSDCardResetRequest(ctx context.Context) error {
 	if a.cfg.BootDir == "" {
 		return nil
 	}

@@ -56,7 +56,7 @@ func TestResetMarker_DoesNotEraseAnotherBox(t *testing.T) {
 func TestFinishPendingArchive_IgnoresRegularFile(t *testing.T) {
 	dir := t.TempDir()
 	must(t, errors.Join(os.WriteFile(filepath.Join(dir, archiveStagingDir), nil, 0o600), os.Mkdir(filepath.Join(dir, statedir.ChunksDir), 0o700)))
-	must(t, finishPendingArchive(dir, slog.New(slog.DiscardHandler)))
+	must(t, finishPendingArchivingReset(dir, slog.New(slog.DiscardHandler)))
 }
 
 func TestFinishPendingReset_DoesNotGlobDirectoryName(t *testing.T) {

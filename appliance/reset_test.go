@@ -38,7 +38,7 @@ func TestFactoryReset_RestartsAsUnclaimedBox(t *testing.T) {
 		t.Fatal("the box does not end")
 	}
 	restarted := startBox(t, dir)
-	if now := restarted.BoxInfo(); now.Claimed || now.Circle != "" || now.ID == old {
+	if now := restarted.BoxInfo(); now.IsClaimed || now.Circle != "" || now.ID == old {
 		t.Errorf("not fresh: %+v", now)
 	}
 	restarted.createCircle(t)

@@ -56,7 +56,7 @@ func (a *Appliance) runPanel(ctx context.Context) error {
 	var last panel.ScreenContent
 	lastLight := panel.LEDDefault
 	for tick := time.NewTicker(panelRefreshInterval); ; {
-		changed, setupChanged := a.circleChanged(), a.firstBoot.Changed()
+		changed, setupChanged := a.circleStateChanged(), a.firstBoot.Changed()
 		screen, light := a.currentPanel(ctx)
 		if p.Screen != nil && !reflect.DeepEqual(screen, last) {
 			w, h := p.Screen.Size()
@@ -90,12 +90,12 @@ func (a *Appliance) currentPanel(ctx context.Context) (panel.ScreenContent, pane
 	box, tr := a.BoxInfo(), a.screenTranslator(ctx)
 	box.FirstBoot = api.NewFirstBootStatus(tr, a.firstBoot.State())
 	var report status.Report
-	if box.Claimed && !a.releaseTooOld {
+	if box.IsClaimed && !a.releaseTooOld {
 		report, _ = a.statusMonitor.CachedReport(i18n.NewContext(ctx, tr)) // without a report, the status sentence is empty
 	}
 	link := lanWebURL(box.WebAddress, a.networkAddrs())
 	s := panel.ScreenContent{
-		Title: tr.Translate("brand"), Address: panel.LabelledValue{Label: tr.Translate("screen.open"), Value: link}, ClaimCode: panel.LabelledValue{Label: tr.Translate("screen.code"), Value: box.ClaimCode},
+		Title: tr.Translate("brand"), WebUIAddress: panel.LabelledValue{Label: tr.Translate("screen.open"), Value: link}, ClaimCode: panel.LabelledValue{Label: tr.Translate("screen.code"), Value: box.ClaimCode},
 	}
 	if box.Name != "" {
 		s.Title = boxDisplayName(box.House, box.Name)
@@ -155,7 +155,7 @@ func (a *Appliance) screenTranslator(ctx context.Context) *i18n.Translator {
 		if chosen := a.languagePrefs.Preferred(ctx, me.Keeper); chosen != nil {
 			return chosen
 		}
-	} else if last := i18n.ForLanguage(a.identity.Load().Lang); last != nil {
+	} else if last := i18n.ForLanguage(a.identity.Load().ScreenLanguage); last != nil {
 		return last
 	}
 	if a.wifiControl != nil {
@@ -169,27 +169,27 @@ func panelSummary(tr *i18n.Translator, b api.BoxInfo, r status.Report) (string, 
 	switch {
 	case !b.DegradedReason.IsZero():
 		return tr.Translate("stuck.screen", "head", b.DegradedReason.Heading(tr)), panel.LEDError
-	case b.FirstBoot.Phase == firstboot.StageSearching, b.FirstBoot.Phase == firstboot.StageJoining, b.FirstBoot.Phase == firstboot.StageCreatingCircle, b.FirstBoot.Phase == firstboot.StageResettingPassword:
+	case b.FirstBoot.Phase == firstboot.StageSearchingForGiver, b.FirstBoot.Phase == firstboot.StageJoining, b.FirstBoot.Phase == firstboot.StageCreatingCircle, b.FirstBoot.Phase == firstboot.StageResettingPassword:
 		return b.FirstBoot.Message, panel.LEDBusy
 	case b.FirstBoot.Phase != firstboot.StageIdle:
 		return b.FirstBoot.Message, panel.LEDActionNeeded
 	case b.HasLeftCircle:
 		return tr.Translate("screen.left"), panel.LEDActionNeeded
-	case !b.Claimed:
+	case !b.IsClaimed:
 		text := tr.Translate("screen.nobody")
 		if b.ClaimCode == "" && !b.HasPrintedClaimCode { // a gift that has no valid claim code
 			text = tr.Translate("hello.gift.broken")
 		}
-		if len(b.FirstBoot.Problems) > 0 {
-			text = tr.Translate("screen.card", "problem", i18n.EnsureFullStop(b.FirstBoot.Problems[0])) + " " + text
+		if len(b.FirstBoot.SDCardProblems) > 0 {
+			text = tr.Translate("screen.card", "problem", i18n.EnsureFullStop(b.FirstBoot.SDCardProblems[0])) + " " + text
 		}
 		return text, panel.LEDActionNeeded
 	case b.IsGift:
 		return tr.Translate("screen.gift"), panel.LEDActionNeeded
 	}
-	switch r.Safe {
+	switch r.SafetyVerdict {
 	case status.VerdictSafe:
-		return r.SummaryText, panel.LEDSafe
+		return r.SummaryText, panel.LEDAllSafe
 	case status.VerdictUnsafe:
 		return r.SummaryText, panel.LEDError
 	}

@@ -78,7 +78,7 @@ func TestScreen_ShowsURLThenBoxName(t *testing.T) {
 	if got := <-d.lightStates; got != panel.LEDActionNeeded {
 		t.Errorf("a fresh box shines as %d", got)
 	}
-	if screen, _ := a.currentPanel(ctx); screen.ClaimCode.Value != a.claimCode || screen.ClaimCode.Label != "Code of this box" || screen.Address.Label != "On your phone, at home, open" || screen.Title != "redhen" {
+	if screen, _ := a.currentPanel(ctx); screen.ClaimCode.Value != a.claimCode || screen.ClaimCode.Label != "Code of this box" || screen.WebUIAddress.Label != "On your phone, at home, open" || screen.Title != "redhen" {
 		t.Errorf("shows %+v", screen)
 	}
 	if status, _, text := b.doRequest(t, "GET", "/claim", "", nil); status != 200 || !strings.Contains(text, "Code of the box") {
@@ -144,7 +144,7 @@ func TestScreen_QRCodeReadableAtAllSizes(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, size := range []image.Point{{320, 240}, {640, 480}, {800, 480}, {1024, 600}, {1920, 1080}, {480, 800}} {
-		img, err := p.Draw(panel.ScreenContent{Title: "Mill Lane", StatusText: "Yes. Everything is complete.", Address: panel.LabelledValue{Label: "Open", Value: link}, ClaimCode: panel.LabelledValue{Label: "Code", Value: "12345678"}, QR: code}, size.X, size.Y)
+		img, err := p.Draw(panel.ScreenContent{Title: "Mill Lane", StatusText: "Yes. Everything is complete.", WebUIAddress: panel.LabelledValue{Label: "Open", Value: link}, ClaimCode: panel.LabelledValue{Label: "Code", Value: "12345678"}, QR: code}, size.X, size.Y)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -155,7 +155,7 @@ func TestScreen_QRCodeReadableAtAllSizes(t *testing.T) {
 }
 
 func TestPanelSummary_MatchesBoxState(t *testing.T) {
-	claimed := api.BoxInfo{Claimed: true}
+	claimed := api.BoxInfo{IsClaimed: true}
 	doing := func(d firstboot.Stage) api.BoxInfo {
 		return api.BoxInfo{FirstBoot: api.FirstBootStatus{Phase: d, Message: "so it is."}}
 	}
@@ -166,16 +166,16 @@ func TestPanelSummary_MatchesBoxState(t *testing.T) {
 		text  string
 	}{
 		{api.BoxInfo{ClaimCode: "1"}, "", panel.LEDActionNeeded, "This box belongs to nobody yet. Open its page to begin."},
-		{api.BoxInfo{ClaimCode: "1", FirstBoot: api.FirstBootStatus{Problems: []string{"redhen.toml: broken"}}}, "", panel.LEDActionNeeded, "Something on its card cannot be used: redhen.toml: broken. This box belongs to nobody yet. Open its page to begin."},
-		{doing(firstboot.StageSearching), "", panel.LEDBusy, "so it is."},
+		{api.BoxInfo{ClaimCode: "1", FirstBoot: api.FirstBootStatus{SDCardProblems: []string{"redhen.toml: broken"}}}, "", panel.LEDActionNeeded, "Something on its card cannot be used: redhen.toml: broken. This box belongs to nobody yet. Open its page to begin."},
+		{doing(firstboot.StageSearchingForGiver), "", panel.LEDBusy, "so it is."},
 		{doing(firstboot.StageAwaitingApproval), "", panel.LEDActionNeeded, "so it is."},
-		{doing(firstboot.StageRefused), "", panel.LEDActionNeeded, "so it is."},
-		{api.BoxInfo{Claimed: true, IsGift: true}, status.VerdictSafe, panel.LEDActionNeeded, "This box is a present for you. Open its page, type your code, and choose a password. Your code is on the paper that came with the box."},
-		{claimed, status.VerdictSafe, panel.LEDSafe, "sentence"},
+		{doing(firstboot.StageFailedPermanently), "", panel.LEDActionNeeded, "so it is."},
+		{api.BoxInfo{IsClaimed: true, IsGift: true}, status.VerdictSafe, panel.LEDActionNeeded, "This box is a present for you. Open its page, type your code, and choose a password. Your code is on the paper that came with the box."},
+		{claimed, status.VerdictSafe, panel.LEDAllSafe, "sentence"},
 		{claimed, status.VerdictNotYetSafe, panel.LEDBusy, "sentence"},
 		{claimed, status.VerdictUnsafe, panel.LEDError, "sentence"},
 	} {
-		text, light := panelSummary(nil, c.box, status.Report{Safe: c.safe, SummaryText: "sentence"})
+		text, light := panelSummary(nil, c.box, status.Report{SafetyVerdict: c.safe, SummaryText: "sentence"})
 		if light != c.light || text != c.text {
 			t.Errorf("%+v: light %d, %q", c.box, light, text)
 		}

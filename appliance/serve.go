@@ -40,7 +40,7 @@ func Serve(ctx context.Context, cfg Config, started func(api.BoxInfo) error) err
 	s := &supervisor{cfg: cfg, onStarted: started, stopFallback: func() {}}
 	defer func() { s.stopFallback() }()
 	if reason, crashedTwice := crashFileIn(cfg.Dir).read(); crashedTwice && !s.isReleaseOnTrial() {
-		s.retryDelay = maxBackoffFactor * cfg.RetryDelay // long enough to read the message, and for handleCardResetRequest
+		s.retryDelay = maxBackoffFactor * cfg.RetryDelay // long enough to read the message, and for handleSDCardResetRequest
 		if err := s.waitInFallback(ctx, degraded.Reason{Code: degraded.CodeStoppedUnexpectedly, Detail: reason}); err != nil {
 			return err
 		}
@@ -65,11 +65,11 @@ func Serve(ctx context.Context, cfg Config, started func(api.BoxInfo) error) err
 
 // supervisor holds the state of Serve across restarts of the box.
 type supervisor struct {
-	cfg          Config
-	onStarted    func(api.BoxInfo) error
-	fallback     *Appliance    // nil while no fallback server runs
-	stopFallback func()        // stops the fallback server
-	retryDelay   time.Duration // the delay before the latest attempt
+	cfg            Config
+	onStarted      func(api.BoxInfo) error
+	fallbackServer *Appliance    // nil while no fallback server runs
+	stopFallback   func()        // stops the fallback server
+	retryDelay     time.Duration // the delay before the latest attempt to start the box
 }
 
 // permanentError marks an error that a retry cannot fix. The caller that started the box has to fix
@@ -139,7 +139,7 @@ func (s *supervisor) isReleaseOnTrial() bool {
 	if s.cfg.Update == nil {
 		return false
 	}
-	trial, err := s.cfg.Update.System.OnTrial()
+	trial, err := s.cfg.Update.InstallTarget.OnTrial()
 	return trial && err == nil // after an error the release is not confirmed either, and times out
 }
 
@@ -165,7 +165,7 @@ func (s *supervisor) waitInFallback(ctx context.Context, reason degraded.Reason)
 	}
 	locked := err == nil // only the holder of the lock may take over the socket
 	var socket net.Listener
-	if locked && (s.fallback == nil || s.fallback.socketListener == nil) {
+	if locked && (s.fallbackServer == nil || s.fallbackServer.socketListener == nil) {
 		if socket, err = s.cfg.ListenSocket(s.cfg.Dir); err == nil {
 			s.stopFallback() // make way for a fallback server that accepts commands
 		}
@@ -173,26 +173,27 @@ func (s *supervisor) waitInFallback(ctx context.Context, reason degraded.Reason)
 	if err != nil && reason.IsFixedByReset() { // a reset would fix neither lock nor socket, and its command could not arrive
 		reason = degraded.FromError(err, degraded.CodeStateDirUnusable)
 	}
-	if s.fallback == nil || s.fallback.DegradedReason() != reason {
+	if s.fallbackServer == nil || s.fallbackServer.DegradedReason() != reason {
 		s.cfg.Logger.Error("box is stuck, and tries again", "err", reason.Detail)
 	}
-	if s.fallback == nil {
+	if s.fallbackServer == nil {
 		if err := s.startFallback(ctx, reason, locked, socket); err != nil {
 			return err
 		}
 	}
-	s.fallback.fallbackReason.Store(&reason)
+	s.fallbackServer.fallbackReason.Store(&reason)
 	s.retryDelay = min(cmp.Or(2*s.retryDelay, s.cfg.RetryDelay), maxBackoffFactor*s.cfg.RetryDelay)
 	select {
 	case <-ctx.Done():
-	case <-s.fallback.resetSignal:
+	case <-s.fallbackServer.factoryResetSignal:
 	case <-time.After(s.retryDelay):
 	}
 	return nil
 }
 
 // startFallback starts a fallback server, which is an Appliance that runs only its frontends, Wi-Fi
-// and panel. If it has no socket, commands read the reason from its notice listener.
+// and panel. If the server has no local API socket, command-line clients read the reason for the
+// failure from a separate listener.
 func (s *supervisor) startFallback(ctx context.Context, reason degraded.Reason, locked bool, socket net.Listener) error {
 	a, p := newAppliance(s.cfg), readIdentityRecord(s.cfg.Dir)
 	a.fallbackReason.Store(&reason)
@@ -200,16 +201,16 @@ func (s *supervisor) startFallback(ctx context.Context, reason degraded.Reason, 
 	a.socketListener = socket
 	ctx, cancel := context.WithCancel(ctx)
 	var group errgroup.Group // a service that fails does not stop the others
-	s.fallback, s.stopFallback = a, sync.OnceFunc(func() {
+	s.fallbackServer, s.stopFallback = a, sync.OnceFunc(func() {
 		cancel()
 		if err := group.Wait(); err != nil {
 			a.log.Warn("stand-in", "err", err)
 		}
 		a.close()
-		s.fallback = nil
+		s.fallbackServer = nil
 	})
-	if notice, err := api.ListenDegradedNotice(a.cfg.Dir); err == nil {
-		group.Go(func() error { api.ServeDegradedNotice(ctx, notice, a.DegradedReason); return nil })
+	if notice, err := api.ListenDegradedReasonSocket(a.cfg.Dir); err == nil {
+		group.Go(func() error { api.ServeDegradedReason(ctx, notice, a.DegradedReason); return nil })
 	} else if !locked && errors.Is(err, syscall.EADDRINUSE) {
 		return statedir.ErrInUse
 	}
@@ -225,7 +226,7 @@ func (s *supervisor) startFallback(ctx context.Context, reason degraded.Reason, 
 	if socket != nil {
 		group.Go(func() error { return a.serveListener(ctx, socket, a.gateLocalAPI(nil)) })
 	}
-	a.startRescueServices(ctx, &group)
+	a.startDegradedModeServices(ctx, &group)
 	return s.notifyStarted(a)
 }
 

@@ -9,15 +9,15 @@ import (
 	"redhen/provision/statedir"
 )
 
-// newGuestConfig creates the share links for people outside the circle, and returns the
+// newShareLinkConfig creates the share links for people outside the circle, and returns the
 // configuration of the guest pages.
-func (a *Appliance) newGuestConfig() web.ShareLinkConfig {
+func (a *Appliance) newShareLinkConfig() web.ShareLinkConfig {
 	return web.ShareLinkConfig{
 		Links: sharelink.New(sharelink.Config{
-			Node: a.node, Spaces: a.spaceProvider(), Secrets: a.public.vault, Hasher: account.NewHasher(account.HashCost{}),
+			Node: a.node, Spaces: a.spaceProvider(), Secrets: a.publicAccess.vault, Hasher: account.NewHasher(account.HashCost{}),
 			KnownPastTime: a.host.TimeLowerBound, RevocationsFile: filepath.Join(a.cfg.Dir, statedir.RevokedLinksFile), Logger: a.log,
 		}),
-		Shaper: a.public.shaper,
+		Shaper: a.publicAccess.bandwidthShaper,
 	}
 }
 

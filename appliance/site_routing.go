@@ -21,10 +21,10 @@ import (
 )
 
 // SiteHostnames returns the component that manages the host names of the circle's sites.
-func (a *Appliance) SiteHostnames() *hostnames.Manager { return a.public.siteHosts }
+func (a *Appliance) SiteHostnames() *hostnames.Manager { return a.publicAccess.siteHosts }
 
 func (a *Appliance) newSiteHostnames() *hostnames.Manager {
-	p := &a.public
+	p := &a.publicAccess
 	return hostnames.New(hostnames.Config{
 		Domain: p.domain, Sites: a.Sites(), Certs: p.certs.CustomDomains(), Vault: p.vault, HasSubdomainCert: p.certs.HasValidCert, OrderTemplate: a.customDomainCertOrder,
 		PollInterval: a.cfg.CertCheckInterval, Logger: a.log,
@@ -39,11 +39,11 @@ func (a *Appliance) supportsSites() bool { return a.node.Level() >= sharedspace.
 // result is true only on the leader of the circle state. After a theft, the keys of these
 // certificates change once the circle's secret has been rotated.
 func (a *Appliance) customDomainCertOrder(ctx context.Context) (certs.Order, bool) {
-	s, ok, err := a.public.domain.Settings()
+	s, ok, err := a.publicAccess.domain.Settings()
 	if err != nil || !ok || !a.supportsSites() {
 		return certs.Order{}, false
 	}
-	era, err := a.public.vault.Get(lastRotationKey)
+	era, err := a.publicAccess.vault.Get(lastSecretRotationVaultKey)
 	leads, _ := a.isCircleLeader(ctx)
 	order := certs.Order{Domain: s.Domain, DirectoryURL: s.ACMEDirectoryURL, RootCAs: s.RootCAs, Email: s.Email, KeyGeneration: string(era)}
 	return order, leads && (err == nil || errors.Is(err, fs.ErrNotExist))
@@ -52,7 +52,7 @@ func (a *Appliance) customDomainCertOrder(ctx context.Context) (certs.Order, boo
 // servesSiteName is the part of servesPublicName that handles the host name of a site, or an
 // unassigned subdomain of the circle's public name.
 func (a *Appliance) servesSiteName(name string, acme bool) bool {
-	p := &a.public
+	p := &a.publicAccess
 	_, claimed := p.siteHosts.ClaimingSite(name)
 	if acme {
 		return claimed && p.certs.CustomDomains().HasChallenge(name)
@@ -65,16 +65,16 @@ func (a *Appliance) servesSiteName(name string, acme bool) bool {
 // if the site is hidden on this box or the monthly traffic allowance is used up, because this box
 // would only show them an explanation.
 func (a *Appliance) declinesSite(name string) bool {
-	s, ok := a.public.siteHosts.ClaimingSite(name)
-	return ok && (s.DisabledHere || a.public.shaper.MonthlyUsage().IsExhausted())
+	s, ok := a.publicAccess.siteHosts.ClaimingSite(name)
+	return ok && (s.IsDisabledOnThisBox || a.publicAccess.bandwidthShaper.MonthlyUsage().IsExhausted())
 }
 
 // routeSiteName returns the boxes that serve a host name which does not belong to the web UI. The
 // reachable boxes start with this box.
 func (a *Appliance) routeSiteName(name string, reachable []ident.BoxID) ingress.Route {
-	s, ok := a.public.siteHosts.ClaimingSite(name)
+	s, ok := a.publicAccess.siteHosts.ClaimingSite(name)
 	if !ok {
-		_, below := a.public.domain.SiteLabel(name)
+		_, below := a.publicAccess.domain.SiteLabel(name)
 		return ingress.Route{IsKnownHost: below, Boxes: reachable, IsSite: true}
 	}
 	holders, hiders := a.siteHoldersAndHiders(s, reachable)
@@ -107,15 +107,15 @@ func buildSiteRoute(reachable, holders, hiders []ident.BoxID, declinesSite bool)
 		if !slices.Contains(r.Boxes, b) && !slices.Contains(hiders, b) && (b != reachable[0] || !declinesSite) {
 			r.Boxes = append(r.Boxes, b)
 			if slices.Contains(holders, b) {
-				r.NumPreferred++
+				r.NumPreferredBoxes++
 			}
 		}
 	}
 	if i := slices.Index(r.Boxes, reachable[0]); i == 0 {
-		r.NumPreferred = 1 // forwarding would use the uplinks of two houses
+		r.NumPreferredBoxes = 1 // forwarding would use the uplinks of two houses
 	} else if i < 0 || i >= ingress.MaxForwardAttempts {
 		r.Boxes = append(r.Boxes[:min(len(r.Boxes), ingress.MaxForwardAttempts-1)], reachable[0])
-		r.NumPreferred = min(r.NumPreferred, len(r.Boxes)-1)
+		r.NumPreferredBoxes = min(r.NumPreferredBoxes, len(r.Boxes)-1)
 	}
 	return r
 }
@@ -124,10 +124,10 @@ func buildSiteRoute(reachable, holders, hiders []ident.BoxID, declinesSite bool)
 // because they also use this house's uplink. For site visitors on the internet it also waits for
 // the rate limit.
 func (a *Appliance) meterForwardedBytes(ctx context.Context, to netip.Addr, n int, isSiteVisitor bool) error {
-	if a.public.shaper.RecordSent(to, n); !isSiteVisitor || !shaper.IsExternal(to) {
+	if a.publicAccess.bandwidthShaper.RecordSentBytes(to, n); !isSiteVisitor || !shaper.IsExternal(to) {
 		return nil
 	}
-	return a.public.shaper.WaitN(ctx, n)
+	return a.publicAccess.bandwidthShaper.WaitN(ctx, n)
 }
 
 // remoteHouseRTTs returns the latest round-trip times to boxes in other houses, which are measured
@@ -143,12 +143,12 @@ func (a *Appliance) remoteHouseRTTs() map[ident.BoxID]time.Duration {
 	return rtts
 }
 
-// trafficExhaustedKey returns the name of the vault entry that exists while a box has used up its
+// trafficExhaustedVaultKey returns the name of the vault entry that exists while a box has used up its
 // traffic allowance for visitors.
-func trafficExhaustedKey(box ident.BoxID) string { return "own/rests/" + string(box) }
+func trafficExhaustedVaultKey(box ident.BoxID) string { return "own/rests/" + string(box) }
 
 func (a *Appliance) isTrafficExhausted(box ident.BoxID) bool {
-	_, _, err := a.public.vault.Stat(trafficExhaustedKey(box))
+	_, _, err := a.publicAccess.vault.Stat(trafficExhaustedVaultKey(box))
 	return err == nil
 }
 
@@ -156,11 +156,11 @@ func (a *Appliance) isTrafficExhausted(box ident.BoxID) bool {
 // The box that maintains the DNS records uses the entry to decide whether the names of sites should
 // point to this box.
 func (a *Appliance) publishTrafficExhausted(ctx context.Context) error {
-	switch spent := a.public.shaper.MonthlyUsage().IsExhausted(); {
-	case spent == a.isTrafficExhausted(a.id) || !a.public.domain.HasWildcard():
+	switch spent := a.publicAccess.bandwidthShaper.MonthlyUsage().IsExhausted(); {
+	case spent == a.isTrafficExhausted(a.id) || !a.publicAccess.domain.HasWildcard():
 		return nil
 	case spent:
-		return a.public.vault.Put(ctx, trafficExhaustedKey(a.id), []byte("yes"))
+		return a.publicAccess.vault.Put(ctx, trafficExhaustedVaultKey(a.id), []byte("yes"))
 	}
-	return a.public.vault.Delete(ctx, trafficExhaustedKey(a.id))
+	return a.publicAccess.vault.Delete(ctx, trafficExhaustedVaultKey(a.id))
 }

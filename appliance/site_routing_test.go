@@ -29,7 +29,7 @@ func TestBuildSiteRoute_PrefersReplicaHolders(t *testing.T) {
 		{"a c e", "a b c d e f", true, "[a] 0"},
 	} {
 		r := buildSiteRoute(boxes("a b c d e f"), boxes(c.holders), boxes(c.hiders), c.declines)
-		if got := fmt.Sprint(r.Boxes, " ", r.NumPreferred); got != c.want || !r.IsSite {
+		if got := fmt.Sprint(r.Boxes, " ", r.NumPreferredBoxes); got != c.want || !r.IsSite {
 			t.Errorf("%+v: %s", c, got)
 		}
 	}

@@ -10,15 +10,15 @@ import (
 // newSiteGate creates the access control gate in front of the hosted sites.
 func (a *Appliance) newSiteGate() *access.Gate {
 	return access.New(access.Config{
-		Sites: a.Sites(), Server: a.public.shaper.WrapSiteServer(a.newSiteServer()), Tickets: a.accounts, ShareLinks: a.shareLinks, LanguagePrefs: a.languagePrefs, Logger: a.log,
-		IsCircleHost: func(host string) bool { return a.webServer.IsOwnHost(host) }, CircleHosts: a.public.domain.HostNames, SiteForHost: a.public.siteHosts.SiteNameForHost, SiteHosts: a.public.siteHosts.HostsForSite,
+		Sites: a.Sites(), Server: a.publicAccess.bandwidthShaper.WrapSiteServer(a.newSiteServer()), TicketIssuer: a.accounts, ShareLinks: a.shareLinks, LanguagePrefs: a.languagePrefs, Logger: a.log,
+		IsCircleHost: func(host string) bool { return a.webServer.IsOwnHost(host) }, CircleHosts: a.publicAccess.domain.HostNames, SiteForHost: a.publicAccess.siteHosts.SiteNameForHost, SiteHosts: a.publicAccess.siteHosts.HostsForSite,
 	})
 }
 
 // newSiteServer returns the server for the site requests that the gate has admitted.
 func (a *Appliance) newSiteServer() site.Server {
 	houses := func() int { return len(a.circle.Roster().Houses()) }
-	return webxdc.New(webxdc.Config{Sites: a.Sites(), HouseCount: houses, Thumbnails: a.shared.thumbnails, Now: a.localTime}, render.New(a.Sites()))
+	return webxdc.New(webxdc.Config{Sites: a.Sites(), HouseCount: houses, Thumbnails: a.frontendServices.thumbnails, Now: a.localTime}, render.New(a.Sites()))
 }
 
 // SiteGate returns the access control gate of the hosted sites, or nil if HTTP is disabled.

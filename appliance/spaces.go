@@ -27,9 +27,9 @@ import (
 // spaceProvider gives the frontends access to spaces. An account sees its own space and the albums
 // to which it has access.
 type spaceProvider struct {
-	node   *raftnode.Node
-	box    ident.BoxID
-	chunks *chunk.Store
+	raftNode *raftnode.Node
+	box      ident.BoxID
+	chunks   *chunk.Store
 }
 
 func (a *Appliance) spaceProvider() spaceProvider { return spaceProvider{a.node, a.id, a.chunks} }
@@ -37,23 +37,23 @@ func (a *Appliance) spaceProvider() spaceProvider { return spaceProvider{a.node,
 // Albums returns the albums and shared folders of the circle.
 func (a *Appliance) Albums() album.Albums { return a.spaceProvider().albums() }
 
-func (s spaceProvider) albums() album.Albums { return album.New(s.node, s.fullAccessConfig) }
+func (s spaceProvider) albums() album.Albums { return album.New(s.raftNode, s.fullAccessConfig) }
 
 // Sites returns the websites of the circle.
 func (a *Appliance) Sites() site.Sites { return a.spaceProvider().sites() }
 
 func (s spaceProvider) sites() site.Sites {
-	return site.New(site.Config{Circle: s.node, Box: s.box, UnrestrictedView: s.fullAccessConfig})
+	return site.New(site.Config{Circle: s.raftNode, Box: s.box, UnrestrictedView: s.fullAccessConfig})
 }
 
 func (a *Appliance) trash() trash.Purger {
 	open := func(sp circlestate.Space) trash.Store {
-		underlying := nodeStore{Space: a.node.Space(sp.ID), node: a.node}
+		underlying := raftSpaceStore{Space: a.node.Space(sp.ID), node: a.node}
 		if sp.Name == circlestate.AlbumName(sp.ID) {
 			return sharedSpaceTrashStore{album.HideReactions(underlying), underlying}
 		}
 		if sp.Site != nil {
-			return sharedSpaceTrashStore{site.HideWorkFiles(underlying), underlying}
+			return sharedSpaceTrashStore{site.HideStagingFiles(underlying), underlying}
 		}
 		return underlying
 	}
@@ -64,7 +64,7 @@ func (a *Appliance) trash() trash.Purger {
 // reclaimable space from the whole underlying space.
 type sharedSpaceTrashStore struct {
 	space.Store
-	underlying nodeStore
+	underlying raftSpaceStore
 }
 
 // EstimatePurge returns the contents that purging the nodes would delete, and the number of bytes
@@ -76,9 +76,9 @@ func (w sharedSpaceTrashStore) EstimatePurge(ctx context.Context, nodes []catalo
 // SpaceNames returns the name of the space that holds an account's own files. Album spaces have
 // random names, and are listed by [Appliance.Albums] instead.
 func (s spaceProvider) SpaceNames(_ context.Context, account ident.AccountID) (names []string, err error) {
-	err = s.node.ViewCircleState(func(v circlestate.View) error {
+	err = s.raftNode.ViewCircleState(func(v circlestate.View) error {
 		acc, _ := v.Account(account)
-		if sp, ok := v.Space(acc.Space); ok {
+		if sp, ok := v.Space(acc.PersonalSpace); ok {
 			names = append(names, sp.Name)
 		}
 		return nil
@@ -124,7 +124,7 @@ func spaceByID(id ident.ShardID) spaceLookup {
 // accessFor returns. It returns [space.ErrNotFound] if the space does not exist or was deleted, or
 // if the account has no right in it.
 func (s spaceProvider) openView(find spaceLookup, accessFor func(circlestate.Space) (ident.AccountID, circlestate.Permission)) (fs *space.FS, err error) {
-	err = s.node.ViewCircleState(func(v circlestate.View) error {
+	err = s.raftNode.ViewCircleState(func(v circlestate.View) error {
 		sp, ok := find(v)
 		who, right := accessFor(sp)
 		switch {
@@ -148,9 +148,9 @@ func (s spaceProvider) openView(find spaceLookup, accessFor func(circlestate.Spa
 
 // fullAccessConfig returns the configuration of a view of everything in a space, with full rights.
 func (s spaceProvider) fullAccessConfig(sp circlestate.Space, who ident.AccountID) space.Config {
-	files := s.node.Space(sp.ID)
-	st := localContentStore{nodeStore{files, s.node, who}, s}
-	return space.Config{Store: st, CheckFreeSpace: st.checkFreeSpace, Account: who, RootTime: time.UnixMilli(sp.Created), Usage: s.usageFunc(files)}
+	files := s.raftNode.Space(sp.ID)
+	st := localContentStore{raftSpaceStore{files, s.raftNode, who}, s}
+	return space.Config{Store: st, CheckFreeSpace: st.checkFreeSpace, Account: who, RootFolderTime: time.UnixMilli(sp.CreatedAt), Usage: s.usageFunc(files)}
 }
 
 // usageFunc returns a function that reports the used and available bytes of a space.
@@ -160,13 +160,13 @@ func (s spaceProvider) usageFunc(files *raftnode.Space) func(context.Context) (s
 		if err != nil {
 			return space.Usage{}, translateNodeError(err)
 		}
-		return space.Usage{Used: stats.Bytes, Available: files.FreeBytes(ctx), Known: true}, nil
+		return space.Usage{Used: stats.Bytes, Available: files.FreeBytes(ctx), IsMeasured: true}, nil
 	}
 }
 
 // AllSpaces returns all spaces of the circle, sorted by name.
 func (s spaceProvider) AllSpaces() (list []circlestate.Space, err error) {
-	err = s.node.ViewCircleState(func(v circlestate.View) error {
+	err = s.raftNode.ViewCircleState(func(v circlestate.View) error {
 		list = v.Spaces()
 		return nil
 	})
@@ -181,9 +181,10 @@ func (s spaceProvider) OwnerView(name string) (*space.FS, error) {
 	})
 }
 
-// localContentStore is a nodeStore that also knows which file contents are stored on this box.
+// localContentStore is a [raftSpaceStore] that also knows which file contents are stored on this
+// box.
 type localContentStore struct {
-	nodeStore
+	raftSpaceStore
 	provider spaceProvider
 }
 
@@ -192,7 +193,7 @@ var _ space.LocalContentChecker = localContentStore{}
 // HasContentLocally reports whether this box has a replica of the space and every chunk of c.
 // Without a replica, the chunks on this box may be garbage that is about to be collected.
 func (s localContentStore) HasContentLocally(ctx context.Context, c manifest.Content) bool {
-	if !slices.Contains(spaceLocator{Node: s.provider.node}.Holders(s.Shard()), s.provider.box) {
+	if !slices.Contains(spaceLocator{Node: s.provider.raftNode}.Holders(s.Shard()), s.provider.box) {
 		return false
 	}
 	getLocal := func(_ context.Context, h chunk.Hash) ([]byte, error) { return s.provider.chunks.Get(h) }
@@ -204,23 +205,23 @@ func (s localContentStore) HasContentLocally(ctx context.Context, c manifest.Con
 	return true
 }
 
-// nodeStore adapts a space of the Raft node to [space.Store]. It translates the node's errors into
+// raftSpaceStore adapts a space of the Raft node to [space.Store]. It translates the node's errors into
 // those that the frontends know.
-type nodeStore struct {
+type raftSpaceStore struct {
 	*raftnode.Space
 	node   *raftnode.Node
 	author ident.AccountID // the account whose trash may be purged to make room for an upload
 }
 
-var _ space.Store = nodeStore{}
+var _ space.Store = raftSpaceStore{}
 
 // Upload stores the bytes from r and returns their content descriptor.
-func (s nodeStore) Upload(ctx context.Context, r io.Reader) (manifest.Content, error) {
+func (s raftSpaceStore) Upload(ctx context.Context, r io.Reader) (manifest.Content, error) {
 	c, err := s.UploadFor(ctx, s.author, r, space.SizeHint(r))
 	return c, translateUploadError(err)
 }
 
-func (s nodeStore) checkFreeSpace(ctx context.Context, size int64) error {
+func (s raftSpaceStore) checkFreeSpace(ctx context.Context, size int64) error {
 	return translateUploadError(s.CheckFits(ctx, s.author, size))
 }
 
@@ -244,95 +245,95 @@ func translateUploadError(err error) error {
 
 // EstimatePurge returns the contents that purging the nodes would delete, and the number of bytes
 // that this would free.
-func (s nodeStore) EstimatePurge(ctx context.Context, nodes []catalog.NodeID) ([]manifest.Fingerprint, int64, error) {
+func (s raftSpaceStore) EstimatePurge(ctx context.Context, nodes []catalog.NodeID) ([]manifest.Fingerprint, int64, error) {
 	contents, frees, err := s.Space.EstimatePurge(ctx, nodes)
 	return contents, frees, s.translateError(err)
 }
 
 // Write applies an operation to the space.
-func (s nodeStore) Write(ctx context.Context, author ident.AccountID, op catalog.Op, minCopies int) (catalog.Outcome, int, error) {
+func (s raftSpaceStore) Write(ctx context.Context, author ident.AccountID, op catalog.Op, minCopies int) (catalog.Outcome, int, error) {
 	out, copies, err := s.Space.Write(ctx, author, op, minCopies)
 	return out, copies, s.translateError(err)
 }
 
 // Stat returns the entry at a path.
-func (s nodeStore) Stat(ctx context.Context, path string) (catalog.Entry, error) {
+func (s raftSpaceStore) Stat(ctx context.Context, path string) (catalog.Entry, error) {
 	e, err := s.Space.Stat(ctx, path)
 	return e, s.translateError(err)
 }
 
 // List returns up to limit entries of a directory.
-func (s nodeStore) List(ctx context.Context, path, from string, limit int) ([]catalog.Entry, error) {
+func (s raftSpaceStore) List(ctx context.Context, path, from string, limit int) ([]catalog.Entry, error) {
 	list, err := s.Space.List(ctx, path, from, limit)
 	return list, s.translateError(err)
 }
 
 // LookupName returns the entry in dir that conflicts with name, if there is one.
-func (s nodeStore) LookupName(ctx context.Context, dir, name string) (*catalog.Entry, error) {
+func (s raftSpaceStore) LookupName(ctx context.Context, dir, name string) (*catalog.Entry, error) {
 	e, err := s.Space.LookupName(ctx, dir, name)
 	return e, s.translateError(err)
 }
 
-// Rules returns the catalog rules that apply to the space.
-func (s nodeStore) Rules(ctx context.Context) (catalog.FormatState, error) {
-	rules, err := s.Space.Rules(ctx)
+// FormatState returns the catalog rules that apply to the space.
+func (s raftSpaceStore) FormatState(ctx context.Context) (catalog.FormatState, error) {
+	rules, err := s.Space.FormatState(ctx)
 	return rules, s.translateError(err)
 }
 
 // Versions returns the retained versions of a file.
-func (s nodeStore) Versions(ctx context.Context, path string) ([]catalog.Version, error) {
+func (s raftSpaceStore) Versions(ctx context.Context, path string) ([]catalog.Version, error) {
 	list, err := s.Space.Versions(ctx, path)
 	return list, s.translateError(err)
 }
 
 // ListTrash returns up to limit entries of the trash.
-func (s nodeStore) ListTrash(ctx context.Context, from string, limit int) ([]catalog.TrashEntry, error) {
+func (s raftSpaceStore) ListTrash(ctx context.Context, from string, limit int) ([]catalog.TrashEntry, error) {
 	list, err := s.Space.ListTrash(ctx, from, limit)
 	return list, s.translateError(err)
 }
 
 // Locks returns the active locks.
-func (s nodeStore) Locks(ctx context.Context) ([]catalog.Lock, error) {
+func (s raftSpaceStore) Locks(ctx context.Context) ([]catalog.Lock, error) {
 	list, err := s.Space.Locks(ctx)
 	return list, s.translateError(err)
 }
 
 // Search returns the entries whose names contain all words of text.
-func (s nodeStore) Search(ctx context.Context, text string, limit int) ([]catalog.SearchResult, bool, error) {
+func (s raftSpaceStore) Search(ctx context.Context, text string, limit int) ([]catalog.SearchResult, bool, error) {
 	list, more, err := s.Space.Search(ctx, text, limit)
 	return list, more, s.translateError(err)
 }
 
 // Find returns the entries that match a query by file type and time.
-func (s nodeStore) Find(ctx context.Context, path string, q catalog.Query, limit int) ([]catalog.SearchResult, bool, error) {
+func (s raftSpaceStore) Find(ctx context.Context, path string, q catalog.FileQuery, limit int) ([]catalog.SearchResult, bool, error) {
 	list, more, err := s.Space.Find(ctx, path, q, limit)
 	return list, more, s.translateError(err)
 }
 
 // Locate returns the entry whose node ID starts with prefix.
-func (s nodeStore) Locate(ctx context.Context, prefix []byte) (catalog.SearchResult, error) {
+func (s raftSpaceStore) Locate(ctx context.Context, prefix []byte) (catalog.SearchResult, error) {
 	found, err := s.Space.Locate(ctx, prefix)
 	return found, s.translateError(err)
 }
 
 // Size returns the total size in bytes of the files below a path.
-func (s nodeStore) Size(ctx context.Context, path string) (int64, error) {
+func (s raftSpaceStore) Size(ctx context.Context, path string) (int64, error) {
 	size, err := s.Space.Size(ctx, path)
 	return size, s.translateError(err)
 }
 
 // translateError is like translateNodeError, but distinguishes a space that stayed with the other
 // side of a circle split from a space that is lost.
-func (s nodeStore) translateError(err error) error {
+func (s raftSpaceStore) translateError(err error) error {
 	if errors.Is(err, raftnode.ErrSpaceLost) && isOnOtherSideOfSplit(s.node, s.Shard()) {
-		return fmt.Errorf("%w: %w", space.ErrSpaceLeftInSplit, err)
+		return fmt.Errorf("%w: %w", space.ErrSpaceOnOtherSideOfSplit, err)
 	}
 	return translateNodeError(err)
 }
 
 func isOnOtherSideOfSplit(node *raftnode.Node, id ident.ShardID) (is bool) {
 	_ = node.ViewCircleState(func(v circlestate.View) error { // a box without a circle has had no split
-		is = len(v.SplitOffHolders(id)) > 0
+		is = len(v.SpaceHoldersOnOtherSide(id)) > 0
 		return nil
 	})
 	return is

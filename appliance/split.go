@@ -10,7 +10,7 @@ import (
 
 func (a *Appliance) newSplitManager() *circlesplit.Manager {
 	return circlesplit.New(circlesplit.Config{
-		Key: a.key, Node: a.node, Host: a.host, Circle: a.circle, Status: a.statusMonitor, SupportedLevel: a.guaranteedFormatLevel, Now: a.node.AgreedTime, Logger: a.log,
+		Key: a.key, RaftNode: a.node, Host: a.host, Circle: a.circle, StatusReporter: a.statusMonitor, SupportedFormatLevel: a.guaranteedFormatLevel, Now: a.node.AgreedTime, Logger: a.log,
 	})
 }
 
@@ -24,5 +24,5 @@ func (a *Appliance) exclusionStatus() *status.Departure {
 	if !self.Status.IsLockedOut() {
 		return nil
 	}
-	return &status.Departure{Since: time.UnixMilli(self.Until), Stolen: self.Status == roster.StatusStolen}
+	return &status.Departure{Since: time.UnixMilli(self.Until), DeclaredStolen: self.Status == roster.StatusStolen}
 }

@@ -26,14 +26,14 @@ func (a *Appliance) repairStateFiles() {
 	}
 }
 
-// readToggle reads a boolean setting that is on until a keeper changes it. An unreadable file means
+// readBoolSetting reads a boolean setting that is on until a keeper changes it. An unreadable file means
 // off, because someone has changed the setting and corruption must not count as consent.
-func readToggle(path string) bool {
+func readBoolSetting(path string) bool {
 	b, err := atomicfile.ReadWithBackup(path, 16)
 	return errors.Is(err, fs.ErrNotExist) || strings.TrimSpace(string(b)) == "on"
 }
 
-func writeToggle(path string, on bool) error {
+func writeBoolSetting(path string, on bool) error {
 	return atomicfile.WriteWithBackup(path, []byte(map[bool]string{true: "on\n", false: "off\n"}[on]))
 }
 
@@ -61,7 +61,7 @@ func isResetMarkerValid(dir string) bool {
 	if nameless := string(marker) == resetMarkerText; nameless || !deletionStarted {
 		return nameless
 	}
-	for owner := range recovery.ReplicaOwners(dir) {
+	for owner := range recovery.StateFileOwnerBoxes(dir) {
 		return bytes.Equal(marker, resetMarker(owner))
 	}
 	return bytes.HasSuffix(marker, []byte(resetMarkerText))

@@ -29,7 +29,7 @@ import (
 // [statedir.InstalledUpdateFile].
 type updateAttempt struct {
 	Release        string        `json:"release"`
-	Number         uint64        `json:"number"`
+	ReleaseNumber  uint64        `json:"number"`
 	At             time.Time     `json:"at,omitzero"`
 	ReachablePeers []ident.BoxID `json:"links,omitempty"` // the peers that were reachable before the update
 }
@@ -40,9 +40,9 @@ func (a *Appliance) openUpdater() error {
 		return nil
 	}
 	cfg := *a.cfg.Update
-	cfg.CheckHealth, cfg.Logger, cfg.OnInstalled = a.checkHealth, a.log, a.saveUpdateAttempt
+	cfg.CheckHealth, cfg.Logger, cfg.OnInstalled = a.checkHealthAfterUpdate, a.log, a.saveUpdateAttempt
 	cfg.StoreDir, cfg.SetUpdateLease = filepath.Join(a.cfg.Dir, statedir.UpdatesDir), a.setUpdateLock
-	cfg.FormatLevel = func() uint64 {
+	cfg.CircleFormatLevel = func() uint64 {
 		agreed, _, err := a.circle.FormatLevels()
 		if err != nil {
 			a.log.Warn("formats of the circle", "err", err)
@@ -51,12 +51,12 @@ func (a *Appliance) openUpdater() error {
 		return agreed
 	}
 	a.updater = update.New(cfg)
-	if _, ok := cfg.CardSystem(); ok {
+	if _, ok := cfg.SDCardInstallTarget(); ok {
 		a.dataDisks = &dataDiskManager{Manager: &datadisk.Manager{RootFS: a.cfg.MachineFS, CardDataDir: layout.DataDir, StateDir: a.cfg.Dir}, updater: a.updater}
 	}
-	a.host.Handle(update.Protocol, p2p.AllowDeparted, a.updater.HandleStream) // a removed box may need a release in order to rejoin
-	if t, ok := a.loadUpdateAttempt(); ok && t.Number != cfg.Running.Number { // record the rollback even if the event log never gets it
-		if _, err := a.updater.RecordFailure(t.Number, t.At); err != nil {
+	a.host.Handle(update.Protocol, p2p.AllowDeparted, a.updater.HandleStream)               // a removed box may need a release in order to rejoin
+	if t, ok := a.loadUpdateAttempt(); ok && t.ReleaseNumber != cfg.RunningRelease.Number { // record the rollback even if the event log never gets it
+		if _, err := a.updater.RecordReleaseFailure(t.ReleaseNumber, t.At); err != nil {
 			a.log.Warn("release that did not do well", "err", err)
 		}
 	}
@@ -94,27 +94,27 @@ func (a *Appliance) fetchUpdatesFromPeers(ctx context.Context) error {
 	if a.updater == nil {
 		return nil
 	}
-	return a.updater.RunAutoUpdate(ctx, update.PeerConfig{
-		OnlinePeers: a.reachablePeers, CanaryPeriod: a.cfg.CanaryPeriod, PollInterval: a.cfg.UpdatePollInterval, IsUpdateRequired: a.needsUpdateToParticipate,
+	return a.updater.RunAutoUpdate(ctx, update.AutoUpdateConfig{
+		OnlinePeers: a.reachablePeers, CanaryPeriod: a.cfg.UpdateCanaryPeriod, PollInterval: a.cfg.UpdatePollInterval, IsUpdateRequired: a.needsUpdateToParticipate,
 		OpenStream: func(ctx context.Context, box ident.BoxID) (p2p.Stream, error) {
 			return a.host.Open(ctx, box, update.Protocol)
 		},
-		IsPinned: func() bool {
+		RequiresManualApproval: func() bool {
 			settings, err := a.circle.BoxSettings()
 			return err != nil && !a.releaseTooOld || settings.NoAutoUpdate
 		},
 	})
 }
 
-// cardWriter returns the writer that makes SD cards for other boxes from the running slot. It
+// sdCardWriter returns the writer that makes SD cards for other boxes from the running slot. It
 // returns nil if the box does not run from an SD card.
-func (a *Appliance) cardWriter() api.SDCardWriter {
-	card, ok := a.cfg.Update.CardSystem()
+func (a *Appliance) sdCardWriter() api.SDCardWriter {
+	card, ok := a.cfg.Update.SDCardInstallTarget()
 	if !ok {
 		return nil
 	}
 	running := card.RunningSlot()
-	return flash.CardWriter{RootFS: a.cfg.MachineFS, System: flash.NewRunningSystem(a.cfg.Update.Running, running, card.BootDir, card.RootDevice(running), a.cfg.Dir)}
+	return flash.CardWriter{RootFS: a.cfg.MachineFS, System: flash.NewRunningSystem(a.cfg.Update.RunningRelease, running, card.BootDir, card.RootDevice(running), a.cfg.Dir)}
 }
 
 // dataDiskManager lets the box store its data on an external disk. The data moves to the disk
@@ -128,24 +128,24 @@ var _ api.DataDiskManager = (*dataDiskManager)(nil)
 
 // FormatAndAssign implements [api.DataDiskManager]. It refuses while a release is on trial, because
 // the restart might cause that release to be rolled back.
-func (d *dataDiskManager) FormatAndAssign(ctx context.Context, device, confirmation string) (datadisk.Candidate, error) {
-	return d.applyAndRestart(func() (datadisk.Candidate, error) { return d.Manager.FormatAndAssign(ctx, device, confirmation) })
+func (d *dataDiskManager) FormatAndAssign(ctx context.Context, device, confirmation string) (datadisk.CandidateDisk, error) {
+	return d.applyAndRestart(func() (datadisk.CandidateDisk, error) { return d.Manager.FormatAndAssign(ctx, device, confirmation) })
 }
 
 // AdoptDisk implements [web.DiskAdopter].
-func (d *dataDiskManager) AdoptDisk(device string) (datadisk.Candidate, error) {
-	return d.applyAndRestart(func() (datadisk.Candidate, error) { return d.Manager.AdoptDisk(device) })
+func (d *dataDiskManager) AdoptDisk(device string) (datadisk.CandidateDisk, error) {
+	return d.applyAndRestart(func() (datadisk.CandidateDisk, error) { return d.Manager.AdoptDisk(device) })
 }
 
 // applyAndRestart calls apply and requests a restart if it succeeds. It refuses while a release is
 // on trial.
-func (d *dataDiskManager) applyAndRestart(apply func() (datadisk.Candidate, error)) (datadisk.Candidate, error) {
+func (d *dataDiskManager) applyAndRestart(apply func() (datadisk.CandidateDisk, error)) (datadisk.CandidateDisk, error) {
 	trial, err := d.updater.OnTrial()
 	if err != nil {
-		return datadisk.Candidate{}, err
+		return datadisk.CandidateDisk{}, err
 	}
 	if trial {
-		return datadisk.Candidate{}, &flash.RefusedError{Code: string(datadisk.CodeReleaseOnTrial), Message: "The release that this box runs has yet to prove itself. Nothing was changed. Try it again in some minutes."}
+		return datadisk.CandidateDisk{}, &flash.RefusedError{Code: string(datadisk.CodeReleaseOnTrial), Message: "The release that this box runs has yet to prove itself. Nothing was changed. Try it again in some minutes."}
 	}
 	t, err := apply()
 	if err == nil {
@@ -172,7 +172,7 @@ func (a *Appliance) runUpdater(ctx context.Context) error {
 
 // saveUpdateAttempt stores which release is about to be tried, and which peers are reachable.
 func (a *Appliance) saveUpdateAttempt(release string, number uint64) error {
-	t := updateAttempt{Release: release, Number: number, At: time.Now(), ReachablePeers: a.reachablePeers()}
+	t := updateAttempt{Release: release, ReleaseNumber: number, At: time.Now(), ReachablePeers: a.reachablePeers()}
 	b, err := json.Marshal(t)
 	if err != nil {
 		return fmt.Errorf("remember update: %w", err)
@@ -231,7 +231,7 @@ func (a *Appliance) reportUpdateOutcome(ctx context.Context) {
 func (a *Appliance) tryReportUpdateOutcome(ctx context.Context, t updateAttempt) bool {
 	trial, err := a.updater.OnTrial()
 	info := a.BoxInfo()
-	if err != nil || trial || !info.Claimed {
+	if err != nil || trial || !info.IsClaimed {
 		return err == nil && !trial && info.DegradedReason.IsZero() // an unclaimed box has no event log
 	}
 	settings, err := a.circle.BoxSettings()
@@ -245,11 +245,11 @@ func (a *Appliance) tryReportUpdateOutcome(ctx context.Context, t updateAttempt)
 // updateOutcomeEvent returns the event that describes the outcome of an update. A release that
 // failed is tried again after a delay, unless the box is pinned to the running release.
 func (a *Appliance) updateOutcomeEvent(t updateAttempt, info api.BoxInfo, pinned bool) circlestate.Event {
-	key := fmt.Sprintf("%s %d", info.ID, t.Number)
-	if a.updater.Running().Number == t.Number {
+	key := fmt.Sprintf("%s %d", info.ID, t.ReleaseNumber)
+	if a.updater.RunningRelease().Number == t.ReleaseNumber {
 		return status.UpdateEvent(key, info.Name, info.House, t.Release)
 	}
-	retryDelay, err := a.updater.RecordFailure(t.Number, t.At)
+	retryDelay, err := a.updater.RecordReleaseFailure(t.ReleaseNumber, t.At)
 	if err != nil {
 		a.log.Warn("release that did not do well", "err", err)
 	}
@@ -261,16 +261,16 @@ func (a *Appliance) updateOutcomeEvent(t updateAttempt, info api.BoxInfo, pinned
 
 // The reasons why a box is not yet healthy after an update.
 var (
-	errNotServing       = errors.New("the pages do not answer")
+	errWebUINotServing  = errors.New("the pages do not answer")
 	errNotCaughtUp      = errors.New("this box has not caught up")
 	errPeersUnreachable = errors.New("no friend is in reach who was before the update")
 )
 
-// checkHealth returns an error if the box does not yet work as well as it did before an update. A
+// checkHealthAfterUpdate returns an error if the box does not yet work as well as it did before an update. A
 // healthy box serves its web UI and has caught up with the reachable replicas. If it reached peers
 // before the update, it must reach at least one of them again. One is enough, because others may
 // have been switched off in the meantime.
-func (a *Appliance) checkHealth(ctx context.Context) error {
+func (a *Appliance) checkHealthAfterUpdate(ctx context.Context) error {
 	if a.releaseTooOld {
 		return ErrReleaseTooOld
 	}
@@ -296,7 +296,7 @@ func (a *Appliance) checkHealth(ctx context.Context) error {
 		return err
 	}
 	for _, s := range r.Spaces {
-		if slices.ContainsFunc(s.Lagging, func(l status.LaggingReplica) bool { return l.Box == r.Box && l.EntriesBehind > 0 }) {
+		if slices.ContainsFunc(s.LaggingReplicas, func(l status.LaggingReplica) bool { return l.Box == r.Box && l.EntriesBehind > 0 }) {
 			return errNotCaughtUp
 		}
 	}
@@ -315,11 +315,11 @@ func (a *Appliance) probeWebServer(ctx context.Context) error {
 	}
 	resp, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(req) // bypasses any proxy that the machine has configured
 	if err != nil {
-		return errNotServing
+		return errWebUINotServing
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return errNotServing
+		return errWebUINotServing
 	}
 	return nil
 }

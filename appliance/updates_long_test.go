@@ -64,8 +64,8 @@ func TestUpdate_InstalledBoxFetchesFromCardBox(t *testing.T) {
 	hen = startBoxFromSlot(t, dir, card, layout.SlotB, 11)
 	hen.createCircle(t)
 	installed := func(c *Config) {
-		c.HTTPAddr, c.CanaryPeriod, c.UpdatePollInterval = "127.0.0.2:0", time.Millisecond, 50*time.Millisecond
-		c.Update.System = selfupdate.NewReleaseDir(c.Dir, c.Update.Running.Number)
+		c.HTTPAddr, c.UpdateCanaryPeriod, c.UpdatePollInterval = "127.0.0.2:0", time.Millisecond, 50*time.Millisecond
+		c.Update.InstallTarget = selfupdate.NewReleaseDir(c.Dir, c.Update.RunningRelease.Number)
 	}
 	oak := startBoxFromSlot(t, t.TempDir(), "", "", 10, installed)
 	if c := oak.maintenanceConfig(); c.Updates == nil || c.Disks != nil || c.CardWriter != nil {
@@ -81,7 +81,7 @@ func TestUpdate_InstalledBoxFetchesFromCardBox(t *testing.T) {
 	}
 	oak.waitForRestart(t)
 	oak = startBoxFromSlot(t, oak.cfg.Dir, "", "", 11, installed)
-	waitUntil(t, "it hands the release on", func() bool { o, _ := oak.updater.CurrentOffer(); return o.Size == int64(len(file)) })
+	waitUntil(t, "it hands the release on", func() bool { o, _ := oak.updater.CurrentReleaseOffer(); return o.Size == int64(len(file)) })
 	if _, err := selfupdate.ReadStamp(filepath.Join(oak.cfg.Dir, "programs", "redhen-11")); err != nil {
 		t.Error(err)
 	}

@@ -53,9 +53,9 @@ func startBoxFromSlot(t *testing.T, dir, card string, s layout.Slot, number uint
 	cfg := testConfig(dir)
 	cfg.Logger = slog.New(slog.NewTextHandler(t.Output(), nil)) // shown if the test fails
 	cfg.Update = &update.Config{
-		System:      update.CardSystem{Loader: slot.NewUEFILoader(card, s), BootDir: card, RootDevice: func(layout.Slot) string { return filepath.Join(card, "root") }},
-		Running:     layout.ReleaseInfo{Board: layout.AMD64, Release: "0.1", Number: number, Level: layout.FormatLevel},
-		TrustedKeys: updatetest.NewStamp(number).TrustedKeys, HealthCheckInterval: 20 * time.Millisecond,
+		InstallTarget:  update.SDCardInstallTarget{Loader: slot.NewUEFILoader(card, s), BootDir: card, RootDevice: func(layout.Slot) string { return filepath.Join(card, "root") }},
+		RunningRelease: layout.ReleaseInfo{Board: layout.AMD64, Release: "0.1", Number: number, FormatLevel: layout.FormatLevel},
+		TrustedKeys:    updatetest.NewStamp(number).TrustedKeys, HealthCheckInterval: 20 * time.Millisecond,
 	}
 	for _, c := range options {
 		c(&cfg)
@@ -144,12 +144,12 @@ func TestUpdate_RollbackRecordedInEventLog(t *testing.T) {
 // that it reached before the update is not.
 func TestCheckHealth_RequiresPreviousPeer(t *testing.T) {
 	b := startBoxFromSlot(t, t.TempDir(), newBootPartition(t), layout.SlotA, 10)
-	if err := b.checkHealth(t.Context()); err != nil {
+	if err := b.checkHealthAfterUpdate(t.Context()); err != nil {
 		t.Errorf("a fresh box: %v", err)
 	}
 	b.createCircle(t)
 	deadline := time.Now().Add(testTimeout)
-	for err := b.checkHealth(t.Context()); err != nil; err = b.checkHealth(t.Context()) {
+	for err := b.checkHealthAfterUpdate(t.Context()); err != nil; err = b.checkHealthAfterUpdate(t.Context()) {
 		if time.Now().After(deadline) {
 			t.Fatalf("a circle of one: %v", err)
 		}
@@ -158,7 +158,7 @@ func TestCheckHealth_RequiresPreviousPeer(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(b.cfg.Dir, statedir.InstalledUpdateFile), []byte(`{"release":"0.2","number":11,"links":["12D3KooWfriend"]}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := b.checkHealth(t.Context()); !errors.Is(err, errPeersUnreachable) {
+	if err := b.checkHealthAfterUpdate(t.Context()); !errors.Is(err, errPeersUnreachable) {
 		t.Errorf("without its friend: %v, want errAlone", err)
 	}
 	b.stop(t)
@@ -237,7 +237,7 @@ func waitUntil(t *testing.T, what string, cond func() bool) {
 // own. The peer does not install it before the canary period is over, and no box updates while
 // another box is updating.
 func TestUpdate_SpreadsToPeer(t *testing.T) {
-	withFastUpdates := func(c *Config) { c.CanaryPeriod, c.UpdatePollInterval = 2*time.Second, 50*time.Millisecond }
+	withFastUpdates := func(c *Config) { c.UpdateCanaryPeriod, c.UpdatePollInterval = 2*time.Second, 50*time.Millisecond }
 	dir, card := t.TempDir(), newBootPartition(t)
 	hen := startBoxFromSlot(t, dir, card, layout.SlotA, 10, withFastUpdates)
 	hen.createCircle(t)
@@ -265,8 +265,8 @@ func TestUpdate_SpreadsToPeer(t *testing.T) {
 	hen.waitForRestart(t)
 	simulateTrialBoot(t, card)
 	hen = startBoxFromSlot(t, dir, card, layout.SlotB, 11, withFastUpdates)
-	waitUntil(t, "the first hands it on", func() bool { _, ok := hen.updater.CurrentOffer(); return ok })
-	first, _ := hen.updater.CurrentOffer()
+	waitUntil(t, "the first hands it on", func() bool { _, ok := hen.updater.CurrentReleaseOffer(); return ok })
+	first, _ := hen.updater.CurrentReleaseOffer()
 	oak.waitForRestart(t)
 	if age := time.Since(time.UnixMilli(first.HealthySince)); age < 2*time.Second {
 		t.Errorf("the friend took it after %v", age)
@@ -274,8 +274,8 @@ func TestUpdate_SpreadsToPeer(t *testing.T) {
 	simulateTrialBoot(t, oakCard)
 	oak = startBoxFromSlot(t, oakDir, oakCard, layout.SlotB, 11, withFastUpdates)
 	oak.waitForEvent(t, "Oak at Oak Street was updated to release 0.2.")
-	waitUntil(t, "the friend hands it on", func() bool { _, ok := oak.updater.CurrentOffer(); return ok })
-	if second, _ := oak.updater.CurrentOffer(); second.HealthySince != first.HealthySince {
+	waitUntil(t, "the friend hands it on", func() bool { _, ok := oak.updater.CurrentReleaseOffer(); return ok })
+	if second, _ := oak.updater.CurrentReleaseOffer(); second.HealthySince != first.HealthySince {
 		t.Errorf("the friend counts from %d, the first from %d", second.HealthySince, first.HealthySince)
 	}
 	waitUntil(t, "the turn is given back", func() bool { w, err := oak.circle.BoxSettings(); return err == nil && w.UpdatingUntil == 0 })
@@ -348,7 +348,7 @@ func TestBootFaults_ShownOnPageAndInStatus(t *testing.T) {
 	const sentence = "Something was wrong with the file system of this box. What friends keep is not affected, and what is damaged here is fetched from them."
 	cfg := testConfig(t.TempDir())
 	machine := boardtest.NewFS("pi4")
-	boardtest.SetFile(machine, layout.BootFaultsPath[1:], string(layout.EncodeFaults([]layout.Fault{{Code: layout.FaultCardErrors}})))
+	boardtest.SetFile(machine, layout.BootFaultsPath[1:], string(layout.EncodeFaults([]layout.BootFault{{Code: layout.FaultCardErrors}})))
 	cfg.MachineFS = machine
 	a, err := Open(cfg)
 	if err != nil {

@@ -76,7 +76,7 @@ func (a *Appliance) runWifi(ctx context.Context) error {
 
 func (a *wifiController) managerConfig(radio wifi.Radio, iface string) wifi.Config {
 	cfg := wifi.Config{
-		Radio: radio, Networks: func() []wifi.Network { return configuredNetworks(a.firstBoot.Seed()) }, NetworksChanged: a.firstBoot.Changed,
+		Radio: radio, KnownNetworks: func() []wifi.Network { return configuredNetworks(a.firstBoot.ImportedSettings()) }, KnownNetworksChanged: a.firstBoot.Changed,
 		Country: a.Country, HasEthernetLink: func() bool { return wifi.HasEthernetLink(a.cfg.MachineFS) }, Logger: a.log,
 	}
 	if a.cfg.Wifi.NewDHCPClient != nil {
@@ -85,7 +85,7 @@ func (a *wifiController) managerConfig(radio wifi.Radio, iface string) wifi.Conf
 	if a.cfg.Wifi.NewHotspot != nil {
 		a.firstBoot.HotspotPassword() // generates the password, from which the SSID is derived
 		cfg.Hotspot = a.cfg.Wifi.NewHotspot(hotspot.Config{
-			Iface: iface, SSID: a.firstBoot.Seed().HotspotSSID(), Password: a.hotspotPassword, Country: a.Country, Logger: a.log,
+			Iface: iface, SSID: a.firstBoot.ImportedSettings().HotspotSSID(), Password: a.hotspotPassword, Country: a.Country, Logger: a.log,
 		})
 	}
 	return cfg
@@ -94,7 +94,7 @@ func (a *wifiController) managerConfig(radio wifi.Radio, iface string) wifi.Conf
 // Country implements [wifiui.WifiController]. It returns the country that was set for the radio, or
 // else the country of the first configured network that has one.
 func (a *wifiController) Country() string {
-	s := a.firstBoot.Seed()
+	s := a.firstBoot.ImportedSettings()
 	country := s.Country
 	for _, w := range s.Wifi {
 		country = cmp.Or(country, w.Country)
@@ -143,7 +143,7 @@ func (a *wifiController) showHotspotOnScreen(tr *i18n.Translator, s *panel.Scree
 	if password == "" {
 		joinPayload = "WIFI:T:nopass;S:" + state.HotspotSSID + ";;"
 	}
-	s.Address.Value, s.QR = hotspot.PortalURL, nil
+	s.WebUIAddress.Value, s.QR = hotspot.PortalURL, nil
 	if code, err := qr.Encode(joinPayload); err == nil {
 		s.QR = code
 	}
@@ -156,10 +156,10 @@ func hotspotInstructions(tr *i18n.Translator, s wifi.State, password string) str
 	if password == "" {
 		text = tr.Translate("screen.setup.open", "name", s.HotspotSSID)
 	}
-	if s.Failure == wifi.NoFailure {
+	if s.JoinFailure == wifi.NoFailure {
 		return text
 	}
-	return tr.Translate("wifi.trouble."+string(s.Failure), "name", s.Network) + " " + text
+	return tr.Translate("wifi.trouble."+string(s.JoinFailure), "name", s.LastTriedSSID) + " " + text
 }
 
 // configuredNetworks converts the networks in the settings to the type that package wifi uses.
@@ -177,7 +177,7 @@ func (a *Appliance) wifiStatus() status.Wifi {
 		return status.Wifi{}
 	}
 	s, _ := a.wifiControl.State()
-	return status.Wifi{Network: s.Link.SSID, Signal: s.Link.Signal, JoinError: string(s.Failure), FailedNetwork: s.Network}
+	return status.Wifi{Network: s.Link.SSID, SignalStrength: s.Link.SignalStrength, JoinError: string(s.JoinFailure), FailedNetwork: s.LastTriedSSID}
 }
 
 // State implements [wifiui.WifiController].
@@ -191,7 +191,7 @@ func (a *wifiController) State() (wifi.State, bool) {
 
 // KnownNetworks implements [wifiui.WifiController].
 func (a *wifiController) KnownNetworks() (names []string) {
-	for _, w := range a.firstBoot.Seed().Wifi {
+	for _, w := range a.firstBoot.ImportedSettings().Wifi {
 		names = append(names, w.SSID)
 	}
 	return names

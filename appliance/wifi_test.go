@@ -28,7 +28,7 @@ type fakeRadio struct {
 }
 
 func (r *fakeRadio) Scan(context.Context) ([]wifi.ScanResult, error) {
-	return []wifi.ScanResult{{SSID: "Attic", Security: wifi.SecurityWPA2, Signal: -5000}}, nil
+	return []wifi.ScanResult{{SSID: "Attic", Security: wifi.SecurityWPA2, SignalStrength: -5000}}, nil
 }
 
 func (r *fakeRadio) Join(n wifi.Network, _ wifi.Security) error {
@@ -119,7 +119,7 @@ func TestHotspotInstructions_ExplainHowToJoin(t *testing.T) {
 	}{
 		{wifi.State{HotspotSSID: "redhen-B9A7"}, "hens23cluck", "This box is on no network. Join its own Wi-Fi redhen-B9A7 with the password hens23cluck" + step},
 		{wifi.State{HotspotSSID: "redhen-B9A7"}, "", "This box is on no network. Join its own Wi-Fi redhen-B9A7" + step},
-		{wifi.State{HotspotSSID: "redhen-B9A7", Failure: wifi.FailureHandshakeUnsupported, Network: "Attic"}, "", "The radio of this box cannot join the Wi-Fi “Attic”, which has a password, by itself. Nothing is lost. Use a network cable. This box is on no network. Join its own Wi-Fi redhen-B9A7" + step},
+		{wifi.State{HotspotSSID: "redhen-B9A7", JoinFailure: wifi.FailureHandshakeUnsupported, LastTriedSSID: "Attic"}, "", "The radio of this box cannot join the Wi-Fi “Attic”, which has a password, by itself. Nothing is lost. Use a network cable. This box is on no network. Join its own Wi-Fi redhen-B9A7" + step},
 	} {
 		if got := hotspotInstructions(i18n.English(), c.state, c.password); got != c.want {
 			t.Errorf("%+v: %q, want %q", c.state, got, c.want)

@@ -36,8 +36,8 @@ func (k Kind) String() string {
 // IsPi reports whether the board is a Raspberry Pi.
 func (k Kind) IsPi() bool { return k >= Pi3 && k <= OtherPi }
 
-// Report is a snapshot of a board's hardware and sensor readings.
-type Report struct {
+// HardwareReport is a snapshot of a board's hardware and sensor readings.
+type HardwareReport struct {
 	Kind            Kind
 	Model           string // "Raspberry Pi 4 Model B Rev 1.4", "Dell Inc. OptiPlex 3050"
 	Serial          string // empty if the board has no serial number or only a placeholder
@@ -46,8 +46,8 @@ type Report struct {
 	AvailableMemory int64         // bytes of RAM still available to programs
 	Uptime          time.Duration // since the kernel started
 	Temperature     Temperature
-	Power           Power
-	Throttle        Throttle
+	PowerSupply     PowerSupply
+	CPUThrottling   CPUThrottling
 	Clock           Clock
 	Disks           []disk.Disk
 }
@@ -59,15 +59,15 @@ type Temperature struct {
 	CriticalMilliCelsius int // at which the kernel shuts down; 0 if not reported
 }
 
-// Power is the state of a Raspberry Pi's power supply. Other boards do not report it.
-type Power struct {
+// PowerSupply is the state of a Raspberry Pi's power supply. Other boards do not report it.
+type PowerSupply struct {
 	Known           bool
 	UnderVoltage    bool // within the last few seconds
 	HadUnderVoltage bool // since boot, as far as the firmware remembers
 }
 
-// Throttle reports whether the CPU is throttled.
-type Throttle struct {
+// CPUThrottling reports whether the CPU is throttled.
+type CPUThrottling struct {
 	Known              bool
 	Throttled          bool // throttled now, for any reason
 	WasThrottled       bool // throttled at some time since boot
@@ -78,7 +78,7 @@ type Throttle struct {
 type Clock struct {
 	RTCDriver         string    // name of the RTC's driver; empty if there is no RTC to survive a power cut
 	RTCTime           time.Time // the RTC's reading; zero if it cannot be read
-	Battery           Battery
+	RTCBattery        Battery
 	KernelClockSource string // the kernel's clock source, such as "arch_sys_counter"
 }
 
@@ -95,19 +95,19 @@ type Battery struct {
 func (c Clock) KeepsTimeWhileOff(now time.Time) bool {
 	const maxLag = time.Minute
 	stopped := !c.RTCTime.IsZero() && now.Sub(c.RTCTime) > maxLag
-	return c.RTCDriver != "" && !stopped && (!c.Battery.Known || c.Battery.Microvolts >= 2_000_000)
+	return c.RTCDriver != "" && !stopped && (!c.RTCBattery.Known || c.RTCBattery.Microvolts >= 2_000_000)
 }
 
 // Read inspects the board through a file system rooted at /. It never fails: a value whose file is
 // missing is reported as unknown.
-func Read(fsys fs.FS) Report {
+func Read(fsys fs.FS) HardwareReport {
 	t := sysReader{fsys}
-	r := Report{
+	r := HardwareReport{
 		NumCPU: t.countCPUs(), TotalMemory: t.readMemInfo("MemTotal:"), AvailableMemory: t.readMemInfo("MemAvailable:"),
 		Temperature: t.readTemperature(), Clock: t.readClock(), Disks: disk.List(fsys),
 	}
 	r.Kind, r.Model, r.Serial = t.readModel()
-	r.Power, r.Throttle = t.readPower()
+	r.PowerSupply, r.CPUThrottling = t.readPower()
 	if up, _, ok := strings.Cut(t.readText("proc/uptime"), " "); ok {
 		if s, err := strconv.ParseFloat(up, 64); err == nil && s >= 0 && s < 1e9 {
 			r.Uptime = time.Duration(s * float64(time.Second)).Truncate(10 * time.Millisecond)

@@ -19,47 +19,47 @@ const (
 )
 
 // wantReports returns the expected report for each fixture of package boardtest.
-func wantReports() map[string]board.Report {
-	return map[string]board.Report{
+func wantReports() map[string]board.HardwareReport {
+	return map[string]board.HardwareReport{
 		"pi3": {
 			Kind: board.Pi3, Model: "Raspberry Pi 3 Model B Plus Rev 1.3", Serial: "00000000a1b2c3d4",
 			NumCPU: 4, TotalMemory: 948304 << 10, AvailableMemory: 611200 << 10, Uptime: fixtureUptime,
-			Temperature: board.Temperature{Known: true, MilliCelsius: 61224, CriticalMilliCelsius: 110000},
-			Power:       board.Power{Known: true, UnderVoltage: true, HadUnderVoltage: true},
-			Throttle:    board.Throttle{Known: true, Throttled: true, WasThrottled: true},
-			Clock:       board.Clock{KernelClockSource: armClockSource},
+			Temperature:   board.Temperature{Known: true, MilliCelsius: 61224, CriticalMilliCelsius: 110000},
+			PowerSupply:   board.PowerSupply{Known: true, UnderVoltage: true, HadUnderVoltage: true},
+			CPUThrottling: board.CPUThrottling{Known: true, Throttled: true, WasThrottled: true},
+			Clock:         board.Clock{KernelClockSource: armClockSource},
 		},
 		"pi4": {
 			Kind: board.Pi4, Model: "Raspberry Pi 4 Model B Rev 1.4", Serial: "10000000e5f60718",
 			NumCPU: 4, TotalMemory: 3884360 << 10, AvailableMemory: 3311008 << 10, Uptime: fixtureUptime,
-			Temperature: board.Temperature{Known: true, MilliCelsius: 44790, CriticalMilliCelsius: 110000},
-			Power:       board.Power{Known: true},
-			Throttle:    board.Throttle{Known: true},
-			Clock:       board.Clock{KernelClockSource: armClockSource},
+			Temperature:   board.Temperature{Known: true, MilliCelsius: 44790, CriticalMilliCelsius: 110000},
+			PowerSupply:   board.PowerSupply{Known: true},
+			CPUThrottling: board.CPUThrottling{Known: true},
+			Clock:         board.Clock{KernelClockSource: armClockSource},
 		},
 		"pi5": {
 			Kind: board.Pi5, Model: "Raspberry Pi 5 Model B Rev 1.0", Serial: "4f6b8a0c2e1d3b59",
 			NumCPU: 4, TotalMemory: 8245936 << 10, AvailableMemory: 7690112 << 10, Uptime: fixtureUptime,
 			Temperature: board.Temperature{Known: true, MilliCelsius: 51250, CriticalMilliCelsius: 110000},
-			Power:       board.Power{Known: true},
+			PowerSupply: board.PowerSupply{Known: true},
 			Clock: board.Clock{
 				RTCDriver: "rpi-rtc soc@107c000000:rpi_rtc", RTCTime: time.Unix(1762340000, 0).UTC(), KernelClockSource: armClockSource,
-				Battery: board.Battery{Known: true, Microvolts: 3070082},
+				RTCBattery: board.Battery{Known: true, Microvolts: 3070082},
 			},
 		},
 		"zero2w": {
 			Kind: board.PiZero2W, Model: "Raspberry Pi Zero 2 W Rev 1.0", Serial: "0000000077665544",
 			NumCPU: 4, TotalMemory: 423660 << 10, AvailableMemory: 228000 << 10, Uptime: fixtureUptime,
 			Temperature: board.Temperature{Known: true, MilliCelsius: 48312, CriticalMilliCelsius: 110000},
-			Power:       board.Power{Known: true},
+			PowerSupply: board.PowerSupply{Known: true},
 			Clock:       board.Clock{KernelClockSource: armClockSource},
 		},
 		"pc": {
 			Kind: board.PC, Model: "Intel(R) Client Systems NUC7CJYH", Serial: "GEJY83500ABC",
 			NumCPU: 2, TotalMemory: 7938412 << 10, AvailableMemory: 5120000 << 10, Uptime: fixtureUptime,
-			Temperature: board.Temperature{Known: true, MilliCelsius: 57000},
-			Throttle:    board.Throttle{Known: true, WasThrottled: true},
-			Clock:       board.Clock{RTCDriver: "rtc_cmos 00:02", RTCTime: time.Unix(1762340100, 0).UTC(), KernelClockSource: "tsc"},
+			Temperature:   board.Temperature{Known: true, MilliCelsius: 57000},
+			CPUThrottling: board.CPUThrottling{Known: true, WasThrottled: true},
+			Clock:         board.Clock{RTCDriver: "rtc_cmos 00:02", RTCTime: time.Unix(1762340100, 0).UTC(), KernelClockSource: "tsc"},
 		},
 		"vm": {
 			Kind: board.VirtualMachine, Model: "QEMU Standard PC (i440FX + PIIX, 1996)",
@@ -73,7 +73,7 @@ func TestRead(t *testing.T) {
 	want := wantReports()
 	for _, name := range boardtest.BoardNames() {
 		got := board.Read(boardtest.NewFS(name))
-		if diff := cmp.Diff(want[name], got, cmpopts.IgnoreFields(board.Report{}, "Disks")); diff != "" {
+		if diff := cmp.Diff(want[name], got, cmpopts.IgnoreFields(board.HardwareReport{}, "Disks")); diff != "" {
 			t.Errorf("%s: %s", name, diff)
 		}
 		if len(got.Disks) == 0 {
@@ -98,7 +98,7 @@ func TestClock_KeepsTimeWhileOff(t *testing.T) {
 	}
 	m := boardtest.NewFS("pi5")
 	boardtest.SetFile(m, "sys/devices/platform/soc@107c000000/soc@107c000000:rpi_rtc/rtc/rtc0/battery_voltage", "0\n")
-	if c := board.Read(m).Clock; c.KeepsTimeWhileOff(c.RTCTime) || !c.Battery.Known {
+	if c := board.Read(m).Clock; c.KeepsTimeWhileOff(c.RTCTime) || !c.RTCBattery.Known {
 		t.Errorf("without a battery: %+v", c)
 	}
 }
@@ -108,23 +108,23 @@ func TestRead_DecodesFirmwareThrottleBits(t *testing.T) {
 	const alarm = "sys/devices/platform/soc/soc:firmware/raspberrypi-hwmon/hwmon/hwmon1/in0_lcrit_alarm"
 	for _, c := range []struct {
 		throttled, alarm string
-		power            board.Power
-		throttle         board.Throttle
+		power            board.PowerSupply
+		throttle         board.CPUThrottling
 	}{
-		{"0", "0", board.Power{Known: true}, board.Throttle{Known: true}},
-		{"0", "1", board.Power{Known: true, UnderVoltage: true, HadUnderVoltage: true}, board.Throttle{Known: true}},
-		{"50000", "0", board.Power{Known: true, HadUnderVoltage: true}, board.Throttle{Known: true, WasThrottled: true}},
-		{"0x80008", "0", board.Power{Known: true}, board.Throttle{Known: true, Throttled: true, WasThrottled: true, ThermallyThrottled: true}},
-		{"e0006", "0", board.Power{Known: true}, board.Throttle{Known: true, Throttled: true, WasThrottled: true, ThermallyThrottled: true}},
-		{"garbage", "?", board.Power{}, board.Throttle{}},
-		{"", "0", board.Power{Known: true}, board.Throttle{}},
+		{"0", "0", board.PowerSupply{Known: true}, board.CPUThrottling{Known: true}},
+		{"0", "1", board.PowerSupply{Known: true, UnderVoltage: true, HadUnderVoltage: true}, board.CPUThrottling{Known: true}},
+		{"50000", "0", board.PowerSupply{Known: true, HadUnderVoltage: true}, board.CPUThrottling{Known: true, WasThrottled: true}},
+		{"0x80008", "0", board.PowerSupply{Known: true}, board.CPUThrottling{Known: true, Throttled: true, WasThrottled: true, ThermallyThrottled: true}},
+		{"e0006", "0", board.PowerSupply{Known: true}, board.CPUThrottling{Known: true, Throttled: true, WasThrottled: true, ThermallyThrottled: true}},
+		{"garbage", "?", board.PowerSupply{}, board.CPUThrottling{}},
+		{"", "0", board.PowerSupply{Known: true}, board.CPUThrottling{}},
 	} {
 		m := boardtest.NewFS("pi4")
 		boardtest.SetFile(m, throttled, c.throttled+"\n")
 		boardtest.SetFile(m, alarm, c.alarm+"\n")
 		r := board.Read(m)
-		if r.Power != c.power || r.Throttle != c.throttle {
-			t.Errorf("%q, %q: got %+v %+v", c.throttled, c.alarm, r.Power, r.Throttle)
+		if r.PowerSupply != c.power || r.CPUThrottling != c.throttle {
+			t.Errorf("%q, %q: got %+v %+v", c.throttled, c.alarm, r.PowerSupply, r.CPUThrottling)
 		}
 	}
 }
@@ -177,14 +177,14 @@ func TestRead_DetectsKernelThrottling(t *testing.T) {
 	m := boardtest.NewFS("pi5")
 	boardtest.SetFile(m, "sys/class/thermal/cooling_device1/type", "cpufreq-cpu0\n")
 	boardtest.SetFile(m, "sys/class/thermal/cooling_device1/cur_state", "3\n")
-	if got, want := board.Read(m).Throttle, (board.Throttle{Known: true, Throttled: true, WasThrottled: true, ThermallyThrottled: true}); got != want {
+	if got, want := board.Read(m).CPUThrottling, (board.CPUThrottling{Known: true, Throttled: true, WasThrottled: true, ThermallyThrottled: true}); got != want {
 		t.Errorf("got %+v", got)
 	}
 }
 
 // An empty file tree and a tree full of garbage both give a report in which nothing is known.
 func TestRead_ToleratesMissingAndInvalidFiles(t *testing.T) {
-	if diff := cmp.Diff(board.Report{}, board.Read(fstest.MapFS{})); diff != "" {
+	if diff := cmp.Diff(board.HardwareReport{}, board.Read(fstest.MapFS{})); diff != "" {
 		t.Error(diff)
 	}
 	for _, name := range boardtest.BoardNames() {
@@ -195,7 +195,7 @@ func TestRead_ToleratesMissingAndInvalidFiles(t *testing.T) {
 			}
 		}
 		r := board.Read(m)
-		if r.Temperature.Known || r.Power.Known || r.Throttle.Known || r.NumCPU != 0 || r.TotalMemory != 0 || r.Uptime != 0 || len(r.Disks) != 0 {
+		if r.Temperature.Known || r.PowerSupply.Known || r.CPUThrottling.Known || r.NumCPU != 0 || r.TotalMemory != 0 || r.Uptime != 0 || len(r.Disks) != 0 {
 			t.Errorf("%s: believed %+v", name, r)
 		}
 	}

@@ -182,11 +182,11 @@ const (
 // readPower reads the Raspberry Pi's voltage monitor (hwmon "rpi_volt"), and the firmware's
 // get_throttled value if the kernel still exposes it. Newer kernels on a Pi 5 do not expose it.
 // Older kernels log one warning when it is read.
-func (t sysReader) readPower() (p Power, th Throttle) {
+func (t sysReader) readPower() (p PowerSupply, th CPUThrottling) {
 	for _, mon := range t.glob("sys/class/hwmon/hwmon*") {
 		if t.readText(mon+"/name") == "rpi_volt" {
 			n, ok := t.readInt(mon + "/in0_lcrit_alarm")
-			p = Power{Known: ok, UnderVoltage: n == 1, HadUnderVoltage: n == 1}
+			p = PowerSupply{Known: ok, UnderVoltage: n == 1, HadUnderVoltage: n == 1}
 		}
 	}
 	for _, name := range t.glob("sys/devices/platform/soc*/soc*firmware/get_throttled") {
@@ -194,9 +194,9 @@ func (t sysReader) readPower() (p Power, th Throttle) {
 		if err != nil {
 			continue
 		}
-		p = Power{Known: true, UnderVoltage: p.UnderVoltage || bits&underVoltageBit != 0, HadUnderVoltage: p.HadUnderVoltage || bits&(underVoltageBit|hadUnderVoltageBit) != 0}
+		p = PowerSupply{Known: true, UnderVoltage: p.UnderVoltage || bits&underVoltageBit != 0, HadUnderVoltage: p.HadUnderVoltage || bits&(underVoltageBit|hadUnderVoltageBit) != 0}
 		now := bits&(freqCappedBit|throttledBit|tempLimitBit) != 0
-		return p, Throttle{
+		return p, CPUThrottling{
 			Known: true, Throttled: now, WasThrottled: now || bits&(wasFreqCappedBit|wasThrottledBit|hadTempLimitBit) != 0,
 			ThermallyThrottled: bits&tempLimitBit != 0 || now && bits&underVoltageBit == 0,
 		}
@@ -206,7 +206,7 @@ func (t sysReader) readPower() (p Power, th Throttle) {
 
 // readKernelThrottle reads the kernel's CPU cooling devices and Intel's throttle counter to find
 // out whether the CPU is throttled.
-func (t sysReader) readKernelThrottle() (th Throttle) {
+func (t sysReader) readKernelThrottle() (th CPUThrottling) {
 	for _, dev := range t.glob("sys/class/thermal/cooling_device*") {
 		kind := t.readText(dev + "/type")
 		if kind != "Processor" && !strings.HasPrefix(kind, "cpufreq") && !strings.HasPrefix(kind, "thermal-cpufreq") {
@@ -230,13 +230,13 @@ func (t sysReader) readClock() Clock {
 		if name == "" || c.RTCDriver != "" && t.readText(dev+"/hctosys") != "1" {
 			continue // of several RTCs, prefer the one that sets the time at boot
 		}
-		c.RTCDriver, c.RTCTime, c.Battery = name, time.Time{}, Battery{}
+		c.RTCDriver, c.RTCTime, c.RTCBattery = name, time.Time{}, Battery{}
 		if n, ok := t.readInt(dev + "/since_epoch"); ok && n > 0 {
 			c.RTCTime = time.Unix(n, 0).UTC()
 		}
 		if n, ok := t.readInt(path.Join(dev, "battery_voltage")); ok {
 			charge, _ := t.readInt(dev + "/charging_voltage")
-			c.Battery = Battery{Known: true, Microvolts: n, ChargingMicrovolts: charge}
+			c.RTCBattery = Battery{Known: true, Microvolts: n, ChargingMicrovolts: charge}
 		}
 	}
 	return c

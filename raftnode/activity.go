@@ -16,8 +16,8 @@ const maxIdlePollInterval = time.Minute
 // stored, a branch is opened, or watermarks or capacities change. Its methods are safe for
 // concurrent use.
 type activitySignal struct {
-	epoch   time.Time    // all intervals count from here, so that the loops wake the box together
-	wakeups atomic.Int64 // total number of wake-ups so far
+	tickOrigin  time.Time    // all intervals count from here, so that the loops wake the box together
+	wakeupCount atomic.Int64 // total number of wake-ups so far
 
 	mu     sync.Mutex    // guards raised; no other lock is acquired while it is held
 	raised chan struct{} // nil while no goroutine has asked for it
@@ -68,10 +68,10 @@ func (s *activitySignal) wait(ctx context.Context, interval time.Duration, activ
 	case <-immediate:
 	case <-tick:
 	}
-	s.wakeups.Add(1)
+	s.wakeupCount.Add(1)
 	return ctx.Err() == nil
 }
 
 func (s *activitySignal) nextTick(interval time.Duration) <-chan time.Time {
-	return time.After(interval - time.Since(s.epoch)%interval)
+	return time.After(interval - time.Since(s.tickOrigin)%interval)
 }

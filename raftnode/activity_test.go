@@ -8,16 +8,16 @@ import (
 )
 
 // BackgroundPollCount returns how many times the node's background loops have polled.
-func (n *Node) BackgroundPollCount() int64 { return n.activity.wakeups.Load() }
+func (n *Node) BackgroundPollCount() int64 { return n.activity.wakeupCount.Load() }
 
 // TestActivity_PollsOnlyWhenNeeded checks that a background loop polls at the times that a ticker
 // would choose, but skips idle ticks. It must poll after a change signal, including one raised
 // during a poll, while it has work left, and otherwise once a minute.
 func TestActivity_PollsOnlyWhenNeeded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, polls := &activitySignal{epoch: time.Now()}, make(chan int, 100)
+		s, polls := &activitySignal{tickOrigin: time.Now()}, make(chan int, 100)
 		go s.poll(t.Context(), 2*time.Second, func() bool {
-			at := int(time.Since(s.epoch).Seconds())
+			at := int(time.Since(s.tickOrigin).Seconds())
 			if polls <- at; at == 12 {
 				s.raise()
 			}

@@ -39,7 +39,7 @@ func (n *Node) Bootstrap(ctx context.Context, found circlestate.CreateCircle) er
 // not been created yet. That happens if an earlier caller of [Node.Bootstrap] went away.
 func (n *Node) isBootstrapIncomplete() (incomplete bool) {
 	rep := n.replicas.get(ident.CircleShard)
-	if n.cfg.CircleRemains == recovery.DiskHasCircle || rep == nil || rep.ID != recovery.FirstReplicaID || !rep.IsSoleVoter() {
+	if n.cfg.CircleTracesOnDisk == recovery.DiskHasCircle || rep == nil || rep.ID != recovery.FirstReplicaID || !rep.IsSoleVoter() {
 		return false
 	}
 	err := n.circle.ViewCircleState(func(v circlestate.View) error {
@@ -170,20 +170,20 @@ func (n *Node) Partitioned() bool {
 // have not been heard yet but still might be.
 func (n *Node) HasQuorumWithout(box ident.BoxID) bool {
 	rep := n.replicas.get(ident.CircleShard)
-	return rep != nil && rep.failure() == nil && rep.Members().IsMajority(rep.onlineMembersExcept(box))
+	return rep != nil && rep.failure() == nil && rep.Membership().IsMajority(rep.onlineMembersExcept(box))
 }
 
 // DiskRollbacks returns, sorted by shard, the committed entries that the local disk has lost, as
 // far as the other boxes have reported since startup. A replica stays in the list after it has
 // caught up. It leaves the list when it gets a new replica ID, because no promises were made under
 // that ID.
-func (n *Node) DiskRollbacks() (list []watermark.Rollback) {
+func (n *Node) DiskRollbacks() (list []watermark.DetectedRollback) {
 	for shard, rep := range n.replicas.all() {
 		if f, ok := n.watermarks.RollbackOf(shard, rep.ID); ok {
 			list = append(list, f)
 		}
 	}
-	slices.SortFunc(list, func(a, b watermark.Rollback) int { return cmp.Compare(a.Shard, b.Shard) })
+	slices.SortFunc(list, func(a, b watermark.DetectedRollback) int { return cmp.Compare(a.Shard, b.Shard) })
 	return list
 }
 
@@ -196,7 +196,7 @@ func (n *Node) BrokenFiles() map[ident.ShardID][]string {
 		if shard == ident.CircleShard || rep.failure() != nil {
 			continue
 		}
-		if paths := rep.missing.brokenFiles(alone); alone || len(paths) > 0 {
+		if paths := rep.missingChunks.brokenFiles(alone); alone || len(paths) > 0 {
 			all[shard] = paths
 		}
 	}

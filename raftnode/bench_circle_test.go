@@ -22,7 +22,7 @@ func BenchmarkCircle(b *testing.B) {
 		check(b, err)
 		defer box.Stop()
 	}
-	check(b, c.RaiseLevel(ctx, 2))
+	check(b, c.RaiseFormatLevel(ctx, 2))
 	a := c.Box("a")
 	space, err := a.CreateSpace(ctx, "files")
 	check(b, err)
@@ -32,7 +32,7 @@ func BenchmarkCircle(b *testing.B) {
 	files := 0
 	put := func(large bool) error {
 		files++
-		_, _, err := a.Put(ctx, space, fmt.Sprint(files), []byte(contentForOp(files, large)))
+		_, _, err := a.PutFile(ctx, space, fmt.Sprint(files), []byte(contentForOp(files, large)))
 		return err
 	}
 	check(b, put(false))

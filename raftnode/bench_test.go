@@ -42,7 +42,7 @@ func newSpaceWithPendingWrites(tb testing.TB, n int) (*Space, *replica) {
 		tb.Fatal(err)
 	}
 	var running sync.WaitGroup
-	running.Go(func() { log.Run(node.lifetime) })
+	running.Go(func() { log.Run(node.lifetimeCtx) })
 	tb.Cleanup(func() { node.cancelLifetime(); running.Wait() })
 	rep, err := node.lifecycle.open(5, 1)
 	if err == nil {

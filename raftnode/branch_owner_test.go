@@ -19,7 +19,7 @@ func createUser(t *testing.T, ctx context.Context, at *raftnodetest.Box, name st
 	if err != nil {
 		t.Fatal(err)
 	}
-	acc := circlestate.Account{ID: id, Name: name, Space: space, KeeperKey: at.KeeperKey.Public(), SealedKey: []byte{1}, Password: []byte{1}}
+	acc := circlestate.Account{ID: id, LoginName: name, PersonalSpace: space, KeeperKey: at.KeeperKey.Public(), SealedKeeperKey: []byte{1}, PasswordRecord: []byte{1}}
 	mustCommand(t, ctx, at, circlestate.Command{PutAccount: &circlestate.PutAccount{Account: acc, Space: &circlestate.SpaceSpec{
 		Space: circlestate.Space{ID: space, Name: name, Owner: id, Copies: 2}, Replicas: first,
 	}}})
@@ -70,7 +70,7 @@ func TestMerge_KeepsFilesOfRemovedUsers(t *testing.T) {
 		mustPut(t, ctx, a, yanSpace, "song", patternBytes(100_004))
 		removeUser(t, ctx, a, yan)
 
-		if err := c.MergeInto(ctx, "a"); err != nil {
+		if err := c.MergeBoxAfterTakeover(ctx, "a"); err != nil {
 			t.Fatal(err)
 		}
 		waitForMergedBranches(t, ctx, c, space)
@@ -93,8 +93,8 @@ func TestMerge_KeepsFilesOfRemovedUsers(t *testing.T) {
 				t.Errorf("zoe's space: %+v", s)
 			}
 			for _, id := range []ident.AccountID{zoe, yan} {
-				if acc, ok := v.Account(id); ok && !acc.Removed {
-					t.Errorf("%s is back", acc.Name)
+				if acc, ok := v.Account(id); ok && !acc.IsRemoved {
+					t.Errorf("%s is back", acc.LoginName)
 				}
 			}
 			return nil

@@ -87,7 +87,7 @@ func (bs *branchMerger) open(path string) error {
 	if err != nil {
 		return err
 	}
-	index, term := state.Applied()
+	index, term := state.AppliedPosition()
 	bs.health.recordBranchEnd(shard, entry.Position{Term: term, Index: index})
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
@@ -166,13 +166,13 @@ func (bs *branchMerger) mergeStep(ctx context.Context, b *branch) (done bool, er
 // restartLostSpace restarts a lost space of which this box has a branch. The space starts empty,
 // and the next steps fill it from the branch. An empty branch is done, and the space stays lost.
 func (bs *branchMerger) restartLostSpace(ctx context.Context, b *branch) (done bool, err error) {
-	if index, _ := b.state.Applied(); index == 0 {
+	if index, _ := b.state.AppliedPosition(); index == 0 {
 		return true, nil
 	}
 	var loss *circlestate.LostSpace
 	err = bs.circle.ViewCircleState(func(v circlestate.View) error {
 		p, _ := v.Placement(b.shard)
-		loss = p.Lost
+		loss = p.LossRecord
 		return nil
 	})
 	if err != nil || loss == nil || slices.Contains(loss.RefusingBoxes, bs.cfg.Box) {
@@ -194,8 +194,8 @@ func (bs *branchMerger) mergeCircleState(ctx context.Context, b *branch) (bool, 
 	err := b.state.View(func(r kv.Reader) error {
 		return bs.circle.ViewCircleState(func(theirs circlestate.View) error {
 			mine := bs.circleFSM.View(r)
-			m, err := confstate.Read(r)
-			cs = circlestate.BranchCommands(mine, theirs, bs.cfg.Box, m.IsSoleVoter(b.id))
+			m, err := confstate.ReadMembership(r)
+			cs = circlestate.BranchMergeCommands(mine, theirs, bs.cfg.Box, m.IsSoleVoter(b.id))
 			return errors.Join(err, mine.Err())
 		})
 	})

@@ -34,25 +34,25 @@ func TestMerge_RestoresSpaceThatOnlyTheBranchHas(t *testing.T) {
 				b, err := c.AddBox(ctx, "b", "b house")
 				requireNoErrors(t, err)
 				waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
-				requireNoErrors(t, c.RaiseLevel(ctx, 2)) // level 1 has no record of lost spaces
+				requireNoErrors(t, c.RaiseFormatLevel(ctx, 2)) // level 1 has no record of lost spaces
 
-				c.Mesh.SetFrameFilter(func(_, _ ident.BoxID, frame []byte) bool {
+				c.Network.SetFrameFilter(func(_, _ ident.BoxID, frame []byte) bool {
 					return !raftnode.HasRaftMessagesForShard(frame, space, tc.heardLeader)
 				})
 				setCopyCount(t, ctx, a, space, 2)
 				waitUntil(t, ctx, "b has an empty replica", func() bool {
 					sh := shardStatusAt(t, ctx, b, space)
-					return sh.Replica != 0 && sh.Applied == 0 && (sh.Leader != "") == tc.heardLeader
+					return sh.Replica != 0 && sh.AppliedIndex == 0 && (sh.Leader != "") == tc.heardLeader
 				})
-				c.Mesh.Partition([]ident.BoxID{a.Key.BoxID()})
-				c.Mesh.SetFrameFilter(nil)
+				c.Network.Partition([]ident.BoxID{a.Key.BoxID()})
+				c.Network.SetFrameFilter(nil)
 				time.Sleep(10 * time.Second)
 				requireNoErrors(t, a.TakeOver(ctx, b.Key.BoxID()))
 				time.Sleep(10 * time.Second)
 				requireNoErrors(t, b.TakeOver(ctx, a.Key.BoxID()))
 				time.Sleep(tc.mergeDelay)
-				c.Mesh.Heal()
-				requireNoErrors(t, c.MergeInto(ctx, "a"))
+				c.Network.Heal()
+				requireNoErrors(t, c.MergeBoxAfterTakeover(ctx, "a"))
 
 				waitUntil(t, ctx, "the branches are merged", func() bool { return len(branchFilesAt(t, a)) == 0 })
 				waitForVoterCount(t, ctx, c, space, 2)
@@ -82,13 +82,13 @@ func TestMerge_RightAfterTakeoverBeginsAnEra(t *testing.T) {
 		waitUntil(f.T, f.ctx, "the planner removes a's replica", func() (removed bool) {
 			f.must(b.Node.ViewCircleState(func(v circlestate.View) error {
 				p, _ := v.Placement(f.space)
-				removed = p.ReplicaIDAt(a.Key.BoxID()) == 0
+				removed = p.ReplicaIDOnBox(a.Key.BoxID()) == 0
 				return nil
 			}))
 			return removed
 		})
-		f.circle.Mesh.Heal()
-		f.must(f.circle.MergeInto(f.ctx, "a"))
+		f.circle.Network.Heal()
+		f.must(f.circle.MergeBoxAfterTakeover(f.ctx, "a"))
 
 		waitUntil(f.T, f.ctx, "the branches are merged", func() bool { return len(branchFilesAt(f.T, a)) == 0 })
 		f.healAndSync()

@@ -36,7 +36,7 @@ func withSplitBrainAfter(t *testing.T, before func(t *testing.T, ctx context.Con
 		space := createSpace(t, ctx, c, 2)
 		mustPut(t, ctx, a, space, "both", []byte("before"))
 		before(t, ctx, c)
-		c.Mesh.Partition([]ident.BoxID{a.Key.BoxID()})
+		c.Network.Partition([]ident.BoxID{a.Key.BoxID()})
 		time.Sleep(10 * time.Second)
 		for i, one := range []*raftnodetest.Box{a, b} {
 			other := []*raftnodetest.Box{b, a}[i]
@@ -47,7 +47,7 @@ func withSplitBrainAfter(t *testing.T, before func(t *testing.T, ctx context.Con
 			mustPut(t, ctx, one, space, "both", []byte("of "+one.Name))
 			mustPut(t, ctx, one, space, "only-"+one.Name, patternBytes(100_000+i))
 		}
-		c.Mesh.Heal()
+		c.Network.Heal()
 		test(t, ctx, c, space)
 	})
 }
@@ -71,7 +71,7 @@ func waitForMergedBranches(t *testing.T, ctx context.Context, c *raftnodetest.Ci
 	waitUntil(t, ctx, "all is home", func() bool {
 		settled, err := c.AllWritesResolved(ctx, space)
 		isComplete, err2 := c.AllReplicasComplete(ctx, space)
-		same, err3 := c.StatesEqual(space)
+		same, err3 := c.ReplicaStatesEqual(space)
 		return settled && isComplete && same && errors.Join(err, err2, err3) == nil && len(branchFilesAt(t, c.Box("a")))+len(branchFilesAt(t, c.Box("b"))) == 0
 	})
 	for _, b := range c.RunningBoxes() {
@@ -103,7 +103,7 @@ func TestMerge_ResumesAfterPowerCut(t *testing.T) {
 					}
 					return cut
 				}
-				if err := c.MergeInto(ctx, "a"); !errors.Is(err, cut) {
+				if err := c.MergeBoxAfterTakeover(ctx, "a"); !errors.Is(err, cut) {
 					t.Fatal(err)
 				}
 				if err := a.Start(); err != nil {
@@ -133,7 +133,7 @@ func TestBranch_ProtectsItsChunksFromGC(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := c.MergeInto(ctx, "a"); err != nil {
+		if err := c.MergeBoxAfterTakeover(ctx, "a"); err != nil {
 			t.Fatal(err)
 		}
 		after, err := a.Node.NeededChunksExceptJournals(ctx)
@@ -164,7 +164,7 @@ func TestMerge_CarriesOverCircleState(t *testing.T) {
 		}
 		waitUntil(t, ctx, "the new space is there", func() bool { return shardStatusAt(t, ctx, a, made).IsLeader })
 		mustPut(t, ctx, a, made, "f", []byte("alone"))
-		if err := c.MergeInto(ctx, "a"); err != nil {
+		if err := c.MergeBoxAfterTakeover(ctx, "a"); err != nil {
 			t.Fatal(err)
 		}
 		waitForMergedBranches(t, ctx, c, space)
@@ -193,7 +193,7 @@ func TestMerge_RefusedWithoutPlacement(t *testing.T) {
 		if a.ExitError() != nil || !shardStatusAt(t, ctx, a, space).IsLeader {
 			t.Error("it went on all the same")
 		}
-		if err := c.MergeInto(ctx, "a"); err != nil {
+		if err := c.MergeBoxAfterTakeover(ctx, "a"); err != nil {
 			t.Fatal(err)
 		}
 		waitForMergedBranches(t, ctx, c, space)
@@ -219,7 +219,7 @@ func TestMerge_SucceedsWithCorruptState(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
-				if err := c.MergeInto(ctx, "a"); err != nil {
+				if err := c.MergeBoxAfterTakeover(ctx, "a"); err != nil {
 					t.Fatal(err)
 				}
 				if quarantined := a.Node.QuarantinedJournals(); when == "before" && len(quarantined) > 0 {
@@ -252,7 +252,7 @@ func TestBranch_CorruptionIsReportedAndBlocksGC(t *testing.T) {
 	withSplitBrain(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		a := c.Box("a")
 		time.Sleep(3 * time.Second) // lets b's space enter the new era, so that a can compare with it
-		if err := c.MergeInto(ctx, "a"); err != nil {
+		if err := c.MergeBoxAfterTakeover(ctx, "a"); err != nil {
 			t.Fatal(err)
 		}
 		a.Crash()
@@ -298,7 +298,7 @@ func TestBranch_CorruptStateIsNotFetchedFromOtherSide(t *testing.T) {
 		requireNoErrors(t, err, err2)
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 3)
 		waitForVoterCount(t, ctx, c, space, 3)
-		c.Mesh.Partition([]ident.BoxID{b.Key.BoxID()})
+		c.Network.Partition([]ident.BoxID{b.Key.BoxID()})
 		time.Sleep(10 * time.Second)
 		requireNoErrors(t, b.TakeOver(ctx, a.Key.BoxID(), third.Key.BoxID()))
 		waitUntil(t, ctx, "b decides alone", func() bool { return shardStatusAt(t, ctx, b, space).IsLeader })
@@ -313,7 +313,7 @@ func TestBranch_CorruptStateIsNotFetchedFromOtherSide(t *testing.T) {
 			requireNoErrors(t, os.Remove(path))
 		}
 		requireNoErrors(t, err)
-		c.Mesh.Heal()
+		c.Network.Heal()
 		requireNoErrors(t, a.Start())
 		time.Sleep(time.Second)
 		if logLines := c.Logs.Find("a", "state fetched again"); len(logLines) > 0 || len(c.Logs.Find("a", "shard stops")) == 0 {

@@ -21,7 +21,7 @@ import (
 const (
 	speedSampleBytes     = 8 << 20
 	slowTargetFactor     = 4               // a box is slow if a sample takes this many times the fastest one
-	minSlowSampleTime    = 3 * time.Second // and also longer than this, which exceeds an SD card stall
+	minSlowSampleTime    = 3 * time.Second // a slow sample must also take longer than this, which exceeds an SD card stall
 	slowTargetBackoff    = time.Minute
 	targetAffinityPeriod = 5 * time.Second // the next file goes to the same box, whose flow control windows are open
 	targetCheckInterval  = 250 * time.Millisecond
@@ -35,28 +35,28 @@ var errTargetSlow = errors.New("the box is slow or silent")
 type chunkPusher struct {
 	*nodeCore
 
-	mu            sync.Mutex // guards the fields below and every pushTarget
-	targets       map[ident.BoxID]*pushTarget
-	fastestSample time.Duration // best sample time since a box was last found slow; zero if no sample is complete
+	mu                sync.Mutex // guards the fields below and every pushTarget
+	targets           map[ident.BoxID]*pushTarget
+	fastestSampleTime time.Duration // best sample time since a box was last found slow; zero if no sample is complete
 }
 
 // pushTarget holds the transfer statistics of a box that receives large contents.
 type pushTarget struct {
-	inFlight     map[chunk.Hash]chan struct{} // chunks of short pushes; each channel is closed when its push ends
-	activePushes int
-	lastPushEnd  time.Time // when the last push ended
-	sampleStart  time.Time // when the current sample began
-	sampleBytes  int64     // sampleBytes that the box has stored in the current sample
-	avoidUntil   time.Time // the box is avoided until this time
+	inFlight               map[chunk.Hash]chan struct{} // chunks of short pushes; each channel is closed when its push ends
+	activePushCount        int
+	lastPushEnd            time.Time // when the last push ended
+	speedSampleStart       time.Time // when the current sample began
+	speedSampleStoredBytes int64     // bytes that the box has stored in the current sample
+	avoidUntil             time.Time // the box is avoided until this time
 }
 
 // pushRoute says where some chunks of a space are sent, and where they are read from.
 type pushRoute struct {
-	space        ident.ShardID
-	target       ident.BoxID
-	alternatives []ident.BoxID // voters that could receive the chunks instead
-	fetchers     []ident.BoxID // replicas that fetch the chunks from the target
-	source       chunksync.ChunkSource
+	space              ident.ShardID
+	target             ident.BoxID
+	alternativeTargets []ident.BoxID // voters that could receive the chunks instead
+	fetchers           []ident.BoxID // replicas that fetch the chunks from the target
+	source             chunksync.ChunkSource
 }
 
 // push is like [chunksync.Syncer.PushFrom], with two additions. The fetchers are told to fetch each
@@ -98,8 +98,8 @@ func (c *chunkPusher) beginPush(box ident.BoxID, hs []chunk.Hash) (own, others [
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	to, ended := c.targetFor(box), make(chan struct{})
-	if to.activePushes++; to.activePushes == 1 {
-		to.sampleStart, to.sampleBytes = time.Now(), 0
+	if to.activePushCount++; to.activePushCount == 1 {
+		to.speedSampleStart, to.speedSampleStoredBytes = time.Now(), 0
 	}
 	for _, h := range hs {
 		if other := to.inFlight[h]; other != nil {
@@ -121,7 +121,7 @@ func (c *chunkPusher) beginPush(box ident.BoxID, hs []chunk.Hash) (own, others [
 		for _, h := range registered {
 			delete(to.inFlight, h)
 		}
-		to.activePushes, to.lastPushEnd = to.activePushes-1, time.Now()
+		to.activePushCount, to.lastPushEnd = to.activePushCount-1, time.Now()
 		close(ended)
 	}
 }
@@ -139,16 +139,16 @@ func (c *chunkPusher) recordStored(box ident.BoxID, n int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	to := c.targetFor(box)
-	if to.sampleBytes += n; to.sampleBytes >= speedSampleBytes {
-		took := time.Since(to.sampleStart)
-		c.fastestSample, to.sampleStart, to.sampleBytes = min(cmp.Or(c.fastestSample, took), took), time.Now(), 0
+	if to.speedSampleStoredBytes += n; to.speedSampleStoredBytes >= speedSampleBytes {
+		took := time.Since(to.speedSampleStart)
+		c.fastestSampleTime, to.speedSampleStart, to.speedSampleStoredBytes = min(cmp.Or(c.fastestSampleTime, took), took), time.Now(), 0
 	}
 }
 
 // cancelIfSlow cancels a push when its target is slow or unreachable and an alternative box is not.
 func (c *chunkPusher) cancelIfSlow(ctx context.Context, t pushRoute, cancel context.CancelCauseFunc) {
-	for len(t.alternatives) > 0 && sleepCtx(ctx, targetCheckInterval) {
-		if !c.isResponsive(t.target) && slices.ContainsFunc(t.alternatives, c.isResponsive) {
+	for len(t.alternativeTargets) > 0 && sleepCtx(ctx, targetCheckInterval) {
+		if !c.isResponsive(t.target) && slices.ContainsFunc(t.alternativeTargets, c.isResponsive) {
 			cancel(errTargetSlow)
 		}
 	}
@@ -159,8 +159,8 @@ func (c *chunkPusher) isResponsive(box ident.BoxID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	to := c.targetFor(box)
-	if to.activePushes > 0 && c.fastestSample > 0 && time.Since(to.sampleStart) > max(slowTargetFactor*c.fastestSample, minSlowSampleTime) {
-		to.avoidUntil, to.sampleStart, to.sampleBytes, c.fastestSample = time.Now().Add(slowTargetBackoff), time.Now(), 0, 0
+	if to.activePushCount > 0 && c.fastestSampleTime > 0 && time.Since(to.speedSampleStart) > max(slowTargetFactor*c.fastestSampleTime, minSlowSampleTime) {
+		to.avoidUntil, to.speedSampleStart, to.speedSampleStoredBytes, c.fastestSampleTime = time.Now().Add(slowTargetBackoff), time.Now(), 0, 0
 	}
 	return !time.Now().Before(to.avoidUntil) && c.peers.IsOnline(box) && !c.peers.IsOverdue(box)
 }
@@ -186,5 +186,5 @@ func (c *chunkPusher) isInUse(box ident.BoxID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	to := c.targetFor(box)
-	return to.activePushes > 0 || time.Since(to.lastPushEnd) < targetAffinityPeriod
+	return to.activePushCount > 0 || time.Since(to.lastPushEnd) < targetAffinityPeriod
 }

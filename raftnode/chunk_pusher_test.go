@@ -30,13 +30,13 @@ const uplinkBytesPerSecond = 4 * chunk.MaxSize
 func withChainFixture(t *testing.T, fn func(w chainFixture)) {
 	withCircle(t, []string{"oak", "mill", "hill"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		w := chainFixture{t, ctx, c, createSpace(t, ctx, c, 3), c.Box("oak"), c.Box("mill"), c.Box("hill")}
-		if err := c.RaiseLevel(ctx, 2); err != nil {
+		if err := c.RaiseFormatLevel(ctx, 2); err != nil {
 			t.Fatal(err)
 		}
-		c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 10 * time.Millisecond})
-		c.Mesh.SetLink(w.writerBox.Key.BoxID(), w.farBox.Key.BoxID(), transport.LinkConfig{Latency: 30 * time.Millisecond})
+		c.Network.SetDefaultLink(transport.LinkConfig{Latency: 10 * time.Millisecond})
+		c.Network.SetLink(w.writerBox.Key.BoxID(), w.farBox.Key.BoxID(), transport.LinkConfig{Latency: 30 * time.Millisecond})
 		for _, b := range c.AllBoxes() {
-			c.Mesh.SetUploadRate(b.Key.BoxID(), uplinkBytesPerSecond)
+			c.Network.SetUploadRate(b.Key.BoxID(), uplinkBytesPerSecond)
 		}
 		time.Sleep(10 * time.Second) // lets heartbeats measure the round-trip times
 		fn(w)
@@ -46,7 +46,7 @@ func withChainFixture(t *testing.T, fn func(w chainFixture)) {
 // chunksSentBy returns the stream traffic that a box has sent, in units of the chunk size.
 func (w chainFixture) chunksSentBy(from *raftnodetest.Box) (chunks float64) {
 	for _, to := range w.circle.AllBoxes() {
-		chunks += float64(w.circle.Mesh.Traffic(from.Key.BoxID(), to.Key.BoxID()).StreamBytes) / chunk.MaxSize
+		chunks += float64(w.circle.Network.Traffic(from.Key.BoxID(), to.Key.BoxID()).StreamBytes) / chunk.MaxSize
 	}
 	return chunks
 }
@@ -79,9 +79,9 @@ func TestChunkPush_BypassesFailingTarget(t *testing.T) {
 		injectFault func(chainFixture)
 		maxDelay    time.Duration
 	}{
-		"silent": {2, func(w chainFixture) { w.circle.Mesh.SetFailureDetectionDelay(time.Hour); w.nearBox.Crash() }, 8 * time.Second},
+		"silent": {2, func(w chainFixture) { w.circle.Network.SetFailureDetectionDelay(time.Hour); w.nearBox.Crash() }, 8 * time.Second},
 		"slow": {9, func(w chainFixture) {
-			w.circle.Mesh.SetLink(w.writerBox.Key.BoxID(), w.nearBox.Key.BoxID(), transport.LinkConfig{Latency: 5 * time.Second}) // a stream carries one chunk in that time
+			w.circle.Network.SetLink(w.writerBox.Key.BoxID(), w.nearBox.Key.BoxID(), transport.LinkConfig{Latency: 5 * time.Second}) // a stream carries one chunk in that time
 		}, 14 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -57,7 +57,7 @@ func (c *circleReader) WaitApplied(ctx context.Context) error {
 	ticker := time.NewTicker(waitAppliedPollInterval)
 	defer ticker.Stop()
 	for {
-		if applied, _ := rep.State.Applied(); applied >= last {
+		if applied, _ := rep.State.AppliedPosition(); applied >= last {
 			return nil
 		}
 		select {
@@ -103,7 +103,7 @@ func (c *circleReader) placedEra(shard ident.ShardID) uint64 {
 // isPlacedHere reports whether the placement assigns a replica of the shard to this box.
 func (c *circleReader) isPlacedHere(shard ident.ShardID) bool {
 	p, _ := c.placement(shard)
-	return p.ReplicaIDAt(c.cfg.Box) != 0
+	return p.ReplicaIDOnBox(c.cfg.Box) != 0
 }
 
 // holders returns the other boxes that hold a replica of the shard according to the placement,
@@ -163,7 +163,7 @@ func (c *circleReader) IsSoleHolder(shard ident.ShardID, m confstate.Membership)
 	boxes := slices.AppendSeq(c.holders(shard), maps.Values(m.BoxByReplica))
 	err := c.ViewCircleState(func(v circlestate.View) error {
 		p, _ := v.Placement(shard)
-		alone = p.ReplicaIDAt(c.cfg.Box) != 0 && !slices.ContainsFunc(boxes, func(b ident.BoxID) bool { return b != c.cfg.Box && v.Roster().IsActive(b) })
+		alone = p.ReplicaIDOnBox(c.cfg.Box) != 0 && !slices.ContainsFunc(boxes, func(b ident.BoxID) bool { return b != c.cfg.Box && v.Roster().IsActive(b) })
 		return nil
 	})
 	return alone && err == nil
@@ -173,7 +173,7 @@ func (c *circleReader) IsSoleHolder(shard ident.ShardID, m confstate.Membership)
 // compare the state with a branch that it is merging back. Such a box may read the shard from here
 // anyway.
 func (c *circleReader) mayFetchState(rep *replica, box ident.BoxID) bool {
-	return rep.Shard == ident.CircleShard || slices.Contains(c.allOtherBoxes(), box) || rep.Members().ReplicaOnBox(box) != 0
+	return rep.Shard == ident.CircleShard || slices.Contains(c.allOtherBoxes(), box) || rep.Membership().ReplicaOnBox(box) != 0
 }
 
 // allOtherBoxes returns the other boxes of the circle, from both the peer list and the roster.

@@ -57,7 +57,7 @@ func (f spaceFixture) must(err error) {
 // level at each of them.
 func (f spaceFixture) upgradeToLevel2() {
 	f.Helper()
-	f.must(f.circle.RaiseLevel(f.ctx, 2))
+	f.must(f.circle.RaiseFormatLevel(f.ctx, 2))
 	for _, b := range f.circle.RunningBoxes() {
 		waitUntil(f.T, f.ctx, "the switch", func() bool { return f.levelAt(b.Name) == 2 })
 	}
@@ -65,7 +65,7 @@ func (f spaceFixture) upgradeToLevel2() {
 
 func (f spaceFixture) levelAt(box string) uint64 {
 	f.Helper()
-	rules, err := f.spaceAt(box).Rules(f.ctx)
+	rules, err := f.spaceAt(box).FormatState(f.ctx)
 	f.must(err)
 	return rules.Level
 }
@@ -86,24 +86,24 @@ func (f spaceFixture) writeOp(box string, op catalog.Op) catalog.Status {
 // version that the box sees at this moment.
 func (f spaceFixture) conditionalPutOp(box, path, text string) catalog.Op {
 	f.Helper()
-	op, err := f.circle.Box(box).PreparePut(f.ctx, f.space, path, []byte(text))
+	op, err := f.circle.Box(box).PreparePutFile(f.ctx, f.space, path, []byte(text))
 	f.must(err)
-	op.If.Match = &op.BaseWrite
+	op.Precondition.MatchVersion = &op.BaseWrite
 	return op
 }
 
 // isolate partitions a box from all others and waits long enough for every box to notice.
 func (f spaceFixture) isolate(box string) {
-	f.circle.Mesh.Partition([]ident.BoxID{f.circle.Box(box).Key.BoxID()})
+	f.circle.Network.Partition([]ident.BoxID{f.circle.Box(box).Key.BoxID()})
 	time.Sleep(20 * time.Second)
 }
 
 // healAndSync heals the network and waits until all writes are resolved and all replicas are equal.
 func (f spaceFixture) healAndSync() {
 	f.Helper()
-	f.circle.Mesh.Heal()
+	f.circle.Network.Heal()
 	waitUntilOK(f.T, f.ctx, "settled", func() (bool, error) { return f.circle.AllWritesResolved(f.ctx, f.space) })
-	waitUntilOK(f.T, f.ctx, "the same", func() (bool, error) { return f.circle.StatesEqual(f.space) })
+	waitUntilOK(f.T, f.ctx, "the same", func() (bool, error) { return f.circle.ReplicaStatesEqual(f.space) })
 }
 
 // checkContents checks the sorted contents of the files in the root folder, ignoring their names.
@@ -113,7 +113,7 @@ func (f spaceFixture) checkContents(box string, want ...string) {
 	f.must(err)
 	var got []string
 	for _, e := range list {
-		b, err := f.circle.Box(box).Get(f.ctx, f.space, e.Name)
+		b, err := f.circle.Box(box).ReadFile(f.ctx, f.space, e.Name)
 		f.must(err)
 		got = append(got, string(b))
 	}
@@ -133,7 +133,7 @@ func TestLevel_SpaceUpgradesAfterLastBox(t *testing.T) {
 	withSpaceFixture(t, "a b c", 3, func(f spaceFixture) {
 		f.put("a", "Masse", "1")
 		f.put("a", "Maße", "2")
-		f.must(errors.Join(f.circle.Box("a").AnnounceLevel(f.ctx, 2), f.circle.Box("b").AnnounceLevel(f.ctx, 2)))
+		f.must(errors.Join(f.circle.Box("a").AnnounceFormatLevel(f.ctx, 2), f.circle.Box("b").AnnounceFormatLevel(f.ctx, 2)))
 		f.put("a", "more", "3")
 		time.Sleep(time.Minute)
 		_, _, err := f.spaceAt("a").Write(f.ctx, "", catalog.Op{Kind: catalog.Cleanup}, 0)
@@ -189,12 +189,12 @@ func TestEarlyAck_OverridesUndeliveredRejection(t *testing.T) {
 		f.must(f.spaceAt(leader).Barrier(f.ctx)) // the conflicting write must replace "first", which the leader may not have applied yet
 		op := f.conditionalPutOp(deaf, "f", "yes")
 		from, to := f.circle.Box(leader).Key.BoxID(), f.circle.Box(deaf).Key.BoxID()
-		f.circle.Mesh.SetLink(from, to, transport.LinkConfig{Latency: 20 * time.Second})
+		f.circle.Network.SetLink(from, to, transport.LinkConfig{Latency: 20 * time.Second})
 		f.put(leader, "f", "rival")
 		if got := f.writeOp(deaf, op); got != catalog.Done || len(f.trashAt(leader)) != 1 {
 			f.Fatalf("got %v, and the leader has refused %d", got, len(f.trashAt(leader)))
 		}
-		f.circle.Mesh.SetLink(from, to, transport.LinkConfig{})
+		f.circle.Network.SetLink(from, to, transport.LinkConfig{})
 		f.healAndSync()
 		f.checkContents(leader, "rival", "yes")
 		if rows := f.trashAt(leader); len(rows) != 0 {
@@ -206,7 +206,7 @@ func TestEarlyAck_OverridesUndeliveredRejection(t *testing.T) {
 func TestLevel_OldJournalCommitsAfterUpgrade(t *testing.T) {
 	withSpaceFixture(t, "a b c", 3, func(f spaceFixture) {
 		f.put("c", "f", "first")
-		f.must(f.circle.Box("c").AnnounceLevel(f.ctx, 2))
+		f.must(f.circle.Box("c").AnnounceFormatLevel(f.ctx, 2))
 		f.isolate("c")
 		f.writeOp("c", f.conditionalPutOp("c", "f", "yes"))
 		f.circle.Box("c").Stop()
@@ -227,12 +227,12 @@ func TestLevel_NewerBranchMergesIntoLevel1(t *testing.T) {
 		waitUntilAllVote(f.T, f.ctx, f.circle.AllBoxes(), f.space)
 		f.isolate("a")
 		f.must(errors.Join(a.TakeOver(f.ctx, b.Key.BoxID()), b.TakeOver(f.ctx, a.Key.BoxID())))
-		f.must(a.AnnounceLevel(f.ctx, 2))
+		f.must(a.AnnounceFormatLevel(f.ctx, 2))
 		waitUntil(f.T, f.ctx, "the switch", func() bool { return f.levelAt("a") == 2 })
 		f.put("a", "ılık", "1")
 		f.put("a", "ilik", "2")
-		f.circle.Mesh.Heal()
-		waitUntil(f.T, f.ctx, "a gives way", func() bool { return f.circle.MergeInto(f.ctx, "a") == nil })
+		f.circle.Network.Heal()
+		waitUntil(f.T, f.ctx, "a gives way", func() bool { return f.circle.MergeBoxAfterTakeover(f.ctx, "a") == nil })
 		waitUntil(f.T, f.ctx, "the branch is home", func() bool { return len(branchFilesAt(f.T, a)) == 0 })
 		f.put("a", "more", "3")
 		f.healAndSync()
@@ -253,7 +253,7 @@ func TestClock_LocksAndTrashSurviveSkew(t *testing.T) {
 			lock := func(name string, off int64) {
 				f.put("a", name, "x")
 				end := time.Now().Add(2*time.Minute).UnixMilli() + 1000*off
-				f.writeOp("a", catalog.Op{Kind: catalog.SetLock, Name: name, Lock: &catalog.Lock{Token: name, Expires: end}})
+				f.writeOp("a", catalog.Op{Kind: catalog.SetLock, Name: name, Lock: &catalog.Lock{Token: name, ExpiresAt: end}})
 			}
 			want := func(locks int, status catalog.Status) {
 				f.Helper()
@@ -315,7 +315,7 @@ func TestLevel_QueriesWorkAtBothLevels(t *testing.T) {
 		if _, err := f.spaceAt("b").ListReverse(f.ctx, "d", "", 1); !errors.Is(err, raftnode.ErrOutdatedBox) {
 			f.Errorf("an old box was asked what it does not know: %v", err)
 		}
-		f.must(f.circle.Box("a").AnnounceLevel(f.ctx, 2))
+		f.must(f.circle.Box("a").AnnounceFormatLevel(f.ctx, 2))
 		time.Sleep(time.Second)
 		for level := 1; level <= 2; level++ {
 			for _, box := range []string{"a", "b"} {
@@ -332,7 +332,7 @@ func (f spaceFixture) checkQueries(box string, level int) {
 	if err != nil || len(last) != 2 || last[1].Name != "2.txt" {
 		f.Errorf("%s at level %d, from the end: %v, %v", box, level, last, err)
 	}
-	if found, more, err := s.Find(f.ctx, "", catalog.Query{Extensions: []string{".jpg"}}, 5); len(found) != 2 || more || err != nil {
+	if found, more, err := s.Find(f.ctx, "", catalog.FileQuery{Extensions: []string{".jpg"}}, 5); len(found) != 2 || more || err != nil {
 		f.Errorf("%s at level %d, photos: %v, %v, %v", box, level, found, more, err)
 	}
 	for name, taken := range map[string]bool{"Straße.JPG": true, "straße.jpg": true, "STRASSE.jpg": level == 2, "3": false} {
@@ -378,7 +378,7 @@ func TestLevel_OldDigestCoversUncommittedWrites(t *testing.T) {
 func TestRecord_LaterWriteWinsAfterDowntime(t *testing.T) {
 	withSpaceFixture(t, "a b c", 3, func(f spaceFixture) {
 		record := func(box, text string) {
-			op, err := f.circle.Box(box).PreparePut(f.ctx, f.space, "r", []byte(text))
+			op, err := f.circle.Box(box).PreparePutFile(f.ctx, f.space, "r", []byte(text))
 			f.must(err)
 			op.LastWriterWins = true
 			f.writeOp(box, op)
@@ -420,13 +420,13 @@ func TestEarlyAck_HoldsAtNonHolderThatMissedUpgrade(t *testing.T) {
 	for i := range 12 {
 		withSpaceFixture(t, "a b c", 1, func(f spaceFixture) {
 			f.put("c", "f", "first")
-			f.must(f.circle.Box("c").AnnounceLevel(f.ctx, 2))
+			f.must(f.circle.Box("c").AnnounceFormatLevel(f.ctx, 2))
 			op := f.conditionalPutOp("c", "f", "yes")
 			f.isolate("c")
 			if got := f.writeOp("c", op); got != catalog.Done {
 				f.Fatal(got)
 			}
-			f.must(errors.Join(f.circle.Box("a").AnnounceLevel(f.ctx, 2), f.circle.Box("b").AnnounceLevel(f.ctx, 2)))
+			f.must(errors.Join(f.circle.Box("a").AnnounceFormatLevel(f.ctx, 2), f.circle.Box("b").AnnounceFormatLevel(f.ctx, 2)))
 			waitUntil(f.T, f.ctx, "the switch", func() bool { return f.levelAt("a") == 2 })
 			f.put("a", "f", "rival")
 			time.Sleep(time.Duration(i) * 1700 * time.Millisecond)
@@ -469,7 +469,7 @@ func TestRemovedBox_ReceivesNoMoreEntries(t *testing.T) {
 		for range 5 { // makes a the leader
 			f.put("a", "before", "x")
 		}
-		f.must(errors.Join(f.circle.Box("a").AnnounceLevel(f.ctx, 2), f.circle.Box("b").AnnounceLevel(f.ctx, 2)))
+		f.must(errors.Join(f.circle.Box("a").AnnounceFormatLevel(f.ctx, 2), f.circle.Box("b").AnnounceFormatLevel(f.ctx, 2)))
 		f.healAndSync()
 		before, _, err := f.circle.Box("c").Node.StateHash(f.space)
 		f.must(errors.Join(err, f.circle.DeclareLost(f.ctx, "c", "")))

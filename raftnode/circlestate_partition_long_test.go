@@ -43,7 +43,7 @@ func TestRejoin_ResumesAfterPowerCut(t *testing.T) {
 				if err := b.Destroy(); err != nil {
 					t.Fatal(err)
 				}
-				c.Mesh.Partition([]ident.BoxID{a.Key.BoxID()})
+				c.Network.Partition([]ident.BoxID{a.Key.BoxID()})
 				if err := late.Start(); err != nil {
 					t.Fatal(err)
 				}
@@ -52,7 +52,7 @@ func TestRejoin_ResumesAfterPowerCut(t *testing.T) {
 					t.Fatal(err)
 				}
 				waitUntil(t, ctx, "c decides", func() bool { return shardStatusAt(t, ctx, late, ident.CircleShard).IsLeader })
-				c.Mesh.Heal()
+				c.Network.Heal()
 				id, boxes, err := c.Readmit(ctx, "a")
 				if err != nil {
 					t.Fatal(err)
@@ -70,7 +70,7 @@ func TestRejoin_ResumesAfterPowerCut(t *testing.T) {
 					return c.Rejoin(attemptCtx, "a") == nil
 				})
 				waitUntil(t, ctx, "all records are home", func() bool {
-					same, err := c.StatesEqual(ident.CircleShard)
+					same, err := c.ReplicaStatesEqual(ident.CircleShard)
 					return same && err == nil && hasSpaceNamed(t, late, "made-at-a") && len(branchFilesAt(t, a)) == 0
 				})
 			})

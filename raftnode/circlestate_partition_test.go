@@ -19,13 +19,13 @@ func withEarlySplitBrain(t *testing.T, test func(t *testing.T, ctx context.Conte
 	withCircleConfig(t, raftnodetest.Config{SecondVoterDelay: 5 * time.Minute}, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		a, b := c.Box("a"), c.Box("b")
 		waitUntil(t, ctx, "b has the records", func() bool {
-			same, err := c.StatesEqual(ident.CircleShard)
+			same, err := c.ReplicaStatesEqual(ident.CircleShard)
 			return same && err == nil && hasSpaceNamed(t, b, "")
 		})
 		if ok, err := c.HasVoters(ctx, ident.CircleShard, "a"); err != nil || !ok {
 			t.Fatalf("b votes already, %v", err)
 		}
-		c.Mesh.Partition([]ident.BoxID{a.Key.BoxID()})
+		c.Network.Partition([]ident.BoxID{a.Key.BoxID()})
 		time.Sleep(10 * time.Second)
 		if err := b.TakeOver(ctx, a.Key.BoxID()); err != nil {
 			t.Fatal(err)
@@ -41,7 +41,7 @@ func withEarlySplitBrain(t *testing.T, test func(t *testing.T, ctx context.Conte
 			waitUntil(t, ctx, one.Name+" decides alone", func() bool { return shardStatusAt(t, ctx, one, space).IsLeader })
 			mustPut(t, ctx, one, space, "f", []byte("of "+one.Name))
 		}
-		c.Mesh.Heal()
+		c.Network.Heal()
 		test(t, ctx, c)
 	})
 }
@@ -63,7 +63,7 @@ func hasSpaceNamed(t *testing.T, b *raftnodetest.Box, name string) (known bool) 
 func waitForMergedCircleState(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 	t.Helper()
 	waitUntil(t, ctx, "all records are home", func() bool {
-		same, err := c.StatesEqual(ident.CircleShard)
+		same, err := c.ReplicaStatesEqual(ident.CircleShard)
 		for _, b := range c.AllBoxes() {
 			same = same && hasSpaceNamed(t, b, "made-at-a") && hasSpaceNamed(t, b, "made-at-b") && len(branchFilesAt(t, b)) == 0
 		}
@@ -83,7 +83,7 @@ func TestRejoin_RefusedForSoleVoter(t *testing.T) {
 		if err := c.Rejoin(ctx, "a"); !errors.Is(err, raftnode.ErrSoleVoter) {
 			t.Errorf("a was moved: %v", err)
 		}
-		if err := c.MergeInto(ctx, "b"); err != nil {
+		if err := c.MergeBoxAfterTakeover(ctx, "b"); err != nil {
 			t.Fatal(err)
 		}
 		waitForMergedCircleState(t, ctx, c)

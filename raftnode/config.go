@@ -27,24 +27,24 @@ type Config struct {
 
 	FS            vfs.FS        // file system for the journals; nil means the operating system's
 	FallbackPeers []ident.BoxID // boxes to ask if the local circle state is corrupt
-	// CircleRemains says which traces of a circle exist on the box, according to
+	// CircleTracesOnDisk says which traces of a circle exist on the box, according to
 	// [recovery.InspectStateDir] and anything else that the caller knows.
-	CircleRemains recovery.DiskState
+	CircleTracesOnDisk recovery.DiskState
 	// SalvageLog returns the readable entries of a corrupt Raft log that was quarantined; see
 	// [raftlog.Salvage]. If it is nil, there are no such entries.
-	SalvageLog           func() (raftlog.EntriesByShard, error)
-	Now                  func() time.Time // must include a monotonic reading, by which catalogs age; default time.Now
-	TickInterval         time.Duration    // Raft tick; default 250 ms
-	SecondVoterDelay     time.Duration    // uninterrupted contact before going from one voter to two; default 10 minutes
-	RetainedLogEntries   uint64           // entries kept before the durable state for lagging boxes; default 512
-	CompactionThreshold  uint64           // additional entries that trigger compaction of a shard's log; default 2048
-	ScrubInterval        time.Duration    // how often all data is verified; default 30 days
-	GCInterval           time.Duration    // how often garbage is collected; default 6 hours
-	GCGracePeriod        time.Duration    // uptime for which a chunk must be unreferenced; default 7 days
-	EndedSpaceRetention  time.Duration    // uptime after which an ended space is deleted permanently; default 30 days
-	KeeperReserveDivisor int64            // 1/n of the disk is reserved for the keeper; 0 reserves nothing
-	NoticeHourLength     time.Duration    // uptime that counts as one hour of a notice period; default one hour
-	NameIndexThreshold   int64            // names that a search must scan before the space gets a name index; default 30,000
+	SalvageLog               func() (raftlog.EntriesByShard, error)
+	Now                      func() time.Time // must include a monotonic reading, by which catalogs age; default time.Now
+	TickInterval             time.Duration    // Raft tick; default 250 ms
+	SecondVoterDelay         time.Duration    // uninterrupted contact before going from one voter to two; default 10 minutes
+	RetainedLogEntries       uint64           // entries kept before the durable state for lagging boxes; default 512
+	CompactionThreshold      uint64           // additional entries that trigger compaction of a shard's log; default 2048
+	ScrubInterval            time.Duration    // how often all data is verified; default 30 days
+	GCInterval               time.Duration    // how often garbage is collected; default 6 hours
+	GCGracePeriod            time.Duration    // uptime for which a chunk must be unreferenced; default 7 days
+	EndedSpaceRetention      time.Duration    // uptime after which an ended space is deleted permanently; default 30 days
+	KeeperDiskReserveDivisor int64            // 1/n of the disk is reserved for the keeper; 0 reserves nothing
+	EvictionNoticeHourLength time.Duration    // uptime that counts as one hour of a notice period; default one hour
+	NameIndexThreshold       int64            // names that a search must scan before the space gets a name index; default 30,000
 }
 
 // Defaults for the zero values of [Config].
@@ -78,7 +78,7 @@ func (c *Config) validate() error {
 	c.RetainedLogEntries = cmp.Or(c.RetainedLogEntries, DefaultRetainedLogEntries)
 	c.EndedSpaceRetention = cmp.Or(c.EndedSpaceRetention, DefaultEndedSpaceRetention)
 	c.NameIndexThreshold = cmp.Or(c.NameIndexThreshold, 30_000)
-	c.NoticeHourLength = cmp.Or(c.NoticeHourLength, time.Hour)
+	c.EvictionNoticeHourLength = cmp.Or(c.EvictionNoticeHourLength, time.Hour)
 	c.CompactionThreshold = cmp.Or(c.CompactionThreshold, DefaultCompactionThreshold)
 	return nil
 }

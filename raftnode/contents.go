@@ -32,7 +32,7 @@ func (cs *contentStore) hasAllChunks(hs []chunk.Hash) bool {
 // from another box to find out.
 func (cs *contentStore) hasContent(c *manifest.Content) bool {
 	var hs []chunk.Hash
-	err := cs.walkChunks(cs.lifetime, c, func(h chunk.Hash) { hs = append(hs, h) })
+	err := cs.walkChunks(cs.lifetimeCtx, c, func(h chunk.Hash) { hs = append(hs, h) })
 	return err == nil && cs.hasAllChunks(hs)
 }
 
@@ -86,11 +86,11 @@ func (cs *contentStore) walkChunks(ctx context.Context, c *manifest.Content, vis
 func (cs *contentStore) walkStateChunks(ctx context.Context, state *kv.Store, visit func(chunk.Hash)) error {
 	var indexed []manifest.Content // walked afterwards, to keep the read transaction short
 	err := state.View(func(rd kv.Reader) error {
-		for c := range (catalog.View{Reader: rd}).Contents() {
+		for c := range (catalog.View{Reader: rd}).RetainedContents() {
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
-			if c.Depth > 0 {
+			if c.HashListDepth > 0 {
 				indexed = append(indexed, c)
 				continue
 			}

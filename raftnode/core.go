@@ -48,7 +48,7 @@ type nodeCore struct {
 	activity   activitySignal
 
 	tasks          sync.WaitGroup
-	lifetime       context.Context // canceled when Run ends, which stops all tasks
+	lifetimeCtx    context.Context // canceled when Run ends, which stops all tasks
 	cancelLifetime context.CancelFunc
 	started        chan struct{} // closed when Run starts
 }
@@ -80,10 +80,10 @@ func newNodeCore(cfg Config) (b *nodeCore, err error) {
 		return nil, err
 	}
 	b = &nodeCore{cfg: cfg, log: cfg.Logger, bootID: rand.Uint64(), loopQueue: newWorkQueue(), started: make(chan struct{})}
-	b.lifetime, b.cancelLifetime = context.WithCancel(context.Background())
+	b.lifetimeCtx, b.cancelLifetime = context.WithCancel(context.Background())
 	b.peers, b.rpc = peer.NewTracker(cfg.Box, cfg.Now), peer.RPC{Net: cfg.Net, Logger: cfg.Logger, Ready: b.started}
 	b.peers.AddMembers(cfg.FallbackPeers)
-	b.activity.epoch = time.Now()
+	b.activity.tickOrigin = time.Now()
 	b.watermarks = watermark.New(b.bootID)
 	b.watermarks.OnChange(b.activity.raise)
 	b.replicas.byShard = map[ident.ShardID]*replica{}
@@ -109,7 +109,7 @@ func (b *nodeCore) now() time.Time { return b.cfg.Now() }
 // spawn runs task in a goroutine, with a context that ends when the Node stops. [Node.Run] waits
 // for the task.
 func (b *nodeCore) spawn(task func(context.Context)) {
-	b.tasks.Go(func() { task(b.lifetime) })
+	b.tasks.Go(func() { task(b.lifetimeCtx) })
 }
 
 // replicaSet holds the replicas on this box, at most one per shard. Only the Raft loop modifies it.

@@ -27,7 +27,7 @@ func TestLargeState_IsVerifiedLazily(t *testing.T) {
 		r.must(raftnodetest.PopulateState(state, 18_000))
 		folder, name := raftnodetest.GeneratedFileName(9_000)
 		read := func() {
-			if got, err := r.box.Get(r.ctx, r.space, folder+"/"+name); err != nil || !bytes.Equal(got, r.wantFiles["big"]) {
+			if got, err := r.box.ReadFile(r.ctx, r.space, folder+"/"+name); err != nil || !bytes.Equal(got, r.wantFiles["big"]) {
 				r.Fatalf("got %d bytes, %v", len(got), err)
 			}
 		}
@@ -76,15 +76,15 @@ func (r *corruptionFixture) checkBackupCatchesUp(backupPath string) {
 	r.box.Crash()
 	before, err := os.Stat(backupPath)
 	r.must(err)
-	first, _ := kv.PeekApplied(r.statePath(r.space))
-	if at, _ := kv.PeekApplied(backupPath); at >= first {
+	first, _ := kv.PeekAppliedPosition(r.statePath(r.space))
+	if at, _ := kv.PeekAppliedPosition(backupPath); at >= first {
 		r.Fatalf("the second copy is at entry %d of %d: it does not lag", at, first)
 	}
 	r.must(r.box.Start())
 	time.Sleep(5 * time.Second)
 	after, err := os.Stat(backupPath)
 	r.must(err)
-	if at, _ := kv.PeekApplied(backupPath); at < first || !os.SameFile(before, after) {
+	if at, _ := kv.PeekAppliedPosition(backupPath); at < first || !os.SameFile(before, after) {
 		r.Fatalf("the second copy is at entry %d of %d, or was written anew", at, first)
 	}
 }

@@ -161,7 +161,7 @@ func (r *corruptionFixture) checkServesAllFiles() {
 		return nil
 	}))
 	for name, want := range r.wantFiles {
-		if got, err := r.box.Get(r.ctx, r.space, name); err != nil || !bytes.Equal(got, want) {
+		if got, err := r.box.ReadFile(r.ctx, r.space, name); err != nil || !bytes.Equal(got, want) {
 			r.Fatalf("%s: got %d bytes, %v; want %d", name, len(got), err, len(want))
 		}
 	}
@@ -192,16 +192,18 @@ func (r *corruptionFixture) runScrub() {
 	time.Sleep(2 * time.Second)
 }
 
-func (r *corruptionFixture) isolateBox() { r.circle.Mesh.Partition([]ident.BoxID{r.box.Key.BoxID()}) }
+func (r *corruptionFixture) isolateBox() {
+	r.circle.Network.Partition([]ident.BoxID{r.box.Key.BoxID()})
+}
 
 // reconnectAndCheck heals the network, waits until all houses have equal states, and checks that
 // box b has every file.
 func (r *corruptionFixture) reconnectAndCheck() {
 	r.Helper()
-	r.circle.Mesh.Heal()
+	r.circle.Network.Heal()
 	for _, shard := range []ident.ShardID{ident.CircleShard, r.space} {
 		waitUntil(r.T, r.ctx, "all houses have the same", func() bool {
-			same, _ := r.circle.StatesEqual(shard)
+			same, _ := r.circle.ReplicaStatesEqual(shard)
 			settled, _ := r.circle.AllWritesResolved(r.ctx, shard)
 			return same && settled && replicaFailureAt(r.T, r.ctx, r.box, shard) == ""
 		})
@@ -259,7 +261,7 @@ func TestCorruption_RequestThatFindsItSucceeds(t *testing.T) {
 		r.checkServesAllFiles()
 		r.checkFullyRepaired(want)
 		time.Sleep(2 * time.Second)
-		op, err := r.box.PreparePut(r.ctx, r.space, "n4", noteContent(0))
+		op, err := r.box.PreparePutFile(r.ctx, r.space, "n4", noteContent(0))
 		r.must(err)
 		r.corruptText(r.statePath(r.space), noteContent(4), 5)
 		if out, _, err := r.box.Node.Space(r.space).Write(r.ctx, r.box.Account, op, 0); err != nil || out.Status != catalog.Done {
@@ -406,8 +408,8 @@ func TestBackupCopy_FailureDoesNotBlockCompaction(t *testing.T) {
 		r.must(os.Remove(backupPath))
 		r.blockFileCreation(backupPath)
 		r.changeBothStates(12)
-		first, _ := r.box.Log.ShardStorage(r.space).FirstIndex()
-		if last, _ := r.box.Log.ShardStorage(r.space).LastIndex(); last-first > 5 || len(r.circle.Logs.Find("a", "no second copy")) != 1 {
+		first, _ := r.box.RaftLog.ShardStorage(r.space).FirstIndex()
+		if last, _ := r.box.RaftLog.ShardStorage(r.space).LastIndex(); last-first > 5 || len(r.circle.Logs.Find("a", "no second copy")) != 1 {
 			r.Errorf("the log has %d to %d; said %v", first, last, r.circle.Logs.Find("a", "no second copy"))
 		}
 	})

@@ -19,15 +19,15 @@ import (
 
 func TestFrame_RoundTripAndLimits(t *testing.T) {
 	f := frame{
-		Raft:              []raftMessage{{7, []byte("m")}},
-		Sleep:             []sleepMessage{{7, 2, 1, 3, 4}},
-		Heartbeat:         &heartbeat{BootID: 1, SleepDigest: 2, SentAt: 3},
-		Wake:              []wakeRequest{{7}},
+		RaftMessages:      []raftMessage{{7, []byte("m")}},
+		SleepMessages:     []sleepMessage{{7, 2, 1, 3, 4}},
+		Heartbeat:         &heartbeat{BootID: 1, SleepingShardsHash: 2, SentAt: 3},
+		WakeRequests:      []wakeRequest{{7}},
 		SnapshotFailures:  []snapshotFailure{{7, 2}},
 		ProgressRequests:  []progressRequest{{7, 2, true, stateChecksum{9, 1}}},
 		ProgressReports:   []progressReport{{7, 2, 8, 9, true, stateChecksum{9, 2}}},
 		MembershipQueries: []membershipQuery{{7, 2, 9, true}},
-		RemovalNotices:    []removalNotice{{7, 2}},
+		RemovalNotices:    []replicaRemovalNotice{{7, 2}},
 	}
 	b := encodeFrame(&f)
 	back, err := decodeFrame(b)
@@ -43,7 +43,7 @@ func TestFrame_RoundTripAndLimits(t *testing.T) {
 	if _, err := decodeFrame(make([]byte, maxFrameBytes+1)); !errors.Is(err, wire.ErrTooLarge) {
 		t.Errorf("a frame over the limit: %v", err)
 	}
-	many := frame{Wake: make([]wakeRequest, maxFrameMessages+1)}
+	many := frame{WakeRequests: make([]wakeRequest, maxFrameMessages+1)}
 	if _, err := decodeFrame(encodeFrame(&many)); !errors.Is(err, wire.ErrTooLarge) {
 		t.Errorf("a frame with too many parts: %v", err)
 	}
@@ -51,8 +51,8 @@ func TestFrame_RoundTripAndLimits(t *testing.T) {
 
 func FuzzDecodeFrame(f *testing.F) {
 	f.Add(encodeFrame(&frame{Heartbeat: &heartbeat{BootID: 1}}))
-	f.Add(encodeFrame(&frame{Raft: []raftMessage{{1, []byte{8, 1}}}, RemovalNotices: []removalNotice{{1, 1}}}))
-	f.Add(encodeFrame(&frame{Heartbeat: &heartbeat{Watermarks: &watermark.Update{Seq: 1, IsFullSync: true, Reports: []watermark.ReplicaReport{{Bytes: 1}}, ReceiverWatermarks: []watermark.Watermark{{Shard: 2}}}}}))
+	f.Add(encodeFrame(&frame{RaftMessages: []raftMessage{{1, []byte{8, 1}}}, RemovalNotices: []replicaRemovalNotice{{1, 1}}}))
+	f.Add(encodeFrame(&frame{Heartbeat: &heartbeat{Watermarks: &watermark.HeartbeatUpdate{Seq: 1, IsFullSync: true, Reports: []watermark.ReplicaReport{{Bytes: 1}}, ReceiverWatermarks: []watermark.Watermark{{Shard: 2}}}}}))
 	f.Add([]byte{0xff})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		fr, err := decodeFrame(b)
@@ -65,7 +65,7 @@ func FuzzDecodeFrame(f *testing.F) {
 		if fr.Heartbeat != nil {
 			watermark.New(0).HandleHeartbeat("box", fr.Heartbeat.BootID, true, fr.Heartbeat.Watermarks) // must not panic
 		}
-		for _, m := range fr.Raft {
+		for _, m := range fr.RaftMessages {
 			_, _ = decodeRaft(m.Message) // must not panic
 		}
 		again, err := decodeFrame(encodeFrame(&fr))

@@ -28,6 +28,6 @@ func (e *eraManager) beginEra(g *raftGroup, era recovery.EraIntent, onDone func(
 		onDone(fmt.Errorf("note of an era: %w", err))
 		return
 	}
-	e.log.Info("era begins", "shard", g.shard, "era", era.Era, "replica", era.NewID)
-	e.lifecycle.endReplica(g.rep, endOptions{newID: era.NewID, steps: func() error { return replicadir.RunSteps(e.recovery.EraSteps(g.rep.Replica, era)) }, stopOnError: true, onDone: onDone})
+	e.log.Info("era begins", "shard", g.shard, "era", era.Era, "replica", era.NewReplicaID)
+	e.lifecycle.endReplica(g.localReplica, endReplicaOptions{newID: era.NewReplicaID, finalFileSteps: func() error { return replicadir.RunSteps(e.recovery.BeginEraSteps(g.localReplica.Replica, era)) }, stopOnError: true, onDone: onDone})
 }

@@ -18,7 +18,7 @@ import (
 // predatesEra reports whether the local state belongs to an earlier era than the given one. A
 // replica that is waiting for its first state belongs to no era.
 func (r *replica) predatesEra(era uint64) bool {
-	m := r.Members()
+	m := r.Membership()
 	return len(m.BoxByReplica) > 0 && m.Era < era
 }
 
@@ -30,13 +30,13 @@ func (e *eraManager) leaveOldEra(g *raftGroup) {
 	}
 	transition(&g.memberStatus, statusBecomingBranch)
 	e.spawn(func(context.Context) {
-		replicaCtx := g.rep.replicaCtx // a replica that replaces this one decides for itself
-		for e.fetchNewerEraState(replicaCtx, g.rep) != nil {
+		replicaCtx := g.localReplica.replicaCtx // a replica that replaces this one decides for itself
+		for e.fetchNewerEraState(replicaCtx, g.localReplica) != nil {
 			if !sleepCtx(replicaCtx, slowRetryDelay) {
 				return
 			}
 		}
-		e.loopQueue.put(func() { e.endAsBranch(g.rep) })
+		e.loopQueue.put(func() { e.endAsBranch(g.localReplica) })
 	})
 }
 
@@ -61,8 +61,8 @@ func (e *eraManager) fetchNewerEraState(ctx context.Context, rep *replica) error
 	if err == nil {
 		err = e.recovery.WithPeerState(rep.Shard, func(theirs *kv.Store) error {
 			return theirs.View(func(r kv.Reader) error {
-				m, err := confstate.Read(r)
-				if err == nil && m.Era <= rep.Members().Era {
+				m, err := confstate.ReadMembership(r)
+				if err == nil && m.Era <= rep.Membership().Era {
 					err = errors.New("it has not heard of the new era")
 				}
 				return err
@@ -78,7 +78,7 @@ func (e *eraManager) fetchNewerEraState(ctx context.Context, rep *replica) error
 // endAsBranch ends the replica and turns its state into a branch. Until the last step, it changes
 // nothing on disk that the next startup would not redo. It runs on the Raft loop.
 func (e *eraManager) endAsBranch(rep *replica) {
-	e.lifecycle.endReplica(rep, endOptions{disposition: dispositionBranch, steps: func() error { return e.recovery.PrepareBranch(rep.Replica, rep.ID) }})
+	e.lifecycle.endReplica(rep, endReplicaOptions{disposition: dispositionBranch, finalFileSteps: func() error { return e.recovery.PrepareBranch(rep.Replica, rep.ID) }})
 }
 
 // compareAndLeave handles a replica that lost its placement while no other box was leading it. It
@@ -86,7 +86,7 @@ func (e *eraManager) endAsBranch(rep *replica) {
 // otherwise. It runs on the Raft loop.
 func (e *eraManager) compareAndLeave(g *raftGroup) {
 	transition(&g.memberStatus, statusBecomingBranch)
-	rep := g.rep
+	rep := g.localReplica
 	e.spawn(func(context.Context) {
 		for e.stateTransfer.fetchPeerState(rep.replicaCtx, rep.Shard, e.circle.holders(rep.Shard), 0) != nil {
 			if !sleepCtx(rep.replicaCtx, slowRetryDelay) {

@@ -29,7 +29,7 @@ func withVoterAndLearner(t *testing.T, test func(t *testing.T, ctx context.Conte
 		waitUntil(t, ctx, "b has a copy", func() bool {
 			own := shardStatusAt(t, ctx, b, space) // the leader's view of b's chunks may lag by a few entries
 			ok, err := c.AllReplicasComplete(ctx, space)
-			return err == nil && ok && own.Applied == shardStatusAt(t, ctx, a, space).Applied && !own.MissingChunks
+			return err == nil && ok && own.AppliedIndex == shardStatusAt(t, ctx, a, space).AppliedIndex && !own.HasMissingChunks
 		})
 		if ok, err := c.HasVoters(ctx, space, "a"); err != nil || !ok {
 			t.Fatalf("b votes already, %v", err)
@@ -43,7 +43,7 @@ func withVoterAndLearner(t *testing.T, test func(t *testing.T, ctx context.Conte
 func divergeFromSoleVoter(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) (a, b *raftnodetest.Box) {
 	t.Helper()
 	a, b = c.Box("a"), c.Box("b")
-	c.Mesh.Partition([]ident.BoxID{a.Key.BoxID()})
+	c.Network.Partition([]ident.BoxID{a.Key.BoxID()})
 	for i := range 20 {
 		mustPut(t, ctx, a, space, fmt.Sprintf("a%d", i), patternBytes(1+i*5_000))
 	}
@@ -81,7 +81,7 @@ func TestRejoin_MergesSoleVoterWrites(t *testing.T) {
 		a, b := divergeFromSoleVoter(t, ctx, c, space)
 		mustPut(t, ctx, b, space, "b", []byte("at b"))
 		mustPut(t, ctx, a, space, "last", []byte("at a"))
-		c.Mesh.Heal()
+		c.Network.Heal()
 		if err := c.Rejoin(ctx, "a"); err != nil {
 			t.Fatal(err)
 		}
@@ -107,14 +107,14 @@ func TestRejoin_MergesSoleVoterWrites(t *testing.T) {
 func TestRejoin_ToleratesFullDisk(t *testing.T) {
 	withVoterAndLearner(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		a, b := c.Box("a"), c.Box("b")
-		c.Mesh.Partition([]ident.BoxID{a.Key.BoxID()})
+		c.Network.Partition([]ident.BoxID{a.Key.BoxID()})
 		mustPut(t, ctx, a, space, "alone", []byte("at a"))
 		time.Sleep(10 * time.Second)
 		if err := b.TakeOver(ctx, a.Key.BoxID()); err != nil {
 			t.Fatal(err)
 		}
 		waitUntil(t, ctx, "b decides", func() bool { return shardStatusAt(t, ctx, b, space).IsLeader })
-		c.Mesh.Heal()
+		c.Network.Heal()
 		if err := c.Rejoin(ctx, "a"); err != nil {
 			t.Fatal(err)
 		}
@@ -145,7 +145,7 @@ func TestRejoin_SoleVoterWritesSurviveLogLoss(t *testing.T) {
 				if when == "before" {
 					restartWithoutLog(t, a)
 				}
-				c.Mesh.Heal()
+				c.Network.Heal()
 				if err := c.Rejoin(ctx, "a"); err != nil {
 					t.Fatal(err)
 				}
@@ -186,7 +186,7 @@ func TestRejoin_SoleVoterWritesSurviveStateCorruption(t *testing.T) {
 		if err := a.Start(); err != nil {
 			t.Fatal(err)
 		}
-		c.Mesh.Heal()
+		c.Network.Heal()
 		if err := c.Rejoin(ctx, "a"); err != nil {
 			t.Fatal(err)
 		}

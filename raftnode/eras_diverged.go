@@ -21,11 +21,11 @@ func (e *eraManager) handleDivergence(g *raftGroup, from ident.BoxID, term, minI
 	if g.memberStatus != statusPlaced && g.memberStatus != statusUnplaced {
 		return
 	}
-	rep := g.rep
+	rep := g.localReplica
 	e.log.Warn("states have parted", "shard", g.shard, "box", from.Short(), "index", rep.AppliedIndex())
 	transition(&g.memberStatus, statusDiverged)
 	rep.publishStatus(g)
-	p := recovery.RestartPoint{ID: g.id, Term: distantTerm(max(term, g.rawNode.BasicStatus().GetTerm())), StatePath: e.replicaDir.ShardPath(g.shard, statedir.SuffixPeerState)}
+	p := recovery.LogLossRestartPoint{ID: g.id, Term: unusedFutureTerm(max(term, g.rawNode.BasicStatus().GetTerm())), StatePath: e.replicaDir.ShardPath(g.shard, statedir.SuffixPeerState)}
 	e.spawn(func(context.Context) {
 		var err error
 		for range 3 { // retry, because a watermark is reported only once
@@ -50,9 +50,9 @@ func (e *eraManager) handleDivergence(g *raftGroup, from ident.BoxID, term, minI
 }
 
 // adoptPeerState replaces the local state with the fetched one. It runs on the Raft loop.
-func (e *eraManager) adoptPeerState(rep *replica, p recovery.RestartPoint) {
-	e.lifecycle.endReplica(rep, endOptions{steps: func() error {
-		err := replicadir.RunSteps(e.recovery.DivergedSteps(rep.Replica, p))
+func (e *eraManager) adoptPeerState(rep *replica, p recovery.LogLossRestartPoint) {
+	e.lifecycle.endReplica(rep, endReplicaOptions{finalFileSteps: func() error {
+		err := replicadir.RunSteps(e.recovery.DivergenceRecoverySteps(rep.Replica, p))
 		if err == nil {
 			e.log.Info("goes on with the state of the others", "shard", rep.Shard)
 			e.health.setError(rep.Shard, nil)

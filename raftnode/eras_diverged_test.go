@@ -34,7 +34,7 @@ func withRollbackFixture(t *testing.T, name string, fn func(s *rollbackFixture))
 		withCircleConfig(t, cfg, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 			waitForVoterCount(t, ctx, c, ident.CircleShard, 3)
 			s := &rollbackFixture{t, c, ctx, c.Box("a"), c.Box("b"), c.Box("c"), createSpace(t, ctx, c, 3), map[string][]byte{}}
-			requireNoErrors(t, c.RaiseLevel(ctx, 2))
+			requireNoErrors(t, c.RaiseFormatLevel(ctx, 2))
 			time.Sleep(5 * time.Second)
 			fn(s)
 		})
@@ -87,16 +87,16 @@ func (s *rollbackFixture) waitForConvergence() {
 	s.Helper()
 	for _, shard := range []ident.ShardID{s.space, ident.CircleShard} {
 		waitUntilOK(s.T, s.ctx, "complete", func() (bool, error) { return s.AllReplicasComplete(s.ctx, shard) })
-		if _, err := s.StatesEqual(shard); err != nil {
+		if _, err := s.ReplicaStatesEqual(shard); err != nil {
 			s.Fatalf("said to be complete: %v", err)
 		}
 	}
 	waitUntilOK(s.T, s.ctx, "at home", func() (bool, error) { return !hasAnyBranch(s.Circle), nil })
 	waitUntilOK(s.T, s.ctx, "settled", func() (bool, error) { return s.AllWritesResolved(s.ctx, s.space) })
-	waitUntilOK(s.T, s.ctx, "alike", func() (bool, error) { return s.StatesEqual(s.space) })
+	waitUntilOK(s.T, s.ctx, "alike", func() (bool, error) { return s.ReplicaStatesEqual(s.space) })
 	for _, b := range s.RunningBoxes() {
-		if stats, err := b.Node.Space(s.space).Stats(s.ctx); err != nil || int(stats.Files) != len(s.wantFiles) {
-			s.Fatalf("%s has %d files, want %d: %v", b.Name, stats.Files, len(s.wantFiles), err)
+		if stats, err := b.Node.Space(s.space).Stats(s.ctx); err != nil || int(stats.FileCount) != len(s.wantFiles) {
+			s.Fatalf("%s has %d files, want %d: %v", b.Name, stats.FileCount, len(s.wantFiles), err)
 		}
 		for name, want := range s.wantFiles {
 			mustGet(s.T, s.ctx, b, s.space, name, want)
@@ -131,7 +131,7 @@ func TestRollback_BranchDataIsNotReportedLost(t *testing.T) {
 		s.writeFiles(s.boxC, 2, 2)
 		s.startAndWait(s.boxA)
 		s.waitForConvergence()
-		if got := shardStatusAt(s.T, s.ctx, s.boxB, s.space).Rollback; !got.RolledBack || got.Unrecoverable {
+		if got := shardStatusAt(s.T, s.ctx, s.boxB, s.space).DiskRollback; !got.RolledBack || got.Unrecoverable {
 			s.Errorf("%+v", got)
 		}
 	})
@@ -152,7 +152,7 @@ func (s *rollbackFixture) diverge(atA, atOthers int) {
 
 // dropRaftMessagesTo drops every frame with a Raft message that is addressed to b.
 func (s *rollbackFixture) dropRaftMessagesTo(b *raftnodetest.Box) {
-	s.Mesh.SetFrameFilter(func(_, to ident.BoxID, frame []byte) bool {
+	s.Network.SetFrameFilter(func(_, to ident.BoxID, frame []byte) bool {
 		return to != b.Key.BoxID() || !raftnode.HasRaftMessages(frame)
 	})
 }
@@ -167,7 +167,7 @@ func TestDivergence_RecoverySurvivesFaults(t *testing.T) {
 			steps, err = s.boxA.Node.InterruptDivergenceRecovery(s.ctx, s.space, s.boxC.Key.BoxID(), done)
 			requireNoErrors(s.T, err)
 			s.boxA.CutPower()
-			s.Mesh.SetFrameFilter(nil)
+			s.Network.SetFrameFilter(nil)
 			s.startAndWait(s.boxA)
 			s.waitForConvergence()
 		})
@@ -202,16 +202,16 @@ func TestRollback_TruncatedWriteIsProposedAgain(t *testing.T) {
 		restoreDisk, err := s.boxB.SnapshotDisk()
 		requireNoErrors(s.T, err)
 		s.startAndWait(s.boxB)
-		s.Mesh.SetFrameFilter(func(from, _ ident.BoxID, frame []byte) bool {
+		s.Network.SetFrameFilter(func(from, _ ident.BoxID, frame []byte) bool {
 			return from != s.boxA.Key.BoxID() || !raftnode.HasRaftMessages(frame)
 		})
-		go s.boxB.Put(s.ctx, s.space, "taken back", patternBytes(10)) // returns when the box stops
-		time.Sleep(100 * time.Millisecond)                            // too short for an election, which b's disk image would miss
+		go s.boxB.PutFile(s.ctx, s.space, "taken back", patternBytes(10)) // returns when the box stops
+		time.Sleep(100 * time.Millisecond)                                // too short for an election, which b's disk image would miss
 		s.wantFiles["taken back"] = patternBytes(10)
 		s.boxB.Crash()
 		s.boxA.Crash()
 		requireNoErrors(s.T, restoreDisk())
-		s.Mesh.SetFrameFilter(nil)
+		s.Network.SetFrameFilter(nil)
 		s.startAndWait(s.boxB)
 		waitUntilOK(s.T, s.ctx, "the others have a leader", func() (bool, error) { return s.AgreeOnLeader(s.ctx, s.space, "b", "c") })
 		s.startAndWait(s.boxA)
@@ -232,9 +232,9 @@ func (s *rollbackFixture) rollBackBelowWatermark() {
 	time.Sleep(5 * time.Second)
 	s.boxA.Stop()
 	restoreDisk()
-	s.Mesh.SetFrameFilter(nil)
+	s.Network.SetFrameFilter(nil)
 	s.startAndWait(s.boxB)
-	if got := shardStatusAt(s.T, s.ctx, s.boxB, s.space); !got.Rollback.StillBehind || got.Leader != "" {
+	if got := shardStatusAt(s.T, s.ctx, s.boxB, s.space); !got.DiskRollback.StillBehind || got.Leader != "" {
 		s.Fatalf("behind its count: %+v", got)
 	}
 }
@@ -246,7 +246,7 @@ func TestRollback_NoElectionBelowWatermark(t *testing.T) {
 		s.startAndWait(s.boxA)
 		s.waitForConvergence()
 		s.checkNeverDiverged()
-		if got := shardStatusAt(s.T, s.ctx, s.boxB, s.space).Rollback; got != (raftnode.RollbackStatus{RolledBack: true}) {
+		if got := shardStatusAt(s.T, s.ctx, s.boxB, s.space).DiskRollback; got != (raftnode.RollbackStatus{RolledBack: true}) {
 			s.Errorf("caught up: %+v", got)
 		}
 	})
@@ -255,7 +255,7 @@ func TestRollback_NoElectionBelowWatermark(t *testing.T) {
 		requireNoErrors(s.T, s.boxA.DeleteLog())
 		s.startAndWait(s.boxA)
 		s.waitForConvergence()
-		if got := shardStatusAt(s.T, s.ctx, s.boxB, s.space).Rollback; got.Unrecoverable {
+		if got := shardStatusAt(s.T, s.ctx, s.boxB, s.space).DiskRollback; got.Unrecoverable {
 			s.Errorf("told as lost: %+v", got)
 		}
 	})
@@ -265,7 +265,7 @@ func TestRollback_NoElectionBelowWatermark(t *testing.T) {
 		s.writeFiles(s.boxB, 2, 1)
 		requireNoErrors(s.T, s.boxC.TakeOver(s.ctx, s.boxA.Key.BoxID()), s.Rejoin(s.ctx, "b"))
 		s.waitForConvergence()
-		if got := shardStatusAt(s.T, s.ctx, s.boxB, s.space).Rollback; !got.Unrecoverable {
+		if got := shardStatusAt(s.T, s.ctx, s.boxB, s.space).DiskRollback; !got.Unrecoverable {
 			s.Errorf("the loss is not told: %+v", got)
 		}
 	})
@@ -371,7 +371,7 @@ func TestDivergence_ResolvesDuplicateReplicaID(t *testing.T) {
 		setCopyCount(s.T, s.ctx, old, s.space, 3)
 		time.Sleep(20 * time.Second)
 		s.startAndWait(s.boxA)
-		waitUntilOK(s.T, s.ctx, "three copies", func() (bool, error) { return s.HasHolders(s.ctx, s.space, s.boxA.Name, old.Name, d.Name) })
+		waitUntilOK(s.T, s.ctx, "three copies", func() (bool, error) { return s.HasReplicasExactlyOn(s.ctx, s.space, s.boxA.Name, old.Name, d.Name) })
 		s.waitForConvergence()
 	})
 }
@@ -395,7 +395,7 @@ func TestRollback_FormerSoleVoterAdoptsNewerState(t *testing.T) {
 	cfg := raftnodetest.Config{SecondVoterDelay: time.Minute}
 	withCircleConfig(t, cfg, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		s := &rollbackFixture{t, c, ctx, c.Box("b"), c.Box("a"), nil, 0, map[string][]byte{}}
-		requireNoErrors(t, c.RaiseLevel(ctx, 2))
+		requireNoErrors(t, c.RaiseFormatLevel(ctx, 2))
 		restoreDisk := s.imageDisk(s.boxB)
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
 		s.space = createSpace(t, ctx, c, 2)

@@ -20,11 +20,11 @@ func (e *eraManager) circleMergeInfoFrom(theirs circlestate.View) (merge circleM
 		m, _ = theirs.FindCompletedMerge(mine.Roster().Circle(), e.cfg.Box)
 		return nil
 	})
-	merge = circleMergeInfo{m.From, map[ident.ShardID][]ident.BoxID{}}
+	merge = circleMergeInfo{m.JoinedCircleID, map[ident.ShardID][]ident.BoxID{}}
 	for _, shard := range m.CommonSpaces {
 		p, _ := theirs.Placement(shard)
 		for _, r := range p.Replicas {
-			if _, movedWithUs := theirs.FindCompletedMerge(m.From, r.Box); !movedWithUs {
+			if _, movedWithUs := theirs.FindCompletedMerge(m.JoinedCircleID, r.Box); !movedWithUs {
 				merge.holders[shard] = append(merge.holders[shard], r.Box)
 			}
 		}

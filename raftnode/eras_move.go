@@ -26,7 +26,7 @@ func (e *eraManager) Refound(ctx context.Context, sign func(circlestate.View) (r
 
 // MoveToCircle implements [Node.MoveToCircle].
 func (e *eraManager) MoveToCircle(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
-	if err := e.prepareMove(ctx, id, boxes); err != nil {
+	if err := e.prepareMoveToCircle(ctx, id, boxes); err != nil {
 		return fmt.Errorf("move to another circle: %w", err)
 	}
 	e.log.Info("moves to another circle", "replica", id)
@@ -34,9 +34,9 @@ func (e *eraManager) MoveToCircle(ctx context.Context, id ident.ReplicaID, boxes
 	return nil
 }
 
-// prepareMove fetches the states of the new circle and records the move on disk, so that the next
-// startup completes it.
-func (e *eraManager) prepareMove(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
+// prepareMoveToCircle fetches the states of the new circle and records on disk that this box is
+// moving to that circle, so that the next startup completes the move.
+func (e *eraManager) prepareMoveToCircle(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
 	old := e.replicas.get(ident.CircleShard)
 	if old == nil {
 		return ErrNoCircle
@@ -52,7 +52,7 @@ func (e *eraManager) prepareMove(ctx context.Context, id ident.ReplicaID, boxes 
 	err = theirs.View(func(r kv.Reader) error {
 		v := e.circleFSM.View(r)
 		merge = e.circleMergeInfoFrom(v)
-		if p, _ := v.Placement(ident.CircleShard); !v.Roster().IsActive(e.cfg.Box) || p.ReplicaIDAt(e.cfg.Box) != id {
+		if p, _ := v.Placement(ident.CircleShard); !v.Roster().IsActive(e.cfg.Box) || p.ReplicaIDOnBox(e.cfg.Box) != id {
 			return errors.New("they do not count this box yet")
 		}
 		return v.Err()

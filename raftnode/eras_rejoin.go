@@ -34,7 +34,7 @@ func (e *eraManager) checkRejoin(id ident.ReplicaID) (already bool, err error) {
 		return false, ErrNoCircle
 	case rep.ID == id: // its log was lost, and it obtained this ID by itself
 		return true, nil
-	case id <= e.replicaDir.HighestUsedID(rep.Shard):
+	case id <= e.replicaDir.HighestUsedReplicaID(rep.Shard):
 		return false, fmt.Errorf("replica %d: that number was used here", id)
 	case rep.IsSoleVoter() && !rep.isLogLost():
 		return false, ErrSoleVoter
@@ -55,7 +55,7 @@ func (e *eraManager) rejoinOnLoop(id ident.ReplicaID, onDone func(error)) {
 		return
 	}
 	steps := func() error { return replicadir.RunSteps(e.recovery.RejoinSteps(rep.Replica, id)) }
-	e.lifecycle.endReplica(rep, endOptions{newID: id, steps: steps, stopOnError: rep.currentPhase() != phaseNoLog, onDone: func(err error) {
+	e.lifecycle.endReplica(rep, endReplicaOptions{newID: id, finalFileSteps: steps, stopOnError: rep.currentPhase() != phaseNoLog, onDone: func(err error) {
 		if err == nil {
 			e.log.Info("back in the circle", "replica", id)
 			err = e.branches.open(rep.BranchPath())

@@ -17,7 +17,7 @@ import (
 func (e *eraManager) findReplacedVoters(g *raftGroup) {
 	p := e.loop.placements.current(e.circle)[g.shard]
 	for id, box := range g.membership.BoxByReplica {
-		successor := p.ReplicaIDAt(box)
+		successor := p.ReplicaIDOnBox(box)
 		if _, asked := g.replacedVoters[id]; asked || successor <= id || !g.membership.IsIncomingOrOutgoingVoter(id) || box == e.cfg.Box || !e.loop.heartbeats.isOnline(box) {
 			continue
 		}
@@ -36,7 +36,7 @@ func (e *eraManager) findReplacedVoters(g *raftGroup) {
 
 // boxHoldsReplica reports whether a box answers that it holds the given replica of a shard.
 func (e *eraManager) boxHoldsReplica(ctx context.Context, box ident.BoxID, shard ident.ShardID, id ident.ReplicaID) bool {
-	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	ctx, cancel := context.WithTimeout(ctx, commitAttemptTimeout)
 	defer cancel()
 	st, err := e.reporter.fetchStatus(ctx, box)
 	return err == nil && st.shardStatus(shard).Replica == id

@@ -52,12 +52,12 @@ func (e *eraManager) beginCircleEra(ctx context.Context, check func() (*raftGrou
 		if err != nil {
 			return err
 		}
-		era, at, err := e.recovery.DryRunTakeover(g.rep.Replica, sign)
+		era, at, err := e.recovery.DryRunTakeover(g.localReplica.Replica, sign)
 		if err != nil {
 			return err
 		}
 		err = callOnAndAwait(ctx, e.loopQueue, func(done func(error)) {
-			if last, err := g.rep.Log.LastIndex(); err != nil || last != at || e.loop.groups[g.shard] != g || g.isLeader() {
+			if last, err := g.localReplica.Log.LastIndex(); err != nil || last != at || e.loop.groups[g.shard] != g || g.isLeader() {
 				done(cmp.Or(err, errMembershipChanging))
 				return
 			}
@@ -86,10 +86,10 @@ func (e *eraManager) checkTakeover(ctx context.Context, lost []ident.BoxID) (*ra
 		}
 		return survivors{g, g.survivingBoxes(lost)}, e.checkQuorumLost(g, lost)
 	})
-	if err != nil && (!errors.Is(err, ErrQuorumRemains) || e.survivorsCanElect(ctx, v.g.rep, v.others)) {
+	if err != nil && (!errors.Is(err, ErrQuorumRemains) || e.survivorsCanElect(ctx, v.g.localReplica, v.others)) {
 		return nil, err
 	}
-	return v.g, e.checkLongestLog(ctx, v.g.rep, v.others, false)
+	return v.g, e.checkLongestLog(ctx, v.g.localReplica, v.others, false)
 }
 
 // noGroupError returns the error for a box whose circle state awaits repair. If another box is
@@ -149,7 +149,7 @@ func (e *eraManager) survivorsCanElect(ctx context.Context, rep *replica, others
 		r, err := e.stateTransfer.requestLogEnd(ctx, box, rep.Shard)
 		canVote[box] = err != nil || r.Available
 	}
-	m := rep.Members()
+	m := rep.Membership()
 	return !rep.isPartitioned() || m.IsMajority(m.FilterReplicasByBox(func(b ident.BoxID) bool { return canVote[b] }))
 }
 
@@ -163,14 +163,14 @@ func (e *eraManager) proposeErasForSpaces() {
 			e.findReplacedVoters(g)
 		}
 		g.forgetStaleLeader()
-		if shard == ident.CircleShard || g.memberStatus != statusPlaced && g.memberStatus != statusUnplaced || g.rep.failure() != nil || !g.revivesLostSpace && !(g.isLeaderless() && g.hasLostQuorum()) {
+		if shard == ident.CircleShard || g.memberStatus != statusPlaced && g.memberStatus != statusUnplaced || g.localReplica.failure() != nil || !g.revivesLostSpace && !(g.isLeaderless() && g.hasLostQuorum()) {
 			continue
 		}
 		transition(&g.memberStatus, statusProposingEra)
 		voters := g.voterBoxes()
 		others := slices.DeleteFunc(g.survivingBoxes(nil), func(b ident.BoxID) bool { return !g.isMemberPresent(b) })
 		e.spawn(func(ctx context.Context) {
-			if err := e.proposeEra(ctx, g.rep, voters, others); err != nil && ctx.Err() == nil {
+			if err := e.proposeEra(ctx, g.localReplica, voters, others); err != nil && ctx.Err() == nil {
 				e.log.Info("space cannot go on yet", "shard", shard, "err", err)
 			}
 			e.loopQueue.put(func() {
@@ -186,7 +186,7 @@ func (e *eraManager) proposeErasForSpaces() {
 // isLeaderless reports whether the group has had no leader for a long time. A learner is not told
 // that its leader is gone, so a leader whose box is offline also counts as no leader.
 func (g *raftGroup) isLeaderless() bool {
-	return g.rep.timeWithoutLeader() >= partitionTimeout || g.leaderID != 0 && !g.loop.heartbeats.isOnline(g.leaderBox())
+	return g.localReplica.timeWithoutLeader() >= partitionTimeout || g.leaderID != 0 && !g.loop.heartbeats.isOnline(g.leaderBox())
 }
 
 // forgetStaleLeader makes a learner forget its leader once most voters have left the circle. A

@@ -76,7 +76,7 @@ func TestTakeover_ConsultsAllSurvivors(t *testing.T) {
 			lost = append(lost, c.Box(name).Key.BoxID())
 		}
 		// Box a misses what the others commit.
-		c.Mesh.Partition([]ident.BoxID{a.Key.BoxID()})
+		c.Network.Partition([]ident.BoxID{a.Key.BoxID()})
 		time.Sleep(10 * time.Second)
 		if _, err := b.CreateSpace(ctx, "made-without-a"); err != nil {
 			t.Fatal(err)
@@ -91,7 +91,7 @@ func TestTakeover_ConsultsAllSurvivors(t *testing.T) {
 		if err := b.TakeOver(ctx, lost...); !errors.As(err, &other) || other.IsAhead || other.Box != a.Key.BoxID() {
 			t.Errorf("a is not in reach: %v", err)
 		}
-		c.Mesh.Heal()
+		c.Network.Heal()
 		time.Sleep(5 * time.Second)
 		if err := a.TakeOver(ctx, lost...); !errors.As(err, &other) || !other.IsAhead || other.Box != b.Key.BoxID() {
 			t.Errorf("b has more: %v", err)
@@ -157,7 +157,7 @@ func TestTakeover_CorruptStateDoesNotPreventStart(t *testing.T) {
 		a, b := c.Box("a"), c.Box("b")
 		space := createSpace(t, ctx, c, 2)
 		mustPut(t, ctx, a, space, "x", patternBytes(100_000))
-		c.Mesh.Partition([]ident.BoxID{a.Key.BoxID()})
+		c.Network.Partition([]ident.BoxID{a.Key.BoxID()})
 		time.Sleep(10 * time.Second)
 		lost := b.Key.BoxID()
 		if _, err := a.Node.InterruptTakeover(ctx, []ident.BoxID{lost}, a.SignTakeover(lost), 0); err != nil {
@@ -169,7 +169,7 @@ func TestTakeover_CorruptStateDoesNotPreventStart(t *testing.T) {
 			t.Fatal(err)
 		}
 		mustGet(t, ctx, a, space, "x", patternBytes(100_000))
-		c.Mesh.Heal()
+		c.Network.Heal()
 		waitForRepair(t, ctx, ident.CircleShard, a)
 		if got := eraAt(t, a, ident.CircleShard); got != 0 {
 			t.Errorf("era %d: the takeover went on behind everybody's back", got)
@@ -344,10 +344,10 @@ func TestEra_UnreplicatedWriteReportsOneCopy(t *testing.T) {
 			t.Fatal(err)
 		}
 		mustPut(t, ctx, here, space, "before", []byte("kept"))
-		c.Mesh.Partition([]ident.BoxID{other.Key.BoxID()})
+		c.Network.Partition([]ident.BoxID{other.Key.BoxID()})
 		copies := make(chan int, 1)
 		go func() {
-			_, n, err := here.Put(ctx, space, "alone", []byte("in one house"))
+			_, n, err := here.PutFile(ctx, space, "alone", []byte("in one house"))
 			if err != nil {
 				t.Errorf("put: %v", err)
 			}
@@ -360,7 +360,7 @@ func TestEra_UnreplicatedWriteReportsOneCopy(t *testing.T) {
 		waitUntil(t, ctx, "the circle decides", func() bool { // retries until the circle commits the new era
 			return here.Node.ProposeEraNow(ctx, space, []ident.BoxID{here.Key.BoxID(), other.Key.BoxID()}) == nil
 		})
-		c.Mesh.Partition([]ident.BoxID{here.Key.BoxID()}) // before the third house has a copy
+		c.Network.Partition([]ident.BoxID{here.Key.BoxID()}) // before the third house has a copy
 		if got := <-copies; got != 1 {
 			t.Errorf("said to be kept in %d houses, want 1", got)
 		}
@@ -377,7 +377,7 @@ func TestNode_HasQuorumWithout(t *testing.T) {
 		if !a.Node.HasQuorumWithout(c.Box("c").Key.BoxID()) {
 			t.Error("a and b are two of three")
 		}
-		c.Mesh.Partition([]ident.BoxID{c.Box("c").Key.BoxID()})
+		c.Network.Partition([]ident.BoxID{c.Box("c").Key.BoxID()})
 		time.Sleep(10 * time.Second)
 		waitUntil(t, ctx, "a and b are together", func() bool { return !a.Node.Partitioned() })
 		if a.Node.HasQuorumWithout(b.Key.BoxID()) {

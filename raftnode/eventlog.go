@@ -19,7 +19,7 @@ type eventLogger struct {
 	*nodeCore
 	proposer *entryProposer
 
-	pending pendingFileEvents
+	pendingFileEvents pendingFileEvents
 }
 
 // maxLossEvents is the maximum number of events that list the files lost from a state.
@@ -32,7 +32,7 @@ func (dy *eventLogger) checkLossReport(rep *replica) {
 		return
 	}
 	when, lost := dy.replicaDir.ReadLossReport(rep.Shard)
-	d := QuarantinedJournal{Space: rep.Shard, File: filepath.Base(dy.replicaDir.ShardPath(rep.Shard, statedir.SuffixLossReport)), LostNames: lost, inShardsDir: true}
+	d := QuarantinedJournal{Space: rep.Shard, File: filepath.Base(dy.replicaDir.ShardPath(rep.Shard, statedir.SuffixLossReport)), LostFileNames: lost, inShardsDir: true}
 	dy.health.addQuarantined(d)
 	dy.retryUntilReported(func(ctx context.Context) error { return dy.reportLoss(ctx, rep.Shard, when, lost) })
 }
@@ -68,8 +68,8 @@ func (dy *eventLogger) reportLoss(ctx context.Context, shard ident.ShardID, when
 // corrupt journal. The keeper is only shown their number. Writing the event needs the other boxes,
 // which may be offline across many restarts, so every attempt uses the same command ID.
 func (dy *eventLogger) reportUnsentWrites(ctx context.Context, d QuarantinedJournal) error {
-	event := circlestate.FileEvent{Kind: circlestate.UnreplicatedWriteLost, Names: slices.Compact(slices.Sorted(slices.Values(d.LostNames)))}
-	if event.Names = slices.DeleteFunc(event.Names, func(name string) bool { return name == "" }); len(event.Names) == 0 {
+	event := circlestate.FileEvent{Kind: circlestate.UnreplicatedWriteLost, FileNames: slices.Compact(slices.Sorted(slices.Values(d.LostFileNames)))}
+	if event.FileNames = slices.DeleteFunc(event.FileNames, func(name string) bool { return name == "" }); len(event.FileNames) == 0 {
 		return nil
 	}
 	var err error

@@ -58,17 +58,17 @@ func (dy *eventLogger) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-dy.pending.wake:
+		case <-dy.pendingFileEvents.wake:
 		}
 		if time.Since(last) > time.Minute {
 			began = time.Now()
 		}
-		for t, names := range dy.pending.drain() {
+		for t, names := range dy.pendingFileEvents.drain() {
 			if t.outcome != circlestate.TrashPurgedEarly { // a file may have been saved many times
 				slices.Sort(names)
 				names = slices.Compact(names)
 			}
-			c := circlestate.Command{LogEvent: circlestate.FileEvent{Kind: t.outcome, Owner: t.account, Names: names}.ToEvent()}
+			c := circlestate.Command{LogEvent: circlestate.FileEvent{Kind: t.outcome, Owner: t.account, FileNames: names}.ToEvent()}
 			rand.Read(c.ID[:])
 			for _, err := dy.proposer.ProposeCommand(ctx, c); err != nil && ctx.Err() == nil; _, err = dy.proposer.ProposeCommand(ctx, c) {
 				dy.log.Debug("diary", "err", err)

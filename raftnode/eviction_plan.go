@@ -44,7 +44,7 @@ func (ns *evictionManager) annotateSpaces(ctx context.Context, boxes []placement
 		return spaces, true
 	}
 	for i, s := range spaces {
-		spaces[i].CompleteBoxes = boxesWithCompleteCopy(answers, s)
+		spaces[i].BoxesWithCompleteCopy = boxesWithCompleteCopy(answers, s)
 	}
 	for _, d := range suspects {
 		ns.declareLostIfNoState(ctx, d, answers)
@@ -61,7 +61,7 @@ func markExpiredNotices(v circlestate.View, boxes []placement.Box, spaces []plac
 		all, recorded := v.EvictionNotices(b.ID), v.BoxSettings(b.ID).EvictionNotices
 		for i, s := range spaces {
 			switch n := all[s.Owner]; {
-			case !b.Active || n.CoveredReplicas[s.ID].Replica == 0:
+			case !b.IsActive || n.CoveredReplicas[s.ID].Replica == 0:
 			case n.IsExpired():
 				spaces[i].NoticeExpiredBoxes = append(spaces[i].NoticeExpiredBoxes, b.ID)
 			case n.CoveredReplicas[s.ID].IsLastCopy && n.Version != 0 && !n.IsRecorded(recorded[s.Owner]):
@@ -83,7 +83,7 @@ func boxesWithCompleteCopy(answers []Status, s placement.Space) (complete []iden
 			placed := slices.ContainsFunc(s.Replicas, func(r placement.Replica) bool {
 				// With fewer than three voters, an old voter permanently stands in for a new one
 				// that is placed at its box (see demoteOldReplica).
-				return r.Box == m.Box && (r.ID == m.Replica || m.Voter && r.Role == placement.Voter)
+				return r.Box == m.Box && (r.ID == m.Replica || m.IsVoter && r.Role == placement.Voter)
 			})
 			if lead.IsLeader && !lead.Partitioned && placed && m.Online && m.IsComplete() {
 				complete = append(complete, m.Box)
@@ -106,7 +106,7 @@ func (st Status) shardStatus(id ident.ShardID) (sh ShardStatus) {
 // first replica is placed, because that replica has a state or creates one.
 func (ns *evictionManager) findPossiblyLostSpaces(v circlestate.View, boxes []placement.Box) (list []possiblyLostSpace) {
 	r := v.Roster()
-	if v.Level() < 2 || r.Era() == 0 && !slices.ContainsFunc(boxes, func(b placement.Box) bool { return !b.Active }) {
+	if v.Level() < 2 || r.Era() == 0 && !slices.ContainsFunc(boxes, func(b placement.Box) bool { return !b.IsActive }) {
 		return nil
 	}
 	circle, _ := v.Placement(ident.CircleShard)
@@ -118,7 +118,7 @@ func (ns *evictionManager) findPossiblyLostSpaces(v circlestate.View, boxes []pl
 				d.holders, begun = append(d.holders, one.Box), begun || one.ID == p.EraFirstReplica || int(one.ID) <= len(s.InitialReplicas)
 			}
 		}
-		if p.Lost == nil && !begun && (ns.stateSeenAtRosterLen[s.ID] != d.rosterLen || len(d.holders) == 0) {
+		if p.LossRecord == nil && !begun && (ns.stateSeenAtRosterLen[s.ID] != d.rosterLen || len(d.holders) == 0) {
 			list = append(list, d)
 		}
 	}
@@ -136,14 +136,14 @@ func (ns *evictionManager) declareLostIfNoState(ctx context.Context, d possiblyL
 		sh := st.shardStatus(d.Space)
 		// An empty replica never forgets its last leader. That leader counts only if its box is
 		// in the circle and has not answered for itself.
-		mayExist = mayExist || d.circlePlacement.ReplicaIDAt(sh.Leader) != 0 && silent(sh.Leader)
-		if sh.Applied == 0 && sh.FailureReason == "" {
+		mayExist = mayExist || d.circlePlacement.ReplicaIDOnBox(sh.Leader) != 0 && silent(sh.Leader)
+		if sh.AppliedIndex == 0 && sh.FailureReason == "" {
 			continue
 		}
 		mayExist = true
 		// A box that has not taken its place in the circle yet is about to turn its replicas into
 		// branches, so the space must be checked again.
-		if slices.Contains(d.holders, st.Box) && st.shardStatus(ident.CircleShard).Replica == d.circlePlacement.ReplicaIDAt(st.Box) {
+		if slices.Contains(d.holders, st.Box) && st.shardStatus(ident.CircleShard).Replica == d.circlePlacement.ReplicaIDOnBox(st.Box) {
 			ns.stateSeenAtRosterLen[d.Space] = d.rosterLen
 		}
 	}
@@ -156,9 +156,9 @@ func (ns *evictionManager) declareLostIfNoState(ctx context.Context, d possiblyL
 // none of the boxes will take.
 func (ns *evictionManager) evictLastCopies(ctx context.Context, boxes []placement.Box, spaces []placement.Space, id ident.ShardID, version uint64) {
 	s := spaces[slices.IndexFunc(spaces, func(s placement.Space) bool { return s.ID == id })]
-	lose := circlestate.MarkSpaceLost{Space: s.ID, IfVersion: version, Evicted: true}
+	lose := circlestate.MarkSpaceLost{Space: s.ID, IfVersion: version, IsEviction: true}
 	for _, b := range boxes {
-		if b.Active && !slices.Contains(b.RefusedAccounts, s.Owner) {
+		if b.IsActive && !slices.Contains(b.RefusedAccounts, s.Owner) {
 			lose.FullBoxes = append(lose.FullBoxes, b.ID)
 		}
 	}

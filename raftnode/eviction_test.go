@@ -26,7 +26,7 @@ type refusalFixture struct {
 func withRefusalFixture(t *testing.T, level uint64, fn func(refusalFixture)) {
 	withCircleConfig(t, raftnodetest.Config{NoticeHourLength: simulatedNoticeHour}, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitUntilAllVote(t, ctx, c.AllBoxes(), ident.CircleShard)
-		mustSucceed(t, c.RaiseLevel(ctx, level))
+		mustSucceed(t, c.RaiseFormatLevel(ctx, level))
 		r := refusalFixture{t, ctx, c, createSpace(t, ctx, c, 3)}
 		mustPut(t, ctx, c.Box("a"), r.space, "photo", patternBytes(100_000))
 		fn(r)
@@ -47,20 +47,20 @@ func (r refusalFixture) setRefusing(refuse bool, boxes ...string) {
 // markNoticeRead records that the owner of the space has read the refusals of the named boxes.
 func (r refusalFixture) markNoticeRead(boxes ...string) {
 	for _, name := range boxes {
-		read := circlestate.MarkNoticeRead{Box: r.circle.Box(name).Key.BoxID(), Account: r.circle.Box("a").Account}
-		mustCommand(r.T, r.ctx, r.circle.Box("a"), circlestate.Command{MarkNoticeRead: &read})
+		read := circlestate.MarkEvictionNoticeRead{Box: r.circle.Box(name).Key.BoxID(), Account: r.circle.Box("a").Account}
+		mustCommand(r.T, r.ctx, r.circle.Box("a"), circlestate.Command{MarkEvictionNoticeRead: &read})
 	}
 }
 
 func (r refusalFixture) waitForHolders(boxes ...string) {
 	r.Helper()
-	waitUntilOK(r.T, r.ctx, "the holders", func() (bool, error) { return r.circle.HasHolders(r.ctx, r.space, boxes...) })
+	waitUntilOK(r.T, r.ctx, "the holders", func() (bool, error) { return r.circle.HasReplicasExactlyOn(r.ctx, r.space, boxes...) })
 }
 
 func (r refusalFixture) checkHoldersAfterDays(days time.Duration, boxes ...string) {
 	r.Helper()
 	time.Sleep(days * 24 * simulatedNoticeHour)
-	if ok, err := r.circle.HasHolders(r.ctx, r.space, boxes...); !ok {
+	if ok, err := r.circle.HasReplicasExactlyOn(r.ctx, r.space, boxes...); !ok {
 		r.Fatalf("after %d days, want copies at %v: %v", days, boxes, err)
 	}
 }
@@ -82,7 +82,7 @@ func TestRefusal_NoticePeriodStartsAtUpgrade(t *testing.T) {
 		r.waitForHolders("a", "b")
 		r.setRefusing(true, "a", "b")
 		r.checkHoldersAfterDays(100, "a", "b")
-		mustSucceed(r.T, r.circle.RaiseLevel(r.ctx, 2))
+		mustSucceed(r.T, r.circle.RaiseFormatLevel(r.ctx, 2))
 		r.checkHoldersAfterDays(89, "a", "b")
 		r.checkReportsLost(r.circle.Box("a"))
 	})
@@ -93,7 +93,7 @@ func TestRefusal_KeepsCopyUntilReplacementIsComplete(t *testing.T) {
 		r.setRefusing(true, "c")
 		r.waitForHolders("a", "b")
 		mustPut(r.T, r.ctx, r.circle.Box("a"), r.space, "film", patternBytes(3_000_000))
-		r.circle.Mesh.Partition([]ident.BoxID{r.circle.Box("c").Key.BoxID()})
+		r.circle.Network.Partition([]ident.BoxID{r.circle.Box("c").Key.BoxID()})
 		r.setRefusing(true, "b")
 		d, err := r.circle.AddBox(r.ctx, "d", "d house")
 		mustSucceed(r.T, err)
@@ -101,13 +101,13 @@ func TestRefusal_KeepsCopyUntilReplacementIsComplete(t *testing.T) {
 		d.Disk.SetCapacity(d.Disk.UsedBytes() + 1_500_000)
 		time.Sleep(20 * time.Second)
 		mustSucceed(r.T, d.Node.ViewCircleState(func(v circlestate.View) error {
-			if p, _ := v.Placement(r.space); p.ReplicaIDAt(r.circle.Box("b").Key.BoxID()) == 0 {
+			if p, _ := v.Placement(r.space); p.ReplicaIDOnBox(r.circle.Box("b").Key.BoxID()) == 0 {
 				r.Error("b's copy is to go")
 			}
 			return nil
 		}))
 		d.Disk.SetCapacity(0)
-		r.circle.Mesh.Heal()
+		r.circle.Network.Heal()
 		r.waitForHolders("a", "d")
 	})
 }
@@ -198,7 +198,7 @@ func TestRefusal_CountsVoterThatStandsInForPlacedReplica(t *testing.T) {
 		}
 		setRefusedAccounts(f.T, f.ctx, a, a.Account)
 		setCopyCount(f.T, f.ctx, a, f.space, 1)
-		waitUntilOK(f.T, f.ctx, "only b holds the space", func() (bool, error) { return f.circle.HasHolders(f.ctx, f.space, "b") })
+		waitUntilOK(f.T, f.ctx, "only b holds the space", func() (bool, error) { return f.circle.HasReplicasExactlyOn(f.ctx, f.space, "b") })
 		mustGet(f.T, f.ctx, b, f.space, "photo", []byte("bytes"))
 	})
 }

@@ -47,7 +47,7 @@ func InjectStrayRecord(dir string, shard ident.ShardID, id ident.ReplicaID) erro
 	if err != nil {
 		return err
 	}
-	index, term := old.Applied()
+	index, term := old.AppliedPosition()
 	err = next.Apply(index, term, func(tx kv.Writer) error {
 		tx.Put([]byte{0x01, 'x'}, []byte("stray"))
 		return old.View(func(r kv.Reader) error {
@@ -63,14 +63,14 @@ func InjectStrayRecord(dir string, shard ident.ShardID, id ident.ReplicaID) erro
 // HasRaftMessages reports whether an encoded frame contains Raft messages.
 func HasRaftMessages(b []byte) bool {
 	f, err := decodeFrame(b)
-	return err == nil && len(f.Raft) > 0
+	return err == nil && len(f.RaftMessages) > 0
 }
 
 // HasRaftMessagesForShard reports whether an encoded frame contains a Raft message for the shard.
 // If snapshotsOnly is set, only snapshot messages count.
 func HasRaftMessagesForShard(b []byte, shard ident.ShardID, snapshotsOnly bool) bool {
 	f, _ := decodeFrame(b) // a frame that does not decode has no messages
-	return slices.ContainsFunc(f.Raft, func(rm raftMessage) bool {
+	return slices.ContainsFunc(f.RaftMessages, func(rm raftMessage) bool {
 		m, err := decodeRaft(rm.Message)
 		return err == nil && rm.Shard == shard && (!snapshotsOnly || m.GetSnapshot() != nil)
 	})

@@ -32,17 +32,17 @@ func (n *Node) ProposeRaw(shard ident.ShardID, kind uint8, body []byte) error {
 // a retry after a lost response.
 func (n *Node) CommitWriteDirectly(ctx context.Context, shard ident.ShardID, w catalog.Write) (catalog.Outcome, error) {
 	res, err := n.commitWriteForTest(ctx, shard, w, nil)
-	return res.Write, err
+	return res.WriteOutcome, err
 }
 
 // CommitWriteWithHolders commits a write whose entry claims that the first holderCount voters hold
 // its chunks. It returns the number of houses in which the write is reported as durable.
 func (n *Node) CommitWriteWithHolders(ctx context.Context, shard ident.ShardID, w catalog.Write, holderCount int) (int, error) {
-	res, err := n.commitWriteForTest(ctx, shard, w, n.replicas.get(shard).Members().Voters()[:holderCount])
-	if err == nil && res.Write.Status != catalog.Done {
-		err = fmt.Errorf("%v", res.Write.Status)
+	res, err := n.commitWriteForTest(ctx, shard, w, n.replicas.get(shard).Membership().Voters()[:holderCount])
+	if err == nil && res.WriteOutcome.Status != catalog.Done {
+		err = fmt.Errorf("%v", res.WriteOutcome.Status)
 	}
-	return res.Copies, err
+	return res.DurableCopies, err
 }
 
 func (n *Node) commitWriteForTest(ctx context.Context, shard ident.ShardID, w catalog.Write, holders []ident.ReplicaID) (entry.Result, error) {
@@ -88,7 +88,7 @@ func (n *Node) StopReplica(shard ident.ShardID, why error) { n.replicas.get(shar
 // outgoing voters are still needed for a quorum.
 func (n *Node) IsInJointConfig(shard ident.ShardID) bool {
 	rep := n.replicas.get(shard)
-	return rep != nil && rep.Members().IsJoint()
+	return rep != nil && rep.Membership().IsJoint()
 }
 
 // NeededChunks returns the chunks that this box references and must have on disk. It omits the
@@ -124,14 +124,14 @@ func (n *Node) InterruptTakeover(ctx context.Context, lost []ident.BoxID, sign f
 	if err != nil {
 		return 0, err
 	}
-	note, _, err := n.recovery.DryRunTakeover(g.rep.Replica, sign)
+	note, _, err := n.recovery.DryRunTakeover(g.localReplica.Replica, sign)
 	if err != nil {
 		return 0, err
 	}
-	if err := atomicfile.Replace(n.replicaDir.ShardPath(g.shard, statedir.SuffixPendingEra), wire.MustMarshal(note)); err != nil {
+	if err := atomicfile.Replace(n.replicaDir.ShardPath(g.shard, statedir.SuffixPendingEraIntent), wire.MustMarshal(note)); err != nil {
 		return 0, err
 	}
-	return n.runStepsThenHang(ctx, g.rep, n.recovery.EraSteps(g.rep.Replica, note), steps)
+	return n.runStepsThenHang(ctx, g.localReplica, n.recovery.BeginEraSteps(g.localReplica.Replica, note), steps)
 }
 
 // InterruptRejoin performs the given number of steps of a rejoin and then stops, as a power cut
@@ -146,7 +146,7 @@ func (n *Node) InterruptRejoin(ctx context.Context, id ident.ReplicaID, boxes []
 
 // StatePath returns the path of a replica's state file in the state directory dir.
 func StatePath(dir string, shard ident.ShardID, id ident.ReplicaID) string {
-	return replicaDirIn(dir).Replica(shard, id).Path
+	return replicaDirIn(dir).Replica(shard, id).StatePath
 }
 
 func replicaDirIn(dir string) *replicadir.Folder {
@@ -156,8 +156,8 @@ func replicaDirIn(dir string) *replicadir.Folder {
 // UndoTakeoverRenames simulates a disk that lost the last directory operations of a takeover. The
 // state file gets its old replica ID back, and the era file exists again. The box must be stopped.
 func UndoTakeoverRenames(dir string, shard ident.ShardID, old, now ident.ReplicaID, era uint64) error {
-	note := recovery.EraIntent{OldID: old, NewID: now, Era: era}
-	return errors.Join(os.Rename(StatePath(dir, shard, now), StatePath(dir, shard, old)), atomicfile.Replace(replicaDirIn(dir).ShardPath(shard, statedir.SuffixPendingEra), wire.MustMarshal(note)))
+	note := recovery.EraIntent{OldReplicaID: old, NewReplicaID: now, Era: era}
+	return errors.Join(os.Rename(StatePath(dir, shard, now), StatePath(dir, shard, old)), atomicfile.Replace(replicaDirIn(dir).ShardPath(shard, statedir.SuffixPendingEraIntent), wire.MustMarshal(note)))
 }
 
 // WouldVouchFor reports whether this box vouches for the replica id of the box from.
@@ -192,20 +192,20 @@ func InterruptMerge(cfg Config, steps int) (int, error) {
 // that of another box, and then stops. It returns the total number of steps.
 func (n *Node) InterruptDivergenceRecovery(ctx context.Context, shard ident.ShardID, from ident.BoxID, steps int) (int, error) {
 	rep := n.replicas.get(shard)
-	p := recovery.RestartPoint{ID: rep.ID, Term: distantTerm(rep.LastLogPosition().Term), StatePath: n.replicaDir.ShardPath(shard, statedir.SuffixPeerState)}
+	p := recovery.LogLossRestartPoint{ID: rep.ID, Term: unusedFutureTerm(rep.LastLogPosition().Term), StatePath: n.replicaDir.ShardPath(shard, statedir.SuffixPeerState)}
 	if _, err := n.stateTransfer.fetchToFile(ctx, from, stateRequest{Shard: shard}, p.StatePath); err != nil {
 		return 0, err
 	}
-	return n.runStepsThenHang(ctx, rep, n.recovery.DivergedSteps(rep.Replica, p), steps)
+	return n.runStepsThenHang(ctx, rep, n.recovery.DivergenceRecoverySteps(rep.Replica, p), steps)
 }
 
 // runStepsThenHang ends a replica, runs the given number of steps from all, and blocks the rest
 // until the node stops. It returns the total number of steps.
 func (n *Node) runStepsThenHang(ctx context.Context, rep *replica, all []func() error, steps int) (int, error) {
 	return len(all), callOnAndAwait(ctx, n.loopQueue, func(done func(error)) {
-		n.lifecycle.endReplica(rep, endOptions{steps: func() error {
+		n.lifecycle.endReplica(rep, endReplicaOptions{finalFileSteps: func() error {
 			done(replicadir.RunSteps(all[:min(steps, len(all))]))
-			<-n.lifetime.Done()
+			<-n.lifetimeCtx.Done()
 			return nil
 		}})
 	})

@@ -27,8 +27,8 @@ func withWANFixture(t *testing.T, houses, copies int, test func(*wanFixture)) {
 		space, err := c.Box("a").CreateSpaceWithCopies(ctx, "files", copies)
 		requireNoErrors(t, err)
 		waitForVoterCount(t, ctx, c, space, copies)
-		c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 50 * time.Millisecond})
-		c.Mesh.SetFailureDetectionDelay(4250 * time.Millisecond)
+		c.Network.SetDefaultLink(transport.LinkConfig{Latency: 50 * time.Millisecond})
+		c.Network.SetFailureDetectionDelay(4250 * time.Millisecond)
 		time.Sleep(5 * time.Second)
 		test(&wanFixture{T: t, ctx: ctx, circle: c, space: space})
 	})
@@ -83,10 +83,10 @@ func TestFailover_SilentLeaderIsReplacedQuickly(t *testing.T) {
 					if f.timedPut(leader, tc.size); tc.asleep {
 						time.Sleep(5*time.Second + time.Duration(round)*210*time.Millisecond)
 					}
-					if got := shardStatusAt(f.T, f.ctx, leader, f.space).Asleep; got != tc.asleep {
+					if got := shardStatusAt(f.T, f.ctx, leader, f.space).IsRaftGroupAsleep; got != tc.asleep {
 						f.Fatalf("asleep: %v", got)
 					}
-					f.circle.Mesh.Partition([]ident.BoxID{leader.Key.BoxID()})
+					f.circle.Network.Partition([]ident.BoxID{leader.Key.BoxID()})
 					took = append(took, f.timedPut(at, tc.size))
 					for _, m := range shardStatusAt(f.T, f.ctx, at, f.space).Members {
 						if m.Box == leader.Key.BoxID() && m.Online {
@@ -94,7 +94,7 @@ func TestFailover_SilentLeaderIsReplacedQuickly(t *testing.T) {
 						}
 					}
 					time.Sleep(3 * time.Second)
-					f.circle.Mesh.Heal()
+					f.circle.Network.Heal()
 					time.Sleep(4 * time.Second)
 				}
 				slices.Sort(took)
@@ -112,7 +112,7 @@ func TestFailover_LargeFileBypassesSilentHouse(t *testing.T) {
 	for i := range 2 { // one of the two is the preferred target
 		withWANFixture(t, 3, 3, func(f *wanFixture) {
 			leader, others := f.leaderAndOthers()
-			f.circle.Mesh.Partition([]ident.BoxID{others[i].Key.BoxID()})
+			f.circle.Network.Partition([]ident.BoxID{others[i].Key.BoxID()})
 			if took := f.timedPut(leader, 5<<20); took > 3*time.Second {
 				f.Errorf("it took %v", took)
 			} else {
@@ -127,7 +127,7 @@ func TestFailover_LargeFileBypassesSilentHouse(t *testing.T) {
 func TestFailover_BarrierAndStatusSkipSilentHouse(t *testing.T) {
 	withWANFixture(t, 3, 3, func(f *wanFixture) {
 		leader, others := f.leaderAndOthers()
-		f.circle.Mesh.Partition([]ident.BoxID{leader.Key.BoxID()})
+		f.circle.Network.Partition([]ident.BoxID{leader.Key.BoxID()})
 		began := time.Now()
 		if err := others[0].Node.Space(f.space).Barrier(f.ctx); err != nil || time.Since(began) > 2500*time.Millisecond {
 			f.Errorf("a barrier after %v: %v", time.Since(began), err)
@@ -197,13 +197,13 @@ func TestFailover_ReachableLeaderIsNotReplaced(t *testing.T) {
 	withWANFixture(t, 3, 3, func(f *wanFixture) {
 		leader, others := f.leaderAndOthers()
 		before := f.raftTermsAt(leader)[0]
-		f.circle.Mesh.CutLink(leader.Key.BoxID(), others[0].Key.BoxID())
+		f.circle.Network.CutLink(leader.Key.BoxID(), others[0].Key.BoxID())
 		time.Sleep(10 * time.Second)
-		f.circle.Mesh.Heal()
+		f.circle.Network.Heal()
 		time.Sleep(3 * time.Second)
 		for queue := time.Duration(0); queue <= 3*time.Second; queue += 100 * time.Millisecond {
 			for _, b := range others {
-				f.circle.Mesh.SetLink(leader.Key.BoxID(), b.Key.BoxID(), transport.LinkConfig{Latency: 50*time.Millisecond + queue})
+				f.circle.Network.SetLink(leader.Key.BoxID(), b.Key.BoxID(), transport.LinkConfig{Latency: 50*time.Millisecond + queue})
 			}
 			time.Sleep(250 * time.Millisecond)
 		}

@@ -26,7 +26,7 @@ func TestFlappingLink_LosesNothingAndBoundsTraffic(t *testing.T) {
 		waitUntilAllVote(t, ctx, c.AllBoxes(), ident.CircleShard)
 		space := createSpace(t, ctx, c, 2)
 		waitUntilAllVote(t, ctx, c.AllBoxes(), space)
-		before := c.Mesh.Traffic(a.Key.BoxID(), b.Key.BoxID())
+		before := c.Network.Traffic(a.Key.BoxID(), b.Key.BoxID())
 		stop := make(chan struct{})
 		var users sync.WaitGroup
 		written := make([]int, 2)
@@ -36,21 +36,21 @@ func TestFlappingLink_LosesNothingAndBoundsTraffic(t *testing.T) {
 		rng := rand.New(rand.NewPCG(1, 1))
 		flaps := 0
 		for end := time.Now().Add(5 * time.Minute); time.Now().Before(end); flaps++ {
-			c.Mesh.Partition([]ident.BoxID{a.Key.BoxID()})
+			c.Network.Partition([]ident.BoxID{a.Key.BoxID()})
 			time.Sleep(time.Duration(rng.IntN(8000)) * time.Millisecond)
-			c.Mesh.Heal()
+			c.Network.Heal()
 			time.Sleep(time.Duration(rng.IntN(5000)) * time.Millisecond)
 		}
 		close(stop)
 		users.Wait()
 		waitUntil(t, ctx, "every write settled", func() bool { ok, err := c.AllWritesResolved(ctx, space); return ok && err == nil })
-		waitUntil(t, ctx, "both the same", func() bool { ok, err := c.StatesEqual(space); return ok && err == nil })
+		waitUntil(t, ctx, "both the same", func() bool { ok, err := c.ReplicaStatesEqual(space); return ok && err == nil })
 		for _, at := range c.AllBoxes() {
 			if got, want := len(listedNamesAt(t, ctx, at, space)), written[0]+written[1]; got != want {
 				t.Errorf("%s shows %d files, want %d", at.Name, got, want)
 			}
 		}
-		after := c.Mesh.Traffic(a.Key.BoxID(), b.Key.BoxID())
+		after := c.Network.Traffic(a.Key.BoxID(), b.Key.BoxID())
 		frames, bytes := after.Frames-before.Frames, after.FrameBytes-before.FrameBytes+after.StreamBytes-before.StreamBytes
 		t.Logf("the line went %d times; %v files; %d frames, %d bytes one way", flaps, written, frames, bytes)
 		if frames > 5*60*20 || bytes > int64(written[0]+written[1])*2000 {
@@ -70,7 +70,7 @@ func writeAndCheckListing(t *testing.T, ctx context.Context, at *raftnodetest.Bo
 		case <-time.After(500 * time.Millisecond):
 		}
 		name := fmt.Sprintf("%s %03d", at.Name, n)
-		if _, copies, err := at.Put(ctx, space, name, []byte(name)); err != nil || copies < 1 {
+		if _, copies, err := at.PutFile(ctx, space, name, []byte(name)); err != nil || copies < 1 {
 			t.Errorf("put %s: kept in %d houses, %v", name, copies, err)
 		}
 		now := listedNamesAt(t, ctx, at, space)

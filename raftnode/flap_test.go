@@ -22,7 +22,7 @@ func TestFlappingLink_ListedFilesNeverDisappear(t *testing.T) {
 		waitUntilAllVote(t, ctx, c.AllBoxes(), ident.CircleShard)
 		space := createSpace(t, ctx, c, 2)
 		waitUntilAllVote(t, ctx, c.AllBoxes(), space)
-		c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 150 * time.Millisecond, Jitter: 100 * time.Millisecond, LossRate: 0.2})
+		c.Network.SetDefaultLink(transport.LinkConfig{Latency: 150 * time.Millisecond, Jitter: 100 * time.Millisecond, LossRate: 0.2})
 		stop := make(chan struct{})
 		var users sync.WaitGroup
 		for _, at := range c.AllBoxes() {
@@ -30,9 +30,9 @@ func TestFlappingLink_ListedFilesNeverDisappear(t *testing.T) {
 			users.Go(func() { pollListing(t, ctx, at, space, stop) })
 		}
 		for i := range 6 {
-			c.Mesh.Partition([]ident.BoxID{c.Box("a").Key.BoxID()})
+			c.Network.Partition([]ident.BoxID{c.Box("a").Key.BoxID()})
 			time.Sleep(6 * time.Second) // both boxes notice the partition
-			c.Mesh.Heal()
+			c.Network.Heal()
 			time.Sleep(time.Duration(i+1) * 500 * time.Millisecond) // a leader is elected; its commits may or may not arrive
 		}
 		close(stop)
@@ -53,7 +53,7 @@ func writeWithoutWaiting(t *testing.T, ctx context.Context, at *raftnodetest.Box
 		}
 		name := fmt.Sprintf("%s %03d", at.Name, n)
 		writes.Go(func() {
-			if _, copies, err := at.Put(ctx, space, name, []byte(name)); err != nil || copies < 1 {
+			if _, copies, err := at.PutFile(ctx, space, name, []byte(name)); err != nil || copies < 1 {
 				t.Errorf("put %s: kept in %d houses, %v", name, copies, err)
 			}
 		})

@@ -43,7 +43,7 @@ func (w *gcScenario) checkJournalProtectsChunks() {
 	if err != nil {
 		w.Fatal(err)
 	}
-	w.circle.Mesh.Partition([]ident.BoxID{c.Key.BoxID()})
+	w.circle.Network.Partition([]ident.BoxID{c.Key.BoxID()})
 	keep := func(op catalog.Op) catalog.WriteID {
 		out, copies, err := a.Node.Space(w.singleCopySpace).Write(w.ctx, a.Account, op, 0)
 		if err != nil || copies != 1 {
@@ -62,7 +62,7 @@ func (w *gcScenario) checkJournalProtectsChunks() {
 	if !hasChunkOnDisk(a, chunk.Sum(data)) {
 		w.Error("what waits in the journal is gone")
 	}
-	w.circle.Mesh.Heal()
+	w.circle.Network.Heal()
 	w.waitUntilIdle()
 	mustGet(w.T, w.ctx, c, w.singleCopySpace, "waits", data)
 }
@@ -76,9 +76,9 @@ func (w *gcScenario) checkLogProtectsChunks() {
 	data := randomBytes(201, 50_000)
 	resume := sync.OnceFunc(b.Node.StallApply(w.replicatedSpace))
 	defer resume()
-	w.circle.Mesh.Partition([]ident.BoxID{offline.Key.BoxID()}) // makes b the target, as chunks go only to a majority
+	w.circle.Network.Partition([]ident.BoxID{offline.Key.BoxID()}) // makes b the target, as chunks go only to a majority
 	mustPut(w.T, w.ctx, a, w.replicatedSpace, "slow", data)
-	w.circle.Mesh.Heal()
+	w.circle.Network.Heal()
 	if !hasChunkOnDisk(b, chunk.Sum(data)) {
 		w.Fatal("the bytes are not there")
 	}
@@ -89,7 +89,7 @@ func (w *gcScenario) checkLogProtectsChunks() {
 	}
 	resume()
 	w.waitUntilIdle()
-	w.circle.Mesh.Partition([]ident.BoxID{b.Key.BoxID()})
+	w.circle.Network.Partition([]ident.BoxID{b.Key.BoxID()})
 	mustGet(w.T, w.ctx, b, w.replicatedSpace, "slow", data)
 }
 
@@ -112,7 +112,7 @@ func TestGC_BlockedBySnapshotsAndMissingChunks(t *testing.T) {
 		}
 		time.Sleep(10 * time.Second) // lets the log be compacted
 		c.Logs.Reset()
-		c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 300 * time.Millisecond})
+		c.Network.SetDefaultLink(transport.LinkConfig{Latency: 300 * time.Millisecond})
 		if err := late.Start(); err != nil {
 			t.Fatal(err)
 		}
@@ -125,9 +125,9 @@ func TestGC_BlockedBySnapshotsAndMissingChunks(t *testing.T) {
 					blockedBySnapshot++
 				case why != nil && strings.Contains(why.Error(), "owes chunks"):
 					blockedByMissingChunks++
-				case why == nil && shardStatusAt(t, ctx, b, space).MissingChunks:
+				case why == nil && shardStatusAt(t, ctx, b, space).HasMissingChunks:
 					t.Errorf("%s swept and owes chunks", b.Name)
-				case why == nil && shardStatusAt(t, ctx, late, space).Applied < 60 && hasSentSnapshot(c, b, space):
+				case why == nil && shardStatusAt(t, ctx, late, space).AppliedIndex < 60 && hasSentSnapshot(c, b, space):
 					t.Errorf("%s swept while its snapshot was on its way", b.Name)
 				}
 			}

@@ -98,7 +98,7 @@ func (w *gcScenario) isMissingChunks(b *raftnodetest.Box) bool {
 	if err != nil {
 		w.Fatal(err)
 	}
-	return slices.ContainsFunc(st.Shards, func(sh raftnode.ShardStatus) bool { return sh.MissingChunks })
+	return slices.ContainsFunc(st.Shards, func(sh raftnode.ShardStatus) bool { return sh.HasMissingChunks })
 }
 
 // runRandomStep performs one random operation or fault and returns its name.
@@ -137,7 +137,7 @@ func (w *gcScenario) runRandomStep() string {
 }
 
 func (w *gcScenario) put(b *raftnodetest.Box, space ident.ShardID, name string, data []byte) {
-	if _, _, err := b.Put(w.ctx, space, name, data); err != nil {
+	if _, _, err := b.PutFile(w.ctx, space, name, data); err != nil {
 		w.Fatalf("put %s at %s: %v", name, b.Name, err)
 	}
 }
@@ -193,14 +193,14 @@ func (w *gcScenario) writeToOfflineHolder(name string) {
 	if err != nil {
 		w.Fatal(err)
 	}
-	w.circle.Mesh.Partition([]ident.BoxID{c.Key.BoxID()})
+	w.circle.Network.Partition([]ident.BoxID{c.Key.BoxID()})
 	op := catalog.Op{Kind: catalog.Put, Dir: e.Node, Name: fmt.Sprint(name, w.rng.IntN(1000)), Content: &content}
 	if _, copies, err := a.Node.Space(w.singleCopySpace).Write(w.ctx, a.Account, op, 0); err != nil || copies != 1 {
 		w.Fatalf("kept in %d houses, %v", copies, err)
 	}
 	time.Sleep(gcWaitTime)
 	w.checkNeededChunks("c is away")
-	w.circle.Mesh.Heal()
+	w.circle.Network.Heal()
 	w.waitUntilIdle()
 }
 

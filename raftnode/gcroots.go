@@ -22,7 +22,7 @@ type gcRoots struct {
 	spaces   *spaceRegistry
 	branches *branchMerger
 
-	surveyIncomplete atomic.Bool                       // the last survey got no answer from a box that could have given one
+	surveyIncomplete atomic.Bool                       // the last GC survey got no answer from a box that could have given one
 	clearedReplicas  map[ident.ShardID]ident.ReplicaID // removed replicas of which no chunk is left; see unconfirmedChunks
 }
 
@@ -35,7 +35,7 @@ type gcRoots struct {
 // becomes needed later is rescued by whoever finds it in the store. Anything else that must keep
 // chunks alive belongs in this method.
 func (rs *gcRoots) visitNeededChunks(ctx context.Context, visit func(chunk.Hash)) error {
-	if replicadir.FileExists(rs.replicaDir.Path(statedir.ReplicaIDsLostFile)) || rs.cfg.CircleRemains == recovery.DiskHasCircle && rs.replicas.get(ident.CircleShard) == nil {
+	if replicadir.FileExists(rs.replicaDir.Path(statedir.ReplicaIDsLostFile)) || rs.cfg.CircleTracesOnDisk == recovery.DiskHasCircle && rs.replicas.get(ident.CircleShard) == nil {
 		return ErrNoCircle // it is not even known which spaces the box should hold
 	}
 	// mutant: garbage collection ignores uploads
@@ -154,9 +154,9 @@ func (r *replica) gcBlockReason() string {
 		return "stopped"
 	case r.AppliedIndex() == 0:
 		return "has no state yet"
-	case r.timeWithoutLeader() > 0 || r.published.Load() == nil:
+	case r.timeWithoutLeader() > 0 || r.publishedRaftStatus.Load() == nil:
 		return "knows no leader"
-	case r.Shard != ident.CircleShard && r.missing.mayHaveMissing():
+	case r.Shard != ident.CircleShard && r.missingChunks.mayHaveMissing():
 		return "owes chunks"
 	case offers && r.Shard != ident.CircleShard:
 		return "offers a snapshot"
@@ -177,8 +177,8 @@ func (l *raftLoop) checkTransfers() error {
 			return fmt.Errorf("%w: shard %s is between two replicas, or two eras", errRootsUnknown, shard)
 		}
 	}
-	if len(l.failedCreates) > 0 {
-		return fmt.Errorf("%w: %d replicas could not be made", errRootsUnknown, len(l.failedCreates))
+	if len(l.failedReplicaCreations) > 0 {
+		return fmt.Errorf("%w: %d replicas could not be made", errRootsUnknown, len(l.failedReplicaCreations))
 	}
 	return nil
 }

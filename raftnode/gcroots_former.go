@@ -66,7 +66,7 @@ func (rs *gcRoots) formerSpaces() map[ident.ShardID]ident.ReplicaID {
 		if rs.replicas.get(s.ID) != nil || !slices.ContainsFunc(rs.circle.holders(s.ID), rs.peers.IsMember) {
 			continue
 		}
-		if replicaID := rs.replicaDir.HighestUsedID(s.ID); replicaID != rs.clearedReplicas[s.ID] {
+		if replicaID := rs.replicaDir.HighestUsedReplicaID(s.ID); replicaID != rs.clearedReplicas[s.ID] {
 			former[s.ID] = replicaID
 		}
 	}
@@ -149,7 +149,7 @@ func (rs *gcRoots) isWillingHolder(shard ident.ShardID) (willing bool) {
 		s, _ := v.Space(shard)
 		p, _ := v.Placement(shard)
 		set := v.BoxSettings(rs.cfg.Box)
-		willing = p.ReplicaIDAt(rs.cfg.Box) != 0 && !set.Retiring && !slices.Contains(set.RefusedAccounts, s.Owner)
+		willing = p.ReplicaIDOnBox(rs.cfg.Box) != 0 && !set.IsRetiring && !slices.Contains(set.RefusedAccounts, s.Owner)
 		return nil
 	})
 	return willing

@@ -21,14 +21,14 @@ import (
 // chunks of its writes in flight. Of all the chunks that it has leased, it relies only on these.
 const serviceInFlightChunks = "redhen/relied/1"
 
-// surveyTimeout is how long a survey waits for the local replicas. It is long enough for an
-// election.
-const surveyTimeout = 10 * time.Second
+// gcSurveyTimeout is how long the garbage collector's survey of needed chunks waits for the local
+// replicas. It is long enough for an election.
+const gcSurveyTimeout = 10 * time.Second
 
-// survey implements [gc.SurveyFunc]. It follows the path of a content, which may start on another
+// survey implements [gc.ListChunksInUseFunc]. It follows the path of a content, which may start on another
 // box. A content that was in flight there and no longer is was committed before that box answered.
 // It is therefore in the local catalog after the barrier.
-func (rs *gcRoots) survey(ctx context.Context, visit func(chunk.Hash)) (silent chunk.HolderSet, err error) {
+func (rs *gcRoots) survey(ctx context.Context, visit func(chunk.Hash)) (silent chunk.LeaseHolderSet, err error) {
 	if err := rs.visitInFlightChunks(ctx, visit); err != nil {
 		return 0, err
 	}
@@ -85,10 +85,10 @@ func (rs *gcRoots) waitUntilUpToDate(ctx context.Context, reps map[ident.ShardID
 	var all errgroup.Group
 	for shard, rep := range reps {
 		all.Go(func() error {
-			if rep.failure() != nil || !rep.Members().IsMajority(rep.reachableMembers()) {
+			if rep.failure() != nil || !rep.Membership().IsMajority(rep.reachableMembers()) {
 				return fmt.Errorf("%w: shard %s is stopped or apart", errRootsUnknown, shard)
 			}
-			waitCtx, cancel := context.WithTimeout(ctx, surveyTimeout)
+			waitCtx, cancel := context.WithTimeout(ctx, gcSurveyTimeout)
 			defer cancel()
 			if err := rs.loop.barrier(waitCtx, shard); err != nil || shard == ident.CircleShard {
 				return err
@@ -111,7 +111,7 @@ func (r *replica) waitForPurgeSteps(ctx context.Context) error {
 		if err != nil || !left {
 			return err
 		}
-		waitCtx, cancel := context.WithTimeout(ctx, surveyTimeout)
+		waitCtx, cancel := context.WithTimeout(ctx, gcSurveyTimeout)
 		err = r.waitForIndex(waitCtx, applied+1)
 		cancel()
 		if err != nil {
@@ -147,8 +147,8 @@ func (rs *gcRoots) checkReplicaSetComplete(ctx context.Context, reps map[ident.S
 
 // visitRemoteInFlightChunks calls visit for the chunks in flight on the other boxes, and returns
 // the boxes that did not answer.
-func (rs *gcRoots) visitRemoteInFlightChunks(ctx context.Context, visit func(chunk.Hash)) (silent chunk.HolderSet) {
-	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
+func (rs *gcRoots) visitRemoteInFlightChunks(ctx context.Context, visit func(chunk.Hash)) (silent chunk.LeaseHolderSet) {
+	ctx, cancel := context.WithTimeout(ctx, gcSurveyTimeout)
 	defer cancel()
 	var mu sync.Mutex // guards visit and silent
 	var all sync.WaitGroup
@@ -158,7 +158,7 @@ func (rs *gcRoots) visitRemoteInFlightChunks(ctx context.Context, visit func(chu
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
-				silent |= chunk.HolderSetOf(string(box))
+				silent |= chunk.LeaseHolderSetOf(string(box))
 			}
 			for _, h := range hs {
 				visit(h)

@@ -18,12 +18,12 @@ import (
 // goroutine may access it.
 type raftGroup struct {
 	*nodeCore
-	loop       *raftLoop
-	rep        *replica
-	shard      ident.ShardID
-	id         ident.ReplicaID
-	rawNode    *raft.RawNode
-	membership confstate.Membership // as Raft sees it, with every configuration change applied so far
+	loop         *raftLoop
+	localReplica *replica
+	shard        ident.ShardID
+	id           ident.ReplicaID
+	rawNode      *raft.RawNode
+	membership   confstate.Membership // as Raft sees it, with every configuration change applied so far
 	// senderBoxes maps replicas that are not in the membership to the boxes that their messages
 	// came from.
 	senderBoxes map[ident.ReplicaID]ident.BoxID
@@ -45,11 +45,11 @@ type raftGroup struct {
 	asleep             bool
 	idleTicks          int // consecutive ticks with nothing to do
 
-	confChangeProposed   bool   // a membership change was proposed and is not in the log yet
-	confChangeIndex      uint64 // at or above the index of the last membership change in the log
-	lastIndex            uint64 // index of the last entry handed to the log
-	indexAtLastHeartbeat uint64 // lastIndex as of one heartbeat ago
-	writeHold            writeHold
+	hasUnloggedConfChange bool   // a membership change was proposed and is not in the log yet
+	confChangeIndex       uint64 // at or above the index of the last membership change in the log
+	lastIndex             uint64 // index of the last entry handed to the log
+	indexAtLastHeartbeat  uint64 // lastIndex as of one heartbeat ago
+	writeHold             voterRemovalWriteHold
 
 	snapshotPhase     snapshotPhase
 	deferredAppends   []*pb.Message // storage appends that wait while a snapshot is being installed
@@ -57,12 +57,12 @@ type raftGroup struct {
 	snapshotsInFlight map[ident.ReplicaID]time.Time
 
 	chunkProgress      map[ident.ReplicaID]chunkProgress   // used on the leader
-	comparisons        map[ident.ReplicaID]stateComparison // used on the leader
+	stateComparisons   map[ident.ReplicaID]stateComparison // used on the leader
 	deferredVotes      map[ident.BoxID]*pb.Message         // election messages that wait for their sender's watermarks
 	writeStreak        writeStreak
 	pendingReads       map[string]func(index uint64)
 	lastLeaderTransfer time.Time
-	dirty              bool
+	hasPendingWork     bool
 }
 
 // writeStreak counts consecutive writes from one box, so that leadership can move to that box.
@@ -74,18 +74,18 @@ type writeStreak struct {
 // newGroup starts Raft on the state and log that the replica has on disk.
 func (l *raftLoop) newGroup(rep *replica) (*raftGroup, error) {
 	g := &raftGroup{
-		nodeCore: l.nodeCore, loop: l, rep: rep, shard: rep.Shard, id: rep.ID,
+		nodeCore: l.nodeCore, loop: l, localReplica: rep, shard: rep.Shard, id: rep.ID,
 		replacedVoters:    map[ident.ReplicaID]bool{},
 		senderBoxes:       map[ident.ReplicaID]ident.BoxID{},
 		snapshotsInFlight: map[ident.ReplicaID]time.Time{},
 		chunkProgress:     map[ident.ReplicaID]chunkProgress{},
-		comparisons:       map[ident.ReplicaID]stateComparison{},
+		stateComparisons:  map[ident.ReplicaID]stateComparison{},
 		deferredVotes:     map[ident.BoxID]*pb.Message{},
 		pendingReads:      map[string]func(uint64){},
 	}
-	g.membership = *rep.Members()
+	g.membership = *rep.Membership()
 	g.leaderlessSince, g.leaderChanged = l.now(), make(chan struct{})
-	applied, _ := rep.State.Applied()
+	applied, _ := rep.State.AppliedPosition()
 	rn, err := raft.NewRawNode(&raft.Config{
 		ID:                        uint64(g.id),
 		ElectionTick:              raftElectionTicks,
@@ -154,7 +154,7 @@ func (g *raftGroup) boxOf(id ident.ReplicaID) ident.BoxID {
 // wake records activity in the group. The group resumes ticking, and the loop processes its pending
 // work.
 func (g *raftGroup) wake() {
-	g.dirty = true
+	g.hasPendingWork = true
 	g.idleTicks = 0
 	if g.asleep {
 		g.asleep = false
@@ -165,14 +165,14 @@ func (g *raftGroup) wake() {
 
 // markDirty makes the loop process the group's pending work, without waking the group.
 func (g *raftGroup) markDirty() {
-	g.dirty = true
+	g.hasPendingWork = true
 	g.loop.dirtyGroups = append(g.loop.dirtyGroups, g)
 }
 
 // isSuspended reports whether the group has stopped taking part in Raft, because it diverged or its
 // replica failed.
 func (g *raftGroup) isSuspended() bool {
-	return g.memberStatus == statusDiverged || g.rep.failure() != nil
+	return g.memberStatus == statusDiverged || g.localReplica.failure() != nil
 }
 
 func (g *raftGroup) tick() {
@@ -268,12 +268,12 @@ func (g *raftGroup) stepRemote(from ident.BoxID, m *pb.Message) {
 		if err, ok := r.(error); ok && errors.Is(err, raftlog.ErrDamaged) {
 			panic(r)
 		}
-		if last, err := g.rep.Log.LastIndex(); err == nil && m.GetType() == pb.MsgHeartbeat && m.GetCommit() > last {
+		if last, err := g.localReplica.Log.LastIndex(); err == nil && m.GetType() == pb.MsgHeartbeat && m.GetCommit() > last {
 			g.log.Error("the log ends before what it promised", "shard", g.shard, "last", last, "promised", m.GetCommit())
 			g.hooks.onLogLost(g)
 			return
 		}
-		g.rep.fail(fmt.Errorf("raft could not take a message of %s: %v", from.Short(), r))
+		g.localReplica.fail(fmt.Errorf("raft could not take a message of %s: %v", from.Short(), r))
 	}()
 	g.stepLocal(m)
 }
@@ -286,8 +286,8 @@ func (g *raftGroup) stepLocal(m *pb.Message) {
 
 // processReady carries out the work that Raft has ready.
 func (g *raftGroup) processReady() {
-	g.dirty = false
-	if g.rep.failure() != nil || g.loop.groups[g.shard] != g { // the replica has ended, and the log may belong to another one by now
+	g.hasPendingWork = false
+	if g.localReplica.failure() != nil || g.loop.groups[g.shard] != g { // the replica has ended, and the log may belong to another one by now
 		return
 	}
 	for g.rawNode.HasReady() {
@@ -303,15 +303,15 @@ func (g *raftGroup) processReady() {
 			case raft.LocalAppendThread:
 				g.handleAppend(m)
 			case raft.LocalApplyThread:
-				g.rep.enqueueApply(m)
+				g.localReplica.enqueueApply(m)
 			default:
 				g.send(m)
 			}
 		}
 	}
-	g.confChangeProposed = false // if Raft accepted the change, trackAppended has seen it
+	g.hasUnloggedConfChange = false // if Raft accepted the change, trackAppended has seen it
 	g.term = g.rawNode.BasicStatus().GetTerm()
-	g.rep.publishStatus(g)
+	g.localReplica.publishStatus(g)
 }
 
 func (g *raftGroup) setLeader(id ident.ReplicaID) {
@@ -321,8 +321,8 @@ func (g *raftGroup) setLeader(id ident.ReplicaID) {
 	g.leaderID = id
 	g.writeStreak = writeStreak{}
 	clear(g.chunkProgress)
-	clear(g.comparisons)
-	g.indexAtLastHeartbeat, g.writeHold = g.lastIndex, writeHold{}
+	clear(g.stateComparisons)
+	g.indexAtLastHeartbeat, g.writeHold = g.lastIndex, voterRemovalWriteHold{}
 	if id == 0 {
 		g.leaderlessSince = g.now()
 	} else {
@@ -331,9 +331,9 @@ func (g *raftGroup) setLeader(id ident.ReplicaID) {
 	g.log.Info("leader", "shard", g.shard, "replica", id, "box", g.boxOf(id).Short(), "term", g.rawNode.BasicStatus().GetTerm())
 	moved := g.leaderChanged
 	g.leaderChanged = make(chan struct{})
-	g.rep.publishStatus(g)
+	g.localReplica.publishStatus(g)
 	close(moved)
-	g.rep.notifyChanged()
+	g.localReplica.notifyChanged()
 }
 
 // handleAppend makes a log write of Raft durable, in order. The responses attached to it are sent
@@ -346,7 +346,7 @@ func (g *raftGroup) handleAppend(m *pb.Message) {
 		g.deferredAppends = append(g.deferredAppends, m)
 	case !raft.IsEmptySnap(m.GetSnapshot()):
 		transition(&g.snapshotPhase, snapshotInstalling)
-		g.rep.enqueueSnapshotInstall(m.GetSnapshot(), func(err error) { g.onSnapshotInstalled(m, err) })
+		g.localReplica.enqueueSnapshotInstall(m.GetSnapshot(), func(err error) { g.onSnapshotInstalled(m, err) })
 	default:
 		g.writeToLog(m)
 	}
@@ -359,10 +359,10 @@ func (g *raftGroup) onSnapshotInstalled(m *pb.Message, err error) {
 		return
 	}
 	if err != nil {
-		g.rep.fail(fmt.Errorf("install snapshot: %w", err))
+		g.localReplica.fail(fmt.Errorf("install snapshot: %w", err))
 		return
 	}
-	g.membership = *g.rep.Members()
+	g.membership = *g.localReplica.Membership()
 	transition(&g.snapshotPhase, snapshotNone)
 	g.writeToLog(m)
 	held := g.deferredAppends
@@ -381,7 +381,7 @@ func (g *raftGroup) writeToLog(m *pb.Message) {
 	if s := m.GetSnapshot(); !raft.IsEmptySnap(s) {
 		w.Snapshot = s.GetMetadata()
 	}
-	w.Done = func(err error) {
+	w.OnDone = func(err error) {
 		g.loopQueue.put(func() {
 			g.loop.logWatchdog.writeFinished(g.now())
 			if err != nil {
@@ -389,7 +389,7 @@ func (g *raftGroup) writeToLog(m *pb.Message) {
 				return
 			}
 			if w.Snapshot != nil {
-				if err := g.rep.FinishLogReset(); err != nil {
+				if err := g.localReplica.FinishLogReset(); err != nil {
 					g.log.Warn("end of log reset", "shard", g.shard, "err", err)
 				}
 			}
@@ -402,7 +402,7 @@ func (g *raftGroup) writeToLog(m *pb.Message) {
 
 // deliverResponses delivers the messages that had to wait for a storage write.
 func (g *raftGroup) deliverResponses(ms []*pb.Message) {
-	if g.rep.failure() != nil || g.loop.groups[g.shard] != g {
+	if g.localReplica.failure() != nil || g.loop.groups[g.shard] != g {
 		return
 	}
 	for _, m := range ms {
@@ -431,10 +431,10 @@ func (g *raftGroup) send(m *pb.Message) {
 	g.attachFingerprint(m)
 	b, err := proto.Marshal(m)
 	if err != nil {
-		g.rep.fail(fmt.Errorf("encode raft message: %w", err))
+		g.localReplica.fail(fmt.Errorf("encode raft message: %w", err))
 		return
 	}
-	g.loop.enqueueMessage(box, func(f *frame) { f.Raft = append(f.Raft, raftMessage{g.shard, b}) }, len(b))
+	g.loop.enqueueMessage(box, func(f *frame) { f.RaftMessages = append(f.RaftMessages, raftMessage{g.shard, b}) }, len(b))
 }
 
 // onApplied is called when the applier has applied the entries up to index. It passes the
@@ -450,7 +450,7 @@ func (g *raftGroup) onApplied(changes []*pb.ConfChangeV2, index uint64, response
 		g.rawNode.ApplyConfChange(cc)
 	}
 	if len(changes) > 0 {
-		g.membership = *g.rep.Members()
+		g.membership = *g.localReplica.Membership()
 		g.log.Info("members changed", "shard", g.shard, "index", index, "members", g.membership.String())
 		g.wake()
 	}
@@ -462,7 +462,7 @@ func (g *raftGroup) onApplied(changes []*pb.ConfChangeV2, index uint64, response
 // leader without a quorum must stay awake, so that it notices and steps down.
 func (g *raftGroup) isIdle() bool {
 	st := g.rawNode.Status()
-	last, err := g.rep.Log.LastIndex()
+	last, err := g.localReplica.Log.LastIndex()
 	if err != nil || st.GetCommit() != last || st.Applied != last || g.snapshotPhase == snapshotInstalling || len(g.snapshotsInFlight) > 0 || len(g.pendingReads) > 0 {
 		return false
 	}
@@ -486,11 +486,11 @@ func (g *raftGroup) sleepIfIdle() {
 	if g.asleep || !g.isLeader() || g.idleTicks < idleTicksBeforeSleep || !g.isIdle() {
 		return
 	}
-	last, _ := g.rep.Log.LastIndex()
+	last, _ := g.localReplica.Log.LastIndex()
 	for id, box := range g.membership.BoxByReplica {
 		if id != g.id {
 			s := sleepMessage{g.shard, id, g.id, g.term, last}
-			g.loop.enqueueMessage(box, func(f *frame) { f.Sleep = append(f.Sleep, s) }, 64)
+			g.loop.enqueueMessage(box, func(f *frame) { f.SleepMessages = append(f.SleepMessages, s) }, 64)
 		}
 	}
 	g.asleep = true
@@ -499,7 +499,7 @@ func (g *raftGroup) sleepIfIdle() {
 
 // handleSleep obeys a leader's sleep message if the local replica agrees with every value in it.
 func (g *raftGroup) handleSleep(s sleepMessage) {
-	last, err := g.rep.Log.LastIndex()
+	last, err := g.localReplica.Log.LastIndex()
 	st := g.rawNode.BasicStatus()
 	if err != nil || s.To != g.id || s.Leader != g.leaderID || s.Term != st.GetTerm() ||
 		s.Index != last || st.GetCommit() != last || st.Applied != last || g.snapshotPhase == snapshotInstalling {

@@ -34,7 +34,7 @@ func (g *raftGroup) isConsistent(from ident.BoxID, m *pb.Message) bool {
 		return g.checkAppendResponse(m)
 	case pb.MsgApp, pb.MsgSnap:
 		index, sameTerm := g.firstDifference(m)
-		if sameTerm || index != 0 && index <= g.rep.AppliedIndex() {
+		if sameTerm || index != 0 && index <= g.localReplica.AppliedIndex() {
 			g.hooks.onDiverged(g, from, m.GetTerm(), m.GetCommit())
 			return false
 		}
@@ -50,7 +50,7 @@ func (g *raftGroup) checkAppendResponse(m *pb.Message) bool {
 		return true
 	}
 	if g.watermarks.IsEnabled() { // a box at format level 1 would make the same claim to every leader
-		g.loop.jumpToDistantTerm(g.rep, vouchRequest{Replica: ident.ReplicaID(m.GetFrom())})
+		g.loop.jumpToUnusedFutureTerm(g.localReplica, vouchRequest{Replica: ident.ReplicaID(m.GetFrom())})
 	}
 	return false
 }
@@ -64,18 +64,18 @@ func (g *raftGroup) firstDifference(m *pb.Message) (index uint64, sameTerm bool)
 		meta := m.GetSnapshot().GetMetadata()
 		before = entry.Position{Term: meta.GetTerm(), Index: meta.GetIndex()}
 	}
-	if g.rep.hasConflictingTerm(before) {
+	if g.localReplica.hasConflictingTerm(before) {
 		return before.Index, false
 	}
 	var last entryFingerprint
-	if len(m.GetContext()) > 0 && wire.Unmarshal(m.GetContext(), &last) == nil && g.rep.hasConflictingData(last) {
+	if len(m.GetContext()) > 0 && wire.Unmarshal(m.GetContext(), &last) == nil && g.localReplica.hasConflictingData(last) {
 		return last.Position.Index, true
 	}
 	for _, e := range m.GetEntries() {
-		if g.rep.hasConflictingTerm(entry.Position{Term: e.GetTerm(), Index: e.GetIndex()}) {
+		if g.localReplica.hasConflictingTerm(entry.Position{Term: e.GetTerm(), Index: e.GetIndex()}) {
 			return e.GetIndex(), false
 		}
-		if g.rep.hasConflictingData(fingerprintOf(e)) {
+		if g.localReplica.hasConflictingData(fingerprintOf(e)) {
 			return e.GetIndex(), true
 		}
 	}
@@ -84,7 +84,7 @@ func (g *raftGroup) firstDifference(m *pb.Message) (index uint64, sameTerm bool)
 
 // hasConflictingTerm reports whether the local entry at p's index is known to have another term.
 func (r *replica) hasConflictingTerm(p entry.Position) bool {
-	index, term := r.State.Applied()
+	index, term := r.State.AppliedPosition()
 	if p.Index <= index && p.Term > term || p.Index == index && p.Term != term {
 		return true
 	}
@@ -128,8 +128,8 @@ func (g *raftGroup) attachFingerprint(m *pb.Message) {
 	if m.GetType() != pb.MsgApp || g.isStateVerified(ident.ReplicaID(m.GetTo())) {
 		return
 	}
-	for back := range min(m.GetIndex(), maxLagEntries) {
-		if w, _ := g.rep.fingerprintAt(m.GetIndex() - back); w.Checksum != 0 {
+	for back := range min(m.GetIndex(), maxLearnerLagEntries) {
+		if w, _ := g.localReplica.fingerprintAt(m.GetIndex() - back); w.Checksum != 0 {
 			m.Context = wire.MustMarshal(w)
 			return
 		}
@@ -170,7 +170,7 @@ type stateComparison struct {
 // checksumAt returns the checksum of the local state after the entry at index, or the zero value if
 // that is unknown.
 func (g *raftGroup) checksumAt(index uint64) stateChecksum {
-	if sum, ok := g.rep.State.ChecksumSumAt(index); ok && index > 0 && g.rep.failure() == nil {
+	if sum, ok := g.localReplica.State.ChecksumSumAt(index); ok && index > 0 && g.localReplica.failure() == nil {
 		return stateChecksum{index, sum}
 	}
 	return stateChecksum{}
@@ -180,7 +180,7 @@ func (g *raftGroup) checksumAt(index uint64) stateChecksum {
 // local one is known for that index.
 func (g *raftGroup) compareChecksum(id ident.ReplicaID, reported stateChecksum) {
 	if own := g.checksumAt(reported.Index); own.Index != 0 {
-		g.comparisons[id] = stateComparison{reported, own == reported}
+		g.stateComparisons[id] = stateComparison{reported, own == reported}
 	}
 }
 
@@ -188,25 +188,25 @@ func (g *raftGroup) compareChecksum(id ident.ReplicaID, reported stateChecksum) 
 // level 2 states cannot be compared, and the result is always true.
 func (g *raftGroup) isStateVerified(id ident.ReplicaID) bool {
 	// mutant: complete without comparing
-	return id == g.id || g.comparisons[id].equal || !g.watermarks.IsEnabled()
+	return id == g.id || g.stateComparisons[id].equal || !g.watermarks.IsEnabled()
 }
 
 // needsComparison reports whether a replica's state has not been found equal yet, or the local
 // state has changed since it was.
 func (g *raftGroup) needsComparison(id ident.ReplicaID) bool {
-	l := g.comparisons[id]
-	return g.watermarks.IsEnabled() && (!l.equal || l.reported.Index != g.rep.AppliedIndex())
+	l := g.stateComparisons[id]
+	return g.watermarks.IsEnabled() && (!l.equal || l.reported.Index != g.localReplica.AppliedIndex())
 }
 
 // expectedChecksum returns the checksum that a replica should have reported, or the zero value if
 // it did. If most voters reported the same checksum as that replica, the local state is the wrong
 // one, and leadership is transferred to them.
 func (g *raftGroup) expectedChecksum(id ident.ReplicaID) stateChecksum {
-	l := g.comparisons[id]
+	l := g.stateComparisons[id]
 	if l.equal || l.reported.Index == 0 {
 		return stateChecksum{}
 	}
-	alike := slices.DeleteFunc(g.membership.Voters(), func(o ident.ReplicaID) bool { return g.comparisons[o] != l })
+	alike := slices.DeleteFunc(g.membership.Voters(), func(o ident.ReplicaID) bool { return g.stateComparisons[o] != l })
 	if g.membership.IsMajority(alike) && g.transferLeadership(alike) {
 		return stateChecksum{}
 	}
@@ -225,7 +225,7 @@ func (g *raftGroup) handleExpectedChecksum(from ident.BoxID, v stateChecksum) {
 // Raft assumes that they were never acknowledged. However, this box may have acknowledged them to
 // their leader, and that leader may have lost them since. Each write still takes effect only once.
 func (g *raftGroup) reproposeDroppedWrites(m *pb.Message) {
-	from := g.rep.AppliedIndex() + 1
+	from := g.localReplica.AppliedIndex() + 1
 	if entries := m.GetEntries(); m.GetSnapshot().GetMetadata().GetIndex() == 0 {
 		if len(entries) == 0 {
 			return
@@ -233,7 +233,7 @@ func (g *raftGroup) reproposeDroppedWrites(m *pb.Message) {
 		from = entries[0].GetIndex()
 	}
 	var ws []catalog.Write
-	_ = g.rep.ForEachEntry(from, func(e *pb.Entry) error { // the author of an unreadable write may still have it
+	_ = g.localReplica.ForEachEntry(from, func(e *pb.Entry) error { // the author of an unreadable write may still have it
 		if w, ok := entry.ExtractWrite(e); ok && w.Op.Kind != catalog.Cleanup {
 			ws = append(ws, w)
 		}

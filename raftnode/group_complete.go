@@ -3,10 +3,13 @@ package raftnode
 import "redhen/provision/ident"
 
 // chunkProgress is what a leader knows about a replica's chunks. The replica has applied the
-// entries up to applied, and its box has the chunks of every entry up to completeTo.
-type chunkProgress struct{ completeTo, applied uint64 }
+// entries up to appliedIndex, and its box has the chunks of every entry up to
+// chunksCompleteToIndex.
+type chunkProgress struct{ chunksCompleteToIndex, appliedIndex uint64 }
 
-func (w chunkProgress) isComplete() bool { return w.completeTo > 0 && w.completeTo == w.applied }
+func (w chunkProgress) isComplete() bool {
+	return w.chunksCompleteToIndex > 0 && w.chunksCompleteToIndex == w.appliedIndex
+}
 
 // mayMissChunks reports whether a box is not known to have every chunk of a shard. Chunks that a
 // box has not reported count as missing.
@@ -18,17 +21,17 @@ func (l *raftLoop) mayMissChunks(box ident.BoxID, shard ident.ShardID) bool {
 	case g == nil:
 		return true
 	case box == l.cfg.Box:
-		return g.rep.missing.mayHaveMissing()
+		return g.localReplica.missingChunks.mayHaveMissing()
 	}
 	return !g.chunkProgress[g.membership.ReplicaOnBox(box)].isComplete()
 }
 
-// requestProgress queries the replicas that are not known to have all chunks and the same state as
-// the leader. If all replicas are known to, it sends nothing.
-func (g *raftGroup) requestProgress() {
+// requestChunkProgress queries the replicas that are not known to have all chunks and the same
+// state as the leader. If every replica is known to have both, it sends nothing.
+func (g *raftGroup) requestChunkProgress() {
 	for id, box := range g.membership.BoxByReplica {
 		w, sending := g.chunkProgress[id], !g.snapshotsInFlight[id].IsZero()
-		known := g.shard == ident.CircleShard || w.isComplete() && w.applied+maxLagEntries >= g.rep.AppliedIndex() && g.writeHold.futureVoters == nil
+		known := g.shard == ident.CircleShard || w.isComplete() && w.appliedIndex+maxLearnerLagEntries >= g.localReplica.AppliedIndex() && g.writeHold.futureVoters == nil
 		if id == g.id || !g.loop.heartbeats.isOnline(box) || known && !sending && !g.needsComparison(id) {
 			continue
 		}
@@ -43,13 +46,13 @@ func (l *raftLoop) reportProgressToLeader(rep *replica) {
 	if g == nil || g.isLeader() || g.leaderBox() == "" {
 		return
 	}
-	g.sendProgress(g.leaderBox(), false)
+	g.sendChunkProgress(g.leaderBox(), false)
 }
 
-func (g *raftGroup) sendProgress(to ident.BoxID, withChecksum bool) {
-	t := progressReport{Shard: g.shard, From: g.id, ReceivingSnapshot: g.snapshotPhase != snapshotNone, Applied: g.rep.AppliedIndex()}
-	if g.rep.failure() == nil {
-		t.CompleteTo = g.rep.missing.completeTo(t.Applied) // Applied was read first, because a later entry may need more chunks
+func (g *raftGroup) sendChunkProgress(to ident.BoxID, withChecksum bool) {
+	t := progressReport{Shard: g.shard, From: g.id, ReceivingSnapshot: g.snapshotPhase != snapshotNone, Applied: g.localReplica.AppliedIndex()}
+	if g.localReplica.failure() == nil {
+		t.CompleteTo = g.localReplica.missingChunks.completeTo(t.Applied) // Applied was read first, because a later entry may need more chunks
 	}
 	if withChecksum {
 		t.Checksum = g.checksumAt(t.Applied)
@@ -57,10 +60,10 @@ func (g *raftGroup) sendProgress(to ident.BoxID, withChecksum bool) {
 	g.loop.enqueueMessage(to, func(f *frame) { f.ProgressReports = append(f.ProgressReports, t) }, 32)
 }
 
-// handleProgress records a replica's progress report. The report also shows whether a snapshot has
+// handleChunkProgress records a replica's progress report. The report also shows whether a snapshot has
 // arrived or its message was never received. Raft by itself would wait forever if the snapshot
 // message or the response to it was lost.
-func (g *raftGroup) handleProgress(t progressReport) {
+func (g *raftGroup) handleChunkProgress(t progressReport) {
 	g.chunkProgress[t.From] = chunkProgress{min(t.CompleteTo, t.Applied), t.Applied}
 	g.compareChecksum(t.From, t.Checksum)
 	since, sending := g.snapshotsInFlight[t.From]
@@ -73,11 +76,11 @@ func (g *raftGroup) handleProgress(t progressReport) {
 	}
 }
 
-// forgetProgress discards what is known about the replicas of a box that has restarted. The box
+// forgetChunkProgress discards what is known about the replicas of a box that has restarted. The box
 // must report its progress again.
-func (l *raftLoop) forgetProgress(box ident.BoxID) {
+func (l *raftLoop) forgetChunkProgress(box ident.BoxID) {
 	for _, g := range l.groups {
 		delete(g.chunkProgress, g.membership.ReplicaOnBox(box))
-		delete(g.comparisons, g.membership.ReplicaOnBox(box))
+		delete(g.stateComparisons, g.membership.ReplicaOnBox(box))
 	}
 }

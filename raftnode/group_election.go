@@ -24,7 +24,7 @@ type fastElection struct {
 	ticksLeft       int               // ticks until the fast election is abandoned
 	retryTicks      int               // ticks per attempt
 	ticksUntilRetry int               // ticks until the next attempt
-	bestCandidate   electionCandidate // bestCandidate candidate so far; zero if there is none that could win
+	bestCandidate   electionCandidate // best candidate so far; zero if there is none that could win
 }
 
 // electionCandidate is a replica that asks for votes, with the position at which its log ends.
@@ -50,8 +50,8 @@ func (l *raftLoop) replaceOverdueLeader(box ident.BoxID, attemptTime time.Durati
 		g.wake()
 		_ = g.rawNode.ForgetLeader() // otherwise Raft would reject other candidates; never fails on a follower
 		g.fastElection = fastElection{ticksLeft: raftElectionTicks, retryTicks: int(attemptTime/l.cfg.TickInterval) + 1}
-		if !g.rep.isBehindWatermark() {
-			g.fastElection.bestCandidate = electionCandidate{g.id, g.rep.LastLogPosition()}
+		if !g.localReplica.isBehindWatermark() {
+			g.fastElection.bestCandidate = electionCandidate{g.id, g.localReplica.LastLogPosition()}
 		}
 		g.campaignIfBest()
 	}

@@ -56,10 +56,10 @@ func (g *raftGroup) checkCommandLevel(body []byte) error {
 // isFullyApplied reports whether the local state is the one that the leader's next entry will be
 // applied to.
 func (g *raftGroup) isFullyApplied() bool {
-	if g.dirty {
+	if g.hasPendingWork {
 		g.processReady() // lastIndex does not yet include what was just proposed
 	}
-	return g.rep.failure() == nil && g.rep.AppliedIndex() >= g.lastIndex
+	return g.localReplica.failure() == nil && g.localReplica.AppliedIndex() >= g.lastIndex
 }
 
 // confirmBoxLevels reports whether no box is still recorded with the level that it read before it

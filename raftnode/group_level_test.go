@@ -24,7 +24,7 @@ func mustSucceed(t *testing.T, errs ...error) {
 func withOneLevel1Box(t *testing.T, test func(t *testing.T, ctx context.Context, c *raftnodetest.Circle)) {
 	withCircle(t, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitUntilAllVote(t, ctx, c.AllBoxes(), ident.CircleShard)
-		mustSucceed(t, c.Box("c").AnnounceLevel(ctx, 1), c.Box("b").AnnounceLevel(ctx, 2), c.Box("a").AnnounceLevel(ctx, 2))
+		mustSucceed(t, c.Box("c").AnnounceFormatLevel(ctx, 1), c.Box("b").AnnounceFormatLevel(ctx, 2), c.Box("a").AnnounceFormatLevel(ctx, 2))
 		test(t, ctx, c)
 	})
 }
@@ -71,8 +71,8 @@ func TestLevel_UpgradeKeepsConcurrentSettings(t *testing.T) {
 		if !shardStatusAt(t, ctx, a, ident.CircleShard).IsLeader || a.Node.Level() != 1 {
 			t.Fatal("a is not about to raise the level")
 		}
-		c.Mesh.Partition([]ident.BoxID{a.Key.BoxID()}) // the change stays uncommitted for more than one heartbeat
-		time.AfterFunc(1200*time.Millisecond, c.Mesh.Heal)
+		c.Network.Partition([]ident.BoxID{a.Key.BoxID()}) // the change stays uncommitted for more than one heartbeat
+		time.AfterFunc(1200*time.Millisecond, c.Network.Heal)
 		mustSucceed(t, a.UpdateSettings(ctx, func(s *circlestate.BoxSettings) { s.CircleQuota = 5 }))
 		time.Sleep(5 * time.Second)
 		mustSucceed(t, a.Node.ViewCircleState(func(v circlestate.View) error {
@@ -91,21 +91,21 @@ func TestLevel_IgnoresReportFromBeforeRemoval(t *testing.T) {
 		mustSucceed(t, c.DeclareLost(ctx, "b", ""))
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
 		_, _, err := c.Readmit(ctx, "b")
-		mustSucceed(t, err, c.Box("c").AnnounceLevel(ctx, 2))
+		mustSucceed(t, err, c.Box("c").AnnounceFormatLevel(ctx, 2))
 		time.Sleep(5 * time.Second)
 		if a.Node.Level() != 1 {
 			t.Fatal("the level rose over b")
 		}
-		mustSucceed(t, b.Start(), c.Rejoin(ctx, "b"), b.AnnounceLevel(ctx, 2))
+		mustSucceed(t, b.Start(), c.Rejoin(ctx, "b"), b.AnnounceFormatLevel(ctx, 2))
 		waitUntil(t, ctx, "level 2", func() bool { return a.Node.Level() == 2 })
 	})
 }
 
 func TestLevel_AdmissionSurvivesConcurrentUpgrade(t *testing.T) {
 	withOneLevel1Box(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
-		c.Mesh.Partition([]ident.BoxID{c.Box("a").Key.BoxID()})
-		mustSucceed(t, c.Box("c").AnnounceLevel(ctx, 2))
-		time.AfterFunc(time.Second, c.Mesh.Heal)
+		c.Network.Partition([]ident.BoxID{c.Box("a").Key.BoxID()})
+		mustSucceed(t, c.Box("c").AnnounceFormatLevel(ctx, 2))
+		time.AfterFunc(time.Second, c.Network.Heal)
 		_, err := c.AddBox(ctx, "d", "d house") // admitted by a, which still sees level 1
 		mustSucceed(t, err)
 	})

@@ -22,12 +22,12 @@ func (l *raftLoop) reconcileMemberships() {
 			continue
 		}
 		p := wanted[shard]
-		g.requestProgress()
+		g.requestChunkProgress()
 		if len(p.Replicas) > 0 {
 			g.reconcileMembership(p.Replicas)
 		}
 		// mutant: a number at two boxes stays so
-		if m := *g.rep.Members(); p.ReplicaIDAt(l.cfg.Box) == g.id && slices.ContainsFunc(p.Replicas, m.HasReplicaIDConflict) {
+		if m := *g.localReplica.Membership(); p.ReplicaIDOnBox(l.cfg.Box) == g.id && slices.ContainsFunc(p.Replicas, m.HasReplicaIDConflict) {
 			l.hooks.onReplicaIDClash(shard, p, m)
 		}
 		g.indexAtLastHeartbeat = g.lastIndex
@@ -38,7 +38,7 @@ func (l *raftLoop) reconcileMemberships() {
 // learner that has caught up becomes a voter, in one joint change with the voters that leave. A
 // replica that is no longer wanted is removed.
 func (g *raftGroup) reconcileMembership(want []placement.Replica) {
-	if g.membership.IsJoint() || g.rep.failure() != nil {
+	if g.membership.IsJoint() || g.localReplica.failure() != nil {
 		return
 	}
 	st := g.rawNode.BasicStatus()
@@ -170,7 +170,7 @@ func (g *raftGroup) isPromotable(id ident.ReplicaID) bool {
 		return false
 	}
 	// mutant: promote with missing chunks
-	if w := g.chunkProgress[id]; g.shard != ident.CircleShard && (w.completeTo == 0 || w.completeTo+maxLagEntries < g.indexAtLastHeartbeat) {
+	if w := g.chunkProgress[id]; g.shard != ident.CircleShard && (w.chunksCompleteToIndex == 0 || w.chunksCompleteToIndex+maxLearnerLagEntries < g.indexAtLastHeartbeat) {
 		return false
 	}
 	return true
@@ -215,8 +215,8 @@ func (g *raftGroup) proposeConfChange(boxes map[ident.ReplicaID]ident.BoxID, par
 		g.log.Debug("conf change not proposed", "shard", g.shard, "err", err)
 		return false
 	}
-	g.confChangeProposed = true
-	g.writeHold = writeHold{}
+	g.hasUnloggedConfChange = true
+	g.writeHold = voterRemovalWriteHold{}
 	g.log.Info("conf change proposed", "shard", g.shard, "change", pb.ConfChangesToString(parts))
 	return true
 }

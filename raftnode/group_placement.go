@@ -8,14 +8,14 @@ import "redhen/provision/ident"
 // answer from a stale state and wait for a leader that does not know it. The method also retries
 // the replicas that could not be created from the placements.
 func (l *raftLoop) queryMembership() {
-	if len(l.failedCreates) > 0 {
+	if len(l.failedReplicaCreations) > 0 {
 		l.hooks.reconcile()
 	}
 	for shard, g := range l.groups {
 		if g.memberStatus != statusUnplaced {
 			continue
 		}
-		q := membershipQuery{shard, g.id, g.rep.AppliedIndex(), g.compareBeforeRemoval}
+		q := membershipQuery{shard, g.id, g.localReplica.AppliedIndex(), g.compareBeforeRemoval}
 		for _, box := range l.circle.holders(shard) {
 			if l.heartbeats.isOnline(box) {
 				l.enqueueMessage(box, func(f *frame) { f.MembershipQueries = append(f.MembershipQueries, q) }, 32)
@@ -27,7 +27,7 @@ func (l *raftLoop) queryMembership() {
 func (l *raftLoop) handleMembershipMessages(from ident.BoxID, f frame) {
 	for _, q := range f.MembershipQueries {
 		if g := l.groups[q.Shard]; g != nil && g.isRemovedMember(from, q) {
-			t := removalNotice{q.Shard, q.From}
+			t := replicaRemovalNotice{q.Shard, q.From}
 			l.enqueueMessage(from, func(f *frame) { f.RemovalNotices = append(f.RemovalNotices, t) }, 32)
 		}
 	}
@@ -44,7 +44,7 @@ func (l *raftLoop) handleMembershipMessages(from ident.BoxID, f frame) {
 // case if the local state includes everything that the asker has applied, and its membership does
 // not list the asker. Replica IDs are never reused, so the answer is final.
 func (g *raftGroup) isRemovedMember(from ident.BoxID, q membershipQuery) bool {
-	return g.rep.failure() == nil && len(g.membership.BoxByReplica) > 0 && (g.rep.AppliedIndex() >= q.Applied || q.TrustLeader && g.isLeader()) && g.membership.BoxByReplica[q.From] != from
+	return g.localReplica.failure() == nil && len(g.membership.BoxByReplica) > 0 && (g.localReplica.AppliedIndex() >= q.Applied || q.TrustLeader && g.isLeader()) && g.membership.BoxByReplica[q.From] != from
 }
 
 // setPlaced records whether the placement lists the local replica.

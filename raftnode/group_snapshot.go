@@ -41,7 +41,7 @@ type localSnapshot struct {
 func (r *replica) snapshotForRaft() (*pb.Snapshot, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if s := r.snapshot; s != nil && r.now().Sub(s.createdAt) < snapshotMaxAge && proto.Equal(s.meta.GetConfState(), r.Members().RaftConf) {
+	if s := r.snapshot; s != nil && r.now().Sub(s.createdAt) < snapshotMaxAge && proto.Equal(s.meta.GetConfState(), r.Membership().RaftConf) {
 		return &pb.Snapshot{Metadata: s.meta, Data: wire.MustMarshal(s.ref)}, nil
 	}
 	if !r.snapshotInProgress {
@@ -53,7 +53,7 @@ func (r *replica) snapshotForRaft() (*pb.Snapshot, error) {
 
 // makeSnapshot copies the state to a separate file and offers that file to other boxes.
 func (r *replica) makeSnapshot() {
-	s, err := r.copyState(r.Replica, r.Path)
+	s, err := r.copyState(r.Replica, r.StatePath)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.snapshotInProgress = false
@@ -77,7 +77,7 @@ func (r *replica) copyState(source *replicadir.Replica, prefix string) (*localSn
 	}
 	return &localSnapshot{
 		meta: &pb.SnapshotMetadata{
-			Index: proto.Uint64(c.Index), Term: proto.Uint64(c.Term), ConfState: source.Members().RaftConf,
+			Index: proto.Uint64(c.Index), Term: proto.Uint64(c.Term), ConfState: source.Membership().RaftConf,
 		},
 		ref:       snapshotRef{r.cfg.Box, fmt.Sprintf("%s-%d", r.Shard, c.Index), c.Size, c.Hash},
 		path:      path,
@@ -106,7 +106,7 @@ func (r *replica) expireSnapshots(sending bool) {
 }
 
 func (r *replica) withdrawSnapshot(s *localSnapshot) {
-	r.chunkSync.WithdrawFile(s.ref.Name)
+	r.chunkSync.StopOfferingFile(s.ref.Name)
 	os.Remove(s.path)
 }
 
@@ -130,20 +130,20 @@ func (g *raftGroup) fetchSnapshot(from ident.BoxID, m *pb.Message) {
 		g.log.Warn("snapshot message", "shard", g.shard, "box", from.Short(), "err", err)
 		return
 	}
-	if m.GetSnapshot().GetMetadata().GetIndex() <= g.rep.AppliedIndex() {
+	if m.GetSnapshot().GetMetadata().GetIndex() <= g.localReplica.AppliedIndex() {
 		g.stepRemote(from, m) // Raft responds with the index that it has
 		return
 	}
-	ctx, cancel := context.WithCancel(g.lifetime)
+	ctx, cancel := context.WithCancel(g.lifetimeCtx)
 	transition(&g.snapshotPhase, snapshotFetching)
 	g.snapshotFetch = snapshotFetch{from: from, term: m.GetTerm(), cancel: cancel}
-	dst := g.rep.receivedSnapshotPath(m.GetSnapshot().GetMetadata().GetIndex())
+	dst := g.localReplica.receivedSnapshotPath(m.GetSnapshot().GetMetadata().GetIndex())
 	g.spawn(func(context.Context) {
 		defer cancel()
-		g.rep.removeReceivedSnapshots(dst)
+		g.localReplica.removeReceivedSnapshots(dst)
 		err := g.chunkSync.FetchFile(ctx, from, ref.Name, dst, ref.Size, ref.Hash)
 		if err == nil {
-			err = g.rep.checkContainedIn(dst)
+			err = g.localReplica.checkContainedIn(dst)
 		}
 		g.loopQueue.put(func() { g.onSnapshotFetched(from, m, err) })
 	})
@@ -160,7 +160,7 @@ type snapshotFetch struct {
 // removeReceivedSnapshots deletes the files of earlier snapshot downloads, except for the file at
 // keep.
 func (r *replica) removeReceivedSnapshots(keep string) {
-	files, err := statedir.Glob(r.Path + statedir.SuffixReceivedSnapshot + "*")
+	files, err := statedir.Glob(r.StatePath + statedir.SuffixReceivedSnapshot + "*")
 	if err != nil {
 		return
 	}
@@ -181,14 +181,14 @@ func (g *raftGroup) onSnapshotFetched(from ident.BoxID, m *pb.Message, err error
 		next()
 		return
 	}
-	if index := m.GetSnapshot().GetMetadata().GetIndex(); errors.Is(err, errDiverged) && index > g.rep.AppliedIndex() {
-		_ = os.Rename(g.rep.receivedSnapshotPath(index), g.replicaDir.ShardPath(g.shard, statedir.SuffixPeerState)) // on error, the state is fetched again
+	if index := m.GetSnapshot().GetMetadata().GetIndex(); errors.Is(err, errDiverged) && index > g.localReplica.AppliedIndex() {
+		_ = os.Rename(g.localReplica.receivedSnapshotPath(index), g.replicaDir.ShardPath(g.shard, statedir.SuffixPeerState)) // on error, the state is fetched again
 		g.hooks.onDiverged(g, from, m.GetTerm(), index)
 	}
 	if err == nil {
 		g.stepRemote(from, m)
 		g.processReady()
-		if g.snapshotPhase == snapshotInstalling || g.rep.AppliedIndex() >= m.GetSnapshot().GetMetadata().GetIndex() {
+		if g.snapshotPhase == snapshotInstalling || g.localReplica.AppliedIndex() >= m.GetSnapshot().GetMetadata().GetIndex() {
 			return
 		}
 		err = errors.New("raft has no use for it")

@@ -9,18 +9,18 @@ import (
 	"redhen/raftnode/fsm/entry"
 )
 
-// writeHold briefly delays writes whose chunks are on too few of the future voters. That lets a
+// voterRemovalWriteHold briefly delays writes whose chunks are on too few of the future voters. That lets a
 // voter leave although users keep writing.
-type writeHold struct {
-	futureVoters []ident.ReplicaID // the future voters
-	startIndex   uint64            // last index when the hold began; entries up to it were not checked
-	startedAt    time.Time
-	delayedWrite bool // a write was delayed, so the next ones pass for a while
+type voterRemovalWriteHold struct {
+	futureVoters    []ident.ReplicaID // the replicas that remain voters after the membership change
+	startIndex      uint64            // last index when the hold began; entries up to it were not checked
+	startedAt       time.Time
+	hasDelayedWrite bool // a write was delayed, so the next ones pass for a while
 }
 
 // cooldown returns how long after its start the hold may be started again.
-func (b writeHold) cooldown() time.Duration {
-	if b.delayedWrite {
+func (b voterRemovalWriteHold) cooldown() time.Duration {
+	if b.hasDelayedWrite {
 		return writeHoldDuration + writeHoldCooldown
 	}
 	return writeHoldDuration
@@ -31,7 +31,7 @@ func (g *raftGroup) shouldDelayWrite(holders []ident.ReplicaID) bool {
 	if len(holders) == 0 || !g.isHoldingWrites(g.writeHold.futureVoters) || confstate.IsMajorityOf(g.writeHold.futureVoters, holders) {
 		return false
 	}
-	g.writeHold.delayedWrite = true
+	g.writeHold.hasDelayedWrite = true
 	return true
 }
 
@@ -56,7 +56,7 @@ func (g *raftGroup) canShrinkTo(target []ident.ReplicaID) bool {
 		return g.majorityHasAllChunks(target)
 	}
 	if now := g.now(); !slices.Equal(g.writeHold.futureVoters, target) || now.Sub(g.writeHold.startedAt) > g.writeHold.cooldown() {
-		g.writeHold = writeHold{futureVoters: slices.Clone(target), startIndex: g.lastIndex, startedAt: now}
+		g.writeHold = voterRemovalWriteHold{futureVoters: slices.Clone(target), startIndex: g.lastIndex, startedAt: now}
 		g.log.Debug("a voter is to leave", "shard", g.shard, "stay", target, "tail", g.lastIndex)
 	}
 	return false
@@ -71,16 +71,16 @@ func (g *raftGroup) onlineReplicas(ids []ident.ReplicaID) []ident.ReplicaID {
 // start of the write hold need no check if they are not in the log yet, because the hold has
 // checked them.
 func (g *raftGroup) majorityHasAllChunks(target []ident.ReplicaID) bool {
-	last, err := g.rep.Log.LastIndex()
+	last, err := g.localReplica.Log.LastIndex()
 	if err != nil || last < g.writeHold.startIndex {
 		return false
 	}
 	completeTo := map[ident.ReplicaID]uint64{}
 	var sorted []uint64
 	for _, id := range target {
-		completeTo[id] = g.chunkProgress[id].completeTo
+		completeTo[id] = g.chunkProgress[id].chunksCompleteToIndex
 		if id == g.id {
-			completeTo[id] = g.rep.missing.completeTo(g.rep.AppliedIndex())
+			completeTo[id] = g.localReplica.missingChunks.completeTo(g.localReplica.AppliedIndex())
 		}
 		sorted = append(sorted, completeTo[id])
 	}
@@ -90,7 +90,7 @@ func (g *raftGroup) majorityHasAllChunks(target []ident.ReplicaID) bool {
 		return false
 	}
 	for next := from + 1; next <= last; {
-		entries, err := g.rep.Log.Entries(next, last+1, entry.MaxSize)
+		entries, err := g.localReplica.Log.Entries(next, last+1, entry.MaxSize)
 		if err != nil { // compacted: a replica lacks chunks of entries that were applied long ago
 			return false
 		}

@@ -34,7 +34,7 @@ func setRefusedAccounts(t *testing.T, ctx context.Context, b *raftnodetest.Box, 
 // group must then ensure by itself that no data is lost.
 func markLeaving(t *testing.T, ctx context.Context, b *raftnodetest.Box) {
 	t.Helper()
-	mustSucceed(t, b.UpdateSettings(ctx, func(s *circlestate.BoxSettings) { s.Retiring = true }))
+	mustSucceed(t, b.UpdateSettings(ctx, func(s *circlestate.BoxSettings) { s.IsRetiring = true }))
 }
 
 // setCopyCount changes the number of copies that a space asks for.
@@ -71,7 +71,7 @@ func TestVoterSwap_WaitsUntilChunksAreReplicated(t *testing.T) {
 		}
 		setCopyCount(t, ctx, a, space, 4)
 		waitUntilOK(t, ctx, "d learns", func() (bool, error) { return c.AllReplicasComplete(ctx, space) })
-		waitUntil(t, ctx, "d holds a replica", func() bool { return shardStatusAt(t, ctx, d, space).Applied > 1 })
+		waitUntil(t, ctx, "d holds a replica", func() bool { return shardStatusAt(t, ctx, d, space).AppliedIndex > 1 })
 		b.Disk.SetFull(true)
 		d.Disk.SetFull(true)
 		data := patternBytes(100_000)
@@ -120,16 +120,16 @@ func TestVoterSwap_LosesNothingUnderLoad(t *testing.T) {
 		}
 		a := c.Box("a")
 		sp := createSpace(t, ctx, c, 3)
-		c.Mesh.SetUploadRate(a.Key.BoxID(), 20<<20)
-		c.Mesh.SetUploadRate(c.Box("c").Key.BoxID(), 20<<20)
+		c.Network.SetUploadRate(a.Key.BoxID(), 20<<20)
+		c.Network.SetUploadRate(c.Box("c").Key.BoxID(), 20<<20)
 		if _, err := c.AddBox(ctx, "d", "d house"); err != nil {
 			t.Fatal(err)
 		}
 		// A large file goes to the nearest voter first. Make that c, and put b and d far from all
 		// other boxes.
-		c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 150 * time.Millisecond})
-		c.Mesh.SetLink(a.Key.BoxID(), c.Box("c").Key.BoxID(), transport.LinkConfig{Latency: 5 * time.Millisecond})
-		c.Mesh.SetLink(c.Box("c").Key.BoxID(), a.Key.BoxID(), transport.LinkConfig{Latency: 5 * time.Millisecond})
+		c.Network.SetDefaultLink(transport.LinkConfig{Latency: 150 * time.Millisecond})
+		c.Network.SetLink(a.Key.BoxID(), c.Box("c").Key.BoxID(), transport.LinkConfig{Latency: 5 * time.Millisecond})
+		c.Network.SetLink(c.Box("c").Key.BoxID(), a.Key.BoxID(), transport.LinkConfig{Latency: 5 * time.Millisecond})
 		var mu sync.Mutex
 		durable := map[string][]byte{}
 		began := time.Now()
@@ -140,7 +140,7 @@ func TestVoterSwap_LosesNothingUnderLoad(t *testing.T) {
 					time.Sleep(time.Second) // a rate that the uplinks can sustain
 					name := fmt.Sprintf("%d-%d", i, k)
 					data := bytes.Repeat([]byte(name+" "), (5<<20)/len(name))
-					if _, houses, err := a.Put(ctx, sp, name, data); err != nil {
+					if _, houses, err := a.PutFile(ctx, sp, name, data); err != nil {
 						t.Errorf("put %s: %v", name, err)
 						return
 					} else if houses >= 2 {
@@ -182,7 +182,7 @@ func TestVoterSwap_ResumesPromptlyAfterInterruption(t *testing.T) {
 			id, ok := space.Load().(ident.ShardID)
 			if ok && strings.HasPrefix(line, "a voter is to leave shard="+id.String()) {
 				once.Do(func() {
-					c.Mesh.Partition([]ident.BoxID{c.Box("d").Key.BoxID()})
+					c.Network.Partition([]ident.BoxID{c.Box("d").Key.BoxID()})
 					close(cut)
 				})
 			}
@@ -204,7 +204,7 @@ func TestVoterSwap_ResumesPromptlyAfterInterruption(t *testing.T) {
 		writing, stop := context.WithCancel(ctx)
 		writer.Go(func() { // without writes, the partitioned box would not fall behind
 			for i := 0; writing.Err() == nil; i++ {
-				if _, _, err := c.Box("a").Put(ctx, sp, fmt.Sprint("note ", i), patternBytes(100)); err != nil {
+				if _, _, err := c.Box("a").PutFile(ctx, sp, fmt.Sprint("note ", i), patternBytes(100)); err != nil {
 					t.Errorf("put note %d: %v", i, err)
 					return
 				}
@@ -215,7 +215,7 @@ func TestVoterSwap_ResumesPromptlyAfterInterruption(t *testing.T) {
 		markLeaving(t, ctx, c.Box("c"))
 		<-cut
 		time.Sleep(8 * time.Second) // simulated time; the leader has stopped holding back writes
-		c.Mesh.Heal()
+		c.Network.Heal()
 		began := time.Now()
 		waitUntilOK(t, ctx, "d votes instead of c", func() (bool, error) { return c.HasVoters(ctx, sp, "a", "b", "d") })
 		if took := time.Since(began); took > 15*time.Second {

@@ -16,7 +16,7 @@ import (
 // false if there is none.
 func (r *replica) unreachedWatermark() (entry.Position, bool) {
 	f, ok := r.watermarks.RollbackOf(r.Shard, r.ID)
-	return f.LastKnownCommit, ok && !f.WaitAbandoned && !r.LastLogPosition().IsAtLeast(f.LastKnownCommit)
+	return f.LastKnownCommit, ok && !f.IsRecoveryAbandoned && !r.LastLogPosition().IsAtLeast(f.LastKnownCommit)
 }
 
 func (r *replica) isBehindWatermark() bool {
@@ -36,7 +36,7 @@ func (g *raftGroup) admitElectionMessage(from ident.BoxID, m *pb.Message) bool {
 		g.deferredVotes[from] = m
 		return false
 	}
-	watermarkPos, behind := g.rep.unreachedWatermark()
+	watermarkPos, behind := g.localReplica.unreachedWatermark()
 	isRequest := m.GetType() == pb.MsgPreVote || m.GetType() == pb.MsgVote
 	// mutant: vote below the count
 	return !behind || isRequest && entry.Position{Term: m.GetLogTerm(), Index: m.GetIndex()}.IsAtLeast(watermarkPos) || !isRequest && m.GetReject()
@@ -73,7 +73,7 @@ func (g *raftGroup) checkSoleVoterRollback(from ident.BoxID) {
 // been this box's own before its disk was rolled back. A space learns of that from the circle
 // state. For the circle shard itself, it means that the log of that replica is lost.
 func (g *raftGroup) handleOtherReplicaID(id ident.ReplicaID) {
-	if g.shard != ident.CircleShard || id < g.id || g.rep.timeWithoutLeader() < 2*partitionTimeout && !g.membership.IsSoleVoter(g.id) {
+	if g.shard != ident.CircleShard || id < g.id || g.localReplica.timeWithoutLeader() < 2*partitionTimeout && !g.membership.IsSoleVoter(g.id) {
 		return
 	}
 	if _, was := g.watermarks.RollbackOf(g.shard, id); was {

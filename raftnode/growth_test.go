@@ -48,7 +48,7 @@ func TestPromotion_DoesNotOverstateDurability(t *testing.T) {
 			if sp, ok := space.Load().(string); ok && strings.HasPrefix(line, "conf change proposed") &&
 				strings.Contains(line, "shard="+sp) && strings.Contains(line, "change=v") {
 				cut.Store(true)
-				c.Mesh.Partition([]ident.BoxID{other.Load().(ident.BoxID)})
+				c.Network.Partition([]ident.BoxID{other.Load().(ident.BoxID)})
 			}
 		}
 		c = raftnodetest.New(t, raftnodetest.Config{Seed: 1, SecondVoterDelay: 20 * time.Second, Logger: slog.New(callbackLogHandler{onLogLine: onLogLine})})
@@ -98,7 +98,7 @@ func TestPromotion_SucceedsUnderLoad(t *testing.T) {
 	withCircleConfig(t, raftnodetest.Config{Seed: 2}, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
 		sp := createSpace(t, ctx, c, 2)
-		c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 60 * time.Millisecond})
+		c.Network.SetDefaultLink(transport.LinkConfig{Latency: 60 * time.Millisecond})
 		var stop atomic.Bool
 		var writes atomic.Int64
 		var wg sync.WaitGroup

@@ -24,9 +24,9 @@ func TestIdleCircle_SendsOnlyHeartbeats(t *testing.T) {
 		}
 		waitUntil(t, ctx, "all sleep", func() bool { return areAllShardsAsleep(t, ctx, c, shards) })
 		a, b := c.Box("a").Key.BoxID(), c.Box("b").Key.BoxID()
-		before := c.Mesh.Traffic(a, b)
+		before := c.Network.Traffic(a, b)
 		time.Sleep(minutes * time.Minute)
-		after := c.Mesh.Traffic(a, b)
+		after := c.Network.Traffic(a, b)
 		frames, bytes := after.Frames-before.Frames, after.FrameBytes-before.FrameBytes
 		t.Logf("%d shards, %d minutes: %d frames, %d bytes from one box to another", shards, minutes, frames, bytes)
 		if frames > minutes*62+2 || bytes > frames*10 { // two heartbeats a minute are sent in full, each with a keepalive
@@ -36,10 +36,10 @@ func TestIdleCircle_SendsOnlyHeartbeats(t *testing.T) {
 			t.Errorf("%d streams, want none", streams)
 		}
 		first, err := c.Box("b").Node.CircleStatus(ctx)
-		before = c.Mesh.Traffic(a, b)
+		before = c.Network.Traffic(a, b)
 		again, err2 := c.Box("b").Node.CircleStatus(ctx)
 		requireNoErrors(t, err, err2)
-		if bytes := c.Mesh.Traffic(a, b).StreamBytes - before.StreamBytes; bytes > 500 || len(again) != 3 || !reflect.DeepEqual(again[1].Shards, first[1].Shards) {
+		if bytes := c.Network.Traffic(a, b).StreamBytes - before.StreamBytes; bytes > 500 || len(again) != 3 || !reflect.DeepEqual(again[1].Shards, first[1].Shards) {
 			t.Errorf("asked again how it is, a box sends %d bytes and says %+v", bytes, again)
 		}
 	})

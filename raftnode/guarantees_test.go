@@ -25,7 +25,7 @@ import (
 func withThreeHouses(t *testing.T, cfg raftnodetest.Config, fn func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID)) {
 	withCircleConfig(t, cfg, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 3)
-		c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 10 * time.Millisecond})
+		c.Network.SetDefaultLink(transport.LinkConfig{Latency: 10 * time.Millisecond})
 		fn(t, ctx, c, createSpace(t, ctx, c, 3))
 	})
 }
@@ -147,7 +147,7 @@ func TestWrite_RetryReportsOnlyChunkHolders(t *testing.T) {
 	withThreeHouses(t, raftnodetest.Config{}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		a := c.Box("a")
 		waitUntilOK(t, ctx, "settled", func() (bool, error) { return c.AllWritesResolved(ctx, space) })
-		op, err := a.PreparePut(ctx, space, "film", bytes.Repeat([]byte("cluck "), 50_000))
+		op, err := a.PreparePutFile(ctx, space, "film", bytes.Repeat([]byte("cluck "), 50_000))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -168,7 +168,7 @@ func areAllShardsAsleep(t *testing.T, ctx context.Context, c *raftnodetest.Circl
 			return false
 		}
 		for _, sh := range st.Shards {
-			if !sh.Asleep {
+			if !sh.IsRaftGroupAsleep {
 				return false
 			}
 		}
@@ -200,15 +200,15 @@ func TestPromotion_RequiresAllChunks(t *testing.T) {
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
 		space := createSpace(t, ctx, c, 2)
 		mustPut(t, ctx, c.Box("a"), space, "large", patternBytes(5<<20))
-		c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 10 * time.Millisecond}) // ensures that no chunk arrives before the disk is full
+		c.Network.SetDefaultLink(transport.LinkConfig{Latency: 10 * time.Millisecond}) // ensures that no chunk arrives before the disk is full
 		third, err := c.AddBox(ctx, "c", "c house")
 		if err != nil {
 			t.Fatal(err)
 		}
 		third.Disk.SetFull(true)
-		waitUntil(t, ctx, "c holds a replica", func() bool { return shardStatusAt(t, ctx, third, space).Applied > 1 })
+		waitUntil(t, ctx, "c holds a replica", func() bool { return shardStatusAt(t, ctx, third, space).AppliedIndex > 1 })
 		time.Sleep(time.Minute)
-		if !shardStatusAt(t, ctx, third, space).MissingChunks {
+		if !shardStatusAt(t, ctx, third, space).HasMissingChunks {
 			t.Error("c has no room for the bytes, and does not say that it owes them")
 		}
 		if ok, _ := c.HasVoters(ctx, space, "a", "b"); !ok {
@@ -216,7 +216,7 @@ func TestPromotion_RequiresAllChunks(t *testing.T) {
 		}
 		third.Disk.SetFull(false)
 		waitForVoterCount(t, ctx, c, space, 3)
-		if sh := shardStatusAt(t, ctx, third, space); sh.MissingChunks {
+		if sh := shardStatusAt(t, ctx, third, space); sh.HasMissingChunks {
 			t.Error("c votes, and owes")
 		}
 	})
@@ -226,7 +226,7 @@ func TestPromotion_RequiresAllChunks(t *testing.T) {
 func TestVote_SurvivesPowerCut(t *testing.T) {
 	withThreeHouses(t, raftnodetest.Config{}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		vote := func(b *raftnodetest.Box) (term, vote uint64) {
-			hs, _, err := b.Log.ShardStorage(space).InitialState()
+			hs, _, err := b.RaftLog.ShardStorage(space).InitialState()
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -297,7 +297,7 @@ func TestSnapshot_ResumesInterruptedTransfer(t *testing.T) {
 		}
 		from := waitForLeader(t, ctx, c, space)
 		for _, b := range []*raftnodetest.Box{c.Box("a"), c.Box("b")} {
-			c.Mesh.SetUploadRate(b.Key.BoxID(), 120_000)
+			c.Network.SetUploadRate(b.Key.BoxID(), 120_000)
 		}
 		time.Sleep(10 * time.Second) // lets the log be compacted
 		if err := late.Start(); err != nil {
@@ -306,17 +306,17 @@ func TestSnapshot_ResumesInterruptedTransfer(t *testing.T) {
 		have := int64(0)
 		for i := range 2 { // data in flight at a cut occupies the slow link for seconds
 			time.Sleep(12 * time.Second)
-			c.Mesh.CutLink(from.Key.BoxID(), late.Key.BoxID())
+			c.Network.CutLink(from.Key.BoxID(), late.Key.BoxID())
 			time.Sleep(300 * time.Millisecond)
 			now := snapshotBytesReceived(t, late, space)
 			if now <= have {
 				t.Errorf("at cut %d there are %d bytes of the state, before it were %d", i+1, now, have)
 			}
 			have = now
-			c.Mesh.RestoreLink(from.Key.BoxID(), late.Key.BoxID())
+			c.Network.RestoreLink(from.Key.BoxID(), late.Key.BoxID())
 		}
 		waitUntilOK(t, ctx, "complete", func() (bool, error) { return c.AllReplicasComplete(ctx, space) })
-		waitUntilOK(t, ctx, "the same", func() (bool, error) { return c.StatesEqual(space) })
+		waitUntilOK(t, ctx, "the same", func() (bool, error) { return c.ReplicaStatesEqual(space) })
 	})
 }
 
@@ -349,11 +349,11 @@ func TestSnapshot_RecoversFromLostResponse(t *testing.T) {
 		}
 		time.Sleep(10 * time.Second) // lets the log be compacted
 		var cut atomic.Bool
-		c.Mesh.SetFrameFilter(func(from, _ ident.BoxID, _ []byte) bool { return !cut.Load() || from != late.Key.BoxID() })
+		c.Network.SetFrameFilter(func(from, _ ident.BoxID, _ []byte) bool { return !cut.Load() || from != late.Key.BoxID() })
 		if err := late.Start(); err != nil {
 			t.Fatal(err)
 		}
-		for shardStatusAt(t, ctx, late, space).Applied < 60 {
+		for shardStatusAt(t, ctx, late, space).AppliedIndex < 60 {
 			if ctx.Err() != nil {
 				t.Fatal("the snapshot never came")
 			}
@@ -378,7 +378,7 @@ func TestSnapshot_RecoversFromLostMessage(t *testing.T) {
 		}
 		time.Sleep(10 * time.Second) // lets the log be compacted
 		var lost atomic.Int64
-		c.Mesh.SetFrameFilter(func(_, to ident.BoxID, _ []byte) bool {
+		c.Network.SetFrameFilter(func(_, to ident.BoxID, _ []byte) bool {
 			drop := to == late.Key.BoxID() && len(snapshotSendLogLines(c, space)) == 1 && lost.Load() == 0
 			if drop {
 				lost.Add(1)
@@ -413,7 +413,7 @@ func TestRead_RepairsCorruptChunkFromPeer(t *testing.T) {
 		if sh := shardStatusAt(t, ctx, b, space); sh.Repairs == 0 || sh.FailureReason != "" {
 			t.Errorf("status: mended %d, stopped %q; want mended chunks", sh.Repairs, sh.FailureReason)
 		}
-		c.Mesh.Partition([]ident.BoxID{b.Key.BoxID()})
+		c.Network.Partition([]ident.BoxID{b.Key.BoxID()})
 		mustGet(t, ctx, b, space, "photo", patternBytes(2<<20)) // the local copy is intact again
 	})
 }
@@ -441,7 +441,7 @@ func TestFullDisk_RejectsWritesAndRecovers(t *testing.T) {
 		for _, b := range c.AllBoxes() {
 			b.Disk.SetFull(true)
 		}
-		if _, _, err := a.Put(ctx, space, "large", append(patternBytes(3<<20), 1)); !errors.Is(err, chunk.ErrDiskFull) {
+		if _, _, err := a.PutFile(ctx, space, "large", append(patternBytes(3<<20), 1)); !errors.Is(err, chunk.ErrDiskFull) {
 			t.Errorf("a large file on a full disk: %v, want chunk.ErrFull", err)
 		}
 		mustGet(t, ctx, a, space, "before", patternBytes(1<<20))
@@ -479,7 +479,7 @@ func checkOneFullHouse(t *testing.T, ctx context.Context, c *raftnodetest.Circle
 	}
 	full.Disk.SetFull(true)
 	files := 0
-	for ; !full.Log.IsDiskFull() || files < 150; files++ {
+	for ; !full.RaftLog.IsDiskFull() || files < 150; files++ {
 		if files > 1000 {
 			t.Fatal("the log never needed room: this test has lost its point")
 		}
@@ -487,7 +487,7 @@ func checkOneFullHouse(t *testing.T, ctx context.Context, c *raftnodetest.Circle
 		for try := 0; copies < 2 && try < 3; try++ { // while a full leader hands over, a write may be durable only locally
 			copies = mustPut(t, ctx, other, space, fmt.Sprintf("f%d", files), append(patternBytes(14_000), byte(files)))
 		}
-		if copies < 2 && !full.Log.IsDiskFull() {
+		if copies < 2 && !full.RaftLog.IsDiskFull() {
 			t.Fatalf("f%d: kept in %d houses", files, copies)
 		}
 	}
@@ -502,7 +502,7 @@ func checkOneFullHouse(t *testing.T, ctx context.Context, c *raftnodetest.Circle
 		t.Errorf("meanwhile: kept in %d houses", copies)
 	}
 	begun := time.Now()
-	if _, _, err := full.Put(ctx, space, "small", []byte("small")); !errors.Is(err, chunk.ErrDiskFull) || time.Since(begun) > time.Second {
+	if _, _, err := full.PutFile(ctx, space, "small", []byte("small")); !errors.Is(err, chunk.ErrDiskFull) || time.Since(begun) > time.Second {
 		t.Errorf("a small file at the full box: %v after %v, want chunk.ErrFull at once", err, time.Since(begun))
 	}
 	mustGet(t, ctx, full, space, "f0", append(patternBytes(14_000), 0))
@@ -511,7 +511,7 @@ func checkOneFullHouse(t *testing.T, ctx context.Context, c *raftnodetest.Circle
 	}
 	full.Disk.SetFull(false)
 	waitUntilOK(t, ctx, "complete", func() (bool, error) { return c.AllReplicasComplete(ctx, space) })
-	waitUntilOK(t, ctx, "the same", func() (bool, error) { return c.StatesEqual(space) })
+	waitUntilOK(t, ctx, "the same", func() (bool, error) { return c.ReplicaStatesEqual(space) })
 	mustPut(t, ctx, full, space, "small", []byte("small"))
 	mustGet(t, ctx, full, space, "meanwhile", []byte("meanwhile"))
 }

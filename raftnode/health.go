@@ -29,16 +29,16 @@ var ErrJournalCorrupt = errors.New("the journal was damaged")
 // QuarantinedJournal describes a corrupt journal, or a corrupt branch that was not merged back yet.
 // The file is kept until [Node.DiscardQuarantinedJournals] is called.
 type QuarantinedJournal struct {
-	Space           ident.ShardID
-	File            string   // the file's base name
-	RecoveredWrites int      // number of readable writes; they are proposed like any others
-	LostNames       []string // see [journal.SalvageResult]
+	Space               ident.ShardID
+	File                string   // the file's base name
+	RecoveredWriteCount int      // number of readable writes; they are proposed like any others
+	LostFileNames       []string // see [journal.SalvageResult]
 
 	inShardsDir bool
 }
 
 // repairCounts counts the repairs made to one replica.
-type repairCounts struct{ chunks, states, logs, salvaged, divergences int }
+type repairCounts struct{ chunks, states, logs, salvagedLogs, divergences int }
 
 // setError records an error in a shard's housekeeping. A nil error clears it.
 func (h *healthTracker) setError(shard ident.ShardID, err error) {
@@ -67,7 +67,7 @@ func (h *healthTracker) recordRepairs(shard ident.ShardID, more repairCounts) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	m := h.repairs[shard]
-	h.repairs[shard] = repairCounts{m.chunks + more.chunks, m.states + more.states, m.logs + more.logs, m.salvaged + more.salvaged, m.divergences + more.divergences}
+	h.repairs[shard] = repairCounts{m.chunks + more.chunks, m.states + more.states, m.logs + more.logs, m.salvagedLogs + more.salvagedLogs, m.divergences + more.divergences}
 }
 
 // QuarantinedJournals implements [Node.QuarantinedJournals].

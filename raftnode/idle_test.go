@@ -14,7 +14,7 @@ import (
 func TestIdleBox_PollsOncePerMinute(t *testing.T) {
 	withCircle(t, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitUntilAllVote(t, ctx, c.AllBoxes(), ident.CircleShard)
-		mustSucceed(t, c.RaiseLevel(ctx, 2))
+		mustSucceed(t, c.RaiseFormatLevel(ctx, 2))
 		mustPut(t, ctx, c.Box("b"), createSpace(t, ctx, c, 3), "photo", patternBytes(100_000))
 		time.Sleep(2 * time.Minute)
 		before := map[string]int64{}

@@ -25,8 +25,8 @@ func (w *testEnv) checkFinalInvariants() {
 		{"every write settled", func() (bool, error) { return w.c.AllWritesResolved(w.ctx, w.space) }},
 		{"every replica complete", func() (bool, error) { return w.c.AllReplicasComplete(w.ctx, w.space) }},
 		{"every space whole at a willing house", w.allSpacesHaveWillingHolder},
-		{"every catalog the same", func() (bool, error) { return w.c.StatesEqual(w.space) }},
-		{"every directory the same", func() (bool, error) { return w.c.StatesEqual(ident.CircleShard) }},
+		{"every catalog the same", func() (bool, error) { return w.c.ReplicaStatesEqual(w.space) }},
+		{"every directory the same", func() (bool, error) { return w.c.ReplicaStatesEqual(ident.CircleShard) }},
 	} {
 		if !w.eventually(what.name, what.ok) {
 			return
@@ -53,7 +53,7 @@ func (w *testEnv) checkFinalInvariants() {
 	w.checkAckedWritesVisible()
 	w.checkRecords()
 	w.restoreTrash()
-	if w.eventually("every catalog the same", func() (bool, error) { return w.c.StatesEqual(w.space) }) {
+	if w.eventually("every catalog the same", func() (bool, error) { return w.c.ReplicaStatesEqual(w.space) }) {
 		for _, b := range w.remainingBoxes() {
 			w.checkAllWritesAt(b)
 		}
@@ -63,7 +63,7 @@ func (w *testEnv) checkFinalInvariants() {
 // checkInvariants checks the invariants that must hold at every moment of a run.
 func (w *testEnv) checkInvariants() {
 	for _, shard := range []ident.ShardID{ident.CircleShard, w.space} {
-		if _, err := w.c.StatesEqual(shard); err != nil {
+		if _, err := w.c.ReplicaStatesEqual(shard); err != nil {
 			w.Error(err)
 		}
 		w.checkOneVotePerHouse(shard)
@@ -85,7 +85,7 @@ func (w *testEnv) checkOneVotePerHouse(shard ident.ShardID) {
 			votes := map[string]string{}
 			for _, m := range sh.Members {
 				name := w.c.BoxName(m.Box)
-				if house := w.c.Box(name).House; m.Voter {
+				if house := w.c.Box(name).House; m.IsVoter {
 					if other := votes[house]; other != "" {
 						w.Errorf("shard %s: %s and %s both vote, and both stand in %s", shard, name, other, house)
 					}
@@ -139,7 +139,7 @@ func (w *testEnv) eventually(name string, ok func() (bool, error)) bool {
 		}
 		for _, sh := range st.Shards {
 			w.Logf("%s: %s (leads %v, leader %s, term %d, applied %d, asleep %v)", b.Name, w.c.FormatShardStatus(sh), sh.IsLeader,
-				w.c.BoxName(sh.Leader), sh.Term, sh.Applied, sh.Asleep)
+				w.c.BoxName(sh.Leader), sh.Term, sh.AppliedIndex, sh.IsRaftGroupAsleep)
 		}
 	}
 	return false

@@ -21,9 +21,9 @@ func TestJournal_ReplayedWriteResolvesWithoutItsChunks(t *testing.T) {
 		file := filepath.Join(c.Dir(), "journal", w.replicatedSpace.String()+".db")
 		second := filepath.Join(c.Dir(), "shards", w.replicatedSpace.String()+".journal")
 		third := filepath.Join(c.Dir(), "chunks", w.replicatedSpace.String()+".journal")
-		w.circle.Mesh.Partition([]ident.BoxID{c.Key.BoxID()})
+		w.circle.Network.Partition([]ident.BoxID{c.Key.BoxID()})
 		time.Sleep(time.Minute)
-		if _, copies, err := c.Put(w.ctx, w.replicatedSpace, "f0", fileContent(2)); err != nil || copies != 1 {
+		if _, copies, err := c.PutFile(w.ctx, w.replicatedSpace, "f0", fileContent(2)); err != nil || copies != 1 {
 			w.Fatalf("kept in %d houses, %v", copies, err)
 		}
 		var before []byte
@@ -33,7 +33,7 @@ func TestJournal_ReplayedWriteResolvesWithoutItsChunks(t *testing.T) {
 			}
 		}
 		onDisk(func(b []byte) { before = bytes.Clone(b) })
-		w.circle.Mesh.Heal()
+		w.circle.Network.Heal()
 		w.waitUntilIdle()
 		w.checkAllGarbageCollected()
 		if h := chunk.Sum(fileContent(2)[:40_000]); hasChunkOnDisk(c, h) {

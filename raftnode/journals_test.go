@@ -84,7 +84,7 @@ func TestJournal_SalvagesReadableWrites(t *testing.T) {
 	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
 		setUpCorruptJournal(t, n, 7)
 		want := []string{"first", "third"}
-		if quarantined := n.health.QuarantinedJournals(); len(quarantined) != 1 || quarantined[0].RecoveredWrites != len(want) || !slices.Equal(quarantined[0].LostNames, []string{"second"}) {
+		if quarantined := n.health.QuarantinedJournals(); len(quarantined) != 1 || quarantined[0].RecoveredWriteCount != len(want) || !slices.Equal(quarantined[0].LostFileNames, []string{"second"}) {
 			t.Errorf("kept aside: %+v, want one of which %d writes were read", quarantined, len(want))
 		}
 		if got := n.listRootNames(7); !slices.Equal(got, want) {

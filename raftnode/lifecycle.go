@@ -36,13 +36,13 @@ func (lc *replicaLifecycle) create(shard ident.ShardID, id ident.ReplicaID, firs
 	if lc.cfg.RaftLog.IsDiskFull() { // creating a replica waits for the log, and the loop must not block
 		return fmt.Errorf("shard %s: %w", shard, chunk.ErrDiskFull)
 	}
-	if id <= lc.replicaDir.HighestUsedID(shard) {
+	if id <= lc.replicaDir.HighestUsedReplicaID(shard) {
 		return lc.recreate(shard, id)
 	}
 	if err := lc.replicaDir.DiscardLog(shard); err != nil { // leftovers of a replica that was removed earlier
 		return err
 	}
-	if err := atomicfile.Remove(lc.replicaDir.Replica(shard, id).Path + statedir.SuffixStateBackup); err != nil {
+	if err := atomicfile.Remove(lc.replicaDir.Replica(shard, id).StatePath + statedir.SuffixStateBackup); err != nil {
 		return err
 	}
 	rep, err := lc.open(shard, id)
@@ -53,7 +53,7 @@ func (lc *replicaLifecycle) create(shard ident.ShardID, id ident.ReplicaID, firs
 		err = rep.Bootstrap(*first)
 	}
 	if err == nil {
-		err = lc.replicaDir.MarkIDUsed(shard, id)
+		err = lc.replicaDir.MarkReplicaIDUsed(shard, id)
 	}
 	if err != nil {
 		return errors.Join(err, rep.State.Close())
@@ -82,7 +82,7 @@ func (lc *replicaLifecycle) recreate(shard ident.ShardID, id ident.ReplicaID) er
 func (lc *replicaLifecycle) open(shard ident.ShardID, id ident.ReplicaID) (*replica, error) {
 	var pooled []string
 	if before := lc.replicas.get(shard); before != nil {
-		pooled, before.pooledFiles = before.pooledFiles, nil
+		pooled, before.pooledRestoreFiles = before.pooledRestoreFiles, nil
 		defer removeFiles(pooled)
 	}
 	files, found, err := lc.replicaDir.Open(shard, id, pooled)
@@ -97,7 +97,7 @@ func (lc *replicaLifecycle) open(shard ident.ShardID, id ident.ReplicaID) (*repl
 // replicaFromFiles builds a replica from files that have been opened.
 func (lc *replicaLifecycle) replicaFromFiles(files *replicadir.Replica, found replicadir.OpenResult) *replica {
 	r := lc.newReplica(files)
-	r.replicaCtx, r.end = context.WithCancel(lc.lifetime)
+	r.replicaCtx, r.cancelReplicaCtx = context.WithCancel(lc.lifetimeCtx)
 	r.restoreErr, r.Applier.OnWrite = found.RestoreErr, r.onWriteApplied
 	r.State.OnDamage(r.fail)
 	r.loadCatalogInfo()
@@ -107,13 +107,13 @@ func (lc *replicaLifecycle) replicaFromFiles(files *replicadir.Replica, found re
 		r.salvagedState.loadCatalogInfo()
 		context.AfterFunc(r.replicaCtx, func() { found.SalvagedReplica.State.Close() })
 	}
-	if found.StateRestored {
+	if found.WasStateRestored {
 		lc.health.recordRepairs(r.Shard, repairCounts{states: 1})
 	}
 	switch {
-	case found.LogLost:
+	case found.IsLogLost:
 		r.setPhase(phaseNoLog)
-	case found.StateMissing:
+	case found.IsStateMissing:
 		r.setPhase(phaseNoState)
 	default:
 		return r
@@ -125,7 +125,7 @@ func (lc *replicaLifecycle) replicaFromFiles(files *replicadir.Replica, found re
 // newReplica returns a replica that can be read once loadCatalogInfo has been called.
 func (lc *replicaLifecycle) newReplica(files *replicadir.Replica) *replica {
 	r := &replica{Replica: files, nodeCore: lc.nodeCore, loop: lc.loop, applyQueue: newWorkQueue(), changeCh: make(chan struct{})}
-	r.missing = newMissingChunks(r)
+	r.missingChunks = newMissingChunks(r)
 	return r
 }
 
@@ -158,8 +158,8 @@ func (lc *replicaLifecycle) start(rep *replica) error {
 	}
 	lc.spawn(rep.runApplier)
 	if rep.Shard != ident.CircleShard {
-		lc.spawn(func(context.Context) { rep.missing.run(rep.replicaCtx) })
-		rep.missing.wakeFetcher()
+		lc.spawn(func(context.Context) { rep.missingChunks.run(rep.replicaCtx) })
+		rep.missingChunks.wakeFetcher()
 	}
 	g.wake()
 	return nil
@@ -169,7 +169,7 @@ func (lc *replicaLifecycle) start(rep *replica) error {
 // by now. It runs on the Raft loop.
 func (lc *replicaLifecycle) reopen(rep *replica) {
 	if rep.currentPhase() != phaseNoLog { // a replica without a log waits for a replica ID, whatever else is wrong
-		lc.endReplica(rep, endOptions{})
+		lc.endReplica(rep, endReplicaOptions{})
 	}
 }
 
@@ -177,7 +177,7 @@ func (lc *replicaLifecycle) reopen(rep *replica) {
 // entry that it acknowledged. The disk reported a flush that it had not done. Recovery then
 // proceeds as if the loss had been found at startup. It runs on the Raft loop.
 func (lc *replicaLifecycle) handleLostLog(g *raftGroup) {
-	rep := g.rep
+	rep := g.localReplica
 	rep.fail(ErrLogLost)
 	if err := rep.MarkLogLost(); err != nil {
 		lc.health.setError(g.shard, err)
@@ -188,7 +188,7 @@ func (lc *replicaLifecycle) handleLostLog(g *raftGroup) {
 // removeFormerMember ends a replica that is no longer a member of its shard. This box's own writes
 // are in the journal, which is kept.
 func (lc *replicaLifecycle) removeFormerMember(g *raftGroup) {
-	if err := lc.replicaDir.MarkIDUsed(g.shard, g.id); err != nil {
+	if err := lc.replicaDir.MarkReplicaIDUsed(g.shard, g.id); err != nil {
 		lc.health.setError(g.shard, err)
 		return
 	}
@@ -196,13 +196,13 @@ func (lc *replicaLifecycle) removeFormerMember(g *raftGroup) {
 		lc.health.setError(g.shard, err)
 		return
 	}
-	lc.endReplica(g.rep, endOptions{disposition: dispositionDelete})
+	lc.endReplica(g.localReplica, endReplicaOptions{disposition: dispositionDelete})
 }
 
 // removeIfNeverInitialized removes a replica that never received a state, because the circle now
 // lists this box under another replica ID.
 func (lc *replicaLifecycle) removeIfNeverInitialized(shard ident.ShardID, id ident.ReplicaID) {
-	if g := lc.loop.groups[shard]; g != nil && g.id < id && g.rep.AppliedIndex() == 0 {
+	if g := lc.loop.groups[shard]; g != nil && g.id < id && g.localReplica.AppliedIndex() == 0 {
 		lc.removeFormerMember(g)
 	}
 }

@@ -26,12 +26,12 @@ const (
 	dispositionDelete                        // the files are deleted; no steps run, and the next replica may start at once
 )
 
-// endOptions says how a replica ends. The zero value reopens the replica unchanged.
-type endOptions struct {
-	disposition fileDisposition
-	steps       func() error    // final steps on the replica's files; may be nil
-	newID       ident.ReplicaID // the replica ID that the steps give the files; zero keeps the ID
-	onDone      func(error)     // called with the result on the Raft loop; may be nil
+// endReplicaOptions says how a replica ends. The zero value reopens the replica unchanged.
+type endReplicaOptions struct {
+	disposition    fileDisposition
+	finalFileSteps func() error    // final steps on the replica's files; may be nil
+	newID          ident.ReplicaID // the replica ID that the steps give the files; zero keeps the ID
+	onDone         func(error)     // called with the result on the Raft loop; may be nil
 
 	// If a step fails, the replica is reopened after a delay, and whatever ended it ends it again.
 	retryDelay  time.Duration // zero means slowRetryDelay
@@ -44,7 +44,7 @@ var errReplicaNotActive = errors.New("the replica never began, or is ending alre
 var errNotRepaired = errors.New("not healed yet")
 
 // endReplica ends a replica as described by e. It runs on the Raft loop.
-func (lc *replicaLifecycle) endReplica(rep *replica, e endOptions) {
+func (lc *replicaLifecycle) endReplica(rep *replica, e endReplicaOptions) {
 	if e.onDone == nil {
 		e.onDone = func(error) {}
 	}
@@ -62,16 +62,16 @@ func (lc *replicaLifecycle) endReplica(rep *replica, e endOptions) {
 		e.onDone(nil)
 		return
 	}
-	lc.cfg.RaftLog.Submit(raftlog.Write{Shard: rep.Shard, Done: func(error) {
+	lc.cfg.RaftLog.Submit(raftlog.Write{Shard: rep.Shard, OnDone: func(error) {
 		rep.applyQueue.put(func() { lc.runFinalSteps(rep, e) })
 	}})
 }
 
 // runFinalSteps is the part of ending a replica that runs on the applier.
-func (lc *replicaLifecycle) runFinalSteps(rep *replica, e endOptions) {
+func (lc *replicaLifecycle) runFinalSteps(rep *replica, e endReplicaOptions) {
 	var err error
-	if e.steps != nil {
-		err = e.steps()
+	if e.finalFileSteps != nil {
+		err = e.finalFileSteps()
 	}
 	next := cmp.Or(e.newID, rep.ID)
 	switch {
@@ -83,7 +83,7 @@ func (lc *replicaLifecycle) runFinalSteps(rep *replica, e endOptions) {
 	case err != nil: // the disk may be full
 		lc.health.setError(rep.Shard, fmt.Errorf("%w: %w", errNotRepaired, err))
 		lc.loopQueue.put(func() { e.onDone(err) })
-		if replicadir.FileExists(rep.Path) {
+		if replicadir.FileExists(rep.StatePath) {
 			next = rep.ID
 		}
 		if sleepCtx(rep.replicaCtx, cmp.Or(e.retryDelay, slowRetryDelay)) { // reads continue meanwhile, unless a step has closed the state
@@ -102,7 +102,7 @@ func (lc *replicaLifecycle) openSuccessor(rep *replica, id ident.ReplicaID, onDo
 	if err := rep.State.Close(); err != nil {
 		lc.log.Warn("close state", "shard", rep.Shard, "err", err)
 	}
-	for wait := time.Duration(0); sleepCtx(lc.lifetime, wait); {
+	for wait := time.Duration(0); sleepCtx(lc.lifetimeCtx, wait); {
 		if rep.Shard != ident.CircleShard && errors.Is(lc.circle.ViewCircleState(func(circlestate.View) error { return nil }), kv.ErrClosed) {
 			wait = minRetryDelay // restoring a space needs the circle state
 			continue
@@ -113,7 +113,7 @@ func (lc *replicaLifecycle) openSuccessor(rep *replica, id ident.ReplicaID, onDo
 			wait = restoreRetryDelay
 			continue
 		}
-		if callOnAndAwait(lc.lifetime, lc.loopQueue, func(done func(error)) { onDone(lc.replace(rep, fresh)); done(nil) }) != nil {
+		if callOnAndAwait(lc.lifetimeCtx, lc.loopQueue, func(done func(error)) { onDone(lc.replace(rep, fresh)); done(nil) }) != nil {
 			fresh.State.Close() // the loop has ended
 		}
 		return

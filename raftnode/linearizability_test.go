@@ -115,7 +115,7 @@ func (w *testEnv) barrierRead(ctx context.Context, b *raftnodetest.Box, name str
 	if err != nil {
 		return catalog.Entry{}, err
 	}
-	runID, call := b.Generation(), w.registerOps.nextTimestamp()
+	runID, call := b.RunGeneration(), w.registerOps.nextTimestamp()
 	if err := n.Space(w.space).Barrier(ctx); err != nil {
 		return catalog.Entry{}, err
 	}
@@ -132,7 +132,7 @@ func (w *testEnv) barrierRead(ctx context.Context, b *raftnodetest.Box, name str
 			return e, errJournalNotEmpty
 		}
 	}
-	if b.Generation() != runID || runID%2 == 0 {
+	if b.RunGeneration() != runID || runID%2 == 0 {
 		return e, raftnodetest.ErrBoxDown
 	}
 	w.registerOps.recordOp(call, registerInput{FileName: name}, registerOutput{ReadVersion: e.Version})
@@ -145,11 +145,11 @@ func (w *testEnv) writeRegister(ctx context.Context, b *raftnodetest.Box, i, n i
 	if err != nil {
 		return
 	}
-	op, err := b.PreparePut(ctx, w.space, name, fmt.Appendf(nil, "<%d>", n))
+	op, err := b.PreparePutFile(ctx, w.space, name, fmt.Appendf(nil, "<%d>", n))
 	if err != nil || op.BaseWrite != base.Version {
 		return
 	}
-	runID, call := b.Generation(), w.registerOps.nextTimestamp()
+	runID, call := b.RunGeneration(), w.registerOps.nextTimestamp()
 	node, err := b.RunningNode()
 	if err != nil {
 		return
@@ -158,9 +158,9 @@ func (w *testEnv) writeRegister(ctx context.Context, b *raftnodetest.Box, i, n i
 	if out.Version.IsZero() {
 		return // the write was not even accepted
 	}
-	known := err == nil && copies > 1 && b.Generation() == runID && runID%2 == 1
+	known := err == nil && copies > 1 && b.RunGeneration() == runID && runID%2 == 1
 	w.registerOps.recordOp(call, registerInput{name, op.BaseWrite, out.Version}, registerOutput{Succeeded: out.Status == catalog.Done, OutcomeUnknown: !known})
-	if err == nil && b.Generation() == runID && runID%2 == 1 {
+	if err == nil && b.RunGeneration() == runID && runID%2 == 1 {
 		w.mu.Lock()
 		w.ackedWrites = append(w.ackedWrites, ackedWrite{out.Version, b.Name, runID, copies, fmt.Sprintf("<%d>", n), true, time.Now()})
 		w.mu.Unlock()

@@ -14,26 +14,26 @@ import (
 type raftLoop struct {
 	*nodeCore
 
-	groups         map[ident.ShardID]*raftGroup
-	dirtyGroups    []*raftGroup           // groups with pending work
-	failedCreates  map[ident.ShardID]bool // replicas that could not be created, perhaps because the disk was full
-	outgoingFrames map[ident.BoxID]*frame // sent at the end of this iteration
-	frameBytes     map[ident.BoxID]int
-	heartbeats     *heartbeatTracker
-	logWatchdog    logWatchdog
-	departed       departedBoxes
-	placements     placementCache
-	fatalErr       error
-	quit           bool
-	readIndexSeq   atomic.Uint64 // makes each readIndex attempt unique
+	groups                 map[ident.ShardID]*raftGroup
+	dirtyGroups            []*raftGroup           // groups with pending work
+	failedReplicaCreations map[ident.ShardID]bool // shards whose replica could not be created, perhaps because the disk was full
+	outgoingFrames         map[ident.BoxID]*frame // sent at the end of this iteration
+	outgoingFrameBytes     map[ident.BoxID]int
+	heartbeats             *heartbeatTracker
+	logWatchdog            logWatchdog
+	departed               departedBoxes
+	placements             placementCache
+	fatalErr               error
+	quit                   bool
+	readIndexSeq           atomic.Uint64 // makes each readIndex attempt unique
 }
 
 func newRaftLoop(b *nodeCore) *raftLoop {
 	l := &raftLoop{
-		nodeCore: b, groups: map[ident.ShardID]*raftGroup{}, failedCreates: map[ident.ShardID]bool{},
-		outgoingFrames: map[ident.BoxID]*frame{}, frameBytes: map[ident.BoxID]int{},
+		nodeCore: b, groups: map[ident.ShardID]*raftGroup{}, failedReplicaCreations: map[ident.ShardID]bool{},
+		outgoingFrames: map[ident.BoxID]*frame{}, outgoingFrameBytes: map[ident.BoxID]int{},
 	}
-	l.heartbeats = &heartbeatTracker{b, l, newKeepaliveSender(b), map[ident.BoxID]*peerState{}}
+	l.heartbeats = &heartbeatTracker{b, l, newKeepaliveSender(b), map[ident.BoxID]*peerHeartbeatState{}}
 	return l
 }
 
@@ -90,7 +90,7 @@ func (l *raftLoop) processDirtyGroups() {
 		dirty := l.dirtyGroups
 		l.dirtyGroups = nil
 		for _, g := range dirty {
-			if g.dirty {
+			if g.hasPendingWork {
 				g.processReady()
 			}
 		}
@@ -108,8 +108,8 @@ func (l *raftLoop) enqueueMessage(to ident.BoxID, add func(*frame), size int) {
 		l.outgoingFrames[to] = f
 	}
 	add(f)
-	l.frameBytes[to] += size + 16
-	if l.frameBytes[to] > maxFrameBytes/2 {
+	l.outgoingFrameBytes[to] += size + 16
+	if l.outgoingFrameBytes[to] > maxFrameBytes/2 {
 		l.sendFrame(to)
 	}
 }
@@ -117,7 +117,7 @@ func (l *raftLoop) enqueueMessage(to ident.BoxID, add func(*frame), size int) {
 func (l *raftLoop) sendFrame(to ident.BoxID) {
 	f := l.outgoingFrames[to]
 	delete(l.outgoingFrames, to)
-	delete(l.frameBytes, to)
+	delete(l.outgoingFrameBytes, to)
 	if f != nil && !f.isEmpty() {
 		l.cfg.Net.Send(to, encodeFrame(f))
 	}
@@ -144,9 +144,9 @@ func (l *raftLoop) handleFrame(from ident.BoxID, f frame) {
 	}
 	l.heartbeats.recordFrame(from)
 	if f.isEmpty() {
-		l.heartbeats.stateOf(from).supportsShort = true
+		l.heartbeats.stateOf(from).peerSupportsShortHeartbeats = true
 	}
-	for _, rm := range f.Raft {
+	for _, rm := range f.RaftMessages {
 		g := l.groups[rm.Shard]
 		if g == nil {
 			continue
@@ -155,12 +155,12 @@ func (l *raftLoop) handleFrame(from ident.BoxID, f frame) {
 			g.step(from, m)
 		}
 	}
-	for _, s := range f.Sleep {
+	for _, s := range f.SleepMessages {
 		if g := l.groups[s.Shard]; g != nil && g.boxOf(s.Leader) == from {
 			g.handleSleep(s)
 		}
 	}
-	for _, w := range f.Wake {
+	for _, w := range f.WakeRequests {
 		if g := l.groups[w.Shard]; g != nil {
 			g.wake()
 		}
@@ -173,12 +173,12 @@ func (l *raftLoop) handleFrame(from ident.BoxID, f frame) {
 	for _, q := range f.ProgressRequests {
 		if g := l.groups[q.Shard]; g != nil && g.id == q.To {
 			g.handleExpectedChecksum(from, q.ExpectedChecksum)
-			g.sendProgress(from, q.WantChecksum)
+			g.sendChunkProgress(from, q.WantChecksum)
 		}
 	}
 	for _, t := range f.ProgressReports {
 		if g := l.groups[t.Shard]; g != nil && g.boxOf(t.From) == from {
-			g.handleProgress(t)
+			g.handleChunkProgress(t)
 		}
 	}
 	l.handleMembershipMessages(from, f)
@@ -189,7 +189,7 @@ func (l *raftLoop) handleFrame(from ident.BoxID, f frame) {
 
 // groupOf returns the group that drives rep, or nil if rep has none any more.
 func (l *raftLoop) groupOf(rep *replica) *raftGroup {
-	if g := l.groups[rep.Shard]; g != nil && g.rep == rep {
+	if g := l.groups[rep.Shard]; g != nil && g.localReplica == rep {
 		return g
 	}
 	return nil
@@ -212,15 +212,15 @@ func (l *raftLoop) checkLogHealth() {
 
 func (l *raftLoop) flushAll() {
 	for _, g := range l.groups {
-		g.rep.scheduleFlush()
+		g.localReplica.scheduleFlush()
 		g.checkSnapshotsInFlight()
-		g.rep.expireSnapshots(len(g.snapshotsInFlight) > 0)
+		g.localReplica.expireSnapshots(len(g.snapshotsInFlight) > 0)
 	}
 }
 
 func (l *raftLoop) flushAllNow() {
 	for _, g := range l.groups {
-		g.rep.applyQueue.put(g.rep.flushNow)
+		g.localReplica.applyQueue.put(g.localReplica.flushNow)
 	}
 }
 

@@ -20,15 +20,15 @@ const (
 // frame is what one box sends to another at once: the Raft messages of all shards that they share,
 // and at most one heartbeat.
 type frame struct {
-	Raft              []raftMessage     `cbor:"1,keyasint,omitempty"`
-	Sleep             []sleepMessage    `cbor:"2,keyasint,omitempty"`
-	Heartbeat         *heartbeat        `cbor:"3,keyasint,omitempty"`
-	Wake              []wakeRequest     `cbor:"4,keyasint,omitempty"`
-	SnapshotFailures  []snapshotFailure `cbor:"5,keyasint,omitempty"`
-	ProgressRequests  []progressRequest `cbor:"6,keyasint,omitempty"`
-	ProgressReports   []progressReport  `cbor:"7,keyasint,omitempty"`
-	MembershipQueries []membershipQuery `cbor:"8,keyasint,omitempty"`
-	RemovalNotices    []removalNotice   `cbor:"9,keyasint,omitempty"`
+	RaftMessages      []raftMessage          `cbor:"1,keyasint,omitempty"`
+	SleepMessages     []sleepMessage         `cbor:"2,keyasint,omitempty"`
+	Heartbeat         *heartbeat             `cbor:"3,keyasint,omitempty"`
+	WakeRequests      []wakeRequest          `cbor:"4,keyasint,omitempty"`
+	SnapshotFailures  []snapshotFailure      `cbor:"5,keyasint,omitempty"`
+	ProgressRequests  []progressRequest      `cbor:"6,keyasint,omitempty"`
+	ProgressReports   []progressReport       `cbor:"7,keyasint,omitempty"`
+	MembershipQueries []membershipQuery      `cbor:"8,keyasint,omitempty"`
+	RemovalNotices    []replicaRemovalNotice `cbor:"9,keyasint,omitempty"`
 }
 
 // raftMessage is one message of a shard's Raft group.
@@ -95,23 +95,23 @@ type membershipQuery struct {
 	TrustLeader bool            `cbor:"4,keyasint,omitempty"` // from level 2: the leader's answer suffices, whatever it has applied
 }
 
-// removalNotice answers a [membershipQuery]: a committed membership does not include the replica.
-type removalNotice struct {
+// replicaRemovalNotice answers a [membershipQuery]: a committed membership does not include the replica.
+type replicaRemovalNotice struct {
 	Shard ident.ShardID   `cbor:"1,keyasint"`
 	To    ident.ReplicaID `cbor:"2,keyasint"`
 }
 
 // heartbeat shows that a box is alive. One is sent per pair of boxes and interval.
 type heartbeat struct {
-	BootID      uint64 `cbor:"1,keyasint"`           // random, new at every startup
-	SleepDigest uint64 `cbor:"2,keyasint"`           // hash of the sleeping shards that the sender leads, with their terms
-	SentAt      int64  `cbor:"3,keyasint"`           // the sender's clock in nanoseconds; the receiver echoes it
-	Echo        int64  `cbor:"4,keyasint,omitempty"` // SentAt of the last heartbeat from the receiver
-	EchoDelay   int64  `cbor:"5,keyasint,omitempty"` // nanoseconds from the arrival of that heartbeat to this one
+	BootID             uint64 `cbor:"1,keyasint"`           // random, new at every startup
+	SleepingShardsHash uint64 `cbor:"2,keyasint"`           // hash of the sleeping shards that the sender leads, with their terms
+	SentAt             int64  `cbor:"3,keyasint"`           // the sender's clock in nanoseconds; the receiver echoes it
+	EchoedSentAt       int64  `cbor:"4,keyasint,omitempty"` // SentAt of the last heartbeat from the receiver
+	EchoDelay          int64  `cbor:"5,keyasint,omitempty"` // nanoseconds from the arrival of that heartbeat to this one
 
 	// Watermarks is sent only in a circle at format level 2. A box at level 1 would reject the
 	// whole frame.
-	Watermarks *watermark.Update `cbor:"6,keyasint,omitempty"`
+	Watermarks *watermark.HeartbeatUpdate `cbor:"6,keyasint,omitempty"`
 }
 
 func (f frame) isEmpty() bool {
@@ -120,7 +120,7 @@ func (f frame) isEmpty() bool {
 
 // maxListLen returns the length of the longest message list in the frame.
 func (f frame) maxListLen() int {
-	return max(len(f.Raft), len(f.Sleep), len(f.Wake), len(f.SnapshotFailures), len(f.ProgressRequests), len(f.ProgressReports), len(f.MembershipQueries), len(f.RemovalNotices))
+	return max(len(f.RaftMessages), len(f.SleepMessages), len(f.WakeRequests), len(f.SnapshotFailures), len(f.ProgressRequests), len(f.ProgressReports), len(f.MembershipQueries), len(f.RemovalNotices))
 }
 
 func encodeFrame(f *frame) []byte { return wire.MustMarshal(*f) }

@@ -16,14 +16,14 @@ type heartbeatTracker struct {
 	*nodeCore
 	loop       *raftLoop
 	keepalive  *keepaliveSender
-	peerStates map[ident.BoxID]*peerState
+	peerStates map[ident.BoxID]*peerHeartbeatState
 }
 
-// peerState is what has been received from one other box.
-type peerState struct {
+// peerHeartbeatState is what has been received from one other box.
+type peerHeartbeatState struct {
 	frameTiming
 	heartbeatCodec
-	lastHeartbeat time.Time // lastHeartbeat heartbeat; zero before the first one and after the box went offline
+	lastHeartbeat time.Time // time of the last heartbeat; zero before the first one and after the box went offline
 	lastSeen      time.Time // last heartbeat; never reset
 	onlineSince   time.Time // first heartbeat of the current uninterrupted run
 	bootID        uint64
@@ -55,9 +55,9 @@ func (b *heartbeatTracker) onlineSince(box ident.BoxID) time.Time {
 func (b *heartbeatTracker) sendAll() {
 	for _, box := range b.peers.OtherMembers() {
 		p := b.stateOf(box)
-		hb := &heartbeat{BootID: b.bootID, SleepDigest: b.loop.sleepDigest(b.cfg.Box, box), SentAt: b.now().UnixNano()}
+		hb := &heartbeat{BootID: b.bootID, SleepingShardsHash: b.loop.sleepingShardsHash(b.cfg.Box, box), SentAt: b.now().UnixNano()}
 		if p.pendingEcho != 0 {
-			hb.Echo, hb.EchoDelay = p.pendingEcho, b.now().Sub(p.arrivedAt).Nanoseconds()
+			hb.EchoedSentAt, hb.EchoDelay = p.pendingEcho, b.now().Sub(p.arrivedAt).Nanoseconds()
 			p.pendingEcho = 0
 		}
 		if b.isOnline(box) {
@@ -70,7 +70,7 @@ func (b *heartbeatTracker) sendAll() {
 }
 
 // sendTo sends a heartbeat in the shortest form that the box can read.
-func (b *heartbeatTracker) sendTo(to ident.BoxID, p *peerState, hb *heartbeat) {
+func (b *heartbeatTracker) sendTo(to ident.BoxID, p *peerHeartbeatState, hb *heartbeat) {
 	if short := p.encodeShort(*hb); short != nil {
 		b.cfg.Net.Send(to, short)
 		return
@@ -97,7 +97,7 @@ func (b *heartbeatTracker) detectOfflineBoxes() {
 			p.lastHeartbeat = time.Time{}
 			b.log.Info("box fell silent", "box", box.Short())
 			b.peers.ForgetRTT(box)
-			b.loop.wakeShared(box, true)
+			b.loop.wakeShardsSharedWith(box, true)
 		}
 	}
 	b.loop.wakeLeaderlessShards()
@@ -107,21 +107,21 @@ func (b *heartbeatTracker) detectOfflineBoxes() {
 // known leader. The leader may be asleep, and a learner never starts an election.
 func (l *raftLoop) wakeLeaderlessShards() {
 	for shard, g := range l.groups {
-		if g.asleep || g.leaderID != 0 || g.rep.failure() != nil || g.rep.timeWithoutLeader() < offlineTimeout {
+		if g.asleep || g.leaderID != 0 || g.localReplica.failure() != nil || g.localReplica.timeWithoutLeader() < offlineTimeout {
 			continue
 		}
 		for _, box := range g.membership.BoxByReplica {
 			if box != l.cfg.Box && l.heartbeats.isOnline(box) {
-				l.enqueueMessage(box, func(f *frame) { f.Wake = append(f.Wake, wakeRequest{shard}) }, 16)
+				l.enqueueMessage(box, func(f *frame) { f.WakeRequests = append(f.WakeRequests, wakeRequest{shard}) }, 16)
 			}
 		}
 	}
 }
 
-func (b *heartbeatTracker) stateOf(box ident.BoxID) *peerState {
+func (b *heartbeatTracker) stateOf(box ident.BoxID) *peerHeartbeatState {
 	p := b.peerStates[box]
 	if p == nil {
-		p = &peerState{}
+		p = &peerHeartbeatState{}
 		b.peerStates[box] = p
 	}
 	return p
@@ -140,32 +140,32 @@ func (b *heartbeatTracker) handleHeartbeat(from ident.BoxID, hb heartbeat) {
 	}
 	p.heartbeatCodec.recordReceived(hb, fresh)
 	p.lastHeartbeat, p.lastSeen, p.bootID, p.pendingEcho, p.arrivedAt = now, now, hb.BootID, hb.SentAt, now
-	if hb.Echo != 0 {
-		if rtt := time.Duration(now.UnixNano() - hb.Echo - hb.EchoDelay); rtt >= 0 && rtt < time.Minute {
+	if hb.EchoedSentAt != 0 {
+		if rtt := time.Duration(now.UnixNano() - hb.EchoedSentAt - hb.EchoDelay); rtt >= 0 && rtt < time.Minute {
 			p.rtt = rtt
 		}
 	}
 	switch {
 	case fresh:
-		b.loop.forgetProgress(from)
+		b.loop.forgetChunkProgress(from)
 		b.loop.restartSnapshotsTo(from)
-		b.loop.wakeShared(from, false)
-	case hb.SleepDigest != b.loop.sleepDigest(from, b.cfg.Box):
-		b.loop.wakeLedBy(from)
+		b.loop.wakeShardsSharedWith(from, false)
+	case hb.SleepingShardsHash != b.loop.sleepingShardsHash(from, b.cfg.Box):
+		b.loop.wakeShardsLedBy(from)
 	}
-	if b.watermarks.HandleHeartbeat(from, hb.BootID, hb.Echo != 0, hb.Watermarks) {
+	if b.watermarks.HandleHeartbeat(from, hb.BootID, hb.EchoedSentAt != 0, hb.Watermarks) {
 		b.loop.onWatermarksReported(from)
 	}
 	b.peers.RecordHeartbeat(from, time.Unix(0, hb.SentAt), p.rtt)
 }
 
-// sleepDigest hashes the IDs and terms of the sleeping shards that leader leads and other has a
+// sleepingShardsHash hashes the IDs and terms of the sleeping shards that leader leads and other has a
 // replica of. A replica that has stopped does not count as sleeping, so that the others elect a new
 // leader. Both boxes compute the digest from their own view, and a mismatch wakes the shards.
-func (l *raftLoop) sleepDigest(leader, other ident.BoxID) uint64 {
+func (l *raftLoop) sleepingShardsHash(leader, other ident.BoxID) uint64 {
 	var shards []ident.ShardID
 	for shard, g := range l.groups {
-		if g.asleep && g.rep.failure() == nil && g.leaderBox() == leader && g.membership.ReplicaOnBox(other) != 0 {
+		if g.asleep && g.localReplica.failure() == nil && g.leaderBox() == leader && g.membership.ReplicaOnBox(other) != 0 {
 			shards = append(shards, shard)
 		}
 	}
@@ -180,10 +180,10 @@ func (l *raftLoop) sleepDigest(leader, other ident.BoxID) uint64 {
 	return h.Sum64()
 }
 
-// wakeShared wakes the shards that this box shares with another box. If that box went offline, it
+// wakeShardsSharedWith wakes the shards that this box shares with another box. If that box went offline, it
 // wakes only the shards that one of the two leads, because a leader must notice that it has lost
 // its quorum.
-func (l *raftLoop) wakeShared(box ident.BoxID, wentOffline bool) {
+func (l *raftLoop) wakeShardsSharedWith(box ident.BoxID, wentOffline bool) {
 	for _, g := range l.groups {
 		if g.leaderBox() == box || g.membership.ReplicaOnBox(box) != 0 && (!wentOffline || g.isLeader()) {
 			g.wake()
@@ -191,12 +191,12 @@ func (l *raftLoop) wakeShared(box ident.BoxID, wentOffline bool) {
 	}
 }
 
-func (l *raftLoop) wakeLedBy(box ident.BoxID) {
+func (l *raftLoop) wakeShardsLedBy(box ident.BoxID) {
 	for _, g := range l.groups {
 		if g.leaderBox() == box {
 			g.wake()
 			shard := g.shard
-			l.enqueueMessage(box, func(f *frame) { f.Wake = append(f.Wake, wakeRequest{shard}) }, 16)
+			l.enqueueMessage(box, func(f *frame) { f.WakeRequests = append(f.WakeRequests, wakeRequest{shard}) }, 16)
 		}
 	}
 }

@@ -21,32 +21,32 @@ const (
 // heartbeatCodec is one box's record of the heartbeats that it has exchanged with another box. It
 // is used to encode and decode short heartbeats.
 type heartbeatCodec struct {
-	supportsShort    bool      // the peer sent a keepalive since it started, so it reads short heartbeats and statusRequest.ShardsHash
-	sentCount        int       // heartbeats sent since the peer came online
-	lastSent         heartbeat // the last heartbeat sent
-	contentChangedAt int64     // SentAt of the first heartbeat with the current content
-	lastEchoed       int64     // SentAt of the last heartbeat that the peer has confirmed
-	lastReceived     heartbeat // the last heartbeat received from the peer
+	peerSupportsShortHeartbeats bool      // the peer sent a keepalive since it started, so it reads short heartbeats and statusRequest.ShardsHash
+	sentCount                   int       // heartbeats sent since the peer came online
+	lastSent                    heartbeat // the last heartbeat sent
+	contentChangedAt            int64     // SentAt of the first heartbeat with the current content
+	lastEchoed                  int64     // SentAt of the last heartbeat that the peer has confirmed
+	lastReceived                heartbeat // the last heartbeat received from the peer
 }
 
 // encodeShort records a heartbeat that is about to be sent and returns its short form. It returns
 // nil if the heartbeat must be sent in full. The short form requires that the peer has already
 // received the same content, and that the clock has advanced normally.
 func (b *heartbeatCodec) encodeShort(next heartbeat) []byte {
-	if step := time.Duration(next.SentAt - b.lastSent.SentAt); next.SleepDigest != b.lastSent.SleepDigest || step < 0 || step > 2*heartbeatInterval {
+	if step := time.Duration(next.SentAt - b.lastSent.SentAt); next.SleepingShardsHash != b.lastSent.SleepingShardsHash || step < 0 || step > 2*heartbeatInterval {
 		b.contentChangedAt = next.SentAt &^ (shortHeartbeatTimeUnit - 1)
 	}
 	b.lastSent = next
 	b.sentCount++
 	known := b.contentChangedAt <= b.lastEchoed && b.lastEchoed <= next.SentAt && next.SentAt-b.lastEchoed < maxHeartbeatReorder
-	if !b.supportsShort || !known || b.shouldSendKeepalive() || next.Watermarks != nil || next.EchoDelay >= shortHeartbeatWrap {
+	if !b.peerSupportsShortHeartbeats || !known || b.shouldSendKeepalive() || next.Watermarks != nil || next.EchoDelay >= shortHeartbeatWrap {
 		return nil
 	}
 	out := make([]byte, 1, shortHeartbeatSize)
-	if next.Echo != 0 {
+	if next.EchoedSentAt != 0 {
 		out[0] = 1
 	}
-	for _, t := range []int64{next.SentAt, next.Echo, next.EchoDelay} {
+	for _, t := range []int64{next.SentAt, next.EchoedSentAt, next.EchoDelay} {
 		out = binary.BigEndian.AppendUint16(out, uint16(t>>shortHeartbeatTimeShift))
 	}
 	return out
@@ -59,13 +59,13 @@ func (b *heartbeatCodec) shouldSendKeepalive() bool { return b.sentCount%fullHea
 // recordReceived records a heartbeat from the peer. fresh is true for the first one after a gap.
 func (b *heartbeatCodec) recordReceived(in heartbeat, fresh bool) {
 	if in.BootID != b.lastReceived.BootID {
-		b.supportsShort, b.lastEchoed = false, 0
+		b.peerSupportsShortHeartbeats, b.lastEchoed = false, 0
 	}
 	if fresh {
 		b.sentCount = 0
 	}
-	if b.lastReceived = in; in.Echo != 0 {
-		b.lastEchoed = in.Echo
+	if b.lastReceived = in; in.EchoedSentAt != 0 {
+		b.lastEchoed = in.EchoedSentAt
 	}
 }
 
@@ -75,9 +75,9 @@ func isShortHeartbeat(frame []byte) bool { return len(frame) == shortHeartbeatSi
 // heartbeat has been received yet.
 func (b *heartbeatCodec) decodeShort(short []byte) (heartbeat, bool) {
 	part := func(i int) int64 { return int64(binary.BigEndian.Uint16(short[1+2*i:])) << shortHeartbeatTimeShift }
-	out := heartbeat{BootID: b.lastReceived.BootID, SleepDigest: b.lastReceived.SleepDigest, SentAt: unwrapTime(b.lastReceived.SentAt-maxHeartbeatReorder, part(0))}
+	out := heartbeat{BootID: b.lastReceived.BootID, SleepingShardsHash: b.lastReceived.SleepingShardsHash, SentAt: unwrapTime(b.lastReceived.SentAt-maxHeartbeatReorder, part(0))}
 	if short[0] == 1 {
-		out.Echo, out.EchoDelay = unwrapTime(b.lastSent.SentAt-shortHeartbeatWrap+1, part(1)), part(2)
+		out.EchoedSentAt, out.EchoDelay = unwrapTime(b.lastSent.SentAt-shortHeartbeatWrap+1, part(1)), part(2)
 	}
 	return out, b.lastReceived.SentAt != 0
 }

@@ -15,26 +15,26 @@ import (
 func TestShortHeartbeat_ExpandsToFullHeartbeat(t *testing.T) {
 	var sender, receiver heartbeatCodec
 	now, ahead, digest := time.Date(2026, 1, 1, 0, 0, 0, 7, time.UTC).UnixNano(), int64(400*time.Hour), uint64(5)
-	send := func(news *watermark.Update, arrives bool) (short bool) {
+	send := func(news *watermark.HeartbeatUpdate, arrives bool) (short bool) {
 		t.Helper()
 		now += int64(heartbeatInterval) + 12345
-		want := heartbeat{BootID: 1, SleepDigest: digest, SentAt: now, Echo: receiver.lastSent.SentAt, EchoDelay: int64(300 * time.Millisecond), Watermarks: news}
+		want := heartbeat{BootID: 1, SleepingShardsHash: digest, SentAt: now, EchoedSentAt: receiver.lastSent.SentAt, EchoDelay: int64(300 * time.Millisecond), Watermarks: news}
 		got, brief := want, sender.encodeShort(want)
 		if brief != nil {
 			got, _ = receiver.decodeShort(brief)
 		}
 		near := func(a, b int64) bool { return a <= b && b-a < shortHeartbeatTimeUnit }
-		if got.BootID != 1 || got.SleepDigest != digest || got.Watermarks != news || !near(got.SentAt, now) || !near(got.Echo, want.Echo) || !near(got.EchoDelay, want.EchoDelay) {
+		if got.BootID != 1 || got.SleepingShardsHash != digest || got.Watermarks != news || !near(got.SentAt, now) || !near(got.EchoedSentAt, want.EchoedSentAt) || !near(got.EchoDelay, want.EchoDelay) {
 			t.Fatalf("got %+v, want %+v", got, want)
 		}
 		back := heartbeat{BootID: 2, SentAt: now + ahead}
 		if arrives {
 			receiver.recordReceived(got, false)
-			back.Echo = got.SentAt
+			back.EchoedSentAt = got.SentAt
 		}
 		receiver.encodeShort(back)
 		sender.recordReceived(back, false)
-		sender.supportsShort = true
+		sender.peerSupportsShortHeartbeats = true
 		return brief != nil
 	}
 	shortCount := 0
@@ -51,7 +51,7 @@ func TestShortHeartbeat_ExpandsToFullHeartbeat(t *testing.T) {
 	if send(nil, false) || send(nil, true) || !send(nil, true) {
 		t.Error("another digest goes whole until it has arrived, and no longer")
 	}
-	if send(&watermark.Update{}, true) {
+	if send(&watermark.HeartbeatUpdate{}, true) {
 		t.Error("a tally was left out")
 	}
 	for _, jump := range []time.Duration{time.Hour, -time.Hour} {
@@ -83,7 +83,7 @@ func TestShortHeartbeat_NotSentToOldBox(t *testing.T) {
 			fullCount.Store(0)
 			shortCount.Store(0)
 			for range 10 {
-				net.Send(n.cfg.Box, encodeFrame(&frame{Heartbeat: &heartbeat{BootID: boot, SentAt: time.Now().UnixNano(), Echo: sent.Load()}}))
+				net.Send(n.cfg.Box, encodeFrame(&frame{Heartbeat: &heartbeat{BootID: boot, SentAt: time.Now().UnixNano(), EchoedSentAt: sent.Load()}}))
 				if sendKeepalives {
 					net.Send(n.cfg.Box, encodeFrame(&frame{}))
 				}
@@ -102,7 +102,7 @@ func TestShortHeartbeat_NotSentToOldBox(t *testing.T) {
 func FuzzBrief(f *testing.F) {
 	f.Add([]byte{1, 0, 1, 0xff, 0xff, 3, 4}, int64(1))
 	f.Add([]byte{0, 0, 0, 0, 0, 0, 0}, int64(-1<<40))
-	f.Add(encodeFrame(&frame{Wake: []wakeRequest{{24}}}), int64(1<<60))
+	f.Add(encodeFrame(&frame{WakeRequests: []wakeRequest{{24}}}), int64(1<<60))
 	f.Fuzz(func(t *testing.T, b []byte, last int64) {
 		if !isShortHeartbeat(b) {
 			return

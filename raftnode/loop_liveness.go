@@ -20,7 +20,7 @@ type frameTiming struct {
 }
 
 // allowedLateness returns how late the next frame of a box may be.
-func (p *peerState) allowedLateness() time.Duration {
+func (p *peerHeartbeatState) allowedLateness() time.Duration {
 	return min(heartbeatGracePeriod+2*p.rtt+p.recentLateness, offlineTimeout-heartbeatInterval)
 }
 
@@ -28,7 +28,7 @@ func (p *peerState) allowedLateness() time.Duration {
 func (b *heartbeatTracker) recordFrame(from ident.BoxID) {
 	p := b.stateOf(from)
 	if p.sinceLastFrame < offlineTimeout { // otherwise the box was offline, not late
-		p.recentLateness = max(p.recentLateness, min(p.sinceLastFrame-heartbeatInterval-b.cfg.TickInterval, maxExtraLateness))
+		p.recentLateness = max(p.recentLateness, min(p.sinceLastFrame-heartbeatInterval-b.cfg.TickInterval, maxExtraHeartbeatLateness))
 	}
 	if p.sinceLastFrame = 0; p.overdue {
 		p.overdue = false
@@ -71,8 +71,8 @@ func (b *nodeCore) sendKeepalive(to ident.BoxID) { b.cfg.Net.Send(to, encodeFram
 // hangs.
 type keepaliveSender struct {
 	*nodeCore
-	timer     *time.Timer
-	remaining atomic.Int32 // keepalives that may still be sent
+	timer               *time.Timer
+	remainingKeepalives atomic.Int32 // keepalives that may still be sent
 }
 
 func newKeepaliveSender(b *nodeCore) *keepaliveSender {
@@ -84,12 +84,12 @@ func newKeepaliveSender(b *nodeCore) *keepaliveSender {
 
 // reset restarts the timer. It is called at every heartbeat.
 func (d *keepaliveSender) reset() {
-	d.remaining.Store(int32(offlineTimeout / heartbeatGracePeriod))
+	d.remainingKeepalives.Store(int32(offlineTimeout / heartbeatGracePeriod))
 	d.timer.Reset(heartbeatInterval + heartbeatGracePeriod/4)
 }
 
 func (d *keepaliveSender) onTimer() {
-	if d.remaining.Add(-1) < 0 {
+	if d.remainingKeepalives.Add(-1) < 0 {
 		return
 	}
 	for _, box := range d.peers.OtherMembers() {
@@ -99,13 +99,13 @@ func (d *keepaliveSender) onTimer() {
 }
 
 func (d *keepaliveSender) stop() {
-	d.remaining.Store(0)
+	d.remainingKeepalives.Store(0)
 	d.timer.Stop()
 }
 
 // logWatchdog tracks how long the Raft loop has been waiting for the Raft log.
 type logWatchdog struct {
-	pendingWrites int       // pendingWrites that have not completed
+	pendingWrites int       // number of log writes that have not completed
 	lastProgress  time.Time // when the last write completed, or the first pending one was submitted
 }
 

@@ -16,7 +16,7 @@ func (l *raftLoop) propose(shard ident.ShardID, by ident.BoxID, e entry.Entry) e
 	if g == nil || !g.isLeader() {
 		return errNotLeader
 	}
-	if err := g.rep.failure(); err != nil {
+	if err := g.localReplica.failure(); err != nil {
 		return err
 	}
 	if e.Kind == entry.KindWrite && (g.hasPendingConfChange() || g.shouldDelayWrite(e.ChunkHolders)) {
@@ -41,7 +41,7 @@ func (l *raftLoop) propose(shard ident.ShardID, by ident.BoxID, e entry.Entry) e
 	if err := g.rawNode.Propose(b); err != nil {
 		return err
 	}
-	g.followWriter(by)
+	g.moveLeadershipToFrequentWriter(by)
 	return nil
 }
 
@@ -51,7 +51,7 @@ var (
 )
 
 // stampWrite returns an encoded write in the form in which this leader logs it. It adds the
-// catalog's time, and clears a floor that belongs to another era.
+// catalog's time, and clears the write's DedupFloor field if that value belongs to another era.
 func (g *raftGroup) stampWrite(body []byte) ([]byte, error) {
 	w, err := catalog.DecodeWrite(body)
 	if err != nil {
@@ -60,9 +60,9 @@ func (g *raftGroup) stampWrite(body []byte) ([]byte, error) {
 	if !entry.IsIncarnationOfEra(w.ID.Incarnation, g.membership.Era) {
 		w.DedupFloor = 0
 	}
-	w.LeaderTime = g.rep.catalogClock().Time
+	w.LeaderTime = g.localReplica.catalogClock().CatalogTime
 	// mutant: the catalog's time by the wall
-	return catalog.EncodeWrite(w.ForLevel(max(w.Level, g.rep.level())))
+	return catalog.EncodeWrite(w.ForLevel(max(w.FormatLevel, g.localReplica.level())))
 }
 
 // hasPendingConfChange reports whether the log may contain a membership change that is not in
@@ -70,7 +70,7 @@ func (g *raftGroup) stampWrite(body []byte) ([]byte, error) {
 // by the old majority, but reported as durable on the new one. For example, when a second house
 // becomes a voter, the write would be reported as stored in two houses although only one has it.
 func (g *raftGroup) hasPendingConfChange() bool {
-	return g.confChangeProposed || g.rawNode.BasicStatus().Applied < g.confChangeIndex
+	return g.hasUnloggedConfChange || g.rawNode.BasicStatus().Applied < g.confChangeIndex
 }
 
 // trackAppended updates the index of the last entry and of the last membership change in the log.
@@ -86,8 +86,8 @@ func (g *raftGroup) trackAppended(entries []*pb.Entry) {
 	}
 }
 
-// followWriter counts a write, and transfers leadership to a box that keeps writing.
-func (g *raftGroup) followWriter(by ident.BoxID) {
+// moveLeadershipToFrequentWriter counts a write, and transfers leadership to a box that keeps writing.
+func (g *raftGroup) moveLeadershipToFrequentWriter(by ident.BoxID) {
 	if g.writeStreak.box != by {
 		g.writeStreak = writeStreak{box: by}
 	}
@@ -104,6 +104,6 @@ func (g *raftGroup) followWriter(by ident.BoxID) {
 }
 
 func (g *raftGroup) isCaughtUpToLead(id ident.ReplicaID) bool {
-	last, err := g.rep.Log.LastIndex()
-	return err == nil && g.rawNode.Status().Progress[uint64(id)].Match+maxLagEntries >= last
+	last, err := g.localReplica.Log.LastIndex()
+	return err == nil && g.rawNode.Status().Progress[uint64(id)].Match+maxLearnerLagEntries >= last
 }

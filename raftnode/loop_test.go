@@ -82,7 +82,7 @@ func TestLoop_RejectsInvalidRaftMessages(t *testing.T) {
 				})
 				time.Sleep(time.Second)
 				n.runOnLoopAndWait(func() { after = g.rawNode.BasicStatus() })
-				if err := g.rep.failure(); err != nil {
+				if err := g.localReplica.failure(); err != nil {
 					t.Errorf("the shard stopped: %v", err)
 				}
 				if after.GetTerm() != before.GetTerm() || after.GetCommit() != before.GetCommit() || after.RaftState != before.RaftState {
@@ -103,10 +103,10 @@ func TestLoop_MalformedMessageStopsOneShard(t *testing.T) {
 				Term: proto.Uint64(g.rawNode.BasicStatus().GetTerm()),
 			})
 		})
-		if err := g.rep.failure(); err == nil || !strings.Contains(err.Error(), other.Short()) {
+		if err := g.localReplica.failure(); err == nil || !strings.Contains(err.Error(), other.Short()) {
 			t.Errorf("the shard: got %v, want that it could not take a message of %s", err, other.Short())
 		}
-		if err := unaffected.rep.failure(); err != nil {
+		if err := unaffected.localReplica.failure(); err != nil {
 			t.Errorf("the other shard: %v", err)
 		}
 	})
@@ -126,7 +126,7 @@ func TestLoop_RejectsOversizedProposal(t *testing.T) {
 			})
 		}
 		time.Sleep(time.Second)
-		if err := g.rep.failure(); err != nil {
+		if err := g.localReplica.failure(); err != nil {
 			t.Error(err)
 		}
 	})
@@ -139,7 +139,7 @@ func TestLeaderHint_OmitsStoppedReplica(t *testing.T) {
 		if got := n.proposer.leaderHint(7); got != n.cfg.Box {
 			t.Fatalf("it leads, and points to %q", got)
 		}
-		g.rep.fail(errors.New("for the test"))
+		g.localReplica.fail(errors.New("for the test"))
 		if got := n.proposer.leaderHint(7); got != "" {
 			t.Errorf("it stopped, and points to %q: who asks would ask again for ever", got)
 		}
@@ -155,7 +155,7 @@ func TestLoop_LeaderlessLearnerWakesPeers(t *testing.T) {
 			if err != nil {
 				t.Error(err)
 			}
-			for _, w := range f.Wake {
+			for _, w := range f.WakeRequests {
 				woken <- w.Shard
 			}
 		})
@@ -163,7 +163,7 @@ func TestLoop_LeaderlessLearnerWakesPeers(t *testing.T) {
 		for range 10 {
 			time.Sleep(time.Second)
 			n.runOnLoopAndWait(func() {
-				n.loop.heartbeats.handleHeartbeat(other, heartbeat{BootID: 1, SleepDigest: n.loop.sleepDigest(other, n.cfg.Box)})
+				n.loop.heartbeats.handleHeartbeat(other, heartbeat{BootID: 1, SleepingShardsHash: n.loop.sleepingShardsHash(other, n.cfg.Box)})
 			})
 		}
 		select {
@@ -243,7 +243,7 @@ func TestLoop_StatusDoesNotBlockOnOutbox(t *testing.T) {
 	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
 		n.createLeaderShard(7)
 		s := n.spaces.Space(7)
-		s.outbox = outbox.New(n.spaces.outboxConfig, outbox.SpaceInfo{ID: 7, Level: func() uint64 { // called while the outbox is locked
+		s.outbox = outbox.New(n.spaces.outboxConfig, outbox.SpaceInfo{ID: 7, FormatLevel: func() uint64 { // called while the outbox is locked
 			n.runOnLoopAndWait(func() { n.loop.status(map[ident.ShardID]ShardStatus{}) })
 			return 1
 		}})
@@ -335,13 +335,13 @@ func TestLoop_AbandonedReplicaReleasesWaiters(t *testing.T) {
 			}
 		}()
 		go func() { // a caller that waits for the leader
-			g.rep.published.Store(&publishedStatus{})
-			if _, err := n.proposer.waitForLeader(ctx, g.rep); err != nil {
+			g.localReplica.publishedRaftStatus.Store(&publishedStatus{})
+			if _, err := n.proposer.waitForLeader(ctx, g.localReplica); err != nil {
 				ended <- "leader"
 			}
 		}()
 		go func() { // the fetcher of missing chunks
-			g.rep.missing.run(g.rep.replicaCtx)
+			g.localReplica.missingChunks.run(g.localReplica.replicaCtx)
 			ended <- "debt"
 		}()
 		synctest.Wait()
@@ -390,8 +390,8 @@ func TestRead_UnknownShardCreatesNoSpace(t *testing.T) {
 			}
 			var r readReply
 			q := readRequest{Shard: ident.ShardID(1000 + i), Kind: readStat}
-			if err := errors.Join(wire.Write(s, q), s.CloseWrite(), wire.Read(s, 0, &r)); err != nil || r.Code != codeNoReplica {
-				t.Fatalf("got %q, %v", r.Code, err)
+			if err := errors.Join(wire.Write(s, q), s.CloseWrite(), wire.Read(s, 0, &r)); err != nil || r.ErrorCode != codeNoReplica {
+				t.Fatalf("got %q, %v", r.ErrorCode, err)
 			}
 		}
 		if len(n.spaces.byID) > 0 {
@@ -414,7 +414,7 @@ func TestWrite_CommitsAfterDependencyIsLost(t *testing.T) {
 		if err := n.recovery.JournalWrites(7, []catalog.Write{w}); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(2 * dependencyTimeout)
+		time.Sleep(2 * writeDependencyTimeout)
 		if left := s.outbox.PendingIDs(); len(left) > 0 {
 			t.Errorf("%d writes wait", len(left))
 		}

@@ -22,19 +22,19 @@ type maintenanceRunner struct {
 	uptimeClock    *uptime.Clock
 	scrubber       *scrub.Scrubber
 	collector      *gc.Collector
-	repairRequests chan repairRequest
+	repairRequests chan chunkRepairRequest
 	chunksCounted  chan struct{} // closed when every chunk has been counted
 }
 
 func (u *maintenanceRunner) open() {
-	u.repairRequests, u.chunksCounted = make(chan repairRequest), make(chan struct{})
+	u.repairRequests, u.chunksCounted = make(chan chunkRepairRequest), make(chan struct{})
 	u.uptimeClock = uptime.Open(filepath.Join(u.cfg.Dir, statedir.UptimeFile), u.log)
 	u.scrubber = scrub.Open(scrub.Config{
 		CheckpointPath: filepath.Join(u.cfg.Dir, statedir.ScrubProgressFile), Chunks: u.cfg.Chunks, VerifyStateFiles: u.verifyStates, Repair: u.repairNow,
 		Logger: u.log, Now: u.now, Interval: u.cfg.ScrubInterval,
 	})
 	u.collector = gc.New(gc.Config{
-		Chunks: u.cfg.Chunks, ListNeeded: u.gcRoots.visitNeededChunks, CheckBlocked: u.gcRoots.checkGCAllowed, MustRetain: u.gcRoots.unconfirmedChunks, Now: u.uptimeClock.Now,
+		Chunks: u.cfg.Chunks, ListNeededChunks: u.gcRoots.visitNeededChunks, CheckBlocked: u.gcRoots.checkGCAllowed, ChunksToRetain: u.gcRoots.unconfirmedChunks, RunningTimeMillis: u.uptimeClock.UptimeMillis,
 		Logger: u.log, GracePeriod: u.cfg.GCGracePeriod, SweepInterval: u.cfg.GCInterval,
 		IsDiskFull: func() bool { return errors.Is(u.cfg.Chunks.CheckFreeSpace(0), chunk.ErrDiskFull) },
 	})
@@ -116,5 +116,5 @@ func (u *maintenanceRunner) verifyRecentChunks(ctx context.Context) error {
 
 func (u *maintenanceRunner) status() MaintenanceStatus {
 	g := u.collector.Status()
-	return MaintenanceStatus{Scrub: u.scrubber.Status(), PendingGarbage: g.PendingChunks, RemovedChunks: g.RemovedChunks, GCBlockedReason: g.BlockedReason}
+	return MaintenanceStatus{Scrub: u.scrubber.Status(), PendingGarbageChunks: g.ChunksInGracePeriod, RemovedChunks: g.RemovedChunks, GCBlockedReason: g.BlockedReason}
 }

@@ -14,8 +14,8 @@ import (
 // deleted permanently, both stay readable on the disk until something else overwrites them.
 
 const (
-	// firstEraseDelay is the time from startup to the first round, and eraseInterval is the time
-	// between two rounds.
+	// firstEraseDelay is the time from startup to the first round of overwriting permanently
+	// deleted data, and eraseInterval is the time between two such rounds.
 	firstEraseDelay = time.Hour
 	eraseInterval   = 8 * time.Hour
 	// maxLogEntryAge is how long an entry may stay in the log. Deleted files and old versions
@@ -49,7 +49,7 @@ func (r *replica) discardPurgedData(ctx context.Context) bool {
 	if !purged && last == 0 {
 		return false
 	}
-	if err := r.State.Trim(ctx); err != nil && !errors.Is(err, errors.ErrUnsupported) {
+	if err := r.State.ReleaseUnusedPages(ctx); err != nil && !errors.Is(err, errors.ErrUnsupported) {
 		r.log.Warn("state not trimmed", "shard", r.Shard, "err", err)
 	}
 	compacted := make(chan struct{})

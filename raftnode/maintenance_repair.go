@@ -24,15 +24,15 @@ const (
 	chunkRepairDelay   = 2 * time.Second // lets the reader that found the corruption fetch the chunk first
 )
 
-// repairRequest asks for the chunks that were found corrupt to be repaired. The channel receives
+// chunkRepairRequest asks for the chunks that were found corrupt to be repaired. The channel receives
 // the number of chunks that could not be.
-type repairRequest struct{ unrepaired chan<- int }
+type chunkRepairRequest struct{ unrepairedCountCh chan<- int }
 
 // runChunkRepair repairs every chunk that is found to be corrupt, until ctx ends.
 func (u *maintenanceRunner) runChunkRepair(ctx context.Context) error {
 	unrepaired := map[chunk.Hash]bool{}
 	for {
-		var call repairRequest
+		var call chunkRepairRequest
 		select {
 		case <-ctx.Done():
 			return nil
@@ -49,8 +49,8 @@ func (u *maintenanceRunner) runChunkRepair(ctx context.Context) error {
 			unrepaired[h] = true
 		}
 		maps.DeleteFunc(unrepaired, func(h chunk.Hash, _ bool) bool { return u.cfg.Chunks.Has(h) })
-		if call.unrepaired != nil {
-			call.unrepaired <- u.countUnrepairable(ctx, unrepaired)
+		if call.unrepairedCountCh != nil {
+			call.unrepairedCountCh <- u.countUnrepairable(ctx, unrepaired)
 		}
 	}
 }
@@ -60,7 +60,7 @@ func (u *maintenanceRunner) runChunkRepair(ctx context.Context) error {
 func (u *maintenanceRunner) repairNow(ctx context.Context) int {
 	unrepaired := make(chan int, 1)
 	select {
-	case u.repairRequests <- repairRequest{unrepaired}:
+	case u.repairRequests <- chunkRepairRequest{unrepaired}:
 	case <-ctx.Done():
 		return 0
 	}
@@ -95,7 +95,7 @@ func (u *maintenanceRunner) repairChunks(ctx context.Context, corrupt []chunk.Ha
 		u.health.recordRepairs(shard, repairCounts{chunks: len(missing) - len(still)})
 		if err != nil || len(still) > 0 {
 			u.log.Warn("mend chunks", "shard", shard, "chunks", len(still), "err", err)
-			rep.missing.markIncomplete()
+			rep.missingChunks.markIncomplete()
 			unrepaired = append(unrepaired, still...)
 		}
 	}
@@ -124,11 +124,11 @@ func (r *replica) filterNeeded(ctx context.Context, corrupt []chunk.Hash) (neede
 func (r *replica) forEachNeededChunk(ctx context.Context, visit func(chunk.Hash)) {
 	var indexed []manifest.Content
 	err := r.State.View(func(rd kv.Reader) error {
-		for c := range (catalog.View{Reader: rd}).Contents() {
+		for c := range (catalog.View{Reader: rd}).RetainedContents() {
 			for _, h := range c.Chunks {
 				visit(h)
 			}
-			if c.Depth > 0 {
+			if c.HashListDepth > 0 {
 				indexed = append(indexed, c)
 			}
 		}
@@ -161,7 +161,7 @@ func (u *maintenanceRunner) verifyStates(ctx context.Context) (read, bad int) {
 			continue
 		}
 		if shard != ident.CircleShard {
-			rep.missing.audit(ctx)
+			rep.missingChunks.audit(ctx)
 		}
 	}
 	return read, bad
@@ -191,7 +191,7 @@ func (r *replica) verifyState(ctx context.Context) error {
 func (m *missingChunks) audit(ctx context.Context) {
 	var contents []manifest.Content
 	err := m.rep.State.View(func(r kv.Reader) error {
-		for c := range (catalog.View{Reader: r}).Contents() {
+		for c := range (catalog.View{Reader: r}).RetainedContents() {
 			if len(c.Chunks) > 0 {
 				contents = append(contents, c)
 			}

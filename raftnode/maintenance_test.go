@@ -44,14 +44,14 @@ func TestScrub_RepairsChunksFromPeers(t *testing.T) {
 			t.Errorf("got %+v", round)
 		}
 		waitUntilOK(t, ctx, "complete", func() (bool, error) { return c.AllReplicasComplete(ctx, space) })
-		c.Mesh.Partition([]ident.BoxID{b.Key.BoxID()})
+		c.Network.Partition([]ident.BoxID{b.Key.BoxID()})
 		mustGet(t, ctx, b, space, "photo", randomBytes(1, 5<<20))
 		st, err := b.Node.Status(ctx)
 		if err != nil || st.Maintenance.Scrub.LastPass != round {
 			t.Errorf("status: %+v, %v", st.Maintenance.Scrub, err)
 		}
-		if sh := shardStatusAt(t, ctx, b, space); sh.Repairs != 1 || sh.MissingChunks {
-			t.Errorf("mended %d, owes %v", sh.Repairs, sh.MissingChunks)
+		if sh := shardStatusAt(t, ctx, b, space); sh.Repairs != 1 || sh.HasMissingChunks {
+			t.Errorf("mended %d, owes %v", sh.Repairs, sh.HasMissingChunks)
 		}
 	})
 }
@@ -63,17 +63,17 @@ func TestScrub_ReportsChunksItCannotRepair(t *testing.T) {
 		mustPut(t, ctx, c.Box("a"), space, "photo", randomBytes(1, 3<<20))
 		waitUntilOK(t, ctx, "complete", func() (bool, error) { return c.AllReplicasComplete(ctx, space) })
 		b := c.Box("b")
-		c.Mesh.Partition([]ident.BoxID{b.Key.BoxID()})
+		c.Network.Partition([]ident.BoxID{b.Key.BoxID()})
 		corruptAllChunks(t, b)
 		round, err := b.Node.Scrub(ctx, nil)
 		if err != nil || round.CorruptChunks != 3 || round.UnrepairedChunks != 3 {
 			t.Fatalf("got %+v, %v", round, err)
 		}
-		if sh := shardStatusAt(t, ctx, b, space); !sh.MissingChunks {
+		if sh := shardStatusAt(t, ctx, b, space); !sh.HasMissingChunks {
 			t.Error("it counts as a copy")
 		}
-		c.Mesh.Heal()
-		waitUntil(t, ctx, "b owes nothing", func() bool { return !shardStatusAt(t, ctx, b, space).MissingChunks })
+		c.Network.Heal()
+		waitUntil(t, ctx, "b owes nothing", func() bool { return !shardStatusAt(t, ctx, b, space).HasMissingChunks })
 		if round, err = b.Node.Scrub(ctx, nil); err != nil || round.CorruptChunks != 0 || round.UnrepairedChunks != 0 {
 			t.Errorf("again: %+v, %v", round, err)
 		}
@@ -86,7 +86,7 @@ func TestScrub_RepairsStateAndBackupLocally(t *testing.T) {
 	withRepairScenario(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		b := c.Box("b")
 		time.Sleep(10 * time.Second) // lets the state be flushed to disk
-		c.Mesh.Partition([]ident.BoxID{b.Key.BoxID()})
+		c.Network.Partition([]ident.BoxID{b.Key.BoxID()})
 		for i, file := range []string{"-*.db.second", "-*.db"} {
 			time.Sleep(time.Minute)
 			corruptMatchingFiles(t, filepath.Join(b.Dir(), "shards", space.String()+file))
@@ -98,7 +98,7 @@ func TestScrub_RepairsStateAndBackupLocally(t *testing.T) {
 				return sh.StateRepairs == i+1 && sh.FailureReason == ""
 			})
 		}
-		c.Mesh.Heal()
+		c.Network.Heal()
 	})
 }
 

@@ -18,12 +18,12 @@ import (
 // computed, not stored: at startup, after a snapshot, and from every applied entry. A replica that
 // lacks any chunk does not count as a copy and is not promoted.
 type missingChunks struct {
-	rep    *replica
-	wake   chan struct{}
-	broken brokenFileCache
+	rep             *replica
+	wake            chan struct{}
+	brokenFileCache brokenFileCache
 
 	mu             sync.Mutex
-	scanned        bool   // every content in the state has been checked
+	isScanComplete bool   // every content in the state has been checked
 	scanGeneration uint64 // incremented when the state must be scanned again
 	queue          []missingContent
 	fetching       []missingContent // taken from the queue and being fetched
@@ -35,7 +35,7 @@ type missingChunks struct {
 type missingContent struct {
 	content      manifest.Content
 	holders      []ident.BoxID
-	index        uint64 // index of its entry; zero if it was found by scanning the state
+	entryIndex   uint64 // entryIndex of its entry; zero if it was found by scanning the state
 	failedBefore bool   // the first attempt to fetch it failed
 }
 
@@ -49,12 +49,12 @@ func newMissingChunks(rep *replica) *missingChunks {
 
 // enqueue queues the content that the entry at index refers to, if it may lack chunks.
 func (m *missingChunks) enqueue(index uint64, c *manifest.Content, holders []ident.BoxID) {
-	if c == nil || len(c.Chunks) == 0 || m.rep.contents.hasAllChunks(c.Chunks) && c.Depth == 0 {
+	if c == nil || len(c.Chunks) == 0 || m.rep.contents.hasAllChunks(c.Chunks) && c.HashListDepth == 0 {
 		return
 	}
 	m.mu.Lock()
-	first := m.scanned && len(m.queue)+len(m.fetching) == 0
-	m.queue = append(m.queue, missingContent{content: *c, holders: holders, index: index})
+	first := m.isScanComplete && len(m.queue)+len(m.fetching) == 0
+	m.queue = append(m.queue, missingContent{content: *c, holders: holders, entryIndex: index})
 	m.mu.Unlock()
 	m.wakeFetcher()
 	if first {
@@ -65,7 +65,7 @@ func (m *missingChunks) enqueue(index uint64, c *manifest.Content, holders []ide
 // rescan schedules a new scan of the whole state.
 func (m *missingChunks) rescan() {
 	m.mu.Lock()
-	m.scanned = false
+	m.isScanComplete = false
 	m.scanGeneration++
 	m.lastPrune = time.Time{}
 	m.mu.Unlock()
@@ -83,7 +83,7 @@ func (m *missingChunks) wakeFetcher() {
 func (m *missingChunks) mayHaveMissing() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return !m.scanned || len(m.queue)+len(m.fetching) > 0
+	return !m.isScanComplete || len(m.queue)+len(m.fetching) > 0
 }
 
 // completeTo returns the index up to which every entry's chunks are stored locally, at most
@@ -91,12 +91,12 @@ func (m *missingChunks) mayHaveMissing() bool {
 func (m *missingChunks) completeTo(applied uint64) uint64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !m.scanned {
+	if !m.isScanComplete {
 		return 0
 	}
 	for _, list := range [][]missingContent{m.queue, m.fetching} {
 		for _, o := range list {
-			applied = min(applied, max(o.index, 1)-1)
+			applied = min(applied, max(o.entryIndex, 1)-1)
 		}
 	}
 	return applied
@@ -136,7 +136,7 @@ func (m *missingChunks) schedulePrune() {
 func (m *missingChunks) prune() {
 	unreferenced := map[manifest.Fingerprint]bool{}
 	applied := m.rep.AppliedIndex()
-	due := func(o missingContent) bool { return o.failedBefore && o.index <= applied }
+	due := func(o missingContent) bool { return o.failedBefore && o.entryIndex <= applied }
 	m.mu.Lock()
 	if time.Since(m.lastPrune) >= missingPruneInterval {
 		for _, o := range m.queue {
@@ -154,7 +154,7 @@ func (m *missingChunks) prune() {
 		if v.HasPendingPurge() {
 			m.schedulePrune()
 		}
-		for c := range v.Contents() {
+		for c := range v.RetainedContents() {
 			if len(c.Chunks) > 0 {
 				delete(unreferenced, c.Fingerprint())
 			}
@@ -173,15 +173,15 @@ func (m *missingChunks) prune() {
 // is up to date.
 func (m *missingChunks) scanIfDue() bool {
 	m.mu.Lock()
-	due, scan := !m.scanned, m.scanGeneration
+	due, scan := !m.isScanComplete, m.scanGeneration
 	m.mu.Unlock()
 	if !due {
 		return true
 	}
 	var found []missingContent
 	err := m.rep.State.View(func(r kv.Reader) error {
-		for c := range (catalog.View{Reader: r}).Contents() {
-			if len(c.Chunks) > 0 && (c.Depth > 0 || !m.rep.contents.hasAllChunks(c.Chunks)) {
+		for c := range (catalog.View{Reader: r}).RetainedContents() {
+			if len(c.Chunks) > 0 && (c.HashListDepth > 0 || !m.rep.contents.hasAllChunks(c.Chunks)) {
 				found = append(found, missingContent{content: c})
 			}
 		}
@@ -194,8 +194,8 @@ func (m *missingChunks) scanIfDue() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.queue = append(m.queue, found...)
-	m.scanned = m.scanGeneration == scan
-	return m.scanned
+	m.isScanComplete = m.scanGeneration == scan
+	return m.isScanComplete
 }
 
 // fetchAll fetches everything in the queue. It returns false if something is still missing.
@@ -261,7 +261,7 @@ func (m *missingChunks) fetchContent(ctx context.Context, o missingContent) erro
 		return chunk.ErrDiskFull
 	}
 	from := r.circle.fetchSources(m.rep.Shard, o.holders)
-	if o.content.Depth > 0 { // fetch the index chunks first
+	if o.content.HashListDepth > 0 { // fetch the index chunks first
 		if err := r.contents.fetchMissing(ctx, r.Shard, from, o.content.Chunks); err != nil {
 			return err
 		}
@@ -287,5 +287,5 @@ func (r *replica) onStateReplaced() {
 		r.hooks.onCircleChanged()
 		return
 	}
-	r.missing.rescan()
+	r.missingChunks.rescan()
 }

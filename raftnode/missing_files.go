@@ -32,7 +32,7 @@ const brokenScanPauseFactor = 20
 
 // brokenFiles returns the paths of the files whose contents could not be fetched.
 func (m *missingChunks) brokenFiles(alone bool) []string {
-	b := &m.broken
+	b := &m.brokenFileCache
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !alone && len(b.unavailable) == 0 {
@@ -71,8 +71,8 @@ func (m *missingChunks) unavailableContents() map[manifest.Fingerprint]bool {
 // rescanForBrokenFiles triggers a search for broken files after a chunk has vanished without a
 // trace.
 func (s *Space) rescanForBrokenFiles() {
-	if rep := s.localReplica(); rep != nil && !rep.missing.mayHaveMissing() {
-		rep.missing.markIncomplete()
+	if rep := s.localReplica(); rep != nil && !rep.missingChunks.mayHaveMissing() {
+		rep.missingChunks.markIncomplete()
 	}
 }
 
@@ -87,7 +87,7 @@ func (u *maintenanceRunner) countUnrepairable(ctx context.Context, unavailable m
 		}
 	}
 	for shard, rep := range u.replicas.all() {
-		if shard != ident.CircleShard && rep.failure() == nil && rep.missing.mayHaveMissing() {
+		if shard != ident.CircleShard && rep.failure() == nil && rep.missingChunks.mayHaveMissing() {
 			rep.forEachNeededChunk(ctx, visit)
 		}
 	}

@@ -151,7 +151,7 @@ func (n *Node) openAll() error {
 		func() error { return vfs.OS{}.MkdirAll(n.replicaDir.Dir) },
 		n.spaces.openJournals,
 		func() error {
-			return n.recovery.Start(n.cfg.CircleRemains, func(r *replicadir.Replica, found replicadir.OpenResult) {
+			return n.recovery.Start(n.cfg.CircleTracesOnDisk, func(r *replicadir.Replica, found replicadir.OpenResult) {
 				n.replicas.put(n.lifecycle.replicaFromFiles(r, found))
 			})
 		},

@@ -77,7 +77,7 @@ func waitForVoterCount(t *testing.T, ctx context.Context, c *raftnodetest.Circle
 			for _, sh := range st.Shards {
 				n := 0
 				for _, m := range sh.Members {
-					if m.Voter {
+					if m.IsVoter {
 						n++
 					}
 				}
@@ -123,7 +123,7 @@ func knownVoters(ctx context.Context, b *raftnodetest.Box, shard ident.ShardID) 
 	voters := map[ident.BoxID]bool{}
 	for _, sh := range st.Shards {
 		for _, m := range sh.Members {
-			if sh.Shard == shard && m.Voter && (m.Box != b.Key.BoxID() || m.Replica == sh.Replica) {
+			if sh.Shard == shard && m.IsVoter && (m.Box != b.Key.BoxID() || m.Replica == sh.Replica) {
 				voters[m.Box] = true
 			}
 		}
@@ -146,7 +146,7 @@ func waitUntil(t *testing.T, ctx context.Context, what string, ok func() bool) {
 // mustPut writes a file at a box and returns the number of houses in which the write is durable.
 func mustPut(t *testing.T, ctx context.Context, b *raftnodetest.Box, space ident.ShardID, name string, data []byte) int {
 	t.Helper()
-	out, copies, err := b.Put(ctx, space, name, data)
+	out, copies, err := b.PutFile(ctx, space, name, data)
 	if err != nil {
 		t.Fatalf("put %s at %s: %v", name, b.Name, err)
 	}
@@ -162,7 +162,7 @@ func mustGet(t *testing.T, ctx context.Context, b *raftnodetest.Box, space ident
 	var got []byte
 	var err error
 	waitUntil(t, ctx, fmt.Sprintf("%s at %s", name, b.Name), func() bool {
-		got, err = b.Get(ctx, space, name)
+		got, err = b.ReadFile(ctx, space, name)
 		return err == nil
 	})
 	if !bytes.Equal(got, want) {
@@ -258,7 +258,7 @@ func isCompleteVoter(t *testing.T, ctx context.Context, c *raftnodetest.Circle, 
 		}
 		for _, sh := range st.Shards {
 			for _, m := range sh.Members {
-				if sh.Shard == shard && sh.IsLeader && m.Box == box.Key.BoxID() && m.Voter && m.IsComplete() {
+				if sh.Shard == shard && sh.IsLeader && m.Box == box.Key.BoxID() && m.IsVoter && m.IsComplete() {
 					return true
 				}
 			}
@@ -277,7 +277,7 @@ func TestBarrier_ReadsSeeLatestWrite(t *testing.T) {
 				if err := at.Node.Space(space).Barrier(ctx); err != nil {
 					t.Fatal(err)
 				}
-				got, err := at.Get(ctx, space, "x")
+				got, err := at.ReadFile(ctx, space, "x")
 				if err != nil || string(got) != fmt.Sprint(i) {
 					t.Fatalf("at %s: got %q, %v; want %d", at.Name, got, err, i)
 				}
@@ -292,7 +292,7 @@ func TestWrite_JournaledWithoutQuorumAndCommittedLater(t *testing.T) {
 		space := createSpace(t, ctx, c, 3)
 		mustPut(t, ctx, c.Box("a"), space, "before", []byte("1"))
 		a := c.Box("a")
-		c.Mesh.Partition([]ident.BoxID{a.Key.BoxID()})
+		c.Network.Partition([]ident.BoxID{a.Key.BoxID()})
 		began := time.Now()
 		if copies := mustPut(t, ctx, a, space, "apart", []byte("2")); copies != 1 {
 			t.Errorf("kept in %d houses, want 1", copies)
@@ -309,7 +309,7 @@ func TestWrite_JournaledWithoutQuorumAndCommittedLater(t *testing.T) {
 			t.Fatal(err)
 		}
 		mustGet(t, ctx, a, space, "apart", []byte("2"))
-		c.Mesh.Heal()
+		c.Network.Heal()
 		mustGet(t, ctx, c.Box("b"), space, "apart", []byte("2"))
 		waitUntil(t, ctx, "the journal is empty", func() bool {
 			st, err := a.Node.Status(ctx)
@@ -342,7 +342,7 @@ func TestIdleShard_SleepsAndWakesOnWrite(t *testing.T) {
 					t.Fatal(err)
 				}
 				for _, sh := range st.Shards {
-					if !sh.Asleep {
+					if !sh.IsRaftGroupAsleep {
 						return false
 					}
 				}

@@ -17,14 +17,14 @@ func TestPartition_DurableWriteIsReadableAtLastHouse(t *testing.T) {
 	withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
 		space := createSpace(t, ctx, c, 2)
-		c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 50 * time.Millisecond})
+		c.Network.SetDefaultLink(transport.LinkConfig{Latency: 50 * time.Millisecond})
 		leader := waitForLeader(t, ctx, c, space)
 		for _, other := range c.AllBoxes() {
 			if other == leader {
 				continue
 			}
 			time.AfterFunc(75*time.Millisecond, func() { // the follower's reply is already in flight
-				c.Mesh.CutLink(leader.Key.BoxID(), other.Key.BoxID())
+				c.Network.CutLink(leader.Key.BoxID(), other.Key.BoxID())
 			})
 			if copies := mustPut(t, ctx, leader, space, "last", []byte("kept in two houses")); copies != 2 {
 				t.Fatalf("kept in %d houses", copies)
@@ -53,7 +53,7 @@ func TestPartition_VisibleFileSurvivesPowerCut(t *testing.T) {
 		a, b := c.Box("a"), c.Box("b")
 		mustPut(t, ctx, a, space, "last", []byte("seen at b"))
 		waitUntil(t, ctx, "it is seen", func() bool { return listedNamesAt(t, ctx, b, space)["last"] })
-		c.Mesh.Partition([]ident.BoxID{a.Key.BoxID()})
+		c.Network.Partition([]ident.BoxID{a.Key.BoxID()})
 		b.CutPower()
 		if err := b.Start(); err != nil {
 			t.Fatal(err)

@@ -26,7 +26,7 @@ type placementPlanner struct {
 // activity or unfinished work.
 func (pl *placementPlanner) run(ctx context.Context) {
 	var activity <-chan struct{}
-	for circleChanged := pl.circle.CircleChanged(); pl.activity.wait(ctx, planInterval, activity, circleChanged); {
+	for circleChanged := pl.circle.CircleChanged(); pl.activity.wait(ctx, placementPlanInterval, activity, circleChanged); {
 		activity = pl.activity.next()
 		pending, err := pl.planIfLeader(ctx)
 		if circleChanged = pl.circle.CircleChanged(); err != nil {
@@ -44,7 +44,7 @@ func (pl *placementPlanner) planIfLeader(ctx context.Context) (pending bool, err
 	if rep := pl.replicas.get(ident.CircleShard); rep == nil || !rep.isLeader() {
 		return false, nil // a new leader applies an entry, which triggers planning
 	}
-	attemptCtx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	attemptCtx, cancel := context.WithTimeout(ctx, commitAttemptTimeout)
 	defer cancel()
 	pending, err = pl.plan(attemptCtx)
 	splitPending, splitErr := pl.commitPendingSplit(attemptCtx)
@@ -111,7 +111,7 @@ func (pl *placementPlanner) reassignClashingIDs(shard ident.ShardID, p circlesta
 		}
 	}
 	pl.spawn(func(nodeCtx context.Context) {
-		ctx, cancel := context.WithTimeout(nodeCtx, attemptTimeout)
+		ctx, cancel := context.WithTimeout(nodeCtx, commitAttemptTimeout)
 		defer cancel()
 		if out, err := pl.proposer.ProposeCommand(ctx, circlestate.Command{SetPlacement: &set}); err == nil {
 			pl.log.Info("placement", "shard", shard, "why", "a number at two boxes", "outcome", string(out.Code))
@@ -140,7 +140,7 @@ func (pl *placementPlanner) InitialReplicas(space ident.ShardID, owner ident.Acc
 func (pl *placementPlanner) excludeOfflineBoxes(boxes []placement.Box) {
 	for i := range boxes {
 		if !pl.peers.IsOnline(boxes[i].ID) {
-			boxes[i].Active = false
+			boxes[i].IsActive = false
 		}
 	}
 }
@@ -151,8 +151,8 @@ func planInput(v circlestate.View, versions map[ident.ShardID]uint64) ([]placeme
 	for _, b := range r.Boxes() {
 		s := v.BoxSettings(b.ID)
 		boxes = append(boxes, placement.Box{
-			ID: b.ID, House: b.House, Keeper: b.Keeper, Active: r.IsActive(b.ID), OthersQuota: s.CircleQuota, RefusedAccounts: s.RefusedAccounts,
-			Replacement: b.Replacement, Leaving: s.Retiring,
+			ID: b.ID, House: b.House, Keeper: b.Keeper, IsActive: r.IsActive(b.ID), OthersQuota: s.CircleQuota, RefusedAccounts: s.RefusedAccounts,
+			ReplacementBox: b.ReplacedBy, IsRetiring: s.IsRetiring,
 		})
 	}
 	var spaces []placement.Space

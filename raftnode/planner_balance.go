@@ -11,21 +11,24 @@ import (
 )
 
 const (
-	// rebalanceDelay is how long the load must have been uneven before the first move.
+	// rebalanceDelay is how long the load on the boxes must have been uneven before the planner
+	// moves the first replica to another box.
 	rebalanceDelay = 2 * time.Minute
-	// rebalanceCheckInterval is the minimum time between two checks whether the next move may
-	// begin.
+	// rebalanceCheckInterval is the minimum time between two checks whether the planner may move
+	// the next replica.
 	rebalanceCheckInterval = 10 * time.Second
 )
 
-// rebalanceSchedule paces the moves that spread the load. It is owned by the planner's goroutine.
+// rebalanceSchedule paces the replica moves that spread the load over the boxes. It is owned by the
+// planner's goroutine.
 type rebalanceSchedule struct {
-	nextCheck   time.Time // no check before this time; zero while the load is even
-	moveStarted time.Time // when the current move began; zero if there is none
+	nextCheck            time.Time // no check before this time; zero while the load is even
+	replicaMoveStartedAt time.Time // when the current replica move began; zero if there is none
 }
 
-// rebalance returns the next move, once all boxes answer and every copy is complete where it should
-// be. Copies therefore move one at a time. After a move, it pauses for as long as the move took.
+// rebalance returns the placement changes for the next replica move, once all boxes answer and
+// every copy is complete where it should be. Copies therefore move one at a time. After a replica
+// has moved, the planner pauses for as long as that move took.
 func (pl *placementPlanner) rebalance(ctx context.Context, boxes []placement.Box, spaces []placement.Space) []placement.Change {
 	b := &pl.rebalancing
 	move, uneven := placement.Rebalance(boxes, spaces)
@@ -40,18 +43,18 @@ func (pl *placementPlanner) rebalance(ctx context.Context, boxes []placement.Box
 		return nil
 	}
 	b.nextCheck = time.Now().Add(rebalanceCheckInterval)
-	if slices.ContainsFunc(boxes, func(box placement.Box) bool { return box.Active && (box.Leaving || !pl.peers.IsOnline(box.ID)) }) {
+	if slices.ContainsFunc(boxes, func(box placement.Box) bool { return box.IsActive && (box.IsRetiring || !pl.peers.IsOnline(box.ID)) }) {
 		return nil
 	}
 	answers, err := pl.evictions.reporter.CircleStatus(ctx)
 	if err != nil || slices.ContainsFunc(spaces, func(s placement.Space) bool { return !matchesPlacement(answers, s) }) {
 		return nil
 	}
-	if took := time.Since(b.moveStarted); !b.moveStarted.IsZero() && took > 2*rebalanceCheckInterval {
-		b.nextCheck, b.moveStarted = time.Now().Add(min(took, time.Hour)), time.Time{}
+	if took := time.Since(b.replicaMoveStartedAt); !b.replicaMoveStartedAt.IsZero() && took > 2*rebalanceCheckInterval {
+		b.nextCheck, b.replicaMoveStartedAt = time.Now().Add(min(took, time.Hour)), time.Time{}
 		return nil
 	}
-	b.moveStarted = time.Now()
+	b.replicaMoveStartedAt = time.Now()
 	return []placement.Change{move}
 }
 
@@ -69,7 +72,7 @@ func (pl *placementPlanner) canRebalance() (may bool) {
 func matchesPlacement(answers []Status, s placement.Space) bool {
 	fits := func(m MemberStatus) bool {
 		return m.Online && m.IsComplete() && slices.ContainsFunc(s.Replicas, func(r placement.Replica) bool {
-			return r.ID == m.Replica && m.Voter == (r.Role == placement.Voter)
+			return r.ID == m.Replica && m.IsVoter == (r.Role == placement.Voter)
 		})
 	}
 	return s.ID == ident.CircleShard || slices.ContainsFunc(answers, func(st Status) bool {

@@ -13,13 +13,13 @@ func (pl *placementPlanner) addCapacities(v circlestate.View, boxes []placement.
 	capacities := pl.watermarks.BoxCapacities(pl.cfg.Box)
 	for i := range boxes {
 		b, set, reported := &boxes[i], v.BoxSettings(boxes[i].ID), capacities[boxes[i].ID]
-		b.DiskCapacity, b.KeeperReserve, b.AccountQuotas, b.AccountsAtQuota, b.OthersQuota = reported.DiskCapacity, reported.KeeperReserve, set.AccountQuotas, reported.AccountsAtQuota, 0
+		b.DiskCapacity, b.KeeperReservedBytes, b.AccountQuotas, b.AccountsAtQuota, b.OthersQuota = reported.DiskCapacity, reported.KeeperReservedBytes, set.AccountQuotas, reported.AccountsAtQuota, 0
 		// mutant: the plan goes by a figure from before
-		if set.QuotaConfirmed || reported.EnforcedQuota == set.CircleQuota {
+		if set.IsQuotaConfirmed || reported.EnforcedQuota == set.CircleQuota {
 			b.OthersQuota = set.CircleQuota
 		}
 		if b.OthersQuota > 0 && reported.EnforcedQuota == b.OthersQuota {
-			b.OthersQuota = max(1, b.OthersQuota-reported.PendingBytes)
+			b.OthersQuota = max(1, b.OthersQuota-reported.UnreferencedBytes)
 		}
 	}
 	// mutant: the plan hears no sizes

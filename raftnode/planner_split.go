@@ -19,13 +19,13 @@ import (
 // demoteSplittingBoxes returns a plan in which the boxes that are about to split off have no vote
 // in the circle shard.
 func demoteSplittingBoxes(v circlestate.View, boxes []placement.Box, spaces []placement.Space, plan []placement.Change) []placement.Change {
-	splits := v.PendingDepartures()
+	splits := v.PendingBoxRemovals()
 	if len(splits) == 0 {
 		return plan
 	}
 	boxes = slices.Clone(boxes)
 	for i, b := range boxes {
-		boxes[i].Leaving = b.Leaving || isShutOutBy(splits[0], b.ID)
+		boxes[i].IsRetiring = b.IsRetiring || isShutOutBy(splits[0], b.ID)
 	}
 	circle := slices.DeleteFunc(slices.Clone(spaces), func(s placement.Space) bool { return s.ID != ident.CircleShard })
 	rest := slices.DeleteFunc(plan, func(c placement.Change) bool { return c.Shard == ident.CircleShard })
@@ -46,7 +46,7 @@ func isShutOutBy(change roster.Change, box ident.BoxID) bool {
 func (pl *placementPlanner) commitPendingSplit(ctx context.Context) (pending bool, _ error) {
 	var splits []roster.Change
 	err := pl.circle.ViewCircleState(func(v circlestate.View) error {
-		splits = v.PendingDepartures()
+		splits = v.PendingBoxRemovals()
 		return nil
 	})
 	rep := pl.replicas.get(ident.CircleShard)
@@ -57,7 +57,7 @@ func (pl *placementPlanner) commitPendingSplit(ctx context.Context) (pending boo
 		return !isShutOutBy(splits[0], b) && pl.peers.IsMember(b) && pl.peers.IsOnline(b)
 	}
 	// mutant: part before the votes have moved
-	if m := rep.Members(); !m.IsMajority(m.FilterReplicasByBox(stays)) {
+	if m := rep.Membership(); !m.IsMajority(m.FilterReplicasByBox(stays)) {
 		return true, nil
 	}
 	out, err := pl.proposer.ProposeCommand(ctx, circlestate.Command{RosterChange: &circlestate.RosterChange{Change: splits[0]}})

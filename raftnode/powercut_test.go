@@ -140,7 +140,7 @@ func TestPowerCutWorkload(t *testing.T) {
 		t.Fatal(err)
 	}
 	waitForVoterCount(t, ctx, c, space, 2)
-	c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: time.Millisecond})
+	c.Network.SetDefaultLink(transport.LinkConfig{Latency: time.Millisecond})
 	acks, err := os.Create(filepath.Join(dir, "acks"))
 	if err != nil {
 		t.Fatal(err)
@@ -153,13 +153,13 @@ func TestPowerCutWorkload(t *testing.T) {
 		}
 	}
 	load(0, 150)
-	c.Mesh.Partition([]ident.BoxID{a.Key.BoxID()})
+	c.Network.Partition([]ident.BoxID{a.Key.BoxID()})
 	waitUntil(t, ctx, "apart", func() bool {
 		ok, err := c.IsPartitioned(ctx, space, "a")
 		return ok && err == nil
 	})
 	load(150, 220)
-	c.Mesh.Heal()
+	c.Network.Heal()
 	load(220, 260)
 	time.Sleep(4 * time.Second) // lets the state be flushed and the log be compacted
 	load(260, 300)

@@ -19,17 +19,17 @@ import (
 const servicePrefetchHint = "redhen/hint/1"
 
 const (
-	prefetchWorkers   = 3       // concurrent fetches, so that one can send a request while others receive
-	prefetchBatchSize = 16      // chunks per fetch
-	maxQueuedHints    = 1 << 14 // further hints are dropped
-	hintTimeout       = 5 * time.Second
+	prefetchWorkers        = 3       // concurrent fetches, so that one can send a request while others receive
+	prefetchBatchSize      = 16      // chunks per fetch
+	maxQueuedPrefetchHints = 1 << 14 // further hints are dropped
+	prefetchHintTimeout    = 5 * time.Second
 )
 
 // prefetchHint announces that a box has a chunk of a space.
 type prefetchHint struct {
-	Space ident.ShardID `cbor:"1,keyasint"`
-	Box   ident.BoxID   `cbor:"2,keyasint"`
-	Chunk chunk.Hash    `cbor:"3,keyasint"`
+	Space     ident.ShardID `cbor:"1,keyasint"`
+	SourceBox ident.BoxID   `cbor:"2,keyasint"`
+	Chunk     chunk.Hash    `cbor:"3,keyasint"`
 }
 
 // hintSender returns a function that tells the fetchers of a route about one chunk that has arrived
@@ -42,7 +42,7 @@ func (c *chunkPusher) hintSender(t pushRoute) func(chunk.Hash) {
 				continue
 			}
 			c.spawn(func(nodeCtx context.Context) {
-				ctx, cancel := context.WithTimeout(nodeCtx, hintTimeout)
+				ctx, cancel := context.WithTimeout(nodeCtx, prefetchHintTimeout)
 				defer cancel()
 				if err := c.rpc.Call(ctx, box, servicePrefetchHint, prefetchHint{t.space, t.target, h}, &struct{}{}); errors.Is(err, transport.ErrServiceNotOffered) {
 					unsupported[i].Store(true)
@@ -67,12 +67,12 @@ type chunkPrefetcher struct {
 // serve queues a hint, provided that it refers to another box and that both boxes hold the space.
 func (p *chunkPrefetcher) serve(_ context.Context, _ ident.BoxID, h prefetchHint) (struct{}, error) {
 	rep := p.replicas.get(h.Space)
-	if rep == nil || h.Space == ident.CircleShard || h.Box == p.cfg.Box || rep.Members().ReplicaOnBox(h.Box) == 0 {
+	if rep == nil || h.Space == ident.CircleShard || h.SourceBox == p.cfg.Box || rep.Membership().ReplicaOnBox(h.SourceBox) == 0 {
 		return struct{}{}, nil
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.hints) < maxQueuedHints {
+	if len(p.hints) < maxQueuedPrefetchHints {
 		p.hints = append(p.hints, h)
 	}
 	select {
@@ -97,8 +97,8 @@ func (p *chunkPrefetcher) run(ctx context.Context) {
 		case <-p.wake:
 		}
 		for h, hs := p.nextBatch(); len(hs) > 0 && ctx.Err() == nil; h, hs = p.nextBatch() {
-			if p.peers.IsOnline(h.Box) && !p.hooks.isFreeSpaceReserved() && p.quotas.remaining(h.Space).Shortfall(chunk.MaxSize) == 0 {
-				_ = p.contents.fetchMissing(ctx, h.Space, []ident.BoxID{h.Box}, hs) // on error, the chunks are fetched later as missing chunks
+			if p.peers.IsOnline(h.SourceBox) && !p.hooks.isFreeSpaceReserved() && p.quotas.remaining(h.Space).Shortfall(chunk.MaxSize) == 0 {
+				_ = p.contents.fetchMissing(ctx, h.Space, []ident.BoxID{h.SourceBox}, hs) // on error, the chunks are fetched later as missing chunks
 			}
 		}
 	}
@@ -115,7 +115,7 @@ func (p *chunkPrefetcher) nextBatch() (first prefetchHint, hs []chunk.Hash) {
 	}
 	first = p.hints[0]
 	p.hints = slices.DeleteFunc(p.hints, func(h prefetchHint) bool {
-		matches := len(hs) < prefetchBatchSize && h.Space == first.Space && h.Box == first.Box
+		matches := len(hs) < prefetchBatchSize && h.Space == first.Space && h.SourceBox == first.SourceBox
 		if matches {
 			hs = append(hs, h.Chunk)
 		}

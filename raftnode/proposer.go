@@ -22,7 +22,7 @@ type entryProposer struct {
 	*nodeCore
 	loop *raftLoop
 
-	roundRobin atomic.Uint64 // round-robin counter for choosing a box when no leader is known
+	leaderGuessCounter atomic.Uint64 // round-robin counter for choosing a box when no leader is known
 
 	mu           sync.Mutex // guards the fields below
 	waiters      map[waiterKey][]chan entry.Result
@@ -121,7 +121,7 @@ func (s *entryProposer) proposeAndWait(ctx context.Context, shard ident.ShardID,
 // majority by itself, the cause cannot be an unreachable house.
 func (s *entryProposer) timeoutError(shard ident.ShardID, err error) error {
 	if rep := s.replicas.get(shard); rep != nil && rep.failure() == nil {
-		if m := rep.Members(); m.IsMajority(m.ReplicasOnBox(s.cfg.Box)) {
+		if m := rep.Membership(); m.IsMajority(m.ReplicasOnBox(s.cfg.Box)) {
 			return fmt.Errorf("%w: %v", ErrCommitTimeout, err) // err is not wrapped, because it may blame other houses
 		}
 	}
@@ -130,7 +130,7 @@ func (s *entryProposer) timeoutError(shard ident.ShardID, err error) error {
 
 // proposeOnce proposes the entry once, to the leader that is currently known.
 func (s *entryProposer) proposeOnce(ctx context.Context, shard ident.ShardID, key string, e entry.Entry, localResult <-chan entry.Result) (entry.Result, error) {
-	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	ctx, cancel := context.WithTimeout(ctx, commitAttemptTimeout)
 	defer cancel()
 	leader, err := s.findLeader(ctx, shard)
 	if err != nil {
@@ -182,15 +182,15 @@ type proposeRequest struct {
 
 // proposeReply carries the result of the entry, or else names the leader.
 type proposeReply struct {
-	Committed bool                `cbor:"1,keyasint,omitempty"`
-	Write     catalog.Outcome     `cbor:"2,keyasint,omitempty"`
-	Command   circlestate.Outcome `cbor:"3,keyasint,omitempty"`
-	Copies    int                 `cbor:"4,keyasint,omitempty"`
-	Leader    ident.BoxID         `cbor:"5,keyasint,omitempty"`
+	Committed      bool                `cbor:"1,keyasint,omitempty"`
+	WriteOutcome   catalog.Outcome     `cbor:"2,keyasint,omitempty"`
+	CommandOutcome circlestate.Outcome `cbor:"3,keyasint,omitempty"`
+	Copies         int                 `cbor:"4,keyasint,omitempty"`
+	Leader         ident.BoxID         `cbor:"5,keyasint,omitempty"`
 }
 
 func (r proposeReply) result(key string) entry.Result {
-	return entry.Result{Key: key, Write: r.Write, Command: r.Command, Copies: r.Copies}
+	return entry.Result{Key: key, WriteOutcome: r.WriteOutcome, CommandOutcome: r.CommandOutcome, DurableCopies: r.Copies}
 }
 func (r proposeReply) needsRetry() bool { return r.result("").NeedsRetry() }
 
@@ -220,11 +220,11 @@ func (s *entryProposer) serve(ctx context.Context, from ident.BoxID, call propos
 	defer cancel()
 	failed := make(chan error, 1)
 	s.loopQueue.put(func() { failed <- s.loop.propose(call.Shard, from, call.Entry) })
-	timeout := time.After(attemptTimeout)
+	timeout := time.After(commitAttemptTimeout)
 	for {
 		select {
 		case res := <-localResult:
-			return proposeReply{Committed: true, Write: res.Write, Command: res.Command, Copies: res.Copies}, nil
+			return proposeReply{Committed: true, WriteOutcome: res.WriteOutcome, CommandOutcome: res.CommandOutcome, Copies: res.DurableCopies}, nil
 		case err := <-failed:
 			if err != nil {
 				return proposeReply{Leader: s.leaderHint(call.Shard)}, nil

@@ -44,7 +44,7 @@ func (s *entryProposer) commitCommand(ctx context.Context, c circlestate.Command
 	if err != nil {
 		return circlestate.Outcome{}, err
 	}
-	return res.Command, nil
+	return res.CommandOutcome, nil
 }
 
 // admitBox proposes an Admit command. It omits the joining box's format level while the circle

@@ -26,7 +26,7 @@ func (s *entryProposer) findLeader(ctx context.Context, shard ident.ShardID) (id
 		return box, nil
 	}
 	holders := s.circle.holders(shard)
-	if len(holders) == 0 && s.cfg.CircleRemains == recovery.DiskHasCircle {
+	if len(holders) == 0 && s.cfg.CircleTracesOnDisk == recovery.DiskHasCircle {
 		holders = s.circle.boxesToAsk(shard) // the placements may be what this box has lost
 	}
 	if len(holders) == 0 {
@@ -38,7 +38,7 @@ func (s *entryProposer) findLeader(ctx context.Context, shard ident.ShardID) (id
 	if responsive := slices.DeleteFunc(slices.Clone(holders), s.peers.IsOverdue); len(responsive) > 0 {
 		holders = responsive
 	}
-	return holders[s.roundRobin.Add(1)%uint64(len(holders))], nil
+	return holders[s.leaderGuessCounter.Add(1)%uint64(len(holders))], nil
 }
 
 // errLeaderChanged means that waiting for a reply is pointless, and another box should be asked.
@@ -56,7 +56,7 @@ func (s *entryProposer) watchLeader(shard ident.ShardID, asked ident.BoxID) <-ch
 // leaderChanges returns a channel that is closed when the replica gets another leader or loses its
 // leader.
 func (r *replica) leaderChanges() <-chan struct{} {
-	if v := r.published.Load(); v != nil {
+	if v := r.publishedRaftStatus.Load(); v != nil {
 		return v.leaderChanged
 	}
 	return nil
@@ -66,7 +66,7 @@ func (r *replica) leaderChanges() <-chan struct{} {
 func (s *entryProposer) waitForLeader(ctx context.Context, rep *replica) (ident.BoxID, error) {
 	for {
 		change := rep.changes()
-		if v := rep.published.Load(); v != nil && v.leaderBox != "" {
+		if v := rep.publishedRaftStatus.Load(); v != nil && v.leaderBox != "" {
 			return v.leaderBox, nil
 		}
 		rep.wakeGroup()
@@ -82,7 +82,7 @@ func (s *entryProposer) waitForLeader(ctx context.Context, rep *replica) (ident.
 
 func (s *entryProposer) leaderHint(shard ident.ShardID) ident.BoxID {
 	if rep := s.replicas.get(shard); rep != nil && rep.failure() == nil {
-		if v := rep.published.Load(); v != nil && v.leaderBox != "" {
+		if v := rep.publishedRaftStatus.Load(); v != nil && v.leaderBox != "" {
 			return v.leaderBox
 		}
 	}

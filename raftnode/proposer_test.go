@@ -24,7 +24,7 @@ func TestWrite_SequenceNumbersArePerSpace(t *testing.T) {
 			t.Fatal(err)
 		}
 		waitForVoterCount(t, ctx, c, solo, 1)
-		c.Mesh.Partition([]ident.BoxID{a.Key.BoxID()})
+		c.Network.Partition([]ident.BoxID{a.Key.BoxID()})
 		time.Sleep(10 * time.Second) // lets a notice the partition
 		for i := range 5 {
 			if copies := mustPut(t, ctx, a, files, fmt.Sprint("f", i), []byte("files")); copies != 1 {
@@ -35,7 +35,7 @@ func TestWrite_SequenceNumbersArePerSpace(t *testing.T) {
 			time.Sleep(time.Second)
 			mustPut(t, ctx, a, solo, fmt.Sprint("s", i), []byte("solo"))
 		}
-		c.Mesh.Heal()
+		c.Network.Heal()
 		for i := range 5 {
 			mustGet(t, ctx, b, files, fmt.Sprint("f", i), []byte("files"))
 			mustGet(t, ctx, b, solo, fmt.Sprint("s", i), []byte("solo"))
@@ -53,7 +53,7 @@ func TestCommand_ReportsPartitionOnlyIfPeersAreNeeded(t *testing.T) {
 			a := c.Box("a")
 			resume := a.Node.StallApply(ident.CircleShard)
 			defer resume()
-			c.Mesh.Partition([]ident.BoxID{a.Key.BoxID()})
+			c.Network.Partition([]ident.BoxID{a.Key.BoxID()})
 			soon, end := context.WithTimeout(ctx, 10*time.Second)
 			defer end()
 			_, err := a.CreateSpaceWithCopies(soon, "solo", 1)

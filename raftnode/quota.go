@@ -18,20 +18,20 @@ type quotaEnforcer struct {
 	ledger *quota.Ledger
 }
 
-// exactCountTimeout is how long a chunk that the estimated usage would reject waits for the exact
+// exactUsageCountTimeout is how long a chunk that the estimated usage would reject waits for the exact
 // count.
-const exactCountTimeout = 10 * time.Second
+const exactUsageCountTimeout = 10 * time.Second
 
-// termsFor returns the keeper's quota settings and the owner of a space. Without a circle state, no
+// policyAndOwnerOf returns the keeper's quota settings and the owner of a space. Without a circle state, no
 // quota applies.
-func (rs *quotaEnforcer) termsFor(space ident.ShardID) (t quota.Policy, owner ident.AccountID) {
+func (rs *quotaEnforcer) policyAndOwnerOf(space ident.ShardID) (t quota.Policy, owner ident.AccountID) {
 	_ = rs.circle.ViewCircleState(func(v circlestate.View) error {
 		if v.Roster() == nil {
 			return nil
 		}
 		box, _ := v.Roster().Box(rs.cfg.Box)
 		set := v.BoxSettings(rs.cfg.Box)
-		t = quota.Policy{Keeper: box.Keeper, OthersQuota: set.CircleQuota, QuotaConfirmed: set.QuotaConfirmed, AccountQuotas: set.AccountQuotas, KeeperReserveDivisor: rs.cfg.KeeperReserveDivisor}
+		t = quota.Policy{Keeper: box.Keeper, OthersQuota: set.CircleQuota, QuotaConfirmed: set.IsQuotaConfirmed, AccountQuotas: set.AccountQuotas, KeeperReserveDivisor: rs.cfg.KeeperDiskReserveDivisor}
 		s, _ := v.Space(space)
 		owner = s.Owner
 		return nil
@@ -41,14 +41,14 @@ func (rs *quotaEnforcer) termsFor(space ident.ShardID) (t quota.Policy, owner id
 
 // remaining returns the free space that remains for a space on this box. For space zero, it returns
 // that for users without a quota of their own.
-func (rs *quotaEnforcer) remaining(space ident.ShardID) quota.Remaining {
-	return rs.ledger.RemainingFor(rs.termsFor(space))
+func (rs *quotaEnforcer) remaining(space ident.ShardID) quota.RemainingSpace {
+	return rs.ledger.RemainingSpaceFor(rs.policyAndOwnerOf(space))
 }
 
-// isTight reports whether any user lacks free space for n bytes on this box.
-func (rs *quotaEnforcer) isTight(n int64) bool {
-	t, _ := rs.termsFor(0)
-	return rs.ledger.IsAnyUserShort(t, n)
+// isAnyUserShortOfSpace reports whether any user lacks free space for n bytes on this box.
+func (rs *quotaEnforcer) isAnyUserShortOfSpace(n int64) bool {
+	t, _ := rs.policyAndOwnerOf(0)
+	return rs.ledger.IsAnyUserLowOnSpace(t, n)
 }
 
 // chunkWriter returns the quota-checked way to store the chunks of a space. A space of zero means
@@ -56,10 +56,10 @@ func (rs *quotaEnforcer) isTight(n int64) bool {
 func (rs *quotaEnforcer) chunkWriter(space ident.ShardID) chunk.GatedWriter {
 	return rs.cfg.Chunks.WithGate(func(h chunk.Hash, n int64) (func(bool), error) {
 		for began := time.Now(); ; {
-			t, owner := rs.termsFor(space)
+			t, owner := rs.policyAndOwnerOf(space)
 			_, counted := rs.ledger.UsageByOthers(t)
-			done, err := rs.ledger.AdmitChunk(context.WithoutCancel(rs.lifetime), t, owner, h, n)
-			if counted || !errors.Is(err, quota.ErrQuotaExceeded) || time.Since(began) > exactCountTimeout || !sleepCtx(rs.lifetime, minRetryDelay) {
+			done, err := rs.ledger.AdmitChunk(context.WithoutCancel(rs.lifetimeCtx), t, owner, h, n)
+			if counted || !errors.Is(err, quota.ErrQuotaExceeded) || time.Since(began) > exactUsageCountTimeout || !sleepCtx(rs.lifetimeCtx, minRetryDelay) {
 				return rs.withActivitySignal(done), err
 			}
 		}
@@ -80,14 +80,14 @@ func (rs *quotaEnforcer) withActivitySignal(done func(bool)) func(bool) {
 // storeChunk stores a chunk that came from another box.
 func (rs *quotaEnforcer) storeChunk(space ident.ShardID, h chunk.Hash, b []byte) error {
 	// mutant: what other boxes send passes the keeper's word
-	return rs.chunkWriter(space).PutNamed(h, b)
+	return rs.chunkWriter(space).PutWithHash(h, b)
 }
 
 // addToStatus adds the quota usage to a status, and marks the spaces that have no free space left.
 func (rs *quotaEnforcer) addToStatus(st *Status) {
-	t, _ := rs.termsFor(0)
+	t, _ := rs.policyAndOwnerOf(0)
 	use, _ := rs.ledger.UsageByOthers(t)
-	st.Quota = QuotaStatus{UsedByOthers: use.UsedBytes, Unconfirmed: use.QuotaUnconfirmed}
+	st.Quota = QuotaStatus{BytesUsedByOthers: use.UsedBytes, IsNotYetEnforced: use.QuotaUnconfirmed}
 	owners := map[ident.ShardID]ident.AccountID{}
 	_ = rs.circle.ViewCircleState(func(v circlestate.View) error { // without a circle, no space has an owner
 		for _, s := range v.Spaces() {
@@ -99,8 +99,8 @@ func (rs *quotaEnforcer) addToStatus(st *Status) {
 		if sh.Replica == 0 || sh.Shard == ident.CircleShard {
 			continue
 		}
-		if remaining := rs.ledger.RemainingFor(t, owners[sh.Shard]); remaining.Shortfall(chunk.MaxSize) > 0 {
-			st.Shards[i].LimitReached = remaining.LimitedBy
+		if remaining := rs.ledger.RemainingSpaceFor(t, owners[sh.Shard]); remaining.Shortfall(chunk.MaxSize) > 0 {
+			st.Shards[i].ReachedStorageLimit = remaining.LimitedBy
 		}
 	}
 }
@@ -108,8 +108,8 @@ func (rs *quotaEnforcer) addToStatus(st *Status) {
 // QuotaStatus says how the storage that a keeper gives to others is used. It is zero if no quota is
 // set.
 type QuotaStatus struct {
-	UsedByOthers int64 `cbor:"1,keyasint,omitempty"` // bytes that do not belong to the keeper
-	Unconfirmed  bool  `cbor:"2,keyasint,omitempty"` // usage exceeded the quota before it became binding, so it is not enforced yet
+	BytesUsedByOthers int64 `cbor:"1,keyasint,omitempty"` // bytes that do not belong to the keeper
+	IsNotYetEnforced  bool  `cbor:"2,keyasint,omitempty"` // usage exceeded the quota before it became binding, so it is not enforced yet
 }
 
 // stripQuotaFields removes the quota fields from a status, because a box at format level 1 cannot
@@ -117,6 +117,6 @@ type QuotaStatus struct {
 func (st *Status) stripQuotaFields() {
 	st.Quota = QuotaStatus{}
 	for i := range st.Shards {
-		st.Shards[i].LimitReached = 0
+		st.Shards[i].ReachedStorageLimit = 0
 	}
 }

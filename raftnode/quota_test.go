@@ -31,7 +31,7 @@ func withKeeperReserve(t *testing.T, boxes string, level uint64, fn func(w freeS
 			w.must(err)
 		}
 		if time.Sleep(3 * time.Second); level > 1 {
-			w.must(c.RaiseLevel(ctx, level))
+			w.must(c.RaiseFormatLevel(ctx, level))
 		}
 		fn(w)
 	})
@@ -45,7 +45,7 @@ func (w freeSpaceFixture) changeSettings(box string, change func(*circlestate.Bo
 
 func (w freeSpaceFixture) setBoxQuota(box string, bytes int64, confirmed bool) {
 	w.Helper()
-	w.changeSettings(box, func(s *circlestate.BoxSettings) { s.CircleQuota, s.QuotaConfirmed = bytes, confirmed })
+	w.changeSettings(box, func(s *circlestate.BoxSettings) { s.CircleQuota, s.IsQuotaConfirmed = bytes, confirmed })
 }
 
 // addFiles writes the files numbered from up to but excluding to, at the named box. Each has
@@ -68,7 +68,7 @@ func (w freeSpaceFixture) checkChunkCount(box string, units int) {
 func (w freeSpaceFixture) checkHolders(boxes string) {
 	w.Helper()
 	time.Sleep(30 * time.Second)
-	if ok, err := w.circle.HasHolders(w.ctx, w.space, strings.Fields(boxes)...); !ok {
+	if ok, err := w.circle.HasReplicasExactlyOn(w.ctx, w.space, strings.Fields(boxes)...); !ok {
 		w.Errorf("the space is not at %s alone: %v", boxes, err)
 	}
 }
@@ -115,7 +115,7 @@ func TestQuota_ReservesSpaceForKeeper(t *testing.T) {
 				w.Fatalf("file %d of a friend: kept in %d houses, %v", i, copies, err)
 			}
 		}
-		if _, err := b.PreparePut(w.ctx, w.space, "more", randomBytes(50, large)); !errors.Is(err, quota.ErrReservedForKeeper) {
+		if _, err := b.PreparePutFile(w.ctx, w.space, "more", randomBytes(50, large)); !errors.Is(err, quota.ErrReservedForKeeper) {
 			w.Errorf("the friend, at the full house: %v", err)
 		}
 		for i, at := range w.circle.AllBoxes() {
@@ -133,7 +133,7 @@ func TestQuota_CopyMovesToHouseWithFreeSpace(t *testing.T) {
 		w.addFiles("a", 4, 5)
 		w.checkHolders("a b c")
 		w.checkChunkCount("c", 5)
-		if st, err := w.circle.Box("c").Node.Status(w.ctx); err != nil || !st.Quota.Unconfirmed {
+		if st, err := w.circle.Box("c").Node.Status(w.ctx); err != nil || !st.Quota.IsNotYetEnforced {
 			w.Errorf("a figure from before: %+v, %v", st.Quota, err)
 		}
 		w.setBoxQuota("c", 2*smallFileSize, true)

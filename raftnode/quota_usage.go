@@ -34,9 +34,9 @@ func (h ownerReplicas) version() (text string) {
 
 // usageCache remembers what was counted last, so that only changes are counted again.
 type usageCache struct {
-	chunkVersions  map[ident.AccountID]string // results of ownerReplicas.version
-	sharedVersions map[ident.AccountID]string
-	removedChunks  int // number of chunks that the garbage collector had removed
+	chunkVersions     map[ident.AccountID]string // results of ownerReplicas.version
+	sharedVersions    map[ident.AccountID]string
+	removedChunkCount int // number of chunks that the garbage collector had removed
 }
 
 // replicasByOwner returns the local replicas, grouped by the owner of their space.
@@ -49,7 +49,7 @@ func (rs *quotaEnforcer) replicasByOwner() map[ident.AccountID]ownerReplicas {
 				continue
 			}
 			at := len(all[s.Owner])
-			if owner, _ := v.Account(s.Owner); owner.Space == shard {
+			if owner, _ := v.Account(s.Owner); owner.PersonalSpace == shard {
 				at = 0
 			}
 			all[s.Owner] = slices.Insert(all[s.Owner], at, reps[shard])
@@ -69,7 +69,7 @@ func (rs *quotaEnforcer) estimateUsage() {
 			sizes[who] += size
 		}
 	}
-	rs.ledger.SetEstimates(sizes)
+	rs.ledger.SetUsageEstimates(sizes)
 }
 
 // runUsageCounter keeps the ledger up to date, along with the capacity that this box reports to the
@@ -83,13 +83,13 @@ func (rm *diskReclaimer) runUsageCounter(ctx context.Context) {
 	var before string
 	for ctx.Err() == nil {
 		began, activity := time.Now(), rm.activity.next()
-		t, _ := rm.quotas.termsFor(0)
+		t, _ := rm.quotas.policyAndOwnerOf(0)
 		rm.updateLedger(ctx, t)
 		rm.countSharedBytes(ctx)
 		rest := usageCountPauseFactor * time.Since(began)
 		rm.watermarks.SetLocalCapacity(rm.capacityReport(t))
 		now := fmt.Sprint(t, slices.Sorted(maps.Keys(rm.replicas.all())))
-		if now != before && rm.quotas.isTight(chunk.MaxSize) {
+		if now != before && rm.quotas.isAnyUserShortOfSpace(chunk.MaxSize) {
 			rm.requestReclaim()
 		}
 		before = now
@@ -115,9 +115,9 @@ func (rm *diskReclaimer) updateLedger(ctx context.Context, t quota.Policy) {
 		clear(rm.usage.chunkVersions)
 		rm.cfg.Chunks.ScanUsage(ctx)
 	}
-	if removed := rm.maintenance.collector.Status().RemovedChunks; removed != rm.usage.removedChunks {
-		rm.usage.removedChunks = removed
-		ledger.PrunePending()
+	if removed := rm.maintenance.collector.Status().RemovedChunks; removed != rm.usage.removedChunkCount {
+		rm.usage.removedChunkCount = removed
+		ledger.PrunePendingChunks()
 	}
 	all := rm.quotas.replicasByOwner()
 	for who, h := range all {
@@ -133,14 +133,14 @@ func (rm *diskReclaimer) updateLedger(ctx context.Context, t quota.Policy) {
 // read.
 func (rm *diskReclaimer) countUserUsage(ctx context.Context, who ident.AccountID, h ownerReplicas) {
 	version := h.version()
-	if slices.ContainsFunc(h, func(rep *replica) bool { return rep.missing.mayHaveMissing() }) { // chunks arrive without any change to a state
+	if slices.ContainsFunc(h, func(rep *replica) bool { return rep.missingChunks.mayHaveMissing() }) { // chunks arrive without any change to a state
 		_, bytes := rm.cfg.Chunks.CachedUsage()
 		version += fmt.Sprint(bytes)
 	}
 	if version == rm.usage.chunkVersions[who] {
 		return
 	}
-	err := rm.quotas.ledger.CountAccount(who, func(visit func(chunk.Hash)) (inline int64, err error) {
+	err := rm.quotas.ledger.MeasureAccountUsage(who, func(visit func(chunk.Hash)) (inline int64, err error) {
 		for _, rep := range h {
 			size, err := rep.visitLocalChunks(ctx, visit)
 			if err != nil {
@@ -176,7 +176,7 @@ func (r *replica) visitLocalChunks(ctx context.Context, visit func(chunk.Hash)) 
 
 func (r *replica) forEachContent(ctx context.Context, visit func(manifest.Content)) error {
 	return r.State.View(func(rd kv.Reader) error {
-		for c := range (catalog.View{Reader: rd}).Contents() {
+		for c := range (catalog.View{Reader: rd}).RetainedContents() {
 			if visit(c); ctx.Err() != nil {
 				break
 			}
@@ -224,7 +224,7 @@ func (rm *diskReclaimer) recordSharedBytes(ctx context.Context, h ownerReplicas)
 // capacityReport returns the capacity that this box reports to the other boxes.
 func (rm *diskReclaimer) capacityReport(t quota.Policy) (r watermark.BoxCapacity) {
 	ledger := rm.quotas.ledger
-	r.DiskCapacity, r.KeeperReserve = ledger.DiskCapacity(t)
+	r.DiskCapacity, r.KeeperReservedBytes = ledger.DiskCapacity(t)
 	use, counted := ledger.UsageByOthers(t)
 	if !counted {
 		return r
@@ -233,10 +233,10 @@ func (rm *diskReclaimer) capacityReport(t quota.Policy) (r watermark.BoxCapacity
 		r.EnforcedQuota = t.OthersQuota
 	}
 	if r.EnforcedQuota > 0 && use.UsedBytes+chunk.MaxSize > r.EnforcedQuota {
-		r.PendingBytes = use.PendingBytes
+		r.UnreferencedBytes = use.PendingBytes
 	}
 	for _, who := range slices.Sorted(maps.Keys(t.AccountQuotas)) {
-		if remaining := ledger.RemainingFor(t, who); remaining.LimitedBy == quota.LimitAccountQuota && remaining.Shortfall(min(chunk.MaxSize, t.AccountQuotas[who]/16)) > 0 {
+		if remaining := ledger.RemainingSpaceFor(t, who); remaining.LimitedBy == quota.LimitAccountQuota && remaining.Shortfall(min(chunk.MaxSize, t.AccountQuotas[who]/16)) > 0 {
 			r.AccountsAtQuota = append(r.AccountsAtQuota, who)
 		}
 	}

@@ -32,7 +32,7 @@ func quotaLimitOf(v circlestate.View, who ident.AccountID) (a UserQuota) {
 	maxByHouse := map[ident.HouseID]int64{}
 	for _, b := range v.Roster().Members() {
 		set := v.BoxSettings(b.ID)
-		if set.Retiring || slices.Contains(set.RefusedAccounts, who) {
+		if set.IsRetiring || slices.Contains(set.RefusedAccounts, who) {
 			continue
 		}
 		limit, bounded := set.AccountQuotas[who]
@@ -47,7 +47,7 @@ func quotaLimitOf(v circlestate.View, who ident.AccountID) (a UserQuota) {
 		return UserQuota{}
 	}
 	account, _ := v.Account(who)
-	authorIsOwner, _ := v.Space(account.Space)
+	authorIsOwner, _ := v.Space(account.PersonalSpace)
 	limits := slices.Sorted(maps.Values(maxByHouse))
 	if a.LimitBytes = limits[len(limits)-min(2, len(limits), authorIsOwner.WantedCopies())]; a.LimitBytes == math.MaxInt64 {
 		return UserQuota{}
@@ -152,7 +152,7 @@ func (s *Space) quotaError(a UserQuota, authorIsOwner bool) error {
 	_ = s.circle.ViewCircleState(func(v circlestate.View) error { // the error is useful without the names
 		for _, id := range a.LimitingKeepers {
 			if keeper, ok := v.Account(id); ok {
-				e.LimitingKeepers = append(e.LimitingKeepers, cmp.Or(keeper.FullName, keeper.Name))
+				e.LimitingKeepers = append(e.LimitingKeepers, cmp.Or(keeper.FullName, keeper.LoginName))
 			}
 		}
 		return nil

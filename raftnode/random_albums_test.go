@@ -76,7 +76,7 @@ func (w *testEnv) doRandomSharingAction(rng *rand.Rand, b *raftnodetest.Box, n *
 	case !ok || k < 2:
 		id := ident.AccountID(fmt.Sprintf("%016x", len(s.guests)+1))
 		s.guests = append(s.guests, id)
-		w.proposeAndRecord(b, sharingAction{}, circlestate.Command{PutAccount: &circlestate.PutAccount{Account: circlestate.Account{ID: id, Name: fmt.Sprint("guest", len(s.guests)), Password: []byte{1}}}})
+		w.proposeAndRecord(b, sharingAction{}, circlestate.Command{PutAccount: &circlestate.PutAccount{Account: circlestate.Account{ID: id, LoginName: fmt.Sprint("guest", len(s.guests)), PasswordRecord: []byte{1}}}})
 	case k < 3:
 		w.proposeAndRecord(b, sharingAction{kind: actionRemoveAccount, account: guest.ID}, circlestate.Command{RemoveAccount: &circlestate.RemoveAccount{ID: guest.ID, IfVersion: guest.Version}})
 	case k < 4 && len(s.albums) < maxAlbums-1:
@@ -85,7 +85,7 @@ func (w *testEnv) doRandomSharingAction(rng *rand.Rand, b *raftnodetest.Box, n *
 		w.createLink(b, album, guest.ID)
 	case k < 9 && len(s.links) > 0:
 		l := s.links[len(s.links)-1-rng.IntN(min(len(s.links), 3))]
-		w.proposeAndRecord(b, sharingAction{kind: actionDropLink, linkHash: l.Hash}, circlestate.Command{DropLink: &circlestate.DropLink{Space: l.Space, Hash: l.Hash}})
+		w.proposeAndRecord(b, sharingAction{kind: actionDropLink, linkHash: l.KeyHash}, circlestate.Command{DropShareLink: &circlestate.DropShareLink{Space: l.Space, Hash: l.KeyHash}})
 	case k < 12 && album.PermissionOf(guest.ID) >= circlestate.PermissionAdd:
 		w.addPhoto(b, n, album.ID, guest.ID)
 	default:
@@ -101,7 +101,7 @@ func (w *testEnv) pickGuestAndAlbum(rng *rand.Rand, n *raftnode.Node) (guest cir
 	var known []circlestate.Account
 	_ = n.ViewCircleState(func(v circlestate.View) error { // a box without a circle knows no guests
 		for _, id := range slices.Backward(w.sharing.guests[w.sharing.firstActiveGuest:]) {
-			if a, ok := v.Account(id); ok && !a.Removed && len(known) < numActiveGuests {
+			if a, ok := v.Account(id); ok && !a.IsRemoved && len(known) < numActiveGuests {
 				known = append(known, a)
 			}
 		}
@@ -136,20 +136,20 @@ func (w *testEnv) createLink(b *raftnodetest.Box, album circlestate.Space, by id
 	if album.PermissionOf(by) < circlestate.PermissionManage {
 		by = album.Owner
 	}
-	l := circlestate.ShareLink{Hash: sha256.Sum256(fmt.Append(nil, len(w.sharing.links))), Space: album.ID, AllowView: true, CreatedBy: by}
+	l := circlestate.ShareLink{KeyHash: sha256.Sum256(fmt.Append(nil, len(w.sharing.links))), Space: album.ID, AllowView: true, CreatedBy: by}
 	w.sharing.links = append(w.sharing.links, l)
-	w.proposeAndRecord(b, sharingAction{kind: actionCreateLink, linkHash: l.Hash}, circlestate.Command{PutLink: &circlestate.PutLink{Link: l}})
+	w.proposeAndRecord(b, sharingAction{kind: actionCreateLink, linkHash: l.KeyHash}, circlestate.Command{PutShareLink: &circlestate.PutShareLink{Link: l}})
 }
 
 func (w *testEnv) addPhoto(b *raftnodetest.Box, n *raftnode.Node, album ident.ShardID, by ident.AccountID) {
 	ctx, end := context.WithTimeout(w.ctx, 15*time.Second)
 	defer end()
-	name, runID := fmt.Sprintf("photo-%s-%d", by, time.Now().UnixMilli()), b.Generation()
-	op, err := b.PreparePut(ctx, album, name, []byte(name))
+	name, runID := fmt.Sprintf("photo-%s-%d", by, time.Now().UnixMilli()), b.RunGeneration()
+	op, err := b.PreparePutFile(ctx, album, name, []byte(name))
 	if err != nil {
 		return
 	}
-	if out, copies, err := n.Space(album).Write(ctx, by, op, 0); err == nil && out.Status == catalog.Done && b.Generation() == runID && runID%2 == 1 {
+	if out, copies, err := n.Space(album).Write(ctx, by, op, 0); err == nil && out.Status == catalog.Done && b.RunGeneration() == runID && runID%2 == 1 {
 		w.sharing.photos = append(w.sharing.photos, guestPhoto{album, name, copies})
 	}
 }
@@ -157,7 +157,7 @@ func (w *testEnv) addPhoto(b *raftnodetest.Box, n *raftnode.Node, album ident.Sh
 // proposeAndRecord proposes a command at a box and records the action, unless the command is
 // certain to have had no effect.
 func (w *testEnv) proposeAndRecord(b *raftnodetest.Box, d sharingAction, c circlestate.Command) {
-	runID, before := b.Generation(), w.splitSideOf(b)
+	runID, before := b.RunGeneration(), w.splitSideOf(b)
 	n, err := b.RunningNode()
 	if err != nil {
 		return
@@ -170,7 +170,7 @@ func (w *testEnv) proposeAndRecord(b *raftnodetest.Box, d sharingAction, c circl
 		return
 	}
 	d.ended, d.splitSide = time.Now(), w.splitSideOf(b)
-	d.succeeded = err == nil && b.Generation() == runID && runID%2 == 1
+	d.succeeded = err == nil && b.RunGeneration() == runID && runID%2 == 1
 	d.mayBeSplit, d.hasOwnHistory = d.mayBeSplit || before.mayBeSplit, d.hasOwnHistory && d.succeeded && before == d.splitSide
 	w.sharing.actions = append(w.sharing.actions, d)
 }

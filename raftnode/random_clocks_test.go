@@ -121,7 +121,7 @@ func (s *clockScenario) replaceLockAndDelete(name string) {
 	s.put(b, "gone", name)
 	s.writeOp(b, catalog.Op{Kind: catalog.Remove, Name: "gone"})
 	end := time.Now().Add(lockDuration)
-	s.writeOp(b, catalog.Op{Kind: catalog.SetLock, Name: name, Lock: &catalog.Lock{Token: name, Expires: end.UnixMilli() + 1000*s.clockOffsets[b]}})
+	s.writeOp(b, catalog.Op{Kind: catalog.SetLock, Name: name, Lock: &catalog.Lock{Token: name, ExpiresAt: end.UnixMilli() + 1000*s.clockOffsets[b]}})
 	s.locks[name] = &lockExpiryWindow{end.Add(-5 * time.Second), time.Now().Add(lockDuration + 5*time.Second)}
 }
 

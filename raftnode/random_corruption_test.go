@@ -42,7 +42,7 @@ func runCorruptionScenario(t *testing.T, seed uint64) {
 	upgradeRound := rng.IntN(12)
 	for round := range 8 {
 		if round == upgradeRound {
-			s.must(c.RaiseLevel(s.ctx, 2))
+			s.must(c.RaiseFormatLevel(s.ctx, 2))
 		}
 		s.makeRandomChanges()
 		want := s.stateHashes()

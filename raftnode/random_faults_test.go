@@ -110,16 +110,16 @@ func (w *testEnv) ensureRunning(b *raftnodetest.Box) {
 // healAll ends all network and disk faults and starts all remaining boxes. Destroyed boxes stay
 // destroyed.
 func (w *testEnv) healAll() {
-	w.c.Mesh.Heal()
-	w.c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 5 * time.Millisecond})
+	w.c.Network.Heal()
+	w.c.Network.SetDefaultLink(transport.LinkConfig{Latency: 5 * time.Millisecond})
 	for _, b := range w.remainingBoxes() {
-		b.Disk.CutPowerAt(0)
+		b.Disk.CutPowerAtOperation(0)
 		b.Disk.SetFull(false)
 		w.ensureRunning(b)
 	}
 }
 
-func cutOneWay(w *testEnv, b, o *raftnodetest.Box) { w.c.Mesh.CutLink(b.Key.BoxID(), o.Key.BoxID()) }
+func cutOneWay(w *testEnv, b, o *raftnodetest.Box) { w.c.Network.CutLink(b.Key.BoxID(), o.Key.BoxID()) }
 
 func cutBothWays(w *testEnv, b, o *raftnodetest.Box) {
 	cutOneWay(w, b, o)
@@ -127,11 +127,11 @@ func cutBothWays(w *testEnv, b, o *raftnodetest.Box) {
 }
 
 func isolateTwoBoxes(w *testEnv, b, o *raftnodetest.Box) {
-	w.c.Mesh.Partition([]ident.BoxID{b.Key.BoxID()}, []ident.BoxID{o.Key.BoxID()})
+	w.c.Network.Partition([]ident.BoxID{b.Key.BoxID()}, []ident.BoxID{o.Key.BoxID()})
 }
 
 func isolateOneBox(w *testEnv, b, _ *raftnodetest.Box) {
-	w.c.Mesh.Partition([]ident.BoxID{b.Key.BoxID()})
+	w.c.Network.Partition([]ident.BoxID{b.Key.BoxID()})
 }
 
 // isolateAllBoxes isolates every box, for long enough that each notices that it has no majority and
@@ -141,24 +141,24 @@ func isolateAllBoxes(w *testEnv, _, _ *raftnodetest.Box) {
 	for _, b := range w.remainingBoxes() {
 		each = append(each, []ident.BoxID{b.Key.BoxID()})
 	}
-	w.c.Mesh.Partition(each...)
+	w.c.Network.Partition(each...)
 	time.Sleep(5*time.Second + w.randomDuration(20*time.Second))
 }
 
-func healNetwork(w *testEnv, _, _ *raftnodetest.Box) { w.c.Mesh.Heal() }
+func healNetwork(w *testEnv, _, _ *raftnodetest.Box) { w.c.Network.Heal() }
 
 func flapLink(w *testEnv, b, o *raftnodetest.Box) {
 	for range 4 + w.rng.IntN(8) {
 		cutBothWays(w, b, o)
 		time.Sleep(w.randomDuration(1500 * time.Millisecond))
-		w.c.Mesh.RestoreLink(b.Key.BoxID(), o.Key.BoxID())
-		w.c.Mesh.RestoreLink(o.Key.BoxID(), b.Key.BoxID())
+		w.c.Network.RestoreLink(b.Key.BoxID(), o.Key.BoxID())
+		w.c.Network.RestoreLink(o.Key.BoxID(), b.Key.BoxID())
 		time.Sleep(w.randomDuration(1500 * time.Millisecond))
 	}
 }
 
 func degradeLinks(w *testEnv, _, _ *raftnodetest.Box) {
-	w.c.Mesh.SetDefaultLink(transport.LinkConfig{
+	w.c.Network.SetDefaultLink(transport.LinkConfig{
 		Latency: w.randomDuration(100 * time.Millisecond), Jitter: w.randomDuration(50 * time.Millisecond),
 		LossRate: w.rng.Float64() / 5, DuplicateRate: w.rng.Float64() / 5,
 	})
@@ -186,9 +186,9 @@ func (w *testEnv) cutPowerMidWrite(b, _ *raftnodetest.Box) {
 		return
 	}
 	b.Disk.SetGarbageOnPowerCut(w.rng.IntN(2) == 0)
-	b.Disk.CutPowerAt(1 + w.rng.IntN(60))
+	b.Disk.CutPowerAtOperation(1 + w.rng.IntN(60))
 	time.Sleep(w.randomDuration(10 * time.Second))
-	b.Disk.CutPowerAt(0)
+	b.Disk.CutPowerAtOperation(0)
 	w.ensureRunning(b)
 }
 
@@ -330,7 +330,7 @@ func (w *testEnv) runDrill(b, _ *raftnodetest.Box) {
 	w.waitForCompleteReplicas()
 	for _, o := range w.remainingBoxes() {
 		if o.House == b.House {
-			w.c.Mesh.Partition([]ident.BoxID{o.Key.BoxID()})
+			w.c.Network.Partition([]ident.BoxID{o.Key.BoxID()})
 		}
 	}
 	const drillDuration = time.Minute
@@ -399,7 +399,7 @@ func (w *testEnv) dropSyncsThenCutPower(b *raftnodetest.Box) {
 func (w *testEnv) excuseLocalWrites(b *raftnodetest.Box) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.lastLossyRun[b.Name] = b.Generation()
+	w.lastLossyRun[b.Name] = b.RunGeneration()
 }
 
 // injectLogLoss has a box lose its Raft log and nothing else. No acknowledged write may be lost.

@@ -79,8 +79,8 @@ func (w *testEnv) reportLevel2(b *raftnodetest.Box) (upgraded bool) {
 func (w *testEnv) upgradeAll() (all bool, err error) {
 	all = true
 	for _, b := range w.remainingBoxes() {
-		rules, err := b.Node.Space(w.space).Rules(w.ctx)
-		all = w.reportLevel2(b) && err == nil && rules.Level == 2 && !rules.Converting && all
+		rules, err := b.Node.Space(w.space).FormatState(w.ctx)
+		all = w.reportLevel2(b) && err == nil && rules.Level == 2 && !rules.IsConvertingNames && all
 	}
 	return all, nil
 }
@@ -114,17 +114,17 @@ func (w *testEnv) pickPermanentName(ctx context.Context, rng *rand.Rand, b *raft
 // putConditional writes a file on the condition that it is unchanged since it was read. An
 // acknowledged write is recorded like any other.
 func (w *testEnv) putConditional(ctx context.Context, b *raftnodetest.Box, name string, n int) {
-	text, runID := contentForOp(n, false), b.Generation()
-	op, err := b.PreparePut(ctx, w.space, name, []byte(text))
+	text, runID := contentForOp(n, false), b.RunGeneration()
+	op, err := b.PreparePutFile(ctx, w.space, name, []byte(text))
 	node, down := b.RunningNode()
 	if err != nil || down != nil {
 		return
 	}
-	if op.If.Absent = op.BaseWrite.IsZero(); !op.If.Absent {
-		op.If.Match = &op.BaseWrite
+	if op.Precondition.MustNotExist = op.BaseWrite.IsZero(); !op.Precondition.MustNotExist {
+		op.Precondition.MatchVersion = &op.BaseWrite
 	}
 	out, copies, err := node.Space(w.space).Write(ctx, b.Account, op, 0)
-	if err == nil && !out.Status.IsRejected() && b.Generation() == runID && runID%2 == 1 {
+	if err == nil && !out.Status.IsRejected() && b.RunGeneration() == runID && runID%2 == 1 {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.ackedWrites = append(w.ackedWrites, ackedWrite{out.Version, b.Name, runID, copies, text, true, time.Now()})
@@ -140,7 +140,7 @@ func (w *testEnv) purgeLargeFile(ctx context.Context, rng *rand.Rand, b *raftnod
 	if err != nil || node.Level() < 2 {
 		return
 	}
-	_, _, _ = b.Put(ctx, w.space, name, []byte(contentForOp(n, true))) // this write is not recorded or checked
+	_, _, _ = b.PutFile(ctx, w.space, name, []byte(contentForOp(n, true))) // this write is not recorded or checked
 	_, _, _ = b.Remove(ctx, w.space, name)
 	rows, _ := node.Space(w.space).ListTrash(ctx, "", 10)
 	if i := slices.IndexFunc(rows, func(r catalog.TrashEntry) bool { return r.Entry.Name == name }); i >= 0 {

@@ -41,7 +41,7 @@ func TestRandomMarriages(t *testing.T) {
 func TestCircleMerge_SharedSpaceIgnoresFormerVoters(t *testing.T) {
 	withCircle(t, []string{"a", "b", "c", "d", "e"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 5)
-		requireNoErrors(t, c.RaiseLevel(ctx, 2))
+		requireNoErrors(t, c.RaiseFormatLevel(ctx, 2))
 		f := ackedFile{name: "before"}
 		var err error
 		f.space, err = c.Box("a").CreateSpace(ctx, "files")
@@ -62,7 +62,7 @@ func TestCircleMerge_SharedSpaceIgnoresFormerVoters(t *testing.T) {
 		waitUntil(t, ctx, "parted", func() bool {
 			if !m.isSplit() {
 				time.Sleep(5 * time.Second)
-				_ = m.stayingBoxes[0].SignSplit(ctx, m.movingBoxes, m.stayingBoxes) // the split may already be signed
+				_ = m.stayingBoxes[0].SubmitCircleSplit(ctx, m.movingBoxes, m.stayingBoxes) // the split may already be signed
 			}
 			return m.isSplit()
 		})
@@ -84,7 +84,7 @@ func TestCircleMerge_SharedSpaceIgnoresFormerVoters(t *testing.T) {
 // faults.
 func (m *mergeScenario) mergeWithoutFaults() {
 	waitUntil(m.T, m.ctx, "closed", func() bool {
-		closed, _ := m.movingBoxes[0].AdvanceMerge(m.ctx, m.stayingBoxes[0], m.movingBoxes)
+		closed, _ := m.movingBoxes[0].AdvanceCircleMerge(m.ctx, m.stayingBoxes[0], m.movingBoxes)
 		return closed
 	})
 	waitUntil(m.T, m.ctx, "taken", func() bool { return m.movingBoxes[0].TransferMergeBundle(m.ctx, m.stayingBoxes[0]) == nil })
@@ -112,7 +112,7 @@ func newMergeScenario(t *testing.T, ctx context.Context, seed uint64) *mergeScen
 	m.splitScenario = &splitScenario{T: t, ctx: ctx, rng: rand.New(rand.NewPCG(seed, 24))}
 	m.circle = raftnodetest.New(t, raftnodetest.Config{Seed: seed, RetainedLogEntries: 16, CompactionThreshold: 48, Logger: testLogger()})
 	m.stayingBoxes, m.movingBoxes = m.bootstrapCircle("a", 1+m.rng.IntN(3)), m.bootstrapCircle("x", 1+m.rng.IntN(3))
-	requireNoErrors(t, m.circle.RaiseLevel(ctx, 2))
+	requireNoErrors(t, m.circle.RaiseFormatLevel(ctx, 2))
 	for _, side := range [][]*raftnodetest.Box{m.stayingBoxes, m.movingBoxes} {
 		m.createSpaceWithFile(side, "files of "+side[0].Name)
 	}
@@ -137,7 +137,7 @@ func (m *mergeScenario) createSpaceWithFile(side []*raftnodetest.Box, title stri
 	space, err := side[0].CreateSpace(m.ctx, "files-"+side[0].Name)
 	requireNoErrors(m.T, err)
 	f := ackedFile{space: space, name: title}
-	waitUntil(m.T, m.ctx, title, func() bool { _, _, err := side[0].Put(m.ctx, space, f.name, f.content()); return err == nil })
+	waitUntil(m.T, m.ctx, title, func() bool { _, _, err := side[0].PutFile(m.ctx, space, f.name, f.content()); return err == nil })
 	m.spaces, m.ackedFiles = append(m.spaces, space), append(m.ackedFiles, f)
 	for _, b := range side {
 		m.writableSpaces[b] = append(m.writableSpaces[b], space)
@@ -160,7 +160,7 @@ func (m *mergeScenario) setUpFromSplit(t *testing.T, ctx context.Context, seed u
 		m.writableSpaces[b] = slices.Clone(m.spaces)
 	}
 	m.createSpaceWithFile(m.movingBoxes, "made since")
-	m.circle.Mesh.Heal()
+	m.circle.Network.Heal()
 }
 
 // startUserWork starts a user at each box who writes files and creates app passwords until stop is
@@ -181,13 +181,13 @@ func (m *mergeScenario) startUserWork(seed uint64) (stop func()) {
 }
 
 func (m *mergeScenario) writeFileAndAppPassword(ctx context.Context, b *raftnodetest.Box, rng *rand.Rand, n int) {
-	runID, name := b.Generation(), fmt.Sprint("m", b.Name, "-", n)
+	runID, name := b.RunGeneration(), fmt.Sprint("m", b.Name, "-", n)
 	f := ackedFile{space: m.writableSpaces[b][rng.IntN(len(m.writableSpaces[b]))], name: name}
-	out, _, err := b.Put(ctx, f.space, f.name, f.content())
-	put := err == nil && !out.Status.IsRejected() && runID == b.Generation()
+	out, _, err := b.PutFile(ctx, f.space, f.name, f.content())
+	put := err == nil && !out.Status.IsRejected() && runID == b.RunGeneration()
 	ctx, end := context.WithTimeout(ctx, 5*time.Second)
 	defer end()
-	made := n < circlestate.MaxAppPasswords && b.CommitCommand(ctx, circlestate.Command{AddAppPassword: &circlestate.AddAppPassword{Account: b.Account, AppPassword: circlestate.AppPassword{ID: name}}}) == nil && runID == b.Generation()
+	made := n < circlestate.MaxAppPasswords && b.CommitCommand(ctx, circlestate.Command{AddAppPassword: &circlestate.AddAppPassword{Account: b.Account, AppPassword: circlestate.AppPassword{ID: name}}}) == nil && runID == b.RunGeneration()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if put {
@@ -202,9 +202,9 @@ func (m *mergeScenario) writeFileAndAppPassword(ctx context.Context, b *raftnode
 // pauses briefly.
 func (m *mergeScenario) injectPartitionOrPowerCut() {
 	if all := m.circle.RunningBoxes(); m.rng.IntN(3) == 0 {
-		m.circle.Mesh.Partition([]ident.BoxID{all[m.rng.IntN(len(all))].Key.BoxID()})
+		m.circle.Network.Partition([]ident.BoxID{all[m.rng.IntN(len(all))].Key.BoxID()})
 		time.Sleep(time.Duration(m.rng.IntN(12_000)) * time.Millisecond)
-		m.circle.Mesh.Heal()
+		m.circle.Network.Heal()
 	} else if m.rng.IntN(2) == 0 {
 		m.powerCycle(all[m.rng.IntN(len(all))])
 	}
@@ -214,7 +214,7 @@ func (m *mergeScenario) injectPartitionOrPowerCut() {
 // retryStep repeats a step until it succeeds. The first attempt may be interrupted by a power cut
 // at the box.
 func (m *mergeScenario) retryStep(what string, at *raftnodetest.Box, step func(context.Context) error) {
-	at.AllowFailure()
+	at.AllowExitError()
 	for attempt := 0; ; attempt++ {
 		ctx, end := context.WithTimeout(m.ctx, 20*time.Second)
 		done := make(chan error, 1)
@@ -244,7 +244,7 @@ func (m *mergeScenario) transferCircleState() (offline *raftnodetest.Box) {
 	}
 	for closed := false; !closed; m.injectPartitionOrPowerCut() {
 		m.retryStep("engage", applicant, func(ctx context.Context) (err error) {
-			closed, err = applicant.AdvanceMerge(ctx, inviter, m.movingBoxes)
+			closed, err = applicant.AdvanceCircleMerge(ctx, inviter, m.movingBoxes)
 			return err
 		})
 	}
@@ -296,7 +296,7 @@ func (m *mergeScenario) checkMergedCircle() {
 	for _, space := range append([]ident.ShardID{ident.CircleShard}, m.spaces...) {
 		waitUntilOK(m.T, m.ctx, "settled", func() (bool, error) { return m.circle.AllWritesResolved(m.ctx, space) })
 		waitUntilOK(m.T, m.ctx, "complete", func() (bool, error) { return m.circle.AllReplicasComplete(m.ctx, space) })
-		waitUntilOK(m.T, m.ctx, "the same", func() (bool, error) { return m.circle.StatesEqual(space) })
+		waitUntilOK(m.T, m.ctx, "the same", func() (bool, error) { return m.circle.ReplicaStatesEqual(space) })
 		want := len(all)
 		requireNoErrors(m.T, all[0].ViewCircleState(func(v circlestate.View) {
 			if s, ok := v.Space(space); ok {

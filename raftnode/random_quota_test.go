@@ -70,7 +70,7 @@ func (w *testEnv) randomLimitNearUsage(b *raftnodetest.Box) int64 {
 
 func (w *testEnv) lowerBoxQuota(b, _ *raftnodetest.Box) {
 	limit := w.randomLimitNearUsage(b)
-	if w.changeSettings(b, func(s *circlestate.BoxSettings) { s.CircleQuota, s.QuotaConfirmed = limit, true }) && b != w.c.AllBoxes()[0] {
+	if w.changeSettings(b, func(s *circlestate.BoxSettings) { s.CircleQuota, s.IsQuotaConfirmed = limit, true }) && b != w.c.AllBoxes()[0] {
 		w.checkStaysWithinQuota(b, limit)
 	}
 }
@@ -83,7 +83,7 @@ func (w *testEnv) limitUserQuota(b, _ *raftnodetest.Box) {
 
 func (w *testEnv) removeQuotas(b, _ *raftnodetest.Box) {
 	b.SetFreeSpace(1 << 30)
-	w.changeSettings(b, func(s *circlestate.BoxSettings) { s.CircleQuota, s.QuotaConfirmed, s.AccountQuotas = 0, false, nil })
+	w.changeSettings(b, func(s *circlestate.BoxSettings) { s.CircleQuota, s.IsQuotaConfirmed, s.AccountQuotas = 0, false, nil })
 }
 
 func (w *testEnv) shrinkFreeSpace(b, _ *raftnodetest.Box) {
@@ -111,7 +111,7 @@ func (w *testEnv) removeAllQuotas() {
 	for _, b := range w.remainingBoxes() {
 		b.SetFreeSpace(1 << 30)
 		w.eventually("room at "+b.Name, func() (bool, error) {
-			return w.changeSettings(b, func(s *circlestate.BoxSettings) { s.CircleQuota, s.QuotaConfirmed, s.AccountQuotas = 0, false, nil }), nil
+			return w.changeSettings(b, func(s *circlestate.BoxSettings) { s.CircleQuota, s.IsQuotaConfirmed, s.AccountQuotas = 0, false, nil }), nil
 		})
 	}
 }

@@ -46,15 +46,15 @@ func (w *testEnv) writeRecordTwice(name string, at []*raftnodetest.Box, texts []
 	defer end()
 	r, before := recordWritePair{name: name}, w.splitSideOf(at[0])
 	for i, b := range at {
-		runID := b.Generation()
-		op, err := b.PreparePut(ctx, w.space, name, []byte(texts[i]))
+		runID := b.RunGeneration()
+		op, err := b.PreparePutFile(ctx, w.space, name, []byte(texts[i]))
 		n, down := b.RunningNode()
 		if err != nil || down != nil {
 			continue
 		}
 		op.LastWriterWins, op.Node, op.BaseWrite = true, catalog.Root, catalog.WriteID{}
 		out, copies, err := n.Space(w.space).Write(ctx, b.Account, op, 0)
-		if err != nil || b.Generation() != runID || runID%2 == 0 {
+		if err != nil || b.RunGeneration() != runID || runID%2 == 0 {
 			continue // the write was not acknowledged
 		}
 		if out.Status != catalog.Done {

@@ -61,7 +61,7 @@ func circleHasWillingHolders(ctx context.Context, at *raftnodetest.Box) (bool, e
 			var boxes []ident.BoxID
 			for _, b := range v.Roster().Members() {
 				set := v.BoxSettings(b.ID)
-				if set.Retiring || slices.Contains(set.RefusedAccounts, s.Owner) {
+				if set.IsRetiring || slices.Contains(set.RefusedAccounts, s.Owner) {
 					continue
 				}
 				boxes = append(boxes, b.ID)
@@ -186,7 +186,7 @@ func (r *refusalMonitor) resetLostAlbums(b *raftnodetest.Box) error {
 	var lost []ident.ShardID
 	err := b.Node.ViewCircleState(func(v circlestate.View) error {
 		for _, s := range v.Spaces() {
-			if p, _ := v.Placement(s.ID); s.Owner == r.owner && s.ID != r.space && p.Lost != nil {
+			if p, _ := v.Placement(s.ID); s.Owner == r.owner && s.ID != r.space && p.LossRecord != nil {
 				lost = append(lost, s.ID)
 			}
 		}
@@ -228,7 +228,7 @@ func (r *refusalMonitor) markNoticeRead(b *raftnodetest.Box) {
 	if n, err := r.randomBox().RunningNode(); err == nil {
 		ctx, end := context.WithTimeout(r.ctx, 2*time.Second)
 		defer end()
-		_, _ = n.ProposeCommand(ctx, circlestate.Command{MarkNoticeRead: &circlestate.MarkNoticeRead{Box: b.Key.BoxID(), Account: r.owner}}) // the command may fail
+		_, _ = n.ProposeCommand(ctx, circlestate.Command{MarkEvictionNoticeRead: &circlestate.MarkEvictionNoticeRead{Box: b.Key.BoxID(), Account: r.owner}}) // the command may fail
 	}
 }
 
@@ -280,7 +280,7 @@ func (r *refusalMonitor) checkPlacementChange(v circlestate.View) {
 	}
 	for _, rep := range previous.Replicas {
 		n := r.refusalByBox[rep.Box]
-		stays := current.ReplicaIDAt(rep.Box) != 0 || !v.Roster().IsActive(rep.Box) || v.BoxSettings(rep.Box).Retiring
+		stays := current.ReplicaIDOnBox(rep.Box) != 0 || !v.Roster().IsActive(rep.Box) || v.BoxSettings(rep.Box).IsRetiring
 		if stays || n == nil || !refuses(rep.Box) || others >= 3 || v.Level() >= 2 && r.isNoticeOver(n) {
 			continue
 		}

@@ -139,8 +139,8 @@ func (s *sharingLog) rightBounds(album ident.ShardID, account ident.AccountID) (
 // expectedLinkState reports whether a link must still work, and whether it must have been revoked.
 // A link is revoked when its creator loses the right to manage the album.
 func (s *sharingLog) expectedLinkState(l circlestate.ShareLink) (mustOpen, mustBeRevoked bool) {
-	_, made := s.findOutcome(func(d sharingAction) bool { return d.kind == actionCreateLink && d.linkHash == l.Hash })
-	dropTried, dropped := s.findOutcome(func(d sharingAction) bool { return d.kind == actionDropLink && d.linkHash == l.Hash })
+	_, made := s.findOutcome(func(d sharingAction) bool { return d.kind == actionCreateLink && d.linkHash == l.KeyHash })
+	dropTried, dropped := s.findOutcome(func(d sharingAction) bool { return d.kind == actionDropLink && d.linkHash == l.KeyHash })
 	if gone, _ := s.accountRemoval(l.CreatedBy); gone || s.mayBeInherited(l.Space) {
 		return false, dropped
 	}
@@ -153,7 +153,7 @@ func (s *sharingLog) expectedLinkState(l circlestate.ShareLink) (mustOpen, mustB
 // granted. It also checks that photos stay after the guests who added them are removed.
 func (w *testEnv) checkRights() {
 	merged := w.eventually("every branch is home", func() (bool, error) {
-		same, err := w.c.StatesEqual(ident.CircleShard)
+		same, err := w.c.ReplicaStatesEqual(ident.CircleShard)
 		return same && !slices.ContainsFunc(w.remainingBoxes(), func(b *raftnodetest.Box) bool { return len(branchFilesAt(w.T, b)) > 0 }), err
 	})
 	if !merged {
@@ -169,7 +169,7 @@ func (w *testEnv) checkRights() {
 		for _, p := range w.sharing.photos {
 			if p.copies > 1 || len(w.destroyed)+len(w.lastLossyRun) == 0 {
 				w.eventually(p.name+" is at "+b.Name, func() (bool, error) {
-					got, err := b.Get(w.ctx, p.album, p.name)
+					got, err := b.ReadFile(w.ctx, p.album, p.name)
 					return string(got) == p.name, err
 				})
 			}
@@ -188,16 +188,16 @@ func (s *sharingLog) checkCircleState(v circlestate.View) error {
 		for _, account := range s.guests {
 			if least, most := s.rightBounds(album.ID, account); album.PermissionOf(account) < least || album.PermissionOf(account) > most {
 				acc, _ := v.Account(account)
-				return fmt.Errorf("guest %s (removed: %v) has right %d in %+v, want %d to %d after %v", account, acc.Removed, album.PermissionOf(account), album, least, most,
+				return fmt.Errorf("guest %s (removed: %v) has right %d in %+v, want %d to %d after %v", account, acc.IsRemoved, album.PermissionOf(account), album, least, most,
 					s.filterActions(func(d sharingAction) bool { return d.account == account }))
 			}
 		}
 	}
 	for _, l := range s.links {
-		_, open := v.UsableShareLink(l.Hash, 1)
+		_, open := v.UsableShareLink(l.KeyHash, 1)
 		if mustOpen, mustBeRevoked := s.expectedLinkState(l); open && mustBeRevoked || !open && mustOpen {
-			return fmt.Errorf("link %.4x of %s opens: %v, after %v and %v", l.Hash, l.CreatedBy, open,
-				s.filterActions(func(d sharingAction) bool { return d.linkHash == l.Hash }), s.rightChanges(l.Space, l.CreatedBy))
+			return fmt.Errorf("link %.4x of %s opens: %v, after %v and %v", l.KeyHash, l.CreatedBy, open,
+				s.filterActions(func(d sharingAction) bool { return d.linkHash == l.KeyHash }), s.rightChanges(l.Space, l.CreatedBy))
 		}
 	}
 	return nil

@@ -71,7 +71,7 @@ func (w *testEnv) runRollbackEpisode() {
 	w.healAll()
 	for _, shard := range []ident.ShardID{ident.CircleShard, w.space} {
 		w.eventually("complete after an old card", func() (bool, error) { return w.c.AllReplicasComplete(w.ctx, shard) })
-		if _, err := w.c.StatesEqual(shard); err != nil {
+		if _, err := w.c.ReplicaStatesEqual(shard); err != nil {
 			w.Errorf("shard %s is said to be complete: %v", shard, err)
 		}
 	}
@@ -97,7 +97,7 @@ func (w *testEnv) startAndConnect(boxes []*raftnodetest.Box) {
 	for _, b := range boxes {
 		w.ensureRunning(b)
 		for _, o := range boxes {
-			w.c.Mesh.RestoreLink(b.Key.BoxID(), o.Key.BoxID())
+			w.c.Network.RestoreLink(b.Key.BoxID(), o.Key.BoxID())
 		}
 	}
 }

@@ -81,7 +81,7 @@ func newSplitScenario(t *testing.T, ctx context.Context, seed uint64) *splitScen
 	n := min(1+q.rng.IntN(2), houses-1)
 	q.movingBoxes, q.stayingBoxes = boxes[:n], boxes[n:]
 	waitForVoterCount(t, ctx, q.circle, ident.CircleShard, []int{2, 3, 3, 5}[houses-2])
-	requireNoErrors(t, q.circle.RaiseLevel(ctx, 2))
+	requireNoErrors(t, q.circle.RaiseFormatLevel(ctx, 2))
 	for i, b := range []*raftnodetest.Box{q.movingBoxes[n-1], q.stayingBoxes[0]} {
 		space, err := b.CreateSpaceWithCopies(ctx, fmt.Sprint("files", i), max(n, houses-n)+1)
 		requireNoErrors(t, err)
@@ -105,8 +105,8 @@ func (q *splitScenario) startWriters(seed uint64) (stop func()) {
 				q.mu.Lock()
 				f := ackedFile{q.spaces[rng.IntN(len(q.spaces))], fmt.Sprint(b.Name, n), b, q.partitioned}
 				q.mu.Unlock()
-				runID := b.Generation()
-				if out, _, err := b.Put(ctx, f.space, f.name, f.content()); err == nil && !out.Status.IsRejected() && runID == b.Generation() {
+				runID := b.RunGeneration()
+				if out, _, err := b.PutFile(ctx, f.space, f.name, f.content()); err == nil && !out.Status.IsRejected() && runID == b.RunGeneration() {
 					q.mu.Lock()
 					q.ackedFiles = append(q.ackedFiles, f)
 					q.mu.Unlock()
@@ -139,7 +139,7 @@ func (q *splitScenario) splitCircle() {
 		signers = q.stayingBoxes[:2]
 	}
 	q.maybeCutPower()
-	waitUntil(q.T, q.ctx, "signed", func() bool { return q.isSplit() || signers[0].SignSplit(q.ctx, q.movingBoxes, signers) == nil })
+	waitUntil(q.T, q.ctx, "signed", func() bool { return q.isSplit() || signers[0].SubmitCircleSplit(q.ctx, q.movingBoxes, signers) == nil })
 	for end := time.Now().Add(3 * time.Minute); !q.isSplit(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(end) {
 			q.Fatal("they do not part")
@@ -152,7 +152,7 @@ func (q *splitScenario) splitCircle() {
 	for _, b := range q.movingBoxes {
 		ids = append(ids, b.Key.BoxID())
 	}
-	q.circle.Mesh.Partition(ids)
+	q.circle.Network.Partition(ids)
 	q.mu.Lock()
 	q.partitioned = true
 	q.mu.Unlock()
@@ -168,7 +168,7 @@ func (q *splitScenario) isSplit() bool {
 func (q *splitScenario) bootstrapNewCircle() {
 	first := q.movingBoxes[0]
 	old := first.CircleID()
-	first.AllowFailure()
+	first.AllowExitError()
 	for attempt := 0; first.CircleID() == old; attempt++ {
 		ctx, end := context.WithTimeout(q.ctx, 30*time.Second)
 		done := make(chan error, 1)
@@ -209,7 +209,7 @@ func (q *splitScenario) checkSide(side []*raftnodetest.Box) {
 			n := 0
 			waitUntil(q.T, q.ctx, "a write at "+b.Name+" is decided", func() bool {
 				n++
-				out, copies, err := b.Put(q.ctx, space, fmt.Sprint("last ", b.Name, n), []byte("goes on"))
+				out, copies, err := b.PutFile(q.ctx, space, fmt.Sprint("last ", b.Name, n), []byte("goes on"))
 				return err == nil && out.Status == catalog.Done && out.Index > 0 && copies >= min(2, len(side))
 			})
 		}
@@ -231,7 +231,7 @@ func (q *splitScenario) checkFilesOnEitherSide() {
 				}
 				ctx, end := context.WithTimeout(q.ctx, 5*time.Second)
 				defer end()
-				got, err := b.Get(ctx, f.space, f.name)
+				got, err := b.ReadFile(ctx, f.space, f.name)
 				return err == nil && bytes.Equal(got, f.content())
 			})
 		})

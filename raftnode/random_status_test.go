@@ -35,9 +35,9 @@ func (w *testEnv) runStatusChecker(rng *rand.Rand) {
 			if err != nil || b.Disk.IsPoweredOff() { // a power cut stops the disk before the node
 				continue
 			}
-			key := boxRun{b.Name, b.Generation()}
+			key := boxRun{b.Name, b.RunGeneration()}
 			if monitors[key] == nil {
-				monitors[key], _ = status.New(status.Config{Box: b.Key.BoxID(), Node: n}) // never fails: the configuration is complete
+				monitors[key], _ = status.New(status.Config{Box: b.Key.BoxID(), RaftNode: n}) // never fails: the configuration is complete
 			}
 			if r, err := monitors[key].Report(w.ctx); err == nil {
 				w.checkStatusSummary(b, r.SummaryFor(nil, "files", true), complete)

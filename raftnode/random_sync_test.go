@@ -85,7 +85,7 @@ func (w *testEnv) startSyncClients(seed uint64) {
 func (w *testEnv) serveSyncRequest(l *syncClient, b *raftnodetest.Box, barrier bool, serve func(context.Context, tokenCheck) (answered, resetTokens bool)) bool {
 	ctx, end := context.WithTimeout(w.ctx, 40*time.Second)
 	defer end()
-	runID := b.Generation()
+	runID := b.RunGeneration()
 	n, err := b.RunningNode()
 	if err != nil {
 		return false
@@ -103,7 +103,7 @@ func (w *testEnv) serveSyncRequest(l *syncClient, b *raftnodetest.Box, barrier b
 	}
 	answered, resetTokens := serve(ctx, v)
 	token, err := s.ReadToken(ctx)
-	if !answered || err != nil || b.Generation() != runID || runID%2 == 0 {
+	if !answered || err != nil || b.RunGeneration() != runID || runID%2 == 0 {
 		return false
 	}
 	if token, err = raftnode.ParseReadToken(token.String()); err != nil {
@@ -128,7 +128,7 @@ type tokenCheck struct {
 
 func (w *testEnv) syncUpload(l *syncClient, b *raftnodetest.Box, name string) {
 	if w.serveSyncRequest(l, b, false, func(ctx context.Context, _ tokenCheck) (bool, bool) {
-		out, _, err := b.Put(ctx, w.space, syncDir+"/"+name, []byte(name))
+		out, _, err := b.PutFile(ctx, w.space, syncDir+"/"+name, []byte(name))
 		return err == nil && out.Status == catalog.Done, false
 	}) {
 		l.knownFiles[name] = true

@@ -164,7 +164,7 @@ func (w *testEnv) setUp() {
 		w.Fatal(err)
 	}
 	waitForVoterCount(w.T, w.ctx, w.c, w.space, 3)
-	w.c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 5 * time.Millisecond, Jitter: 20 * time.Millisecond})
+	w.c.Network.SetDefaultLink(transport.LinkConfig{Latency: 5 * time.Millisecond, Jitter: 20 * time.Millisecond})
 }
 
 // remainingBoxes returns the boxes that have been neither destroyed nor retired.
@@ -234,9 +234,9 @@ func contentForOp(n int, large bool) string {
 }
 
 func (w *testEnv) putAndRecord(ctx context.Context, b *raftnodetest.Box, name string, n int, large, mustStayVisible bool) {
-	text, runID := contentForOp(n, large), b.Generation()
-	out, copies, err := b.Put(ctx, w.space, name, []byte(text))
-	if err != nil || b.Generation() != runID || runID%2 == 0 {
+	text, runID := contentForOp(n, large), b.RunGeneration()
+	out, copies, err := b.PutFile(ctx, w.space, name, []byte(text))
+	if err != nil || b.RunGeneration() != runID || runID%2 == 0 {
 		return // the write was not acknowledged
 	}
 	if out.Status != catalog.Done && out.Status != catalog.ConflictCopy {
@@ -251,7 +251,7 @@ func (w *testEnv) putAndRecord(ctx context.Context, b *raftnodetest.Box, name st
 // checkOwnWritesVisible checks that a box shows all the writes that it has accepted and that must
 // stay visible.
 func (w *testEnv) checkOwnWritesVisible(ctx context.Context, b *raftnodetest.Box) {
-	runID := b.Generation()
+	runID := b.RunGeneration()
 	n, err := b.RunningNode()
 	if err != nil {
 		return
@@ -270,7 +270,7 @@ func (w *testEnv) checkOwnWritesVisible(ctx context.Context, b *raftnodetest.Box
 	w.mu.Unlock()
 	for attempt := 0; ; attempt++ {
 		seen, err := w.visibleVersions(ctx, b)
-		if err != nil || b.Generation() != runID || runID%2 == 0 {
+		if err != nil || b.RunGeneration() != runID || runID%2 == 0 {
 			return
 		}
 		i := slices.IndexFunc(want, func(id catalog.WriteID) bool { return !seen[id] })

@@ -36,7 +36,7 @@ func runTwoHousesScenario(t *testing.T, seed uint64) *testEnv {
 		t.Fatal(err)
 	}
 	w.waitUntilBothVote()
-	w.c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 5 * time.Millisecond, Jitter: 20 * time.Millisecond})
+	w.c.Network.SetDefaultLink(transport.LinkConfig{Latency: 5 * time.Millisecond, Jitter: 20 * time.Millisecond})
 	w.startWorkers(seed, 4, 20, 3*time.Minute)
 	w.workers.Go(func() { w.runSiteVisitor(rand.New(rand.NewPCG(seed, 400))) })
 	for range 3 + w.rng.IntN(3) {
@@ -81,7 +81,7 @@ func (w *testEnv) runOutageEpisode() {
 	i := w.rng.IntN(2)
 	lost, survivor := remaining[i], remaining[1-i]
 	if w.rng.IntN(2) == 0 {
-		w.c.Mesh.Partition([]ident.BoxID{lost.Key.BoxID()})
+		w.c.Network.Partition([]ident.BoxID{lost.Key.BoxID()})
 	} else {
 		w.shutDownRandomly(lost)
 	}
@@ -107,7 +107,7 @@ func (w *testEnv) runOutageEpisode() {
 	case 3:
 		w.takeOverFrom(survivor, lost)
 		w.destroyBox(lost)
-		w.c.Mesh.Heal()
+		w.c.Network.Heal()
 		w.replaceDestroyedBox(lost)
 	}
 }
@@ -131,7 +131,7 @@ func (w *testEnv) runSoleVoterLossEpisode() {
 	setRefusedAccounts(w.T, w.ctx, survivor, space.Owner)
 	setCopyCount(w.T, w.ctx, survivor, w.space, 1) // otherwise the refused copy stays for its notice period
 	waitUntil(w.T, w.ctx, "one house holds the space", func() bool {
-		ok, err := w.c.HasHolders(w.ctx, w.space, voter.Name)
+		ok, err := w.c.HasReplicasExactlyOn(w.ctx, w.space, voter.Name)
 		return ok && err == nil
 	})
 	setRefusedAccounts(w.T, w.ctx, survivor)
@@ -143,7 +143,7 @@ func (w *testEnv) runSoleVoterLossEpisode() {
 	})
 	time.Sleep(w.randomDuration(time.Second))
 	w.setSplitBrain(true)
-	w.c.Mesh.Partition([]ident.BoxID{voter.Key.BoxID()})
+	w.c.Network.Partition([]ident.BoxID{voter.Key.BoxID()})
 	time.Sleep(45 * time.Second) // lets operations in progress time out
 	w.takeOverFrom(survivor, voter)
 	time.Sleep(w.randomDuration(10 * time.Second))
@@ -186,7 +186,7 @@ func (w *testEnv) runMutualTakeoverEpisode() {
 	remaining := w.remainingBoxes()
 	i := w.rng.IntN(2)
 	survivor, lost := remaining[1-i], remaining[i]
-	w.c.Mesh.Partition([]ident.BoxID{lost.Key.BoxID()})
+	w.c.Network.Partition([]ident.BoxID{lost.Key.BoxID()})
 	w.setSplitBrain(true)
 	time.Sleep(45 * time.Second) // lets operations in progress time out
 	w.takeOverFrom(survivor, lost)
@@ -198,24 +198,24 @@ func (w *testEnv) runMutualTakeoverEpisode() {
 		time.Sleep(w.randomDuration(3 * time.Second))
 		w.ensureRunning(lost)
 	}
-	w.c.Mesh.Heal()
+	w.c.Network.Heal()
 	time.Sleep(w.randomDuration(5 * time.Second))
 	waitUntil(w.T, w.ctx, lost.Name+" gives way", func() bool {
 		w.ensureRunning(lost)
 		ctx, cancel := context.WithTimeout(w.ctx, 20*time.Second)
 		defer cancel()
-		err := w.c.MergeInto(ctx, lost.Name)
+		err := w.c.MergeBoxAfterTakeover(ctx, lost.Name)
 		if err != nil {
 			w.Logf("give way: %v", err)
 		}
 		return err == nil
 	})
 	if w.rng.IntN(3) == 0 { // the link and the power fail again
-		w.c.Mesh.Partition([]ident.BoxID{lost.Key.BoxID()})
+		w.c.Network.Partition([]ident.BoxID{lost.Key.BoxID()})
 		time.Sleep(w.randomDuration(3 * time.Second))
 		lost.Crash()
 		time.Sleep(w.randomDuration(3 * time.Second))
-		w.c.Mesh.Heal()
+		w.c.Network.Heal()
 		w.ensureRunning(lost)
 	}
 	w.waitForBothHouses()

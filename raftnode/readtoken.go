@@ -37,7 +37,7 @@ func ParseReadToken(s string) (ReadToken, error) {
 	}
 	b, err := base64.RawURLEncoding.DecodeString(s)
 	m := ReadToken{string(b)}
-	if _, ok := decodeReadScope(b); err != nil || !ok || m.String() != s {
+	if _, ok := decodeReadToken(b); err != nil || !ok || m.String() != s {
 		return ReadToken{}, errInvalidReadToken
 	}
 	return m, nil
@@ -46,20 +46,22 @@ func ParseReadToken(s string) (ReadToken, error) {
 // HasUncommittedWrites reports whether the token lists writes that were uncommitted when it was
 // created, or stands for such writes that it cannot list.
 func (m ReadToken) HasUncommittedWrites() bool {
-	e, _ := decodeReadScope([]byte(m.packed))
-	return len(e.uncommitted) > 0 || e.outboxBootID != 0
+	e, _ := decodeReadToken([]byte(m.packed))
+	return len(e.uncommittedWrites) > 0 || e.outboxBootID != 0
 }
 
-// readScope is the decoded form of a [ReadToken]. The zero value covers nothing.
-type readScope struct {
-	space        ident.ShardID
-	position     historyPosition
-	uncommitted  []writeRange // sorted; no two ranges touch
-	outboxBootID uint64       // if nonzero, also covers all that the outbox of the box with this boot ID showed; or unverifiable
+// decodedReadToken is the decoded form of a [ReadToken]. Comments also call it a scope: the data
+// that a token covers. The zero value covers nothing.
+type decodedReadToken struct {
+	space             ident.ShardID
+	position          historyPosition
+	uncommittedWrites []writeRange // sorted; no two ranges touch
+	outboxBootID      uint64       // if nonzero, also covers all that the outbox of the box with this boot ID showed; or unverifiableBootID
 }
 
-// unverifiable is the value of outboxBootID for a scope that covers more than any box can verify.
-const unverifiable = math.MaxUint64
+// unverifiableBootID is the value of outboxBootID for a read token that covers more than any box
+// can verify.
+const unverifiableBootID = math.MaxUint64
 
 // historyPosition is the position of a state in the history of its space.
 type historyPosition struct {
@@ -79,16 +81,18 @@ type lastWriteRef struct {
 // writerID identifies an incarnation of a box. The box is represented by a prefix of the hash of
 // its ID.
 type writerID struct {
-	boxTag      uint32
-	incarnation uint64
+	boxIDHashPrefix uint32
+	incarnation     uint64
 }
 
-func boxTagOf(box ident.BoxID) uint32 {
+func boxIDHashPrefixOf(box ident.BoxID) uint32 {
 	sum := sha256.Sum256([]byte(box))
 	return binary.BigEndian.Uint32(sum[:])
 }
 
-func writerIDOf(id catalog.WriteID) writerID { return writerID{boxTagOf(id.Box), id.Incarnation} }
+func writerIDOf(id catalog.WriteID) writerID {
+	return writerID{boxIDHashPrefixOf(id.Box), id.Incarnation}
+}
 
 // writeRange is the writes of one writer with sequence numbers from first to last, inclusive.
 type writeRange struct {
@@ -114,7 +118,7 @@ func rangesOf(ids []catalog.WriteID) []writeRange {
 func mergeRanges(lists ...[]writeRange) (ranges []writeRange) {
 	all := slices.Concat(lists...)
 	slices.SortFunc(all, func(a, b writeRange) int {
-		return cmp.Or(cmp.Compare(a.writer.boxTag, b.writer.boxTag), cmp.Compare(a.writer.incarnation, b.writer.incarnation), cmp.Compare(a.first, b.first))
+		return cmp.Or(cmp.Compare(a.writer.boxIDHashPrefix, b.writer.boxIDHashPrefix), cmp.Compare(a.writer.incarnation, b.writer.incarnation), cmp.Compare(a.first, b.first))
 	})
 	for _, s := range all {
 		if n := len(ranges) - 1; n >= 0 && ranges[n].writer == s.writer && (s.first <= ranges[n].last || s.first-1 == ranges[n].last) {
@@ -129,31 +133,31 @@ func mergeRanges(lists ...[]writeRange) (ranges []writeRange) {
 // rangesContain reports whether one of the ranges contains a write.
 func rangesContain(ranges []writeRange, id catalog.WriteID) bool {
 	return slices.ContainsFunc(ranges, func(s writeRange) bool {
-		return s.writer.incarnation == id.Incarnation && s.first <= id.Seq && id.Seq <= s.last && s.writer.boxTag == boxTagOf(id.Box)
+		return s.writer.incarnation == id.Incarnation && s.first <= id.Seq && id.Seq <= s.last && s.writer.boxIDHashPrefix == boxIDHashPrefixOf(id.Box)
 	})
 }
 
-func (e readScope) isEmpty() bool {
-	return e.position.Index == 0 && len(e.uncommitted) == 0 && e.outboxBootID == 0
+func (e decodedReadToken) isEmpty() bool {
+	return e.position.Index == 0 && len(e.uncommittedWrites) == 0 && e.outboxBootID == 0
 }
 
 // union returns the scope that covers both e and o, which must belong to the same history.
-func (e readScope) union(o readScope) readScope {
+func (e decodedReadToken) union(o decodedReadToken) decodedReadToken {
 	if o.position.Index > 0 && cmp.Or(cmp.Compare(o.position.era, e.position.era), cmp.Compare(o.position.Index, e.position.Index)) >= 0 {
 		e.position = o.position
 	}
 	if e.outboxBootID != 0 && o.outboxBootID != 0 && e.outboxBootID != o.outboxBootID {
-		e.outboxBootID = unverifiable
+		e.outboxBootID = unverifiableBootID
 	}
-	e.space, e.outboxBootID, e.uncommitted = cmp.Or(e.space, o.space), cmp.Or(e.outboxBootID, o.outboxBootID), mergeRanges(e.uncommitted, o.uncommitted)
+	e.space, e.outboxBootID, e.uncommittedWrites = cmp.Or(e.space, o.space), cmp.Or(e.outboxBootID, o.outboxBootID), mergeRanges(e.uncommittedWrites, o.uncommittedWrites)
 	return e
 }
 
 // unionAcrossHistories is like union for two scopes that may belong to different histories. No
 // single position can stand for two eras, so in that case the result is unverifiable.
-func (e readScope) unionAcrossHistories(o readScope) readScope {
+func (e decodedReadToken) unionAcrossHistories(o decodedReadToken) decodedReadToken {
 	if e.position.Index > 0 && o.position.Index > 0 && !e.position.isSameEra(o.position) {
-		o.outboxBootID = unverifiable
+		o.outboxBootID = unverifiableBootID
 	}
 	return e.union(o)
 }
@@ -164,14 +168,14 @@ func (p historyPosition) isSameEra(o historyPosition) bool {
 
 // toReadToken encodes the scope as a token. If the scope does not fit, the token is marked as
 // unverifiable.
-func (e readScope) toReadToken() ReadToken {
+func (e decodedReadToken) toReadToken() ReadToken {
 	if !e.fitsInToken() {
-		e.uncommitted, e.outboxBootID = nil, unverifiable
+		e.uncommittedWrites, e.outboxBootID = nil, unverifiableBootID
 	}
 	return ReadToken{string(e.encode())}
 }
 
-func (e readScope) fitsInToken() bool { return len(e.encode()) <= maxReadTokenBytes }
+func (e decodedReadToken) fitsInToken() bool { return len(e.encode()) <= maxReadTokenBytes }
 
 // readTokenFormat is the first byte of an encoded token.
 const readTokenFormat = 1
@@ -179,26 +183,26 @@ const readTokenFormat = 1
 // encode returns the format byte followed by varints: those of the history position, and then those
 // of each range. A range starts either with its distance from the previous range, or with a zero
 // and its writer.
-func (e readScope) encode() []byte {
+func (e decodedReadToken) encode() []byte {
 	b, p := []byte{readTokenFormat}, e.position
 	put := func(numbers ...uint64) {
 		for _, n := range numbers {
 			b = binary.AppendUvarint(b, n)
 		}
 	}
-	put(uint64(e.space), p.era, p.eraFirstTerm, p.Term, p.Index, uint64(p.lastWrite.writer.boxTag), p.lastWrite.writer.incarnation, p.lastWrite.seq, p.lastWrite.index, e.outboxBootID)
-	for i, s := range e.uncommitted {
-		if i > 0 && e.uncommitted[i-1].writer == s.writer {
-			put(s.first-e.uncommitted[i-1].last, s.last-s.first)
+	put(uint64(e.space), p.era, p.eraFirstTerm, p.Term, p.Index, uint64(p.lastWrite.writer.boxIDHashPrefix), p.lastWrite.writer.incarnation, p.lastWrite.seq, p.lastWrite.index, e.outboxBootID)
+	for i, s := range e.uncommittedWrites {
+		if i > 0 && e.uncommittedWrites[i-1].writer == s.writer {
+			put(s.first-e.uncommittedWrites[i-1].last, s.last-s.first)
 		} else {
-			put(0, uint64(s.writer.boxTag), s.writer.incarnation, s.first, s.last-s.first)
+			put(0, uint64(s.writer.boxIDHashPrefix), s.writer.incarnation, s.first, s.last-s.first)
 		}
 	}
 	return b
 }
 
-// decodeReadScope decodes the output of encode. It rejects any other encoding of the same scope.
-func decodeReadScope(packed []byte) (e readScope, ok bool) {
+// decodeReadToken decodes the output of encode. It rejects any other encoding of the same scope.
+func decodeReadToken(packed []byte) (e decodedReadToken, ok bool) {
 	if len(packed) == 0 {
 		return e, false
 	}
@@ -214,18 +218,18 @@ func decodeReadScope(packed []byte) (e readScope, ok bool) {
 	e.space = ident.ShardID(next())
 	e.position = historyPosition{next(), next(), entry.Position{Term: next(), Index: next()}, lastWriteRef{writerID{uint32(next()), next()}, next(), next()}}
 	e.outboxBootID = next()
-	for s := (writeRange{}); len(b) > 0; e.uncommitted = append(e.uncommitted, s) {
+	for s := (writeRange{}); len(b) > 0; e.uncommittedWrites = append(e.uncommittedWrites, s) {
 		if distance := next(); distance > 0 {
 			s.first = s.last + distance
 		} else {
 			s.writer, s.first = writerID{uint32(next()), next()}, next()
 		}
 		if s.last = s.first + next(); s.last < s.first {
-			return readScope{}, false
+			return decodedReadToken{}, false
 		}
 	}
-	if e.uncommitted = mergeRanges(e.uncommitted); !slices.Equal(e.encode(), packed) {
-		return readScope{}, false
+	if e.uncommittedWrites = mergeRanges(e.uncommittedWrites); !slices.Equal(e.encode(), packed) {
+		return decodedReadToken{}, false
 	}
 	return e, true
 }

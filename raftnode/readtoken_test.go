@@ -10,14 +10,14 @@ import (
 	"redhen/raftnode/fsm/entry"
 )
 
-func sampleTokenExtents() []readScope {
+func sampleTokenExtents() []decodedReadToken {
 	a, b := writerID{1, 1 << 63}, writerID{math.MaxUint32, math.MaxUint64}
 	at := historyPosition{3, 1 << 24, entry.Position{Term: 1<<24 + 2, Index: 70_000}, lastWriteRef{a, 9, 69_999}}
-	return []readScope{
+	return []decodedReadToken{
 		{space: 1},
 		{space: math.MaxUint64, position: at},
-		{space: 7, position: at, outboxBootID: unverifiable},
-		{space: 7, position: at, uncommitted: []writeRange{{a, 1, 5000}, {a, 5002, 5002}, {b, 0, math.MaxUint64}}},
+		{space: 7, position: at, outboxBootID: unverifiableBootID},
+		{space: 7, position: at, uncommittedWrites: []writeRange{{a, 1, 5000}, {a, 5002, 5002}, {b, 0, math.MaxUint64}}},
 	}
 }
 
@@ -37,8 +37,8 @@ func FuzzParseMark(f *testing.F) {
 		if err != nil {
 			return
 		}
-		e, ok := decodeReadScope(m.bytes())
-		if !ok || e.toReadToken() != m || m.String() != text || len(text) > 400 || !slices.Equal(e.uncommitted, mergeRanges(e.uncommitted)) {
+		e, ok := decodeReadToken(m.bytes())
+		if !ok || e.toReadToken() != m || m.String() != text || len(text) > 400 || !slices.Equal(e.uncommittedWrites, mergeRanges(e.uncommittedWrites)) {
 			t.Errorf("%q was taken for %+v", text, e)
 		}
 	})
@@ -47,11 +47,11 @@ func FuzzParseMark(f *testing.F) {
 func TestReadToken_RoundTrip(t *testing.T) {
 	for _, want := range sampleTokenExtents() {
 		m, err := ParseReadToken(want.toReadToken().String())
-		got, _ := decodeReadScope(m.bytes())
-		if err != nil || got.space != want.space || got.position != want.position || got.outboxBootID != want.outboxBootID || !slices.Equal(got.uncommitted, want.uncommitted) {
+		got, _ := decodeReadToken(m.bytes())
+		if err != nil || got.space != want.space || got.position != want.position || got.outboxBootID != want.outboxBootID || !slices.Equal(got.uncommittedWrites, want.uncommittedWrites) {
 			t.Errorf("got %+v, %v; want %+v", got, err, want)
 		}
-		if open := len(want.uncommitted) > 0 || want.outboxBootID != 0; m.HasUncommittedWrites() != open {
+		if open := len(want.uncommittedWrites) > 0 || want.outboxBootID != 0; m.HasUncommittedWrites() != open {
 			t.Errorf("%+v is open: %v", want, m.HasUncommittedWrites())
 		}
 	}
@@ -66,8 +66,8 @@ func TestReadToken_OmitsWritesThatDoNotFit(t *testing.T) {
 	if spans := rangesOf(consecutive); len(spans) != 1 || !rangesContain(spans, consecutive[0]) || rangesContain(spans, scattered[0]) {
 		t.Errorf("writes in a row: %v", spans)
 	}
-	m := readScope{space: 1, uncommitted: rangesOf(scattered)}.toReadToken()
-	if e, _ := decodeReadScope(m.bytes()); len(m.String()) > 400 || e.outboxBootID != unverifiable {
+	m := decodedReadToken{space: 1, uncommittedWrites: rangesOf(scattered)}.toReadToken()
+	if e, _ := decodeReadToken(m.bytes()); len(m.String()) > 400 || e.outboxBootID != unverifiableBootID {
 		t.Errorf("scattered writes: %+v", e)
 	}
 }

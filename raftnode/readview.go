@@ -19,7 +19,7 @@ type readView struct {
 	state         catalog.View
 	statePos      entry.Position // position of the state
 	uncommitted   []writeRange   // the pending writes that are visible
-	pendingDigest catalog.Digest // pendingDigest of the pending writes, for readers on this box
+	pendingDigest catalog.Digest // digest of the pending writes, for readers on this box
 }
 
 // pendingLayers holds the writes that readers see on top of a state, in the order in which they are
@@ -40,7 +40,7 @@ func (l pendingLayers) writes() []catalog.Write {
 // position returns the history position of the state. Its last write may be one that was applied
 // after the view was taken.
 func (v readView) position() historyPosition {
-	p := historyPosition{era: v.rep.Members().Era, Position: v.statePos}
+	p := historyPosition{era: v.rep.Membership().Era, Position: v.statePos}
 	if past := confstate.ReadEndedEras(v.state.Reader); len(past) > 0 {
 		p.eraFirstTerm = past[len(past)-1].NextEraFirstTerm
 	}
@@ -50,12 +50,12 @@ func (v readView) position() historyPosition {
 	return p
 }
 
-// scope returns everything that the view shows. If that does not fit in a token, the boot ID stands
-// for the writes in the outbox.
-func (v readView) scope() readScope {
-	e := readScope{space: v.rep.Shard, position: v.position(), uncommitted: v.uncommitted}
+// toDecodedToken returns a decoded read token that covers everything that the view shows. If that
+// does not fit in a token, the boot ID stands for the writes in the outbox.
+func (v readView) toDecodedToken() decodedReadToken {
+	e := decodedReadToken{space: v.rep.Shard, position: v.position(), uncommittedWrites: v.uncommitted}
 	if !e.fitsInToken() {
-		e.uncommitted, e.outboxBootID = v.uncommittedRanges(v.logTail), v.rep.bootID
+		e.uncommittedWrites, e.outboxBootID = v.uncommittedRanges(v.logTail), v.rep.bootID
 	}
 	return e
 }
@@ -75,7 +75,7 @@ func (v readView) uncommittedRanges(ws []catalog.Write) []writeRange {
 // checkCovers returns nil if the view shows everything in the scope, and [ErrBehindToken] or
 // [ErrTokenLost] otherwise. If missing writes are the only reason for ErrBehindToken, it also
 // returns the ranges that contain them. The function has checks a single write.
-func (v readView) checkCovers(e readScope, has func(catalog.View, catalog.WriteID) bool) (lacking []writeRange, _ error) {
+func (v readView) checkCovers(e decodedReadToken, has func(catalog.View, catalog.WriteID) bool) (lacking []writeRange, _ error) {
 	if e.outboxBootID != 0 && e.outboxBootID != v.rep.bootID {
 		return nil, ErrTokenLost
 	}
@@ -84,7 +84,7 @@ func (v readView) checkCovers(e readScope, has func(catalog.View, catalog.WriteI
 		return nil, err
 	}
 	// mutant: Has ignores the open writes
-	for _, s := range e.uncommitted {
+	for _, s := range e.uncommittedWrites {
 		if !v.hasRange(s, has) {
 			lacking = append(lacking, s)
 		}
@@ -110,7 +110,7 @@ func (v readView) hasRange(s writeRange, has func(catalog.View, catalog.WriteID)
 
 // checkStillCovers is like checkCovers for a scope that was shown or guaranteed here a moment ago.
 // A write counts whatever its outcome was.
-func (v readView) checkStillCovers(e readScope) error {
+func (v readView) checkStillCovers(e decodedReadToken) error {
 	_, err := v.checkCovers(e, catalog.View.IsCommitted)
 	return err
 }
@@ -118,7 +118,7 @@ func (v readView) checkStillCovers(e readScope) error {
 // hasRegressed reports whether the view lacks something that this box has shown. Data from a
 // history that was not continued does not count as lacking, because what only a branch has is put
 // in the outbox before its replica ends.
-func (v readView) hasRegressed(e readScope) bool {
+func (v readView) hasRegressed(e decodedReadToken) bool {
 	return !e.isEmpty() && (v.rep.isSalvagedState() || errors.Is(v.checkStillCovers(e), ErrBehindToken))
 }
 
@@ -126,7 +126,7 @@ func (v readView) hasRegressed(e readScope) bool {
 // outcome in this view.
 func (v readView) writeIDOf(by writerID, seq uint64) catalog.WriteID {
 	for _, box := range v.WriterBoxes() {
-		if boxTagOf(box) == by.boxTag {
+		if boxIDHashPrefixOf(box) == by.boxIDHashPrefix {
 			return catalog.WriteID{Box: box, Incarnation: by.incarnation, Seq: seq}
 		}
 	}

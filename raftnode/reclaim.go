@@ -29,9 +29,9 @@ type diskReclaimer struct {
 	maintenance *maintenanceRunner
 
 	gcLock             *semaphore.Weighted // held while garbage is removed; acquired after the two below
-	localLock          *semaphore.Weighted // held while space is reclaimed on this box
-	remoteLock         *semaphore.Weighted // held while space is reclaimed on other boxes; guards recentFailures
-	ledgerLock         *semaphore.Weighted // held while the ledger is updated; guards usage.chunkVersions and usage.removedChunks
+	localReclaimLock   *semaphore.Weighted // held while space is reclaimed on this box
+	remoteReclaimLock  *semaphore.Weighted // held while space is reclaimed on other boxes; guards recentFailures
+	ledgerLock         *semaphore.Weighted // held while the quota ledger is updated; guards usage.chunkVersions and usage.removedChunkCount
 	usage              usageCache
 	recentFailures     map[ident.ShardID]reclaimFailure
 	wake               chan struct{}             // see requestReclaim
@@ -42,7 +42,7 @@ type diskReclaimer struct {
 func newDiskReclaimer(b *nodeCore, d *eventLogger, s *spaceRegistry, r *gcRoots, u *maintenanceRunner) *diskReclaimer {
 	return &diskReclaimer{
 		nodeCore: b, eventLog: d, spaces: s, gcRoots: r, maintenance: u,
-		gcLock: semaphore.NewWeighted(1), localLock: semaphore.NewWeighted(1), remoteLock: semaphore.NewWeighted(1),
+		gcLock: semaphore.NewWeighted(1), localReclaimLock: semaphore.NewWeighted(1), remoteReclaimLock: semaphore.NewWeighted(1),
 		ledgerLock: semaphore.NewWeighted(1), usage: usageCache{chunkVersions: map[ident.AccountID]string{}, sharedVersions: map[ident.AccountID]string{}},
 		recentFailures: map[ident.ShardID]reclaimFailure{}, wake: make(chan struct{}, 1),
 	}
@@ -55,7 +55,7 @@ const serviceReclaim = "redhen/room/1"
 const (
 	maxReclaimAttempts     = 16               // rounds of reclaiming for the same bytes
 	reclaimTimeout         = 10 * time.Minute // how long another box may search for space
-	reclaimReservationTime = 15 * time.Second // for this long, chunks that failed to fetch before leave reclaimed space to its write
+	reclaimReservationTime = 15 * time.Second // for this long, reclaimed space is kept for the write that needed it, and retried chunk fetches may not use it
 	reclaimFailureBackoff  = time.Minute      // houses that had no space are not asked for as much again for this long
 )
 
@@ -81,20 +81,20 @@ func (rm *diskReclaimer) isFreeSpaceReserved() bool {
 	return at != nil && time.Since(*at) < reclaimReservationTime
 }
 
-// reclaimGoal is the disk space that a write asks for, in bytes. It needs immediate bytes now, but
-// nothing should be purged unless total bytes can be made available.
+// reclaimGoal is the disk space that a write asks for. The write needs immediateBytes now, but
+// nothing should be purged unless totalBytes can be made available.
 type reclaimGoal struct {
-	space            ident.ShardID
-	immediate, total int64
+	space                      ident.ShardID
+	immediateBytes, totalBytes int64
 }
 
 // planReclaim removes garbage, and returns the items in a user's trash that must be purged in
 // addition.
 func (rm *diskReclaimer) planReclaim(ctx context.Context, author ident.AccountID, want reclaimGoal) (items []purgeCandidate, err error) {
-	if err := rm.clearGarbageFor(ctx, want.space, want.immediate); err != nil {
+	if err := rm.clearGarbageFor(ctx, want.space, want.immediateBytes); err != nil {
 		return nil, err
 	}
-	if rm.quotas.remaining(want.space).Shortfall(want.immediate) > 0 {
+	if rm.quotas.remaining(want.space).Shortfall(want.immediateBytes) > 0 {
 		if items, err = rm.choosePurgeCandidates(ctx, author, want); err != nil {
 			return nil, err
 		}
@@ -106,10 +106,10 @@ func (rm *diskReclaimer) planReclaim(ctx context.Context, author ident.AccountID
 // reclaimLocal frees space on the local disk, and reports whether it purged files from the trash to
 // do so.
 func (rm *diskReclaimer) reclaimLocal(ctx context.Context, author ident.AccountID, want reclaimGoal) (purged bool, err error) {
-	if err := rm.localLock.Acquire(ctx, 1); err != nil {
+	if err := rm.localReclaimLock.Acquire(ctx, 1); err != nil {
 		return false, err
 	}
-	defer rm.localLock.Release(1)
+	defer rm.localReclaimLock.Release(1)
 	items, err := rm.planReclaim(ctx, author, want)
 	if err != nil || len(items) == 0 {
 		return false, err
@@ -117,7 +117,7 @@ func (rm *diskReclaimer) reclaimLocal(ctx context.Context, author ident.AccountI
 	if err := rm.purge(ctx, author, items); err != nil {
 		return false, err
 	}
-	return true, rm.clearGarbageFor(ctx, want.space, want.immediate)
+	return true, rm.clearGarbageFor(ctx, want.space, want.immediateBytes)
 }
 
 // diskFullError returns the error for a full disk on which no space could be reclaimed.
@@ -148,7 +148,7 @@ func (rm *diskReclaimer) purge(ctx context.Context, author ident.AccountID, item
 		if err != nil || out.Status != catalog.Done {
 			return cmp.Or(err, errTrashTooSmall)
 		}
-		rm.eventLog.pending.add(fileEventKey{circlestate.TrashPurgedEarly, author}, names...)
+		rm.eventLog.pendingFileEvents.add(fileEventKey{circlestate.TrashPurgedEarly, author}, names...)
 	}
 	return ctx.Err()
 }
@@ -164,10 +164,10 @@ type reclaimRequest struct {
 // which the fewest items must be purged.
 func (s *Space) reclaimOnVoters(ctx context.Context, w catalog.Write) {
 	r, size := s.reclaimer, w.Op.Content.Size
-	if r.remoteLock.Acquire(ctx, 1) != nil {
+	if r.remoteReclaimLock.Acquire(ctx, 1) != nil {
 		return
 	}
-	defer r.remoteLock.Release(1)
+	defer r.remoteReclaimLock.Release(1)
 	if last := r.recentFailures[s.id]; size >= last.size && time.Since(last.at) < reclaimFailureBackoff {
 		return
 	}
@@ -191,7 +191,7 @@ func (s *Space) planRemoteReclaim(ctx context.Context, call reclaimRequest) (ite
 	}
 	chosen := map[purgeCandidate]bool{}
 	for _, o := range s.reclaimer.collectOffers(ctx, s.otherVoterBoxes(m), call) {
-		for _, item := range o.items {
+		for _, item := range o.trashItemsToPurge {
 			if !chosen[item] {
 				chosen[item], items = true, append(items, item)
 			}
@@ -205,8 +205,8 @@ func (s *Space) planRemoteReclaim(ctx context.Context, call reclaimRequest) (ite
 
 // reclaimOffer says that a box will have enough free space once the items are purged.
 type reclaimOffer struct {
-	box   ident.BoxID
-	items []purgeCandidate
+	box               ident.BoxID
+	trashItemsToPurge []purgeCandidate
 }
 
 // collectOffers collects the offers of the boxes, sorted so that the one with the fewest items is
@@ -224,13 +224,13 @@ func (rm *diskReclaimer) collectOffers(ctx context.Context, boxes []ident.BoxID,
 		})
 	}
 	all.Wait()
-	slices.SortStableFunc(offers, func(a, b reclaimOffer) int { return len(a.items) - len(b.items) })
+	slices.SortStableFunc(offers, func(a, b reclaimOffer) int { return len(a.trashItemsToPurge) - len(b.trashItemsToPurge) })
 	return slices.DeleteFunc(offers, func(o reclaimOffer) bool { return o.box == "" })
 }
 
 func (rm *diskReclaimer) serve(ctx context.Context, _ ident.BoxID, call reclaimRequest) ([]purgeCandidate, error) {
 	rest, missing := call.Content.Size, map[chunk.Hash]bool{}
-	if call.Content.Depth > 0 { // add the size of its index chunks
+	if call.Content.HashListDepth > 0 { // add the size of its index chunks
 		rest += (rest/chunk.MaxSize + 1) * int64(len(chunk.Hash{}))
 	}
 	err := rm.contents.walkChunks(ctx, &call.Content, func(h chunk.Hash) {

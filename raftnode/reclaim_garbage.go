@@ -33,7 +33,7 @@ func (rm *diskReclaimer) clearGarbageWhile(ctx context.Context, needsSpace func(
 			return err
 		}
 		rm.activity.raise()
-		t, _ := rm.quotas.termsFor(0)
+		t, _ := rm.quotas.policyAndOwnerOf(0)
 		if rm.updateLedger(ctx, t); needsSpace() {
 			rm.trimStates(ctx)
 		}
@@ -52,7 +52,7 @@ func (rm *diskReclaimer) trimStates(ctx context.Context) {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(ctx, trimTimeout)
-		err := rep.State.Trim(ctx)
+		err := rep.State.ReleaseUnusedPages(ctx)
 		if err == nil && rep.currentPhase() == phaseRunning {
 			err = rep.PruneQuarantinedFiles(0)
 		}
@@ -67,7 +67,7 @@ func (rm *diskReclaimer) trimStates(ctx context.Context) {
 // onPurged is called when something was deleted permanently.
 func (r *replica) onPurged() {
 	r.isTrimmed.Store(false)
-	r.missing.schedulePrune()
+	r.missingChunks.schedulePrune()
 	r.hooks.requestReclaim()
 }
 
@@ -96,7 +96,7 @@ func (rm *diskReclaimer) runGarbageClearing(ctx context.Context) {
 		began := time.Now()
 		again = nil
 		rm.gcRoots.surveyIncomplete.Store(false)
-		if err := rm.clearGarbageWhile(ctx, func() bool { return rm.quotas.isTight(lowDiskSpaceBytes) }); err != nil || rm.gcRoots.surveyIncomplete.Load() {
+		if err := rm.clearGarbageWhile(ctx, func() bool { return rm.quotas.isAnyUserShortOfSpace(lowDiskSpaceBytes) }); err != nil || rm.gcRoots.surveyIncomplete.Load() {
 			rm.log.Debug("garbage stays", "err", err)
 			again = time.After(wait)
 		}

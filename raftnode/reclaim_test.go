@@ -40,7 +40,7 @@ func withFreeSpaceFixture(t *testing.T, boxes string, fn func(w freeSpaceFixture
 	withCircle(t, strings.Fields(boxes), func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitForVoterCount(t, ctx, c, ident.CircleShard, len(c.AllBoxes()))
 		w := freeSpaceFixture{t, ctx, c, c.Box("a"), createSpace(t, ctx, c, len(c.AllBoxes()))}
-		w.must(c.RaiseLevel(ctx, 2))
+		w.must(c.RaiseFormatLevel(ctx, 2))
 		fn(w)
 	})
 }
@@ -176,7 +176,7 @@ func TestReclaim_PurgesOldestTrashThatFreesSpace(t *testing.T) {
 			w.checkChunkHolders(randomBytes(3, smallFileSize), "")
 			w.checkChunkHolders(randomBytes(1, smallFileSize), boxes)
 			w.must(w.ownerBox.Node.ViewCircleState(func(v circlestate.View) error {
-				if r, _ := v.Events(1)[0].AsFileEvent(); r.Owner != w.ownerBox.Account || strings.Join(r.Names, " ") != "twin1 versions twin2" {
+				if r, _ := v.Events(1)[0].AsFileEvent(); r.Owner != w.ownerBox.Account || strings.Join(r.FileNames, " ") != "twin1 versions twin2" {
 					w.Errorf("the diary: %+v", r)
 				}
 				return nil
@@ -202,7 +202,7 @@ func TestReclaim_PurgesFolderFileByFile(t *testing.T) {
 			w.waitForCompleteReplicas()
 			w.checkChunkHolders(randomBytes(2, smallFileSize), boxes)
 			w.must(w.ownerBox.Node.ViewCircleState(func(v circlestate.View) error {
-				if r, _ := v.Events(1)[0].AsFileEvent(); !slices.Equal(r.Names, []string{"films/0", "films/1"}) {
+				if r, _ := v.Events(1)[0].AsFileEvent(); !slices.Equal(r.FileNames, []string{"films/0", "films/1"}) {
 					w.Errorf("the diary: %+v", r)
 				}
 				return nil
@@ -262,7 +262,7 @@ func TestReclaim_WhileHousesAreOffline(t *testing.T) {
 		c := w.circle.Box("c")
 		mustPut(w.T, w.ctx, c, w.space, "leased", randomBytes(1, smallFileSize))
 		time.Sleep(time.Second)
-		_, err := w.ownerBox.Chunks.LeaseToHolder(chunk.HolderSetOf(string(c.Key.BoxID())), []chunk.Hash{chunk.Sum(randomBytes(1, smallFileSize))}, time.Now().Add(time.Hour).UnixMilli())
+		_, err := w.ownerBox.Chunks.LeaseToHolder(chunk.LeaseHolderSetOf(string(c.Key.BoxID())), []chunk.Hash{chunk.Sum(randomBytes(1, smallFileSize))}, time.Now().Add(time.Hour).UnixMilli())
 		w.must(err) // explicit lease: c's push to a may have been canceled when b answered
 		w.writeAndDelete("leased")
 		w.writeAndDelete("free", randomBytes(2, smallFileSize))
@@ -289,7 +289,7 @@ func TestReclaim_RequiresLevel2(t *testing.T) {
 		if _, err := w.uploadAndWrite("new", randomBytes(2, smallFileSize), smallFileSize); !errors.Is(err, chunk.ErrDiskFull) || !errors.Is(err, raftnode.ErrOutdatedBox) {
 			t.Errorf("at level 1: %v", err)
 		}
-		w.must(c.RaiseLevel(ctx, 2))
+		w.must(c.RaiseFormatLevel(ctx, 2))
 		w.checkWriteFits(randomBytes(2, smallFileSize), smallFileSize)
 	})
 }
@@ -304,14 +304,14 @@ func TestImmediateGC_KeepsChunksOfActiveUploads(t *testing.T) {
 			go w.circle.Box(box).Node.Space(w.space).Upload(w.ctx, r)
 			pipe.Write(data)
 		}
-		_, err := w.ownerBox.PreparePut(w.ctx, w.space, "waits", inPendingWrite)
+		_, err := w.ownerBox.PreparePutFile(w.ctx, w.space, "waits", inPendingWrite)
 		w.must(err)
 		time.Sleep(time.Second)
 		c, second := w.circle.Box("c").Key.BoxID(), "b c" // c's upload goes to only one other house
-		if w.ownerBox.Chunks.LeaseHolders(chunk.Sum(inOfflineUpload))&chunk.HolderSetOf(string(c)) != 0 {
+		if w.ownerBox.Chunks.LeaseHolders(chunk.Sum(inOfflineUpload))&chunk.LeaseHolderSetOf(string(c)) != 0 {
 			second = "a c"
 		}
-		w.circle.Mesh.Partition([]ident.BoxID{c})
+		w.circle.Network.Partition([]ident.BoxID{c})
 		time.Sleep(20 * time.Second)
 		w.fillAllDisks()
 		w.emptyTrash()
@@ -321,7 +321,7 @@ func TestImmediateGC_KeepsChunksOfActiveUploads(t *testing.T) {
 		w.checkChunkHolders(inOfflineUpload, second)
 		w.circle.Box("c").Crash()
 		w.must(w.circle.Box("c").Start())
-		w.circle.Mesh.Heal()
+		w.circle.Network.Heal()
 		time.Sleep(time.Minute)
 		w.checkChunkHolders(inOfflineUpload, "")
 		w.checkChunkHolders(unreferenced, "")
@@ -337,13 +337,13 @@ func TestImmediateGC_KeepsPushedChunks(t *testing.T) {
 		others := slices.DeleteFunc(w.circle.AllBoxes(), func(o *raftnodetest.Box) bool { return o == a })
 		b, data := others[0], randomBytes(1, smallFileSize)
 		others[1].SetFreeSpace(0)
-		w.circle.Mesh.SetFrameFilter(func(_, to ident.BoxID, frame []byte) bool {
+		w.circle.Network.SetFrameFilter(func(_, to ident.BoxID, frame []byte) bool {
 			return to != b.Key.BoxID() || !bytes.Contains(frame, []byte("unheard"))
 		})
 		mustPut(w.T, w.ctx, a, w.space, "unheard", data)
 		time.Sleep(time.Second)
 		b.SetFreeSpace(0)
-		if _, err := b.PreparePut(w.ctx, w.space, "more", randomBytes(2, smallFileSize)); !errors.Is(err, chunk.ErrDiskFull) || !hasChunkOnDisk(b, chunk.Sum(data)) {
+		if _, err := b.PreparePutFile(w.ctx, w.space, "more", randomBytes(2, smallFileSize)); !errors.Is(err, chunk.ErrDiskFull) || !hasChunkOnDisk(b, chunk.Sum(data)) {
 			w.Errorf("a holder gave the chunk up: %v", err)
 		}
 	})
@@ -358,7 +358,7 @@ func TestImmediateGC_KeepsChunksOfPendingWrite(t *testing.T) {
 		w.must(err)
 		waitForVoterCount(w.T, w.ctx, w.circle, solo, 1)
 		w.writeAndDelete("old", data, randomBytes(2, smallFileSize))
-		op, err := b.PreparePut(w.ctx, solo, "waits", data)
+		op, err := b.PreparePutFile(w.ctx, solo, "waits", data)
 		w.must(err)
 		c.Stop()
 		_, _, err = b.Node.Space(solo).Write(w.ctx, b.Account, op, 0)
@@ -374,7 +374,7 @@ func TestImmediateGC_KeepsChunksOfPendingWrite(t *testing.T) {
 // other boxes purge their files and collect the garbage.
 func TestImmediateGC_ConcurrentWithWrites(t *testing.T) {
 	withFreeSpaceFixture(t, "a b c", func(w freeSpaceFixture) {
-		w.circle.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 10 * time.Millisecond})
+		w.circle.Network.SetDefaultLink(transport.LinkConfig{Latency: 10 * time.Millisecond})
 		data := randomBytes(1, smallFileSize)
 		var all sync.WaitGroup
 		for i, b := range w.circle.AllBoxes() {

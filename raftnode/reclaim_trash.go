@@ -31,14 +31,14 @@ func (rm *diskReclaimer) choosePurgeCandidates(ctx context.Context, author ident
 	if rm.circle.Level() < 2 {
 		return nil, ErrOutdatedBox
 	}
-	if t, owner := rm.quotas.termsFor(want.space); author != owner && rm.quotas.ledger.RemainingFor(t, owner).LimitedBy.IsQuota() {
+	if t, owner := rm.quotas.policyAndOwnerOf(want.space); author != owner && rm.quotas.ledger.RemainingSpaceFor(t, owner).LimitedBy.IsQuota() {
 		return nil, errTrashTooSmall // the author's trash may not count against that quota
 	}
 	if err := rm.gcLock.Acquire(ctx, 1); err != nil { // the free space must not grow in the meantime
 		return nil, err
 	}
 	defer rm.gcLock.Release(1)
-	for limit := 1024; rm.quotas.remaining(want.space).Shortfall(want.immediate) > 0; limit *= 8 {
+	for limit := 1024; rm.quotas.remaining(want.space).Shortfall(want.immediateBytes) > 0; limit *= 8 {
 		items, err := rm.oldestTrashItems(author, limit)
 		if err != nil || len(items) == 0 {
 			return nil, cmp.Or(err, errTrashTooSmall)
@@ -71,14 +71,14 @@ func (rm *diskReclaimer) chooseAmong(ctx context.Context, items []purgeCandidate
 		return nil, err
 	}
 	var leased int64
-	first, frees := estimator.SelectCandidates(rm.quotas.remaining(want.space).Shortfall(want.immediate), func(h chunk.Hash) int64 {
+	first, frees := estimator.SelectCandidates(rm.quotas.remaining(want.space).Shortfall(want.immediateBytes), func(h chunk.Hash) int64 {
 		if rm.cfg.Chunks.LeaseHolders(h)&silent != 0 {
 			leased += rm.cfg.Chunks.SizeOf(h)
 			return 0
 		}
 		return rm.cfg.Chunks.SizeOf(h)
 	})
-	switch shortfall := rm.quotas.remaining(want.space).Shortfall(want.total); {
+	switch shortfall := rm.quotas.remaining(want.space).Shortfall(want.totalBytes); {
 	case frees+leased < shortfall:
 		return nil, errTrashTooSmall
 	case frees < shortfall:
@@ -105,7 +105,7 @@ func (rm *diskReclaimer) oldestTrashItems(author ident.AccountID, limit int) (it
 		}
 		err = rep.State.View(func(rd kv.Reader) error {
 			for _, p := range (catalog.View{Reader: rd}).TrashFiles(limit) {
-				items = append(items, purgeCandidate{space.ID, p.Ref, p.Name, p.Time})
+				items = append(items, purgeCandidate{space.ID, p.Ref, p.Name, p.RemovedAt})
 			}
 			return nil
 		})

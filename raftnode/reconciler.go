@@ -25,7 +25,7 @@ type replicaReconciler struct {
 	eras        *eraManager
 
 	reconcileQueued atomic.Bool            // a reconciliation is already queued
-	cleanedUp       map[ident.ShardID]bool // purged spaces of which nothing is left here; owned by cleanUpPurgedSpaces
+	cleanedUpSpaces map[ident.ShardID]bool // purged spaces of which nothing is left here; owned by cleanUpPurgedSpaces
 }
 
 // scheduleReconcile queues a reconciliation. Any number of calls before it runs result in a single
@@ -80,8 +80,8 @@ func (sw *replicaReconciler) reconcileAll() {
 // reconcileShard starts the replica that this box should hold, and ends one that neither the
 // placement nor the shard's membership lists any more.
 func (sw *replicaReconciler) reconcileShard(shard ident.ShardID, p circlestate.Placement, first []placement.Replica) {
-	if p.Lost != nil {
-		sw.reconcileLostSpace(shard, p.Lost)
+	if p.LossRecord != nil {
+		sw.reconcileLostSpace(shard, p.LossRecord)
 		return
 	}
 	var mine *placement.Replica
@@ -99,11 +99,11 @@ func (sw *replicaReconciler) reconcileShard(shard ident.ShardID, p circlestate.P
 	}
 	if g != nil && mine != nil && mine.ID == p.EraFirstReplica && g.id != mine.ID && p.Era > g.membership.Era {
 		if shard != ident.CircleShard { // the circle shard begins its era before the circle state can record that
-			sw.eras.beginEra(g, recovery.EraIntent{OldID: g.id, NewID: mine.ID, Era: p.Era}, func(error) {})
+			sw.eras.beginEra(g, recovery.EraIntent{OldReplicaID: g.id, NewReplicaID: mine.ID, Era: p.Era}, func(error) {})
 		}
 		return
 	}
-	if g != nil && shard != ident.CircleShard && g.rep.predatesEra(p.Era) {
+	if g != nil && shard != ident.CircleShard && g.localReplica.predatesEra(p.Era) {
 		sw.eras.leaveOldEra(g)
 		return
 	}
@@ -111,23 +111,23 @@ func (sw *replicaReconciler) reconcileShard(shard ident.ShardID, p circlestate.P
 	newer := g != nil && g.id >= p.NextReplicaID
 	if g != nil {
 		g.setPlaced(newer || mine != nil && mine.ID == g.id || shard == ident.CircleShard)
-		if g.memberStatus == statusRemoved && g.compareBeforeRemoval && !g.rep.isRemovedFromMembership() {
+		if g.memberStatus == statusRemoved && g.compareBeforeRemoval && !g.localReplica.isRemovedFromMembership() {
 			sw.eras.compareAndLeave(g)
 		} else if g.memberStatus == statusRemoved {
 			sw.lifecycle.removeFormerMember(g)
 			g = nil
 		}
 	}
-	if mine != nil && mine.ID == p.EraFirstReplica && mine.ID > sw.replicaDir.HighestUsedID(shard) && replicadir.FileExists(sw.replicaDir.Replica(shard, mine.ID).BranchPath()) {
+	if mine != nil && mine.ID == p.EraFirstReplica && mine.ID > sw.replicaDir.HighestUsedReplicaID(shard) && replicadir.FileExists(sw.replicaDir.Replica(shard, mine.ID).BranchPath()) {
 		return // a merge was interrupted, and this is the losing side's circle state; an empty replica would outlive it
 	}
 	if g == nil && mine != nil && shard != ident.CircleShard {
 		err := sw.lifecycle.create(shard, mine.ID, sw.initialMembership(shard, p, first, mine.ID))
-		if err != nil || sw.loop.failedCreates[shard] {
+		if err != nil || sw.loop.failedReplicaCreations[shard] {
 			sw.health.setError(shard, err)
 		}
-		if sw.loop.failedCreates[shard] = err != nil; err == nil {
-			delete(sw.loop.failedCreates, shard)
+		if sw.loop.failedReplicaCreations[shard] = err != nil; err == nil {
+			delete(sw.loop.failedReplicaCreations, shard)
 		}
 	}
 }
@@ -143,7 +143,7 @@ func (sw *replicaReconciler) markPlacedIDsUsed(placements map[ident.ShardID]circ
 		if sw.replicas.get(shard) != nil {
 			continue
 		}
-		if err := sw.replicaDir.MarkIDUsed(shard, p.ReplicaIDAt(sw.cfg.Box)); err != nil {
+		if err := sw.replicaDir.MarkReplicaIDUsed(shard, p.ReplicaIDOnBox(sw.cfg.Box)); err != nil {
 			return err
 		}
 	}

@@ -54,7 +54,7 @@ func (sw *replicaReconciler) watchEndedSpaces(ctx context.Context) {
 }
 
 func (sw *replicaReconciler) purgeIfDue(ctx context.Context, s circlestate.Space) error {
-	path, now := sw.replicaDir.ShardPath(s.ID, statedir.SuffixSpaceEnded), sw.maintenance.uptimeClock.Now()
+	path, now := sw.replicaDir.ShardPath(s.ID, statedir.SuffixSpaceEnded), sw.maintenance.uptimeClock.UptimeMillis()
 	var record endedSpaceRecord
 	if b, ok := atomicfile.ReadVerified(path, maxEndedSpaceRecordBytes); !ok || wire.Unmarshal(b, &record) != nil || record.Version != s.Version || record.UptimeMillis > now {
 		return atomicfile.WriteWithBackup(path, wire.MustMarshal(endedSpaceRecord{s.Version, now}))
@@ -78,10 +78,10 @@ func (sw *replicaReconciler) cleanUpPurgedSpaces(ctx context.Context) (again boo
 	})
 	next := map[ident.ShardID]bool{}
 	for _, shard := range purged {
-		next[shard] = sw.cleanedUp[shard] && sw.replicas.get(shard) == nil || sw.cleanUpSpace(ctx, shard)
+		next[shard] = sw.cleanedUpSpaces[shard] && sw.replicas.get(shard) == nil || sw.cleanUpSpace(ctx, shard)
 		again = again || !next[shard]
 	}
-	sw.cleanedUp = next
+	sw.cleanedUpSpaces = next
 	return again
 }
 
@@ -98,10 +98,10 @@ func (sw *replicaReconciler) cleanUpSpace(ctx context.Context, shard ident.Shard
 // removeReplica ends the replica of a permanently deleted space, and reports whether there was one.
 // A replica that is changing its ID or era is left for the next round. It runs on the Raft loop.
 func (sw *replicaReconciler) removeReplica(shard ident.ShardID) (held bool) {
-	delete(sw.loop.failedCreates, shard)
+	delete(sw.loop.failedReplicaCreations, shard)
 	rep := sw.replicas.get(shard)
 	if rep != nil {
-		sw.lifecycle.endReplica(rep, endOptions{disposition: dispositionDelete})
+		sw.lifecycle.endReplica(rep, endReplicaOptions{disposition: dispositionDelete})
 	}
 	return rep != nil
 }

@@ -55,10 +55,10 @@ func TestDeleteSpace_RemovesItFromEveryBox(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withCircle(t, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 				waitUntilAllVote(t, ctx, c.AllBoxes(), ident.CircleShard)
-				mustSucceed(t, c.RaiseLevel(ctx, 2))
+				mustSucceed(t, c.RaiseFormatLevel(ctx, 2))
 				a, b, space := c.Box("a"), c.Box("b"), createSpace(t, ctx, c, 3)
 				mustPut(t, ctx, b, space, "photo", patternBytes(100_000))
-				c.Mesh.Partition([]ident.BoxID{b.Key.BoxID()})
+				c.Network.Partition([]ident.BoxID{b.Key.BoxID()})
 				mustPut(t, ctx, b, space, "photo", patternBytes(100_001))
 				mustPut(t, ctx, b, space, "photo", []byte("builds on it"))
 				injectFault(t, b, space)
@@ -67,7 +67,7 @@ func TestDeleteSpace_RemovesItFromEveryBox(t *testing.T) {
 				mustSucceed(t, a.Start())
 				waitForVoterCount(t, ctx, c, ident.CircleShard, 3)
 				time.Sleep(5 * time.Second)
-				if c.Mesh.Heal(); b.Node == nil {
+				if c.Network.Heal(); b.Node == nil {
 					mustSucceed(t, b.Start())
 				}
 				waitForSpaceCleanup(t, ctx, c, space)
@@ -80,14 +80,16 @@ func TestDeleteSpace_RemovesItFromEveryBox(t *testing.T) {
 }
 
 func TestDeleteSpace_MergeDoesNotResurrectIt(t *testing.T) {
-	upgrade := func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) { mustSucceed(t, c.RaiseLevel(ctx, 2)) }
+	upgrade := func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		mustSucceed(t, c.RaiseFormatLevel(ctx, 2))
+	}
 	withSplitBrainAfter(t, upgrade, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		a, b := c.Box("a"), c.Box("b")
 		album, err := a.CreateSpace(ctx, "album")
 		mustSucceed(t, err)
 		mustCommand(t, ctx, a, circlestate.Command{SetMember: &circlestate.SetMember{Space: album, Account: b.Account, Permission: circlestate.PermissionAdd}})
 		deleteSpacePermanently(t, ctx, b, space)
-		mustSucceed(t, c.MergeInto(ctx, "a"))
+		mustSucceed(t, c.MergeBoxAfterTakeover(ctx, "a"))
 		waitUntil(t, ctx, "a has nothing of it", func() bool { return len(branchFilesAt(t, a))+len(a.Node.ShardFileNames(space)) == 0 })
 		if s := spaceRecordAt(t, b, album); s.PermissionOf(b.Account) != circlestate.PermissionAdd || spaceRecordAt(t, b, space).ID != 0 {
 			t.Errorf("the album: %+v; the removed space: %+v", s, spaceRecordAt(t, b, space))
@@ -96,12 +98,14 @@ func TestDeleteSpace_MergeDoesNotResurrectIt(t *testing.T) {
 }
 
 func TestDeleteSpace_OnBranchIsReplicatedAgain(t *testing.T) {
-	upgrade := func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) { mustSucceed(t, c.RaiseLevel(ctx, 2)) }
+	upgrade := func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		mustSucceed(t, c.RaiseFormatLevel(ctx, 2))
+	}
 	withSplitBrainAfter(t, upgrade, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		a := c.Box("a")
 		deleteSpacePermanently(t, ctx, a, space)
 		time.Sleep(10 * time.Second)
-		mustSucceed(t, c.MergeInto(ctx, "a"))
+		mustSucceed(t, c.MergeBoxAfterTakeover(ctx, "a"))
 		waitForVoterCount(t, ctx, c, space, 2)
 		waitUntil(t, ctx, "it is ended", func() bool { return spaceRecordAt(t, a, space).DeletedAt != 0 })
 		mustGet(t, ctx, a, space, "both", []byte("of b"))
@@ -111,7 +115,7 @@ func TestDeleteSpace_OnBranchIsReplicatedAgain(t *testing.T) {
 func TestDeleteSpace_RetentionIgnoresWallClock(t *testing.T) {
 	cfg := raftnodetest.Config{EndedSpaceRetention: 3 * time.Minute, GCGracePeriod: time.Minute, GCInterval: 20 * time.Second}
 	withCircleConfig(t, cfg, []string{"a"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
-		mustSucceed(t, c.RaiseLevel(ctx, 2))
+		mustSucceed(t, c.RaiseFormatLevel(ctx, 2))
 		a, space := c.Box("a"), createSpace(t, ctx, c, 1)
 		mustPut(t, ctx, a, space, "photo", patternBytes(100_000))
 		mustCommand(t, ctx, a, circlestate.Command{Time: 1, SoftDeleteSpace: &circlestate.SoftDeleteSpace{Space: space}})

@@ -95,7 +95,7 @@ func (pl *placementPlanner) ResetLostSpace(ctx context.Context, space ident.Shar
 		switch p, _ = v.Placement(space); {
 		case v.Level() < 2:
 			return ErrOutdatedBox
-		case p.Lost == nil:
+		case p.LossRecord == nil:
 			return ErrSpaceNotLost
 		}
 		return nil

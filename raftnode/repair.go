@@ -46,7 +46,7 @@ func (h *replicaRepairer) startRepair(rep *replica) {
 // recoverState fetches a state for a replica whose own state was corrupt. The replica's log and
 // votes are intact, so it continues under the same replica ID once it has a state again.
 func (h *replicaRepairer) recoverState(ctx context.Context, rep *replica) {
-	path := rep.Path + statedir.SuffixRebuiltState
+	path := rep.StatePath + statedir.SuffixRebuiltState
 	nextPooledRestore := time.Now().Add(rep.pooledRestoreDelay())
 	for began := time.Now(); ctx.Err() == nil; {
 		index, err := h.fetchState(ctx, rep, path)
@@ -78,7 +78,7 @@ func (r *replica) canRetryRestore() bool {
 	if r.restoreErr != nil {
 		return !errors.Is(r.restoreErr, circlestate.ErrNoRoster) && r.cfg.Chunks.SpaceDeficit(0) == 0
 	}
-	return r.Shard != ident.CircleShard && r.circle.IsSoleHolder(r.Shard, *cmp.Or(r.salvagedState, r).Members())
+	return r.Shard != ident.CircleShard && r.circle.IsSoleHolder(r.Shard, *cmp.Or(r.salvagedState, r).Membership())
 }
 
 // fetchState downloads a copy of the state that is recent enough to be continued by the local log.
@@ -103,7 +103,7 @@ func (h *replicaRepairer) fetchState(ctx context.Context, rep *replica, path str
 
 // installFetchedState continues the replica with a fetched state. It runs on the Raft loop.
 func (h *replicaRepairer) installFetchedState(rep *replica, path string, index uint64) {
-	h.lifecycle.endReplica(rep, endOptions{retryDelay: restoreRetryDelay, steps: func() error {
+	h.lifecycle.endReplica(rep, endReplicaOptions{retryDelay: restoreRetryDelay, finalFileSteps: func() error {
 		err := h.recovery.JournalLoggedWrites(rep.Replica, path)
 		if err == nil {
 			err = rep.InstallSnapshot(path, index)

@@ -25,12 +25,12 @@ import (
 func (h *replicaRepairer) recoverFromLostLog(ctx context.Context, rep *replica) {
 	for ctx.Err() == nil {
 		err := h.recovery.JournalOwnWrites(rep.Shard)
-		var p recovery.RestartPoint
+		var p recovery.LogLossRestartPoint
 		if err == nil {
 			p, err = h.findResumePoint(ctx, rep)
 		}
 		if errors.Is(err, errOthersHaveQuorum) {
-			p = recovery.RestartPoint{}
+			p = recovery.LogLossRestartPoint{}
 			if p.ID, err = h.requestNewReplicaID(ctx, rep); err == nil {
 				err = h.raiseReadFloor(ctx, rep.Shard)
 			}
@@ -57,7 +57,7 @@ func (h *replicaRepairer) raiseReadFloor(ctx context.Context, shard ident.ShardI
 		return nil
 	}
 	r, err := h.spaces.Space(shard).readOnce(ctx, readRequest{Shard: shard, Kind: readStats})
-	if err == nil && r.Applied == 0 {
+	if err == nil && r.AppliedIndex == 0 {
 		err = errReplicaBehind
 	}
 	return err
@@ -65,9 +65,9 @@ func (h *replicaRepairer) raiseReadFloor(ctx context.Context, shard ident.ShardI
 
 // restartReplica restarts a replica with its new replica ID, term and state. It runs on the Raft
 // loop.
-func (h *replicaRepairer) restartReplica(rep *replica, p recovery.RestartPoint) {
-	h.lifecycle.endReplica(rep, endOptions{newID: p.ID, retryDelay: restoreRetryDelay, steps: func() error {
-		err := replicadir.RunSteps(h.recovery.RestartSteps(rep.Replica, p))
+func (h *replicaRepairer) restartReplica(rep *replica, p recovery.LogLossRestartPoint) {
+	h.lifecycle.endReplica(rep, endReplicaOptions{newID: p.ID, retryDelay: restoreRetryDelay, finalFileSteps: func() error {
+		err := replicadir.RunSteps(h.recovery.RestartAfterLogLossSteps(rep.Replica, p))
 		if err == nil {
 			h.recordLogRepair(rep, p)
 		}
@@ -75,18 +75,18 @@ func (h *replicaRepairer) restartReplica(rep *replica, p recovery.RestartPoint) 
 	}})
 }
 
-func (h *replicaRepairer) recordLogRepair(rep *replica, p recovery.RestartPoint) {
+func (h *replicaRepairer) recordLogRepair(rep *replica, p recovery.LogLossRestartPoint) {
 	h.log.Info("replica begins anew", "shard", rep.Shard, "replica", p.ID, "alone", p.MayHaveLostEntries)
 	m := repairCounts{logs: 1}
 	if p.MayHaveLostEntries {
-		m.salvaged = 1
+		m.salvagedLogs = 1
 	}
 	h.health.recordRepairs(rep.Shard, m)
 }
 
-// distantTerm returns a term that no replica can have reached if it has not heard of a term above
-// the given one.
-func distantTerm(term uint64) uint64 { return term + 1<<10 + rand.Uint64N(1<<10) }
+// unusedFutureTerm returns a Raft term that no replica can have reached if it has not heard of a
+// term above the given one.
+func unusedFutureTerm(term uint64) uint64 { return term + 1<<10 + rand.Uint64N(1<<10) }
 
 // Reasons why a replica whose log is lost gets no new replica ID.
 var (
@@ -100,7 +100,7 @@ var (
 // readmitted (see [Node.Rejoin]).
 func (h *replicaRepairer) requestNewReplicaID(ctx context.Context, rep *replica) (ident.ReplicaID, error) {
 	p, err := h.stateTransfer.requestPlacement(ctx, rep.Shard)
-	switch placedID := p.ReplicaIDAt(h.cfg.Box); {
+	switch placedID := p.ReplicaIDOnBox(h.cfg.Box); {
 	case err != nil:
 		return 0, err
 	case rep.Shard != ident.CircleShard && rep.predatesEra(p.Era):

@@ -38,7 +38,7 @@ func (r *replica) pooledRestoreDelay() time.Duration {
 // holders. It does so only if all of them report that they are waiting too, and this replica is the
 // one that goes first. It reports whether it did.
 func (h *replicaRepairer) tryPooledRestore(ctx context.Context, rep *replica) bool {
-	boxes, active := slices.AppendSeq(h.circle.boxesToAsk(rep.Shard), maps.Values(cmp.Or(rep.salvagedState, rep).Members().BoxByReplica)), h.peers.OtherMembers()
+	boxes, active := slices.AppendSeq(h.circle.boxesToAsk(rep.Shard), maps.Values(cmp.Or(rep.salvagedState, rep).Membership().BoxByReplica)), h.peers.OtherMembers()
 	slices.Sort(boxes)
 	boxes = slices.DeleteFunc(slices.Compact(boxes), func(box ident.BoxID) bool { return !slices.Contains(active, box) })
 	if len(boxes) == 0 || h.circle.Level() < 2 {
@@ -56,7 +56,7 @@ func (h *replicaRepairer) tryPooledRestore(ctx context.Context, rep *replica) bo
 	}
 	paths := make([]string, len(remnants))
 	for i, ref := range remnants {
-		paths[i] = fmt.Sprintf("%s%sleft%d", rep.Path, statedir.SuffixSnapshot, i) // startup removes leftovers with this name
+		paths[i] = fmt.Sprintf("%s%sleft%d", rep.StatePath, statedir.SuffixSnapshot, i) // startup removes leftovers with this name
 		if err := h.chunkSync.FetchFile(ctx, ref.Box, ref.Name, paths[i], ref.Size, ref.Hash); err != nil {
 			h.log.Warn("fetch what is left of a state", "shard", rep.Shard, "err", err)
 			removeFiles(paths[:i+1])
@@ -64,7 +64,7 @@ func (h *replicaRepairer) tryPooledRestore(ctx context.Context, rep *replica) bo
 		}
 	}
 	h.loopQueue.put(func() {
-		rep.pooledFiles = paths
+		rep.pooledRestoreFiles = paths
 		h.lifecycle.reopen(rep)
 	})
 	return true
@@ -81,15 +81,15 @@ func (r *replica) offerRemnants() stateReply {
 	if phase == phaseNoState {
 		reply.LogEnd = r.LastLogPosition()
 	}
-	paths := append([]string{r.Path + statedir.SuffixStateBackup}, r.QuarantinedFiles()...)
+	paths := append([]string{r.StatePath + statedir.SuffixStateBackup}, r.QuarantinedFiles()...)
 	if r.AppliedIndex() > 0 { // an empty state would claim that no record is missing
-		paths = slices.Insert(paths, 0, r.Path)
+		paths = slices.Insert(paths, 0, r.StatePath)
 	}
 	for _, path := range paths[:min(len(paths), maxRemnantFiles)] {
 		if size, hash, err := kv.HashFile(path); err == nil {
 			name := filepath.Base(path)
 			r.chunkSync.OfferFile(name, path)
-			context.AfterFunc(r.replicaCtx, func() { r.chunkSync.WithdrawFile(name) })
+			context.AfterFunc(r.replicaCtx, func() { r.chunkSync.StopOfferingFile(name) })
 			reply.Remnants = append(reply.Remnants, snapshotRef{r.cfg.Box, name, size, hash})
 		}
 	}

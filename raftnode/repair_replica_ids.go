@@ -19,7 +19,7 @@ import (
 // recoverCircleShard keeps asking the other boxes until a box that was in a circle has a replica of
 // the circle shard again.
 func (h *replicaRepairer) recoverCircleShard(ctx context.Context) {
-	for h.cfg.CircleRemains == recovery.DiskHasCircle && h.replicas.get(ident.CircleShard) == nil {
+	for h.cfg.CircleTracesOnDisk == recovery.DiskHasCircle && h.replicas.get(ident.CircleShard) == nil {
 		err := h.recreateCircleReplica(ctx)
 		if err == nil {
 			h.hooks.onCircleChanged()
@@ -39,14 +39,14 @@ func (h *replicaRepairer) recreateCircleReplica(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	id := p.ReplicaIDAt(h.cfg.Box)
+	id := p.ReplicaIDOnBox(h.cfg.Box)
 	if id == 0 {
 		return errNotMember
 	}
 	if err := h.copyPeerCircleState(ctx, id, h.refreshStateOffers(ctx)); err != nil {
 		return err
 	}
-	if err := h.replicaDir.MarkIDUsed(ident.CircleShard, id); err != nil {
+	if err := h.replicaDir.MarkReplicaIDUsed(ident.CircleShard, id); err != nil {
 		return err
 	}
 	return h.lifecycle.createAndWait(ctx, ident.CircleShard, id, nil)
@@ -65,7 +65,7 @@ func (h *replicaRepairer) copyPeerCircleState(ctx context.Context, id ident.Repl
 	if err := h.stateTransfer.fetchPeerState(ctx, ident.CircleShard, from, id); err != nil {
 		return err
 	}
-	return atomicfile.Rename(h.replicaDir.ShardPath(ident.CircleShard, statedir.SuffixPeerState), h.replicaDir.Replica(ident.CircleShard, id).Path)
+	return atomicfile.Rename(h.replicaDir.ShardPath(ident.CircleShard, statedir.SuffixPeerState), h.replicaDir.Replica(ident.CircleShard, id).StatePath)
 }
 
 // refreshStateOffers makes the other boxes offer their current circle state, and returns the boxes
@@ -81,7 +81,7 @@ func (h *replicaRepairer) refreshStateOffers(ctx context.Context) (newest []iden
 		}
 		var r stateReply
 		callCtx, cancel := context.WithTimeout(ctx, peer.CallTimeout)
-		err := h.rpc.Call(callCtx, st.Box, serviceState, stateRequest{Shard: ident.CircleShard, MinIndex: st.Shards[i].Applied}, &r)
+		err := h.rpc.Call(callCtx, st.Box, serviceState, stateRequest{Shard: ident.CircleShard, MinIndex: st.Shards[i].AppliedIndex}, &r)
 		cancel()
 		switch {
 		case err != nil || !r.Available:

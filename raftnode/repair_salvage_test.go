@@ -66,11 +66,11 @@ func TestSalvage_SingleBoxRecoversCorruptLog(t *testing.T) {
 				continue
 			}
 			waitUntil(t, ctx, name+" is there", func() bool {
-				got, err := a.Get(ctx, space, name)
+				got, err := a.ReadFile(ctx, space, name)
 				return err == nil && string(got) == string(noteContent(i))
 			})
 		}
-		if got, err := a.Get(ctx, space, "n6"); err == nil {
+		if got, err := a.ReadFile(ctx, space, "n6"); err == nil {
 			t.Errorf("note 6 cannot be read in the log, and is there: %q", got)
 		}
 		if sh := shardStatusAt(t, ctx, a, space); sh.SalvagedLogs != 1 || sh.LogRepairs != 1 {

@@ -80,7 +80,7 @@ func TestRepair_FetchesCorruptStateFromPeer(t *testing.T) {
 				}
 				b := c.Box("b")
 				time.Sleep(5 * time.Second)
-				if err := b.Log.Compact(shard, 3); err != nil {
+				if err := b.RaftLog.Compact(shard, 3); err != nil {
 					t.Fatal(err)
 				}
 				for range 80 { // fills a log segment; until then a restart undoes the compaction
@@ -88,14 +88,14 @@ func TestRepair_FetchesCorruptStateFromPeer(t *testing.T) {
 				}
 				b.Stop()
 				corruptMatchingFiles(t, filepath.Join(b.Dir(), "shards", shard.String()+"-*.db*"))
-				c.Mesh.Partition([]ident.BoxID{b.Key.BoxID()})
+				c.Network.Partition([]ident.BoxID{b.Key.BoxID()})
 				if err := b.Start(); err != nil {
 					t.Fatal(err)
 				}
 				if got := replicaFailureAt(t, ctx, b, shard); !strings.Contains(got, "damaged") {
 					t.Errorf("status says %q, want that the state is damaged", got)
 				}
-				c.Mesh.Heal()
+				c.Network.Heal()
 				waitUntil(t, ctx, "the state is healed", func() bool { return replicaFailureAt(t, ctx, b, shard) == "" })
 			})
 		})
@@ -168,20 +168,20 @@ func TestRepair_NewReplicaIDWaitsForFreeSpace(t *testing.T) {
 		}
 		waitUntil(t, ctx, "b has acknowledged them", func() bool { return isCompleteVoter(t, ctx, c, space, b) })
 		b.CutPower() // before the entries reach a state file
-		c.Mesh.Partition([]ident.BoxID{b.Key.BoxID()})
+		c.Network.Partition([]ident.BoxID{b.Key.BoxID()})
 		if err := b.Start(); err != nil {
 			t.Fatal(err)
 		}
 		b.Disk.SetFull(true)
 		putErr := make(chan error, 1)
 		go func() {
-			_, _, err := b.Put(ctx, space, "meanwhile", []byte("under way"))
+			_, _, err := b.PutFile(ctx, space, "meanwhile", []byte("under way"))
 			putErr <- err
 		}()
 		time.Sleep(time.Second) // b does not consider itself partitioned yet
-		c.Mesh.Heal()
+		c.Network.Heal()
 		for _, o := range []string{"a", "c"} { // b can receive but not send, so the write waits
-			c.Mesh.CutLink(b.Key.BoxID(), c.Box(o).Key.BoxID())
+			c.Network.CutLink(b.Key.BoxID(), c.Box(o).Key.BoxID())
 		}
 		waitUntil(t, ctx, "the new number waits for room", func() bool {
 			return slices.ContainsFunc(c.Logs.Find("b", "cannot begin anew yet"), func(l raftnodetest.LogLine) bool {
@@ -191,7 +191,7 @@ func TestRepair_NewReplicaIDWaitsForFreeSpace(t *testing.T) {
 		if now := replicaIDAt(t, ctx, b, space); now != before {
 			t.Errorf("replica %d begins, after %d", now, before)
 		}
-		c.Mesh.Heal()
+		c.Network.Heal()
 		b.Disk.SetFull(false)
 		waitUntil(t, ctx, "the replica is healed", func() bool {
 			return replicaFailureAt(t, ctx, b, space) == "" && replicaIDAt(t, ctx, b, space) != before
@@ -201,7 +201,7 @@ func TestRepair_NewReplicaIDWaitsForFreeSpace(t *testing.T) {
 		}
 		for _, at := range c.AllBoxes() {
 			waitUntil(t, ctx, "what was accepted is at "+at.Name, func() bool {
-				got, err := at.Get(ctx, space, "meanwhile")
+				got, err := at.ReadFile(ctx, space, "meanwhile")
 				return err == nil && string(got) == "under way"
 			})
 		}

@@ -48,11 +48,11 @@ type vouchRequest struct {
 // says what that replica continues with.
 type vouchReply struct {
 	Verdict quorumVerdict  `cbor:"1,keyasint"`
-	End     entry.Position `cbor:"2,keyasint"` // end of the responder's log, or of its state if its log is lost too
+	LogEnd  entry.Position `cbor:"2,keyasint"` // end of the responder's log, or of its state if its log is lost too
 	Term    uint64         `cbor:"3,keyasint,omitempty"`
 
 	Vouched  bool        `cbor:"4,keyasint,omitempty"`
-	Snapshot snapshotRef `cbor:"5,keyasint"` // a state that ends at End
+	Snapshot snapshotRef `cbor:"5,keyasint"` // a state that ends at LogEnd
 }
 
 // quorumVerdict says whether a shard can commit without one replica, as far as a single box can
@@ -82,30 +82,30 @@ type vouchReplies struct {
 
 func (a *vouchReplies) add(box ident.BoxID, r vouchReply) {
 	a.maxTerm = max(a.maxTerm, r.Term)
-	better := cmp.Or(r.End.Compare(a.best.End), cmp.Compare(r.Verdict, a.best.Verdict), cmp.Compare(a.bestBox, box))
+	better := cmp.Or(r.LogEnd.Compare(a.best.LogEnd), cmp.Compare(r.Verdict, a.best.Verdict), cmp.Compare(a.bestBox, box))
 	if r.Verdict != verdictNoReplica && (a.bestBox == "" || better > 0) {
 		a.best, a.bestBox = r, box
 	}
 }
 
 // findResumePoint asks the other boxes with which term and state a local replica may continue.
-func (h *replicaRepairer) findResumePoint(ctx context.Context, rep *replica) (recovery.RestartPoint, error) {
+func (h *replicaRepairer) findResumePoint(ctx context.Context, rep *replica) (recovery.LogLossRestartPoint, error) {
 	if rep.IsSoleVoter() {
 		if err := h.salvageLog(rep); err != nil {
-			return recovery.RestartPoint{}, err
+			return recovery.LogLossRestartPoint{}, err
 		}
 	}
 	var all vouchReplies
 	// mutant: go on without asking after a lost log
 	for _, box := range h.peers.SortByRTT(h.circle.allOtherBoxes()) {
-		r, err := h.requestVouch(ctx, box, vouchRequest{Shard: rep.Shard, Replica: rep.ID, Era: rep.Members().Era})
+		r, err := h.requestVouch(ctx, box, vouchRequest{Shard: rep.Shard, Replica: rep.ID, Era: rep.Membership().Era})
 		switch {
 		case err != nil:
 			all.unansweredErr = err
 		case r.Verdict == verdictUnknown:
 			all.unansweredErr = fmt.Errorf("%s cannot say now", box.Short())
 		case r.Verdict == verdictOthersHaveQuorum:
-			return recovery.RestartPoint{}, errOthersHaveQuorum
+			return recovery.LogLossRestartPoint{}, errOthersHaveQuorum
 		case r.Verdict == verdictResponderSawAll:
 			return h.resumeFromBox(ctx, rep, box, 0)
 		default:
@@ -113,25 +113,25 @@ func (h *replicaRepairer) findResumePoint(ctx context.Context, rep *replica) (re
 		}
 	}
 	if all.unansweredErr != nil {
-		return recovery.RestartPoint{}, fmt.Errorf("%w: %w", ErrPartitioned, all.unansweredErr)
+		return recovery.LogLossRestartPoint{}, fmt.Errorf("%w: %w", ErrPartitioned, all.unansweredErr)
 	}
 	return h.chooseFromAllReplies(ctx, rep, all)
 }
 
 // chooseFromAllReplies picks the resume point when all boxes have answered and none could decide
 // alone.
-func (h *replicaRepairer) chooseFromAllReplies(ctx context.Context, rep *replica, all vouchReplies) (recovery.RestartPoint, error) {
+func (h *replicaRepairer) chooseFromAllReplies(ctx context.Context, rep *replica, all vouchReplies) (recovery.LogLossRestartPoint, error) {
 	mine := rep.AppliedPosition()
-	ahead := all.best.End.Compare(mine)
+	ahead := all.best.LogEnd.Compare(mine)
 	switch {
 	case all.bestBox != "" && all.best.Verdict > verdictLogLostToo && ahead >= 0:
 		return h.resumeFromBox(ctx, rep, all.bestBox, all.maxTerm)
 	case all.bestBox != "" && (ahead > 0 || ahead == 0 && all.bestBox < h.cfg.Box):
-		return recovery.RestartPoint{}, fmt.Errorf("%s lost its log, too, and goes on first", all.bestBox.Short())
+		return recovery.LogLossRestartPoint{}, fmt.Errorf("%s lost its log, too, and goes on first", all.bestBox.Short())
 	case mine.Index == 0:
-		return recovery.RestartPoint{}, errors.New("nobody has a state of it")
+		return recovery.LogLossRestartPoint{}, errors.New("nobody has a state of it")
 	}
-	return recovery.RestartPoint{ID: rep.ID, Term: distantTerm(max(all.maxTerm, mine.Term)), MayHaveLostEntries: true}, h.salvageLog(rep)
+	return recovery.LogLossRestartPoint{ID: rep.ID, Term: unusedFutureTerm(max(all.maxTerm, mine.Term)), MayHaveLostEntries: true}, h.salvageLog(rep)
 }
 
 func (h *replicaRepairer) requestVouch(ctx context.Context, box ident.BoxID, q vouchRequest) (r vouchReply, err error) {
@@ -142,19 +142,19 @@ func (h *replicaRepairer) requestVouch(ctx context.Context, box ident.BoxID, q v
 }
 
 // resumeFromBox asks a box to vouch for the replica, and fetches the state to continue with.
-func (h *replicaRepairer) resumeFromBox(ctx context.Context, rep *replica, box ident.BoxID, term uint64) (recovery.RestartPoint, error) {
-	r, err := h.requestVouch(ctx, box, vouchRequest{Shard: rep.Shard, Replica: rep.ID, WantVouch: true, Term: term, Era: rep.Members().Era})
+func (h *replicaRepairer) resumeFromBox(ctx context.Context, rep *replica, box ident.BoxID, term uint64) (recovery.LogLossRestartPoint, error) {
+	r, err := h.requestVouch(ctx, box, vouchRequest{Shard: rep.Shard, Replica: rep.ID, WantVouch: true, Term: term, Era: rep.Membership().Era})
 	if err == nil && !r.Vouched {
 		err = fmt.Errorf("%s does not vouch for it now", box.Short())
 	}
 	if err != nil {
-		return recovery.RestartPoint{}, err
+		return recovery.LogLossRestartPoint{}, err
 	}
-	p := recovery.RestartPoint{ID: rep.ID, Term: r.Term}
-	if r.End.Compare(rep.AppliedPosition()) <= 0 {
+	p := recovery.LogLossRestartPoint{ID: rep.ID, Term: r.Term}
+	if r.LogEnd.Compare(rep.AppliedPosition()) <= 0 {
 		return p, nil
 	}
-	p.StatePath = rep.Path + statedir.SuffixRebuiltState
+	p.StatePath = rep.StatePath + statedir.SuffixRebuiltState
 	return p, h.chunkSync.FetchFile(ctx, box, r.Snapshot.Name, p.StatePath, r.Snapshot.Size, r.Snapshot.Hash)
 }
 
@@ -164,7 +164,7 @@ func (h *replicaRepairer) serveVouch(ctx context.Context, from ident.BoxID, q vo
 	case rep == nil:
 		return vouchReply{}, nil
 	case rep.isLogLost():
-		return vouchReply{Verdict: verdictLogLostToo, End: rep.AppliedPosition()}, nil
+		return vouchReply{Verdict: verdictLogLostToo, LogEnd: rep.AppliedPosition()}, nil
 	case rep.failure() != nil || rep.currentPhase() == phaseEnding:
 		return vouchReply{Verdict: verdictUnknown}, nil
 	}
@@ -178,8 +178,8 @@ func (h *replicaRepairer) serveVouch(ctx context.Context, from ident.BoxID, q vo
 // assessQuorum determines whether the shard can commit without a replica of another box. It runs on
 // the applier.
 func (r *replica) assessQuorum(from ident.BoxID, q vouchRequest) vouchReply {
-	reply := vouchReply{Verdict: verdictUnknown, End: r.LastLogPosition()}
-	if v := r.published.Load(); v != nil {
+	reply := vouchReply{Verdict: verdictUnknown, LogEnd: r.LastLogPosition()}
+	if v := r.publishedRaftStatus.Load(); v != nil {
 		reply.Term = v.term
 	}
 	all, err := r.memberships()
@@ -206,7 +206,7 @@ func (r *replica) assessQuorum(from ident.BoxID, q vouchRequest) vouchReply {
 // memberships returns the current membership, followed by those that the unapplied part of the log
 // leads to.
 func (r *replica) memberships() ([]confstate.Membership, error) {
-	all := []confstate.Membership{*r.Members()}
+	all := []confstate.Membership{*r.Membership()}
 	err := r.ForEachUnappliedEntry(func(e *pb.Entry) error {
 		cc, err := confstate.DecodeConfChange(e)
 		if err != nil || cc == nil {
@@ -221,28 +221,28 @@ func (r *replica) memberships() ([]confstate.Membership, error) {
 
 // vouch moves the local group to a later term, and offers the state with the whole log applied.
 func (h *replicaRepairer) vouch(ctx context.Context, rep *replica, from ident.BoxID, q vouchRequest, r vouchReply) vouchReply {
-	r.Term, _ = callOn(ctx, h.loopQueue, func() (uint64, error) { return h.loop.jumpToDistantTerm(rep, q), nil })
+	r.Term, _ = callOn(ctx, h.loopQueue, func() (uint64, error) { return h.loop.jumpToUnusedFutureTerm(rep, q), nil })
 	if r.Term == 0 {
 		return vouchReply{Verdict: verdictUnknown}
 	}
 	s, err := callOn(ctx, rep.applyQueue, rep.snapshotAtLogEnd)
 	if r.Vouched = err == nil; r.Vouched {
-		r.End, r.Snapshot = entry.Position{Index: s.meta.GetIndex(), Term: s.meta.GetTerm()}, s.ref
+		r.LogEnd, r.Snapshot = entry.Position{Index: s.meta.GetIndex(), Term: s.meta.GetTerm()}, s.ref
 	}
-	h.log.Info("vouches for a replica whose log is lost", "shard", q.Shard, "box", from.Short(), "term", r.Term, "index", r.End.Index, "err", err)
+	h.log.Info("vouches for a replica whose log is lost", "shard", q.Shard, "box", from.Short(), "term", r.Term, "index", r.LogEnd.Index, "err", err)
 	return r
 }
 
-// jumpToDistantTerm moves the group to a term that the replica with the lost log has never heard
+// jumpToUnusedFutureTerm moves the group to a term that the replica with the lost log has never heard
 // of, and returns that term. It returns zero if the group is gone. It runs on the Raft loop. Any
 // message with a later term invalidates what was said in earlier terms, and the message used here
 // has no other effect.
-func (l *raftLoop) jumpToDistantTerm(rep *replica, q vouchRequest) uint64 {
+func (l *raftLoop) jumpToUnusedFutureTerm(rep *replica, q vouchRequest) uint64 {
 	g := l.groupOf(rep)
 	if g == nil || rep.failure() != nil {
 		return 0
 	}
-	term := distantTerm(max(q.Term, g.rawNode.BasicStatus().GetTerm()))
+	term := unusedFutureTerm(max(q.Term, g.rawNode.BasicStatus().GetTerm()))
 	g.stepLocal(&pb.Message{
 		Type: pb.MsgTransferLeader.Enum(), From: proto.Uint64(uint64(q.Replica)), To: proto.Uint64(uint64(g.id)), Term: proto.Uint64(term),
 	})
@@ -254,7 +254,7 @@ func (l *raftLoop) jumpToDistantTerm(rep *replica, q vouchRequest) uint64 {
 // That is safe because no other replica could have committed anything different. It runs on the
 // applier.
 func (r *replica) snapshotAtLogEnd() (*localSnapshot, error) {
-	path := r.Path + statedir.SuffixSnapshot + "end"
+	path := r.StatePath + statedir.SuffixSnapshot + "end"
 	if _, err := r.State.WriteSnapshot(path); err != nil {
 		return nil, err
 	}

@@ -71,8 +71,8 @@ func TestVouch_OtherOfTwoHousesVouchesForLostLog(t *testing.T) {
 					}
 				}
 				waitUntil(t, ctx, "complete", func() bool { ok, err := c.AllReplicasComplete(ctx, space); return ok && err == nil })
-				waitUntilOK(t, ctx, "the same", func() (bool, error) { return c.StatesEqual(space) }) // a replica may lag briefly
-				c.Mesh.Partition([]ident.BoxID{lost.Key.BoxID()})                                     // the box must have every file locally
+				waitUntilOK(t, ctx, "the same", func() (bool, error) { return c.ReplicaStatesEqual(space) }) // a replica may lag briefly
+				c.Network.Partition([]ident.BoxID{lost.Key.BoxID()})                                         // the box must have every file locally
 				for i := range 20 {
 					mustGet(t, ctx, lost, space, fmt.Sprintf("f%d", i), patternBytes(i*3_000+1))
 				}
@@ -146,7 +146,7 @@ func TestVouch_RefusedForUnknownReplica(t *testing.T) {
 		a, b := c.Box("a"), c.Box("b")
 		space := createSpace(t, ctx, c, 2)
 		id := replicaIDAt(t, ctx, a, space)
-		c.Mesh.Partition([]ident.BoxID{a.Key.BoxID()})
+		c.Network.Partition([]ident.BoxID{a.Key.BoxID()})
 		time.Sleep(10 * time.Second)
 		if b.Node.WouldVouchFor(ctx, space, a.Key.BoxID(), id+100) {
 			t.Error("b vouches for a replica that it does not know")

@@ -27,25 +27,25 @@ type replica struct {
 	*nodeCore
 	loop *raftLoop
 
-	published   atomic.Pointer[publishedStatus]
-	applyQueue  *workQueue // applyQueue for the applier
-	flushFailed bool       // the last flush failed; owned by the applier
-	lastFlush   time.Time  // when the last flush completed; owned by the applier
-	missing     *missingChunks
-	catalogInfo catalogInfo
-	lastWrite   atomic.Pointer[lastWriteRef]
-	replicaCtx  context.Context // canceled when the replica or the Node ends
-	end         context.CancelFunc
+	publishedRaftStatus atomic.Pointer[publishedStatus]
+	applyQueue          *workQueue // work for the applier
+	flushFailed         bool       // the last flush failed; owned by the applier
+	lastFlush           time.Time  // when the last flush completed; owned by the applier
+	missingChunks       *missingChunks
+	catalogInfo         catalogInfo
+	lastWrite           atomic.Pointer[lastWriteRef]
+	replicaCtx          context.Context // canceled when the replica or the Node ends
+	cancelReplicaCtx    context.CancelFunc
 
 	// The following fields are set when the replica is opened.
 	salvagedState      *replica // serves local users while the state is corrupt; may be nil
 	restoreErr         error    // why the local remains of the state could not be used
 	triedPooledRestore bool     // a restore with the other holders' files was attempted (repair_pool.go)
 
-	pooledFiles []string // other holders' files for the successor; set on the loop as this replica ends
+	pooledRestoreFiles []string // other holders' files for the successor; set on the loop as this replica ends
 
-	lastBackup   atomic.Pointer[backupAttempt]
-	salvagedTail struct { // cached result of salvagedLogWrites
+	lastBackup             atomic.Pointer[backupAttempt]
+	salvagedLogWritesCache struct { // cached result of salvagedLogWrites
 		sync.Once
 		writes []catalog.Write
 	}
@@ -56,11 +56,11 @@ type replica struct {
 
 	logSalvaged bool // the readable part of the lost log was recovered; owned by the repairer
 
-	visibleTail struct { // cached result of unappliedLogWrites
+	unappliedLogWritesCache struct { // cached result of unappliedLogWrites
 		sync.Mutex
-		end     entry.Position
-		applied uint64
-		writes  []catalog.Write
+		cancelReplicaCtx entry.Position
+		applied          uint64
+		writes           []catalog.Write
 	}
 
 	mu                 sync.Mutex
@@ -102,11 +102,11 @@ func (r *replica) loadCatalogInfo() {
 
 // onWriteApplied is called for each applied write, before any reader sees it.
 func (r *replica) onWriteApplied(v catalog.View, index uint64, w *catalog.Write, res entry.Result, holders []ident.BoxID) {
-	if res.IsCommitted() && !res.Write.Status.IsRejected() && res.Write.Index == index {
+	if res.IsCommitted() && !res.WriteOutcome.Status.IsRejected() && res.WriteOutcome.Index == index {
 		r.lastWrite.Store(&lastWriteRef{writerIDOf(w.ID), w.ID.Seq, index})
 	}
 	if res.IsCommitted() { // the content of a rejected write is kept too
-		r.missing.enqueue(index, w.Op.Content, holders)
+		r.missingChunks.enqueue(index, w.Op.Content, holders)
 	}
 	if r.catalogInfo.update(v, r.now()) {
 		r.hooks.onLevelUpgraded(r.Shard, v)
@@ -184,7 +184,7 @@ func (r *replica) changes() <-chan struct{} {
 func (r *replica) publishStatus(g *raftGroup) {
 	v := &publishedStatus{leaderID: g.leaderID, leaderBox: g.leaderBox(), isLeader: g.isLeader(), asleep: g.asleep, term: g.term, leaderlessSince: g.leaderlessSince}
 	v.diverged, v.leaderChanged = g.memberStatus == statusDiverged, g.leaderChanged
-	v.applied, _ = r.State.Applied()
+	v.applied, _ = r.State.AppliedPosition()
 	v.lastIndex, _ = r.Log.LastIndex()
 	if v.isLeader {
 		v.matchIndex = map[ident.ReplicaID]uint64{}
@@ -192,7 +192,7 @@ func (r *replica) publishStatus(g *raftGroup) {
 			v.matchIndex[ident.ReplicaID(id)] = pr.Match
 		}
 	}
-	r.published.Store(v)
+	r.publishedRaftStatus.Store(v)
 }
 
 // enqueueApply hands committed entries to the applier, in order.
@@ -336,5 +336,5 @@ func (r *replica) installSnapshot(snap *pb.Snapshot) error {
 
 // receivedSnapshotPath returns the path to which the snapshot with the given index is downloaded.
 func (r *replica) receivedSnapshotPath(index uint64) string {
-	return fmt.Sprintf("%s%s%d", r.Path, statedir.SuffixReceivedSnapshot, index)
+	return fmt.Sprintf("%s%s%d", r.StatePath, statedir.SuffixReceivedSnapshot, index)
 }

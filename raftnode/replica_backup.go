@@ -28,7 +28,7 @@ func (u *maintenanceRunner) runStateBackups(ctx context.Context) {
 				rep.writeBackup()
 				rep.applyQueue.put(rep.compactLog)
 			}
-			behind = behind || rep.currentPhase() == phaseRunning && rep.State.BackupIndex() != rep.AppliedIndex()
+			behind = behind || rep.currentPhase() == phaseRunning && rep.State.BackupAppliedIndex() != rep.AppliedIndex()
 		}
 		return behind
 	}
@@ -46,7 +46,7 @@ type backupAttempt struct {
 // after every flush. Its log may not record that the last entry is committed, and while the other
 // boxes are offline nothing else would say so.
 func (r *replica) isBackupDue() bool {
-	durable, backup, last := r.State.DurableIndex(), r.State.BackupIndex(), r.lastBackup.Load()
+	durable, backup, last := r.State.DurableIndex(), r.State.BackupAppliedIndex(), r.lastBackup.Load()
 	switch {
 	case r.currentPhase() != phaseRunning || durable == backup:
 		return false
@@ -77,7 +77,7 @@ func (r *replica) backupLogIndex() uint64 {
 	if last := r.lastBackup.Load(); last != nil && last.failed {
 		return math.MaxUint64
 	}
-	return r.State.BackupIndex()
+	return r.State.BackupAppliedIndex()
 }
 
 // verifyBackup verifies the backup copy, and rewrites it if it is corrupt.

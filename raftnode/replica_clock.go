@@ -12,12 +12,12 @@ import (
 // wall clock shows.
 type catalogInfo struct {
 	mu          sync.Mutex // guards the fields below
-	rules       catalog.FormatState
+	formatState catalog.FormatState
 	lastClock   catalog.Clock
 	baseTime    int64     // the catalog's time at the moment baseAt
 	baseAt      time.Time // zero before the first update
 	firstUpdate time.Time // time of the first update
-	tidyDue     int64     // catalog time of the next Tidy, if wantsTidy is set
+	nextTidyAt  int64     // catalog time of the next Tidy, if wantsTidy is set
 	wantsTidy   bool
 }
 
@@ -26,28 +26,28 @@ type catalogInfo struct {
 func (k *catalogInfo) update(v catalog.View, wall time.Time) (upgraded bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	before := k.rules
-	k.rules = v.FormatState()
-	k.tidyDue, k.wantsTidy = v.NextCleanupTime()
-	if c := v.Clock(); c != k.lastClock || k.rules.Level < 2 { // at level 1 the catalog's time may stand still
+	before := k.formatState
+	k.formatState = v.FormatState()
+	k.nextTidyAt, k.wantsTidy = v.NextCleanupTime()
+	if c := v.Clock(); c != k.lastClock || k.formatState.Level < 2 { // at level 1 the catalog's time may stand still
 		k.setClock(c, wall)
 	}
-	return k.rules.IsFullyUpgraded() && !before.IsFullyUpgraded()
+	return k.formatState.IsFullyUpgraded() && !before.IsFullyUpgraded()
 }
 
 // setClock continues the catalog's time from the time of a write. The caller must hold k.mu.
 func (k *catalogInfo) setClock(c catalog.Clock, wall time.Time) {
 	var estimated int64
-	if k.lastClock.Time != 0 {
+	if k.lastClock.CatalogTime != 0 {
 		elapsed := wall.Sub(k.baseAt).Truncate(time.Millisecond) // the remainder counts next time
 		estimated, k.baseAt = k.baseTime+elapsed.Milliseconds(), k.baseAt.Add(elapsed)
 	} else {
 		k.baseAt, k.firstUpdate = wall, wall
 	}
-	if wall.Sub(k.firstUpdate) < startupCatchUpPeriod && estimated < c.Time-time.Minute.Milliseconds() {
+	if wall.Sub(k.firstUpdate) < startupCatchUpPeriod && estimated < c.CatalogTime-time.Minute.Milliseconds() {
 		estimated = 0 // the box was off for longer than it assumed at startup
 	}
-	k.lastClock, k.baseTime = c, c.Now(estimated, wall.UnixMilli())
+	k.lastClock, k.baseTime = c, c.EstimateCatalogTime(estimated, wall.UnixMilli())
 }
 
 // catalogClock returns the current catalog time and the local wall-clock date.
@@ -55,9 +55,9 @@ func (r *replica) catalogClock() catalog.Clock {
 	k, wall := &r.catalogInfo, r.now()
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	c := catalog.Clock{Date: wall.UnixMilli()}
+	c := catalog.Clock{WallTime: wall.UnixMilli()}
 	if !k.baseAt.IsZero() {
-		c.Time = max(k.baseTime+wall.Sub(k.baseAt).Milliseconds(), 0)
+		c.CatalogTime = max(k.baseTime+wall.Sub(k.baseAt).Milliseconds(), 0)
 	}
 	return c
 }
@@ -66,13 +66,13 @@ func (r *replica) catalogClock() catalog.Clock {
 func (r *replica) level() uint64 {
 	r.catalogInfo.mu.Lock()
 	defer r.catalogInfo.mu.Unlock()
-	return max(r.catalogInfo.rules.Level, 1)
+	return max(r.catalogInfo.formatState.Level, 1)
 }
 
 // needsTidy reports whether the catalog is waiting for a Tidy operation.
 func (r *replica) needsTidy() bool {
-	k, now := &r.catalogInfo, r.catalogClock().Time
+	k, now := &r.catalogInfo, r.catalogClock().CatalogTime
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return !k.rules.IsFullyUpgraded() || k.wantsTidy && k.tidyDue <= now
+	return !k.formatState.IsFullyUpgraded() || k.wantsTidy && k.nextTidyAt <= now
 }

@@ -9,25 +9,25 @@ import (
 // isPartitioned reports whether the replica has had no leader for [partitionTimeout], or cannot
 // reach a majority of the voters.
 func (r *replica) isPartitioned() bool {
-	return r.timeWithoutLeader() >= partitionTimeout || !r.Members().IsMajority(r.reachableMembers())
+	return r.timeWithoutLeader() >= partitionTimeout || !r.Membership().IsMajority(r.reachableMembers())
 }
 
 // reachableMembers returns the replicas whose boxes have sent a heartbeat recently. Shortly after
 // startup, a box that has not been heard yet also counts, for as long as its first heartbeat could
 // take.
 func (r *replica) reachableMembers() []ident.ReplicaID {
-	return r.Members().FilterReplicasByBox(r.peers.MayBeOnline)
+	return r.Membership().FilterReplicasByBox(r.peers.MayBeOnline)
 }
 
 // onlineMembersExcept returns the replicas whose boxes have really sent a heartbeat recently,
 // except for that of the excluded box.
 func (r *replica) onlineMembersExcept(excluded ident.BoxID) []ident.ReplicaID {
-	return r.Members().FilterReplicasByBox(func(box ident.BoxID) bool { return box != excluded && r.peers.IsOnline(box) })
+	return r.Membership().FilterReplicasByBox(func(box ident.BoxID) bool { return box != excluded && r.peers.IsOnline(box) })
 }
 
 // timeWithoutLeader returns how long the replica has known no leader.
 func (r *replica) timeWithoutLeader() time.Duration {
-	v := r.published.Load()
+	v := r.publishedRaftStatus.Load()
 	if v == nil || v.leaderlessSince.IsZero() {
 		return 0
 	}
@@ -36,7 +36,7 @@ func (r *replica) timeWithoutLeader() time.Duration {
 
 // isLeader reports whether this replica leads its shard, according to its last published status.
 func (r *replica) isLeader() bool {
-	v := r.published.Load()
+	v := r.publishedRaftStatus.Load()
 	return v != nil && v.isLeader
 }
 
@@ -52,12 +52,12 @@ func (r *replica) wakeGroup() {
 // isRemovedFromMembership reports whether the current local membership no longer includes this
 // replica.
 func (r *replica) isRemovedFromMembership() bool {
-	m := r.Members()
+	m := r.Membership()
 	return len(m.BoxByReplica) > 0 && !m.HasReplica(r.ID)
 }
 
 // hasDiverged reports whether the local state has diverged and is about to become a branch.
 func (r *replica) hasDiverged() bool {
-	v := r.published.Load()
+	v := r.publishedRaftStatus.Load()
 	return v != nil && v.diverged
 }

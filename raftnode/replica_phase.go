@@ -113,7 +113,7 @@ func (r *replica) setPhase(p replicaPhase) {
 	case phaseNoLog:
 		r.failErr = ErrLogLost
 	case phaseEnded:
-		r.end()
+		r.cancelReplicaCtx()
 	}
 }
 

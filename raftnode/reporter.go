@@ -66,7 +66,7 @@ func (b *heartbeatTracker) status(box ident.BoxID) BoxStatus {
 			st.LastSeen = p.lastSeen.UnixMilli()
 		}
 		if st.Online {
-			st.OnlineSince, st.RTT = p.onlineSince.UnixMilli(), p.rtt.Microseconds()
+			st.OnlineSince, st.RTTMicros = p.onlineSince.UnixMilli(), p.rtt.Microseconds()
 		}
 	}
 	return st
@@ -74,20 +74,20 @@ func (b *heartbeatTracker) status(box ident.BoxID) BoxStatus {
 
 func (g *raftGroup) status() ShardStatus {
 	st := ShardStatus{
-		Shard: g.shard, Replica: g.id, Leader: g.leaderBox(), IsLeader: g.isLeader(), Asleep: g.asleep, Term: g.term,
-		Applied: g.rep.AppliedIndex(), Partitioned: g.rep.isPartitioned(),
-		MissingChunks: g.loop.mayMissChunks(g.cfg.Box, g.shard),
+		Shard: g.shard, Replica: g.id, Leader: g.leaderBox(), IsLeader: g.isLeader(), IsRaftGroupAsleep: g.asleep, Term: g.term,
+		AppliedIndex: g.localReplica.AppliedIndex(), Partitioned: g.localReplica.isPartitioned(),
+		HasMissingChunks: g.loop.mayMissChunks(g.cfg.Box, g.shard),
 	}
-	if err := g.rep.failure(); err != nil {
+	if err := g.localReplica.failure(); err != nil {
 		st.FailureReason = err.Error()
 	}
 	progress := g.rawNode.Status().Progress
-	last, _ := g.rep.Log.LastIndex()
+	last, _ := g.localReplica.Log.LastIndex()
 	for _, id := range slices.Sorted(maps.Keys(g.membership.BoxByReplica)) {
 		box := g.membership.BoxByReplica[id]
-		m := MemberStatus{Replica: id, Box: box, Voter: g.membership.IsVoter(id), Online: g.loop.heartbeats.isResponsive(box)}
+		m := MemberStatus{Replica: id, Box: box, IsVoter: g.membership.IsVoter(id), Online: g.loop.heartbeats.isResponsive(box)}
 		if pr, ok := progress[uint64(id)]; ok && st.IsLeader {
-			m.ProgressKnown, m.MissingChunks = g.isStateVerified(id), g.loop.mayMissChunks(box, g.shard)
+			m.ProgressKnown, m.HasMissingChunks = g.isStateVerified(id), g.loop.mayMissChunks(box, g.shard)
 			m.EntriesBehind = last - min(last, pr.Match)
 		}
 		st.Members = append(st.Members, m)
@@ -100,20 +100,20 @@ func (g *raftGroup) status() ShardStatus {
 func (rp *statusReporter) addSpaceStatus(shards map[ident.ShardID]ShardStatus) {
 	for shard, rep := range rp.replicas.all() {
 		if _, ok := shards[shard]; !ok { // the replica is being repaired
-			shards[shard] = ShardStatus{Shard: shard, Replica: rep.ID, MissingChunks: true, FailureReason: fmt.Sprint(rep.failure())}
+			shards[shard] = ShardStatus{Shard: shard, Replica: rep.ID, HasMissingChunks: true, FailureReason: fmt.Sprint(rep.failure())}
 		}
 	}
 	shardErrors, repairs, quarantined := rp.health.report()
 	for id, s := range rp.spaces.all() {
 		out := s.outbox.Status()
 		if sh, ok := shards[id]; ok || out.PendingWrites > 0 {
-			sh.Shard, sh.PendingWrites, sh.JournaledWrites, sh.JournalRepaired, sh.UnsentNames = id, out.PendingWrites, out.JournaledWrites, out.JournalRepaired, out.FileNames
+			sh.Shard, sh.PendingWrites, sh.JournaledWrites, sh.JournalRepaired, sh.UnsentFileNames = id, out.PendingWrites, out.JournaledWrites, out.JournalRepaired, out.JournaledFileNames
 			shards[id] = sh
 		}
 	}
 	for id, m := range repairs {
 		if sh, ok := shards[id]; ok {
-			sh.Repairs, sh.StateRepairs, sh.LogRepairs, sh.SalvagedLogs = m.chunks+m.states+m.logs, m.states, m.logs, m.salvaged
+			sh.Repairs, sh.StateRepairs, sh.LogRepairs, sh.SalvagedLogs = m.chunks+m.states+m.logs, m.states, m.logs, m.salvagedLogs
 			shards[id] = sh
 		}
 	}
@@ -145,9 +145,9 @@ func (rp *statusReporter) addRollbackStatus(shards map[ident.ShardID]ShardStatus
 		diverged := repairs[shard].divergences > 0
 		hasBranch := slices.ContainsFunc(rp.branches.all(), func(b *branch) bool { return b.shard == shard })
 		logRepaired := repairs[shard].logs > 0 // a lost log is reported separately
-		sh.Rollback = RollbackStatus{Diverged: diverged || rep.hasDiverged(), HasUnmergedBranch: diverged && hasBranch || rep.hasDiverged()}
+		sh.DiskRollback = RollbackStatus{Diverged: diverged || rep.hasDiverged(), HasUnmergedBranch: diverged && hasBranch || rep.hasDiverged()}
 		if rolledBack && !logRepaired && rep.failure() == nil {
-			sh.Rollback.RolledBack, sh.Rollback.StillBehind, sh.Rollback.Unrecoverable = true, rep.isBehindWatermark(), f.LostEverywhere
+			sh.DiskRollback.RolledBack, sh.DiskRollback.StillBehind, sh.DiskRollback.Unrecoverable = true, rep.isBehindWatermark(), f.IsLostOnAllBoxes
 		}
 		shards[shard] = sh
 	}

@@ -59,7 +59,7 @@ func (rp *statusReporter) fetchStatus(ctx context.Context, box ident.BoxID) (Sta
 	defer cancel()
 	var q statusRequest
 	cached := rp.peerShards.get(box)
-	if supported, _ := callOn(ctx, rp.loopQueue, func() (bool, error) { return rp.loop.heartbeats.stateOf(box).supportsShort, nil }); supported {
+	if supported, _ := callOn(ctx, rp.loopQueue, func() (bool, error) { return rp.loop.heartbeats.stateOf(box).peerSupportsShortHeartbeats, nil }); supported {
 		q.ShardsHash = hashShardStatuses(cached)
 	}
 	var r statusReply

@@ -38,7 +38,7 @@ func TestSnapshot_IgnoresOlderConfChange(t *testing.T) {
 func TestRestart_RejectsEmptyStateWithCompactedLog(t *testing.T) {
 	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
 		n.createCompactedShard(7)
-		path := n.replicaDir.Replica(7, 1).Path
+		path := n.replicaDir.Replica(7, 1).StatePath
 		if err := n.stopNode(); err != nil {
 			t.Fatal(err)
 		}
@@ -78,7 +78,7 @@ func TestRestart_ReplicaWithoutLogAndStateNeverVotes(t *testing.T) {
 			return errors.Join(os.RemoveAll(filepath.Join(n.dir, "raftlog")), n.replicaDir.Replica(7, 1).RemoveFiles())
 		},
 		"state, then log": func(n *singleNodeFixture) error {
-			return errors.Join(os.RemoveAll(filepath.Join(n.dir, "raftlog")), n.replicaDir.Replica(7, 1).RemoveFiles(), os.WriteFile(n.replicaDir.Replica(7, 1).Path, []byte("not a state"), 0o600))
+			return errors.Join(os.RemoveAll(filepath.Join(n.dir, "raftlog")), n.replicaDir.Replica(7, 1).RemoveFiles(), os.WriteFile(n.replicaDir.Replica(7, 1).StatePath, []byte("not a state"), 0o600))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -143,17 +143,17 @@ func TestRestart_FinishesSnapshotResetOfLongerLog(t *testing.T) {
 	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
 		n.createCompactedShard(7)
 		rep := n.replicas.get(7)
-		index, _ := rep.State.Applied()
+		index, _ := rep.State.AppliedPosition()
 		if err := n.stopNode(); err != nil {
 			t.Fatal(err)
 		}
 		// The snapshot's state is installed, but the log still has uncommitted entries of an
 		// earlier term.
-		s, err := kv.Open(rep.Path)
+		s, err := kv.Open(rep.StatePath)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := errors.Join(atomicfile.Replace(rep.Path+statedir.SuffixLogReset, binary.BigEndian.AppendUint64(nil, index+1)), s.Apply(index+1, 500, func(kv.Writer) error { return nil }), s.Close()); err != nil {
+		if err := errors.Join(atomicfile.Replace(rep.StatePath+statedir.SuffixLogReset, binary.BigEndian.AppendUint64(nil, index+1)), s.Apply(index+1, 500, func(kv.Writer) error { return nil }), s.Close()); err != nil {
 			t.Fatal(err)
 		}
 		log, err := raftlog.Open(raftlog.Config{Dir: filepath.Join(n.dir, "raftlog"), SegmentBytes: 64 << 10})
@@ -186,15 +186,15 @@ func TestConfChange_IsDurableBeforeTakingEffect(t *testing.T) {
 		g := n.createLeaderShard(7, other)
 		var before uint64
 		n.runOnLoopAndWait(func() {
-			before = g.rep.AppliedIndex()
+			before = g.localReplica.AppliedIndex()
 			g.proposeConfChange(nil, newConfChange(pb.ConfChangeRemoveNode, 2))
 		})
 		late := time.After(2 * time.Second) // shorter than the interval of periodic flushes
 		for {
-			done, change := false, g.rep.changes()
+			done, change := false, g.localReplica.changes()
 			n.runOnLoopAndWait(func() {
-				if done = !g.membership.HasReplica(2); done && g.rep.State.DurableIndex() <= before {
-					t.Errorf("raft has the new members, the state has synced entry %d, of %d", g.rep.State.DurableIndex(), g.rep.AppliedIndex())
+				if done = !g.membership.HasReplica(2); done && g.localReplica.State.DurableIndex() <= before {
+					t.Errorf("raft has the new members, the state has synced entry %d, of %d", g.localReplica.State.DurableIndex(), g.localReplica.AppliedIndex())
 				}
 			})
 			if done {
@@ -215,7 +215,7 @@ func TestReopen_WaitsForPendingLogWrites(t *testing.T) {
 		n.createLearnerShard(7, other)
 		time.Sleep(time.Second)
 		slow := make(chan struct{})
-		n.testRaftLog.Submit(raftlog.Write{Shard: 99, Done: func(error) { <-slow }}) // simulates a slow disk
+		n.testRaftLog.Submit(raftlog.Write{Shard: 99, OnDone: func(error) { <-slow }}) // simulates a slow disk
 		n.runOnLoopAndWait(func() {
 			rep := n.replicas.get(7)
 			n.testRaftLog.Submit(raftlog.Write{Shard: 7, HardState: &pb.HardState{Term: proto.Uint64(9), Vote: proto.Uint64(2), Commit: proto.Uint64(1)}})

@@ -87,7 +87,7 @@ func TestRestore_DoesNotBlockOtherShards(t *testing.T) {
 	}}))
 	withCorruptionFixture(t, cfg, 1, func(r *corruptionFixture) {
 		r.corruptText(r.statePath(r.space), noteContent(3), 5)
-		go r.box.Get(r.ctx, r.space, "n3")
+		go r.box.ReadFile(r.ctx, r.space, "n3")
 		time.Sleep(time.Second)
 		soon, end := context.WithTimeout(r.ctx, 5*time.Second)
 		defer end()
@@ -112,7 +112,7 @@ func TestRestore_CombinesSalvagedStatesOfAllHouses(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withCorruptionFixture(t, shortLogConfig, 2, func(r *corruptionFixture) {
-				r.must(r.circle.RaiseLevel(r.ctx, 2))
+				r.must(r.circle.RaiseFormatLevel(r.ctx, 2))
 				r.compactLogOnDisk()
 				b := *r
 				b.box = r.circle.Box("b")
@@ -129,7 +129,7 @@ func TestRestore_CombinesSalvagedStatesOfAllHouses(t *testing.T) {
 				r.checkServesAllFiles()
 				var named []string
 				for _, d := range append(r.box.Node.QuarantinedJournals(), b.box.Node.QuarantinedJournals()...) {
-					named = append(named, d.LostNames...)
+					named = append(named, d.LostFileNames...)
 				}
 				if !slices.Equal(named, tc.lost) {
 					r.Errorf("named as lost: %q, want %q", named, tc.lost)

@@ -130,7 +130,7 @@ func (n *singleNodeFixture) createLeaderShard(id ident.ShardID, others ...ident.
 // waitForLogSync waits until all writes submitted to the Raft log have completed.
 func (n *singleNodeFixture) waitForLogSync() {
 	done := make(chan error, 1)
-	n.testRaftLog.Submit(raftlog.Write{Shard: 99, Done: func(err error) { done <- err }})
+	n.testRaftLog.Submit(raftlog.Write{Shard: 99, OnDone: func(err error) { done <- err }})
 	<-done
 }
 
@@ -144,9 +144,9 @@ func (n *singleNodeFixture) createCompactedShard(id ident.ShardID) {
 		time.Sleep(time.Second)
 	}
 	done := make(chan error, 1)
-	g.rep.applyQueue.put(func() {
-		g.rep.flushNow()
-		done <- n.testRaftLog.Compact(id, g.rep.AppliedIndex()-2)
+	g.localReplica.applyQueue.put(func() {
+		g.localReplica.flushNow()
+		done <- n.testRaftLog.Compact(id, g.localReplica.AppliedIndex()-2)
 	})
 	if err := <-done; err != nil {
 		n.t.Fatal(err)

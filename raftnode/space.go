@@ -28,15 +28,15 @@ type Space struct {
 	reclaimer *diskReclaimer
 	uploads   *uploadRegistry
 
-	id          ident.ShardID
-	outbox      *outbox.Outbox
-	sendWindow  sendWindow
-	courier     *chunksync.BatchPusher
-	overlay     writeOverlay
-	dirSizes    dirSizeCache
-	tokens      readTokenTracker
-	lastBarrier barrierRecord
-	finalRules  atomic.Pointer[catalog.FormatState] // cached once they are final
+	id               ident.ShardID
+	outbox           *outbox.Outbox
+	sendWindow       sendWindow
+	chunkBatchPusher *chunksync.BatchPusher
+	overlay          writeOverlay
+	dirSizes         dirSizeCache
+	readTokens       readTokenTracker
+	lastBarrier      barrierRecord
+	finalFormatState atomic.Pointer[catalog.FormatState] // cached once they are final
 
 	mu           sync.Mutex // guards the fields below
 	changeCh     chan struct{}

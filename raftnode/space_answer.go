@@ -18,7 +18,7 @@ func (s *Space) readLocal(rep *replica, q readRequest) (r readReply, err error) 
 	isLevel1, now := rep.level() < 2, rep.catalogClock()
 	var position []byte
 	err = s.withReadView(rep, func(v readView) error {
-		if now := s.now(); rep.isFallback() && !s.tokens.allowsFallback(now) || !s.tokens.admitView(now, v) {
+		if now := s.now(); rep.isFallback() && !s.readTokens.allowsFallback(now) || !s.readTokens.admitView(now, v) {
 			return fmt.Errorf("%w: %w", ErrPartitioned, errReplicaBehind)
 		}
 		applied, open := v.statePos.Index, v.pendingDigest
@@ -28,8 +28,8 @@ func (s *Space) readLocal(rep *replica, q readRequest) (r readReply, err error) 
 		return err
 	})
 	if isLevel1 {
-		_, term := rep.State.Applied()
-		r.setDigests(catalog.Digest{}.Extend(fmt.Append(position, uint64(s.id), rep.Members().Era, term)))
+		_, term := rep.State.AppliedPosition()
+		r.setDigests(catalog.Digest{}.Extend(fmt.Append(position, uint64(s.id), rep.Membership().Era, term)))
 	}
 	return r, err
 }
@@ -60,15 +60,15 @@ func queryCatalog(v catalog.View, q readRequest, now catalog.Clock) (r readReply
 	case readTrash:
 		r.Trash = v.ListTrash(q.Cursor, clampLimit(q.Limit))
 	case readLocks:
-		r.Locks = v.Locks(catalog.Clock{Time: now.Time, Date: cmp.Or(q.Date, now.Date)})
+		r.Locks = v.Locks(catalog.Clock{CatalogTime: now.CatalogTime, WallTime: cmp.Or(q.RequesterWallTime, now.WallTime)})
 	case readStats:
 		r.Stats = v.Stats()
 	case readLocate:
-		if found, ok := v.FindByIDPrefix(q.Prefix); ok {
-			r.Found = []catalog.SearchResult{found}
+		if found, ok := v.FindByIDPrefix(q.NodeIDPrefix); ok {
+			r.SearchResults = []catalog.SearchResult{found}
 		}
-	case readRules:
-		r.Rules = v.FormatState()
+	case readFormatState:
+		r.FormatState = v.FormatState()
 	default:
 		err = errors.New("read: unknown kind")
 	}
@@ -87,7 +87,7 @@ func queryDirectory(v catalog.View, q readRequest) (r readReply, err error) {
 	case q.Kind == readListReverse:
 		r.Entries = v.ListReverse(dir.Node, q.Cursor, clampLimit(q.Limit))
 	case q.Kind == readFind:
-		r.Found = v.FindFiles(dir.Node, q.Query, clampLimit(q.Limit))
+		r.SearchResults = v.FindFiles(dir.Node, q.Query, clampLimit(q.Limit))
 	default:
 		if e, ok := v.LookupFolded(dir.Node, q.Cursor); ok {
 			r.Entries = []catalog.Entry{e}
@@ -102,12 +102,12 @@ func (ss *spaceRegistry) serveRead(ctx context.Context, from ident.BoxID, q read
 		return ss.serveOutboxQuery(q), nil
 	}
 	if ss.replicas.get(q.Shard) == nil || q.Shard == ident.CircleShard { // checked first, so that no Space is created for an arbitrary ID
-		return readReply{Code: codeNoReplica}, nil
+		return readReply{ErrorCode: codeNoReplica}, nil
 	}
 	s := ss.Space(q.Shard)
 	rep := s.localReplica()
 	if rep == nil {
-		return readReply{Code: codeNoReplica}, nil
+		return readReply{ErrorCode: codeNoReplica}, nil
 	}
 	applied, err := s.waitForRequestedIndex(ctx, rep, q)
 	var r readReply
@@ -119,9 +119,9 @@ func (ss *spaceRegistry) serveRead(ctx context.Context, from ident.BoxID, q read
 		r, err = s.readForPeer(rep, from, q)
 	}
 	if err != nil { // the absence of a name also counts as shown
-		r = readReply{Code: replyCodeOf(err), ShownScope: r.ShownScope, CoversShown: r.CoversShown}
+		r = readReply{ErrorCode: replyCodeOf(err), ShownToken: r.ShownToken, CoversShownToken: r.CoversShownToken}
 	}
-	r.Applied, r.Partitioned = applied, q.ShownScope != nil && rep.isPartitioned()
+	r.AppliedIndex, r.Partitioned = applied, q.ShownToken != nil && rep.isPartitioned()
 	return r.truncateToFrame(), nil
 }
 
@@ -154,11 +154,11 @@ func (s *Space) readForPeer(rep *replica, from ident.BoxID, q readRequest) (r re
 		q.Limit = min(q.Limit, maxSearchResults)
 	}
 	err = s.withPeerReadView(rep, from, q, func(v readView) error {
-		if required, ok := decodeReadScope(q.RequiredScope); q.RequiredScope != nil && (!ok || v.checkStillCovers(required) != nil) {
+		if required, ok := decodeReadToken(q.RequiredToken); q.RequiredToken != nil && (!ok || v.checkStillCovers(required) != nil) {
 			return errReplicaBehind
 		}
 		r, err = s.queryOrSearch(v.View, q, rep.catalogClock())
-		v.addScopeToReply(q, &r)
+		v.addTokenToReply(q, &r)
 		return err
 	})
 	return r, err
@@ -167,7 +167,7 @@ func (s *Space) readForPeer(rep *replica, from ident.BoxID, q readRequest) (r re
 // withPeerReadView is like withReadView for a read from another box.
 func (s *Space) withPeerReadView(rep *replica, from ident.BoxID, q readRequest, fn func(readView) error) error {
 	pending := s.pendingLayersOf(rep)
-	for _, b := range q.OwnWrites {
+	for _, b := range q.RequesterPendingWrites {
 		w, err := catalog.DecodeWrite(b)
 		if err != nil || w.ID.Box != from {
 			return errors.New("read: not a write of the box that asks")

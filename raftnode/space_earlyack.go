@@ -20,7 +20,7 @@ import (
 // acceptOutcome reports whether an outcome is the final result of a write.
 func (s *Space) acceptOutcome(p *outbox.PendingWrite, out catalog.Outcome) bool {
 	if out.Status.IsRejected() && s.level() < 2 && isBindingAck(p) { // the circle's level may have risen while this box was offline
-		ctx, cancel := context.WithTimeout(s.lifetime, attemptTimeout)
+		ctx, cancel := context.WithTimeout(s.lifetimeCtx, commitAttemptTimeout)
 		defer cancel()
 		_ = s.loop.barrier(ctx, ident.CircleShard) // if this fails, see restoreIfRejected
 	}
@@ -32,12 +32,12 @@ func (s *Space) acceptOutcome(p *outbox.PendingWrite, out catalog.Outcome) bool 
 // of the restore. It returns false while the restore has no outcome yet.
 func (s *Space) restoreIfRejected(ctx context.Context, p *outbox.PendingWrite, res *entry.Result) bool {
 	// mutant: no promises at level 1
-	if !res.Write.Status.IsRejected() || res.Write.Node == catalog.Root || !isBindingAck(p) {
+	if !res.WriteOutcome.Status.IsRejected() || res.WriteOutcome.Node == catalog.Root || !isBindingAck(p) {
 		return true
 	}
 	w := catalog.Write{ // the ID is derived from the write's, so that retries take effect only once
 		ID: p.ID.RestoreID(), Author: p.Author, Time: p.Time, HouseName: p.HouseName,
-		Op: catalog.Op{Kind: catalog.Restore, Node: res.Write.Node},
+		Op: catalog.Op{Kind: catalog.Restore, Node: res.WriteOutcome.Node},
 	}
 	restored, err := s.proposeWrite(ctx, w.ForLevel(s.level()))
 	if err != nil || restored.NeedsRetry() {
@@ -54,9 +54,9 @@ func (s *Space) reportUnexpectedOutcome(p *outbox.PendingWrite, out catalog.Outc
 	switch op := w.Op; {
 	case !w.EarlyAck || w.Author == "" || s.circle.isSpacePurged(s.id):
 	case out.Status == catalog.ConflictCopy:
-		s.eventLog.pending.add(fileEventKey{circlestate.ConflictCopyCreated, w.Author}, s.pathOf(out.Dir, out.Name))
+		s.eventLog.pendingFileEvents.add(fileEventKey{circlestate.ConflictCopyCreated, w.Author}, s.pathOf(out.Dir, out.Name))
 	case out.Status.IsRejected() && (op.Kind == catalog.Move || op.Kind == catalog.Remove || op.Kind == catalog.Put && w.MustSucceed()):
-		s.eventLog.pending.add(fileEventKey{circlestate.AckedWriteRejected, w.Author}, s.pathOf(op.Dir, cmp.Or(op.Name, op.ToName)))
+		s.eventLog.pendingFileEvents.add(fileEventKey{circlestate.AckedWriteRejected, w.Author}, s.pathOf(op.Dir, cmp.Or(op.Name, op.ToName)))
 	}
 }
 
@@ -72,11 +72,11 @@ func (s *Space) pathOf(dir catalog.NodeID, name string) string {
 	return strings.TrimLeft(folders+"/"+name, "/")
 }
 
-// seenArrivals returns the value for [catalog.Op.SeenArrivals], based on what local readers see.
+// seenArrivals returns the value for [catalog.Op.SeenSubtreeWriteCount], based on what local readers see.
 func (s *Space) seenArrivals(rep *replica, op catalog.Op) (seen uint64) {
 	if op.Kind == catalog.Remove || op.Overwrite {
 		_ = s.withView(rep, func(v catalog.View) error { // an unreadable state must not block the write
-			seen = v.SeenArrivals(op, s.cfg.Box)
+			seen = v.SeenSubtreeWriteCount(op, s.cfg.Box)
 			return nil
 		})
 	}

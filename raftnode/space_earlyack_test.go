@@ -32,7 +32,7 @@ func TestEarlyAck_RequiresJournalRecord(t *testing.T) {
 		f.put("c", "f", "first")
 		stale, c := f.conditionalPutOp("c", "f", "stale"), f.circle.Box("c")
 		f.put("c", "f", "second")
-		f.circle.Mesh.Partition([]ident.BoxID{c.Key.BoxID()})
+		f.circle.Network.Partition([]ident.BoxID{c.Key.BoxID()})
 		time.AfterFunc(time.Second, func() {
 			canceled, end := context.WithCancel(f.ctx)
 			end()
@@ -85,8 +85,8 @@ func TestRemoveFolder_OnBranchKeepsUnseenFiles(t *testing.T) {
 			f.must(errors.Join(a.TakeOver(f.ctx, b.Key.BoxID()), b.TakeOver(f.ctx, a.Key.BoxID())))
 			time.Sleep(time.Minute)
 		}, func() {
-			f.circle.Mesh.Heal()
-			waitUntil(f.T, f.ctx, "a gives way", func() bool { return f.circle.MergeInto(f.ctx, "a") == nil })
+			f.circle.Network.Heal()
+			waitUntil(f.T, f.ctx, "a gives way", func() bool { return f.circle.MergeBoxAfterTakeover(f.ctx, "a") == nil })
 			waitUntil(f.T, f.ctx, "the branch is home", func() bool { return len(branchFilesAt(f.T, a)) == 0 })
 		})
 	})
@@ -107,7 +107,7 @@ func TestRemoveFolder_WaitsForMovesOutOfIt(t *testing.T) {
 		f.healAndSync()
 		f.isolate("c")
 		for range 5 { // the move depends on these writes
-			mustDo(c.Put(f.ctx, f.space, "f", []byte("in the way")))
+			mustDo(c.PutFile(f.ctx, f.space, "f", []byte("in the way")))
 			mustDo(c.Remove(f.ctx, f.space, "f"))
 		}
 		mustDo(c.Move(f.ctx, f.space, "old/deep/f", "f"))

@@ -57,7 +57,7 @@ func (s *Space) servingReplica() *replica {
 // salvagedLogWrites returns the writes beyond the state that are still readable in a lost log. The
 // slice has no spare capacity.
 func (r *replica) salvagedLogWrites() []catalog.Write {
-	r.salvagedTail.Do(func() {
+	r.salvagedLogWritesCache.Do(func() {
 		if r.cfg.SalvageLog == nil {
 			return
 		}
@@ -65,9 +65,9 @@ func (r *replica) salvagedLogWrites() []catalog.Write {
 		at := r.AppliedPosition()
 		for _, e := range all[r.Shard] {
 			if e.GetIndex() > at.Index && e.GetTerm() >= at.Term {
-				r.salvagedTail.writes = append(r.salvagedTail.writes, entry.ExtractStandaloneWrites(e)...)
+				r.salvagedLogWritesCache.writes = append(r.salvagedLogWritesCache.writes, entry.ExtractStandaloneWrites(e)...)
 			}
 		}
 	})
-	return slices.Clip(r.salvagedTail.writes)
+	return slices.Clip(r.salvagedLogWritesCache.writes)
 }

@@ -20,21 +20,21 @@ func (s *Space) ListReverse(ctx context.Context, path, before string, limit int)
 }
 
 // Find returns the files in and below a directory that match the kind and time in q, newest first.
-// more is true if there may be further results (see [catalog.Query.NextPage]).
-func (s *Space) Find(ctx context.Context, path string, q catalog.Query, limit int) (found []catalog.SearchResult, more bool, err error) {
+// more is true if there may be further results (see [catalog.FileQuery.NextPage]).
+func (s *Space) Find(ctx context.Context, path string, q catalog.FileQuery, limit int) (found []catalog.SearchResult, more bool, err error) {
 	r, err := s.readWithRetry(ctx, readRequest{Kind: readFind, Path: path, Query: q, Limit: limit})
-	return r.Found, r.Truncated || len(r.Found) == clampLimit(limit), err
+	return r.SearchResults, r.Truncated || len(r.SearchResults) == clampLimit(limit), err
 }
 
 // Locate returns the file or directory whose node ID starts with prefix, in the same form as
 // [Space.Find]. The prefix must have at least [catalog.MinNodeIDPrefix] bytes. It returns
 // [catalog.ErrNotFound] if there is no such node, or if the node is in the trash.
 func (s *Space) Locate(ctx context.Context, prefix []byte) (catalog.SearchResult, error) {
-	r, err := s.readWithRetry(ctx, readRequest{Kind: readLocate, Prefix: prefix})
-	if err != nil || len(r.Found) != 1 {
+	r, err := s.readWithRetry(ctx, readRequest{Kind: readLocate, NodeIDPrefix: prefix})
+	if err != nil || len(r.SearchResults) != 1 {
 		return catalog.SearchResult{}, errOrNotFound(err)
 	}
-	return r.Found[0], nil
+	return r.SearchResults[0], nil
 }
 
 // LookupName returns the entry of a directory that has the given name or one that counts as the
@@ -64,21 +64,22 @@ func (s *Space) lookupNameAtLevel1(ctx context.Context, dir, name string) (*cata
 	return &near[0], nil
 }
 
-// Rules returns the rules under which the space is kept. It does not ask boxes at format level 1.
-func (s *Space) Rules(ctx context.Context) (catalog.FormatState, error) {
+// FormatState returns the format state of the space's catalog, which determines the rules by which
+// writes are applied. It does not ask boxes at format level 1.
+func (s *Space) FormatState(ctx context.Context) (catalog.FormatState, error) {
 	if s.localReplica() == nil {
-		if final := s.finalRules.Load(); final != nil {
+		if final := s.finalFormatState.Load(); final != nil {
 			return *final, nil
 		}
 		if s.level() < 2 {
 			return catalog.FormatState{Level: 1}, nil
 		}
 	}
-	r, err := s.readWithRetry(ctx, readRequest{Kind: readRules})
-	if err == nil && r.Rules.IsFullyUpgraded() {
-		s.finalRules.Store(&r.Rules)
+	r, err := s.readWithRetry(ctx, readRequest{Kind: readFormatState})
+	if err == nil && r.FormatState.IsFullyUpgraded() {
+		s.finalFormatState.Store(&r.FormatState)
 	}
-	return r.Rules, err
+	return r.FormatState, err
 }
 
 // setDigests gives the directories in a reply digests that are derived from a single digest for the

@@ -48,7 +48,7 @@ func (c *writeOverlay) applyTo(v *readView) error {
 			return err
 		}
 		for _, w := range more {
-			c.digest = c.digest.Extend(fmt.Append(nil, w.ID, w.Level))
+			c.digest = c.digest.Extend(fmt.Append(nil, w.ID, w.FormatLevel))
 		}
 		v.Reader = layer
 		c.writes, c.dependenciesMet, c.layer, c.uncommitted = ws, unresolved == 0, layer, mergeRanges(c.uncommitted, v.uncommittedRanges(more))
@@ -74,7 +74,7 @@ func (c *writeOverlay) canExtend(rep *replica, applied uint64, ws []catalog.Writ
 	if len(c.writes) == 0 || &ws[0] == &c.writes[0] {
 		return true
 	}
-	return slices.EqualFunc(c.writes, ws[:len(c.writes)], func(a, b catalog.Write) bool { return a.ID == b.ID && a.Level == b.Level })
+	return slices.EqualFunc(c.writes, ws[:len(c.writes)], func(a, b catalog.Write) bool { return a.ID == b.ID && a.FormatLevel == b.FormatLevel })
 }
 
 // withView calls fn with the local state and this box's unresolved writes on top, each applied
@@ -158,12 +158,12 @@ func applyToLayer(layer *kv.Layer, index uint64, ws []catalog.Write) (unresolved
 // The last entry has an outcome once the state has applied that index or an entry of a later term.
 // The leader of that term either had the entry in its log, or never will.
 func (r *replica) stillVisibleTail() ([]catalog.Write, entry.Position) {
-	r.visibleTail.Lock()
-	defer r.visibleTail.Unlock()
-	if index, term := r.State.Applied(); index >= r.visibleTail.end.Index || term > r.visibleTail.end.Term {
-		r.visibleTail.end, r.visibleTail.writes = entry.Position{}, nil
+	r.unappliedLogWritesCache.Lock()
+	defer r.unappliedLogWritesCache.Unlock()
+	if index, term := r.State.AppliedPosition(); index >= r.unappliedLogWritesCache.cancelReplicaCtx.Index || term > r.unappliedLogWritesCache.cancelReplicaCtx.Term {
+		r.unappliedLogWritesCache.cancelReplicaCtx, r.unappliedLogWritesCache.writes = entry.Position{}, nil
 	}
-	return r.visibleTail.writes, r.visibleTail.end
+	return r.unappliedLogWritesCache.writes, r.unappliedLogWritesCache.cancelReplicaCtx
 }
 
 // unappliedLogWrites returns the writes that are in the log but not in the state, and the end of
@@ -173,9 +173,9 @@ func (r *replica) unappliedLogWrites() ([]catalog.Write, entry.Position) {
 	if end.Index <= applied {
 		return nil, entry.Position{}
 	}
-	r.visibleTail.Lock()
-	defer r.visibleTail.Unlock()
-	if r.visibleTail.end != end || r.visibleTail.applied != applied {
+	r.unappliedLogWritesCache.Lock()
+	defer r.unappliedLogWritesCache.Unlock()
+	if r.unappliedLogWritesCache.cancelReplicaCtx != end || r.unappliedLogWritesCache.applied != applied {
 		ws, err := r.readLogTailWrites()
 		if err != nil {
 			r.log.Warn("read the end of the log", "shard", r.Shard, "err", err)
@@ -184,9 +184,9 @@ func (r *replica) unappliedLogWrites() ([]catalog.Write, entry.Position) {
 		for i := range ws {
 			ws[i].DedupFloor = 0 // a floor would hide this box's outbox writes, which are applied later
 		}
-		r.visibleTail.end, r.visibleTail.applied, r.visibleTail.writes = end, applied, slices.Clip(ws)
+		r.unappliedLogWritesCache.cancelReplicaCtx, r.unappliedLogWritesCache.applied, r.unappliedLogWritesCache.writes = end, applied, slices.Clip(ws)
 	}
-	return r.visibleTail.writes, r.visibleTail.end
+	return r.unappliedLogWritesCache.writes, r.unappliedLogWritesCache.cancelReplicaCtx
 }
 
 // ownLogTailWrites returns this box's own writes that are in the log but not in the state.

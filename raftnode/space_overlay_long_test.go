@@ -43,7 +43,7 @@ func TestOverlay_CachedMatchesRebuilt(t *testing.T) {
 			p := s.outbox.PendingWrites()[rng.IntN(len(s.outbox.PendingWrites()))]
 			index++
 			mustApplyWrite(t, rep, index, p.Write)
-			s.finishWrite(t.Context(), p, entry.Result{Write: catalog.Outcome{Index: index}})
+			s.finishWrite(t.Context(), p, entry.Result{WriteOutcome: catalog.Outcome{Index: index}})
 		case 3: // another box's write is applied
 			index++
 			other := catalog.WriteID{Box: "12D3KooWGcSoRSqvDuog8MQxL7L2dixeEPWGkQ7v3L9N5iS5CrRF", Incarnation: 1, Seq: uint64(i + 1)}

@@ -77,12 +77,12 @@ func TestRemoteRead_HedgesToNextHolder(t *testing.T) {
 					if err := wire.Read(st, 0, &q); err != nil {
 						t.Errorf("box %d: %v", i, err)
 					}
-					wire.Write(st, readReply{Applied: 9})
+					wire.Write(st, readReply{AppliedIndex: 9})
 				})
 			}
 			began := time.Now()
 			r, err := s.hedgedRead(t.Context(), readRequest{}, holders)
-			if took := time.Since(began); want >= 0 && (err != nil || r.Applied != 9 || took != want) {
+			if took := time.Since(began); want >= 0 && (err != nil || r.AppliedIndex != 9 || took != want) {
 				t.Errorf("%s: %+v, %v after %v, want %v", boxes, r, err, took, want)
 			}
 			if want < 0 && err == nil {
@@ -105,14 +105,14 @@ func TestRemoteRead_OmitsTokenFieldsForLevel1Holder(t *testing.T) {
 			if err := wire.Read(st, 0, &fields); err != nil || len(fields) != 2 {
 				t.Errorf("asked %v, %v; want shard and kind", fields, err)
 			}
-			wire.Write(st, readReply{Applied: 9})
+			wire.Write(st, readReply{AppliedIndex: 9})
 		})
-		q, _ := s.tokens.prepareRequest(s.now(), readRequest{Shard: s.id, Kind: readStats, needsBarrier: true})
+		q, _ := s.readTokens.prepareRequest(s.now(), readRequest{Shard: s.id, Kind: readStats, needsBarrier: true})
 		if _, err := s.readFromBox(t.Context(), q, "old"); err != nil {
 			t.Error(err)
 		}
-		s.tokens.guarantee(s.now(), readScope{uncommitted: []writeRange{{first: 1, last: 1}}}, viewSource{})
-		q, _ = s.tokens.prepareRequest(s.now(), readRequest{Shard: s.id, Kind: readStats})
+		s.readTokens.guarantee(s.now(), decodedReadToken{uncommittedWrites: []writeRange{{first: 1, last: 1}}}, viewSource{})
+		q, _ = s.readTokens.prepareRequest(s.now(), readRequest{Shard: s.id, Kind: readStats})
 		if _, err := s.readFromBox(t.Context(), q, "old"); !errors.Is(err, errReplicaBehind) {
 			t.Errorf("after a yes to a mark: %v", err)
 		}

@@ -30,8 +30,8 @@ const (
 	readHedgeDelay   = 400 * time.Millisecond // how long to wait for one box before also asking the next
 )
 
-// readKind says what a read request asks for. The values are sent over the network and must never
-// be reused.
+// readKind says what a request to read from a space asks for. The values are sent over the network
+// and must never be reused.
 type readKind uint8
 
 const (
@@ -47,48 +47,49 @@ const (
 	readListReverse readKind = 8
 	readFind        readKind = 9
 	readLookupName  readKind = 10
-	readRules       readKind = 11
+	readFormatState readKind = 11
 	readLocate      readKind = 12
 	readCheckToken  readKind = 13 // see Space.CheckReadToken
-	readOutboxQuery readKind = 14 // whether the outbox has an uncommitted write of RequiredScope; needs no replica
+	readOutboxQuery readKind = 14 // whether the outbox has an uncommitted write of RequiredToken; needs no replica
 )
 
 // readRequest is one query about a space.
 type readRequest struct {
-	Shard      ident.ShardID `cbor:"1,keyasint"`
-	Kind       readKind      `cbor:"2,keyasint"`
-	Path       string        `cbor:"3,keyasint,omitempty"` // for a search, the text to search for
-	Cursor     string        `cbor:"4,keyasint,omitempty"`
-	Limit      int           `cbor:"5,keyasint,omitempty"`
-	MinIndex   uint64        `cbor:"6,keyasint,omitempty"` // the state must have applied at least this index
-	OwnWrites  [][]byte      `cbor:"7,keyasint,omitempty"` // encoded writes that the asking box accepted and the state may lack
-	AllowStale bool          `cbor:"8,keyasint,omitempty"` // answer from whatever the state has
+	Shard                  ident.ShardID `cbor:"1,keyasint"`
+	Kind                   readKind      `cbor:"2,keyasint"`
+	Path                   string        `cbor:"3,keyasint,omitempty"` // for a search, the text to search for
+	Cursor                 string        `cbor:"4,keyasint,omitempty"`
+	Limit                  int           `cbor:"5,keyasint,omitempty"`
+	MinIndex               uint64        `cbor:"6,keyasint,omitempty"` // the state must have applied at least this index
+	RequesterPendingWrites [][]byte      `cbor:"7,keyasint,omitempty"` // encoded writes that the asking box accepted and the state may lack
+	AllowStale             bool          `cbor:"8,keyasint,omitempty"` // answer from whatever the state has
 
 	// The following fields are sent from format level 2 on.
-	Query         catalog.Query `cbor:"9,keyasint,omitzero"`
-	Date          int64         `cbor:"10,keyasint,omitempty"` // the asker's wall clock, in which lock expiry times are reported
-	Prefix        []byte        `cbor:"11,keyasint,omitempty"` // prefix of a node ID
-	RequiredScope []byte        `cbor:"12,keyasint,omitempty"` // an encoded readScope that the reply must cover
-	ShownScope    []byte        `cbor:"13,keyasint,omitempty"` // a readScope that other boxes have shown; requests ShownScope, CoversShown and Partitioned
+	Query             catalog.FileQuery `cbor:"9,keyasint,omitzero"`
+	RequesterWallTime int64             `cbor:"10,keyasint,omitempty"` // the asker's wall clock, in which lock expiry times are reported
+	NodeIDPrefix      []byte            `cbor:"11,keyasint,omitempty"` // prefix of a node ID
+	RequiredToken     []byte            `cbor:"12,keyasint,omitempty"` // an encoded read token that the reply must cover
+	ShownToken        []byte            `cbor:"13,keyasint,omitempty"` // read token for what other boxes have shown; requests ShownToken, CoversShownToken and Partitioned
 
 	needsBarrier bool // not sent; only a reply from after a barrier is accepted
 }
 
-// readReply answers a [readRequest]. A Code of codeNotFound means that the path does not exist.
+// readReply answers a [readRequest]. An ErrorCode of codeNotFound means that the path does not
+// exist.
 type readReply struct {
-	Entries     []catalog.Entry        `cbor:"1,keyasint,omitempty"`
-	Versions    []catalog.Version      `cbor:"2,keyasint,omitempty"`
-	Trash       []catalog.TrashEntry   `cbor:"3,keyasint,omitempty"`
-	Locks       []catalog.Lock         `cbor:"4,keyasint,omitempty"`
-	Found       []catalog.SearchResult `cbor:"5,keyasint,omitempty"`
-	Stats       catalog.Stats          `cbor:"6,keyasint,omitempty"`
-	Code        string                 `cbor:"7,keyasint,omitempty"`
-	Truncated   bool                   `cbor:"8,keyasint,omitempty"` // the list was truncated to fit in a frame
-	Applied     uint64                 `cbor:"9,keyasint,omitempty"` // index of the answering state; zero if it may be behind what the asker saw
-	Rules       catalog.FormatState    `cbor:"10,keyasint,omitzero"`
-	ShownScope  []byte                 `cbor:"11,keyasint,omitempty"` // an encoded read token for the view that the reply was read from
-	CoversShown bool                   `cbor:"12,keyasint,omitempty"` // that view covers the request's ShownScope
-	Partitioned bool                   `cbor:"13,keyasint,omitempty"` // the answering box is partitioned
+	Entries          []catalog.Entry        `cbor:"1,keyasint,omitempty"`
+	Versions         []catalog.Version      `cbor:"2,keyasint,omitempty"`
+	Trash            []catalog.TrashEntry   `cbor:"3,keyasint,omitempty"`
+	Locks            []catalog.Lock         `cbor:"4,keyasint,omitempty"`
+	SearchResults    []catalog.SearchResult `cbor:"5,keyasint,omitempty"`
+	Stats            catalog.Stats          `cbor:"6,keyasint,omitempty"`
+	ErrorCode        string                 `cbor:"7,keyasint,omitempty"`
+	Truncated        bool                   `cbor:"8,keyasint,omitempty"` // the list was truncated to fit in a frame
+	AppliedIndex     uint64                 `cbor:"9,keyasint,omitempty"` // index of the answering state; zero if it may be behind what the asker saw
+	FormatState      catalog.FormatState    `cbor:"10,keyasint,omitzero"`
+	ShownToken       []byte                 `cbor:"11,keyasint,omitempty"` // an encoded read token for the view that the reply was read from
+	CoversShownToken bool                   `cbor:"12,keyasint,omitempty"` // that view covers the request's ShownToken
+	Partitioned      bool                   `cbor:"13,keyasint,omitempty"` // the answering box is partitioned
 }
 
 // truncateToFrame truncates the lists until the reply fits in a frame. The properties of entries
@@ -97,13 +98,13 @@ func (r readReply) truncateToFrame() readReply {
 	for len(r.Entries) > 1 && len(wire.MustMarshal(r)) > wire.MaxFrameSize {
 		r.Entries, r.Truncated = r.Entries[:len(r.Entries)/2], true
 	}
-	for len(r.Found) > 1 && len(wire.MustMarshal(r)) > wire.MaxFrameSize {
-		r.Found, r.Truncated = r.Found[:len(r.Found)/2], true
+	for len(r.SearchResults) > 1 && len(wire.MustMarshal(r)) > wire.MaxFrameSize {
+		r.SearchResults, r.Truncated = r.SearchResults[:len(r.SearchResults)/2], true
 	}
 	return r
 }
 
-// Values of readReply.Code. See replyCodeErrors for the errors that they stand for.
+// Values of readReply.ErrorCode. See replyCodeErrors for the errors that they stand for.
 const (
 	codeNoReplica    = "not-here"
 	codeBehind       = "behind"
@@ -190,7 +191,7 @@ func (s *Space) Locks(ctx context.Context) ([]catalog.Lock, error) {
 // [maxSearchResults] entries.
 func (s *Space) Search(ctx context.Context, text string, limit int) (found []catalog.SearchResult, more bool, err error) {
 	r, err := s.readWithRetry(ctx, readRequest{Kind: readSearch, Path: text, Limit: limit})
-	return r.Found, r.Truncated || len(r.Found) >= limit || len(r.Found) == maxSearchResults && s.localReplica() == nil, err
+	return r.SearchResults, r.Truncated || len(r.SearchResults) >= limit || len(r.SearchResults) == maxSearchResults && s.localReplica() == nil, err
 }
 
 // Stats returns how much data the space holds.
@@ -256,10 +257,10 @@ func (s *Space) readRemote(ctx context.Context, q readRequest) (readReply, error
 		return readReply{}, ErrOutdatedBox
 	}
 	if s.level() >= 2 {
-		q.Date = s.now().UnixMilli()
+		q.RequesterWallTime = s.now().UnixMilli()
 	}
-	q, updateCount := s.tokens.prepareRequest(s.now(), q)
-	q.MinIndex, q.OwnWrites = s.readRequirements(q.AllowStale)
+	q, updateCount := s.readTokens.prepareRequest(s.now(), q)
+	q.MinIndex, q.RequesterPendingWrites = s.readRequirements(q.AllowStale)
 	seen := q.MinIndex
 	// mutant: a holder that lags passes the barrier
 	if q.needsBarrier {
@@ -269,12 +270,12 @@ func (s *Space) readRemote(ctx context.Context, q readRequest) (readReply, error
 	if err != nil {
 		return r, fmt.Errorf("%w: %w", ErrPartitioned, err)
 	}
-	s.recordSeenIndex(seen, r.Applied)
-	if r.Code != codeTokenLost && (!q.needsBarrier || r.ShownScope != nil) {
-		s.tokens.recordReply(s.now(), r, updateCount, r.Applied >= seen)
+	s.recordSeenIndex(seen, r.AppliedIndex)
+	if r.ErrorCode != codeTokenLost && (!q.needsBarrier || r.ShownToken != nil) {
+		s.readTokens.recordReply(s.now(), r, updateCount, r.AppliedIndex >= seen)
 	}
 	r.fillRandomDigests()
-	return r, replyCodeErrors()[r.Code]
+	return r, replyCodeErrors()[r.ErrorCode]
 }
 
 // rankHolders returns the holders in the order in which they are asked. Reachable holders that
@@ -332,22 +333,22 @@ func (s *Space) hedgedRead(ctx context.Context, q readRequest, boxes []ident.Box
 
 // readFromBox sends a read request to one box.
 func (s *Space) readFromBox(ctx context.Context, q readRequest, box ident.BoxID) (r readReply, err error) {
-	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	ctx, cancel := context.WithTimeout(ctx, commitAttemptTimeout)
 	defer cancel()
 	if s.circle.boxLevel(box) < 2 {
-		if q.ShownScope = nil; q.RequiredScope != nil {
+		if q.ShownToken = nil; q.RequiredToken != nil {
 			return r, fmt.Errorf("%w at %s, for all it can tell", errReplicaBehind, box.Short())
 		}
 	}
 	err = s.rpc.Call(ctx, box, serviceRead, q, &r)
-	if err == nil && q.ShownScope != nil && r.Code != codeNoReplica {
-		s.tokens.recordHolderStatus(s.now(), r.Partitioned)
+	if err == nil && q.ShownToken != nil && r.ErrorCode != codeNoReplica {
+		s.readTokens.recordHolderStatus(s.now(), r.Partitioned)
 	}
 	switch {
 	case err != nil:
-	case r.Code == codeNoReplica:
+	case r.ErrorCode == codeNoReplica:
 		err = fmt.Errorf("no replica at %s", box.Short())
-	case r.Code == codeBehind, q.needsBarrier && r.Applied == 0:
+	case r.ErrorCode == codeBehind, q.needsBarrier && r.AppliedIndex == 0:
 		err = fmt.Errorf("%w at %s", errReplicaBehind, box.Short())
 	}
 	return r, err

@@ -31,18 +31,18 @@ var (
 type readTokenTracker struct {
 	lastRemoteBarrier atomic.Pointer[time.Time] // time of the last barrier on another box
 
-	mu                sync.Mutex   // guards the fields below
-	guaranteed        scopeWindow  // by CheckReadToken or a barrier on another box; no read may show less
-	guaranteeCount    uint64       // number of additions to guaranteed
-	verifiedSource    viewSource   // a source that is known to show all of guaranteed
-	shownLocally      scopeWindow  // shown by the local replicas, not including the outbox
-	lastRecorded      viewKey      // the view that was last added to shownLocally
-	shownRemotely     scopeWindow  // shown by other boxes
-	lastRemoteScope   readScope    // shown by the last other box that answered
-	remoteUpdateCount uint64       // number of additions to shownRemotely
-	resolvedWrites    []writeRange // resolved without a local replica, and not yet in any reply of another box
-	holderPartitioned bool         // the last other box that answered reported that it is partitioned
-	holderAnsweredAt  time.Time    // when that box answered
+	mu                sync.Mutex       // guards the fields below
+	guaranteed        readTokenWindow  // by CheckReadToken or a barrier on another box; no read may show less
+	guaranteeCount    uint64           // number of additions to guaranteed
+	verifiedSource    viewSource       // a source that is known to show all of guaranteed
+	shownLocally      readTokenWindow  // shown by the local replicas, not including the outbox
+	lastRecordedView  viewKey          // the view that was last added to shownLocally
+	shownRemotely     readTokenWindow  // shown by other boxes
+	lastRemoteToken   decodedReadToken // shown by the last other box that answered
+	remoteUpdateCount uint64           // number of additions to shownRemotely
+	resolvedWrites    []writeRange     // resolved without a local replica, and not yet in any reply of another box
+	holderPartitioned bool             // the last other box that answered reported that it is partitioned
+	holderAnsweredAt  time.Time        // when that box answered
 }
 
 // viewSource is a replica together with the end of its log that is visible. A later view from the
@@ -61,30 +61,30 @@ type viewKey struct {
 	windowStart time.Time
 }
 
-// scopeWindow accumulates read scopes. It keeps each one for at least tokenRetention and at most
-// twice as long.
-type scopeWindow struct {
-	older, newer         readScope
+// readTokenWindow accumulates decoded read tokens. It keeps each one for at least tokenRetention
+// and at most twice as long.
+type readTokenWindow struct {
+	older, newer         decodedReadToken
 	newerSince           time.Time // when newer was started
 	newerUsed, olderUsed bool      // whether something was added to newer and to older
 }
 
-func (m *scopeWindow) expire(now time.Time) {
+func (m *readTokenWindow) expire(now time.Time) {
 	switch age := now.Sub(m.newerSince); {
 	case age >= 2*tokenRetention || age < 0:
-		*m = scopeWindow{newerSince: now}
+		*m = readTokenWindow{newerSince: now}
 	case age >= tokenRetention:
-		*m = scopeWindow{older: m.newer, olderUsed: m.newerUsed, newerSince: m.newerSince.Add(tokenRetention)}
+		*m = readTokenWindow{older: m.newer, olderUsed: m.newerUsed, newerSince: m.newerSince.Add(tokenRetention)}
 	}
 }
 
 // add adds a scope. Like the method all, it combines scopes with join.
-func (m *scopeWindow) add(now time.Time, e readScope, join func(a, b readScope) readScope) {
+func (m *readTokenWindow) add(now time.Time, e decodedReadToken, join func(a, b decodedReadToken) decodedReadToken) {
 	m.expire(now)
 	m.newer, m.newerUsed = join(m.newer, e), true
 }
 
-func (m *scopeWindow) all(now time.Time, join func(a, b readScope) readScope) readScope {
+func (m *readTokenWindow) all(now time.Time, join func(a, b decodedReadToken) decodedReadToken) decodedReadToken {
 	m.expire(now)
 	return join(m.older, m.newer)
 }
@@ -100,8 +100,8 @@ func (s *Space) ReadToken(ctx context.Context) (ReadToken, error) {
 		return ReadToken{}, err
 	}
 	if rep := s.servingReplica(); rep != nil {
-		var e readScope
-		if s.withReadView(rep, func(v readView) error { e = s.shownScope(v); return nil }) == nil { // on error, reads go to other boxes too
+		var e decodedReadToken
+		if s.withReadView(rep, func(v readView) error { e = s.shownToken(v); return nil }) == nil { // on error, reads go to other boxes too
 			return e.toReadToken(), nil
 		}
 	}
@@ -109,14 +109,14 @@ func (s *Space) ReadToken(ctx context.Context) (ReadToken, error) {
 	for _, w := range s.outbox.VisibleWrites() { // read first: a write that leaves the outbox is in tokens.resolvedWrites by then
 		ids = append(ids, w.ID)
 	}
-	local, remote := s.tokens.recentlyShown(s.now(), true)
-	return readScope{space: s.id, uncommitted: rangesOf(ids)}.union(local).unionAcrossHistories(remote).toReadToken(), nil
+	local, remote := s.readTokens.recentlyShown(s.now(), true)
+	return decodedReadToken{space: s.id, uncommittedWrites: rangesOf(ids)}.union(local).unionAcrossHistories(remote).toReadToken(), nil
 }
 
-// shownScope returns what a view shows, plus whatever was shown recently and is not in the view.
-func (s *Space) shownScope(v readView) readScope {
-	e := v.scope()
-	local, remote := s.tokens.recentlyShown(s.now(), false)
+// shownToken returns what a view shows, plus whatever was shown recently and is not in the view.
+func (s *Space) shownToken(v readView) decodedReadToken {
+	e := v.toDecodedToken()
+	local, remote := s.readTokens.recentlyShown(s.now(), false)
 	if v.hasRegressed(local) {
 		e = e.unionAcrossHistories(local)
 	}
@@ -128,14 +128,14 @@ func (s *Space) shownScope(v readView) readScope {
 
 // recentlyShown returns what the local replicas have shown recently, and what other boxes have
 // shown or were sent. While other boxes answer the reads, their last reply does not expire.
-func (m *readTokenTracker) recentlyShown(now time.Time, readsAreRemote bool) (local, remote readScope) {
+func (m *readTokenTracker) recentlyShown(now time.Time, readsAreRemote bool) (local, remote decodedReadToken) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	remote = m.shownRemotely.all(now, readScope.unionAcrossHistories)
+	remote = m.shownRemotely.all(now, decodedReadToken.unionAcrossHistories)
 	if readsAreRemote {
-		remote = remote.unionAcrossHistories(m.lastRemoteScope).union(readScope{uncommitted: m.resolvedWrites})
+		remote = remote.unionAcrossHistories(m.lastRemoteToken).union(decodedReadToken{uncommittedWrites: m.resolvedWrites})
 	}
-	return m.shownLocally.all(now, readScope.union), remote
+	return m.shownLocally.all(now, decodedReadToken.union), remote
 }
 
 // CheckReadToken returns nil only if local reads show everything that a token covers, or whatever
@@ -147,8 +147,8 @@ func (m *readTokenTracker) recentlyShown(now time.Time, readsAreRemote bool) (lo
 // A positive result needs no other box, unless there is no local replica. Before it returns an
 // error, it asks the other boxes that are reachable, for at most a few seconds.
 func (s *Space) CheckReadToken(ctx context.Context, m ReadToken) error {
-	e, ok := decodeReadScope([]byte(m.packed))
-	if !ok || e.space != s.id || e.outboxBootID == unverifiable {
+	e, ok := decodeReadToken([]byte(m.packed))
+	if !ok || e.space != s.id || e.outboxBootID == unverifiableBootID {
 		return ErrTokenLost
 	}
 	rep := s.servingReplica()
@@ -161,8 +161,8 @@ func (s *Space) CheckReadToken(ctx context.Context, m ReadToken) error {
 				return ErrBehindToken
 			}
 			if lacking, err = v.checkCovers(e, catalog.View.IsWriteVisible); err == nil {
-				s.tokens.recordView(s.now(), v)
-				s.tokens.guarantee(s.now(), e, v.source())
+				s.readTokens.recordView(s.now(), v)
+				s.readTokens.guarantee(s.now(), e, v.source())
 			}
 			return err
 		})
@@ -197,16 +197,16 @@ func (s *Space) checkWithBarrier(ctx context.Context, rep *replica, covers func(
 // that is online but too old to be asked.
 func (s *Space) mayBePending(ctx context.Context, ranges []writeRange) bool {
 	return s.outboxHasAny(ranges) || slices.ContainsFunc(s.peers.OtherMembers(), func(box ident.BoxID) bool {
-		tag := boxTagOf(box)
+		tag := boxIDHashPrefixOf(box)
 		switch {
-		case !slices.ContainsFunc(ranges, func(s writeRange) bool { return s.writer.boxTag == tag }):
+		case !slices.ContainsFunc(ranges, func(s writeRange) bool { return s.writer.boxIDHashPrefix == tag }):
 			return false
 		case !s.peers.IsOnline(box):
 			return true
 		case s.circle.boxLevel(box) < 2:
 			return false
 		}
-		_, err := s.readFromBox(ctx, readRequest{Shard: s.id, Kind: readOutboxQuery, RequiredScope: readScope{uncommitted: ranges}.encode()}, box)
+		_, err := s.readFromBox(ctx, readRequest{Shard: s.id, Kind: readOutboxQuery, RequiredToken: decodedReadToken{uncommittedWrites: ranges}.encode()}, box)
 		return err != nil
 	})
 }
@@ -216,10 +216,10 @@ func (s *Space) outboxHasAny(ranges []writeRange) bool {
 }
 
 // guarantee requires later reads to show the scope e, which the source by currently does.
-func (m *readTokenTracker) guarantee(now time.Time, e readScope, by viewSource) {
+func (m *readTokenTracker) guarantee(now time.Time, e decodedReadToken, by viewSource) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.guaranteed.add(now, e, readScope.union)
+	m.guaranteed.add(now, e, decodedReadToken.union)
 	if m.guaranteeCount++; m.verifiedSource != by {
 		m.verifiedSource = viewSource{}
 	}
@@ -229,7 +229,7 @@ func (m *readTokenTracker) guarantee(now time.Time, e readScope, by viewSource) 
 // view shows less than was guaranteed.
 func (m *readTokenTracker) admitView(now time.Time, v readView) bool {
 	m.mu.Lock()
-	required, guaranteeCount, known := m.guaranteed.all(now, readScope.union), m.guaranteeCount, m.verifiedSource == v.source()
+	required, guaranteeCount, known := m.guaranteed.all(now, decodedReadToken.union), m.guaranteeCount, m.verifiedSource == v.source()
 	m.mu.Unlock()
 	// mutant: reads go back behind what was vouched for
 	if !known && v.hasRegressed(required) {
@@ -249,8 +249,8 @@ func (m *readTokenTracker) recordView(now time.Time, v readView) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.shownLocally.expire(now)
-	if this := (viewKey{v.source(), v.statePos, m.shownLocally.newerSince}); m.lastRecorded != this {
-		m.shownLocally.add(now, readScope{position: v.position(), uncommitted: v.uncommittedRanges(v.logTail)}, readScope.union)
-		m.lastRecorded = this
+	if this := (viewKey{v.source(), v.statePos, m.shownLocally.newerSince}); m.lastRecordedView != this {
+		m.shownLocally.add(now, decodedReadToken{position: v.position(), uncommittedWrites: v.uncommittedRanges(v.logTail)}, decodedReadToken.union)
+		m.lastRecordedView = this
 	}
 }

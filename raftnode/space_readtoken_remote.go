@@ -45,9 +45,9 @@ func (s *Space) remoteBarrier(ctx context.Context) error {
 	}
 	r, err := s.readRemote(ctx, readRequest{Shard: s.id, Kind: readStats, needsBarrier: true})
 	if err == nil {
-		shown, _ := decodeReadScope(r.ShownScope)
-		s.tokens.guarantee(s.now(), readScope{position: shown.position}, viewSource{})
-		s.tokens.lastRemoteBarrier.Store(new(s.now()))
+		shown, _ := decodeReadToken(r.ShownToken)
+		s.readTokens.guarantee(s.now(), decodedReadToken{position: shown.position}, viewSource{})
+		s.readTokens.lastRemoteBarrier.Store(new(s.now()))
 	}
 	return err
 }
@@ -69,9 +69,9 @@ func (s *Space) Partitioned() bool {
 	if holders := s.circle.holders(s.id); !slices.ContainsFunc(holders, s.peers.MayBeOnline) {
 		return len(holders) > 0 && !s.circle.isSpaceLost(s.id) // for a lost space, Barrier fails with ErrSpaceLost instead
 	}
-	s.tokens.mu.Lock()
-	partitioned, answeredAt := s.tokens.holderPartitioned, s.tokens.holderAnsweredAt
-	s.tokens.mu.Unlock()
+	s.readTokens.mu.Lock()
+	partitioned, answeredAt := s.readTokens.holderPartitioned, s.readTokens.holderAnsweredAt
+	s.readTokens.mu.Unlock()
 	return partitioned && (s.now().Sub(answeredAt) < partitionTimeout || !s.reachesMostVoters())
 }
 
@@ -92,16 +92,16 @@ func (s *Space) reachesMostVoters() bool {
 }
 
 // checkTokenRemotely implements [Space.CheckReadToken] by asking a holder.
-func (s *Space) checkTokenRemotely(ctx context.Context, e readScope) error {
+func (s *Space) checkTokenRemotely(ctx context.Context, e decodedReadToken) error {
 	if s.shouldFailFast(ctx) {
 		return ErrBehindToken
 	}
-	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	ctx, cancel := context.WithTimeout(ctx, commitAttemptTimeout)
 	defer cancel()
-	_, err := s.readRemote(ctx, readRequest{Shard: s.id, Kind: readCheckToken, RequiredScope: e.encode()})
+	_, err := s.readRemote(ctx, readRequest{Shard: s.id, Kind: readCheckToken, RequiredToken: e.encode()})
 	switch {
 	case err == nil:
-		s.tokens.guarantee(s.now(), e, viewSource{})
+		s.readTokens.guarantee(s.now(), e, viewSource{})
 		return nil
 	case errors.Is(err, ErrTokenLost), errors.Is(err, ErrOutdatedBox):
 		return ErrTokenLost
@@ -115,11 +115,11 @@ func (m *readTokenTracker) prepareRequest(now time.Time, q readRequest) (_ readR
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	// mutant: another holder goes back behind what was vouched for
-	if required := m.guaranteed.all(now, readScope.union); q.Kind != readCheckToken && !q.needsBarrier && !required.isEmpty() {
-		q.RequiredScope = required.encode()
+	if required := m.guaranteed.all(now, decodedReadToken.union); q.Kind != readCheckToken && !q.needsBarrier && !required.isEmpty() {
+		q.RequiredToken = required.encode()
 	}
 	q.AllowStale = q.AllowStale && !m.guaranteed.newerUsed && !m.guaranteed.olderUsed
-	q.ShownScope = m.shownRemotely.all(now, readScope.unionAcrossHistories).toReadToken().bytes()
+	q.ShownToken = m.shownRemotely.all(now, decodedReadToken.unionAcrossHistories).toReadToken().bytes()
 	return q, m.remoteUpdateCount
 }
 
@@ -129,20 +129,20 @@ func (m ReadToken) bytes() []byte { return []byte(m.packed) }
 // provided that the box reports covering it and no other reply has arrived since the request was
 // made.
 func (m *readTokenTracker) recordReply(now time.Time, r readReply, updateCount uint64, hasWritten bool) {
-	shown, ok := decodeReadScope(r.ShownScope)
+	shown, ok := decodeReadToken(r.ShownToken)
 	if !ok {
-		shown.outboxBootID = unverifiable
+		shown.outboxBootID = unverifiableBootID
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.remoteUpdateCount == updateCount && r.CoversShown {
-		m.shownRemotely = scopeWindow{}
+	if m.remoteUpdateCount == updateCount && r.CoversShownToken {
+		m.shownRemotely = readTokenWindow{}
 	}
 	if m.remoteUpdateCount == updateCount && hasWritten {
 		m.resolvedWrites = nil
 	}
-	m.shownRemotely.add(now, shown, readScope.unionAcrossHistories)
-	m.lastRemoteScope = shown
+	m.shownRemotely.add(now, shown, decodedReadToken.unionAcrossHistories)
+	m.lastRemoteToken = shown
 	m.remoteUpdateCount++
 }
 
@@ -155,7 +155,7 @@ func (m *readTokenTracker) recordResolvedWrite(now time.Time, id catalog.WriteID
 	wrote := rangesOf([]catalog.WriteID{id})
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.shownRemotely.add(now, readScope{uncommitted: wrote}, readScope.unionAcrossHistories)
+	m.shownRemotely.add(now, decodedReadToken{uncommittedWrites: wrote}, decodedReadToken.unionAcrossHistories)
 	m.resolvedWrites = mergeRanges(m.resolvedWrites, wrote)
 	m.remoteUpdateCount++
 }
@@ -167,25 +167,25 @@ func (m *readTokenTracker) recordHolderStatus(now time.Time, partitioned bool) {
 	m.holderPartitioned, m.holderAnsweredAt = partitioned, now
 }
 
-// addScopeToReply adds to a reply what the view showed, if the other box asked for that.
-func (v readView) addScopeToReply(q readRequest, r *readReply) {
-	if q.ShownScope == nil {
+// addTokenToReply adds to a reply what the view showed, if the other box asked for that.
+func (v readView) addTokenToReply(q readRequest, r *readReply) {
+	if q.ShownToken == nil {
 		return
 	}
-	before, ok := decodeReadScope(q.ShownScope)
-	r.ShownScope, r.CoversShown = v.scope().toReadToken().bytes(), ok && v.checkStillCovers(before) == nil
+	before, ok := decodeReadToken(q.ShownToken)
+	r.ShownToken, r.CoversShownToken = v.toDecodedToken().toReadToken().bytes(), ok && v.checkStillCovers(before) == nil
 }
 
 // checkTokenForPeer implements [Space.CheckReadToken] for another box.
 func (s *Space) checkTokenForPeer(ctx context.Context, rep *replica, from ident.BoxID, q readRequest) (r readReply, _ error) {
-	e, ok := decodeReadScope(q.RequiredScope)
+	e, ok := decodeReadToken(q.RequiredToken)
 	if !ok {
 		return r, ErrTokenLost
 	}
 	err := s.checkWithBarrier(ctx, rep, func() (lacking []writeRange, err error) {
 		err = s.withPeerReadView(rep, from, q, func(v readView) error {
 			if lacking, err = v.checkCovers(e, catalog.View.IsWriteVisible); err == nil {
-				v.addScopeToReply(q, &r)
+				v.addTokenToReply(q, &r)
 			}
 			return err
 		})
@@ -200,9 +200,9 @@ func (s *Space) checkTokenForPeer(ctx context.Context, rep *replica, from ident.
 // serveOutboxQuery tells another box, with codeBehind, that one of the given writes is in the local
 // outbox.
 func (ss *spaceRegistry) serveOutboxQuery(q readRequest) readReply {
-	e, _ := decodeReadScope(q.RequiredScope)
-	if s := ss.all()[q.Shard]; s != nil && s.outboxHasAny(e.uncommitted) {
-		return readReply{Code: codeBehind}
+	e, _ := decodeReadToken(q.RequiredToken)
+	if s := ss.all()[q.Shard]; s != nil && s.outboxHasAny(e.uncommittedWrites) {
+		return readReply{ErrorCode: codeBehind}
 	}
 	return readReply{}
 }

@@ -183,9 +183,9 @@ func TestReadToken_LostWhenTakeoverDropsEntries(t *testing.T) {
 		f.upgradeToLevel2()
 		f.healAndSync()
 		before := f.readTokenAt("a")
-		f.circle.Mesh.Partition([]ident.BoxID{c.Box("a").Key.BoxID()})
+		f.circle.Network.Partition([]ident.BoxID{c.Box("a").Key.BoxID()})
 		refused := f.conditionalPutOp("a", "old", "its bytes are among the removed")
-		refused.If.Match = &catalog.WriteID{Box: c.Box("a").Key.BoxID(), Incarnation: 1, Seq: 1}
+		refused.Precondition.MatchVersion = &catalog.WriteID{Box: c.Box("a").Key.BoxID(), Incarnation: 1, Seq: 1}
 		f.writeOp("a", refused)
 		afterRejected := f.readTokenAt("a")
 		f.put("a", "alone", "1")
@@ -257,7 +257,7 @@ func TestReadToken_OverflowIsValidOnlyAtItsBox(t *testing.T) {
 		f.put("a", "taken", "1")
 		f.isolate("a")
 		refused := f.conditionalPutOp("a", "taken", "2")
-		refused.If = catalog.Condition{Absent: true}
+		refused.Precondition = catalog.Condition{MustNotExist: true}
 		for i := range 150 {
 			f.put("a", fmt.Sprint(i), "3")
 			f.writeOp("a", refused)
@@ -323,7 +323,7 @@ func TestBarrier_AtBoxWithoutReplica(t *testing.T) {
 		}
 		for _, name := range holders { // makes the lagging holder the first to be asked
 			if b := f.circle.Box(name); b != late {
-				f.circle.Mesh.SetLink(f.circle.Box(nonHolder).Key.BoxID(), b.Key.BoxID(), transport.LinkConfig{Latency: 50 * time.Millisecond})
+				f.circle.Network.SetLink(f.circle.Box(nonHolder).Key.BoxID(), b.Key.BoxID(), transport.LinkConfig{Latency: 50 * time.Millisecond})
 			}
 		}
 		time.Sleep(3 * time.Second)
@@ -371,7 +371,7 @@ func TestReadToken_LostWithLevel1Holders(t *testing.T) {
 		f.put(holders[0], "x", "1")
 		f.checkReadToken(holders[0], f.readTokenAt(nonHolder), raftnode.ErrTokenLost)
 		f.checkReadToken(nonHolder, f.readTokenAt(holders[0]), raftnode.ErrTokenLost)
-		f.must(f.circle.Box(holders[1]).AnnounceLevel(f.ctx, 2))
+		f.must(f.circle.Box(holders[1]).AnnounceFormatLevel(f.ctx, 2))
 		time.Sleep(time.Minute)
 		f.checkReadToken(holders[0], f.readTokenAt(nonHolder), nil)
 		f.checkReadToken(nonHolder, f.readTokenAt(holders[0]), nil)
@@ -390,7 +390,7 @@ func TestRead_MonotonicWhenHolderChanges(t *testing.T) {
 		m := f.readTokenAt(holders[1])
 		f.checkReadToken(nonHolder, m, nil)
 		f.circle.Box(holders[1]).Crash()
-		f.circle.Mesh.Heal()
+		f.circle.Network.Heal()
 		f.checkListingFailsFor(nonHolder, 10*time.Second)
 		covering, err := f.spaceAt(nonHolder).ReadToken(f.ctx)
 		f.must(err)
@@ -408,10 +408,10 @@ func TestRead_MonotonicWhenLogIsTruncated(t *testing.T) {
 		f.healAndSync()
 		old := waitForLeader(f.T, f.ctx, f.circle, f.space)
 		author := slices.DeleteFunc(f.circle.AllBoxes(), func(b *raftnodetest.Box) bool { return b == old })[0]
-		f.circle.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 50 * time.Millisecond})
-		op, err := author.PreparePut(f.ctx, f.space, "shown", []byte("1"))
+		f.circle.Network.SetDefaultLink(transport.LinkConfig{Latency: 50 * time.Millisecond})
+		op, err := author.PreparePutFile(f.ctx, f.space, "shown", []byte("1"))
 		f.must(err)
-		f.circle.Mesh.SetFrameFilter(func(from, _ ident.BoxID, frame []byte) bool {
+		f.circle.Network.SetFrameFilter(func(from, _ ident.BoxID, frame []byte) bool {
 			return from != old.Key.BoxID() || !raftnode.HasRaftMessages(frame)
 		})
 		go f.spaceAt(author.Name).Write(f.ctx, author.Account, op, 0) // returns when its box stops
@@ -419,11 +419,11 @@ func TestRead_MonotonicWhenLogIsTruncated(t *testing.T) {
 		author.Crash()
 		f.must(author.Start())
 		f.isolate(old.Name)
-		f.circle.Mesh.SetFrameFilter(nil)
+		f.circle.Network.SetFrameFilter(nil)
 		f.checkContents(old.Name, "1")
 		m := f.readTokenAt(old.Name)
 		f.checkReadToken(old.Name, m, nil)
-		f.circle.Mesh.Heal()
+		f.circle.Network.Heal()
 		for range 1000 {
 			if list, err := f.spaceAt(old.Name).List(f.ctx, "", "", 10); err == nil && len(list) == 0 {
 				f.Fatal("the file is missing from a list")
@@ -459,7 +459,7 @@ func TestSpace_LocateAndFindDirectories(t *testing.T) {
 				}
 			}
 			for dirs, want := range map[bool]int{false: 1, true: 2} {
-				if found, _, err := f.spaceAt(box).Find(f.ctx, "", catalog.Query{IncludeDirs: dirs}, 10); err != nil || len(found) != want {
+				if found, _, err := f.spaceAt(box).Find(f.ctx, "", catalog.FileQuery{IncludeDirs: dirs}, 10); err != nil || len(found) != want {
 					f.Errorf("with directories %v at %s: %+v, %v", dirs, box, found, err)
 				}
 			}

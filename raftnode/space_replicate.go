@@ -62,7 +62,9 @@ type pushFunc func(ctx context.Context, to ident.BoxID, alternatives []ident.Box
 // other contents.
 func (s *Space) smallContentPush(c manifest.Content) pushFunc {
 	p := chunksync.SmallChunk{Hash: c.Chunks[0], Size: c.Size, SendEagerly: s.cfg.Chunks.TakeRecentlyAdded(c.Chunks[0])}
-	return func(ctx context.Context, to ident.BoxID, _ []ident.BoxID) error { return s.courier.Push(ctx, to, p) }
+	return func(ctx context.Context, to ident.BoxID, _ []ident.BoxID) error {
+		return s.chunkBatchPusher.Push(ctx, to, p)
+	}
 }
 
 // largeContentPush returns the pushFunc for a large content. The replicas that are not sent the
@@ -138,7 +140,7 @@ func (s *Space) otherVoterBoxes(m confstate.Membership) []ident.BoxID {
 // from the placement.
 func (s *Space) membership() confstate.Membership {
 	if rep := s.localReplica(); rep != nil {
-		return *rep.Members()
+		return *rep.Membership()
 	}
 	m := confstate.EmptyMembership()
 	p, _ := s.circle.placement(s.id)

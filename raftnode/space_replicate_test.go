@@ -18,22 +18,22 @@ func TestChunkPush_LargeFileIsUploadedOnce(t *testing.T) {
 	withCircle(t, []string{"oak", "mill", "hill"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		space := createSpace(t, ctx, c, 3)
 		oak, mill, hill := c.Box("oak"), c.Box("mill"), c.Box("hill")
-		c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 5 * time.Millisecond})
+		c.Network.SetDefaultLink(transport.LinkConfig{Latency: 5 * time.Millisecond})
 		for _, from := range []*raftnodetest.Box{oak, mill} {
-			c.Mesh.SetLink(from.Key.BoxID(), hill.Key.BoxID(), transport.LinkConfig{Latency: 40 * time.Millisecond})
+			c.Network.SetLink(from.Key.BoxID(), hill.Key.BoxID(), transport.LinkConfig{Latency: 40 * time.Millisecond})
 		}
-		c.Mesh.SetUploadRate(oak.Key.BoxID(), 1<<20)
+		c.Network.SetUploadRate(oak.Key.BoxID(), 1<<20)
 		time.Sleep(5 * time.Second) // lets heartbeats measure the round-trip times
 
 		sent := func() int64 {
-			return c.Mesh.Traffic(oak.Key.BoxID(), mill.Key.BoxID()).StreamBytes +
-				c.Mesh.Traffic(oak.Key.BoxID(), hill.Key.BoxID()).StreamBytes
+			return c.Network.Traffic(oak.Key.BoxID(), mill.Key.BoxID()).StreamBytes +
+				c.Network.Traffic(oak.Key.BoxID(), hill.Key.BoxID()).StreamBytes
 		}
 		for name, size := range map[string]int64{"large": 8 << 20, "small": 200 << 10} {
 			before := sent()
 			data := make([]byte, size)
 			rand.NewChaCha8([32]byte{byte(size >> 20)}).Read(data)
-			if _, copies, err := oak.Put(ctx, space, name, data); err != nil || copies < 2 {
+			if _, copies, err := oak.PutFile(ctx, space, name, data); err != nil || copies < 2 {
 				t.Fatalf("%s: kept in %d houses, %v", name, copies, err)
 			}
 			times := float64(sent()-before) / float64(size)
@@ -43,7 +43,7 @@ func TestChunkPush_LargeFileIsUploadedOnce(t *testing.T) {
 			}
 			for _, b := range c.AllBoxes() {
 				waitUntil(t, ctx, b.Name+" has "+name, func() bool {
-					got, err := b.Get(ctx, space, name)
+					got, err := b.ReadFile(ctx, space, name)
 					return err == nil && bytes.Equal(got, data)
 				})
 			}

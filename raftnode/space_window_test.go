@@ -25,7 +25,7 @@ func putConcurrently(t *testing.T, ctx context.Context, b *raftnodetest.Box, spa
 			for i := next.Add(1); i <= int64(n); i = next.Add(1) {
 				data := make([]byte, size)
 				rand.NewChaCha8([32]byte{byte(i), byte(i >> 8), byte(n)}).Read(data)
-				if _, copies, err := b.Put(ctx, space, fmt.Sprint(size, "-", n, "-", i), data); err != nil {
+				if _, copies, err := b.PutFile(ctx, space, fmt.Sprint(size, "-", n, "-", i), data); err != nil {
 					t.Error(err)
 				} else if copies < 2 {
 					singleCopy.Add(1)
@@ -43,7 +43,7 @@ func TestWrite_SmallFilesShareRoundTrips(t *testing.T) {
 	withCircle(t, []string{"oak", "mill", "hill"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		const trip = 100 * time.Millisecond
 		space, oak, mill := createSpace(t, ctx, c, 3), c.Box("oak"), c.Box("mill")
-		c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: trip / 2})
+		c.Network.SetDefaultLink(transport.LinkConfig{Latency: trip / 2})
 		putConcurrently(t, ctx, oak, space, 5, 10, 1) // makes oak the leader
 		for _, row := range []struct {
 			n, size, concurrency int
@@ -58,8 +58,8 @@ func TestWrite_SmallFilesShareRoundTrips(t *testing.T) {
 		// On a slow uplink, heartbeats queue behind the data that was sent. This uplink carries at
 		// most 15 writes in three round trips, and each of them lets two more follow the first 32.
 		time.Sleep(time.Second)
-		c.Mesh.SetUploadRate(oak.Key.BoxID(), 100_000)
-		sent := func() int64 { return c.Mesh.Traffic(oak.Key.BoxID(), mill.Key.BoxID()).FrameBytes }
+		c.Network.SetUploadRate(oak.Key.BoxID(), 100_000)
+		sent := func() int64 { return c.Network.Traffic(oak.Key.BoxID(), mill.Key.BoxID()).FrameBytes }
 		before := sent()
 		var early atomic.Int64
 		time.AfterFunc(3*trip, func() { early.Store(sent() - before) })

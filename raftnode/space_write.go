@@ -70,17 +70,17 @@ func (s *Space) awaitResult(ctx context.Context, p *outbox.PendingWrite, minCopi
 		select {
 		case <-p.Resolved():
 			res := p.WaitForResult()
-			if minCopies > res.Copies {
-				return res.Write, res.Copies, ErrNotEnoughHouses
+			if minCopies > res.DurableCopies {
+				return res.WriteOutcome, res.DurableCopies, ErrNotEnoughHouses
 			}
-			return res.Write, res.Copies, nil
+			return res.WriteOutcome, res.DurableCopies, nil
 		case <-timeout.C:
 			waiting = false
 		case <-ticker.C:
 			waiting = forwarded || !s.isReplicaPartitioned()
 		case <-ctx.Done():
 			waiting = false
-		case <-s.lifetime.Done():
+		case <-s.lifetimeCtx.Done():
 			waiting = false
 		}
 	}
@@ -98,7 +98,7 @@ func (s *Space) awaitResult(ctx context.Context, p *outbox.PendingWrite, minCopi
 	}
 	if out = s.tentativeOutcome(p, out); !out.Status.IsRejected() && !p.MarkAcked() {
 		res := p.WaitForResult()
-		return res.Write, res.Copies, nil
+		return res.WriteOutcome, res.DurableCopies, nil
 	}
 	if !out.Status.IsRejected() && s.tentativeOutcome(p, out).Status.IsRejected() { // a conflicting write arrived just before the acknowledgement
 		s.overlay.reset()
@@ -132,7 +132,7 @@ func (s *Space) acceptWrite(author ident.AccountID, op catalog.Op, needsCommit b
 		return nil, ErrOutdatedBox
 	}
 	if rep := s.servingReplica(); rep != nil {
-		now, op.SeenArrivals = rep.catalogClock().Time, s.seenArrivals(rep, op)
+		now, op.SeenSubtreeWriteCount = rep.catalogClock().CatalogTime, s.seenArrivals(rep, op)
 	}
 	w := catalog.Write{Author: author, HouseName: s.circle.houseName(), Op: op, AcceptedAt: now}
 	return s.outbox.Accept(w, level, s.currentEra(), needsCommit)
@@ -163,9 +163,9 @@ func (s *Space) sendUntilResolved(nodeCtx context.Context, p *outbox.PendingWrit
 		w.DependsOn = after
 		res, err := s.proposeWrite(nodeCtx, w)
 		s.sendWindow.release(err == nil && !res.NeedsRetry())
-		if err == nil && !res.NeedsRetry() && (s.acceptOutcome(p, res.Write) && s.restoreIfRejected(nodeCtx, p, &res) || s.circle.isSpacePurged(s.id)) {
+		if err == nil && !res.NeedsRetry() && (s.acceptOutcome(p, res.WriteOutcome) && s.restoreIfRejected(nodeCtx, p, &res) || s.circle.isSpacePurged(s.id)) {
 			s.finishWrite(nodeCtx, p, res)
-			s.reportUnexpectedOutcome(p, res.Write)
+			s.reportUnexpectedOutcome(p, res.WriteOutcome)
 			return
 		}
 		switch {
@@ -173,7 +173,7 @@ func (s *Space) sendUntilResolved(nodeCtx context.Context, p *outbox.PendingWrit
 			s.reclaimOnVoters(nodeCtx, w)
 		case err != nil && nodeCtx.Err() == nil:
 			s.log.Debug("write waits", "shard", s.id, "write", w.ID, "err", err)
-		case err == nil && res.Write.Status == catalog.DependencyPending && time.Since(began) > dependencyTimeout:
+		case err == nil && res.WriteOutcome.Status == catalog.DependencyPending && time.Since(began) > writeDependencyTimeout:
 			s.log.Warn("what a write builds on was decided, and is lost", "shard", s.id, "write", w.ID)
 			after = nil
 		}
@@ -190,7 +190,7 @@ func (s *Space) sendUntilResolved(nodeCtx context.Context, p *outbox.PendingWrit
 // chunks.
 func (s *Space) proposeWrite(ctx context.Context, w catalog.Write) (entry.Result, error) {
 	if s.circle.isSpacePurged(s.id) {
-		return entry.Result{Write: catalog.Outcome{Status: catalog.NotFound}}, nil
+		return entry.Result{WriteOutcome: catalog.Outcome{Status: catalog.NotFound}}, nil
 	}
 	holders, err := s.replicateChunks(ctx, w.Op.Content)
 	if errors.Is(err, chunk.ErrMissing) && !s.outbox.IsCurrentIncarnation(w.ID.Incarnation) {
@@ -215,7 +215,7 @@ func (s *Space) proposeWrite(ctx context.Context, w catalog.Write) (entry.Result
 // the journal. A crash therefore cannot hide it from readers on this box.
 func (s *Space) finishWrite(nodeCtx context.Context, p *outbox.PendingWrite, res entry.Result) {
 	rep := s.localReplica()
-	lags := rep != nil && (rep.AppliedIndex() < res.Write.Index || res.Write.Index > 0 && s.localStateLacks(p.ID))
+	lags := rep != nil && (rep.AppliedIndex() < res.WriteOutcome.Index || res.WriteOutcome.Index > 0 && s.localStateLacks(p.ID))
 	era := s.currentEra()
 	if lags {
 		if err := p.Persist(); err != nil {
@@ -224,15 +224,15 @@ func (s *Space) finishWrite(nodeCtx context.Context, p *outbox.PendingWrite, res
 	}
 	if rep == nil { // do this first, so that a reader who misses the write in the outbox finds it here
 		s.mu.Lock()
-		s.seenIndex = max(s.seenIndex, res.Write.Index)
+		s.seenIndex = max(s.seenIndex, res.WriteOutcome.Index)
 		s.recentWrites = append(s.recentWrites[max(0, len(s.recentWrites)-maxRecentWrites+1):], p.Write)
 		s.mu.Unlock()
-		s.tokens.recordResolvedWrite(s.now(), p.ID, res.Write)
+		s.readTokens.recordResolvedWrite(s.now(), p.ID, res.WriteOutcome)
 	}
 	p.Resolve(res, lags)
 	s.notifyChanged()
 	switch {
-	case !lags || !s.waitForLocalApply(nodeCtx, res.Write.Index):
+	case !lags || !s.waitForLocalApply(nodeCtx, res.WriteOutcome.Index):
 	case s.currentEra() != era || s.localStateLacks(p.ID): // the boxes that committed it may have been lost before this box got it
 		sleepCtx(nodeCtx, minRetryDelay)
 		if again := p.Requeue(); again != nil { // its ID makes it take effect only once wherever it is already known
@@ -240,7 +240,7 @@ func (s *Space) finishWrite(nodeCtx context.Context, p *outbox.PendingWrite, res
 		}
 	default:
 		if s.localReplica() == nil {
-			s.tokens.recordResolvedWrite(s.now(), p.ID, res.Write)
+			s.readTokens.recordResolvedWrite(s.now(), p.ID, res.WriteOutcome)
 		}
 		p.Drop()
 	}
@@ -302,7 +302,7 @@ func (s *Space) waitForLocalApply(nodeCtx context.Context, index uint64) bool {
 // circle state.
 func (s *Space) currentEra() uint64 {
 	if rep := s.replicas.get(s.id); rep != nil && rep.AppliedIndex() > 0 {
-		return rep.Members().Era
+		return rep.Membership().Era
 	}
 	return s.circle.placedEra(s.id)
 }

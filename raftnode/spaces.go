@@ -48,8 +48,8 @@ func (ss *spaceRegistry) Space(id ident.ShardID) *Space {
 			nodeCore: ss.nodeCore, loop: ss.loop, proposer: ss.proposer, eventLog: ss.eventLog, reclaimer: ss.reclaimer, uploads: &ss.uploads,
 			id: id, changeCh: make(chan struct{}),
 		}
-		s.courier = ss.chunkSync.NewBatchPusher(s.getChunk, s.spawn)
-		s.outbox = outbox.New(ss.outboxConfig, outbox.SpaceInfo{ID: id, Level: s.level, PredictStatuses: s.predictStatuses})
+		s.chunkBatchPusher = ss.chunkSync.NewBatchPusher(s.getChunk, s.spawn)
+		s.outbox = outbox.New(ss.outboxConfig, outbox.SpaceInfo{ID: id, FormatLevel: s.level, PredictStatuses: s.predictStatuses})
 		if ss.closed {
 			s.close()
 		}
@@ -69,7 +69,7 @@ func (ss *spaceRegistry) all() map[ident.ShardID]*Space {
 func (ss *spaceRegistry) openJournals() error {
 	quarantined, err := outbox.LoadJournals(ss.outboxConfig, ss.recovery.Outbox)
 	for _, j := range quarantined {
-		d := QuarantinedJournal{Space: j.Space, File: j.FileName, RecoveredWrites: j.RecoveredWrites, LostNames: j.LostNames}
+		d := QuarantinedJournal{Space: j.Space, File: j.FileName, RecoveredWriteCount: j.RecoveredWriteCount, LostFileNames: j.LostFileNames}
 		ss.health.addQuarantined(d)
 		ss.eventLog.retryUntilReported(func(ctx context.Context) error { return ss.eventLog.reportUnsentWrites(ctx, d) })
 	}

@@ -27,7 +27,7 @@ func (s *Space) queryOrSearch(v catalog.View, q readRequest, now catalog.Clock) 
 	if scanned >= s.cfg.NameIndexThreshold {
 		s.hooks.onSlowSearch(s.id)
 	}
-	return readReply{Found: found}, nil
+	return readReply{SearchResults: found}, nil
 }
 
 // requestNameIndex requests a new name index. It never blocks. If the request is dropped, the next

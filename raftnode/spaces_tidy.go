@@ -16,7 +16,7 @@ import (
 // the steps.
 func (ss *spaceRegistry) runCatalogTidy(ctx context.Context) {
 	last := map[ident.ShardID]catalog.WriteID{}
-	ss.activity.poll(ctx, tidyInterval, func() bool {
+	ss.activity.poll(ctx, catalogTidyInterval, func() bool {
 		for ss.tidyAll(ctx, last) {
 		}
 		return ss.hasPendingTidy()
@@ -43,7 +43,7 @@ func (ss *spaceRegistry) tidyAll(ctx context.Context, last map[ident.ShardID]cat
 		if !rep.isLeader() || !rep.needsTidy() || rep.isPartitioned() || rep.failure() != nil || ss.cfg.RaftLog.IsDiskFull() || ss.Space(shard).level() < catalog.Level {
 			continue
 		}
-		if era := rep.Members().Era; id.IsZero() || !entry.IsIncarnationOfEra(id.Incarnation, era) {
+		if era := rep.Membership().Era; id.IsZero() || !entry.IsIncarnationOfEra(id.Incarnation, era) {
 			id = catalog.WriteID{Box: ss.cfg.Box, Incarnation: entry.NewIncarnation(era)}
 		}
 		id.Seq++
@@ -66,7 +66,7 @@ func (ss *spaceRegistry) proposeTidy(ctx context.Context, shard ident.ShardID, i
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	ctx, cancel := context.WithTimeout(ctx, commitAttemptTimeout)
 	defer cancel()
 	_, err = ss.proposer.proposeAndWait(ctx, shard, entry.WriteKey(id), entry.Entry{Kind: entry.KindWrite, Body: body})
 	return err

@@ -64,7 +64,7 @@ func TestTakeover_SurvivesLossOfEraFile(t *testing.T) {
 					t.Fatal(err)
 				}
 				a.Crash()
-				overwriteStateFiles(t, a, "*"+statedir.SuffixPendingEra, nil)
+				overwriteStateFiles(t, a, "*"+statedir.SuffixPendingEraIntent, nil)
 				mustStart(t, a)
 				if time.Sleep(10 * time.Second); eraAt(t, a, ident.CircleShard) == 0 {
 					if err := a.TakeOver(ctx, lost); err != nil {
@@ -92,11 +92,11 @@ func TestMerge_SurvivesCorruptMergeFiles(t *testing.T) {
 					overwriteStateFiles(t, a, []string{statedir.PendingMergeFile, "*" + statedir.SuffixPeerState}[steps%2], []byte("nonsense"))
 					return err
 				}
-				if err := c.MergeInto(ctx, "a"); err != nil {
+				if err := c.MergeBoxAfterTakeover(ctx, "a"); err != nil {
 					t.Fatal(err)
 				}
 				if time.Sleep(10 * time.Second); len(shardStatusAt(t, ctx, a, ident.CircleShard).Members) < 2 {
-					if err := c.MergeInto(ctx, "a"); err != nil {
+					if err := c.MergeBoxAfterTakeover(ctx, "a"); err != nil {
 						t.Fatal(err)
 					}
 				}
@@ -116,7 +116,7 @@ func TestMerge_StaleMergeFileCreatesNoBranch(t *testing.T) {
 			mergeFile, err = os.ReadFile(path)
 			return err
 		}
-		if err := c.MergeInto(ctx, "a"); err != nil {
+		if err := c.MergeBoxAfterTakeover(ctx, "a"); err != nil {
 			t.Fatal(err)
 		}
 		waitForMergedBranches(t, ctx, c, space)

@@ -18,7 +18,7 @@ func TestStateFlush_DeferredWhilePeersHaveEntries(t *testing.T) {
 				time.Sleep(after)
 				applied, _, err := r.box.Node.StateHash(r.space)
 				r.must(err)
-				written, _ := kv.PeekApplied(r.statePath(r.space))
+				written, _ := kv.PeekAppliedPosition(r.statePath(r.space))
 				return written < applied
 			}
 			time.Sleep(backupUpdateWait)

@@ -97,7 +97,7 @@ func (r *replica) offerState(minIndex uint64) stateReply {
 // requestLogEnd asks a box where its log of a shard ends. The reply is not marked as available
 // while that log is lost or behind its commit watermark.
 func (c *stateTransfer) requestLogEnd(ctx context.Context, box ident.BoxID, shard ident.ShardID) (r stateReply, err error) {
-	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	ctx, cancel := context.WithTimeout(ctx, commitAttemptTimeout)
 	defer cancel()
 	err = c.rpc.Call(ctx, box, serviceState, stateRequest{Shard: shard, WantLogEnd: true}, &r)
 	return r, err
@@ -106,7 +106,7 @@ func (c *stateTransfer) requestLogEnd(ctx context.Context, box ident.BoxID, shar
 // requestPlacement asks the other boxes for a shard's placement and returns the newest one, because
 // the local one may be stale.
 func (c *stateTransfer) requestPlacement(ctx context.Context, shard ident.ShardID) (circlestate.Placement, error) {
-	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	ctx, cancel := context.WithTimeout(ctx, commitAttemptTimeout)
 	defer cancel()
 	best, found := circlestate.Placement{}, false
 	for _, box := range c.peers.OtherMembers() {
@@ -148,7 +148,7 @@ func (c *stateTransfer) fetchFromBox(ctx context.Context, shard ident.ShardID, b
 		if err := c.rpc.Call(ctx, box, serviceState, stateRequest{Shard: shard, WantPlacement: true}, &r); err != nil {
 			return err
 		}
-		if r.Placement.ReplicaIDAt(c.cfg.Box) != wantID {
+		if r.Placement.ReplicaIDOnBox(c.cfg.Box) != wantID {
 			return fmt.Errorf("%s does not count this box yet", box.Short())
 		}
 		minIndex = r.Placement.Version
@@ -187,7 +187,7 @@ func (c *stateTransfer) fetchForMerge(ctx context.Context, id ident.ReplicaID, b
 	holders := map[ident.ShardID][]ident.BoxID{}
 	err = theirs.View(func(r kv.Reader) error {
 		v := c.circleFSM.View(r)
-		if p, _ := v.Placement(ident.CircleShard); !v.Roster().IsActive(c.cfg.Box) || p.ReplicaIDAt(c.cfg.Box) != id {
+		if p, _ := v.Placement(ident.CircleShard); !v.Roster().IsActive(c.cfg.Box) || p.ReplicaIDOnBox(c.cfg.Box) != id {
 			return errors.New("they do not count this box yet")
 		}
 		for shard, p := range v.Placements() {

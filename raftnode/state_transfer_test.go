@@ -20,11 +20,11 @@ func TestSnapshot_CanBeRecreatedForSameState(t *testing.T) {
 		g := n.createLeaderShard(7)
 		for range 2 {
 			made := make(chan stateReply, 1)
-			g.rep.applyQueue.put(func() { made <- g.rep.offerState(1) })
+			g.localReplica.applyQueue.put(func() { made <- g.localReplica.offerState(1) })
 			if r := <-made; !r.Available {
 				t.Fatal("no copy")
 			}
-			if _, err := os.Stat(g.rep.snapshot.path); err != nil {
+			if _, err := os.Stat(g.localReplica.snapshot.path); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(snapshotMaxAge + time.Second)
@@ -36,13 +36,13 @@ func TestSnapshot_DoesNotExpireWhileInFlight(t *testing.T) {
 	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
 		g := n.createLeaderShard(7)
 		made := make(chan stateReply, 1)
-		g.rep.applyQueue.put(func() { made <- g.rep.offerState(1) })
+		g.localReplica.applyQueue.put(func() { made <- g.localReplica.offerState(1) })
 		<-made
 		n.runOnLoopAndWait(func() {
-			g.rep.snapshot.createdAt = n.now().Add(-time.Hour)
-			g.rep.expireSnapshots(true)
+			g.localReplica.snapshot.createdAt = n.now().Add(-time.Hour)
+			g.localReplica.expireSnapshots(true)
 		})
-		if _, err := g.rep.snapshotForRaft(); err != nil {
+		if _, err := g.localReplica.snapshotForRaft(); err != nil {
 			t.Errorf("the copy that is sent is not the one that others get: %v", err)
 		}
 	})

@@ -24,7 +24,7 @@ type BoxStatus struct {
 	Online      bool        `cbor:"2,keyasint,omitempty"`
 	OnlineSince int64       `cbor:"3,keyasint,omitempty"` // start of uninterrupted contact, in Unix milliseconds; zero if offline
 	LastSeen    int64       `cbor:"4,keyasint,omitempty"` // time of the last heartbeat; zero if there was none since startup
-	RTT         int64       `cbor:"5,keyasint,omitempty"` // round-trip time of the last heartbeat, in microseconds
+	RTTMicros   int64       `cbor:"5,keyasint,omitempty"` // round-trip time of the last heartbeat, in microseconds
 }
 
 // ShardStatus describes one shard as seen from this box.
@@ -33,11 +33,11 @@ type ShardStatus struct {
 	Replica           ident.ReplicaID `cbor:"2,keyasint,omitempty"` // the local replica; zero if there is none
 	Leader            ident.BoxID     `cbor:"3,keyasint,omitempty"`
 	IsLeader          bool            `cbor:"4,keyasint,omitempty"`
-	Asleep            bool            `cbor:"5,keyasint,omitempty"`
+	IsRaftGroupAsleep bool            `cbor:"5,keyasint,omitempty"`
 	Term              uint64          `cbor:"6,keyasint,omitempty"`
-	Applied           uint64          `cbor:"7,keyasint,omitempty"`
+	AppliedIndex      uint64          `cbor:"7,keyasint,omitempty"`
 	Partitioned       bool            `cbor:"8,keyasint,omitempty"`
-	MissingChunks     bool            `cbor:"9,keyasint,omitempty"`  // chunks are missing locally
+	HasMissingChunks  bool            `cbor:"9,keyasint,omitempty"`  // chunks are missing locally
 	PendingWrites     int             `cbor:"10,keyasint,omitempty"` // writes accepted here that are not resolved yet
 	JournaledWrites   int             `cbor:"11,keyasint,omitempty"` // those of PendingWrites that were acknowledged as stored here
 	Members           []MemberStatus  `cbor:"12,keyasint,omitempty"`
@@ -55,43 +55,43 @@ type ShardStatus struct {
 
 	// The following two fields are known only on the box itself.
 	JournalRepaired bool     `cbor:"-"` // one copy of the journal was corrupt, and the other was complete
-	UnsentNames     []string `cbor:"-"` // see [outbox.Status.FileNames]
+	UnsentFileNames []string `cbor:"-"` // see [outbox.Status.JournaledFileNames]
 
-	Rollback     RollbackStatus  `cbor:"30,keyasint,omitzero"`  // sent from format level 2 on
-	LimitReached quota.LimitKind `cbor:"31,keyasint,omitempty"` // the limit that leaves no space here for another chunk; from level 2 on
+	DiskRollback        RollbackStatus  `cbor:"30,keyasint,omitzero"`  // sent from format level 2 on
+	ReachedStorageLimit quota.LimitKind `cbor:"31,keyasint,omitempty"` // the limit that leaves no space here for another chunk; from level 2 on
 }
 
 // MemberStatus describes one replica of a shard. Only the leader knows how much data the replica
 // has.
 type MemberStatus struct {
-	Replica       ident.ReplicaID `cbor:"1,keyasint"`
-	Box           ident.BoxID     `cbor:"2,keyasint"`
-	Voter         bool            `cbor:"3,keyasint,omitempty"`
-	Online        bool            `cbor:"4,keyasint,omitempty"`
-	EntriesBehind uint64          `cbor:"5,keyasint,omitempty"` // number of entries that the replica lacks
-	MissingChunks bool            `cbor:"6,keyasint,omitempty"`
-	ProgressKnown bool            `cbor:"7,keyasint,omitempty"` // EntriesBehind and MissingChunks are known here, and the state was compared
+	Replica          ident.ReplicaID `cbor:"1,keyasint"`
+	Box              ident.BoxID     `cbor:"2,keyasint"`
+	IsVoter          bool            `cbor:"3,keyasint,omitempty"`
+	Online           bool            `cbor:"4,keyasint,omitempty"`
+	EntriesBehind    uint64          `cbor:"5,keyasint,omitempty"` // number of entries that the replica lacks
+	HasMissingChunks bool            `cbor:"6,keyasint,omitempty"`
+	ProgressKnown    bool            `cbor:"7,keyasint,omitempty"` // EntriesBehind and HasMissingChunks are known here, and the state was compared
 }
 
 // IsComplete reports whether the member has every entry and every chunk.
 func (m MemberStatus) IsComplete() bool {
-	return m.ProgressKnown && m.EntriesBehind == 0 && !m.MissingChunks
+	return m.ProgressKnown && m.EntriesBehind == 0 && !m.HasMissingChunks
 }
 
 // RollbackStatus describes how one replica has been affected since startup by a disk, here or on
 // another box, that lost acknowledged writes.
 type RollbackStatus struct {
 	RolledBack        bool `cbor:"1,keyasint,omitempty"` // the replica started with less data than it once had
-	StillBehind       bool `cbor:"2,keyasint,omitempty"` // in addition, it has not caught up
-	Unrecoverable     bool `cbor:"3,keyasint,omitempty"` // in addition, no other box has the missing data
-	Diverged          bool `cbor:"4,keyasint,omitempty"` // its state differed from that of the other replicas
-	HasUnmergedBranch bool `cbor:"5,keyasint,omitempty"` // in addition, the data that only it has is not merged back yet
+	StillBehind       bool `cbor:"2,keyasint,omitempty"` // the replica was rolled back and has not caught up
+	Unrecoverable     bool `cbor:"3,keyasint,omitempty"` // the replica is still behind, and no other box has the missing data
+	Diverged          bool `cbor:"4,keyasint,omitempty"` // the replica's state differed from that of the other replicas
+	HasUnmergedBranch bool `cbor:"5,keyasint,omitempty"` // the replica diverged, and the data that only it has is not merged back yet
 }
 
 // MaintenanceStatus reports the results of scrubbing and garbage collection on this box.
 type MaintenanceStatus struct {
-	Scrub           scrub.Status `cbor:"1,keyasint"`
-	PendingGarbage  int          `cbor:"2,keyasint,omitempty"` // chunks that appear to be unneeded and are in their grace period
-	RemovedChunks   int          `cbor:"3,keyasint,omitempty"` // chunks removed since startup
-	GCBlockedReason string       `cbor:"4,keyasint,omitempty"` // why no chunk may be removed; empty if removal is allowed
+	Scrub                scrub.Status `cbor:"1,keyasint"`
+	PendingGarbageChunks int          `cbor:"2,keyasint,omitempty"` // chunks that appear to be unneeded and are in their grace period
+	RemovedChunks        int          `cbor:"3,keyasint,omitempty"` // chunks removed since startup
+	GCBlockedReason      string       `cbor:"4,keyasint,omitempty"` // why no chunk may be removed; empty if removal is allowed
 }

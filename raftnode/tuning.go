@@ -25,10 +25,10 @@ const (
 
 // Detection of overdue boxes.
 const (
-	heartbeatGracePeriod = 500 * time.Millisecond // allowed lateness of a heartbeat, plus two round trips: enough for two retransmissions
-	maxExtraLateness     = time.Second            // additional allowance for a box that was late before
-	latenessDecayTicks   = 64                     // ticks in which that allowance decays to a third
-	logHangTimeout       = 6 * time.Second        // a log that completes no write for this long is hung, and other boxes should lead
+	heartbeatGracePeriod      = 500 * time.Millisecond // allowed lateness of a heartbeat, plus two round trips: enough for two retransmissions
+	maxExtraHeartbeatLateness = time.Second            // additional allowance for a box that was late before
+	latenessDecayTicks        = 64                     // ticks in which that allowance decays to a third
+	logHangTimeout            = 6 * time.Second        // a log that completes no write for this long is hung, and other boxes should lead
 )
 
 // Housekeeping.
@@ -40,10 +40,10 @@ const (
 	snapshotMaxAge             = 2 * time.Minute  // how long a snapshot stays fresh
 	snapshotStartTimeout       = 4 * time.Second  // a box that reports no download for this long never got the snapshot message
 	snapshotFetchTimeout       = 30 * time.Minute // how long a box may take to fetch a snapshot
-	tidyInterval               = time.Second
+	catalogTidyInterval        = time.Second
 	startupCatchUpPeriod       = 10 * time.Minute // how long after startup a replica may still receive old writes
-	planInterval               = 2 * time.Second
-	maxLagEntries              = 64 // entries whose chunks a learner may still lack when it becomes a voter
+	placementPlanInterval      = 2 * time.Second
+	maxLearnerLagEntries       = 64 // entries whose chunks a learner may still lack when it becomes a voter
 	minLeaderTransferInterval  = time.Minute
 	writesBeforeLeaderTransfer = 3
 )
@@ -51,12 +51,12 @@ const (
 // Chunks.
 const (
 	recentChunkWindow          = 2 * time.Minute       // chunks written this long before the end of the last run are verified again
-	recentChunkVerifyDelay     = 20 * time.Millisecond // pause between two such chunks, because users need the disk too
+	recentChunkVerifyDelay     = 20 * time.Millisecond // pause between verifying two recently written chunks, because users need the disk too
 	slowRetryDelay             = 5 * time.Second
 	fetchBatchSize             = 256              // chunks per request
 	maxVoterRemovalScanEntries = 1024             // most entries that are checked before a voter may leave
 	writeHoldDuration          = 5 * time.Second  // how long writes that would keep a voter from leaving are delayed
-	writeHoldCooldown          = 25 * time.Second // how long such writes then pass before they are delayed again
+	writeHoldCooldown          = 25 * time.Second // how long writes that would keep a voter from leaving pass before they are delayed again
 )
 
 // Read tokens.
@@ -67,16 +67,16 @@ const (
 
 // Writes and their replies.
 const (
-	earlyAckTimeout       = 10 * time.Second       // after this, a write is journaled and acknowledged as stored in one house
-	proposeTimeout        = 30 * time.Second       // after this, the chunks of a write are checked again
-	localApplyTimeout     = 500 * time.Millisecond // wait for the local state after the leader has replied
-	attemptTimeout        = 5 * time.Second        // one attempt to get an entry committed
-	minRetryDelay         = 100 * time.Millisecond
-	maxRetryDelay         = 2 * time.Second
-	dependencyTimeout     = time.Minute     // after this, a write stops waiting for dependencies that no box has
-	leaderTransferTimeout = 3 * time.Second // time to transfer leadership before a planned stop
-	maxRecentWrites       = 64              // resolved writes that a box without a replica remembers
-	initialSendWindow     = 32              // writes of one space that are sent concurrently at first
+	earlyAckTimeout        = 10 * time.Second       // after this, a write is journaled and acknowledged as stored in one house
+	proposeTimeout         = 30 * time.Second       // after this, the chunks of a write are checked again
+	localApplyTimeout      = 500 * time.Millisecond // wait for the local state after the leader has replied
+	commitAttemptTimeout   = 5 * time.Second        // one attempt to get an entry committed
+	minRetryDelay          = 100 * time.Millisecond
+	maxRetryDelay          = 2 * time.Second
+	writeDependencyTimeout = time.Minute     // after this, a write stops waiting for dependencies that no box has
+	leaderTransferTimeout  = 3 * time.Second // time to transfer leadership before a planned stop
+	maxRecentWrites        = 64              // resolved writes that a box without a replica remembers
+	initialSendWindow      = 32              // writes of one space that are sent concurrently at first
 )
 
 // Growth of the number of concurrent writes; see [sendWindow].

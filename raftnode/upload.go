@@ -44,7 +44,7 @@ func (s *Space) Upload(ctx context.Context, r io.Reader) (manifest.Content, erro
 // [ErrCannotReclaimNow] or [ErrReclaimedTooLittle] where they apply. An upload that exceeds the
 // quota of the space's owner fails with a [QuotaExceededError].
 func (s *Space) UploadFor(ctx context.Context, author ident.AccountID, r io.Reader, size int64) (manifest.Content, error) {
-	u := &upload{space: s, forwarder: chunkForwarder{space: s}, author: author, expectedSize: size, body: r, prePusher: &prePusher{space: s}, putSlots: semaphore.NewWeighted(manifest.MaxChunksInFlight)}
+	u := &upload{space: s, forwarder: chunkForwarder{space: s}, author: author, expectedSize: size, body: r, prePusher: &prePusher{space: s}, chunkStoreSemaphore: semaphore.NewWeighted(manifest.MaxChunksInFlight)}
 	defer u.prePusher.finish()
 	s.uploads.register(u)
 	c, err := u.storeBody(ctx)
@@ -62,7 +62,7 @@ func (s *Space) UploadFor(ctx context.Context, author ident.AccountID, r io.Read
 		s.reclaimer.requestReclaim()
 		s.clearGarbageOnVoters()
 	}
-	if u.purgedTrash && errors.Is(err, chunk.ErrDiskFull) {
+	if u.hasPurgedTrash && errors.Is(err, chunk.ErrDiskFull) {
 		err = fmt.Errorf("%w: %w", ErrReclaimedTooLittle, err)
 	}
 	if err != nil {
@@ -81,13 +81,13 @@ type upload struct {
 	prePusher    *prePusher
 	forwarder    chunkForwarder
 
-	putSlots       *semaphore.Weighted // one unit per chunk being stored; all units while space is reclaimed
-	storedBytes    atomic.Int64        // bytes stored locally
-	receivedBytes  atomic.Int64        // bytes read from the body
-	reservedBytes  atomic.Int64        // bytes reserved from the owner's quota
-	requestedBytes int64               // bytes of space requested so far; guarded by putSlots
-	purgedTrash    bool                // files were purged from the trash for this upload; guarded by putSlots
-	reclaimErr     error               // why no more space can be reclaimed; guarded by putSlots
+	chunkStoreSemaphore   *semaphore.Weighted // one unit per chunk being stored; all units while space is reclaimed
+	storedBytes           atomic.Int64        // bytes stored locally
+	receivedBytes         atomic.Int64        // bytes read from the body
+	reservedBytes         atomic.Int64        // bytes reserved from the owner's quota
+	reclaimRequestedBytes int64               // bytes of disk space that reclaiming was asked for so far; guarded by chunkStoreSemaphore
+	hasPurgedTrash        bool                // files were purged from the trash for this upload; guarded by chunkStoreSemaphore
+	reclaimErr            error               // why no more space can be reclaimed; guarded by chunkStoreSemaphore
 
 	// The following fields are guarded by uploadRegistry.mu.
 	chunks     []chunk.Hash
@@ -174,27 +174,27 @@ func (u *upload) finishForwarded(ctx context.Context, c manifest.Content) error 
 // storeWithReclaim stores n bytes by calling store. If the disk is full and elsewhere cannot pass
 // them to other houses, it reclaims space and tries again.
 func (u *upload) storeWithReclaim(ctx context.Context, n int64, store func() error, elsewhere func() bool) error {
-	if err := u.putSlots.Acquire(ctx, 1); err != nil {
+	if err := u.chunkStoreSemaphore.Acquire(ctx, 1); err != nil {
 		return err
 	}
 	err := store()
-	u.putSlots.Release(1)
+	u.chunkStoreSemaphore.Release(1)
 	if !errors.Is(err, chunk.ErrDiskFull) {
 		return err
 	}
 	if elsewhere() {
 		return nil
 	}
-	if err := u.putSlots.Acquire(ctx, manifest.MaxChunksInFlight); err != nil {
+	if err := u.chunkStoreSemaphore.Acquire(ctx, manifest.MaxChunksInFlight); err != nil {
 		return err
 	}
-	defer u.putSlots.Release(manifest.MaxChunksInFlight)
+	defer u.chunkStoreSemaphore.Release(manifest.MaxChunksInFlight)
 	for try := 0; u.reclaimErr == nil; try++ { // other uploads may take the reclaimed space
 		if err = store(); !errors.Is(err, chunk.ErrDiskFull) || try == maxReclaimAttempts {
 			return err
 		}
 		purgedTrash, why := u.space.reclaimer.reclaimLocal(ctx, u.author, u.nextReclaimGoal(n))
-		if u.purgedTrash = u.purgedTrash || purgedTrash; why != nil {
+		if u.hasPurgedTrash = u.hasPurgedTrash || purgedTrash; why != nil {
 			u.reclaimErr = u.space.reclaimer.diskFullError(err, why)
 		} else if try > 0 {
 			sleepCtx(ctx, minRetryDelay)
@@ -207,11 +207,11 @@ func (u *upload) storeWithReclaim(ctx context.Context, n int64, store func() err
 // eighth, because each one costs a scan of everything that the box stores. The chunks that were
 // forwarded past this box must fit too.
 func (u *upload) nextReclaimGoal(n int64) reclaimGoal {
-	want := reclaimGoal{space: u.space.id, immediate: max(n, u.requestedBytes/8), total: n + u.forwarder.forwardedBytes()}
+	want := reclaimGoal{space: u.space.id, immediateBytes: max(n, u.reclaimRequestedBytes/8), totalBytes: n + u.forwarder.forwardedBytes()}
 	if rest := u.expectedSize - u.storedBytes.Load(); rest >= n {
-		want = reclaimGoal{space: u.space.id, immediate: min(rest, max(reclaimStepBytes, want.immediate)), total: rest}
+		want = reclaimGoal{space: u.space.id, immediateBytes: min(rest, max(reclaimStepBytes, want.immediateBytes)), totalBytes: rest}
 	}
-	u.requestedBytes += want.immediate
+	u.reclaimRequestedBytes += want.immediateBytes
 	return want
 }
 

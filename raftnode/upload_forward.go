@@ -146,7 +146,7 @@ func (s *Space) CheckFits(ctx context.Context, author ident.AccountID, size int6
 func (s *Space) hasContentOfSize(size int64) (has bool) {
 	rep := s.localReplica()
 	return rep != nil && rep.State.View(func(r kv.Reader) error {
-		for c := range (catalog.View{Reader: r}).Contents() {
+		for c := range (catalog.View{Reader: r}).RetainedContents() {
 			if has = c.Size == size; has {
 				break
 			}
@@ -173,7 +173,7 @@ type chunkForwarder struct {
 	initOnce sync.Once
 
 	mu      sync.Mutex    // guards the fields below
-	targets []ident.BoxID // each of these boxes has all of chunks; nil once they are too few
+	targets []ident.BoxID // boxes that have received every forwarded chunk; nil once they are too few
 	chunks  []chunk.Hash
 }
 

@@ -88,7 +88,7 @@ func TestUploadForwarding_FailedUploadIsRemovedFromPeers(t *testing.T) {
 func TestUploadForwarding_NotAcknowledgedAsLocallyDurable(t *testing.T) {
 	withFreeSpaceFixture(t, "a b c", func(w freeSpaceFixture) {
 		w.ownerBox.SetFreeSpace(0)
-		op, err := w.ownerBox.PreparePut(w.ctx, w.space, "new", randomBytes(1, smallFileSize))
+		op, err := w.ownerBox.PreparePutFile(w.ctx, w.space, "new", randomBytes(1, smallFileSize))
 		w.must(err)
 		w.circle.Box("c").Crash()
 		if _, copies, err := w.ownerBox.Node.Space(w.space).Write(w.ctx, w.ownerBox.Account, op, 0); err == nil || copies != 0 {

@@ -30,7 +30,7 @@ func (a *prePusher) add(h chunk.Hash) {
 		return
 	}
 	if a.queue = append(a.queue, h); a.cancel == nil {
-		ctx, cancel := context.WithCancel(a.space.lifetime)
+		ctx, cancel := context.WithCancel(a.space.lifetimeCtx)
 		a.cancel = cancel
 		a.space.spawn(func(context.Context) {
 			defer cancel()

@@ -83,7 +83,7 @@ func (r *replica) usedBytes() (size int64, err error) {
 // Invariant: the entry is committed, so this replica's log never again ends before it. The end of
 // the log could not serve as a watermark, because a leader may truncate it.
 func (r *replica) commitWatermark() (watermark.Watermark, bool) {
-	index, term := r.State.Applied()
+	index, term := r.State.AppliedPosition()
 	logged, err := r.Log.Term(index)
 	c := watermark.Watermark{Shard: r.Shard, Replica: r.ID, Position: entry.Position{Term: term, Index: index}}
 	return c, err == nil && logged == term && index > 0 && r.failure() == nil
@@ -130,7 +130,7 @@ func (ct *watermarkUpdater) watchLaggingReplicas(ctx context.Context) {
 // reports whether the entry survives in a branch, or in a replica that awaits repair and may need a
 // leader for that.
 func (ct *watermarkUpdater) probeHolders(ctx context.Context, rep *replica, watermarkPos entry.Position) (mayLead, preserved bool) {
-	holders, m := ct.circle.boxesToAsk(rep.Shard), rep.Members()
+	holders, m := ct.circle.boxesToAsk(rep.Shard), rep.Membership()
 	for _, box := range ct.peers.OtherMembers() {
 		if m.ReplicaOnBox(box) == 0 && !slices.Contains(holders, box) {
 			continue

@@ -41,7 +41,7 @@ func TestHeartbeat_ReportsSizesOnlyOnChangeAtLevel2(t *testing.T) {
 	withCircle(t, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		var reports atomic.Int64
 		var dropReports atomic.Bool
-		c.Mesh.SetFrameFilter(func(_, _ ident.BoxID, frame []byte) bool {
+		c.Network.SetFrameFilter(func(_, _ ident.BoxID, frame []byte) bool {
 			return !hasWatermarkField(frame) || reports.Add(1) > 0 && !dropReports.Load()
 		})
 		a, b := c.Box("a"), c.Box("b")
@@ -49,7 +49,7 @@ func TestHeartbeat_ReportsSizesOnlyOnChangeAtLevel2(t *testing.T) {
 		space, err := a.CreateSpaceWithCopies(ctx, "files", 1) // b has no replica and relies on a's reports
 		requireNoErrors(t, err)
 		waitForVoterCount(t, ctx, c, space, 1)
-		requireNoErrors(t, a.AnnounceLevel(ctx, 2), b.AnnounceLevel(ctx, 2)) // c is at level 1, so a and b may still be downgraded
+		requireNoErrors(t, a.AnnounceFormatLevel(ctx, 2), b.AnnounceFormatLevel(ctx, 2)) // c is at level 1, so a and b may still be downgraded
 		mustPut(t, ctx, a, space, "small", patternBytes(10))
 		time.Sleep(70 * time.Second)
 		if _, err := os.Stat(filepath.Join(a.Dir(), "shards", "counts")); reports.Load() != 0 || !errors.Is(err, fs.ErrNotExist) {
@@ -67,7 +67,7 @@ func TestHeartbeat_ReportsSizesOnlyOnChangeAtLevel2(t *testing.T) {
 				t.Errorf("%s: %d idle beats have grown", when, reports.Load())
 			}
 		}
-		requireNoErrors(t, c.RaiseLevel(ctx, 2))
+		requireNoErrors(t, c.RaiseFormatLevel(ctx, 2))
 		checkUsageConverges("at level 2", 10)
 		dropReports.Store(true)
 		mustPut(t, ctx, a, space, "small", patternBytes(1<<20)) // the older version still counts
@@ -98,11 +98,11 @@ func TestWatermark_DetectsDiskRollback(t *testing.T) {
 				copyIf("lacks the space")
 				space := createSpace(t, ctx, c, 3)
 				copyIf("lacks the level")
-				requireNoErrors(t, c.RaiseLevel(ctx, 2))
+				requireNoErrors(t, c.RaiseFormatLevel(ctx, 2))
 				copyIf("lacks files")
 				mustPut(t, ctx, a, space, "new", patternBytes(10))
 				time.Sleep(70 * time.Second)
-				had := shardStatusAt(t, ctx, b, space).Applied
+				had := shardStatusAt(t, ctx, b, space).AppliedIndex
 				for _, box := range c.AllBoxes() {
 					box.CutPower()
 				}
@@ -141,7 +141,7 @@ func TestWatermark_NoFalseRollbackReports(t *testing.T) {
 	cfg := raftnodetest.Config{RetainedLogEntries: 2, CompactionThreshold: 4}
 	withCircleConfig(t, cfg, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		a, b, space := c.Box("a"), c.Box("b"), createSpace(t, ctx, c, 3)
-		requireNoErrors(t, c.RaiseLevel(ctx, 2))
+		requireNoErrors(t, c.RaiseFormatLevel(ctx, 2))
 		a.Stop() // a's cached snapshot would prevent log compaction
 		requireNoErrors(t, a.Start())
 		c.Logs.Reset()
@@ -182,11 +182,11 @@ func TestWatermark_NoFalseRollbackReports(t *testing.T) {
 
 func TestWatermark_MergeIsNotReportedAsRollback(t *testing.T) {
 	upgrade := func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
-		requireNoErrors(t, c.RaiseLevel(ctx, 2))
+		requireNoErrors(t, c.RaiseFormatLevel(ctx, 2))
 		time.Sleep(5 * time.Second)
 	}
 	withSplitBrainAfter(t, upgrade, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, _ ident.ShardID) {
-		requireNoErrors(t, c.MergeInto(ctx, "a"))
+		requireNoErrors(t, c.MergeBoxAfterTakeover(ctx, "a"))
 		checkNoRollbackReported(t, c, "home")
 	})
 }

@@ -63,7 +63,7 @@ func RetryDelay(err error) (time.Duration, bool) {
 	if throttled, ok := errors.AsType[*ThrottledError](err); ok {
 		return max(time.Second, (throttled.Wait + time.Second - 1).Truncate(time.Second)), true
 	}
-	return busyRetryDelay, errors.Is(err, ErrHasherBusy)
+	return hasherBusyRetryDelay, errors.Is(err, ErrHasherBusy)
 }
 
 // SetRetryAfter is RetryDelay for an HTTP handler. If the client must wait, it sets the Retry-After
@@ -76,8 +76,8 @@ func SetRetryAfter(h http.Header, err error) bool {
 	return ok
 }
 
-// busyRetryDelay is roughly how long a small board takes to work through a full queue of hashes.
-const busyRetryDelay = 5 * time.Second
+// hasherBusyRetryDelay is roughly how long a small board takes to work through a full queue of hashes.
+const hasherBusyRetryDelay = 5 * time.Second
 
 // CircleStateReader gives read access to the circle state. [raftnode.Node] implements it.
 type CircleStateReader interface {
@@ -96,9 +96,9 @@ type Config struct {
 	// Revocations records the sessions that were logged out. If it is nil, a logout applies only to
 	// this box and only until the box restarts.
 	Revocations *revocation.Store
-	// KnownAddrsFile is the file that stores the addresses from which users have logged in. If it
+	// KnownLoginAddrsFile is the file that stores the addresses from which users have logged in. If it
 	// is empty, the addresses are not stored.
-	KnownAddrsFile string
+	KnownLoginAddrsFile string
 	// OnUserActivity is called when a user has authenticated in person, either by logging in or by
 	// entering the password to sign something. A client that sends a password automatically does
 	// not count. It may be nil.
@@ -115,16 +115,16 @@ type Config struct {
 // Authenticator establishes which account a password, session or code belongs to. It is safe for
 // concurrent use.
 type Authenticator struct {
-	cfg                 Config
-	throttler           *throttle.Throttler
-	untrustedSlots      chan struct{} // the slots of the hash queue that unknown internet clients may use
-	guessResults        *guessCache
-	usedCodes           *replayGuard // login codes and scoped tickets that were used on this box
-	collectedLoginFlows *replayGuard // login flows whose app password was collected on this box
-	inflightHashes      singleflight.Group
-	spellingCache       spellingCache
-	guessCacheSecret    [32]byte // HMAC key for the guess cache; generated at startup
-	dummyRecord         []byte   // a password record that no password matches
+	cfg                     Config
+	throttler               *throttle.Throttler
+	untrustedHashQueueSlots chan struct{} // the slots of the hash queue that unknown internet clients may use
+	guessResults            *passwordGuessCache
+	usedCodes               *replayGuard // login codes and scoped tickets that were used on this box
+	collectedLoginFlows     *replayGuard // login flows whose app password was collected on this box
+	inflightHashes          singleflight.Group
+	spellingCache           spellingCache
+	guessCacheSecret        [32]byte // HMAC key for the guess cache; generated at startup
+	dummyPasswordRecord     []byte   // a password record that no password matches
 }
 
 // New returns an Authenticator for the accounts in the circle state.
@@ -148,8 +148,8 @@ func New(cfg Config) (*Authenticator, error) {
 		cfg.Revocations = revocation.Open(revocation.Config{})
 	}
 	a := &Authenticator{
-		cfg: cfg, throttler: throttle.New(throttle.Config{KnownAddrsFile: cfg.KnownAddrsFile, Now: cfg.Now, Logger: cfg.Logger}), untrustedSlots: make(chan struct{}, maxQueuedHashes/2),
-		guessResults: newGuessCache(cfg.Now), usedCodes: newReplayGuard(cfg.CircleTime), collectedLoginFlows: newReplayGuard(cfg.CircleTime), dummyRecord: cfg.Hasher.newDummyRecord(),
+		cfg: cfg, throttler: throttle.New(throttle.Config{KnownAddrsFile: cfg.KnownLoginAddrsFile, Now: cfg.Now, Logger: cfg.Logger}), untrustedHashQueueSlots: make(chan struct{}, maxQueuedHashes/2),
+		guessResults: newPasswordGuessCache(cfg.Now), usedCodes: newReplayGuard(cfg.CircleTime), collectedLoginFlows: newReplayGuard(cfg.CircleTime), dummyPasswordRecord: cfg.Hasher.newDummyRecord(),
 	}
 	rand.Read(a.guessCacheSecret[:]) // never fails (crypto/rand, Go 1.24)
 	return a, nil
@@ -159,7 +159,7 @@ func New(cfg Config) (*Authenticator, error) {
 // accepts. The error is ErrWrongCredentials, a *ThrottledError, ErrHasherBusy, the error of ctx, or
 // an error from reading the circle state.
 func (a *Authenticator) Login(ctx context.Context, name, password string) (token string, s Session, err error) {
-	user, err := a.authenticate(ctx, name, password, preferCurrentOwner)
+	user, err := a.authenticate(ctx, name, password, preferCurrentLoginNameOwner)
 	if err != nil {
 		return "", Session{}, err
 	}
@@ -188,7 +188,7 @@ func (a *Authenticator) CheckPassword(ctx context.Context, name, password string
 		}
 		return user.ID, nil
 	}
-	user, err := a.authenticate(ctx, name, password, preferOriginalOwner)
+	user, err := a.authenticate(ctx, name, password, preferOriginalLoginNameOwner)
 	return user.ID, err
 }
 
@@ -222,7 +222,7 @@ func (a *Authenticator) checkAccountPassword(ctx context.Context, name, password
 	case wait > 0:
 		err = &ThrottledError{wait}
 	case !cached:
-		correct, err = a.verifyGuess(ctx, key, attempt, user, password)
+		correct, err = a.verifyPasswordGuess(ctx, key, attempt, user, password)
 	}
 	switch {
 	case err != nil:
@@ -242,15 +242,15 @@ func throttleKey(typed string, user circlestate.Account) string {
 	return "? " + strings.Join(foldSpellings(translit.ASCIIWords(stripDomain(typed))), "")
 }
 
-// verifyGuess checks a guess with one hash that all concurrent callers with the same guess share.
+// verifyPasswordGuess checks a guess with one hash that all concurrent callers with the same guess share.
 // The hash continues if one of the callers gives up.
-func (a *Authenticator) verifyGuess(ctx context.Context, key [32]byte, attempt throttle.Attempt, user circlestate.Account, password string) (bool, error) {
+func (a *Authenticator) verifyPasswordGuess(ctx context.Context, key [32]byte, attempt throttle.Attempt, user circlestate.Account, password string) (bool, error) {
 	done := a.inflightHashes.DoChan(string(key[:]), func() (any, error) {
 		turn, wait := a.throttler.Begin(attempt)
 		if wait > 0 {
 			return false, &ThrottledError{wait}
 		}
-		correct, err := a.checkAgainstRecord(context.WithoutCancel(ctx), turn.IsUntrusted(), user.Password, password)
+		correct, err := a.checkAgainstPasswordRecord(context.WithoutCancel(ctx), turn.IsUntrusted(), user.PasswordRecord, password)
 		if err != nil {
 			turn.Undo()
 			return false, err
@@ -269,19 +269,19 @@ func (a *Authenticator) verifyGuess(ctx context.Context, key [32]byte, attempt t
 	}
 }
 
-// checkAgainstRecord checks a password against a record. An empty record never matches but takes
+// checkAgainstPasswordRecord checks a password against a record. An empty record never matches but takes
 // the same time. Untrusted callers may use only half of the hash queue.
-func (a *Authenticator) checkAgainstRecord(ctx context.Context, untrusted bool, record []byte, password string) (bool, error) {
+func (a *Authenticator) checkAgainstPasswordRecord(ctx context.Context, untrusted bool, record []byte, password string) (bool, error) {
 	if untrusted {
 		select {
-		case a.untrustedSlots <- struct{}{}:
-			defer func() { <-a.untrustedSlots }()
+		case a.untrustedHashQueueSlots <- struct{}{}:
+			defer func() { <-a.untrustedHashQueueSlots }()
 		default:
 			return false, ErrHasherBusy
 		}
 	}
 	if len(record) == 0 {
-		record = a.dummyRecord
+		record = a.dummyPasswordRecord
 	}
 	return a.cfg.Hasher.VerifyPassword(ctx, record, password)
 }
@@ -313,7 +313,7 @@ func (a *Authenticator) searchByName(typed string) (user circlestate.Account, ok
 func (a *Authenticator) accountByID(id ident.AccountID) (user circlestate.Account, err error) {
 	var ok bool
 	err = a.readCircleState(func(v circlestate.View) { user, ok = v.Account(id) })
-	if err == nil && (!ok || user.Removed) {
+	if err == nil && (!ok || user.IsRemoved) {
 		err = ErrUnknownAccount
 	}
 	return user, err

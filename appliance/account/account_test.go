@@ -40,7 +40,7 @@ func TestLogin_AcceptsOnlyMatchingCredentials(t *testing.T) {
 func TestLogin_RejectsAccountWithoutPassword(t *testing.T) {
 	w := newTestEnv(t)
 	user := w.accountByLogin("hen2")
-	user.Password = nil
+	user.PasswordRecord = nil
 	w.applyCommand(circlestate.Command{PutAccount: &circlestate.PutAccount{Account: user, IfVersion: user.Version}})
 	if _, _, err := w.authenticatorOnBox(1).Login(t.Context(), "hen2", ""); !errors.Is(err, ErrWrongCredentials) {
 		t.Errorf("got %v, want ErrWrong", err)
@@ -67,8 +67,8 @@ func TestLogin_UnknownAccountCostsSameHash(t *testing.T) {
 			<-a.cfg.Hasher.runSlots
 		})
 	}
-	r, err := decodePasswordRecord(a.dummyRecord)
-	real, err2 := decodePasswordRecord(w.accountByLogin("hen1").Password)
+	r, err := decodePasswordRecord(a.dummyPasswordRecord)
+	real, err2 := decodePasswordRecord(w.accountByLogin("hen1").PasswordRecord)
 	if err != nil || err2 != nil || r.KDF.Passes != real.KDF.Passes || r.KDF.MemoryKiB != real.KDF.MemoryKiB {
 		t.Errorf("the record for nobody costs otherwise: %v %v", err, err2)
 	}
@@ -151,7 +151,7 @@ func TestCheckPassword_RepeatedWrongPasswordDoesNotLockOut(t *testing.T) {
 
 func TestGuessCache_EvictsAndExpires(t *testing.T) {
 	now := time.Unix(0, 0)
-	v := newGuessCache(func() time.Time { return now })
+	v := newPasswordGuessCache(func() time.Time { return now })
 	for i := range 4 * maxCachedGuesses {
 		now = now.Add(time.Millisecond)
 		v.put([32]byte{byte(i), byte(i >> 8)}, false)

@@ -23,7 +23,7 @@ func (h *Hasher) NewAccount(ctx context.Context, name, fullName, password string
 	if err != nil {
 		return circlestate.Account{}, err
 	}
-	return circlestate.Account{ID: ident.NewAccountID(), Name: name, FullName: roster.NormalizeName(fullName), Password: record}, nil
+	return circlestate.Account{ID: ident.NewAccountID(), LoginName: name, FullName: roster.NormalizeName(fullName), PasswordRecord: record}, nil
 }
 
 // NewKeeperAccount is like NewAccount, but also generates a keeper key and encrypts it with the
@@ -33,7 +33,7 @@ func (h *Hasher) NewKeeperAccount(ctx context.Context, name, fullName, password 
 	if err != nil {
 		return circlestate.Account{}, err
 	}
-	user.KeeperKey, user.SealedKey, err = h.NewKeeperKey(ctx, password)
+	user.KeeperKey, user.SealedKeeperKey, err = h.NewKeeperKey(ctx, password)
 	return user, err
 }
 
@@ -46,10 +46,10 @@ func (a *Authenticator) ChangePassword(ctx context.Context, id ident.AccountID, 
 		return circlestate.PutAccount{}, err
 	}
 	change, err := a.buildPasswordChange(ctx, user, password)
-	if err != nil || len(user.SealedKey) == 0 {
+	if err != nil || len(user.SealedKeeperKey) == 0 {
 		return change, err // there is no key to re-encrypt, or a new one was just generated
 	}
-	change.Account.SealedKey, err = a.cfg.Hasher.ReencryptKeeperKey(ctx, user.SealedKey, old, password)
+	change.Account.SealedKeeperKey, err = a.cfg.Hasher.ReencryptKeeperKey(ctx, user.SealedKeeperKey, old, password)
 	if err != nil {
 		return circlestate.PutAccount{}, fmt.Errorf("account: seal the keeper's key again: %w", err)
 	}
@@ -65,19 +65,19 @@ func (a *Authenticator) ResetPassword(ctx context.Context, id ident.AccountID, p
 	if err != nil {
 		return circlestate.PutAccount{}, err
 	}
-	user.SealedKey = nil
+	user.SealedKeeperKey = nil
 	return a.buildPasswordChange(ctx, user, password)
 }
 
 func (a *Authenticator) buildPasswordChange(ctx context.Context, user circlestate.Account, password string) (circlestate.PutAccount, error) {
-	if err := CheckNewPassword(user.Name, password); err != nil {
+	if err := CheckNewPassword(user.LoginName, password); err != nil {
 		return circlestate.PutAccount{}, err
 	}
 	record, err := a.cfg.Hasher.HashPassword(ctx, password)
 	if err != nil {
 		return circlestate.PutAccount{}, err
 	}
-	user.Password = record
+	user.PasswordRecord = record
 	user.SessionEpoch++
 	if err := a.ensureKeeperKey(ctx, &user, password); err != nil {
 		return circlestate.PutAccount{}, err
@@ -89,7 +89,7 @@ func (a *Authenticator) buildPasswordChange(ctx context.Context, user circlestat
 // a box later. It does nothing for a user who keeps a box, because the roster identifies that user
 // by the lost key.
 func (a *Authenticator) ensureKeeperKey(ctx context.Context, user *circlestate.Account, password string) (err error) {
-	if len(user.SealedKey) > 0 {
+	if len(user.SealedKeeperKey) > 0 {
 		return nil
 	}
 	isKeeper := false
@@ -99,7 +99,7 @@ func (a *Authenticator) ensureKeeperKey(ctx context.Context, user *circlestate.A
 		}
 	})
 	if err == nil && !isKeeper {
-		user.KeeperKey, user.SealedKey, err = a.cfg.Hasher.NewKeeperKey(ctx, password)
+		user.KeeperKey, user.SealedKeeperKey, err = a.cfg.Hasher.NewKeeperKey(ctx, password)
 	}
 	return err
 }
@@ -121,10 +121,10 @@ func (a *Authenticator) UnlockKeeperKey(ctx context.Context, id ident.AccountID,
 	if err != nil {
 		return ident.Key{}, err
 	}
-	if len(user.SealedKey) == 0 {
+	if len(user.SealedKeeperKey) == 0 {
 		return ident.Key{}, ErrNoKeeperKey
 	}
-	key, err := a.cfg.Hasher.DecryptKeeperKey(ctx, user.SealedKey, password)
+	key, err := a.cfg.Hasher.DecryptKeeperKey(ctx, user.SealedKeeperKey, password)
 	if err == nil && !key.Public().Equal(ed25519.PublicKey(user.KeeperKey)) {
 		return ident.Key{}, ErrInvalidRecord
 	}
@@ -137,7 +137,7 @@ func (a *Authenticator) checkPasswordByID(ctx context.Context, id ident.AccountI
 	if err != nil {
 		return circlestate.Account{}, err
 	}
-	if user, err = a.checkAccountPassword(ctx, user.Name, password); err == nil {
+	if user, err = a.checkAccountPassword(ctx, user.LoginName, password); err == nil {
 		a.cfg.OnUserActivity(id)
 	}
 	return user, err

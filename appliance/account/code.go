@@ -67,13 +67,13 @@ type codePayload struct {
 	Account, IssuedBy [8]byte
 	BoxKeyPrefix      [2]byte // the first bytes of the issuing box's public key
 	Nonce             [2]byte // makes two codes from the same second differ
-	Epoch             uint32  // the account's epoch
+	AccountEpoch      uint32  // the account's epoch
 	Expires           uint32  // Unix time in seconds
 }
 
 const (
 	codeSignaturePurpose = "redhen code"
-	codeSize             = 1 + 8 + 8 + 2 + 2 + 4 + 4 + ed25519.SignatureSize
+	oneTimeCodeSize      = 1 + 8 + 8 + 2 + 2 + 4 + 4 + ed25519.SignatureSize
 )
 
 // IssueCode returns a code for the account id that is valid for the given lifetime. The code
@@ -83,7 +83,7 @@ func (a *Authenticator) IssueCode(purpose CodePurpose, id, by ident.AccountID, l
 	if err != nil {
 		return "", err
 	}
-	c := codePayload{Purpose: purpose, Epoch: uint32(user.SessionEpoch), Expires: uint32(a.cfg.CircleTime().Add(lifetime).Unix())}
+	c := codePayload{Purpose: purpose, AccountEpoch: uint32(user.SessionEpoch), Expires: uint32(a.cfg.CircleTime().Add(lifetime).Unix())}
 	copy(c.BoxKeyPrefix[:], a.cfg.Key.Public())
 	rand.Read(c.Nonce[:]) // never fails (crypto/rand, Go 1.24)
 	if _, err = hex.Decode(c.Account[:], []byte(id)); err == nil {
@@ -102,18 +102,19 @@ func (a *Authenticator) IssueCode(purpose CodePurpose, id, by ident.AccountID, l
 // decodeCode parses a code without verifying it.
 func decodeCode(text string) (c codePayload, body, sig []byte, err error) {
 	b, err := base64.RawURLEncoding.Strict().DecodeString(text)
-	if err != nil || len(b) != codeSize {
+	if err != nil || len(b) != oneTimeCodeSize {
 		return c, nil, nil, ErrCodeMalformed
 	}
-	sigStart := codeSize - ed25519.SignatureSize
+	sigStart := oneTimeCodeSize - ed25519.SignatureSize
 	if _, err := binary.Decode(b[:sigStart], binary.BigEndian, &c); err != nil {
 		return c, nil, nil, ErrCodeMalformed
 	}
 	return c, b[:sigStart], b[sigStart:], nil
 }
 
-// VerifyCode verifies a code using only this box's circle state. The error is one of the ErrWrongClaimCode…
-// errors, or an error from reading the circle state.
+// VerifyCode verifies a one-time code using only this box's circle state. The error is
+// ErrCodeMalformed, another of the code errors declared with it, or an error from reading the
+// circle state.
 func (a *Authenticator) VerifyCode(text string) (OneTimeCode, error) {
 	b, body, sig, err := decodeCode(text)
 	if err != nil {
@@ -137,9 +138,9 @@ func (a *Authenticator) VerifyCode(text string) (OneTimeCode, error) {
 	switch {
 	case a.cfg.CircleTime().After(c.Expires):
 		return c, ErrCodeExpired
-	case !known || b.Epoch > epoch:
+	case !known || b.AccountEpoch > epoch:
 		return c, ErrCodeNotSynced
-	case c.Account.Removed || b.Epoch < epoch || a.usedCodes.wasUsed(text):
+	case c.Account.IsRemoved || b.AccountEpoch < epoch || a.usedCodes.wasUsed(text):
 		return c, ErrCodeUsed
 	case c.Purpose == PurposePasswordReset && !authorized:
 		return c, ErrCodeIssuerUnauthorized
@@ -196,7 +197,7 @@ func (a *Authenticator) ResetPasswordByCode(ctx context.Context, text, password 
 		return circlestate.PutAccount{}, c, err
 	}
 	user := c.Account
-	user.SealedKey = nil // the key is lost with the old password
+	user.SealedKeeperKey = nil // the key is lost with the old password
 	change, err := a.buildPasswordChange(ctx, user, password)
 	return change, c, err
 }

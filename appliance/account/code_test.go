@@ -34,7 +34,7 @@ func (w *testEnv) assertCodeError(what string, n int, text string, want error) {
 func TestResetCode_SetsExactlyOnePassword(t *testing.T) {
 	w := newTestEnv(t)
 	text := w.issueCode(PurposePasswordReset, time.Hour)
-	if c, err := w.authenticatorOnBox(2).VerifyCode(text); err != nil || c.Account.Name != "hen1" || c.IssuedBy != w.accountByLogin("hen3").ID || c.Purpose != PurposePasswordReset {
+	if c, err := w.authenticatorOnBox(2).VerifyCode(text); err != nil || c.Account.LoginName != "hen1" || c.IssuedBy != w.accountByLogin("hen3").ID || c.Purpose != PurposePasswordReset {
 		t.Fatalf("%+v, %v", c, err)
 	}
 	if _, _, err := w.authenticatorOnBox(2).ResetPasswordByCode(t.Context(), text, "hen"); !errors.Is(err, ErrWeakPassword) {
@@ -127,7 +127,7 @@ func TestIssueCode_RejectsUnknownAccount(t *testing.T) {
 
 // FuzzCode checks that every code that decodes has exactly one encoding.
 func FuzzCode(f *testing.F) {
-	text := base64.RawURLEncoding.EncodeToString(make([]byte, codeSize))
+	text := base64.RawURLEncoding.EncodeToString(make([]byte, oneTimeCodeSize))
 	f.Add(text)
 	f.Add(text[1:])
 	f.Add("")

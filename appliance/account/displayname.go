@@ -18,8 +18,8 @@ func DisplayNames(accounts []circlestate.Account) map[ident.AccountID]string {
 	names := map[ident.AccountID]string{}
 	for _, a := range accounts {
 		names[a.ID] = FullName(a)
-		if nameCounts[similarNameKey(a)] > 1 && names[a.ID] != a.Name {
-			names[a.ID] += " (" + a.Name + ")"
+		if nameCounts[similarNameKey(a)] > 1 && names[a.ID] != a.LoginName {
+			names[a.ID] += " (" + a.LoginName + ")"
 		}
 	}
 	return names
@@ -30,7 +30,7 @@ func FullName(a circlestate.Account) string {
 	if a.FullName != "" {
 		return a.FullName
 	}
-	return a.Name
+	return a.LoginName
 }
 
 // similarNameKey returns a key that is equal for users whose names are easily confused.
@@ -46,7 +46,7 @@ func similarNameKey(a circlestate.Account) string {
 // given name.
 func AccountsWithSimilarName(accounts []circlestate.Account, name string) (list []circlestate.Account) {
 	for _, a := range accounts {
-		if MayBeSamePerson(name, a.FullName) || MayBeSamePerson(name, a.Name) {
+		if MayBeSamePerson(name, a.FullName) || MayBeSamePerson(name, a.LoginName) {
 			list = append(list, a)
 		}
 	}

@@ -16,9 +16,9 @@ import (
 	"redhen/provision/text/charset"
 )
 
-// legacyEncodings returns the text encodings that clients used before UTF-8, and that some still
+// legacyTextEncodings returns the text encodings that clients used before UTF-8, and that some still
 // use. The most common comes first.
-func legacyEncodings() []encoding.Encoding {
+func legacyTextEncodings() []encoding.Encoding {
 	return []encoding.Encoding{
 		charmap.Windows1252, charmap.Windows1250, charmap.Windows1251, charmap.Windows1254, simplifiedchinese.GB18030,
 		japanese.ShiftJIS, korean.EUCKR, traditionalchinese.Big5, charmap.Macintosh,
@@ -45,7 +45,7 @@ func candidateDecodings(s string) (list []string) {
 		return list
 	}
 	add(charset.Detect([]byte(s)).Decode([]byte(s)), nil)
-	for _, c := range legacyEncodings() {
+	for _, c := range legacyTextEncodings() {
 		add(c.NewDecoder().String(s))
 	}
 	if len(list) == 0 {

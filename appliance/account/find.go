@@ -34,10 +34,10 @@ func fuzzyFindAccount(v circlestate.View, typed string, spell func(string) nameS
 	}
 	t, best := spellingsOf(stripDomain(typed)), 0
 	for _, a := range v.Accounts() {
-		if a.Removed {
+		if a.IsRemoved {
 			continue
 		}
-		n := max(t.matchScore(spell(a.FullName)), t.matchScore(spell(a.Name)))
+		n := max(t.matchScore(spell(a.FullName)), t.matchScore(spell(a.LoginName)))
 		if n == 0 || n < best {
 			continue
 		}

@@ -46,8 +46,8 @@ func TestFindByName_AcceptsUnambiguousSpellings(t *testing.T) {
 		for _, name := range typed {
 			var got circlestate.Account
 			w.readCircleState(func(v circlestate.View) { got, _ = FindByName(v, name) })
-			if got.Name != want {
-				t.Errorf("%q is taken for %q, want %q", name, got.Name, want)
+			if got.LoginName != want {
+				t.Errorf("%q is taken for %q, want %q", name, got.LoginName, want)
 			}
 		}
 	}

@@ -18,7 +18,7 @@ import (
 func (a *Authenticator) loginCandidates(typed string) (candidates []circlestate.Account) {
 	name := NormalizeLoginName(stripDomain(typed))
 	_ = a.readCircleState(func(v circlestate.View) { candidates = v.AccountsForLogin(name, a.cfg.Key.BoxID()) }) // the next read of the circle state reports the error
-	if len(candidates) == 1 && candidates[0].Name == name {
+	if len(candidates) == 1 && candidates[0].LoginName == name {
 		return nil
 	}
 	return candidates
@@ -28,8 +28,8 @@ func (a *Authenticator) loginCandidates(typed string) (candidates []circlestate.
 // circle merge.
 func (a *Authenticator) RenamedLogins(name string) (logins []string) {
 	for _, p := range a.loginCandidates(name) {
-		if p.Name != name {
-			logins = append(logins, p.Name)
+		if p.LoginName != name {
+			logins = append(logins, p.LoginName)
 		}
 	}
 	return logins
@@ -40,12 +40,12 @@ func (a *Authenticator) RenamedLogins(name string) (logins []string) {
 type loginPrecedence int
 
 const (
-	// preferCurrentOwner gives the user who currently has the name their own account on every box.
+	// preferCurrentLoginNameOwner gives the user who currently has the name their own account on every box.
 	// It is for interactive logins, where the user can see on the page which account is open.
-	preferCurrentOwner loginPrecedence = iota
-	// preferOriginalOwner selects the account that the name has always referred to on this box. It
+	preferCurrentLoginNameOwner loginPrecedence = iota
+	// preferOriginalLoginNameOwner selects the account that the name has always referred to on this box. It
 	// is for clients, which must not continue with another user's files.
-	preferOriginalOwner
+	preferOriginalLoginNameOwner
 )
 
 // authenticate finds the account that name refers to and checks its account password. If the name
@@ -58,13 +58,13 @@ func (a *Authenticator) authenticate(ctx context.Context, name, password string,
 	if len(candidates) == 0 {
 		return a.checkAccountPassword(ctx, name, password)
 	}
-	ownsName := func(p circlestate.Account) bool { return p.Name == NormalizeLoginName(stripDomain(name)) }
-	if i := slices.IndexFunc(candidates, ownsName); i > 0 && precedence == preferCurrentOwner {
+	ownsName := func(p circlestate.Account) bool { return p.LoginName == NormalizeLoginName(stripDomain(name)) }
+	if i := slices.IndexFunc(candidates, ownsName); i > 0 && precedence == preferCurrentLoginNameOwner {
 		candidates = slices.Concat(candidates[i:i+1], candidates[:i], candidates[i+1:])
 	}
 	lastErr := ErrWrongCredentials
 	for _, p := range candidates {
-		user, err := a.checkAccountPassword(ctx, p.Name, password)
+		user, err := a.checkAccountPassword(ctx, p.LoginName, password)
 		if err == nil {
 			return user, nil
 		}

@@ -14,24 +14,24 @@ const (
 	maxCachedGuesses = 256
 )
 
-// guessCache caches the results of password guesses under a keyed hash of each guess.
-type guessCache struct {
+// passwordGuessCache caches the results of password guesses under a keyed hash of each guess.
+type passwordGuessCache struct {
 	now func() time.Time
 
 	mu      sync.Mutex // guards entries
-	entries map[[32]byte]guessResult
+	entries map[[32]byte]passwordGuessResult
 }
 
-type guessResult struct {
+type passwordGuessResult struct {
 	correct bool
 	expires time.Time
 }
 
-func newGuessCache(now func() time.Time) *guessCache {
-	return &guessCache{now: now, entries: map[[32]byte]guessResult{}}
+func newPasswordGuessCache(now func() time.Time) *passwordGuessCache {
+	return &passwordGuessCache{now: now, entries: map[[32]byte]passwordGuessResult{}}
 }
 
-func (v *guessCache) get(key [32]byte) (correct, ok bool) {
+func (v *passwordGuessCache) get(key [32]byte) (correct, ok bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	found, ok := v.entries[key]
@@ -42,7 +42,7 @@ func (v *guessCache) get(key [32]byte) (correct, ok bool) {
 }
 
 // put caches a result. If the cache is full, put evicts the entry that expires first.
-func (v *guessCache) put(key [32]byte, correct bool) {
+func (v *passwordGuessCache) put(key [32]byte, correct bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	ttl := wrongGuessTTL
@@ -52,10 +52,10 @@ func (v *guessCache) put(key [32]byte, correct bool) {
 	if len(v.entries) >= maxCachedGuesses {
 		v.evictEarliestExpiring()
 	}
-	v.entries[key] = guessResult{correct, v.now().Add(ttl)}
+	v.entries[key] = passwordGuessResult{correct, v.now().Add(ttl)}
 }
 
-func (v *guessCache) evictEarliestExpiring() {
+func (v *passwordGuessCache) evictEarliestExpiring() {
 	var first [32]byte
 	var expires time.Time
 	for key, found := range v.entries {

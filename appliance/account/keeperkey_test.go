@@ -71,7 +71,7 @@ func TestChangePassword_ReencryptsKeeperKey(t *testing.T) {
 	}
 	w.applyCommand(circlestate.Command{PutAccount: &put})
 	before, after := w.keepers[0], w.accountByLogin("hen1")
-	if !after.KeeperKey.Equal(before.KeeperKey) || bytes.Equal(after.SealedKey, before.SealedKey) || after.SessionEpoch != before.SessionEpoch+1 {
+	if !after.KeeperKey.Equal(before.KeeperKey) || bytes.Equal(after.SealedKeeperKey, before.SealedKeeperKey) || after.SessionEpoch != before.SessionEpoch+1 {
 		t.Errorf("epoch %d; key kept: %v", after.SessionEpoch, after.KeeperKey.Equal(before.KeeperKey))
 	}
 	key, err := a.UnlockKeeperKey(t.Context(), id, newPassword)
@@ -81,7 +81,7 @@ func TestChangePassword_ReencryptsKeeperKey(t *testing.T) {
 	if _, err := a.UnlockKeeperKey(t.Context(), id, testPassword); !errors.Is(err, ErrWrongCredentials) {
 		t.Errorf("the old password: got %v", err)
 	}
-	if _, err := w.hasher.DecryptKeeperKey(t.Context(), after.SealedKey, testPassword); !errors.Is(err, ErrWrongCredentials) {
+	if _, err := w.hasher.DecryptKeeperKey(t.Context(), after.SealedKeeperKey, testPassword); !errors.Is(err, ErrWrongCredentials) {
 		t.Errorf("the old password opens the new seal: %v", err)
 	}
 	if _, err := a.VerifySession(token); !errors.Is(err, ErrInvalidSession) {
@@ -149,7 +149,7 @@ func TestUnlockKeeperKey_ThrottlesGuesses(t *testing.T) {
 func TestNewAccount_ValidatesNameAndPassword(t *testing.T) {
 	h := newFastHasher()
 	guest, err := h.NewAccount(t.Context(), "guest", "A Guest", testPassword)
-	if err != nil || guest.KeeperKey != nil || guest.SealedKey != nil || guest.ID == "" {
+	if err != nil || guest.KeeperKey != nil || guest.SealedKeeperKey != nil || guest.ID == "" {
 		t.Errorf("got %+v, %v", guest, err)
 	}
 	if _, err := h.NewAccount(t.Context(), "Guest", "", testPassword); !errors.Is(err, ErrInvalidLoginName) {

@@ -100,14 +100,14 @@ func (a *Authenticator) CollectAppPassword(token string) (login, password string
 	err = a.readCircleState(func(v circlestate.View) {
 		for _, user := range v.Accounts() {
 			if d, ok := FindAppPassword(user.AppPasswords, password); ok {
-				login, device = user.Name, d
+				login, device = user.LoginName, d
 			}
 		}
 	})
 	if err != nil {
 		return "", "", err
 	}
-	until := time.UnixMilli(device.Created).Add(appPasswordCollectWindow)
+	until := time.UnixMilli(device.CreatedAt).Add(appPasswordCollectWindow)
 	if login == "" || a.cfg.CircleTime().After(until) || !a.collectedLoginFlows.tryUse(device.ID, until) {
 		return "", "", ErrUnknownAccount
 	}

@@ -49,19 +49,19 @@ type webauthnUser struct{ circlestate.Account }
 var _ webauthn.User = webauthnUser{}
 
 func (p webauthnUser) WebAuthnID() []byte   { return []byte(p.ID) }
-func (p webauthnUser) WebAuthnName() string { return p.Name }
+func (p webauthnUser) WebAuthnName() string { return p.LoginName }
 func (p webauthnUser) WebAuthnDisplayName() string {
 	if p.FullName != "" {
 		return p.FullName
 	}
-	return p.Name
+	return p.LoginName
 }
 
 func (p webauthnUser) WebAuthnCredentials() (list []webauthn.Credential) {
 	for _, k := range p.Passkeys {
 		list = append(list, webauthn.Credential{
 			ID: k.ID, PublicKey: k.PublicKey, AttestationType: "none",
-			Flags: webauthn.NewCredentialFlags(protocol.AuthenticatorFlags(k.Flags)),
+			Flags: webauthn.NewCredentialFlags(protocol.AuthenticatorFlags(k.AuthenticatorFlags)),
 		})
 	}
 	return list
@@ -209,7 +209,7 @@ func (p *PasskeyAuthenticator) FinishRegistration(rp RelyingParty, id ident.Acco
 		return circlestate.AddPasskey{}, ErrInvalidPasskey
 	}
 	return circlestate.AddPasskey{Account: acc.ID, Passkey: circlestate.Passkey{
-		ID: c.ID, Name: strings.TrimSpace(name), PublicKey: c.PublicKey, Flags: uint8(c.Flags.ProtocolValue()),
+		ID: c.ID, Name: strings.TrimSpace(name), PublicKey: c.PublicKey, AuthenticatorFlags: uint8(c.Flags.ProtocolValue()),
 	}}, nil
 }
 

@@ -24,9 +24,9 @@ import (
 type scopedTicketPayload struct {
 	Account      [8]byte
 	BoxKeyPrefix [2]byte // the first bytes of the issuing box's public key
-	Epoch        uint64  // the account's epoch
+	AccountEpoch uint64  // the account's epoch
 	SessionID    uint32  // the session from which the ticket was issued
-	Issued       uint32  // Unix time in seconds
+	IssuedAt     uint32  // Unix time in seconds
 	Nonce        [3]byte // makes two tickets from the same second differ
 }
 
@@ -42,7 +42,7 @@ func (a *Authenticator) IssueScopedTicket(s Session, scope string) (string, erro
 	if err != nil {
 		return "", err
 	}
-	t := scopedTicketPayload{Epoch: user.SessionEpoch, SessionID: s.id, Issued: uint32(a.cfg.CircleTime().Unix())}
+	t := scopedTicketPayload{AccountEpoch: user.SessionEpoch, SessionID: s.id, IssuedAt: uint32(a.cfg.CircleTime().Unix())}
 	copy(t.BoxKeyPrefix[:], a.cfg.Key.Public())
 	rand.Read(t.Nonce[:]) // never fails (crypto/rand, Go 1.24)
 	id, err := hex.DecodeString(string(s.Account))
@@ -69,8 +69,8 @@ func (a *Authenticator) VerifyScopedTicket(text, scope string, maxAge time.Durat
 	if err != nil {
 		return Session{}, ErrInvalidSession
 	}
-	issued := time.Unix(int64(t.Issued), 0)
-	c := sessionClaims{Account: accountIDFromBytes(t.Account), Epoch: t.Epoch, Issued: issued.UnixMilli(), Expires: issued.Add(SessionLifetime).UnixMilli() - int64(t.SessionID)}
+	issued := time.Unix(int64(t.IssuedAt), 0)
+	c := sessionClaims{Account: accountIDFromBytes(t.Account), Epoch: t.AccountEpoch, Issued: issued.UnixMilli(), Expires: issued.Add(SessionLifetime).UnixMilli() - int64(t.SessionID)}
 	if c.IssuingBox, err = a.findTicketSigner(t, append(bytes.Clone(b[:sigStart]), scope...), b[sigStart:]); err != nil {
 		return Session{}, err
 	}
@@ -111,9 +111,9 @@ func (a *Authenticator) findTicketSigner(t scopedTicketPayload, signed, sig []by
 	return "", fmt.Errorf("%w: signature does not verify", ErrInvalidSession)
 }
 
-// IsLevelOneToken reports whether a token is valid and was issued by a box that reads only format
+// IsFormatLevelOneToken reports whether a token is valid and was issued by a box that reads only format
 // level 1.
-func (a *Authenticator) IsLevelOneToken(token string) bool {
+func (a *Authenticator) IsFormatLevelOneToken(token string) bool {
 	s, err := a.VerifySession(token)
 	return err == nil && s.Expires.Sub(s.Issued) == SessionLifetime
 }

@@ -38,7 +38,7 @@ func TestIsLevelOneToken_RecognizesOldTokens(t *testing.T) {
 	a := w.authenticatorOnBox(1)
 	old, _ := a.issueToken(w.accountByLogin("hen1"), "hens.example", 0)
 	renewed, _, err := a.RenewSession(old)
-	if err != nil || !a.IsLevelOneToken(old) || a.IsLevelOneToken(renewed) || a.IsLevelOneToken("") {
-		t.Errorf("old %v, renewed %v, %v", a.IsLevelOneToken(old), a.IsLevelOneToken(renewed), err)
+	if err != nil || !a.IsFormatLevelOneToken(old) || a.IsFormatLevelOneToken(renewed) || a.IsFormatLevelOneToken("") {
+		t.Errorf("old %v, renewed %v, %v", a.IsFormatLevelOneToken(old), a.IsFormatLevelOneToken(renewed), err)
 	}
 }

@@ -74,7 +74,7 @@ func (a *Authenticator) issueToken(user circlestate.Account, host string, sessio
 		Account: user.ID, Epoch: user.SessionEpoch, IssuingBox: a.cfg.Key.BoxID(),
 		Issued: now.UnixMilli(), Expires: now.Add(SessionLifetime).UnixMilli() - int64(sessionID), Host: host,
 	}
-	s := c.toSession(user.Name)
+	s := c.toSession(user.LoginName)
 	s.KnownBrowserToken = signClaims(a.cfg.Key, knownBrowserSignaturePurpose, c)
 	return encodeToken(a.cfg.Key, c), s
 }
@@ -180,7 +180,7 @@ func (a *Authenticator) verifyClaims(c sessionClaims) (Session, error) {
 	now := a.cfg.CircleTime()
 	misdated := !c.isValidAt(now) && c.IssuingBox == a.cfg.Key.BoxID() && c.isValidAt(a.cfg.Now()) // issued before peers corrected the time
 	switch {
-	case !ok || user.Removed || user.SessionEpoch != c.Epoch:
+	case !ok || user.IsRemoved || user.SessionEpoch != c.Epoch:
 		return Session{}, fmt.Errorf("%w: revoked", ErrInvalidSession)
 	case loggedOut:
 		return Session{}, fmt.Errorf("%w: logged out", ErrInvalidSession)
@@ -189,7 +189,7 @@ func (a *Authenticator) verifyClaims(c sessionClaims) (Session, error) {
 	case !a.isTrustedIssuer(box, c, now):
 		return Session{}, fmt.Errorf("%w: issued by a box that may not", ErrInvalidSession)
 	}
-	s := c.toSession(user.Name)
+	s := c.toSession(user.LoginName)
 	s.NeedsRenewal = misdated || now.Sub(s.Issued) > sessionRenewalAge || box.Status != roster.StatusActive
 	return s, nil
 }

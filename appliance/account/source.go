@@ -58,7 +58,7 @@ func WithKnownBrowserTokens(ctx context.Context, tokens []string) context.Contex
 // if no account has the name.
 func (a *Authenticator) newAttempt(ctx context.Context, name string, user circlestate.Account) throttle.Attempt {
 	s := sourceFromContext(ctx)
-	return throttle.Attempt{SecretName: throttleKey(name, user), IsDecoy: user.ID == "", ClientAddr: s.addr, Forwarded: s.forwarded, KnownBrowserID: a.knownBrowserID(s.browserTokens, user.ID)}
+	return throttle.Attempt{SecretName: throttleKey(name, user), IsNonexistentSecret: user.ID == "", ClientAddr: s.addr, Forwarded: s.forwarded, KnownBrowserID: a.knownBrowserID(s.browserTokens, user.ID)}
 }
 
 // knownBrowserID returns an identifier of the browser that presents the tokens, if the account has

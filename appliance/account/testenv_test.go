@@ -100,7 +100,7 @@ func (w *testEnv) removeThirdBox(kind roster.Kind) {
 	})
 	var keys []ident.Key
 	for _, k := range w.keepers[:2] {
-		key, err := w.hasher.DecryptKeeperKey(w.t.Context(), k.SealedKey, testPassword)
+		key, err := w.hasher.DecryptKeeperKey(w.t.Context(), k.SealedKeeperKey, testPassword)
 		if err != nil {
 			w.t.Fatal(err)
 		}

@@ -43,11 +43,11 @@ import (
 // Config configures the network and the boxes of an Env.
 type Config struct {
 	Net                p2ptest.Config // behavior of the simulated network
-	SecondVoterDelay   time.Duration  // see [raftnode.Config]; 0 means 5 seconds
-	EvictionNoticeHour time.Duration  // see [raftnode.Config]
+	SecondVoterDelay   time.Duration  // passed to each Raft node; see [raftnode.Config]; 0 means 5 seconds
+	EvictionNoticeHour time.Duration  // passed to each Raft node; see [raftnode.Config]
 	EnableWebUI        bool           // serve the web UI, which a Browser needs
 	SendMail           alert.SendFunc // receives all email; required if the circle has a mail server
-	AlertHour          time.Duration  // see [alert.Config]
+	AlertHour          time.Duration  // passed to each box's alerter; see [alert.Config]
 
 	ModifyConfig func(*Box, *appliance.Config) // optional; adjusts a box's configuration at every start
 }

@@ -43,7 +43,7 @@ func TestBalance_AddedHousesTakeTheirShare(t *testing.T) {
 // have all chunks.
 func checkThreeCopies(t *testing.T, b *appliancetest.Box) {
 	for _, sh := range b.LedShards() {
-		if completeVoters := slices.DeleteFunc(sh.Members, func(m raftnode.MemberStatus) bool { return !m.Voter || m.ProgressKnown && m.MissingChunks }); len(completeVoters) < 3 {
+		if completeVoters := slices.DeleteFunc(sh.Members, func(m raftnode.MemberStatus) bool { return !m.IsVoter || m.ProgressKnown && m.HasMissingChunks }); len(completeVoters) < 3 {
 			t.Fatalf("shard %v has %d copies", sh.Shard, len(completeVoters))
 		}
 	}

@@ -11,30 +11,30 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// StartBoxFromCard adds a new box on the given machine and starts it from an SD card that holds the
+// StartBoxFromSDCard adds a new box on the given machine and starts it from an SD card that holds the
 // given settings.
-func (w *Env) StartBoxFromCard(s seed.Seed, machine *p2ptest.Machine) *Box {
+func (w *Env) StartBoxFromSDCard(s seed.Seed, machine *p2ptest.Machine) *Box {
 	w.T.Helper()
 	b := &Box{Name: s.BoxName, House: s.HouseName, Machine: machine, Log: &LogBuffer{}, StateDir: filepath.Join(w.tempDir, s.BoxName), BootDir: filepath.Join(w.tempDir, s.BoxName+".card"), env: w}
 	if err := os.MkdirAll(b.BootDir, 0o700); err != nil {
 		w.T.Fatal(err)
 	}
-	b.WriteCardFile("redhen.toml", seed.EncodeTOML(s))
+	b.WriteSDCardFile("redhen.toml", seed.EncodeTOML(s))
 	w.boxes = append(w.boxes, b)
 	b.Start()
 	return b
 }
 
-// WriteCardFile writes a file to the box's SD card. The box reads the file at its next start.
-func (b *Box) WriteCardFile(name string, content []byte) {
+// WriteSDCardFile writes a file to the box's SD card. The box reads the file at its next start.
+func (b *Box) WriteSDCardFile(name string, content []byte) {
 	b.env.T.Helper()
 	if err := os.WriteFile(filepath.Join(b.BootDir, name), content, 0o600); err != nil {
 		b.env.T.Fatal(err)
 	}
 }
 
-// ReadCardFile returns the content of a file on the box's SD card.
-func (b *Box) ReadCardFile(name string) []byte {
+// ReadSDCardFile returns the content of a file on the box's SD card.
+func (b *Box) ReadSDCardFile(name string) []byte {
 	b.env.T.Helper()
 	content, err := os.ReadFile(filepath.Join(b.BootDir, name))
 	if err != nil {

@@ -143,7 +143,7 @@ func (b *Box) JoinAs(inviter *Box, place circle.BoxLocation, keeper string) {
 		b.env.T.Fatalf("%s joins: %v", b.Name, err)
 	}
 	b.KeeperLogin = keeper
-	b.env.WaitUntil(b.Name+" knows its circle", time.Minute, func() bool { return b.BoxInfo().Claimed })
+	b.env.WaitUntil(b.Name+" knows its circle", time.Minute, func() bool { return b.BoxInfo().IsClaimed })
 }
 
 // AddAccount creates an account for a user who keeps no box.

@@ -122,7 +122,7 @@ func (c *savedDisks) simulateDay(w *appliancetest.Env, day byte) {
 // damageCase is one combination of damaged files, kind of damage and peer situation.
 type damageCase struct {
 	*savedDisks
-	row       corrupt.Row
+	row       corrupt.DamageTableRow
 	fileGroup corrupt.FileGroup
 	damage    corrupt.Damage
 	situation corrupt.PeerSituation
@@ -130,7 +130,7 @@ type damageCase struct {
 
 // damageCasesForRow returns the cases to run for row n of the table. The nightly tier runs all
 // cases, and the other tiers run one.
-func damageCasesForRow(row corrupt.Row, n int) (list []damageCase) {
+func damageCasesForRow(row corrupt.DamageTableRow, n int) (list []damageCase) {
 	groups := []corrupt.FileGroup{row.CombinedFileGroup()}
 	if testtier.Night {
 		groups = row.FileGroups
@@ -158,7 +158,7 @@ func (c damageCase) run(t *testing.T) {
 		must(t, corrupt.CopyStateDir(b.StateDir, filepath.Join(c.dir, b.Name)))
 	}
 	oak, peers := w.Boxes()[0], w.Boxes()[1:]
-	changed, err := corrupt.Disk{Dir: oak.StateDir, EarlierCopyDir: c.earlierCopyDir(), Marker: markerUser}.ApplyDamage(c.damage, c.fileGroup.Kinds)
+	changed, err := corrupt.Disk{Dir: oak.StateDir, EarlierCopyDir: c.earlierCopyDir(), BitFlipMarker: markerUser}.ApplyDamage(c.damage, c.fileGroup.Kinds)
 	if must(t, err); !changed {
 		t.Skip("that leaves the file as it is")
 	}
@@ -172,7 +172,7 @@ func (c damageCase) run(t *testing.T) {
 	if c.situation == corrupt.PeersOffline {
 		startAll(peers)
 	}
-	if c.situation != corrupt.NoPeers && !c.row.NeedsKeeper {
+	if c.situation != corrupt.NoPeers && !c.row.NeedsKeeperAction {
 		mustRecover(t, w, want)
 	}
 }

@@ -150,7 +150,7 @@ func TestDrill_RefusesInvalidRequests(t *testing.T) {
 		if _, ok := errors.AsType[*drill.RefusedError](err); !ok {
 			t.Errorf("its keeper refuses: %v", err)
 		}
-		for what, want := range map[string]error{"Hill Farm": drill.ErrNoHouse, "Mill Lane": drill.ErrOwnHouse} {
+		for what, want := range map[string]error{"Hill Farm": drill.ErrHouseNotFound, "Mill Lane": drill.ErrOwnHouse} {
 			if _, _, err := runDrill(t, c.mill, what, "bert"); !errors.Is(err, want) {
 				t.Errorf("%s: %v", what, err)
 			}

@@ -186,8 +186,8 @@ func TestEviction_RemovesLastCopyThirtyDaysAfterOwnerReadsNotice(t *testing.T) {
 			t.Errorf("everything: %q", names)
 		}
 		h.checkAfterDays(29, oak, 2)
-		if r, _ := h.statusReport(oak); r.Safe != status.VerdictUnsafe {
-			t.Errorf("safe: %s. %s", r.Safe, r.SummaryText)
+		if r, _ := h.statusReport(oak); r.SafetyVerdict != status.VerdictUnsafe {
+			t.Errorf("safe: %s. %s", r.SafetyVerdict, r.SummaryText)
 		}
 		h.waitUntilSpaceLost(mill)
 		checkFrontendsReportLostSpace(t, zoe)
@@ -263,7 +263,7 @@ func TestEviction_LostSpaceReturnsWhenLastHolderRejoins(t *testing.T) {
 		h.WaitUntil("the first copy goes at once", time.Minute, func() bool { _, s := h.statusReport(oak); return s.CompleteCopies == 2 })
 		h.setHostedUsers(mill)
 		zoe.getPage("/").mustContain("Backed up in 2 houses.", "only Hill Top keeps it", "The copy at Mill Lane is removed on", "in 30 days")
-		h.WaitUntil("one house is left", time.Minute, func() bool { _, s := h.statusReport(oak); return s.CompleteCopies == 1 && s.LastHouse != "" })
+		h.WaitUntil("one house is left", time.Minute, func() bool { _, s := h.statusReport(oak); return s.CompleteCopies == 1 && s.SoleHolderHouse != "" })
 		time.Sleep(10 * time.Second) // simulated; Mill Lane learns that its copy no longer counts
 		zoe.getPage("/").mustContain("All yours is in one house only: Hill Top.")
 

@@ -200,7 +200,7 @@ func (w *Env) runningCircleBoxes() (list []*Box) {
 func isShardComplete(sh raftnode.ShardStatus, voters int) bool {
 	n := 0
 	for _, m := range sh.Members {
-		if m.Voter {
+		if m.IsVoter {
 			n++
 		}
 		if !m.Online || !m.IsComplete() {

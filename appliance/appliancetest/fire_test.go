@@ -60,7 +60,7 @@ func TestFire_CircleSurvivesAndReplacesLostBox(t *testing.T) {
 		writer.stopAndVerify(t, c)
 		dale.MustHaveFile("carl", "/after the fire.txt", []byte("safe"))
 		for _, sh := range dale.NodeStatus().Shards {
-			if sh.MissingChunks || sh.Replica == 0 {
+			if sh.HasMissingChunks || sh.Replica == 0 {
 				t.Errorf("dale: %+v", sh)
 			}
 		}

@@ -34,7 +34,7 @@ func TestGift_JoinsWhenPluggedIn(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		c.oak.MustWrite("zoe", "/hello.txt", []byte("hello"))
 		p := prepareGift(t, c.mill, false) // the giver is behind a router too
-		gift := c.StartBoxFromCard(p.Seed, c.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
+		gift := c.StartBoxFromSDCard(p.FirstBootSettings, c.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
 		c.WaitUntil("the gift waits for the giver's yes", 2*time.Minute, func() bool {
 			return gift.Appliance.FirstBoot().State().Stage == firstboot.StageAwaitingApproval
 		})
@@ -49,11 +49,13 @@ func TestGift_JoinsWhenPluggedIn(t *testing.T) {
 		if err := c.mill.Circle().Inviter().Approve(t.Context(), gift.ID()); err != nil {
 			t.Fatal(err)
 		}
-		c.WaitUntil("the gift knows its circle", time.Minute, func() bool { return gift.BoxInfo().Claimed })
+		c.WaitUntil("the gift knows its circle", time.Minute, func() bool { return gift.BoxInfo().IsClaimed })
 		if about := gift.BoxInfo(); !about.IsGift || !about.HasPrintedClaimCode || about.ClaimCode != "" || about.House != "Gift House" || !about.FirstBoot.IsZero() {
 			t.Errorf("about %+v", about)
 		}
-		c.WaitUntil("the ticket is wiped from the card", time.Minute, func() bool { return !bytes.Contains(gift.ReadCardFile("redhen.toml"), []byte(p.Seed.Ticket)) })
+		c.WaitUntil("the ticket is wiped from the card", time.Minute, func() bool {
+			return !bytes.Contains(gift.ReadSDCardFile("redhen.toml"), []byte(p.FirstBootSettings.Ticket))
+		})
 		rosterEntry, _ := c.oak.Circle().Roster().Box(gift.ID())
 		if bert, err := c.oak.Circle().Account("bert"); err != nil || rosterEntry.Keeper != bert.ID {
 			t.Errorf("kept by %v, want the giver; %v", rosterEntry.Keeper, err)
@@ -81,7 +83,7 @@ func acceptGift(t *testing.T, w *appliancetest.Env, gift *appliancetest.Box, p c
 	w.WaitUntil("oak knows who keeps the gift", time.Minute, func() bool {
 		gil, err := oak.Circle().Account("gil")
 		rosterEntry, _ := oak.Circle().Roster().Box(gift.ID())
-		return err == nil && rosterEntry.Keeper == gil.ID && !rosterEntry.Gift
+		return err == nil && rosterEntry.Keeper == gil.ID && !rosterEntry.IsUnclaimedGift
 	})
 	gift.MustWrite("gil", "/mine.txt", []byte("mine"))
 	oak.WaitForFile("gil", "/mine.txt", []byte("mine"), time.Minute)
@@ -102,22 +104,22 @@ func acceptGift(t *testing.T, w *appliancetest.Env, gift *appliancetest.Box, p c
 func TestGift_FindsGiverAtNewAddress(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		p := prepareGift(t, c.mill, true)
-		if len(p.Seed.Routes) == 0 {
+		if len(p.FirstBootSettings.InviterRoutes) == 0 {
 			t.Fatal("the seed names no further way")
 		}
 		time.Sleep(time.Minute)
 		c.millRouter.ChangeWANAddr()
 		c.mill.Stop()
-		gift := c.StartBoxFromCard(p.Seed, c.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
+		gift := c.StartBoxFromSDCard(p.FirstBootSettings, c.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
 		c.WaitUntil("the gift says that nobody answers", 5*time.Minute, func() bool {
 			st := gift.Appliance.FirstBoot().State()
-			return st.Stage == firstboot.StageSearching && strings.Contains(st.EnglishMessage, "does not answer yet")
+			return st.Stage == firstboot.StageSearchingForGiver && strings.Contains(st.EnglishMessage, "does not answer yet")
 		})
 		gift.Crash()
 		gift.Start()
 		time.Sleep(2 * time.Minute)
 		c.mill.Start()
-		t.Logf("in after %v", c.WaitUntil("the gift is in the circle", 10*time.Minute, func() bool { return gift.BoxInfo().Claimed }))
+		t.Logf("in after %v", c.WaitUntil("the gift is in the circle", 10*time.Minute, func() bool { return gift.BoxInfo().IsClaimed }))
 		gift.KeeperLogin = "bert"
 		c.WaitForReplication(3, 10*time.Minute)
 	})
@@ -127,8 +129,8 @@ func TestGift_FindsGiverAtNewAddress(t *testing.T) {
 // in the circle, with or without a box.
 func TestGift_AcceptedByExistingUser(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
-		gift := c.StartBoxFromCard(prepareGift(t, c.oak, true).Seed, c.Net.AddMachine())
-		c.WaitUntil("the gift is in the circle", 2*time.Minute, func() bool { return gift.BoxInfo().Claimed })
+		gift := c.StartBoxFromSDCard(prepareGift(t, c.oak, true).FirstBootSettings, c.Net.AddMachine())
+		c.WaitUntil("the gift is in the circle", 2*time.Minute, func() bool { return gift.BoxInfo().IsClaimed })
 		wrong := appliancetest.UserFor("zoe")
 		wrong.Password = "a wrong password"
 		if err := gift.Circle().ClaimGift(t.Context(), wrong); err == nil || !gift.Circle().IsUnclaimedGift() {
@@ -139,7 +141,7 @@ func TestGift_AcceptedByExistingUser(t *testing.T) {
 		}
 		zoe, err := gift.Circle().Account("zoe")
 		rosterEntry, _ := gift.Circle().Roster().Box(gift.ID())
-		if err != nil || rosterEntry.Keeper != zoe.ID || len(zoe.SealedKey) == 0 {
+		if err != nil || rosterEntry.Keeper != zoe.ID || len(zoe.SealedKeeperKey) == 0 {
 			t.Errorf("kept by %v, %v", rosterEntry.Keeper, err)
 		}
 	})
@@ -173,8 +175,8 @@ func TestGift_RejectsDuplicateOrInvalidNames(t *testing.T) {
 func TestCard_CreatesCircleAndResetsPassword(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := appliancetest.New(t, appliancetest.Config{})
-		oak := w.StartBoxFromCard(seed.Seed{CircleName: "Henhouse", HouseName: "Oak Street", BoxName: "oak", KeeperLogin: "ada", KeeperPassword: seed.Secret(appliancetest.PasswordFor("ada"))}, w.Net.AddMachine())
-		w.WaitUntil("oak began its circle", time.Minute, func() bool { return oak.BoxInfo().Claimed })
+		oak := w.StartBoxFromSDCard(seed.Seed{CircleName: "Henhouse", HouseName: "Oak Street", BoxName: "oak", KeeperLogin: "ada", KeeperPassword: seed.Secret(appliancetest.PasswordFor("ada"))}, w.Net.AddMachine())
+		w.WaitUntil("oak began its circle", time.Minute, func() bool { return oak.BoxInfo().IsClaimed })
 		oak.KeeperLogin = "ada"
 		mill := w.StartBox("mill", "Mill Lane", w.Net.AddMachine())
 		mill.Join(oak, "bert")
@@ -182,7 +184,7 @@ func TestCard_CreatesCircleAndResetsPassword(t *testing.T) {
 		oak.MustWrite("ada", "/a.txt", []byte("a"))
 
 		oak.Stop()
-		oak.WriteCardFile("redhen-reset.txt", []byte("password: five white hens\n"))
+		oak.WriteSDCardFile("redhen-reset.txt", []byte("password: five white hens\n"))
 		oak.Start()
 		w.WaitUntil("the new password counts at mill", 2*time.Minute, func() bool {
 			_, _, err := mill.Accounts().Login(t.Context(), "ada", "five white hens")

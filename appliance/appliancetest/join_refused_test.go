@@ -60,7 +60,7 @@ func joinRefusalCases() []joinRefusalCase {
 		{name: "taken back while waiting", makeTicket: invite, afterStart: revokePendingTicket, wantCode: "revoked", refusedByInviter: true, allowedChanges: []string{"tickets"}},
 		{name: "box of that name", makeTicket: invite, editLocation: func(p *circle.BoxLocation) { p.Box = "Oak" }, wantCode: "name-taken", refusedByInviter: true},
 		{name: "house of that name", makeTicket: invite, editLocation: func(p *circle.BoxLocation) { p.House = "OAK STREET" }, wantCode: "house-there"},
-		{name: "no such house", makeTicket: invite, editLocation: func(p *circle.BoxLocation) { p.ExistingHouse = true }, wantCode: "no-house"},
+		{name: "no such house", makeTicket: invite, editLocation: func(p *circle.BoxLocation) { p.IsExistingHouse = true }, wantCode: "no-house"},
 		{name: "no name", makeTicket: invite, editLocation: func(p *circle.BoxLocation) { p.Box = " " }, wantCode: "bad-name"},
 		{name: "account of that name", makeTicket: invite, login: "ada", password: "hens like old ada", wantCode: "login-there", allowedChanges: []string{"tickets"}},
 		{name: "of a circle that the inviter left", makeTicket: formerCircleTicket, wantCode: "wrong-circle", refusedByInviter: true},

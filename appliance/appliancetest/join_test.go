@@ -35,14 +35,14 @@ func TestJoin_SurvivesInviterCrashDuringAdmission(t *testing.T) {
 		if r := c.oak.Circle().Roster(); !r.IsActive(id) {
 			t.Fatal("the circle did not let it in: this test has lost its point")
 		}
-		if joiner.BoxInfo().Claimed {
+		if joiner.BoxInfo().IsClaimed {
 			t.Fatal("the joiner knows already: this test has lost its point")
 		}
 		c.mill.Start()
 		if err := a.WaitForResult(); err != nil {
 			t.Fatalf("not welcomed: %v", err)
 		}
-		c.WaitUntil("late knows its circle", time.Minute, func() bool { return joiner.BoxInfo().Claimed })
+		c.WaitUntil("late knows its circle", time.Minute, func() bool { return joiner.BoxInfo().IsClaimed })
 		joiner.KeeperLogin = "lena"
 		c.WaitForReplication(3, 2*time.Minute)
 		joiner.MustWrite("lena", "/hello.txt", []byte("hello"))
@@ -55,7 +55,7 @@ func TestJoin_SurvivesInviterCrashDuringAdmission(t *testing.T) {
 func TestJoin_SecondBoxInSameHouse(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		c.oak.MustWrite("zoe", "/before.txt", []byte("before"))
-		place := circle.BoxLocation{House: "mill lane", Box: "barn", ExistingHouse: true}
+		place := circle.BoxLocation{House: "mill lane", Box: "barn", IsExistingHouse: true}
 		barn := c.StartBox(place.Box, "Mill Lane", c.millRouter.AddMachine())
 		barn.JoinAs(c.hill, place, "zoe")
 		c.WaitForReplication(3, 5*time.Minute)
@@ -78,7 +78,7 @@ func TestJoin_SecondBoxInSameHouse(t *testing.T) {
 			for _, sh := range b.NodeStatus().Shards {
 				voters := map[ident.HouseID]int{}
 				for _, m := range sh.Members {
-					if box, _ := r.Box(m.Box); m.Voter {
+					if box, _ := r.Box(m.Box); m.IsVoter {
 						voters[box.House]++
 					}
 				}

@@ -60,8 +60,8 @@ func TestJournal_AcknowledgedWriteIsKeptOrReported(t *testing.T) {
 			}
 		}
 		for _, f := range restart(status.CodeJournalDamaged) {
-			if strings.Contains(f.DataLoss, "Nothing is lost") {
-				t.Errorf("%s says: %s", f.Code, f.DataLoss)
+			if strings.Contains(f.DataLossText, "Nothing is lost") {
+				t.Errorf("%s says: %s", f.Code, f.DataLossText)
 			}
 		}
 		for _, isOwner := range []bool{true, false} {

@@ -41,7 +41,7 @@ func checkRecoveryFromLostFiles(w *appliancetest.Env, b *appliancetest.Box, name
 		o.Machine.SetUnplugged(true)
 	}
 	b.Machine.SetUnplugged(false)
-	w.WaitUntil("it has its records", 3*time.Minute, func() bool { return b.BoxInfo().Claimed })
+	w.WaitUntil("it has its records", 3*time.Minute, func() bool { return b.BoxInfo().IsClaimed })
 	b.WaitForFile(b.KeeperLogin, path, body, time.Minute)
 	for _, o := range offlinePeers {
 		o.Machine.SetUnplugged(false)
@@ -56,7 +56,7 @@ func checkRecoveryFromLostFiles(w *appliancetest.Env, b *appliancetest.Box, name
 func TestRecovery_OneOfThreeBoxesLosesAllStates(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		checkRecoveryFromLostFiles(c.Env, c.mill, statedir.ShardsDir)
-		checkRecoveryFromLostFiles(c.Env, c.mill, statedir.ShardsDir, statedir.RaftLogDir, statedir.NameplateFile, statedir.KeyFile)
+		checkRecoveryFromLostFiles(c.Env, c.mill, statedir.ShardsDir, statedir.RaftLogDir, statedir.SignedBoxInfoFile, statedir.KeyFile)
 	})
 }
 
@@ -98,11 +98,11 @@ func TestJoin_ResumesAfterCrashBeforeCircleState(t *testing.T) {
 		for range 2 {
 			mill.Crash()
 			mill.Start()
-			if a := mill.BoxInfo(); !a.DegradedReason.IsZero() || a.Claimed {
+			if a := mill.BoxInfo(); !a.DegradedReason.IsZero() || a.IsClaimed {
 				w.T.Errorf("after the cut: %+v", a)
 			}
 		}
-		if err := mill.StartJoin(ticket, "bert").WaitForResult(); err != nil || !mill.BoxInfo().Claimed {
+		if err := mill.StartJoin(ticket, "bert").WaitForResult(); err != nil || !mill.BoxInfo().IsClaimed {
 			w.T.Errorf("it asks again: %v", err)
 		}
 	})

@@ -264,7 +264,7 @@ func TestMerge_ExplainsObstaclesInPreview(t *testing.T) {
 		previewMerge := func() responsePage { return bert.PostForm("/circle/join", "ticket", invite) }
 		bert.PostForm("/circle/join", "ticket", "a line of nothing").MustContain("The line from your friend")
 		for range circle.MaxUsers - 1 {
-			if _, err := oak.Circle().InviteAccount(t.Context(), mustAccountID(t, oak, "ada"), "", "A Guest"); err != nil {
+			if _, err := oak.Circle().InviteUser(t.Context(), mustAccountID(t, oak, "ada"), "", "A Guest"); err != nil {
 				t.Fatal(err)
 			}
 		}

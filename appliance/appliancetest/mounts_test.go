@@ -92,7 +92,7 @@ func TestNextcloud_MountsAlbumsAsFolders(t *testing.T) {
 		app.exerciseAlbum(c)
 
 		before := app.listFolder(c.mill, "/")
-		must(t, c.oak.Albums().SetMemberRight(t.Context(), ada, wedding.Name, circlestate.Member{Account: zoe, Permission: circlestate.PermissionView}))
+		must(t, c.oak.Albums().SetMemberPermission(t.Context(), ada, wedding.SpaceName, circlestate.Member{Account: zoe, Permission: circlestate.PermissionView}))
 		if now := app.listFolder(c.mill, "/"); now["/"]["getetag"] == before["/"]["getetag"] || now["/Wedding (ada)/"]["permissions"] != "SGNV" {
 			t.Errorf("with a smaller right: %v, before %v", now, before)
 		}

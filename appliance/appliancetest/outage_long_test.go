@@ -30,7 +30,7 @@ func commonOutages() []outage {
 			moved := time.Now()
 			c.WaitUntil("hill has new links", time.Minute, func() bool {
 				return !slices.ContainsFunc(c.hill.Host().Links(), func(l p2p.Link) bool {
-					return l.State != p2p.LinkDirect || l.Since.Before(moved)
+					return l.State != p2p.LinkDirect || l.StateChangedAt.Before(moved)
 				})
 			})
 			c.T.Logf("hill has direct links again after %v", time.Since(moved))

@@ -90,10 +90,10 @@ func TestJoin_SurvivesCrashAfterAdmission(t *testing.T) {
 		if err := a.WaitForResult(); err != nil {
 			t.Fatal(err)
 		}
-		t.Logf("the circle is known already: %v", joiner.BoxInfo().Claimed)
+		t.Logf("the circle is known already: %v", joiner.BoxInfo().IsClaimed)
 		joiner.Crash()
 		joiner.Start()
-		c.WaitUntil("late knows its circle", time.Minute, func() bool { return joiner.BoxInfo().Claimed })
+		c.WaitUntil("late knows its circle", time.Minute, func() bool { return joiner.BoxInfo().IsClaimed })
 		c.WaitForReplication(3, 2*time.Minute)
 	})
 }

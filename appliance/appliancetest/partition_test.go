@@ -48,7 +48,7 @@ func TestPartition_OneOfTwoHousesCannotChangeCircleState(t *testing.T) {
 			c.WaitForReplication(2, 5*time.Minute)
 			time.Sleep(time.Minute)
 			for _, b := range c.Boxes() {
-				if _, err := b.Circle().Account("mia"); !errors.Is(err, circle.ErrNoAccount) {
+				if _, err := b.Circle().Account("mia"); !errors.Is(err, circle.ErrAccountNotFound) {
 					t.Errorf("%s knows of mia: %v", b.Name, err)
 				}
 			}

@@ -89,7 +89,7 @@ func TestCircle_SurvivesNightlyAddressChanges(t *testing.T) {
 		}
 		for r, b := range map[*p2ptest.Router]*appliancetest.Box{c.millRouter: c.mill, c.hillRouter: c.hill} {
 			for _, l := range b.Host().Links() {
-				if l.State != p2p.LinkDirect || l.Since.Before(moved[r]) {
+				if l.State != p2p.LinkDirect || l.StateChangedAt.Before(moved[r]) {
 					t.Errorf("%s moved at %v, its link is %+v", b.Name, moved[r], l)
 				}
 			}

@@ -23,7 +23,7 @@ func TestReset_RetiredBoxJoinsAsNewBox(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(2 * time.Minute) // simulated time
-		if a := c.hill.BoxInfo(); !a.HasLeftCircle || a.Claimed {
+		if a := c.hill.BoxInfo(); !a.HasLeftCircle || a.IsClaimed {
 			t.Errorf("it does not know that it left: %+v", a)
 		}
 		if rejoinRequests := append(c.oak.Rejoiner().PendingRequests(), c.mill.Rejoiner().PendingRequests()...); len(rejoinRequests) > 0 {

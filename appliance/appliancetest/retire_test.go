@@ -152,7 +152,7 @@ func TestRetire_HandsOverOnlyCopy(t *testing.T) {
 			t.Fatal(err)
 		}
 		hasNoReplica := func(b *appliancetest.Box) bool {
-			_, _, err := b.Node().StateHash(carl.Space)
+			_, _, err := b.Node().StateHash(carl.PersonalSpace)
 			return errors.Is(err, raftnode.ErrSpaceNotFound)
 		}
 		c.WaitUntil("hill has the only copy", 5*time.Minute, func() bool { return hasNoReplica(c.oak) && hasNoReplica(c.mill) })

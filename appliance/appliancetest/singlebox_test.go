@@ -90,7 +90,7 @@ func TestSingleBox_ReportsCorruptFileToOwner(t *testing.T) {
 			damage()
 			r := b.reportAfterDelay()
 			summary, shownFaults := r.SummaryFor(nil, "ada", false), r.VisibleFaultsFor("ada", false)
-			if r.Safe != status.VerdictUnsafe || !slices.Equal(r.LostFilePaths("ada"), []string{"photo.jpg"}) || summary.Text != "One photo is lost." || !strings.Contains(summary.Note, "photo.jpg") || strings.Contains(r.SummaryText, "photo") {
+			if r.SafetyVerdict != status.VerdictUnsafe || !slices.Equal(r.LostFilePaths("ada"), []string{"photo.jpg"}) || summary.Text != "One photo is lost." || !strings.Contains(summary.Note, "photo.jpg") || strings.Contains(r.SummaryText, "photo") {
 				t.Errorf("harm %d: all read %q, ada %+v", i, r.SummaryText, summary)
 			}
 			if len(shownFaults) != 1 || !strings.Contains(shownFaults[0].Description, "no other house") || strings.Contains(fmt.Sprint(r.Faults), "Nothing is lost") {
@@ -100,7 +100,7 @@ func TestSingleBox_ReportsCorruptFileToOwner(t *testing.T) {
 				t.Errorf("harm %d: reading: %v; scrub: %s", i, read, check)
 			}
 			b.MustWrite("ada", "/photo.jpg", b.photo)
-			if r, check := b.reportAfterDelay(), b.runScrub(); r.Safe == status.VerdictUnsafe || !strings.Contains(check, "All is good") {
+			if r, check := b.reportAfterDelay(), b.runScrub(); r.SafetyVerdict == status.VerdictUnsafe || !strings.Contains(check, "All is good") {
 				t.Errorf("harm %d, uploaded again: %s; scrub: %s", i, r.SummaryText, check)
 			}
 		}
@@ -109,7 +109,7 @@ func TestSingleBox_ReportsCorruptFileToOwner(t *testing.T) {
 		b.MustWrite("ada", "/photo.jpg", randomBytes(3, 50_000))
 		b.reportAfterDelay()
 		time.Sleep(11 * time.Minute)
-		if r := b.reportAfterDelay(); r.Safe == status.VerdictUnsafe {
+		if r := b.reportAfterDelay(); r.SafetyVerdict == status.VerdictUnsafe {
 			t.Errorf("with another version in its place: %s", r.SummaryText)
 		}
 	})
@@ -136,7 +136,7 @@ func TestSingleBox_ReportsLostCatalog(t *testing.T) {
 		obstacle := state + statedir.SuffixSnapshot + "salvaged" // blocks a new catalog, as a full disk would
 		b.must(errors.Join(os.Remove(state), os.RemoveAll(state+statedir.SuffixStateBackup), os.MkdirAll(filepath.Join(obstacle, "x"), 0o700)))
 		b.Start()
-		if r, got := b.reportAfterDelay(), b.readPhoto(); got.Status != http.StatusServiceUnavailable || !strings.Contains(got.Problem, "damaged the list") || r.Safe != status.VerdictUnsafe {
+		if r, got := b.reportAfterDelay(), b.readPhoto(); got.Status != http.StatusServiceUnavailable || !strings.Contains(got.Problem, "damaged the list") || r.SafetyVerdict != status.VerdictUnsafe {
 			t.Errorf("%s Reading: %d %v", r.SummaryText, got.Status, got)
 		}
 		b.must(os.RemoveAll(obstacle))

@@ -62,7 +62,7 @@ func TestSplit_FourHousesBecomeTwoCircles(t *testing.T) {
 		leavingSide.postWithPassword("/me/side", "robin", "stay", "2").mustContain("You stay with Mill Lane and Oak Lane.")
 		v.waitForPageText(stayingSide, "/", "In 30 days your account and your files are removed on this side.")
 		stayingSide.postForm("/me/side", "stay", "1").mustContain("You stay on both sides.")
-		v.WaitUntil("the other side hears of it", time.Minute, func() bool { return chosenSide(t, mill, "robin").Stay == circlestate.StayOnBothSides })
+		v.WaitUntil("the other side hears of it", time.Minute, func() bool { return chosenSide(t, mill, "robin").ChosenSide == circlestate.StayOnBothSides })
 
 		if _, err := mill.TryRead(t.Context(), "robin", "/stayed.txt"); err == nil || len(elm.Rejoiner().PendingRequests()) > 0 || elm.Circle().Roster().Circle() == oak.Circle().Roster().Circle() {
 			t.Error("the two sides find together")

@@ -96,7 +96,7 @@ func TestSplit_RemovedHousesFormNewCircle(t *testing.T) {
 				v.t.Errorf("what stayed with the others is called lost: %s", text)
 			}
 		}
-		if r, err := ash.StatusMonitor().Report(v.t.Context()); err != nil || r.Safe != status.VerdictSafe {
+		if r, err := ash.StatusMonitor().Report(v.t.Context()); err != nil || r.SafetyVerdict != status.VerdictSafe {
 			v.t.Errorf("the new circle says %q, %v", r.SummaryText, err)
 		}
 		annaAtAsh.getPage("/").mustContain("Nothing can be shown here: your files are on the other side.")

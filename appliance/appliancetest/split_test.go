@@ -107,7 +107,7 @@ func (v webCircleEnv) checkDurableWrite(b *appliancetest.Box, path string, house
 	v.WaitUntil(b.Name+" decides, and has its copies", 3*time.Minute, func() bool {
 		r, err := b.StatusMonitor().Report(v.t.Context())
 		s, _ := r.SpaceByName("robin")
-		return err == nil && !b.Node().Partitioned() && s.IsComplete() && len(s.Houses) == houses && s.VotingHouses == houses
+		return err == nil && !b.Node().Partitioned() && s.IsComplete() && len(s.HousesWithCompleteCopy) == houses && s.VotingHouseCount == houses
 	})
 	if a := b.MustWrite("robin", path, []byte(path)); a.Copies < houses {
 		v.t.Errorf("%s is kept in %d houses, want %d", path, a.Copies, houses)

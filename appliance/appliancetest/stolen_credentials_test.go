@@ -36,7 +36,7 @@ func TestStolen_RevokesAndQueuesCredentials(t *testing.T) {
 		}
 		ownerPassword, thiefPassword := appPassword(mill, "Laptop"), appPassword(elm, "Burner")
 		elm.AddAccount("eve")
-		invite, err := elm.Circle().InviteAccount(ctx, mustAccountID(t, elm, "cleo"), "mallory", "Mallory")
+		invite, err := elm.Circle().InviteUser(ctx, mustAccountID(t, elm, "cleo"), "mallory", "Mallory")
 		must(t, err)
 		must(t, elm.Circle().SetPassword(ctx, "robin", appliancetest.PasswordFor("robin"), "the thief chose this one"))
 		time.Sleep(5 * time.Second)
@@ -74,7 +74,7 @@ func TestStolen_RevokesAndQueuesCredentials(t *testing.T) {
 		anna.getPage("/").mustContain("Review what came from the stolen box", "2 accounts, passwords or links", "Choose a new, long password")
 		must(t, oak.Circle().SetPassword(ctx, "cleo", appliancetest.PasswordFor("cleo"), "one that the thief has no hash of"))
 		stolen, _ := oak.Circle().Roster().Box(elm.ID())
-		if oak.Circle().CredentialsAtRisk(mustAccountID(t, oak, "cleo"), stolen).Password {
+		if oak.Circle().CredentialsAtRisk(mustAccountID(t, oak, "cleo"), stolen).IsPasswordExposed {
 			t.Error("a password that was chosen after the theft is at risk")
 		}
 		var form []string

@@ -49,7 +49,7 @@ func readBoxKey(t *testing.T, b *appliancetest.Box) ident.Key {
 // openVault returns a Vault that reads and writes the circle's secrets as box b.
 func openVault(t *testing.T, b *appliancetest.Box) *vault.Vault {
 	t.Helper()
-	v, err := vault.New(vault.Config{Key: readBoxKey(t, b), Node: b.Node()})
+	v, err := vault.New(vault.Config{Key: readBoxKey(t, b), RaftNode: b.Node()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -60,7 +60,7 @@ func openVault(t *testing.T, b *appliancetest.Box) *vault.Vault {
 func keyRingNames(t *testing.T, b *appliancetest.Box) (names []string) {
 	t.Helper()
 	err := b.Node().ViewCircleState(func(v circlestate.View) error {
-		names = v.SealedNames("ring/secret")
+		names = v.SealedValueNames("ring/secret")
 		return nil
 	})
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// Replica is an alias of [placement.Replica] for use in [Node].
+// Replica is an alias of [placement.Replica] for use in [RaftNode].
 type Replica = placement.Replica
 
 // InvitationTTL is how long an invitation for a user is valid.
@@ -42,7 +42,7 @@ func (c *Circle) lookupAccount(login string, find func(circlestate.View, string)
 	err = c.readState(func(v circlestate.View) error {
 		var ok bool
 		if acc, ok = find(v, login); !ok {
-			return fmt.Errorf("%w: %q", ErrNoAccount, login)
+			return fmt.Errorf("%w: %q", ErrAccountNotFound, login)
 		}
 		return nil
 	})
@@ -69,13 +69,13 @@ func (c *Circle) SuggestLogin(fullName string) (login string) {
 func (c *Circle) Accounts() (list []circlestate.Account, err error) {
 	err = c.readState(func(v circlestate.View) error {
 		for _, a := range v.Accounts() {
-			if !a.Removed {
+			if !a.IsRemoved {
 				list = append(list, a)
 			}
 		}
 		return nil
 	})
-	slices.SortFunc(list, func(a, b circlestate.Account) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(list, func(a, b circlestate.Account) int { return strings.Compare(a.LoginName, b.LoginName) })
 	return list, err
 }
 
@@ -94,19 +94,19 @@ func (c *Circle) newAccount(ctx context.Context, by ident.AccountID, p UserDetai
 	if err != nil {
 		return acc, nil, err
 	}
-	acc.Created, acc.InvitedBy, acc.Space = c.cfg.Now().UnixMilli(), by, ident.NewShardID()
+	acc.CreatedAt, acc.InvitedBy, acc.PersonalSpace = c.cfg.Now().UnixMilli(), by, ident.NewShardID()
 	space, err := c.newSpace(acc)
 	return acc, space, err
 }
 
 // newSpace returns the space of a new account together with its initial replicas.
 func (c *Circle) newSpace(acc circlestate.Account) (*circlestate.SpaceSpec, error) {
-	first, err := c.cfg.Node.InitialReplicas(acc.Space, acc.ID, 0)
+	first, err := c.cfg.RaftNode.InitialReplicas(acc.PersonalSpace, acc.ID, 0)
 	if err != nil {
 		return nil, err
 	}
 	return &circlestate.SpaceSpec{
-		Space:    circlestate.Space{ID: acc.Space, Name: acc.Name, Owner: acc.ID, Created: acc.Created},
+		Space:    circlestate.Space{ID: acc.PersonalSpace, Name: acc.LoginName, Owner: acc.ID, CreatedAt: acc.CreatedAt},
 		Replicas: first,
 	}, nil
 }
@@ -150,7 +150,7 @@ func (c *Circle) recordPasswordReset(ctx context.Context, acc circlestate.Accoun
 	me, _ := r.Box(c.cfg.Key.BoxID())
 	house, _ := r.House(me.House)
 	_, err := c.propose(ctx, circlestate.Command{LogEvent: &circlestate.Event{
-		Type: "password-reset", Attrs: map[string]string{"name": acc.Name, "box": me.Name, "house": house.Name},
+		Type: "password-reset", Attrs: map[string]string{"name": acc.LoginName, "box": me.Name, "house": house.Name},
 	}})
 	return err
 }
@@ -171,8 +171,8 @@ type Invitation struct {
 	Expires time.Time
 }
 
-// InviteAccount creates an invitation for a user. The login name is a suggestion and may be empty.
-func (c *Circle) InviteAccount(ctx context.Context, by ident.AccountID, login, fullName string) (Invitation, error) {
+// InviteUser creates an invitation for a user. The login name is a suggestion and may be empty.
+func (c *Circle) InviteUser(ctx context.Context, by ident.AccountID, login, fullName string) (Invitation, error) {
 	if err := c.checkUserLimit(); err != nil {
 		return Invitation{}, err
 	}
@@ -181,10 +181,10 @@ func (c *Circle) InviteAccount(ctx context.Context, by ident.AccountID, login, f
 	code := strings.ToLower(base32.StdEncoding.EncodeToString(secret[:]))
 	now := c.cfg.Now()
 	inv := circlestate.Invite{
-		Hash: hashInvitationCode(code), Name: account.NormalizeLoginName(login), FullName: fullName, InvitedBy: by,
-		Created: now.UnixMilli(), Expires: now.Add(InvitationTTL).UnixMilli(),
+		Hash: hashInvitationCode(code), LoginName: account.NormalizeLoginName(login), FullName: fullName, InvitedBy: by,
+		CreatedAt: now.UnixMilli(), ExpiresAt: now.Add(InvitationTTL).UnixMilli(),
 	}
-	if _, err := c.propose(ctx, circlestate.Command{Time: inv.Created, Invite: &inv}); err != nil {
+	if _, err := c.propose(ctx, circlestate.Command{Time: inv.CreatedAt, Invite: &inv}); err != nil {
 		return Invitation{}, err
 	}
 	return Invitation{code, now.Add(InvitationTTL)}, nil
@@ -197,7 +197,7 @@ func (c *Circle) LookupInvitation(code string) (inv circlestate.Invite, ok bool)
 		inv, ok = v.Invite(hashInvitationCode(code))
 		return nil
 	})
-	return inv, err == nil && ok && inv.Expires > c.cfg.Now().UnixMilli()
+	return inv, err == nil && ok && inv.ExpiresAt > c.cfg.Now().UnixMilli()
 }
 
 // RedeemInvitation creates an account from an invitation and uses the invitation up.

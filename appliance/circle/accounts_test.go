@@ -10,13 +10,13 @@ func TestAccounts_AddAndRemove(t *testing.T) {
 	w := newEnvWithCircle(t)
 	ctx := t.Context()
 	mia, err := w.AddAccount(ctx, "", UserDetails{Login: " Mia", FullName: "Mia Møller", Password: passwordFor("mia")})
-	if err != nil || mia.Name != "mia" {
-		t.Fatalf("add: %v, %v", mia.Name, err)
+	if err != nil || mia.LoginName != "mia" {
+		t.Fatalf("add: %v, %v", mia.LoginName, err)
 	}
 	_, err = w.AddAccount(ctx, "", testUser("MIA"))
 	w.wantErrorCode("add twice", err, "name-taken")
 	list, err := w.Accounts()
-	if err != nil || len(list) != 2 || list[0].Name != "anna" || list[1].Name != "mia" {
+	if err != nil || len(list) != 2 || list[0].LoginName != "anna" || list[1].LoginName != "mia" {
 		t.Errorf("accounts: %v, %v", list, err)
 	}
 	w.wantErrorCode("remove a keeper", w.RemoveAccount(ctx, "anna"), "keeps-a-box")
@@ -80,7 +80,7 @@ func TestInvitation_IsSingleUseAndExpires(t *testing.T) {
 	w := newEnvWithCircle(t)
 	ctx := t.Context()
 	anna := w.Roster().Members()[0].Keeper
-	inv, err := w.InviteAccount(ctx, anna, "clara", "Clara Hill")
+	inv, err := w.InviteUser(ctx, anna, "clara", "Clara Hill")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -92,12 +92,12 @@ func TestInvitation_IsSingleUseAndExpires(t *testing.T) {
 		t.Error("a wrong code holds")
 	}
 	acc, err := w.RedeemInvitation(ctx, typed, testUser("clara"))
-	if err != nil || acc.Name != "clara" {
-		t.Fatalf("use: %v, %v", acc.Name, err)
+	if err != nil || acc.LoginName != "clara" {
+		t.Fatalf("use: %v, %v", acc.LoginName, err)
 	}
 	_, err = w.RedeemInvitation(ctx, inv.Code, testUser("second"))
 	w.wantErrorCode("used", err, "expired")
-	late, err := w.InviteAccount(ctx, anna, "", "")
+	late, err := w.InviteUser(ctx, anna, "", "")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,8 +15,8 @@ func (c *Circle) AddAppPassword(ctx context.Context, login, label string) (id, p
 	if err != nil {
 		return "", "", err
 	}
-	d, password := account.NewAppPassword(acc.Name, label)
-	d.Created = c.cfg.Now().UnixMilli()
+	d, password := account.NewAppPassword(acc.LoginName, label)
+	d.CreatedAt = c.cfg.Now().UnixMilli()
 	_, err = c.propose(ctx, circlestate.Command{AddAppPassword: &circlestate.AddAppPassword{Account: acc.ID, AppPassword: d}})
 	return d.ID, password, err
 }
@@ -43,11 +43,11 @@ func (c *Circle) IssueAppPasswordForClient(ctx context.Context, login, userAgent
 	name := account.AppName(userAgent)
 	oldest := slices.IndexFunc(acc.AppPasswords, func(d circlestate.AppPassword) bool { return d.Name == name })
 	if oldest >= 0 && len(acc.AppPasswords) >= circlestate.MaxAppPasswords {
-		if err := c.RemoveAppPassword(ctx, acc.Name, acc.AppPasswords[oldest].ID); err != nil {
+		if err := c.RemoveAppPassword(ctx, acc.LoginName, acc.AppPasswords[oldest].ID); err != nil {
 			return "", err
 		}
 	}
-	if _, password, err = c.AddAppPassword(ctx, acc.Name, name); err != nil {
+	if _, password, err = c.AddAppPassword(ctx, acc.LoginName, name); err != nil {
 		return "", err
 	}
 	return password, nil
@@ -64,7 +64,7 @@ func (c *Circle) RevokeAppPasswordBySecret(ctx context.Context, login, password 
 	if !ok {
 		return &RefusedError{circlestate.NotFound}
 	}
-	return c.RemoveAppPassword(ctx, acc.Name, d.ID)
+	return c.RemoveAppPassword(ctx, acc.LoginName, d.ID)
 }
 
 // LoginFlowStatus reports whether any user has already approved a client's login flow (answered),
@@ -92,7 +92,7 @@ func (c *Circle) ApproveLoginFlow(ctx context.Context, login string, flow accoun
 	if err != nil {
 		return err
 	}
-	if answered, err := c.checkAlreadyApproved(acc.Name, flow); answered || err != nil {
+	if answered, err := c.checkAlreadyApproved(acc.LoginName, flow); answered || err != nil {
 		return err
 	}
 	replaces := slices.ContainsFunc(acc.AppPasswords, func(d circlestate.AppPassword) bool { return d.ID == replaceID })
@@ -100,7 +100,7 @@ func (c *Circle) ApproveLoginFlow(ctx context.Context, login string, flow accoun
 		if !replaces {
 			return &RefusedError{circlestate.LimitReached} // do not propose: a rejected command would use up the link
 		}
-		if err := c.RemoveAppPassword(ctx, acc.Name, replaceID); err != nil {
+		if err := c.RemoveAppPassword(ctx, acc.LoginName, replaceID); err != nil {
 			return err
 		}
 		replaces = false
@@ -110,10 +110,10 @@ func (c *Circle) ApproveLoginFlow(ctx context.Context, login string, flow accoun
 	if _, err := c.propose(ctx, circlestate.Command{ID: flow.ID(), AddAppPassword: &circlestate.AddAppPassword{Account: acc.ID, AppPassword: flow.AppPassword()}}); err != nil {
 		return err
 	}
-	if _, err := c.checkAlreadyApproved(acc.Name, flow); err != nil || !replaces {
+	if _, err := c.checkAlreadyApproved(acc.LoginName, flow); err != nil || !replaces {
 		return err
 	}
-	return c.RemoveAppPassword(ctx, acc.Name, replaceID)
+	return c.RemoveAppPassword(ctx, acc.LoginName, replaceID)
 }
 
 // checkAlreadyApproved is like [Circle.LoginFlowStatus], but it returns [account.ErrCodeUsed] if

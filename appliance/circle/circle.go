@@ -39,13 +39,13 @@ import (
 
 // Errors that the frontends explain to the user; see [Explain].
 var (
-	ErrNoCircle  = errors.New("this box is in no circle yet")
-	ErrInCircle  = errors.New("this box is in a circle already")
-	ErrNoAccount = errors.New("no account of that name")
-	ErrNoBox     = errors.New("no box of that name")
-	ErrNoHouse   = errors.New("no house of that name")
-	ErrNotKeeper = errors.New("that account keeps no box of this circle")
-	ErrOwnHouse  = errors.New("that is the house of this box")
+	ErrNoCircle        = errors.New("this box is in no circle yet")
+	ErrInCircle        = errors.New("this box is in a circle already")
+	ErrAccountNotFound = errors.New("no account of that name")
+	ErrBoxNotFound     = errors.New("no box of that name")
+	ErrHouseNotFound   = errors.New("no house of that name")
+	ErrNotKeeper       = errors.New("that account keeps no box of this circle")
+	ErrOwnHouse        = errors.New("that is the house of this box")
 
 	// ErrNoQuorum means that too few houses are online to commit a command. Nothing was proposed.
 	ErrNoQuorum = errors.New("needs one more house")
@@ -57,8 +57,8 @@ type RefusedError struct{ Code circlestate.ResultCode }
 // Error returns a message that contains the rejection code.
 func (e *RefusedError) Error() string { return "the circle refused: " + string(e.Code) }
 
-// Node is the part of the box's Raft node that this package uses. [*raftnode.Node] implements it.
-type Node interface {
+// RaftNode is the part of the box's Raft node that this package uses. [*raftnode.Node] implements it.
+type RaftNode interface {
 	ViewCircleState(fn func(circlestate.View) error) error
 	ProposeCommand(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error)
 	Bootstrap(ctx context.Context, f circlestate.CreateCircle) error
@@ -70,21 +70,21 @@ type Node interface {
 	Barrier(ctx context.Context) error
 }
 
-var _ Node = (*raftnode.Node)(nil)
+var _ RaftNode = (*raftnode.Node)(nil)
 
-// Config holds the dependencies of a [Circle]. Now, Program, WasMember and FallbackMembers are
-// optional. Only [Circle.Retire] needs Status.
+// Config holds the dependencies of a [Circle]. Now, ReleaseHooks, WasMember and FallbackMembers are
+// optional. Only [Circle.Retire] needs NodeStatus.
 type Config struct {
-	Key      ident.Key
-	Dir      string // directory in which tickets are stored
-	Node     Node
-	Host     Host
-	Accounts *account.Authenticator
-	Hasher   *account.Hasher
-	Program  Program
-	Logger   *slog.Logger
-	Status   func(context.Context) (raftnode.Status, error) // returns the status of the local node
-	Now      func() time.Time                               // the clock shared with other boxes; nil means time.Now
+	Key          ident.Key
+	Dir          string // directory in which tickets are stored
+	RaftNode     RaftNode
+	Host         Host
+	Accounts     *account.Authenticator
+	Hasher       *account.Hasher
+	ReleaseHooks ReleaseHooks
+	Logger       *slog.Logger
+	NodeStatus   func(context.Context) (raftnode.Status, error) // returns the status of the local node
+	Now          func() time.Time                               // the clock shared with other boxes; nil means time.Now
 
 	WasMember       bool         // the disk shows that this box has been in a circle
 	FallbackMembers []p2p.Member // boxes to ask for the circle state if the saved member list is unavailable
@@ -96,16 +96,16 @@ type Circle struct {
 	cfg             Config
 	log             *slog.Logger
 	inviter         *pair.Inviter
-	savedRosterHead [32]byte // head of the roster whose members were last saved; used only by FollowMembers
+	savedRosterHead [32]byte // head of the roster whose members were last saved; used only by SyncHostMembers
 
 	settingsMu           sync.Mutex // serializes changes to this box's settings
 	joinMu               sync.Mutex // serializes creating and joining a circle
-	previewLock          previewLock
+	ticketPreviewLock    ticketPreviewLock
 	pendingRoster        atomic.Pointer[roster.State] // a roster from other boxes that the local circle state will catch up with, or nil
 	pendingRosterChanged chan struct{}                // capacity 1; signals that pendingRoster changed
-	admitted             atomic.Bool                  // this box was admitted, although the circle state may not have arrived yet
+	wasAdmitted          atomic.Bool                  // this box was admitted, although the circle state may not have arrived yet
 	wasMember            atomic.Bool                  // this box has been in a circle, whatever the local circle state says
-	retired              atomic.Bool                  // this box has retired, although the local circle state may not show it yet
+	isRetired            atomic.Bool                  // this box has retired, although the local circle state may not show it yet
 	retireCalled         atomic.Bool                  // Retire has been called since this process started
 }
 
@@ -124,18 +124,18 @@ type UserDetails struct {
 	Login    string // see [account.CheckLoginName]
 	FullName string
 	Password string
-	// LoginGenerated means that the user did not choose Login. It was derived from their full name,
+	// IsLoginGenerated means that the user did not choose Login. It was derived from their full name,
 	// under which they may already have an account.
-	LoginGenerated bool
+	IsLoginGenerated bool
 }
 
 // BoxLocation names a box and the house that it is in.
 type BoxLocation struct {
 	House string // name of a new or an existing house
 	Box   string
-	// ExistingHouse means that House names an existing house of the circle, which the box is added
+	// IsExistingHouse means that House names an existing house of the circle, which the box is added
 	// to.
-	ExistingHouse bool
+	IsExistingHouse bool
 }
 
 // normalized returns p with its names normalized as the roster requires.
@@ -157,7 +157,7 @@ func (c *Circle) Create(ctx context.Context, name string, place BoxLocation, kee
 	}
 	name, place = roster.NormalizeName(name), place.normalized()
 	now := c.cfg.Now().UnixMilli()
-	acc.Created, acc.Space = now, ident.NewShardID()
+	acc.CreatedAt, acc.PersonalSpace = now, ident.NewShardID()
 	change := roster.NewCreateCircle(roster.CreateCircleBody{
 		CircleName: name, Box: c.cfg.Key.BoxID(), BoxName: place.Box,
 		House: ident.NewHouseID(), HouseName: place.House,
@@ -166,8 +166,8 @@ func (c *Circle) Create(ctx context.Context, name string, place BoxLocation, kee
 	if err := roster.Validate(change); err != nil {
 		return err // fail before anything is stored
 	}
-	space := circlestate.Space{ID: acc.Space, Name: acc.Name, Owner: acc.ID, Created: now}
-	if err := c.cfg.Node.Bootstrap(ctx, circlestate.CreateCircle{Change: change, Account: acc, Space: &space}); err != nil {
+	space := circlestate.Space{ID: acc.PersonalSpace, Name: acc.LoginName, Owner: acc.ID, CreatedAt: now}
+	if err := c.cfg.RaftNode.Bootstrap(ctx, circlestate.CreateCircle{Change: change, Account: acc, Space: &space}); err != nil {
 		return err
 	}
 	c.log.Info("circle founded", "box", c.cfg.Key.BoxID().Short())
@@ -181,13 +181,13 @@ func (c *Circle) IsStateMissing() bool { return c.wasMember.Load() && !c.IsClaim
 // nor join one.
 func (c *Circle) hasEverJoined() bool {
 	// mutant: let a box without records be claimed
-	return c.wasMember.Load() || c.admitted.Load() || c.IsClaimed()
+	return c.wasMember.Load() || c.wasAdmitted.Load() || c.IsClaimed()
 }
 
 // IsClaimed reports whether the local circle state shows that this box is in a circle. A false
 // result does not prove that the box is new; see [Circle.IsStateMissing].
 func (c *Circle) IsClaimed() bool {
-	return c.cfg.Node.ViewCircleState(func(v circlestate.View) error {
+	return c.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error {
 		if v.Roster() == nil {
 			return ErrNoCircle
 		}
@@ -217,7 +217,7 @@ func (c *Circle) waitForQuorum(ctx context.Context) error {
 	if c.IsExcluded() {
 		return ErrExcluded
 	}
-	for deadline := time.Now().Add(commitTimeout); c.cfg.Node.Partitioned(); {
+	for deadline := time.Now().Add(commitTimeout); c.cfg.RaftNode.Partitioned(); {
 		if time.Now().After(deadline) {
 			return ErrNoQuorum
 		}
@@ -233,7 +233,7 @@ func (c *Circle) waitForQuorum(ctx context.Context) error {
 // proposeNow is like [Circle.propose], but it does not wait for a quorum first and only ctx limits
 // its duration.
 func (c *Circle) proposeNow(ctx context.Context, cmd circlestate.Command) (circlestate.Outcome, error) {
-	out, err := c.cfg.Node.ProposeCommand(ctx, cmd)
+	out, err := c.cfg.RaftNode.ProposeCommand(ctx, cmd)
 	if err == nil && out.Code != circlestate.Done && out.Code != circlestate.PetitionPending {
 		err = &RefusedError{out.Code}
 	}
@@ -243,7 +243,7 @@ func (c *Circle) proposeNow(ctx context.Context, cmd circlestate.Command) (circl
 // readState calls fn with a view of the circle state. It returns [ErrNoCircle] if this box is not
 // in a circle.
 func (c *Circle) readState(fn func(circlestate.View) error) error {
-	err := c.cfg.Node.ViewCircleState(func(v circlestate.View) error {
+	err := c.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error {
 		if v.Roster() == nil {
 			return ErrNoCircle
 		}
@@ -288,7 +288,7 @@ func findBox(r *roster.State, name string) (roster.Box, error) {
 	if b, ok := findBoxBySimilarName(r, name); ok {
 		return b, nil
 	}
-	return roster.Box{}, fmt.Errorf("%w: %q", ErrNoBox, name)
+	return roster.Box{}, fmt.Errorf("%w: %q", ErrBoxNotFound, name)
 }
 
 // findBoxBySimilarName finds the only active box whose name, or the name of whose house, is another

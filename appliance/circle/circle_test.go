@@ -16,7 +16,7 @@ func TestCircle_OperationsFailWithoutCircle(t *testing.T) {
 	ctx := t.Context()
 	_, err := w.InviteBox(0)
 	w.wantErrorCode("invite a box", err, "no-circle")
-	_, err = w.InviteAccount(ctx, ident.NewAccountID(), "mia", "")
+	_, err = w.InviteUser(ctx, ident.NewAccountID(), "mia", "")
 	w.wantErrorCode("invite a person", err, "no-circle")
 	_, err = w.Accounts()
 	w.wantErrorCode("accounts", err, "no-circle")
@@ -101,7 +101,7 @@ func TestDeclareLost_RequiresEntitledKeepers(t *testing.T) {
 	w.wantErrorCode("unknown box", err, "no-box")
 	_, err = w.ReplaceBox(ctx, "oak", "oak", "anna", passwordFor("anna"))
 	w.wantErrorCode("replaced by itself", err, "bad-replacement")
-	if _, err = w.ReplaceBox(ctx, "oak", "", "anna", passwordFor("anna")); !errors.Is(err, ErrNoBox) {
+	if _, err = w.ReplaceBox(ctx, "oak", "", "anna", passwordFor("anna")); !errors.Is(err, ErrBoxNotFound) {
 		t.Errorf("replaced by nothing: %v", err)
 	}
 	remaining, err := w.ReplaceBox(ctx, "oak", "elm", "anna", passwordFor("anna"))
@@ -197,7 +197,7 @@ func TestPropose_WaitsForQuorumBeforeProposing(t *testing.T) {
 		if took := time.Since(begun); took > 11*time.Second {
 			t.Errorf("said after %v", took)
 		}
-		if _, err := w.Account("mia"); !errors.Is(err, ErrNoAccount) {
+		if _, err := w.Account("mia"); !errors.Is(err, ErrAccountNotFound) {
 			t.Errorf("mia: %v; want no such account", err)
 		}
 		go func() {

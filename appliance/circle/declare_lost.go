@@ -20,7 +20,7 @@ func (c *Circle) DeclareLost(ctx context.Context, box string, keeper, password s
 // one.
 func (c *Circle) ReplaceBox(ctx context.Context, old, replacement string, keeper, password string) (remaining int, err error) {
 	if replacement == "" {
-		return 0, fmt.Errorf("%w: a replacement has a name", ErrNoBox)
+		return 0, fmt.Errorf("%w: a replacement has a name", ErrBoxNotFound)
 	}
 	return c.signRemoval(ctx, roster.KindDeclareLost, old, replacement, keeper, password)
 }
@@ -56,19 +56,19 @@ func (c *Circle) signRemoval(ctx context.Context, kind roster.Kind, box, replace
 		return 0, err
 	}
 	out, err := c.submitSignature(ctx, change, key)
-	if err == nil && out.Code == circlestate.PetitionPending && out.MissingSignatures == 0 {
+	if err == nil && out.Code == circlestate.PetitionPending && out.MissingSignatureCount == 0 {
 		err = c.waitForRemoval(ctx, body.Box)
 	}
-	return out.MissingSignatures, err
+	return out.MissingSignatureCount, err
 }
 
 // waitForRemoval waits until a box has handed over its Raft vote and has been removed from the
-// roster; see [circlestate.View.PendingDepartures].
+// roster; see [circlestate.View.PendingBoxRemovals].
 func (c *Circle) waitForRemoval(ctx context.Context, box ident.BoxID) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*commitTimeout)
 	defer cancel()
 	for {
-		changed := c.cfg.Node.CircleChanged()
+		changed := c.cfg.RaftNode.CircleChanged()
 		if !c.Roster().IsActive(box) {
 			return nil
 		}
@@ -91,7 +91,7 @@ func (c *Circle) removalBody(kind roster.Kind, box, replacement string) (body ro
 		}
 		// A box that has retired, or was removed by a takeover, can still turn out to be stolen.
 		if former := kind == roster.KindDeclareStolen && lost.Status != roster.StatusStolen; !r.IsActive(lost.ID) && !former {
-			return fmt.Errorf("%w: %q is in the circle no more", ErrNoBox, box)
+			return fmt.Errorf("%w: %q is in the circle no more", ErrBoxNotFound, box)
 		}
 		body = roster.RemoveBody{Circle: r.Circle(), Box: lost.ID, Rev: lost.Rev, Time: c.cfg.Now().UnixMilli()}
 		if replacement != "" {

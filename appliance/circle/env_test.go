@@ -20,7 +20,7 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// fakeNode implements [Node] with the circle state of one box in memory.
+// fakeNode implements [RaftNode] with the circle state of one box in memory.
 type fakeNode struct {
 	box ident.BoxID
 
@@ -33,7 +33,7 @@ type fakeNode struct {
 	takeoverErr  error       // returned by TakeOver if not nil
 }
 
-var _ Node = (*fakeNode)(nil)
+var _ RaftNode = (*fakeNode)(nil)
 
 func (n *fakeNode) ViewCircleState(fn func(circlestate.View) error) error {
 	n.mu.Lock()
@@ -138,7 +138,7 @@ func newTestEnv(t *testing.T) *testEnv {
 		t.Fatal(err)
 	}
 	dir, log := t.TempDir(), slog.New(slog.DiscardHandler)
-	host, err := p2p.New(p2p.Config{Key: key, Dir: dir, ListenIP: netip.MustParseAddr("127.0.0.1")})
+	host, err := p2p.New(p2p.Config{Key: key, AddrBookDir: dir, ListenIP: netip.MustParseAddr("127.0.0.1")})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -150,7 +150,7 @@ func newTestEnv(t *testing.T) *testEnv {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.Circle, err = New(Config{Key: key, Dir: dir, Node: w.node, Host: host, Accounts: accounts, Hasher: hasher, Logger: log, Now: clock})
+	w.Circle, err = New(Config{Key: key, Dir: dir, RaftNode: w.node, Host: host, Accounts: accounts, Hasher: hasher, Logger: log, Now: clock})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -184,7 +184,7 @@ func (w *testEnv) admitBox(house, box, keeper string) ident.BoxID {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	acc.Space = ident.NewShardID()
+	acc.PersonalSpace = ident.NewShardID()
 	change := roster.AddSignature(roster.NewAdmit(roster.AdmitBody{
 		Circle: w.Roster().Circle(), Inviter: w.key.BoxID(), Box: key.BoxID(), BoxName: box,
 		House: ident.NewHouseID(), HouseName: house, Keeper: acc.ID, KeeperKey: acc.KeeperKey, Time: w.now.UnixMilli(),
@@ -207,5 +207,5 @@ func (w *testEnv) wantErrorCode(what string, err error, code string) {
 	}
 }
 
-// Barrier implements [Node]. The state in memory is always current.
+// Barrier implements [RaftNode]. The state in memory is always current.
 func (*fakeNode) Barrier(context.Context) error { return nil }

@@ -22,8 +22,8 @@ type Explanation struct {
 	// English is the English text for the command line.
 	English string
 
-	// MessageKey selects the message "said.KEY" for web pages. If Key is empty, Code is used. Args
-	// holds the parameters of the message.
+	// MessageKey selects the translated message "said.KEY" for web pages. If MessageKey is empty,
+	// Code is used. Args holds the parameters of the message.
 	MessageKey string
 	Args       []any
 }
@@ -92,10 +92,10 @@ func errorTexts() []errorText {
 		{pair.ErrNoCircle, "no-circle", "This box is in no circle yet.", "Begin one with redhen found, or join one with redhen join."},
 		{ErrExcluded, "out", "This box is out of its circle, and decides nothing there.", "Go on as a circle of your own with redhen refound, or save the files with redhen export."},
 		{ErrInCircle, "in-circle", "This box is in a circle already.", "Use redhen status to see it."},
-		{ErrNoAccount, "no-account", "The circle has no account of that name.", "Look at the names with redhen account list."},
+		{ErrAccountNotFound, "no-account", "The circle has no account of that name.", "Look at the names with redhen account list."},
 		{account.ErrUnknownAccount, "no-account", "The circle has no account of that name.", "Look at the names with redhen account list."},
-		{ErrNoBox, "no-box", "The circle has no box of that name.", "Look at the names with redhen houses."},
-		{ErrNoHouse, "no-house", "The circle has no house of that name.", "Look at the names with redhen houses."},
+		{ErrBoxNotFound, "no-box", "The circle has no box of that name.", "Look at the names with redhen houses."},
+		{ErrHouseNotFound, "no-house", "The circle has no house of that name.", "Look at the names with redhen houses."},
 		{ErrNotUnclaimedGift, "no-gift", "This box was no gift, or its keeper has come already.", "Log in with your name and password."},
 		{ErrNoQuorum, "needs-house", "That needs one more house, and none is in reach.", "Try again when another house is back."},
 		{ErrOwnHouse, "own-house", "That is the house in which this box stands: it cannot give itself up.", "Name the house that is lost."},
@@ -125,19 +125,19 @@ func errorTexts() []errorText {
 
 func explainRejection(code circlestate.ResultCode) Explanation {
 	what := map[circlestate.ResultCode][2]string{
-		circlestate.Invalid:         {"The circle cannot take that: a name or number is outside of its limits.", "Choose another one."},
-		circlestate.InactiveBox:     {"This box is not, or no longer, in the circle.", "Ask a friend to invite it again."},
-		circlestate.NotAuthorized:   {"That is for another box or keeper to decide.", "Ask its keeper."},
-		circlestate.Rejected:        {"The circle does not accept that signature: somebody changed the same thing meanwhile, or the keeper has no say in it.", "Look at redhen houses, then try again."},
-		circlestate.VersionConflict: {"Somebody changed that meanwhile.", "Look at it again, then try once more."},
-		circlestate.NotFound:        {"There is no such thing (any more).", "Look at the list again."},
-		circlestate.AlreadyExists:   {"There is one of that name already.", "Choose another name."},
-		circlestate.NameTaken:       {"There is an account or space of that name already.", "Choose another name."},
-		circlestate.LimitReached:    {"The circle has as many of those as it can have.", "Remove one first."},
-		circlestate.WouldLoseQuorum: {"Without those boxes the circle could decide nothing any more.", "Have them hand their work over to the others first."},
-		circlestate.StillKeeper:     {"That account keeps a box of the circle.", "Have the box leave the circle first."},
-		circlestate.BoxTooOld:       {"The redhen on that box is too old for this circle.", "Have its keeper update it first."},
-		circlestate.InviteExpired:   {"That invitation is too old, or was used already.", "Ask for a new one."},
+		circlestate.Invalid:          {"The circle cannot take that: a name or number is outside of its limits.", "Choose another one."},
+		circlestate.InactiveBox:      {"This box is not, or no longer, in the circle.", "Ask a friend to invite it again."},
+		circlestate.NotAuthorized:    {"That is for another box or keeper to decide.", "Ask its keeper."},
+		circlestate.RejectedByRoster: {"The circle does not accept that signature: somebody changed the same thing meanwhile, or the keeper has no say in it.", "Look at redhen houses, then try again."},
+		circlestate.VersionConflict:  {"Somebody changed that meanwhile.", "Look at it again, then try once more."},
+		circlestate.NotFound:         {"There is no such thing (any more).", "Look at the list again."},
+		circlestate.AlreadyExists:    {"There is one of that name already.", "Choose another name."},
+		circlestate.NameTaken:        {"There is an account or space of that name already.", "Choose another name."},
+		circlestate.LimitReached:     {"The circle has as many of those as it can have.", "Remove one first."},
+		circlestate.WouldLoseQuorum:  {"Without those boxes the circle could decide nothing any more.", "Have them hand their work over to the others first."},
+		circlestate.StillKeeper:      {"That account keeps a box of the circle.", "Have the box leave the circle first."},
+		circlestate.BoxTooOld:        {"The redhen on that box is too old for this circle.", "Have its keeper update it first."},
+		circlestate.InviteExpired:    {"That invitation is too old, or was used already.", "Ask for a new one."},
 	}
 	w, ok := what[code]
 	key := "refused." + string(code)

@@ -23,7 +23,7 @@ func TestExplain_CoversEveryError(t *testing.T) {
 		errs = append(errs, row.err)
 	}
 	for _, c := range []circlestate.ResultCode{
-		circlestate.Invalid, circlestate.InactiveBox, circlestate.NotAuthorized, circlestate.Rejected, circlestate.VersionConflict, circlestate.NotFound,
+		circlestate.Invalid, circlestate.InactiveBox, circlestate.NotAuthorized, circlestate.RejectedByRoster, circlestate.VersionConflict, circlestate.NotFound,
 		circlestate.AlreadyExists, circlestate.NameTaken, circlestate.LimitReached, circlestate.StillKeeper, circlestate.WouldLoseQuorum, circlestate.InviteExpired, "something-newer",
 	} {
 		errs = append(errs, &RefusedError{c})
@@ -48,7 +48,7 @@ func TestExplain_CoversEveryError(t *testing.T) {
 	for c := pair.CodeMalformed; c <= pair.CodeKeeperKeyMismatch; c++ {
 		errs = append(errs, &pair.RefusalError{Code: c})
 	}
-	errs = append(errs, &TakeoverBlockedError{Box: "Mabel", House: "Mill Lane"}, &TakeoverBlockedError{Box: "Mabel", House: "Mill Lane", Ahead: true})
+	errs = append(errs, &TakeoverBlockedError{Box: "Mabel", House: "Mill Lane"}, &TakeoverBlockedError{Box: "Mabel", House: "Mill Lane", HasLongerLog: true})
 	for _, err := range errs { // web pages show a translated text that mentions no commands
 		w, _ := Explain(err)
 		if key := "said." + cmp.Or(w.MessageKey, w.Code); !i18n.English().HasMessage(key) {

@@ -31,16 +31,17 @@ type GiftOptions struct {
 	PreApproved    bool        // admit the box without asking the giver again
 }
 
-// PreparedGift is what the giver passes on. The seed is written to the SD card and the code is
-// printed on paper. This box stores neither of them.
+// PreparedGift is what the giver passes on. The first-boot settings are written to the SD card and
+// the claim code is printed on paper. This box stores neither of them.
 type PreparedGift struct {
-	Seed      seed.Seed
-	ClaimCode string // claims the box; 8 letters and digits with a hyphen
-	TicketID  string // identifies the ticket, so that it can be revoked
-	Expires   time.Time
+	FirstBootSettings seed.Seed
+	ClaimCode         string // claims the box; 8 letters and digits with a hyphen
+	TicketID          string // identifies the ticket, so that it can be revoked
+	Expires           time.Time
 }
 
-// PrepareGift issues a ticket and creates the seed with which a new box joins the circle by itself.
+// PrepareGift issues a ticket and creates the first-boot settings (the seed) with which a new box
+// joins the circle by itself.
 func (c *Circle) PrepareGift(g GiftOptions) (PreparedGift, error) {
 	g.RecipientLogin, g.Location = account.NormalizeLoginName(g.RecipientLogin), g.Location.normalized()
 	if err := account.CheckLoginName(g.RecipientLogin); err != nil {
@@ -56,9 +57,9 @@ func (c *Circle) PrepareGift(g GiftOptions) (PreparedGift, error) {
 	code := seed.NewClaimCode()
 	return PreparedGift{
 		ClaimCode: code, TicketID: t.ID(), Expires: c.cfg.Now().Add(pair.GiftTicketTTL),
-		Seed: seed.Seed{
+		FirstBootSettings: seed.Seed{
 			HouseName: g.Location.House, BoxName: g.Location.Box, KeeperLogin: g.RecipientLogin, Wifi: g.Wifi,
-			Ticket: seed.Secret(t.Text()), Routes: c.giftRoutes(t), ClaimHash: seed.HashClaimCode(code), HotspotPassword: seed.NewHotspotPassword(),
+			Ticket: seed.Secret(t.Text()), InviterRoutes: c.giftRoutes(t), ClaimCodeHash: seed.HashClaimCode(code), HotspotPassword: seed.NewHotspotPassword(),
 		},
 	}, nil
 }
@@ -107,8 +108,8 @@ func (c *Circle) giftRoutes(t ticket.Ticket) (list []seed.Route) {
 	return list
 }
 
-// JoinGift joins the circle that a seed names. The giver is the keeper of this box until the
-// recipient claims it. In all other respects JoinGift is like [Circle.Join].
+// JoinGift joins the circle that the first-boot settings s name. The giver is the keeper of this
+// box until the recipient claims it. In all other respects JoinGift is like [Circle.Join].
 func (c *Circle) JoinGift(ctx context.Context, s seed.Seed, progress func(pair.JoinProgress)) error {
 	if c.hasEverJoined() {
 		return &pair.RefusalError{Code: pair.CodeAlreadyInCircle}
@@ -118,17 +119,17 @@ func (c *Circle) JoinGift(ctx context.Context, s seed.Seed, progress func(pair.J
 		return err
 	}
 	j := pair.Joiner{
-		Host: c.cfg.Host, Key: c.cfg.Key, Ticket: t, OnProgress: progress, Logger: c.log, InstallRelease: c.cfg.Program.ReceiveRelease,
+		Host: c.cfg.Host, Key: c.cfg.Key, Ticket: t, OnProgress: progress, Logger: c.log, InstallRelease: c.cfg.ReleaseHooks.ReceiveRelease,
 		Application: pair.Application{BoxName: s.BoxName, HouseName: s.HouseName, Gift: true, KeeperName: s.KeeperLogin},
 	}
-	for _, w := range s.Routes {
+	for _, w := range s.InviterRoutes {
 		i := slices.IndexFunc(j.ExtraRoutes, func(p pair.Route) bool { return p.Box == w.Box })
 		if i < 0 {
 			i, j.ExtraRoutes = len(j.ExtraRoutes), append(j.ExtraRoutes, pair.Route{Box: w.Box})
 		}
 		j.ExtraRoutes[i].Addrs = append(j.ExtraRoutes[i].Addrs, w.Addr)
 	}
-	w, err := c.joinWithLevel(ctx, j)
+	w, err := c.joinWithFormatLevel(ctx, j)
 	if err == nil {
 		err = c.startAsMember(ctx, w)
 	}
@@ -143,7 +144,7 @@ func (c *Circle) JoinGift(ctx context.Context, s seed.Seed, progress func(pair.J
 // IsUnclaimedGift reports whether this box is a gift that its recipient has not claimed yet.
 func (c *Circle) IsUnclaimedGift() bool {
 	me, ok := c.Roster().Box(c.cfg.Key.BoxID())
-	return ok && me.Gift && me.Status == roster.StatusActive
+	return ok && me.IsUnclaimedGift && me.Status == roster.StatusActive
 }
 
 // ClaimGift makes a user the keeper of this box, which must be an unclaimed gift. The user is
@@ -179,14 +180,14 @@ func (c *Circle) ensureKeeperAccount(ctx context.Context, p UserDetails) (acc ci
 		}
 		return acc, key, err
 	}
-	if !errors.Is(err, ErrNoAccount) {
+	if !errors.Is(err, ErrAccountNotFound) {
 		return acc, key, err
 	}
 	if acc, err = c.cfg.Hasher.NewKeeperAccount(ctx, account.NormalizeLoginName(p.Login), p.FullName, p.Password); err != nil {
 		return acc, key, err
 	}
 	me, _ := c.Roster().Box(c.cfg.Key.BoxID())
-	acc.Created, acc.InvitedBy, acc.Space = c.cfg.Now().UnixMilli(), me.Keeper, ident.NewShardID()
+	acc.CreatedAt, acc.InvitedBy, acc.PersonalSpace = c.cfg.Now().UnixMilli(), me.Keeper, ident.NewShardID()
 	space, err := c.newSpace(acc)
 	if err != nil {
 		return acc, key, err
@@ -194,7 +195,7 @@ func (c *Circle) ensureKeeperAccount(ctx context.Context, p UserDetails) (acc ci
 	if _, err = c.propose(ctx, circlestate.Command{PutAccount: &circlestate.PutAccount{Account: acc, Space: space}}); err != nil {
 		return acc, key, err
 	}
-	key, err = c.cfg.Hasher.DecryptKeeperKey(ctx, acc.SealedKey, p.Password)
+	key, err = c.cfg.Hasher.DecryptKeeperKey(ctx, acc.SealedKeeperKey, p.Password)
 	return acc, key, err
 }
 
@@ -205,12 +206,12 @@ func (c *Circle) ensureKeeperKey(ctx context.Context, acc circlestate.Account, p
 	if !errors.Is(err, account.ErrNoKeeperKey) {
 		return acc, key, err
 	}
-	if acc.KeeperKey, acc.SealedKey, err = c.cfg.Hasher.NewKeeperKey(ctx, password); err != nil {
+	if acc.KeeperKey, acc.SealedKeeperKey, err = c.cfg.Hasher.NewKeeperKey(ctx, password); err != nil {
 		return acc, key, err
 	}
 	if _, err := c.propose(ctx, circlestate.Command{PutAccount: &circlestate.PutAccount{Account: acc, IfVersion: acc.Version}}); err != nil {
 		return acc, key, fmt.Errorf("a key for the keeper: %w", err)
 	}
-	key, err = c.cfg.Hasher.DecryptKeeperKey(ctx, acc.SealedKey, password)
+	key, err = c.cfg.Hasher.DecryptKeeperKey(ctx, acc.SealedKeeperKey, password)
 	return acc, key, err
 }

@@ -18,18 +18,18 @@ func (c *Circle) Invitations() (list []circlestate.Invite, err error) {
 	now := c.cfg.Now().UnixMilli()
 	err = c.readState(func(v circlestate.View) error {
 		for _, i := range v.Invites() {
-			if i.Expires > now {
+			if i.ExpiresAt > now {
 				list = append(list, i)
 			}
 		}
 		return v.Err()
 	})
-	slices.SortFunc(list, func(a, b circlestate.Invite) int { return int(a.Expires - b.Expires) })
+	slices.SortFunc(list, func(a, b circlestate.Invite) int { return int(a.ExpiresAt - b.ExpiresAt) })
 	return list, err
 }
 
 // Partitioned reports whether this box reaches too few other boxes to receive updates.
-func (c *Circle) Partitioned() bool { return c.cfg.Node.Partitioned() }
+func (c *Circle) Partitioned() bool { return c.cfg.RaftNode.Partitioned() }
 
 // checkUserLimit returns a [*RefusedError] if the circle has no room for another user.
 func (c *Circle) checkUserLimit() error {
@@ -49,7 +49,7 @@ func (c *Circle) checkUserLimit() error {
 
 // RevokeInvitation revokes an invitation.
 func (c *Circle) RevokeInvitation(ctx context.Context, hash [32]byte, by ident.AccountID) error {
-	expired := circlestate.Invite{Hash: hash, InvitedBy: by, Expires: 1}
+	expired := circlestate.Invite{Hash: hash, InvitedBy: by, ExpiresAt: 1}
 	_, err := c.propose(ctx, circlestate.Command{Invite: &expired})
 	return err
 }
@@ -68,10 +68,10 @@ func (c *Circle) ResetPasswordWithCode(ctx context.Context, code, password strin
 	if err := c.proposePassword(ctx, put, password, resetCode.IssuedBy); err != nil {
 		return circlestate.Account{}, err
 	}
-	about := map[string]string{"name": put.Account.Name}
+	about := map[string]string{"name": put.Account.LoginName}
 	if err := c.readState(func(v circlestate.View) error {
 		if a, ok := v.Account(resetCode.IssuedBy); ok {
-			about["by"] = cmp.Or(a.FullName, a.Name)
+			about["by"] = cmp.Or(a.FullName, a.LoginName)
 		}
 		return nil
 	}); err != nil {

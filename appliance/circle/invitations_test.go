@@ -18,7 +18,7 @@ func TestInvitation_CanBeRevoked(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.now = time.UnixMilli(0) // the fake node uses the log index as its time
-	inv, err := w.InviteAccount(ctx, anna.ID, "", "Clara")
+	inv, err := w.InviteUser(ctx, anna.ID, "", "Clara")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,11 +46,11 @@ func TestInviteAccount_EnforcesUserLimit(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range MaxUsers - 1 {
-		if _, err := w.InviteAccount(t.Context(), anna.ID, "", "somebody"); err != nil {
+		if _, err := w.InviteUser(t.Context(), anna.ID, "", "somebody"); err != nil {
 			t.Fatal(err)
 		}
 	}
-	_, err = w.InviteAccount(t.Context(), anna.ID, "", "one more")
+	_, err = w.InviteUser(t.Context(), anna.ID, "", "one more")
 	w.wantErrorCode("one more", err, string(circlestate.LimitReached))
 }
 
@@ -72,8 +72,8 @@ func TestResetPasswordWithCode_WorksOnceAndIsLogged(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if who, err := w.ResetPasswordWithCode(ctx, code, "an egg a day helps"); err != nil || who.Name != "mia" {
-		t.Fatalf("%q, %v", who.Name, err)
+	if who, err := w.ResetPasswordWithCode(ctx, code, "an egg a day helps"); err != nil || who.LoginName != "mia" {
+		t.Fatalf("%q, %v", who.LoginName, err)
 	}
 	if _, _, err := w.cfg.Accounts.Login(ctx, "mia", "an egg a day helps"); err != nil {
 		t.Errorf("log in: %v", err)

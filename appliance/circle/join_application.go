@@ -29,9 +29,9 @@ const (
 // JoinError means that a box cannot join with the details that the user entered. It is returned
 // before any keeper is asked for approval.
 type JoinError struct {
-	Reason string
-	Name   string          // the house name or the login name
-	Guide  pair.CircleInfo // the existing houses and keepers of the circle
+	Reason     string
+	Name       string          // the house name or the login name
+	CircleInfo pair.CircleInfo // the existing houses and keepers of the circle
 }
 
 // Error returns a message that contains the reason.
@@ -58,7 +58,7 @@ func (e *JoinError) explanation() Explanation {
 }
 
 func (e *JoinError) houseNames() (names []string) {
-	for _, h := range e.Guide.Houses {
+	for _, h := range e.CircleInfo.Houses {
 		names = append(names, h.Name)
 	}
 	return names
@@ -83,14 +83,14 @@ func (c *Circle) describeCircle(login string) (g pair.CircleInfo) {
 			}
 		}
 		for _, b := range r.Members() {
-			if a, ok := v.Account(b.Keeper); ok && !slices.Contains(g.KeeperLogins, a.Name) {
-				g.KeeperLogins = append(g.KeeperLogins, a.Name)
+			if a, ok := v.Account(b.Keeper); ok && !slices.Contains(g.KeeperLogins, a.LoginName) {
+				g.KeeperLogins = append(g.KeeperLogins, a.LoginName)
 			}
 		}
 		slices.Sort(g.KeeperLogins)
 		if a, ok := findJoinerAccount(v, login); ok {
 			a = v.WithEffectiveKey(a)
-			g.Account = &pair.ExistingAccount{ID: a.ID, KeeperKey: a.KeeperKey, SealedKey: a.SealedKey}
+			g.RequestedAccount = &pair.ExistingAccount{ID: a.ID, KeeperKey: a.KeeperKey, SealedKey: a.SealedKeeperKey}
 		}
 		return nil
 	})
@@ -105,7 +105,7 @@ func (c *Circle) describeCircle(login string) (g pair.CircleInfo) {
 // treat it as a login name.
 func (p UserDetails) lookupName() string {
 	login := account.NormalizeLoginName(p.Login)
-	if p.LoginGenerated {
+	if p.IsLoginGenerated {
 		return cases.Title(language.Und).String(login)
 	}
 	return login
@@ -121,52 +121,52 @@ func findJoinerAccount(v circlestate.View, name string) (circlestate.Account, bo
 	return account.FindByName(v, name)
 }
 
-// applicationBuilder adapts the details that a user entered to the circle that issued the ticket.
-type applicationBuilder struct {
+// joinApplicationBuilder adapts the details that a user entered to the circle that issued the ticket.
+type joinApplicationBuilder struct {
 	c          *Circle
 	location   BoxLocation
 	keeper     UserDetails
 	newAccount *circlestate.Account // created once, if the login is new to that circle
 }
 
-// complete completes the application. [pair.Join] calls it. If the circle already has an account
-// with that login, the user must have entered its password and the account is reused. A second
-// account with the same login is never created.
-func (a *applicationBuilder) complete(ctx context.Context, g pair.CircleInfo, app pair.Application) (pair.Application, ident.Key, error) {
-	if !g.AlreadyAdmitted { // a box that was already admitted is in its house already
+// complete completes this box's application to join a circle. [pair.Join] calls it. If the circle
+// already has an account with the keeper's login name, the user must have entered its password and
+// the account is reused. A second account with the same login is never created.
+func (a *joinApplicationBuilder) complete(ctx context.Context, g pair.CircleInfo, app pair.Application) (pair.Application, ident.Key, error) {
+	if !g.IsJoinerAlreadyAdmitted { // a box that was already admitted is in its house already
 		if err := a.assignHouse(g, &app); err != nil {
 			return app, ident.Key{}, err
 		}
 	}
-	if g.Account == nil || a.newAccount != nil && a.newAccount.ID == g.Account.ID { // the second case: the new account was admitted a moment ago
+	if g.RequestedAccount == nil || a.newAccount != nil && a.newAccount.ID == g.RequestedAccount.ID { // the second case: the new account was admitted a moment ago
 		return a.attachNewAccount(ctx, app)
 	}
 	login := account.NormalizeLoginName(app.KeeperName)
-	if len(g.Account.KeeperKey) == 0 || len(g.Account.SealedKey) == 0 {
+	if len(g.RequestedAccount.KeeperKey) == 0 || len(g.RequestedAccount.SealedKey) == 0 {
 		return app, ident.Key{}, &JoinError{ReasonNoKeeperKey, login, g}
 	}
-	key, err := a.c.cfg.Hasher.DecryptKeeperKey(ctx, g.Account.SealedKey, a.keeper.Password)
+	key, err := a.c.cfg.Hasher.DecryptKeeperKey(ctx, g.RequestedAccount.SealedKey, a.keeper.Password)
 	if errors.Is(err, account.ErrWrongCredentials) {
 		return app, ident.Key{}, &JoinError{ReasonLoginExists, login, g}
 	}
 	if err != nil {
 		return app, ident.Key{}, err
 	}
-	app.Keeper, app.KeeperKey, app.Account = g.Account.ID, g.Account.KeeperKey, nil
+	app.Keeper, app.KeeperKey, app.NewAccountRecord = g.RequestedAccount.ID, g.RequestedAccount.KeeperKey, nil
 	return app, key, nil
 }
 
 // assignHouse checks the house name and, for an existing house, enters that house in the
 // application.
-func (a *applicationBuilder) assignHouse(g pair.CircleInfo, app *pair.Application) error {
+func (a *joinApplicationBuilder) assignHouse(g pair.CircleInfo, app *pair.Application) error {
 	i := slices.IndexFunc(g.Houses, func(h pair.House) bool { return strings.EqualFold(h.Name, a.location.House) })
-	if i < 0 && a.location.ExistingHouse {
+	if i < 0 && a.location.IsExistingHouse {
 		i = slices.IndexFunc(g.Houses, func(h pair.House) bool { return translit.NamesMatch(a.location.House, h.Name) })
 	}
 	switch {
-	case a.location.ExistingHouse && i < 0:
+	case a.location.IsExistingHouse && i < 0:
 		return &JoinError{ReasonNoSuchHouse, a.location.House, g}
-	case a.location.ExistingHouse:
+	case a.location.IsExistingHouse:
 		app.House, app.HouseName = g.Houses[i].ID, g.Houses[i].Name
 	case i >= 0:
 		return &JoinError{ReasonHouseExists, g.Houses[i].Name, g}
@@ -176,17 +176,17 @@ func (a *applicationBuilder) assignHouse(g pair.CircleInfo, app *pair.Applicatio
 
 // attachNewAccount creates the keeper's account and attaches it to the application, to be added to
 // the circle.
-func (a *applicationBuilder) attachNewAccount(ctx context.Context, app pair.Application) (pair.Application, ident.Key, error) {
+func (a *joinApplicationBuilder) attachNewAccount(ctx context.Context, app pair.Application) (pair.Application, ident.Key, error) {
 	app.KeeperName = account.NormalizeLoginName(app.KeeperName)
 	if a.newAccount == nil {
 		acc, err := a.c.cfg.Hasher.NewKeeperAccount(ctx, app.KeeperName, a.keeper.FullName, a.keeper.Password)
 		if err != nil {
 			return app, ident.Key{}, err
 		}
-		acc.Created, acc.Space = a.c.cfg.Now().UnixMilli(), ident.NewShardID()
+		acc.CreatedAt, acc.PersonalSpace = a.c.cfg.Now().UnixMilli(), ident.NewShardID()
 		a.newAccount = &acc
 	}
 	record, err := wire.Marshal(*a.newAccount)
-	app.Keeper, app.KeeperKey, app.Account = a.newAccount.ID, a.newAccount.KeeperKey, record
+	app.Keeper, app.KeeperKey, app.NewAccountRecord = a.newAccount.ID, a.newAccount.KeeperKey, record
 	return app, ident.Key{}, err
 }

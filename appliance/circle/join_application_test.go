@@ -17,20 +17,20 @@ func TestDescribeCircle_ListsHousesKeepersAndAccount(t *testing.T) {
 		t.Fatal(err)
 	}
 	g := w.describeCircle("nobody")
-	if len(g.Houses) != 2 || !slices.Equal(g.KeeperLogins, []string{"anna", "ben"}) || g.Account != nil {
+	if len(g.Houses) != 2 || !slices.Equal(g.KeeperLogins, []string{"anna", "ben"}) || g.RequestedAccount != nil {
 		t.Errorf("guide %+v", g)
 	}
 	for _, login := range []string{" Anna", "mia"} { // a user with a box and a user without one
 		g := w.describeCircle(login)
-		if g.Account == nil {
+		if g.RequestedAccount == nil {
 			t.Fatalf("%s is not known", login)
 		}
-		key, err := w.cfg.Hasher.DecryptKeeperKey(t.Context(), g.Account.SealedKey, passwordFor(account.NormalizeLoginName(login)))
-		if err != nil || !bytes.Equal(key.Public(), g.Account.KeeperKey) {
+		key, err := w.cfg.Hasher.DecryptKeeperKey(t.Context(), g.RequestedAccount.SealedKey, passwordFor(account.NormalizeLoginName(login)))
+		if err != nil || !bytes.Equal(key.Public(), g.RequestedAccount.KeeperKey) {
 			t.Errorf("%s: %v", login, err)
 		}
 	}
-	if g := newTestEnv(t).describeCircle("anna"); g.Account != nil || len(g.Houses) > 0 {
+	if g := newTestEnv(t).describeCircle("anna"); g.RequestedAccount != nil || len(g.Houses) > 0 {
 		t.Errorf("a box in no circle says %+v", g)
 	}
 }
@@ -41,34 +41,34 @@ func TestApplicationBuilder_AdaptsToCircle(t *testing.T) {
 	g := w.describeCircle("anna")
 	newBox := newTestEnv(t)
 	fit := func(place BoxLocation, login, password string, g pair.CircleInfo) (pair.Application, ident.Key, error) {
-		builder := applicationBuilder{c: newBox.Circle, location: place, keeper: UserDetails{Login: login, Password: password}}
+		builder := joinApplicationBuilder{c: newBox.Circle, location: place, keeper: UserDetails{Login: login, Password: password}}
 		return builder.complete(t.Context(), g, pair.Application{House: "fresh", HouseName: place.House, KeeperName: login})
 	}
-	oak, same := BoxLocation{House: "Oak Street"}, BoxLocation{House: "MILL LANE", ExistingHouse: true}
+	oak, same := BoxLocation{House: "Oak Street"}, BoxLocation{House: "MILL LANE", IsExistingHouse: true}
 	app, key, err := fit(oak, "anna", passwordFor("anna"), g)
-	if err != nil || len(app.Account) > 0 || app.Keeper != g.Account.ID || app.House != "fresh" || key.IsZero() {
+	if err != nil || len(app.NewAccountRecord) > 0 || app.Keeper != g.RequestedAccount.ID || app.House != "fresh" || key.IsZero() {
 		t.Errorf("a known keeper in a new house: %+v, %v", app, err)
 	}
 	if app, _, err = fit(same, "anna", passwordFor("anna"), g); err != nil || app.House != g.Houses[0].ID || app.HouseName != "Mill Lane" {
 		t.Errorf("in the same house: %+v, %v", app, err)
 	}
-	if app, key, err = fit(oak, "ben", passwordFor("ben"), w.describeCircle("ben")); err != nil || len(app.Account) == 0 || !key.IsZero() {
+	if app, key, err = fit(oak, "ben", passwordFor("ben"), w.describeCircle("ben")); err != nil || len(app.NewAccountRecord) == 0 || !key.IsZero() {
 		t.Errorf("a new keeper: %+v, %v", app, err)
 	}
 	in := g
-	in.AlreadyAdmitted = true
+	in.IsJoinerAlreadyAdmitted = true
 	if _, _, err = fit(BoxLocation{House: "Mill Lane"}, "anna", passwordFor("anna"), in); err != nil {
 		t.Errorf("let in already: %v", err)
 	}
 	keyless := g
-	keyless.Account = &pair.ExistingAccount{ID: g.Account.ID}
+	keyless.RequestedAccount = &pair.ExistingAccount{ID: g.RequestedAccount.ID}
 	for code, try := range map[string]func() error{
 		ReasonHouseExists: func() error {
 			_, _, err := fit(BoxLocation{House: "mill lane"}, "ben", passwordFor("ben"), w.describeCircle("ben"))
 			return err
 		},
 		ReasonNoSuchHouse: func() error {
-			_, _, err := fit(BoxLocation{House: "Oak Street", ExistingHouse: true}, "anna", passwordFor("anna"), g)
+			_, _, err := fit(BoxLocation{House: "Oak Street", IsExistingHouse: true}, "anna", passwordFor("anna"), g)
 			return err
 		},
 		ReasonLoginExists: func() error { _, _, err := fit(oak, "anna", "some other password", g); return err },
@@ -83,14 +83,14 @@ func TestApplicationBuilder_AdaptsToCircle(t *testing.T) {
 // account in the meantime.
 func TestApplicationBuilder_CreatesAccountOnce(t *testing.T) {
 	w := newTestEnv(t)
-	builder := applicationBuilder{c: w.Circle, location: BoxLocation{House: "Oak Street"}, keeper: testUser("ben")}
+	builder := joinApplicationBuilder{c: w.Circle, location: BoxLocation{House: "Oak Street"}, keeper: testUser("ben")}
 	base := pair.Application{KeeperName: "ben"}
 	first, _, err := builder.complete(t.Context(), pair.CircleInfo{}, base)
 	if err != nil {
 		t.Fatal(err)
 	}
-	again, key, err := builder.complete(t.Context(), pair.CircleInfo{Account: &pair.ExistingAccount{ID: first.Keeper}}, base)
-	if err != nil || !key.IsZero() || again.Keeper != first.Keeper || !bytes.Equal(again.Account, first.Account) {
+	again, key, err := builder.complete(t.Context(), pair.CircleInfo{RequestedAccount: &pair.ExistingAccount{ID: first.Keeper}}, base)
+	if err != nil || !key.IsZero() || again.Keeper != first.Keeper || !bytes.Equal(again.NewAccountRecord, first.NewAccountRecord) {
 		t.Errorf("%+v, then %+v, %v", first, again, err)
 	}
 }
@@ -104,25 +104,25 @@ func TestJoin_MatchesAccountByPersonalName(t *testing.T) {
 		t.Fatal(err)
 	}
 	join := func(p UserDetails) (pair.Application, error) {
-		builder := applicationBuilder{c: w.Circle, location: BoxLocation{House: "Oak Street"}, keeper: p}
+		builder := joinApplicationBuilder{c: w.Circle, location: BoxLocation{House: "Oak Street"}, keeper: p}
 		app, _, err := builder.complete(t.Context(), w.describeCircle(p.lookupName()), pair.Application{KeeperName: p.lookupName()})
 		return app, err
 	}
 	for _, name := range []string{"Jürgen", "Juergen Gross", "Groß, Jürgen"} {
-		p := UserDetails{Login: account.SuggestLoginName(name), FullName: name, Password: passwordFor("old"), LoginGenerated: true}
-		if app, err := join(p); err != nil || app.Keeper != old.ID || w.describeCircle(app.KeeperName).Account.ID != old.ID {
+		p := UserDetails{Login: account.SuggestLoginName(name), FullName: name, Password: passwordFor("old"), IsLoginGenerated: true}
+		if app, err := join(p); err != nil || app.Keeper != old.ID || w.describeCircle(app.KeeperName).RequestedAccount.ID != old.ID {
 			t.Errorf("%s joins: %+v, %v", name, app, err)
 		}
 		if acc, _, err := w.ensureKeeperAccount(t.Context(), p); err != nil || acc.ID != old.ID {
-			t.Errorf("%s gets a gift: %s, %v", name, acc.Name, err)
+			t.Errorf("%s gets a gift: %s, %v", name, acc.LoginName, err)
 		}
 	}
-	other := UserDetails{Login: "jurgen", Password: passwordFor("other"), LoginGenerated: true}
+	other := UserDetails{Login: "jurgen", Password: passwordFor("other"), IsLoginGenerated: true}
 	_, err = join(other)
 	w.wantErrorCode("another one joins", err, ReasonLoginExists)
 	_, _, err = w.ensureKeeperAccount(t.Context(), other)
 	w.wantErrorCode("another one gets a gift", err, ReasonLoginExists)
-	for _, p := range []UserDetails{{Login: "jurgen", Password: other.Password}, {Login: "jurgen.klein", Password: other.Password, LoginGenerated: true}} {
+	for _, p := range []UserDetails{{Login: "jurgen", Password: other.Password}, {Login: "jurgen.klein", Password: other.Password, IsLoginGenerated: true}} {
 		if app, err := join(p); err != nil || app.Keeper == old.ID || app.KeeperName != p.Login {
 			t.Errorf("%s is somebody new: %+v, %v", p.Login, app, err)
 		}

@@ -15,8 +15,8 @@ import (
 // [circlestate.ResetKeeperPassword]. If the helper cannot be determined, no pending key is stored
 // and the keeper has to set the password again at their own box.
 func (c *Circle) proposePassword(ctx context.Context, put circlestate.PutAccount, password string, helper ident.AccountID) (err error) {
-	if len(put.Account.SealedKey) == 0 && c.formatLevel() >= 2 { // a user who keeps no box has been given a new key already
-		reset := circlestate.ResetKeeperPassword{Account: put.Account.ID, IfVersion: put.IfVersion, Password: put.Account.Password, Helper: helper}
+	if len(put.Account.SealedKeeperKey) == 0 && c.formatLevel() >= 2 { // a user who keeps no box has been given a new key already
+		reset := circlestate.ResetKeeperPassword{Account: put.Account.ID, IfVersion: put.IfVersion, Password: put.Account.PasswordRecord, HelperAccount: helper}
 		if reset.Key, reset.SealedKey, err = c.cfg.Hasher.NewKeeperKey(ctx, password); err != nil {
 			return err
 		}
@@ -34,7 +34,7 @@ func (c *Circle) proposePassword(ctx context.Context, put circlestate.PutAccount
 // offers to repeat the request.
 func (c *Circle) requestRekeyAfterReset(ctx context.Context, id ident.AccountID, password string) {
 	next, err := c.pendingKeeperKey(id)
-	if err != nil || next.Helper != "" {
+	if err != nil || next.HelperAccount != "" {
 		return
 	}
 	key, err := c.cfg.Hasher.DecryptKeeperKey(ctx, next.SealedKey, password)
@@ -73,7 +73,7 @@ func (c *Circle) RequestRekey(ctx context.Context, id ident.AccountID, key ident
 	r := c.Roster()
 	me, _ := r.Box(c.cfg.Key.BoxID())
 	return c.SignPetition(ctx, roster.NewRekey(roster.KeeperChangeBody{
-		Circle: r.Circle(), Box: me.ID, Rev: me.KeeperRev(), Keeper: id, KeeperKey: key.Public(), ResetHelper: next.Helper, Time: c.cfg.Now().UnixMilli(),
+		Circle: r.Circle(), Box: me.ID, Rev: me.KeeperRev(), Keeper: id, KeeperKey: key.Public(), ResetHelper: next.HelperAccount, Time: c.cfg.Now().UnixMilli(),
 	}, key, c.cfg.Key), key)
 }
 
@@ -81,7 +81,7 @@ func (c *Circle) RequestRekey(ctx context.Context, id ident.AccountID, key ident
 // are needed.
 func (c *Circle) SignPetition(ctx context.Context, change roster.Change, key ident.Key) (remaining int, err error) {
 	out, err := c.submitSignature(ctx, change, key)
-	return out.MissingSignatures, err
+	return out.MissingSignatureCount, err
 }
 
 func (c *Circle) submitSignature(ctx context.Context, change roster.Change, key ident.Key) (circlestate.Outcome, error) {

@@ -7,21 +7,21 @@ import (
 	"redhen/provision/pair"
 )
 
-// Program is what joining and inviting need to know about the running redhen release. The zero
+// ReleaseHooks is what joining and inviting need to know about the running redhen release. The zero
 // value reads format level 1 and neither receives nor sends releases.
-type Program struct {
-	// SupportedLevel returns the format level that the release reads, once it is certain that the
+type ReleaseHooks struct {
+	// SupportedFormatLevel returns the format level that the release reads, once it is certain that the
 	// release stays installed.
-	SupportedLevel func(context.Context) (uint64, error)
+	SupportedFormatLevel func(context.Context) (uint64, error)
 	// ReceiveRelease and SendRelease are the two ends of the stream over which a gift downloads the
 	// release of its giver.
 	ReceiveRelease func(context.Context, p2p.Stream) error
 	SendRelease    func(p2p.Stream) error
 }
 
-// joinWithLevel asks to be admitted and reports the format level that this box reads.
-func (c *Circle) joinWithLevel(ctx context.Context, j pair.Joiner) (w pair.Welcome, err error) {
-	if supportedLevel := c.cfg.Program.SupportedLevel; supportedLevel != nil {
+// joinWithFormatLevel asks to be admitted and reports the format level that this box reads.
+func (c *Circle) joinWithFormatLevel(ctx context.Context, j pair.Joiner) (w pair.Welcome, err error) {
+	if supportedLevel := c.cfg.ReleaseHooks.SupportedFormatLevel; supportedLevel != nil {
 		if j.FormatLevel, err = supportedLevel(ctx); err != nil {
 			return w, err
 		}

@@ -11,9 +11,9 @@ import (
 // the house.
 var ErrWrongConfirmation = fmt.Errorf("not the name of the house")
 
-// LossPreview describes a box that a keeper wants to declare lost, and the signatures that this
+// DeclareLostPreview describes a box that a keeper wants to declare lost, and the signatures that this
 // takes.
-type LossPreview struct {
+type DeclareLostPreview struct {
 	Box              roster.Box
 	House            string
 	SignaturesNeeded int // number of keepers who must sign
@@ -22,9 +22,9 @@ type LossPreview struct {
 }
 
 // PreviewLoss looks up a box that can be declared lost or, if stolen is true, stolen. A box that
-// has already left the circle can still be declared stolen. The error is [ErrNoBox] if no such box
+// has already left the circle can still be declared stolen. The error is [ErrBoxNotFound] if no such box
 // has that name.
-func (c *Circle) PreviewLoss(box string, stolen bool) (l LossPreview, err error) {
+func (c *Circle) PreviewLoss(box string, stolen bool) (l DeclareLostPreview, err error) {
 	kind := roster.KindDeclareLost
 	if stolen {
 		kind = roster.KindDeclareStolen

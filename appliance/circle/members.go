@@ -59,8 +59,8 @@ func (c *Circle) saveMembers(members []p2p.Member) error {
 	return atomicfile.WriteWithBackup(filepath.Join(c.cfg.Dir, statedir.MembersFile), wire.MustMarshal(list))
 }
 
-// FollowMembers keeps the host's member list in sync with the roster until ctx is done.
-func (c *Circle) FollowMembers(ctx context.Context) error {
+// SyncHostMembers keeps the host's member list in sync with the roster until ctx is done.
+func (c *Circle) SyncHostMembers(ctx context.Context) error {
 	last, err := LoadSavedMembers(c.cfg.Dir)
 	if err != nil {
 		c.log.Warn("members of last time", "err", err)
@@ -74,7 +74,7 @@ func (c *Circle) FollowMembers(ctx context.Context) error {
 		}
 	}
 	for {
-		changed := c.cfg.Node.CircleChanged()
+		changed := c.cfg.RaftNode.CircleChanged()
 		if err := c.updateHostMembers(); err != nil {
 			return fmt.Errorf("members: %w", err)
 		}

@@ -17,21 +17,21 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Host is the box's network host, which pairing needs in addition to package pair.
+// Host is the box's p2p host. This package uses it to pair with other boxes.
 type Host = *p2p.Host
 
 // openInviter creates the inviter with which this box invites other boxes.
 func (c *Circle) openInviter() (err error) {
 	c.inviter, err = pair.NewInviter(pair.Config{
-		Host: c.cfg.Host, Key: c.cfg.Key, Dir: c.cfg.Dir, Roster: c.Roster, Admit: c.admitBoxForPairing, CircleInfo: c.describeCircle, Logger: c.log,
-		RequiredLevel: c.formatLevel, SendRelease: c.cfg.Program.SendRelease, Now: c.cfg.Now,
+		Host: c.cfg.Host, Key: c.cfg.Key, TicketDir: c.cfg.Dir, Roster: c.Roster, Admit: c.admitBoxForPairing, CircleInfo: c.describeCircle, Logger: c.log,
+		RequiredLevel: c.formatLevel, SendRelease: c.cfg.ReleaseHooks.SendRelease, Now: c.cfg.Now,
 	})
 	return err
 }
 
 // Roster returns the roster of the circle, or nil if this box is not in a circle.
 func (c *Circle) Roster() (r *roster.State) {
-	_ = c.cfg.Node.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no roster
+	_ = c.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no roster
 		r = v.Roster()
 		return nil
 	})
@@ -96,13 +96,13 @@ func (c *Circle) requestAdmission(ctx context.Context, ticketText string, place 
 	if err != nil {
 		return w, err
 	}
-	defer c.previewLock.lockForJoin()()
+	defer c.ticketPreviewLock.lockForJoin()()
 	place = place.normalized()
-	builder := applicationBuilder{c: c, location: place, keeper: keeper}
+	builder := joinApplicationBuilder{c: c, location: place, keeper: keeper}
 	if err := account.CheckLoginName(account.NormalizeLoginName(keeper.Login)); err != nil {
 		return w, err
 	}
-	return c.joinWithLevel(ctx, pair.Joiner{
+	return c.joinWithFormatLevel(ctx, pair.Joiner{
 		Host: c.cfg.Host, Key: c.cfg.Key, Ticket: t, OnProgress: progress, Logger: c.log, CompleteApplication: builder.complete,
 		Application: pair.Application{BoxName: place.Box, HouseName: place.House, KeeperName: keeper.lookupName()},
 	})
@@ -135,10 +135,10 @@ func (c *Circle) startAsMember(ctx context.Context, w pair.Welcome) error {
 	if err := c.saveMembers(members); err != nil {
 		return err // without the list, the box would not find the others after a restart
 	}
-	if err := c.cfg.Node.Join(ctx, w.ReplicaID, boxes); err != nil {
+	if err := c.cfg.RaftNode.Join(ctx, w.ReplicaID, boxes); err != nil {
 		return err
 	}
-	c.admitted.Store(true)
+	c.wasAdmitted.Store(true)
 	return nil
 }
 
@@ -148,7 +148,7 @@ func (c *Circle) waitForCircleState(ctx context.Context) {
 	timeout := time.NewTimer(stateArrivalTimeout)
 	defer timeout.Stop()
 	for {
-		changed := c.cfg.Node.CircleChanged()
+		changed := c.cfg.RaftNode.CircleChanged()
 		if r := c.Roster(); r != nil && r.IsActive(c.cfg.Key.BoxID()) {
 			return
 		}
@@ -210,7 +210,7 @@ func (c *Circle) admitNewBox(ctx context.Context, app pair.Application, change r
 	if err := c.waitForQuorum(ctx); err != nil {
 		return err
 	}
-	out, err := c.cfg.Node.ProposeCommand(ctx, circlestate.Command{AdmitBox: admit})
+	out, err := c.cfg.RaftNode.ProposeCommand(ctx, circlestate.Command{AdmitBox: admit})
 	if err != nil {
 		return err
 	}
@@ -234,14 +234,14 @@ func (c *Circle) admitNewBox(ctx context.Context, app pair.Application, change r
 // admitCommand returns the command that admits a box. The command includes a new account and its
 // space, unless the keeper has proved to the inviter that they already have an account.
 func (c *Circle) admitCommand(app pair.Application, change roster.Change) (*circlestate.AdmitBox, error) {
-	if len(app.Account) == 0 {
+	if len(app.NewAccountRecord) == 0 {
 		return &circlestate.AdmitBox{Change: change, SupportedLevel: app.FormatLevel()}, nil
 	}
 	var acc circlestate.Account
-	if err := wire.Unmarshal(app.Account, &acc); err != nil {
+	if err := wire.Unmarshal(app.NewAccountRecord, &acc); err != nil {
 		return nil, &pair.RefusalError{Code: pair.CodeMalformed}
 	}
-	if acc.ID != app.Keeper || len(acc.AppPasswords) > 0 || acc.Removed || account.CheckLoginName(acc.Name) != nil {
+	if acc.ID != app.Keeper || len(acc.AppPasswords) > 0 || acc.IsRemoved || account.CheckLoginName(acc.LoginName) != nil {
 		return nil, &pair.RefusalError{Code: pair.CodeMalformed}
 	}
 	acc.Version, acc.SessionEpoch = 0, 0

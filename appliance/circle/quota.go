@@ -42,7 +42,7 @@ func (c *Circle) withQuotaConfirmation(change func(*circlestate.BoxSettings)) fu
 		before := s.CircleQuota
 		s.AccountQuotas = maps.Clone(s.AccountQuotas) // the map belongs to the view
 		change(s)
-		s.QuotaConfirmed = level >= 2 && s.CircleQuota > 0 && (s.QuotaConfirmed || s.CircleQuota != before)
+		s.IsQuotaConfirmed = level >= 2 && s.CircleQuota > 0 && (s.IsQuotaConfirmed || s.CircleQuota != before)
 	}
 }
 

@@ -27,9 +27,9 @@ type RetireProgress struct {
 }
 
 const (
-	drainTimeout       = 2 * time.Minute  // for pending changes to reach other houses
-	placementTimeout   = 30 * time.Second // for the circle to place the replicas on other boxes
-	retirePollInterval = time.Second
+	pendingChangesDrainTimeout = 2 * time.Minute  // for pending changes to reach other houses
+	replicaPlacementTimeout    = 30 * time.Second // for the circle to place the replicas on other boxes
+	retirePollInterval         = time.Second
 )
 
 // Retire removes this box from the circle. It waits until pending changes have reached other
@@ -71,7 +71,7 @@ func (c *Circle) ResumeRetire(ctx context.Context) error {
 	}
 	for !c.retireCalled.Load() && c.isRetiring() && sleepPollInterval(ctx) == nil {
 		l, err := c.retireProgress(ctx)
-		if err == nil && l == (RetireProgress{}) && c.spacePlacedHere() == "" && c.isRetiring() {
+		if err == nil && l == (RetireProgress{}) && c.findSpacePlacedOnThisBox() == "" && c.isRetiring() {
 			attemptCtx, cancel := context.WithTimeout(ctx, commitTimeout)
 			err = c.proposeRetirement(attemptCtx)
 			cancel()
@@ -87,13 +87,13 @@ func (c *Circle) ResumeRetire(ctx context.Context) error {
 func (c *Circle) isCaughtUp(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
-	return !c.cfg.Node.Partitioned() && c.cfg.Node.Barrier(ctx) == nil
+	return !c.cfg.RaftNode.Partitioned() && c.cfg.RaftNode.Barrier(ctx) == nil
 }
 
 // isRetiring reports whether this box has begun to retire and is still a member.
 func (c *Circle) isRetiring() (is bool) {
 	_ = c.readState(func(v circlestate.View) error { // a box without a circle is not retiring
-		is = v.BoxSettings(c.cfg.Key.BoxID()).Retiring && v.Roster().IsActive(c.cfg.Key.BoxID())
+		is = v.BoxSettings(c.cfg.Key.BoxID()).IsRetiring && v.Roster().IsActive(c.cfg.Key.BoxID())
 		return nil
 	})
 	return is && !c.HasRetired()
@@ -109,7 +109,7 @@ func (c *Circle) proposeRetirement(ctx context.Context) error {
 	// for a quorum.
 	_, err = c.proposeNow(ctx, circlestate.Command{RosterChange: &circlestate.RosterChange{Change: roster.NewRetire(body, c.cfg.Key)}})
 	if err == nil {
-		c.retired.Store(true)
+		c.isRetired.Store(true)
 		c.log.Info("box retired", "box", c.cfg.Key.BoxID().Short())
 	}
 	return err
@@ -122,7 +122,7 @@ func (c *Circle) HasRetired() bool {
 		return false
 	}
 	me, _ := r.Box(c.cfg.Key.BoxID())
-	return c.retired.Load() || me.Status == roster.StatusRetired
+	return c.isRetired.Load() || me.Status == roster.StatusRetired
 }
 
 // IsOnlyMember reports whether this box is the only member of its circle. Such a box cannot retire,
@@ -166,7 +166,7 @@ func (c *Circle) checkCanRetire() error {
 
 // retireProgress reports what this box still has to hand over.
 func (c *Circle) retireProgress(ctx context.Context) (l RetireProgress, err error) {
-	st, err := c.cfg.Status(ctx)
+	st, err := c.cfg.NodeStatus(ctx)
 	if err != nil {
 		return l, err
 	}
@@ -176,7 +176,7 @@ func (c *Circle) retireProgress(ctx context.Context) (l RetireProgress, err erro
 			l.RemainingSpaces++
 		}
 		for _, m := range sh.Members {
-			l.StillVoter = l.StillVoter || m.Voter && m.Box == c.cfg.Key.BoxID()
+			l.StillVoter = l.StillVoter || m.IsVoter && m.Box == c.cfg.Key.BoxID()
 		}
 	}
 	return l, nil
@@ -184,7 +184,7 @@ func (c *Circle) retireProgress(ctx context.Context) (l RetireProgress, err erro
 
 // waitForPendingChanges waits until this box has no pending changes.
 func (c *Circle) waitForPendingChanges(ctx context.Context, onProgress func(RetireProgress)) error {
-	deadline := time.Now().Add(drainTimeout)
+	deadline := time.Now().Add(pendingChangesDrainTimeout)
 	for {
 		l, err := c.retireProgress(ctx)
 		if err != nil || l.PendingChanges == 0 {
@@ -202,14 +202,14 @@ func (c *Circle) waitForPendingChanges(ctx context.Context, onProgress func(Reti
 // waitForReplicasToMove waits until other boxes hold the replicas of this box and can commit
 // without it. A replica or a vote is removed only when the remaining boxes have all data.
 func (c *Circle) waitForReplicasToMove(ctx context.Context, onProgress func(RetireProgress)) error {
-	deadline := time.Now().Add(placementTimeout)
+	deadline := time.Now().Add(replicaPlacementTimeout)
 	for {
 		l, err := c.retireProgress(ctx)
 		if err != nil || l.PendingChanges+l.RemainingSpaces == 0 && !l.StillVoter {
 			return err
 		}
 		onProgress(l)
-		if space := c.spacePlacedHere(); space != "" && time.Now().After(deadline) {
+		if space := c.findSpacePlacedOnThisBox(); space != "" && time.Now().After(deadline) {
 			return fmt.Errorf("%w: %s", ErrNoBoxForReplica, space)
 		}
 		if err := sleepPollInterval(ctx); err != nil {
@@ -218,9 +218,9 @@ func (c *Circle) waitForReplicasToMove(ctx context.Context, onProgress func(Reti
 	}
 }
 
-// spacePlacedHere returns the name of a space whose placement still includes this box, or "" if
+// findSpacePlacedOnThisBox returns the name of a space whose placement still includes this box, or "" if
 // there is none.
-func (c *Circle) spacePlacedHere() (name string) {
+func (c *Circle) findSpacePlacedOnThisBox() (name string) {
 	_ = c.readState(func(v circlestate.View) error { // a box without a circle has no placements
 		for shard, p := range v.Placements() {
 			for _, r := range p.Replicas {
@@ -251,10 +251,10 @@ func (c *Circle) setRetiring(ctx context.Context, retiring bool) error {
 		settings = v.BoxSettings(c.cfg.Key.BoxID())
 		return nil
 	})
-	if err != nil || settings.Retiring == retiring {
+	if err != nil || settings.IsRetiring == retiring {
 		return err
 	}
-	settings.Retiring = retiring
+	settings.IsRetiring = retiring
 	submit := c.propose
 	if !retiring {
 		submit = c.proposeNow // this box may not be a voter any more

@@ -118,9 +118,9 @@ func (c *Circle) WantedCopies(login string) (n int, err error) {
 		return 0, err
 	}
 	err = c.readState(func(v circlestate.View) error {
-		s, ok := v.Space(acc.Space)
+		s, ok := v.Space(acc.PersonalSpace)
 		if !ok {
-			return fmt.Errorf("%w: %q has no space", ErrNoAccount, login)
+			return fmt.Errorf("%w: %q has no space", ErrAccountNotFound, login)
 		}
 		n = s.WantedCopies()
 		return nil
@@ -138,8 +138,8 @@ func (c *Circle) SetWantedCopies(ctx context.Context, login string, n int) error
 	var space circlestate.Space
 	err = c.readState(func(v circlestate.View) error {
 		var ok bool
-		if space, ok = v.Space(acc.Space); !ok {
-			return fmt.Errorf("%w: %q has no space", ErrNoAccount, login)
+		if space, ok = v.Space(acc.PersonalSpace); !ok {
+			return fmt.Errorf("%w: %q has no space", ErrAccountNotFound, login)
 		}
 		return nil
 	})

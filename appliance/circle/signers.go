@@ -14,8 +14,8 @@ import (
 
 // Signers are the keepers who are entitled to sign a roster change.
 type Signers struct {
-	All        []Signer // sorted by name
-	AtLevelOne bool     // the circle is at format level 1, where a lost keeper key cannot be replaced
+	All              []Signer // sorted by name
+	IsFormatLevelOne bool     // the circle is at format level 1, where a lost keeper key cannot be replaced
 }
 
 // Signer is a keeper who is entitled to sign a roster change.
@@ -23,12 +23,12 @@ type Signer struct {
 	ID           ident.AccountID
 	Name         string
 	HasKeeperKey bool // false if the key was lost in a password reset
-	Signed       bool
+	HasSigned    bool
 }
 
 // entitledSigners lists the keepers of the active boxes for which isEntitled returns true.
 func entitledSigners(v circlestate.View, isEntitled func(roster.Box) bool) Signers {
-	s, names := Signers{AtLevelOne: v.Level() < 2}, account.DisplayNames(v.Accounts())
+	s, names := Signers{IsFormatLevelOne: v.Level() < 2}, account.DisplayNames(v.Accounts())
 	for _, b := range v.Roster().Members() {
 		if _, seen := s.find(b.Keeper); !seen && isEntitled(b) {
 			s.All = append(s.All, Signer{ID: b.Keeper, Name: names[b.Keeper], HasKeeperKey: v.HasKeeperKey(b.Keeper)})
@@ -47,7 +47,7 @@ func removalSigners(v circlestate.View, body roster.RemoveBody) Signers {
 		petitioned, err := p.Change.RemoveBody()
 		for i, signer := range s.All {
 			if key, _ := r.KeeperKey(signer.ID); err == nil && petitioned.Box == body.Box && p.Change.IsSignedBy(key) {
-				s.All[i].Signed = true
+				s.All[i].HasSigned = true
 			}
 		}
 	}
@@ -95,7 +95,7 @@ func (s Signers) HasLostKey(id ident.AccountID) bool {
 // key.
 func (s Signers) PendingNames(withKey bool) (names []string) {
 	for _, signer := range s.All {
-		if signer.HasKeeperKey == withKey && !signer.Signed {
+		if signer.HasKeeperKey == withKey && !signer.HasSigned {
 			names = append(names, signer.Name)
 		}
 	}
@@ -111,19 +111,19 @@ func (s Signers) Describe(w *i18n.Translator, to ident.AccountID, remaining int)
 	switch {
 	case !isEntitled:
 		sentences = append(sentences, w.Translate("signs.others", "n", remaining))
-	case me.Signed:
+	case me.HasSigned:
 		sentences = append(sentences, w.Translate("signs.signed", "n", remaining))
 	case !me.HasKeeperKey:
 		sentences = append(sentences, w.Translate("signs.not-you", "n", remaining))
 	default:
 		sentences = append(sentences, w.Translate("gone.signs", "n", remaining))
 	}
-	if len(can) > 0 && (!me.HasKeeperKey || me.Signed || len(cannot) > 0) {
+	if len(can) > 0 && (!me.HasKeeperKey || me.HasSigned || len(cannot) > 0) {
 		sentences = append(sentences, w.Translate("signs.can", "names", w.JoinList(can)))
 	}
 	switch {
 	case len(can) >= remaining:
-	case s.AtLevelOne:
+	case s.IsFormatLevelOne:
 		sentences = append(sentences, w.Translate("signs.old", "names", w.JoinList(cannot)))
 	case me.HasKeeperKey || !isEntitled:
 		sentences = append(sentences, w.Translate("signs.call", "names", w.JoinList(cannot)))

@@ -13,16 +13,16 @@ import (
 )
 
 // TakeoverBlockedError means that a takeover cannot start on this box because of another surviving
-// box. That box is either offline or, if Ahead is true, has more of the committed log than this
-// one.
+// box. That box is either offline or, if HasLongerLog is true, has more of the committed log than
+// this one.
 type TakeoverBlockedError struct {
-	Box, House string
-	Ahead      bool
+	Box, House   string
+	HasLongerLog bool
 }
 
 // Error returns a message that names the other box.
 func (e *TakeoverBlockedError) Error() string {
-	if e.Ahead {
+	if e.HasLongerLog {
 		return fmt.Sprintf("box %s at %s has more than this one", e.Box, e.House)
 	}
 	return fmt.Sprintf("box %s at %s is not in reach", e.Box, e.House)
@@ -31,7 +31,7 @@ func (e *TakeoverBlockedError) Error() string {
 // explanation tells the user what to do about the other box.
 func (e *TakeoverBlockedError) explanation() Explanation {
 	about := []any{"box", e.Box, "house", e.House}
-	if e.Ahead {
+	if e.HasLongerLog {
 		return Explanation{Code: "other-box-first", Args: about, English: fmt.Sprintf("The box %s at %s has more of what was decided last.%sDo the same at that box.", e.Box, e.House, nothingChangedText)}
 	}
 	return Explanation{Code: "other-box-away", Args: about, English: fmt.Sprintf("The box %s at %s is not in reach, and may have what this one has not.%sWait until it is in reach, or give that house up as well.", e.Box, e.House, nothingChangedText)}
@@ -57,7 +57,7 @@ func (c *Circle) TakeOver(ctx context.Context, houses []string, keeper, password
 	if err != nil {
 		return err
 	}
-	err = c.cfg.Node.TakeOver(ctx, lost, func(v circlestate.View) (roster.Change, error) { return c.signTakeover(v.Roster(), lost, key) })
+	err = c.cfg.RaftNode.TakeOver(ctx, lost, func(v circlestate.View) (roster.Change, error) { return c.signTakeover(v.Roster(), lost, key) })
 	if other, ok := errors.AsType[*raftnode.SurvivorError](err); ok {
 		return c.takeoverBlockedError(other)
 	}
@@ -86,7 +86,7 @@ func (c *Circle) boxesOfLostHouses(houses []string, keeper ident.AccountID) (box
 		for _, name := range houses {
 			i := slices.IndexFunc(r.Houses(), func(h roster.House) bool { return h.Name == name })
 			if i < 0 {
-				return fmt.Errorf("%w: %q", ErrNoHouse, name)
+				return fmt.Errorf("%w: %q", ErrHouseNotFound, name)
 			}
 			house := r.Houses()[i]
 			if house.ID == here.House {
@@ -102,7 +102,7 @@ func (c *Circle) boxesOfLostHouses(houses []string, keeper ident.AccountID) (box
 
 func (c *Circle) signTakeover(r *roster.State, lost []ident.BoxID, keeper ident.Key) (roster.Change, error) {
 	body := roster.TakeoverBody{
-		Circle: r.Circle(), Box: c.cfg.Key.BoxID(), Era: r.Era() + 1, Head: r.Head(), Time: c.cfg.Now().UnixMilli(),
+		Circle: r.Circle(), Box: c.cfg.Key.BoxID(), NewEra: r.Era() + 1, RosterHeadHash: r.Head(), Time: c.cfg.Now().UnixMilli(),
 	}
 	here, _ := r.Box(body.Box)
 	for _, b := range r.Members() {
@@ -123,7 +123,7 @@ func (c *Circle) signTakeover(r *roster.State, lost []ident.BoxID, keeper ident.
 // takeoverBlockedError converts e into a [*TakeoverBlockedError] that has the names of the box and
 // its house.
 func (c *Circle) takeoverBlockedError(e *raftnode.SurvivorError) error {
-	other := &TakeoverBlockedError{Ahead: e.IsAhead}
+	other := &TakeoverBlockedError{HasLongerLog: e.IsAhead}
 	if err := c.readState(func(v circlestate.View) error {
 		b, _ := v.Roster().Box(e.Box)
 		h, _ := v.Roster().House(b.House)

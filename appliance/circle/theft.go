@@ -26,7 +26,7 @@ type ExposedCredential struct {
 func (c *Circle) ExposedCredentials() (list []ExposedCredential) {
 	_ = c.readState(func(v circlestate.View) error { // a box without a circle has no exposed credentials
 		for _, o := range v.ExposedCredentials() {
-			e := ExposedCredential{CredentialOrigin: o, Title: o.Name}
+			e := ExposedCredential{CredentialOrigin: o, Title: o.RevokedAppPasswordName}
 			e.Owner, _ = v.Account(o.Ref.Account)
 			e.StolenBox, _ = v.Roster().Box(o.Box)
 			if b, ok := v.Roster().Box(ident.BoxID(o.Ref.ID)); ok {
@@ -37,47 +37,47 @@ func (c *Circle) ExposedCredentials() (list []ExposedCredential) {
 			}
 			if o.Ref.Kind == circlestate.CredLink {
 				l, _ := v.ShareLink([32]byte(o.Ref.ID))
-				e.Time = l.Created
+				e.CreatedAt = l.CreatedAt
 			}
 			list = append(list, e)
 		}
 		return nil
 	})
-	slices.SortStableFunc(list, func(a, b ExposedCredential) int { return cmp.Compare(b.Time, a.Time) })
+	slices.SortStableFunc(list, func(a, b ExposedCredential) int { return cmp.Compare(b.CreatedAt, a.CreatedAt) })
 	return list
 }
 
 // CredentialRisk summarizes the credentials that an account still has from before the last theft.
 type CredentialRisk struct {
-	// Password is true unless the password is known to have been changed since the theft. The thief
+	// IsPasswordExposed is true unless the password is known to have been changed since the theft. The thief
 	// has its hash.
-	Password bool
-	// AppPasswords is the number of exposed app passwords. UnknownOrigin is the number of those
-	// that do not record on which box they were created.
-	AppPasswords, UnknownOrigin int
-	// Links is the number of share links whose keys the thief has.
-	Links int
+	IsPasswordExposed bool
+	// ExposedAppPasswordCount is the number of exposed app passwords. UnknownOriginCount is the
+	// number of those that do not record on which box they were created.
+	ExposedAppPasswordCount, UnknownOriginCount int
+	// ExposedShareLinkCount is the number of share links whose keys the thief has.
+	ExposedShareLinkCount int
 }
 
 // CredentialsAtRisk returns the credentials of an account that the theft of a box puts at risk.
 func (c *Circle) CredentialsAtRisk(id ident.AccountID, stolen roster.Box) (risk CredentialRisk) {
 	_ = c.readState(func(v circlestate.View) error { // a box without a circle has no credentials
 		set, _ := v.CredentialOrigin(circlestate.CredentialRef{Kind: circlestate.CredPassword, Account: id})
-		risk.Password = set.RosterLen < stolen.Rev
+		risk.IsPasswordExposed = set.RosterLen < stolen.Rev
 		a, _ := v.Account(id)
 		for _, d := range a.AppPasswords {
 			if !v.IsDigestHashExposed(id, d.ID) {
 				continue
 			}
-			risk.AppPasswords++
+			risk.ExposedAppPasswordCount++
 			if _, ok := v.CredentialOrigin(circlestate.CredentialRef{Kind: circlestate.CredAppPassword, Account: id, ID: []byte(d.ID)}); !ok {
-				risk.UnknownOrigin++
+				risk.UnknownOriginCount++
 			}
 		}
 		for _, s := range v.SpacesOf(id) {
 			for _, l := range v.ShareLinks(s.ID) {
-				if l.CreatedBy == id && l.Created <= stolen.Until && !l.IsExpired(c.cfg.Now().UnixMilli()) {
-					risk.Links++
+				if l.CreatedBy == id && l.CreatedAt <= stolen.Until && !l.IsExpired(c.cfg.Now().UnixMilli()) {
+					risk.ExposedShareLinkCount++
 				}
 			}
 		}

@@ -12,10 +12,10 @@ import (
 // ErrPreviewInProgress means that this box is already previewing a ticket or joining a circle.
 var ErrPreviewInProgress = errors.New("this box asks its friends already")
 
-// previewLock allows one ticket preview at a time. A join takes priority and cancels the running
+// ticketPreviewLock allows one ticket preview at a time. A join takes priority and cancels the running
 // preview.
-type previewLock struct {
-	active sync.Mutex // held during a preview or a join
+type ticketPreviewLock struct {
+	previewOrJoinMu sync.Mutex // held during a preview or a join
 
 	mu            sync.Mutex // guards the fields below
 	pendingJoins  int
@@ -24,10 +24,10 @@ type previewLock struct {
 
 // tryStartPreview starts a preview. It returns false while another preview or a join is in
 // progress.
-func (p *previewLock) tryStartPreview(stop func()) bool {
+func (p *ticketPreviewLock) tryStartPreview(stop func()) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.pendingJoins > 0 || !p.active.TryLock() {
+	if p.pendingJoins > 0 || !p.previewOrJoinMu.TryLock() {
 		return false
 	}
 	p.cancelPreview = stop
@@ -35,16 +35,16 @@ func (p *previewLock) tryStartPreview(stop func()) bool {
 }
 
 // lockForJoin cancels the running preview and prevents new ones until done is called.
-func (p *previewLock) lockForJoin() (done func()) {
+func (p *ticketPreviewLock) lockForJoin() (done func()) {
 	p.mu.Lock()
 	p.pendingJoins++
 	if p.cancelPreview != nil {
 		p.cancelPreview()
 	}
 	p.mu.Unlock()
-	p.active.Lock()
+	p.previewOrJoinMu.Lock()
 	return func() {
-		p.active.Unlock()
+		p.previewOrJoinMu.Unlock()
 		p.mu.Lock()
 		p.pendingJoins--
 		p.mu.Unlock()
@@ -63,9 +63,9 @@ func (c *Circle) PreviewTicket(ctx context.Context, ticketText string) (pair.Tic
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	if !c.previewLock.tryStartPreview(stop) {
+	if !c.ticketPreviewLock.tryStartPreview(stop) {
 		return pair.TicketPreview{}, ErrPreviewInProgress
 	}
-	defer c.previewLock.active.Unlock()
+	defer c.ticketPreviewLock.previewOrJoinMu.Unlock()
 	return pair.PreviewTicket(ctx, pair.Joiner{Host: c.cfg.Host, Key: c.cfg.Key, Ticket: t, Logger: c.log})
 }

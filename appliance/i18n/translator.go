@@ -157,7 +157,7 @@ func (tr *Translator) pluralSuffix(n int) string {
 //
 // A pair named n selects the plural form: "key.one" for 1 and "key" for all other numbers. The
 // suffixes .zero, .two, .few and .many work the same way in languages that have those forms. The
-// placeholder {place} stands for the box and house values, formatted by [Translator.FormatPlace].
+// placeholder {place} stands for the box and house values, formatted by [Translator.FormatBoxAndHouse].
 func (tr *Translator) Translate(key string, pairs ...any) string {
 	args := make([]string, 0, 8)
 	count := noCount
@@ -177,7 +177,7 @@ func (tr *Translator) Translate(key string, pairs ...any) string {
 	if strings.Contains(text, "{place}") {
 		box, _ := lookupArg(args, "box")
 		house, _ := lookupArg(args, "house")
-		args = append(args, "place", tr.FormatPlace(box, house))
+		args = append(args, "place", tr.FormatBoxAndHouse(box, house))
 	}
 	return expandPlaceholders(text, args)
 }
@@ -224,9 +224,9 @@ func lookupArg(args []string, name string) (value string, ok bool) {
 	return "", false
 }
 
-// FormatPlace names a box and its house. It returns only the house if box is empty, or if the box
+// FormatBoxAndHouse names a box and its house. It returns only the house if box is empty, or if the box
 // has the name of its house, as the only box of a house does.
-func (tr *Translator) FormatPlace(box, house string) string {
+func (tr *Translator) FormatBoxAndHouse(box, house string) string {
 	if box == "" || box == house {
 		return house
 	}

@@ -19,9 +19,9 @@ func Set(t time.Time) error {
 }
 
 const (
-	// MaxSkew is how far a clock may lag before it counts as wrong. It allows for a peer's reading
+	// MaxLag is how far a clock may lag before it counts as wrong. It allows for a peer's reading
 	// being some seconds old.
-	MaxSkew = 2 * time.Minute
+	MaxLag = 2 * time.Minute
 	// maxForwardJump limits how far a clock is set forward. Nobody leaves a box switched off for
 	// longer.
 	maxForwardJump = 10 * 365 * 24 * time.Hour
@@ -45,7 +45,7 @@ func CheckBehind(now time.Time, peerTimes []time.Time) (peerTime time.Time, behi
 	if zero := time.Unix(MinValidUnixTime, 0); now.Before(zero) {
 		earliestPossible = zero
 	}
-	return peerTime, peerTime.Sub(now) > MaxSkew && peerTime.Sub(earliestPossible) < maxForwardJump
+	return peerTime, peerTime.Sub(now) > MaxLag && peerTime.Sub(earliestPossible) < maxForwardJump
 }
 
 // MajorityTime returns the best estimate of the time without setting any clock. The estimate is
@@ -53,7 +53,7 @@ func CheckBehind(now time.Time, peerTimes []time.Time) (peerTime time.Time, behi
 // there are only two clocks and they differ, each box keeps its own time.
 func MajorityTime(now time.Time, peerTimes []time.Time) time.Time {
 	median, valid := medianTime(append([]time.Time{now}, peerTimes...))
-	differs := func(t time.Time) bool { return t.Sub(median).Abs() > MaxSkew }
+	differs := func(t time.Time) bool { return t.Sub(median).Abs() > MaxLag }
 	if len(valid) > 0 && differs(now) && (now.Unix() < MinValidUnixTime || 2*len(slices.DeleteFunc(valid, differs)) > len(valid)) {
 		return median
 	}
@@ -89,7 +89,7 @@ type PeerSyncer struct {
 // be set. See CheckBehind.
 func (f *PeerSyncer) Sync(peerTimes []time.Time) (behind bool, err error) {
 	now := f.Now().Round(0)
-	f.setExternally = f.setExternally || !f.lastCheckedAt.IsZero() && (now.Sub(f.lastReading)-time.Since(f.lastCheckedAt)).Abs() > MaxSkew/2
+	f.setExternally = f.setExternally || !f.lastCheckedAt.IsZero() && (now.Sub(f.lastReading)-time.Since(f.lastCheckedAt)).Abs() > MaxLag/2
 	peerTime, behind := CheckBehind(now, peerTimes)
 	if behind = behind && !f.setExternally; behind {
 		err = f.Set(peerTime)

@@ -33,20 +33,20 @@ func (k Kind) String() string {
 
 // Disk describes one disk. Values that the kernel does not report are zero.
 type Disk struct {
-	Name            string // kernel name, such as "mmcblk0"
-	Kind            Kind
-	Model           string
-	Serial          string
-	ManufactureDate string // such as "03/2024"; SD cards and eMMC only
-	Size            int64  // bytes
-	Block           int64  // logical block size in bytes: 512, or 4096 on a few disks
-	ReadOnly        bool   // the whole disk rejects writes because it is locked or worn out
-	Removable       bool
-	Rotational      bool // a hard disk with platters
-	Wear            Wear
-	Errors          ErrorCount
-	Traffic         IOStats
-	Parts           []Partition // partitions, sorted by number
+	Name             string // kernel name, such as "mmcblk0"
+	Kind             Kind
+	Model            string
+	Serial           string
+	ManufactureDate  string // such as "03/2024"; SD cards and eMMC only
+	Size             int64  // bytes
+	LogicalBlockSize int64  // logical block size in bytes: 512, or 4096 on a few disks
+	ReadOnly         bool   // the whole disk rejects writes because it is locked or worn out
+	Removable        bool
+	Rotational       bool // a hard disk with platters
+	Wear             Wear
+	Errors           ErrorCount
+	IOStats          IOStats
+	Partitions       []Partition // partitions, sorted by number
 }
 
 // Partition describes one partition of a disk.
@@ -61,18 +61,18 @@ type Partition struct {
 // Wear is the wear that a disk reports about itself (JEDEC eMMC 5.0, EXT_CSD). SD cards do not
 // report wear, and sysfs does not expose it for NVMe and SATA disks.
 type Wear struct {
-	Known       bool
-	PercentUsed int // lower bound of the rated life used, 0–100, for the more worn of the two cell types
-	Reserve     ReserveState
-	WornOut     bool // the rated life is exceeded
+	Known         bool
+	PercentUsed   int // lower bound of the rated life used, 0–100, for the more worn of the two cell types
+	ReserveBlocks ReserveBlockState
+	WornOut       bool // the rated life is exceeded
 }
 
-// ReserveState indicates how many of an eMMC's reserve blocks are left.
-type ReserveState uint8
+// ReserveBlockState indicates how many of an eMMC's reserve blocks are left.
+type ReserveBlockState uint8
 
 // The states of the reserve blocks.
 const (
-	ReserveUnknown ReserveState = iota
+	ReserveUnknown ReserveBlockState = iota
 	ReserveNormal
 	ReserveWarning // 80 percent used
 	ReserveUrgent  // 90 percent used
@@ -124,12 +124,12 @@ func readDisk(fsys fs.FS, name string) (Disk, bool) {
 	}
 	d := Disk{
 		Name: name, Size: readInt(fsys, dir+"/size") * sectorSize,
-		ReadOnly:   readInt(fsys, dir+"/ro") == 1 || readInt(fsys, dir+"/force_ro") == 1,
-		Removable:  readInt(fsys, dir+"/removable") == 1,
-		Rotational: readInt(fsys, dir+"/queue/rotational") == 1,
-		Block:      max(sectorSize, readInt(fsys, dir+"/queue/logical_block_size")),
-		Traffic:    readIOStats(fsys, dir),
-		Parts:      readPartitions(fsys, dir),
+		ReadOnly:         readInt(fsys, dir+"/ro") == 1 || readInt(fsys, dir+"/force_ro") == 1,
+		Removable:        readInt(fsys, dir+"/removable") == 1,
+		Rotational:       readInt(fsys, dir+"/queue/rotational") == 1,
+		LogicalBlockSize: max(sectorSize, readInt(fsys, dir+"/queue/logical_block_size")),
+		IOStats:          readIOStats(fsys, dir),
+		Partitions:       readPartitions(fsys, dir),
 	}
 	if d.Size == 0 {
 		return Disk{}, false // an empty card reader
@@ -202,7 +202,7 @@ func parseWear(lifeTime, preEOLInfo string) (l Wear) {
 		l.WornOut = l.WornOut || n > 10
 	}
 	if n, err := strconv.ParseUint(preEOLInfo, 0, 8); err == nil && n <= uint64(ReserveUrgent) {
-		l.Reserve = ReserveState(n)
+		l.ReserveBlocks = ReserveBlockState(n)
 		l.Known = l.Known || n > 0
 	}
 	return l

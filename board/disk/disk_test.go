@@ -15,7 +15,7 @@ import (
 )
 
 func TestList(t *testing.T) {
-	ignoreDetails := cmpopts.IgnoreFields(disk.Disk{}, "Traffic", "Parts", "Block")
+	ignoreDetails := cmpopts.IgnoreFields(disk.Disk{}, "IOStats", "Partitions", "LogicalBlockSize")
 	for name, want := range map[string][]disk.Disk{
 		"pi3": {{Name: "mmcblk0", Kind: disk.SDCard, Model: "SC32G", Serial: "0x1d2e3f40", ManufactureDate: "06/2023", Size: 62333952 * 512}},
 		"pi4": {
@@ -30,7 +30,7 @@ func TestList(t *testing.T) {
 		"pc": {
 			{
 				Name: "mmcblk0", Kind: disk.EMMC, Model: "DF4064", Serial: "0x9a8b7c6d", ManufactureDate: "05/2019", Size: 122142720 * 512,
-				Wear: disk.Wear{Known: true, PercentUsed: 70, Reserve: disk.ReserveWarning},
+				Wear: disk.Wear{Known: true, PercentUsed: 70, ReserveBlocks: disk.ReserveWarning},
 			},
 			{Name: "sda", Kind: disk.SATA, Model: "ST2000LM015-2E81", Rotational: true, Size: 3907029168 * 512, Errors: disk.ErrorCount{Known: true, FailedCommands: 18}},
 		},
@@ -48,15 +48,15 @@ func TestList_ReadsIOStatsAndPartitions(t *testing.T) {
 		Reads: 5113, ReadBytes: 412312 * 512, Writes: 9921, WrittenBytes: 1021344 * 512, WriteTime: 190212 * time.Millisecond,
 		Flushes: 3102, FlushTime: 41020 * time.Millisecond,
 	}
-	if d.Traffic != want {
-		t.Errorf("got %+v", d.Traffic)
+	if d.IOStats != want {
+		t.Errorf("got %+v", d.IOStats)
 	}
-	if len(d.Parts) != 4 || d.Parts[3] != (disk.Partition{Name: "mmcblk0p4", Number: 4, StartOffset: 2629632 * 512, Size: 59703296 * 512}) {
-		t.Errorf("got %+v", d.Parts)
+	if len(d.Partitions) != 4 || d.Partitions[3] != (disk.Partition{Name: "mmcblk0p4", Number: 4, StartOffset: 2629632 * 512, Size: 59703296 * 512}) {
+		t.Errorf("got %+v", d.Partitions)
 	}
 	pc := disk.List(boardtest.NewFS("pc"))[1] // an older kernel, whose stat file has 11 fields
-	if pc.Traffic.Flushes != 0 || pc.Traffic.Writes != 21921 {
-		t.Errorf("got %+v", pc.Traffic)
+	if pc.IOStats.Flushes != 0 || pc.IOStats.Writes != 21921 {
+		t.Errorf("got %+v", pc.IOStats)
 	}
 }
 
@@ -66,9 +66,9 @@ func TestList_ReadsEMMCWear(t *testing.T) {
 		life, spare string
 		want        disk.Wear
 	}{
-		{"0x01 0x01", "0x01", disk.Wear{Known: true, Reserve: disk.ReserveNormal}},
-		{"0x02 0x0a", "0x03", disk.Wear{Known: true, PercentUsed: 90, Reserve: disk.ReserveUrgent}},
-		{"0x0b 0x01", "0x01", disk.Wear{Known: true, PercentUsed: 100, WornOut: true, Reserve: disk.ReserveNormal}},
+		{"0x01 0x01", "0x01", disk.Wear{Known: true, ReserveBlocks: disk.ReserveNormal}},
+		{"0x02 0x0a", "0x03", disk.Wear{Known: true, PercentUsed: 90, ReserveBlocks: disk.ReserveUrgent}},
+		{"0x0b 0x01", "0x01", disk.Wear{Known: true, PercentUsed: 100, WornOut: true, ReserveBlocks: disk.ReserveNormal}},
 		{"0x00 0x00", "0x00", disk.Wear{}},
 		{"", "", disk.Wear{}},
 		{"0xzz 300", "9", disk.Wear{}},

@@ -15,8 +15,8 @@ const pollInterval = time.Second
 
 // Config holds the dependencies of ManagePorts. All fields are required.
 type Config struct {
-	Root  fs.FS // file system rooted at /
-	SetUp func(Port) error
+	Root        fs.FS // file system rooted at /
+	BringPortUp func(Port) error
 	// RunDHCP obtains an address for a port and holds it until ctx is done.
 	RunDHCP func(ctx context.Context, port string, priority ifaddr.RoutePriority) error
 	Logger  *slog.Logger
@@ -26,7 +26,7 @@ type Config struct {
 // returns when ctx is done and all addresses are released.
 func ManagePorts(ctx context.Context, cfg Config) {
 	m := &portManager{Config: cfg, failureLogged: map[Port]bool{}}
-	defer m.reconcileLeases(ctx, nil)
+	defer m.reconcileDHCPClients(ctx, nil)
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	for {
@@ -34,7 +34,7 @@ func ManagePorts(ctx context.Context, cfg Config) {
 		if m.bringUpPorts(ports) {
 			ports = ListPorts(m.Root)
 		}
-		m.reconcileLeases(ctx, ports)
+		m.reconcileDHCPClients(ctx, ports)
 		select {
 		case <-ctx.Done():
 			return
@@ -46,12 +46,12 @@ func ManagePorts(ctx context.Context, cfg Config) {
 // portManager is the state of ManagePorts.
 type portManager struct {
 	Config
-	leases        []portLease
+	dhcpClients   []portDHCPClient
 	failureLogged map[Port]bool // ports whose failure to come up was already logged
 }
 
-// portLease is a running DHCP client that holds an address on one port.
-type portLease struct {
+// portDHCPClient is a running DHCP client that holds an address on one port.
+type portDHCPClient struct {
 	port     Port
 	priority ifaddr.RoutePriority
 	cancel   context.CancelFunc
@@ -65,7 +65,7 @@ func (m *portManager) bringUpPorts(ports []Port) (anyDown bool) {
 			continue
 		}
 		anyDown = true
-		if err := m.SetUp(p); err != nil && !m.failureLogged[p] {
+		if err := m.BringPortUp(p); err != nil && !m.failureLogged[p] {
 			m.failureLogged[p] = true
 			m.Logger.Warn("port stays off", "err", err)
 		}
@@ -73,10 +73,10 @@ func (m *portManager) bringUpPorts(ports []Port) (anyDown bool) {
 	return anyDown
 }
 
-// reconcileLeases starts and stops leases so that exactly the ports with a cable have one. It
-// restarts a lease that has failed.
-func (m *portManager) reconcileLeases(ctx context.Context, ports []Port) {
-	m.leases = slices.DeleteFunc(m.leases, func(l portLease) bool {
+// reconcileDHCPClients starts and stops DHCP clients so that exactly the ports with a cable have
+// one. It restarts a client that has failed.
+func (m *portManager) reconcileDHCPClients(ctx context.Context, ports []Port) {
+	m.dhcpClients = slices.DeleteFunc(m.dhcpClients, func(l portDHCPClient) bool {
 		if slices.Contains(ports, l.port) {
 			return l.isDone()
 		}
@@ -86,13 +86,13 @@ func (m *portManager) reconcileLeases(ctx context.Context, ports []Port) {
 		return true
 	})
 	for _, p := range ports {
-		if p.HasCarrier && !slices.ContainsFunc(m.leases, func(l portLease) bool { return l.port == p }) {
-			m.startLease(ctx, p)
+		if p.HasCarrier && !slices.ContainsFunc(m.dhcpClients, func(l portDHCPClient) bool { return l.port == p }) {
+			m.startDHCPClient(ctx, p)
 		}
 	}
 }
 
-func (l portLease) isDone() bool {
+func (l portDHCPClient) isDone() bool {
 	select {
 	case <-l.done:
 		return true
@@ -101,15 +101,15 @@ func (l portLease) isDone() bool {
 	}
 }
 
-// startLease starts to obtain an address for a port, with the lowest route priority value that is
+// startDHCPClient starts to obtain an address for a port, with the lowest route priority value that is
 // not in use.
-func (m *portManager) startLease(ctx context.Context, p Port) {
+func (m *portManager) startDHCPClient(ctx context.Context, p Port) {
 	leaseCtx, cancel := context.WithCancel(ctx)
-	l := portLease{port: p, cancel: cancel, done: make(chan struct{})}
-	for slices.ContainsFunc(m.leases, func(o portLease) bool { return o.priority == l.priority }) {
+	l := portDHCPClient{port: p, cancel: cancel, done: make(chan struct{})}
+	for slices.ContainsFunc(m.dhcpClients, func(o portDHCPClient) bool { return o.priority == l.priority }) {
 		l.priority++
 	}
-	m.leases = append(m.leases, l)
+	m.dhcpClients = append(m.dhcpClients, l)
 	m.Logger.Info("cable in", "port", p.Name)
 	go func() { // exits after l.cancel
 		defer close(l.done)

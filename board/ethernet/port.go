@@ -42,8 +42,8 @@ func ListPorts(root fs.FS) (ports []Port) {
 	return ports
 }
 
-// SetUp brings the port's interface up.
-func SetUp(p Port) error {
+// BringPortUp brings the port's interface up.
+func BringPortUp(p Port) error {
 	if err := netlink.LinkSetUp(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: p.Index}}); err != nil {
 		return fmt.Errorf("switch on %s: %w", p.Name, err)
 	}

@@ -17,7 +17,7 @@ type LEDState uint8
 // The four states of the LED, and LEDDefault.
 const (
 	LEDDefault      LEDState = iota // the kernel's original behaviour
-	LEDSafe                         // steady: everything is safe
+	LEDAllSafe                      // steady: everything is safe
 	LEDBusy                         // slow blinking: work is in progress, so wait
 	LEDActionNeeded                 // fast blinking: a user must do something
 	LEDError                        // short flashes: something is wrong

@@ -36,7 +36,7 @@ func newPiLEDs(name string) *fakeLEDDir {
 func TestActivityLED_ShowsEachState(t *testing.T) {
 	seen := map[string]bool{}
 	for state, want := range map[LEDState]string{
-		LEDSafe:         "ACT/trigger=none ACT/brightness=255",
+		LEDAllSafe:      "ACT/trigger=none ACT/brightness=255",
 		LEDBusy:         "ACT/trigger=timer ACT/delay_on=1000 ACT/delay_off=1000",
 		LEDActionNeeded: "ACT/trigger=timer ACT/delay_on=200 ACT/delay_off=200",
 		LEDError:        "ACT/trigger=timer ACT/delay_on=60 ACT/delay_off=940",
@@ -68,7 +68,7 @@ func TestFindActivityLED(t *testing.T) {
 		t.Error("a light where there is none")
 	}
 	l := &fakeLEDDir{MapFS: fstest.MapFS{"led0/brightness": {Data: []byte("0\n")}}} // a kernel that exposes few attributes
-	if err := FindActivityLED(l).Show(LEDSafe); err != nil || fmt.Sprint(l.writes) != "[led0/trigger=none led0/brightness=1]" {
+	if err := FindActivityLED(l).Show(LEDAllSafe); err != nil || fmt.Sprint(l.writes) != "[led0/trigger=none led0/brightness=1]" {
 		t.Errorf("wrote %v, %v", l.writes, err)
 	}
 	l.failingFile = "led0/delay_on"

@@ -30,7 +30,7 @@ type ScreenContent struct {
 	Title             string        // name of the box and its house
 	StatusText        string        // one or more sentences
 	VerificationWords []string      // shown on both sides of a pairing
-	Address           LabelledValue // address of the web UI
+	WebUIAddress      LabelledValue // address of the web UI
 	ClaimCode         LabelledValue // the code that claims the box
 	QR                QRMatrix      // links to the web UI; nil for none
 }
@@ -57,9 +57,9 @@ func titleColor() color.Color      { return color.RGBA{0xa3, 0x2f, 0x26, 0xff} }
 
 // Painter draws screens. It is safe for concurrent use.
 type Painter struct {
-	mu      sync.Mutex // allows one image at a time, because a large one takes 32 MB
-	regular *opentype.Font
-	bold    *opentype.Font
+	mu          sync.Mutex // allows one image at a time, because a large one takes 32 MB
+	regularFont *opentype.Font
+	boldFont    *opentype.Font
 }
 
 // NewPainter returns a Painter.
@@ -72,11 +72,11 @@ func NewPainter() (*Painter, error) {
 	if err != nil {
 		return nil, fmt.Errorf("panel: %w", err)
 	}
-	return &Painter{regular: regular, bold: bold}, nil
+	return &Painter{regularFont: regular, boldFont: bold}, nil
 }
 
-// Draw renders s as an image. The size is clamped to the limits above, so the image is always large
-// enough to read.
+// Draw renders s as an image. The size is clamped to the range from MinWidth × MinHeight to
+// MaxWidth × MaxHeight, so the image is always large enough to read.
 func (p *Painter) Draw(s ScreenContent, width, height int) (*image.RGBA, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -91,12 +91,12 @@ func (p *Painter) Draw(s ScreenContent, width, height int) (*image.RGBA, error) 
 	c := &textColumn{img: img, left: margin, right: right, y: margin, bottom: height - margin}
 	unit := min(height/14, (right-margin)/9)
 	err := runUntilError(
-		func() error { return c.drawText(p.bold, unit*5/4, titleColor(), s.Title, 2) },
-		func() error { return c.drawText(p.regular, unit*2/3, textColor(), s.StatusText, maxStatusLines) },
+		func() error { return c.drawText(p.boldFont, unit*5/4, titleColor(), s.Title, 2) },
+		func() error { return c.drawText(p.regularFont, unit*2/3, textColor(), s.StatusText, maxStatusLines) },
 		func() error {
-			return c.drawText(p.bold, unit*2/3, textColor(), strings.Join(s.VerificationWords, "  ·  "), 3)
+			return c.drawText(p.boldFont, unit*2/3, textColor(), strings.Join(s.VerificationWords, "  ·  "), 3)
 		},
-		func() error { return c.drawLabelled(p, unit, s.Address) },
+		func() error { return c.drawLabelled(p, unit, s.WebUIAddress) },
 		func() error { return c.drawLabelled(p, unit, s.ClaimCode) },
 	)
 	return img, err
@@ -144,10 +144,10 @@ func (c *textColumn) drawLabelled(p *Painter, unit int, item LabelledValue) erro
 	if item.Value == "" {
 		return nil
 	}
-	if err := c.drawText(p.regular, unit/2, labelColor(), item.Label, 1); err != nil {
+	if err := c.drawText(p.regularFont, unit/2, labelColor(), item.Label, 1); err != nil {
 		return err
 	}
-	return c.drawText(p.bold, unit, textColor(), item.Value, 2)
+	return c.drawText(p.boldFont, unit, textColor(), item.Value, 2)
 }
 
 // drawText draws text at a font size in pixels. It draws as many lines as fit, up to maxLineCount,

@@ -31,7 +31,7 @@ func newTestPainter(t *testing.T) *Painter {
 func fullScreenContent() ScreenContent {
 	return ScreenContent{
 		Title: "Mill Lane", StatusText: "The box has found oak of the circle Hühner. Your friend has to say yes there. Nothing is lost.",
-		VerificationWords: []string{"doughnut", "alarm", "scooter", "lobster"}, Address: LabelledValue{"On your phone, at home, open", "http://192.168.178.141:8080/"}, ClaimCode: LabelledValue{"Code of this box", "12345678"}, QR: checkerboard(25),
+		VerificationWords: []string{"doughnut", "alarm", "scooter", "lobster"}, WebUIAddress: LabelledValue{"On your phone, at home, open", "http://192.168.178.141:8080/"}, ClaimCode: LabelledValue{"Code of this box", "12345678"}, QR: checkerboard(25),
 	}
 }
 
@@ -86,7 +86,7 @@ func TestDraw_ClampsSize(t *testing.T) {
 			t.Errorf("%v: got %v, %v", c.requested, img.Bounds(), err)
 		}
 	}
-	long := ScreenContent{Title: strings.Repeat("ü", 5000), StatusText: strings.Repeat("word ", 5000), Address: LabelledValue{"x", strings.Repeat("x", 5000)}, QR: checkerboard(177)}
+	long := ScreenContent{Title: strings.Repeat("ü", 5000), StatusText: strings.Repeat("word ", 5000), WebUIAddress: LabelledValue{"x", strings.Repeat("x", 5000)}, QR: checkerboard(177)}
 	if _, err := p.Draw(long, 640, 480); err != nil {
 		t.Error(err)
 	}
@@ -119,7 +119,7 @@ func TestDrawQRCode_DrawsEveryModule(t *testing.T) {
 }
 
 func TestWrapText(t *testing.T) {
-	face, err := opentype.NewFace(newTestPainter(t).regular, &opentype.FaceOptions{Size: 10, DPI: 72})
+	face, err := opentype.NewFace(newTestPainter(t).regularFont, &opentype.FaceOptions{Size: 10, DPI: 72})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -29,8 +29,8 @@ type Volume struct {
 	Name       string
 	Size       int64 // bytes
 	FileSystem FileSystemType
-	// Readable reports whether this box can read the file system type.
-	Readable bool
+	// IsFileSystemSupported reports whether this box can read the file system type.
+	IsFileSystemSupported bool
 
 	device string // such as "sda1"
 }
@@ -72,11 +72,11 @@ func (d *Disks) listLocked() (all []Volume) {
 
 // containsDevice reports whether device is the disk itself or one of its partitions.
 func containsDevice(d disk.Disk, device string) bool {
-	return d.Name == device || slices.ContainsFunc(d.Parts, func(p disk.Partition) bool { return p.Name == device })
+	return d.Name == device || slices.ContainsFunc(d.Partitions, func(p disk.Partition) bool { return p.Name == device })
 }
 
 func (d *Disks) volumesOf(plugged disk.Disk) (all []Volume) {
-	parts := plugged.Parts
+	parts := plugged.Partitions
 	if len(parts) == 0 {
 		parts = []disk.Partition{{Name: plugged.Name, Size: plugged.Size}}
 	}
@@ -87,7 +87,7 @@ func (d *Disks) volumesOf(plugged disk.Disk) (all []Volume) {
 		}
 		all = append(all, Volume{
 			ID: fmt.Sprintf("%x-%x-%x", h.serial, p.StartOffset, p.Size), Name: cmp.Or(h.label, plugged.Model, "USB"),
-			Size: p.Size, FileSystem: h.fsType, Readable: d.canRead(h.fsType), device: p.Name,
+			Size: p.Size, FileSystem: h.fsType, IsFileSystemSupported: d.canRead(h.fsType), device: p.Name,
 		})
 	}
 	if all == nil {
@@ -152,7 +152,7 @@ func (d *Disks) Open(id string) (*OpenVolume, error) {
 func (d *Disks) openFS(v Volume) (VolumeFS, error) {
 	device := filepath.Join(d.DeviceDir, v.device)
 	switch {
-	case !v.Readable:
+	case !v.IsFileSystemSupported:
 		return nil, errors.ErrUnsupported
 	case v.FileSystem == NTFS:
 		return ntfs.Open(device)

@@ -38,7 +38,7 @@ func TestDisks_DetectsFileSystemFromHeader(t *testing.T) {
 				t.Fatal(err)
 			}
 			got := d.List()
-			if len(got) != 1 || got[0].FileSystem != c.want || got[0].Readable != c.readable || (got[0].Name == "HOLIDAY") != c.readable {
+			if len(got) != 1 || got[0].FileSystem != c.want || got[0].IsFileSystemSupported != c.readable || (got[0].Name == "HOLIDAY") != c.readable {
 				t.Fatalf("got %+v", got)
 			}
 			d.IsInUse = func(disk.Disk) bool { return true }

@@ -22,11 +22,11 @@ const MountDir = "/run/redhen/stick"
 
 // Config configures Watch. All fields except Logger are required.
 type Config struct {
-	Root     fs.FS              // the machine's /sys, rooted at /
-	OnMount  func(dir string)   // called with the stick's files while it is mounted
-	Mount    func(string) error // mounts the named partition read-only at MountDir
-	MountDir string
-	Logger   *slog.Logger // nil disables logging
+	Root           fs.FS              // the machine's /sys, rooted at /
+	OnMount        func(dir string)   // called with the stick's files while it is mounted
+	MountPartition func(string) error // mounts the named partition read-only at MountDir
+	MountDir       string
+	Logger         *slog.Logger // nil disables logging
 }
 
 // Watch passes each stick to Config.OnMount once after it is plugged in. That includes sticks that
@@ -58,7 +58,7 @@ func Watch(ctx context.Context, c Config) error {
 // inspect mounts a partition, passes it to OnMount and unmounts it. When mounting fails, the usual
 // reason is that the partition does not contain a FAT file system.
 func (c *Config) inspect(name string) {
-	if err := c.Mount(name); err != nil {
+	if err := c.MountPartition(name); err != nil {
 		c.Logger.Debug("stick", "part", name, "err", err)
 		return
 	}
@@ -75,19 +75,19 @@ func usbPartitions(all []disk.Disk) (names []string) {
 		if d.Kind != disk.USBStick && d.Kind != disk.USBDisk {
 			continue
 		}
-		for _, p := range d.Parts {
+		for _, p := range d.Partitions {
 			names = append(names, p.Name)
 		}
-		if len(d.Parts) == 0 && d.Size > 0 {
+		if len(d.Partitions) == 0 && d.Size > 0 {
 			names = append(names, d.Name)
 		}
 	}
 	return names
 }
 
-// MountFAT returns a function for Config.Mount that mounts FAT file systems at dir. It uses the
-// same options as package removable, because a second mount of a stick gets file names in the
-// encoding that the first mount asked for.
+// MountFAT returns a function for [Config.MountPartition] that mounts FAT file systems at dir. It
+// uses the same options as package removable, because a second mount of a stick gets file names in
+// the encoding that the first mount asked for.
 func MountFAT(dir string) func(string) error {
 	return func(name string) error {
 		if err := os.MkdirAll(dir, 0o700); err != nil {

@@ -18,8 +18,8 @@ import (
 
 func TestUSBPartitions(t *testing.T) {
 	got := usbPartitions([]disk.Disk{
-		{Name: "mmcblk0", Kind: disk.SDCard, Size: 1, Parts: []disk.Partition{{Name: "mmcblk0p1"}}},
-		{Name: "sda", Kind: disk.USBStick, Size: 1, Parts: []disk.Partition{{Name: "sda1"}, {Name: "sda2"}}},
+		{Name: "mmcblk0", Kind: disk.SDCard, Size: 1, Partitions: []disk.Partition{{Name: "mmcblk0p1"}}},
+		{Name: "sda", Kind: disk.USBStick, Size: 1, Partitions: []disk.Partition{{Name: "sda1"}, {Name: "sda2"}}},
 		{Name: "sdb", Kind: disk.USBDisk, Size: 1}, {Name: "sdc", Kind: disk.USBStick},
 	})
 	if want := []string{"sda1", "sda2", "sdb"}; !slices.Equal(got, want) {
@@ -63,8 +63,8 @@ func TestWatch_InspectsEachStickOnce(t *testing.T) {
 		done := make(chan error, 1)
 		go func() {
 			done <- Watch(ctx, Config{Root: s, MountDir: "/nowhere",
-				Mount:   func(name string) error { calls = append(calls, "mount "+name); return mountErr },
-				OnMount: func(dir string) { calls = append(calls, "take "+dir) }})
+				MountPartition: func(name string) error { calls = append(calls, "mount "+name); return mountErr },
+				OnMount:        func(dir string) { calls = append(calls, "take "+dir) }})
 		}()
 		for _, files := range []fstest.MapFS{empty, plugged, plugged, empty} {
 			s.setFiles(files)

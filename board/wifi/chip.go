@@ -26,15 +26,15 @@ func queryChipCapabilities(ifindex int) (c chipCapabilities, err error) {
 		return c, err
 	}
 	for _, m := range replies {
-		if err := c.parseReply(m.Data); err != nil {
+		if err := c.parseNL80211Reply(m.Data); err != nil {
 			return c, err
 		}
 	}
 	return c, nil
 }
 
-// parseReply updates c from one nl80211 message of the chip's description.
-func (c *chipCapabilities) parseReply(reply []byte) error {
+// parseNL80211Reply updates c from one nl80211 message of the chip's description.
+func (c *chipCapabilities) parseNL80211Reply(reply []byte) error {
 	d, err := netlink.NewAttributeDecoder(reply)
 	if err != nil {
 		return err
@@ -62,8 +62,9 @@ const (
 	joinViaSupplicant
 )
 
-// chooseJoinMethod decides how to join a network, and returns the suites to use if the chip does
-// it. offer is zero if the network did not appear in a scan. hasSupplicant says whether
+// chooseJoinMethod decides how to join a network, and returns the security suites to use if the
+// chip performs the handshake. The parameter offer is the RSN element that the network advertises,
+// and is zero if the network did not appear in a scan. The parameter hasSupplicant says whether
 // wpa_supplicant is installed.
 //
 // Debian's wpa_supplicant 2.10 cannot pass a WPA3 password to the chip, and that is the only way in

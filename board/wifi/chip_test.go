@@ -61,7 +61,7 @@ func TestEncodeConnectRequest(t *testing.T) {
 		"WPA3":          {"04ac0f00", "04ac0f00", "08ac0f00", "04000000", "04000000", "01000000", "", "70617373776f7264", "30140100000fac040100000fac040100000fac08c000"},
 	} {
 		all := routerOffers()
-		s, _ := selectSuites(strongestOffer([]*nl80211.BSS{
+		s, _ := selectSuites(rsnOfStrongestAccessPoint([]*nl80211.BSS{
 			{SSID: n.SSID, Signal: -8000, RSN: all["WPA2"]}, {SSID: n.SSID, Signal: -5000, RSN: all[router]},
 			{SSID: n.SSID, Signal: -3000}, {SSID: "Next door", Signal: -3000, RSN: all["WPA2"]},
 		}, n.SSID, securityOf(all[router])))
@@ -105,11 +105,11 @@ func TestChipCapabilities_ParseReply(t *testing.T) {
 			t.Fatal(err)
 		}
 		var got chipCapabilities
-		if err := got.parseReply(b); got != c.want || err != nil {
+		if err := got.parseNL80211Reply(b); got != c.want || err != nil {
 			t.Errorf("%+v: got %+v, %v", c, got, err)
 		}
 	}
-	if err := new(chipCapabilities).parseReply([]byte{1}); err == nil {
+	if err := new(chipCapabilities).parseNL80211Reply([]byte{1}); err == nil {
 		t.Error("half an answer is read")
 	}
 }
@@ -117,5 +117,5 @@ func TestChipCapabilities_ParseReply(t *testing.T) {
 func FuzzChip(f *testing.F) {
 	f.Add([]byte{5, 0, 217, 0, 255, 0, 0, 0})
 	f.Add([]byte{5, 0, 143, 0, 255, 0, 0, 0})
-	f.Fuzz(func(t *testing.T, b []byte) { new(chipCapabilities).parseReply(b) }) // must not panic
+	f.Fuzz(func(t *testing.T, b []byte) { new(chipCapabilities).parseNL80211Reply(b) }) // must not panic
 }

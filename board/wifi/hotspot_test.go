@@ -69,9 +69,9 @@ func runWithHotspot(t *testing.T, env *hotspotTestEnv, fn func(t *testing.T, m *
 		locked := func(get func()) { env.fakeRadio.withLock(get) }
 		m := New(Config{
 			Radio: env.fakeRadio, Hotspot: &env.hotspot,
-			Networks:        func() (n []Network) { locked(func() { n = env.networks }); return n },
-			NetworksChanged: func() (c <-chan struct{}) { locked(func() { c = env.changed }); return c },
-			HasEthernetLink: func() (c bool) { locked(func() { c = env.hasCable }); return c },
+			KnownNetworks:        func() (n []Network) { locked(func() { n = env.networks }); return n },
+			KnownNetworksChanged: func() (c <-chan struct{}) { locked(func() { c = env.changed }); return c },
+			HasEthernetLink:      func() (c bool) { locked(func() { c = env.hasCable }); return c },
 			RunDHCP: func(ctx context.Context) error {
 				locked(func() { env.leasedSSID = env.joined; env.leaseCount++ })
 				<-ctx.Done()
@@ -129,7 +129,7 @@ func TestManager_NewBoxOpensHotspot(t *testing.T) {
 			t.Error("the page that was sent gets no answer")
 		}
 		env.expectAfter(t, m, 10*time.Second, true, "")
-		if m.State().Failure != FailureRejected {
+		if m.State().JoinFailure != FailureRejected {
 			t.Errorf("%+v", m.State())
 		}
 		env.setKnownNetworks(home)
@@ -186,7 +186,7 @@ func TestManager_WPA3NeedsPassphrase(t *testing.T) {
 	a := &fakeRadio{visible: []ScanResult{{"Home", SecurityWPA3, -5000}}, keys: map[string]string{"Home": pmk}}
 	runWithManager(t, []Network{{SSID: "Home", PMK: pmk}}, a, func(t *testing.T, m *Manager) {
 		expectStateAfter(t, m, time.Minute, "", FailureWPA3NeedsPassphrase)
-		if a.numJoinAttempts() != 0 || m.State().Failure == NoFailure {
+		if a.numJoinAttempts() != 0 || m.State().JoinFailure == NoFailure {
 			t.Errorf("tried %q", a.joinAttempts)
 		}
 	})

@@ -23,12 +23,12 @@ const (
 	maxScanAge            = time.Minute     // applies while there is no network to join
 )
 
-// Config holds the dependencies of a Manager. Radio and Networks are required.
+// Config holds the dependencies of a Manager. Radio and KnownNetworks are required.
 type Config struct {
-	Radio           Radio
-	Networks        func() []Network       // known networks, best first; called before each scan
-	NetworksChanged func() <-chan struct{} // closed when Networks may have changed; if nil, Networks is polled
-	Country         func() string          // the radio's country; if nil or empty, a network's country is used
+	Radio                Radio
+	KnownNetworks        func() []Network       // known networks, best first; called before each scan
+	KnownNetworksChanged func() <-chan struct{} // closed when KnownNetworks may have changed; if nil, that is polled
+	Country              func() string          // the radio's country; if nil or empty, a network's country is used
 	// RunDHCP obtains an address on the joined network and holds it until ctx is done. If it is
 	// nil, something else manages addresses.
 	RunDHCP         func(ctx context.Context) error
@@ -40,13 +40,13 @@ type Config struct {
 // Manager keeps a radio connected to a known network. Its State method may be called from any
 // goroutine.
 type Manager struct {
-	cfg               Config
-	country           string                  // the country that was set last
-	backoffs          map[string]retryBackoff // by SSID, for networks that rejected the box; used only by Run
-	lease             dhcpLease               // used only by Run
-	lastConnectedAt   time.Time               // when a link was last up, or when Run started; used only by Run
-	changedViaHotspot bool                    // a user changed the networks while the hotspot was open; used only by Run
-	lastScanAt        time.Time               // used only by Run
+	cfg                       Config
+	regulatoryCountry         string                  // the country that was set last
+	joinBackoffs              map[string]retryBackoff // by SSID, for networks that rejected the box; used only by Run
+	lease                     dhcpLease               // used only by Run
+	lastConnectedAt           time.Time               // when a link was last up, or when Run started; used only by Run
+	networksChangedViaHotspot bool                    // a user changed the networks while the hotspot was open; used only by Run
+	lastScanAt                time.Time               // used only by Run
 
 	mu    sync.Mutex // guards state
 	state State
@@ -55,10 +55,10 @@ type Manager struct {
 // retryBackoff records until when a network is not tried again, and the delay from which the next
 // one is computed.
 type retryBackoff struct {
-	network Network // the settings that were tried
-	retryAt time.Time
-	delay   time.Duration
-	reason  JoinFailure
+	network     Network // the settings that were tried
+	retryAt     time.Time
+	delay       time.Duration
+	lastFailure JoinFailure
 }
 
 // dhcpLease is a running DHCP client that holds an address on one network.
@@ -75,13 +75,13 @@ func New(cfg Config) *Manager {
 	if cfg.Country == nil {
 		cfg.Country = func() string { return "" }
 	}
-	if cfg.NetworksChanged == nil {
-		cfg.NetworksChanged = func() <-chan struct{} { return nil }
+	if cfg.KnownNetworksChanged == nil {
+		cfg.KnownNetworksChanged = func() <-chan struct{} { return nil }
 	}
 	if cfg.HasEthernetLink == nil {
 		cfg.HasEthernetLink = func() bool { return false }
 	}
-	return &Manager{cfg: cfg, backoffs: map[string]retryBackoff{}}
+	return &Manager{cfg: cfg, joinBackoffs: map[string]retryBackoff{}}
 }
 
 // State returns the current connection state.
@@ -100,8 +100,8 @@ func (m *Manager) setState(s State) {
 	}
 	m.state = s
 	m.mu.Unlock()
-	if previous.Link.SSID != s.Link.SSID || previous.Failure != s.Failure || previous.Network != s.Network || previous.HotspotSSID != s.HotspotSSID {
-		m.cfg.Logger.Info("wifi", "joined", s.Link.SSID, "network", s.Network, "trouble", string(s.Failure), "setup", s.HotspotSSID)
+	if previous.Link.SSID != s.Link.SSID || previous.JoinFailure != s.JoinFailure || previous.LastTriedSSID != s.LastTriedSSID || previous.HotspotSSID != s.HotspotSSID {
+		m.cfg.Logger.Info("wifi", "joined", s.Link.SSID, "network", s.LastTriedSSID, "trouble", string(s.JoinFailure), "setup", s.HotspotSSID)
 	}
 }
 
@@ -111,7 +111,7 @@ func (m *Manager) Run(ctx context.Context) error {
 	defer m.releaseLease()
 	m.lastConnectedAt = time.Now()
 	for {
-		changed := m.cfg.NetworksChanged()
+		changed := m.cfg.KnownNetworksChanged()
 		wait := m.checkAndConnect(ctx)
 		t := time.NewTimer(wait)
 		select {
@@ -128,10 +128,10 @@ func (m *Manager) Run(ctx context.Context) error {
 // checkAndConnect checks the link and tries to join a network if there is none. It returns the
 // delay until the next check.
 func (m *Manager) checkAndConnect(ctx context.Context) time.Duration {
-	networks := m.cfg.Networks()
+	networks := m.cfg.KnownNetworks()
 	link, err := m.cfg.Radio.Link()
 	if errors.Is(err, ErrNoFirmware) {
-		m.setState(State{Failure: FailureNoFirmware})
+		m.setState(State{JoinFailure: FailureNoFirmware})
 		return maxRetryDelay
 	}
 	if err != nil {
@@ -153,21 +153,21 @@ func (m *Manager) checkAndConnect(ctx context.Context) time.Duration {
 	}
 	failed := State{}
 	if len(networks) > 0 {
-		failed = State{Failure: FailureNotInRange, Network: networks[0].SSID}
+		failed = State{JoinFailure: FailureNotInRange, LastTriedSSID: networks[0].SSID}
 	}
 	for _, c := range listCandidates(networks, visible) {
 		if ctx.Err() != nil {
 			return scanInterval
 		}
-		if w := m.backoffs[c.SSID]; w.network == c.Network && time.Now().Before(w.retryAt) {
-			failed = State{Failure: w.reason, Network: c.SSID}
+		if w := m.joinBackoffs[c.SSID]; w.network == c.Network && time.Now().Before(w.retryAt) {
+			failed = State{JoinFailure: w.lastFailure, LastTriedSSID: c.SSID}
 			continue
 		}
 		failure := m.tryJoin(ctx, c)
 		if failure == NoFailure {
 			return linkCheckInterval
 		}
-		failed = State{Failure: failure, Network: c.SSID}
+		failed = State{JoinFailure: failure, LastTriedSSID: c.SSID}
 	}
 	return m.handleDisconnected(ctx, networks, failed)
 }
@@ -180,7 +180,7 @@ func (m *Manager) scan(ctx context.Context) ([]ScanResult, error) {
 	}
 	m.lastScanAt = time.Now()
 	list := slices.Clone(visible)
-	slices.SortStableFunc(list, func(a, b ScanResult) int { return b.Signal - a.Signal })
+	slices.SortStableFunc(list, func(a, b ScanResult) int { return b.SignalStrength - a.SignalStrength })
 	listed := map[string]bool{}
 	list = slices.DeleteFunc(list, func(s ScanResult) bool {
 		duplicate := listed[s.SSID]
@@ -196,8 +196,8 @@ func (m *Manager) scan(ctx context.Context) ([]ScanResult, error) {
 // handleConnected records that the link is up. If the network is a new one, it starts the DHCP
 // client.
 func (m *Manager) handleConnected(ctx context.Context, link Link) {
-	m.lastConnectedAt, m.changedViaHotspot = time.Now(), false
-	m.setState(State{Link: link, Network: link.SSID})
+	m.lastConnectedAt, m.networksChangedViaHotspot = time.Now(), false
+	m.setState(State{Link: link, LastTriedSSID: link.SSID})
 	if m.lease.ssid == link.SSID || m.cfg.RunDHCP == nil {
 		return
 	}
@@ -225,7 +225,7 @@ func (m *Manager) releaseLease() {
 // is due. It returns the delay until the next check.
 func (m *Manager) handleDisconnected(ctx context.Context, networks []Network, s State) time.Duration {
 	m.setState(s)
-	hotspotDue := len(networks) == 0 || m.changedViaHotspot || time.Since(m.lastConnectedAt) >= hotspotOpenDelay
+	hotspotDue := len(networks) == 0 || m.networksChangedViaHotspot || time.Since(m.lastConnectedAt) >= hotspotOpenDelay
 	if m.cfg.Hotspot == nil || !hotspotDue || m.cfg.HasEthernetLink() {
 		return scanInterval
 	}
@@ -245,9 +245,9 @@ func (m *Manager) runHotspot(ctx context.Context, networks []Network, s State) t
 	tick := time.NewTicker(linkCheckInterval)
 	defer tick.Stop()
 	for {
-		changed := m.cfg.NetworksChanged()
-		if !slices.Equal(networks, m.cfg.Networks()) {
-			m.changedViaHotspot = true
+		changed := m.cfg.KnownNetworksChanged()
+		if !slices.Equal(networks, m.cfg.KnownNetworks()) {
+			m.networksChangedViaHotspot = true
 			m.sleep(ctx, hotspotCloseDelay)
 			break
 		}
@@ -294,14 +294,14 @@ func (m *Manager) setCountry(networks []Network) {
 			country = n.Country
 		}
 	}
-	if country == "" || country == m.country {
+	if country == "" || country == m.regulatoryCountry {
 		return
 	}
 	if err := m.cfg.Radio.SetCountry(country); err != nil {
 		m.cfg.Logger.Warn("wifi country", "country", country, "err", err)
 		return
 	}
-	m.country = country
+	m.regulatoryCountry = country
 }
 
 func isKnownNetwork(networks []Network, ssid string) bool {
@@ -363,7 +363,7 @@ func (m *Manager) tryJoin(ctx context.Context, c joinCandidate) JoinFailure {
 		return m.recordJoinFailure(c)
 	}
 	if m.waitForLink(ctx, c.SSID) {
-		delete(m.backoffs, c.SSID)
+		delete(m.joinBackoffs, c.SSID)
 		return NoFailure
 	}
 	if err := m.cfg.Radio.Leave(); err != nil {
@@ -406,7 +406,7 @@ func (m *Manager) waitForLink(ctx context.Context, ssid string) bool {
 // recordJoinFailure doubles the retry delay of a network that the box failed to join, and returns
 // the reason to report.
 func (m *Manager) recordJoinFailure(c joinCandidate) JoinFailure {
-	w := m.backoffs[c.SSID]
+	w := m.joinBackoffs[c.SSID]
 	if w.network != c.Network {
 		w = retryBackoff{network: c.Network} // the settings changed, so the backoff starts over
 	}
@@ -414,12 +414,12 @@ func (m *Manager) recordJoinFailure(c joinCandidate) JoinFailure {
 	w.retryAt = time.Now().Add(w.delay)
 	switch {
 	case !c.inRange:
-		w.reason = FailureNotInRange // a hidden network that rejects the box looks like one that is out of range
+		w.lastFailure = FailureNotInRange // a hidden network that rejects the box looks like one that is out of range
 	case c.security == SecurityWPA3 && !c.IsOpen():
-		w.reason = FailureWPA3Rejected
+		w.lastFailure = FailureWPA3Rejected
 	default:
-		w.reason = FailureRejected
+		w.lastFailure = FailureRejected
 	}
-	m.backoffs[c.SSID] = w
-	return w.reason
+	m.joinBackoffs[c.SSID] = w
+	return w.lastFailure
 }

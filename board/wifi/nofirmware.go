@@ -12,10 +12,10 @@ import (
 // driverBindTimeout is how long after boot a chip may still be waiting for its driver.
 const driverBindTimeout = 30 * time.Second
 
-// driverReleasedChip reports whether a Raspberry Pi has a Wi-Fi chip that its driver has released.
+// hasChipWithoutFirmware reports whether a Raspberry Pi has a Wi-Fi chip that its driver has released.
 // The driver does that when it finds no working firmware (brcmf_sdio_firmware_callback). root is a
 // file system rooted at /.
-func driverReleasedChip(root fs.FS) bool {
+func hasChipWithoutFirmware(root fs.FS) bool {
 	const bus, broadcom = "sys/bus/sdio/", "0x02d0"
 	readText := func(name string) string { b, _ := fs.ReadFile(root, name); return strings.TrimSpace(string(b)) }
 	has := func(name string) bool { _, err := fs.Stat(root, name); return err == nil }

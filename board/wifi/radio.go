@@ -37,7 +37,7 @@ type nl80211Radio struct {
 	supplicant        *supplicant // nil if the kernel manages the connection alone
 	lastScan          []*nl80211.BSS
 	lastJoinSSID      string                     // the network of the last Join
-	hiddenWPA3Offers  map[string]nl80211.RSNInfo // by SSID; filled by recordHiddenWPA3
+	hiddenWPA3RSNInfo map[string]nl80211.RSNInfo // by SSID; filled by recordHiddenWPA3
 	powerSaveDisabled bool                       // since the last Join
 }
 
@@ -65,12 +65,12 @@ func OpenRadio(supplicantConfig SupplicantConfig, log *slog.Logger) (radio Radio
 	i := slices.IndexFunc(all, func(i *nl80211.Interface) bool { return isUsableInterface(i) })
 	if i < 0 {
 		c.Close()
-		if driverReleasedChip(os.DirFS("/")) {
+		if hasChipWithoutFirmware(os.DirFS("/")) {
 			return noFirmwareRadio{}, "", nil
 		}
 		return nil, "", fmt.Errorf("open wifi: %w", fs.ErrNotExist)
 	}
-	r := &nl80211Radio{supplicantConfig: supplicantConfig, log: cmp.Or(log, slog.New(slog.DiscardHandler)), client: c, iface: all[i], hiddenWPA3Offers: map[string]nl80211.RSNInfo{}}
+	r := &nl80211Radio{supplicantConfig: supplicantConfig, log: cmp.Or(log, slog.New(slog.DiscardHandler)), client: c, iface: all[i], hiddenWPA3RSNInfo: map[string]nl80211.RSNInfo{}}
 	if err := r.ensureStationMode(); err != nil {
 		c.Close()
 		return nil, "", fmt.Errorf("switch on %s: %w", all[i].Name, err)
@@ -126,7 +126,7 @@ func (r *nl80211Radio) Scan(ctx context.Context) ([]ScanResult, error) {
 	var list []ScanResult
 	for _, b := range all {
 		if b.SSID != "" {
-			list = append(list, ScanResult{SSID: b.SSID, Security: securityOf(b.RSN), Signal: int(b.Signal)})
+			list = append(list, ScanResult{SSID: b.SSID, Security: securityOf(b.RSN), SignalStrength: int(b.Signal)})
 		}
 	}
 	return list, nil
@@ -200,7 +200,7 @@ func (r *nl80211Radio) linkLocked() (Link, error) {
 	case b == nil || b.Status != nl80211.BSSStatusAssociated:
 		return Link{}, nil
 	}
-	return Link{SSID: b.SSID, Signal: int(b.Signal)}, nil
+	return Link{SSID: b.SSID, SignalStrength: int(b.Signal)}, nil
 }
 
 // Leave implements Radio.
@@ -258,11 +258,11 @@ func (r *nl80211Radio) joinLocked(n Network, security Security) error {
 	if err != nil {
 		return err
 	}
-	offer := strongestOffer(r.lastScan, n.SSID, security)
-	if recorded, ok := r.hiddenWPA3Offers[n.SSID]; ok && !offer.IsInitialized() && n.Passphrase != "" {
+	offer := rsnOfStrongestAccessPoint(r.lastScan, n.SSID, security)
+	if recorded, ok := r.hiddenWPA3RSNInfo[n.SSID]; ok && !offer.IsInitialized() && n.Passphrase != "" {
 		offer, security = recorded, SecurityWPA3
 	}
-	delete(r.hiddenWPA3Offers, n.SSID) // the network's security may be different next time
+	delete(r.hiddenWPA3RSNInfo, n.SSID) // the network's security may be different next time
 	r.lastJoinSSID = n.SSID
 	switch method, s := c.chooseJoinMethod(n, security, offer, r.supplicantConfig.isInstalled()); method {
 	case joinViaKernel:
@@ -285,8 +285,8 @@ func (r *nl80211Radio) joinLocked(n Network, security Security) error {
 // be the only way to join it.
 func (r *nl80211Radio) recordHiddenWPA3() {
 	all, err := r.client.AccessPoints(r.iface)
-	if offer := strongestOffer(all, r.lastJoinSSID, SecurityWPA3); err == nil && offer.IsInitialized() {
-		r.hiddenWPA3Offers[r.lastJoinSSID] = offer
+	if offer := rsnOfStrongestAccessPoint(all, r.lastJoinSSID, SecurityWPA3); err == nil && offer.IsInitialized() {
+		r.hiddenWPA3RSNInfo[r.lastJoinSSID] = offer
 	}
 }
 

@@ -50,7 +50,7 @@ func TestDriverReleasedChip(t *testing.T) {
 	} {
 		root := fstest.MapFS{"proc/uptime": file("41.07 150.00"), chipDir + "vendor": file("0x02d0"), driver: file("")}
 		change(root)
-		if got := driverReleasedChip(root); got != (name == "given up") {
+		if got := hasChipWithoutFirmware(root); got != (name == "given up") {
 			t.Errorf("%s: got %t", name, got)
 		}
 	}

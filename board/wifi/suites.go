@@ -45,9 +45,9 @@ func securityOf(offer nl80211.RSNInfo) Security {
 	return SecurityEnterprise
 }
 
-// strongestOffer returns the RSN element of the strongest access point with the given SSID and
+// rsnOfStrongestAccessPoint returns the RSN element of the strongest access point with the given SSID and
 // security. It returns the zero value if there is none.
-func strongestOffer(accessPoints []*nl80211.BSS, ssid string, security Security) nl80211.RSNInfo {
+func rsnOfStrongestAccessPoint(accessPoints []*nl80211.BSS, ssid string, security Security) nl80211.RSNInfo {
 	var strongest *nl80211.BSS
 	for _, b := range accessPoints {
 		if b.SSID == ssid && securityOf(b.RSN) == security && (strongest == nil || b.Signal > strongest.Signal) {
@@ -60,8 +60,8 @@ func strongestOffer(accessPoints []*nl80211.BSS, ssid string, security Security)
 	return strongest.RSN
 }
 
-// securitySuites holds the cipher and key management suites that the box selects from an access
-// point's offer.
+// securitySuites holds the cipher and key management suites that the box selects from those that an
+// access point advertises.
 type securitySuites struct {
 	groupCipher       nl80211.RSNCipher // for broadcasts; set by the router, and TKIP if it also serves WPA
 	pairwiseCipher    nl80211.RSNCipher
@@ -69,8 +69,9 @@ type securitySuites struct {
 	protectMgmtFrames bool // management frames are protected
 }
 
-// selectSuites selects the best suites in an offer, or the usual WPA2 suites if the offer is empty.
-// chipSupported reports whether chips can handle all the selected suites.
+// selectSuites selects the best security suites that an access point's RSN element offers, or the
+// usual WPA2 suites if the element is empty. The result chipSupported reports whether Wi-Fi chips
+// can handle all the selected suites.
 func selectSuites(offer nl80211.RSNInfo) (s securitySuites, chipSupported bool) {
 	if !offer.IsInitialized() {
 		return securitySuites{groupCipher: cipherCCMP, pairwiseCipher: cipherCCMP, keyManagement: nl80211.RSNAkmPSK}, true

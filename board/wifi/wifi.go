@@ -59,16 +59,16 @@ const (
 
 // ScanResult is a network in range, as found by a scan.
 type ScanResult struct {
-	SSID     string
-	Security Security
-	Signal   int // in hundredths of dBm: -4000 is strong, -8500 is weak
+	SSID           string
+	Security       Security
+	SignalStrength int // in hundredths of dBm: -4000 is strong, -8500 is weak
 }
 
 // Link describes the radio's current connection.
 type Link struct {
-	SSID       string // empty if not connected
-	Signal     int    // as in ScanResult
-	AuthFailed bool   // the attempt that Join started has failed, usually because of a wrong key
+	SSID           string // empty if not connected
+	SignalStrength int    // in hundredths of dBm
+	AuthFailed     bool   // the attempt that Join started has failed, usually because of a wrong key
 }
 
 // Radio is a Wi-Fi interface. It returns ErrUnsupportedHandshake for a network that it is unable to
@@ -112,8 +112,8 @@ const (
 // State is the current state of the Wi-Fi connection.
 type State struct {
 	Link            Link
-	Failure         JoinFailure  // why Network is not joined, while Link is empty
-	Network         string       // SSID of the network that was tried last
+	JoinFailure     JoinFailure  // why LastTriedSSID is not joined, while Link is empty
+	LastTriedSSID   string       // SSID of the network that was tried last
 	VisibleNetworks []ScanResult // networks in range, strongest first, without duplicates
 	HotspotSSID     string       // empty unless the box's hotspot is open
 }

@@ -70,7 +70,7 @@ func (a *fakeRadio) Leave() error {
 func (a *fakeRadio) Link() (Link, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return Link{SSID: a.joined, Signal: -5000, AuthFailed: a.authFailed}, a.err
+	return Link{SSID: a.joined, SignalStrength: -5000, AuthFailed: a.authFailed}, a.err
 }
 
 func (a *fakeRadio) SetCountry(code string) error {
@@ -104,7 +104,7 @@ func hexKey(t *testing.T, n Network) string {
 func runWithManager(t *testing.T, networks []Network, a Radio, fn func(t *testing.T, m *Manager)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		m := New(Config{Radio: a, Networks: func() []Network { return networks }, Country: func() string { return "DE" }})
+		m := New(Config{Radio: a, KnownNetworks: func() []Network { return networks }, Country: func() string { return "DE" }})
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error, 1)
 		go func() { done <- m.Run(ctx) }()
@@ -121,7 +121,7 @@ func expectStateAfter(t *testing.T, m *Manager, d time.Duration, joined string, 
 	t.Helper()
 	time.Sleep(d)
 	synctest.Wait()
-	if s := m.State(); s.Link.SSID != joined || s.Failure != failure {
+	if s := m.State(); s.Link.SSID != joined || s.JoinFailure != failure {
 		t.Errorf("after %v: %+v, want %q, trouble %q", d, s, joined, failure)
 	}
 }
@@ -186,7 +186,7 @@ func TestManager_BacksOffOnWrongPassword(t *testing.T) {
 		a := &fakeRadio{visible: []ScanResult{{"Home", SecurityWPA2, -7000}}, keys: map[string]string{"Home": "another", "Café": ""}, linksBrieflyOnWrongKey: flaky}
 		runWithManager(t, homeAndCafeNetworks(), a, func(t *testing.T, m *Manager) {
 			expectStateAfter(t, m, time.Minute, "", FailureRejected)
-			if got := m.State().Network; got != "Home" {
+			if got := m.State().LastTriedSSID; got != "Home" {
 				t.Errorf("the network in trouble is %q", got)
 			}
 			time.Sleep(time.Hour)
@@ -256,7 +256,7 @@ func TestManager_NoNetworksOrFailingRadio(t *testing.T) {
 	a := &fakeRadio{visible: []ScanResult{{"Other", SecurityOpen, -3000}}}
 	runWithManager(t, nil, a, func(t *testing.T, m *Manager) {
 		expectStateAfter(t, m, time.Hour, "", NoFailure)
-		if a.numJoinAttempts() != 0 || m.State().Failure != NoFailure {
+		if a.numJoinAttempts() != 0 || m.State().JoinFailure != NoFailure {
 			t.Errorf("tried %q, country %q", a.joinAttempts, a.countriesSet)
 		}
 	})

@@ -57,8 +57,8 @@ func (a *app) accountListCommand() *cobra.Command {
 					if p.FullName != "" {
 						line += " (" + p.FullName + ")"
 					}
-					if len(p.Boxes) > 0 {
-						line += ", keeps " + strings.Join(p.Boxes, ", ")
+					if len(p.KeptBoxNames) > 0 {
+						line += ", keeps " + strings.Join(p.KeptBoxNames, ", ")
 					}
 					fmt.Fprintln(w, line)
 				}
@@ -85,7 +85,7 @@ func (a *app) accountPasswordCommand() *cobra.Command {
 			if err := a.apiClient().SetPassword(cmd.Context(), args[0], p); err != nil {
 				return err
 			}
-			return a.printDone("The password of %s is changed, and all its sessions have ended.", args[0])
+			return a.printSuccess("The password of %s is changed, and all its sessions have ended.", args[0])
 		},
 	}
 	cmd.Flags().BoolVar(&reset, "reset", false, "without the old one; a keeper then cannot sign until another has confirmed it (see redhen keeper)")
@@ -99,7 +99,7 @@ func (a *app) accountRemoveCommand() *cobra.Command {
 			if err := a.apiClient().RemoveAccount(cmd.Context(), args[0]); err != nil {
 				return err
 			}
-			return a.printDone("%s is removed. The files are kept. Albums and the links to them stay; links to the person's own files have ended.", args[0])
+			return a.printSuccess("%s is removed. The files are kept. Albums and the links to them stay; links to the person's own files have ended.", args[0])
 		},
 	}
 }
@@ -143,7 +143,7 @@ func (a *app) appPasswordRemoveCommand() *cobra.Command {
 			if err := a.apiClient().RemoveAppPassword(cmd.Context(), args[0], args[1]); err != nil {
 				return err
 			}
-			return a.printDone("That password works no more.")
+			return a.printSuccess("That password works no more.")
 		},
 	}
 }

@@ -71,8 +71,8 @@ func (a *app) commandGroups() []commandGroup {
 		{"people", "People and houses:", []*cobra.Command{a.accountCommand(), a.keeperCommand(), a.housesCommand(), a.eventLogCommand(), a.renameCommand(), a.quotaCommand(), a.mergeCommand(), a.domainCommand(), a.relayCommand()}},
 		{"files", "Files:", []*cobra.Command{a.importCommand(), a.exportCommand(), a.siteCommand(), a.scrubCommand(), a.unsentWritesCommand()}},
 		{"trouble", "In trouble:", []*cobra.Command{a.doctorCommand(), a.declareLostCommand(), a.replaceCommand(), a.takeoverCommand(), a.splitCommand(), a.refoundCommand(), a.markRestoredCommand(), a.resetCommand(), a.drillCommand()}},
-		{"machine", "This machine, its disk and its cards:", []*cobra.Command{a.installCommand(), a.uninstallCommand(), a.updateCommand(), a.diskCommand(), a.cardsCommand(), a.settingsCommand(), a.flashCommand(), a.retireCommand()}},
-		{"try", "To try out:", []*cobra.Command{a.demoCommand(), a.fireCommand()}},
+		{"machine", "This machine, its disk and its cards:", []*cobra.Command{a.installCommand(), a.uninstallCommand(), a.updateCommand(), a.diskCommand(), a.listSDCardsCommand(), a.settingsCommand(), a.flashCommand(), a.retireCommand()}},
+		{"try", "To try out:", []*cobra.Command{a.demoCommand(), a.fireSimulationCommand()}},
 	}
 }
 
@@ -129,8 +129,8 @@ func (a *app) printResult(v any, writeText func(w io.Writer)) error {
 	return err
 }
 
-// printDone prints a message that says what a command has done.
-func (a *app) printDone(format string, args ...any) error {
+// printSuccess prints a message that says what a command has done.
+func (a *app) printSuccess(format string, args ...any) error {
 	text := fmt.Sprintf(format, args...)
 	return a.printResult(map[string]string{"done": text}, func(w io.Writer) { fmt.Fprintln(w, text) })
 }

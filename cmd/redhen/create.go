@@ -24,7 +24,7 @@ func (a *app) createCommand() *cobra.Command {
 			if err := a.apiClient().CreateCircle(cmd.Context(), f); err != nil {
 				return err
 			}
-			return a.printDone("The circle %s began, with %s at %s. %s may log in. Invite a second house with: redhen invite box", f.Circle, f.Box, f.House, f.Keeper.Login)
+			return a.printSuccess("The circle %s began, with %s at %s. %s may log in. Invite a second house with: redhen invite box", f.Circle, f.Box, f.House, f.Keeper.Login)
 		},
 	}
 	cmd.Flags().StringVar(&f.Circle, "circle", "", "name of the circle")

@@ -29,7 +29,7 @@ func (a *app) diskCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.printDone("%s is ready. The box restarts now, moves what it keeps there, and comes back by itself. Leave its power on.", d.Description)
+			return a.printSuccess("%s is ready. The box restarts now, moves what it keeps there, and comes back by itself. Leave its power on.", d.Description)
 		},
 	}
 	cmd.Flags().StringVar(&confirmedName, "erase", "", "name of the disk, as redhen disk shows it: do not ask for it")

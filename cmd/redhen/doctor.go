@@ -39,7 +39,7 @@ func (a *app) doctorCommand() *cobra.Command {
 				return api.DegradedError(box.DegradedReason)
 			}
 			f := doctorReport{Box: box}
-			if box.Claimed {
+			if box.IsClaimed {
 				r, err := a.apiClient().Status(cmd.Context())
 				if err != nil {
 					return err
@@ -63,9 +63,9 @@ func (a *app) setPublicDHT(ctx context.Context, setting string) error {
 		return err
 	}
 	if setting == "on" {
-		return a.printDone("Strangers may help this box to find the others, while no house can be called. They learn where it is, and can read nothing.")
+		return a.printSuccess("Strangers may help this box to find the others, while no house can be called. They learn where it is, and can read nothing.")
 	}
-	return a.printDone("Strangers do not help this box any more.")
+	return a.printSuccess("Strangers do not help this box any more.")
 }
 
 // writeText prints where this box can be reached, how it reaches the other houses, and any faults.
@@ -76,7 +76,7 @@ func (f doctorReport) writeText(w io.Writer) {
 		fmt.Fprintln(w, "This box shows no pages: it was started with --http \"\".")
 	}
 	fmt.Fprintln(w, describeAddresses(f.Box))
-	if !f.Box.Claimed {
+	if !f.Box.IsClaimed {
 		fmt.Fprintln(w, "It is in no circle. Begin one with redhen create, or join one with redhen join.")
 	}
 	for _, h := range f.Houses {
@@ -86,7 +86,7 @@ func (f doctorReport) writeText(w io.Writer) {
 		fmt.Fprintf(w, "\n%s\n", f.PublicDHT.Description)
 	}
 	printFaults(w, f.Faults)
-	if f.Box.Claimed && len(f.Faults) == 0 {
+	if f.Box.IsClaimed && len(f.Faults) == 0 {
 		fmt.Fprintln(w, "\nNothing else is wrong.")
 	}
 	if f.CircleKey != "" {
@@ -104,7 +104,7 @@ func describeAddresses(b api.BoxInfo) string {
 			private = append(private, a.String())
 		}
 	}
-	text := fmt.Sprintf("Other boxes call this one on port %d, by TCP and UDP.", b.Port)
+	text := fmt.Sprintf("Other boxes call this one on port %d, by TCP and UDP.", b.PeerPort)
 	if len(private) > 0 {
 		text += " In this house it is at " + strings.Join(private, ", ") + "."
 	}

@@ -68,22 +68,22 @@ func (a *app) printDrillStep(house string, s api.DrillProgress) {
 	case s.Stage == drill.StageOffline:
 		fmt.Fprintf(a.stdout, "%s is silent.\n", house)
 	case s.Stage == drill.StageProbed && s.BoxResult != nil:
-		fmt.Fprintln(a.stdout, formatDrillProof(*s.BoxResult))
+		fmt.Fprintln(a.stdout, formatDrillBoxResult(*s.BoxResult))
 	case s.Stage == drill.StageRecovered:
 		fmt.Fprintf(a.stdout, "%s is back.\n", house)
 	}
 }
 
-// formatDrillProof describes whether logging in, reading and writing worked at one box during a
+// formatDrillBoxResult describes whether logging in, reading and writing worked at one box during a
 // drill.
-func formatDrillProof(p api.DrillBoxResult) string {
+func formatDrillBoxResult(p api.DrillBoxResult) string {
 	yesNo := func(ok bool) string {
 		if ok {
 			return "yes"
 		}
 		return "no"
 	}
-	return fmt.Sprintf("    %s: log in %s, read %s, write %s; kept in %d, after %.1f s", p.Box, yesNo(p.LoginOK), yesNo(p.ReadOK), yesNo(p.WriteOK), p.Copies, p.DurationSeconds)
+	return fmt.Sprintf("    %s: log in %s, read %s, write %s; kept in %d, after %.1f s", p.Box, yesNo(p.LoginOK), yesNo(p.ReadOK), yesNo(p.WriteOK), p.TestWriteCopies, p.DurationSeconds)
 }
 
 func (a *app) printDrillReport(r api.DrillReport) error {
@@ -98,7 +98,7 @@ func (a *app) printLastDrill(ctx context.Context) error {
 	return a.printResult(r, func(w io.Writer) {
 		fmt.Fprintf(w, "%s, begun by %s\n", r.StartedAt.Format("2 Jan 2006 15:04"), r.Keeper)
 		for _, p := range r.BoxResults {
-			fmt.Fprintln(w, formatDrillProof(p))
+			fmt.Fprintln(w, formatDrillBoxResult(p))
 		}
 		fmt.Fprintln(w, r.Message)
 	})
@@ -109,7 +109,7 @@ func (a *app) setDrillConsent(ctx context.Context, consents bool) error {
 		return err
 	}
 	if consents {
-		return a.printDone("This box takes part in fire drills again.")
+		return a.printSuccess("This box takes part in fire drills again.")
 	}
-	return a.printDone("This box takes no part in fire drills. Allow them again with redhen drill --allow.")
+	return a.printSuccess("This box takes no part in fire drills. Allow them again with redhen drill --allow.")
 }

@@ -37,13 +37,13 @@ func (a *app) exportCommand() *cobra.Command {
 				return err
 			}
 			text := e.summary(args[1])
-			if hasStaticSite && len(e.missing) == 0 {
+			if hasStaticSite && len(e.missingReportLines) == 0 {
 				text += fmt.Sprintf("\nThe site opens without redhen: %s. Published again, the folder brings everything back.", filepath.Join(args[1], draft.ExportStartPage))
 			}
-			if len(e.missing) > 0 {
+			if len(e.missingReportLines) > 0 {
 				return &api.Error{Code: "export", Message: text}
 			}
-			return a.printDone("%s", text)
+			return a.printSuccess("%s", text)
 		},
 	}
 }
@@ -51,14 +51,14 @@ func (a *app) exportCommand() *cobra.Command {
 // spaceExporter writes one space into one local directory. It never writes outside that directory,
 // whatever the file names are.
 type spaceExporter struct {
-	client               *api.Client
-	space                string
-	root                 *os.Root
-	numFiles, numFolders int
-	retrier              zipstream.Retrier
-	tempName             string          // temporary name of a file until it is complete
-	tooDeepFolders       []api.FileEntry // folders that move to the top because their path would be too long
-	renamed, missing     []string        // one report line per entry
+	client                                 *api.Client
+	spaceName                              string
+	root                                   *os.Root
+	numFiles, numFolders                   int
+	retrier                                zipstream.Retrier
+	tempName                               string          // temporary name of a file until it is complete
+	tooDeepFolders                         []api.FileEntry // folders that move to the top because their path would be too long
+	renamedReportLines, missingReportLines []string        // one report line per entry
 }
 
 func newSpaceExporter(client *api.Client, space, dir string) (*spaceExporter, error) {
@@ -76,7 +76,7 @@ func newSpaceExporter(client *api.Client, space, dir string) (*spaceExporter, er
 	if err != nil {
 		return nil, &usageError{err}
 	}
-	return &spaceExporter{client: client, space: space, root: root, tempName: "unfinished-" + rand.Text()[:8] + ".part"}, nil
+	return &spaceExporter{client: client, spaceName: space, root: root, tempName: "unfinished-" + rand.Text()[:8] + ".part"}, nil
 }
 
 // maxExportPathLen limits the length of a folder's path, in bytes. Programs cannot open a path of
@@ -147,7 +147,7 @@ func (e *spaceExporter) exportFolder(ctx context.Context, f api.FileEntry, into 
 
 func (e *spaceExporter) listWithRetry(ctx context.Context, dir string) (list []api.FileEntry, err error) {
 	e.retrier.Do(ctx, func() bool {
-		list, err = e.client.ListDir(ctx, e.space, dir)
+		list, err = e.client.ListDir(ctx, e.spaceName, dir)
 		return isRetryable(err)
 	})
 	return list, err
@@ -159,7 +159,7 @@ func (e *spaceExporter) exportFile(ctx context.Context, f api.FileEntry, into *e
 	e.retrier.Do(ctx, func() bool {
 		var out *os.File
 		if out, err = e.root.Create(e.tempName); err == nil {
-			err = errors.Join(e.client.DownloadFile(ctx, e.space, f.Path, out), out.Close())
+			err = errors.Join(e.client.DownloadFile(ctx, e.spaceName, f.Path, out), out.Close())
 		}
 		return isRetryable(err)
 	})
@@ -190,7 +190,7 @@ func (e *spaceExporter) createWithUsableName(f api.FileEntry, into *exportDir, c
 		}
 	}
 	if movedToTop := into.path == "." && path.Dir(f.Path) != "/"; err == nil && (movedToTop || filepath.Base(at) != f.Name) {
-		e.renamed = append(e.renamed, fmt.Sprintf("%s is %s", collation.DisplayName(f.Path), at))
+		e.renamedReportLines = append(e.renamedReportLines, fmt.Sprintf("%s is %s", collation.DisplayName(f.Path), at))
 	}
 	return at, err
 }
@@ -211,18 +211,18 @@ func (e *spaceExporter) recordMissing(f api.FileEntry, err error) {
 	if errno, ok := errors.AsType[syscall.Errno](err); ok {
 		reason = fmt.Sprintf("This disk did not take it (%v). Make room, or choose another disk.", errno)
 	}
-	e.missing = append(e.missing, name+": "+reason)
+	e.missingReportLines = append(e.missingReportLines, name+": "+reason)
 }
 
 // summary describes what was written. The entries that are missing come last.
 func (e *spaceExporter) summary(dir string) string {
 	text := fmt.Sprintf("%s in %s are in %s.", pluralize(e.numFiles, "file"), pluralize(e.numFolders, "folder"), dir)
-	if len(e.renamed) > 0 {
-		text += "\nUnder another name, since the right one does not work here:\n  " + strings.Join(e.renamed, "\n  ")
+	if len(e.renamedReportLines) > 0 {
+		text += "\nUnder another name, since the right one does not work here:\n  " + strings.Join(e.renamedReportLines, "\n  ")
 	}
-	if len(e.missing) > 0 {
+	if len(e.missingReportLines) > 0 {
 		text += fmt.Sprintf("\nMissing:\n  %s\nThe export is not complete: %d missing, named above. All that it has is whole, and the circle's files are untouched. Keep it, and export again later into another folder.",
-			strings.Join(e.missing, "\n  "), len(e.missing))
+			strings.Join(e.missingReportLines, "\n  "), len(e.missingReportLines))
 	}
 	return text
 }

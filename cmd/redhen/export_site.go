@@ -35,7 +35,7 @@ func (e *spaceExporter) addStaticSite(ctx context.Context) bool {
 		return false
 	}
 	sites, err := e.client.Sites(ctx) // a box that runs an earlier release has no sites
-	if err != nil || !slices.ContainsFunc(sites, func(s api.Site) bool { return s.Name == e.space }) {
+	if err != nil || !slices.ContainsFunc(sites, func(s api.Site) bool { return s.Name == e.spaceName }) {
 		return false
 	}
 	if err := e.writeStaticPages(ctx, names); err != nil {
@@ -54,7 +54,7 @@ func (e *spaceExporter) writeStaticPages(ctx context.Context, names []string) er
 		return err
 	}
 	defer to.Close()
-	missing := e.client.StaticExportSource(e.space).Export(ctx, to, names)
+	missing := e.client.StaticExportSource(e.spaceName).Export(ctx, to, names)
 	for _, name := range slices.Sorted(maps.Keys(missing)) {
 		e.recordMissing(api.FileEntry{Path: path.Join("/", draft.ExportPagesDir, name)}, missing[name])
 	}

@@ -13,9 +13,9 @@ import (
 	"redhen/cmd/redhen/fire"
 )
 
-// fireCommand returns "redhen fire", which simulates the loss of a house on this machine and checks
+// fireSimulationCommand returns "redhen fire", which simulates the loss of a house on this machine and checks
 // that no data is lost.
-func (a *app) fireCommand() *cobra.Command {
+func (a *app) fireSimulationCommand() *cobra.Command {
 	var times, files, houses int
 	var seed uint64
 	var bigFileMB int64

@@ -22,11 +22,11 @@ import (
 
 // flashFlags holds the flags of "redhen flash".
 type flashFlags struct {
-	image, imageSHA256, settingsFile, giftCardPath               string
-	circle, house, box, keeper, ticket, timeZone, country        string
-	wifiSSID                                                     string
-	signingKeyFiles                                              []string
-	wifiOpen, wifiHidden, assumeYes, allowAnyDisk, allowUnsigned bool
+	imagePath, imageSHA256, settingsFile, giftCardPath                        string
+	circleName, houseName, boxName, keeperName, joinTicket, timeZone, country string
+	wifiSSID                                                                  string
+	signingKeyFiles                                                           []string
+	wifiOpen, wifiHidden, assumeYes, allowAnyDisk, allowUnsigned              bool
 }
 
 func (a *app) flashCommand() *cobra.Command {
@@ -43,17 +43,17 @@ func (a *app) flashCommand() *cobra.Command {
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.image, "image", "", "the image: .img or .img.xz, its address, or \"own\" for the system of the box on which this runs")
+	flags.StringVar(&f.imagePath, "image", "", "the image: .img or .img.xz, its address, or \"own\" for the system of the box on which this runs")
 	flags.StringVar(&f.imageSHA256, "sha256", "", "what an image from an address must be")
 	flags.StringSliceVar(&f.signingKeyFiles, "key", nil, "file with the public key that must have signed the image (default, on a box: one whose updates it takes)")
 	flags.BoolVar(&f.allowUnsigned, "unsigned", false, "take an image whoever made it, and whatever was changed in it")
 	flags.StringVar(&f.settingsFile, "settings", "", "file with settings, as redhen gift writes it")
 	flags.StringVar(&f.giftCardPath, "card", "", "file for the gift card, a page to print; it must not exist (default gift-card.html, where nobody has a code for the box yet)")
-	flags.StringVar(&f.circle, "circle", "", "name of the circle to begin or, with a ticket, to join")
-	flags.StringVar(&f.house, "house", "", "name of the house that the box goes to")
-	flags.StringVar(&f.box, "box", "", "name of the box")
-	flags.StringVar(&f.keeper, "keeper", "", "login name of the box's keeper")
-	flags.StringVar(&f.ticket, "ticket", "", "ticket with which the box joins a circle")
+	flags.StringVar(&f.circleName, "circle", "", "name of the circle to begin or, with a ticket, to join")
+	flags.StringVar(&f.houseName, "house", "", "name of the house that the box goes to")
+	flags.StringVar(&f.boxName, "box", "", "name of the box")
+	flags.StringVar(&f.keeperName, "keeper", "", "login name of the box's keeper")
+	flags.StringVar(&f.joinTicket, "ticket", "", "ticket with which the box joins a circle")
 	flags.StringVar(&f.timeZone, "time-zone", "", "such as Europe/Berlin")
 	flags.StringVar(&f.wifiSSID, "wifi", "", "name of the Wi-Fi")
 	flags.StringVar(&f.country, "country", "", "two letters of the country, for the Wi-Fi")
@@ -69,10 +69,10 @@ func (a *app) runFlash(cmd *cobra.Command, targetPath string, f flashFlags) erro
 	if err != nil {
 		return explainFlashError(err)
 	}
-	if !target.LooksLikeCard && !f.allowAnyDisk {
+	if !target.LooksLikeSDCard && !f.allowAnyDisk {
 		return explainFlashError(&flash.RefusedError{Message: fmt.Sprintf("%s does not look like a card: it is a %s. Nothing was changed. If you are sure, add --any-disk.", target.Path, target.Description)})
 	}
-	s, err := a.buildSeed(f)
+	s, err := a.buildCardSettings(f)
 	if err != nil {
 		return err
 	}
@@ -99,18 +99,18 @@ func (a *app) runFlash(cmd *cobra.Command, targetPath string, f flashFlags) erro
 	if s.IsZero() {
 		message += " It has no settings: the box waits to be claimed on its page, http://redhen.local/."
 	}
-	return a.printDone("The card is written: %s. %s", target.Description, message)
+	return a.printSuccess("The card is written: %s. %s", target.Description, message)
 }
 
 // openImage opens the image that is to be written and verifies its signature.
 func (a *app) openImage(ctx context.Context, f flashFlags) (image *os.File, err error) {
 	switch {
-	case f.image == "own":
+	case f.imagePath == "own":
 		return a.imageOfRunningSystem(ctx)
-	case flash.IsURL(f.image):
-		image, err = flash.DownloadImage(ctx, f.image, f.imageSHA256, a.progressPrinter())
+	case flash.IsURL(f.imagePath):
+		image, err = flash.DownloadImage(ctx, f.imagePath, f.imageSHA256, a.progressPrinter())
 	default:
-		image, err = flash.OpenImage(ctx, f.image)
+		image, err = flash.OpenImage(ctx, f.imagePath)
 	}
 	if err != nil || f.allowUnsigned {
 		return image, err
@@ -148,15 +148,15 @@ func (a *app) imageOfRunningSystem(ctx context.Context) (*os.File, error) {
 	if err != nil {
 		return nil, &flash.RefusedError{Message: fmt.Sprintf("This machine does not run from a card, so there is nothing to write another from (%v). Nothing was changed. Name an image with --image.", err)}
 	}
-	own, _ := here.CardSystem()
-	return flash.NewRunningSystem(here.Running, own.RunningSlot(), own.BootDir, own.RootDevice(own.RunningSlot()), a.stateDir).BuildImage(ctx)
+	own, _ := here.SDCardInstallTarget()
+	return flash.NewRunningSystem(here.RunningRelease, own.RunningSlot(), own.BootDir, own.RootDevice(own.RunningSlot()), a.stateDir).BuildImage(ctx)
 }
 
-// buildSeed builds the seed (the settings on the SD card) from the flags, and validates it as the
+// buildCardSettings builds the seed (the settings on the SD card) from the flags, and validates it as the
 // box will.
-func (a *app) buildSeed(f flashFlags) (seed.Seed, error) {
+func (a *app) buildCardSettings(f flashFlags) (seed.Seed, error) {
 	s := seed.Seed{
-		CircleName: f.circle, HouseName: f.house, BoxName: f.box, KeeperLogin: f.keeper, Ticket: seed.Secret(f.ticket), TimeZone: f.timeZone, Country: f.country,
+		CircleName: f.circleName, HouseName: f.houseName, BoxName: f.boxName, KeeperLogin: f.keeperName, Ticket: seed.Secret(f.joinTicket), TimeZone: f.timeZone, Country: f.country,
 	}
 	if f.wifiSSID != "" {
 		w := seed.Wifi{SSID: f.wifiSSID, Hidden: f.wifiHidden}

@@ -42,7 +42,7 @@ func (a *app) giftCommand() *cobra.Command {
 	}
 	cmd.Flags().StringVar(&f.request.House, "house", "", "name of the house that the box goes to")
 	cmd.Flags().StringVar(&f.request.Box, "box", "", "name of the box")
-	cmd.Flags().StringVar(&f.request.Keeper, "keeper", "", "name of the person whom it is for")
+	cmd.Flags().StringVar(&f.request.RecipientLogin, "keeper", "", "name of the person whom it is for")
 	cmd.Flags().BoolVar(&f.request.AutoApprove, "waived", false, "let the box in without asking again")
 	cmd.Flags().StringVar(&f.wifiSSID, "wifi", "", "name of the Wi-Fi there")
 	cmd.Flags().StringVar(&f.country, "country", "", "two letters of the country, for the Wi-Fi")
@@ -57,8 +57,8 @@ func (a *app) giftCommand() *cobra.Command {
 }
 
 func (a *app) createGift(cmd *cobra.Command, f giftFlags) error {
-	if login := account.NormalizeLoginName(f.request.Keeper); errors.Is(account.CheckLoginName(login), account.ErrInvalidLoginName) {
-		f.request.Keeper = account.SuggestLoginName(f.request.Keeper)
+	if login := account.NormalizeLoginName(f.request.RecipientLogin); errors.Is(account.CheckLoginName(login), account.ErrInvalidLoginName) {
+		f.request.RecipientLogin = account.SuggestLoginName(f.request.RecipientLogin)
 	}
 	if f.wifiSSID != "" {
 		w := api.WifiNetwork{SSID: f.wifiSSID, Country: f.country, Hidden: f.wifiHidden}
@@ -83,7 +83,7 @@ func (a *app) createGift(cmd *cobra.Command, f giftFlags) error {
 	if err != nil {
 		return err
 	}
-	for name, content := range map[string]string{f.settingsPath: g.Seed, f.giftCardPath: g.GiftCardHTML} {
+	for name, content := range map[string]string{f.settingsPath: g.SeedTOML, f.giftCardPath: g.GiftCardHTML} {
 		if content == "" {
 			continue // the settings were written to the SD card
 		}
@@ -91,11 +91,11 @@ func (a *app) createGift(cmd *cobra.Command, f giftFlags) error {
 			return &api.Error{Code: "no-file", Message: fmt.Sprintf("The gift could not be written: %v. The circle was not changed, but its invite %s is open. Take it back with redhen invite --revoke, then try again elsewhere.", err, g.Ticket)}
 		}
 	}
-	g.Seed, g.GiftCardHTML = f.settingsPath, f.giftCardPath // print the file names, so the secrets stay in the files
+	g.SeedTOML, g.GiftCardHTML = f.settingsPath, f.giftCardPath // print the file names, so the secrets stay in the files
 	return a.printResult(g, func(w io.Writer) { printGift(w, f, g) })
 }
 
-func (a *app) cardsCommand() *cobra.Command {
+func (a *app) listSDCardsCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "cards", Short: "The cards in this box's readers that redhen gift could write", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -24,7 +24,7 @@ func newGiftCardFile(s *seed.Seed, file string) (p giftCardFile, err error) {
 	switch {
 	case !isGift && file != "":
 		return p, &usageError{errors.New("--card: only a box with a ticket, a house and a name is a gift")}
-	case !isGift, s.ClaimHash != "" && file == "":
+	case !isGift, s.ClaimCodeHash != "" && file == "":
 		return p, nil
 	case file == "":
 		file = "gift-card.html"
@@ -36,7 +36,7 @@ func newGiftCardFile(s *seed.Seed, file string) (p giftCardFile, err error) {
 		s.HotspotPassword = seed.NewHotspotPassword()
 	}
 	code := seed.NewClaimCode()
-	s.ClaimHash = seed.HashClaimCode(code)
+	s.ClaimCodeHash = seed.HashClaimCode(code)
 	card := giftcard.Card{House: s.HouseName, Circle: s.CircleName, ClaimCode: code, HotspotName: s.HotspotSSID(), HotspotPassword: string(s.HotspotPassword)}
 	if len(s.Wifi) > 0 {
 		card.WifiName = s.Wifi[0].SSID

@@ -23,8 +23,8 @@ func TestGiftCardFile_MatchesSeed(t *testing.T) {
 		t.Fatal(err)
 	}
 	page, err := os.ReadFile("gift-card.html")
-	if err != nil || s.ClaimHash != seed.HashClaimCode(p.claimCode) || strings.Contains(string(page), "the ticket") {
-		t.Errorf("code %q, hash %q, %v: %s", p.claimCode, s.ClaimHash, err, page)
+	if err != nil || s.ClaimCodeHash != seed.HashClaimCode(p.claimCode) || strings.Contains(string(page), "the ticket") {
+		t.Errorf("code %q, hash %q, %v: %s", p.claimCode, s.ClaimCodeHash, err, page)
 	}
 	for _, want := range []string{p.claimCode, "A box for Oak Street", "Attic", string(s.HotspotPassword)} {
 		if want == "" || !strings.Contains(string(page), want) {
@@ -32,7 +32,7 @@ func TestGiftCardFile_MatchesSeed(t *testing.T) {
 		}
 	}
 	fresh := seed.Seed{HouseName: "Oak Street", BoxName: "oak", Ticket: "the ticket"}
-	if _, err := newGiftCardFile(&fresh, ""); err == nil || fresh.ClaimHash != "" {
+	if _, err := newGiftCardFile(&fresh, ""); err == nil || fresh.ClaimCodeHash != "" {
 		t.Errorf("another card took its place: %v", err)
 	}
 	if again, err := newGiftCardFile(&s, ""); err != nil || again != (giftCardFile{}) {

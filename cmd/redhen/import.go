@@ -42,7 +42,7 @@ func (a *app) importCommand() *cobra.Command {
 			return i.run(cmd.Context(), args)
 		},
 	}
-	cmd.Flags().StringVar(&i.space, "for", "", "login name of the person whose photos they are; needed where the circle has several")
+	cmd.Flags().StringVar(&i.targetSpace, "for", "", "login name of the person whose photos they are; needed where the circle has several")
 	cmd.Flags().BoolVar(&i.assumeYes, "yes", false, "do not ask before it begins")
 	cmd.Flags().StringVar(&undo, "undo", "", "remove what came with the import of this name")
 	return cmd
@@ -52,10 +52,10 @@ func (a *app) importCommand() *cobra.Command {
 // the local disks.
 type photoImporter struct {
 	*app
-	translator *i18n.Translator
-	space      string
-	assumeYes  bool
-	photoStore api.ImportClient
+	translator  *i18n.Translator
+	targetSpace string
+	assumeYes   bool
+	photoStore  api.ImportClient
 }
 
 // selectSpace determines the user whose space receives the photos.
@@ -70,13 +70,13 @@ func (i *photoImporter) selectSpace(ctx context.Context) error {
 			names = append(names, sp.Name)
 		}
 	}
-	if i.space = strings.ToLower(i.space); i.space == "" && len(names) == 1 {
-		i.space = names[0]
+	if i.targetSpace = strings.ToLower(i.targetSpace); i.targetSpace == "" && len(names) == 1 {
+		i.targetSpace = names[0]
 	}
-	if !slices.Contains(names, i.space) {
+	if !slices.Contains(names, i.targetSpace) {
 		return &usageError{fmt.Errorf("say with --for whose photos they are; the circle has: %s", i.translator.JoinList(names))}
 	}
-	i.photoStore = i.apiClient().NewImportClient(i.space)
+	i.photoStore = i.apiClient().NewImportClient(i.targetSpace)
 	return nil
 }
 
@@ -126,7 +126,7 @@ func (i *photoImporter) run(ctx context.Context, args []string) error {
 	}
 	cfg := importer.Config{Source: sourcefs.LocalDir("/"), Paths: paths, IsSourcePresent: sourcesPresentFunc(paths), Store: i.photoStore}
 	cfg.OnProgress = i.throttledProgress(func(t importer.Stats, _ time.Duration) string {
-		return importer.TranslateCount(i.translator, "bring.looked", t.Scanned)
+		return importer.TranslateCount(i.translator, "bring.looked", t.ScannedCount)
 	})
 	plan, err := importer.Scan(ctx, cfg)
 	if err != nil {
@@ -157,7 +157,7 @@ func (i *photoImporter) confirmPlan(plan *importer.Plan) error {
 	if i.assumeYes || !plan.HasWork() {
 		return nil
 	}
-	fmt.Fprintf(sanitizingWriter{i.stderr}, "Bring them in for %s? Type yes: ", i.space)
+	fmt.Fprintf(sanitizingWriter{i.stderr}, "Bring them in for %s? Type yes: ", i.targetSpace)
 	line, _ := bufio.NewReader(io.LimitReader(i.stdin, maxPasswordBytes)).ReadString('\n') // a read error counts as no
 	if !slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(line))) {
 		return &api.Error{Code: "import", Message: "Nothing was brought in. To have it done, type yes, or add --yes."}
@@ -210,10 +210,10 @@ func (i *photoImporter) explainError(err error, t importer.Stats) error {
 func (i *photoImporter) printSummary(ctx context.Context, plan *importer.Plan, report string) error {
 	r, err := i.apiClient().Status(ctx)
 	lines := append(plan.ResultMessages(i.translator), "The report is "+report[1:]+".")
-	if plan.Imported > 0 {
-		lines = append(lines, fmt.Sprintf("To take it back: redhen import --for %s --undo %s", i.space, plan.ID))
+	if plan.ImportedCount > 0 {
+		lines = append(lines, fmt.Sprintf("To take it back: redhen import --for %s --undo %s", i.targetSpace, plan.ID))
 	}
-	safe := err == nil && importer.IsReplicated(r, i.space)
+	safe := err == nil && importer.IsReplicated(r, i.targetSpace)
 	text := strings.Join(append(lines, plan.EraseAdvice(i.translator, safe)), "\n")
 	if plan.Unreadable > 0 {
 		return &api.Error{Code: "import", Message: text + i.describeUnreadable(plan)}
@@ -253,11 +253,11 @@ func (i *photoImporter) undo(ctx context.Context, id importer.ID) error {
 		return err
 	}
 	if result == (importer.UndoResult{}) && !slices.ContainsFunc(known, func(k api.PastImport) bool { return k.ID == id }) {
-		text := fmt.Sprintf("Nothing of %s came with an import of that name. Nothing was changed.", i.space)
+		text := fmt.Sprintf("Nothing of %s came with an import of that name. Nothing was changed.", i.targetSpace)
 		for _, k := range known {
 			text += fmt.Sprintf("\n  %s  %s", k.ID, k.ReportPath[1:])
 		}
 		return &api.Error{Code: "import", Message: text}
 	}
-	return i.printDone("%s", strings.Join(result.Describe(i.translator), " "))
+	return i.printSuccess("%s", strings.Join(result.Describe(i.translator), " "))
 }

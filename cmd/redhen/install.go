@@ -76,7 +76,7 @@ func (a *app) uninstallCommand() *cobra.Command {
 
 // withLocalMachine completes c with the output, the user ID and the command runner of this machine.
 func (a *app) withLocalMachine(c install.Config) install.Config {
-	c.Out, c.UID = a.stdout, os.Geteuid()
+	c.Out, c.CallerUID = a.stdout, os.Geteuid()
 	c.RunCommand = func(ctx context.Context, name string, args ...string) error {
 		out, err := exec.CommandContext(ctx, name, args...).CombinedOutput()
 		if err != nil {

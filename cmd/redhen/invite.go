@@ -24,17 +24,17 @@ func (a *app) inviteCommand() *cobra.Command {
 				if err := box.ApproveBox(ctx, approve); err != nil {
 					return err
 				}
-				return a.printDone("%s is in the circle.", approve)
+				return a.printSuccess("%s is in the circle.", approve)
 			case reject != "":
 				if err := box.RejectBox(ctx, reject); err != nil {
 					return err
 				}
-				return a.printDone("%s was refused. Its ticket stays open for the right box.", reject)
+				return a.printSuccess("%s was refused. Its ticket stays open for the right box.", reject)
 			case revoke != "":
 				if err := box.RevokeTicket(ctx, revoke); err != nil {
 					return err
 				}
-				return a.printDone("The invite was taken back.")
+				return a.printSuccess("The invite was taken back.")
 			case pending:
 				return a.printPendingInvites(ctx)
 			}
@@ -133,7 +133,7 @@ func (a *app) printPendingInvites(ctx context.Context) error {
 			if b.KeeperHasAccount {
 				fmt.Fprintf(w, "%s is in the circle already, and gave the right password.\n", b.Keeper)
 			}
-			if b.SameHouse {
+			if b.JoinsExistingHouse {
 				fmt.Fprintf(w, "%s has a box already: the two would burn together.\n", b.House)
 			}
 		}

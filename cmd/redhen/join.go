@@ -29,11 +29,11 @@ func (a *app) joinCommand() *cobra.Command {
 			if err := a.apiClient().JoinCircle(cmd.Context(), j, progress.printStep); err != nil {
 				return addSameHouseHint(err)
 			}
-			return a.printDone("%s at %s is in the circle. %s may log in at every house.", j.Box, j.House, j.Keeper.Login)
+			return a.printSuccess("%s at %s is in the circle. %s may log in at every house.", j.Box, j.House, j.Keeper.Login)
 		},
 	}
 	a.addBoxIdentityFlags(cmd, &j.House, &j.Box, &j.Keeper.Login)
-	cmd.Flags().BoolVar(&j.SameHouse, "same-house", false, "the house is one of the circle, and has a box already")
+	cmd.Flags().BoolVar(&j.JoinsExistingHouse, "same-house", false, "the house is one of the circle, and has a box already")
 	cmd.Long = "Bring a fresh box into a friend's circle. The keeper is new there, or has an account of the circle:\nthen the password is that account's. The password is read from the input."
 	return cmd
 }
@@ -67,8 +67,8 @@ func (t *joinProgressPrinter) printStep(s api.JoinProgress) {
 	case s.Stage == api.StageConnecting && last.Stage == "":
 		fmt.Fprintln(t.app.stdout, "Looking for the inviting box …")
 	case s.Stage == api.StageWaiting && last.Stage != s.Stage:
-		fmt.Fprintf(t.app.stdout, "Found %s of the circle %s. Its houses: %s. Who keeps a box there: %s.\n", s.Inviter, s.Circle,
-			strings.Join(s.Houses, ", "), strings.Join(s.Keepers, ", "))
+		fmt.Fprintf(t.app.stdout, "Found %s of the circle %s. Its houses: %s. Who keeps a box there: %s.\n", s.InvitingBoxName, s.Circle,
+			strings.Join(s.CircleHouses, ", "), strings.Join(s.CircleKeepers, ", "))
 		if s.KeeperHasAccount {
 			fmt.Fprintln(t.app.stdout, "Your account is there, and the password is right.")
 		}

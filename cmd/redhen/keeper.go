@@ -54,11 +54,11 @@ func (a *app) signedKeeperCommand(spec signedCommandSpec) *cobra.Command {
 			case err != nil:
 				return err
 			case spec.action == "end":
-				return a.printDone("That is ended. Everything stays as it was.")
+				return a.printSuccess("That is ended. Everything stays as it was.")
 			case result.SignaturesNeeded > 0:
-				return a.printDone("Signed. Still to sign: %d; redhen keeper list tells who.", result.SignaturesNeeded)
+				return a.printSuccess("Signed. Still to sign: %d; redhen keeper list tells who.", result.SignaturesNeeded)
 			}
-			return a.printDone("Signed, and nobody else has to. redhen keeper list tells how it stands.")
+			return a.printSuccess("Signed, and nobody else has to. redhen keeper list tells how it stands.")
 		},
 	}
 	cmd.Flags().StringVar(&s.Signer, "keeper", "", "login name of whoever signs: the old keeper, the new one, or another")

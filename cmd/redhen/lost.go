@@ -35,8 +35,8 @@ func (a *app) declareLostCommand() *cobra.Command {
 
 func addDeclareLostFlags(cmd *cobra.Command, g *api.DeclareLostRequest) {
 	cmd.Flags().StringVar(&g.Keeper, "keeper", "", "login name of the keeper who says so")
-	cmd.Flags().StringVar(&g.Confirm, "confirm", "", "the name of the house where that box stands (else it is asked for)")
-	cmd.Flags().BoolVar(&g.Stolen, "stolen", false, "it was stolen, or somebody has it who should not: never let it in again")
+	cmd.Flags().StringVar(&g.TypedHouseName, "confirm", "", "the name of the house where that box stands (else it is asked for)")
+	cmd.Flags().BoolVar(&g.IsStolen, "stolen", false, "it was stolen, or somebody has it who should not: never let it in again")
 }
 
 func (a *app) replaceCommand() *cobra.Command {
@@ -48,7 +48,7 @@ func (a *app) replaceCommand() *cobra.Command {
 			if err := requireFlags(cmd, "keeper"); err != nil {
 				return err
 			}
-			g.Box, g.Replacement = args[0], args[1]
+			g.Box, g.ReplacementBox = args[0], args[1]
 			return a.declareLost(cmd.Context(), g)
 		},
 	}
@@ -58,7 +58,7 @@ func (a *app) replaceCommand() *cobra.Command {
 
 func (a *app) declareLost(ctx context.Context, g api.DeclareLostRequest) (err error) {
 	g.Keeper = account.NormalizeLoginName(g.Keeper)
-	if g.Confirm, err = a.confirmLostBox(ctx, g); err != nil {
+	if g.TypedHouseName, err = a.confirmLostBox(ctx, g); err != nil {
 		return err
 	}
 	if g.Password, err = a.readPassword("Password of " + g.Keeper); err != nil {
@@ -70,27 +70,27 @@ func (a *app) declareLost(ctx context.Context, g api.DeclareLostRequest) (err er
 	}
 	switch {
 	case result.SignaturesNeeded == 1:
-		return a.printDone("Noted. One more keeper has to say the same before it counts.")
+		return a.printSuccess("Noted. One more keeper has to say the same before it counts.")
 	case result.SignaturesNeeded > 1:
-		return a.printDone("Noted. %d more keepers have to say the same before it counts.", result.SignaturesNeeded)
-	case g.Stolen:
-		return a.printDone("%s is shut out of the circle for good. redhen status tells what whoever has it can do, and what is left to do.", g.Box)
-	case g.Replacement != "":
-		return a.printDone("%s is out of the circle, and %s takes its place. redhen status tells how far the copies are.", g.Box, g.Replacement)
+		return a.printSuccess("Noted. %d more keepers have to say the same before it counts.", result.SignaturesNeeded)
+	case g.IsStolen:
+		return a.printSuccess("%s is shut out of the circle for good. redhen status tells what whoever has it can do, and what is left to do.", g.Box)
+	case g.ReplacementBox != "":
+		return a.printSuccess("%s is out of the circle, and %s takes its place. redhen status tells how far the copies are.", g.Box, g.ReplacementBox)
 	}
-	return a.printDone("%s is out of the circle. redhen status tells how far the new copies are.", g.Box)
+	return a.printSuccess("%s is out of the circle. redhen status tells how far the new copies are.", g.Box)
 }
 
 // confirmLostBox shows what is known about the box and what may be lost with it. It returns the
 // house name that the user typed as confirmation.
 func (a *app) confirmLostBox(ctx context.Context, g api.DeclareLostRequest) (string, error) {
-	preview, err := a.apiClient().PreviewLostBox(ctx, g.Box, g.Stolen)
+	preview, err := a.apiClient().PreviewLostBox(ctx, g.Box, g.IsStolen)
 	if err != nil {
 		return "", err
 	}
-	fmt.Fprintf(a.stderr, "%s\n%s\n", preview.KnownMessage, preview.LossMessage)
-	if g.Confirm != "" {
-		return g.Confirm, nil
+	fmt.Fprintf(a.stderr, "%s\n%s\n", preview.KnownFactsMessage, preview.LossMessage)
+	if g.TypedHouseName != "" {
+		return g.TypedHouseName, nil
 	}
 	f, ok := a.stdin.(*os.File)
 	if !ok || !term.IsTerminal(int(f.Fd())) {

@@ -78,7 +78,7 @@ func scriptWaitForBox(ts *testscript.TestScript, _ bool, args []string) {
 func scriptWaitForCircle(ts *testscript.TestScript, _ bool, args []string) {
 	retryUntilSuccess(ts, args[0]+" in a circle", func(ctx context.Context) error {
 		b, err := api.NewClient(ts.MkAbs(args[0])).BoxInfo(ctx)
-		if err == nil && !b.Claimed {
+		if err == nil && !b.IsClaimed {
 			err = errors.New("not yet")
 		}
 		return err

@@ -44,11 +44,11 @@ func (a *app) mergeCommand() *cobra.Command {
 				}
 				return a.agreeToMerge(ctx, m)
 			case cancelMerge:
-				return a.printDoneIfOK(a.apiClient().CancelMerge(ctx), "This circle stays as it is.")
+				return a.printSuccessIfOK(a.apiClient().CancelMerge(ctx), "This circle stays as it is.")
 			case approve != "":
-				return a.printDoneIfOK(a.apiClient().DecideApplicant(ctx, approve, true), "That circle comes as soon as all its keepers have agreed.")
+				return a.printSuccessIfOK(a.apiClient().DecideApplicant(ctx, approve, true), "That circle comes as soon as all its keepers have agreed.")
 			case reject != "":
-				return a.printDoneIfOK(a.apiClient().DecideApplicant(ctx, reject, false), "That circle was refused. The ticket stays open for the right one.")
+				return a.printSuccessIfOK(a.apiClient().DecideApplicant(ctx, reject, false), "That circle was refused. The ticket stays open for the right one.")
 			}
 			return a.printMergeStatus(ctx)
 		},
@@ -62,12 +62,12 @@ func (a *app) mergeCommand() *cobra.Command {
 	return cmd
 }
 
-// printDoneIfOK returns err if it is not nil, and otherwise prints text as the command's result.
-func (a *app) printDoneIfOK(err error, text string) error {
+// printSuccessIfOK returns err if it is not nil, and otherwise prints text as the command's result.
+func (a *app) printSuccessIfOK(err error, text string) error {
 	if err != nil {
 		return err
 	}
-	return a.printDone("%s", text)
+	return a.printSuccess("%s", text)
 }
 
 // proposeMerge prints a preview of the merge. If a keeper is named, it also asks the other circle
@@ -89,7 +89,7 @@ func (a *app) proposeMerge(ctx context.Context, m api.MergeRequest) error {
 func (a *app) agreeToMerge(ctx context.Context, m api.MergeRequest) error {
 	pending, err := a.apiClient().MergeStatus(ctx)
 	if err != nil || pending.Preview == nil {
-		return a.printDoneIfOK(err, "Nobody's word is waited for here. Nothing was changed.")
+		return a.printSuccessIfOK(err, "Nobody's word is waited for here. Nothing was changed.")
 	}
 	m.TargetCircle = pending.TargetCircle
 	return a.signMerge(ctx, *pending.Preview, m, "You have agreed for your boxes. redhen merge tells how it stands.")
@@ -102,7 +102,7 @@ func (a *app) signMerge(ctx context.Context, preview circlemerge.PreviewText, m 
 	if m.Password, err = a.readPassword("Password of " + m.Keeper); err != nil {
 		return err
 	}
-	return a.printDoneIfOK(a.apiClient().SignMerge(ctx, m), doneMessage)
+	return a.printSuccessIfOK(a.apiClient().SignMerge(ctx, m), doneMessage)
 }
 
 func printMergePreview(w io.Writer, b circlemerge.PreviewText) {

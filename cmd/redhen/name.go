@@ -31,7 +31,7 @@ func (a *app) domainCommand() *cobra.Command {
 			if err := a.apiClient().RemoveDomain(cmd.Context()); err != nil {
 				return err
 			}
-			return a.printDone("The circle has no public name any more. At home everything works as before. Where the name still leads here, take it away at its provider.")
+			return a.printSuccess("The circle has no public name any more. At home everything works as before. Where the name still leads here, take it away at its provider.")
 		},
 	}, &cobra.Command{
 		Use: "visitors on|off", Short: "Whether this box serves visitors of the name itself, or only passes them on to other houses", Args: cobra.ExactArgs(1),
@@ -48,9 +48,9 @@ func (a *app) setServeVisitors(ctx context.Context, setting string) error {
 		return err
 	}
 	if setting == "on" {
-		return a.printDone("This box serves visitors.")
+		return a.printSuccess("This box serves visitors.")
 	}
-	return a.printDone("This box serves no visitors. If they come to its door, it passes them on to other houses.")
+	return a.printSuccess("This box serves no visitors. If they come to its door, it passes them on to other houses.")
 }
 
 type domainFlags struct {
@@ -114,7 +114,7 @@ func (a *app) setDomain(ctx context.Context, f domainFlags) error {
 	if err := a.apiClient().SetDomain(ctx, f.settings); err != nil {
 		return err
 	}
-	return a.printDone("The circle is called %s now. In a few minutes it can be opened at https://%s/, if a house is reached from outside: redhen name tells.", f.settings.Domain, f.settings.Domain)
+	return a.printSuccess("The circle is called %s now. In a few minutes it can be opened at https://%s/, if a house is reached from outside: redhen name tells.", f.settings.Domain, f.settings.Domain)
 }
 
 // printDomainStatus prints the status of the circle's public domain name and its certificate.

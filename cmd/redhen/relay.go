@@ -65,7 +65,7 @@ func (f relayFlags) config(dir string, logOutput io.Writer) (relay.Config, error
 	if f.dailyLimitGB < 0 || f.dailyLimitGB > 1_000_000 {
 		return cfg, &usageError{fmt.Errorf("--daily-gb %d: want 0 to 1000000", f.dailyLimitGB)}
 	}
-	cfg.DailyByteLimit = int64(f.dailyLimitGB) * 1_000_000_000
+	cfg.DailyByteLimitPerCircle = int64(f.dailyLimitGB) * 1_000_000_000
 	if f.listenIP != "" {
 		ip, err := netip.ParseAddr(f.listenIP)
 		if err != nil {
@@ -104,13 +104,13 @@ func (a *app) runRelay(ctx context.Context, f relayFlags) error {
 	}
 	name, port := r.IDAndPort()
 	visitors, closed := r.VisitorAddr()
-	info := map[string]any{"name": name, "port": port, "visitors": visitors, "closed": explainClosedListeners(closed)}
+	info := map[string]any{"name": name, "port": port, "visitors": visitors, "closed": explainListenFailures(closed)}
 	err = a.printResult(info, func(w io.Writer) {
 		fmt.Fprintf(w, "This relay reads nothing of what it passes on. On one box of each circle, with this server's address for ADDRESS:\n    redhen run --relay %s@ADDRESS:%d\n", name, port)
 		if visitors != "" {
 			fmt.Fprintf(w, "Visitors of the circles' public names come in at %s.\n", visitors)
 		}
-		for _, message := range explainClosedListeners(closed) {
+		for _, message := range explainListenFailures(closed) {
 			fmt.Fprintln(w, message)
 		}
 	})
@@ -120,9 +120,9 @@ func (a *app) runRelay(ctx context.Context, f relayFlags) error {
 	return r.Run(ctx)
 }
 
-// explainClosedListeners returns a message for each visitor listener that could not be opened. The
+// explainListenFailures returns a message for each visitor listener that could not be opened. The
 // message gives the cause and the remedy.
-func explainClosedListeners(closed []relay.ListenFailure) []string {
+func explainListenFailures(closed []relay.ListenFailure) []string {
 	messages := []string{}
 	for _, c := range closed {
 		cause, remedy := c.Err.Error(), "To change that, mend this"

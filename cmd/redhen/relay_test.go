@@ -37,7 +37,7 @@ func TestExplainClosedListeners(t *testing.T) {
 	bindError := func(cause error) error {
 		return &net.OpError{Op: "listen", Net: "tcp", Err: os.NewSyscallError("bind", cause)}
 	}
-	got := explainClosedListeners([]relay.ListenFailure{
+	got := explainListenFailures([]relay.ListenFailure{
 		{Addr: ":443", Err: bindError(syscall.EADDRINUSE)}, {Addr: ":443", Err: bindError(syscall.EACCES)}, {Addr: ":x", Err: errors.New("unknown port")},
 	})
 	for i, want := range []string{"another program uses it", "redhen install --relay", "unknown port"} {

@@ -27,7 +27,7 @@ func (a *app) renameCommand() *cobra.Command {
 			if err := a.apiClient().Rename(cmd.Context(), to); err != nil {
 				return err
 			}
-			return a.printDone("%s", strings.Join(messages, " "))
+			return a.printSuccess("%s", strings.Join(messages, " "))
 		},
 	}
 	cmd.Flags().StringVar(&to.House, "house", "", "new name of the house that this box stands in")

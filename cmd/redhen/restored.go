@@ -21,13 +21,13 @@ func (a *app) markRestoredCommand() *cobra.Command {
 		Long: "Say that this box was restored from an old copy. Desktop sync apps then upload the files that are missing here, instead of deleting them.\n" +
 			"It works while the box is stopped, which is the safest moment: no app can sync first.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			err := a.apiClient().MarkRestored(cmd.Context())
+			err := a.apiClient().MarkRestoredFromBackup(cmd.Context())
 			if e, ok := errors.AsType[*api.Error](err); ok && e.Code == api.CodeBoxNotRunning {
 				if _, statErr := os.Stat(filepath.Join(a.stateDir, statedir.KeyFile)); statErr == nil {
 					err = restore.MarkRestoredOffline(a.stateDir)
 				}
 			}
-			return a.printDoneIfOK(err, i18n.English().Translate("restored.done"))
+			return a.printSuccessIfOK(err, i18n.English().Translate("restored.done"))
 		},
 	}
 }

@@ -22,9 +22,9 @@ func (a *app) retireCommand() *cobra.Command {
 				if err := a.apiClient().CancelRetire(cmd.Context()); err != nil {
 					return err
 				}
-				return a.printDone("This box stays in the circle.")
+				return a.printSuccess("This box stays in the circle.")
 			}
-			if request.Confirm == "" {
+			if request.TypedBoxName == "" {
 				return &usageError{fmt.Errorf("--confirm NAME is needed: the name of this box, which is to leave for good")}
 			}
 			if r, err := a.apiClient().Status(cmd.Context()); err == nil && !a.jsonOutput {
@@ -47,10 +47,10 @@ func (a *app) retireCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.printDone("%s has left the circle. Everything it had is at other houses; it may be switched off, or used anew: its page has that.", request.Confirm)
+			return a.printSuccess("%s has left the circle. Everything it had is at other houses; it may be switched off, or used anew: its page has that.", request.TypedBoxName)
 		},
 	}
-	cmd.Flags().StringVar(&request.Confirm, "confirm", "", "the name of this box")
+	cmd.Flags().StringVar(&request.TypedBoxName, "confirm", "", "the name of this box")
 	cmd.Flags().BoolVar(&cancel, "cancel", false, "stay in the circle after all")
 	return cmd
 }

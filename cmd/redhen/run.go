@@ -32,17 +32,17 @@ import (
 
 // runFlags holds the flags of "redhen run".
 type runFlags struct {
-	httpAddr, listenIP, logLevel  string
-	httpsAddr                     string
-	certCheckInterval             time.Duration
-	bootDir                       string
-	p2pPort                       int
-	relays                        []string
-	noLAN, exitWithParent         bool
-	usePanel, manageWifi          bool
-	enableUpdates, isStarterChild bool
-	promoteAfter                  time.Duration
-	alertDelay                    time.Duration
+	httpAddr, listenIP, logLevel     string
+	httpsAddr                        string
+	certCheckInterval                time.Duration
+	bootDir                          string
+	p2pPort                          int
+	relays                           []string
+	noLAN, exitWithParent            bool
+	useScreenAndLED, manageWifi      bool
+	enableUpdates, isSupervisedChild bool
+	voterPromotionDelay              time.Duration
+	alertDelay                       time.Duration
 }
 
 func (a *app) runCommand() *cobra.Command {
@@ -55,15 +55,15 @@ func (a *app) runCommand() *cobra.Command {
 	cmd.Flags().StringVar(&f.httpsAddr, "https", autoHTTPS, `where visitors from the internet come in, host:port ("" = nowhere; auto = port 443 beside pages at port 80, when it is free)`)
 	cmd.Flags().IntVar(&f.p2pPort, "p2p", appliance.DefaultP2PPort, "TCP and UDP port for the other boxes (0 = any free one)")
 	cmd.Flags().StringVar(&f.bootDir, "boot", "", "the mounted FAT partition of the card, with settings for the box")
-	cmd.Flags().BoolVar(&f.usePanel, "panel", false, "show the box on the screen and by the light of this machine, where there are any")
+	cmd.Flags().BoolVar(&f.useScreenAndLED, "panel", false, "show the box on the screen and by the light of this machine, where there are any")
 	cmd.Flags().BoolVar(&f.manageWifi, "wifi", false, "join the Wi-Fi networks that the card names, where nothing else looks after the radio")
 	cmd.Flags().BoolVar(&f.enableUpdates, "updates", false, "take signed releases, from the keeper and from friends' boxes, and go back from a bad one")
-	cmd.Flags().BoolVar(&f.isStarterChild, "started", false, "this process is the box of a starter")
+	cmd.Flags().BoolVar(&f.isSupervisedChild, "started", false, "this process is the box of a starter")
 	cmd.Flags().StringVar(&f.listenIP, "listen", "", "the one IP address for the other boxes (default all)")
 	cmd.Flags().BoolVar(&f.noLAN, "no-lan", false, "do not look for boxes on the local network, nor answer for names on it")
 	cmd.Flags().StringSliceVar(&f.relays, "relay", nil, "a rented relay, NAME@ADDRESS:PORT as redhen relay prints it; the other boxes of the circle learn of it")
 	cmd.Flags().StringVar(&f.logLevel, "log", "info", "what to log: debug, info, warn, error")
-	cmd.Flags().DurationVar(&f.promoteAfter, "promote-after", 0, "unbroken contact before two houses decide together (default 10m)")
+	cmd.Flags().DurationVar(&f.voterPromotionDelay, "promote-after", 0, "unbroken contact before two houses decide together (default 10m)")
 	cmd.Flags().DurationVar(&f.certCheckInterval, "renew-look", 0, "how often certificates are looked at (default 10m)")
 	cmd.Flags().DurationVar(&f.alertDelay, "alarm-hour", 0, "how long something grave lasts before people are told (default 1h)")
 	cmd.Flags().BoolVar(&f.exitWithParent, "with-parent", false, "end when the input ends")
@@ -99,7 +99,7 @@ func (f runFlags) publicHTTPSAddr() (addr string, optional bool) {
 }
 
 func (f runFlags) config(dir string, logOutput io.Writer) (appliance.Config, error) {
-	cfg := appliance.Config{Dir: dir, HTTPAddr: f.httpAddr, CertCheckInterval: f.certCheckInterval, P2PPort: f.p2pPort, BootDir: f.bootDir, EnableLAN: !f.noLAN, PromoteAfter: f.promoteAfter, AlertHour: f.alertDelay}
+	cfg := appliance.Config{Dir: dir, HTTPAddr: f.httpAddr, CertCheckInterval: f.certCheckInterval, P2PPort: f.p2pPort, BootDir: f.bootDir, EnableLAN: !f.noLAN, PromoteAfter: f.voterPromotionDelay, AlertHour: f.alertDelay}
 	cfg.HTTPSAddr, cfg.HTTPSOptional = f.publicHTTPSAddr()
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(f.logLevel)); err != nil {
@@ -140,8 +140,8 @@ func (a *app) runBox(ctx context.Context, f runFlags) error {
 		}()
 	}
 	if f.enableUpdates {
-		if cfg.Update = a.selfUpdateConfig(cfg.Logger); cfg.Update != nil && !f.isStarterChild {
-			return a.runStarter(ctx, cfg.Update.Running.Number, cfg.Logger)
+		if cfg.Update = a.selfUpdateConfig(cfg.Logger); cfg.Update != nil && !f.isSupervisedChild {
+			return a.runSupervisor(ctx, cfg.Update.RunningRelease.Number, cfg.Logger)
 		}
 	} else if cfg.Update = a.slotUpdateConfig(); cfg.Update != nil && !board.Read(os.DirFS("/")).Clock.KeepsTimeWhileOff(time.Now()) {
 		cfg.Clock = &appliance.Clock{Set: clock.Set}
@@ -149,13 +149,13 @@ func (a *app) runBox(ctx context.Context, f runFlags) error {
 	if f.manageWifi {
 		cfg.Wifi = newWifiConfig(cfg.Logger)
 	}
-	if f.usePanel {
+	if f.useScreenAndLED {
 		var release func()
-		cfg.Panel, release = openPanel(cfg.Logger)
+		cfg.Panel, release = openScreenAndLED(cfg.Logger)
 		defer release()
 	}
 	memtrim.SetMemoryLimit()
-	go memtrim.Trim(ctx)
+	go memtrim.RunTrimmer(ctx)
 	return a.serve(ctx, cfg, f)
 }
 
@@ -176,8 +176,8 @@ func (a *app) serve(ctx context.Context, cfg appliance.Config, f runFlags) error
 	return restartIfUpdated(err, cfg.Update)
 }
 
-// openPanel takes over this machine's screen and activity LED. The returned function releases them.
-func openPanel(log *slog.Logger) (p appliance.Panel, release func()) {
+// openScreenAndLED takes over this machine's screen and activity LED. The returned function releases them.
+func openScreenAndLED(log *slog.Logger) (p appliance.Panel, release func()) {
 	led := panel.FindActivityLED(panel.WritableDir("/sys/class/leds"))
 	frame, err := panel.OpenFramebuffer()
 	switch {
@@ -207,7 +207,7 @@ func (a *app) printStartMessage(w io.Writer, b api.BoxInfo) {
 		fmt.Fprintln(w, api.DegradedError(b.DegradedReason))
 		return
 	}
-	for _, p := range b.FirstBoot.Problems {
+	for _, p := range b.FirstBoot.SDCardProblems {
 		fmt.Fprintln(w, "About the card:", p)
 	}
 	switch {
@@ -216,7 +216,7 @@ func (a *app) printStartMessage(w io.Writer, b api.BoxInfo) {
 	case b.IsGift:
 		fmt.Fprintln(w, "This box is a gift that nobody has taken yet. Open its page with the code on the paper that came with it.")
 	}
-	if b.Claimed {
+	if b.IsClaimed {
 		fmt.Fprintf(w, "This is %s at %s, in the circle %s.\n", b.Name, b.House, b.Circle)
 		return
 	}

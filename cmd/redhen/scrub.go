@@ -31,7 +31,7 @@ func (a *app) unsentWritesCommand() *cobra.Command {
 			if err := a.apiClient().DiscardCorruptJournals(cmd.Context()); err != nil {
 				return err
 			}
-			return a.printDone("The damaged notes are given up. The box tidies up its room again.")
+			return a.printSuccess("The damaged notes are given up. The box tidies up its room again.")
 		},
 	}
 	cmd.Flags().BoolVar(&discard, "give-up", false, "remove the damaged notes, with what cannot be read of them")

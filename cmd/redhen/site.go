@@ -18,15 +18,15 @@ import (
 	"redhen/provision/text/collation"
 )
 
-// siteRequest holds the arguments and flags of "redhen site" and carries the command out.
-type siteRequest struct {
+// siteCommandArgs holds the arguments and flags of "redhen site" and carries the command out.
+type siteCommandArgs struct {
 	*app
-	name, sourcePath, makerLogin, audience string
-	undo                                   bool
+	name, sourcePath, creatorLogin, audience string
+	undo                                     bool
 }
 
 func (a *app) siteCommand() *cobra.Command {
-	o := &siteRequest{app: a}
+	o := &siteCommandArgs{app: a}
 	cmd := &cobra.Command{
 		Use: "site [NAME]", Short: "List the websites, or publish a folder or a ZIP as one", Args: cobra.MaximumNArgs(1),
 		Long: "List the websites of the circle. With a name and --from, publish a folder, a ZIP, an .xdc app or an export in one step;\n" +
@@ -37,13 +37,13 @@ func (a *app) siteCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&o.sourcePath, "from", "", "folder, ZIP or .xdc file to publish")
-	cmd.Flags().StringVar(&o.makerLogin, "as", "", "login name of the maker; needed for a new site where the circle has several people")
+	cmd.Flags().StringVar(&o.creatorLogin, "as", "", "login name of the maker; needed for a new site where the circle has several people")
 	cmd.Flags().StringVar(&o.audience, "for", "", "who sees it: "+strings.Join(api.AudienceNames(), ", "))
 	cmd.Flags().BoolVar(&o.undo, "undo", false, "put back what was published before")
 	return cmd
 }
 
-func (o *siteRequest) run(ctx context.Context) error {
+func (o *siteCommandArgs) run(ctx context.Context) error {
 	changesContent := o.sourcePath != "" || o.undo
 	switch {
 	case o.name == "" && (changesContent || o.audience != ""):
@@ -55,7 +55,7 @@ func (o *siteRequest) run(ctx context.Context) error {
 	case !changesContent && o.audience == "":
 		return o.printSites(ctx)
 	case !changesContent:
-		site, err := o.apiClient().SetSiteAudience(ctx, o.name, o.makerLogin, o.audience)
+		site, err := o.apiClient().SetSiteAudience(ctx, o.name, o.creatorLogin, o.audience)
 		if err != nil {
 			return err
 		}
@@ -73,37 +73,37 @@ func (o *siteRequest) run(ctx context.Context) error {
 
 // applyChanges changes a site's content and audience. It orders the two steps so that nobody sees
 // pages that were not meant for them.
-func (o *siteRequest) applyChanges(ctx context.Context) (result api.PublishResult, err error) {
+func (o *siteCommandArgs) applyChanges(ctx context.Context) (result api.PublishResult, err error) {
 	if o.audience != "" {
 		all, err := o.matchingSites(ctx)
 		if err == nil && len(all) == 1 && slices.Index(api.AudienceNames(), o.audience) < slices.Index(api.AudienceNames(), all[0].Audience) {
-			_, err = o.apiClient().SetSiteAudience(ctx, o.name, o.makerLogin, o.audience)
+			_, err = o.apiClient().SetSiteAudience(ctx, o.name, o.creatorLogin, o.audience)
 		}
 		if err != nil {
 			return result, err
 		}
 	}
 	if o.undo {
-		result, err = o.apiClient().UndoSite(ctx, o.name, o.makerLogin)
+		result, err = o.apiClient().UndoSitePublish(ctx, o.name, o.creatorLogin)
 	} else {
 		result, err = o.publish(ctx)
 	}
 	if err == nil && o.audience != "" {
-		result.Site, err = o.apiClient().SetSiteAudience(ctx, result.Name, o.makerLogin, o.audience)
+		result.Site, err = o.apiClient().SetSiteAudience(ctx, result.Name, o.creatorLogin, o.audience)
 	}
 	return result, err
 }
 
-func (o *siteRequest) publish(ctx context.Context) (api.PublishResult, error) {
+func (o *siteCommandArgs) publish(ctx context.Context) (api.PublishResult, error) {
 	file, err := os.Open(o.sourcePath)
 	if err != nil {
 		return api.PublishResult{}, &usageError{err}
 	}
 	defer file.Close()
 	if info, err := file.Stat(); err != nil || !info.IsDir() {
-		return o.apiClient().PublishZip(ctx, o.name, o.makerLogin, file)
+		return o.apiClient().PublishZip(ctx, o.name, o.creatorLogin, file)
 	}
-	result, err := o.apiClient().PublishFolder(ctx, o.name, o.makerLogin, os.DirFS(o.sourcePath))
+	result, err := o.apiClient().PublishFolder(ctx, o.name, o.creatorLogin, os.DirFS(o.sourcePath))
 	if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
 		err = &api.Error{Code: api.CodeFileError, Message: fmt.Sprintf("%s cannot be read (%v). Nothing was published. Mend it or take it out of the folder, then try again.", collation.DisplayName(pathErr.Path), pathErr.Err)}
 	}
@@ -112,12 +112,12 @@ func (o *siteRequest) publish(ctx context.Context) (api.PublishResult, error) {
 
 // matchingSites returns the sites whose name or title matches the name argument, or all sites if no
 // name was given.
-func (o *siteRequest) matchingSites(ctx context.Context) ([]api.Site, error) {
+func (o *siteCommandArgs) matchingSites(ctx context.Context) ([]api.Site, error) {
 	all, err := o.apiClient().Sites(ctx)
 	return slices.DeleteFunc(all, func(s api.Site) bool { return o.name != "" && s.Name != o.name && !strings.EqualFold(s.Title, o.name) }), err
 }
 
-func (o *siteRequest) printSites(ctx context.Context) error {
+func (o *siteCommandArgs) printSites(ctx context.Context) error {
 	all, err := o.matchingSites(ctx)
 	if err != nil {
 		return err
@@ -131,7 +131,7 @@ func (o *siteRequest) printSites(ctx context.Context) error {
 		}
 		table, baseURL := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0), o.webBaseURL(ctx)
 		for _, s := range all {
-			fmt.Fprintf(table, "%s\t%s\tfor %s\tby %s\t%s\n", s.Name, collation.DisplayName(s.Title), describeAudience(s.Audience), strings.Join(s.Makers, ", "), baseURL+s.Path)
+			fmt.Fprintf(table, "%s\t%s\tfor %s\tby %s\t%s\n", s.Name, collation.DisplayName(s.Title), describeAudience(s.Audience), strings.Join(s.EditorLogins, ", "), baseURL+s.Path)
 		}
 		table.Flush()
 	})
@@ -147,8 +147,8 @@ func printPublished(w io.Writer, p api.PublishResult, undo bool) {
 	default:
 		fmt.Fprintf(w, "%s is published: %s, kept in %s.\n", p.Name, size, pluralize(p.Copies, "house"))
 	}
-	if p.RestoredRecords > 0 {
-		fmt.Fprintf(w, "What visitors had entered is back: %s.\n", pluralize(p.RestoredRecords, "record"))
+	if p.RestoredVisitorRecordCount > 0 {
+		fmt.Fprintf(w, "What visitors had entered is back: %s.\n", pluralize(p.RestoredVisitorRecordCount, "record"))
 	}
 	if len(p.SkippedFiles) > 0 {
 		fmt.Fprintf(w, "Left out: %s.\n", collation.DisplayName(strings.Join(p.SkippedFiles, ", ")))
@@ -158,7 +158,7 @@ func printPublished(w io.Writer, p api.PublishResult, undo bool) {
 	}
 }
 
-func (o *siteRequest) printAudienceAndURL(ctx context.Context, w io.Writer, s api.Site) {
+func (o *siteCommandArgs) printAudienceAndURL(ctx context.Context, w io.Writer, s api.Site) {
 	fmt.Fprintf(w, "It is for %s, at %s\n", describeAudience(s.Audience), o.webBaseURL(ctx)+s.Path)
 	if s.Audience == "link" {
 		fmt.Fprintln(w, "Its makers get the link on the site's page in redhen.")
@@ -171,7 +171,7 @@ func describeAudience(audience string) string {
 
 // webBaseURL returns the URL of the box's web UI as seen from this machine, or "" if the box has no
 // web UI.
-func (o *siteRequest) webBaseURL(ctx context.Context) string {
+func (o *siteCommandArgs) webBaseURL(ctx context.Context) string {
 	box, err := o.apiClient().BoxInfo(ctx)
 	if err != nil || box.WebAddress == "" {
 		return ""

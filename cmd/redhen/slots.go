@@ -36,7 +36,7 @@ func restartIfUpdated(err error, cfg *update.Config) error {
 	if !errors.Is(err, update.ErrRestartRequired) {
 		return err
 	}
-	if card, ok := cfg.CardSystem(); ok {
+	if card, ok := cfg.SDCardInstallTarget(); ok {
 		return card.Restart()
 	}
 	return nil // the starter process restarts the box

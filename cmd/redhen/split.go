@@ -25,18 +25,18 @@ func (a *app) splitCommand() *cobra.Command {
 			if err := requireFlags(cmd, "keeper"); err != nil {
 				return err
 			}
-			p.Boxes, p.Keeper = args, account.NormalizeLoginName(p.Keeper)
+			p.LeavingBoxes, p.Keeper = args, account.NormalizeLoginName(p.Keeper)
 			switch ctx := cmd.Context(); {
 			case withdraw:
 				if err := a.apiClient().WithdrawSplit(ctx, p); err != nil {
 					return err
 				}
-				return a.printDone("Your word is taken back. All stay together.")
+				return a.printSuccess("Your word is taken back. All stay together.")
 			case copyFirst:
 				if err := a.apiClient().CopyBeforeSplit(ctx, p); err != nil {
 					return err
 				}
-				return a.printDone("Copies are being made. The same command with --look tells when both sides have everything.")
+				return a.printSuccess("Copies are being made. The same command with --look tells when both sides have everything.")
 			default:
 				return a.splitCircle(ctx, p, previewOnly)
 			}
@@ -46,7 +46,7 @@ func (a *app) splitCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&previewOnly, "look", false, "only tell what it would mean")
 	cmd.Flags().BoolVar(&copyFirst, "copy", false, "only have everybody's files copied to both sides")
 	cmd.Flags().BoolVar(&withdraw, "withdraw", false, "take the word back, while others have yet to give theirs")
-	cmd.Flags().BoolVar(&p.AllowOneSided, "anyway", false, "part even where somebody's files are on one side only")
+	cmd.Flags().BoolVar(&p.AllowOneSidedFiles, "anyway", false, "part even where somebody's files are on one side only")
 	cmd.MarkFlagsMutuallyExclusive("look", "copy", "withdraw", "anyway")
 	return cmd
 }
@@ -56,9 +56,9 @@ func (a *app) splitCircle(ctx context.Context, p api.SplitRequest, previewOnly b
 	if err != nil {
 		return err
 	}
-	previewText := fmt.Sprintf("Who goes: %s. Who stays: %s.\n%s\n%s", preview.LeavingMessage, preview.StayingMessage, strings.Join(preview.CopyMessages, "\n"), preview.SignersMessage)
+	previewText := fmt.Sprintf("Who goes: %s. Who stays: %s.\n%s\n%s", preview.LeavingSideMessage, preview.StayingSideMessage, strings.Join(preview.CopyMessages, "\n"), preview.RequiredSignersMessage)
 	if previewOnly {
-		return a.printDone("%s", previewText)
+		return a.printSuccess("%s", previewText)
 	}
 	fmt.Fprintln(a.stderr, previewText)
 	if p.Password, err = a.readPassword("Password of " + p.Keeper); err != nil {
@@ -69,13 +69,13 @@ func (a *app) splitCircle(ctx context.Context, p api.SplitRequest, previewOnly b
 	case err != nil:
 		return err
 	case result.SignaturesNeeded == 1:
-		return a.printDone("Noted. One more keeper has to say the same before it counts.")
+		return a.printSuccess("Noted. One more keeper has to say the same before it counts.")
 	case result.SignaturesNeeded > 1:
-		return a.printDone("Noted. %d more keepers have to say the same before it counts.", result.SignaturesNeeded)
+		return a.printSuccess("Noted. %d more keepers have to say the same before it counts.", result.SignaturesNeeded)
 	case !result.Completed:
-		return a.printDone("All have signed. It comes to pass by itself as soon as enough of the boxes that stay are in reach.")
+		return a.printSuccess("All have signed. It comes to pass by itself as soon as enough of the boxes that stay are in reach.")
 	}
-	return a.printDone("The circle and %s go separate ways. At a box that went, redhen refound begins a circle of its own.", preview.LeavingMessage)
+	return a.printSuccess("The circle and %s go separate ways. At a box that went, redhen refound begins a circle of its own.", preview.LeavingSideMessage)
 }
 
 // refoundCommand returns "redhen refound", which starts a new circle with the data of a box that
@@ -99,10 +99,10 @@ func (a *app) refoundCommand() *cobra.Command {
 			switch {
 			case err != nil:
 				return err
-			case got.JoinsExisting:
-				return a.printDone("%s was begun already, for this box too. It starts again, and goes on there.", got.Circle)
+			case got.JoinsExistingCircle:
+				return a.printSuccess("%s was begun already, for this box too. It starts again, and goes on there.", got.Circle)
 			}
-			return a.printDone("%s has begun, with all that was here.", got.Circle)
+			return a.printSuccess("%s has begun, with all that was here.", got.Circle)
 		},
 	}
 	cmd.Flags().StringVar(&request.Keeper, "keeper", "", "login name of this box's keeper")

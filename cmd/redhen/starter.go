@@ -28,12 +28,12 @@ func (a *app) selfUpdateConfig(log *slog.Logger) *update.Config {
 		log.Warn("this box takes no updates", "err", err)
 		return nil
 	}
-	return &update.Config{System: selfupdate.NewReleaseDir(a.stateDir, s.Number), Running: s.ReleaseInfo, TrustedKeys: s.TrustedKeys}
+	return &update.Config{InstallTarget: selfupdate.NewReleaseDir(a.stateDir, s.Number), RunningRelease: s.ReleaseInfo, TrustedKeys: s.TrustedKeys}
 }
 
-// runStarter runs the box in a child process. The child is either this program, which has the given
-// release number, or a later release.
-func (a *app) runStarter(ctx context.Context, releaseNumber uint64, log *slog.Logger) error {
+// runSupervisor supervises the box, which runs in a child process. The child is either this
+// program, which has the given release number, or a later release.
+func (a *app) runSupervisor(ctx context.Context, releaseNumber uint64, log *slog.Logger) error {
 	if err := selfupdate.CheckOwner(a.stateDir); err != nil {
 		return &api.Error{Code: "not-allowed", Message: fmt.Sprintf("No program is run from %s: %v. Nothing was changed. Run the box as the user whose directory that is.", a.stateDir, err)}
 	}
@@ -47,11 +47,11 @@ func (a *app) runStarter(ctx context.Context, releaseNumber uint64, log *slog.Lo
 }
 
 // childStopTimeout is how long a box may take to stop before it is killed. It is shorter than the
-// time that systemd allows for the starter and the box together.
+// time that systemd allows for the supervising process and the box together.
 const childStopTimeout = 50 * time.Second
 
 // runChild runs a program with this process's command line. It asks the child to stop by closing
-// the child's standard input, which also happens when the starter is killed.
+// the child's standard input, which also happens when this process is killed.
 //
 // It sends no signal, because the child already gets one from systemd or the terminal. A second
 // signal would end the child before it has shut down cleanly.

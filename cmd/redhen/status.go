@@ -25,10 +25,10 @@ func (a *app) statusCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			r, err := a.apiClient().Status(cmd.Context())
 			if err != nil {
-				return a.explainMissingReport(cmd.Context(), err)
+				return a.explainMissingStatusReport(cmd.Context(), err)
 			}
 			err = a.printResult(r, func(w io.Writer) { printStatusReport(w, r) })
-			if err == nil && check && r.Safe != status.VerdictSafe {
+			if err == nil && check && r.SafetyVerdict != status.VerdictSafe {
 				return &api.Error{Code: "not-safe", Message: r.SummaryText}
 			}
 			return err
@@ -38,10 +38,10 @@ func (a *app) statusCommand() *cobra.Command {
 	return cmd
 }
 
-// explainMissingReport explains why a box has no status report. For a box that is in no circle yet,
+// explainMissingStatusReport explains why a box has no status report. For a box that is in no circle yet,
 // it describes the progress of the setup that the SD card asks for. With --json it also prints the
 // box's description, including that of a degraded box.
-func (a *app) explainMissingReport(ctx context.Context, statusErr error) error {
+func (a *app) explainMissingStatusReport(ctx context.Context, statusErr error) error {
 	box, err := a.apiClient().BoxInfo(ctx)
 	if err != nil || box.FirstBoot.IsZero() && box.DegradedReason.IsZero() {
 		return statusErr
@@ -58,8 +58,8 @@ func (a *app) explainMissingReport(ctx context.Context, statusErr error) error {
 	if len(box.FirstBoot.VerificationWords) > 0 {
 		apiErr.Message += " Both of you should see: " + formatVerificationWords(box.FirstBoot.VerificationWords)
 	}
-	if len(box.FirstBoot.Problems) > 0 {
-		apiErr.Message += " About the card: " + strings.Join(box.FirstBoot.Problems, " ")
+	if len(box.FirstBoot.SDCardProblems) > 0 {
+		apiErr.Message += " About the card: " + strings.Join(box.FirstBoot.SDCardProblems, " ")
 	}
 	return &apiErr
 }
@@ -71,9 +71,9 @@ func (a *app) explainMissingReport(ctx context.Context, statusErr error) error {
 // [status.LevelUncertain] and "no" for [status.LevelCritical].
 func printStatusReport(w io.Writer, r status.Report) {
 	if !isTerminal(w) {
-		fmt.Fprintf(w, "safe: %s\n", r.Safe)
+		fmt.Fprintf(w, "safe: %s\n", r.SafetyVerdict)
 	}
-	printAnswer(w, "Is everything safe?", r.SummaryText)
+	printQuestionAndAnswer(w, "Is everything safe?", r.SummaryText)
 	var houses []string
 	for _, h := range r.Houses {
 		houses = append(houses, h.Name+": "+h.Connection.Description)
@@ -81,10 +81,10 @@ func printStatusReport(w io.Writer, r status.Report) {
 	if r.Discovery.Description != "" {
 		houses = append(houses, r.Discovery.Description)
 	}
-	printAnswer(w, "Are all houses there?", houses...)
-	printAnswer(w, "Whose files are where?", describeFileLocations(r)...)
+	printQuestionAndAnswer(w, "Are all houses there?", houses...)
+	printQuestionAndAnswer(w, "Whose files are where?", describeFileLocations(r)...)
 	if r.LastDrill != nil {
-		printAnswer(w, "Was a fire tried out?", r.LastDrill.Description)
+		printQuestionAndAnswer(w, "Was a fire tried out?", r.LastDrill.Description)
 	}
 	var todo []string
 	for _, f := range r.VisibleFaults(true) {
@@ -95,11 +95,11 @@ func printStatusReport(w io.Writer, r status.Report) {
 	} else if len(todo) == 0 {
 		todo = []string{"Nothing."}
 	}
-	printAnswer(w, "What is there to do?", todo...)
+	printQuestionAndAnswer(w, "What is there to do?", todo...)
 }
 
-// printAnswer prints a question and the indented lines of its answer.
-func printAnswer(w io.Writer, question string, lines ...string) {
+// printQuestionAndAnswer prints a question and the indented lines of its answer.
+func printQuestionAndAnswer(w io.Writer, question string, lines ...string) {
 	fmt.Fprintln(w, question)
 	for _, line := range lines {
 		fmt.Fprintln(w, "  "+line)
@@ -148,7 +148,7 @@ func printFaults(w io.Writer, faults []status.Fault) {
 // of the advice.
 func formatFaultLines(f status.Fault) []string {
 	lines := []string{f.Description}
-	for _, part := range [][2]string{{"Is anything lost?", f.DataLoss}, {"What heals by itself:", f.SelfHealing}, {"The one thing to do:", f.Action}, {"Who can help:", f.Help}} {
+	for _, part := range [][2]string{{"Is anything lost?", f.DataLossText}, {"What heals by itself:", f.SelfHealingText}, {"The one thing to do:", f.Action}, {"Who can help:", f.WhoCanHelpText}} {
 		if part[1] != "" {
 			lines = append(lines, "  "+part[0]+" "+part[1])
 		}

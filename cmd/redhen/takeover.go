@@ -31,7 +31,7 @@ func (a *app) takeoverCommand() *cobra.Command {
 			if err := requireFlags(cmd, "keeper"); err != nil {
 				return err
 			}
-			request.Houses, request.Keeper = args, account.NormalizeLoginName(request.Keeper)
+			request.LostHouses, request.Keeper = args, account.NormalizeLoginName(request.Keeper)
 			err := a.printTakeoverPreview(cmd.Context(), args)
 			if err != nil {
 				return err
@@ -43,12 +43,12 @@ func (a *app) takeoverCommand() *cobra.Command {
 				if err := a.apiClient().ChooseSide(cmd.Context(), api.ChooseSideRequest{House: houseToKeep, Keeper: request.Keeper, Password: request.Password}); err != nil {
 					return err
 				}
-				return a.printDone("The side of %s goes on for both. What the other one wrote comes along as soon as they are in reach of each other; redhen status tells how far it is.", houseToKeep)
+				return a.printSuccess("The side of %s goes on for both. What the other one wrote comes along as soon as they are in reach of each other; redhen status tells how far it is.", houseToKeep)
 			}
 			if err := a.apiClient().TakeOver(cmd.Context(), request); err != nil {
 				return err
 			}
-			return a.printDone("The circle goes on without %s. Everything that is kept here stays; one more house would make it safe again: redhen invite box.", strings.Join(args, " and "))
+			return a.printSuccess("The circle goes on without %s. Everything that is kept here stays; one more house would make it safe again: redhen invite box.", strings.Join(args, " and "))
 		},
 	}
 	cmd.Flags().StringVar(&request.Keeper, "keeper", "", "login name of the keeper of this box; for --keep, of either side")
@@ -64,7 +64,7 @@ func (a *app) printTakeoverPreview(ctx context.Context, houses []string) error {
 	}
 	previews, err := a.apiClient().PreviewTakeover(ctx, houses...)
 	for _, b := range previews {
-		fmt.Fprintf(a.stderr, "%s\n%s\n", b.KnownMessage, b.LossMessage)
+		fmt.Fprintf(a.stderr, "%s\n%s\n", b.KnownFactsMessage, b.LossMessage)
 	}
 	return err
 }

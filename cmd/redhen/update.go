@@ -22,7 +22,7 @@ func (a *app) updateCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var o api.UpdateRequest
 			if pin || unpin {
-				o.Pin = &pin
+				o.PinRelease = &pin
 			}
 			if cmd.Flags().Changed("postpone") {
 				hours := int(postpone / time.Hour)
@@ -71,7 +71,7 @@ func (a *app) uploadUpdateFile(ctx context.Context, path string) error {
 	if err != nil {
 		return err
 	}
-	return a.printDone("%s", strings.TrimSpace(message))
+	return a.printSuccess("%s", strings.TrimSpace(message))
 }
 
 func printUpdateStatus(w io.Writer, u api.UpdateStatus, installed bool) {
@@ -80,11 +80,11 @@ func printUpdateStatus(w io.Writer, u api.UpdateStatus, installed bool) {
 		return
 	}
 	fmt.Fprintf(w, "The box runs release %s (%d).\n", u.Release, u.ReleaseNumber)
-	if u.OnTrial {
+	if u.IsReleaseOnTrial {
 		fmt.Fprintln(w, "It is on trial: the box makes sure that all is well, or goes back by itself.")
 	}
 	switch {
-	case u.Pinned:
+	case u.IsReleasePinned:
 		fmt.Fprintln(w, "It is pinned: nothing newer is taken from friends' boxes.")
 	case u.PostponedUntil.After(time.Now()):
 		fmt.Fprintf(w, "Nothing newer is taken from friends' boxes until %s.\n", u.PostponedUntil.Format("15:04 on 2 January"))

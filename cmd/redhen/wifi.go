@@ -26,7 +26,7 @@ func newWifiConfig(log *slog.Logger) *appliance.WifiConfig {
 		return wifi.OpenRadio(wifi.SupplicantConfig{Program: supplicantPath, Dir: wifiRuntimeDir}, log)
 	}}
 	w.WatchUSBSticks = func(ctx context.Context, onMount func(string)) error {
-		return usbwatch.Watch(ctx, usbwatch.Config{Root: os.DirFS("/"), OnMount: onMount, Mount: usbwatch.MountFAT(usbwatch.MountDir), MountDir: usbwatch.MountDir, Logger: log})
+		return usbwatch.Watch(ctx, usbwatch.Config{Root: os.DirFS("/"), OnMount: onMount, MountPartition: usbwatch.MountFAT(usbwatch.MountDir), MountDir: usbwatch.MountDir, Logger: log})
 	}
 	if fileExists(dhcpClientPath) {
 		w.NewDHCPClient = func(iface string) func(context.Context) error { return wifi.NewDHCPRunner(dhcpClientPath, iface, log) }

@@ -50,9 +50,9 @@ type Config struct {
 	// DebianPackages provides the Debian packages. If it is nil, a store is used that falls back to
 	// Debian's current version when a pinned one is gone.
 	DebianPackages *debian.PackageStore
-	// Minimal omits the Debian packages for Wi-Fi and leaves the root file system uncompressed.
+	// MinimalImage omits the Debian packages for Wi-Fi and leaves the root file system uncompressed.
 	// That is enough for a virtual machine that only has to boot.
-	Minimal bool
+	MinimalImage bool
 	// ExtraKernelArgs is appended to the kernel command lines.
 	ExtraKernelArgs string
 	Log             io.Writer // nil discards the log
@@ -120,7 +120,7 @@ func (c *Config) trustedKeys() (keys []ed25519.PublicKey) {
 
 // imageMetadata returns the metadata that is stored in the image.
 func (c *Config) imageMetadata() layout.ReleaseInfo {
-	return layout.ReleaseInfo{Board: c.Board, Release: c.ReleaseName, Number: c.ReleaseNumber, Level: layout.FormatLevel}
+	return layout.ReleaseInfo{Board: c.Board, Release: c.ReleaseName, Number: c.ReleaseNumber, FormatLevel: layout.FormatLevel}
 }
 
 // CreateRootTree has gokrazy build the root file system of a board's instance and unpacks it at
@@ -144,10 +144,10 @@ func CreateRootTree(ctx context.Context, c Config, dir string) error {
 	if err := runCommand(exec.CommandContext(ctx, "unsquashfs", "-quiet", "-no-progress", "-no-xattrs", "-dest", dir, packed), c.Log); err != nil {
 		return err
 	}
-	if err := makeDirsWritable(dir); err != nil || c.Minimal {
+	if err := makeDirsWritable(dir); err != nil || c.MinimalImage {
 		return err
 	}
-	return c.DebianPackages.AddWifi(ctx, c.Board.Arch(), dir)
+	return c.DebianPackages.AddWifiFiles(ctx, c.Board.Arch(), dir)
 }
 
 // makeDirsWritable makes all directories of a tree writable, so that they can be modified and later
@@ -189,7 +189,7 @@ func PackRootFS(ctx context.Context, c Config, tree, packed string) error {
 	at := fmt.Sprint(c.ReleaseNumber)
 	cmd := exec.CommandContext(ctx, "mksquashfs", tree, packed, "-quiet", "-no-progress", "-noappend", "-all-root", "-no-xattrs",
 		"-comp", "gzip", "-b", "256K", "-reproducible", "-mkfs-time", at, "-all-time", at)
-	if c.Minimal {
+	if c.MinimalImage {
 		cmd.Args = append(cmd.Args, "-noI", "-noD", "-noF")
 	}
 	cmd.Env = withoutEnvVar(os.Environ(), "SOURCE_DATE_EPOCH") // it conflicts with the time flags above

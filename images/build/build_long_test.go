@@ -69,7 +69,7 @@ func TestPackRootFS_EmbedsMetadata(t *testing.T) {
 	c, tree := newTestConfig(t, layout.AMD64)
 	packed := mustPackRootFS(t, c, tree)
 	about, err := layout.ReadReleaseInfo(os.DirFS(tree))
-	if want := (layout.ReleaseInfo{Board: layout.AMD64, Release: "0.2", Number: 1_800_000_000, Level: layout.FormatLevel}); err != nil || about != want {
+	if want := (layout.ReleaseInfo{Board: layout.AMD64, Release: "0.2", Number: 1_800_000_000, FormatLevel: layout.FormatLevel}); err != nil || about != want {
 		t.Errorf("got %+v, %v; want %+v", about, err, want)
 	}
 	s, err := selfupdate.ExtractExecutable(packed, BinaryPath(c.OutputDir, c.Board))
@@ -206,7 +206,7 @@ func TestBuild_RejectsOversizedRootFS(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	if err := f.Truncate(layout.RootSize + 1); err != nil {
+	if err := f.Truncate(layout.RootPartitionSize + 1); err != nil {
 		t.Fatal(err)
 	}
 	if err := WriteImage(t.Context(), c, large, ImagePath(c.OutputDir, c.Board)); err == nil {

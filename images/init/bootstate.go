@@ -12,15 +12,15 @@ import (
 
 // bootState holds what init has found out about the box during boot.
 type bootState struct {
-	root            fs.FS          // the file system, rooted at /
-	faults          []layout.Fault // non-fatal faults, for redhen to report
-	fatalMessages   []string       // messages that tell the user why redhen cannot run
-	missingDiskGUID string         // GUID of the missing data disk, if any
-	migration       *diskMigration // if not nil, data is being migrated and redhen does not run
+	root              fs.FS              // the file system, rooted at /
+	faults            []layout.BootFault // non-fatal faults, for redhen to report
+	fatalMessages     []string           // messages that tell the user why redhen cannot run
+	missingDiskGUID   string             // GUID of the missing data disk, if any
+	dataDiskMigration *diskMigration     // if not nil, data is being migrated and redhen does not run
 }
 
 // recordFault records a non-fatal fault. Redhen runs in spite of it and reports it to the user.
-func (s *bootState) recordFault(f layout.Fault) {
+func (s *bootState) recordFault(f layout.BootFault) {
 	s.faults = append(s.faults, f)
 	log.Printf("fault: %+v", f)
 }
@@ -89,6 +89,6 @@ func (s *bootState) mountBootPartition() {
 	const flags = syscall.MS_NOSUID | syscall.MS_NODEV | syscall.MS_NOEXEC | syscall.MS_DIRSYNC
 	err = syscall.Mount(names.Partition(layout.BootPartition), layout.BootDir, "vfat", flags, "umask=0077,flush")
 	if err != nil {
-		s.recordFault(layout.Fault{Code: layout.FaultSettingsUnreadable, Detail: err.Error()})
+		s.recordFault(layout.BootFault{Code: layout.FaultSettingsUnreadable, Detail: err.Error()})
 	}
 }

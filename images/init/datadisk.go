@@ -20,7 +20,7 @@ import (
 const dataDiskTimeout = 40 * time.Second
 
 // setUpDataDisk makes the state directory available from the place where the box stores it. That is
-// the card by default, or a data disk if the card has a [datadisk.Assignment] for one. If the data
+// the card by default, or a data disk if the card has a [datadisk.DiskAssignment] for one. If the data
 // has not moved to that disk yet, setUpDataDisk schedules the migration.
 func (s *bootState) setUpDataDisk() {
 	if len(s.fatalMessages) > 0 {
@@ -43,13 +43,13 @@ func (s *bootState) setUpDataDisk() {
 		return
 	}
 	if !o.MoveComplete {
-		s.migration = &diskMigration{order: o}
+		s.dataDiskMigration = &diskMigration{assignment: o}
 	}
 }
 
 // mountDataDisk mounts the data disk. If the state directory is already on the disk, it bind-mounts
-// that directory too. It returns the updated order.
-func (s *bootState) mountDataDisk(o datadisk.Assignment) (datadisk.Assignment, error) {
+// that directory too. It returns the updated [datadisk.DiskAssignment].
+func (s *bootState) mountDataDisk(o datadisk.DiskAssignment) (datadisk.DiskAssignment, error) {
 	part, err := s.waitForDisk(o.PartitionID, dataDiskTimeout)
 	if err != nil {
 		return o, err
@@ -79,7 +79,7 @@ func (s *bootState) mountDataDisk(o datadisk.Assignment) (datadisk.Assignment, e
 	if !o.MoveComplete {
 		return o, nil
 	}
-	if err := bindMountState(state, layout.StateDir); err != nil {
+	if err := bindMountStateDir(state, layout.StateDir); err != nil {
 		return o, err
 	}
 	go func() { // exits when the wipe is done, or at shutdown
@@ -92,7 +92,7 @@ func (s *bootState) mountDataDisk(o datadisk.Assignment) (datadisk.Assignment, e
 
 // checkDiskFilesystem checks the file system on the data disk in the same way as the one on the
 // card.
-func (s *bootState) checkDiskFilesystem(part string, o datadisk.Assignment) error {
+func (s *bootState) checkDiskFilesystem(part string, o datadisk.DiskAssignment) error {
 	f, err := os.Open(part)
 	if err != nil {
 		return err
@@ -102,7 +102,7 @@ func (s *bootState) checkDiskFilesystem(part string, o datadisk.Assignment) erro
 	case err != nil:
 		return err
 	case state == datapart.StateHasErrors:
-		s.recordFault(layout.Fault{Code: layout.FaultDiskErrors, Disk: o.DiskName})
+		s.recordFault(layout.BootFault{Code: layout.FaultDiskErrors, DiskName: o.DiskName})
 	case state != datapart.StateReady:
 		return errors.New("what is on it is damaged, or not redhen's")
 	}
@@ -120,9 +120,9 @@ func (s *bootState) waitForDisk(part string, timeout time.Duration) (device stri
 	}
 }
 
-// bindMountState bind-mounts the disk's state directory over the card's. It first removes the
+// bindMountStateDir bind-mounts the disk's state directory over the card's. It first removes the
 // card's copy, which has been migrated, because a box must never run from stale state.
-func bindMountState(onDisk, state string) error {
+func bindMountStateDir(onDisk, state string) error {
 	if _, err := os.Stat(onDisk); err != nil {
 		return err
 	}
@@ -137,16 +137,16 @@ func bindMountState(onDisk, state string) error {
 
 // handleUnusableDisk handles a data disk that cannot be used. If the data is still on the card, the
 // box continues without the disk. If the data is on the disk, redhen does not run.
-func (s *bootState) handleUnusableDisk(o datadisk.Assignment, err error) {
+func (s *bootState) handleUnusableDisk(o datadisk.DiskAssignment, err error) {
 	if !o.MoveComplete {
 		if err := datadisk.RemoveAssignment(layout.DataDir); err != nil {
 			log.Print(err)
 		}
-		code := layout.FaultMigrationFailed
+		code := layout.FaultDataMigrationFailed
 		if o.AdoptExisting {
 			code = layout.FaultDiskNotAdopted
 		}
-		s.recordFault(layout.Fault{Code: code, Disk: o.DiskName, Detail: err.Error()})
+		s.recordFault(layout.BootFault{Code: code, DiskName: o.DiskName, Detail: err.Error()})
 		return
 	}
 	if errors.Is(err, datadisk.ErrDuplicateDisk) {
@@ -197,7 +197,7 @@ func syncAndReboot() {
 
 // diskMigration is a move of the box's data from the card to a data disk.
 type diskMigration struct {
-	order                   datadisk.Assignment
+	assignment              datadisk.DiskAssignment
 	copiedBytes, totalBytes atomic.Int64 // in bytes
 }
 
@@ -205,26 +205,27 @@ type diskMigration struct {
 func (m *diskMigration) progressMessage() string {
 	const mib = 1 << 20
 	return fmt.Sprintf("What this box keeps moves from its card to %s: %d of %d MiB are there. Nothing is lost, and friends go on meanwhile. Leave the power on; the box comes back by itself.",
-		m.order.DiskName, m.copiedBytes.Load()/mib, m.totalBytes.Load()/mib)
+		m.assignment.DiskName, m.copiedBytes.Load()/mib, m.totalBytes.Load()/mib)
 }
 
-// run copies all data and reboots the box. Until the order records the move as finished, the card
-// is authoritative and the migration can start over. From then on the disk is authoritative.
+// run copies all data from the SD card to the data disk and reboots the box. Until the
+// [datadisk.DiskAssignment] records the move as finished, the card is authoritative and the
+// migration can start over. From then on the disk is authoritative.
 func (m *diskMigration) run() {
 	begin := time.Now()
-	err := m.copyState()
+	err := m.copyStateDir()
 	if err == nil {
-		m.order.MoveComplete = true
-		err = m.order.Write(layout.DataDir)
+		m.assignment.MoveComplete = true
+		err = m.assignment.Write(layout.DataDir)
 	}
 	if err != nil {
-		log.Printf("move to %s: %v", m.order.DiskName, err)
-		m.order.MoveComplete, m.order.FailureReason = false, err.Error()
-		if err := m.order.Write(layout.DataDir); err != nil {
+		log.Printf("move to %s: %v", m.assignment.DiskName, err)
+		m.assignment.MoveComplete, m.assignment.FailureReason = false, err.Error()
+		if err := m.assignment.Write(layout.DataDir); err != nil {
 			log.Print(err) // the migration is retried after the reboot
 		}
 	} else {
-		log.Printf("moved %d MiB to %s in %v", m.copiedBytes.Load()>>20, m.order.DiskName, time.Since(begin).Round(time.Second))
+		log.Printf("moved %d MiB to %s in %v", m.copiedBytes.Load()>>20, m.assignment.DiskName, time.Since(begin).Round(time.Second))
 	}
 	if err := syscall.Unmount(layout.DataDiskMountDir, 0); err != nil {
 		log.Printf("unmount: %v", err)
@@ -232,7 +233,7 @@ func (m *diskMigration) run() {
 	syncAndReboot()
 }
 
-func (m *diskMigration) copyState() error {
+func (m *diskMigration) copyStateDir() error {
 	totalBytes, err := datadisk.DirSize(layout.StateDir)
 	if err != nil {
 		return err

@@ -17,7 +17,7 @@ import (
 // prepareDataPartition ensures that the data partition has a file system before gokrazy mounts it.
 func (s *bootState) prepareDataPartition() {
 	begin := time.Now()
-	formattedSize, err := s.formatDataIfFresh()
+	formattedSize, err := s.formatDataPartitionIfFresh()
 	switch {
 	case err != nil:
 		s.recordFatal("The part of the card for data could not be made ready (%v). Nothing was erased. The card may be locked or worn out; try it again with another card.", err)
@@ -26,9 +26,9 @@ func (s *bootState) prepareDataPartition() {
 	}
 }
 
-// formatDataIfFresh grows and formats the data partition of a fresh card and returns its size in
+// formatDataPartitionIfFresh grows and formats the data partition of a fresh card and returns its size in
 // bytes. It returns 0 if the partition already has a file system.
-func (s *bootState) formatDataIfFresh() (formattedSize int64, err error) {
+func (s *bootState) formatDataPartitionIfFresh() (formattedSize int64, err error) {
 	names, err := layout.FindBootDisk(s.root)
 	if err != nil {
 		return 0, err
@@ -43,7 +43,7 @@ func (s *bootState) formatDataIfFresh() (formattedSize int64, err error) {
 	case err != nil:
 		return 0, err
 	case state == datapart.StateHasErrors:
-		s.recordFault(layout.Fault{Code: layout.FaultCardErrors})
+		s.recordFault(layout.BootFault{Code: layout.FaultCardErrors})
 		return 0, nil
 	case state == datapart.StateUnrecognized:
 		return 0, fmt.Errorf("what is on it is damaged, or not redhen's")

@@ -15,7 +15,7 @@ import (
 // address with a signal, which would terminate this process before that point.
 func (s *bootState) manageEthernet() {
 	ethernet.ManagePorts(context.Background(), ethernet.Config{
-		Root: s.root, SetUp: ethernet.SetUp, Logger: slog.Default(),
+		Root: s.root, BringPortUp: ethernet.BringPortUp, Logger: slog.Default(),
 		RunDHCP: func(ctx context.Context, port string, rank ifaddr.RoutePriority) error {
 			return ifaddr.RunDHCP(ctx, nil, gokrazyBinDir+"dhcp", port, rank)
 		},

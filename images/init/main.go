@@ -42,7 +42,7 @@ func main() {
 	s := &bootState{root: os.DirFS("/")}
 	s.prepareDataPartition()
 	if err := s.withOtherDisksHidden(func() error { return gokrazy.Boot(s.releaseDescription()) }); err != nil {
-		s.recordFault(layout.Fault{Code: layout.FaultSetupFailed, Detail: err.Error()})
+		s.recordFault(layout.BootFault{Code: layout.FaultSetupFailed, Detail: err.Error()})
 	}
 	s.mountBootPartition()
 	loadWifiDrivers()
@@ -52,8 +52,8 @@ func main() {
 	s.writeFaultsFile()
 	s.restoreClock()
 	go saveTimePeriodically() // runs until shutdown
-	if s.migration == nil {
-		go s.superviseTrial() // exits at shutdown at the latest
+	if s.dataDiskMigration == nil {
+		go s.superviseUpdateTrial() // exits at shutdown at the latest
 	}
 	services := s.services()
 	log.Printf("up in %v, slot %s", time.Since(begin).Round(time.Millisecond), s.runningSlot())
@@ -67,8 +67,8 @@ func main() {
 	}
 	s.serveStatusPage()
 	go s.displayStatus() // exits at shutdown at the latest
-	if s.migration != nil {
-		s.migration.run()
+	if s.dataDiskMigration != nil {
+		s.dataDiskMigration.run()
 	}
 	s.rebootWhenDiskAppears()
 	select {}
@@ -91,7 +91,9 @@ func loadWifiDrivers() {
 // canRunRedhen reports whether redhen should be started. Redhen does not run without a place for
 // its data, because it would take itself for a new box. It also does not run while the data is
 // being migrated.
-func (s *bootState) canRunRedhen() bool { return len(s.fatalMessages) == 0 && s.migration == nil }
+func (s *bootState) canRunRedhen() bool {
+	return len(s.fatalMessages) == 0 && s.dataDiskMigration == nil
+}
 
 // services returns the programs that gokrazy is to supervise.
 func (s *bootState) services() []*gokrazy.Service {
@@ -103,7 +105,7 @@ func (s *bootState) services() []*gokrazy.Service {
 		return all
 	}
 	cmd := exec.Command(redhenPath, "run", "--state", layout.StateDir, "--http", ":80", "--boot", layout.BootDir, "--wifi", "--panel")
-	if d := layout.PromoteAfterFromCmdline(s.cmdline()); d > 0 {
+	if d := layout.VoterPromotionDelayFromCmdline(s.cmdline()); d > 0 {
 		cmd.Args = append(cmd.Args, "--promote-after", d.String())
 	}
 	cmd.Env = append(os.Environ(), "REDHEN_STATE="+layout.StateDir, "HOME="+layout.StateDir)

@@ -13,14 +13,15 @@ import (
 	"redhen/board/panel"
 )
 
-// redrawInterval is how often the screen is updated with the progress of a migration.
+// redrawInterval is how often the screen is updated while the box's data is being moved to a data
+// disk.
 const redrawInterval = 10 * time.Second
 
 // statusMessage returns what the user needs to know while redhen is not running: what is wrong, or
 // what the box is doing.
 func (s *bootState) statusMessage() (title string, texts []string) {
-	if s.migration != nil {
-		return "This box moves", []string{s.migration.progressMessage()}
+	if s.dataDiskMigration != nil {
+		return "This box moves", []string{s.dataDiskMigration.progressMessage()}
 	}
 	return "This box cannot run", s.fatalMessages
 }
@@ -59,7 +60,7 @@ func (s *bootState) statusScreen() panel.ScreenContent {
 // without a cable, nobody can reach the status page.
 func (s *bootState) displayStatus() {
 	light := panel.LEDError
-	if s.migration != nil {
+	if s.dataDiskMigration != nil {
 		light = panel.LEDBusy
 	}
 	if lamp := panel.FindActivityLED(panel.WritableDir("/sys/class/leds")); lamp != nil {

@@ -9,10 +9,10 @@ import (
 	"redhen/images/update/slot"
 )
 
-// superviseTrial reboots the box if the running slot is on trial and is not confirmed in time. The
+// superviseUpdateTrial reboots the box if the running slot is on trial and is not confirmed in time. The
 // boot loader then starts the other slot. This check is in init instead of redhen because the
 // release on trial may contain a redhen that does not even start.
-func (s *bootState) superviseTrial() {
+func (s *bootState) superviseUpdateTrial() {
 	l, err := slot.Open()
 	if err != nil {
 		if !errors.Is(err, slot.ErrNoSlots) {

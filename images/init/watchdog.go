@@ -22,19 +22,19 @@ const (
 	// hangMarkerFile carries the content of [layout.HangMarkerPath] across a reboot that a hang has
 	// caused.
 	hangMarkerFile = layout.DataDir + "/hung"
-	// minRebootInterval is the minimum time between two reboots for a hang.
-	minRebootInterval = 24 * time.Hour
+	// minHangRebootInterval is the minimum time between two reboots for a hang.
+	minHangRebootInterval = 24 * time.Hour
 )
 
 // watchdog restarts redhen when it hangs, and reboots the box if that does not help. gokrazy does
 // not cover this case: it restarts only programs that have exited, and it feeds the hardware
 // watchdog whatever redhen does.
 type watchdog struct {
-	baseTimeout   time.Duration // base of all time limits; one probe may take a fifth of it
-	rebootHoldoff time.Duration // time from the start during which the box is not rebooted
-	probe         func() bool
-	kill          func() // kills redhen, which gokrazy then restarts
-	reboot        func()
+	baseTimeout        time.Duration // base of all time limits; one probe may take a fifth of it
+	rebootHoldoff      time.Duration // time from the start during which the box is not rebooted
+	isRedhenResponding func() bool
+	killRedhen         func() // kills redhen, which gokrazy then restarts
+	reboot             func()
 }
 
 // run probes redhen until the box shuts down. After redhen has answered, it may be silent for twice
@@ -46,14 +46,14 @@ func (w *watchdog) run() {
 	last, allowed, killed := begin, maxStartupSilence, false
 	for ; ; time.Sleep(w.baseTimeout / 5) {
 		switch {
-		case w.probe():
+		case w.isRedhenResponding():
 			last, allowed, killed = time.Now(), maxSilence, false
 		case time.Since(last) < allowed:
 		case killed && time.Since(begin) >= w.rebootHoldoff:
 			w.reboot()
-			last, begin, w.rebootHoldoff = time.Now(), time.Now(), minRebootInterval // the reboot failed; do not retry soon
+			last, begin, w.rebootHoldoff = time.Now(), time.Now(), minHangRebootInterval // the reboot failed; do not retry soon
 		default:
-			w.kill()
+			w.killRedhen()
 			last, allowed, killed = time.Now(), maxStartupSilence, true
 		}
 	}
@@ -82,10 +82,10 @@ func writeFileWithDir(name string, text []byte) error {
 
 // runWatchdog runs the watchdog for this box's redhen. It does not return.
 func (s *bootState) runWatchdog(rebootedForHang bool) {
-	w := watchdog{baseTimeout: layout.TrialTimeoutFromCmdline(s.cmdline()), kill: s.killRedhen, reboot: rebootAfterHang}
-	w.probe = func() bool { return isResponding(healthURL, w.baseTimeout/5) }
+	w := watchdog{baseTimeout: layout.TrialTimeoutFromCmdline(s.cmdline()), killRedhen: s.killRedhen, reboot: rebootAfterHang}
+	w.isRedhenResponding = func() bool { return isResponding(healthURL, w.baseTimeout/5) }
 	if rebootedForHang {
-		w.rebootHoldoff = minRebootInterval
+		w.rebootHoldoff = minHangRebootInterval
 	}
 	w.run()
 }

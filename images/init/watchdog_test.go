@@ -32,8 +32,8 @@ func simulateWatchdog(t *testing.T, w watchdog, length time.Duration, alive func
 			starts++
 		}
 		w.baseTimeout = layout.DefaultTrialTimeout
-		w.kill, w.reboot = func() { record("end") }, func() { record("restart") }
-		w.probe = func() bool {
+		w.killRedhen, w.reboot = func() { record("end") }, func() { record("restart") }
+		w.isRedhenResponding = func() bool {
 			if time.Since(begin) > length {
 				runtime.Goexit() // the watchdog itself never returns
 			}

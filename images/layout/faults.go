@@ -8,31 +8,31 @@ import (
 	"slices"
 )
 
-// Fault is a problem that init found during boot and that does not prevent redhen from running. It
+// BootFault is a problem that init found during boot and that does not prevent redhen from running. It
 // holds only the facts; redhen turns them into a message.
-type Fault struct {
-	Code   FaultCode `json:"code"`
-	Disk   string    `json:"disk,omitempty"` // name of the affected data disk, as in [datadisk.Assignment.DiskName]
-	Detail string    `json:"why,omitempty"`  // the system's error message, for troubleshooting
+type BootFault struct {
+	Code     FaultCode `json:"code"`
+	DiskName string    `json:"disk,omitempty"` // name of the affected data disk, as in [datadisk.DiskAssignment.DiskName]
+	Detail   string    `json:"why,omitempty"`  // the system's error message, for troubleshooting
 }
 
-// FaultCode identifies the kind of a Fault.
+// FaultCode identifies the kind of a [BootFault].
 type FaultCode string
 
 // The fault codes, and the limits of the faults file.
 const (
-	FaultCardErrors         FaultCode = "card-faulty" // the card's file system has had errors
-	FaultDiskErrors         FaultCode = "disk-faulty" // the data disk's file system has had errors
-	FaultMigrationFailed    FaultCode = "not-moved"   // the data stays on the card; see Detail
-	FaultDiskNotAdopted     FaultCode = "not-taken"   // the box did not adopt the data found on the disk; see Detail
-	FaultSetupFailed        FaultCode = "not-set-up"  // setting up the rest of the system failed; see Detail
-	FaultSettingsUnreadable FaultCode = "no-settings" // the boot partition cannot be read; see Detail
-	maxFaults                         = 20            // per file
-	maxFaultDetailLen                 = 500           // in bytes
+	FaultCardErrors          FaultCode = "card-faulty" // the card's file system has had errors
+	FaultDiskErrors          FaultCode = "disk-faulty" // the data disk's file system has had errors
+	FaultDataMigrationFailed FaultCode = "not-moved"   // the data stays on the card; see Detail
+	FaultDiskNotAdopted      FaultCode = "not-taken"   // the box did not adopt the data found on the disk; see Detail
+	FaultSetupFailed         FaultCode = "not-set-up"  // setting up the rest of the system failed; see Detail
+	FaultSettingsUnreadable  FaultCode = "no-settings" // the boot partition cannot be read; see Detail
+	maxFaults                          = 20            // per file
+	maxFaultDetailLen                  = 500           // in bytes
 )
 
 // EncodeFaults returns the content of the file at BootFaultsPath: one fault per line, as JSON.
-func EncodeFaults(faults []Fault) []byte {
+func EncodeFaults(faults []BootFault) []byte {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
 	for _, f := range faults[:min(len(faults), maxFaults)] {
@@ -44,13 +44,13 @@ func EncodeFaults(faults []Fault) []byte {
 
 // ReadFaults returns the faults that init found during boot, or none if init left no file. If it
 // returns an error, it also returns the faults that it could read.
-func ReadFaults(root fs.FS) (list []Fault, err error) {
+func ReadFaults(root fs.FS) (list []BootFault, err error) {
 	b, err := ReadSmallFile(root, BootFaultsPath[1:])
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	for line := range bytes.Lines(b) {
-		var f Fault
+		var f BootFault
 		if decodeErr := json.Unmarshal(line, &f); decodeErr != nil {
 			err = errors.Join(err, decodeErr)
 		} else if f.Code != "" && len(list) < maxFaults && !slices.Contains(list, f) {

@@ -9,7 +9,7 @@ import (
 )
 
 func TestFaults_RoundTrip(t *testing.T) {
-	faults := []Fault{{Code: FaultCardErrors}, {Code: FaultMigrationFailed, Disk: "USB disk “Größe”", Detail: "mount: no such\ndevice"}}
+	faults := []BootFault{{Code: FaultCardErrors}, {Code: FaultDataMigrationFailed, DiskName: "USB disk “Größe”", Detail: "mount: no such\ndevice"}}
 	root := fstest.MapFS{BootFaultsPath[1:]: {Data: EncodeFaults(faults)}}
 	got, err := ReadFaults(root)
 	if diff := cmp.Diff(faults, got); diff != "" || err != nil {
@@ -18,14 +18,14 @@ func TestFaults_RoundTrip(t *testing.T) {
 	if got, err := ReadFaults(fstest.MapFS{}); len(got) != 0 || err != nil {
 		t.Errorf("without a file: %v, %v", got, err)
 	}
-	long := EncodeFaults([]Fault{{Code: FaultSetupFailed, Detail: strings.Repeat("é", 100_000)}})
+	long := EncodeFaults([]BootFault{{Code: FaultSetupFailed, Detail: strings.Repeat("é", 100_000)}})
 	if got, err := ReadFaults(fstest.MapFS{BootFaultsPath[1:]: {Data: long}}); len(got) != 1 || err != nil {
 		t.Errorf("a long reason: %v, %v", got, err)
 	}
 }
 
 func FuzzReadFaults(f *testing.F) {
-	f.Add(EncodeFaults([]Fault{{Code: FaultDiskErrors, Disk: "USB disk"}}))
+	f.Add(EncodeFaults([]BootFault{{Code: FaultDiskErrors, DiskName: "USB disk"}}))
 	f.Add([]byte("no fault\n{}\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		list, _ := ReadFaults(fstest.MapFS{BootFaultsPath[1:]: {Data: b}})

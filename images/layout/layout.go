@@ -19,15 +19,15 @@ const (
 
 // Sizes and offsets, in bytes.
 const (
-	mib         = 1 << 20
-	SectorSize  = 512
-	BootStart   = 4 * mib
-	BootSize    = 192 * mib // two 46 MiB kernels and the firmware; more than half stays free
-	RootSize    = 160 * mib
-	MinDataSize = 64 * mib
-	DataStart   = BootStart + BootSize + 2*RootSize
+	mib                  = 1 << 20
+	SectorSize           = 512
+	BootPartitionOffset  = 4 * mib
+	BootPartitionSize    = 192 * mib // two 46 MiB kernels and the firmware; more than half stays free
+	RootPartitionSize    = 160 * mib
+	MinDataPartitionSize = 64 * mib
+	DataPartitionOffset  = BootPartitionOffset + BootPartitionSize + 2*RootPartitionSize
 	// ImageSize is the size of a disk image, including the backup partition table at its end.
-	ImageSize = DataStart + MinDataSize + mib
+	ImageSize = DataPartitionOffset + MinDataPartitionSize + mib
 )
 
 // Board identifies the kind of hardware that an image is built for.
@@ -97,7 +97,7 @@ const (
 	StateDir         = "/perm/redhen"        // state directory of the box
 	DataDiskMountDir = "/perm/disk"          // mount point of a data disk; its DataDiskStateDir is bound to StateDir
 	ReleaseInfoDir   = "/etc/redhen"         // describes the image: release.json, update.pub
-	BootFaultsPath   = "/run/redhen/trouble" // faults that init found during boot; see Fault
+	BootFaultsPath   = "/run/redhen/trouble" // faults that init found during boot; see BootFault
 	HangMarkerPath   = "/run/redhen/hung"    // time at which init killed a hung redhen; see EncodeHangMarker
 )
 

@@ -63,7 +63,7 @@ func TestPartitionTable_RejectsSmallDisk(t *testing.T) {
 }
 
 func TestPartitionExtent_PartitionsAreContiguous(t *testing.T) {
-	end := int64(BootStart)
+	end := int64(BootPartitionOffset)
 	for part := BootPartition; part <= DataPartition; part++ {
 		x := PartitionExtent(part)
 		if x.Start != end || x.Size%mib != 0 {
@@ -89,7 +89,7 @@ func TestGrowDataPartition_FillsCard(t *testing.T) {
 		t.Fatal(err)
 	}
 	got, grown, err := GrowDataPartition(f, card)
-	if want := int64(card - DataStart - 33*SectorSize); err != nil || !grown || got.Size != want {
+	if want := int64(card - DataPartitionOffset - 33*SectorSize); err != nil || !grown || got.Size != want {
 		t.Fatalf("grown %t to %d, %v; want %d", grown, got.Size, err, want)
 	}
 	if again, grown, err := GrowDataPartition(f, card); err != nil || grown || again != got {
@@ -199,9 +199,9 @@ func TestBoardsAndSlots(t *testing.T) {
 
 func TestPromoteAfterFromCmdline(t *testing.T) {
 	for line, want := range map[string]time.Duration{
-		"": 0, "quiet " + PromoteAfterArg(2*time.Second) + " ro": 2 * time.Second, "redhen.promote=-1s": 0, "redhen.promote=soon": 0,
+		"": 0, "quiet " + VoterPromotionDelayArg(2*time.Second) + " ro": 2 * time.Second, "redhen.promote=-1s": 0, "redhen.promote=soon": 0,
 	} {
-		if got := PromoteAfterFromCmdline(line); got != want {
+		if got := VoterPromotionDelayFromCmdline(line); got != want {
 			t.Errorf("%q: %v", line, got)
 		}
 	}

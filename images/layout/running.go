@@ -12,10 +12,10 @@ import (
 // ReleaseInfo describes the release that an image contains. It is stored as ReleaseInfoFile in
 // ReleaseInfoDir.
 type ReleaseInfo struct {
-	Board   Board  `json:"board"`
-	Release string `json:"release"` // human-readable name
-	Number  uint64 `json:"number"`  // increases with each release
-	Level   uint64 `json:"level"`   // format level; see FormatLevel
+	Board       Board  `json:"board"`
+	Release     string `json:"release"` // human-readable name
+	Number      uint64 `json:"number"`  // increases with each release
+	FormatLevel uint64 `json:"level"`   // format level; see FormatLevel
 }
 
 // Names of the files in ReleaseInfoDir.
@@ -63,8 +63,8 @@ const DefaultTrialTimeout = 5 * time.Minute
 
 // Kernel parameters that tests use to shorten timeouts.
 const (
-	trialTimeoutParameter = "redhen.patience="
-	promoteAfterParameter = "redhen.promote="
+	trialTimeoutParameter        = "redhen.patience="
+	voterPromotionDelayParameter = "redhen.promote="
 )
 
 // TrialTimeoutArg returns the kernel parameter that sets the trial timeout to d.
@@ -79,14 +79,14 @@ func TrialTimeoutFromCmdline(cmdline string) time.Duration {
 	return DefaultTrialTimeout
 }
 
-// PromoteAfterArg returns the kernel parameter that sets the promotion delay to d. The promotion
+// VoterPromotionDelayArg returns the kernel parameter that sets the promotion delay to d. The promotion
 // delay is how long two houses must be in uninterrupted contact before both become raft voters.
-func PromoteAfterArg(d time.Duration) string { return promoteAfterParameter + d.String() }
+func VoterPromotionDelayArg(d time.Duration) string { return voterPromotionDelayParameter + d.String() }
 
-// PromoteAfterFromCmdline returns the promotion delay that a kernel command line sets, or zero if
+// VoterPromotionDelayFromCmdline returns the promotion delay that a kernel command line sets, or zero if
 // it sets none.
-func PromoteAfterFromCmdline(cmdline string) time.Duration {
-	return durationParameter(cmdline, promoteAfterParameter)
+func VoterPromotionDelayFromCmdline(cmdline string) time.Duration {
+	return durationParameter(cmdline, voterPromotionDelayParameter)
 }
 
 // durationParameter returns the value of a kernel parameter as a duration. It returns zero if the

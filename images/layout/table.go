@@ -30,13 +30,13 @@ type Extent struct{ Start, Size int64 }
 func PartitionExtent(part int) Extent {
 	switch part {
 	case BootPartition:
-		return Extent{BootStart, BootSize}
+		return Extent{BootPartitionOffset, BootPartitionSize}
 	case RootAPartition:
-		return Extent{BootStart + BootSize, RootSize}
+		return Extent{BootPartitionOffset + BootPartitionSize, RootPartitionSize}
 	case RootBPartition:
-		return Extent{BootStart + BootSize + RootSize, RootSize}
+		return Extent{BootPartitionOffset + BootPartitionSize + RootPartitionSize, RootPartitionSize}
 	}
-	return Extent{DataStart, MinDataSize}
+	return Extent{DataPartitionOffset, MinDataPartitionSize}
 }
 
 // Disk is a writable card or disk image. *os.File implements it.
@@ -93,8 +93,8 @@ func hybridMBR() []byte {
 		binary.LittleEndian.PutUint32(e[8:], start)
 		binary.LittleEndian.PutUint32(e[12:], size)
 	}
-	entry(446, 0x80, 0x0c, BootStart/SectorSize, BootSize/SectorSize)
-	entry(462, 0, 0xee, 1, BootStart/SectorSize-1)
+	entry(446, 0x80, 0x0c, BootPartitionOffset/SectorSize, BootPartitionSize/SectorSize)
+	entry(462, 0, 0xee, 1, BootPartitionOffset/SectorSize-1)
 	b[510], b[511] = 0x55, 0xaa
 	return b
 }
@@ -140,7 +140,7 @@ func readDataPartition(d backend.File) (*gpt.Table, *gpt.Partition, error) {
 		return nil, nil, fmt.Errorf("%w: %w", ErrNotRedhenCard, err)
 	}
 	for _, p := range t.Partitions {
-		if p.Index == DataPartition && p.GUID == PartitionGUID(DataPartition) && p.Start == DataStart/SectorSize {
+		if p.Index == DataPartition && p.GUID == PartitionGUID(DataPartition) && p.Start == DataPartitionOffset/SectorSize {
 			return t, p, nil
 		}
 	}

@@ -39,9 +39,9 @@ const maxBootTimeRatio = 1.5
 // step.
 func TestBootTime_ComparedToBareGokrazy(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
-	bare := Config{Board: layout.AMD64, Disk: filepath.Join(t.TempDir(), "bare"), Dir: t.TempDir()}
-	buildBareImage(t, bare.Disk)
-	ours := Config{Board: layout.AMD64, Disk: newFlashedCard(t), Dir: t.TempDir()}
+	bare := Config{Board: layout.AMD64, DiskImagePath: filepath.Join(t.TempDir(), "bare"), Dir: t.TempDir()}
+	buildBareImage(t, bare.DiskImagePath)
+	ours := Config{Board: layout.AMD64, DiskImagePath: newFlashedCard(t), Dir: t.TempDir()}
 	t.Logf("redhen's very first start, which makes the data partition: %.1f s", timeToFirstResponse(t, ours).Seconds())
 	timeToFirstResponse(t, bare)
 	var sum [2]time.Duration

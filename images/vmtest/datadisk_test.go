@@ -84,8 +84,8 @@ func TestDataDisk_MigrationAndAdoption(t *testing.T) {
 	checkFile(t, m, "on the disk.txt", "kept on the disk")
 	m.CutPower()
 
-	moved := c.Disk
-	c.DirectBoot, c.Dir, c.Disk, c.ExtraArgs = false, t.TempDir(), newFlashedCard(t), append(usbArgs(ssd, oldCard), unsetClockArgs...)
+	moved := c.DiskImagePath
+	c.DirectBoot, c.Dir, c.DiskImagePath, c.ExtraArgs = false, t.TempDir(), newFlashedCard(t), append(usbArgs(ssd, oldCard), unsetClockArgs...)
 	m = startMachine(t, c)
 	waitForPage(t, m, "/", "More than one disk")
 	adoptDisk(t, m, findOfferedDisk(t, m, 2, "2.1 GB"))
@@ -99,8 +99,8 @@ func TestDataDisk_MigrationAndAdoption(t *testing.T) {
 	}
 	m.CutPower()
 
-	pi := Config{Board: layout.ARM64, Disk: newBlankCard(t), Dir: t.TempDir(), ExtraArgs: usbArgs(ssd, moved)}
-	if err := WriteCardImage(imagePath(t, pi.Board), pi.Disk, cardSize); err != nil {
+	pi := Config{Board: layout.ARM64, DiskImagePath: newBlankCard(t), Dir: t.TempDir(), ExtraArgs: usbArgs(ssd, moved)}
+	if err := WriteCardImage(imagePath(t, pi.Board), pi.DiskImagePath, cardSize); err != nil {
 		t.Fatal(err)
 	}
 	m = startMachine(t, pi)
@@ -144,7 +144,7 @@ func snapshotCard(t *testing.T, m *Machine) string {
 	runMonitorCommands(t, m, "stop")
 	defer runMonitorCommands(t, m, "cont")
 	to := newBlankCard(t)
-	if err := WriteCardImage(m.Disk, to, cardSize); err != nil {
+	if err := WriteCardImage(m.DiskImagePath, to, cardSize); err != nil {
 		t.Fatal(err)
 	}
 	return to

@@ -25,7 +25,7 @@ func TestEthernet_AnyPortWorks(t *testing.T) {
 	disk := newFlashedCard(t)
 	writeShutdownTime(t, disk, "2020-02-02T12:00:00Z")
 	netdev, viaNetwork := newSecondNetwork(t)
-	first := startMachine(t, Config{Board: layout.AMD64, Disk: disk, Dir: t.TempDir(), DirectBoot: true,
+	first := startMachine(t, Config{Board: layout.AMD64, DiskImagePath: disk, Dir: t.TempDir(), DirectBoot: true,
 		ExtraArgs: []string{"-netdev", netdev, "-device", "e1000,netdev=other,romfile="}})
 	second := viaNetwork(first)
 	mustRunMonitorCommands(t, first, "set_link net off", "set_link other off")

@@ -32,7 +32,7 @@ func TestBoot_GarbageSettingsFiles(t *testing.T) {
 	for _, name := range []string{layout.SettingsFile, "user-data", "network-config", "rpi-preseed.toml", "firstrun.sh"} {
 		editBootPartition(t, disk, func(f *card.FATPartition) error { return f.WriteFile(name, []byte(garbage)) })
 	}
-	m := startMachine(t, Config{Board: layout.AMD64, Disk: disk, Dir: t.TempDir(), DirectBoot: true})
+	m := startMachine(t, Config{Board: layout.AMD64, DiskImagePath: disk, Dir: t.TempDir(), DirectBoot: true})
 	waitForPage(t, m, "/", "Something on its card cannot be used")
 	waitForPage(t, m, "/claim", "nobody can take it")
 	m.CutPower()
@@ -54,7 +54,7 @@ func TestBoot_CorruptFAT(t *testing.T) {
 	c, m := startClaimedBox(t, Config{DirectBoot: true})
 	putFile(t, m, "kept.txt", "kept before the FAT broke")
 	m.CutPower()
-	f, err := os.OpenFile(c.Disk, os.O_RDWR, 0)
+	f, err := os.OpenFile(c.DiskImagePath, os.O_RDWR, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -73,7 +73,7 @@ func TestBoot_CorruptFAT(t *testing.T) {
 func TestBoot_WriteProtectedCard(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	t.Parallel()
-	c := Config{Board: layout.AMD64, Disk: newFlashedCard(t), Dir: t.TempDir(), ReadOnlyDisk: true, ExtraArgs: []string{"-device", "VGA"}}
+	c := Config{Board: layout.AMD64, DiskImagePath: newFlashedCard(t), Dir: t.TempDir(), ReadOnlyDisk: true, ExtraArgs: []string{"-device", "VGA"}}
 	m := startMachine(t, c)
 	lockedMessage := regexp.MustCompile(`redhen init: (.* Nothing was erased. The card may be locked .*\.)`)
 	waitUntil(t, m, "it says that the card is locked", func() bool { return lockedMessage.MatchString(m.ConsoleOutput()) })
@@ -130,7 +130,7 @@ func TestFullDisk_RejectsWritesAndSurvivesPowerCut(t *testing.T) {
 	if err := WriteCardImage(imagePath(t, layout.AMD64), disk, 720<<20); err != nil {
 		t.Fatal(err)
 	}
-	c, m := startClaimedBox(t, Config{Disk: disk, DirectBoot: true})
+	c, m := startClaimedBox(t, Config{DiskImagePath: disk, DirectBoot: true})
 	acked := 0
 	for ; ; acked++ {
 		code, answer := mustDAVRequest(t, m, http.MethodPut, testFileName(acked), largeFileContent(acked))
@@ -164,7 +164,7 @@ func largeFileContent(i int) string {
 func TestBoot_WithoutNetwork(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	t.Parallel()
-	c := Config{Board: layout.AMD64, Disk: newFlashedCard(t), Dir: t.TempDir(), DirectBoot: true, ExtraArgs: []string{"-rtc", "base=1999-12-31T23:00:00"}}
+	c := Config{Board: layout.AMD64, DiskImagePath: newFlashedCard(t), Dir: t.TempDir(), DirectBoot: true, ExtraArgs: []string{"-rtc", "base=1999-12-31T23:00:00"}}
 	m := startMachine(t, c)
 	if err := m.SetCableUnplugged(true); err != nil {
 		t.Fatal(err)

@@ -104,7 +104,7 @@ func writeGiftSettings(t *testing.T, disk string, settings []byte) {
 	if err != nil || len(problems) > 0 {
 		t.Fatalf("settings of the gift: %v, %v", problems, err)
 	}
-	s.Routes = append(s.Routes, seed.Route{Box: invite.Inviter, Addr: peerGuestAddr})
+	s.InviterRoutes = append(s.InviterRoutes, seed.Route{Box: invite.Inviter, Addr: peerGuestAddr})
 	editBootPartition(t, disk, func(f *card.FATPartition) error { return f.WriteFile(layout.SettingsFile, seed.EncodeTOML(s)) })
 }
 

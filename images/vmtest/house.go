@@ -15,9 +15,9 @@ import (
 	"syscall"
 )
 
-// Internet is a simulated internet that connects a few houses, which share nothing else. It uses
+// SimulatedInternet is a simulated internet that connects a few houses, which share nothing else. It uses
 // network namespaces and therefore requires root.
-type Internet struct {
+type SimulatedInternet struct {
 	namespace  string
 	houseCount int
 	namespaces []string // network namespaces that Close must delete
@@ -25,8 +25,8 @@ type Internet struct {
 
 // NewInternet creates a simulated internet without any houses. The caller must call Close even if
 // NewInternet fails. In that case the error says what the host lacks.
-func NewInternet() (*Internet, error) {
-	t := &Internet{namespace: fmt.Sprintf("rhvm%d", os.Getpid()%100000)}
+func NewInternet() (*SimulatedInternet, error) {
+	t := &SimulatedInternet{namespace: fmt.Sprintf("rhvm%d", os.Getpid()%100000)}
 	return t, t.runCommands(
 		"ip netns add @",
 		"ip -n @ link add street type bridge",
@@ -35,7 +35,7 @@ func NewInternet() (*Internet, error) {
 }
 
 // Close deletes all network namespaces. The machines in the houses must be switched off first.
-func (t *Internet) Close() {
+func (t *SimulatedInternet) Close() {
 	for _, ns := range t.namespaces {
 		exec.Command("ip", "netns", "del", ns).Run() // the next run reports any leftover namespace
 	}
@@ -43,7 +43,7 @@ func (t *Internet) Close() {
 
 // runCommands runs commands until one fails. An @ in a command stands for the name of the
 // internet's namespace.
-func (t *Internet) runCommands(commands ...string) error {
+func (t *SimulatedInternet) runCommands(commands ...string) error {
 	for _, c := range commands {
 		args := strings.Fields(strings.ReplaceAll(c, "@", t.namespace))
 		if out, err := exec.Command(args[0], args[1:]...).CombinedOutput(); err != nil {
@@ -72,7 +72,7 @@ const (
 )
 
 // AddHouse creates a house and connects it to the internet.
-func (t *Internet) AddHouse() (*House, error) {
+func (t *SimulatedInternet) AddHouse() (*House, error) {
 	t.houseCount++
 	h := &House{namespace: fmt.Sprintf("%sh%d", t.namespace, t.houseCount), PublicAddr: netip.AddrFrom4([4]byte{8, 1, byte(t.houseCount), 15})}
 	port := fmt.Sprintf("door%d", t.houseCount)

@@ -49,8 +49,8 @@ func newHouses(t *testing.T, n int) (houses []*House) {
 func startInHouse(t *testing.T, h *House, disk string, extra ...string) *Machine {
 	t.Helper()
 	return startMachine(t, Config{
-		Board: layout.AMD64, Disk: disk, Dir: t.TempDir(), House: h, MemoryMiB: 512,
-		DirectBoot: true, ExtraCmdline: layout.PromoteAfterArg(2 * time.Second), ExtraArgs: extra,
+		Board: layout.AMD64, DiskImagePath: disk, Dir: t.TempDir(), House: h, MemoryMiB: 512,
+		DirectBoot: true, ExtraCmdline: layout.VoterPromotionDelayArg(2 * time.Second), ExtraArgs: extra,
 	})
 }
 

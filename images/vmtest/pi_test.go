@@ -23,7 +23,7 @@ func TestPiImage_BootsWithUEFI(t *testing.T) {
 	if err := WriteCardImage(imagePath(t, layout.ARM64), disk, cardSize); err != nil {
 		t.Fatal(err)
 	}
-	c := Config{Board: layout.ARM64, Disk: disk, Dir: dir}
+	c := Config{Board: layout.ARM64, DiskImagePath: disk, Dir: dir}
 	m := startMachine(t, c)
 	waitForPage(t, m, "/", "Hello")
 	checkGokrazyUIHidden(t, m)
@@ -50,7 +50,7 @@ func TestPiImage_BootsOnEmulatedPi3(t *testing.T) {
 	if err := WriteCardImage(imagePath(t, layout.ARM64), disk, 1<<30); err != nil {
 		t.Fatal(err)
 	}
-	m := startMachine(t, Config{Board: layout.ARM64, Disk: disk, Dir: dir, Pi3Boot: extractPi3BootFiles(t, disk, dir)})
+	m := startMachine(t, Config{Board: layout.ARM64, DiskImagePath: disk, Dir: dir, Pi3Boot: extractPi3BootFiles(t, disk, dir)})
 	waitForPage(t, m, "/", "Hello")
 }
 

@@ -73,8 +73,8 @@ func TestUpdate_FromFirstRelease(t *testing.T) {
 // startBoxWithImage boots a fresh card with the given image and claims the box for Anna.
 func (u updateFixture) startBoxWithImage(image string) *Machine {
 	u.t.Helper()
-	c := Config{Board: u.targetBoard(), Dir: u.dir, Disk: filepath.Join(u.dir, "card")}
-	if err := WriteCardImage(image, c.Disk, cardSize); err != nil {
+	c := Config{Board: u.targetBoard(), Dir: u.dir, DiskImagePath: filepath.Join(u.dir, "card")}
+	if err := WriteCardImage(image, c.DiskImagePath, cardSize); err != nil {
 		u.t.Fatal(err)
 	}
 	m := startMachine(u.t, c)

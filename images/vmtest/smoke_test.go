@@ -46,7 +46,7 @@ func signingKey() ed25519.PrivateKey {
 // buildConfig returns the build configuration for test images. When only the smoke test runs, which
 // every developer waits for, the image omits the parts that the test does not check.
 func buildConfig(b layout.Board, out string) build.Config {
-	return build.Config{Board: b, ModuleDir: "../..", OutputDir: out, ReleaseName: "test", ReleaseNumber: testReleaseNumber, SigningKey: signingKey(), Minimal: !testtier.Night}
+	return build.Config{Board: b, ModuleDir: "../..", OutputDir: out, ReleaseName: "test", ReleaseNumber: testReleaseNumber, SigningKey: signingKey(), MinimalImage: !testtier.Night}
 }
 
 // imageCache holds the root trees and images that were built during a test run, all in one
@@ -151,8 +151,8 @@ func startMachine(t *testing.T, c Config) *Machine {
 func startClaimedBox(t *testing.T, c Config) (Config, *Machine) {
 	t.Helper()
 	c.Board, c.Dir = layout.AMD64, t.TempDir()
-	if c.Disk == "" {
-		c.Disk = newFlashedCard(t)
+	if c.DiskImagePath == "" {
+		c.DiskImagePath = newFlashedCard(t)
 	}
 	m := startMachine(t, c)
 	waitForPage(t, m, "/", "Hello")
@@ -251,7 +251,7 @@ func TestSmoke(t *testing.T) {
 	settings, code := anna.createGift("Oak Wood", "clara")
 	disk := newFlashedCard(t)
 	writeGiftSettings(t, disk, settings)
-	c := Config{Board: layout.AMD64, Disk: disk, Dir: t.TempDir(), PeerAddr: anna.p2pAddr, ExtraArgs: unsetClockArgs}
+	c := Config{Board: layout.AMD64, DiskImagePath: disk, Dir: t.TempDir(), HostPeerAddr: anna.p2pAddr, ExtraArgs: unsetClockArgs}
 	m := startMachine(t, c)
 	clara := newUser(t, m, "clara", "seven warm eggs")
 	waitForPage(t, m, "/receive", "Oak Wood")

@@ -199,7 +199,7 @@ func TestUpdate_RollsBackBadAndKeepsGoodRelease(t *testing.T) {
 	if err != nil || code != http.StatusUnprocessableEntity || !strings.Contains(text, "runs this release already") {
 		t.Errorf("the same again: %d %s, %v", code, text, err)
 	}
-	waitUntil(t, m, "good: it is confirmed", func() bool { return hasBootEntry(t, c.Disk, "redhen-2-b.conf") })
+	waitUntil(t, m, "good: it is confirmed", func() bool { return hasBootEntry(t, c.DiskImagePath, "redhen-2-b.conf") })
 	m.CutPower()
 	m = startMachine(t, c)
 	waitForPage(t, m, "/healthz", "ok")

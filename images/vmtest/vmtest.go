@@ -24,17 +24,17 @@ import (
 	"redhen/images/layout"
 )
 
-// Config describes the machine to run. Board and Disk are required.
+// Config describes the machine to run. Board and DiskImagePath are required.
 type Config struct {
-	Board        layout.Board
-	Disk         string   // path of a raw disk image, which the machine writes to
-	ReadOnlyDisk bool     // makes the disk read-only
-	MemoryMiB    int      // in MiB; 0 means 1024
-	Dir          string   // existing directory for the console log and similar files
-	House        *House   // network to join; if nil, only the machine's web pages are reachable
-	PeerAddr     string   // host:port of a box on the host, which a machine without a House reaches at peerGuestAddr
-	ExtraArgs    []string // additional QEMU arguments
-	ExtraCmdline string   // additional kernel parameters; requires DirectBoot
+	Board         layout.Board
+	DiskImagePath string   // path of a raw disk image, which the machine writes to
+	ReadOnlyDisk  bool     // makes the disk read-only
+	MemoryMiB     int      // in MiB; 0 means 1024
+	Dir           string   // existing directory for the console log and similar files
+	House         *House   // network to join; if nil, only the machine's web pages are reachable
+	HostPeerAddr  string   // host:port of a box on the host, which a machine without a House reaches at peerGuestAddr
+	ExtraArgs     []string // additional QEMU arguments
+	ExtraCmdline  string   // additional kernel parameters; requires DirectBoot
 	// DirectBoot makes QEMU boot the kernel of slot a without the boot loader, which halves the
 	// time until the first page. It is for tests that are not about the boot loader.
 	DirectBoot bool
@@ -47,7 +47,7 @@ type Config struct {
 }
 
 // Pi3BootConfig holds what QEMU needs to boot an emulated Raspberry Pi 3. The machine's Board must
-// be ARM64, and the size of its Disk must be a power of two.
+// be ARM64, and the size of its disk image must be a power of two.
 type Pi3BootConfig struct{ KernelPath, DeviceTreePath, Cmdline string }
 
 // Machine is a running virtual machine.
@@ -135,16 +135,16 @@ func (m *Machine) setUpNetwork() (netdev string, err error) {
 	}
 	m.httpPort, err = freePort()
 	netdev = fmt.Sprintf("user,id=net,restrict=on,hostfwd=tcp:127.0.0.1:%d-:80", m.httpPort)
-	if m.PeerAddr != "" && err == nil {
+	if m.HostPeerAddr != "" && err == nil {
 		var self string
 		self, err = os.Executable()
-		netdev += fmt.Sprintf(",guestfwd=tcp:%s-cmd:%s %s %s", peerGuestAddr, self, peerProxyArg, m.PeerAddr)
+		netdev += fmt.Sprintf(",guestfwd=tcp:%s-cmd:%s %s %s", peerGuestAddr, self, peerProxyArg, m.HostPeerAddr)
 	}
 	return netdev, err
 }
 
-// peerGuestAddr is the address at which a machine reaches the box at Config.PeerAddr. For each
-// connection to it, QEMU runs the test binary with peerProxyArg as its first argument.
+// peerGuestAddr is the address at which a machine reaches the box at [Config.HostPeerAddr]. For
+// each connection to it, QEMU runs the test binary with peerProxyArg as its first argument.
 var peerGuestAddr = netip.MustParseAddrPort("10.0.2.100:4717")
 
 const peerProxyArg = "calls-friend"
@@ -201,7 +201,7 @@ func (m *Machine) boardArgs() ([]string, error) {
 	if m.Pi3Boot != nil {
 		return m.pi3Args(), nil
 	}
-	drive := "file=" + m.Disk + ",format=raw,if=virtio,cache=unsafe"
+	drive := "file=" + m.DiskImagePath + ",format=raw,if=virtio,cache=unsafe"
 	if m.ReadOnlyDisk {
 		drive += ",readonly=on"
 	}
@@ -219,7 +219,7 @@ func (m *Machine) boardArgs() ([]string, error) {
 	disk = append(disk, ClockArgs()...)
 	if m.DirectBoot {
 		kernel, line, err := m.extractKernel()
-		return append(disk, "-M", "pc,i8042=off", "-kernel", kernel, "-append", line+fastBootParams), err
+		return append(disk, "-M", "pc,i8042=off", "-kernel", kernel, "-append", line+fastBootKernelParams), err
 	}
 	vars := filepath.Join(m.Dir, "vars.fd")
 	if _, err := os.Stat(vars); errors.Is(err, os.ErrNotExist) {
@@ -235,11 +235,11 @@ func (m *Machine) boardArgs() ([]string, error) {
 		"-drive", "if=pflash,format=raw,unit=1,file="+vars), nil
 }
 
-// fastBootParams disables CPU mitigations, which are expensive under emulation and irrelevant to
+// fastBootKernelParams disables CPU mitigations, which are expensive under emulation and irrelevant to
 // these tests. The machine has no keyboard controller for the same reason. It also disables the
 // kernel's check that the timer ticks. On a busy host the timer did not tick at that moment, and
 // the kernel gave up.
-const fastBootParams = " mitigations=off no_timer_check"
+const fastBootKernelParams = " mitigations=off no_timer_check"
 
 // extractKernel copies the kernel of slot a from the card into the machine's directory, and returns
 // its path and its command line. Later starts with the same directory reuse the copy, so they do
@@ -250,7 +250,7 @@ func (m *Machine) extractKernel() (path, line string, err error) {
 	if _, err := os.Stat(path); err == nil {
 		return path, line, nil
 	}
-	f, err := os.Open(m.Disk)
+	f, err := os.Open(m.DiskImagePath)
 	if err != nil {
 		return "", "", err
 	}
@@ -275,7 +275,7 @@ func (m *Machine) pi3Args() []string {
 		" initcall_blacklist=bcm2835_wdt_driver_init"
 	return []string{
 		"-M", "raspi3b", "-kernel", m.Pi3Boot.KernelPath, "-dtb", m.Pi3Boot.DeviceTreePath, "-append", line,
-		"-drive", "file=" + m.Disk + ",format=raw,if=sd,cache=unsafe",
+		"-drive", "file=" + m.DiskImagePath + ",format=raw,if=sd,cache=unsafe",
 		"-device", "usb-net,netdev=net,mac=b8:27:eb:12:34:56",
 	}
 }

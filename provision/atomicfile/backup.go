@@ -22,8 +22,8 @@ import (
 // Replace uses for its temporary file. A release that does not know about backups therefore also
 // destroys the backup when it replaces the file.
 
-// maxStateFileSize is the size limit in bytes for a state file whose reader's own limit is not
-// known.
+// maxStateFileSize is the size limit in bytes for reading a state file when the limit that the
+// file's usual reader applies is not known.
 const maxStateFileSize = 32 << 20
 
 func backupPath(path string) string { return path + statedir.SuffixNew }

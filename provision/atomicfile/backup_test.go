@@ -45,7 +45,7 @@ func FuzzOneOfTwoIsDamaged(f *testing.F) {
 
 func TestRepairStateFiles_KeepsChangesByReleaseWithoutBackups(t *testing.T) {
 	dir := t.TempDir()
-	replaced, removed := filepath.Join(dir, statedir.RelaysFile), filepath.Join(dir, statedir.InstalledUpdateFile)
+	replaced, removed := filepath.Join(dir, statedir.RentedRelaysFile), filepath.Join(dir, statedir.InstalledUpdateFile)
 	must(t, atomicfile.WriteWithBackup(replaced, []byte("one")))
 	must(t, atomicfile.WriteWithBackup(removed, []byte("one")))
 	must(t, atomicfile.Replace(replaced, nil))
@@ -63,7 +63,7 @@ func TestRepairStateFiles_KeepsChangesByReleaseWithoutBackups(t *testing.T) {
 
 func TestRepairStateFiles_RestoresLostFileButNotRemovedFile(t *testing.T) {
 	dir := t.TempDir()
-	for name, remove := range map[string]func(string) error{statedir.TicketsFile: os.Remove, statedir.RelaysFile: atomicfile.RemoveWithBackup} {
+	for name, remove := range map[string]func(string) error{statedir.TicketsFile: os.Remove, statedir.RentedRelaysFile: atomicfile.RemoveWithBackup} {
 		must(t, atomicfile.WriteWithBackup(filepath.Join(dir, name), []byte("one")))
 		must(t, remove(filepath.Join(dir, name)))
 	}

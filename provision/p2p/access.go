@@ -27,20 +27,20 @@ import (
 //   - Unknown peers may connect only while a pairing window is open, either on this box or on a
 //     member that they may want to reach through this box.
 type accessPolicy struct {
-	self             ident.BoxID
-	tenants          *relayauth.Registry                            // nil unless this host is a rented relay
-	memberWindowOpen func(isMember ident.BoxID, now time.Time) bool // checks a member's pairing window
-	onRejected       func(ident.BoxID)                              // called for each refused inbound peer
-	handlersReady    atomic.Bool                                    // true once the stream handlers are installed
+	self                       ident.BoxID
+	relayTenants               *relayauth.Registry                            // nil unless this host is a rented relay
+	hasMemberOpenPairingWindow func(isMember ident.BoxID, now time.Time) bool // checks a member's pairing window
+	onRejected                 func(ident.BoxID)                              // called for each refused inbound peer
+	handlersReady              atomic.Bool                                    // true once the stream handlers are installed
 
-	mu              sync.Mutex
-	members         map[ident.BoxID]bool
-	departed        map[ident.BoxID]bool
-	pairingPartners map[ident.BoxID]bool
-	rentedRelays    map[ident.BoxID]bool // relays that belong to no circle
-	publicRelays    map[ident.BoxID]bool // temporary public relays; they may only connect
-	pairingUntil    time.Time            // end of the pairing window
-	outageUntil     time.Time            // end of the simulated outage
+	mu                   sync.Mutex
+	members              map[ident.BoxID]bool
+	departedBoxes        map[ident.BoxID]bool
+	pairingPartners      map[ident.BoxID]bool
+	rentedRelays         map[ident.BoxID]bool // relays that belong to no circle
+	publicRelays         map[ident.BoxID]bool // temporary public relays; they may only connect
+	pairingUntil         time.Time            // end of the pairing window
+	simulatedOutageUntil time.Time            // end of the simulated outage
 }
 
 var (
@@ -51,8 +51,8 @@ var (
 func newAccessPolicy(self ident.BoxID) *accessPolicy {
 	return &accessPolicy{
 		self: self, members: map[ident.BoxID]bool{}, pairingPartners: map[ident.BoxID]bool{}, publicRelays: map[ident.BoxID]bool{},
-		memberWindowOpen: func(ident.BoxID, time.Time) bool { return false },
-		onRejected:       func(ident.BoxID) {},
+		hasMemberOpenPairingWindow: func(ident.BoxID, time.Time) bool { return false },
+		onRejected:                 func(ident.BoxID) {},
 	}
 }
 
@@ -87,7 +87,7 @@ func (g *accessPolicy) isAnyPairingWindowOpen() bool {
 	}
 	g.mu.Unlock()
 	for _, m := range members {
-		open = open || g.memberWindowOpen(m, now)
+		open = open || g.hasMemberOpenPairingWindow(m, now)
 	}
 	return open
 }
@@ -101,9 +101,9 @@ func (g *accessPolicy) canOpenStream(b ident.BoxID, access Access) bool {
 	case AllowPairing:
 		return g.isMemberOrPartner(b) || g.isPairingWindowOpen()
 	case allowTenants:
-		return g.tenants.IsTenant(b)
+		return g.relayTenants.IsTenant(b)
 	case allowAllRelayClients:
-		return g.tenants != nil
+		return g.relayTenants != nil
 	case AllowDeparted:
 		return g.isMember(b) || g.isDeparted(b)
 	case AllowRentedRelays:
@@ -115,12 +115,12 @@ func (g *accessPolicy) canOpenStream(b ident.BoxID, access Access) bool {
 func (g *accessPolicy) isDeparted(b ident.BoxID) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.departed[b]
+	return g.departedBoxes[b]
 }
 
 // canStayConnected reports whether a connection to b is allowed to exist.
 func (g *accessPolicy) canStayConnected(b ident.BoxID) bool {
-	return !g.isSimulatingOutage() && (g.isMemberOrPartner(b) || g.isDeparted(b) || g.isPublicRelay(b) || g.isRentedRelay(b) || g.tenants != nil || g.isAnyPairingWindowOpen())
+	return !g.isSimulatingOutage() && (g.isMemberOrPartner(b) || g.isDeparted(b) || g.isPublicRelay(b) || g.isRentedRelay(b) || g.relayTenants != nil || g.isAnyPairingWindowOpen())
 }
 
 // InterceptPeerDial allows dials to members, pairing partners, departed boxes, and public and
@@ -142,9 +142,9 @@ func (g *accessPolicy) InterceptAccept(network.ConnMultiaddrs) bool {
 		return false
 	}
 	g.mu.Lock()
-	expectsPeers := len(g.members)+len(g.departed)+len(g.pairingPartners) > 0
+	expectsPeers := len(g.members)+len(g.departedBoxes)+len(g.pairingPartners) > 0
 	g.mu.Unlock()
-	return !g.isSimulatingOutage() && (expectsPeers || g.tenants != nil || g.isAnyPairingWindowOpen())
+	return !g.isSimulatingOutage() && (expectsPeers || g.relayTenants != nil || g.isAnyPairingWindowOpen())
 }
 
 // InterceptSecured refuses unknown peers once the handshake has revealed their peer ID.
@@ -165,14 +165,14 @@ func (g *accessPolicy) InterceptUpgraded(network.Conn) (bool, control.Disconnect
 // AllowReserve allows members, and the tenants of a rented relay, to make relay reservations on
 // this host.
 func (g *accessPolicy) AllowReserve(p peer.ID, _ ma.Multiaddr) bool {
-	return !g.isSimulatingOutage() && (g.isMember(toBoxID(p)) || g.tenants.IsTenant(toBoxID(p)))
+	return !g.isSimulatingOutage() && (g.isMember(toBoxID(p)) || g.relayTenants.IsTenant(toBoxID(p)))
 }
 
 // AllowConnect allows relayed connections between members, and from unknown peers to a member whose
 // pairing window is open. On a rented relay it allows connections within a tenant circle.
 func (g *accessPolicy) AllowConnect(src peer.ID, _ ma.Multiaddr, dest peer.ID) bool {
 	s, d := toBoxID(src), toBoxID(dest)
-	return !g.isSimulatingOutage() && (g.isMember(d) && (g.isMember(s) || g.memberWindowOpen(d, time.Now())) || g.tenants.AllowCircuit(s, d, time.Now()))
+	return !g.isSimulatingOutage() && (g.isMember(d) && (g.isMember(s) || g.hasMemberOpenPairingWindow(d, time.Now())) || g.relayTenants.AllowCircuit(s, d, time.Now()))
 }
 
 // setMembers replaces the set of members and returns the boxes that were removed and added.
@@ -245,7 +245,7 @@ func (g *accessPolicy) setDeparted(boxes []ident.BoxID) {
 		departed[b] = true
 	}
 	g.mu.Lock()
-	g.departed = departed
+	g.departedBoxes = departed
 	g.mu.Unlock()
 }
 

@@ -31,7 +31,7 @@ func TestAccessPolicy_PermissionMatrix(t *testing.T) {
 		stranger, strangerPeer := newTestPeer(t)
 		open := false // whether the member's pairing window is open
 		g := newAccessPolicy(self)
-		g.memberWindowOpen = func(b ident.BoxID, _ time.Time) bool { return open && b == member }
+		g.hasMemberOpenPairingWindow = func(b ident.BoxID, _ time.Time) bool { return open && b == member }
 		check := func(when, what string, got, want bool) {
 			t.Helper()
 			if got != want {

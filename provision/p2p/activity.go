@@ -10,9 +10,9 @@ import (
 // A connection that receives data in every heartbeat interval is known to be alive, so most of its
 // heartbeats can be skipped. These constants are measured in heartbeat intervals.
 const (
-	warmupHeartbeats = 10 // a new connection skips none, so that its RTT is measured
-	maxHeartbeatGap  = 30 // longest gap, to detect a change of our address
-	forcedHeartbeats = 5  // how long [Host.ForceHeartbeats] stays in effect
+	warmupHeartbeatCount = 10 // a new connection skips none, so that its RTT is measured
+	maxHeartbeatGap      = 30 // longest gap, to detect a change of our address
+	forcedHeartbeatCount = 5  // how long [Host.ForceHeartbeats] stays in effect
 )
 
 // RecordActivity records that data arrived on a stream. If it is called at least once per heartbeat
@@ -44,7 +44,7 @@ func (h *Host) waitForNextHeartbeat(ctx context.Context, st *connState) bool {
 	for wait, skipped := h.cfg.HeartbeatInterval, false; sleepCtx(ctx, wait); skipped = true {
 		h.mu.Lock()
 		wait = time.Until(st.lastActivity.Add(h.cfg.HeartbeatInterval + h.cfg.HeartbeatInterval/4))
-		forced := time.Since(h.heartbeatsForcedAt) < forcedHeartbeats*h.cfg.HeartbeatInterval || time.Since(st.startedAt) < warmupHeartbeats*h.cfg.HeartbeatInterval
+		forced := time.Since(h.heartbeatsForcedAt) < forcedHeartbeatCount*h.cfg.HeartbeatInterval || time.Since(st.startedAt) < warmupHeartbeatCount*h.cfg.HeartbeatInterval
 		h.mu.Unlock()
 		if wait <= 0 && skipped {
 			h.ForceHeartbeats() // the connection fell silent; our own uplink may have changed

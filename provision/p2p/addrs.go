@@ -194,7 +194,7 @@ func (h *Host) runRecordPublisher(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case <-time.After(min(pollInterval, h.addrBook.TimeUntilSave(lastSaved))):
-		case <-h.republishSignal:
+		case <-h.republishAddrsSignal:
 		}
 	}
 }

@@ -108,9 +108,9 @@ func TestRelay_WorksDespiteClockSkew(t *testing.T) {
 					t.Errorf("reserved until %v: %v", until, err)
 				}
 				for _, left := range []time.Duration{time.Minute, 0} {
-					box.addrBook.Publish(nil, nil, time.Now().Add(left), addrbook.ReachabilityReport{})
+					box.addrBook.Publish(nil, nil, time.Now().Add(left), addrbook.InboundReachability{})
 					friend.addrBook.Put(box.OwnAddrRecord(), friend.accessPolicy.isMember)
-					if open := friend.accessPolicy.memberWindowOpen(box.Self(), now); open != (left > 0) {
+					if open := friend.accessPolicy.hasMemberOpenPairingWindow(box.Self(), now); open != (left > 0) {
 						t.Errorf("a door that is open for %v: strangers pass: %t", left, open)
 					}
 				}

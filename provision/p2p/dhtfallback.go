@@ -25,16 +25,16 @@ import (
 // never depends on a public relay: a connection through one is used only for pairing and for hole
 // punching, and otherwise counts as no connection.
 const (
-	dhtStartupGrace       = 20 * time.Second // time to connect to a member that was last known to be reachable
-	dhtActivePollInterval = time.Second      // while the fallback is needed
-	dhtIdlePollInterval   = 10 * time.Second // while the fallback is not needed
-	dhtRetryDelay         = time.Minute      // after the DHT did not answer
-	minLookupInterval     = time.Second / 4  // short, as the box may be about to announce, e.g. after a power cut in both houses
-	maxLookupInterval     = time.Minute      // between lookups of the same box
-	reannounceInterval    = time.Hour        // DHT records expire
-	maxPublicRelays       = 2
-	publicRelayRotation   = time.Minute // a relay is used for one to two times this long
-	maxLookupAddrs        = 8
+	dhtStartupGrace             = 20 * time.Second // time to connect to a member that was last known to be reachable
+	dhtActivePollInterval       = time.Second      // while the fallback is needed
+	dhtIdlePollInterval         = 10 * time.Second // while the fallback is not needed
+	dhtRetryDelay               = time.Minute      // after the DHT did not answer
+	minLookupInterval           = time.Second / 4  // short, as the box may be about to announce, e.g. after a power cut in both houses
+	maxLookupInterval           = time.Minute      // between lookups of the same box
+	reannounceInterval          = time.Hour        // DHT records expire
+	maxPublicRelays             = 2
+	publicRelayRotationInterval = time.Minute // a relay is used for one to two times this long
+	maxLookupAddrs              = 8
 )
 
 // dhtFallback is the state of the DHT fallback. It is guarded by Host.mu.
@@ -62,9 +62,9 @@ type publicRelay struct {
 
 // dhtLookup is the result of the last DHT lookup of a box.
 type dhtLookup struct {
-	addrs        []ma.Multiaddr
-	nextLookup   time.Time // earliest time of the next lookup
-	emptyLookups int       // consecutive lookups without a result
+	addrs            []ma.Multiaddr
+	nextLookupAt     time.Time // earliest time of the next lookup
+	emptyLookupCount int       // consecutive lookups without a result
 }
 
 func newDHTFallback(enabled bool) dhtFallback {
@@ -255,7 +255,7 @@ func (h *Host) reserveAtPublicRelay(ctx context.Context, r peer.AddrInfo) {
 	}
 	addrs := slices.DeleteFunc(slices.Clone(r.Addrs), func(a ma.Multiaddr) bool { return !netaddr.IsPublic(netaddr.AddrPort(a).Addr()) })
 	h.mu.Lock()
-	h.dhtFallback.publicRelays[r.ID] = publicRelay{addrs, time.Now().Add(publicRelayRotation + rand.N(publicRelayRotation))}
+	h.dhtFallback.publicRelays[r.ID] = publicRelay{addrs, time.Now().Add(publicRelayRotationInterval + rand.N(publicRelayRotationInterval))}
 	h.mu.Unlock()
 }
 
@@ -344,17 +344,17 @@ func (h *Host) lookupTargets() (boxes []ident.BoxID) {
 func (h *Host) lookUpBoxes(ctx context.Context, dhtClient *rendezvous.DHTClient) {
 	targets := h.lookupTargets()
 	h.mu.Lock()
-	targets = slices.DeleteFunc(targets, func(b ident.BoxID) bool { return time.Now().Before(h.dhtFallback.lookups[b].nextLookup) })
+	targets = slices.DeleteFunc(targets, func(b ident.BoxID) bool { return time.Now().Before(h.dhtFallback.lookups[b].nextLookupAt) })
 	h.mu.Unlock()
 	for _, b := range targets {
 		found := dhtClient.FindAddrs(ctx, b)
 		found = slices.DeleteFunc(found, func(a ma.Multiaddr) bool { return !h.isDialableDHTAddr(a) })
 		found = found[:min(len(found), maxLookupAddrs)]
 		h.mu.Lock()
-		f := dhtLookup{addrs: found, nextLookup: time.Now().Add(maxLookupInterval)}
+		f := dhtLookup{addrs: found, nextLookupAt: time.Now().Add(maxLookupInterval)}
 		if len(found) == 0 {
-			f.emptyLookups = h.dhtFallback.lookups[b].emptyLookups + 1
-			f.nextLookup = time.Now().Add(min(minLookupInterval<<min(f.emptyLookups-1, 8), maxLookupInterval))
+			f.emptyLookupCount = h.dhtFallback.lookups[b].emptyLookupCount + 1
+			f.nextLookupAt = time.Now().Add(min(minLookupInterval<<min(f.emptyLookupCount-1, 8), maxLookupInterval))
 		}
 		h.dhtFallback.lookups[b] = f
 		h.mu.Unlock()
@@ -373,8 +373,8 @@ func (h *Host) nextLookupDelay() time.Duration {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, b := range targets {
-		if f := h.dhtFallback.lookups[b]; f.emptyLookups > 0 {
-			wait = min(wait, time.Until(f.nextLookup))
+		if f := h.dhtFallback.lookups[b]; f.emptyLookupCount > 0 {
+			wait = min(wait, time.Until(f.nextLookupAt))
 		}
 	}
 	return max(wait, minLookupInterval/2)
@@ -484,7 +484,7 @@ func (h *Host) recordRelayObservedAddr(id event.EvtPeerIdentificationCompleted) 
 		h.observedAddrs[a]++
 	}
 	h.mu.Unlock()
-	trySignal(h.republishSignal)
+	trySignal(h.republishAddrsSignal)
 	trySignal(h.dhtFallback.wake)
 }
 

@@ -20,16 +20,16 @@ const addrBookProtocol = "/redhen/book/1"
 // the delay until the next check.
 func (h *Host) gossipRecords(ctx context.Context, l *memberLink, c network.Conn) time.Duration {
 	if l.gossipConn != c {
-		l.gossipConn, l.sentRecordSeqs, l.lastGossip = c, nil, time.Time{}
+		l.gossipConn, l.sentRecordSeqs, l.lastGossipAt = c, nil, time.Time{}
 	}
 	records, next := h.addrBook.UnsentRecords(l.sentRecordSeqs)
 	if len(records) == 0 {
 		return linkCheckInterval
 	}
-	if wait := minRedialDelay - time.Since(l.lastGossip); wait > 0 {
+	if wait := minRedialDelay - time.Since(l.lastGossipAt); wait > 0 {
 		return wait
 	}
-	l.lastGossip = time.Now()
+	l.lastGossipAt = time.Now()
 	if err := h.sendRecords(ctx, l.box, records); err != nil {
 		return minRedialDelay // the peer does not know us yet, or the path is bad, which heartbeats detect
 	}
@@ -82,7 +82,7 @@ func (h *Host) handleRecords(_ context.Context, from ident.BoxID, s Stream) {
 		}
 	}
 	if anyNew {
-		trySignal(h.republishSignal)
+		trySignal(h.republishAddrsSignal)
 		trySignal(h.rentedRelays.wake)
 		h.wakeAllLinks()
 		h.notifyChanged()
@@ -102,7 +102,7 @@ func (h *Host) AddAddrRecord(raw []byte) error {
 	}
 	if isNew {
 		h.notifyNewRoute(box)
-		trySignal(h.republishSignal)
+		trySignal(h.republishAddrsSignal)
 		trySignal(h.rentedRelays.wake)
 		h.notifyChanged()
 	}

@@ -148,7 +148,7 @@ func (h *Host) removeConnState(c network.Conn, st *connState) {
 		}
 	}
 	h.mu.Unlock()
-	trySignal(h.republishSignal)
+	trySignal(h.republishAddrsSignal)
 }
 
 // runHeartbeatLoop sends heartbeats until the connection ends. It closes the connection if the peer
@@ -242,7 +242,7 @@ func (h *Host) recordHeartbeatReply(st *connState, rtt time.Duration, raw []byte
 	}
 	h.mu.Unlock()
 	if isNewAddr {
-		trySignal(h.republishSignal)
+		trySignal(h.republishAddrsSignal)
 	}
 	if first {
 		h.notifyChanged()

@@ -197,8 +197,8 @@ func TestHeartbeat_ClosesUnresponsiveConnection(t *testing.T) {
 	}
 	isUnanswered := func() bool { l := a.Links()[0]; return l.State == LinkDirect && l.RTT == 0 }
 	waitFor(t, a, "a connection without beats", isUnanswered)
-	first := a.Links()[0].Since
-	waitFor(t, a, "another connection", func() bool { return !a.Links()[0].Since.Equal(first) })
+	first := a.Links()[0].StateChangedAt
+	waitFor(t, a, "another connection", func() bool { return !a.Links()[0].StateChangedAt.Equal(first) })
 }
 
 func TestRun_StopsWhileDialling(t *testing.T) {

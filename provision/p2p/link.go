@@ -17,9 +17,9 @@ import (
 )
 
 const (
-	connSettleTime    = 5 * time.Second        // wait this long before closing redundant connections
-	linkCheckInterval = 10 * time.Second       // between checks of a healthy link
-	firstUpgradeDelay = 300 * time.Millisecond // before this package starts its own hole punch
+	connSettleTime          = 5 * time.Second        // wait this long before closing redundant connections
+	linkCheckInterval       = 10 * time.Second       // between checks of a healthy link
+	firstDirectUpgradeDelay = 300 * time.Millisecond // delay before this package first tries a hole punch on a relayed link
 )
 
 // LinkState describes how this box is connected to another box.
@@ -44,13 +44,13 @@ type Member struct {
 
 // Link is a snapshot of the connection status of one member.
 type Link struct {
-	Box     ident.BoxID
-	State   LinkState
-	Via     ident.BoxID   // the relay, if State is LinkRelayed
-	Since   time.Time     // when the connection was opened or lost; zero if never connected
-	RTT     time.Duration // smoothed; 0 if not measured
-	LastRTT time.Duration // RTT of the last heartbeat; see [Host.ForceHeartbeats]
-	Addr    string        // the remote multiaddr
+	Box            ident.BoxID
+	State          LinkState
+	RelayBox       ident.BoxID   // the relay, if State is LinkRelayed
+	StateChangedAt time.Time     // when the connection was opened or lost; zero if never connected
+	RTT            time.Duration // smoothed; 0 if not measured
+	LastRTT        time.Duration // RTT of the last heartbeat; see [Host.ForceHeartbeats]
+	Addr           string        // the remote multiaddr
 
 	// UnansweredFor is how long the member has accepted connections without answering a heartbeat.
 	// This happens if the member does not know this box or is simulating an outage.
@@ -66,19 +66,19 @@ type memberLink struct {
 	wake chan struct{} // capacity 1
 	stop context.CancelFunc
 
-	state           LinkState             // as last seen by updateLinkState
-	dialFailures    int                   // consecutive dials that failed or gave a short-lived connection
-	connectedAt     time.Time             // when the link last came up
-	lastDial        time.Time             // time of the last dial
-	nextDial        time.Time             // earliest time of the next dial
-	upgradeAttempts int                   // consecutive attempts to replace a relayed connection
-	nextUpgrade     time.Time             // time of the next such attempt
-	nextQUICProbe   time.Time             // time of the next attempt to switch from TCP to QUIC
-	quicProbeCount  int                   // total number of such attempts
-	nextReservation time.Time             // time of the next relay reservation request
-	sentRecordSeqs  map[ident.BoxID]int64 // newest record of each box delivered over gossipConn
-	gossipConn      network.Conn          // the connection that sentRecordSeqs refers to
-	lastGossip      time.Time             // time of the last attempt to send records
+	state                  LinkState             // as last seen by updateLinkState
+	dialFailures           int                   // consecutive dials that failed or gave a short-lived connection
+	connectedAt            time.Time             // when the link last came up
+	lastDialAt             time.Time             // time of the last dial
+	nextDialAt             time.Time             // earliest time of the next dial
+	directUpgradeAttempts  int                   // consecutive attempts to replace a relayed connection
+	nextDirectUpgradeAt    time.Time             // time of the next attempt to replace a relayed connection
+	nextQUICProbeAt        time.Time             // time of the next attempt to switch from TCP to QUIC
+	quicProbeCount         int                   // total number of attempts to switch from TCP to QUIC
+	nextRelayReservationAt time.Time             // time of the next relay reservation request
+	sentRecordSeqs         map[ident.BoxID]int64 // newest record of each box delivered over gossipConn
+	gossipConn             network.Conn          // the connection that sentRecordSeqs refers to
+	lastGossipAt           time.Time             // time of the last attempt to send records
 
 	hasNewRoute    atomic.Bool        // a new address or relay is known: skip the backoff
 	disconnectedAt time.Time          // guarded by Host.mu
@@ -86,7 +86,7 @@ type memberLink struct {
 
 	// These are the times of the first and last of a series of connections on which no heartbeat
 	// was answered. They are guarded by Host.mu.
-	firstUnansweredConn, lastUnansweredConn time.Time
+	firstUnansweredConnAt, lastUnansweredConnAt time.Time
 }
 
 // maxUnansweredConnGap is the longest gap between two unanswered connections that still counts as
@@ -200,7 +200,7 @@ func (h *Host) notifyNewRoute(box ident.BoxID) {
 	h.mu.Lock()
 	l := h.links[box]
 	if l != nil && l.cancelDial != nil {
-		time.AfterFunc(newRouteGrace, l.cancelDial)
+		time.AfterFunc(newRouteDialGracePeriod, l.cancelDial)
 	}
 	h.mu.Unlock()
 	if l != nil {
@@ -252,7 +252,7 @@ func (h *Host) maintainLink(ctx context.Context, l *memberLink) time.Duration {
 		return min(h.gossipRecords(ctx, l, conns[0]), h.upgradeRelayedLink(ctx, l, conns))
 	default:
 		l.resetBackoffIfStable()
-		l.upgradeAttempts = 0
+		l.directUpgradeAttempts = 0
 		h.closeRedundantConns(l, conns)
 		h.upgradeTCPToQUIC(ctx, l, conns)
 		h.maintainReservation(ctx, l)
@@ -306,24 +306,24 @@ func (h *Host) updateLinkState(l *memberLink, state LinkState) {
 		l.connectedAt = time.Now()
 	}
 	l.state = state
-	l.nextUpgrade = time.Now().Add(firstUpgradeDelay) // libp2p makes its own hole punch first
+	l.nextDirectUpgradeAt = time.Now().Add(firstDirectUpgradeDelay) // libp2p makes its own hole punch first
 	if state == LinkDirect {
 		trySignal(h.reachabilitySignal)
 		h.notifyNewRelay(l.box)
 		return
 	}
-	l.nextDial = time.Time{}
+	l.nextDialAt = time.Time{}
 	if state == LinkDown && time.Since(l.connectedAt) < minStableConnAge {
 		l.recordDialFailure() // the peer keeps disconnecting, so back off before redialling
 	}
 	h.mu.Lock()
-	if state == LinkDown && l.firstUnansweredConn.Equal(l.lastUnansweredConn) {
+	if state == LinkDown && l.firstUnansweredConnAt.Equal(l.lastUnansweredConnAt) {
 		l.disconnectedAt = time.Now()
 	}
 	delete(h.relayReservations, l.box)
 	h.mu.Unlock()
-	l.nextReservation = time.Time{}
-	trySignal(h.republishSignal)
+	l.nextRelayReservationAt = time.Time{}
+	trySignal(h.republishAddrsSignal)
 }
 
 // Links returns the connection status of each member, sorted by box ID.
@@ -348,22 +348,22 @@ func (h *Host) linkSnapshot(l *memberLink) Link {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if state == LinkDown {
-		if out.Since = l.disconnectedAt; time.Since(l.lastUnansweredConn) < maxUnansweredConnGap {
-			out.UnansweredFor = l.lastUnansweredConn.Sub(l.firstUnansweredConn)
+		if out.StateChangedAt = l.disconnectedAt; time.Since(l.lastUnansweredConnAt) < maxUnansweredConnGap {
+			out.UnansweredFor = l.lastUnansweredConnAt.Sub(l.firstUnansweredConnAt)
 		}
 		return out
 	}
-	if !l.firstUnansweredConn.IsZero() {
-		out.UnansweredFor = time.Since(l.firstUnansweredConn)
+	if !l.firstUnansweredConnAt.IsZero() {
+		out.UnansweredFor = time.Since(l.firstUnansweredConnAt)
 	}
 	c := conns[0]
-	out.Since, out.Addr = c.Stat().Opened, c.RemoteMultiaddr().String()
+	out.StateChangedAt, out.Addr = c.Stat().Opened, c.RemoteMultiaddr().String()
 	if st := h.connStates[c]; st != nil {
 		out.RTT, out.LastRTT = st.smoothedRTT, st.lastRTT
 	}
 	if state == LinkRelayed {
 		if via, err := c.RemoteMultiaddr().ValueForProtocol(ma.P_P2P); err == nil {
-			out.Via = ident.BoxID(via)
+			out.RelayBox = ident.BoxID(via)
 		}
 	}
 	return out

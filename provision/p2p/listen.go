@@ -149,8 +149,8 @@ func (h *Host) libp2pOptions() ([]libp2p.Option, error) {
 		libp2p.Transport(h.newQUICTransport),
 	}
 	h.addrFilter = addrFilter
-	if h.accessPolicy.tenants != nil {
-		opts = append(opts, libp2p.BandwidthReporter(relayTrafficReporter{h.accessPolicy.tenants}))
+	if h.accessPolicy.relayTenants != nil {
+		opts = append(opts, libp2p.BandwidthReporter(relayTrafficReporter{h.accessPolicy.relayTenants}))
 	}
 	if h.cfg.TransportOverrides != nil {
 		return append(opts, h.cfg.TransportOverrides...), nil

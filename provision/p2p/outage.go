@@ -27,7 +27,7 @@ func (h *Host) SimulateOutage(d time.Duration) {
 func (g *accessPolicy) setOutageUntil(until time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.outageUntil = until
+	g.simulatedOutageUntil = until
 }
 
 // isSimulatingOutage reports whether a simulated outage is in effect. During an outage the host
@@ -35,5 +35,5 @@ func (g *accessPolicy) setOutageUntil(until time.Time) {
 func (g *accessPolicy) isSimulatingOutage() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return time.Now().Before(g.outageUntil)
+	return time.Now().Before(g.simulatedOutageUntil)
 }

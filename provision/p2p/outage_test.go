@@ -54,7 +54,7 @@ func TestSimulateOutage_LimitsDuration(t *testing.T) {
 	}
 	h := newTestHost(t, Config{})
 	h.SimulateOutage(100 * time.Hour)
-	if left := time.Until(h.accessPolicy.outageUntil); left > MaxSimulatedOutage {
+	if left := time.Until(h.accessPolicy.simulatedOutageUntil); left > MaxSimulatedOutage {
 		t.Errorf("dead for %v", left)
 	}
 }

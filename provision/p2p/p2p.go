@@ -58,9 +58,9 @@ type Config struct {
 	Port               int           // port for both TCP and UDP; 0 picks a free one
 	ListenIP           netip.Addr    // the only address to listen on; zero means all
 	AdvertiseLoopback  bool          // advertise loopback, for circles on one machine; implied by a loopback ListenIP
-	Dir                string        // directory of the address book; "" keeps it in memory only
+	AddrBookDir        string        // directory of the address book; "" keeps it in memory only
 	MDNS               bool          // discover members on the local network
-	PortMap            bool          // ask the router to forward the port
+	EnablePortMapping  bool          // ask the router to forward the port
 	ExtraTCPPorts      []int         // more TCP ports to forward, for other listeners on this machine
 	WantsExtraTCPPorts func() bool   // reports whether ExtraTCPPorts are wanted now; nil means never
 	HeartbeatInterval  time.Duration // default 1 s; three misses close a connection; see [Host.RecordActivity]
@@ -178,9 +178,9 @@ type Host struct {
 
 	heartbeatsForcedAt time.Time // time of the last ForceHeartbeats call
 
-	membersChanged     chan struct{} // capacity 1: the members changed
-	republishSignal    chan struct{} // capacity 1: our addresses may have changed
-	reachabilitySignal chan struct{} // capacity 1: our reachability may have changed
+	membersChanged       chan struct{} // capacity 1: the members changed
+	republishAddrsSignal chan struct{} // capacity 1: our addresses may have changed
+	reachabilitySignal   chan struct{} // capacity 1: our reachability may have changed
 }
 
 // streamHandler is a stream handler registered with [Host.Handle].
@@ -206,20 +206,20 @@ func New(cfg Config) (*Host, error) {
 		observedAddrs:     map[netip.AddrPort]int{},
 		changed:           make(chan struct{}),
 
-		membersChanged:     make(chan struct{}, 1),
-		republishSignal:    make(chan struct{}, 1),
-		reachabilitySignal: make(chan struct{}, 1),
+		membersChanged:       make(chan struct{}, 1),
+		republishAddrsSignal: make(chan struct{}, 1),
+		reachabilitySignal:   make(chan struct{}, 1),
 	}
 	h.accessPolicy, h.dhtFallback = newAccessPolicy(h.self), newDHTFallback(cfg.DHTFallback)
-	h.rentedRelays = rentedRelayState{reservedUntil: map[addrbook.RentedRelay]time.Time{}, nextAttempt: map[addrbook.RentedRelay]time.Time{}, sentHostnames: map[addrbook.RentedRelay]string{}, wake: make(chan struct{}, 1)}
+	h.rentedRelays = rentedRelayState{reservedUntil: map[addrbook.RentedRelay]time.Time{}, nextReservationAttemptAt: map[addrbook.RentedRelay]time.Time{}, sentHostnames: map[addrbook.RentedRelay]string{}, wake: make(chan struct{}, 1)}
 	if cfg.RelayForCircles != nil {
-		h.accessPolicy.tenants = relayauth.New(cfg.RelayForCircles, cfg.RelayDailyByteLimit)
+		h.accessPolicy.relayTenants = relayauth.New(cfg.RelayForCircles, cfg.RelayDailyByteLimit)
 	}
 	var err error
-	if h.addrBook, err = addrbook.Open(cfg.Dir, cfg.Key, cfg.Logger); err != nil {
+	if h.addrBook, err = addrbook.Open(cfg.AddrBookDir, cfg.Key, cfg.Logger); err != nil {
 		return nil, err
 	}
-	h.accessPolicy.memberWindowOpen, h.accessPolicy.onRejected = h.hasOpenPairingWindow, func(b ident.BoxID) { h.logRejection(b, "a connection") }
+	h.accessPolicy.hasMemberOpenPairingWindow, h.accessPolicy.onRejected = h.hasOpenPairingWindow, func(b ident.BoxID) { h.logRejection(b, "a connection") }
 	if err := h.listen(); err != nil {
 		return nil, err
 	}
@@ -253,7 +253,7 @@ func (h *Host) Run(ctx context.Context) error {
 	if h.cfg.RelayForCircles != nil {
 		wg.Go(func() { h.enforceRelayLimits(ctx) })
 	}
-	if h.cfg.PortMap {
+	if h.cfg.EnablePortMapping {
 		wg.Go(func() { h.runPortMapper(ctx) })
 	}
 	if h.cfg.MDNS {
@@ -354,7 +354,7 @@ func (h *Host) trackHandler(wg *sync.WaitGroup) bool {
 // Open opens a stream to a connected box. It never waits for a link: if there is none, it returns
 // [ErrNoLink] immediately.
 func (h *Host) Open(ctx context.Context, to ident.BoxID, proto string) (Stream, error) {
-	if !h.accessPolicy.isMemberOrPartner(to) && !h.accessPolicy.isDeparted(to) && !h.accessPolicy.tenants.IsTenant(to) {
+	if !h.accessPolicy.isMemberOrPartner(to) && !h.accessPolicy.isDeparted(to) && !h.accessPolicy.relayTenants.IsTenant(to) {
 		return nil, fmt.Errorf("open %s to %s: %w", proto, to.Short(), ErrNotMember)
 	}
 	p, err := peer.Decode(string(to))
@@ -365,8 +365,8 @@ func (h *Host) Open(ctx context.Context, to ident.BoxID, proto string) (Stream, 
 	if state, _ := h.connectionsTo(p); state == LinkDown && (h.accessPolicy.isMember(to) || h.libp2pHost.Network().Connectedness(p) == network.NotConnected) {
 		return nil, fmt.Errorf("open %s to %s: %w", proto, to.Short(), ErrNoLink)
 	}
-	tenant := h.accessPolicy.tenants.IsTenant(to)
-	if tenant && h.accessPolicy.tenants.IsOverQuota(to, time.Now()) {
+	tenant := h.accessPolicy.relayTenants.IsTenant(to)
+	if tenant && h.accessPolicy.relayTenants.IsOverQuota(to, time.Now()) {
 		return nil, fmt.Errorf("open %s to %s: %w", proto, to.Short(), errDailyQuotaExceeded)
 	}
 	ctx = network.WithNoDial(network.WithAllowLimitedConn(ctx, proto), proto)
@@ -375,7 +375,7 @@ func (h *Host) Open(ctx context.Context, to ident.BoxID, proto string) (Stream, 
 		return nil, fmt.Errorf("open %s to %s: %w", proto, to.Short(), err)
 	}
 	if tenant {
-		return meteredStream{s, h.accessPolicy.tenants, to}, nil
+		return meteredStream{s, h.accessPolicy.relayTenants, to}, nil
 	}
 	return s, nil
 }

@@ -323,7 +323,7 @@ func TestSetMembers_DisconnectsRemovedMember(t *testing.T) {
 // they do so one after the other.
 func TestHost_ReconnectsAfterRestartOnNewPort(t *testing.T) {
 	dirs := []string{t.TempDir(), t.TempDir()}
-	a, b := newTestHost(t, Config{Dir: dirs[0]}), newTestHost(t, Config{Dir: dirs[1]})
+	a, b := newTestHost(t, Config{AddrBookDir: dirs[0]}), newTestHost(t, Config{AddrBookDir: dirs[1]})
 	formCircle(t, a, b)
 	stopA := startHost(t, a)
 	startHost(t, b)
@@ -332,7 +332,7 @@ func TestHost_ReconnectsAfterRestartOnNewPort(t *testing.T) {
 	stopA()
 	waitFor(t, b, "link lost", func() bool { return b.linkStateTo(a.Self()) == LinkDown })
 
-	restarted := newTestHost(t, Config{Key: a.cfg.Key, Dir: dirs[0]})
+	restarted := newTestHost(t, Config{Key: a.cfg.Key, AddrBookDir: dirs[0]})
 	restarted.SetMembers(membersOf(a, b)) // no hints: the address book has the addresses
 	startHost(t, restarted)
 	waitForDirectLink(t, restarted, b)

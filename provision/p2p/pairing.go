@@ -114,7 +114,7 @@ func (h *Host) DisconnectPartner(to PairingTarget) {
 func (h *Host) OpenPairingWindow(until time.Time) {
 	h.accessPolicy.setPairingWindowEnd(until)
 	trySignal(h.dhtFallback.wake)
-	trySignal(h.republishSignal)
+	trySignal(h.republishAddrsSignal)
 }
 
 // ClosePairingWindow stops accepting unknown peers and closes the connections that are no longer
@@ -122,5 +122,5 @@ func (h *Host) OpenPairingWindow(until time.Time) {
 func (h *Host) ClosePairingWindow() {
 	h.accessPolicy.setPairingWindowEnd(time.Time{})
 	h.closeDisallowedConns()
-	trySignal(h.republishSignal)
+	trySignal(h.republishAddrsSignal)
 }

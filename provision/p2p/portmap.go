@@ -23,5 +23,5 @@ func (h *Host) updatePortMapStatus(status portmap.Status, mapped []netip.AddrPor
 		h.log.Info("router", "says", status.String(), "outside", mapped)
 		trySignal(h.reachabilitySignal)
 	}
-	trySignal(h.republishSignal)
+	trySignal(h.republishAddrsSignal)
 }

@@ -15,11 +15,11 @@ import (
 
 // Reachability describes what a box knows about its own connectivity to and from the internet.
 type Reachability struct {
-	Obstacle       addrbook.Obstacle
-	ReachableAddrs []netip.AddrPort // addresses that a member confirmed by dial-back
-	CheckedAt      time.Time        // time of the last dial-back; zero if there was none
-	PortMapStatus  portmap.Status
-	SymmetricNAT   bool // the NAT uses a different port per destination, so fewer hole punches succeed
+	InboundObstacle addrbook.Obstacle
+	ReachableAddrs  []netip.AddrPort // addresses that a member confirmed by dial-back
+	CheckedAt       time.Time        // time of the last dial-back; zero if there was none
+	PortMapStatus   portmap.Status
+	SymmetricNAT    bool // the NAT uses a different port per destination, so fewer hole punches succeed
 	// ClockLag is how far the local clock is behind the timestamps in signed address records. A
 	// positive value means that neither the internet nor another box has set the clock.
 	ClockLag time.Duration
@@ -103,7 +103,7 @@ func (h *Host) setDialBackOutcome(v dialBackOutcome) {
 		h.log.Info("reached from outside", "at", v.reachableAddrs)
 		h.notifyChanged()
 	}
-	trySignal(h.republishSignal)
+	trySignal(h.republishAddrsSignal)
 }
 
 // dialBackCandidates returns, in random order, the members that can test reachability. They must be
@@ -135,7 +135,7 @@ func (h *Host) Reachability() Reachability {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	o := Reachability{ReachableAddrs: slices.Clone(h.lastDialBack.reachableAddrs), CheckedAt: h.lastDialBack.checkedAt, PortMapStatus: h.portMapStatus, SymmetricNAT: h.isSymmetricNAT(), ClockLag: clockLag}
-	o.Obstacle = h.diagnoseObstacle(addrs, blocked)
+	o.InboundObstacle = h.diagnoseObstacle(addrs, blocked)
 	return o
 }
 
@@ -196,10 +196,10 @@ func (h *Host) isUDPBlocked() bool {
 
 // ReachabilityOf returns the reachability that box reported in its latest address record. For this
 // box it returns the current values.
-func (h *Host) ReachabilityOf(box ident.BoxID) addrbook.ReachabilityReport {
+func (h *Host) ReachabilityOf(box ident.BoxID) addrbook.InboundReachability {
 	if box == h.self {
 		o := h.Reachability()
-		return addrbook.ReachabilityReport{Obstacle: o.Obstacle, ReachableAddrs: o.ReachableAddrs, RentedRelays: h.ActiveRentedRelays()}
+		return addrbook.InboundReachability{Obstacle: o.InboundObstacle, ReachableAddrs: o.ReachableAddrs, RentedRelays: h.ActiveRentedRelays()}
 	}
 	return h.addrBook.Reachability(box)
 }
@@ -208,7 +208,7 @@ func (h *Host) ReachabilityOf(box ident.BoxID) addrbook.ReachabilityReport {
 // internet. It also returns true if this box holds a reservation at a rented relay, which serves
 // equally well, or if the circle runs on one machine and needs no such box.
 func (h *Host) HasPublicEntryPoint() bool {
-	if h.cfg.AdvertiseLoopback || len(h.ActiveRentedRelays()) > 0 || h.Reachability().Obstacle == addrbook.ObstacleNone {
+	if h.cfg.AdvertiseLoopback || len(h.ActiveRentedRelays()) > 0 || h.Reachability().InboundObstacle == addrbook.ObstacleNone {
 		return true
 	}
 	for _, l := range h.Links() {

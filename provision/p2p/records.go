@@ -22,6 +22,6 @@ func (h *Host) ImportAddrRecords(records [][]byte, want func(ident.BoxID) bool) 
 			h.notifyNewRoute(box)
 		}
 	}
-	trySignal(h.republishSignal)
+	trySignal(h.republishAddrsSignal)
 	return h.addrBook.Save()
 }

@@ -25,10 +25,10 @@ import (
 const (
 	dialTimeout              = 10 * time.Second
 	minRedialDelay           = time.Second            // between two dials over the same routes
-	newRouteGrace            = 250 * time.Millisecond // time left for a running dial when a new route appears
+	newRouteDialGracePeriod  = 250 * time.Millisecond // time left for a running dial when a new route appears
 	maxRedialDelay           = 15 * time.Second       // between two dials to a box that is offline
 	minStableConnAge         = 3 * time.Second        // a shorter-lived connection counts as a failure
-	maxUpgradeDelay          = 5 * time.Minute        // between two attempts to replace a relayed connection
+	maxDirectUpgradeDelay    = 5 * time.Minute        // between two attempts to replace a relayed connection
 	reservationRenewInterval = 20 * time.Minute       // well below reservationTTL
 	maxDialRelays            = 4                      // relays tried at the same time
 )
@@ -37,19 +37,19 @@ const (
 // next check. The backoff grows after each failure and is reset when a new route becomes known.
 func (h *Host) redial(ctx context.Context, l *memberLink) time.Duration {
 	if l.hasNewRoute.Swap(false) {
-		l.dialFailures, l.nextDial = 0, l.lastDial.Add(newRouteGrace)
+		l.dialFailures, l.nextDialAt = 0, l.lastDialAt.Add(newRouteDialGracePeriod)
 	}
-	if wait := time.Until(l.nextDial); wait > 0 {
+	if wait := time.Until(l.nextDialAt); wait > 0 {
 		return wait
 	}
-	l.lastDial = time.Now()
-	l.nextDial = l.lastDial.Add(maxRedialDelay)
+	l.lastDialAt = time.Now()
+	l.nextDialAt = l.lastDialAt.Add(maxRedialDelay)
 	err := h.dialAllRoutes(ctx, l)
 	if errors.Is(err, errNoKnownAddr) {
 		return maxRedialDelay
 	}
 	if state, _ := h.connectionsTo(l.peer); state != LinkDown {
-		l.nextDial = time.Now().Add(minRedialDelay)
+		l.nextDialAt = time.Now().Add(minRedialDelay)
 		return 0
 	}
 	if l.dialFailures == 0 {
@@ -63,7 +63,7 @@ func (l *memberLink) recordDialFailure() time.Duration {
 	wait := min(minRedialDelay<<min(l.dialFailures, 4), maxRedialDelay)
 	wait += rand.N(wait / 4) // jitter, so that the two sides do not dial in lockstep forever
 	l.dialFailures++
-	l.nextDial = time.Now().Add(wait)
+	l.nextDialAt = time.Now().Add(wait)
 	return wait
 }
 
@@ -119,10 +119,10 @@ func (h *Host) recordUnansweredConn(box ident.BoxID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if l, now := h.links[box], time.Now(); l != nil {
-		if now.Sub(l.lastUnansweredConn) >= maxUnansweredConnGap {
-			l.firstUnansweredConn = now
+		if now.Sub(l.lastUnansweredConnAt) >= maxUnansweredConnGap {
+			l.firstUnansweredConnAt = now
 		}
-		l.lastUnansweredConn = now
+		l.lastUnansweredConnAt = now
 	}
 }
 
@@ -131,7 +131,7 @@ func (h *Host) clearUnansweredConns(box ident.BoxID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if l := h.links[box]; l != nil {
-		l.firstUnansweredConn, l.lastUnansweredConn = time.Time{}, time.Time{}
+		l.firstUnansweredConnAt, l.lastUnansweredConnAt = time.Time{}, time.Time{}
 	}
 }
 
@@ -196,9 +196,9 @@ func (h *Host) dial(ctx context.Context, p peer.ID, addrs []ma.Multiaddr) error 
 // the busier connection, which is inbound for one of them.
 func (h *Host) upgradeRelayedLink(ctx context.Context, l *memberLink, conns []network.Conn) time.Duration {
 	if l.hasNewRoute.Swap(false) {
-		l.upgradeAttempts, l.nextUpgrade = 0, time.Time{}
+		l.directUpgradeAttempts, l.nextDirectUpgradeAt = 0, time.Time{}
 	}
-	if wait := time.Until(l.nextUpgrade); wait > 0 {
+	if wait := time.Until(l.nextDirectUpgradeAt); wait > 0 {
 		return wait
 	}
 	if slices.ContainsFunc(conns, isInbound) {
@@ -207,9 +207,9 @@ func (h *Host) upgradeRelayedLink(ctx context.Context, l *memberLink, conns []ne
 	if state, _ := h.connectionsTo(l.peer); state == LinkRelayed {
 		h.dialDirect(ctx, l)
 	}
-	wait := min(connSettleTime<<min(l.upgradeAttempts, 8), maxUpgradeDelay)
-	l.upgradeAttempts++
-	l.nextUpgrade = time.Now().Add(wait)
+	wait := min(connSettleTime<<min(l.directUpgradeAttempts, 8), maxDirectUpgradeDelay)
+	l.directUpgradeAttempts++
+	l.nextDirectUpgradeAt = time.Now().Add(wait)
 	return wait
 }
 
@@ -260,10 +260,10 @@ func (h *Host) upgradeTCPToQUIC(ctx context.Context, l *memberLink, conns []netw
 	c := conns[0]
 	at := netaddr.AddrPort(c.RemoteMultiaddr())
 	if isInbound(c) || !netaddr.IsTCP(c.RemoteMultiaddr()) || !netaddr.IsPublic(at.Addr()) || len(h.holePunchAddrs()) > 0 ||
-		time.Since(c.Stat().Opened) < connSettleTime || time.Now().Before(l.nextQUICProbe) {
+		time.Since(c.Stat().Opened) < connSettleTime || time.Now().Before(l.nextQUICProbeAt) {
 		return
 	}
-	l.nextQUICProbe = time.Now().Add(min(linkCheckInterval<<min(l.quicProbeCount, 8), maxUpgradeDelay))
+	l.nextQUICProbeAt = time.Now().Add(min(linkCheckInterval<<min(l.quicProbeCount, 8), maxDirectUpgradeDelay))
 	l.quicProbeCount++
 	if !h.probeQUIC(ctx, l.peer, at) {
 		return
@@ -334,7 +334,7 @@ func hasAppStreams(c network.Conn) bool {
 // maintainReservation maintains a relay reservation at a directly connected member, so that other
 // boxes can reach this box through it.
 func (h *Host) maintainReservation(ctx context.Context, l *memberLink) {
-	if time.Now().Before(l.nextReservation) || !h.makeRoomForReservation(l.box) {
+	if time.Now().Before(l.nextRelayReservationAt) || !h.makeRoomForReservation(l.box) {
 		return
 	}
 	reserveCtx, cancel := context.WithTimeout(network.WithNoDial(ctx, "reserve"), dialTimeout)
@@ -342,17 +342,17 @@ func (h *Host) maintainReservation(ctx context.Context, l *memberLink) {
 	until, err := h.requestReservation(reserveCtx, peer.AddrInfo{ID: l.peer})
 	if err != nil {
 		// The member may not know yet that this box is a member.
-		l.nextReservation = time.Now().Add(connSettleTime)
+		l.nextRelayReservationAt = time.Now().Add(connSettleTime)
 		h.mu.Lock()
 		delete(h.relayReservations, l.box)
 		h.mu.Unlock()
 		return
 	}
-	l.nextReservation = time.Now().Add(reservationRenewInterval)
+	l.nextRelayReservationAt = time.Now().Add(reservationRenewInterval)
 	h.mu.Lock()
 	h.relayReservations[l.box] = until
 	h.mu.Unlock()
-	trySignal(h.republishSignal)
+	trySignal(h.republishAddrsSignal)
 }
 
 // makeRoomForReservation reports whether this box may hold a relay reservation at box. If the limit

@@ -30,13 +30,13 @@ const (
 
 // rentedRelayState is the state that a box keeps about rented relays. It is guarded by Host.mu.
 type rentedRelayState struct {
-	configured    []addrbook.RentedRelay
-	rosterChain   func() [][]byte // returns the encoded roster changes; if nil, no reservations are made
-	hostnames     func() []string // returns the hostnames served to visitors; may be nil
-	reservedUntil map[addrbook.RentedRelay]time.Time
-	nextAttempt   map[addrbook.RentedRelay]time.Time
-	sentHostnames map[addrbook.RentedRelay]string // newline-separated hostnames that each relay has responded to
-	wake          chan struct{}                   // capacity 1: a relay may have been added or lost
+	configuredRelays         []addrbook.RentedRelay
+	rosterChain              func() [][]byte // returns the encoded roster changes; if nil, no reservations are made
+	hostnames                func() []string // returns the hostnames served to visitors; may be nil
+	reservedUntil            map[addrbook.RentedRelay]time.Time
+	nextReservationAttemptAt map[addrbook.RentedRelay]time.Time
+	sentHostnames            map[addrbook.RentedRelay]string // newline-separated hostnames that each relay has responded to
+	wake                     chan struct{}                   // capacity 1: a relay may have been added or lost
 }
 
 // SetRentedRelays makes this box reachable through the given rented relays. chain returns the
@@ -44,7 +44,7 @@ type rentedRelayState struct {
 // from the address record of this box and use them too.
 func (h *Host) SetRentedRelays(relays []addrbook.RentedRelay, chain func() [][]byte) {
 	h.mu.Lock()
-	h.rentedRelays.configured, h.rentedRelays.rosterChain = slices.Clone(relays), chain
+	h.rentedRelays.configuredRelays, h.rentedRelays.rosterChain = slices.Clone(relays), chain
 	h.mu.Unlock()
 	trySignal(h.rentedRelays.wake)
 }
@@ -77,7 +77,7 @@ func (h *Host) ActiveRentedRelays() []addrbook.RentedRelay {
 // address records of other boxes.
 func (h *Host) knownRentedRelays() []addrbook.RentedRelay {
 	h.mu.Lock()
-	out := slices.Clone(h.rentedRelays.configured)
+	out := slices.Clone(h.rentedRelays.configuredRelays)
 	h.mu.Unlock()
 	for _, r := range h.addrBook.AllRentedRelays() {
 		if !slices.Contains(out, r) {
@@ -116,7 +116,7 @@ func (h *Host) maintainRentedRelay(ctx context.Context, r addrbook.RentedRelay) 
 		h.dropRentedReservation(r)
 	}
 	h.mu.Lock()
-	chain, next := h.rentedRelays.rosterChain, h.rentedRelays.nextAttempt[r]
+	chain, next := h.rentedRelays.rosterChain, h.rentedRelays.nextReservationAttemptAt[r]
 	h.mu.Unlock()
 	if chain != nil && time.Now().After(next) {
 		h.reserveAtRentedRelay(ctx, r, chain())
@@ -131,11 +131,11 @@ func (h *Host) dropRentedReservation(r addrbook.RentedRelay) {
 	delete(h.rentedRelays.reservedUntil, r)
 	delete(h.rentedRelays.sentHostnames, r)
 	if held {
-		delete(h.rentedRelays.nextAttempt, r)
+		delete(h.rentedRelays.nextReservationAttemptAt, r)
 	}
 	h.mu.Unlock()
 	if held {
-		trySignal(h.republishSignal)
+		trySignal(h.republishAddrsSignal)
 	}
 }
 
@@ -150,11 +150,11 @@ func (h *Host) reserveAtRentedRelay(ctx context.Context, r addrbook.RentedRelay,
 	}
 	h.mu.Lock()
 	if err != nil {
-		h.rentedRelays.nextAttempt[r] = time.Now().Add(rentedRelayRetryDelay)
+		h.rentedRelays.nextReservationAttemptAt[r] = time.Now().Add(rentedRelayRetryDelay)
 		delete(h.rentedRelays.reservedUntil, r)
 	} else {
 		delete(h.rentedRelays.sentHostnames, r) // register the hostnames again, or they expire on the relay
-		h.rentedRelays.nextAttempt[r], h.rentedRelays.reservedUntil[r] = time.Now().Add(reservationRenewInterval), until
+		h.rentedRelays.nextReservationAttemptAt[r], h.rentedRelays.reservedUntil[r] = time.Now().Add(reservationRenewInterval), until
 	}
 	h.mu.Unlock()
 	if err != nil {
@@ -162,7 +162,7 @@ func (h *Host) reserveAtRentedRelay(ctx context.Context, r addrbook.RentedRelay,
 		return
 	}
 	h.log.Debug("relay takes us", "relay", r.Box.Short())
-	trySignal(h.republishSignal)
+	trySignal(h.republishAddrsSignal)
 }
 
 // reserveAtLegacyRelay retries with the prefix of the roster chain that a relay at format level 1

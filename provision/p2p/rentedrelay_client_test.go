@@ -37,7 +37,7 @@ func TestRentedRelay_FallsBackToLegacyChainPrefix(t *testing.T) {
 	startHost(t, relay)
 	relay.Handle(rosterChainProtocol, allowAllRelayClients, func(_ context.Context, _ ident.BoxID, s Stream) {
 		var shown [][]byte
-		wire.Write(s, rosterChainReply{Authorized: wire.Read(s, maxRosterChainSize, &shown) == nil && len(shown) == 1 && relay.accessPolicy.tenants.AddRosterChain(shown) == nil})
+		wire.Write(s, rosterChainReply{Authorized: wire.Read(s, maxRosterChainSize, &shown) == nil && len(shown) == 1 && relay.accessPolicy.relayTenants.AddRosterChain(shown) == nil})
 	})
 	at := addrbook.RentedRelay{Box: relay.Self(), Addr: netip.AddrPortFrom(loopbackIP, uint16(relay.Port()))}
 	box.accessPolicy.setRentedRelays([]addrbook.RentedRelay{at})

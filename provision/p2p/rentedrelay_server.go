@@ -39,19 +39,19 @@ type rosterChainReply struct {
 
 // Tenants returns statistics for the circles that a rented relay serves. It returns nil on a box.
 func (h *Host) Tenants() []relayauth.TenantStats {
-	if h.accessPolicy.tenants == nil {
+	if h.accessPolicy.relayTenants == nil {
 		return nil
 	}
 	connected := map[ident.BoxID]bool{}
 	for _, c := range h.libp2pHost.Network().Conns() {
 		connected[toBoxID(c.RemotePeer())] = true
 	}
-	return h.accessPolicy.tenants.Stats(func(b ident.BoxID) bool { return connected[b] })
+	return h.accessPolicy.relayTenants.Stats(func(b ident.BoxID) bool { return connected[b] })
 }
 
 // handleRosterChain handles a stream on which a box presents the roster chain of its circle.
 func (h *Host) handleRosterChain(_ context.Context, from ident.BoxID, s Stream) {
-	r := h.accessPolicy.tenants
+	r := h.accessPolicy.relayTenants
 	if r == nil || !r.AdjustChainReads(1) {
 		s.Reset()
 		return
@@ -83,7 +83,7 @@ func (h *Host) handleHostnames(_ context.Context, from ident.BoxID, s Stream) {
 	var names []string
 	err := wire.Read(s, maxHostnamesMessageSize, &names)
 	if err == nil {
-		err = h.accessPolicy.tenants.RegisterHostnames(from, names, time.Now())
+		err = h.accessPolicy.relayTenants.RegisterHostnames(from, names, time.Now())
 	}
 	if err != nil {
 		h.log.Info("names refused", "box", from.Short(), "err", err)
@@ -96,7 +96,7 @@ func (h *Host) handleHostnames(_ context.Context, from ident.BoxID, s Stream) {
 // boxes of the circle. known reports whether any box, connected or not, has registered the
 // hostname.
 func (h *Host) BoxesForHostname(name string) (house, others []ident.BoxID, known bool) {
-	house, others = h.accessPolicy.tenants.BoxesForHostname(name, time.Now())
+	house, others = h.accessPolicy.relayTenants.BoxesForHostname(name, time.Now())
 	known = len(house)+len(others) > 0
 	return h.filterConnected(house), h.filterConnected(others), known
 }
@@ -104,13 +104,13 @@ func (h *Host) BoxesForHostname(name string) (house, others []ident.BoxID, known
 // IsCircleHostname reports whether a hostname registered at this rented relay belongs to a circle
 // or a house rather than to a hosted site.
 func (h *Host) IsCircleHostname(name string) bool {
-	return h.accessPolicy.tenants.IsCircleHostname(name)
+	return h.accessPolicy.relayTenants.IsCircleHostname(name)
 }
 
 // BoxesServingVisitors returns the boxes that are connected to this rented relay and serve at least
 // one hostname, grouped by circle.
 func (h *Host) BoxesServingVisitors() (circles [][]ident.BoxID) {
-	for _, boxes := range h.accessPolicy.tenants.BoxesServingVisitors(time.Now()) {
+	for _, boxes := range h.accessPolicy.relayTenants.BoxesServingVisitors(time.Now()) {
 		if boxes = h.filterConnected(boxes); len(boxes) > 0 {
 			circles = append(circles, boxes)
 		}
@@ -165,9 +165,9 @@ func (h *Host) enforceRelayLimits(ctx context.Context) {
 		for _, c := range h.libp2pHost.Network().Conns() {
 			box := toBoxID(c.RemotePeer())
 			switch {
-			case h.accessPolicy.tenants.IsOverQuota(box, time.Now()):
+			case h.accessPolicy.relayTenants.IsOverQuota(box, time.Now()):
 				resetRelayStreams(c)
-			case !h.accessPolicy.tenants.IsTenant(box) && time.Since(c.Stat().Opened) > relayAuthTimeout:
+			case !h.accessPolicy.relayTenants.IsTenant(box) && time.Since(c.Stat().Opened) > relayAuthTimeout:
 				h.logRejection(box, "a relay")
 				c.Close()
 			}

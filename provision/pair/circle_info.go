@@ -27,10 +27,10 @@ const (
 // keepers who are already members. The inviter sends it only after the joiner has proved that it
 // knows the ticket's secret.
 type CircleInfo struct {
-	Houses          []House          `cbor:"1,keyasint,omitempty"` // houses that have boxes
-	KeeperLogins    []string         `cbor:"2,keyasint,omitempty"` // login names of the users who own a box
-	Account         *ExistingAccount `cbor:"3,keyasint,omitempty"` // account of the requested login; nil if none
-	AlreadyAdmitted bool             `cbor:"4,keyasint,omitempty"` // the joiner is a member and only needs its welcome
+	Houses                  []House          `cbor:"1,keyasint,omitempty"` // houses that have boxes
+	KeeperLogins            []string         `cbor:"2,keyasint,omitempty"` // login names of the users who own a box
+	RequestedAccount        *ExistingAccount `cbor:"3,keyasint,omitempty"` // account of the requested login; nil if none
+	IsJoinerAlreadyAdmitted bool             `cbor:"4,keyasint,omitempty"` // the joiner is a member and only needs its welcome
 }
 
 // House identifies a house of the circle.
@@ -61,7 +61,7 @@ func (g CircleInfo) validate() error {
 			return err
 		}
 	}
-	if k := g.Account; k != nil && (len(k.KeeperKey) != 0 && len(k.KeeperKey) != ed25519.PublicKeySize || len(k.SealedKey) > maxSealedKeySize) {
+	if k := g.RequestedAccount; k != nil && (len(k.KeeperKey) != 0 && len(k.KeeperKey) != ed25519.PublicKeySize || len(k.SealedKey) > maxSealedKeySize) {
 		return fmt.Errorf("guide: %w", wire.ErrTooLarge)
 	}
 	return nil
@@ -91,9 +91,9 @@ func (d *Inviter) sendCircleInfo(t ticketRecord, c challengeMessage, tr transcri
 		return d.recordWrongProof(t.ID)
 	}
 	g := d.circleInfo(q.Login)
-	g.AlreadyAdmitted = alreadyAdmitted
-	if g.Account != nil && len(g.Account.SealedKey) > 0 && !alreadyAdmitted {
-		if err := d.recordKeyDisclosure(t, g.Account.ID); err != nil {
+	g.IsJoinerAlreadyAdmitted = alreadyAdmitted
+	if g.RequestedAccount != nil && len(g.RequestedAccount.SealedKey) > 0 && !alreadyAdmitted {
+		if err := d.recordKeyDisclosure(t, g.RequestedAccount.ID); err != nil {
 			return err
 		}
 	}
@@ -137,11 +137,11 @@ func (d *Inviter) recordKeyDisclosure(t ticketRecord, account ident.AccountID) e
 // which only the account's password can decrypt. It reports whether the account already exists in
 // the circle. A new account is described by the application itself.
 func (d *Inviter) verifyKeeper(app Application, a applicationMessage, tr transcript) (existing bool, err error) {
-	if app.Gift || len(app.Account) > 0 && len(a.KeeperSignature) == 0 { // a gift names the inviter's keeper; validateApplication checked that
+	if app.Gift || len(app.NewAccountRecord) > 0 && len(a.KeeperSignature) == 0 { // a gift names the inviter's keeper; validateApplication checked that
 		return false, nil
 	}
-	k := d.circleInfo(app.KeeperName).Account
-	if k == nil || len(app.Account) > 0 || k.ID != app.Keeper || !bytes.Equal(k.KeeperKey, app.KeeperKey) ||
+	k := d.circleInfo(app.KeeperName).RequestedAccount
+	if k == nil || len(app.NewAccountRecord) > 0 || k.ID != app.Keeper || !bytes.Equal(k.KeeperKey, app.KeeperKey) ||
 		!ident.Verify(k.KeeperKey, keeperSignaturePurpose, tr.keeperMessage(a.Admission), a.KeeperSignature) {
 		return false, &RefusalError{CodeKeeperKeyMismatch}
 	}

@@ -28,9 +28,9 @@ func newTestCircleWithAccounts(t *testing.T, at *p2ptest.Machine) (*testEnv, *te
 		}
 		switch {
 		case login == "ada":
-			g.Account = &ExistingAccount{ID: founder.Keeper, KeeperKey: founder.KeeperKey, SealedKey: []byte("sealed: ada")}
+			g.RequestedAccount = &ExistingAccount{ID: founder.Keeper, KeeperKey: founder.KeeperKey, SealedKey: []byte("sealed: ada")}
 		case len(login) == 1:
-			g.Account = &ExistingAccount{ID: ident.AccountID("000000000000000" + login), SealedKey: []byte("sealed: " + login)}
+			g.RequestedAccount = &ExistingAccount{ID: ident.AccountID("000000000000000" + login), SealedKey: []byte("sealed: " + login)}
 		}
 		return g
 	}
@@ -40,13 +40,13 @@ func newTestCircleWithAccounts(t *testing.T, at *p2ptest.Machine) (*testEnv, *te
 // useExistingAccount makes the joiner apply under ada's account, and sign with key as her keeper
 // key.
 func (j *testJoiner) useExistingAccount(t *testing.T, key ident.Key) {
-	j.app.KeeperName, j.app.Account = "ada", nil
+	j.app.KeeperName, j.app.NewAccountRecord = "ada", nil
 	j.completeApplication = func(_ context.Context, g CircleInfo, app Application) (Application, ident.Key, error) {
-		if g.Account == nil || string(g.Account.SealedKey) != "sealed: ada" {
+		if g.RequestedAccount == nil || string(g.RequestedAccount.SealedKey) != "sealed: ada" {
 			t.Errorf("guide %+v", g)
 			return app, key, errors.New("not known")
 		}
-		app.Keeper, app.KeeperKey = g.Account.ID, g.Account.KeeperKey
+		app.Keeper, app.KeeperKey = g.RequestedAccount.ID, g.RequestedAccount.KeeperKey
 		return app, key, nil
 	}
 }
@@ -61,7 +61,7 @@ func TestJoin_WithExistingAccount(t *testing.T) {
 		j.useExistingAccount(t, testKey(t, 101))
 		done := j.joinAsync(t.Context(), mustIssueTicket(t, m.inviter, TicketOptions{}))
 		p := waitForPendingJoin(t, m)
-		if !p.ExistingKeeper || p.ExistingHouse {
+		if !p.HasExistingAccount || p.JoinsExistingHouse {
 			t.Errorf("pending %+v", p)
 		}
 		time.Sleep(time.Second)
@@ -81,7 +81,7 @@ func TestJoin_WithExistingAccount(t *testing.T) {
 			return complete(ctx, g, app)
 		}
 		done = third.joinAsync(t.Context(), mustIssueTicket(t, m.inviter, TicketOptions{}))
-		if p = waitForPendingJoin(t, m); !p.ExistingKeeper || !p.ExistingHouse {
+		if p = waitForPendingJoin(t, m); !p.HasExistingAccount || !p.JoinsExistingHouse {
 			t.Errorf("pending %+v", p)
 		}
 		if err := m.inviter.Approve(t.Context(), p.Box); err != nil {
@@ -106,9 +106,9 @@ func TestJoin_ExistingAccountRequiresKeeperKey(t *testing.T) {
 		j.useExistingAccount(t, ident.Key{}) // no signature
 		assertJoinRefused(t, m, j, tk, CodeKeeperKeyMismatch)
 		j.useExistingAccount(t, testKey(t, 101))
-		j.app.Account = []byte("a new one too")
+		j.app.NewAccountRecord = []byte("a new one too")
 		assertJoinRefused(t, m, j, tk, CodeKeeperKeyMismatch)
-		j.app.Account, j.completeApplication = nil, nil // the joiner's own keeper, presented as an existing account
+		j.app.NewAccountRecord, j.completeApplication = nil, nil // the joiner's own keeper, presented as an existing account
 		assertJoinRefused(t, m, j, tk, CodeKeeperKeyMismatch)
 		j.app.KeeperName = "nobody"
 		assertJoinRefused(t, m, j, tk, CodeKeeperKeyMismatch)
@@ -133,7 +133,7 @@ func TestKeeperSignature_IsBoundToHandshake(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		w, m := newTestCircleWithAccounts(t, n.AddMachine())
 		key := testKey(t, 101)
-		known := w.circleInfo("ada").Account
+		known := w.circleInfo("ada").RequestedAccount
 		app := Application{KeeperName: "ada", Keeper: known.ID, KeeperKey: known.KeeperKey}
 		tr := transcript{Inviter: m.Self(), Joiner: testKey(t, 2).BoxID(), JoinerNonce: [16]byte{1}, InviterNonce: [16]byte{2}}
 		a := applicationMessage{Admission: []byte("the admission")}
@@ -187,7 +187,7 @@ func TestCircleInfo_RequiresSecretAndLimitsDisclosure(t *testing.T) {
 			return asker.requestCircleInfo(s, c, tr, deriveProofKey(tk.Secret))
 		}
 		for _, login := range []string{"nobody", "a", "b", "a", "", "c", "b", "c"} {
-			if g, err := ask(login); err != nil || (g.Account != nil) != (len(login) == 1) {
+			if g, err := ask(login); err != nil || (g.RequestedAccount != nil) != (len(login) == 1) {
 				t.Errorf("%q: %+v, %v", login, g, err)
 			}
 		}
@@ -211,7 +211,7 @@ func TestCircleInfo_RequiresSecretAndLimitsDisclosure(t *testing.T) {
 
 func FuzzGuide(f *testing.F) {
 	f.Add(wire.MustMarshal(CircleInfo{Houses: []House{{"0123456789abcdef", "Oak Street"}}, KeeperLogins: []string{"ada"},
-		Account: &ExistingAccount{ID: "0123456789abcdef", KeeperKey: make([]byte, 32), SealedKey: []byte{1}}}))
+		RequestedAccount: &ExistingAccount{ID: "0123456789abcdef", KeeperKey: make([]byte, 32), SealedKey: []byte{1}}}))
 	f.Add([]byte{0xa0})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var g CircleInfo

@@ -15,7 +15,7 @@ import (
 // newGiftJoiner returns a joiner that is a gift, and so has no keeper of its own.
 func newGiftJoiner(t testing.TB, at *p2ptest.Machine, seed byte, name string) *testJoiner {
 	j := newTestJoiner(t, at, seed, name)
-	j.app.Gift, j.app.Keeper, j.app.KeeperKey, j.app.Account = true, "", nil, nil
+	j.app.Gift, j.app.Keeper, j.app.KeeperKey, j.app.NewAccountRecord = true, "", nil, nil
 	return j
 }
 
@@ -38,7 +38,7 @@ func TestGift_GiverBecomesKeeper(t *testing.T) {
 		j.applyWelcome(t, w, <-done)
 		giver, _ := w.currentRoster().Box(m.Self())
 		got, _ := w.currentRoster().Box(j.Self())
-		if !got.Gift || got.Keeper != giver.Keeper || !got.KeeperKey.Equal(giver.KeeperKey) {
+		if !got.IsUnclaimedGift || got.Keeper != giver.Keeper || !got.KeeperKey.Equal(giver.KeeperKey) {
 			t.Errorf("got %+v, want the keeper of %+v", got, giver)
 		}
 		if list := m.inviter.Tickets(); len(list) != 1 || list[0].GiftRecipient != "Mill Lane" {
@@ -72,7 +72,7 @@ func TestGift_RejectsKeeperOtherThanGiver(t *testing.T) {
 		w, m := newTestCircle(t, n.AddMachine())
 		j := newGiftJoiner(t, n.AddMachine(), 2, "Mill")
 		me, _ := w.currentRoster().Box(m.Self())
-		c := challengeMessage{Circle: w.currentRoster().Circle(), Keeper: me.Keeper, KeeperKey: me.KeeperKey}
+		c := challengeMessage{Circle: w.currentRoster().Circle(), InviterKeeper: me.Keeper, InviterKeeperKey: me.KeeperKey}
 		accept := func(a Application, tk ticketRecord) error {
 			change := roster.NewAdmit(a.admitBody(c, m.Self(), j.Self()), j.key)
 			_, err := m.inviter.validateApplication(w.currentRoster(), tk, c, applicationMessage{Body: wire.MustMarshal(a), Admission: roster.Encode(change)}, j.Self())

@@ -35,9 +35,9 @@ var (
 
 // Config holds the dependencies of an Inviter. Host, Key, Roster and Admit are required.
 type Config struct {
-	Host *p2p.Host
-	Key  ident.Key // this box's key, which signs admissions
-	Dir  string    // directory of the ticket file; "" keeps tickets in memory only
+	Host      *p2p.Host
+	Key       ident.Key // this box's key, which signs admissions
+	TicketDir string    // directory of the ticket file; "" keeps tickets in memory only
 
 	// Roster returns the current roster, or nil if this box is not in a circle.
 	Roster func() *roster.State
@@ -68,13 +68,13 @@ type Config struct {
 
 // PendingJoin describes a box that is waiting for a user to approve it.
 type PendingJoin struct {
-	Box               ident.BoxID
-	TicketID          string
-	Application       Application
-	VerificationWords []VerificationWord // the joiner displays the same words
-	WaitingSince      time.Time
-	ExistingKeeper    bool // the keeper has an account in the circle and knew its password
-	ExistingHouse     bool // the box joins a house that already has a box
+	Box                ident.BoxID
+	TicketID           string
+	Application        Application
+	VerificationWords  []VerificationWord // the joiner displays the same words
+	WaitingSince       time.Time
+	HasExistingAccount bool // the keeper has an account in the circle and knew its password
+	JoinsExistingHouse bool // the box joins a house that already has a box
 }
 
 // Inviter issues tickets and admits the boxes that present them.
@@ -82,22 +82,22 @@ type Inviter struct {
 	cfg Config
 	log *slog.Logger
 
-	mu             sync.Mutex
-	store          *ticketStore
-	lastWallTime   time.Time // wall-clock time at the last clock check
-	lastClockCheck time.Time // time of that check, for measuring the elapsed time
-	pending        map[ident.BoxID]*joinRequest
-	outdatedBoxes  map[string]*OutdatedBox // keyed by ticket ID
-	activeStreams  int
-	changed        chan struct{}
+	mu                  sync.Mutex
+	store               *ticketStore
+	lastWallTime        time.Time // wall-clock time at the last clock check
+	lastClockCheck      time.Time // time of that check, for measuring the elapsed time
+	pendingJoinRequests map[ident.BoxID]*joinRequest
+	outdatedBoxes       map[string]*OutdatedBox // keyed by ticket ID
+	activeStreamCount   int
+	changed             chan struct{}
 }
 
 // joinRequest is the request of a joiner that has proved that it knows the ticket's secret.
 type joinRequest struct {
 	PendingJoin
-	admission  roster.Change     // the admission, signed by the joiner
-	decisionCh chan joinDecision // has capacity 1
-	approving  bool              // Approve is in progress; guarded by Inviter.mu
+	admission       roster.Change     // the admission, signed by the joiner
+	decisionCh      chan joinDecision // has capacity 1
+	isBeingApproved bool              // Approve is in progress; guarded by Inviter.mu
 }
 
 // joinDecision is the outcome of a join request: either a welcome or a refusal.
@@ -121,8 +121,8 @@ func NewInviter(cfg Config) (*Inviter, error) {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
-	b := openTicketStore(cfg.Dir, cfg.Logger)
-	d := &Inviter{cfg: cfg, log: cfg.Logger, store: b, pending: map[ident.BoxID]*joinRequest{}, outdatedBoxes: map[string]*OutdatedBox{}, changed: make(chan struct{})}
+	b := openTicketStore(cfg.TicketDir, cfg.Logger)
+	d := &Inviter{cfg: cfg, log: cfg.Logger, store: b, pendingJoinRequests: map[ident.BoxID]*joinRequest{}, outdatedBoxes: map[string]*OutdatedBox{}, changed: make(chan struct{})}
 	d.lastWallTime, d.lastClockCheck = cfg.Now(), time.Now()
 	d.updateJoinWindow()
 	cfg.Host.Handle(Protocol, p2p.AllowPairing, d.handleStream)
@@ -132,7 +132,7 @@ func NewInviter(cfg Config) (*Inviter, error) {
 // refuseWaiting refuses every box that is waiting with the ticket, apart from the box except. The
 // caller must hold d.mu.
 func (d *Inviter) refuseWaiting(id string, except ident.BoxID, code RefusalCode) {
-	for box, v := range d.pending {
+	for box, v := range d.pendingJoinRequests {
 		if v.TicketID == id && box != except {
 			d.resolveRequest(v, joinDecision{refusal: &RefusalError{code}})
 		}
@@ -142,8 +142,8 @@ func (d *Inviter) refuseWaiting(id string, except ident.BoxID, code RefusalCode)
 // resolveRequest delivers the decision on a pending request. It does nothing if the request is not
 // pending. The caller must hold d.mu.
 func (d *Inviter) resolveRequest(v *joinRequest, outcome joinDecision) {
-	if d.pending[v.Box] == v {
-		delete(d.pending, v.Box)
+	if d.pendingJoinRequests[v.Box] == v {
+		delete(d.pendingJoinRequests, v.Box)
 		v.decisionCh <- outcome
 	}
 }
@@ -153,7 +153,7 @@ func (d *Inviter) PendingJoins() []PendingJoin {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	var out []PendingJoin
-	for _, v := range d.pending {
+	for _, v := range d.pendingJoinRequests {
 		out = append(out, v.PendingJoin)
 	}
 	slices.SortFunc(out, func(a, b PendingJoin) int {
@@ -183,19 +183,19 @@ func (d *Inviter) notifyChanged() {
 // and Approve may be called again.
 func (d *Inviter) Approve(ctx context.Context, box ident.BoxID) error {
 	d.mu.Lock()
-	v := d.pending[box]
-	if v == nil || v.approving {
+	v := d.pendingJoinRequests[box]
+	if v == nil || v.isBeingApproved {
 		d.mu.Unlock()
 		return ErrNotPending
 	}
-	v.approving = true
+	v.isBeingApproved = true
 	d.mu.Unlock()
 	w, err := d.admit(ctx, v)
 	defer d.notifyChanged()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	v.approving = false
-	if current := d.pending[box]; current != nil && current.TicketID == v.TicketID {
+	v.isBeingApproved = false
+	if current := d.pendingJoinRequests[box]; current != nil && current.TicketID == v.TicketID {
 		v = current // the joiner reconnected in the meantime
 	}
 	if r := asRefusal(err); r != nil {
@@ -232,10 +232,10 @@ func (d *Inviter) recordTicketUse(v *joinRequest, state TicketState) error {
 	defer d.mu.Unlock()
 	now := d.now()
 	s := d.store.tickets[v.TicketID]
-	if s.State != TicketOpen || s.Box == v.Box && state == TicketOpen {
+	if s.State != TicketOpen || s.JoinerBox == v.Box && state == TicketOpen {
 		return nil
 	}
-	s.Box, s.State = v.Box, state
+	s.JoinerBox, s.State = v.Box, state
 	if state != TicketOpen {
 		s.EndedAt = now.UnixMilli()
 	}
@@ -245,8 +245,8 @@ func (d *Inviter) recordTicketUse(v *joinRequest, state TicketState) error {
 // Reject refuses a waiting box. The ticket stays open, so that the intended box can still use it.
 func (d *Inviter) Reject(box ident.BoxID) error {
 	d.mu.Lock()
-	v := d.pending[box]
-	if v == nil || v.approving {
+	v := d.pendingJoinRequests[box]
+	if v == nil || v.isBeingApproved {
 		d.mu.Unlock()
 		return ErrNotPending
 	}

@@ -33,8 +33,8 @@ type Joiner struct {
 	CurrentCircle ident.CircleID // must be empty: a member of a circle cannot join
 
 	// CompleteApplication completes the application with what the inviter reported about the keeper
-	// that the application names. For an existing account, it leaves Account empty and returns the
-	// keeper's key. Otherwise it returns the zero key.
+	// that the application names. For an existing account, it leaves NewAccountRecord empty and
+	// returns the keeper's key. Otherwise it returns the zero key.
 	//
 	// The function may be called again after a broken connection. If it fails, Join returns its
 	// error. A nil function means that the application is already complete.
@@ -218,7 +218,7 @@ func (j *Joiner) attemptJoin(ctx context.Context, target p2p.PairingTarget) (Wel
 	if r.ReleaseFollows {
 		return Welcome{}, j.receiveRelease(ctx, s, c)
 	}
-	if r.Waiting {
+	if r.IsAwaitingApproval {
 		j.updateAttempts = 0
 		j.OnProgress(JoinProgress{
 			Stage: StageWaiting, CircleName: c.CircleName, InviterName: c.InviterName, CircleInfo: g,
@@ -260,7 +260,7 @@ func (j *Joiner) sendApplication(ctx context.Context, s p2p.Stream) (c challenge
 	}
 	app.Extra = j.encodeCapabilities()
 	if app.Gift {
-		app.Keeper, app.KeeperKey = c.Keeper, c.KeeperKey
+		app.Keeper, app.KeeperKey = c.InviterKeeper, c.InviterKeeperKey
 	}
 	change := roster.NewAdmit(app.admitBody(c, j.Ticket.Inviter, j.Host.Self()), j.Key)
 	if err := firstError(app.validate(), roster.Validate(change)); err != nil {

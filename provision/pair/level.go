@@ -71,8 +71,8 @@ func (j *Joiner) receiveRelease(ctx context.Context, s p2p.Stream, c challengeMe
 // OutdatedBox describes a box that presented a ticket but cannot read the circle's format level.
 type OutdatedBox struct {
 	BoxName, HouseName string // the names in the box's application
-	Gift               bool
-	LastAttempt        time.Time // time of the box's last attempt
+	IsGift             bool
+	LastJoinAttemptAt  time.Time // time of the box's last attempt
 }
 
 // handleOutdatedJoiner handles a joiner that cannot read the circle's format level. The ticket is
@@ -90,11 +90,11 @@ func (d *Inviter) handleOutdatedJoiner(ctx context.Context, v *joinRequest, s p2
 		return d.cfg.SendRelease(s)
 	}
 	d.log.Info("box is too old", "box", v.Box.Short(), "level", a.FormatLevel())
-	d.recordOutdatedBox(v, &OutdatedBox{BoxName: a.BoxName, HouseName: a.HouseName, Gift: a.Gift, LastAttempt: time.Now()})
+	d.recordOutdatedBox(v, &OutdatedBox{BoxName: a.BoxName, HouseName: a.HouseName, IsGift: a.Gift, LastJoinAttemptAt: time.Now()})
 	if !a.Gift {
 		return &RefusalError{CodeBoxTooOld}
 	}
-	if err := wire.Write(s, inviterReply{Waiting: true}); err != nil {
+	if err := wire.Write(s, inviterReply{IsAwaitingApproval: true}); err != nil {
 		return err
 	}
 	defer context.AfterFunc(ctx, func() { s.Reset() })()
@@ -121,7 +121,7 @@ func (d *Inviter) recordOutdatedBox(v *joinRequest, o *OutdatedBox) {
 // outdatedBoxFor returns the outdated box that is still reported for a ticket, or nil. The caller
 // must hold d.mu.
 func (d *Inviter) outdatedBoxFor(s ticketRecord) *OutdatedBox {
-	if o := d.outdatedBoxes[s.ID]; o != nil && s.State == TicketOpen && time.Since(o.LastAttempt) < outdatedReportTTL {
+	if o := d.outdatedBoxes[s.ID]; o != nil && s.State == TicketOpen && time.Since(o.LastJoinAttemptAt) < outdatedReportTTL {
 		return o
 	}
 	return nil

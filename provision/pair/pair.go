@@ -56,7 +56,7 @@ const (
 	maxHelloSize           = 256
 	maxChallengeSize       = 1 << 10
 	maxApplicationSize     = 80 << 10
-	maxOpaqueFieldSize     = 32 << 10 // for each of Application.Account and Application.Extra
+	maxOpaqueFieldSize     = 32 << 10 // for each of Application.NewAccountRecord and Application.Extra
 	maxWelcomeFrameSize    = 1 << 20  // for one frame of the welcome
 	targetWelcomeFrameSize = 256 << 10
 	maxWelcomeBoxes        = 2 * p2p.MaxMembers // boxes in Welcome.Addrs
@@ -65,15 +65,15 @@ const (
 
 // Application describes a joining box, its house and its keeper to the inviter.
 type Application struct {
-	BoxName    string            `cbor:"1,keyasint"`
-	House      ident.HouseID     `cbor:"2,keyasint,omitempty"` // an existing house; if empty, Join generates a new ID
-	HouseName  string            `cbor:"3,keyasint,omitempty"` // may be empty for an existing house
-	Keeper     ident.AccountID   `cbor:"4,keyasint"`
-	KeeperKey  ed25519.PublicKey `cbor:"5,keyasint"`
-	KeeperName string            `cbor:"6,keyasint,omitempty"`
-	Account    []byte            `cbor:"7,keyasint,omitempty"` // the appliance's opaque record of a new keeper; empty for an existing account
-	Extra      []byte            `cbor:"8,keyasint,omitempty"` // describes the joiner's software, see FormatLevel; set by Join
-	Time       int64             `cbor:"9,keyasint,omitempty"` // Unix milliseconds by the joiner's clock; set by Join
+	BoxName          string            `cbor:"1,keyasint"`
+	House            ident.HouseID     `cbor:"2,keyasint,omitempty"` // an existing house; if empty, Join generates a new ID
+	HouseName        string            `cbor:"3,keyasint,omitempty"` // may be empty for an existing house
+	Keeper           ident.AccountID   `cbor:"4,keyasint"`
+	KeeperKey        ed25519.PublicKey `cbor:"5,keyasint"`
+	KeeperName       string            `cbor:"6,keyasint,omitempty"`
+	NewAccountRecord []byte            `cbor:"7,keyasint,omitempty"` // the appliance's opaque record of a new keeper; empty for an existing account
+	Extra            []byte            `cbor:"8,keyasint,omitempty"` // describes the joiner's software, see FormatLevel; set by Join
+	Time             int64             `cbor:"9,keyasint,omitempty"` // Unix milliseconds by the joiner's clock; set by Join
 
 	// Gift marks the box as a gift, whose temporary keeper is the keeper of the inviter's box. Join
 	// then fills in Keeper and KeeperKey, and KeeperName names the recipient of the gift.
@@ -81,7 +81,7 @@ type Application struct {
 }
 
 func (a Application) validate() error {
-	if len(a.Account) > maxOpaqueFieldSize || len(a.Extra) > maxOpaqueFieldSize {
+	if len(a.NewAccountRecord) > maxOpaqueFieldSize || len(a.Extra) > maxOpaqueFieldSize {
 		return fmt.Errorf("application: %w", wire.ErrTooLarge)
 	}
 	if a.KeeperName != "" {
@@ -110,15 +110,15 @@ type helloMessage struct {
 // challengeMessage is the inviter's answer to the hello. It proves that the inviter knows the
 // ticket's secret.
 type challengeMessage struct {
-	Nonce       [16]byte       `cbor:"1,keyasint"`
-	Proof       []byte         `cbor:"2,keyasint"`
-	Circle      ident.CircleID `cbor:"3,keyasint"`
-	CircleName  string         `cbor:"4,keyasint"`
-	InviterName string         `cbor:"5,keyasint"` // name of the inviter's box
-	JoinerRev   uint64         `cbor:"6,keyasint,omitempty"`
+	Nonce                [16]byte       `cbor:"1,keyasint"`
+	Proof                []byte         `cbor:"2,keyasint"`
+	Circle               ident.CircleID `cbor:"3,keyasint"`
+	CircleName           string         `cbor:"4,keyasint"`
+	InviterName          string         `cbor:"5,keyasint"` // name of the inviter's box
+	JoinerRosterRevision uint64         `cbor:"6,keyasint,omitempty"`
 
-	Keeper    ident.AccountID   `cbor:"7,keyasint,omitempty"` // keeper of the inviter's box; set only for a gift
-	KeeperKey ed25519.PublicKey `cbor:"8,keyasint,omitempty"`
+	InviterKeeper    ident.AccountID   `cbor:"7,keyasint,omitempty"` // keeper of the inviter's box; set only for a gift
+	InviterKeeperKey ed25519.PublicKey `cbor:"8,keyasint,omitempty"`
 }
 
 // applicationMessage carries an Application, the signed admission and the joiner's proof.
@@ -131,12 +131,12 @@ type applicationMessage struct {
 
 // inviterReply is a message from the inviter. Exactly one field is set.
 type inviterReply struct {
-	RefusalCode    RefusalCode       `cbor:"1,keyasint,omitempty"`
-	Challenge      *challengeMessage `cbor:"2,keyasint,omitempty"`
-	Waiting        bool              `cbor:"3,keyasint,omitempty"`
-	Welcome        *welcomeHeader    `cbor:"4,keyasint,omitempty"`
-	CircleInfo     *CircleInfo       `cbor:"5,keyasint,omitempty"`
-	ReleaseFollows bool              `cbor:"6,keyasint,omitempty"` // a release follows on the stream; only if the joiner accepts one
+	RefusalCode        RefusalCode       `cbor:"1,keyasint,omitempty"`
+	Challenge          *challengeMessage `cbor:"2,keyasint,omitempty"`
+	IsAwaitingApproval bool              `cbor:"3,keyasint,omitempty"`
+	Welcome            *welcomeHeader    `cbor:"4,keyasint,omitempty"`
+	CircleInfo         *CircleInfo       `cbor:"5,keyasint,omitempty"`
+	ReleaseFollows     bool              `cbor:"6,keyasint,omitempty"` // a release follows on the stream; only if the joiner accepts one
 }
 
 // welcomeHeader starts a welcome. Frames of encoded roster changes follow it until NumChanges

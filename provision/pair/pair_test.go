@@ -95,13 +95,13 @@ func (w *testEnv) startMember(m *testMember) *testMember {
 		w.members = append(w.members, m)
 	}
 	m.log = &bytes.Buffer{}
-	h, err := p2p.New(m.location.HostConfig(p2p.Config{Key: m.key, Dir: m.dirs[0]}))
+	h, err := p2p.New(m.location.HostConfig(p2p.Config{Key: m.key, AddrBookDir: m.dirs[0]}))
 	if err != nil {
 		w.t.Fatal(err)
 	}
 	h.Handle(echoProtocol, p2p.AllowMembers, func(_ context.Context, _ ident.BoxID, s p2p.Stream) { io.Copy(s, s) })
 	m.inviter, err = NewInviter(Config{
-		Host: h, Key: m.key, Dir: m.dirs[1], Roster: w.currentRoster, Admit: w.admit, CircleInfo: w.circleInfo,
+		Host: h, Key: m.key, TicketDir: m.dirs[1], Roster: w.currentRoster, Admit: w.admit, CircleInfo: w.circleInfo,
 		RequiredLevel: w.level.Load, SendRelease: sendFakeRelease,
 		Now:    func() time.Time { return time.Now().Add(time.Duration(w.clockOffset.Load())) },
 		Logger: slog.New(slog.NewTextHandler(m.log, nil)),
@@ -149,7 +149,7 @@ func (w *testEnv) admit(_ context.Context, a Application, c roster.Change) (Welc
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return Welcome{Roster: slices.Clone(w.chain), ReplicaID: 7, Extra: append([]byte("welcome "), a.Account...)}, nil
+	return Welcome{Roster: slices.Clone(w.chain), ReplicaID: 7, Extra: append([]byte("welcome "), a.NewAccountRecord...)}, nil
 }
 
 // testJoiner is a box that is not yet in the circle.
@@ -171,7 +171,7 @@ func newTestJoiner(t testing.TB, at *p2ptest.Machine, seed byte, name string) *t
 	t.Helper()
 	j := &testJoiner{key: testKey(t, seed), location: at, dir: t.TempDir(), app: Application{
 		BoxName: name, HouseName: name + " Lane", Keeper: ident.NewAccountID(),
-		KeeperKey: testKey(t, 100+seed).Public(), KeeperName: "Ada", Account: []byte("sealed"),
+		KeeperKey: testKey(t, 100+seed).Public(), KeeperName: "Ada", NewAccountRecord: []byte("sealed"),
 	}}
 	j.start(t)
 	return j
@@ -179,7 +179,7 @@ func newTestJoiner(t testing.TB, at *p2ptest.Machine, seed byte, name string) *t
 
 func (j *testJoiner) start(t testing.TB) {
 	t.Helper()
-	h, err := p2p.New(j.location.HostConfig(p2p.Config{Key: j.key, Dir: j.dir}))
+	h, err := p2p.New(j.location.HostConfig(p2p.Config{Key: j.key, AddrBookDir: j.dir}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -297,7 +297,7 @@ func TestJoin_SucceedsAfterApproval(t *testing.T) {
 		tk := mustIssueTicket(t, m.inviter, TicketOptions{})
 		done := j.joinAsync(t.Context(), tk)
 		p := waitForPendingJoin(t, m)
-		if p.Box != j.Self() || p.TicketID != tk.ID() || p.Application.BoxName != "Mill" || string(p.Application.Account) != "sealed" {
+		if p.Box != j.Self() || p.TicketID != tk.ID() || p.Application.BoxName != "Mill" || string(p.Application.NewAccountRecord) != "sealed" {
 			t.Errorf("pending %+v", p)
 		}
 		time.Sleep(time.Second)
@@ -320,7 +320,7 @@ func TestJoin_SucceedsAfterApproval(t *testing.T) {
 		}
 		assertEchoWorks(t, j.Box, m.Self())
 		assertEchoWorks(t, m.Box, j.Self())
-		if tickets := m.inviter.Tickets(); len(tickets) != 1 || tickets[0].State != TicketUsed || tickets[0].Box != j.Self() {
+		if tickets := m.inviter.Tickets(); len(tickets) != 1 || tickets[0].State != TicketUsed || tickets[0].JoinerBox != j.Self() {
 			t.Errorf("tickets %+v", tickets)
 		}
 	})
@@ -472,7 +472,7 @@ func TestJoin_OverLoopbackSockets(t *testing.T) {
 	loopback := netip.MustParseAddr("127.0.0.1")
 	hosts := make([]*p2p.Host, 3)
 	for i := range hosts {
-		h, err := p2p.New(p2p.Config{Key: testKey(t, byte(i+1)), ListenIP: loopback, Dir: t.TempDir()})
+		h, err := p2p.New(p2p.Config{Key: testKey(t, byte(i+1)), ListenIP: loopback, AddrBookDir: t.TempDir()})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -493,7 +493,7 @@ func TestJoin_OverLoopbackSockets(t *testing.T) {
 	for i, h := range hosts[1:] {
 		h.Handle(echoProtocol, p2p.AllowMembers, func(_ context.Context, _ ident.BoxID, s p2p.Stream) { io.Copy(s, s) })
 		j := &testJoiner{Box: p2ptest.RunBox(t, h), key: testKey(t, byte(i+2)), app: Application{
-			BoxName: fmt.Sprint("box", i), HouseName: fmt.Sprint("house", i), Keeper: ident.NewAccountID(), KeeperKey: testKey(t, byte(102+i)).Public(), Account: []byte("new"),
+			BoxName: fmt.Sprint("box", i), HouseName: fmt.Sprint("house", i), Keeper: ident.NewAccountID(), KeeperKey: testKey(t, byte(102+i)).Public(), NewAccountRecord: []byte("new"),
 		}}
 		j.applyWelcome(t, w, <-j.joinAsync(t.Context(), mustIssueTicket(t, inviter, TicketOptions{AutoApprove: true})))
 		w.members = append(w.members, &testMember{Box: j.Box, key: j.key})

@@ -16,7 +16,7 @@ func TestPreviewTicket_HasNoSideEffects(t *testing.T) {
 		j := newTestJoiner(t, n.AddMachine(), 2, "Mill")
 		for range 2 * maxDisclosedKeys {
 			preview, err := PreviewTicket(t.Context(), Joiner{Host: j.Host, Key: j.key, Ticket: tk})
-			if err != nil || preview.CircleName != "Henhouse" || preview.InviterName != "oak" || len(preview.CircleInfo.Houses) != 1 || preview.CircleInfo.Account != nil {
+			if err != nil || preview.CircleName != "Henhouse" || preview.InviterName != "oak" || len(preview.CircleInfo.Houses) != 1 || preview.CircleInfo.RequestedAccount != nil {
 				t.Fatalf("%+v, %v", preview, err)
 			}
 		}

@@ -188,7 +188,7 @@ func TestInviter_RefusesMalformedHello(t *testing.T) {
 			}
 			s.Reset()
 		}
-		if w.admitCalls != 0 || m.inviter.Tickets()[0].WrongProofs != 0 {
+		if w.admitCalls != 0 || m.inviter.Tickets()[0].WrongProofCount != 0 {
 			t.Error("garbage changed something")
 		}
 	})
@@ -223,7 +223,7 @@ func TestApplication_MustMatchSignedChange(t *testing.T) {
 			t.Errorf("as it should be: %v", err)
 		}
 		long := j.app
-		long.Account = make([]byte, maxOpaqueFieldSize+1)
+		long.NewAccountRecord = make([]byte, maxOpaqueFieldSize+1)
 		for name, err := range map[string]error{
 			"other box name":   accept(j.app, roster.NewAdmit(body(func(b *roster.AdmitBody) { b.BoxName = "x" }), j.key)),
 			"other keeper key": accept(j.app, roster.NewAdmit(body(func(b *roster.AdmitBody) { b.KeeperKey = j.key.Public() }), j.key)),

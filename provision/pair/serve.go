@@ -15,12 +15,12 @@ import (
 // handleStream handles the stream of one joiner. It logs a refusal exactly once.
 func (d *Inviter) handleStream(ctx context.Context, from ident.BoxID, s p2p.Stream) {
 	d.mu.Lock()
-	d.activeStreams++
-	busy := d.activeStreams > maxConcurrentJoiners
+	d.activeStreamCount++
+	busy := d.activeStreamCount > maxConcurrentJoiners
 	d.mu.Unlock()
 	defer func() {
 		d.mu.Lock()
-		d.activeStreams--
+		d.activeStreamCount--
 		d.mu.Unlock()
 	}()
 	var err error = &RefusalError{CodeInviterBusy}
@@ -88,15 +88,15 @@ func (d *Inviter) admitAndWelcome(ctx context.Context, v *joinRequest, skipAppro
 // awaitDecision makes the joiner wait for a user's decision. If the joiner disconnects, its request
 // is dropped; the joiner retries by itself.
 func (d *Inviter) awaitDecision(ctx context.Context, v *joinRequest, s p2p.Stream) error {
-	if err := wire.Write(s, inviterReply{Waiting: true}); err != nil {
+	if err := wire.Write(s, inviterReply{IsAwaitingApproval: true}); err != nil {
 		return err
 	}
 	s.SetDeadline(time.Time{})
 	d.mu.Lock()
-	if old := d.pending[v.Box]; old != nil {
+	if old := d.pendingJoinRequests[v.Box]; old != nil {
 		v.WaitingSince = old.WaitingSince
 	}
-	d.pending[v.Box] = v
+	d.pendingJoinRequests[v.Box] = v
 	d.mu.Unlock()
 	d.notifyChanged()
 	defer d.notifyChanged()
@@ -117,8 +117,8 @@ func (d *Inviter) awaitDecision(ctx context.Context, v *joinRequest, s p2p.Strea
 	case <-ctx.Done():
 	}
 	d.mu.Lock()
-	if d.pending[v.Box] == v {
-		delete(d.pending, v.Box)
+	if d.pendingJoinRequests[v.Box] == v {
+		delete(d.pendingJoinRequests, v.Box)
 	}
 	d.mu.Unlock()
 	s.Reset()

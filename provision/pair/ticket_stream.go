@@ -112,7 +112,7 @@ func (d *Inviter) authenticateRemote(from ident.BoxID, s p2p.Stream) (Authentica
 	if !hmac.Equal(tr.mac(t.ProofKey), q.Proof) {
 		return AuthenticatedBox{}, d.recordWrongProof(t.ID)
 	}
-	return AuthenticatedBox{from, t.ID, verificationWords(t.ProofKey, self, from), t.Reserved}, wire.Write(s, inviterReply{CircleInfo: &CircleInfo{}})
+	return AuthenticatedBox{from, t.ID, verificationWords(t.ProofKey, self, from), t.IsReservedForJoiner}, wire.Write(s, inviterReply{CircleInfo: &CircleInfo{}})
 }
 
 // ReserveTicket reserves an open ticket for the box c alone, and makes the ticket valid for
@@ -121,7 +121,7 @@ func (d *Inviter) authenticateRemote(from ident.BoxID, s p2p.Stream) (Authentica
 // circle must be at format level 2 or higher.
 func (d *Inviter) ReserveTicket(c AuthenticatedBox) error {
 	return d.updateTicket(c, func(s *ticketRecord, now time.Time) {
-		s.Reserved, s.ExpiresAt = true, now.Add(GiftTicketTTL).UnixMilli()
+		s.IsReservedForJoiner, s.ExpiresAt = true, now.Add(GiftTicketTTL).UnixMilli()
 	})
 }
 
@@ -141,7 +141,7 @@ func (d *Inviter) updateTicket(c AuthenticatedBox, change func(*ticketRecord, ti
 	if refusal != nil {
 		return refusal
 	}
-	s.Box = c.Box
+	s.JoinerBox = c.Box
 	change(&s, now)
 	if err := d.store.put(s, now); err != nil {
 		return err

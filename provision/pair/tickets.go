@@ -22,7 +22,7 @@ const (
 	maxTicketFileSize = 256 << 10
 	maxWrongProofs    = 5                   // a ticket is locked at this many wrong proofs
 	joinWindowGrace   = 10 * time.Minute    // after a ticket ends, joiners can connect this long to learn why
-	ticketRetention   = 60 * 24 * time.Hour // ended tickets are stored this long to explain refusals
+	ticketRetention   = 60 * 24 * time.Hour // used, revoked or expired tickets are stored this long to explain refusals
 )
 
 // TicketState is the state of an issued ticket. The values are stored on disk and must never
@@ -38,35 +38,35 @@ const (
 
 // IssuedTicket describes a ticket that this box issued. Its times refer to this machine's clock.
 type IssuedTicket struct {
-	ID            string
-	IssuedAt      time.Time
-	ExpiresAt     time.Time
-	State         TicketState
-	Box           ident.BoxID // the box that used it; while TicketOpen, the box proposed for admission
-	WrongProofs   int
-	AutoApprove   bool         // no user is asked for approval
-	GiftRecipient string       // empty if the ticket is not for a gift
-	OutdatedBox   *OutdatedBox // recent outdated joiner since this box started, or nil; read-only
+	ID              string
+	IssuedAt        time.Time
+	ExpiresAt       time.Time
+	State           TicketState
+	JoinerBox       ident.BoxID // the box that used it; while TicketOpen, the box proposed for admission
+	WrongProofCount int
+	AutoApprove     bool         // no user is asked for approval
+	GiftRecipient   string       // empty if the ticket is not for a gift
+	OutdatedBox     *OutdatedBox // recent outdated joiner since this box started, or nil; read-only
 }
 
 // ticketRecord is a ticket as the Inviter stores it, without the secret.
 type ticketRecord struct {
-	ID          string         `cbor:"1,keyasint"`
-	ProofKey    [32]byte       `cbor:"2,keyasint"` // from deriveProofKey
-	Circle      ident.CircleID `cbor:"3,keyasint"`
-	IssuedAt    int64          `cbor:"4,keyasint"` // this and the next two are Unix milliseconds
-	ExpiresAt   int64          `cbor:"5,keyasint"`
-	EndedAt     int64          `cbor:"6,keyasint,omitempty"`
-	State       TicketState    `cbor:"7,keyasint,omitempty"`
-	Box         ident.BoxID    `cbor:"8,keyasint,omitempty"`
-	WrongProofs int            `cbor:"9,keyasint,omitempty"`
-	AutoApprove bool           `cbor:"10,keyasint,omitempty"`
+	ID              string         `cbor:"1,keyasint"`
+	ProofKey        [32]byte       `cbor:"2,keyasint"` // from deriveProofKey
+	Circle          ident.CircleID `cbor:"3,keyasint"`
+	IssuedAt        int64          `cbor:"4,keyasint"` // this and the next two are Unix milliseconds
+	ExpiresAt       int64          `cbor:"5,keyasint"`
+	EndedAt         int64          `cbor:"6,keyasint,omitempty"`
+	State           TicketState    `cbor:"7,keyasint,omitempty"`
+	JoinerBox       ident.BoxID    `cbor:"8,keyasint,omitempty"`
+	WrongProofCount int            `cbor:"9,keyasint,omitempty"`
+	AutoApprove     bool           `cbor:"10,keyasint,omitempty"`
 
 	DisclosedAccounts []ident.AccountID `cbor:"11,keyasint,omitempty"` // accounts whose sealed key this ticket has revealed
 
 	GiftRecipient string `cbor:"12,keyasint,omitempty"`
 
-	Reserved bool `cbor:"13,keyasint,omitempty"` // only Box may use the ticket; needs format level 2
+	IsReservedForJoiner bool `cbor:"13,keyasint,omitempty"` // only JoinerBox may use the ticket; needs format level 2
 
 	issuedThisRun bool // issued since this process started
 }
@@ -91,7 +91,7 @@ func (s ticketRecord) validUntil() int64 {
 }
 
 func (s ticketRecord) toIssuedTicket(o *OutdatedBox) IssuedTicket {
-	return IssuedTicket{s.ID, time.UnixMilli(s.IssuedAt), time.UnixMilli(s.ExpiresAt), s.State, s.Box, s.WrongProofs, s.AutoApprove, s.GiftRecipient, o}
+	return IssuedTicket{s.ID, time.UnixMilli(s.IssuedAt), time.UnixMilli(s.ExpiresAt), s.State, s.JoinerBox, s.WrongProofCount, s.AutoApprove, s.GiftRecipient, o}
 }
 
 // ticketStore holds the tickets in memory and in one file. Inviter.mu guards it.
@@ -183,9 +183,9 @@ func (b *ticketStore) findUsable(id string, from ident.BoxID, circle ident.Circl
 		return s, &RefusalError{CodeTicketUnknown}
 	case s.Circle != circle:
 		return s, &RefusalError{CodeWrongCircle}
-	case s.State == TicketUsed && s.Box == from:
+	case s.State == TicketUsed && s.JoinerBox == from:
 		return s, nil // the box was admitted and is fetching its welcome again
-	case s.State == TicketUsed, s.Reserved && s.Box != from:
+	case s.State == TicketUsed, s.IsReservedForJoiner && s.JoinerBox != from:
 		return s, &RefusalError{CodeTicketUsed}
 	case s.State == TicketRevoked:
 		return s, &RefusalError{CodeTicketRevoked}

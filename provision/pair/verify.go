@@ -18,9 +18,9 @@ func (d *Inviter) verifyJoiner(state *roster.State, t ticketRecord, h helloMessa
 	self := d.cfg.Host.Self()
 	me, _ := state.Box(self)
 	previous, _ := state.Box(from)
-	c := challengeMessage{Circle: state.Circle(), CircleName: state.Name(), InviterName: me.Name, JoinerRev: previous.Rev}
+	c := challengeMessage{Circle: state.Circle(), CircleName: state.Name(), InviterName: me.Name, JoinerRosterRevision: previous.Rev}
 	if t.GiftRecipient != "" {
-		c.Keeper, c.KeeperKey = me.Keeper, me.KeeperKey
+		c.InviterKeeper, c.InviterKeeperKey = me.Keeper, me.KeeperKey
 	}
 	rand.Read(c.Nonce[:]) // never fails
 	tr := transcript{Inviter: self, Joiner: from, JoinerNonce: h.Nonce, InviterNonce: c.Nonce}
@@ -51,7 +51,7 @@ func (d *Inviter) verifyJoiner(state *roster.State, t ticketRecord, h helloMessa
 	if err != nil {
 		return nil, err
 	}
-	v.ExistingKeeper, err = d.verifyKeeper(v.Application, a, tr)
+	v.HasExistingAccount, err = d.verifyKeeper(v.Application, a, tr)
 	return v, err
 }
 
@@ -65,9 +65,9 @@ func (d *Inviter) recordWrongProof(id string) error {
 	if s.State == TicketUsed {
 		return &RefusalError{CodeWrongProof}
 	}
-	s.WrongProofs++
+	s.WrongProofCount++
 	code := CodeWrongProof
-	if s.WrongProofs >= maxWrongProofs {
+	if s.WrongProofCount >= maxWrongProofs {
 		s.State, s.EndedAt, code = TicketLocked, now.UnixMilli(), CodeTicketLocked
 		d.refuseWaiting(id, "", CodeTicketLocked)
 	}
@@ -84,7 +84,7 @@ func (d *Inviter) validateApplication(state *roster.State, t ticketRecord, c cha
 	if err := wire.Unmarshal(a.Body, &app); err != nil || app.validate() != nil {
 		return nil, &RefusalError{CodeMalformed}
 	}
-	if app.Gift && (t.GiftRecipient == "" || app.Keeper != c.Keeper || !app.KeeperKey.Equal(c.KeeperKey)) {
+	if app.Gift && (t.GiftRecipient == "" || app.Keeper != c.InviterKeeper || !app.KeeperKey.Equal(c.InviterKeeperKey)) {
 		return nil, &RefusalError{CodeMalformed} // the giver did not offer to be this box's keeper
 	}
 	change, err := roster.Decode(a.Admission)
@@ -104,7 +104,7 @@ func (d *Inviter) validateApplication(state *roster.State, t ticketRecord, c cha
 	return &joinRequest{
 		PendingJoin: PendingJoin{
 			Box: from, TicketID: t.ID, Application: app, WaitingSince: time.Now(),
-			VerificationWords: verificationWords(t.ProofKey, d.cfg.Host.Self(), from), ExistingHouse: app.joinsExistingHouse(state),
+			VerificationWords: verificationWords(t.ProofKey, d.cfg.Host.Self(), from), JoinsExistingHouse: app.joinsExistingHouse(state),
 		},
 		admission:  change,
 		decisionCh: make(chan joinDecision, 1),
@@ -115,13 +115,13 @@ func (d *Inviter) validateApplication(state *roster.State, t ticketRecord, c cha
 // welcome. If this box lost power before it could record the admission in the ticket, the roster
 // gives the answer.
 func wasAdmitted(state *roster.State, t ticketRecord, from ident.BoxID) bool {
-	return t.Box == from && (t.State == TicketUsed || t.State == TicketOpen && state.IsActive(from))
+	return t.JoinerBox == from && (t.State == TicketUsed || t.State == TicketOpen && state.IsActive(from))
 }
 
 // admitBody returns the roster change body that the inviter and the joiner both sign.
 func (a Application) admitBody(c challengeMessage, inviter, joiner ident.BoxID) roster.AdmitBody {
 	return roster.AdmitBody{
-		Circle: c.Circle, Inviter: inviter, Box: joiner, Rev: c.JoinerRev, BoxName: a.BoxName,
+		Circle: c.Circle, Inviter: inviter, Box: joiner, Rev: c.JoinerRosterRevision, BoxName: a.BoxName,
 		House: a.House, HouseName: a.HouseName, Keeper: a.Keeper, KeeperKey: a.KeeperKey, Time: a.Time,
 		Gift: a.Gift,
 	}

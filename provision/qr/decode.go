@@ -11,8 +11,8 @@ import (
 	"redhen/provision/safeimage"
 )
 
-// MaxBytes is the maximum file size of a photo.
-const MaxBytes = safeimage.MaxBytes
+// MaxPhotoBytes is the maximum file size in bytes of a photo that [Decode] accepts.
+const MaxPhotoBytes = safeimage.MaxBytes
 
 // Errors returned by Decode.
 var (
@@ -25,12 +25,12 @@ var (
 // WebP image within the size limits. A call can take 200 MB of memory and a second or more, so
 // callers should run one at a time.
 func Decode(r io.Reader) (string, error) {
-	b, err := io.ReadAll(io.LimitReader(r, MaxBytes+1))
+	b, err := io.ReadAll(io.LimitReader(r, MaxPhotoBytes+1))
 	if err != nil {
 		return "", fmt.Errorf("read picture: %w", err)
 	}
-	if len(b) > MaxBytes {
-		return "", fmt.Errorf("%w: over %d MB", ErrTooLarge, MaxBytes>>20)
+	if len(b) > MaxPhotoBytes {
+		return "", fmt.Errorf("%w: over %d MB", ErrTooLarge, MaxPhotoBytes>>20)
 	}
 	img, err := safeimage.Decode(b)
 	if err != nil {

@@ -262,7 +262,7 @@ func TestDecode_RejectsInvalidImages(t *testing.T) {
 		"very many pixels":     {pngWithClaimedSize(t, 1_000_000, 1_000_000, false), ErrTooLarge},
 		"many deep pixels":     {pngWithClaimedSize(t, 4_000, 4_000, true), ErrTooLarge},
 		"as many as there may": {pngWithClaimedSize(t, 10_000, 5_000, false), ErrFormat}, // the pixel data is missing
-		"many bytes":           {append(bytes.Clone(good), make([]byte, MaxBytes)...), ErrTooLarge},
+		"many bytes":           {append(bytes.Clone(good), make([]byte, MaxPhotoBytes)...), ErrTooLarge},
 	} {
 		if got, err := Decode(bytes.NewReader(tt.b)); !errors.Is(err, tt.want) {
 			t.Errorf("%s: got %q, %v; want %v", name, got, err, tt.want)

@@ -18,10 +18,10 @@ import (
 // The initiating box and its keeper sign it. Like a takeover, it is valid at only one position in
 // the chain, and it starts a new era.
 type BreakawayBody struct {
-	Circle     ident.CircleID `cbor:"1,keyasint"` // the circle that the boxes leave
-	Box        ident.BoxID    `cbor:"2,keyasint"`
-	Head       [32]byte       `cbor:"3,keyasint"` // the current State.Head()
-	CircleName string         `cbor:"4,keyasint"`
+	FormerCircle   ident.CircleID `cbor:"1,keyasint"` // the circle that the boxes leave
+	InitiatingBox  ident.BoxID    `cbor:"2,keyasint"`
+	RosterHeadHash [32]byte       `cbor:"3,keyasint"` // the current State.Head()
+	NewCircleName  string         `cbor:"4,keyasint"`
 	// OtherBoxes lists the other boxes of the new circle in ascending order. They are members
 	// immediately, and move over when their keepers choose to.
 	OtherBoxes []BoxRevision `cbor:"5,keyasint,omitempty"`
@@ -57,7 +57,7 @@ func (s *State) HasFormerCircle(id ident.CircleID) bool {
 }
 
 func (b BreakawayBody) validate() error {
-	err := firstError(validateCircleID(b.Circle), validateBoxID(b.Box), ValidateName(b.CircleName), validateTime(b.Time))
+	err := firstError(validateCircleID(b.FormerCircle), validateBoxID(b.InitiatingBox), ValidateName(b.NewCircleName), validateTime(b.Time))
 	if err == nil && len(b.OtherBoxes) > 0 {
 		err = validateBoxList(b.OtherBoxes, MaxSplitBoxes)
 	}
@@ -65,11 +65,11 @@ func (b BreakawayBody) validate() error {
 }
 
 func (b BreakawayBody) requiredSigners(s *State) (signaturePolicy, error) {
-	box := s.boxes[b.Box]
+	box := s.boxes[b.InitiatingBox]
 	switch {
-	case b.Circle != s.circle:
+	case b.FormerCircle != s.circle:
 		return signaturePolicy{}, ErrWrongCircle
-	case b.Head != s.Head():
+	case b.RosterHeadHash != s.Head():
 		return signaturePolicy{}, ErrStaleRevision
 	case box.Status != StatusActive && !box.Status.IsLockedOut(): // an active box may not have received the change that removed it
 		return signaturePolicy{}, ErrNotActive
@@ -77,7 +77,7 @@ func (b BreakawayBody) requiredSigners(s *State) (signaturePolicy, error) {
 	for _, l := range b.OtherBoxes {
 		other := s.boxes[l.Box]
 		switch {
-		case l.Box == b.Box:
+		case l.Box == b.InitiatingBox:
 			return signaturePolicy{}, fmt.Errorf("%w: a box goes with itself", ErrMalformed)
 		case other.Status != box.Status, other.Status == StatusStolen, other.Status == StatusSplitOff && other.Rev != box.Rev:
 			return signaturePolicy{}, fmt.Errorf("did not part with it: %w", ErrNotActive) // this ensures that names and keeper keys do not conflict
@@ -85,16 +85,16 @@ func (b BreakawayBody) requiredSigners(s *State) (signaturePolicy, error) {
 			return signaturePolicy{}, ErrStaleRevision
 		}
 	}
-	return signaturePolicy{eligible: []ed25519.PublicKey{b.Box.PublicKey(), box.KeeperKey}, threshold: 2, isDeparture: true}, nil
+	return signaturePolicy{eligibleKeys: []ed25519.PublicKey{b.InitiatingBox.PublicKey(), box.KeeperKey}, minEligibleSignatures: 2, isDeparture: true}, nil
 }
 
 func (b BreakawayBody) apply(s *State, n uint64) {
-	s.formerCircles = append(slices.Clip(s.formerCircles), b.Circle)
-	s.name, s.era = b.CircleName, s.era+1
+	s.formerCircles = append(slices.Clip(s.formerCircles), b.FormerCircle)
+	s.name, s.era = b.NewCircleName, s.era+1
 	for _, box := range s.Members() {
 		s.setStatus(box.ID, StatusSplitOff, "", b.Time, n)
 	}
-	for _, l := range append([]BoxRevision{{Box: b.Box}}, b.OtherBoxes...) {
+	for _, l := range append([]BoxRevision{{Box: b.InitiatingBox}}, b.OtherBoxes...) {
 		s.setStatus(l.Box, StatusActive, "", 0, n)
 	}
 }

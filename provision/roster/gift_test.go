@@ -26,14 +26,14 @@ func (p testMember) claimGiftBody(s *State) ClaimGiftBody {
 
 func TestClaimGift_AssignsNewKeeper(t *testing.T) {
 	s, giver, friend := newCircleWithGift(t, 2)
-	if got := friend.boxIn(s); !got.Gift || got.Keeper != giver.accountID() {
+	if got := friend.boxIn(s); !got.IsUnclaimedGift || got.Keeper != giver.accountID() {
 		t.Errorf("before: %+v", got)
 	}
 	if !s.CanSignRemoval(newTestMember(2).keeperKey.Public(), friend.boxID()) || s.CanSignRemoval(giver.keeperKey.Public(), friend.boxID()) {
 		t.Error("before: the giver counts as its keeper, and others may remove it")
 	}
 	claimed := mustApply(t, s, NewClaimGift(friend.claimGiftBody(s), friend.boxKey, friend.keeperKey))
-	if got := friend.boxIn(claimed); got.Gift || got.Keeper != friend.accountID() || got.Rev != uint64(claimed.Len()) || got.Status != StatusActive {
+	if got := friend.boxIn(claimed); got.IsUnclaimedGift || got.Keeper != friend.accountID() || got.Rev != uint64(claimed.Len()) || got.Status != StatusActive {
 		t.Errorf("after: %+v", got)
 	}
 	if key, ok := claimed.KeeperKey(friend.accountID()); !ok || !key.Equal(friend.keeperKey.Public()) {

@@ -87,32 +87,32 @@ func (b keeperChange) requiredSigners(s *State) (signaturePolicy, error) {
 		return signaturePolicy{}, ErrNotActive
 	case box.KeeperRev() != b.Rev:
 		return signaturePolicy{}, ErrStaleRevision
-	case box.Gift:
+	case box.IsUnclaimedGift:
 		return signaturePolicy{}, fmt.Errorf("a gift: %w", ErrKeeperMismatch)
 	case (b.Keeper == box.Keeper) != (b.kind == KindRekey):
 		return signaturePolicy{}, ErrKeeperMismatch
 	case b.kind == KindRekey:
 		return b.rekeySigners(s)
 	}
-	r := signaturePolicy{required: []ed25519.PublicKey{b.KeeperKey}}
+	r := signaturePolicy{requiredKeys: []ed25519.PublicKey{b.KeeperKey}}
 	if b.kind == KindHandover {
-		r.required = append(r.required, box.KeeperKey)
+		r.requiredKeys = append(r.requiredKeys, box.KeeperKey)
 	} else {
-		r.eligible = s.keeperKeysExcept(box.Keeper, b.Keeper)
-		r.threshold = min(2, len(r.eligible))
+		r.eligibleKeys = s.keeperKeysExcept(box.Keeper, b.Keeper)
+		r.minEligibleSignatures = min(2, len(r.eligibleKeys))
 	}
 	return r, s.checkKeeperKey(b.Box, b.Keeper, b.KeeperKey)
 }
 
 func (b keeperChange) rekeySigners(s *State) (signaturePolicy, error) {
 	r := signaturePolicy{
-		required:  []ed25519.PublicKey{b.KeeperKey, b.Box.PublicKey()},
-		eligible:  s.keeperKeysExcept(b.Keeper, b.ResetHelper),
-		threshold: min(1, len(s.keeperKeysExcept(b.Keeper))),
+		requiredKeys:          []ed25519.PublicKey{b.KeeperKey, b.Box.PublicKey()},
+		eligibleKeys:          s.keeperKeysExcept(b.Keeper, b.ResetHelper),
+		minEligibleSignatures: min(1, len(s.keeperKeysExcept(b.Keeper))),
 	}
 	for box := range s.activeBoxes() {
-		if !box.Gift && box.Keeper != b.Keeper && box.Keeper != b.ResetHelper {
-			r.eligible = append(r.eligible, box.ID.PublicKey())
+		if !box.IsUnclaimedGift && box.Keeper != b.Keeper && box.Keeper != b.ResetHelper {
+			r.eligibleKeys = append(r.eligibleKeys, box.ID.PublicKey())
 		}
 	}
 	return r, firstError(s.checkKeeperKey(b.Box, "", b.KeeperKey), r.checkSatisfiable()) // the new key must not belong to any keeper yet

@@ -105,7 +105,7 @@ func TestKeeperChange_AffectedBoxes(t *testing.T) {
 				t.Errorf("%s: got %+v", tt.change.Kind, got)
 			}
 		}
-		if b.boxIn(next).KeeperChangeRev != 0 || !gift.boxIn(next).Gift {
+		if b.boxIn(next).KeeperChangeRev != 0 || !gift.boxIn(next).IsUnclaimedGift {
 			t.Errorf("%s changed too much", tt.change.Kind)
 		}
 	}
@@ -133,7 +133,7 @@ func TestTakeover_AllowsSubstituteKeeper(t *testing.T) {
 	s, a, b, x := newTestCircle(t, 2), newTestMember(1), newTestMember(2), newTestMember(9)
 	signedTakeover := func(substitute ident.AccountID, keys ...ident.Key) Change {
 		lost := []BoxRevision{{Box: b.boxID(), Rev: b.boxIn(s).Rev}}
-		return NewTakeover(TakeoverBody{Circle: s.Circle(), Box: a.boxID(), Era: 1, Head: s.Head(), LostBoxes: lost, Time: 6_000, SubstituteKeeper: substitute}, keys...)
+		return NewTakeover(TakeoverBody{Circle: s.Circle(), Box: a.boxID(), NewEra: 1, RosterHeadHash: s.Head(), LostBoxes: lost, Time: 6_000, SubstituteKeeper: substitute}, keys...)
 	}
 	assertRejected(t, s, signedTakeover("", a.boxKey, b.keeperKey), ErrBadSignature)
 	assertRejected(t, s, signedTakeover(b.accountID(), b.keeperKey), ErrBadSignature)

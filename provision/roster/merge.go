@@ -39,7 +39,7 @@ func (s *State) PreviewMergeAdmit(b MergeAdmitBody) (*State, error) {
 	if err := next.checkCapacity(false); err != nil {
 		return nil, err
 	}
-	next.heads = append(next.heads, [32]byte{})
+	next.headHashes = append(next.headHashes, [32]byte{})
 	b.apply(next, uint64(next.Len()))
 	return next, nil
 }
@@ -54,7 +54,7 @@ func (b MergeAdmitBody) requiredSigners(s *State) (signaturePolicy, error) {
 	if _, err := a.requiredSigners(s); err != nil {
 		return signaturePolicy{}, err
 	}
-	return signaturePolicy{eligible: []ed25519.PublicKey{b.Inviter.PublicKey(), b.KeeperKey}, threshold: 2}, nil
+	return signaturePolicy{eligibleKeys: []ed25519.PublicKey{b.Inviter.PublicKey(), b.KeeperKey}, minEligibleSignatures: 2}, nil
 }
 
 func (b MergeAdmitBody) apply(s *State, n uint64) { b.withUniqueNames(s).apply(s, n) }

@@ -10,26 +10,26 @@ import (
 	"redhen/provision/ident"
 )
 
-// signaturePolicy says which signatures a change needs. All required keys must sign, and so must at
-// least threshold of the eligible keys. No other key may sign.
+// signaturePolicy says which signatures a change needs. All of requiredKeys must sign, and so must
+// at least minEligibleSignatures of eligibleKeys. No other key may sign.
 type signaturePolicy struct {
-	required    []ed25519.PublicKey // distinct keys, none of which is also in eligible
-	eligible    []ed25519.PublicKey
-	threshold   int
-	isDeparture bool // the change removes an active box
+	requiredKeys          []ed25519.PublicKey // distinct keys, none of which is also in eligibleKeys
+	eligibleKeys          []ed25519.PublicKey
+	minEligibleSignatures int
+	isDeparture           bool // the change removes an active box
 }
 
 // requireAllBoxes returns a policy that requires the signature of every given box.
 func requireAllBoxes(boxes ...ident.BoxID) signaturePolicy {
-	r := signaturePolicy{threshold: len(boxes)}
+	r := signaturePolicy{minEligibleSignatures: len(boxes)}
 	for _, b := range boxes {
-		r.eligible = append(r.eligible, b.PublicKey())
+		r.eligibleKeys = append(r.eligibleKeys, b.PublicKey())
 	}
 	return r
 }
 
 func (r signaturePolicy) allowsSigner(key ed25519.PublicKey) bool {
-	return containsKey(r.required, key) || containsKey(r.eligible, key)
+	return containsKey(r.requiredKeys, key) || containsKey(r.eligibleKeys, key)
 }
 
 func containsKey(keys []ed25519.PublicKey, key ed25519.PublicKey) bool {
@@ -48,18 +48,18 @@ func countSignedBy(keys []ed25519.PublicKey, sigs []Signature) (n int) {
 
 // numMissing returns how many more signatures are needed.
 func (r signaturePolicy) numMissing(sigs []Signature) int {
-	return len(r.required) - countSignedBy(r.required, sigs) + max(0, r.threshold-countSignedBy(r.eligible, sigs))
+	return len(r.requiredKeys) - countSignedBy(r.requiredKeys, sigs) + max(0, r.minEligibleSignatures-countSignedBy(r.eligibleKeys, sigs))
 }
 
 // hasRoomFor reports whether a signature by key still fits within MaxSignatures. Room is always
 // reserved for the required keys.
 func (r signaturePolicy) hasRoomFor(sigs []Signature, key ed25519.PublicKey) bool {
-	return containsKey(r.required, key) || len(r.required)+countSignedBy(r.eligible, sigs) < MaxSignatures
+	return containsKey(r.requiredKeys, key) || len(r.requiredKeys)+countSignedBy(r.eligibleKeys, sigs) < MaxSignatures
 }
 
 // checkSatisfiable returns an error if no set of signatures could satisfy the policy.
 func (r signaturePolicy) checkSatisfiable() error {
-	if len(r.eligible) < r.threshold || len(r.required)+r.threshold > MaxSignatures {
+	if len(r.eligibleKeys) < r.minEligibleSignatures || len(r.requiredKeys)+r.minEligibleSignatures > MaxSignatures {
 		return fmt.Errorf("%w: too few have a say, or too many must sign", ErrBadSignature)
 	}
 	return nil
@@ -132,7 +132,7 @@ func (b AdmitBody) apply(s *State, n uint64) {
 	previous := s.boxes[b.Box]
 	s.boxes[b.Box] = Box{
 		ID: b.Box, Name: b.BoxName, House: b.House, Keeper: b.Keeper, KeeperKey: b.KeeperKey,
-		Gift: b.Gift, Inviter: b.Inviter, AdmittedAt: b.Time, Status: StatusActive, Rev: n, NameRev: n,
+		IsUnclaimedGift: b.Gift, Inviter: b.Inviter, AdmittedAt: b.Time, Status: StatusActive, Rev: n, NameRev: n,
 		FormerNames: updateFormerNames(previous.FormerNames, previous.Name, b.BoxName),
 	}
 }
@@ -181,17 +181,17 @@ func (b ClaimGiftBody) requiredSigners(s *State) (signaturePolicy, error) {
 		return signaturePolicy{}, ErrUnknownBoxOrHouse
 	case box.Status != StatusActive:
 		return signaturePolicy{}, ErrNotActive
-	case !box.Gift:
+	case !box.IsUnclaimedGift:
 		return signaturePolicy{}, fmt.Errorf("no gift (any more): %w", ErrKeeperMismatch)
 	}
 	r := requireAllBoxes(b.Box)
-	r.eligible, r.threshold = append(r.eligible, b.KeeperKey), 2
+	r.eligibleKeys, r.minEligibleSignatures = append(r.eligibleKeys, b.KeeperKey), 2
 	return r, firstError(checkRevision(box, b.Rev), s.checkKeeperKey(b.Box, b.Keeper, b.KeeperKey))
 }
 
 func (b ClaimGiftBody) apply(s *State, n uint64) {
 	box := s.boxes[b.Box]
-	box.Keeper, box.KeeperKey, box.Gift, box.Rev = b.Keeper, b.KeeperKey, false, n
+	box.Keeper, box.KeeperKey, box.IsUnclaimedGift, box.Rev = b.Keeper, b.KeeperKey, false, n
 	s.boxes[b.Box] = box
 }
 
@@ -251,7 +251,7 @@ func (b RenameBody) houseRenameSigners(s *State) (signaturePolicy, error) {
 		return signaturePolicy{}, ErrStaleRevision
 	}
 	r := requireAllBoxes(h.Boxes...)
-	r.threshold = 1
+	r.minEligibleSignatures = 1
 	return r, s.checkHouseNameFree(b.Name, b.House)
 }
 
@@ -311,9 +311,9 @@ func (b boxRemoval) apply(s *State, n uint64) { s.setStatus(b.Box, b.status, b.R
 // must sign, or two of them if the circle has three or more keepers. If a single keeper owns all
 // boxes, that keeper signs.
 func (s *State) removalPolicy(box Box) signaturePolicy {
-	r := signaturePolicy{eligible: s.keeperKeysExcept(box.Keeper), threshold: s.removalQuorum()}
-	if len(r.eligible) == 0 {
-		r.eligible = append(r.eligible, box.KeeperKey)
+	r := signaturePolicy{eligibleKeys: s.keeperKeysExcept(box.Keeper), minEligibleSignatures: s.removalQuorum()}
+	if len(r.eligibleKeys) == 0 {
+		r.eligibleKeys = append(r.eligibleKeys, box.KeeperKey)
 	}
 	return r
 }
@@ -356,7 +356,7 @@ func (s *State) checkReplacement(old, replacement ident.BoxID) error {
 // setStatus sets the status of a box as of change number n.
 func (s *State) setStatus(id ident.BoxID, status Status, replacement ident.BoxID, time int64, n uint64) {
 	box := s.boxes[id]
-	box.Status, box.Replacement, box.Until, box.Rev = status, replacement, time, n
+	box.Status, box.ReplacedBy, box.Until, box.Rev = status, replacement, time, n
 	box.LeftVoluntarily = false
 	s.boxes[id] = box
 }

@@ -315,12 +315,12 @@ func TestChain_ReservesRoomForDepartures(t *testing.T) {
 	a, b, c := newTestMember(1), newTestMember(2), newTestMember(3)
 	s := newTestCircle(t, 4)
 	s = mustApply(t, s, NewRetire(c.retireBody(s), c.boxKey))
-	s.heads = append(s.heads, make([][32]byte, MaxChanges-reservedForDepartures-s.Len())...)
+	s.headHashes = append(s.headHashes, make([][32]byte, MaxChanges-changesReservedForDepartures-s.Len())...)
 	assertRejected(t, s, NewRename(a.renameBoxBody(s, "x"), a.boxKey), ErrCircleFull)
 	assertRejected(t, s, newSignedAdmit(s, newTestMember(5), a), ErrCircleFull)
 	assertRejected(t, s, NewDeclareStolen(c.removeBody(s), a.keeperKey, b.keeperKey), ErrCircleFull) // the box has already left
 	s = mustApply(t, s, NewDeclareLost(b.removeBody(s), a.keeperKey, newTestMember(4).keeperKey))
-	s.heads = append(s.heads, make([][32]byte, MaxChanges-s.Len())...)
+	s.headHashes = append(s.headHashes, make([][32]byte, MaxChanges-s.Len())...)
 	assertRejected(t, s, NewRetire(a.retireBody(s), a.boxKey), ErrCircleFull)
 }
 

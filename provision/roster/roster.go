@@ -36,15 +36,15 @@ import (
 
 // Size limits. Input that exceeds them is rejected before it is processed.
 const (
-	MaxBoxes              = 64       // active boxes in a circle
-	MaxChanges            = 10_000   // changes in a chain
-	MaxChangeSize         = 4 << 10  // bytes in an encoded change
-	MaxNameLen            = 64       // bytes in a name
-	MaxSignatures         = 8        // signatures on a change
-	MaxSplitBoxes         = 32       // boxes that split off in one change
-	MaxSuffixLen          = 1_000    // changes that Extend accepts in one call
-	reservedForDepartures = MaxBoxes // last slots of a chain, which only departures of active boxes may use
-	maxTimestamp          = 1 << 48  // in Unix milliseconds; the year 10889
+	MaxBoxes                     = 64       // active boxes in a circle
+	MaxChanges                   = 10_000   // changes in a chain
+	MaxChangeSize                = 4 << 10  // bytes in an encoded change
+	MaxNameLen                   = 64       // bytes in a name
+	MaxSignatures                = 8        // signatures on a change
+	MaxSplitBoxes                = 32       // boxes that split off in one change
+	MaxSuffixLen                 = 1_000    // changes that Extend accepts in one call
+	changesReservedForDepartures = MaxBoxes // last slots of a chain, which only departures of active boxes may use
+	maxTimestamp                 = 1 << 48  // in Unix milliseconds; the year 10889
 )
 
 // Errors returned by Apply, Validate and Decode. Every returned error wraps exactly one of them.

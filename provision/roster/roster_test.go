@@ -125,7 +125,7 @@ func TestState_TracksCircleLifecycle(t *testing.T) {
 	}
 	want := Box{
 		ID: c.boxID(), Name: "box 3", House: c.houseID(), Keeper: c.accountID(), KeeperKey: c.keeperKey.Public(), Inviter: a.boxID(),
-		AdmittedAt: 2_000, Status: StatusLost, Until: 5_000, Replacement: b.boxID(), Rev: 6, NameRev: 3,
+		AdmittedAt: 2_000, Status: StatusLost, Until: 5_000, ReplacedBy: b.boxID(), Rev: 6, NameRev: 3,
 	}
 	if d := cmp.Diff(want, c.boxIn(s)); d != "" {
 		t.Error(d)

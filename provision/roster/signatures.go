@@ -14,7 +14,7 @@ func (s *State) RemovalThreshold(b RemoveBody) int {
 	if s == nil {
 		return 1
 	}
-	return s.removalPolicy(s.boxes[b.Box]).threshold
+	return s.removalPolicy(s.boxes[b.Box]).minEligibleSignatures
 }
 
 // CanSignRemoval reports whether the keeper with this key may sign a change that declares the box

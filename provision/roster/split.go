@@ -46,7 +46,7 @@ func (b SplitBody) requiredSigners(s *State) (r signaturePolicy, err error) {
 			remaining, r.isDeparture = remaining-1, true
 		}
 		if b.Voluntary && !r.allowsSigner(box.KeeperKey) {
-			r.required = append(r.required, box.KeeperKey)
+			r.requiredKeys = append(r.requiredKeys, box.KeeperKey)
 		}
 		leavingKeepers = append(leavingKeepers, box.Keeper)
 	}
@@ -54,7 +54,7 @@ func (b SplitBody) requiredSigners(s *State) (r signaturePolicy, err error) {
 		return signaturePolicy{}, ErrLastBox
 	}
 	if !b.Voluntary {
-		r.eligible, r.threshold = s.keeperKeysExcept(leavingKeepers...), s.removalQuorum()
+		r.eligibleKeys, r.minEligibleSignatures = s.keeperKeysExcept(leavingKeepers...), s.removalQuorum()
 	}
 	return r, r.checkSatisfiable()
 }
@@ -74,7 +74,7 @@ func (b SplitBody) checkEligible(box Box) error {
 
 func (b SplitBody) apply(s *State, n uint64) {
 	for _, l := range b.Boxes {
-		s.setStatus(l.Box, StatusSplitOff, s.boxes[l.Box].Replacement, b.Time, n)
+		s.setStatus(l.Box, StatusSplitOff, s.boxes[l.Box].ReplacedBy, b.Time, n)
 		box := s.boxes[l.Box]
 		box.LeftVoluntarily = b.Voluntary
 		s.boxes[l.Box] = box

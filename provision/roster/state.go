@@ -20,7 +20,7 @@ type State struct {
 	formerCircles []ident.CircleID // circles that this one broke away from
 	name          string
 	era           uint64     // number of takeovers and breakaways so far
-	heads         [][32]byte // heads[n] is the head hash after n changes; heads[0] is zero
+	headHashes    [][32]byte // headHashes[n] is the head hash after n changes; headHashes[0] is zero
 	boxes         map[ident.BoxID]Box
 	houses        map[ident.HouseID]House // House.Boxes is not set in these values
 }
@@ -32,13 +32,13 @@ type Box struct {
 	House           ident.HouseID
 	Keeper          ident.AccountID
 	KeeperKey       ed25519.PublicKey
-	Gift            bool        // Keeper is the inviter's keeper until the gift is claimed
+	IsUnclaimedGift bool        // Keeper is the inviter's keeper until the gift is claimed
 	Inviter         ident.BoxID // empty for the box that created the circle
 	AdmittedAt      int64       // latest admission, in Unix milliseconds by the joiner's clock
 	Status          Status
 	LeftVoluntarily bool        // the box split off with its own keeper's signature
-	Until           int64       // 0 while the box is active
-	Replacement     ident.BoxID // the box that replaced this one, if any
+	Until           int64       // when the box left the circle, in Unix milliseconds; 0 while it is active
+	ReplacedBy      ident.BoxID // the box that replaced this one, if any
 	Rev             uint64      // number of the change that set Status; changes count from 1
 	NameRev         uint64      // number of the change that set Name
 	KeeperChangeRev uint64      // number of the last handover, rekey or inheritance since admission, or 0
@@ -107,7 +107,7 @@ func (s *State) apply(c Change) error {
 	encoded := Encode(c)
 	s.circle = cmp.Or(c.CreatedCircleID(), s.circle)
 	head := s.Head()
-	s.heads = append(s.heads, sha256.Sum256(append(head[:], encoded...)))
+	s.headHashes = append(s.headHashes, sha256.Sum256(append(head[:], encoded...)))
 	b.apply(s, uint64(s.Len()))
 	return nil
 }
@@ -118,7 +118,7 @@ func (s *State) apply(c Change) error {
 func (s *State) checkCapacity(departure bool) error {
 	limit := MaxChanges
 	if !departure {
-		limit -= reservedForDepartures
+		limit -= changesReservedForDepartures
 	}
 	if s.Len() >= limit {
 		return fmt.Errorf("%w: %d changes", ErrCircleFull, s.Len())
@@ -128,10 +128,10 @@ func (s *State) checkCapacity(departure bool) error {
 
 func (s *State) clone() *State {
 	if s == nil {
-		return &State{heads: make([][32]byte, 1), boxes: map[ident.BoxID]Box{}, houses: map[ident.HouseID]House{}}
+		return &State{headHashes: make([][32]byte, 1), boxes: map[ident.BoxID]Box{}, houses: map[ident.HouseID]House{}}
 	}
 	c := *s
-	c.heads = slices.Clip(s.heads) // force append to copy, because states can share this array
+	c.headHashes = slices.Clip(s.headHashes) // force append to copy, because states can share this array
 	c.boxes, c.houses = maps.Clone(s.boxes), maps.Clone(s.houses)
 	return &c
 }
@@ -157,7 +157,7 @@ func (s *State) Len() int {
 	if s == nil {
 		return 0
 	}
-	return len(s.heads) - 1
+	return len(s.headHashes) - 1
 }
 
 // Head returns the hash of the whole chain: head_n = SHA-256(head_{n-1} ‖ change_n), where head_0
@@ -176,7 +176,7 @@ func (s *State) HeadAt(n int) ([32]byte, bool) {
 	if s == nil {
 		return [32]byte{}, true
 	}
-	return s.heads[n], true
+	return s.headHashes[n], true
 }
 
 // Box returns the record of a current or former member.

@@ -16,12 +16,12 @@ import (
 // position. The chain cannot show whether that many boxes were really lost. A box that can reach
 // most of the other boxes therefore ignores a takeover.
 type TakeoverBody struct {
-	Circle    ident.CircleID `cbor:"1,keyasint"`
-	Box       ident.BoxID    `cbor:"2,keyasint"` // the box that starts the era
-	Era       uint64         `cbor:"3,keyasint"` // State.Era()+1
-	Head      [32]byte       `cbor:"4,keyasint"` // the current State.Head()
-	LostBoxes []BoxRevision  `cbor:"5,keyasint"` // in ascending order
-	Time      int64          `cbor:"6,keyasint"`
+	Circle         ident.CircleID `cbor:"1,keyasint"`
+	Box            ident.BoxID    `cbor:"2,keyasint"` // the box that starts the era
+	NewEra         uint64         `cbor:"3,keyasint"` // State.Era()+1
+	RosterHeadHash [32]byte       `cbor:"4,keyasint"` // the current State.Head()
+	LostBoxes      []BoxRevision  `cbor:"5,keyasint"` // in ascending order
+	Time           int64          `cbor:"6,keyasint"`
 	// SubstituteKeeper is another keeper, possibly of a lost box, who signs in place of the keeper
 	// of Box. It is used if the keeper of Box has lost their key with their password, because a key
 	// cannot be replaced while the circle has no quorum. The field requires format level 2.
@@ -79,7 +79,7 @@ func (b TakeoverBody) requiredSigners(s *State) (signaturePolicy, error) {
 	switch {
 	case b.Circle != s.circle:
 		return signaturePolicy{}, ErrWrongCircle
-	case b.Head != s.Head(), b.Era != s.era+1:
+	case b.RosterHeadHash != s.Head(), b.NewEra != s.era+1:
 		return signaturePolicy{}, ErrStaleRevision
 	case box.Status != StatusActive:
 		return signaturePolicy{}, ErrNotActive
@@ -96,7 +96,7 @@ func (b TakeoverBody) requiredSigners(s *State) (signaturePolicy, error) {
 	if !isKeeper || b.SubstituteKeeper == box.Keeper {
 		return signaturePolicy{}, ErrKeeperMismatch
 	}
-	return signaturePolicy{eligible: []ed25519.PublicKey{b.Box.PublicKey(), keeper}, threshold: 2, isDeparture: true}, nil
+	return signaturePolicy{eligibleKeys: []ed25519.PublicKey{b.Box.PublicKey(), keeper}, minEligibleSignatures: 2, isDeparture: true}, nil
 }
 
 // Level returns the format level that a program needs in order to handle c as this version does.
@@ -108,7 +108,7 @@ func (c Change) Level() uint64 {
 }
 
 func (b TakeoverBody) apply(s *State, n uint64) {
-	s.era = b.Era
+	s.era = b.NewEra
 	for _, l := range b.LostBoxes {
 		s.setStatus(l.Box, StatusLost, "", b.Time, n)
 	}

@@ -10,7 +10,7 @@ import (
 
 // takeoverBody returns the body of a takeover in which p continues without the boxes in lost.
 func (p testMember) takeoverBody(s *State, lost ...testMember) TakeoverBody {
-	b := TakeoverBody{Circle: s.Circle(), Box: p.boxID(), Era: s.Era() + 1, Head: s.Head(), Time: 9}
+	b := TakeoverBody{Circle: s.Circle(), Box: p.boxID(), NewEra: s.Era() + 1, RosterHeadHash: s.Head(), Time: 9}
 	for _, o := range lost {
 		b.LostBoxes = append(b.LostBoxes, BoxRevision{o.boxID(), o.boxIn(s).Rev})
 	}
@@ -62,7 +62,7 @@ func TestTakeover_RejectsInvalidChanges(t *testing.T) {
 		"of no box":               {s, editedTakeover(func(b *TakeoverBody) { b.LostBoxes[0].Box = "x" }), ErrMalformed},
 		"of an earlier standing":  {s, editedTakeover(func(b *TakeoverBody) { b.LostBoxes[0].Rev++ }), ErrStaleRevision},
 		"of another circle":       {s, editedTakeover(func(b *TakeoverBody) { b.Circle = ident.CircleID(strings.Repeat("0", 32)) }), ErrWrongCircle},
-		"two eras at once":        {s, editedTakeover(func(b *TakeoverBody) { b.Era = 2 }), ErrStaleRevision},
+		"two eras at once":        {s, editedTakeover(func(b *TakeoverBody) { b.NewEra = 2 }), ErrStaleRevision},
 		"elsewhere in the chain":  {later, NewTakeover(a.takeoverBody(s, b), a.boxKey, a.keeperKey), ErrStaleRevision},
 		"a time out of all minds": {s, editedTakeover(func(b *TakeoverBody) { b.Time = -1 }), ErrMalformed},
 	} {

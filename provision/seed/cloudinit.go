@@ -71,7 +71,7 @@ func readNetworkConfig(b []byte, p *problemList) (s Seed) {
 		aps, _ := dev.value.get("access-points")
 		for n, ap := range aps.mappingPairs() {
 			if n == 4*MaxNetworks {
-				p.addLostSetting(Problem{Line: ap.key.Line, Code: CodeTooManyNetworks, N: n})
+				p.addLostSetting(Problem{Line: ap.key.Line, Code: CodeTooManyNetworks, LimitOrIndex: n})
 				break
 			}
 			if w, ok := readAccessPoint(ap, b, p); ok {
@@ -93,7 +93,7 @@ func readAccessPoint(ap yamlPair, source []byte, p *problemList) (w Wifi, ok boo
 	}
 	auth, _ := ap.value.get("auth")
 	if m, ok := auth.getScalar("key-management"); ok && !slices.Contains([]string{"none", "psk", "sae", "owe"}, m.Value) {
-		p.addLostSetting(Problem{Line: m.Line, Network: w.SSID, Code: CodeEnterpriseWifi})
+		p.addLostSetting(Problem{Line: m.Line, SSID: w.SSID, Code: CodeEnterpriseWifi})
 		return w, false
 	}
 	key, ok := ap.value.getScalar("password")
@@ -102,7 +102,7 @@ func readAccessPoint(ap yamlPair, source []byte, p *problemList) (w Wifi, ok boo
 	}
 	if key.Node != nil {
 		if code := w.setPassword(key.Value); code != "" {
-			p.addLostSetting(Problem{Line: key.Line, Network: w.SSID, Code: code})
+			p.addLostSetting(Problem{Line: key.Line, SSID: w.SSID, Code: code})
 			return w, false
 		}
 	}

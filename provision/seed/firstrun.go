@@ -83,7 +83,7 @@ func readSetWLAN(args []string, line int, s *Seed, p *problemList) {
 		return
 	}
 	if code := w.setPassword(args[1]); code != "" {
-		p.addLostSetting(Problem{Line: line, Network: w.SSID, Code: code})
+		p.addLostSetting(Problem{Line: line, SSID: w.SSID, Code: code})
 		return
 	}
 	s.addWifi(w, p, line)

@@ -40,7 +40,7 @@ func TestSecret_IsRedactedByFmt(t *testing.T) {
 // TestRoutes_SkipInvalidEntries checks that an invalid route affects neither the other routes nor
 // the ticket.
 func TestRoutes_SkipInvalidEntries(t *testing.T) {
-	good := testGiftSeed(t).Routes[0].String()
+	good := testGiftSeed(t).InviterRoutes[0].String()
 	for _, c := range []struct {
 		list     string
 		n        int
@@ -53,13 +53,13 @@ func TestRoutes_SkipInvalidEntries(t *testing.T) {
 		{`["` + strings.Repeat(good+`", "`, MaxRoutes) + good + `"]`, MaxRoutes, 1},
 	} {
 		s, problems := ParseRedhenTOML([]byte("house = \"Mill Lane\"\nways = " + c.list + "\n"))
-		if len(s.Routes) != c.n || len(problems) != c.problems || s.HouseName == "" {
-			t.Errorf("%s: %v, %v", c.list, s.Routes, problems)
+		if len(s.InviterRoutes) != c.n || len(problems) != c.problems || s.HouseName == "" {
+			t.Errorf("%s: %v, %v", c.list, s.InviterRoutes, problems)
 		}
 	}
 	older := testGiftSeed(t)
-	if got := (Seed{Ticket: "another"}).MergeOver(older); len(got.Routes) != 0 {
-		t.Errorf("another ticket has the ways of the old one: %v", got.Routes)
+	if got := (Seed{Ticket: "another"}).MergeOver(older); len(got.InviterRoutes) != 0 {
+		t.Errorf("another ticket has the ways of the old one: %v", got.InviterRoutes)
 	}
 }
 
@@ -116,7 +116,7 @@ func TestHotspot_SSIDAndPassword(t *testing.T) {
 }
 
 func TestClaimCode_IgnoresCaseAndSeparators(t *testing.T) {
-	s := Seed{ClaimHash: HashClaimCode("7Q4-K2M")}
+	s := Seed{ClaimCodeHash: HashClaimCode("7Q4-K2M")}
 	for code, want := range map[string]bool{"7Q4-K2M": true, " 7q4k2m\n": true, "7Q4K2N": false, "": false} {
 		if s.MatchesClaimCode(code) != want {
 			t.Errorf("%q: got %v", code, !want)
@@ -312,7 +312,7 @@ func parsePathologicalInputs(t testing.TB) {
 		}
 	}
 	ParseNetworkConfig([]byte("wifis:\n w:\n  access-points:\n" + strings.Repeat("   \"\\x41\": {}\n", MaxFileSize/16)))
-	testtier.CheckLimit(t, "refusal", time.Since(start), 20*time.Second)
+	testtier.CheckPerformanceLimit(t, "refusal", time.Since(start), 20*time.Second)
 	ruler := "# " + strings.Repeat(".", 200) + "[[[[\nhouse = \"Mill\"\n"
 	if s, problems := ParseRedhenTOML([]byte(ruler)); s.HouseName != "Mill" || len(problems) != 0 {
 		t.Errorf("a ruler: %v, %v", s, problems)

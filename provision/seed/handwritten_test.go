@@ -173,12 +173,12 @@ func TestImport_BlocksClaimOfUnreadableGift(t *testing.T) {
 	} {
 		m := newFakeDevice(map[string]string{"redhen.toml": in})
 		for range 2 {
-			if r := mustImportAndWipe(t, m); !r.Seed.ClaimBlocked && r.Seed.ClaimHash == "" {
+			if r := mustImportAndWipe(t, m); !r.Seed.ClaimBlocked && r.Seed.ClaimCodeHash == "" {
 				t.Errorf("%s: anybody may claim it: %v", name, r.Problems)
 			}
 		}
 		m.files["redhen.toml"].current = []byte(intact)
-		if r := mustImportAndWipe(t, m); r.Seed.ClaimBlocked || r.Seed.ClaimHash == "" {
+		if r := mustImportAndWipe(t, m); r.Seed.ClaimBlocked || r.Seed.ClaimCodeHash == "" {
 			t.Errorf("%s: a corrected file is not taken", name)
 		}
 	}

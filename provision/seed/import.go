@@ -55,25 +55,25 @@ type ImportResult struct {
 // Load returns the stored seed, or an empty seed if the box never had one. If it returns an error,
 // it also returns whatever it could read.
 func Load(data Store) (Seed, error) {
-	r, _, err := loadRecord(data)
+	r, _, err := loadImportedSettings(data)
 	return r.Seed, err
 }
 
 // Save stores a seed. The appliance calls it to clear settings that it has consumed, such as the
 // ticket. It must not run concurrently with itself or with Import.
 func Save(data Store, s Seed) error {
-	r, _, _ := loadRecord(data) // an unreadable record is replaced
+	r, _, _ := loadImportedSettings(data) // an unreadable record is replaced
 	r.Seed = s
-	return data.Save(encodeRecord(r))
+	return data.Save(encodeImportedSettings(r))
 }
 
 // ImportWifiFromUSB imports the Wi-Fi networks from a redhen-wifi.txt on a USB stick. It never
 // writes to the stick, and imports nothing else from it.
 func ImportWifiFromUSB(stick Volume, data Store) (ImportResult, error) {
 	im := &importer{card: stick, dataStore: data}
-	im.loadStored()
+	im.loadPreviousImport()
 	im.scanCard(func(s fileFormat) bool { return s.name == wifiFile })
-	err := im.saveRecord(nil)
+	err := im.saveImportedSettings(nil)
 	return im.result, err
 }
 
@@ -91,19 +91,19 @@ func ImportWifiFromUSB(stick Volume, data Store) (ImportResult, error) {
 // in which case nothing was removed from the card.
 func Import(card Volume, data Store) (ImportResult, error) {
 	im := &importer{card: card, dataStore: data}
-	im.loadStored()
+	im.loadPreviousImport()
 	if !im.scanCard(func(fileFormat) bool { return true }) {
 		return im.result, nil
 	}
 	im.reportUnknownFiles()
 	im.readCmdlineCountry()
 	if len(im.result.NewFiles) > 0 {
-		im.stored.daysSinceImport = 0
+		im.importedSettings.daysSinceImport = 0
 	}
-	if err := im.saveRecord(im.unwipedChecksums()); err != nil {
+	if err := im.saveImportedSettings(im.unwipedChecksums()); err != nil {
 		return im.result, err
 	}
-	im.wipeFiles(func(f *cardFile) bool { return f.isRequest || f.state == fileWipeInterrupted })
+	im.wipeFiles(func(f *cardFile) bool { return f.isOneTimeRequest || f.state == fileWipeInterrupted })
 	im.restoreCmdlineNewline()
 	return im.result, nil
 }
@@ -116,11 +116,11 @@ func Import(card Volume, data Store) (ImportResult, error) {
 // correct it.
 func WipeSecrets(card Volume, data Store, all bool) []Problem {
 	im := &importer{card: card, dataStore: data}
-	im.loadStored()
+	im.loadPreviousImport()
 	if !im.scanCard(func(fileFormat) bool { return true }) {
 		return im.result.Problems
 	}
-	im.result.Seed, im.result.Problems = im.stored.Seed, nil
+	im.result.Seed, im.result.Problems = im.importedSettings.Seed, nil
 	im.files = slices.DeleteFunc(im.files, func(f *cardFile) bool { return f.state == fileNew }) // new files are imported at the next boot
 	im.wipeFiles(func(f *cardFile) bool { return all || !f.skipWipe })
 	return im.result.Problems
@@ -133,30 +133,30 @@ const MaxDaysBeforeWipe = 30
 // RecordUptimeDay records that the box has run for another day. After MaxDaysBeforeWipe days, it
 // wipes the secrets from the card.
 func RecordUptimeDay(card Volume, data Store) []Problem {
-	r, _, err := loadRecord(data)
+	r, _, err := loadImportedSettings(data)
 	if err != nil || len(r.fileChecksums) == 0 {
 		return nil
 	}
 	if r.daysSinceImport++; r.daysSinceImport >= MaxDaysBeforeWipe {
 		return WipeSecrets(card, data, true)
 	}
-	data.Save(encodeRecord(r)) // if this fails, the wipe is only delayed
+	data.Save(encodeImportedSettings(r)) // if this fails, the wipe is only delayed
 	return nil
 }
 
 // importer holds the state of one import or wipe.
 type importer struct {
-	card               Volume
-	dataStore          Store
-	fileNames          []string
-	canonicalNames     map[string]string // maps a file name to the known file that it represents
-	stored             storedRecord
-	storedBytes        []byte // the encoded form of stored
-	files              []*cardFile
-	unreadable         []string // files that could not be read in this run
-	newSettings        Seed     // the merged settings of all new files
-	hasNewSettingsFile bool     // a redhen.toml is among the new files
-	result             ImportResult
+	card                  Volume
+	dataStore             Store
+	fileNames             []string
+	canonicalNames        map[string]string // maps a file name to the known file that it represents
+	importedSettings      importedSettings
+	importedSettingsBytes []byte // the encoded form of importedSettings
+	files                 []*cardFile
+	unreadableFiles       []string // files that could not be read in this run
+	newSettings           Seed     // the merged settings of all new files
+	hasNewSettingsFile    bool     // a redhen.toml is among the new files
+	result                ImportResult
 }
 
 // cardFile is a file on the card that contains settings or a request.
@@ -180,7 +180,7 @@ const (
 	fileWipeInterrupted                  // already imported, but its wipe was interrupted
 )
 
-func loadRecord(data Store) (r storedRecord, raw []byte, err error) {
+func loadImportedSettings(data Store) (r importedSettings, raw []byte, err error) {
 	raw, err = data.Load()
 	if errors.Is(err, fs.ErrNotExist) {
 		return r, nil, nil
@@ -190,18 +190,18 @@ func loadRecord(data Store) (r storedRecord, raw []byte, err error) {
 	}
 	p := &problemList{}
 	var doc map[string]any
-	if r = readRecord(raw, p); p.settingLost || findExcessiveNesting(raw) > 0 || toml.Unmarshal(raw, &doc) != nil {
+	if r = parseImportedSettings(raw, p); p.settingLost || findExcessiveNesting(raw) > 0 || toml.Unmarshal(raw, &doc) != nil {
 		err = errors.New("stored seed is damaged")
 	}
 	return r, raw, err
 }
 
-func (im *importer) loadStored() {
+func (im *importer) loadPreviousImport() {
 	var err error
-	if im.stored, im.storedBytes, err = loadRecord(im.dataStore); err != nil {
+	if im.importedSettings, im.importedSettingsBytes, err = loadImportedSettings(im.dataStore); err != nil {
 		im.addProblems(Problem{SettingLost: true, Code: CodeStoreCorrupt})
 	}
-	im.result.Seed = im.stored.Seed
+	im.result.Seed = im.importedSettings.Seed
 }
 
 func (im *importer) addProblems(p ...Problem) { im.result.Problems = append(im.result.Problems, p...) }
@@ -225,7 +225,7 @@ func (im *importer) scanCard(want func(fileFormat) bool) bool {
 			}
 		}
 	}
-	im.result.Seed = im.newSettings.MergeOver(im.stored.Seed)
+	im.result.Seed = im.newSettings.MergeOver(im.importedSettings.Seed)
 	if im.hasNewSettingsFile { // redhen.toml has the final say on whether the box can be claimed
 		im.result.Seed.ClaimBlocked = im.newSettings.ClaimBlocked
 	}
@@ -236,8 +236,8 @@ func (im *importer) scanCard(want func(fileFormat) bool) bool {
 func (im *importer) processFile(src fileFormat, name string) {
 	content, size, err := readCardFile(im.card, name)
 	if err != nil {
-		im.unreadable = append(im.unreadable, name)
-		im.blockClaimIfSettings(src)
+		im.unreadableFiles = append(im.unreadableFiles, name)
+		im.blockClaimIfSettingsUnreadable(src)
 		im.addProblems(Problem{File: name, SettingLost: true, Code: CodeReadFailed})
 		return
 	}
@@ -245,9 +245,9 @@ func (im *importer) processFile(src fileFormat, name string) {
 	switch {
 	case hasWipeMarker(content):
 		f.state = fileWipeInterrupted
-	case isWiped(content) || size == 0 && !src.isRequest:
+	case isWiped(content) || size == 0 && !src.isOneTimeRequest:
 		return
-	case im.stored.fileChecksums[name] == f.checksum:
+	case im.importedSettings.fileChecksums[name] == f.checksum:
 		f.state = fileImported
 	}
 	im.files = append(im.files, f)
@@ -260,12 +260,12 @@ func (im *importer) processFile(src fileFormat, name string) {
 		f.seed = src.read(text, p)
 	}
 	im.addProblems(p.list...)
-	f.skipWipe = (p.settingLost || size < int64(len(wipeMarker))) && !src.isRequest
+	f.skipWipe = (p.settingLost || size < int64(len(wipeMarker))) && !src.isOneTimeRequest
 	if f.state == fileNew {
 		im.hasNewSettingsFile = im.hasNewSettingsFile || src.name == settingsFile
 		im.newSettings = f.seed.MergeOver(im.newSettings)
 		if !ok {
-			im.blockClaimIfSettings(src)
+			im.blockClaimIfSettingsUnreadable(src)
 		}
 		if !f.seed.IsZero() {
 			im.result.NewFiles = append(im.result.NewFiles, name)
@@ -273,11 +273,11 @@ func (im *importer) processFile(src fileFormat, name string) {
 	}
 }
 
-// blockClaimIfSettings is called for an unreadable file. If the file is redhen.toml, it prevents
-// the box from being claimed, because the box may be a gift.
-func (im *importer) blockClaimIfSettings(src fileFormat) {
+// blockClaimIfSettingsUnreadable is called for an unreadable file. If the file is redhen.toml, it
+// prevents the box from being claimed, because the box may be a gift.
+func (im *importer) blockClaimIfSettingsUnreadable(src fileFormat) {
 	if src.name == settingsFile {
-		im.newSettings.ClaimBlocked = im.stored.ClaimHash == ""
+		im.newSettings.ClaimBlocked = im.importedSettings.ClaimCodeHash == ""
 	}
 }
 
@@ -326,31 +326,32 @@ func (im *importer) unwipedChecksums() map[string]string {
 			checksums[f.name] = f.checksum
 		}
 	}
-	for _, name := range im.unreadable {
-		if sum, ok := im.stored.fileChecksums[name]; ok {
+	for _, name := range im.unreadableFiles {
+		if sum, ok := im.importedSettings.fileChecksums[name]; ok {
 			checksums[name] = sum
 		}
 	}
 	return checksums
 }
 
-// saveRecord writes the record to the store if it differs from the stored record.
-func (im *importer) saveRecord(checksums map[string]string) error {
+// saveImportedSettings writes the imported settings and the given file checksums to the store, if
+// they differ from what the store holds.
+func (im *importer) saveImportedSettings(checksums map[string]string) error {
 	if checksums == nil {
-		checksums = im.stored.fileChecksums
+		checksums = im.importedSettings.fileChecksums
 	}
-	if im.storedBytes == nil && im.result.Seed.IsZero() && len(checksums) == 0 {
+	if im.importedSettingsBytes == nil && im.result.Seed.IsZero() && len(checksums) == 0 {
 		return nil
 	}
-	if im.storedBytes != nil && im.result.Seed.Equal(im.stored.Seed) && maps.Equal(checksums, im.stored.fileChecksums) && len(im.result.NewFiles) == 0 {
+	if im.importedSettingsBytes != nil && im.result.Seed.Equal(im.importedSettings.Seed) && maps.Equal(checksums, im.importedSettings.fileChecksums) && len(im.result.NewFiles) == 0 {
 		return nil
 	}
-	next := storedRecord{Seed: im.result.Seed, fileChecksums: checksums, daysSinceImport: im.stored.daysSinceImport}
-	b := encodeRecord(next)
+	next := importedSettings{Seed: im.result.Seed, fileChecksums: checksums, daysSinceImport: im.importedSettings.daysSinceImport}
+	b := encodeImportedSettings(next)
 	if err := im.dataStore.Save(b); err != nil {
 		return fmt.Errorf("store seed: %w", err)
 	}
-	im.stored, im.storedBytes = next, b
+	im.importedSettings, im.importedSettingsBytes = next, b
 	return nil
 }
 
@@ -368,7 +369,7 @@ func (im *importer) wipeFiles(shouldWipe func(*cardFile) bool) {
 		}
 		delete(checksums, f.name)
 	}
-	if err := im.saveRecord(checksums); err != nil {
+	if err := im.saveImportedSettings(checksums); err != nil {
 		im.addProblems(Problem{Code: CodeStoreWriteFailed})
 	}
 }

@@ -45,8 +45,8 @@ func testBoxID(t testing.TB) ident.BoxID {
 
 func testGiftSeed(t testing.TB) Seed {
 	return Seed{
-		HouseName: "Mill Lane", BoxName: "mill", KeeperLogin: "ann", Ticket: Secret(testGiftTicket(t)), ClaimHash: HashClaimCode("7Q4-K2M"),
-		TimeZone: "Europe/Berlin", Country: "DE", HotspotPassword: "hens23cluck", KeeperPassword: "the first password", Routes: []Route{
+		HouseName: "Mill Lane", BoxName: "mill", KeeperLogin: "ann", Ticket: Secret(testGiftTicket(t)), ClaimCodeHash: HashClaimCode("7Q4-K2M"),
+		TimeZone: "Europe/Berlin", Country: "DE", HotspotPassword: "hens23cluck", KeeperPassword: "the first password", InviterRoutes: []Route{
 			{Box: testBoxID(t), Addr: netip.MustParseAddrPort("203.0.113.7:4717")},
 			{Box: testBoxID(t), Addr: netip.MustParseAddrPort("[2001:db8::7]:4717")},
 		},

@@ -12,9 +12,9 @@ import (
 
 // fileFormat describes one kind of file that a card may contain, and how to parse it.
 type fileFormat struct {
-	name      string
-	read      func([]byte, *problemList) Seed
-	isRequest bool // the file is a request, not a setting, and is removed after import
+	name             string
+	read             func([]byte, *problemList) Seed
+	isOneTimeRequest bool // the file is a one-time request, such as a password reset, and is removed after import
 }
 
 // knownFormats lists the known files in order of increasing precedence, so a later file overrides
@@ -27,9 +27,9 @@ func knownFormats() []fileFormat {
 		{name: "user-data", read: readUserData},
 		{name: "network-config", read: readNetworkConfig},
 		{name: "rpi-preseed.toml", read: readPreseed},
-		{name: settingsFile, read: func(b []byte, p *problemList) Seed { return readRecord(b, p).Seed }},
+		{name: settingsFile, read: func(b []byte, p *problemList) Seed { return parseImportedSettings(b, p).Seed }},
 		{name: wifiFile, read: readWifiText},
-		{name: passwordResetFile, read: readResetText, isRequest: true},
+		{name: passwordResetFile, read: readResetText, isOneTimeRequest: true},
 	}
 }
 
@@ -42,7 +42,7 @@ func Parse(name string, content []byte) (Seed, []Problem) {
 			return parseWith(name, content, src.read)
 		}
 	}
-	return parseWith(name, content, func(b []byte, p *problemList) Seed { return readRecord(b, p).Seed })
+	return parseWith(name, content, func(b []byte, p *problemList) Seed { return parseImportedSettings(b, p).Seed })
 }
 
 // ParseFirstRun extracts the settings from a firstrun.sh, as Raspberry Pi Imager 1.x writes it. The
@@ -98,7 +98,7 @@ func parseWith(file string, content []byte, read func([]byte, *problemList) Seed
 // too large or is not plain text.
 func normalizeText(b []byte, p *problemList) ([]byte, bool) {
 	if len(b) > MaxFileSize {
-		p.addLostSetting(Problem{Code: CodeFileTooLarge, N: MaxFileSize >> 10})
+		p.addLostSetting(Problem{Code: CodeFileTooLarge, LimitOrIndex: MaxFileSize >> 10})
 		return nil, false
 	}
 	text := bytes.TrimRight(b, "\x00") // a power cut can leave zeros at the end of a file

@@ -46,7 +46,7 @@ func readPreseedWLAN(t *tomlTable, s *Seed) {
 		return
 	}
 	if keyMgmt, _ := t.take("key_mgmt"); keyMgmt.text == "sae" && w.PMK != "" {
-		t.problems.addLostSetting(Problem{Line: keyMgmt.line, Network: w.SSID, Code: CodeWPA3NeedsPassphrase})
+		t.problems.addLostSetting(Problem{Line: keyMgmt.line, SSID: w.SSID, Code: CodeWPA3NeedsPassphrase})
 	}
 	s.Country = w.Country
 	s.addWifi(w, t.problems, t.line)

@@ -6,16 +6,16 @@ import (
 	"strings"
 )
 
-// Problem describes one defect on the card. It holds only facts, from which the caller builds a
-// message for the user. Field, Network and N are zero if they do not apply.
+// Problem describes one defect in the settings on the SD card. It holds only facts, from which the
+// caller builds a message for the user. Field, SSID and LimitOrIndex are zero if they do not apply.
 type Problem struct {
-	File        string
-	Line        int  // counted from 1; 0 if the problem concerns the whole file
-	SettingLost bool // if false, the problem is only informational
-	Code        ProblemCode
-	Field       string // the key as the file spells it, such as "wlan.country"
-	Network     string // SSID of the Wi-Fi network; not necessarily UTF-8
-	N           int    // the limit that was exceeded, or a list index counted from 1
+	File         string
+	Line         int  // counted from 1; 0 if the problem concerns the whole file
+	SettingLost  bool // if false, the problem is only informational
+	Code         ProblemCode
+	Field        string // the key as the file spells it, such as "wlan.country"
+	SSID         string // SSID of the Wi-Fi network; not necessarily UTF-8
+	LimitOrIndex int    // the limit that was exceeded, or a list index counted from 1
 }
 
 // ProblemCode identifies the kind of a Problem.
@@ -48,11 +48,11 @@ const (
 	CodePasswordUnrecognized   ProblemCode = "maybe-locked"   // no password, but a line that is not understood may be one
 	CodeAmbiguousPasswordOwner ProblemCode = "whose-password" // the password could be the keeper's or a network's
 	CodeTypographicCharacter   ProblemCode = "odd-sign"       // an editor substituted a character in a Wi-Fi password
-	CodeTooManyNetworks        ProblemCode = "many-networks"  // there are more than N networks
+	CodeTooManyNetworks        ProblemCode = "many-networks"  // there are more than LimitOrIndex networks
 	CodeEnterpriseWifi         ProblemCode = "user-name"      // the network requires a user name
 	CodeWPA3NeedsPassphrase    ProblemCode = "needs-text"     // WPA3 needs the passphrase, but only the derived key is given
-	CodeTooManyRoutes          ProblemCode = "many-ways"      // there are more than N routes
-	CodeInvalidRoute           ProblemCode = "way"            // route number N is invalid
+	CodeTooManyRoutes          ProblemCode = "many-ways"      // there are more than LimitOrIndex routes
+	CodeInvalidRoute           ProblemCode = "way"            // route number LimitOrIndex is invalid
 	CodeStaticAddressIgnored   ProblemCode = "fixed-address"  // a static Ethernet address is ignored
 	CodePasswordHashIgnored    ProblemCode = "first-password" // the hash of a login password is ignored
 )
@@ -64,7 +64,7 @@ const (
 	CodeNoNetwork          ProblemCode = "no-network"     // no line names a network
 	CodeUnrecognizedLine   ProblemCode = "odd-line"       // the line does not start with a known key
 	CodeExtraLines         ProblemCode = "more-lines"     // more lines follow the name and the password
-	CodeFileTooLarge       ProblemCode = "large"          // the file is larger than N KiB
+	CodeFileTooLarge       ProblemCode = "large"          // the file is larger than LimitOrIndex KiB
 	CodeNotPlainText       ProblemCode = "not-text"
 	CodeNewerVersion       ProblemCode = "newer"        // the file was made for a newer version of redhen
 	CodeNewerImager        ProblemCode = "newer-imager" // the file was made by a newer version of Imager
@@ -100,11 +100,11 @@ func (p Problem) String() string {
 	if p.Field != "" {
 		fmt.Fprintf(&b, " field=%s", p.Field)
 	}
-	if p.Network != "" {
-		fmt.Fprintf(&b, " network=%q", p.Network)
+	if p.SSID != "" {
+		fmt.Fprintf(&b, " network=%q", p.SSID)
 	}
-	if p.N != 0 {
-		fmt.Fprintf(&b, " n=%d", p.N)
+	if p.LimitOrIndex != 0 {
+		fmt.Fprintf(&b, " n=%d", p.LimitOrIndex)
 	}
 	return b.String()
 }

@@ -20,11 +20,11 @@ const FormatVersion = 1
 
 // EncodeTOML encodes the seed, including its secrets, as a redhen.toml. Parsing the result yields
 // an equal seed.
-func EncodeTOML(s Seed) []byte { return encodeRecord(storedRecord{Seed: s}) }
+func EncodeTOML(s Seed) []byte { return encodeImportedSettings(importedSettings{Seed: s}) }
 
 // ParseRedhenTOML parses a redhen.toml.
 func ParseRedhenTOML(content []byte) (Seed, []Problem) {
-	return parseWith(settingsFile, content, func(b []byte, p *problemList) Seed { return readRecord(b, p).Seed })
+	return parseWith(settingsFile, content, func(b []byte, p *problemList) Seed { return parseImportedSettings(b, p).Seed })
 }
 
 // settingsFile is the name of redhen's own settings file, and settingsHeader is the first line of
@@ -34,12 +34,12 @@ const (
 	settingsHeader = "# Settings of a redhen box, read when it starts. Lines that begin with # mean nothing."
 )
 
-// storedRecord is the content of the Store. It holds the seed, and the SHA-256 of each file that
-// has been imported but not wiped.
-type storedRecord struct {
+// importedSettings is the content of the Store. It holds the seed, and the SHA-256 of each file
+// that has been imported but not wiped.
+type importedSettings struct {
 	Seed
 	fileChecksums   map[string]string
-	daysSinceImport int // daysSinceImport that the box has run since a file was last imported
+	daysSinceImport int // days that the box has run since a file was last imported
 }
 
 // tomlDocument is the structure of redhen.toml, with the fields in the order in which they are
@@ -73,12 +73,12 @@ type tomlWifiEntry struct {
 	Country    string `toml:"country,omitempty"`
 }
 
-func encodeRecord(r storedRecord) []byte {
+func encodeImportedSettings(r importedSettings) []byte {
 	o := tomlDocument{
 		Version: FormatVersion, Circle: r.CircleName, House: r.HouseName, Box: r.BoxName, Keeper: r.KeeperLogin, Password: string(r.KeeperPassword), Ticket: string(r.Ticket),
-		ClaimHash: r.ClaimHash, TimeZone: r.TimeZone, Country: r.Country, HotspotPassword: string(r.HotspotPassword), ClaimBlocked: r.ClaimBlocked, DaysSinceImport: r.daysSinceImport, FileChecksums: r.fileChecksums,
+		ClaimHash: r.ClaimCodeHash, TimeZone: r.TimeZone, Country: r.Country, HotspotPassword: string(r.HotspotPassword), ClaimBlocked: r.ClaimBlocked, DaysSinceImport: r.daysSinceImport, FileChecksums: r.fileChecksums,
 	}
-	for _, w := range r.Routes {
+	for _, w := range r.InviterRoutes {
 		o.Routes = append(o.Routes, w.String())
 	}
 	for _, w := range r.Wifi {
@@ -104,7 +104,7 @@ func encodeRecord(r storedRecord) []byte {
 	return b.Bytes()
 }
 
-func readRecord(b []byte, p *problemList) (r storedRecord) {
+func parseImportedSettings(b []byte, p *problemList) (r importedSettings) {
 	t, ok := parseLenientTOML(b, p, true)
 	if !ok {
 		return r
@@ -126,8 +126,8 @@ func readRecord(b []byte, p *problemList) (r storedRecord) {
 	t.takeString("keeper", checkLogin, &r.KeeperLogin)
 	t.takeString("password", checkKeeperPassword, (*string)(&r.KeeperPassword))
 	t.takeString("ticket", checkTicket, (*string)(&r.Ticket))
-	r.Routes = t.takeRoutes()
-	t.takeString("claim_hash", checkSHA256Hex, &r.ClaimHash)
+	r.InviterRoutes = t.takeRoutes()
+	t.takeString("claim_hash", checkSHA256Hex, &r.ClaimCodeHash)
 	t.takeString("time_zone", checkTimeZone, &r.TimeZone)
 	t.takeString("country", checkCountry, &r.Country)
 	t.takeString("setup_password", checkHotspotPassword, (*string)(&r.HotspotPassword))
@@ -138,11 +138,11 @@ func readRecord(b []byte, p *problemList) (r storedRecord) {
 		reset.reportUnknownKeys()
 	}
 	r.fileChecksums = t.takeFileChecksums()
-	r.ClaimBlocked = r.ClaimBlocked || r.Ticket == "" && ticket.text != "" || r.ClaimHash == "" && (claimHash.text != "" || t.hasUnrecognizedToken())
+	r.ClaimBlocked = r.ClaimBlocked || r.Ticket == "" && ticket.text != "" || r.ClaimCodeHash == "" && (claimHash.text != "" || t.hasUnrecognizedToken())
 	t.reportUnknownKeys()
 	for _, n := range networks {
 		if n.Open() && p.hasStrayLineBetween(n.startLine, n.endLine) {
-			p.addLostSetting(Problem{Line: n.startLine, Network: n.SSID, Code: CodePasswordUnrecognized})
+			p.addLostSetting(Problem{Line: n.startLine, SSID: n.SSID, Code: CodePasswordUnrecognized})
 			continue
 		}
 		r.addWifi(n.Wifi, p, n.startLine)
@@ -164,7 +164,7 @@ func (t *tomlTable) takeNetworks() (all []wifiWithLines) {
 			all[last].endLine = min(all[last].endLine, w.line)
 		}
 		to := math.MaxInt
-		if w.inline {
+		if w.isInline {
 			to = w.line
 		}
 		if n, ok := readWifi(w, "passphrase"); ok {
@@ -211,7 +211,7 @@ func readWifi(t *tomlTable, passwordKey string) (w Wifi, ok bool) {
 		t.problems.addLostSetting(Problem{Line: t.line, Code: CodeMissingSSID})
 		return w, false
 	case ok && w.Open() && t.useAliases && (t.hasBadLine || len(t.values) > 0): // the line that was not understood may be the password
-		t.problems.addLostSetting(Problem{Line: t.line, Network: w.SSID, Code: CodePasswordUnrecognized})
+		t.problems.addLostSetting(Problem{Line: t.line, SSID: w.SSID, Code: CodePasswordUnrecognized})
 		return w, false
 	}
 	return w, ok
@@ -226,13 +226,13 @@ func (t *tomlTable) takeRoutes() (all []Route) {
 	}
 	for i, x := range list {
 		if i == MaxRoutes {
-			t.problems.addLostSetting(Problem{Line: v.line, Field: t.keyPrefix + "ways", Code: CodeTooManyRoutes, N: MaxRoutes})
+			t.problems.addLostSetting(Problem{Line: v.line, Field: t.keyPrefix + "ways", Code: CodeTooManyRoutes, LimitOrIndex: MaxRoutes})
 			break
 		}
 		text, _ := x.(string)
 		w, ok := parseRoute(text)
 		if !ok {
-			t.problems.addLostSetting(Problem{Line: v.line, Field: t.keyPrefix + "ways", Code: CodeInvalidRoute, N: i + 1})
+			t.problems.addLostSetting(Problem{Line: v.line, Field: t.keyPrefix + "ways", Code: CodeInvalidRoute, LimitOrIndex: i + 1})
 			continue
 		}
 		all = append(all, w)

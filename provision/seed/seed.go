@@ -92,8 +92,8 @@ type Seed struct {
 	KeeperLogin     string  // 1–32 characters from a–z 0–9 . - _
 	KeeperPassword  Secret  // used with CircleName; if empty, the keeper chooses it on the box's page
 	Ticket          Secret  // a gift ticket in the form of [ticket.Ticket.Text]
-	Routes          []Route // routes to the issuer of Ticket, in addition to those in the ticket
-	ClaimHash       string  // HashClaimCode of the code on the printed gift card
+	InviterRoutes   []Route // routes to the issuer of Ticket, in addition to those in the ticket
+	ClaimCodeHash   string  // HashClaimCode of the code on the printed gift card
 	TimeZone        string  // such as "Europe/Berlin"
 	Country         string  // Wi-Fi regulatory country, as two capital letters
 	Wifi            []Wifi  // in order of preference, with each SSID once
@@ -110,7 +110,7 @@ func (s Seed) IsZero() bool {
 // equalExceptWifi compares all fields except the Wi-Fi networks.
 func (s Seed) equalExceptWifi(o Seed) bool {
 	return s.CircleName == o.CircleName && s.HouseName == o.HouseName && s.BoxName == o.BoxName && s.KeeperLogin == o.KeeperLogin &&
-		s.Ticket == o.Ticket && s.KeeperPassword == o.KeeperPassword && slices.Equal(s.Routes, o.Routes) && s.ClaimHash == o.ClaimHash && s.TimeZone == o.TimeZone &&
+		s.Ticket == o.Ticket && s.KeeperPassword == o.KeeperPassword && slices.Equal(s.InviterRoutes, o.InviterRoutes) && s.ClaimCodeHash == o.ClaimCodeHash && s.TimeZone == o.TimeZone &&
 		s.Country == o.Country && s.HotspotPassword == o.HotspotPassword && s.PasswordReset == o.PasswordReset && s.ClaimBlocked == o.ClaimBlocked
 }
 
@@ -125,14 +125,14 @@ func (s Seed) MergeOver(older Seed) Seed {
 		from string
 	}{
 		{&s.CircleName, older.CircleName}, {&s.HouseName, older.HouseName}, {&s.BoxName, older.BoxName}, {&s.KeeperLogin, older.KeeperLogin},
-		{&s.ClaimHash, older.ClaimHash}, {&s.TimeZone, older.TimeZone}, {&s.Country, older.Country},
+		{&s.ClaimCodeHash, older.ClaimCodeHash}, {&s.TimeZone, older.TimeZone}, {&s.Country, older.Country},
 	} {
 		if *f.to == "" {
 			*f.to = f.from
 		}
 	}
 	if s.Ticket == "" {
-		s.Ticket, s.Routes = older.Ticket, older.Routes
+		s.Ticket, s.InviterRoutes = older.Ticket, older.InviterRoutes
 	}
 	if s.KeeperPassword == "" {
 		s.KeeperPassword = older.KeeperPassword
@@ -143,7 +143,7 @@ func (s Seed) MergeOver(older Seed) Seed {
 	if !s.PasswordReset.Requested {
 		s.PasswordReset = older.PasswordReset
 	}
-	s.ClaimBlocked = s.ClaimBlocked || older.ClaimBlocked && s.ClaimHash == "" // a readable claim code lifts the block
+	s.ClaimBlocked = s.ClaimBlocked || older.ClaimBlocked && s.ClaimCodeHash == "" // a readable claim code lifts the block
 	s.Wifi = slices.Clone(s.Wifi)
 	for _, w := range older.Wifi {
 		if len(s.Wifi) < MaxNetworks && !slices.ContainsFunc(s.Wifi, func(x Wifi) bool { return x.SSID == w.SSID }) {
@@ -156,7 +156,7 @@ func (s Seed) MergeOver(older Seed) Seed {
 // WithoutSecrets returns a copy of the seed without its secrets and the data that belongs to them:
 // the ticket, the routes, the keys and the passwords.
 func (s Seed) WithoutSecrets() Seed {
-	s.Ticket, s.Routes, s.KeeperPassword, s.PasswordReset.NewPassword, s.ClaimHash, s.HotspotPassword, s.ClaimBlocked = "", nil, "", "", "", "", false
+	s.Ticket, s.InviterRoutes, s.KeeperPassword, s.PasswordReset.NewPassword, s.ClaimCodeHash, s.HotspotPassword, s.ClaimBlocked = "", nil, "", "", "", "", false
 	s.Wifi = slices.Clone(s.Wifi)
 	for i := range s.Wifi {
 		s.Wifi[i].Passphrase, s.Wifi[i].PMK = "", ""
@@ -219,7 +219,7 @@ func HashClaimCode(code string) string {
 // MatchesClaimCode reports whether code is the claim code of this seed. No code matches a seed that
 // has no claim code.
 func (s Seed) MatchesClaimCode(code string) bool {
-	return s.ClaimHash != "" && subtle.ConstantTimeCompare([]byte(s.ClaimHash), []byte(HashClaimCode(code))) == 1
+	return s.ClaimCodeHash != "" && subtle.ConstantTimeCompare([]byte(s.ClaimCodeHash), []byte(HashClaimCode(code))) == 1
 }
 
 // The following functions validate the fields. Each returns either the normalized value or a code
@@ -395,7 +395,7 @@ func (s *Seed) addWifi(w Wifi, p *problemList, line int) {
 		return
 	}
 	if len(s.Wifi) == MaxNetworks {
-		p.addLostSetting(Problem{Line: line, Code: CodeTooManyNetworks, N: MaxNetworks})
+		p.addLostSetting(Problem{Line: line, Code: CodeTooManyNetworks, LimitOrIndex: MaxNetworks})
 		return
 	}
 	s.Wifi = append(s.Wifi, w)

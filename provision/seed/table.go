@@ -12,16 +12,16 @@ import (
 // tomlTable is one table of a settings file. Its keys are consumed one at a time, so that one bad
 // key does not affect the others.
 type tomlTable struct {
-	keyPrefix       string // prefix of its keys: "" for the root, or for example "wifi."
-	line            int    // the line on which the table starts
-	values          map[string]tomlValue
-	children        map[string][]*tomlTable
-	useAliases      bool // its keys are those of redhen.toml
-	hasBadLine      bool // a line in the table was not understood
-	badLineHasToken bool // a line that was not understood may contain a ticket or a hash
-	implicit        bool // a network without a [[wifi]] header
-	inline          bool // written in braces, so no later line belongs to it
-	problems        *problemList
+	keyPrefix           string // prefix of its keys: "" for the root, or for example "wifi."
+	line                int    // the line on which the table starts
+	values              map[string]tomlValue
+	children            map[string][]*tomlTable
+	useAliases          bool // its keys are those of redhen.toml
+	hasBadLine          bool // a line in the table was not understood
+	badLineHasToken     bool // a line that was not understood may contain a ticket or a hash
+	isImplicitWifiTable bool // a network without a [[wifi]] header
+	isInline            bool // written in braces, so no later line belongs to it
+	problems            *problemList
 }
 
 func newTOMLTable(keyPrefix string, line int, p *problemList) *tomlTable {
@@ -90,11 +90,11 @@ func (r *lenientParser) storeValue(typed string, v tomlValue) {
 		r.current = r.root
 	case prefix == "wifi." && prefix != r.current.keyPrefix:
 		r.current = r.root.addChild("wifi", v.line)
-		r.current.implicit = true
+		r.current.isImplicitWifiTable = true
 	case word == "ssid" && r.current.has(word) && len(r.current.values) > 1: // a second SSID starts the next network
-		implicit := r.current.implicit
+		implicit := r.current.isImplicitWifiTable
 		r.current = r.root.addChild("wifi", v.line)
-		r.current.implicit = implicit
+		r.current.isImplicitWifiTable = implicit
 	}
 	r.current.useAliases = true
 	r.current.set(word, v)
@@ -123,7 +123,7 @@ func (r *lenientParser) resolveKey(typed string) (word, prefix string) {
 	}
 	for _, s := range scopes {
 		word := s.aliases[normalizeKey(typed)]
-		if word != "" && !(r.current.implicit && s.prefix == "wifi." && word == "passphrase" && r.current.has(word) && top.aliases[normalizeKey(typed)] != "") {
+		if word != "" && !(r.current.isImplicitWifiTable && s.prefix == "wifi." && word == "passphrase" && r.current.has(word) && top.aliases[normalizeKey(typed)] != "") {
 			return word, s.prefix
 		}
 	}
@@ -142,7 +142,7 @@ func (t *tomlTable) assignTopLevelPassword() {
 	pw, present := t.values["password"]
 	hasKeeperSettings := t.has("circle") || t.has("keeper") || t.has("version") // EncodeTOML always writes a version
 	for _, w := range t.children["wifi"] {
-		if !present || pw.missing || w.has("passphrase") || w.has("pmk") || hasKeeperSettings && !w.implicit && pw.line < w.line {
+		if !present || pw.missing || w.has("passphrase") || w.has("pmk") || hasKeeperSettings && !w.isImplicitWifiTable && pw.line < w.line {
 			continue
 		}
 		if w.hasBadLine = t.has("circle") || !t.has("password"); w.hasBadLine {
@@ -207,7 +207,7 @@ func (t *tomlTable) takeWifiPassword(key string, w *Wifi) bool {
 			return true
 		}
 	}
-	bad := Problem{Line: v.line, Network: w.SSID, Code: code}
+	bad := Problem{Line: v.line, SSID: w.SSID, Code: code}
 	if w.SSID == "" {
 		bad.Field = t.keyPrefix + key
 	}
@@ -261,7 +261,7 @@ func (t *tomlTable) takeTables(key string) (all []*tomlTable) {
 // newInlineTable converts an inline table, which is written in braces, to a tomlTable.
 func (t *tomlTable) newInlineTable(key string, m map[string]any, line int) *tomlTable {
 	s := newTOMLTable(key+".", line, t.problems)
-	s.useAliases, s.inline = t.useAliases, true
+	s.useAliases, s.isInline = t.useAliases, true
 	for _, typed := range slices.Sorted(maps.Keys(m)) {
 		v := tomlValue{line: line}
 		switch x := m[typed].(type) {

@@ -86,7 +86,7 @@ func readNetworkBlock(lines []textLine, s *Seed, p *problemList) {
 		}
 	}
 	if ok && hasUnknownLine && w.Open() { // the unrecognized line may be the password
-		p.addLostSetting(Problem{Line: lines[0].number, Network: w.SSID, Code: CodePasswordUnrecognized})
+		p.addLostSetting(Problem{Line: lines[0].number, SSID: w.SSID, Code: CodePasswordUnrecognized})
 		return
 	}
 	if ok && w.SSID != "" {

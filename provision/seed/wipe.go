@@ -80,7 +80,7 @@ func (f *cardFile) wipeSecrets(card Volume) error {
 	if err := overwriteWithBlanks(h, f.size); err != nil {
 		return fmt.Errorf("wipe %s: %w", f.name, err)
 	}
-	if f.isRequest {
+	if f.isOneTimeRequest {
 		return card.Remove(f.name)
 	}
 	text := wipedFileContent(f.seed)

@@ -29,9 +29,10 @@ func RequireTool(t testing.TB, name string) string {
 	return path
 }
 
-// CheckLimit checks a measured time or amount of memory. Such figures depend on the machine's load, so
-// only a benchmark fails when got exceeds limit. A test that shares the scenario logs the figure.
-func CheckLimit[N ~int64](t testing.TB, what string, got, limit N) {
+// CheckPerformanceLimit checks a measured time or amount of memory. Such figures depend on the
+// machine's load, so only a benchmark fails when got exceeds limit. A test that shares the scenario
+// logs the figure.
+func CheckPerformanceLimit[N ~int64](t testing.TB, what string, got, limit N) {
 	t.Helper()
 	b, ok := t.(*testing.B)
 	if !ok {

@@ -27,28 +27,28 @@ type Box struct {
 	dir         string
 	Node        *raftnode.Node // nil while the box is down
 	Chunks      *chunk.Store
-	Log         *raftlog.Log
+	RaftLog     *raftlog.Log
 	Disk        *Disk
 
 	// BeforeOpen, if not nil, is called before the Node is opened. If it returns an error,
 	// [Box.Start] fails with that error.
 	BeforeOpen func(raftnode.Config) error
 
-	circle         *Circle
-	runningNode    atomic.Pointer[raftnode.Node]
-	generation     atomic.Uint64 // incremented at each start and each stop
-	failureAllowed atomic.Bool
-	exitErr        atomic.Pointer[error]
-	exited         chan struct{} // closed when the Node exits
-	clockOffset    atomic.Int64  // error of the wall clock, in seconds
-	maxChunkBytes  atomic.Int64  // maximum bytes of chunks, or 0; see SetFreeSpace
-	shutdownFunc   func()
+	circle             *Circle
+	runningNode        atomic.Pointer[raftnode.Node]
+	runGeneration      atomic.Uint64 // incremented at each start and each stop
+	isExitErrorAllowed atomic.Bool
+	exitErr            atomic.Pointer[error]
+	exited             chan struct{} // closed when the Node exits
+	clockOffset        atomic.Int64  // error of the wall clock, in seconds
+	maxChunkBytes      atomic.Int64  // maximum bytes of chunks, or 0; see SetFreeSpace
+	shutdownFunc       func()
 }
 
-// Generation returns a counter that identifies the current run of the box. The counter is odd while
+// RunGeneration returns a counter that identifies the current run of the box. The counter is odd while
 // the box is up, and no value repeats. A response from the box counts only if the counter is the
 // same before and after the request.
-func (b *Box) Generation() uint64 { return b.generation.Load() }
+func (b *Box) RunGeneration() uint64 { return b.runGeneration.Load() }
 
 // ErrBoxDown means that a box is not running.
 var ErrBoxDown = errors.New("the box is down")
@@ -62,8 +62,8 @@ func (b *Box) RunningNode() (*raftnode.Node, error) {
 	return nil, ErrBoxDown
 }
 
-// AllowFailure lets the Node exit with an error without failing the test.
-func (b *Box) AllowFailure() { b.failureAllowed.Store(true) }
+// AllowExitError lets the Node exit with an error without failing the test.
+func (b *Box) AllowExitError() { b.isExitErrorAllowed.Store(true) }
 
 // ExitError returns the error with which the Node exited on its own since the last start, or nil if
 // it has not done so.
@@ -89,11 +89,11 @@ func (b *Box) Start() error {
 	}
 	stopLog := b.runLog(log)
 	cfg := raftnode.Config{
-		Box: b.Key.BoxID(), Dir: b.dir, RaftLog: log, Chunks: chunks, Net: b.circle.Mesh.Join(b.Key.BoxID()),
+		Box: b.Key.BoxID(), Dir: b.dir, RaftLog: log, Chunks: chunks, Net: b.circle.Network.Join(b.Key.BoxID()),
 		Logger: logger, SecondVoterDelay: b.circle.cfg.SecondVoterDelay, FallbackPeers: b.circle.boxIDs(), FS: b.fileSystem(),
 		RetainedLogEntries: b.circle.cfg.RetainedLogEntries, CompactionThreshold: b.circle.cfg.CompactionThreshold,
-		GCInterval: b.circle.cfg.GCInterval, EndedSpaceRetention: b.circle.cfg.EndedSpaceRetention, NoticeHourLength: b.circle.cfg.NoticeHourLength, GCGracePeriod: b.circle.cfg.GCGracePeriod, Now: b.now, SalvageLog: b.salvageLog,
-		KeeperReserveDivisor: b.circle.cfg.KeeperReserveDivisor,
+		GCInterval: b.circle.cfg.GCInterval, EndedSpaceRetention: b.circle.cfg.EndedSpaceRetention, EvictionNoticeHourLength: b.circle.cfg.NoticeHourLength, GCGracePeriod: b.circle.cfg.GCGracePeriod, Now: b.now, SalvageLog: b.salvageLog,
+		KeeperDiskReserveDivisor: b.circle.cfg.KeeperReserveDivisor,
 	}
 	var node *raftnode.Node
 	if b.BeforeOpen != nil {
@@ -104,11 +104,11 @@ func (b *Box) Start() error {
 	}
 	if err != nil {
 		stopLog()
-		b.circle.Mesh.Leave(b.Key.BoxID())
+		b.circle.Network.Leave(b.Key.BoxID())
 		return err
 	}
 	stopNode := b.runNode(node)
-	b.Node, b.Chunks, b.Log = node, chunks, log
+	b.Node, b.Chunks, b.RaftLog = node, chunks, log
 	b.shutdownFunc = func() {
 		stopNode()
 		stopLog()
@@ -117,17 +117,17 @@ func (b *Box) Start() error {
 		}
 	}
 	b.runningNode.Store(node)
-	b.generation.Add(1)
+	b.runGeneration.Add(1)
 	return nil
 }
 
 // disconnect takes the box off the network at once and ends its current generation, so that none of
 // its later responses count.
 func (b *Box) disconnect() {
-	if generation := b.generation.Load(); generation%2 == 1 {
-		b.generation.CompareAndSwap(generation, generation+1)
+	if generation := b.runGeneration.Load(); generation%2 == 1 {
+		b.runGeneration.CompareAndSwap(generation, generation+1)
 	}
-	b.circle.Mesh.Leave(b.Key.BoxID())
+	b.circle.Network.Leave(b.Key.BoxID())
 }
 
 func (b *Box) fileSystem() vfs.FS {
@@ -195,7 +195,7 @@ func (b *Box) runNode(node *raftnode.Node) (stop func()) {
 			return
 		}
 		b.exitErr.Store(&err)
-		if !b.failureAllowed.Load() && !b.Disk.IsPoweredOff() && !errors.Is(err, raftnode.ErrRestartRequired) {
+		if !b.isExitErrorAllowed.Load() && !b.Disk.IsPoweredOff() && !errors.Is(err, raftnode.ErrRestartRequired) {
 			b.circle.T.Errorf("box %s: %v", b.Name, err)
 		}
 	})
@@ -217,7 +217,7 @@ func (b *Box) runNode(node *raftnode.Node) (stop func()) {
 func (b *Box) Crash() { b.kill(false) }
 
 // CutPower stops a box as a power cut does. Any part of the data that was not synced may be lost.
-// If a power cut scheduled with [vfstest.Disk.CutPowerAt] has already happened, CutPower completes
+// If a power cut scheduled with [vfstest.Disk.CutPowerAtOperation] has already happened, CutPower completes
 // that one.
 func (b *Box) CutPower() { b.kill(true) }
 
@@ -244,12 +244,12 @@ func (b *Box) kill(cutPower bool) {
 func (b *Box) Stop() {
 	if b.Node != nil {
 		b.stopNode()
-		b.circle.Mesh.Leave(b.Key.BoxID())
+		b.circle.Network.Leave(b.Key.BoxID())
 	}
 }
 
 func (b *Box) stopNode() {
-	b.generation.Store((b.generation.Load() + 1) &^ 1) // an even generation means down
+	b.runGeneration.Store((b.runGeneration.Load() + 1) &^ 1) // an even generation means down
 	b.runningNode.Store(nil)
 	b.shutdownFunc()
 	b.Node = nil

@@ -46,9 +46,9 @@ func (b *Box) CommitCommand(ctx context.Context, c circlestate.Command) error {
 	return err
 }
 
-// AdvanceMerge performs the next step of merging the box's circle into the circle of inviter. All
+// AdvanceCircleMerge performs the next step of merging the box's circle into the circle of inviter. All
 // keepers consent. It reports whether the state of the box's circle has been closed for the merge.
-func (b *Box) AdvanceMerge(ctx context.Context, inviter *Box, keepers []*Box) (closed bool, err error) {
+func (b *Box) AdvanceCircleMerge(ctx context.Context, inviter *Box, keepers []*Box) (closed bool, err error) {
 	var bundle circlestate.MergeBundle
 	var pending circlestate.PendingMerge
 	if err := b.ViewCircleState(func(v circlestate.View) { bundle = v.MergeBundle(); pending, _ = v.PendingMerge() }); err != nil || pending.FrozenAt != 0 {
@@ -68,7 +68,7 @@ func (b *Box) AdvanceMerge(ctx context.Context, inviter *Box, keepers []*Box) (c
 				step.SignedAdmissions = append(step.SignedAdmissions, preview.SignAdmissions(v.Roster(), k.KeeperKey, 8)...)
 			}
 		})
-	case !pending.Accepted:
+	case !pending.IsAcceptedByInviter:
 		step.Step, step.Preview = circlestate.MergeStepAccept, &preview
 	}
 	if err != nil {

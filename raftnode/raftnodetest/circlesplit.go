@@ -11,8 +11,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// RosterEntry returns the roster entry for the box of, according to this box's circle state. It
-// returns the zero value while this box is down.
+// RosterEntry returns the roster entry of the box that is passed as the argument, according to this
+// box's circle state. It returns the zero value while this box is down.
 func (b *Box) RosterEntry(of *Box) (box roster.Box) {
 	if n, err := b.RunningNode(); err == nil {
 		_ = n.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no roster
@@ -33,9 +33,10 @@ func rosterRefs(r *roster.State, boxes []*Box) (list []roster.BoxRevision) {
 	return list
 }
 
-// SignSplit submits, at this box, a circle split in which the boxes in leaving leave. The keepers
-// of the signers sign it. The circle carries out the remaining steps.
-func (b *Box) SignSplit(ctx context.Context, leaving, signers []*Box) error {
+// SubmitCircleSplit submits a circle split at this box. The leaving argument lists the boxes that
+// leave the circle, and the keepers of the boxes in signers sign the split. The circle carries out
+// the remaining steps.
+func (b *Box) SubmitCircleSplit(ctx context.Context, leaving, signers []*Box) error {
 	n, err := b.RunningNode()
 	if err != nil {
 		return err
@@ -53,8 +54,8 @@ func (b *Box) SignSplit(ctx context.Context, leaving, signers []*Box) error {
 		keys = append(keys, s.KeeperKey)
 	}
 	out, err := n.ProposeCommand(ctx, circlestate.Command{SignPetition: &circlestate.SignPetition{Change: roster.NewSplit(body, keys...)}})
-	if err == nil && (out.Code != circlestate.PetitionPending || out.MissingSignatures > 0) {
-		err = fmt.Errorf("parting at %s: %q, %d more keepers", b.Name, out.Code, out.MissingSignatures)
+	if err == nil && (out.Code != circlestate.PetitionPending || out.MissingSignatureCount > 0) {
+		err = fmt.Errorf("parting at %s: %q, %d more keepers", b.Name, out.Code, out.MissingSignatureCount)
 	}
 	return err
 }
@@ -69,7 +70,7 @@ func (b *Box) StartOwnCircle(ctx context.Context, with ...*Box) error {
 	return n.Refound(ctx, func(v circlestate.View) (roster.Change, error) {
 		r := v.Roster()
 		return roster.NewBreakaway(roster.BreakawayBody{
-			Circle: r.Circle(), Box: b.Key.BoxID(), Head: r.Head(), CircleName: "Our Own", OtherBoxes: rosterRefs(r, with), Time: 7, Nonce: roster.NewNonce(),
+			FormerCircle: r.Circle(), InitiatingBox: b.Key.BoxID(), RosterHeadHash: r.Head(), NewCircleName: "Our Own", OtherBoxes: rosterRefs(r, with), Time: 7, Nonce: roster.NewNonce(),
 		}, b.Key, b.KeeperKey), nil
 	})
 }
@@ -89,7 +90,7 @@ func (b *Box) MoveToCircleOf(ctx context.Context, to *Box) error {
 		return nil
 	})
 	if err == nil {
-		err = n.MoveToCircle(ctx, p.ReplicaIDAt(b.Key.BoxID()), []ident.BoxID{to.Key.BoxID()})
+		err = n.MoveToCircle(ctx, p.ReplicaIDOnBox(b.Key.BoxID()), []ident.BoxID{to.Key.BoxID()})
 	}
 	if err == nil {
 		<-b.exited

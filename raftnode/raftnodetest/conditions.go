@@ -43,7 +43,7 @@ func (c *Circle) HasVoters(ctx context.Context, shard ident.ShardID, boxes ...st
 	sh, ok, err := c.leaderStatus(ctx, shard)
 	var names []string
 	for _, m := range sh.Members {
-		if m.Voter {
+		if m.IsVoter {
 			names = append(names, c.BoxName(m.Box))
 		}
 	}
@@ -57,9 +57,9 @@ func sameNames(a, b []string) bool {
 	return slices.Equal(a, b)
 }
 
-// HasHolders reports whether exactly the given boxes, among those that are running, hold a replica,
+// HasReplicasExactlyOn reports whether exactly the given boxes, among those that are running, hold a replica,
 // and whether the leader's membership lists exactly these boxes.
-func (c *Circle) HasHolders(ctx context.Context, shard ident.ShardID, boxes ...string) (bool, error) {
+func (c *Circle) HasReplicasExactlyOn(ctx context.Context, shard ident.ShardID, boxes ...string) (bool, error) {
 	shards, err := c.shardStatuses(ctx, shard)
 	if err != nil {
 		return false, err
@@ -90,9 +90,9 @@ func (c *Circle) AllReplicasComplete(ctx context.Context, shard ident.ShardID) (
 	return ok, err
 }
 
-// StatesEqual reports whether all running replicas have applied the same entries and have equal
+// ReplicaStatesEqual reports whether all running replicas have applied the same entries and have equal
 // states. It returns an error if two replicas have different states at the same index.
-func (c *Circle) StatesEqual(shard ident.ShardID) (bool, error) {
+func (c *Circle) ReplicaStatesEqual(shard ident.ShardID) (bool, error) {
 	type state struct {
 		index uint64
 		hash  [32]byte
@@ -130,11 +130,12 @@ func (c *Circle) AllWritesResolved(ctx context.Context, shard ident.ShardID) (bo
 	return err == nil, err
 }
 
-// AllReplicasAsleep reports whether every running replica of the shard is asleep.
+// AllReplicasAsleep reports whether every running replica of the shard is asleep, which means that
+// its idle raft group has stopped ticking.
 func (c *Circle) AllReplicasAsleep(ctx context.Context, shard ident.ShardID) (bool, error) {
 	shards, err := c.shardStatuses(ctx, shard)
 	for _, sh := range shards {
-		if sh.Replica != 0 && !sh.Asleep {
+		if sh.Replica != 0 && !sh.IsRaftGroupAsleep {
 			return false, err
 		}
 	}

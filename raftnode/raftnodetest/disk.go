@@ -24,9 +24,9 @@ import (
 // are synced before anything relies on them.
 type Disk struct {
 	*vfstest.Disk
-	dir          string // holds the state files
-	rng          *rand.Rand
-	droppedSyncs bool // syncs have been ignored since the last start
+	dir             string // holds the state files
+	rng             *rand.Rand
+	hasDroppedSyncs bool // syncs have been ignored since the last start
 }
 
 var _ vfs.FS = (*Disk)(nil)
@@ -50,16 +50,16 @@ func (d *Disk) SetFull(full bool) {
 // StartDroppingSyncs makes all later syncs of the raft log, chunks and journals do nothing. The
 // next power cut may also roll the state files back to their current contents.
 func (d *Disk) StartDroppingSyncs() error {
-	if d.droppedSyncs {
+	if d.hasDroppedSyncs {
 		return nil
 	}
-	d.droppedSyncs = true
+	d.hasDroppedSyncs = true
 	d.SetIgnoreSyncs(true)
 	return copyDir(d.rollbackDir(), d.dir)
 }
 
 // HasDroppedSyncs reports whether syncs have been ignored since the box was started.
-func (d *Disk) HasDroppedSyncs() bool { return d.droppedSyncs }
+func (d *Disk) HasDroppedSyncs() bool { return d.hasDroppedSyncs }
 
 // rollbackDir returns the directory that holds the state files as they were when the disk began to
 // ignore syncs.
@@ -76,12 +76,12 @@ func (d *Disk) prepareRestart(cut bool) error {
 		d.ResumeAfterKill()
 		return nil
 	}
-	if d.droppedSyncs && d.rng.IntN(2) == 0 {
+	if d.hasDroppedSyncs && d.rng.IntN(2) == 0 {
 		if err := copyDir(d.dir, d.rollbackDir()); err != nil {
 			return err
 		}
 	}
-	d.droppedSyncs = false
+	d.hasDroppedSyncs = false
 	d.SetIgnoreSyncs(false)
 	d.Restart()
 	return os.RemoveAll(d.rollbackDir())

@@ -12,10 +12,10 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// Put writes a file, replacing the version that this box sees at the path. It returns the outcome
+// PutFile writes a file, replacing the version that this box sees at the path. It returns the outcome
 // and the number of houses in which the write is durable.
-func (b *Box) Put(ctx context.Context, space ident.ShardID, name string, data []byte) (catalog.Outcome, int, error) {
-	op, err := b.PreparePut(ctx, space, name, data)
+func (b *Box) PutFile(ctx context.Context, space ident.ShardID, name string, data []byte) (catalog.Outcome, int, error) {
+	op, err := b.PreparePutFile(ctx, space, name, data)
 	if err != nil {
 		return catalog.Outcome{}, 0, err
 	}
@@ -30,9 +30,9 @@ func (b *Box) submitWrite(ctx context.Context, space ident.ShardID, op catalog.O
 	return n.Space(space).Write(ctx, b.Account, op, 0)
 }
 
-// PreparePut uploads data and returns the operation that would store it at a path, replacing the
+// PreparePutFile uploads data and returns the operation that would store it at a path, replacing the
 // version that this box sees there.
-func (b *Box) PreparePut(ctx context.Context, space ident.ShardID, name string, data []byte) (catalog.Op, error) {
+func (b *Box) PreparePutFile(ctx context.Context, space ident.ShardID, name string, data []byte) (catalog.Op, error) {
 	n, err := b.RunningNode()
 	if err != nil {
 		return catalog.Op{}, err
@@ -95,8 +95,8 @@ func (b *Box) Remove(ctx context.Context, space ident.ShardID, name string) (cat
 	return b.submitWrite(ctx, space, op)
 }
 
-// Get returns the contents of a file.
-func (b *Box) Get(ctx context.Context, space ident.ShardID, path string) ([]byte, error) {
+// ReadFile returns the contents of a file.
+func (b *Box) ReadFile(ctx context.Context, space ident.ShardID, path string) ([]byte, error) {
 	n, err := b.RunningNode()
 	if err != nil {
 		return nil, err

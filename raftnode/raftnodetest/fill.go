@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	filesPerFolder      = 1000    // files per folder
-	filesPerTransaction = 250_000 // files per transaction
+	filesPerFolder      = 1000    // number of generated files in each folder
+	filesPerTransaction = 250_000 // number of files generated in one state transaction
 )
 
 // PopulateState adds the given number of files directly to the state file of a space. The box must
@@ -34,7 +34,7 @@ func PopulateState(statePath string, files int) error {
 		return err
 	}
 	f := &fileGenerator{nowMillis: time.Now().UnixMilli()}
-	index, term := s.Applied()
+	index, term := s.AppliedPosition()
 	err = s.View(f.collectContents)
 	for err == nil && f.fileCount < files {
 		err = s.ApplyRepair(index, term, func(tx kv.Writer) error { return f.createFiles(tx, index, min(files, f.fileCount+filesPerTransaction)) })
@@ -83,7 +83,7 @@ type fileGenerator struct {
 // collectContents collects the chunked contents in the state, so that the generated files can reuse
 // them.
 func (f *fileGenerator) collectContents(r kv.Reader) error {
-	for c := range (catalog.View{Reader: r}).Contents() {
+	for c := range (catalog.View{Reader: r}).RetainedContents() {
 		if len(c.Chunks) > 0 {
 			f.contents = append(f.contents, c)
 		}

@@ -8,9 +8,9 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// AnnounceLevel makes the box tell the circle which format level it can read. A box that has
+// AnnounceFormatLevel makes the box tell the circle which format level it can read. A box that has
 // announced nothing counts as level 1.
-func (b *Box) AnnounceLevel(ctx context.Context, level uint64) error {
+func (b *Box) AnnounceFormatLevel(ctx context.Context, level uint64) error {
 	return b.UpdateSettings(ctx, func(s *circlestate.BoxSettings) { s.SupportedLevel = level })
 }
 
@@ -36,11 +36,11 @@ func (b *Box) UpdateSettings(ctx context.Context, change func(*circlestate.BoxSe
 	return err
 }
 
-// RaiseLevel makes every running box announce a format level, and waits until each of them knows
+// RaiseFormatLevel makes every running box announce a format level, and waits until each of them knows
 // that the circle has reached that level.
-func (c *Circle) RaiseLevel(ctx context.Context, level uint64) error {
+func (c *Circle) RaiseFormatLevel(ctx context.Context, level uint64) error {
 	for _, b := range c.RunningBoxes() {
-		if err := b.AnnounceLevel(ctx, level); err != nil {
+		if err := b.AnnounceFormatLevel(ctx, level); err != nil {
 			return err
 		}
 	}

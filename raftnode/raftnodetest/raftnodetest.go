@@ -52,11 +52,11 @@ type Config struct {
 
 // Circle is a set of boxes that run in one process.
 type Circle struct {
-	T    testing.TB
-	Mesh *transport.MemNetwork
-	Logs *LogRecorder // log records of all boxes
-	cfg  Config
-	dir  string
+	T       testing.TB
+	Network *transport.MemNetwork
+	Logs    *LogRecorder // log records of all boxes
+	cfg     Config
+	dir     string
 
 	mu       sync.Mutex
 	boxes    map[string]*Box
@@ -68,14 +68,14 @@ func New(t testing.TB, cfg Config) *Circle {
 	if cfg.SecondVoterDelay == 0 {
 		cfg.SecondVoterDelay = time.Second
 	}
-	c := &Circle{T: t, Mesh: transport.NewMemNetwork(cfg.Seed), Logs: &LogRecorder{}, cfg: cfg, dir: t.TempDir(), boxes: map[string]*Box{}}
+	c := &Circle{T: t, Network: transport.NewMemNetwork(cfg.Seed), Logs: &LogRecorder{}, cfg: cfg, dir: t.TempDir(), boxes: map[string]*Box{}}
 	if cfg.Dir != "" {
 		c.dir = cfg.Dir
 	}
 	t.Cleanup(func() {
 		c.Close()
 		if seeded.Deterministic {
-			t.Logf("network trace %016x", c.Mesh.TraceHash()) // the same in every run with this seed
+			t.Logf("network trace %016x", c.Network.TraceHash()) // the same in every run with this seed
 		}
 	})
 	return c
@@ -90,7 +90,7 @@ func (c *Circle) Close() {
 			c.T.Errorf("box %s has files of no kind that package statedir lists: %q", b.Name, strays)
 		}
 	}
-	c.Mesh.Close()
+	c.Network.Close()
 }
 
 // AllBoxes returns all boxes in the order in which they were added.
@@ -209,7 +209,7 @@ func (b *Box) Dir() string { return b.dir }
 
 func (b *Box) keeperAccount() circlestate.Account {
 	return circlestate.Account{
-		ID: b.Account, Name: "keeper-" + b.Name, KeeperKey: b.KeeperKey.Public(), SealedKey: []byte{1}, Password: []byte{1},
+		ID: b.Account, LoginName: "keeper-" + b.Name, KeeperKey: b.KeeperKey.Public(), SealedKeeperKey: []byte{1}, PasswordRecord: []byte{1},
 	}
 }
 
@@ -246,7 +246,7 @@ func (b *Box) joinCircle(ctx context.Context, inviter *Box) error {
 	if out.Code != circlestate.Done {
 		return fmt.Errorf("admit %s: %s", b.Name, out.Code)
 	}
-	return b.Node.Join(ctx, out.Replica, boxes)
+	return b.Node.Join(ctx, out.AdmittedReplicaID, boxes)
 }
 
 // DeclareLost removes the named box from the circle. The keepers of the other running boxes sign
@@ -289,7 +289,7 @@ func (b *Box) Retire(ctx context.Context) error {
 	if err := b.waitUntilDrained(ctx, false); err != nil {
 		return err
 	}
-	if err := b.UpdateSettings(ctx, func(s *circlestate.BoxSettings) { s.Retiring = true }); err != nil {
+	if err := b.UpdateSettings(ctx, func(s *circlestate.BoxSettings) { s.IsRetiring = true }); err != nil {
 		return err
 	}
 	if err := b.waitUntilDrained(ctx, true); err != nil {
@@ -335,7 +335,7 @@ func (b *Box) waitUntilDrained(ctx context.Context, all bool) error {
 }
 
 func (b *Box) isVoter(sh raftnode.ShardStatus) bool {
-	return slices.ContainsFunc(sh.Members, func(m raftnode.MemberStatus) bool { return m.Voter && m.Box == b.Key.BoxID() })
+	return slices.ContainsFunc(sh.Members, func(m raftnode.MemberStatus) bool { return m.IsVoter && m.Box == b.Key.BoxID() })
 }
 
 // TakeOver makes the named box take over the circle without the boxes that are down. The box's
@@ -362,7 +362,7 @@ func (b *Box) TakeOver(ctx context.Context, lost ...ident.BoxID) error {
 func (b *Box) SignTakeover(lost ...ident.BoxID) func(circlestate.View) (roster.Change, error) {
 	return func(v circlestate.View) (roster.Change, error) {
 		r := v.Roster()
-		body := roster.TakeoverBody{Circle: r.Circle(), Box: b.Key.BoxID(), Era: r.Era() + 1, Head: r.Head(), Time: 3}
+		body := roster.TakeoverBody{Circle: r.Circle(), Box: b.Key.BoxID(), NewEra: r.Era() + 1, RosterHeadHash: r.Head(), Time: 3}
 		for _, m := range r.Members() {
 			if slices.Contains(lost, m.ID) {
 				body.LostBoxes = append(body.LostBoxes, roster.BoxRevision{Box: m.ID, Rev: m.Rev})
@@ -387,9 +387,9 @@ func (c *Circle) Rejoin(ctx context.Context, name string) error {
 	return err
 }
 
-// MergeInto brings the named box back after both it and the other boxes have taken over without
+// MergeBoxAfterTakeover brings the named box back after both it and the other boxes have taken over without
 // each other. The box abandons its branch of the circle, adopts theirs, and restarts.
-func (c *Circle) MergeInto(ctx context.Context, name string) error {
+func (c *Circle) MergeBoxAfterTakeover(ctx context.Context, name string) error {
 	id, boxes, err := c.Readmit(ctx, name)
 	if err != nil {
 		return err
@@ -443,7 +443,7 @@ func (c *Circle) Readmit(ctx context.Context, name string) (ident.ReplicaID, []i
 	if err == nil && out.Code != circlestate.Done {
 		err = fmt.Errorf("admit %s again: %s", name, out.Code)
 	}
-	return out.Replica, boxes, err
+	return out.AdmittedReplicaID, boxes, err
 }
 
 // SpaceID returns the shard ID that tests use for the space with the given name.

@@ -38,8 +38,8 @@ func RunScript(t *testing.T, file string, cfg Config, rewrite bool) {
 	defer s.close()
 	for _, block := range parseScript(string(text)) {
 		got := s.runBlock(block.commands)
-		if got != block.want && !rewrite {
-			t.Errorf("%s:%d: %s\ngot:\n%swant:\n%s", file, block.startLine, block.commands, got, block.want)
+		if got != block.wantOutput && !rewrite {
+			t.Errorf("%s:%d: %s\ngot:\n%swant:\n%s", file, block.startLine, block.commands, got, block.wantOutput)
 			if s.circle != nil {
 				s.circle.Logs.Dump(t, 60)
 			}
@@ -56,8 +56,8 @@ func RunScript(t *testing.T, file string, cfg Config, rewrite bool) {
 
 // scriptBlock is one block of a script: its comment, its commands and their expected output.
 type scriptBlock struct {
-	startLine               int
-	comment, commands, want string
+	startLine                     int
+	comment, commands, wantOutput string
 }
 
 func parseScript(source string) []scriptBlock {
@@ -69,7 +69,7 @@ func parseScript(source string) []scriptBlock {
 			blocks = append(blocks, b)
 			b, inExpected = scriptBlock{startLine: i + 2}, false
 		case inExpected:
-			b.want += text + "\n"
+			b.wantOutput += text + "\n"
 		case text == "----":
 			inExpected = true
 		case strings.HasPrefix(text, "#") || text == "":
@@ -86,24 +86,24 @@ func parseScript(source string) []scriptBlock {
 
 // scriptRunner holds the state of one run of a script.
 type scriptRunner struct {
-	t      *testing.T
-	cfg    Config
-	circle *Circle
-	out    strings.Builder
-	loads  map[string]*backgroundLoad
+	t          *testing.T
+	cfg        Config
+	circle     *Circle
+	out        strings.Builder
+	writeLoads map[string]*backgroundWriteLoad
 }
 
-// backgroundLoad is a series of writes that runs concurrently with the script.
-type backgroundLoad struct {
+// backgroundWriteLoad is a series of writes that runs concurrently with the script.
+type backgroundWriteLoad struct {
 	stop     chan struct{}
-	done     chan loadResult
+	done     chan writeLoadResult
 	maxFiles int // files to write; 0 means until stopped
 }
 
-// loadResult summarizes the writes of a finished backgroundLoad.
-type loadResult struct {
-	files, replicated int // all files; those durable in two or more houses
-	failures          []string
+// writeLoadResult summarizes the writes of a finished backgroundWriteLoad.
+type writeLoadResult struct {
+	fileCount, replicatedFileCount int // all files; those durable in two or more houses
+	failures                       []string
 }
 
 func (s *scriptRunner) close() {
@@ -189,9 +189,9 @@ func (s *scriptRunner) createCircle(l commandLine) error {
 			s.cfg.SecondVoterDelay = d
 		}
 	}
-	s.circle, s.loads = New(s.t, s.cfg), map[string]*backgroundLoad{}
+	s.circle, s.writeLoads = New(s.t, s.cfg), map[string]*backgroundWriteLoad{}
 	latency, _ := time.ParseDuration(l.opts["latency"])
-	s.circle.Mesh.SetDefaultLink(transport.LinkConfig{Latency: latency, Jitter: latency / 4})
+	s.circle.Network.SetDefaultLink(transport.LinkConfig{Latency: latency, Jitter: latency / 4})
 	return nil
 }
 
@@ -209,21 +209,21 @@ func (s *scriptRunner) commands() map[string]func(context.Context, commandLine) 
 		"partition": s.cmdPartition,   // BOX… [/ BOX…]: unlisted boxes form one more group
 		"cut":       s.cmdCutLink,     // FROM TO: cuts one direction only
 		"heal":      s.cmdHealNetwork,
-		"crash":     s.cmdCrash,             // BOX… or "all"
-		"restart":   s.cmdRestart,           // BOX… or "all"
-		"stop":      s.cmdStop,              // BOX…
-		"burn":      s.cmdDestroyBox,        // BOX
-		"gone":      s.cmdDeclareLost,       // BOX [replacement=BOX]
-		"takeover":  s.cmdTakeover,          // BOX: takes over without the boxes that are down
-		"home":      s.cmdRejoin,            // BOX: rejoins the boxes that continued without it
-		"give-way":  s.cmdMergeInto,         // BOX: abandons its branch and joins the other boxes' branch
-		"replace":   s.cmdReplaceBox,        // OLD NEW house=HOUSE: add-box followed by gone
-		"compact":   s.cmdWaitForCompaction, // BOX SPACE: waits until the box has compacted the log
+		"crash":     s.cmdCrash,                 // BOX… or "all"
+		"restart":   s.cmdRestart,               // BOX… or "all"
+		"stop":      s.cmdStop,                  // BOX…
+		"burn":      s.cmdDestroyBox,            // BOX
+		"gone":      s.cmdDeclareLost,           // BOX [replacement=BOX]
+		"takeover":  s.cmdTakeover,              // BOX: takes over without the boxes that are down
+		"home":      s.cmdRejoin,                // BOX: rejoins the boxes that continued without it
+		"give-way":  s.cmdMergeBoxAfterTakeover, // BOX: abandons its branch and joins the other boxes' branch
+		"replace":   s.cmdReplaceBox,            // OLD NEW house=HOUSE: add-box followed by gone
+		"compact":   s.cmdWaitForCompaction,     // BOX SPACE: waits until the box has compacted the log
 		"snapshot":  s.cmdReportSnapshot,
-		"load":      s.cmdStartLoad, // NAME BOX SPACE every=DURATION [count=FILES]: writes files in the background
-		"load-end":  s.cmdEndLoad,   // NAME [anywhere]
-		"wait":      s.cmdWait,      // DURATION or CONDITION…: see cmdWait
-		"status":    s.cmdStatus,    // BOX
+		"load":      s.cmdStartWriteLoad, // NAME BOX SPACE every=DURATION [count=FILES]: writes files in the background
+		"load-end":  s.cmdEndWriteLoad,   // NAME [anywhere]
+		"wait":      s.cmdWait,           // DURATION or CONDITION…: see cmdWait
+		"status":    s.cmdStatus,         // BOX
 	}
 }
 
@@ -285,7 +285,7 @@ func (s *scriptRunner) cmdPut(ctx context.Context, l commandLine) error {
 	if size := l.intOption("size"); size > 0 {
 		data = PatternBytes(size)
 	}
-	op, err := b.PreparePut(ctx, space, l.arg(2), data)
+	op, err := b.PreparePutFile(ctx, space, l.arg(2), data)
 	if err != nil {
 		return err
 	}
@@ -303,7 +303,7 @@ func PatternBytes(n int) []byte {
 
 func (s *scriptRunner) cmdGet(ctx context.Context, l commandLine) error {
 	b, space := s.boxAndSpace(l)
-	data, err := b.Get(ctx, space, l.arg(2))
+	data, err := b.ReadFile(ctx, space, l.arg(2))
 	switch {
 	case errors.Is(err, catalog.ErrNotFound):
 		s.printLine("not found")

@@ -37,17 +37,17 @@ func (s *scriptRunner) cmdPartition(_ context.Context, l commandLine) error {
 		last := &groups[len(groups)-1]
 		*last = append(*last, s.circle.Box(name).Key.BoxID())
 	}
-	s.circle.Mesh.Partition(groups...)
+	s.circle.Network.Partition(groups...)
 	return nil
 }
 
 func (s *scriptRunner) cmdCutLink(_ context.Context, l commandLine) error {
-	s.circle.Mesh.CutLink(s.circle.Box(l.arg(0)).Key.BoxID(), s.circle.Box(l.arg(1)).Key.BoxID())
+	s.circle.Network.CutLink(s.circle.Box(l.arg(0)).Key.BoxID(), s.circle.Box(l.arg(1)).Key.BoxID())
 	return nil
 }
 
 func (s *scriptRunner) cmdHealNetwork(context.Context, commandLine) error {
-	s.circle.Mesh.Heal()
+	s.circle.Network.Heal()
 	return nil
 }
 
@@ -98,8 +98,8 @@ func (s *scriptRunner) cmdRejoin(ctx context.Context, l commandLine) error {
 	return s.circle.Rejoin(ctx, l.arg(0))
 }
 
-func (s *scriptRunner) cmdMergeInto(ctx context.Context, l commandLine) error {
-	return s.circle.MergeInto(ctx, l.arg(0))
+func (s *scriptRunner) cmdMergeBoxAfterTakeover(ctx context.Context, l commandLine) error {
+	return s.circle.MergeBoxAfterTakeover(ctx, l.arg(0))
 }
 
 func (s *scriptRunner) cmdReplaceBox(ctx context.Context, l commandLine) error {
@@ -114,7 +114,7 @@ func (s *scriptRunner) cmdReplaceBox(ctx context.Context, l commandLine) error {
 func (s *scriptRunner) cmdWaitForCompaction(ctx context.Context, l commandLine) error {
 	b, space := s.boxAndSpace(l)
 	return s.waitUntil(ctx, l, func() (bool, error) {
-		first, err := b.Log.ShardStorage(space).FirstIndex()
+		first, err := b.RaftLog.ShardStorage(space).FirstIndex()
 		return first > 2, err
 	})
 }
@@ -136,33 +136,33 @@ func (s *scriptRunner) cmdReportSnapshot(_ context.Context, l commandLine) error
 	return nil
 }
 
-// cmdStartLoad starts writing small files one after another in the background. It continues until
+// cmdStartWriteLoad starts writing small files one after another in the background. It continues until
 // the load-end command or, if count is given, until that many files are written.
-func (s *scriptRunner) cmdStartLoad(ctx context.Context, l commandLine) error {
+func (s *scriptRunner) cmdStartWriteLoad(ctx context.Context, l commandLine) error {
 	name, b, space := l.arg(0), s.circle.Box(l.arg(1)), SpaceID(l.arg(2))
 	interval, err := time.ParseDuration(l.opts["every"])
 	if err != nil {
 		return err
 	}
-	ld := &backgroundLoad{stop: make(chan struct{}), done: make(chan loadResult, 1), maxFiles: l.intOption("count")}
-	s.loads[name] = ld
+	ld := &backgroundWriteLoad{stop: make(chan struct{}), done: make(chan writeLoadResult, 1), maxFiles: l.intOption("count")}
+	s.writeLoads[name] = ld
 	go func() { // the load-end command waits for this goroutine
-		var w loadResult
-		for ld.maxFiles == 0 || w.files < ld.maxFiles {
+		var w writeLoadResult
+		for ld.maxFiles == 0 || w.fileCount < ld.maxFiles {
 			select {
 			case <-ld.stop:
 				ld.done <- w
 				return
 			case <-time.After(interval):
 			}
-			file := fmt.Sprintf("%s-%03d", name, w.files)
-			out, copies, err := b.Put(s.t.Context(), space, file, []byte(file))
+			file := fmt.Sprintf("%s-%03d", name, w.fileCount)
+			out, copies, err := b.PutFile(s.t.Context(), space, file, []byte(file))
 			if err != nil || out.Status != catalog.Done {
 				w.failures = append(w.failures, fmt.Sprintf("%s %v %v", file, out.Status, err))
 			}
-			w.files++
+			w.fileCount++
 			if copies >= 2 {
-				w.replicated++
+				w.replicatedFileCount++
 			}
 		}
 		ld.done <- w
@@ -170,24 +170,24 @@ func (s *scriptRunner) cmdStartLoad(ctx context.Context, l commandLine) error {
 	return nil
 }
 
-// cmdEndLoad stops a background load or, if the load has a file count, waits until it has written
+// cmdEndWriteLoad stops a background load or, if the load has a file count, waits until it has written
 // all files. It prints the result.
 //
 // With the argument "anywhere", the output omits how many houses stored the files. Scripts use this
 // when some houses may miss the load for several seconds: an election by raft's timers takes four
 // to eight seconds, and occasionally twice as long.
-func (s *scriptRunner) cmdEndLoad(_ context.Context, l commandLine) error {
-	ld := s.loads[l.arg(0)]
+func (s *scriptRunner) cmdEndWriteLoad(_ context.Context, l commandLine) error {
+	ld := s.writeLoads[l.arg(0)]
 	if ld.maxFiles == 0 {
 		close(ld.stop)
 	}
 	w := <-ld.done
 	switch {
 	case len(w.failures) > 0:
-		s.printLine("%d written, %d kept in 2 houses or more, failed: %v", w.files, w.replicated, w.failures)
+		s.printLine("%d written, %d kept in 2 houses or more, failed: %v", w.fileCount, w.replicatedFileCount, w.failures)
 	case l.arg(1) == "anywhere":
 		s.printLine("all kept")
-	case w.files == w.replicated:
+	case w.fileCount == w.replicatedFileCount:
 		s.printLine("all kept in 2 houses or more")
 	default:
 		s.printLine("all kept, some in 1 house only")
@@ -224,11 +224,11 @@ func (s *scriptRunner) cmdWait(ctx context.Context, l commandLine) error {
 		// SPACE BOX…: exactly these boxes are voters.
 		"voters": func() (bool, error) { return s.circle.HasVoters(ctx, space, l.words[3:]...) },
 		// SPACE BOX…: exactly these boxes hold a replica.
-		"replicas": func() (bool, error) { return s.circle.HasHolders(ctx, space, l.words[3:]...) },
+		"replicas": func() (bool, error) { return s.circle.HasReplicasExactlyOn(ctx, space, l.words[3:]...) },
 		// SPACE: every replica has all entries and all chunks.
 		"complete": func() (bool, error) { return s.circle.AllReplicasComplete(ctx, space) },
 		// SPACE: all replicas have the same state.
-		"same": func() (bool, error) { return s.circle.StatesEqual(space) },
+		"same": func() (bool, error) { return s.circle.ReplicaStatesEqual(space) },
 		// SPACE: no box has an unresolved write.
 		"settled": func() (bool, error) { return s.circle.AllWritesResolved(ctx, space) },
 		// SPACE: every replica of the space is asleep.
@@ -281,7 +281,7 @@ func (s *scriptRunner) cmdStatus(ctx context.Context, l commandLine) error {
 func (c *Circle) FormatShardStatus(sh raftnode.ShardStatus) string {
 	var voters, learners []string
 	for _, m := range sh.Members {
-		if m.Voter {
+		if m.IsVoter {
 			voters = append(voters, c.BoxName(m.Box))
 		} else {
 			learners = append(learners, c.BoxName(m.Box))
@@ -301,7 +301,7 @@ func (c *Circle) FormatShardStatus(sh raftnode.ShardStatus) string {
 	}
 	add(len(learners) > 0, "learners %s", strings.Join(learners, " "))
 	add(sh.Partitioned, "apart")
-	add(sh.MissingChunks, "owes chunks")
+	add(sh.HasMissingChunks, "owes chunks")
 	add(sh.PendingWrites > 0, "%d on their way", sh.PendingWrites)
 	add(sh.FailureReason != "", "stopped: %s", sh.FailureReason)
 	add(sh.HousekeepingError != "", "trouble: %s", sh.HousekeepingError)

@@ -15,7 +15,7 @@ import (
 // level, and returns the response. The only plain token that the filter trusts is "old".
 func serveThroughFilter(level uint64, url, cookies string, handler http.HandlerFunc, header ...string) *http.Response {
 	filter := cookie.Filter{
-		IsOwnHost: func(host string) bool { return host == "hens.example" }, CircleLevel: func() uint64 { return level }, TrustsPlainToken: func(t string) bool { return t == "old" },
+		IsOwnHost: func(host string) bool { return host == "hens.example" }, CircleFormatLevel: func() uint64 { return level }, TrustsPlainToken: func(t string) bool { return t == "old" },
 	}
 	r, w := httptest.NewRequest("GET", url, nil), httptest.NewRecorder()
 	r.Header.Set("Cookie", cookies)

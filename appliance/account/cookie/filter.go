@@ -10,9 +10,9 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// StrictLevel is the first format level at which a circle can host sites. From this level on, plain
+// HostPrefixRequiredLevel is the first format level at which a circle can host sites. From this level on, plain
 // cookie names are not trusted over HTTPS.
-const StrictLevel = 2
+const HostPrefixRequiredLevel = 2
 
 // MaxHeaderBytes is the size of request headers, in bytes, that an HTTPS server must accept. With a
 // lower limit, a hosted site could lock its visitors out of the web UI by filling their browsers
@@ -22,11 +22,12 @@ const MaxHeaderBytes = 1 << 20
 const (
 	oversizedCookieBytes  = 512      // bytes; larger than any cookie of the web UI
 	cleanupThresholdBytes = 16 << 10 // total cookie bytes at which oversized cookies are removed
-	maxRemovalBytes       = 24 << 10 // bytes of removal headers in one response
+	maxRemovalHeaderBytes = 24 << 10 // bytes of removal headers in one response
 	secondsPerYear        = 365 * 24 * 60 * 60
 )
 
-// strictModeKey is the context key that marks a request to a circle that has reached StrictLevel.
+// strictModeKey is the context key that marks a request to a circle that has reached
+// [HostPrefixRequiredLevel].
 type strictModeKey struct{}
 
 // Filter is HTTP middleware that translates __Host- cookies to their plain names and drops cookies
@@ -35,10 +36,10 @@ type strictModeKey struct{}
 type Filter struct {
 	// IsOwnHost reports whether the Host header of a request is one of the circle's own host names.
 	IsOwnHost func(hostport string) bool
-	// CircleLevel returns the current format level of the circle.
-	CircleLevel func() uint64
+	// CircleFormatLevel returns the current format level of the circle.
+	CircleFormatLevel func() uint64
 	// TrustsPlainToken reports whether a session token under the plain cookie name cannot have been
-	// injected, and may be accepted although the circle has reached StrictLevel.
+	// injected, and may be accepted although the circle has reached [HostPrefixRequiredLevel].
 	TrustsPlainToken func(token string) bool
 }
 
@@ -58,7 +59,7 @@ func (d Filter) Middleware(next http.Handler) http.Handler {
 // For a GET request it also adds the response headers that migrate the session and remove unwanted
 // cookies.
 func (d Filter) rewriteRequest(w http.ResponseWriter, r *http.Request) *http.Request {
-	ctx, strict := r.Context(), d.CircleLevel() >= StrictLevel
+	ctx, strict := r.Context(), d.CircleFormatLevel() >= HostPrefixRequiredLevel
 	if strict {
 		ctx = context.WithValue(ctx, strictModeKey{}, true)
 	}
@@ -138,7 +139,7 @@ func removeOversizedCookies(w http.ResponseWriter, r *http.Request) {
 	}
 	host, _, _ := strings.Cut(r.Host, ":")
 	_, parentDomain, _ := strings.Cut(host, ".") // the circle's domain, if host is the name of a house
-	budget := maxRemovalBytes
+	budget := maxRemovalHeaderBytes
 	for _, c := range r.Cookies() {
 		if len(c.Name)+len(c.Value) < oversizedCookieBytes || strings.HasPrefix(c.Name, hostPrefix) {
 			continue

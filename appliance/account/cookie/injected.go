@@ -22,7 +22,7 @@ func removeInjectedCookies(w http.ResponseWriter, r *http.Request) {
 			names = append(names, c.Name)
 		}
 	}
-	budget := maxRemovalBytes
+	budget := maxRemovalHeaderBytes
 	for _, path := range matchingCookiePaths(r.URL.EscapedPath()) {
 		for _, name := range names {
 			for _, domain := range []string{host, parentDomain} {

@@ -15,8 +15,8 @@ const MaxTokenLifetime = 30 * 24 * time.Hour
 
 const (
 	encodedEntrySize = 8 + 4 + 8 + 4 // the fields in big-endian order, then their CRC-32
-	maxEntries       = 2500          // as many as fit into one value of the circle state
-	allSessions      = 0             // session ID that matches all earlier tokens of an account
+	maxLogoutEntries = 2500          // as many as fit into one value of the circle state
+	allSessionsID    = 0             // session ID that matches all earlier tokens of an account
 )
 
 // logoutEntry records one logout.
@@ -25,7 +25,8 @@ type logoutEntry struct {
 	unixMillis int64 // Unix time in milliseconds
 }
 
-// sessionKey identifies one session of an account, or all of them if the session ID is allSessions.
+// sessionKey identifies one session of an account, or all of them if the session ID is
+// allSessionsID.
 type sessionKey struct {
 	accountHash uint64 // a hash of the account ID
 	sessionID   uint32
@@ -44,7 +45,7 @@ type logoutList []logoutEntry
 // the time of issue.
 func (l logoutList) revokes(token logoutEntry) bool {
 	return slices.ContainsFunc(l, func(e logoutEntry) bool {
-		if e.sessionKey == (sessionKey{token.accountHash, allSessions}) { // not every earlier token: a box's clock may say 1970
+		if e.sessionKey == (sessionKey{token.accountHash, allSessionsID}) { // not every earlier token: a box's clock may say 1970
 			return token.unixMillis <= e.unixMillis && e.unixMillis-token.unixMillis <= MaxTokenLifetime.Milliseconds()
 		}
 		return e.sessionKey == token.sessionKey
@@ -52,7 +53,7 @@ func (l logoutList) revokes(token logoutEntry) bool {
 }
 
 // merge returns a new list with the entries of both lists. An entry that is in both keeps the later
-// time. The result is compacted to at most maxEntries.
+// time. The result is compacted to at most maxLogoutEntries.
 func (l logoutList) merge(newer logoutList) (all logoutList) {
 	index := map[sessionKey]int{}
 	for _, e := range slices.Concat(l, newer) {
@@ -63,7 +64,7 @@ func (l logoutList) merge(newer logoutList) (all logoutList) {
 			all = append(all, e)
 		}
 	}
-	for len(all) > maxEntries {
+	for len(all) > maxLogoutEntries {
 		all = all.compact()
 	}
 	return all
@@ -83,11 +84,11 @@ func (l logoutList) compact() logoutList {
 	if counts[topAccount] < 2 {
 		return l[1:]
 	}
-	first := slices.IndexFunc(l, func(e logoutEntry) bool { return e.sessionKey == sessionKey{topAccount, allSessions} })
-	isSingleSession := func(e logoutEntry) bool { return e.accountHash == topAccount && e.sessionID != allSessions }
+	first := slices.IndexFunc(l, func(e logoutEntry) bool { return e.sessionKey == sessionKey{topAccount, allSessionsID} })
+	isSingleSession := func(e logoutEntry) bool { return e.accountHash == topAccount && e.sessionID != allSessionsID }
 	if first < 0 {
 		first = slices.IndexFunc(l, isSingleSession)
-		l[first].sessionID = allSessions
+		l[first].sessionID = allSessionsID
 	}
 	next := slices.IndexFunc(l, isSingleSession)
 	l[first].unixMillis = max(l[first].unixMillis, l[next].unixMillis)

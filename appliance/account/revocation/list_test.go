@@ -11,10 +11,10 @@ import (
 func TestLogoutList_CompactionKeepsSessionsRevoked(t *testing.T) {
 	now := time.Unix(1_790_000_000, 0)
 	all := logoutList{newLogoutEntry("ada", 1, now)}
-	for i := range uint32(maxEntries + 50) {
+	for i := range uint32(maxLogoutEntries + 50) {
 		all = append(all, newLogoutEntry("ben", 1+i, now.Add(time.Duration(i)*time.Second)))
 	}
-	shared := all[:maxEntries].merge(nil)
+	shared := all[:maxLogoutEntries].merge(nil)
 	l := shared.merge(all)
 	if len(l.encode()) > circlestate.MaxSealedValueSize || !slices.Equal(l.merge(l), l) {
 		t.Errorf("%d entries, or they do not come to rest", len(l))

@@ -28,15 +28,15 @@ import (
 )
 
 const (
-	listNamePrefix = "logout" // prefix of the lists' names in the circle state
+	logoutListNamePrefix = "logout" // prefix of the lists' names in the circle state
 
 	logoutSyncTimeout     = 2 * time.Second // how long a logout waits for the circle to commit it
 	backgroundSyncTimeout = 10 * time.Second
 	syncRetryDelay        = time.Second
 )
 
-// Node is the part of the box's Raft node that a Store uses. [raftnode.Node] implements it.
-type Node interface {
+// RaftNode is the part of the box's Raft node that a Store uses. [raftnode.Node] implements it.
+type RaftNode interface {
 	ViewCircleState(fn func(circlestate.View) error) error
 	ProposeCommand(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error)
 	CircleChanged() <-chan struct{}
@@ -44,10 +44,10 @@ type Node interface {
 
 // Config configures a Store. The zero value gives an in-memory store that applies only to this box.
 type Config struct {
-	Box    ident.BoxID
-	Node   Node
-	File   string
-	Logger *slog.Logger // nil disables logging
+	Box      ident.BoxID
+	RaftNode RaftNode
+	File     string
+	Logger   *slog.Logger // nil disables logging
 }
 
 // Store records logouts and checks session tokens against them. It is safe for concurrent use.
@@ -55,11 +55,11 @@ type Store struct {
 	cfg           Config
 	syncRequested chan struct{}
 
-	writeMu     sync.Mutex // serializes changing and saving local; guards fileContent
+	writeMu     sync.Mutex // serializes changing and saving localLogouts; guards fileContent
 	fileContent []byte     // what the file currently contains
 
-	mu    sync.Mutex // guards local, which is replaced but never modified in place
-	local logoutList
+	mu           sync.Mutex // guards localLogouts, which is replaced but never modified in place
+	localLogouts logoutList
 }
 
 // Open returns a Store with the intact entries of the configured file. It logs a warning if the
@@ -73,9 +73,9 @@ func Open(cfg Config) *Store {
 		return b
 	}
 	var err error
-	b.fileContent, err = atomicfile.ReadWithBackup(cfg.File, maxEntries*encodedEntrySize)
-	b.local = decodeLogoutList(b.fileContent)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) || len(b.local)*encodedEntrySize != len(b.fileContent) {
+	b.fileContent, err = atomicfile.ReadWithBackup(cfg.File, maxLogoutEntries*encodedEntrySize)
+	b.localLogouts = decodeLogoutList(b.fileContent)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) || len(b.localLogouts)*encodedEntrySize != len(b.fileContent) {
 		cfg.Logger.Warn("the file of log-outs is damaged, the circle's list counts", "err", err)
 	}
 	return b
@@ -85,7 +85,7 @@ func Open(cfg Config) *Store {
 // argument issued is the time at which the presented token was issued.
 func (b *Store) IsRevoked(v circlestate.View, account ident.AccountID, session uint32, issued time.Time) bool {
 	token := newLogoutEntry(account, session, issued)
-	return b.localList().revokes(token) || slices.ContainsFunc(v.SealedNames(listNamePrefix), func(name string) bool {
+	return b.localList().revokes(token) || slices.ContainsFunc(v.SealedValueNames(logoutListNamePrefix), func(name string) bool {
 		s, _ := v.SealedValue(name)
 		return decodeLogoutList(s.Value).revokes(token)
 	})
@@ -101,7 +101,7 @@ func (b *Store) Revoke(ctx context.Context, account ident.AccountID, session uin
 		}
 		return local.merge(logoutList{revoked})
 	})
-	if b.cfg.Node == nil {
+	if b.cfg.RaftNode == nil {
 		return true
 	}
 	ctx, cancel := context.WithTimeout(ctx, logoutSyncTimeout)
@@ -117,10 +117,10 @@ func (b *Store) Revoke(ctx context.Context, account ident.AccountID, session uin
 }
 
 // Run keeps the file and the circle state in sync until ctx is done, and then returns nil. It
-// requires Config.Node.
+// requires Config.RaftNode.
 func (b *Store) Run(ctx context.Context) error {
 	for {
-		changed := b.cfg.Node.CircleChanged()
+		changed := b.cfg.RaftNode.CircleChanged()
 		var retry <-chan time.Time
 		syncCtx, cancel := context.WithTimeout(ctx, backgroundSyncTimeout)
 		if err := b.syncWithCircle(syncCtx); err != nil && len(b.localList()) > 0 {
@@ -140,10 +140,10 @@ func (b *Store) Run(ctx context.Context) error {
 
 // syncWithCircle merges the local list with this box's list in the circle state, and updates both.
 func (b *Store) syncWithCircle(ctx context.Context) error {
-	name := listNamePrefix + "/" + string(b.cfg.Box)
+	name := logoutListNamePrefix + "/" + string(b.cfg.Box)
 	for {
 		var stored circlestate.SealedValue
-		err := b.cfg.Node.ViewCircleState(func(v circlestate.View) error {
+		err := b.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error {
 			stored, _ = v.SealedValue(name)
 			return v.Err()
 		})
@@ -156,7 +156,7 @@ func (b *Store) syncWithCircle(ctx context.Context) error {
 		}
 		// The write is conditional, because the local copy of the circle state may be stale, for
 		// example on a disk that has reverted to older data.
-		out, err := b.cfg.Node.ProposeCommand(ctx, circlestate.Command{PutSealed: &circlestate.PutSealed{Name: name, Value: merged, Conditional: true, IfVersion: stored.Version}})
+		out, err := b.cfg.RaftNode.ProposeCommand(ctx, circlestate.Command{PutSealedValue: &circlestate.PutSealedValue{Name: name, Value: merged, Conditional: true, IfVersion: stored.Version}})
 		if err != nil || out.Code == circlestate.Done {
 			return err
 		}
@@ -175,7 +175,7 @@ func (b *Store) syncWithCircle(ctx context.Context) error {
 func (b *Store) localList() logoutList {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.local
+	return b.localLogouts
 }
 
 // updateLocalList replaces the list of this box with the result of fn, saves it, and returns its
@@ -185,7 +185,7 @@ func (b *Store) updateLocalList(fn func(local logoutList) logoutList) []byte {
 	defer b.writeMu.Unlock()
 	local := fn(b.localList())
 	b.mu.Lock()
-	b.local = local
+	b.localLogouts = local
 	b.mu.Unlock()
 	raw := local.encode()
 	if b.cfg.File == "" || bytes.Equal(raw, b.fileContent) {

@@ -29,11 +29,11 @@ func (r *tokenBucket) timeUntilToken(now time.Time) time.Duration {
 
 // bucketSet holds the token buckets for callers on the home network, or those for callers on the
 // internet. The method secretState.pickBucket defines which callers may use each bucket.
-type bucketSet struct{ anyCaller, fewFailures, cleanHousehold, cleanSubnet, cleanProvider tokenBucket }
+type bucketSet struct{ anyCallerBucket, fewFailuresBucket, failureFreeHouseholdBucket, lowFailureSubnetBucket, failureFreeISPBucket tokenBucket }
 
-// secretState is the throttling state of one secret.
+// secretState is the throttling state of one secret, such as the password of an account.
 type secretState struct {
-	homeBuckets, internetBuckets        bucketSet
+	homeNetworkBuckets, internetBuckets bucketSet
 	knownAddrBucket, knownBrowserBucket tokenBucket // for callers that have proved that they know the secret
 	// failures counts the failed attempts by caller and by network. Invariant: every entry has
 	// taken a token from a bucket within the last day, which bounds the number of entries.
@@ -42,8 +42,8 @@ type secretState struct {
 
 func newSecretState() *secretState {
 	hourly := func(capacity int) tokenBucket { return tokenBucket{capacity: capacity, refillInterval: time.Hour} }
-	initial := bucketSet{anyCaller: tokenBucket{capacity: 10, refillInterval: maxBackoff}, fewFailures: hourly(20), cleanHousehold: hourly(50), cleanSubnet: hourly(20), cleanProvider: hourly(20)}
-	return &secretState{homeBuckets: initial, internetBuckets: initial, knownAddrBucket: hourly(20), knownBrowserBucket: hourly(20), failures: map[sourceKey]failureCount{}}
+	initial := bucketSet{anyCallerBucket: tokenBucket{capacity: 10, refillInterval: maxBackoff}, fewFailuresBucket: hourly(20), failureFreeHouseholdBucket: hourly(50), lowFailureSubnetBucket: hourly(20), failureFreeISPBucket: hourly(20)}
+	return &secretState{homeNetworkBuckets: initial, internetBuckets: initial, knownAddrBucket: hourly(20), knownBrowserBucket: hourly(20), failures: map[sourceKey]failureCount{}}
 }
 
 // pickBucket returns the first bucket that the caller may use and that has a token. If there is
@@ -51,7 +51,7 @@ func newSecretState() *secretState {
 func (s *secretState) pickBucket(c caller, now time.Time) (*tokenBucket, time.Duration) {
 	buckets, networks := &s.internetBuckets, c.networkKeys()
 	if c.onHomeNetwork {
-		buckets = &s.homeBuckets
+		buckets = &s.homeNetworkBuckets
 	}
 	hasFewerFailures := func(p sourceKey, n int) bool { return s.failures[p].countAt(now) < n }
 	soonest := maxBackoff
@@ -59,13 +59,13 @@ func (s *secretState) pickBucket(c caller, now time.Time) (*tokenBucket, time.Du
 		*tokenBucket
 		eligible bool
 	}{
-		{&buckets.anyCaller, true},
-		{&buckets.fewFailures, hasFewerFailures(networks[0], freeAttemptsPerSecret)},
-		{&buckets.cleanHousehold, hasFewerFailures(networks[0], 1)},
-		{&buckets.cleanSubnet, hasFewerFailures(networks[1], 2)},
-		{&buckets.cleanProvider, hasFewerFailures(networks[2], 1)},
-		{&s.knownAddrBucket, c.isKnown && hasFewerFailures(c.ownKey(), freeAttemptsPerSecret)},
-		{&s.knownBrowserBucket, c.KnownBrowserID != "" && hasFewerFailures(c.ownKey(), freeAttemptsPerSecret)},
+		{&buckets.anyCallerBucket, true},
+		{&buckets.fewFailuresBucket, hasFewerFailures(networks[0], undelayedAttemptsPerSecret)},
+		{&buckets.failureFreeHouseholdBucket, hasFewerFailures(networks[0], 1)},
+		{&buckets.lowFailureSubnetBucket, hasFewerFailures(networks[1], 2)},
+		{&buckets.failureFreeISPBucket, hasFewerFailures(networks[2], 1)},
+		{&s.knownAddrBucket, c.hasAuthenticatedBefore && hasFewerFailures(c.callerSourceKey(), undelayedAttemptsPerSecret)},
+		{&s.knownBrowserBucket, c.KnownBrowserID != "" && hasFewerFailures(c.callerSourceKey(), undelayedAttemptsPerSecret)},
 	} {
 		if !r.eligible {
 			continue
@@ -82,7 +82,7 @@ func (s *secretState) pickBucket(c caller, now time.Time) (*tokenBucket, time.Du
 func (s *secretState) recordFailure(c caller, now time.Time) {
 	maps.DeleteFunc(s.failures, func(_ sourceKey, n failureCount) bool { return n.countAt(now) == 0 })
 	networks := c.networkKeys()
-	for _, p := range append(networks[:], c.ownKey()) {
+	for _, p := range append(networks[:], c.callerSourceKey()) {
 		s.failures[p] = s.failures[p].incremented(now)
 	}
 }

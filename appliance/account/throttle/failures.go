@@ -9,18 +9,18 @@ import (
 // those, the delay doubles from initialBackoff up to maxBackoff. The count is reset once
 // failureExpiry has passed without a failure.
 const (
-	freeAttemptsPerSecret = 5
-	freeAttemptsPerSource = 20 // a whole household may share one address
-	initialBackoff        = time.Second
-	maxBackoff            = 15 * time.Minute
-	failureExpiry         = 24 * time.Hour
+	undelayedAttemptsPerSecret = 5
+	undelayedAttemptsPerSource = 20 // a whole household may share one address
+	initialBackoff             = time.Second
+	maxBackoff                 = 15 * time.Minute
+	failureExpiry              = 24 * time.Hour
 )
 
 // caller is an attempt together with what the throttler knows about its origin.
 type caller struct {
 	Attempt
-	onHomeNetwork bool
-	isKnown       bool // the caller has proved before that it knows the secret
+	onHomeNetwork          bool
+	hasAuthenticatedBefore bool // the caller has proved before that it knows the secret
 }
 
 // prefixLengths is the size of a network, as a prefix length in bits for IPv4 and for IPv6.
@@ -49,9 +49,9 @@ func (t Attempt) networkKey(w prefixLengths) sourceKey {
 // a machine can choose any address.
 func (t Attempt) addressKey() sourceKey { return t.networkKey(prefixLengths{32, 64}) }
 
-// ownKey returns the key that identifies this caller alone. On the home network it uses the full
+// callerSourceKey returns the key that identifies this caller alone. On the home network it uses the full
 // address, because all machines there share one /64, including those of guests.
-func (c caller) ownKey() sourceKey {
+func (c caller) callerSourceKey() sourceKey {
 	switch {
 	case c.KnownBrowserID != "":
 		return sourceKey{browserID: c.KnownBrowserID}

@@ -30,17 +30,17 @@ import (
 // Limits on the number of entries that a Throttler stores. An attacker who forces entries out gains
 // no attempt at a secret that exists.
 const (
-	maxDecoys  = 256
-	maxSources = 4096
+	maxNonexistentSecrets = 256
+	maxTrackedSources     = 4096
 )
 
 // Attempt describes one attempt to guess a secret.
 type Attempt struct {
 	// SecretName identifies what is being guessed, such as the password of an account.
 	SecretName string
-	// IsDecoy is true if no such secret exists. The attempt is counted like any other, so that
+	// IsNonexistentSecret is true if no such secret exists. The attempt is counted like any other, so that
 	// delays do not reveal which secrets exist.
-	IsDecoy bool
+	IsNonexistentSecret bool
 	// ClientAddr is the address of the client. It is the zero value for a client on this machine.
 	ClientAddr netip.Addr
 	// Forwarded is true if the request came through the listener of another box or through a relay.
@@ -66,12 +66,12 @@ type Throttler struct {
 	cfg        Config
 	knownAddrs *knownAddrSet
 
-	mu               sync.Mutex // guards the fields below
-	secrets          map[string]*secretState
-	decoys           map[string]*secretState
-	failuresBySource map[sourceKey]failureCount // summed over all secrets
-	netInterfaces    lan.Interfaces
-	interfacesReadAt time.Time
+	mu                      sync.Mutex // guards the fields below
+	secretStates            map[string]*secretState
+	nonexistentSecretStates map[string]*secretState
+	failuresBySource        map[sourceKey]failureCount // summed over all secrets
+	netInterfaces           lan.Interfaces
+	interfacesReadAt        time.Time
 }
 
 // New returns a Throttler and loads the known addresses from the configured file.
@@ -84,7 +84,7 @@ func New(cfg Config) *Throttler {
 	}
 	return &Throttler{
 		cfg: cfg, knownAddrs: loadKnownAddrs(cfg.KnownAddrsFile, cfg.Logger),
-		secrets: map[string]*secretState{}, decoys: map[string]*secretState{}, failuresBySource: map[sourceKey]failureCount{},
+		secretStates: map[string]*secretState{}, nonexistentSecretStates: map[string]*secretState{}, failuresBySource: map[sourceKey]failureCount{},
 	}
 }
 
@@ -118,14 +118,14 @@ func (g *Throttler) Begin(t Attempt) (*PendingAttempt, time.Duration) {
 	if wait > 0 {
 		return nil, wait
 	}
-	pending := &PendingAttempt{g, s, c, r, s.failures[c.ownKey()], g.failuresBySource[c.ownKey()]}
+	pending := &PendingAttempt{g, s, c, r, s.failures[c.callerSourceKey()], g.failuresBySource[c.callerSourceKey()]}
 	r.takeToken(now)
 	s.recordFailure(c, now)
-	if t.IsDecoy {
-		putBounded(g.decoys, maxDecoys, t.SecretName, s)
+	if t.IsNonexistentSecret {
+		putBounded(g.nonexistentSecretStates, maxNonexistentSecrets, t.SecretName, s)
 	}
-	putBounded(g.failuresBySource, maxSources, c.ownKey(), pending.prevTotalFailures.incremented(now))
-	if s.failures[c.ownKey()].failures == freeAttemptsPerSecret || g.failuresBySource[c.ownKey()].failures == freeAttemptsPerSource {
+	putBounded(g.failuresBySource, maxTrackedSources, c.callerSourceKey(), pending.prevTotalFailures.incremented(now))
+	if s.failures[c.callerSourceKey()].failures == undelayedAttemptsPerSecret || g.failuresBySource[c.callerSourceKey()].failures == undelayedAttemptsPerSource {
 		// Do not log the name of the secret, because users type passwords into the wrong field.
 		g.cfg.Logger.Warn("guessing is slowed", "address", t.ClientAddr.String())
 	}
@@ -134,14 +134,16 @@ func (g *Throttler) Begin(t Attempt) (*PendingAttempt, time.Duration) {
 
 // IsUntrusted reports whether the attempt comes from outside the home network, from a caller that
 // has never proved that it knows the secret.
-func (t *PendingAttempt) IsUntrusted() bool { return !t.caller.onHomeNetwork && !t.caller.isKnown }
+func (t *PendingAttempt) IsUntrusted() bool {
+	return !t.caller.onHomeNetwork && !t.caller.hasAuthenticatedBefore
+}
 
 // Undo removes the attempt from all counts. Call it if the guess was not verified after all.
 func (t *PendingAttempt) Undo() {
 	t.throttler.mu.Lock()
 	defer t.throttler.mu.Unlock()
 	t.bucket.returnToken()
-	ownKey := t.caller.ownKey()
+	ownKey := t.caller.callerSourceKey()
 	decrementFailures(t.throttler.failuresBySource, ownKey, t.prevTotalFailures.lastFailure)
 	decrementFailures(t.state.failures, ownKey, t.prevSecretFailures.lastFailure)
 	for _, p := range t.caller.networkKeys() {
@@ -155,7 +157,7 @@ func (t *PendingAttempt) Undo() {
 func (t *PendingAttempt) MarkCorrect() {
 	t.Undo()
 	t.throttler.mu.Lock()
-	delete(t.state.failures, t.caller.ownKey())
+	delete(t.state.failures, t.caller.callerSourceKey())
 	t.throttler.mu.Unlock()
 	t.throttler.knownAddrs.add(t.caller.Attempt)
 }
@@ -164,26 +166,26 @@ func (t *PendingAttempt) MarkCorrect() {
 // must wait. g.mu must be held.
 func (g *Throttler) checkLimits(s *secretState, c caller, now time.Time) (*tokenBucket, time.Duration) {
 	r, wait := s.pickBucket(c, now)
-	wait = max(wait, s.failures[c.ownKey()].backoff(now, freeAttemptsPerSecret))
-	if !c.isKnown {
-		wait = max(wait, g.failuresBySource[c.ownKey()].backoff(now, freeAttemptsPerSource))
+	wait = max(wait, s.failures[c.callerSourceKey()].backoff(now, undelayedAttemptsPerSecret))
+	if !c.hasAuthenticatedBefore {
+		wait = max(wait, g.failuresBySource[c.callerSourceKey()].backoff(now, undelayedAttemptsPerSource))
 	}
 	return r, wait
 }
 
-// stateFor returns the throttling state of the attempt's secret. New state for a decoy is not
-// stored here, only by Begin. g.mu must be held.
+// stateFor returns the throttling state of the attempt's secret. New state for a secret that does
+// not exist is not stored here, only by Begin. g.mu must be held.
 func (g *Throttler) stateFor(t Attempt) *secretState {
-	if t.IsDecoy {
-		if s := g.decoys[t.SecretName]; s != nil {
+	if t.IsNonexistentSecret {
+		if s := g.nonexistentSecretStates[t.SecretName]; s != nil {
 			return s
 		}
 		return newSecretState()
 	}
-	if g.secrets[t.SecretName] == nil {
-		g.secrets[t.SecretName] = newSecretState()
+	if g.secretStates[t.SecretName] == nil {
+		g.secretStates[t.SecretName] = newSecretState()
 	}
-	return g.secrets[t.SecretName]
+	return g.secretStates[t.SecretName]
 }
 
 // classifyCaller determines whether an attempt comes from the home network and whether its caller
@@ -194,9 +196,9 @@ func (g *Throttler) classifyCaller(t Attempt) caller {
 	}
 	local := !t.ClientAddr.IsValid() && !t.Forwarded
 	return caller{
-		Attempt:       t,
-		onHomeNetwork: local || !t.Forwarded && g.netInterfaces.IsHomeAddr(t.ClientAddr.Unmap()),
-		isKnown:       local || t.KnownBrowserID != "" || g.knownAddrs.contains(t),
+		Attempt:                t,
+		onHomeNetwork:          local || !t.Forwarded && g.netInterfaces.IsHomeAddr(t.ClientAddr.Unmap()),
+		hasAuthenticatedBefore: local || t.KnownBrowserID != "" || g.knownAddrs.contains(t),
 	}
 }
 

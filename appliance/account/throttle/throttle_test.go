@@ -60,7 +60,7 @@ func TestThrottler_DoesNotDelayInnocentUser(t *testing.T) {
 		"a command":        {distributedAttempt, Attempt{SecretName: "anna"}},
 		"a known browser":  {distributedAttempt, knownBrowser},
 		"other names": {func(i int) Attempt {
-			return Attempt{SecretName: fmt.Sprint(i), IsDecoy: true, ClientAddr: distributedAttempt(i).ClientAddr}
+			return Attempt{SecretName: fmt.Sprint(i), IsNonexistentSecret: true, ClientAddr: distributedAttempt(i).ClientAddr}
 		}, attemptFrom("198.51.100.1")},
 	} {
 		g := newFakeClockThrottler("")
@@ -68,8 +68,8 @@ func TestThrottler_DoesNotDelayInnocentUser(t *testing.T) {
 		if wait := g.RequiredDelay(tt.user); wait > 0 {
 			t.Errorf("%s: waits %s", name, wait)
 		}
-		if len(g.decoys) > maxDecoys || len(g.failuresBySource) > maxSources {
-			t.Errorf("%s: %d names and %d addresses are kept", name, len(g.decoys), len(g.failuresBySource))
+		if len(g.nonexistentSecretStates) > maxNonexistentSecrets || len(g.failuresBySource) > maxTrackedSources {
+			t.Errorf("%s: %d names and %d addresses are kept", name, len(g.nonexistentSecretStates), len(g.failuresBySource))
 		}
 	}
 }
@@ -98,7 +98,7 @@ func TestThrottler_KeepsKnownAddressAcrossRestart(t *testing.T) {
 func TestThrottler_BackoffGrowsAndExpires(t *testing.T) {
 	g, sameAddress := newFakeClockThrottler(""), func(int) Attempt { return attemptFrom("192.0.2.1") }
 	for range 2 {
-		if n := g.makeWrongGuesses(100, 0, sameAddress); n != freeAttemptsPerSecret {
+		if n := g.makeWrongGuesses(100, 0, sameAddress); n != undelayedAttemptsPerSecret {
 			t.Fatalf("%d tries are free", n)
 		}
 		for i := range 20 {
@@ -122,7 +122,7 @@ func TestThrottler_OwnLoginsGrantNoExtraGuesses(t *testing.T) {
 		attempt.SecretName = fmt.Sprint("victim", i)
 		return attempt
 	})
-	if n != freeAttemptsPerSource {
-		t.Errorf("%d guesses at once, want %d", n, freeAttemptsPerSource)
+	if n != undelayedAttemptsPerSource {
+		t.Errorf("%d guesses at once, want %d", n, undelayedAttemptsPerSource)
 	}
 }

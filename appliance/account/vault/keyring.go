@@ -24,9 +24,9 @@ import (
 )
 
 const (
-	ringNamePrefix   = "ring/secret"
-	boxKeyNamePrefix = "ring/box"
-	keyPurposeLabel  = "redhen vault key"
+	keyRingNamePrefix = "ring/secret"
+	boxKeyNamePrefix  = "ring/box"
+	keyPurposeLabel   = "redhen vault key"
 )
 
 // boxKeyPair is the HPKE key pair of this box. The circle secret is wrapped for its public key. The
@@ -91,7 +91,7 @@ func wrapSecret(n uint64, recipient ident.BoxID, key hpke.PublicKey, secret [32]
 func (k *boxKeyPair) unwrapSecret(n uint64, raw []byte) (secret [32]byte, err error) {
 	b, err := hpke.Open(k.privateKey, hpke.HKDFSHA256(), hpke.ChaCha20Poly1305(), hpkeInfo(n, k.identityKey.BoxID()), raw)
 	if err != nil || len(b) != len(secret) {
-		return secret, fmt.Errorf("vault: ring %d cannot be opened: %w", n, errors.Join(err, ErrLocked))
+		return secret, fmt.Errorf("vault: ring %d cannot be opened: %w", n, errors.Join(err, ErrSecretNotReceived))
 	}
 	return [32]byte(b), nil
 }
@@ -99,22 +99,22 @@ func (k *boxKeyPair) unwrapSecret(n uint64, raw []byte) (secret [32]byte, err er
 // keyRingState is what the circle state records about the key rings and the public keys of the
 // boxes.
 type keyRingState struct {
-	newestNumber    uint64
-	olderNumbers    []uint64 // not empty only during a rotation
-	newestRing      keyRing
-	ringVersion     uint64 // ringVersion of newestRing in the circle state
-	publicKeys      map[ident.BoxID]hpke.PublicKey
-	ownKeyPublished bool // this box has published its current key
+	newestRingNumber  uint64
+	olderRingNumbers  []uint64 // not empty only during a rotation
+	newestRing        keyRing
+	newestRingVersion uint64 // version of newestRing in the circle state
+	publicKeys        map[ident.BoxID]hpke.PublicKey
+	ownKeyPublished   bool // this box has published its current key
 }
 
-func ringName(n uint64) string         { return ringNamePrefix + "/" + strconv.FormatUint(n, 10) }
+func ringName(n uint64) string         { return keyRingNamePrefix + "/" + strconv.FormatUint(n, 10) }
 func boxKeyName(id ident.BoxID) string { return boxKeyNamePrefix + "/" + string(id) }
 
 // mayReceiveSecret reports whether box b is an active member of the circle and not a gift that has
 // yet to be received.
 func mayReceiveSecret(r *roster.State, b ident.BoxID) bool {
 	box, _ := r.Box(b)
-	return r.IsActive(b) && !box.Gift
+	return r.IsActive(b) && !box.IsUnclaimedGift
 }
 
 // readRingState reads the key rings from the circle state, and the public keys of the boxes that
@@ -122,23 +122,23 @@ func mayReceiveSecret(r *roster.State, b ident.BoxID) bool {
 func (v *Vault) readRingState() (s keyRingState, err error) {
 	s.publicKeys = map[ident.BoxID]hpke.PublicKey{}
 	self := v.cfg.Key.BoxID()
-	err = v.cfg.Node.ViewCircleState(func(view circlestate.View) error {
+	err = v.cfg.RaftNode.ViewCircleState(func(view circlestate.View) error {
 		r := view.Roster()
 		if r == nil {
 			return raftnode.ErrNoCircle
 		}
-		for _, name := range view.SealedNames(ringNamePrefix) {
-			n, err := strconv.ParseUint(strings.TrimPrefix(name, ringNamePrefix+"/"), 10, 64)
+		for _, name := range view.SealedValueNames(keyRingNamePrefix) {
+			n, err := strconv.ParseUint(strings.TrimPrefix(name, keyRingNamePrefix+"/"), 10, 64)
 			if err == nil {
-				s.newestNumber, s.olderNumbers = max(s.newestNumber, n), append(s.olderNumbers, n)
+				s.newestRingNumber, s.olderRingNumbers = max(s.newestRingNumber, n), append(s.olderRingNumbers, n)
 			}
 		}
-		s.olderNumbers = slices.DeleteFunc(s.olderNumbers, func(n uint64) bool { return n == s.newestNumber })
-		if s.newestNumber > 0 {
-			sealed, _ := view.SealedValue(ringName(s.newestNumber))
-			s.ringVersion = sealed.Version
+		s.olderRingNumbers = slices.DeleteFunc(s.olderRingNumbers, func(n uint64) bool { return n == s.newestRingNumber })
+		if s.newestRingNumber > 0 {
+			sealed, _ := view.SealedValue(ringName(s.newestRingNumber))
+			s.newestRingVersion = sealed.Version
 			if err := wire.Unmarshal(sealed.Value, &s.newestRing); err != nil {
-				return fmt.Errorf("vault: ring %d: %w", s.newestNumber, err)
+				return fmt.Errorf("vault: ring %d: %w", s.newestRingNumber, err)
 			}
 		}
 		for _, b := range r.Members() {
@@ -159,8 +159,8 @@ func (v *Vault) readRingState() (s keyRingState, err error) {
 	return s, err
 }
 
-// ringSecret returns the circle secret of key ring n. It returns ErrLocked if the secret is not
-// wrapped for this box.
+// ringSecret returns the circle secret of key ring n. It returns [ErrSecretNotReceived] if the
+// secret is not wrapped for this box.
 func (v *Vault) ringSecret(n uint64) (secret [32]byte, err error) {
 	sealed, err := v.readRecord(ringName(n))
 	if err != nil {
@@ -172,7 +172,7 @@ func (v *Vault) ringSecret(n uint64) (secret [32]byte, err error) {
 	}
 	raw, ok := r.WrappedSecrets[v.cfg.Key.BoxID()]
 	if !ok {
-		return secret, ErrLocked
+		return secret, ErrSecretNotReceived
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -192,7 +192,7 @@ func (v *Vault) ensureNewestSecret(ctx context.Context) (n uint64, secret [32]by
 	if err != nil {
 		return 0, secret, err
 	}
-	if s.newestNumber == 0 {
+	if s.newestRingNumber == 0 {
 		if err := v.createRing(ctx, 1); err != nil && !errors.Is(err, ErrRejected) {
 			return 0, secret, err
 		}
@@ -200,8 +200,8 @@ func (v *Vault) ensureNewestSecret(ctx context.Context) (n uint64, secret [32]by
 			return 0, secret, err
 		}
 	}
-	secret, err = v.ringSecret(s.newestNumber)
-	return s.newestNumber, secret, err
+	secret, err = v.ringSecret(s.newestRingNumber)
+	return s.newestRingNumber, secret, err
 }
 
 // createRing creates key ring n with a new random secret, wrapped for all current boxes that have
@@ -222,7 +222,7 @@ func (v *Vault) createRing(ctx context.Context, n uint64) error {
 			return fmt.Errorf("vault: wrap for %s: %w", id.Short(), err)
 		}
 	}
-	return v.propose(ctx, circlestate.Command{PutSealed: &circlestate.PutSealed{Name: ringName(n), Value: wire.MustMarshal(r), Conditional: true}})
+	return v.propose(ctx, circlestate.Command{PutSealedValue: &circlestate.PutSealedValue{Name: ringName(n), Value: wire.MustMarshal(r), Conditional: true}})
 }
 
 // publishKey publishes this box's public key, unless the circle state already has it or the box may
@@ -233,21 +233,21 @@ func (v *Vault) publishKey(ctx context.Context) error {
 		return err
 	}
 	var eligible bool
-	err = v.cfg.Node.ViewCircleState(func(view circlestate.View) error {
+	err = v.cfg.RaftNode.ViewCircleState(func(view circlestate.View) error {
 		eligible = mayReceiveSecret(view.Roster(), v.cfg.Key.BoxID())
 		return nil
 	})
 	if err != nil || !eligible {
 		return err
 	}
-	return v.propose(ctx, circlestate.Command{PutSealed: &circlestate.PutSealed{Name: boxKeyName(v.cfg.Key.BoxID()), Value: v.keyPair.encodeSignedPublicKey()}})
+	return v.propose(ctx, circlestate.Command{PutSealedValue: &circlestate.PutSealedValue{Name: boxKeyName(v.cfg.Key.BoxID()), Value: v.keyPair.encodeSignedPublicKey()}})
 }
 
 // distributeSecret wraps the newest secret for the boxes that are missing from its key ring, and
 // removes the boxes that have left the circle.
 func (v *Vault) distributeSecret(ctx context.Context) error {
 	s, err := v.readRingState()
-	if err != nil || s.newestNumber == 0 {
+	if err != nil || s.newestRingNumber == 0 {
 		return err
 	}
 	next := keyRing{WrappedSecrets: maps.Clone(s.newestRing.WrappedSecrets)}
@@ -262,14 +262,14 @@ func (v *Vault) distributeSecret(ctx context.Context) error {
 		if _, has := next.WrappedSecrets[id]; has {
 			continue
 		}
-		secret, err := v.ringSecret(s.newestNumber)
-		if errors.Is(err, ErrLocked) {
+		secret, err := v.ringSecret(s.newestRingNumber)
+		if errors.Is(err, ErrSecretNotReceived) {
 			return nil // a box that has the secret must do this
 		}
 		if err != nil {
 			return err
 		}
-		if next.WrappedSecrets[id], err = wrapSecret(s.newestNumber, id, key, secret); err != nil {
+		if next.WrappedSecrets[id], err = wrapSecret(s.newestRingNumber, id, key, secret); err != nil {
 			return err
 		}
 		changed = true
@@ -277,8 +277,8 @@ func (v *Vault) distributeSecret(ctx context.Context) error {
 	if !changed {
 		return nil
 	}
-	err = v.propose(ctx, circlestate.Command{PutSealed: &circlestate.PutSealed{
-		Name: ringName(s.newestNumber), Value: wire.MustMarshal(next), Conditional: true, IfVersion: s.ringVersion,
+	err = v.propose(ctx, circlestate.Command{PutSealedValue: &circlestate.PutSealedValue{
+		Name: ringName(s.newestRingNumber), Value: wire.MustMarshal(next), Conditional: true, IfVersion: s.newestRingVersion,
 	}})
 	if errors.Is(err, ErrRejected) {
 		return nil // another box was first, and its change wakes Run again
@@ -290,7 +290,7 @@ func (v *Vault) distributeSecret(ctx context.Context) error {
 // rings, and its boxes publish no keys.
 func (v *Vault) isInUse() bool {
 	s, err := v.readRingState()
-	return err == nil && s.newestNumber > 0
+	return err == nil && s.newestRingNumber > 0
 }
 
 // Run maintains the key rings until ctx is done. It publishes this box's public key, shares the

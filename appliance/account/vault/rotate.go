@@ -18,10 +18,10 @@ import (
 // it on any other box.
 func (v *Vault) Rotate(ctx context.Context) error {
 	s, err := v.readRingState()
-	if err != nil || s.newestNumber == 0 {
+	if err != nil || s.newestRingNumber == 0 {
 		return err
 	}
-	if err := v.createRing(ctx, s.newestNumber+1); err != nil {
+	if err := v.createRing(ctx, s.newestRingNumber+1); err != nil {
 		return err
 	}
 	return v.finishRotation(ctx)
@@ -30,10 +30,10 @@ func (v *Vault) Rotate(ctx context.Context) error {
 // finishRotation re-encrypts all values with the newest key ring, and then deletes the older rings.
 func (v *Vault) finishRotation(ctx context.Context) error {
 	s, err := v.readRingState()
-	if err != nil || len(s.olderNumbers) == 0 {
+	if err != nil || len(s.olderRingNumbers) == 0 {
 		return err
 	}
-	secret, err := v.ringSecret(s.newestNumber)
+	secret, err := v.ringSecret(s.newestRingNumber)
 	if err != nil {
 		return err
 	}
@@ -42,12 +42,12 @@ func (v *Vault) finishRotation(ctx context.Context) error {
 		return err
 	}
 	for _, name := range names {
-		if err := retryOnConflict(ctx, func() error { return v.reencrypt(ctx, name, s.newestNumber, secret) }); err != nil {
+		if err := retryOnConflict(ctx, func() error { return v.reencrypt(ctx, name, s.newestRingNumber, secret) }); err != nil {
 			return err
 		}
 	}
-	for _, n := range s.olderNumbers {
-		if err := v.propose(ctx, circlestate.Command{DropSealed: &circlestate.DropSealed{Name: ringName(n)}}); err != nil {
+	for _, n := range s.olderRingNumbers {
+		if err := v.propose(ctx, circlestate.Command{DropSealedValue: &circlestate.DropSealedValue{Name: ringName(n)}}); err != nil {
 			return err
 		}
 	}

@@ -58,7 +58,7 @@ func TestRotate_LeavesOneSecretWhenInterrupted(t *testing.T) {
 					if err := errors.Join(vb.publishKey(ctx), va.Put(ctx, "x", []byte("old")), va.Put(ctx, "y", []byte("old"))); err != nil {
 						t.Fatal(err)
 					}
-					va.cfg.Node = &interruptedNode{a, step, func() error { return tc.second(ctx, vb, want) }}
+					va.cfg.RaftNode = &interruptedNode{a, step, func() error { return tc.second(ctx, vb, want) }}
 					t.Log(tc.first(ctx, va, want))
 					go vb.Run(ctx)
 					time.Sleep(5 * time.Second)
@@ -70,7 +70,7 @@ func TestRotate_LeavesOneSecretWhenInterrupted(t *testing.T) {
 						}
 					}
 					a.ViewCircleState(func(v circlestate.View) error {
-						if left := v.SealedNames(ringNamePrefix); len(left) != 1 || step > 0 && slices.Contains(left, ringName(1)) {
+						if left := v.SealedValueNames(keyRingNamePrefix); len(left) != 1 || step > 0 && slices.Contains(left, ringName(1)) {
 							t.Errorf("secrets: %v", left)
 						}
 						return nil

@@ -32,9 +32,9 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// ErrLocked means that the circle secret has not been wrapped for this box yet. Another box that
+// ErrSecretNotReceived means that the circle secret has not been wrapped for this box yet. Another box that
 // has the secret must be reachable once.
-var ErrLocked = errors.New("vault: this box has not been given the circle's secret yet")
+var ErrSecretNotReceived = errors.New("vault: this box has not been given the circle's secret yet")
 
 // ErrRejected means that the circle rejected a change. The text of the returned error includes the
 // result code.
@@ -46,20 +46,20 @@ var errConflict = fmt.Errorf("%w: %s", ErrRejected, circlestate.VersionConflict)
 // MaxValueSize is the maximum size of a value, in bytes.
 const MaxValueSize = circlestate.MaxSealedValueSize - 128
 
-// Node is the part of the box's Raft node that a Vault uses. [raftnode.Node] implements it.
-type Node interface {
+// RaftNode is the part of the box's Raft node that a Vault uses. [raftnode.Node] implements it.
+type RaftNode interface {
 	ViewCircleState(fn func(circlestate.View) error) error
 	ProposeCommand(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error)
 	CircleChanged() <-chan struct{}
 }
 
-var _ Node = (*raftnode.Node)(nil)
+var _ RaftNode = (*raftnode.Node)(nil)
 
 // Config configures a Vault. Key and Node are required.
 type Config struct {
-	Key    ident.Key
-	Node   Node
-	Logger *slog.Logger // nil disables logging
+	Key      ident.Key
+	RaftNode RaftNode
+	Logger   *slog.Logger // nil disables logging
 }
 
 // Vault reads and writes the encrypted values of a circle. It is safe for concurrent use.
@@ -81,7 +81,7 @@ type unwrappedSecret struct {
 
 // New returns a Vault. The box helps to distribute the circle secret only while Run is running.
 func New(cfg Config) (*Vault, error) {
-	if cfg.Key.IsZero() || cfg.Node == nil {
+	if cfg.Key.IsZero() || cfg.RaftNode == nil {
 		return nil, errors.New("vault: key and node are required")
 	}
 	if cfg.Logger == nil {
@@ -106,8 +106,8 @@ func AccountValueName(account ident.AccountID, name string) string {
 	return strings.TrimPrefix(circlestate.AccountSealedPrefix(account), valueNamePrefix) + "/" + name
 }
 
-// Get returns the named value. It returns fs.ErrNotExist if there is no such value, and ErrLocked
-// if this box cannot decrypt it yet.
+// Get returns the named value. It returns fs.ErrNotExist if there is no such value, and
+// [ErrSecretNotReceived] if this box cannot decrypt it yet.
 func (v *Vault) Get(name string) ([]byte, error) {
 	value, err := v.getOnce(name)
 	if errors.Is(err, fs.ErrNotExist) { // a rotation may have deleted its ring between two reads
@@ -127,7 +127,7 @@ func (v *Vault) getOnce(name string) ([]byte, error) {
 // readRecord returns the stored record with the given full name from the circle state, or
 // fs.ErrNotExist.
 func (v *Vault) readRecord(name string) (s circlestate.SealedValue, err error) {
-	err = v.cfg.Node.ViewCircleState(func(view circlestate.View) error {
+	err = v.cfg.RaftNode.ViewCircleState(func(view circlestate.View) error {
 		var ok bool
 		if s, ok = view.SealedValue(name); !ok {
 			return fs.ErrNotExist
@@ -183,7 +183,7 @@ func (v *Vault) putWithNewestRing(ctx context.Context, name string, value []byte
 		return err
 	}
 	s, err := v.readRingState()
-	if err == nil && s.newestNumber != ringNumber {
+	if err == nil && s.newestRingNumber != ringNumber {
 		return errConflict
 	}
 	return err
@@ -215,20 +215,20 @@ func (v *Vault) putIfVersion(ctx context.Context, name string, value []byte, rin
 	b := encryptedValue{RingNumber: ringNumber, Nonce: make([]byte, aead.NonceSize())}
 	rand.Read(b.Nonce) // never fails (crypto/rand, Go 1.24)
 	b.Ciphertext = aead.Seal(nil, b.Nonce, value, []byte(name))
-	return v.propose(ctx, circlestate.Command{PutSealed: &circlestate.PutSealed{Name: valueNamePrefix + name, Value: wire.MustMarshal(b), Conditional: true, IfVersion: version}})
+	return v.propose(ctx, circlestate.Command{PutSealedValue: &circlestate.PutSealedValue{Name: valueNamePrefix + name, Value: wire.MustMarshal(b), Conditional: true, IfVersion: version}})
 }
 
 // Delete removes a value and all values whose names are below it. It is not an error if there is
 // none.
 func (v *Vault) Delete(ctx context.Context, name string) error {
-	return v.propose(ctx, circlestate.Command{DropSealed: &circlestate.DropSealed{Name: valueNamePrefix + name}})
+	return v.propose(ctx, circlestate.Command{DropSealedValue: &circlestate.DropSealedValue{Name: valueNamePrefix + name}})
 }
 
 // Names returns the names of the values below the given name. If that name is "", it returns all
 // names.
 func (v *Vault) Names(parent string) (names []string, err error) {
-	err = v.cfg.Node.ViewCircleState(func(view circlestate.View) error {
-		for _, n := range view.SealedNames(strings.TrimSuffix(valueNamePrefix+parent, "/")) {
+	err = v.cfg.RaftNode.ViewCircleState(func(view circlestate.View) error {
+		for _, n := range view.SealedValueNames(strings.TrimSuffix(valueNamePrefix+parent, "/")) {
 			names = append(names, strings.TrimPrefix(n, valueNamePrefix))
 		}
 		return nil
@@ -243,16 +243,16 @@ func (v *Vault) Names(parent string) (names []string, err error) {
 // fs.ErrNotExist if there is no such value.
 func (v *Vault) Stat(name string) (at time.Time, size int64, err error) {
 	s, err := v.readRecord(valueNamePrefix + name)
-	return time.UnixMilli(s.Time), int64(len(s.Value)), err
+	return time.UnixMilli(s.WrittenAt), int64(len(s.Value)), err
 }
 
 // CircleChanged returns a channel that is closed at the next change in the circle.
-func (v *Vault) CircleChanged() <-chan struct{} { return v.cfg.Node.CircleChanged() }
+func (v *Vault) CircleChanged() <-chan struct{} { return v.cfg.RaftNode.CircleChanged() }
 
 // propose proposes a change to the circle state. It converts a rejection into an error that wraps
 // ErrRejected.
 func (v *Vault) propose(ctx context.Context, c circlestate.Command) error {
-	out, err := v.cfg.Node.ProposeCommand(ctx, c)
+	out, err := v.cfg.RaftNode.ProposeCommand(ctx, c)
 	if err == nil && out.Code == circlestate.VersionConflict {
 		return errConflict
 	}

@@ -75,7 +75,7 @@ func newFakeCircle(t *testing.T) (*fakeCircle, fakeNode) {
 	c := &fakeCircle{t: t, state: kv.NewLayer(kv.EmptyReader{}), changed: make(chan struct{})}
 	n := fakeNode{fakeCircle: c, boxKey: keyFromByte(t, 1)}
 	keeper := keyFromByte(t, 101)
-	acc := circlestate.Account{ID: "0000000000000001", Name: "anna", KeeperKey: keeper.Public(), Space: 7}
+	acc := circlestate.Account{ID: "0000000000000001", LoginName: "anna", KeeperKey: keeper.Public(), PersonalSpace: 7}
 	c.mustApply(n, circlestate.Command{CreateCircle: &circlestate.CreateCircle{
 		Change: roster.NewCreateCircle(roster.CreateCircleBody{
 			CircleName: "Hens", Box: n.boxKey.BoxID(), BoxName: "mill", House: "0000000000000001", HouseName: "Mill Lane",
@@ -104,7 +104,7 @@ func (c *fakeCircle) admitBox(inviter fakeNode, b byte, gift bool) fakeNode {
 		Circle: r.Circle(), Inviter: inviter.boxKey.BoxID(), Box: n.boxKey.BoxID(), BoxName: "oak", House: "0000000000000002",
 		HouseName: "Oak Street", Keeper: "0000000000000002", KeeperKey: keyFromByte(c.t, b+100).Public(), Time: 2,
 	}
-	acc := &circlestate.Account{ID: body.Keeper, Name: "ben", KeeperKey: body.KeeperKey, Space: 8}
+	acc := &circlestate.Account{ID: body.Keeper, LoginName: "ben", KeeperKey: body.KeeperKey, PersonalSpace: 8}
 	space := &circlestate.SpaceSpec{Space: circlestate.Space{ID: 8, Name: "ben", Owner: acc.ID}, Replicas: []placement.Replica{{ID: 1, Box: n.boxKey.BoxID(), Role: placement.Voter}}}
 	if gift {
 		me, _ := r.Box(inviter.boxKey.BoxID())
@@ -115,7 +115,7 @@ func (c *fakeCircle) admitBox(inviter fakeNode, b byte, gift bool) fakeNode {
 }
 
 func newTestVault(t *testing.T, n fakeNode) *Vault {
-	v, err := New(Config{Key: n.boxKey, Node: n})
+	v, err := New(Config{Key: n.boxKey, RaftNode: n})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -131,7 +131,7 @@ func TestVault_EveryBoxDecryptsStoredValue(t *testing.T) {
 		}
 		b := c.admitBox(a, 2, false)
 		vb := newTestVault(t, b)
-		if _, err := vb.Get("domain"); !errors.Is(err, ErrLocked) {
+		if _, err := vb.Get("domain"); !errors.Is(err, ErrSecretNotReceived) {
 			t.Fatalf("before anybody handed the secret on: %v", err)
 		}
 		ctx, cancel := context.WithCancel(t.Context())
@@ -164,11 +164,11 @@ func TestVault_UnreceivedGiftGetsNoSecret(t *testing.T) {
 		b := c.admitBox(a, 2, true)
 		vb := newTestVault(t, b)
 		// The gift publishes a key anyway.
-		c.mustApply(b, circlestate.Command{PutSealed: &circlestate.PutSealed{Name: boxKeyName(b.boxKey.BoxID()), Value: vb.keyPair.encodeSignedPublicKey()}})
+		c.mustApply(b, circlestate.Command{PutSealedValue: &circlestate.PutSealedValue{Name: boxKeyName(b.boxKey.BoxID()), Value: vb.keyPair.encodeSignedPublicKey()}})
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
 		va.Run(ctx)
-		if _, err := vb.Get("domain"); !errors.Is(err, ErrLocked) {
+		if _, err := vb.Get("domain"); !errors.Is(err, ErrSecretNotReceived) {
 			t.Errorf("at the gift: %v", err)
 		}
 	})
@@ -184,7 +184,7 @@ func TestVault_ForgedKeyGetsNoSecret(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.mustApply(a, circlestate.Command{PutSealed: &circlestate.PutSealed{Name: boxKeyName(b.boxKey.BoxID()), Value: forger.encodeSignedPublicKey()}})
+	c.mustApply(a, circlestate.Command{PutSealedValue: &circlestate.PutSealedValue{Name: boxKeyName(b.boxKey.BoxID()), Value: forger.encodeSignedPublicKey()}})
 	if err := va.Put(t.Context(), "domain", []byte("token")); err != nil {
 		t.Fatal(err)
 	}
@@ -259,7 +259,7 @@ func TestVault_BindsCiphertextToName(t *testing.T) {
 		t.Fatal(err)
 	}
 	s, _ := v.readRecord(valueNamePrefix + "a")
-	c.mustApply(a, circlestate.Command{PutSealed: &circlestate.PutSealed{Name: valueNamePrefix + "b", Value: s.Value}})
+	c.mustApply(a, circlestate.Command{PutSealedValue: &circlestate.PutSealedValue{Name: valueNamePrefix + "b", Value: s.Value}})
 	if got, err := v.Get("b"); err == nil {
 		t.Errorf("opened under another name: %q", got)
 	}
@@ -306,7 +306,7 @@ func TestLease_RenewsAndExpires(t *testing.T) {
 
 func TestVault_DeletesUserValueWithAccount(t *testing.T) {
 	c, a := newFakeCircle(t)
-	v, robin := newTestVault(t, a), circlestate.Account{ID: "00000000000000aa", Name: "robin"}
+	v, robin := newTestVault(t, a), circlestate.Account{ID: "00000000000000aa", LoginName: "robin"}
 	put := func() {
 		out, err := a.ProposeCommand(t.Context(), circlestate.Command{PutAccount: &circlestate.PutAccount{Account: robin, IfVersion: robin.Version}})
 		if err != nil || out.Code != circlestate.Done {
@@ -320,7 +320,7 @@ func TestVault_DeletesUserValueWithAccount(t *testing.T) {
 	if err := errors.Join(v.Put(t.Context(), name, []byte("robin@hens.example")), v.Rotate(t.Context())); err != nil {
 		t.Fatal(err)
 	}
-	robin.Password = []byte("another")
+	robin.PasswordRecord = []byte("another")
 	put()
 	if got, err := v.Get(name); err != nil || string(got) != "robin@hens.example" {
 		t.Errorf("got %q, %v", got, err)

@@ -17,7 +17,7 @@ func (v *Vault) WaitUntilSecretShared(ctx context.Context) {
 		s, err := v.readRingState()
 		someBoxMissing := false
 		if err == nil {
-			err = v.cfg.Node.ViewCircleState(func(view circlestate.View) error {
+			err = v.cfg.RaftNode.ViewCircleState(func(view circlestate.View) error {
 				r := view.Roster()
 				someBoxMissing = slices.ContainsFunc(r.Members(), func(b roster.Box) bool { return mayReceiveSecret(r, b.ID) && s.newestRing.WrappedSecrets[b.ID] == nil })
 				return nil

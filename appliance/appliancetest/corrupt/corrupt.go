@@ -20,21 +20,23 @@ type Damage string
 
 // The kinds of damage. The values are the words that the damage table uses.
 const (
-	BitFlipped Damage = "flipped"
-	Truncated  Damage = "cut"
-	Emptied    Damage = "emptied"
-	Deleted    Damage = "missing"
-	Outdated   Damage = "old"
+	BitFlipped            Damage = "flipped"
+	Truncated             Damage = "cut"
+	Emptied               Damage = "emptied"
+	Deleted               Damage = "missing"
+	RevertedToEarlierCopy Damage = "old"
 )
 
 // AllDamages returns all kinds of damage.
-func AllDamages() []Damage { return []Damage{BitFlipped, Truncated, Emptied, Deleted, Outdated} }
+func AllDamages() []Damage {
+	return []Damage{BitFlipped, Truncated, Emptied, Deleted, RevertedToEarlierCopy}
+}
 
 // Disk is the state directory of a stopped box.
 type Disk struct {
 	Dir            string
 	EarlierCopyDir string // an earlier copy of Dir
-	Marker         string // text in the live data of states, log and journals; bits are flipped there
+	BitFlipMarker  string // text that occurs in the live data of replica states, the Raft log and journals; bits are flipped there
 }
 
 // ApplyDamage applies the damage to all files of the given kinds, and reports whether that changed
@@ -54,7 +56,7 @@ func (c Disk) ApplyDamage(damage Damage, kinds []string) (changed bool, err erro
 			if files = filesOfKind(c.Dir, kind); len(files) == 0 {
 				return false, fmt.Errorf("the card has no %q, and none can be planted", kind)
 			}
-			if changed = true; damage == Outdated {
+			if changed = true; damage == RevertedToEarlierCopy {
 				continue // the leftover file is already outdated
 			}
 		}
@@ -81,7 +83,7 @@ func (c Disk) damageFile(damage Damage, file string) (changed bool, err error) {
 		damaged = c.flipBits(original)
 	case Truncated:
 		damaged = original[:nonZeroMidpoint(original)]
-	case Outdated:
+	case RevertedToEarlierCopy:
 		damaged, err = os.ReadFile(filepath.Join(c.EarlierCopyDir, file))
 	}
 	if damage == Deleted || errors.Is(err, fs.ErrNotExist) {
@@ -94,7 +96,7 @@ func (c Disk) damageFile(damage Damage, file string) (changed bool, err error) {
 // the code that owns the file knows which occurrence is live. If b does not contain the marker, it
 // flips one bit in the middle.
 func (c Disk) flipBits(b []byte) []byte {
-	marker := []byte(c.Marker)
+	marker := []byte(c.BitFlipMarker)
 	if bytes.Contains(b, marker) {
 		return bytes.ReplaceAll(b, marker, append([]byte{marker[0] ^ 1}, marker[1:]...))
 	}

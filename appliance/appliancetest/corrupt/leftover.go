@@ -46,7 +46,7 @@ func leftoverRecipes() map[string]leftoverRecipe {
 		"mine":          {sourceKind: "state", pathTemplate: "{shard}" + statedir.SuffixPeerState + statedir.SuffixPartialBranch},
 		"lost":          {sourceKind: "state", pathTemplate: "{file}" + statedir.SuffixLogLost, content: "the votes of this replica are lost\n"},
 		"reset":         {sourceKind: "state", pathTemplate: "{file}" + statedir.SuffixLogReset, content: "\x00\x00\x00\x00\x00\x00\x00\x01"},
-		"era":           {sourceKind: "state", pathTemplate: "{shard}" + statedir.SuffixPendingEra, content: record(70, 71, 1)},
+		"era":           {sourceKind: "state", pathTemplate: "{shard}" + statedir.SuffixPendingEraIntent, content: record(70, 71, 1)},
 		"ended":         {sourceKind: "state", pathTemplate: "{shard}" + statedir.SuffixSpaceEnded, content: record(1, 0)},
 		"loss":          {sourceKind: "state", pathTemplate: "{shard}" + statedir.SuffixLossReport, content: "946684800000\n/a file"},
 		"names":         {sourceKind: "state", pathTemplate: "{shard}" + statedir.SuffixNameIndex, content: "of another day"},

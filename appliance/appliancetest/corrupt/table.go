@@ -65,17 +65,17 @@ type FileGroup struct {
 	Kinds []string // empty means the whole state directory
 }
 
-// Row is a row of the damage table.
-type Row struct {
-	FileGroups   []FileGroup
-	Damages      []Damage
-	Expectations map[PeerSituation]Expectation
-	LosesData    bool // data that no other house had is lost
-	NeedsKeeper  bool // the keeper must act; other boxes cannot repair the damage
+// DamageTableRow is a row of the damage table.
+type DamageTableRow struct {
+	FileGroups        []FileGroup
+	Damages           []Damage
+	Expectations      map[PeerSituation]Expectation
+	LosesData         bool // data that no other house had is lost
+	NeedsKeeperAction bool // the keeper must act; other boxes cannot repair the damage
 }
 
 // CombinedFileGroup returns one group with the file kinds of all groups in the row.
-func (r Row) CombinedFileGroup() FileGroup {
+func (r DamageTableRow) CombinedFileGroup() FileGroup {
 	all := FileGroup{Name: r.FileGroups[0].Name}
 	for _, s := range r.FileGroups {
 		all.Kinds = append(all.Kinds, s.Kinds...)
@@ -87,10 +87,10 @@ const tableHeader = "| files | harm | alone | friends away | friends there | wha
 
 // ParseDamageTable parses the damage table from the text of raftnode/DESIGN.md. It returns an error
 // unless exactly one row covers each combination of a kind of file and a kind of damage.
-func ParseDamageTable(design string) (rows []Row, err error) {
+func ParseDamageTable(design string) (rows []DamageTableRow, err error) {
 	_, text, _ := strings.Cut(design, tableHeader)
 	text, _, _ = strings.Cut(text, "\n\n")
-	var last Row
+	var last DamageTableRow
 	for line := range strings.Lines(text) {
 		if last, err = parseRow(line, last); err != nil {
 			return nil, fmt.Errorf("row %q: %w", line, err)
@@ -102,12 +102,12 @@ func ParseDamageTable(design string) (rows []Row, err error) {
 
 // parseRow parses one row of the table. A row that names no files applies to the files of the row
 // above.
-func parseRow(line string, above Row) (r Row, err error) {
+func parseRow(line string, above DamageTableRow) (r DamageTableRow, err error) {
 	cols := strings.Split(line, "|")
 	if len(cols) != 8 {
 		return r, errors.New("want six columns")
 	}
-	r = Row{Expectations: map[PeerSituation]Expectation{}, LosesData: strings.Contains(cols[6], "**lost**"), NeedsKeeper: strings.Contains(cols[6], "**keeper**")}
+	r = DamageTableRow{Expectations: map[PeerSituation]Expectation{}, LosesData: strings.Contains(cols[6], "**lost**"), NeedsKeeperAction: strings.Contains(cols[6], "**keeper**")}
 	for _, name := range splitCell(cols[1]) {
 		s, err := parseFileGroup(name)
 		if err != nil {
@@ -172,7 +172,7 @@ func parseExpectation(words []string) Expectation {
 
 // checkCoverage returns an error unless the rows cover each kind of damage exactly once for every
 // kind of file.
-func checkCoverage(rows []Row) (err error) {
+func checkCoverage(rows []DamageTableRow) (err error) {
 	covered := map[string][]Damage{}
 	for _, r := range rows {
 		for _, s := range r.FileGroups {
@@ -187,8 +187,8 @@ func checkCoverage(rows []Row) (err error) {
 	return err
 }
 
-// CheckFaults returns an error unless the reported faults match the cell. It ignores the baseline
-// faults, which the cell does not need to list.
+// CheckFaults returns an error unless the reported faults match this cell of the damage table. It
+// ignores the baseline faults, which the cell does not need to list.
 func (c Expectation) CheckFaults(faults []status.Fault, baseline ...status.FaultCode) error {
 	var reported []status.FaultCode
 	for _, f := range faults {

@@ -32,9 +32,9 @@ const (
 type requestStep uint8
 
 const (
-	stepPreview  requestStep = 1 // sends an outline of the bundle; no keeper is asked
-	stepApply    requestStep = 2 // sends an outline of the bundle; a keeper is asked to approve
-	stepTransfer requestStep = 3 // sends the full bundle of the frozen circle state
+	stepPreview         requestStep = 1 // sends an outline of the bundle; no keeper is asked
+	stepRequestApproval requestStep = 2 // sends an outline of the bundle; a keeper is asked to approve
+	stepTransfer        requestStep = 3 // sends the full bundle of the frozen circle state
 )
 
 // mergeRequest is what the applicant sends to the inviter.
@@ -55,10 +55,10 @@ type mergeResponse struct {
 	RefusalReason string                   `cbor:"1,keyasint,omitempty"`
 	OutdatedBoxes []BoxLocation            `cbor:"2,keyasint,omitempty"`
 	Preview       circlestate.MergePreview `cbor:"3,keyasint,omitzero"`
-	// Accepted means that a keeper has approved the merge. Ready means that enough houses are
-	// online to commit the merge bundle.
-	Accepted bool `cbor:"4,keyasint,omitempty"`
-	Ready    bool `cbor:"5,keyasint,omitempty"`
+	// IsApproved means that a keeper has approved the merge. IsReadyToCommit means that enough
+	// houses are online to commit the merge bundle.
+	IsApproved      bool `cbor:"4,keyasint,omitempty"`
+	IsReadyToCommit bool `cbor:"5,keyasint,omitempty"`
 }
 
 // errRequestNotAccepted means that the inviter was reachable but did not accept the request.
@@ -86,7 +86,7 @@ func (r *Coordinator) sendRequest(ctx context.Context, j pair.Joiner, q mergeReq
 	case err != nil:
 	case a.RefusalReason != "" && circlestate.CheckName(a.RefusalReason) == nil:
 		err = &RefusedError{Reason: a.RefusalReason, OutdatedBoxes: slices.DeleteFunc(a.OutdatedBoxes, BoxLocation.hasInvalidName)}
-	case q.Step != stepTransfer && (a.Preview.Check() != nil || a.Preview.Inviter != j.Ticket.Inviter):
+	case q.Step != stepTransfer && (a.Preview.Check() != nil || a.Preview.InvitingBox != j.Ticket.Inviter):
 		err = &pair.RefusalError{Code: pair.CodeMalformed}
 	}
 	return a, words, err
@@ -95,10 +95,10 @@ func (r *Coordinator) sendRequest(ctx context.Context, j pair.Joiner, q mergeReq
 // inviterSession is the connection to the inviter, which stays open while a merge is pending. Only
 // [Coordinator.Run] uses it.
 type inviterSession struct {
-	attempt     attemptID
-	joiner      pair.Joiner
-	lastRequest time.Time
-	transferred bool
+	attempt             attemptID
+	joiner              pair.Joiner
+	lastRequest         time.Time
+	isBundleTransferred bool
 }
 
 func (s *inviterSession) close() {
@@ -127,11 +127,11 @@ func (r *Coordinator) advanceMerge(ctx context.Context, s *inviterSession) error
 	}
 	agreed := len(e.BoxesWithoutConsent(members)) == 0
 	switch {
-	case e.ContactBox != r.self || s.transferred:
+	case e.ContactBox != r.self || s.isBundleTransferred:
 		return nil
 	case e.FrozenAt != 0:
 		return r.transferBundle(ctx, s, e)
-	case e.Accepted && !agreed && time.Since(s.lastRequest) < slowPollInterval:
+	case e.IsAcceptedByInviter && !agreed && time.Since(s.lastRequest) < slowPollInterval:
 		return nil
 	}
 	return r.requestApproval(ctx, s, e, agreed)
@@ -145,16 +145,16 @@ func (r *Coordinator) requestApproval(ctx context.Context, s *inviterSession, e 
 		return err
 	}
 	s.lastRequest = time.Now()
-	a, words, err := r.sendRequest(ctx, s.joiner, mergeRequest{Step: stepApply, Bundle: wire.MustMarshal(d.Redacted()), Proposer: e.Account})
+	a, words, err := r.sendRequest(ctx, s.joiner, mergeRequest{Step: stepRequestApproval, Bundle: wire.MustMarshal(d.Redacted()), Proposer: e.StartedOrCancelledBy})
 	r.recordContact(e, words, err)
 	switch h := permanentRefusal(err); {
 	case h != nil:
 		return r.proposeStep(ctx, circlestate.UpdatePendingMerge{Step: circlestate.MergeStepCancel, Ticket: e.Ticket, CancelReason: h.Reason})
-	case err != nil || !a.Accepted:
+	case err != nil || !a.IsApproved:
 		return err
-	case !e.Accepted:
+	case !e.IsAcceptedByInviter:
 		return r.proposeStep(ctx, circlestate.UpdatePendingMerge{Step: circlestate.MergeStepAccept, Ticket: e.Ticket, Preview: &a.Preview})
-	case agreed && a.Ready:
+	case agreed && a.IsReadyToCommit:
 		return r.proposeStep(ctx, circlestate.UpdatePendingMerge{Step: circlestate.MergeStepFreeze, Ticket: e.Ticket})
 	}
 	return nil
@@ -167,14 +167,14 @@ func (r *Coordinator) transferBundle(ctx context.Context, s *inviterSession, e c
 	if err != nil {
 		return err
 	}
-	q := mergeRequest{Step: stepTransfer, Bundle: wire.MustMarshal(d), Proposer: e.Account, VaultValues: r.userVaultValues(), AddressRecords: r.cfg.Host.AddrRecords()}
+	q := mergeRequest{Step: stepTransfer, Bundle: wire.MustMarshal(d), Proposer: e.StartedOrCancelledBy, VaultValues: r.userVaultValues(), AddressRecords: r.cfg.Host.AddrRecords()}
 	_, words, err := r.sendRequest(ctx, s.joiner, q)
 	r.recordContact(e, words, err)
 	if h, refused := errors.AsType[*RefusedError](err); refused {
 		r.log.Info("records are refused", "why", h.Reason)
 		return r.proposeStep(ctx, circlestate.UpdatePendingMerge{Step: circlestate.MergeStepCancel, Ticket: e.Ticket, CancelReason: h.Reason, ConfirmUnfreeze: true})
 	}
-	s.transferred = err == nil
+	s.isBundleTransferred = err == nil
 	return err
 }
 
@@ -229,8 +229,8 @@ func vaultValueOwner(name string) ident.AccountID {
 func (r *Coordinator) recordContact(e circlestate.PendingMerge, words []pair.VerificationWord, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if words == nil && r.lastContact.attempt == attemptOf(e) {
-		words = r.lastContact.verificationWords
+	if words == nil && r.lastInviterContact.attempt == attemptOf(e) {
+		words = r.lastInviterContact.verificationWords
 	}
-	r.lastContact = contactResult{attempt: attemptOf(e), verificationWords: words, offline: err != nil, refusal: permanentRefusal(err)}
+	r.lastInviterContact = inviterContactResult{attempt: attemptOf(e), verificationWords: words, isInviterOffline: err != nil, refusal: permanentRefusal(err)}
 }

@@ -51,10 +51,10 @@ type Coordinator struct {
 
 	commitMu sync.Mutex // held while a merge bundle is being committed
 
-	mu            sync.Mutex // guards the fields below
-	applicants    map[ident.BoxID]Applicant
-	lastContact   contactResult
-	pendingRejoin *PendingRejoin
+	mu                 sync.Mutex // guards the fields below
+	applicants         map[ident.BoxID]Applicant
+	lastInviterContact inviterContactResult
+	pendingRejoin      *PendingRejoin
 	// applicantOfflineSince is the time at which the box that transfers the frozen circle state
 	// went offline. It is zero if that box is online or the state is not frozen.
 	applicantOfflineSince time.Time
@@ -65,7 +65,7 @@ type Coordinator struct {
 func New(cfg Config) *Coordinator {
 	r := &Coordinator{cfg: cfg, log: cfg.Logger, self: cfg.Key.BoxID(), wakeup: make(chan struct{}, 1), applicants: map[ident.BoxID]Applicant{}}
 	cfg.Host.Handle(mergeProtocol, p2p.AllowPairing, r.serveMergeRequest)
-	cfg.Host.Handle(followProtocol, p2p.AllowDeparted, r.serveFollow)
+	cfg.Host.Handle(mergeQueryProtocol, p2p.AllowDeparted, r.serveMergeQuery)
 	return r
 }
 
@@ -79,7 +79,7 @@ func (r *Coordinator) Run(ctx context.Context) error {
 	defer tick.Stop()
 	var session inviterSession
 	defer session.close()
-	follower := mergeFollower{Coordinator: r, lastQueried: map[ident.BoxID]time.Time{}}
+	follower := mergedCircleMover{Coordinator: r, lastQueried: map[ident.BoxID]time.Time{}}
 	for {
 		select {
 		case <-ctx.Done():
@@ -150,10 +150,10 @@ type attemptID struct {
 
 func attemptOf(e circlestate.PendingMerge) attemptID { return attemptID{e.Ticket, e.StartedAt} }
 
-// contactResult is the result of this box's last request to the inviter.
-type contactResult struct {
+// inviterContactResult is the result of this box's last request to the inviter.
+type inviterContactResult struct {
 	attempt           attemptID
 	verificationWords []pair.VerificationWord
-	offline           bool // the last request failed
+	isInviterOffline  bool // the last request failed
 	refusal           *RefusedError
 }

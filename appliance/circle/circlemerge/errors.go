@@ -60,7 +60,7 @@ func (h *RefusedError) Translate(w *i18n.Translator) string {
 	}
 	var places []string
 	for _, p := range h.OutdatedBoxes {
-		places = append(places, w.FormatPlace(p.Box, p.House))
+		places = append(places, w.FormatBoxAndHouse(p.Box, p.House))
 	}
 	return w.Translate(key, "places", w.JoinList(places), "most", circle.MaxUsers)
 }

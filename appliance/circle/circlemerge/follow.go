@@ -19,26 +19,26 @@ import (
 // moved, whether its circle has been merged. It does not trust the box that answers. It trusts only
 // its own keeper's signature in the other circle's roster chain.
 
-const followProtocol = "/redhen/married/1"
+const mergeQueryProtocol = "/redhen/married/1"
 
 const (
-	changesPerPage = 200 // roster changes per frame
-	maxPageSize    = 1 << 20
-	followTimeout  = 5 * time.Minute // includes the time to fetch the states
+	changesPerPage            = 200 // roster changes per frame
+	maxPageSize               = 1 << 20
+	moveToMergedCircleTimeout = 5 * time.Minute // includes the time to fetch the replicated state of the other circle
 	// requeryInterval is how long a box that knows of no merge waits before it asks a peer again
 	// over the same connection.
 	requeryInterval = 10 * time.Minute
 )
 
-// followRequest asks whether the circle From, including the box that asks, has been merged into the
-// circle of the box that answers.
-type followRequest struct {
+// mergeQueryRequest asks whether the circle OldCircle, including the box that asks, has been merged
+// into the circle of the box that answers.
+type mergeQueryRequest struct {
 	OldCircle ident.CircleID `cbor:"1,keyasint"`
 }
 
-// chainPage is one frame of the response to a [followRequest]. A page without changes ends the
+// rosterChainPage is one frame of the response to a [mergeQueryRequest]. A page without changes ends the
 // response and carries the other fields.
-type chainPage struct {
+type rosterChainPage struct {
 	Changes        [][]byte        `cbor:"1,keyasint,omitempty"` // encoded [roster.Change] values
 	Replica        ident.ReplicaID `cbor:"2,keyasint,omitempty"` // the requester's ID in the circle shard; zero if it was declared lost
 	AddressRecords [][]byte        `cbor:"3,keyasint,omitempty"` // address records of the boxes
@@ -54,24 +54,24 @@ func (r *Coordinator) lookupMergedBox(from ident.CircleID, box ident.BoxID) (mem
 			members, chain = v.Roster(), v.RosterChanges(0, roster.MaxChanges)
 		}
 		if p, _ := v.Placement(ident.CircleShard); members.IsActive(box) {
-			id = p.ReplicaIDAt(box)
+			id = p.ReplicaIDOnBox(box)
 		}
 		return nil
 	})
 	return members, chain, id
 }
 
-func (r *Coordinator) serveFollow(_ context.Context, from ident.BoxID, s p2p.Stream) {
+func (r *Coordinator) serveMergeQuery(_ context.Context, from ident.BoxID, s p2p.Stream) {
 	s.SetDeadline(time.Now().Add(requestTimeout))
-	var q followRequest
+	var q mergeQueryRequest
 	if err := wire.Read(s, 1<<10, &q); err != nil {
 		s.Reset()
 		return
 	}
 	_, chain, id := r.lookupMergedBox(q.OldCircle, from)
-	var last chainPage
+	var last rosterChainPage
 	for changes := range slices.Chunk(chain, changesPerPage) {
-		var p chainPage
+		var p rosterChainPage
 		for _, c := range changes {
 			p.Changes = append(p.Changes, roster.Encode(c))
 		}
@@ -80,42 +80,42 @@ func (r *Coordinator) serveFollow(_ context.Context, from ident.BoxID, s p2p.Str
 		}
 	}
 	if id != 0 {
-		last = chainPage{Replica: id, AddressRecords: r.cfg.Host.AddrRecords()}
+		last = rosterChainPage{Replica: id, AddressRecords: r.cfg.Host.AddrRecords()}
 	}
 	if wire.Write(s, last) == nil {
 		s.Read(make([]byte, 1)) // wait until the requester has read the response
 	}
 }
 
-// mergeFollower is the part of [Coordinator.Run] that finds out whether this box's circle has been
+// mergedCircleMover is the part of [Coordinator.Run] that finds out whether this box's circle has been
 // merged, and then moves the box.
-type mergeFollower struct {
+type mergedCircleMover struct {
 	*Coordinator
-	lastQueried map[ident.BoxID]time.Time
-	mergeSeen   bool // the circle is known to have been merged
-	moved       bool
+	lastQueried            map[ident.BoxID]time.Time
+	mergeSeen              bool // the circle is known to have been merged
+	hasMovedToMergedCircle bool
 }
 
 // poll queries the boxes that are due, and moves this box if its circle has been merged.
-func (f *mergeFollower) poll(ctx context.Context, s *inviterSession) (err error) {
+func (f *mergedCircleMover) poll(ctx context.Context, s *inviterSession) (err error) {
 	e, mine := f.pendingMerge()
-	if f.moved || !mine.IsActive(f.self) {
+	if f.hasMovedToMergedCircle || !mine.IsActive(f.self) {
 		return nil
 	}
 	frozen := e.IsActive() && e.FrozenAt != 0
 	f.watchApplicant(e.ContactBox, frozen)
 	for _, box := range f.peersToQuery(frozen) {
-		if err = errors.Join(err, f.queryAndFollow(ctx, box, mine)); f.moved {
+		if err = errors.Join(err, f.queryAndMoveIfMerged(ctx, box, mine)); f.hasMovedToMergedCircle {
 			return nil
 		}
 	}
 	// The box that transfers the merge bundle waits for the inviter's response, which arrives when
 	// the inviter has stored everything.
-	if frozen && s.attempt == attemptOf(e) && (e.ContactBox != f.self || s.transferred || f.isStalled(e) || f.isTicketRefused(e)) {
+	if frozen && s.attempt == attemptOf(e) && (e.ContactBox != f.self || s.isBundleTransferred || f.isStalled(e) || f.isTicketRefused(e)) {
 		if dialErr := pair.DialInviter(ctx, s.joiner); dialErr != nil {
 			return errors.Join(err, dialErr)
 		}
-		queryErr := f.queryAndFollow(ctx, e.Preview.Inviter, mine)
+		queryErr := f.queryAndMoveIfMerged(ctx, e.Preview.InvitingBox, mine)
 		err = errors.Join(err, queryErr)
 		notMerged := !f.mergeSeen && (queryErr == nil || p2p.IsRemoteReset(queryErr)) // the inviter rejects this box until it has committed the merge bundle
 		if notMerged && f.isApplicantLost() {
@@ -150,23 +150,23 @@ func (r *Coordinator) isApplicantLost() bool {
 }
 
 // isTicketRefused reports whether the inviter has stopped accepting the ticket.
-func (f *mergeFollower) isTicketRefused(e circlestate.PendingMerge) bool {
+func (f *mergedCircleMover) isTicketRefused(e circlestate.PendingMerge) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.lastContact.attempt == attemptOf(e) && f.lastContact.refusal != nil
+	return f.lastInviterContact.attempt == attemptOf(e) && f.lastInviterContact.refusal != nil
 }
 
 // peersToQuery returns the peers to query now. A box that was switched off may have missed the
 // whole merge, so it queries each peer once per connection. In a circle at format level 1, only a
 // partitioned box queries its peers, because it may have missed that the level rose.
-func (f *mergeFollower) peersToQuery(frozen bool) (boxes []ident.BoxID) {
+func (f *mergedCircleMover) peersToQuery(frozen bool) (boxes []ident.BoxID) {
 	partitioned := f.cfg.Node.Partitioned()
 	if !partitioned && f.cfg.Node.Level() < 2 {
 		return nil
 	}
 	for _, l := range f.cfg.Host.Links() {
 		last := f.lastQueried[l.Box]
-		due := frozen || f.mergeSeen || last.Before(l.Since) || time.Since(last) > requeryInterval || partitioned && time.Since(last) > 5*pollInterval
+		due := frozen || f.mergeSeen || last.Before(l.StateChangedAt) || time.Since(last) > requeryInterval || partitioned && time.Since(last) > 5*pollInterval
 		// A peer that has declared this box lost answers no heartbeats, but it can still be
 		// queried.
 		if due && (l.State != p2p.LinkDown || partitioned || f.mergeSeen) {
@@ -176,10 +176,10 @@ func (f *mergeFollower) peersToQuery(frozen bool) (boxes []ident.BoxID) {
 	return boxes
 }
 
-// queryAndFollow queries one box, and moves this box if the response proves that its circle has
+// queryAndMoveIfMerged queries one box, and moves this box if the response proves that its circle has
 // been merged.
-func (f *mergeFollower) queryAndFollow(ctx context.Context, box ident.BoxID, mine *roster.State) error {
-	ctx, cancel := context.WithTimeout(ctx, followTimeout)
+func (f *mergedCircleMover) queryAndMoveIfMerged(ctx context.Context, box ident.BoxID, mine *roster.State) error {
+	ctx, cancel := context.WithTimeout(ctx, moveToMergedCircleTimeout)
 	defer cancel()
 	chain, last, err := f.fetchChain(ctx, box, mine.Circle())
 	if f.lastQueried[box] = time.Now(); err != nil || len(chain) == 0 {
@@ -196,18 +196,18 @@ func (f *mergeFollower) queryAndFollow(ctx context.Context, box ident.BoxID, min
 	return f.moveToCircle(ctx, theirs, last)
 }
 
-func (f *mergeFollower) fetchChain(ctx context.Context, box ident.BoxID, from ident.CircleID) (chain []roster.Change, last chainPage, _ error) {
-	s, err := f.cfg.Host.Open(ctx, box, followProtocol)
+func (f *mergedCircleMover) fetchChain(ctx context.Context, box ident.BoxID, from ident.CircleID) (chain []roster.Change, last rosterChainPage, _ error) {
+	s, err := f.cfg.Host.Open(ctx, box, mergeQueryProtocol)
 	if err != nil {
 		return nil, last, err
 	}
 	defer s.Reset()
 	defer context.AfterFunc(ctx, func() { s.Reset() })()
-	if err := wire.Write(s, followRequest{from}); err != nil {
+	if err := wire.Write(s, mergeQueryRequest{from}); err != nil {
 		return nil, last, err
 	}
 	for len(chain) <= roster.MaxChanges {
-		var p chainPage
+		var p rosterChainPage
 		s.SetDeadline(time.Now().Add(3 * commitTimeout))
 		if err := wire.Read(s, maxPageSize, &p); err != nil || len(p.Changes) == 0 {
 			return chain, p, err
@@ -248,7 +248,7 @@ func verifyConsent(chain []roster.Change, mine *roster.State, self ident.BoxID) 
 
 // moveToCircle connects this box to the members of the other circle, fetches their circle state,
 // and restarts the node.
-func (f *mergeFollower) moveToCircle(ctx context.Context, theirs *roster.State, at chainPage) error {
+func (f *mergedCircleMover) moveToCircle(ctx context.Context, theirs *roster.State, at rosterChainPage) error {
 	var boxes []ident.BoxID
 	var members []p2p.Member
 	for _, b := range theirs.Members() {
@@ -262,14 +262,14 @@ func (f *mergeFollower) moveToCircle(ctx context.Context, theirs *roster.State, 
 	if err := f.cfg.Node.MoveToCircle(ctx, at.Replica, boxes); err != nil {
 		return err
 	}
-	f.moved = true
+	f.hasMovedToMergedCircle = true
 	f.log.Info("box follows its circle", "replica", at.Replica)
 	return nil
 }
 
 // requestRejoin asks to rejoin the other circle, which declared this box lost before the box could
 // move.
-func (f *mergeFollower) requestRejoin(ctx context.Context, box ident.BoxID, theirs *roster.State) error {
+func (f *mergedCircleMover) requestRejoin(ctx context.Context, box ident.BoxID, theirs *roster.State) error {
 	out, err := f.cfg.Rejoin.RequestAfterMerge(ctx, box, theirs)
 	if out != nil {
 		f.setPendingRejoin(&PendingRejoin{Circle: theirs.Name(), Box: out.Box, House: out.House})

@@ -111,10 +111,10 @@ func (r *Coordinator) handleMergeRequest(ctx context.Context, c pair.Authenticat
 	a, err := r.previewBundle(d)
 	switch {
 	case err != nil || a.RefusalReason != "" || q.Step == stepPreview:
-	case q.Step != stepApply:
+	case q.Step != stepRequestApproval:
 		err = fmt.Errorf("step %d without a yes", q.Step)
 	case c.TicketReserved:
-		a.Accepted, a.Ready = true, !r.cfg.Node.Partitioned()
+		a.IsApproved, a.IsReadyToCommit = true, !r.cfg.Node.Partitioned()
 	case !r.queueApplicant(newApplicant(c, d, q.Proposer, a.Preview)):
 		a = mergeResponse{RefusalReason: ReasonRejected}
 	}
@@ -150,14 +150,14 @@ func (r *Coordinator) accountLimit() (int, error) {
 }
 
 func newApplicant(c pair.AuthenticatedBox, d circlestate.MergeBundle, proposer ident.AccountID, o circlestate.MergePreview) Applicant {
-	s := Applicant{AuthenticatedBox: c, CircleName: d.Name, Preview: o, lastSeen: time.Now()}
+	s := Applicant{AuthenticatedBox: c, CircleName: d.JoiningCircleName, Preview: o, lastSeen: time.Now()}
 	isKeeper := map[ident.AccountID]bool{}
 	for _, b := range d.Boxes {
 		body, _ := b.Change.MergeAdmitBody() // the merge bundle has been validated
 		isKeeper[body.Keeper] = true
 	}
 	for _, a := range d.Accounts {
-		if a.Removed {
+		if a.IsRemoved {
 			continue
 		}
 		s.Users = append(s.Users, account.FullName(a))
@@ -219,7 +219,7 @@ func (r *Coordinator) commitBundle(ctx context.Context, c pair.AuthenticatedBox,
 	if err != nil {
 		return "", err
 	}
-	if m, _, _ := r.lookupMergedBox(d.Circle, c.Box); m != nil && m.IsActive(c.Box) {
+	if m, _, _ := r.lookupMergedBox(d.JoiningCircleID, c.Box); m != nil && m.IsActive(c.Box) {
 		return circlestate.Done, nil
 	}
 	parts, merge, drop := d.Commands(r.cfg.Key, c.TicketID, limit)
@@ -239,7 +239,7 @@ func (r *Coordinator) commitBundle(ctx context.Context, c pair.AuthenticatedBox,
 // exist in this circle.
 func (r *Coordinator) storeVaultValues(ctx context.Context, d circlestate.MergeBundle, values map[string][]byte) error {
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		merged := slices.ContainsFunc(d.Accounts, func(a circlestate.Account) bool { return a.ID == vaultValueOwner(name) && !a.Removed })
+		merged := slices.ContainsFunc(d.Accounts, func(a circlestate.Account) bool { return a.ID == vaultValueOwner(name) && !a.IsRemoved })
 		if _, _, err := r.cfg.Vault.Stat(name); !merged || !errors.Is(err, fs.ErrNotExist) {
 			continue
 		}

@@ -86,7 +86,7 @@ func (r *Coordinator) Propose(ctx context.Context, ticketText, keeper, password 
 // with the given ID.
 func (r *Coordinator) Agree(ctx context.Context, into ident.CircleID, keeper, password string) error {
 	e, members := r.pendingMerge()
-	if !e.IsActive() || e.Preview.Circle != into {
+	if !e.IsActive() || e.Preview.InvitingCircleID != into {
 		return &RefusedError{Reason: ReasonNotPending}
 	}
 	_, key, err := r.openKeeperKey(ctx, keeper, password)

@@ -25,19 +25,19 @@ type PreviewText struct {
 func (r *Coordinator) DescribePreview(w *i18n.Translator, o circlestate.MergePreview, reader ident.AccountID) (b PreviewText, err error) {
 	err = r.readState(func(v circlestate.View) error {
 		mine := v.Roster()
-		users := slices.DeleteFunc(v.Accounts(), func(a circlestate.Account) bool { return a.Removed })
+		users := slices.DeleteFunc(v.Accounts(), func(a circlestate.Account) bool { return a.IsRemoved })
 		b = PreviewText{
-			Heading:      w.Translate("marry.head", "ours", mine.Name(), "theirs", o.Name),
-			TargetCircle: w.Translate("marry.there", "theirs", o.Name, "n", o.UserCount, "houses", w.JoinList(o.Houses)),
+			Heading:      w.Translate("marry.head", "ours", mine.Name(), "theirs", o.InvitingCircleName),
+			TargetCircle: w.Translate("marry.there", "theirs", o.InvitingCircleName, "n", o.InvitingCircleUserCount, "houses", w.JoinList(o.InvitingCircleHouses)),
 			Effects: []string{
-				w.Translate("marry.name", "ours", mine.Name(), "theirs", o.Name),
+				w.Translate("marry.name", "ours", mine.Name(), "theirs", o.InvitingCircleName),
 				w.Translate("marry.comes", "people", w.JoinList(sortedFullNames(users))),
-				w.Translate("marry.read", "keepers", w.JoinList(o.Keepers)),
+				w.Translate("marry.read", "keepers", w.JoinList(o.InvitingCircleKeepers)),
 			},
 			NameChanges:    append(loginChangeLines(w, v, o.RenamedLogins), renameLines(w, mine, o)...),
 			NotTransferred: r.notTransferredLines(w, v, users),
 		}
-		b.Effects = append(b.Effects, reunionLines(w, o)...)
+		b.Effects = append(b.Effects, describeMergeAfterSplit(w, o)...)
 		e, _ := v.PendingMerge()
 		others := slices.DeleteFunc(e.BoxesWithoutConsent(mine), func(b roster.Box) bool { return b.Keeper == reader })
 		if len(others) > 0 {
@@ -48,9 +48,9 @@ func (r *Coordinator) DescribePreview(w *i18n.Translator, o circlestate.MergePre
 	return b, err
 }
 
-// reunionLines explains the consequences if the two circles were one circle before a split. It
+// describeMergeAfterSplit explains the consequences if the two circles were one circle before a split. It
 // returns nil if they were not.
-func reunionLines(w *i18n.Translator, o circlestate.MergePreview) []string {
+func describeMergeAfterSplit(w *i18n.Translator, o circlestate.MergePreview) []string {
 	if o.CommonSpaceCount == 0 {
 		return nil
 	}
@@ -82,7 +82,7 @@ func loginChangeLines(w *i18n.Translator, v circlestate.View, logins []circlesta
 func renameLines(w *i18n.Translator, mine *roster.State, o circlestate.MergePreview) (lines []string) {
 	for _, b := range mine.Members() {
 		h, _ := mine.House(b.House)
-		planned := o.Box(b.ID)
+		planned := o.JoiningBox(b.ID)
 		if line := w.Translate("marry.house", "was", h.Name, "now", planned.House); planned.Box != "" && planned.House != h.Name && !slices.Contains(lines, line) {
 			lines = append(lines, line)
 		}
@@ -115,27 +115,27 @@ func (r *Coordinator) notTransferredLines(w *i18n.Translator, v circlestate.View
 // list of sentences.
 func (s Applicant) Describe(w *i18n.Translator) (heading string, lines []string) {
 	var houses []string
-	for _, b := range s.Preview.Boxes {
+	for _, b := range s.Preview.JoiningBoxes {
 		if !slices.Contains(houses, b.House) {
 			houses = append(houses, b.House)
 		}
 	}
 	lines = []string{
 		w.Translate("marry.suitor.who", "name", s.Proposer, "people", w.JoinList(s.Users), "houses", w.JoinList(houses)),
-		w.Translate("marry.suitor.name", "ours", s.Preview.Name),
+		w.Translate("marry.suitor.name", "ours", s.Preview.InvitingCircleName),
 		w.Translate("marry.suitor.read", "keepers", w.JoinList(s.Keepers)),
 	}
 	for _, l := range s.Preview.RenamedLogins {
 		lines = append(lines, w.Translate("marry.suitor.login", "was", l.OldName, "now", l.NewName))
 	}
-	return w.Translate("marry.suitor", "theirs", s.CircleName), append(lines, reunionLines(w, s.Preview)...)
+	return w.Translate("marry.suitor", "theirs", s.CircleName), append(lines, describeMergeAfterSplit(w, s.Preview)...)
 }
 
 // DescribeStatus describes the status of a merge to the user reader. It returns a heading and a
 // list of sentences, which are both empty in [StageNone].
 func (r *Coordinator) DescribeStatus(w *i18n.Translator, s Status, reader ident.AccountID) (heading string, lines []string) {
 	if b := s.PendingRejoin; b != nil {
-		return w.Translate("marry.behind", "theirs", b.Circle), []string{w.Translate("marry.behind.text", "place", w.FormatPlace(b.Box, b.House))}
+		return w.Translate("marry.behind", "theirs", b.Circle), []string{w.Translate("marry.behind.text", "place", w.FormatBoxAndHouse(b.Box, b.House))}
 	}
 	_ = r.readState(func(v circlestate.View) error { // a box without a circle is in StageNone
 		heading, lines = r.describeStage(w, v, s, reader)
@@ -144,7 +144,7 @@ func (r *Coordinator) DescribeStatus(w *i18n.Translator, s Status, reader ident.
 	if s.InviterOffline && s.Stage != StageCancelled {
 		lines = append(lines, w.Translate("marry.away"))
 	}
-	if s.Stalled {
+	if s.IsTransferStalled {
 		lines = append(lines, w.Translate("marry.stuck"))
 	}
 	return heading, lines
@@ -152,7 +152,7 @@ func (r *Coordinator) DescribeStatus(w *i18n.Translator, s Status, reader ident.
 
 func (r *Coordinator) describeStage(w *i18n.Translator, v circlestate.View, s Status, reader ident.AccountID) (heading string, lines []string) {
 	e, mine := s.PendingMerge, v.Roster()
-	names := []any{"ours", mine.Name(), "theirs", e.Preview.Name}
+	names := []any{"ours", mine.Name(), "theirs", e.Preview.InvitingCircleName}
 	switch s.Stage {
 	case StageAwaitingApproval:
 		lines = []string{w.Translate("marry.asking.text", names...)}
@@ -162,13 +162,13 @@ func (r *Coordinator) describeStage(w *i18n.Translator, v circlestate.View, s St
 		return w.Translate("marry.moving", names...), []string{w.Translate("marry.moving.text")}
 	case StageCancelled:
 		line := s.Refusal.Translate(w)
-		if by, ok := v.Account(e.Account); ok {
+		if by, ok := v.Account(e.StartedOrCancelledBy); ok {
 			line = w.Translate("marry.off.by", "name", account.FullName(by))
 		}
 		return w.Translate("marry.off", names...), []string{line}
 	case StageMerged:
 		own := slices.DeleteFunc(slices.Clone(s.CompletedMerge.RenamedLogins), func(l circlestate.RenamedLogin) bool { return l.Account != reader })
-		lines = []string{w.Translate("marry.done.text", "was", s.CompletedMerge.Name)}
+		lines = []string{w.Translate("marry.done.text", "was", s.CompletedMerge.JoinedCircleName)}
 		for _, l := range own {
 			lines = append(lines, w.Translate("marry.yours.text", "was", l.OldName, "now", l.NewName))
 		}
@@ -176,11 +176,11 @@ func (r *Coordinator) describeStage(w *i18n.Translator, v circlestate.View, s St
 	default:
 		return "", nil
 	}
-	if len(s.AwaitingConsent) > 0 {
-		lines = append(lines, w.Translate("marry.asked", "keepers", w.JoinList(keeperNames(v, s.AwaitingConsent))))
+	if len(s.BoxesAwaitingConsent) > 0 {
+		lines = append(lines, w.Translate("marry.asked", "keepers", w.JoinList(keeperNames(v, s.BoxesAwaitingConsent))))
 	} else if by, _ := mine.Box(e.ContactBox); e.ContactBox != r.self {
 		house, _ := mine.House(by.House)
-		lines = append(lines, w.Translate("marry.by", "place", w.FormatPlace(by.Name, house.Name)))
+		lines = append(lines, w.Translate("marry.by", "place", w.FormatBoxAndHouse(by.Name, house.Name)))
 	}
 	return w.Translate("marry.head", names...), lines
 }
@@ -190,7 +190,7 @@ func (r *Coordinator) describeStage(w *i18n.Translator, v circlestate.View, s St
 func (r *Coordinator) RecentLoginChange(who ident.AccountID) (l circlestate.RenamedLogin, ok bool) {
 	_ = r.readState(func(v circlestate.View) error { // without a circle no login has changed
 		for _, m := range v.CompletedMerges() {
-			if i := slices.IndexFunc(m.RenamedLogins, func(l circlestate.RenamedLogin) bool { return l.Account == who }); i >= 0 && r.isRecent(m.Time) {
+			if i := slices.IndexFunc(m.RenamedLogins, func(l circlestate.RenamedLogin) bool { return l.Account == who }); i >= 0 && r.isRecent(m.MergedAt) {
 				l, ok = m.RenamedLogins[i], true
 			}
 		}

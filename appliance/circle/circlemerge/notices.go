@@ -28,15 +28,15 @@ type LoginConflict struct {
 func (r *Coordinator) NoticeFor(user ident.AccountID) (n UserNotice) {
 	_ = r.readState(func(v circlestate.View) error { // a box without a circle has no merges
 		for _, m := range v.CompletedMerges() {
-			if !r.isRecent(m.Time) {
+			if !r.isRecent(m.MergedAt) {
 				continue
 			}
 			twin := func(s circlestate.Space) bool { return slices.Contains(m.CommonSpaces, s.ID) }
 			n.FilesReunited = n.FilesReunited || slices.ContainsFunc(v.SpacesOf(user), twin)
 			acc, _ := v.Account(user)
 			for _, l := range m.RenamedLogins {
-				if l.OldName == acc.Name && l.Account != user {
-					n.LoginConflicts = append(n.LoginConflicts, LoginConflict{l, m.Name})
+				if l.OldName == acc.LoginName && l.Account != user {
+					n.LoginConflicts = append(n.LoginConflicts, LoginConflict{l, m.JoinedCircleName})
 				}
 			}
 		}

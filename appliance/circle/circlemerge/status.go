@@ -23,22 +23,22 @@ const (
 	StageMerged           Stage = "married"  // this box was merged into its circle recently
 )
 
-// recentPeriod is how long a completed or cancelled merge is reported.
-const recentPeriod = 7 * 24 * time.Hour
+// finishedMergeReportPeriod is how long a completed or cancelled merge is reported.
+const finishedMergeReportPeriod = 7 * 24 * time.Hour
 
 // Status is what a box knows about the merge of its circle.
 type Status struct {
 	Stage Stage
 	// PendingMerge is zero in [StageNone] and [StageMerged].
 	PendingMerge circlestate.PendingMerge
-	// AwaitingConsent lists the boxes whose keepers have not agreed yet.
-	AwaitingConsent []roster.Box
+	// BoxesAwaitingConsent lists the boxes whose keepers have not agreed yet.
+	BoxesAwaitingConsent []roster.Box
 	// VerificationWords are the words that the inviter shows too. Only the box that communicates
 	// with the inviter has them.
 	VerificationWords []pair.VerificationWord
-	// InviterOffline means that the last request to the inviter failed. Stalled means that a keeper
-	// may cancel the merge although it is in [StageTransferring].
-	InviterOffline, Stalled bool
+	// InviterOffline means that the last request to the inviter failed. IsTransferStalled means
+	// that a keeper may cancel the merge although it is in [StageTransferring].
+	InviterOffline, IsTransferStalled bool
 	// Refusal is the reason for [StageCancelled].
 	Refusal *RefusedError
 	// CompletedMerge is set in [StageMerged].
@@ -58,22 +58,22 @@ type PendingRejoin struct {
 func (r *Coordinator) Status() (s Status) {
 	_ = r.readState(func(v circlestate.View) error { // a box without a circle is in StageNone
 		for _, m := range v.CompletedMerges() {
-			if slices.Contains(m.Boxes, r.self) && r.isRecent(m.Time) {
+			if slices.Contains(m.JoinedBoxes, r.self) && r.isRecent(m.MergedAt) {
 				s = Status{Stage: StageMerged, CompletedMerge: m}
 			}
 		}
 		switch e, _ := v.PendingMerge(); {
 		case e.IsActive():
-			s = Status{Stage: stageOf(e), PendingMerge: e, AwaitingConsent: e.BoxesWithoutConsent(v.Roster()), Stalled: r.isStalled(e)}
-		case r.isRecent(e.CancelledAt) && e.CancelledAt > s.CompletedMerge.Time:
+			s = Status{Stage: stageOf(e), PendingMerge: e, BoxesAwaitingConsent: e.BoxesWithoutConsent(v.Roster()), IsTransferStalled: r.isStalled(e)}
+		case r.isRecent(e.CancelledAt) && e.CancelledAt > s.CompletedMerge.MergedAt:
 			s = Status{Stage: StageCancelled, PendingMerge: e, Refusal: &RefusedError{Reason: e.CancelReason}}
 		}
 		return nil
 	})
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if t := r.lastContact; t.attempt == attemptOf(s.PendingMerge) {
-		s.VerificationWords, s.InviterOffline = t.verificationWords, t.offline
+	if t := r.lastInviterContact; t.attempt == attemptOf(s.PendingMerge) {
+		s.VerificationWords, s.InviterOffline = t.verificationWords, t.isInviterOffline
 		if s.Stage == StageCancelled && t.refusal != nil && t.refusal.Reason == s.Refusal.Reason {
 			s.Refusal = t.refusal // this error also lists the outdated boxes
 		}
@@ -83,14 +83,14 @@ func (r *Coordinator) Status() (s Status) {
 }
 
 func (r *Coordinator) isRecent(ms int64) bool {
-	return ms != 0 && r.cfg.Node.AgreedTime().Sub(time.UnixMilli(ms)) < recentPeriod
+	return ms != 0 && r.cfg.Node.AgreedTime().Sub(time.UnixMilli(ms)) < finishedMergeReportPeriod
 }
 
 func stageOf(e circlestate.PendingMerge) Stage {
 	switch {
 	case e.FrozenAt != 0:
 		return StageTransferring
-	case e.Accepted:
+	case e.IsAcceptedByInviter:
 		return StageAwaitingConsent
 	}
 	return StageAwaitingApproval

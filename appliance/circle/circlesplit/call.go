@@ -113,7 +113,7 @@ func (p *Manager) successorStatus(from ident.BoxID, oldCircle ident.CircleID) (r
 			return nil
 		}
 		circlePlacement, _ := v.Placement(ident.CircleShard)
-		r.CircleName, r.Replica = mine.Name(), circlePlacement.ReplicaIDAt(from)
+		r.CircleName, r.Replica = mine.Name(), circlePlacement.ReplicaIDOnBox(from)
 		for _, b := range mine.Members() {
 			r.Boxes = append(r.Boxes, b.ID)
 		}

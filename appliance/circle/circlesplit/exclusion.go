@@ -18,16 +18,16 @@ import (
 // Exclusion describes the situation of a box that has split off from its circle or was declared
 // stolen.
 type Exclusion struct {
-	CircleName string // name of the former circle
-	Stolen     bool
-	Since      time.Time
+	CircleName       string // name of the former circle
+	IsDeclaredStolen bool
+	Since            time.Time
 	// Voluntary means that the keeper of this box signed the split. SignedBy lists all signers. It
 	// is empty if the box has only learned of the change from other boxes.
 	Voluntary bool
 	SignedBy  []status.User
-	// RemainingBoxes are the members of the former circle. Companions are the boxes that split off
-	// together with this one.
-	RemainingBoxes, Companions BoxList
+	// RemainingBoxes are the members of the former circle. CoDepartedBoxes are this box's
+	// companions, the boxes that split off together with it.
+	RemainingBoxes, CoDepartedBoxes BoxList
 	// Successor is the new circle, including this box, that one of the companions has created. It
 	// is nil if none is known.
 	Successor *SuccessorCircle
@@ -52,8 +52,8 @@ func (p *Manager) Exclusion() *Exclusion {
 	if !self.Status.IsLockedOut() {
 		return nil
 	}
-	out := &Exclusion{CircleName: r.Name(), Stolen: self.Status == roster.StatusStolen, Since: time.UnixMilli(self.Until), Voluntary: self.LeftVoluntarily}
-	out.RemainingBoxes, out.Companions = newBoxList(r, r.Members()), newBoxList(r, circle.SplitCompanions(r, p.self))
+	out := &Exclusion{CircleName: r.Name(), IsDeclaredStolen: self.Status == roster.StatusStolen, Since: time.UnixMilli(self.Until), Voluntary: self.LeftVoluntarily}
+	out.RemainingBoxes, out.CoDepartedBoxes = newBoxList(r, r.Members()), newBoxList(r, circle.SplitCompanions(r, p.self))
 	_ = p.readState(func(v circlestate.View) error { // after an error the signers are left out
 		for _, c := range v.RosterChanges(self.Rev-1, 1) {
 			out.SignedBy = changeSigners(v, c)
@@ -106,10 +106,10 @@ func (p *Manager) UserSpaces(ctx context.Context, user ident.AccountID) (list []
 	return list, err
 }
 
-// DataCoverage returns two lists of users. The personal files of the users in missing are neither
+// MissingAndSoleCopyOwners returns two lists of users. The personal files of the users in missing are neither
 // on this box nor placed on one of its companions. The users in onlyHere own a space that this box
 // holds and that was placed on no other box.
-func (p *Manager) DataCoverage(ctx context.Context) (missing, onlyHere []status.User, err error) {
+func (p *Manager) MissingAndSoleCopyOwners(ctx context.Context) (missing, onlyHere []status.User, err error) {
 	held, err := p.localReplicas(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -124,9 +124,9 @@ func (p *Manager) DataCoverage(ctx context.Context) (missing, onlyHere []status.
 			user := status.User{ID: s.Owner, Name: names[s.Owner]}
 			switch {
 			case user.Name == "" || s.DeletedAt != 0:
-			case !held[s.ID] && v.IsPersonalSpace(s) && len(holdersOnSide(v, s.ID, out.Companions)) == 0:
+			case !held[s.ID] && v.IsPersonalSpace(s) && len(holdersOnSide(v, s.ID, out.CoDepartedBoxes)) == 0:
 				missing = append(missing, user)
-			case held[s.ID] && len(holdersOnSide(v, s.ID, slices.Concat(out.RemainingBoxes, out.Companions))) == 0 && !containsUser(onlyHere, user.ID):
+			case held[s.ID] && len(holdersOnSide(v, s.ID, slices.Concat(out.RemainingBoxes, out.CoDepartedBoxes))) == 0 && !containsUser(onlyHere, user.ID):
 				onlyHere = append(onlyHere, user)
 			}
 		}
@@ -137,16 +137,16 @@ func (p *Manager) DataCoverage(ctx context.Context) (missing, onlyHere []status.
 
 // localReplicas reports for each shard whether this box has a replica with data.
 func (p *Manager) localReplicas(ctx context.Context) (map[ident.ShardID]bool, error) {
-	st, err := p.cfg.Node.Status(ctx)
+	st, err := p.cfg.RaftNode.Status(ctx)
 	held := map[ident.ShardID]bool{}
 	for _, s := range st.Shards {
-		held[s.Shard] = s.Replica != 0 && s.Applied > 0
+		held[s.Shard] = s.Replica != 0 && s.AppliedIndex > 0
 	}
 	return held, err
 }
 
 // ContinueAsNewCircle lets the keeper of an excluded box create a new circle with the given name
-// from all data on this box. The circle includes those of [Exclusion.Companions] that are listed in
+// from all data on this box. The circle includes those of [Exclusion.CoDepartedBoxes] that are listed in
 // with.
 //
 // If one of those boxes has already created a circle, this box moves into that circle instead.
@@ -162,7 +162,7 @@ func (p *Manager) ContinueAsNewCircle(ctx context.Context, name string, with []i
 	if out == nil {
 		return nil, refuse("part.no.not-out")
 	}
-	companions := slices.DeleteFunc(out.Companions, func(b BoxInfo) bool { return !slices.Contains(with, b.ID) })
+	companions := slices.DeleteFunc(out.CoDepartedBoxes, func(b BoxInfo) bool { return !slices.Contains(with, b.ID) })
 	p.setCreating(true)
 	defer p.setCreating(false)
 	successor, err := p.checkCompanions(ctx, companions)
@@ -170,7 +170,7 @@ func (p *Manager) ContinueAsNewCircle(ctx context.Context, name string, with []i
 		return nil, err
 	}
 	if successor != nil {
-		return successor, p.cfg.Node.MoveToCircle(ctx, successor.replica, successor.boxes)
+		return successor, p.cfg.RaftNode.MoveToCircle(ctx, successor.replica, successor.boxes)
 	}
 	return nil, p.createCircle(ctx, roster.NormalizeName(name), companions, key)
 }
@@ -217,13 +217,13 @@ func (p *Manager) createCircle(ctx context.Context, name string, companions BoxL
 	if err := roster.ValidateName(name); err != nil {
 		return err
 	}
-	if p.cfg.SupportedLevel() < roster.KindBreakaway.Level() {
+	if p.cfg.SupportedFormatLevel() < roster.KindBreakaway.Level() {
 		return refuse("part.no.on-trial")
 	}
-	err := p.cfg.Node.Refound(ctx, func(v circlestate.View) (roster.Change, error) {
+	err := p.cfg.RaftNode.Refound(ctx, func(v circlestate.View) (roster.Change, error) {
 		r := v.Roster()
 		change := roster.NewBreakaway(roster.BreakawayBody{
-			Circle: r.Circle(), Box: p.self, Head: r.Head(), CircleName: name, OtherBoxes: companions.rosterRefs(r), Time: p.cfg.Now().UnixMilli(), Nonce: roster.NewNonce(),
+			FormerCircle: r.Circle(), InitiatingBox: p.self, RosterHeadHash: r.Head(), NewCircleName: name, OtherBoxes: companions.rosterRefs(r), Time: p.cfg.Now().UnixMilli(), Nonce: roster.NewNonce(),
 		}, p.cfg.Key, keeper)
 		_, err := r.Apply(change)
 		return change, err
@@ -237,12 +237,12 @@ func (p *Manager) createCircle(ctx context.Context, name string, companions BoxL
 	return err
 }
 
-// followCompanions asks the boxes that split off together with this one whether they have created a
+// joinCompanionsCircle asks the boxes that split off together with this one whether they have created a
 // circle. This box moves into that circle automatically if its keeper has consented, either by
 // signing the split or by creating the circle on another of their boxes.
-func (p *Manager) followCompanions(ctx context.Context, out *Exclusion) (err error) {
+func (p *Manager) joinCompanionsCircle(ctx context.Context, out *Exclusion) (err error) {
 	self, _ := p.cfg.Circle.LatestRoster().Box(p.self)
-	for _, b := range out.Companions {
+	for _, b := range out.CoDepartedBoxes {
 		r, reqErr := p.sendRequest(ctx, b.ID, splitRequest{})
 		if err = errors.Join(err, reqErr); r.Replica == 0 {
 			continue
@@ -254,7 +254,7 @@ func (p *Manager) followCompanions(ctx context.Context, out *Exclusion) (err err
 			continue
 		}
 		defer p.transitionMu.Unlock()
-		return p.cfg.Node.MoveToCircle(ctx, r.Replica, r.Boxes)
+		return p.cfg.RaftNode.MoveToCircle(ctx, r.Replica, r.Boxes)
 	}
 	return err
 }

@@ -28,8 +28,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Node is the part of the box's Raft node that this package uses. [*raftnode.Node] implements it.
-type Node interface {
+// RaftNode is the part of the box's Raft node that this package uses. [*raftnode.Node] implements it.
+type RaftNode interface {
 	ViewCircleState(fn func(circlestate.View) error) error
 	ProposeCommand(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error)
 	Refound(ctx context.Context, sign func(circlestate.View) (roster.Change, error)) error
@@ -55,21 +55,21 @@ type Circle interface {
 }
 
 var (
-	_ Node   = (*raftnode.Node)(nil)
-	_ Host   = (*p2p.Host)(nil)
-	_ Circle = (*circle.Circle)(nil)
+	_ RaftNode = (*raftnode.Node)(nil)
+	_ Host     = (*p2p.Host)(nil)
+	_ Circle   = (*circle.Circle)(nil)
 )
 
 // Config holds the dependencies of a [Manager]. All fields are required.
 type Config struct {
-	Key            ident.Key
-	Node           Node
-	Host           Host
-	Circle         Circle
-	Status         status.Reporter
-	SupportedLevel func() uint64    // returns the format level that this box is certain to read
-	Now            func() time.Time // the clock shared with other boxes
-	Logger         *slog.Logger
+	Key                  ident.Key
+	RaftNode             RaftNode
+	Host                 Host
+	Circle               Circle
+	StatusReporter       status.Reporter
+	SupportedFormatLevel func() uint64    // returns the format level that this box is certain to read
+	Now                  func() time.Time // the clock shared with other boxes
+	Logger               *slog.Logger
 }
 
 // Manager runs one box's part of a circle split. It is safe for concurrent use.
@@ -113,7 +113,7 @@ func (p *Manager) Run(ctx context.Context) error {
 		}
 		var err error
 		if out := p.Exclusion(); out != nil {
-			err = p.followCompanions(ctx, out)
+			err = p.joinCompanionsCircle(ctx, out)
 		} else {
 			err = errors.Join(p.sendPendingChoices(ctx, &retry), p.advanceLeaveTimers(ctx, &timers))
 		}
@@ -145,7 +145,7 @@ func (r *RefusedError) Error() string { return r.Translate(i18n.English()) }
 // readState calls fn with a view of the circle state. It returns [circle.ErrNoCircle] if this box
 // is not in a circle.
 func (p *Manager) readState(fn func(circlestate.View) error) error {
-	return p.cfg.Node.ViewCircleState(func(v circlestate.View) error {
+	return p.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error {
 		if v.Roster() == nil {
 			return circle.ErrNoCircle
 		}
@@ -159,12 +159,12 @@ func (p *Manager) propose(ctx context.Context, c circlestate.Command) (circlesta
 	if p.Exclusion() != nil {
 		return circlestate.Outcome{}, circle.ErrExcluded
 	}
-	if p.cfg.Node.Partitioned() {
+	if p.cfg.RaftNode.Partitioned() {
 		return circlestate.Outcome{}, circle.ErrNoQuorum
 	}
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
-	out, err := p.cfg.Node.ProposeCommand(ctx, c)
+	out, err := p.cfg.RaftNode.ProposeCommand(ctx, c)
 	if err == nil && out.Code != circlestate.Done && out.Code != circlestate.PetitionPending {
 		err = &circle.RefusedError{Code: out.Code}
 	}

@@ -17,20 +17,21 @@ import (
 
 // Preview is what a keeper should know before signing that boxes split off from the circle.
 type Preview struct {
-	Leaving, Staying BoxList
+	LeavingBoxes, StayingBoxes BoxList
 	// Voluntary means that the keeper owns one of the leaving boxes. In that case all keepers of
 	// the leaving boxes must sign. Otherwise the other keepers sign.
 	Voluntary bool
-	// Signed lists the keepers who have signed. PendingSigners lists those who may still sign, and
-	// SignaturesNeeded is how many of them must.
-	Signed           []status.User
+	// SignedBy lists the keepers who have signed. PendingSigners lists those who may still sign,
+	// and SignaturesNeeded is how many of them must.
+	SignedBy         []status.User
 	PendingSigners   []status.User
 	SignaturesNeeded int
 	// SignersWithoutKey lists the pending signers who cannot sign because they lost their keeper
 	// key in a password reset.
 	SignersWithoutKey []status.User
-	// OnlyLeaving and OnlyStaying list the users with files that only one side would have.
-	OnlyLeaving, OnlyStaying []AffectedOwner
+	// OwnersOnlyOnLeavingSide and OwnersOnlyOnStayingSide list the users with files that only one
+	// side would have.
+	OwnersOnlyOnLeavingSide, OwnersOnlyOnStayingSide []AffectedOwner
 	// OutdatedBoxes lists the boxes that must be updated first.
 	OutdatedBoxes BoxList
 	// Partitioned means that too few houses are online to commit the split.
@@ -43,36 +44,38 @@ type Preview struct {
 // AffectedOwner is a user who owns files that only one side of a split would have.
 type AffectedOwner struct {
 	status.User
-	PersonalFiles bool // the user's personal files are affected
-	Albums        int  // number of affected albums; their titles are hidden from other keepers
-	Sites         int
-	// Copying means that all affected spaces are being copied to the other side.
-	Copying bool
+	ArePersonalFilesAffected bool // the user's personal files are affected
+	AlbumCount               int  // number of affected albums; their titles are hidden from other keepers
+	SiteCount                int
+	// IsCopyingToOtherSide means that all affected spaces are being copied to the other side.
+	IsCopyingToOtherSide bool
 
 	spacesToCopy []ident.ShardID
 }
 
 // Translate names the affected files, albums and sites.
 func (h AffectedOwner) Translate(w *i18n.Translator) string {
-	switch sites := w.Translate("part.sites", "name", h.Name, "n", h.Sites); {
-	case h.Sites > 0 && h.Albums == 0 && !h.PersonalFiles:
+	switch sites := w.Translate("part.sites", "name", h.Name, "n", h.SiteCount); {
+	case h.SiteCount > 0 && h.AlbumCount == 0 && !h.ArePersonalFilesAffected:
 		return sites
-	case h.Sites > 0:
-		h.Sites = 0
+	case h.SiteCount > 0:
+		h.SiteCount = 0
 		return w.Translate("part.with-sites", "things", h.Translate(w), "sites", sites)
-	case h.Albums == 0:
+	case h.AlbumCount == 0:
 		return w.Translate("part.files", "name", h.Name)
-	case h.PersonalFiles:
-		return w.Translate("part.files.albums", "name", h.Name, "n", h.Albums)
+	case h.ArePersonalFilesAffected:
+		return w.Translate("part.files.albums", "name", h.Name, "n", h.AlbumCount)
 	}
-	return w.Translate("part.albums", "name", h.Name, "n", h.Albums)
+	return w.Translate("part.albums", "name", h.Name, "n", h.AlbumCount)
 }
 
 // HasOneSidedData reports whether one side would be missing some user's files.
-func (o Preview) HasOneSidedData() bool { return len(o.OnlyLeaving)+len(o.OnlyStaying) > 0 }
+func (o Preview) HasOneSidedData() bool {
+	return len(o.OwnersOnlyOnLeavingSide)+len(o.OwnersOnlyOnStayingSide) > 0
+}
 
 // HasSignatures reports whether at least one keeper has signed.
-func (o Preview) HasSignatures() bool { return len(o.Signed) > 0 }
+func (o Preview) HasSignatures() bool { return len(o.SignedBy) > 0 }
 
 // NeedsSignatureFrom reports whether a keeper's signature is still wanted.
 func (o Preview) NeedsSignatureFrom(user ident.AccountID) bool {
@@ -80,7 +83,7 @@ func (o Preview) NeedsSignatureFrom(user ident.AccountID) bool {
 }
 
 // IsSignedBy reports whether a keeper has signed.
-func (o Preview) IsSignedBy(user ident.AccountID) bool { return containsUser(o.Signed, user) }
+func (o Preview) IsSignedBy(user ident.AccountID) bool { return containsUser(o.SignedBy, user) }
 
 func containsUser(users []status.User, user ident.AccountID) bool {
 	return slices.ContainsFunc(users, func(p status.User) bool { return p.ID == user })
@@ -106,8 +109,8 @@ func (o Preview) DescribeOneSidedData(w *i18n.Translator) (lines []string) {
 			lines = append(lines, w.Translate("part.only", "houses", at.Translate(w), "what", w.JoinList(what)))
 		}
 	}
-	addLine(o.Leaving, o.OnlyLeaving)
-	addLine(o.Staying, o.OnlyStaying)
+	addLine(o.LeavingBoxes, o.OwnersOnlyOnLeavingSide)
+	addLine(o.StayingBoxes, o.OwnersOnlyOnStayingSide)
 	if len(lines) == 0 {
 		return []string{w.Translate("part.both")}
 	}
@@ -125,7 +128,7 @@ func (o Preview) DescribeSigners(w *i18n.Translator) string {
 func (o Preview) describeRequiredSignatures(w *i18n.Translator) string {
 	switch {
 	case o.SignaturesNeeded == 0:
-		return w.Translate("part.signed.all", "houses", o.Staying.Translate(w))
+		return w.Translate("part.signed.all", "houses", o.StayingBoxes.Translate(w))
 	case o.SignaturesNeeded == len(o.PendingSigners):
 		return w.Translate("part.signs.each", "names", FormatUserNames(w, o.PendingSigners))
 	}
@@ -136,7 +139,7 @@ func (o Preview) describeRequiredSignatures(w *i18n.Translator) string {
 func (o Preview) CheckCanSign(w *i18n.Translator) error {
 	var old []string
 	for _, p := range o.OutdatedBoxes {
-		old = append(old, w.FormatPlace(p.Box, p.House))
+		old = append(old, w.FormatBoxAndHouse(p.Box, p.House))
 	}
 	switch {
 	case len(old) > 0:
@@ -159,11 +162,11 @@ func (p *Manager) Preview(ctx context.Context, boxes []string, keeper ident.Acco
 	if err != nil {
 		return o, err
 	}
-	report, err := p.cfg.Status.Report(ctx)
+	report, err := p.cfg.StatusReporter.Report(ctx)
 	if err != nil {
 		return o, err
 	}
-	partitioned := p.cfg.Node.Partitioned()
+	partitioned := p.cfg.RaftNode.Partitioned()
 	err = p.readState(func(v circlestate.View) error {
 		r := v.Roster()
 		places := filterBoxes(r, func(b roster.Box) bool { return slices.Contains(leaving, b.ID) })
@@ -171,11 +174,11 @@ func (p *Manager) Preview(ctx context.Context, boxes []string, keeper ident.Acco
 		if _, isKeeper := r.KeeperKey(keeper); !isKeeper {
 			return circle.ErrNotKeeper
 		}
-		if len(o.Staying) == 0 {
+		if len(o.StayingBoxes) == 0 {
 			return refuse("part.no.all")
 		}
 		o.OutdatedBoxes, o.Partitioned = newBoxList(r, v.BoxesBelowLevel(roster.KindSplit.Level())), partitioned
-		o.OnlyLeaving, o.OnlyStaying = ownersOnlyOnSide(v, report, o.Leaving, o.Staying), ownersOnlyOnSide(v, report, o.Staying, o.Leaving)
+		o.OwnersOnlyOnLeavingSide, o.OwnersOnlyOnStayingSide = ownersOnlyOnSide(v, report, o.LeavingBoxes, o.StayingBoxes), ownersOnlyOnSide(v, report, o.StayingBoxes, o.LeavingBoxes)
 		return nil
 	})
 	return o, err
@@ -208,17 +211,17 @@ func newPreview(v circlestate.View, body roster.SplitBody) Preview {
 			o.body, o.petitionID, signed = b, p.ID(), p.Change
 		}
 	}
-	o.Leaving = filterBoxes(r, func(b roster.Box) bool {
+	o.LeavingBoxes = filterBoxes(r, func(b roster.Box) bool {
 		return slices.ContainsFunc(body.Boxes, func(l roster.BoxRevision) bool { return l.Box == b.ID })
 	})
-	o.Staying = filterBoxes(r, func(b roster.Box) bool { return r.IsActive(b.ID) && !o.Leaving.Contains(b.ID) })
+	o.StayingBoxes = filterBoxes(r, func(b roster.Box) bool { return r.IsActive(b.ID) && !o.LeavingBoxes.Contains(b.ID) })
 	names := account.DisplayNames(v.Accounts())
 	for _, b := range newBoxList(r, r.Members()) {
 		user := status.User{ID: b.Keeper, Name: names[b.Keeper]}
 		switch key, _ := r.KeeperKey(b.Keeper); {
-		case o.Leaving.HasKeeper(b.Keeper) != o.Voluntary, containsUser(o.Signed, user.ID), containsUser(o.PendingSigners, user.ID):
+		case o.LeavingBoxes.HasKeeper(b.Keeper) != o.Voluntary, containsUser(o.SignedBy, user.ID), containsUser(o.PendingSigners, user.ID):
 		case signed.IsSignedBy(key):
-			o.Signed = append(o.Signed, user)
+			o.SignedBy = append(o.SignedBy, user)
 		default:
 			if o.PendingSigners = append(o.PendingSigners, user); !v.HasKeeperKey(user.ID) {
 				o.SignersWithoutKey = append(o.SignersWithoutKey, user)
@@ -226,7 +229,7 @@ func newPreview(v circlestate.View, body roster.SplitBody) Preview {
 		}
 	}
 	if o.SignaturesNeeded = len(o.PendingSigners); !o.Voluntary {
-		o.SignaturesNeeded = max(0, r.RemovalThreshold(roster.RemoveBody{Box: o.Leaving[0].ID})-len(o.Signed))
+		o.SignaturesNeeded = max(0, r.RemovalThreshold(roster.RemoveBody{Box: o.LeavingBoxes[0].ID})-len(o.SignedBy))
 	}
 	return o
 }
@@ -257,19 +260,19 @@ func ownersOnlyOnSide(v circlestate.View, report status.Report, side, other BoxL
 		i := slices.IndexFunc(list, func(h AffectedOwner) bool { return h.ID == s.Owner })
 		if i < 0 {
 			owner, _ := v.Account(s.Owner)
-			i, list = len(list), append(list, AffectedOwner{User: status.User{ID: s.Owner, Name: cmp.Or(names[s.Owner], owner.Name)}, Copying: true})
+			i, list = len(list), append(list, AffectedOwner{User: status.User{ID: s.Owner, Name: cmp.Or(names[s.Owner], owner.LoginName)}, IsCopyingToOtherSide: true})
 		}
 		h := &list[i]
 		switch {
 		case v.IsPersonalSpace(s):
-			h.PersonalFiles = true
+			h.ArePersonalFilesAffected = true
 		case s.Site != nil:
-			h.Sites++
+			h.SiteCount++
 		default:
-			h.Albums++
+			h.AlbumCount++
 		}
 		if len(there) == 0 {
-			h.Copying, h.spacesToCopy = false, append(h.spacesToCopy, s.ID)
+			h.IsCopyingToOtherSide, h.spacesToCopy = false, append(h.spacesToCopy, s.ID)
 		}
 	}
 	collation.Sort(list, func(h AffectedOwner) string { return h.Name })
@@ -279,7 +282,7 @@ func ownersOnlyOnSide(v circlestate.View, report status.Report, side, other BoxL
 // holdersOnSide returns the boxes of a side that are in the placement of a space.
 func holdersOnSide(v circlestate.View, space ident.ShardID, side BoxList) BoxList {
 	p, _ := v.Placement(space)
-	return slices.DeleteFunc(slices.Clone(side), func(b BoxInfo) bool { return p.ReplicaIDAt(b.ID) == 0 })
+	return slices.DeleteFunc(slices.Clone(side), func(b BoxInfo) bool { return p.ReplicaIDOnBox(b.ID) == 0 })
 }
 
 // hasCompleteReplica reports whether one of the holders has a complete replica of a space. A holder
@@ -288,6 +291,6 @@ func hasCompleteReplica(r status.Report, space ident.ShardID, holders BoxList) b
 	i := slices.IndexFunc(r.Spaces, func(s status.Space) bool { return s.ID == space })
 	return slices.ContainsFunc(holders, func(b BoxInfo) bool {
 		brief, known := r.PreviewRemoval(i18n.English(), b.ID)
-		return i < 0 || !known || !brief.Reachable || !r.Spaces[i].Known || slices.Contains(r.Spaces[i].Houses, b.House)
+		return i < 0 || !known || !brief.Reachable || !r.Spaces[i].ReplicationKnown || slices.Contains(r.Spaces[i].HousesWithCompleteCopy, b.House)
 	})
 }

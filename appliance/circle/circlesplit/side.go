@@ -15,18 +15,19 @@ import (
 
 // UserSplit describes a split from the point of view of one user.
 type UserSplit struct {
-	Since                   time.Time
-	LocalBoxes, RemoteBoxes BoxList
-	// Choice is the user's choice, or zero if they have not chosen yet. Delivered means that the
-	// other side knows the choice.
-	Choice    circlestate.StayOption
-	Delivered bool
-	// TimeRemaining is how long this side still keeps the account of a user who leaves it.
-	TimeRemaining time.Duration
-	// FilesOnlyHere and FilesOnlyThere mean that only one side got the user's personal files.
-	FilesOnlyHere, FilesOnlyThere bool
-	// KeeperHere and KeeperThere mean that the user keeps a box on that side.
-	KeeperHere, KeeperThere bool
+	Since                         time.Time
+	ThisSideBoxes, OtherSideBoxes BoxList
+	// Choice says on which side of the split the user stays. It is zero if they have not chosen
+	// yet. IsChoiceDelivered means that the other side knows the choice.
+	Choice            circlestate.SplitSideOption
+	IsChoiceDelivered bool
+	// TimeUntilAccountRemoval is how long this side still keeps the account of a user who leaves it.
+	TimeUntilAccountRemoval time.Duration
+	// FilesOnlyOnThisSide and FilesOnlyOnOtherSide mean that only one side got the user's personal
+	// files.
+	FilesOnlyOnThisSide, FilesOnlyOnOtherSide bool
+	// IsKeeperOnThisSide and IsKeeperOnOtherSide mean that the user keeps a box on that side.
+	IsKeeperOnThisSide, IsKeeperOnOtherSide bool
 	// ThisSideLeft means that this side split off. The other side has the public name and the share
 	// links.
 	ThisSideLeft bool
@@ -36,12 +37,12 @@ type UserSplit struct {
 }
 
 // CanChoose reports whether the user is allowed to make the given choice.
-func (s UserSplit) CanChoose(stay circlestate.StayOption) bool {
+func (s UserSplit) CanChoose(stay circlestate.SplitSideOption) bool {
 	switch stay {
 	case circlestate.StayOnThisSide:
-		return !s.FilesOnlyThere && !s.KeeperThere
+		return !s.FilesOnlyOnOtherSide && !s.IsKeeperOnOtherSide
 	case circlestate.StayOnOtherSide:
-		return !s.FilesOnlyHere && !s.KeeperHere
+		return !s.FilesOnlyOnThisSide && !s.IsKeeperOnThisSide
 	}
 	return stay == circlestate.StayOnBothSides
 }
@@ -62,15 +63,15 @@ func splitForUser(v circlestate.View, user ident.AccountID) (UserSplit, bool) {
 	chosen, _ := v.SideChoice(user)
 	for _, split := range slices.Backward(v.CircleSplits()) {
 		there := otherSideBoxes(r, split)
-		leaves := chosen.Stay == circlestate.StayOnOtherSide // the user must be able to see and undo this choice, whatever happened since
-		if leaves && split.Rev != chosen.SplitRev || !leaves && (len(there) == 0 || acc.Created > split.Time) {
+		leaves := chosen.ChosenSide == circlestate.StayOnOtherSide // the user must be able to see and undo this choice, whatever happened since
+		if leaves && split.RosterRev != chosen.SplitRev || !leaves && (len(there) == 0 || acc.CreatedAt > split.SplitAt) {
 			continue
 		}
-		s := UserSplit{Since: time.UnixMilli(split.Time), LocalBoxes: newBoxList(r, r.Members()), RemoteBoxes: there, ThisSideLeft: split.ThisSideLeft, splitRev: split.Rev, chosenAt: chosen.ChosenAt}
-		s.FilesOnlyHere, s.FilesOnlyThere = slices.Contains(split.SpacesOnlyHere, acc.Space), slices.Contains(split.SpacesOnlyThere, acc.Space)
-		s.KeeperHere, s.KeeperThere = s.LocalBoxes.HasKeeper(user), there.HasKeeper(user)
-		if chosen.SplitRev == split.Rev {
-			s.Choice, s.Delivered, s.TimeRemaining = chosen.Stay, chosen.OtherSideNotified, time.Duration(circlestate.LeaveGracePeriod-chosen.Elapsed)*time.Millisecond
+		s := UserSplit{Since: time.UnixMilli(split.SplitAt), ThisSideBoxes: newBoxList(r, r.Members()), OtherSideBoxes: there, ThisSideLeft: split.ThisSideLeft, splitRev: split.RosterRev, chosenAt: chosen.ChosenAt}
+		s.FilesOnlyOnThisSide, s.FilesOnlyOnOtherSide = slices.Contains(split.SpacesOnlyOnThisSide, acc.PersonalSpace), slices.Contains(split.SpacesOnlyOnOtherSide, acc.PersonalSpace)
+		s.IsKeeperOnThisSide, s.IsKeeperOnOtherSide = s.ThisSideBoxes.HasKeeper(user), there.HasKeeper(user)
+		if chosen.SplitRev == split.RosterRev {
+			s.Choice, s.IsChoiceDelivered, s.TimeUntilAccountRemoval = chosen.ChosenSide, chosen.IsOtherSideNotified, time.Duration(circlestate.LeaveGracePeriod-chosen.GracePeriodElapsed)*time.Millisecond
 		}
 		return s, true
 	}
@@ -87,7 +88,7 @@ func otherSideBoxes(r *roster.State, split circlestate.CircleSplit) BoxList {
 
 // ChooseSide records on which side a user stays. Leaving a side requires the user's password;
 // staying on both sides does not.
-func (p *Manager) ChooseSide(ctx context.Context, login string, stay circlestate.StayOption, password string) error {
+func (p *Manager) ChooseSide(ctx context.Context, login string, stay circlestate.SplitSideOption, password string) error {
 	acc, err := p.cfg.Circle.Account(login)
 	if err != nil {
 		return err
@@ -96,17 +97,17 @@ func (p *Manager) ChooseSide(ctx context.Context, login string, stay circlestate
 	if !ok || !s.CanChoose(stay) {
 		return refuse("part.no.no-choice")
 	}
-	side := circlestate.SideChoice{Account: acc.ID, SplitRev: s.splitRev, Stay: stay, ChosenAt: max(p.cfg.Now().UnixMilli(), s.chosenAt+1)}
+	side := circlestate.SideChoice{Account: acc.ID, SplitRev: s.splitRev, ChosenSide: stay, ChosenAt: max(p.cfg.Now().UnixMilli(), s.chosenAt+1)}
 	if stay != circlestate.StayOnBothSides {
 		key, err := p.cfg.Circle.KeeperKey(ctx, login, password)
 		if err != nil {
 			return err
 		}
 		if stay == circlestate.StayOnThisSide {
-			side.Signature = key.Sign(leaveSignaturePurpose, leaveMessage(acc.ID, side.ChosenAt, s.RemoteBoxes[0].ID))
+			side.Signature = key.Sign(leaveSignaturePurpose, leaveMessage(acc.ID, side.ChosenAt, s.OtherSideBoxes[0].ID))
 		}
 	}
-	_, err = p.propose(ctx, circlestate.Command{ChooseSide: &circlestate.ChooseSide{Choice: side}})
+	_, err = p.propose(ctx, circlestate.Command{ChooseSplitSide: &circlestate.ChooseSplitSide{Choice: side}})
 	return err
 }
 
@@ -119,10 +120,10 @@ func leaveMessage(user ident.AccountID, at int64, box ident.BoxID) []byte {
 
 // sideChoice is a [circlestate.SideChoice] as it is sent to the other side.
 type sideChoice struct {
-	Account   ident.AccountID        `cbor:"1,keyasint"`
-	Stay      circlestate.StayOption `cbor:"2,keyasint"` // from the sender's point of view
-	ChosenAt  int64                  `cbor:"3,keyasint"`
-	Signature []byte                 `cbor:"4,keyasint,omitempty"`
+	Account   ident.AccountID             `cbor:"1,keyasint"`
+	Stay      circlestate.SplitSideOption `cbor:"2,keyasint"` // from the sender's point of view
+	ChosenAt  int64                       `cbor:"3,keyasint"`
+	Signature []byte                      `cbor:"4,keyasint,omitempty"`
 }
 
 var errUnauthorizedChoice = errors.New("not signed by that person, or not of the other side")
@@ -131,7 +132,7 @@ var errUnauthorizedChoice = errors.New("not signed by that person, or not of the
 // accepted only with the user's own signature, because the two sides may be in a dispute. All other
 // choices preserve files and need no signature.
 func (p *Manager) receiveChoice(ctx context.Context, from ident.BoxID, c sideChoice) error {
-	side := circlestate.SideChoice{Account: c.Account, Stay: circlestate.StayOnBothSides, ChosenAt: c.ChosenAt, OtherSideNotified: true}
+	side := circlestate.SideChoice{Account: c.Account, ChosenSide: circlestate.StayOnBothSides, ChosenAt: c.ChosenAt, IsOtherSideNotified: true}
 	err := p.readState(func(v circlestate.View) error {
 		s, ok := splitForUser(v, c.Account)
 		acc, _ := v.Account(c.Account)
@@ -140,22 +141,22 @@ func (p *Manager) receiveChoice(ctx context.Context, from ident.BoxID, c sideCho
 			return !b.Status.IsLockedOut() && ident.Verify(acc.KeeperKey, leaveSignaturePurpose, leaveMessage(c.Account, c.ChosenAt, b.ID), c.Signature)
 		}
 		switch {
-		case !ok || !s.RemoteBoxes.Contains(from) || c.ChosenAt > p.cfg.Now().Add(maxClockSkew).UnixMilli():
+		case !ok || !s.OtherSideBoxes.Contains(from) || c.ChosenAt > p.cfg.Now().Add(maxClockSkew).UnixMilli():
 			return errUnauthorizedChoice
 		case c.Stay == circlestate.StayOnOtherSide:
-			side.Stay = circlestate.StayOnThisSide
+			side.ChosenSide = circlestate.StayOnThisSide
 		case c.Stay != circlestate.StayOnThisSide:
 		case !slices.ContainsFunc(v.Roster().Boxes(), signed):
 			return errUnauthorizedChoice
 		default:
-			side.Stay = circlestate.StayOnOtherSide
+			side.ChosenSide = circlestate.StayOnOtherSide
 		}
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	_, err = p.propose(ctx, circlestate.Command{ChooseSide: &circlestate.ChooseSide{Choice: side}})
+	_, err = p.propose(ctx, circlestate.Command{ChooseSplitSide: &circlestate.ChooseSplitSide{Choice: side}})
 	if refused, ok := errors.AsType[*circle.RefusedError](err); ok && refused.Code == circlestate.VersionConflict {
 		return nil // this side has a later choice, which it will send back
 	}
@@ -180,10 +181,10 @@ func (p *Manager) sendPendingChoices(ctx context.Context, retry *sendBackoff) er
 	var undelivered []circlestate.SideChoice
 	there := map[uint64]BoxList{}
 	err := p.readState(func(v circlestate.View) error {
-		undelivered = slices.DeleteFunc(v.SideChoices(), func(s circlestate.SideChoice) bool { return s.OtherSideNotified })
+		undelivered = slices.DeleteFunc(v.SideChoices(), func(s circlestate.SideChoice) bool { return s.IsOtherSideNotified })
 		if len(undelivered) > 0 {
 			for _, split := range v.CircleSplits() {
-				there[split.Rev] = otherSideBoxes(v.Roster(), split)
+				there[split.RosterRev] = otherSideBoxes(v.Roster(), split)
 			}
 		}
 		return nil
@@ -208,21 +209,21 @@ func (p *Manager) sendPendingChoices(ctx context.Context, retry *sendBackoff) er
 // may have formed several circles.
 func (p *Manager) sendChoice(ctx context.Context, s circlestate.SideChoice, there BoxList) (err error) {
 	for _, b := range there {
-		r, failed := p.sendRequest(ctx, b.ID, splitRequest{Choice: &sideChoice{s.Account, s.Stay, s.ChosenAt, s.Signature}})
-		s.OtherSideNotified, err = s.OtherSideNotified || r.ChoiceRecorded, errors.Join(err, failed)
+		r, failed := p.sendRequest(ctx, b.ID, splitRequest{Choice: &sideChoice{s.Account, s.ChosenSide, s.ChosenAt, s.Signature}})
+		s.IsOtherSideNotified, err = s.IsOtherSideNotified || r.ChoiceRecorded, errors.Join(err, failed)
 	}
-	if s.OtherSideNotified {
-		_, err = p.propose(ctx, circlestate.Command{ChooseSide: &circlestate.ChooseSide{Choice: s}})
+	if s.IsOtherSideNotified {
+		_, err = p.propose(ctx, circlestate.Command{ChooseSplitSide: &circlestate.ChooseSplitSide{Choice: s}})
 	}
 	return err
 }
 
-// leaveCountInterval is the unit in which the waiting period of a user who leaves this side is
+// leaveWaitTickInterval is the unit in which the waiting period of a user who leaves this side is
 // counted.
-const leaveCountInterval = time.Hour
+const leaveWaitTickInterval = time.Hour
 
-// leaveTimers records when this box first saw each version of a choice to leave. The times measure
-// the running time of the box.
+// leaveTimers records when this box first saw each version of a user's choice to leave this side of
+// a split. The times measure the running time of the box.
 type leaveTimers map[uint64]time.Time
 
 // advanceLeaveTimers proposes to add an hour to the waiting period of each user who leaves this
@@ -231,10 +232,10 @@ func (p *Manager) advanceLeaveTimers(ctx context.Context, seen *leaveTimers) (er
 	var leave []circlestate.SideChoice
 	_ = p.readState(func(v circlestate.View) error { // without a circle no user leaves
 		for _, s := range v.SideChoices() {
-			if s.Stay != circlestate.StayOnOtherSide {
+			if s.ChosenSide != circlestate.StayOnOtherSide {
 				continue
 			}
-			if sides, _ := splitForUser(v, s.Account); len(sides.RemoteBoxes) > 0 { // otherwise there is no other side to stay on
+			if sides, _ := splitForUser(v, s.Account); len(sides.OtherSideBoxes) > 0 { // otherwise there is no other side to stay on
 				leave = append(leave, s)
 			}
 		}
@@ -246,8 +247,8 @@ func (p *Manager) advanceLeaveTimers(ctx context.Context, seen *leaveTimers) (er
 		if !known {
 			since = time.Now()
 		}
-		if next[s.Version] = since; time.Since(since) >= leaveCountInterval {
-			_, failed := p.propose(ctx, circlestate.Command{AdvanceLeaveTimer: &circlestate.AdvanceLeaveTimer{Account: s.Account, IfVersion: s.Version, Elapsed: leaveCountInterval.Milliseconds()}})
+		if next[s.Version] = since; time.Since(since) >= leaveWaitTickInterval {
+			_, failed := p.propose(ctx, circlestate.Command{AdvanceLeaveTimer: &circlestate.AdvanceLeaveTimer{Account: s.Account, IfVersion: s.Version, Elapsed: leaveWaitTickInterval.Milliseconds()}})
 			err = errors.Join(err, failed)
 		}
 	}

@@ -51,7 +51,7 @@ func (p *Manager) Sign(ctx context.Context, boxes []string, keeper, password str
 	if err != nil {
 		return w, err
 	}
-	return SignResult{SignaturesNeeded: out.MissingSignatures, Completed: out.MissingSignatures == 0 && p.waitForSplit(ctx, o.Leaving[0].ID)}, nil
+	return SignResult{SignaturesNeeded: out.MissingSignatureCount, Completed: out.MissingSignatureCount == 0 && p.waitForSplit(ctx, o.LeavingBoxes[0].ID)}, nil
 }
 
 func (p *Manager) waitForSplit(ctx context.Context, box ident.BoxID) bool {
@@ -103,7 +103,7 @@ func (p *Manager) CopyOneSidedData(ctx context.Context, boxes []string, keeper i
 		}
 		return err
 	}
-	return errors.Join(copyAll(o.OnlyLeaving, o.Staying), copyAll(o.OnlyStaying, o.Leaving))
+	return errors.Join(copyAll(o.OwnersOnlyOnLeavingSide, o.StayingBoxes), copyAll(o.OwnersOnlyOnStayingSide, o.LeavingBoxes))
 }
 
 // placeReplica places a replica of a space on one side. The placement planner leaves the replica
@@ -136,7 +136,7 @@ func nextPlacementCommand(v circlestate.View, space ident.ShardID, owner Affecte
 	p, _ := v.Placement(space)
 	i := slices.IndexFunc(to, func(b BoxInfo) bool {
 		settings := v.BoxSettings(b.ID)
-		return v.Roster().IsActive(b.ID) && !settings.Retiring && !slices.Contains(settings.RefusedAccounts, s.Owner)
+		return v.Roster().IsActive(b.ID) && !settings.IsRetiring && !slices.Contains(settings.RefusedAccounts, s.Owner)
 	})
 	if i < 0 {
 		return c, refuse("part.no.nobody-takes", "name", owner.Name)

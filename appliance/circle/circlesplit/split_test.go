@@ -23,7 +23,7 @@ import (
 // fakeSide holds the circle state as the first box has it, and fakes the other dependencies of a
 // [Manager].
 type fakeSide struct {
-	Node
+	RaftNode
 	Circle
 	t        *testing.T
 	machine  circlestate.StateMachine
@@ -62,7 +62,7 @@ func testKey(n byte) ident.Key {
 }
 
 func testAccount(n byte) circlestate.Account {
-	return circlestate.Account{ID: ident.AccountID(fmt.Sprintf("%016x", n)), Name: fmt.Sprint("person", n), KeeperKey: testKey(100 + n).Public()}
+	return circlestate.Account{ID: ident.AccountID(fmt.Sprintf("%016x", n)), LoginName: fmt.Sprint("person", n), KeeperKey: testKey(100 + n).Public()}
 }
 
 // newTwoHouseCircle creates a circle at format level 1 with the boxes and keepers 1 and 2. User 3
@@ -77,13 +77,13 @@ func newTwoHouseCircle(t *testing.T) (*fakeSide, *Manager) {
 	s.mustApply(circlestate.Command{AdmitBox: &circlestate.AdmitBox{Account: &bela, Change: roster.NewAdmit(roster.AdmitBody{
 		Circle: s.LatestRoster().Circle(), Inviter: mill.BoxID(), Box: oak.BoxID(), BoxName: "oak", House: ident.NewHouseID(), HouseName: "Oak Street", Keeper: bela.ID, KeeperKey: bela.KeeperKey,
 	}, mill, oak)}})
-	robin.Space = 77
+	robin.PersonalSpace = 77
 	s.mustApply(circlestate.Command{PutAccount: &circlestate.PutAccount{Account: robin, Space: &circlestate.SpaceSpec{
-		Space:    circlestate.Space{ID: robin.Space, Name: robin.Name, Owner: robin.ID},
+		Space:    circlestate.Space{ID: robin.PersonalSpace, Name: robin.LoginName, Owner: robin.ID},
 		Replicas: []placement.Replica{{ID: 1, Box: mill.BoxID(), Role: placement.Voter}, {ID: 2, Box: oak.BoxID(), Role: placement.Voter}},
 	}}})
 	s.mustApply(circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
-	return s, &Manager{self: mill.BoxID(), cfg: Config{Key: mill, Node: s, Circle: s, Status: s, Now: time.Now, Logger: slog.New(slog.DiscardHandler)}}
+	return s, &Manager{self: mill.BoxID(), cfg: Config{Key: mill, RaftNode: s, Circle: s, StatusReporter: s, Now: time.Now, Logger: slog.New(slog.DiscardHandler)}}
 }
 
 // newSplitCircle is like [newTwoHouseCircle], but the second box has split off.
@@ -145,8 +145,8 @@ func TestLeaveTimers_RemoveAccountAfterThirtyDaysOfUptime(t *testing.T) {
 			time.Sleep(2 * time.Minute)
 		}
 		a, _ := s.view().Account(robin)
-		if days := time.Since(begun).Hours() / 24; !a.Removed || days < 30 || days > 31.1 {
-			t.Errorf("after %.1f days: account removed %v", days, a.Removed)
+		if days := time.Since(begun).Hours() / 24; !a.IsRemoved || days < 30 || days > 31.1 {
+			t.Errorf("after %.1f days: account removed %v", days, a.IsRemoved)
 		}
 	})
 }
@@ -164,7 +164,7 @@ func FuzzNoCallRemovesAnybody(f *testing.F) {
 		s, p := newSplitCircle(t)
 		_ = p.receiveChoice(t.Context(), testKey(2).BoxID(), *c.Choice) // most inputs are rejected
 		for _, chose := range s.view().SideChoices() {
-			if chose.Stay == circlestate.StayOnOtherSide {
+			if chose.ChosenSide == circlestate.StayOnOtherSide {
 				t.Errorf("%+v", chose)
 			}
 		}

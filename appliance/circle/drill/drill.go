@@ -34,7 +34,7 @@ import (
 var (
 	ErrOneHouse       = errors.New("the circle has one house only")
 	ErrOwnHouse       = errors.New("a house does not order its own boxes to play dead")
-	ErrNoHouse        = errors.New("no house of that name")
+	ErrHouseNotFound  = errors.New("no house of that name")
 	ErrCircleDegraded = errors.New("the circle is not whole")
 	ErrAlreadyRunning = errors.New("a drill is under way")
 )
@@ -59,25 +59,25 @@ type Network interface {
 
 var _ Network = (*p2p.Host)(nil)
 
-// Node is the part of the box's Raft node that a drill uses. [*raftnode.Node] implements it.
-type Node interface {
+// RaftNode is the part of the box's Raft node that a drill uses. [*raftnode.Node] implements it.
+type RaftNode interface {
 	ViewCircleState(fn func(circlestate.View) error) error
 	ProposeCommand(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error)
 	Status(ctx context.Context) (raftnode.Status, error)
 }
 
-var _ Node = (*raftnode.Node)(nil)
+var _ RaftNode = (*raftnode.Node)(nil)
 
 // Config holds the dependencies of a [Runner]. All fields except Now are required.
 type Config struct {
 	Box      ident.BoxID
 	Dir      string // directory in which the last report is stored
 	Network  Network
-	Node     Node
+	RaftNode RaftNode
 	Accounts *account.Authenticator
 	// OpenSpace returns an account's view of the space with the given name.
-	OpenSpace func(ctx context.Context, account ident.AccountID, name string) (*space.FS, error)
-	Status    interface {
+	OpenSpace      func(ctx context.Context, account ident.AccountID, name string) (*space.FS, error)
+	StatusReporter interface {
 		Report(ctx context.Context) (status.Report, error)
 	}
 	Logger *slog.Logger
@@ -90,8 +90,8 @@ type Runner struct {
 	cfg   Config
 	runMu sync.Mutex // held while this box leads a drill
 
-	mu         sync.Mutex
-	lastOutage time.Time // when this box last began to simulate an outage
+	mu                  sync.Mutex
+	lastOutageStartedAt time.Time // when this box last began to simulate an outage
 }
 
 // New returns a Runner and registers its handler for requests from other boxes.
@@ -117,12 +117,12 @@ const (
 
 // drillRequest is what the box that leads a drill sends to the other boxes.
 type drillRequest struct {
-	Kind   int    `cbor:"1,keyasint"`
-	Order  Order  `cbor:"2,keyasint"`
-	Token  string `cbor:"3,keyasint,omitempty"` // for a probe: session token of a user who logged in at the leading box
-	Path   string `cbor:"4,keyasint,omitempty"` // for a probe: a file that this user wrote before the outage
-	Text   string `cbor:"5,keyasint,omitempty"` // for a probe: the content of that file
-	Report []byte `cbor:"6,keyasint,omitempty"` // the encoded report to store
+	Kind             int         `cbor:"1,keyasint"`
+	Order            OutageOrder `cbor:"2,keyasint"`
+	SessionToken     string      `cbor:"3,keyasint,omitempty"` // for a probe: session token of a user who logged in at the leading box
+	ProbeFilePath    string      `cbor:"4,keyasint,omitempty"` // for a probe: a file that this user wrote before the outage
+	ProbeFileContent string      `cbor:"5,keyasint,omitempty"` // for a probe: the content of that file
+	Report           []byte      `cbor:"6,keyasint,omitempty"` // the encoded report to store
 }
 
 // refusalReason says why a box rejects a request. The values are part of the wire format and must
@@ -137,8 +137,8 @@ const (
 )
 
 type drillResponse struct {
-	Refused     refusalReason `cbor:"1,keyasint,omitempty"`
-	ProbeResult ProbeResult   `cbor:"2,keyasint"`
+	RefusalReason refusalReason `cbor:"1,keyasint,omitempty"`
+	ProbeResult   ProbeResult   `cbor:"2,keyasint"`
 }
 
 const (
@@ -165,8 +165,8 @@ func (d *Runner) serve(ctx context.Context, from ident.BoxID, s p2p.Stream) {
 func (d *Runner) handleRequest(ctx context.Context, from ident.BoxID, q drillRequest) (a drillResponse) {
 	switch q.Kind {
 	case kindCheckOrder, kindStartOutage:
-		a.Refused = d.checkOrder(q.Order)
-		if a.Refused == "" && q.Kind == kindStartOutage {
+		a.RefusalReason = d.checkOrder(q.Order)
+		if a.RefusalReason == "" && q.Kind == kindStartOutage {
 			d.startOutage(from)
 		}
 	case kindProbe:
@@ -176,16 +176,17 @@ func (d *Runner) handleRequest(ctx context.Context, from ident.BoxID, q drillReq
 	case kindStoreReport:
 		if err := d.storeReport(q.Report); err != nil {
 			d.cfg.Logger.Warn("drill: report", "box", from.Short(), "err", err)
-			a.Refused = refusedInvalidOrder
+			a.RefusalReason = refusedInvalidOrder
 		}
 	default:
-		a.Refused = refusedInvalidOrder
+		a.RefusalReason = refusedInvalidOrder
 	}
 	return a
 }
 
-// checkOrder returns the reason why this box rejects an order, or "" if it accepts the order.
-func (d *Runner) checkOrder(o Order) refusalReason {
+// checkOrder returns the reason why this box rejects an order to simulate an outage, or "" if it
+// accepts the order.
+func (d *Runner) checkOrder(o OutageOrder) refusalReason {
 	var orderErr error
 	var settings circlestate.BoxSettings
 	err := d.readState(func(v circlestate.View, r *roster.State) error {
@@ -193,7 +194,7 @@ func (d *Runner) checkOrder(o Order) refusalReason {
 		return nil
 	})
 	d.mu.Lock()
-	tooSoon := !d.lastOutage.IsZero() && time.Since(d.lastOutage) < OutageDuration+cooldownPeriod
+	tooSoon := !d.lastOutageStartedAt.IsZero() && time.Since(d.lastOutageStartedAt) < OutageDuration+cooldownPeriod
 	d.mu.Unlock()
 	switch {
 	case err != nil || orderErr != nil:
@@ -210,14 +211,14 @@ func (d *Runner) checkOrder(o Order) refusalReason {
 // startOutage disconnects this box after a short delay that lets the response leave.
 func (d *Runner) startOutage(by ident.BoxID) {
 	d.mu.Lock()
-	d.lastOutage = time.Now()
+	d.lastOutageStartedAt = time.Now()
 	d.mu.Unlock()
 	d.cfg.Logger.Info("fire drill: plays dead", "by", by.Short(), "for", OutageDuration)
 	time.AfterFunc(disconnectDelay, func() { d.cfg.Network.SimulateOutage(OutageDuration) })
 }
 
 func (d *Runner) readState(fn func(circlestate.View, *roster.State) error) error {
-	return d.cfg.Node.ViewCircleState(func(v circlestate.View) error {
+	return d.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error {
 		if v.Roster() == nil {
 			return raftnode.ErrNoCircle
 		}
@@ -235,7 +236,7 @@ func (d *Runner) storeReport(b []byte) error {
 		return err
 	}
 	err = d.readState(func(_ circlestate.View, ro *roster.State) error {
-		if r.Order.Circle != ro.Circle() || !isKeeperKey(ro, r.Order.KeeperKey) {
+		if r.OutageOrder.Circle != ro.Circle() || !isKeeperKey(ro, r.OutageOrder.KeeperKey) {
 			return errUnauthorizedOrder
 		}
 		return nil
@@ -278,7 +279,7 @@ func (d *Runner) SetConsent(ctx context.Context, consents bool) error {
 		return err
 	}
 	settings.NoDrills = !consents
-	out, err := d.cfg.Node.ProposeCommand(ctx, circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: settings}})
+	out, err := d.cfg.RaftNode.ProposeCommand(ctx, circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: settings}})
 	if err == nil && out.Code != circlestate.Done {
 		err = fmt.Errorf("set consent: %s", out.Code)
 	}

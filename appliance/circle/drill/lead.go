@@ -36,7 +36,7 @@ const (
 
 // drillPlan holds the participants and the credentials of one drill.
 type drillPlan struct {
-	order        Order
+	order        OutageOrder
 	house        roster.House
 	targetBoxes  []roster.Box // the boxes of the target house
 	otherBoxes   []roster.Box // the boxes of all other houses, including this box
@@ -78,7 +78,7 @@ func (d *Runner) Run(ctx context.Context, house, keeper, password string, onProg
 			return Report{}, err
 		}
 	}
-	return d.observeOutage(ctx, p, drillRequest{Kind: kindProbe, Order: p.order, Token: p.sessionToken, Path: probePath, Text: text}, onProgress)
+	return d.observeOutage(ctx, p, drillRequest{Kind: kindProbe, Order: p.order, SessionToken: p.sessionToken, ProbeFilePath: probePath, ProbeFileContent: text}, onProgress)
 }
 
 // prepare determines the participants, decrypts the keeper's key and logs the keeper in.
@@ -93,7 +93,7 @@ func (d *Runner) prepare(ctx context.Context, house, keeper, password string) (p
 		i := slices.IndexFunc(houses, func(h roster.House) bool { return h.Name == house && len(h.Boxes) > 0 })
 		switch {
 		case i < 0:
-			return fmt.Errorf("%w: %q", ErrNoHouse, house)
+			return fmt.Errorf("%w: %q", ErrHouseNotFound, house)
 		case houses[i].ID == me.House && len(houses) < 2:
 			return ErrOneHouse
 		case houses[i].ID == me.House:
@@ -107,7 +107,7 @@ func (d *Runner) prepare(ctx context.Context, house, keeper, password string) (p
 				p.otherBoxes = append(p.otherBoxes, b)
 			}
 		}
-		p.order = Order{Circle: r.Circle(), House: p.house.ID, Time: d.cfg.Now().UnixMilli()}
+		p.order = OutageOrder{Circle: r.Circle(), House: p.house.ID, Time: d.cfg.Now().UnixMilli()}
 		return nil
 	})
 	if err != nil {
@@ -119,7 +119,7 @@ func (d *Runner) prepare(ctx context.Context, house, keeper, password string) (p
 	rand.Read(p.order.ID[:]) // never fails
 	p.order.sign(p.keeperKey)
 	var s account.Session
-	if p.sessionToken, s, err = d.cfg.Accounts.Login(ctx, p.keeper.Name, password); err != nil {
+	if p.sessionToken, s, err = d.cfg.Accounts.Login(ctx, p.keeper.LoginName, password); err != nil {
 		return p, err
 	}
 	p.fs, err = d.cfg.OpenSpace(ctx, s.Account, s.LoginName)
@@ -132,7 +132,7 @@ func (d *Runner) checkHealthy(ctx context.Context, p drillPlan) error {
 	if n := len(d.offlineBoxes(ctx, slices.Concat(p.targetBoxes, p.otherBoxes))); n > 0 {
 		return fmt.Errorf("%w: %d boxes are silent", ErrCircleDegraded, n)
 	}
-	r, err := d.cfg.Status.Report(ctx)
+	r, err := d.cfg.StatusReporter.Report(ctx)
 	if err != nil {
 		return err
 	}
@@ -146,7 +146,7 @@ func (d *Runner) checkHealthy(ctx context.Context, p drillPlan) error {
 
 // offlineBoxes returns those of boxes that this box considers offline.
 func (d *Runner) offlineBoxes(ctx context.Context, boxes []roster.Box) (offline []roster.Box) {
-	st, _ := d.cfg.Node.Status(ctx) // without a status, no other box counts as heard
+	st, _ := d.cfg.RaftNode.Status(ctx) // without a status, no other box counts as heard
 	online := map[ident.BoxID]bool{d.cfg.Box: true}
 	for _, b := range st.Boxes {
 		online[b.Box] = b.Online
@@ -165,10 +165,10 @@ func (d *Runner) sendOrder(ctx context.Context, p drillPlan, kind int) error {
 		a, err := d.sendRequest(ctx, b.ID, drillRequest{Kind: kind, Order: p.order}, requestTimeout)
 		if err != nil {
 			d.cfg.Logger.Info("drill: no answer", "box", b.ID.Short(), "err", err)
-			a.Refused = refusedNoResponse
+			a.RefusalReason = refusedNoResponse
 		}
-		if a.Refused != "" {
-			return &RefusedError{b.Name, a.Refused}
+		if a.RefusalReason != "" {
+			return &RefusedError{b.Name, a.RefusalReason}
 		}
 	}
 	return nil
@@ -191,7 +191,7 @@ func (d *Runner) sendRequest(ctx context.Context, to ident.BoxID, q drillRequest
 
 // observeOutage follows the drill to its end, and then signs and distributes the report.
 func (d *Runner) observeOutage(ctx context.Context, p drillPlan, q drillRequest, onProgress func(Progress)) (Report, error) {
-	r := Report{Order: p.order, House: p.house.Name, Keeper: displayName(p.keeper), StartedAt: d.cfg.Now().UnixMilli()}
+	r := Report{OutageOrder: p.order, House: p.house.Name, Keeper: displayName(p.keeper), StartedAt: d.cfg.Now().UnixMilli()}
 	end := time.Now().Add(OutageDuration)
 	r.WentOffline = d.waitUntil(ctx, end.Add(-OutageDuration/2), func() bool { return len(d.offlineBoxes(ctx, p.targetBoxes)) == len(p.targetBoxes) })
 	if r.WentOffline {
@@ -201,8 +201,8 @@ func (d *Runner) observeOutage(ctx context.Context, p drillPlan, q drillRequest,
 	if r.WentOffline = r.WentOffline && time.Now().Before(end.Add(disconnectDelay)); r.WentOffline {
 		r.WentOffline = len(d.offlineBoxes(ctx, p.targetBoxes)) == len(p.targetBoxes)
 	}
-	r.Recovered = d.waitUntil(ctx, end.Add(2*OutageDuration), func() bool { return len(d.offlineBoxes(ctx, p.targetBoxes)) == 0 })
-	if r.Recovered {
+	r.CameBackOnline = d.waitUntil(ctx, end.Add(2*OutageDuration), func() bool { return len(d.offlineBoxes(ctx, p.targetBoxes)) == 0 })
+	if r.CameBackOnline {
 		onProgress(Progress{Stage: StageRecovered})
 	}
 	if err := ctx.Err(); err != nil {
@@ -217,7 +217,7 @@ func displayName(a circlestate.Account) string {
 	if a.FullName != "" {
 		return a.FullName
 	}
-	return a.Name
+	return a.LoginName
 }
 
 // waitUntil waits until cond returns true. It returns false if the deadline passes or ctx is done
@@ -273,8 +273,8 @@ func (d *Runner) distributeReport(ctx context.Context, p drillPlan, r Report) er
 		if box.ID == d.cfg.Box {
 			continue
 		}
-		if a, err := d.sendRequest(ctx, box.ID, drillRequest{Kind: kindStoreReport, Report: b}, requestTimeout); err != nil || a.Refused != "" {
-			d.cfg.Logger.Warn("drill: report not kept", "box", box.ID.Short(), "refused", string(a.Refused), "err", err)
+		if a, err := d.sendRequest(ctx, box.ID, drillRequest{Kind: kindStoreReport, Report: b}, requestTimeout); err != nil || a.RefusalReason != "" {
+			d.cfg.Logger.Warn("drill: report not kept", "box", box.ID.Short(), "refused", string(a.RefusalReason), "err", err)
 		}
 	}
 	minCopies := 0
@@ -287,8 +287,8 @@ func (d *Runner) distributeReport(ctx context.Context, p drillPlan, r Report) er
 	if r.Passed() {
 		good = "yes"
 	}
-	_, err := d.cfg.Node.ProposeCommand(ctx, circlestate.Command{ID: r.Order.ID, LogEvent: &circlestate.Event{Type: "fire-drill", Attrs: map[string]string{
-		"key": hex.EncodeToString(r.Order.ID[:]), "house": r.House, "by": r.Keeper, "good": good,
+	_, err := d.cfg.RaftNode.ProposeCommand(ctx, circlestate.Command{ID: r.OutageOrder.ID, LogEvent: &circlestate.Event{Type: "fire-drill", Attrs: map[string]string{
+		"key": hex.EncodeToString(r.OutageOrder.ID[:]), "house": r.House, "by": r.Keeper, "good": good,
 		"boxes": strconv.Itoa(len(r.ProbeResults)), "kept": strconv.Itoa(minCopies), "sig": hex.EncodeToString(r.Sig),
 	}}})
 	return err

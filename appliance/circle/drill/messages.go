@@ -24,7 +24,7 @@ func Explain(err error) (circle.Explanation, bool) {
 	}{
 		{ErrOneHouse, "one-house", "The circle has one house only, so nobody could carry on.", "Invite a friend's box first."},
 		{ErrOwnHouse, "own-house", "A house does not order its own boxes to play dead.", "Run the drill at a box of another house."},
-		{ErrNoHouse, "no-house", "The circle has no house of that name.", "Look at the names with redhen houses."},
+		{ErrHouseNotFound, "no-house", "The circle has no house of that name.", "Look at the names with redhen houses."},
 		{ErrAlreadyRunning, "drill-runs", "A drill is under way at this box.", "Wait until it ends, two minutes at most."},
 		{ErrCircleDegraded, "not-whole", "A fire drill needs a circle that is whole, and just now not every box is there with everything.", "Look at redhen status, and try again when it says yes."},
 	} {
@@ -84,7 +84,7 @@ func (r Report) Summary(w *i18n.Translator) string {
 			failures = append(failures, w.Translate("drill.failed", "box", p.Box, "what", p.describeFailure(w)))
 		}
 	}
-	if !r.Recovered {
+	if !r.CameBackOnline {
 		failures = append(failures, w.Translate("drill.not-back", "house", r.House))
 	}
 	return w.Translate("drill.report.bad", "house", r.House, "bad", strings.Join(failures, "; "))

@@ -21,8 +21,8 @@ const (
 	cooldownPeriod = 5 * time.Minute
 )
 
-// Order is a keeper's signed request that the boxes of a house simulate an outage.
-type Order struct {
+// OutageOrder is a keeper's signed request that the boxes of a house simulate an outage.
+type OutageOrder struct {
 	Circle    ident.CircleID `cbor:"1,keyasint"`
 	House     ident.HouseID  `cbor:"2,keyasint"`
 	ID        [16]byte       `cbor:"3,keyasint"` // random for each drill
@@ -37,12 +37,12 @@ const (
 	reportSignaturePurpose = "redhen fire drill report"
 )
 
-func (o Order) signedBytes() []byte {
+func (o OutageOrder) signedBytes() []byte {
 	o.Sig = nil
 	return wire.MustMarshal(o)
 }
 
-func (o *Order) sign(key ident.Key) {
+func (o *OutageOrder) sign(key ident.Key) {
 	o.KeeperKey = key.Public()
 	o.Sig = key.Sign(orderSignaturePurpose, o.signedBytes())
 }
@@ -55,7 +55,7 @@ var (
 )
 
 // check returns the reason why the box self must reject the order, or nil if the order is valid.
-func (o Order) check(r *roster.State, self ident.BoxID, now time.Time) error {
+func (o OutageOrder) check(r *roster.State, self ident.BoxID, now time.Time) error {
 	me, _ := r.Box(self)
 	age := now.Sub(time.UnixMilli(o.Time))
 	switch {
@@ -81,15 +81,15 @@ func isKeeperKey(r *roster.State, key []byte) bool {
 
 // Report is the result of a drill, signed by the keeper who started it.
 type Report struct {
-	Order        Order         `cbor:"1,keyasint"`
-	House        string        `cbor:"2,keyasint"`
-	Keeper       string        `cbor:"3,keyasint"` // name of the keeper who started the drill
-	StartedAt    int64         `cbor:"4,keyasint"` // milliseconds since the Unix epoch
-	EndedAt      int64         `cbor:"5,keyasint"`
-	WentOffline  bool          `cbor:"6,keyasint,omitempty"` // the house was offline during the probes
-	Recovered    bool          `cbor:"7,keyasint,omitempty"` // the house came back online by itself
-	ProbeResults []ProbeResult `cbor:"8,keyasint,omitempty"`
-	Sig          []byte        `cbor:"9,keyasint,omitempty"`
+	OutageOrder    OutageOrder   `cbor:"1,keyasint"`
+	House          string        `cbor:"2,keyasint"`
+	Keeper         string        `cbor:"3,keyasint"` // name of the keeper who started the drill
+	StartedAt      int64         `cbor:"4,keyasint"` // milliseconds since the Unix epoch
+	EndedAt        int64         `cbor:"5,keyasint"`
+	WentOffline    bool          `cbor:"6,keyasint,omitempty"` // the house was offline during the probes
+	CameBackOnline bool          `cbor:"7,keyasint,omitempty"` // the house came back online by itself
+	ProbeResults   []ProbeResult `cbor:"8,keyasint,omitempty"`
+	Sig            []byte        `cbor:"9,keyasint,omitempty"`
 }
 
 // ProbeResult records which operations succeeded on a box of another house while the target house
@@ -116,7 +116,7 @@ func (r Report) Passed() bool {
 			return false
 		}
 	}
-	return r.WentOffline && r.Recovered && len(r.ProbeResults) > 0
+	return r.WentOffline && r.CameBackOnline && len(r.ProbeResults) > 0
 }
 
 func (r Report) signedBytes() []byte {
@@ -138,7 +138,7 @@ func DecodeReport(b []byte) (r Report, err error) {
 	if err := wire.Unmarshal(b, &r); err != nil {
 		return Report{}, fmt.Errorf("report: %w", err)
 	}
-	if !ident.Verify(r.Order.KeeperKey, reportSignaturePurpose, r.signedBytes(), r.Sig) || !ident.Verify(r.Order.KeeperKey, orderSignaturePurpose, r.Order.signedBytes(), r.Order.Sig) {
+	if !ident.Verify(r.OutageOrder.KeeperKey, reportSignaturePurpose, r.signedBytes(), r.Sig) || !ident.Verify(r.OutageOrder.KeeperKey, orderSignaturePurpose, r.OutageOrder.signedBytes(), r.OutageOrder.Sig) {
 		return Report{}, fmt.Errorf("report: %w", errUnauthorizedOrder)
 	}
 	return r, nil

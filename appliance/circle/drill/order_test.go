@@ -41,21 +41,23 @@ func singleBoxRoster(t *testing.T) *roster.State {
 // recent.
 func TestOrder_Check(t *testing.T) {
 	r := singleBoxRoster(t)
-	good := func() Order { return Order{Circle: r.Circle(), House: "0000000000000001", Time: testTime.UnixMilli()} }
+	good := func() OutageOrder {
+		return OutageOrder{Circle: r.Circle(), House: "0000000000000001", Time: testTime.UnixMilli()}
+	}
 	for name, tc := range map[string]struct {
-		make func() Order
+		make func() OutageOrder
 		want error
 	}{
-		"good":            {func() Order { o := good(); o.sign(testKey(t, 2)); return o }, nil},
-		"the box's key":   {func() Order { o := good(); o.sign(testKey(t, 1)); return o }, errUnauthorizedOrder},
-		"a stranger":      {func() Order { o := good(); o.sign(testKey(t, 9)); return o }, errUnauthorizedOrder},
-		"unsigned":        {func() Order { o := good(); o.KeeperKey = testKey(t, 2).Public(); return o }, errUnauthorizedOrder},
-		"changed":         {func() Order { o := good(); o.sign(testKey(t, 2)); o.ID[3]++; return o }, errUnauthorizedOrder},
-		"another circle":  {func() Order { o := good(); o.Circle = "x"; o.sign(testKey(t, 2)); return o }, errUnauthorizedOrder},
-		"another house":   {func() Order { o := good(); o.House = "0000000000000002"; o.sign(testKey(t, 2)); return o }, errWrongHouse},
-		"yesterday":       {func() Order { o := good(); o.Time -= 24 * 3600_000; o.sign(testKey(t, 2)); return o }, errStaleOrder},
-		"of tomorrow":     {func() Order { o := good(); o.Time += 24 * 3600_000; o.sign(testKey(t, 2)); return o }, errStaleOrder},
-		"a key too short": {func() Order { o := good(); o.sign(testKey(t, 2)); o.KeeperKey = o.KeeperKey[:7]; return o }, errUnauthorizedOrder},
+		"good":            {func() OutageOrder { o := good(); o.sign(testKey(t, 2)); return o }, nil},
+		"the box's key":   {func() OutageOrder { o := good(); o.sign(testKey(t, 1)); return o }, errUnauthorizedOrder},
+		"a stranger":      {func() OutageOrder { o := good(); o.sign(testKey(t, 9)); return o }, errUnauthorizedOrder},
+		"unsigned":        {func() OutageOrder { o := good(); o.KeeperKey = testKey(t, 2).Public(); return o }, errUnauthorizedOrder},
+		"changed":         {func() OutageOrder { o := good(); o.sign(testKey(t, 2)); o.ID[3]++; return o }, errUnauthorizedOrder},
+		"another circle":  {func() OutageOrder { o := good(); o.Circle = "x"; o.sign(testKey(t, 2)); return o }, errUnauthorizedOrder},
+		"another house":   {func() OutageOrder { o := good(); o.House = "0000000000000002"; o.sign(testKey(t, 2)); return o }, errWrongHouse},
+		"yesterday":       {func() OutageOrder { o := good(); o.Time -= 24 * 3600_000; o.sign(testKey(t, 2)); return o }, errStaleOrder},
+		"of tomorrow":     {func() OutageOrder { o := good(); o.Time += 24 * 3600_000; o.sign(testKey(t, 2)); return o }, errStaleOrder},
+		"a key too short": {func() OutageOrder { o := good(); o.sign(testKey(t, 2)); o.KeeperKey = o.KeeperKey[:7]; return o }, errUnauthorizedOrder},
 	} {
 		if err := tc.make().check(r, testKey(t, 1).BoxID(), testTime); !errors.Is(err, tc.want) {
 			t.Errorf("%s: got %v, want %v", name, err, tc.want)
@@ -64,9 +66,9 @@ func TestOrder_Check(t *testing.T) {
 }
 
 func signedReport(t testing.TB) Report {
-	o := Order{Circle: "c", House: "h", Time: 5}
+	o := OutageOrder{Circle: "c", House: "h", Time: 5}
 	o.sign(testKey(t, 2))
-	r := Report{Order: o, House: "Mill Lane", Keeper: "Ada", StartedAt: 1, EndedAt: 2, WentOffline: true, Recovered: true, ProbeResults: []ProbeResult{
+	r := Report{OutageOrder: o, House: "Mill Lane", Keeper: "Ada", StartedAt: 1, EndedAt: 2, WentOffline: true, CameBackOnline: true, ProbeResults: []ProbeResult{
 		{Box: "oak", House: "Oak Street", LoginOK: true, ReadOK: true, WriteOK: true, Copies: 2},
 		{Box: "hill", House: "Hill Top", LoginOK: true, ReadOK: true, WriteOK: true, Copies: 2},
 	}}
@@ -79,7 +81,7 @@ func TestReport_Summary(t *testing.T) {
 		"Mill Lane played dead for a minute, and people carried on at hill and oak: log in, read and write. It is back by itself. Nothing is lost.":                                                                           func(*Report) {},
 		"The drill did not come about: Mill Lane was in reach all the time, or back too early. Nothing is lost. Try again in ten minutes.":                                                                                    func(r *Report) { r.WentOffline = false },
 		"Mill Lane played dead for a minute, and not all went well: at hill reading did not work. A drill deletes nothing. See how the circle is, and show the report to somebody who can help.":                              func(r *Report) { r.ProbeResults[1].ReadOK = false },
-		"Mill Lane played dead for a minute, and not all went well: at oak logging in did not work; Mill Lane is not back yet. A drill deletes nothing. See how the circle is, and show the report to somebody who can help.": func(r *Report) { r.ProbeResults[0].LoginOK, r.Recovered = false, false },
+		"Mill Lane played dead for a minute, and not all went well: at oak logging in did not work; Mill Lane is not back yet. A drill deletes nothing. See how the circle is, and show the report to somebody who can help.": func(r *Report) { r.ProbeResults[0].LoginOK, r.CameBackOnline = false, false },
 	} {
 		r := signedReport(t)
 		change(&r)
@@ -95,7 +97,7 @@ func TestReport_Summary(t *testing.T) {
 // The explanation of every refusal says what happened, that nothing was changed, and what to do.
 func TestExplain_CoversEveryRefusal(t *testing.T) {
 	for _, err := range []error{
-		ErrOneHouse, ErrOwnHouse, ErrNoHouse, ErrCircleDegraded, ErrAlreadyRunning,
+		ErrOneHouse, ErrOwnHouse, ErrHouseNotFound, ErrCircleDegraded, ErrAlreadyRunning,
 		&RefusedError{"Mabel", refusedByKeeper}, &RefusedError{"Mabel", refusedTooSoon}, &RefusedError{"Mabel", refusedInvalidOrder}, &RefusedError{"Mabel", refusedNoResponse},
 	} {
 		w, ok := Explain(err)
@@ -119,7 +121,7 @@ func FuzzReport(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if !ident.Verify(r.Order.KeeperKey, reportSignaturePurpose, r.signedBytes(), r.Sig) {
+		if !ident.Verify(r.OutageOrder.KeeperKey, reportSignaturePurpose, r.signedBytes(), r.Sig) {
 			t.Error("not signed")
 		}
 		if _, err := DecodeReport(wire.MustMarshal(r)); err != nil {

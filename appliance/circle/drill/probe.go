@@ -31,15 +31,15 @@ func (d *Runner) probe(ctx context.Context, q drillRequest) (p ProbeResult) {
 	}
 	var fs *space.FS
 	step(&p.LoginOK, "login", func() error {
-		s, err := d.cfg.Accounts.VerifySession(q.Token)
+		s, err := d.cfg.Accounts.VerifySession(q.SessionToken)
 		if err == nil {
 			fs, err = d.cfg.OpenSpace(ctx, s.Account, s.LoginName)
 		}
 		return err
 	})
-	step(&p.ReadOK, "read", func() error { return verifyRead(ctx, fs, q.Path, q.Text) })
+	step(&p.ReadOK, "read", func() error { return verifyRead(ctx, fs, q.ProbeFilePath, q.ProbeFileContent) })
 	step(&p.WriteOK, "write", func() (err error) {
-		p.Copies, err = verifyWrite(ctx, fs, fmt.Sprintf("%s %s.txt", strings.TrimSuffix(q.Path, ".txt"), d.cfg.Box.Short()))
+		p.Copies, err = verifyWrite(ctx, fs, fmt.Sprintf("%s %s.txt", strings.TrimSuffix(q.ProbeFilePath, ".txt"), d.cfg.Box.Short()))
 		return err
 	})
 	p.DurationMillis = time.Since(start).Milliseconds()

@@ -24,10 +24,10 @@ const (
 // against them. The claims are cancelled immediately or, if this box is partitioned, as soon as it
 // reconnects, even after a restart.
 func (t *Manager) RecordSignOfLife(id ident.AccountID) {
-	partitioned, relevant := t.cfg.Node.Partitioned(), false
+	partitioned, relevant := t.cfg.RaftNode.Partitioned(), false
 	_ = t.readState(func(v circlestate.View) error { // without a circle there are no inheritance claims
 		_, isKeeper := v.Roster().KeeperKey(id)
-		relevant = isKeeper && v.Level() >= MinFormatLevel && (partitioned || len(v.InheritanceClaims(id)) > 0)
+		relevant = isKeeper && v.Level() >= MinFormatLevel && (partitioned || len(v.InheritancePetitions(id)) > 0)
 		return nil
 	})
 	if !relevant || !t.store.addSignOfLife(id) {
@@ -46,10 +46,10 @@ func (t *Manager) reportSignsOfLife(ctx context.Context) (reported bool) {
 	ctx, cancel := context.WithTimeout(ctx, signOfLifeTimeout)
 	defer cancel()
 	for _, id := range t.store.pendingSignsOfLife() {
-		if t.cfg.Node.Partitioned() {
+		if t.cfg.RaftNode.Partitioned() {
 			return false
 		}
-		out, err := t.cfg.Node.ProposeCommand(ctx, circlestate.NewAliveCommand(id))
+		out, err := t.cfg.RaftNode.ProposeCommand(ctx, circlestate.NewProofOfLifeCommand(id))
 		if err != nil || out.Code == circlestate.InactiveBox {
 			return false
 		}
@@ -64,11 +64,11 @@ func (t *Manager) Run(ctx context.Context) error {
 	interval := min(maxTimerInterval, t.cfg.InheritanceDelay/10)
 	var previous roster.Box
 	for last := time.Now(); ; {
-		changed, timer := t.cfg.Node.CircleChanged(), (<-chan time.Time)(nil)
+		changed, timer := t.cfg.RaftNode.CircleChanged(), (<-chan time.Time)(nil)
 		previous = t.revokeTicketsOnKeeperChange(previous)
 		reported := t.reportSignsOfLife(ctx)
 		elapsed := min(time.Since(last), 2*interval) // capped, in case the machine was suspended
-		if last = time.Now(); !reported || t.cfg.Node.Partitioned() {
+		if last = time.Now(); !reported || t.cfg.RaftNode.Partitioned() {
 			elapsed = 0 // the keeper may be logging in at another box
 		}
 		if t.advanceInheritances(ctx, elapsed, interval) {
@@ -94,7 +94,7 @@ func (t *Manager) advanceInheritances(ctx context.Context, elapsed, interval tim
 	var waiting []circlestate.Petition
 	err := t.readState(func(v circlestate.View) error {
 		for _, p := range v.Petitions() {
-			if p.DueAt == 0 || !v.CanTimeInheritance(t.cfg.Key.BoxID(), p) {
+			if p.InheritanceDueAt == 0 || !v.BoxMayMeasureInheritanceWait(t.cfg.Key.BoxID(), p) {
 				continue
 			}
 			if _, needs, err := v.Roster().MergeSignatures(p.Change); err == nil && needs == 0 {
@@ -108,9 +108,9 @@ func (t *Manager) advanceInheritances(ctx context.Context, elapsed, interval tim
 	}
 	now := t.cfg.Now().UnixMilli()
 	for i, waited := range t.store.advanceTimers(waiting, elapsed, interval) {
-		if p := waiting[i]; elapsed > 0 && waited >= t.cfg.InheritanceDelay && now >= p.DueAt {
-			cmd := circlestate.Command{Time: now, SignPetition: &circlestate.SignPetition{Change: p.Change, ElapsedDueAt: p.DueAt}}
-			if _, err := t.cfg.Node.ProposeCommand(ctx, cmd); err != nil && ctx.Err() == nil {
+		if p := waiting[i]; elapsed > 0 && waited >= t.cfg.InheritanceDelay && now >= p.InheritanceDueAt {
+			cmd := circlestate.Command{Time: now, SignPetition: &circlestate.SignPetition{Change: p.Change, AwaitedInheritanceDueAt: p.InheritanceDueAt}}
+			if _, err := t.cfg.RaftNode.ProposeCommand(ctx, cmd); err != nil && ctx.Err() == nil {
 				t.cfg.Logger.Warn("complete an inheritance", "err", err) // the next round retries
 			}
 		}

@@ -25,8 +25,8 @@ import (
 // keeper.
 const MinFormatLevel = 2
 
-// Node gives access to the circle state. [*raftnode.Node] implements it.
-type Node interface {
+// RaftNode gives access to the circle state. [*raftnode.Node] implements it.
+type RaftNode interface {
 	ViewCircleState(fn func(circlestate.View) error) error
 	ProposeCommand(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error)
 	CircleChanged() <-chan struct{}
@@ -37,7 +37,7 @@ type Node interface {
 type Config struct {
 	Key       ident.Key
 	StateFile string // path of the state file
-	Node      Node
+	RaftNode  RaftNode
 	Circle    *circle.Circle
 	Accounts  *account.Authenticator
 	Logger    *slog.Logger
@@ -85,7 +85,7 @@ func (r *RefusedError) Translate(w *i18n.Translator) string {
 // readState calls fn with a view of the circle state. It returns [circle.ErrNoCircle] if this box
 // is not in a circle.
 func (t *Manager) readState(fn func(circlestate.View) error) error {
-	return t.cfg.Node.ViewCircleState(func(v circlestate.View) error {
+	return t.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error {
 		if v.Roster() == nil {
 			return circle.ErrNoCircle
 		}

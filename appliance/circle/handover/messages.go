@@ -20,7 +20,7 @@ func FormatUserNames(w *i18n.Translator, users []User) string {
 func FormatBoxes(w *i18n.Translator, boxes []Box) string {
 	var places []string
 	for _, b := range boxes {
-		places = append(places, w.FormatPlace(b.Name, b.House))
+		places = append(places, w.FormatBoxAndHouse(b.Name, b.House))
 	}
 	return w.JoinList(places)
 }
@@ -28,7 +28,7 @@ func FormatBoxes(w *i18n.Translator, boxes []Box) string {
 func formatOutdatedBoxes(w *i18n.Translator, boxes []Box) string {
 	var list []string
 	for _, b := range boxes {
-		list = append(list, w.Translate("torch.old.box", "place", w.FormatPlace(b.Name, b.House), "keeper", b.Keeper.Name))
+		list = append(list, w.Translate("torch.old.box", "place", w.FormatBoxAndHouse(b.Name, b.House), "keeper", b.Keeper.Name))
 	}
 	return w.JoinList(list)
 }
@@ -63,10 +63,10 @@ func (m PendingTransfer) DescribeProgress(w *i18n.Translator, to ident.AccountID
 	switch {
 	case m.Kind == KindInheritance && to == m.From.ID:
 		return w.Translate("torch.waits.alive")
-	case m.SignaturesNeeded == 0 && now.After(m.Due.Add(24*time.Hour)):
+	case m.SignaturesNeeded == 0 && now.After(m.InheritanceDueAt.Add(24*time.Hour)):
 		return w.Translate("torch.waits.late", "from", m.From.Name)
 	case m.SignaturesNeeded == 0:
-		return w.Translate("torch.waits.day", "date", w.FormatLongDate(m.Due.In(now.Location())), "from", m.From.Name)
+		return w.Translate("torch.waits.day", "date", w.FormatLongDate(m.InheritanceDueAt.In(now.Location())), "from", m.From.Name)
 	case m.NeedsSignatureFrom(to):
 		return w.Translate("torch.waits.you")
 	case len(m.PendingSigners) == 0:
@@ -87,7 +87,7 @@ func (k Keeper) DescribeKeyStatus(w *i18n.Translator) string {
 
 // Describe tells the user to how an inheritance claim ended.
 func (o InheritanceOutcome) Describe(w *i18n.Translator, to ident.AccountID) (head, text string) {
-	args := []any{"from", o.From.Name, "to", o.To.Name, "by", o.By.Name, "place", w.FormatPlace(o.Box, o.House)}
+	args := []any{"from", o.From.Name, "to", o.To.Name, "by", o.By.Name, "place", w.FormatBoxAndHouse(o.Box, o.House)}
 	keys := [2]string{"torch.ended", "torch.ended.by"}
 	switch {
 	case o.By.ID == "" && to == o.To.ID:

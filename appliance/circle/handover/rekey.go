@@ -31,13 +31,13 @@ const (
 // KeyStatus says whether a keeper can sign and, if not, what they have to do.
 type KeyStatus struct {
 	Step RekeyStep `json:"step"`
-	// Helper is the keeper who may know the password. It is zero if the password was set at the box
+	// PasswordResetHelper is the keeper who may know the password. It is zero if the password was set at the box
 	// or if the helper is unknown.
-	Helper User `json:"helper,omitzero"`
-	// Witnesses are the keepers of whom one must confirm the rekey. NoWitnessCanSign means that
-	// none of them can do so at the moment.
-	Witnesses        []User `json:"witnesses,omitempty"`
-	NoWitnessCanSign bool   `json:"wordless,omitempty"`
+	PasswordResetHelper User `json:"helper,omitzero"`
+	// ConfirmingKeepers are the keepers of whom one must confirm the rekey. NoKeeperCanConfirm
+	// means that none of them can do so at the moment.
+	ConfirmingKeepers  []User `json:"witnesses,omitempty"`
+	NoKeeperCanConfirm bool   `json:"wordless,omitempty"`
 }
 
 func (r *stateReader) keyStatus(id ident.AccountID, pending []PendingTransfer) KeyStatus {
@@ -45,21 +45,21 @@ func (r *stateReader) keyStatus(id ident.AccountID, pending []PendingTransfer) K
 		return KeyStatus{Step: StepKeyValid}
 	}
 	next, hasPendingKey := r.PendingKeeperKey(id)
-	w := KeyStatus{Step: StepProvePresence, Helper: r.userByID(next.Helper)}
+	w := KeyStatus{Step: StepProvePresence, PasswordResetHelper: r.userByID(next.HelperAccount)}
 	for _, k := range r.keepers {
-		if k.ID != id && k.ID != next.Helper {
-			w.Witnesses = append(w.Witnesses, k.User)
+		if k.ID != id && k.ID != next.HelperAccount {
+			w.ConfirmingKeepers = append(w.ConfirmingKeepers, k.User)
 		}
 	}
-	w.NoWitnessCanSign = len(w.Witnesses) > 0 && !slices.ContainsFunc(w.Witnesses, func(p User) bool { return r.canConfirmRekey(p.ID) })
+	w.NoKeeperCanConfirm = len(w.ConfirmingKeepers) > 0 && !slices.ContainsFunc(w.ConfirmingKeepers, func(p User) bool { return r.canConfirmRekey(p.ID) })
 	switch {
 	case r.Level() < MinFormatLevel:
 		w.Step = StepUpdateBoxes
-	case !hasPendingKey, len(r.keepers) > 1 && len(w.Witnesses) == 0:
+	case !hasPendingKey, len(r.keepers) > 1 && len(w.ConfirmingKeepers) == 0:
 		w.Step = StepResetPasswordAgain
 	case slices.ContainsFunc(pending, func(m PendingTransfer) bool { return m.Kind == KindRekey && m.To.ID == id }):
 		w.Step = StepAwaitConfirmation
-	case next.Helper == "":
+	case next.HelperAccount == "":
 		w.Step = StepRequestRekey
 	}
 	return w
@@ -80,7 +80,7 @@ func (r *stateReader) canConfirmRekey(id ident.AccountID) bool {
 		}
 	}
 	next, hasPendingKey := r.PendingKeeperKey(id)
-	return hasPendingKey && next.Helper == "" && validKeys < 2
+	return hasPendingKey && next.HelperAccount == "" && validKeys < 2
 }
 
 const presenceCodePurpose = "redhen code of a box"
@@ -92,7 +92,7 @@ func (t *Manager) PresenceCode() (code string) {
 	_ = t.readState(func(v circlestate.View) error { // without a circle nobody needs a code
 		me, _ := v.Roster().Box(t.cfg.Key.BoxID())
 		next, hasPendingKey := v.PendingKeeperKey(me.Keeper)
-		if !hasPendingKey || me.Gift {
+		if !hasPendingKey || me.IsUnclaimedGift {
 			return nil
 		}
 		if k, _ := newStateReader(v).buildState(t.cfg.Now()).FindKeeper(me.Keeper); k.KeyStatus.Step == StepProvePresence {

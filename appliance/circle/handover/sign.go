@@ -54,7 +54,7 @@ func (t *Manager) ClaimInheritance(ctx context.Context, heir ident.AccountID, bo
 	pending, claimed := findFirst(s.Transfers, func(m PendingTransfer) bool { return m.Kind == KindInheritance && m.To.ID == heir })
 	switch {
 	case !ok:
-		return 0, circle.ErrNoBox
+		return 0, circle.ErrBoxNotFound
 	case b.Keeper.ID == heir:
 		return 0, &RefusedError{messageKey: "torch.no.yours"}
 	case claimed && pending.From == b.Keeper: // the request was sent twice
@@ -74,10 +74,10 @@ func (t *Manager) startTransfer(ctx context.Context, s State, m PendingTransfer,
 		_, isKeeper := s.FindKeeper(to)
 		switch a = v.WithEffectiveKey(a); {
 		case !ok:
-			return circle.ErrNoAccount
+			return circle.ErrAccountNotFound
 		case isKeeper && !v.HasKeeperKey(to):
 			return &RefusedError{messageKey: "torch.no.wordless", userName: p.Name}
-		case len(a.SealedKey) == 0:
+		case len(a.SealedKeeperKey) == 0:
 			return &RefusedError{messageKey: "torch.no.bare", userName: p.Name}
 		}
 		b, _ := v.Roster().Box(box)
@@ -103,7 +103,7 @@ func (t *Manager) Sign(ctx context.Context, user ident.AccountID, transferID, pa
 	switch {
 	case !ok:
 		return 0, &RefusedError{messageKey: "torch.no.over"}
-	case user == m.Helper.ID && m.Kind == KindRekey:
+	case user == m.PasswordResetHelper.ID && m.Kind == KindRekey:
 		return 0, &RefusedError{messageKey: "torch.no.helper", userName: m.To.Name}
 	case !m.NeedsSignatureFrom(user):
 		return 0, &RefusedError{messageKey: "torch.no.not-asked"}

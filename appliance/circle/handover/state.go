@@ -19,8 +19,8 @@ type State struct {
 	Keepers       []Keeper          `json:"keepers"`
 	Transfers     []PendingTransfer `json:"matters,omitempty"`
 
-	Users          []User               `json:"-"` // all users, sorted by name
-	RecentOutcomes []InheritanceOutcome `json:"-"` // the latest outcome for each keeper who was reported dead
+	Users                     []User               `json:"-"` // all users, sorted by name
+	RecentInheritanceOutcomes []InheritanceOutcome `json:"-"` // the latest outcome for each keeper who was reported dead
 }
 
 // User is a user with an account. The zero value means nobody.
@@ -36,9 +36,9 @@ type Box struct {
 	Name   string      `json:"name"`
 	House  string      `json:"house"`
 	Keeper User        `json:"keeper"`
-	// UnclaimedGift means that the box is an unclaimed gift. The giver is its keeper until the
+	// IsUnclaimedGift means that the box is an unclaimed gift. The giver is its keeper until the
 	// recipient claims it.
-	UnclaimedGift bool `json:"gift,omitempty"`
+	IsUnclaimedGift bool `json:"gift,omitempty"`
 }
 
 // Keeper is a user who keeps at least one box.
@@ -62,20 +62,20 @@ const (
 
 // PendingTransfer is a change of keeper that is waiting for signatures or for its due date.
 type PendingTransfer struct {
-	ID     string       `json:"id"`
-	Kind   TransferKind `json:"kind"`
-	Boxes  []Box        `json:"boxes"`
-	From   User         `json:"from"`
-	To     User         `json:"to"`
-	Helper User         `json:"helper,omitzero"` // the keeper who helped with the reset and may know the new password
-	Signed []User       `json:"signed,omitempty"`
+	ID                  string       `json:"id"`
+	Kind                TransferKind `json:"kind"`
+	Boxes               []Box        `json:"boxes"`
+	From                User         `json:"from"`
+	To                  User         `json:"to"`
+	PasswordResetHelper User         `json:"helper,omitzero"` // the keeper who helped with the password reset and may know the new password
+	SignedBy            []User       `json:"signed,omitempty"`
 	// PendingSigners lists the users whose signature would count. SignaturesNeeded of them must
 	// sign.
 	PendingSigners   []User `json:"asked,omitempty"`
 	SignaturesNeeded int    `json:"needs"`
-	// Due is the earliest time at which an inheritance takes effect. It is zero until all have
+	// InheritanceDueAt is the earliest time at which an inheritance takes effect. It is zero until all have
 	// signed.
-	Due time.Time `json:"due,omitzero"`
+	InheritanceDueAt time.Time `json:"due,omitzero"`
 
 	petitionID [32]byte
 	body       roster.KeeperChangeBody
@@ -90,8 +90,8 @@ type InheritanceOutcome struct {
 }
 
 const (
-	recentPeriod     = 7 * 24 * time.Hour
-	maxEventsScanned = 200 // how many entries of the event log are searched
+	inheritanceOutcomeReportPeriod = 7 * 24 * time.Hour
+	maxEventsScanned               = 200 // how many entries of the event log are searched
 )
 
 // State returns the current keepers and pending transfers.
@@ -116,7 +116,7 @@ func (s State) FindTransfer(id string) (PendingTransfer, bool) {
 // FindBox finds a box that can be transferred. It does not find unclaimed gifts.
 func (s State) FindBox(id ident.BoxID) (Box, bool) {
 	for _, k := range s.Keepers {
-		if b, ok := findFirst(k.Boxes, func(b Box) bool { return b.ID == id && !b.UnclaimedGift }); ok {
+		if b, ok := findFirst(k.Boxes, func(b Box) bool { return b.ID == id && !b.IsUnclaimedGift }); ok {
 			return b, true
 		}
 	}
@@ -155,10 +155,10 @@ type stateReader struct {
 
 func newStateReader(v circlestate.View) *stateReader {
 	r := &stateReader{View: v}
-	accounts := slices.DeleteFunc(v.Accounts(), func(a circlestate.Account) bool { return a.Removed })
+	accounts := slices.DeleteFunc(v.Accounts(), func(a circlestate.Account) bool { return a.IsRemoved })
 	names := account.DisplayNames(accounts)
 	for _, a := range accounts {
-		r.users = append(r.users, User{a.ID, a.Name, names[a.ID]})
+		r.users = append(r.users, User{a.ID, a.LoginName, names[a.ID]})
 	}
 	slices.SortFunc(r.users, func(a, b User) int { return collation.Compare(a.Name, b.Name) })
 	boxesByKeeper := map[ident.AccountID][]Box{}
@@ -181,7 +181,7 @@ func (r *stateReader) userByID(id ident.AccountID) User {
 
 func (r *stateReader) describeBox(b roster.Box) Box {
 	house, _ := r.Roster().House(b.House)
-	return Box{ID: b.ID, Name: b.Name, House: house.Name, Keeper: r.userByID(b.Keeper), UnclaimedGift: b.Gift}
+	return Box{ID: b.ID, Name: b.Name, House: house.Name, Keeper: r.userByID(b.Keeper), IsUnclaimedGift: b.IsUnclaimedGift}
 }
 
 func (r *stateReader) buildState(now time.Time) State {
@@ -198,7 +198,7 @@ func (r *stateReader) buildState(now time.Time) State {
 		k.KeyStatus = r.keyStatus(k.ID, s.Transfers)
 		s.Keepers = append(s.Keepers, k)
 	}
-	s.RecentOutcomes = r.recentOutcomes(now, s.Transfers)
+	s.RecentInheritanceOutcomes = r.recentOutcomes(now, s.Transfers)
 	return s
 }
 
@@ -217,14 +217,14 @@ func (r *stateReader) transferFromPetition(p circlestate.Petition) (m PendingTra
 	id := p.ID()
 	m = PendingTransfer{
 		ID: hex.EncodeToString(id[:8]), Kind: map[roster.Kind]TransferKind{roster.KindHandover: KindHandover, roster.KindRekey: KindRekey, roster.KindInherit: KindInheritance}[change.Kind],
-		Boxes: []Box{r.describeBox(box)}, From: r.userByID(box.Keeper), To: r.userByID(body.Keeper), Helper: r.userByID(body.ResetHelper),
+		Boxes: []Box{r.describeBox(box)}, From: r.userByID(box.Keeper), To: r.userByID(body.Keeper), PasswordResetHelper: r.userByID(body.ResetHelper),
 		SignaturesNeeded: needs, petitionID: id, body: body,
 	}
 	if old, ok := findFirst(r.keepers, func(k Keeper) bool { return k.ID == box.Keeper }); ok && m.Kind != KindHandover {
 		m.Boxes = old.Boxes
 	}
-	if p.DueAt != 0 && needs == 0 {
-		m.Due = time.UnixMilli(p.DueAt)
+	if p.InheritanceDueAt != 0 && needs == 0 {
+		m.InheritanceDueAt = time.UnixMilli(p.InheritanceDueAt)
 	}
 	r.classifySigners(&m, change)
 	return m, true
@@ -235,7 +235,7 @@ func (r *stateReader) transferFromPetition(p circlestate.Petition) (m PendingTra
 func (r *stateReader) classifySigners(m *PendingTransfer, change roster.Change) {
 	remaining := m.SignaturesNeeded
 	if change.IsSignedBy(m.body.KeeperKey) {
-		m.Signed = append(m.Signed, m.To)
+		m.SignedBy = append(m.SignedBy, m.To)
 	} else {
 		m.PendingSigners, remaining = append(m.PendingSigners, m.To), remaining-1
 	}
@@ -243,7 +243,7 @@ func (r *stateReader) classifySigners(m *PendingTransfer, change roster.Change) 
 		switch key, _ := r.Roster().KeeperKey(k.ID); {
 		case !r.isEntitledToSign(*m, k.ID):
 		case change.IsSignedBy(key):
-			m.Signed = append(m.Signed, k.User)
+			m.SignedBy = append(m.SignedBy, k.User)
 		case remaining > 0:
 			m.PendingSigners = append(m.PendingSigners, k.User)
 		}
@@ -271,7 +271,7 @@ func (r *stateReader) recentOutcomes(now time.Time, pending []PendingTransfer) (
 	}
 	for _, e := range r.Events(maxEventsScanned) {
 		at, a := time.UnixMilli(e.Time), e.Attrs
-		if e.Type != "heir-dropped" && e.Type != "box-inherited" || now.Sub(at).Abs() > recentPeriod {
+		if e.Type != "heir-dropped" && e.Type != "box-inherited" || now.Sub(at).Abs() > inheritanceOutcomeReportPeriod {
 			continue
 		}
 		o := InheritanceOutcome{Box: a["box"], House: a["house"], From: byLogin(a["name"]), To: byLogin(a["keeper"]), By: byLogin(a["by"]), At: at}

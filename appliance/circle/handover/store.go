@@ -101,7 +101,7 @@ func (n *stateStore) advanceTimers(waiting []circlestate.Petition, elapsed, inte
 	defer n.mu.Unlock()
 	var next []inheritanceTimer
 	for _, p := range waiting {
-		w := inheritanceTimer{PetitionID: p.ID(), Due: p.DueAt}
+		w := inheritanceTimer{PetitionID: p.ID(), Due: p.InheritanceDueAt}
 		if known, ok := findFirst(n.state.Timers, func(k inheritanceTimer) bool { return k.PetitionID == w.PetitionID && k.Due == w.Due }); ok {
 			w.Elapsed = known.Elapsed + int64(elapsed)
 		}

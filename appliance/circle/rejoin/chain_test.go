@@ -40,14 +40,14 @@ func newRekeyedCircle(t *testing.T) (w *testEnv, ash, elm *testBox) {
 func TestRejoin_OutdatedBoxGetsOnlyReadableChanges(t *testing.T) {
 	_, ash, elm := newRekeyedCircle(t)
 	mine := elm.roster()
-	r, err := ash.handleRequest(elm.id(), syncRequest{Circle: mine.Circle(), ChainLen: mine.Len(), Head: mine.Head()})
-	if err != nil || len(r.Changes) != 1 {
-		t.Fatalf("got %d changes, %v; want the takeover alone", len(r.Changes), err)
+	r, err := ash.handleRequest(elm.id(), syncRequest{Circle: mine.Circle(), ChainLen: mine.Len(), RosterHead: mine.Head()})
+	if err != nil || len(r.RosterChanges) != 1 {
+		t.Fatalf("got %d changes, %v; want the takeover alone", len(r.RosterChanges), err)
 	}
 	if err := elm.poll(); err != nil || elm.Removal() == nil {
 		t.Fatalf("it does not learn that it is out: %v", err)
 	}
-	if got := ash.PendingRequests(); len(got) != 1 || !got[0].TooOld || ash.Approve(t.Context(), elm.id()) == nil {
+	if got := ash.PendingRequests(); len(got) != 1 || !got[0].IsReleaseTooOld || ash.Approve(t.Context(), elm.id()) == nil {
 		t.Fatalf("returns: %+v", got)
 	}
 	elm.formatLevel = 2
@@ -73,7 +73,7 @@ func TestRejoin_SplitOffBoxDoesNotRejoin(t *testing.T) {
 	}
 	self, _ := atSplit.Box(elm.id())
 	admission := roster.Encode(elm.admissionRequest(atSplit, self, ash.id()))
-	if _, err := ash.handleRequest(elm.id(), syncRequest{Circle: gone.Circle, ChainLen: atSplit.Len(), Head: atSplit.Head(), Admission: admission, FormatLevel: 2}); !errors.Is(err, errLeftCircle) {
+	if _, err := ash.handleRequest(elm.id(), syncRequest{Circle: gone.Circle, ChainLen: atSplit.Len(), RosterHead: atSplit.Head(), Admission: admission, FormatLevel: 2}); !errors.Is(err, errLeftCircle) {
 		t.Errorf("it asks all the same: %v", err)
 	}
 	elm.takeOver(ash)

@@ -60,7 +60,7 @@ func (h *Manager) tryRejoinVia(ctx context.Context, box ident.BoxID, mine *roste
 	defer cancel()
 	latest, admit, abandonOwnSide := mine, []byte(nil), false
 	for range maxRequestsPerAttempt {
-		r, err := h.sendRequest(ctx, box, syncRequest{Circle: mine.Circle(), ChainLen: latest.Len(), Head: latest.Head(), Admission: admit, Choice: h.loadChoice()})
+		r, err := h.sendRequest(ctx, box, syncRequest{Circle: mine.Circle(), ChainLen: latest.Len(), RosterHead: latest.Head(), Admission: admit, ForkSideChoice: h.loadChoice()})
 		switch {
 		case err != nil:
 			return err
@@ -72,7 +72,7 @@ func (h *Manager) tryRejoinVia(ctx context.Context, box ident.BoxID, mine *roste
 			}
 			abandonOwnSide = true
 			continue
-		case len(r.Changes) > 0:
+		case len(r.RosterChanges) > 0:
 			if latest, err = extendRoster(latest, r); err != nil {
 				return err
 			}
@@ -95,7 +95,7 @@ func (h *Manager) tryRejoinVia(ctx context.Context, box ident.BoxID, mine *roste
 		case r.AwaitingApproval:
 			peerBox, _ := latest.Box(box)
 			house, _ := latest.House(peerBox.House)
-			h.setRemoval(&Removal{Since: time.UnixMilli(self.Until), Box: peerBox.Name, House: house.Name, TooOld: r.TooOld})
+			h.setRemoval(&Removal{RemovedAt: time.UnixMilli(self.Until), Box: peerBox.Name, House: house.Name, IsReleaseTooOld: r.IsReleaseTooOld})
 			return nil
 		case admit != nil:
 			return errors.New("not admitted, and not told why")
@@ -119,14 +119,14 @@ func (h *Manager) ownRevision(r *roster.State) uint64 {
 // extendRoster verifies the changes in a response and appends them to a roster.
 func extendRoster(s *roster.State, r syncResponse) (*roster.State, error) {
 	var suffix []roster.Change
-	for _, b := range r.Changes {
+	for _, b := range r.RosterChanges {
 		c, err := roster.Decode(b)
 		if err != nil {
 			return nil, err
 		}
 		suffix = append(suffix, c)
 	}
-	return s.Extend(suffix, r.Head)
+	return s.Extend(suffix, r.RosterHead)
 }
 
 // admissionRequest returns this box's signed request to be admitted again with its former name,
@@ -154,7 +154,7 @@ func (h *Manager) completeRejoin(ctx context.Context, r *roster.State, resp sync
 		return errors.New("a member without a place")
 	}
 	h.cfg.SetPendingRoster(r)
-	if err := h.cfg.Node.Rejoin(ctx, resp.Replica, resp.Members); err != nil {
+	if err := h.cfg.RaftNode.Rejoin(ctx, resp.Replica, resp.Members); err != nil {
 		return err
 	}
 	h.setRemoval(nil)
@@ -169,7 +169,7 @@ func (h *Manager) mergeIntoOtherSide(ctx context.Context, r *roster.State, resp 
 		return errors.New("a member without a place")
 	}
 	h.cfg.SetPendingRoster(r)
-	if err := h.cfg.Node.MergeInto(ctx, resp.Replica, resp.Members); err != nil {
+	if err := h.cfg.RaftNode.MergeInto(ctx, resp.Replica, resp.Members); err != nil {
 		return err
 	}
 	h.setRemoval(nil)
@@ -183,7 +183,7 @@ func (h *Manager) mergeIntoOtherSide(ctx context.Context, r *roster.State, resp 
 // without the field.
 func (h *Manager) sendRequest(ctx context.Context, box ident.BoxID, c syncRequest) (syncResponse, error) {
 	withLevel := c
-	withLevel.FormatLevel = h.cfg.SupportedLevel()
+	withLevel.FormatLevel = h.cfg.SupportedFormatLevel()
 	r, err := h.roundTrip(ctx, box, withLevel)
 	if err == nil || errors.Is(err, errUnreachable) {
 		return r, err

@@ -39,7 +39,7 @@ type testBox struct {
 	members       []ident.BoxID
 }
 
-var _ Node = (*testBox)(nil)
+var _ RaftNode = (*testBox)(nil)
 
 func (b *testBox) ViewCircleState(fn func(circlestate.View) error) error {
 	if b.state == nil {
@@ -127,9 +127,9 @@ func (w *testEnv) newBox(n byte, name string) *testBox {
 	}
 	b := &testBox{t: w.t, name: name, key: key(n), keeperKey: key(n + 100)}
 	b.Manager = New(Config{
-		Key: b.key, Host: fakeHost{w, b.key.BoxID()}, Node: b, Dir: w.t.TempDir(), Logger: slog.New(slog.DiscardHandler),
-		SetPendingRoster: func(r *roster.State) { b.pendingRoster = r },
-		SupportedLevel:   func() uint64 { return b.formatLevel },
+		Key: b.key, Host: fakeHost{w, b.key.BoxID()}, RaftNode: b, Dir: w.t.TempDir(), Logger: slog.New(slog.DiscardHandler),
+		SetPendingRoster:     func(r *roster.State) { b.pendingRoster = r },
+		SupportedFormatLevel: func() uint64 { return b.formatLevel },
 		Admit: func(ctx context.Context, change roster.Change, formatLevel uint64) error {
 			if b.machine.View(b.state).StoredLevel() < 2 {
 				formatLevel = 0
@@ -149,7 +149,7 @@ func (b *testBox) id() ident.BoxID { return b.key.BoxID() }
 
 func (b *testBox) keeperAccount() circlestate.Account {
 	id := ident.AccountID(fmt.Sprintf("%016x", b.name[0]))
-	return circlestate.Account{ID: id, Name: "keeper-" + b.name, KeeperKey: b.keeperKey.Public(), SealedKey: []byte{1}, Password: []byte{1}}
+	return circlestate.Account{ID: id, LoginName: "keeper-" + b.name, KeeperKey: b.keeperKey.Public(), SealedKeeperKey: []byte{1}, PasswordRecord: []byte{1}}
 }
 
 func (b *testBox) houseID() ident.HouseID { return ident.HouseID(fmt.Sprintf("%016x", b.name[0])) }
@@ -194,7 +194,7 @@ func (b *testBox) mustApply(c circlestate.Command) {
 func (b *testBox) takeOver(lost ...*testBox) {
 	b.t.Helper()
 	r := b.roster()
-	body := roster.TakeoverBody{Circle: r.Circle(), Box: b.id(), Era: r.Era() + 1, Head: r.Head(), Time: 3}
+	body := roster.TakeoverBody{Circle: r.Circle(), Box: b.id(), NewEra: r.Era() + 1, RosterHeadHash: r.Head(), Time: 3}
 	for _, o := range lost {
 		box, _ := r.Box(o.id())
 		body.LostBoxes = append(body.LostBoxes, roster.BoxRevision{Box: box.ID, Rev: box.Rev})

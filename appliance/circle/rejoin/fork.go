@@ -48,10 +48,10 @@ func Explain(err error) (Explanation, bool) {
 // Fork means that two sides of the circle each continued on their own after a takeover. A keeper
 // has to choose the side that continues for both.
 type Fork struct {
-	Since        time.Time // time of the later takeover, by that side's clock
-	LocalHouses  []string  // the houses of this side
-	RemoteHouses []string  // the houses of the other side
-	ChosenHouse  string    // a house of the chosen side; empty if no side has been chosen
+	Since           time.Time // time of the later takeover, by that side's clock
+	ThisSideHouses  []string  // the houses of this side
+	OtherSideHouses []string  // the houses of the other side
+	ChosenHouse     string    // a house of the chosen side; empty if no side has been chosen
 
 	commonRoster, localRoster, remoteRoster *roster.State
 }
@@ -135,7 +135,7 @@ func (h *Manager) ChooseSide(house string, key ident.Key) error {
 		return ErrNotForked
 	}
 	winner, loser := firstDivergentHead(p.localRoster, p.commonRoster), firstDivergentHead(p.remoteRoster, p.commonRoster)
-	switch here, there := slices.Contains(p.LocalHouses, house), slices.Contains(p.RemoteHouses, house); {
+	switch here, there := slices.Contains(p.ThisSideHouses, house), slices.Contains(p.OtherSideHouses, house); {
 	case !here && !there:
 		return fmt.Errorf("%w: %q", ErrHouseOnNeitherSide, house)
 	case !here:
@@ -190,7 +190,7 @@ func (h *Manager) fetchOtherSide(ctx context.Context, box ident.BoxID, mine *ros
 	for low < high { // Invariant: both chains have the first low changes in common
 		n := (low + high + 1) / 2
 		head, _ := mine.HeadAt(n)
-		probe, err := h.sendRequest(ctx, box, syncRequest{Circle: mine.Circle(), ChainLen: n, Head: head, ProbeOnly: true})
+		probe, err := h.sendRequest(ctx, box, syncRequest{Circle: mine.Circle(), ChainLen: n, RosterHead: head, OnlyCheckDivergence: true})
 		if err != nil {
 			return nil, nil, r, err
 		}
@@ -205,11 +205,11 @@ func (h *Manager) fetchOtherSide(ctx context.Context, box ident.BoxID, mine *ros
 	}
 	theirs = base
 	for range maxRequestsPerAttempt {
-		r, err = h.sendRequest(ctx, box, syncRequest{Circle: mine.Circle(), ChainLen: theirs.Len(), Head: theirs.Head(), Choice: h.loadChoice()})
+		r, err = h.sendRequest(ctx, box, syncRequest{Circle: mine.Circle(), ChainLen: theirs.Len(), RosterHead: theirs.Head(), ForkSideChoice: h.loadChoice()})
 		if err != nil || r.Forked {
 			return nil, nil, r, cmp.Or(err, errForked)
 		}
-		if len(r.Changes) == 0 {
+		if len(r.RosterChanges) == 0 {
 			return base, theirs, r, nil
 		}
 		if theirs, err = extendRoster(theirs, r); err != nil {
@@ -221,7 +221,7 @@ func (h *Manager) fetchOtherSide(ctx context.Context, box ident.BoxID, mine *ros
 
 // rosterPrefix returns the roster after the first n changes of the local chain.
 func (h *Manager) rosterPrefix(n int) (s *roster.State, err error) {
-	err = h.cfg.Node.ViewCircleState(func(v circlestate.View) (err error) {
+	err = h.cfg.RaftNode.ViewCircleState(func(v circlestate.View) (err error) {
 		s, err = roster.Replay(v.RosterChanges(0, n))
 		return err
 	})
@@ -247,8 +247,8 @@ func (h *Manager) resolveFork(ctx context.Context, box ident.BoxID, mine *roster
 		h.setFork(nil)
 		return nil, errForked
 	}
-	p := &Fork{commonRoster: base, localRoster: mine, remoteRoster: theirs, LocalHouses: houseNames(mine), RemoteHouses: houseNames(theirs), Since: lastTakeoverTime(base, mine, theirs)}
-	chosen := h.resolveChoice(p, r.Choice)
+	p := &Fork{commonRoster: base, localRoster: mine, remoteRoster: theirs, ThisSideHouses: houseNames(mine), OtherSideHouses: houseNames(theirs), Since: lastTakeoverTime(base, mine, theirs)}
+	chosen := h.resolveChoice(p, r.ForkSideChoice)
 	p.ChosenHouse = chosen.houseName(p)
 	h.setFork(p)
 	if chosen.remote {
@@ -262,17 +262,17 @@ type chosenSide struct{ local, remote bool }
 
 func (c chosenSide) houseName(p *Fork) string {
 	switch {
-	case c.local && len(p.LocalHouses) > 0:
-		return p.LocalHouses[0]
-	case c.remote && len(p.RemoteHouses) > 0:
-		return p.RemoteHouses[0]
+	case c.local && len(p.ThisSideHouses) > 0:
+		return p.ThisSideHouses[0]
+	case c.remote && len(p.OtherSideHouses) > 0:
+		return p.OtherSideHouses[0]
 	}
 	return ""
 }
 
-// resolveChoice determines which side was chosen. A choice that is stored on this box takes
-// precedence over a received one. A received choice is stored, so that it stays in effect while the
-// sender is offline.
+// resolveChoice determines which side of a fork a keeper chose. A choice that is stored on this box
+// takes precedence over a received one. A received choice is stored, so that it stays in effect
+// while the sender is offline.
 func (h *Manager) resolveChoice(p *Fork, received *signedChoice) chosenSide {
 	for _, s := range []*signedChoice{h.loadChoice(), received} {
 		if s == nil {
@@ -296,7 +296,8 @@ func (h *Manager) resolveChoice(p *Fork, received *signedChoice) chosenSide {
 	return chosenSide{}
 }
 
-// receiveChoice records a choice that another box has reported.
+// receiveChoice records a keeper's choice between the sides of a fork, as another box has reported
+// it.
 func (h *Manager) receiveChoice(received *signedChoice) {
 	if p := h.Fork(); p != nil && received != nil {
 		next := *p

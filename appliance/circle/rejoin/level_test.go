@@ -14,10 +14,10 @@ func TestRejoin_OutdatedBoxRejoinsAfterUpdate(t *testing.T) {
 		if err := elm.poll(); err != nil {
 			t.Fatal(err)
 		}
-		if got := ash.PendingRequests(); len(got) != 1 || !got[0].TooOld || ash.Approve(t.Context(), elm.id()) == nil {
+		if got := ash.PendingRequests(); len(got) != 1 || !got[0].IsReleaseTooOld || ash.Approve(t.Context(), elm.id()) == nil {
 			t.Fatalf("reads %d: let in, or not told: %+v", elm.formatLevel, got)
 		}
-		if o := elm.Removal(); o == nil || o.TooOld != (elm.formatLevel > 0) { // the level 1 response has no such field
+		if o := elm.Removal(); o == nil || o.IsReleaseTooOld != (elm.formatLevel > 0) { // the level 1 response has no such field
 			t.Errorf("reads %d: outcast %+v", elm.formatLevel, o)
 		}
 	}
@@ -36,7 +36,7 @@ func TestFork_OutdatedSideMergesAfterUpdate(t *testing.T) {
 	if err := errors.Join(ash.ChooseSide("ash house", ash.keeperKey), elm.pollLostBoxes(t.Context())); err != nil {
 		t.Fatal(err)
 	}
-	if got := ash.PendingRequests(); len(got) != 1 || !got[0].TooOld || ash.roster().IsActive(elm.id()) || elm.mergedAs != 0 {
+	if got := ash.PendingRequests(); len(got) != 1 || !got[0].IsReleaseTooOld || ash.roster().IsActive(elm.id()) || elm.mergedAs != 0 {
 		t.Fatalf("let in, or not told: %+v", got)
 	}
 	elm.formatLevel = 2

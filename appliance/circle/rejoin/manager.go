@@ -45,8 +45,8 @@ type Host interface {
 	Handle(protocol string, who p2p.Access, fn func(ctx context.Context, from ident.BoxID, s p2p.Stream))
 }
 
-// Node is the part of the box's Raft node that this package uses. [*raftnode.Node] implements it.
-type Node interface {
+// RaftNode is the part of the box's Raft node that this package uses. [*raftnode.Node] implements it.
+type RaftNode interface {
 	ViewCircleState(fn func(circlestate.View) error) error
 	Rejoin(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error
 	MergeInto(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error
@@ -57,22 +57,22 @@ type Node interface {
 }
 
 var (
-	_ Host = (*p2p.Host)(nil)
-	_ Node = (*raftnode.Node)(nil)
+	_ Host     = (*p2p.Host)(nil)
+	_ RaftNode = (*raftnode.Node)(nil)
 )
 
 // Config holds the dependencies of a [Manager].
 type Config struct {
-	Key              ident.Key
-	Dir              string // directory in which the chosen side of a fork is stored
-	Host             Host
-	Node             Node
-	SetPendingRoster func(*roster.State)                                // announces a roster that the local circle state will catch up with
-	Admit            func(context.Context, roster.Change, uint64) error // proposes the admission of a box that reads the given format level
-	SupportedLevel   func() uint64                                      // returns the format level that this box is certain to read
-	Logger           *slog.Logger
-	PollInterval     time.Duration    // pause between attempts; zero means 5 seconds
-	Now              func() time.Time // nil means time.Now
+	Key                  ident.Key
+	Dir                  string // directory in which the chosen side of a fork is stored
+	Host                 Host
+	RaftNode             RaftNode
+	SetPendingRoster     func(*roster.State)                                // announces a roster that the local circle state will catch up with
+	Admit                func(context.Context, roster.Change, uint64) error // proposes the admission of a box that reads the given format level
+	SupportedFormatLevel func() uint64                                      // returns the format level that this box is certain to read
+	Logger               *slog.Logger
+	PollInterval         time.Duration    // pause between attempts; zero means 5 seconds
+	Now                  func() time.Time // nil means time.Now
 }
 
 // Manager runs one box's part of a rejoin, either as the box that returns or as a box that admits
@@ -89,21 +89,21 @@ type Manager struct {
 
 // Request is the request of a box that was declared lost to rejoin the circle.
 type Request struct {
-	Box         ident.BoxID
-	Name        string
-	House       string
-	Since       time.Time
-	TooOld      bool // the box cannot read the circle's format level and must be updated first
-	formatLevel uint64
-	lastSeen    time.Time
-	admission   roster.Change // the admission, signed by the requesting box
+	Box             ident.BoxID
+	Name            string
+	House           string
+	Since           time.Time
+	IsReleaseTooOld bool // the box cannot read the circle's format level and must be updated first
+	formatLevel     uint64
+	lastSeen        time.Time
+	admission       roster.Change // the admission, signed by the requesting box
 }
 
 // Removal means that the other boxes have declared this box lost.
 type Removal struct {
-	Since      time.Time // time of the removal, by the clock of the box that declared it
-	Box, House string    // the box that reported it, where a user has to approve the rejoin
-	TooOld     bool      // this box must be updated before it can rejoin
+	RemovedAt       time.Time // time of the removal, by the clock of the box that declared it
+	Box, House      string    // the box that reported it, where a user has to approve the rejoin
+	IsReleaseTooOld bool      // this box must be updated before it can rejoin
 }
 
 // New returns a Manager. It serves requests from other boxes immediately, but this box tries to
@@ -130,7 +130,7 @@ func (h *Manager) Run(ctx context.Context) error {
 		case <-tick.C:
 		}
 		poll := h.pollMembers
-		if !h.cfg.Node.Partitioned() {
+		if !h.cfg.RaftNode.Partitioned() {
 			h.setRemoval(nil)
 			poll = h.pollLostBoxes
 		}
@@ -206,7 +206,7 @@ func (h *Manager) dropRequest(box ident.BoxID) {
 
 // roster returns the roster in the local circle state, or nil if there is none.
 func (h *Manager) roster() (r *roster.State) {
-	_ = h.cfg.Node.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no roster
+	_ = h.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no roster
 		r = v.Roster()
 		return nil
 	})

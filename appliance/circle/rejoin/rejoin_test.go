@@ -30,7 +30,7 @@ func TestRejoin_RequiresApproval(t *testing.T) {
 	if err := elm.poll(); err != nil {
 		t.Fatal(err)
 	}
-	if o := elm.Removal(); o == nil || o.Box != "ash" || o.House != "ash house" || o.Since.UnixMilli() != 3 {
+	if o := elm.Removal(); o == nil || o.Box != "ash" || o.House != "ash house" || o.RemovedAt.UnixMilli() != 3 {
 		t.Errorf("outcast: %+v", o)
 	}
 	if elm.rejoinedAs != 0 {
@@ -112,7 +112,7 @@ func TestFork_ChangesNothingWithoutChoice(t *testing.T) {
 			t.Errorf("%s: %v, replica %d", b.name, err, b.rejoinedAs)
 		}
 	}
-	if r, err := ash.handleRequest(elm.id(), syncRequest{Circle: elm.roster().Circle(), ChainLen: elm.roster().Len(), Head: elm.roster().Head()}); err != nil || !r.Forked {
+	if r, err := ash.handleRequest(elm.id(), syncRequest{Circle: elm.roster().Circle(), ChainLen: elm.roster().Len(), RosterHead: elm.roster().Head()}); err != nil || !r.Forked {
 		t.Errorf("%+v %v", r, err)
 	}
 }
@@ -143,25 +143,25 @@ func TestHandleRequest_RejectsUnknownAndStolenBoxes(t *testing.T) {
 func TestExtendRoster_RejectsForgedChanges(t *testing.T) {
 	_, ash, elm := newCircleAfterTakeover(t)
 	mine := elm.roster()
-	r, err := ash.handleRequest(elm.id(), syncRequest{Circle: mine.Circle(), ChainLen: mine.Len(), Head: mine.Head()})
-	if err != nil || len(r.Changes) != 1 {
+	r, err := ash.handleRequest(elm.id(), syncRequest{Circle: mine.Circle(), ChainLen: mine.Len(), RosterHead: mine.Head()})
+	if err != nil || len(r.RosterChanges) != 1 {
 		t.Fatalf("%+v %v", r, err)
 	}
 	if _, err := extendRoster(mine, r); err != nil {
 		t.Fatal(err)
 	}
-	c, err := roster.Decode(r.Changes[0])
+	c, err := roster.Decode(r.RosterChanges[0])
 	if err != nil {
 		t.Fatal(err)
 	}
 	c.Sigs[0].Sig[7] ^= 1
-	if _, err := extendRoster(mine, syncResponse{Changes: [][]byte{roster.Encode(c)}, Head: r.Head}); err == nil {
+	if _, err := extendRoster(mine, syncResponse{RosterChanges: [][]byte{roster.Encode(c)}, RosterHead: r.RosterHead}); err == nil {
 		t.Error("a forged signature is believed")
 	}
-	if _, err := extendRoster(mine, syncResponse{Changes: r.Changes, Head: [32]byte{1}}); err == nil {
+	if _, err := extendRoster(mine, syncResponse{RosterChanges: r.RosterChanges, RosterHead: [32]byte{1}}); err == nil {
 		t.Error("another head is believed")
 	}
-	if _, err := extendRoster(mine, syncResponse{Changes: [][]byte{{1, 2, 3}}}); err == nil {
+	if _, err := extendRoster(mine, syncResponse{RosterChanges: [][]byte{{1, 2, 3}}}); err == nil {
 		t.Error("garbage is believed")
 	}
 }
@@ -174,7 +174,7 @@ func TestHandleRequest_RejectsInvalidAdmission(t *testing.T) {
 	self, _ := current.Box(elm.id())
 	good := elm.admissionRequest(current, self, ash.id())
 	ask := func(from ident.BoxID, change roster.Change) error {
-		r, err := ash.handleRequest(from, syncRequest{Circle: current.Circle(), ChainLen: current.Len(), Head: current.Head(), Admission: roster.Encode(change)})
+		r, err := ash.handleRequest(from, syncRequest{Circle: current.Circle(), ChainLen: current.Len(), RosterHead: current.Head(), Admission: roster.Encode(change)})
 		if err == nil && !r.AwaitingApproval {
 			t.Errorf("neither waiting nor refused: %+v", r)
 		}
@@ -207,7 +207,7 @@ func TestRejoin_RenamesBoxIfNameIsTaken(t *testing.T) {
 	other := w.newBox(4, "oak")
 	other.name = "elm" // its house has the same name as elm's house, too
 	acc := other.keeperAccount()
-	acc.ID, acc.Name = "00000000000000ff", "another"
+	acc.ID, acc.LoginName = "00000000000000ff", "another"
 	ash.mustApply(circlestate.Command{AdmitBox: &circlestate.AdmitBox{Account: &acc, Change: roster.NewAdmit(roster.AdmitBody{
 		Circle: ash.roster().Circle(), Inviter: ash.id(), Box: other.id(), BoxName: "elm", House: "00000000000000ee", HouseName: "elm house",
 		Keeper: acc.ID, KeeperKey: other.keeperKey.Public(), Time: 5,
@@ -234,7 +234,7 @@ func FuzzAnswer(f *testing.F) {
 	ash.takeOver(elm)
 	current := ash.roster()
 	self, _ := current.Box(elm.id())
-	f.Add(wire.MustMarshal(syncRequest{Circle: current.Circle(), ChainLen: current.Len(), Head: current.Head(), Admission: roster.Encode(elm.admissionRequest(current, self, ash.id()))}))
+	f.Add(wire.MustMarshal(syncRequest{Circle: current.Circle(), ChainLen: current.Len(), RosterHead: current.Head(), Admission: roster.Encode(elm.admissionRequest(current, self, ash.id()))}))
 	f.Add(wire.MustMarshal(syncRequest{Circle: current.Circle(), ChainLen: -1}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var c syncRequest
@@ -265,7 +265,7 @@ func TestFork_OtherSideMergesIntoChosenSide(t *testing.T) {
 				}
 			}
 			p := elm.Fork()
-			if p == nil || !slices.Equal(p.LocalHouses, []string{"elm house"}) || !slices.Equal(p.RemoteHouses, []string{"ash house"}) || p.ChosenHouse != "" {
+			if p == nil || !slices.Equal(p.ThisSideHouses, []string{"elm house"}) || !slices.Equal(p.OtherSideHouses, []string{"ash house"}) || p.ChosenHouse != "" {
 				t.Fatalf("parted: %+v", p)
 			}
 			by := map[string]*testBox{"ash": ash, "elm": elm}[at]

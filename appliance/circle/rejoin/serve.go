@@ -28,27 +28,27 @@ const (
 // syncRequest asks for the roster changes that follow the requester's chain, and optionally for
 // admission.
 type syncRequest struct {
-	Circle      ident.CircleID `cbor:"1,keyasint"`
-	ChainLen    int            `cbor:"2,keyasint"` // number of changes in the requester's chain
-	Head        [32]byte       `cbor:"3,keyasint"`
-	Admission   []byte         `cbor:"4,keyasint,omitempty"` // an encoded admission, signed by the requester, with the receiver as inviter
-	ProbeOnly   bool           `cbor:"5,keyasint,omitempty"` // only ask whether the chains have diverged at this length
-	Choice      *signedChoice  `cbor:"6,keyasint,omitempty"` // the chosen side of a fork, if any
-	FormatLevel uint64         `cbor:"7,keyasint,omitempty"` // the requester's format level; zero means level 1
+	Circle              ident.CircleID `cbor:"1,keyasint"`
+	ChainLen            int            `cbor:"2,keyasint"` // number of changes in the requester's chain
+	RosterHead          [32]byte       `cbor:"3,keyasint"`
+	Admission           []byte         `cbor:"4,keyasint,omitempty"` // an encoded admission, signed by the requester, with the receiver as inviter
+	OnlyCheckDivergence bool           `cbor:"5,keyasint,omitempty"` // only ask whether the chains have diverged at this length
+	ForkSideChoice      *signedChoice  `cbor:"6,keyasint,omitempty"` // the chosen side of a fork, if any
+	FormatLevel         uint64         `cbor:"7,keyasint,omitempty"` // the requester's format level; zero means level 1
 }
 
 // syncResponse is the response to a [syncRequest].
 type syncResponse struct {
-	Changes          [][]byte        `cbor:"1,keyasint,omitempty"` // the encoded changes that follow the requester's chain, in order
-	Head             [32]byte        `cbor:"2,keyasint"`           // head of the chain after Changes
+	RosterChanges    [][]byte        `cbor:"1,keyasint,omitempty"` // the encoded changes that follow the requester's chain, in order
+	RosterHead       [32]byte        `cbor:"2,keyasint"`           // head of the roster chain after RosterChanges
 	Forked           bool            `cbor:"3,keyasint,omitempty"` // the chains have diverged
 	Replica          ident.ReplicaID `cbor:"4,keyasint,omitempty"` // the requester's ID in the circle shard, if it is a member
 	Members          []ident.BoxID   `cbor:"5,keyasint,omitempty"` // the members of the circle; set together with Replica
 	AwaitingApproval bool            `cbor:"6,keyasint,omitempty"` // a user has to approve the admission
 
-	HasMajority bool          `cbor:"7,keyasint,omitempty"` // the responding box is in contact with a majority of the circle
-	Choice      *signedChoice `cbor:"8,keyasint,omitempty"` // the chosen side of a fork, if any
-	TooOld      bool          `cbor:"9,keyasint,omitempty"` // set only with AwaitingApproval, and only if the requester sent its level
+	HasMajority     bool          `cbor:"7,keyasint,omitempty"` // the responding box is in contact with a majority of the circle
+	ForkSideChoice  *signedChoice `cbor:"8,keyasint,omitempty"` // the chosen side of a fork, if any
+	IsReleaseTooOld bool          `cbor:"9,keyasint,omitempty"` // the requester must be updated; set only with AwaitingApproval, and only if the requester sent its format level
 }
 
 var errUnknownRequester = errors.New("of another circle, or of a box that never was in it")
@@ -75,7 +75,7 @@ func (h *Manager) serve(ctx context.Context, from ident.BoxID, s p2p.Stream) {
 
 func (h *Manager) handleRequest(from ident.BoxID, c syncRequest) (r syncResponse, err error) {
 	level, tooOld := max(c.FormatLevel, 1), false
-	err = h.cfg.Node.ViewCircleState(func(v circlestate.View) error {
+	err = h.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error {
 		mine := v.Roster()
 		if mine == nil || c.Circle != mine.Circle() {
 			return errUnknownRequester
@@ -86,32 +86,32 @@ func (h *Manager) handleRequest(from ident.BoxID, c syncRequest) (r syncResponse
 		}
 		tooOld = level < v.StoredLevel()
 		head, ok := mine.HeadAt(c.ChainLen)
-		if !ok || head != c.Head {
+		if !ok || head != c.RosterHead {
 			r.Forked = true
 			return nil
 		}
-		if c.ProbeOnly {
+		if c.OnlyCheckDivergence {
 			return nil
 		}
 		changes := changesFor(v, box, c.ChainLen, level)
 		for _, n := range changes {
-			r.Changes = append(r.Changes, roster.Encode(n))
+			r.RosterChanges = append(r.RosterChanges, roster.Encode(n))
 		}
-		r.Head, _ = mine.HeadAt(c.ChainLen + len(changes))
+		r.RosterHead, _ = mine.HeadAt(c.ChainLen + len(changes))
 		if mine.IsActive(from) && c.ChainLen+len(changes) == mine.Len() {
 			r.Replica, r.Members = replicaAndMembers(v, from)
 		}
 		return nil
 	})
-	if err != nil || r.Forked || c.ProbeOnly {
+	if err != nil || r.Forked || c.OnlyCheckDivergence {
 		return r, err
 	}
 	// The requester may have done a takeover of its own, so it does not count towards the majority
 	// of the original circle.
-	r.HasMajority, r.Choice = h.cfg.Node.HasQuorumWithout(from), h.loadChoice()
-	h.receiveChoice(c.Choice)
-	if r.Replica == 0 && len(r.Changes) == 0 && len(c.Admission) > 0 {
-		r.AwaitingApproval, r.TooOld = true, tooOld && c.FormatLevel > 0
+	r.HasMajority, r.ForkSideChoice = h.cfg.RaftNode.HasQuorumWithout(from), h.loadChoice()
+	h.receiveChoice(c.ForkSideChoice)
+	if r.Replica == 0 && len(r.RosterChanges) == 0 && len(c.Admission) > 0 {
+		r.AwaitingApproval, r.IsReleaseTooOld = true, tooOld && c.FormatLevel > 0
 		if err = h.recordRequest(from, c.Admission, level, tooOld); err == nil && !tooOld && h.isThisSideChosen() {
 			ctx, cancel := context.WithTimeout(context.Background(), requestTimeout/2) // leave time to tell the requester that it is waiting
 			defer cancel()
@@ -189,6 +189,6 @@ func (h *Manager) recordRequest(from ident.BoxID, encoded []byte, level uint64, 
 		known.Since = now
 		h.log.Info("a box asks to come home", "box", from.Short())
 	}
-	h.requests[from] = Request{Box: from, Name: body.BoxName, House: house.Name, Since: known.Since, TooOld: tooOld, formatLevel: level, lastSeen: now, admission: change}
+	h.requests[from] = Request{Box: from, Name: body.BoxName, House: house.Name, Since: known.Since, IsReleaseTooOld: tooOld, formatLevel: level, lastSeen: now, admission: change}
 	return nil
 }

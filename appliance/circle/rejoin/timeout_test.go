@@ -33,12 +33,12 @@ func TestRejoin_EveryAttemptTimesOut(t *testing.T) {
 		if err := elm.pollLostBoxes(t.Context()); err != nil || elm.Removal() == nil {
 			t.Errorf("while the circle cannot decide, it does not hear that it waits: %v", err)
 		}
-		ash.cfg.Admit, elm.cfg.Node = admit, hangingNode{elm}
+		ash.cfg.Admit, elm.cfg.RaftNode = admit, hangingNode{elm}
 		_ = elm.pollLostBoxes(t.Context())
 		if elm.pollLostBoxes(t.Context()) == nil {
 			t.Error("home without its place")
 		}
-		elm.cfg.Node = elm
+		elm.cfg.RaftNode = elm
 		if err := elm.pollLostBoxes(t.Context()); err != nil || elm.mergedAs == 0 {
 			t.Errorf("the next try: %v", err)
 		}

@@ -35,8 +35,8 @@ const (
 	maxPageSize    = 256 << 10 // bytes
 )
 
-// chainPage is a part of a roster chain. Pages are sent in order, starting at the first change.
-type chainPage struct {
+// rosterChainPage is a part of a roster chain. Pages are sent in order, starting at the first change.
+type rosterChainPage struct {
 	Changes [][]byte `cbor:"1,keyasint"` // encoded [roster.Change] values
 	Head    [32]byte `cbor:"2,keyasint"` // head of the chain after these changes
 }
@@ -119,7 +119,7 @@ func (r *Syncer) sendRoster(ctx context.Context, box ident.BoxID) error {
 func writeChain(w io.Writer, state *roster.State, chain []roster.Change) error {
 	sent := 0
 	for changes := range slices.Chunk(chain, changesPerPage) {
-		var p chainPage
+		var p rosterChainPage
 		for _, c := range changes {
 			p.Changes = append(p.Changes, roster.Encode(c))
 		}
@@ -194,7 +194,7 @@ func (r *Syncer) roster() (mine *roster.State) {
 // the extended roster.
 func readChain(r io.Reader, known *roster.State) (*roster.State, error) {
 	for skip := known.Len(); ; {
-		var p chainPage
+		var p rosterChainPage
 		if err := wire.Read(r, maxPageSize, &p); errors.Is(err, io.EOF) {
 			return known, nil
 		} else if err != nil {

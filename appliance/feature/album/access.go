@@ -21,7 +21,7 @@ import (
 // view was created. The method itself does not read the circle state.
 func (s Albums) RestrictedFS(sp circlestate.Space, user ident.AccountID, right circlestate.Permission) *space.FS {
 	cfg := s.fullViewConfig(sp, user)
-	g := accessControlStore{filteredStore: filteredStore{cfg.Store}, user: user, initialRight: right, currentRight: func() (circlestate.Permission, error) {
+	g := accessControlStore{reactionHidingStore: reactionHidingStore{cfg.Store}, user: user, initialRight: right, currentRight: func() (circlestate.Permission, error) {
 		current, err := s.LookupActiveSpace(user, sp.Name, circlestate.PermissionAdd)
 		return min(right, current.PermissionOf(user)), err
 	}}
@@ -39,7 +39,7 @@ func (s Albums) RestrictedFS(sp circlestate.Space, user ident.AccountID, right c
 
 // accessControlStore is an album's store that enforces the rights of one user.
 type accessControlStore struct {
-	filteredStore
+	reactionHidingStore
 	user         ident.AccountID
 	initialRight circlestate.Permission                 // the user's right when the view was created
 	currentRight func() (circlestate.Permission, error) // returns an error if the user may not even add files
@@ -48,7 +48,7 @@ type accessControlStore struct {
 // ListTrash lists the trash. Users who do not manage the album see only the items that they deleted
 // themselves.
 func (g accessControlStore) ListTrash(ctx context.Context, from string, limit int) ([]catalog.TrashEntry, error) {
-	return filterTrash(ctx, g.filteredStore, from, limit, func(r catalog.TrashEntry) bool {
+	return filterTrash(ctx, g.reactionHidingStore, from, limit, func(r catalog.TrashEntry) bool {
 		return g.initialRight == circlestate.PermissionManage || g.user != "" && r.RemovedBy == g.user
 	})
 }
@@ -58,7 +58,7 @@ func (g accessControlStore) Upload(ctx context.Context, r io.Reader) (manifest.C
 	if _, err := g.currentRight(); err != nil {
 		return manifest.Content{}, err
 	}
-	return g.filteredStore.Upload(ctx, r)
+	return g.reactionHidingStore.Upload(ctx, r)
 }
 
 // Write implements space.Store.
@@ -75,7 +75,7 @@ func (g accessControlStore) Write(ctx context.Context, _ ident.AccountID, op cat
 	if err != nil {
 		return catalog.Outcome{}, 0, err
 	}
-	return g.filteredStore.Write(ctx, g.user, op, insist)
+	return g.reactionHidingStore.Write(ctx, g.user, op, insist)
 }
 
 // checkRestore returns an error if the node is not among the trash entries that the user can see.
@@ -104,7 +104,7 @@ func (g accessControlStore) checkContributorOp(ctx context.Context, op *catalog.
 		return err
 	case catalog.Remove:
 		e, err := g.checkTreeOwner(ctx, op.Node)
-		op.If.Digest = cmp.Or(op.If.Digest, e.Digest) // protects items added to the folder after the check
+		op.Precondition.MatchDigest = cmp.Or(op.Precondition.MatchDigest, e.Digest) // protects items added to the folder after the check
 		return err
 	case catalog.Move:
 		return g.checkMove(ctx, op)

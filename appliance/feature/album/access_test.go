@@ -18,7 +18,7 @@ import (
 func TestAccess_EnforcesRights(t *testing.T) {
 	withTestEnv(t, func(f testEnv) {
 		ctx, a, none := f.t.Context(), f.createAlbum("Wedding"), space.WriteOptions{}
-		owner, adder := f.userFS("owner", a.Name), f.userFS("adder", a.Name)
+		owner, adder := f.userFS("owner", a.SpaceName), f.userFS("adder", a.SpaceName)
 		var fs *space.FS
 		var dir string
 		var old map[string]space.Info
@@ -97,7 +97,7 @@ func TestAccess_EnforcesRights(t *testing.T) {
 			{"bring back what the owner took out", undo("/mine", owner), care},
 		} {
 			for login, right := range map[string]circlestate.Permission{"looker": circlestate.PermissionView, "adder": add, "carer": care} {
-				dir, fs = fmt.Sprint("/", i, login), f.userFS(login, a.Name)
+				dir, fs = fmt.Sprint("/", i, login), f.userFS(login, a.SpaceName)
 				old = map[string]space.Info{"/theirs": f.writeFile(owner, dir+"/theirs", "1"), "/mine": f.writeFile(adder, dir+"/mine", "1")}
 				for _, p := range []string{"/mine", "/my folder/a", "/mixed/deep/a"} {
 					f.writeFile(adder, dir+p, "2")
@@ -114,7 +114,7 @@ func TestAccess_EnforcesRights(t *testing.T) {
 				}
 			}
 		}
-		if got := f.writeFile(f.userFS("carer", a.Name), "/by", "x"); got.Author != f.accountIDs["carer"] {
+		if got := f.writeFile(f.userFS("carer", a.SpaceName), "/by", "x"); got.Author != f.accountIDs["carer"] {
 			f.t.Errorf("the author is %s; want who wrote", got.Author)
 		}
 	})
@@ -123,29 +123,29 @@ func TestAccess_EnforcesRights(t *testing.T) {
 func TestAccess_OpenViewLosesRevokedRight(t *testing.T) {
 	withTestEnv(t, func(f testEnv) {
 		ctx, a := f.t.Context(), f.createAlbum("Wedding")
-		adder, manager := f.userFS("adder", a.Name), f.userFS("carer", a.Name)
-		if err := f.Albums().SoftDelete(ctx, f.accountIDs["adder"], a.Name); !errors.Is(err, space.ErrReadOnly) {
+		adder, manager := f.userFS("adder", a.SpaceName), f.userFS("carer", a.SpaceName)
+		if err := f.Albums().SoftDelete(ctx, f.accountIDs["adder"], a.SpaceName); !errors.Is(err, space.ErrReadOnly) {
 			f.t.Errorf("the adder ends it: %v", err)
 		}
-		f.must(f.Albums().SetMemberRight(ctx, f.accountIDs["carer"], a.Name, circlestate.Member{Account: f.accountIDs["adder"]}))
+		f.must(f.Albums().SetMemberPermission(ctx, f.accountIDs["carer"], a.SpaceName, circlestate.Member{Account: f.accountIDs["adder"]}))
 		if _, err := adder.Mkdir(ctx, "/x", space.WriteOptions{}); !errors.Is(err, space.ErrNotFound) {
 			f.t.Errorf("who was taken out writes: %v", err)
 		}
-		if _, err := f.Space(ctx, f.accountIDs["adder"], a.Name); !errors.Is(err, space.ErrNotFound) {
+		if _, err := f.Space(ctx, f.accountIDs["adder"], a.SpaceName); !errors.Is(err, space.ErrNotFound) {
 			f.t.Errorf("who was taken out looks: %v", err)
 		}
 		if _, err := f.Space(ctx, f.accountIDs["carer"], "owner"); !errors.Is(err, space.ErrNotFound) {
 			f.t.Errorf("the owner's own files: %v", err)
 		}
 		f.writeFile(manager, "/stays", "x")
-		f.must(f.Albums().SoftDelete(ctx, f.accountIDs["carer"], a.Name))
-		_, errView := f.Space(ctx, f.accountIDs["owner"], a.Name)
+		f.must(f.Albums().SoftDelete(ctx, f.accountIDs["carer"], a.SpaceName))
+		_, errView := f.Space(ctx, f.accountIDs["owner"], a.SpaceName)
 		_, errWrite := manager.Mkdir(ctx, "/x", space.WriteOptions{})
-		if list, _ := f.Albums().ListForUser(f.accountIDs["owner"]); len(list) > 0 || !errors.Is(errView, space.ErrNotFound) || !errors.Is(errWrite, space.ErrNotFound) {
+		if list, _ := f.Albums().GetOrLoad(f.accountIDs["owner"]); len(list) > 0 || !errors.Is(errView, space.ErrNotFound) || !errors.Is(errWrite, space.ErrNotFound) {
 			f.t.Errorf("an ended album: %v, %v, %v", list, errView, errWrite)
 		}
-		f.must(f.Albums().Undelete(ctx, f.accountIDs["owner"], a.Name))
-		_, err := f.userFS("looker", a.Name).Stat(ctx, "/stays")
+		f.must(f.Albums().Undelete(ctx, f.accountIDs["owner"], a.SpaceName))
+		_, err := f.userFS("looker", a.SpaceName).Stat(ctx, "/stays")
 		f.must(err)
 	})
 }

@@ -31,8 +31,8 @@ func New(circle sharedspace.CircleState, fullViewConfig func(circlestate.Space, 
 // Album is an album or a shared folder as one particular user sees it.
 type Album struct {
 	ID ident.ShardID
-	// Name is the name of the album's space. It appears in URLs and is never displayed.
-	Name string
+	// SpaceName is the name of the album's space. It appears in URLs and is never displayed.
+	SpaceName string
 	// Title is the display name.
 	Title string
 	// FolderName is the title converted to a folder name that is valid on every operating system.
@@ -42,8 +42,8 @@ type Album struct {
 	// IsSharedFolder marks a shared folder, whose first page is a file listing.
 	IsSharedFolder bool
 	Owner          ident.AccountID
-	// UserRight is the access right that the user has in the album.
-	UserRight circlestate.Permission
+	// UserPermission is the access right that the user has in the album.
+	UserPermission circlestate.Permission
 	// Members lists the owner first, then the other members in the order in which they joined.
 	Members []circlestate.Member
 	// CreatedAt is the time of creation. EndedAt is zero while the album is in use.
@@ -53,8 +53,8 @@ type Album struct {
 // albumFromSpace converts a space from the circle state into the album that the given user sees.
 func albumFromSpace(sp circlestate.Space, user ident.AccountID) Album {
 	a := Album{
-		ID: sp.ID, Name: sp.Name, Title: cmp.Or(sp.Title, sp.Name), IsSharedFolder: sp.IsSharedFolder, Owner: sp.Owner, UserRight: sp.PermissionOf(user),
-		Members: slices.Concat([]circlestate.Member{{Account: sp.Owner, Permission: circlestate.PermissionManage}}, sp.Members), CreatedAt: time.UnixMilli(sp.Created),
+		ID: sp.ID, SpaceName: sp.Name, Title: cmp.Or(sp.Title, sp.Name), IsSharedFolder: sp.IsSharedFolder, Owner: sp.Owner, UserPermission: sp.PermissionOf(user),
+		Members: slices.Concat([]circlestate.Member{{Account: sp.Owner, Permission: circlestate.PermissionManage}}, sp.Members), CreatedAt: time.UnixMilli(sp.CreatedAt),
 	}
 	if sp.DeletedAt != 0 {
 		a.EndedAt = time.UnixMilli(sp.DeletedAt)
@@ -62,9 +62,9 @@ func albumFromSpace(sp circlestate.Space, user ident.AccountID) Album {
 	return a
 }
 
-// ListForUser returns the albums in which a user has any right, newest first. It omits albums that
+// GetOrLoad returns the albums in which a user has any right, newest first. It omits albums that
 // have been ended.
-func (s Albums) ListForUser(user ident.AccountID) ([]Album, error) {
+func (s Albums) GetOrLoad(user ident.AccountID) ([]Album, error) {
 	list, err := s.listWithEnded(user)
 	return slices.DeleteFunc(list, func(a Album) bool { return !a.EndedAt.IsZero() }), err
 }
@@ -72,12 +72,12 @@ func (s Albums) ListForUser(user ident.AccountID) ([]Album, error) {
 // ListRestorable returns the ended albums that a user can restore, newest first.
 func (s Albums) ListRestorable(user ident.AccountID) ([]Album, error) {
 	list, err := s.listWithEnded(user)
-	return slices.DeleteFunc(list, func(a Album) bool { return a.EndedAt.IsZero() || a.UserRight < circlestate.PermissionManage }), err
+	return slices.DeleteFunc(list, func(a Album) bool { return a.EndedAt.IsZero() || a.UserPermission < circlestate.PermissionManage }), err
 }
 
-// FindByName returns the user's album with the given [Album.Name].
+// FindByName returns the user's album with the given [Album.SpaceName].
 func (s Albums) FindByName(user ident.AccountID, name string) (Album, error) {
-	return s.findFirst(user, func(a Album) bool { return a.Name == name })
+	return s.findFirst(user, func(a Album) bool { return a.SpaceName == name })
 }
 
 // FindByFolderName returns the user's album with the given [Album.FolderName].
@@ -86,7 +86,7 @@ func (s Albums) FindByFolderName(user ident.AccountID, folder string) (Album, er
 }
 
 func (s Albums) findFirst(user ident.AccountID, match func(Album) bool) (Album, error) {
-	list, err := s.ListForUser(user)
+	list, err := s.GetOrLoad(user)
 	if i := slices.IndexFunc(list, match); i >= 0 {
 		return list[i], nil
 	}
@@ -98,7 +98,7 @@ func (s Albums) listWithEnded(user ident.AccountID) (list []Album, err error) {
 	var login string
 	err = s.Circle.ViewCircleState(func(v circlestate.View) error {
 		acc, _ := v.Account(user)
-		login = acc.Name
+		login = acc.LoginName
 		for _, sp := range v.SpacesOf(user) {
 			if v.IsAlbum(sp) {
 				list = append(list, albumFromSpace(sp, user))

@@ -15,9 +15,9 @@ const CaptionProp = "redhen:caption"
 
 // CopyResult reports the outcome of [CopyFiles].
 type CopyResult struct {
-	// Copied is the number of files that were copied. Skipped is the number that already existed
-	// with the same name and content.
-	Copied, Skipped int
+	// CopiedCount is the number of files that were copied. SkippedCount is the number that already
+	// existed with the same name and content.
+	CopiedCount, SkippedCount int
 	// DestPaths maps the source path of each copied file to its destination path.
 	DestPaths map[string]string
 }
@@ -76,10 +76,10 @@ func (p *copyJob) copyFile(ctx context.Context, src, dst string) error {
 	defer p.mu.Unlock()
 	switch {
 	case err != nil:
-	case a.AlreadyExisted:
-		p.result.Skipped++
+	case a.SameContentExisted:
+		p.result.SkippedCount++
 	default:
-		p.result.Copied++
+		p.result.CopiedCount++
 		p.result.DestPaths[src] = a.Info.Path
 	}
 	return err

@@ -21,25 +21,25 @@ func isReactionsPath(path string) bool {
 }
 
 // HideReactions wraps the store of an album so that the folder of hearts and comments is invisible.
-func HideReactions(store space.Store) space.Store { return filteredStore{store} }
+func HideReactions(store space.Store) space.Store { return reactionHidingStore{store} }
 
-// filteredStore is an album's store with reactionsDir hidden. A paginated listing still returns
+// reactionHidingStore is an album's store with reactionsDir hidden. A paginated listing still returns
 // full pages, because callers treat a short page as the last one.
-type filteredStore struct{ space.Store }
+type reactionHidingStore struct{ space.Store }
 
 // Shard returns the album's shard ID, or zero if the store does not belong to a circle.
-func (f filteredStore) Shard() ident.ShardID {
+func (f reactionHidingStore) Shard() ident.ShardID {
 	return space.New(space.Config{Store: f.Store}).Identity().Shard
 }
 
 // HasContentLocally implements space.LocalContentChecker.
-func (f filteredStore) HasContentLocally(ctx context.Context, c manifest.Content) bool {
+func (f reactionHidingStore) HasContentLocally(ctx context.Context, c manifest.Content) bool {
 	h, ok := f.Store.(space.LocalContentChecker)
 	return ok && h.HasContentLocally(ctx, c)
 }
 
 // Stat implements space.Store.
-func (f filteredStore) Stat(ctx context.Context, path string) (catalog.Entry, error) {
+func (f reactionHidingStore) Stat(ctx context.Context, path string) (catalog.Entry, error) {
 	if isReactionsPath(path) {
 		return catalog.Entry{}, catalog.ErrNotFound
 	}
@@ -47,7 +47,7 @@ func (f filteredStore) Stat(ctx context.Context, path string) (catalog.Entry, er
 }
 
 // List implements space.Store.
-func (f filteredStore) List(ctx context.Context, path, from string, limit int) ([]catalog.Entry, error) {
+func (f reactionHidingStore) List(ctx context.Context, path, from string, limit int) ([]catalog.Entry, error) {
 	if isReactionsPath(path) {
 		return nil, catalog.ErrNotFound
 	}
@@ -67,7 +67,7 @@ func (f filteredStore) List(ctx context.Context, path, from string, limit int) (
 }
 
 // LookupName implements space.Store.
-func (f filteredStore) LookupName(ctx context.Context, dir, name string) (*catalog.Entry, error) {
+func (f reactionHidingStore) LookupName(ctx context.Context, dir, name string) (*catalog.Entry, error) {
 	switch {
 	case isReactionsPath(dir):
 		return nil, catalog.ErrNotFound
@@ -78,7 +78,7 @@ func (f filteredStore) LookupName(ctx context.Context, dir, name string) (*catal
 }
 
 // Versions implements space.Store.
-func (f filteredStore) Versions(ctx context.Context, path string) ([]catalog.Version, error) {
+func (f reactionHidingStore) Versions(ctx context.Context, path string) ([]catalog.Version, error) {
 	if isReactionsPath(path) {
 		return nil, catalog.ErrNotFound
 	}
@@ -86,7 +86,7 @@ func (f filteredStore) Versions(ctx context.Context, path string) ([]catalog.Ver
 }
 
 // ListTrash implements space.Store.
-func (f filteredStore) ListTrash(ctx context.Context, from string, limit int) ([]catalog.TrashEntry, error) {
+func (f reactionHidingStore) ListTrash(ctx context.Context, from string, limit int) ([]catalog.TrashEntry, error) {
 	return filterTrash(ctx, f.Store, from, limit, func(r catalog.TrashEntry) bool { return !isReactionsPath(r.Path) })
 }
 
@@ -112,14 +112,14 @@ const pageSize = 1000
 func isReactionsResult(x catalog.SearchResult) bool { return isReactionsPath(x.Path) }
 
 // Search implements space.Store.
-func (f filteredStore) Search(ctx context.Context, text string, limit int) ([]catalog.SearchResult, bool, error) {
+func (f reactionHidingStore) Search(ctx context.Context, text string, limit int) ([]catalog.SearchResult, bool, error) {
 	found, more, err := f.Store.Search(ctx, text, max(limit, pageSize))
 	found = slices.DeleteFunc(found, isReactionsResult)
 	return found[:min(len(found), limit)], more || len(found) > limit, err
 }
 
 // Find implements space.Store.
-func (f filteredStore) Find(ctx context.Context, path string, q catalog.Query, limit int) (list []catalog.SearchResult, more bool, err error) {
+func (f reactionHidingStore) Find(ctx context.Context, path string, q catalog.FileQuery, limit int) (list []catalog.SearchResult, more bool, err error) {
 	if isReactionsPath(path) {
 		return nil, false, catalog.ErrNotFound
 	}
@@ -135,7 +135,7 @@ func (f filteredStore) Find(ctx context.Context, path string, q catalog.Query, l
 }
 
 // Locate implements space.Store.
-func (f filteredStore) Locate(ctx context.Context, prefix []byte) (catalog.SearchResult, error) {
+func (f reactionHidingStore) Locate(ctx context.Context, prefix []byte) (catalog.SearchResult, error) {
 	found, err := f.Store.Locate(ctx, prefix)
 	if isReactionsResult(found) {
 		return catalog.SearchResult{}, catalog.ErrNotFound
@@ -144,7 +144,7 @@ func (f filteredStore) Locate(ctx context.Context, prefix []byte) (catalog.Searc
 }
 
 // Size implements space.Store.
-func (f filteredStore) Size(ctx context.Context, path string) (int64, error) {
+func (f reactionHidingStore) Size(ctx context.Context, path string) (int64, error) {
 	if isReactionsPath(path) {
 		return 0, catalog.ErrNotFound
 	}
@@ -157,7 +157,7 @@ func (f filteredStore) Size(ctx context.Context, path string) (int64, error) {
 }
 
 // commentBytes returns the total size of the comments in bytes.
-func (f filteredStore) commentBytes(ctx context.Context) (int64, error) {
+func (f reactionHidingStore) commentBytes(ctx context.Context) (int64, error) {
 	size, err := f.Store.Size(ctx, reactionsDir)
 	if errors.Is(err, catalog.ErrNotFound) {
 		return 0, nil
@@ -167,7 +167,7 @@ func (f filteredStore) commentBytes(ctx context.Context) (int64, error) {
 
 // Write rejects the name reactionsDir at any depth. An item whose parent folder no longer exists is
 // restored to the top level, where that name is reserved.
-func (f filteredStore) Write(ctx context.Context, author ident.AccountID, op catalog.Op, insist int) (catalog.Outcome, int, error) {
+func (f reactionHidingStore) Write(ctx context.Context, author ident.AccountID, op catalog.Op, insist int) (catalog.Outcome, int, error) {
 	if isReactionsPath(op.Name) || isReactionsPath(op.ToName) {
 		return catalog.Outcome{}, 0, catalog.ErrBadName
 	}

@@ -18,7 +18,7 @@ type UserHearts struct {
 	albumName string
 }
 
-// HeartsForUser returns the hearts of a user in the album with the given [Album.Name].
+// HeartsForUser returns the hearts of a user in the album with the given [Album.SpaceName].
 func (t *ReactionStore) HeartsForUser(user ident.AccountID, name string) UserHearts {
 	return UserHearts{t, user, name}
 }
@@ -31,7 +31,7 @@ func (h UserHearts) HeartedFiles(ctx context.Context) (map[catalog.NodeID]bool, 
 		return nil, err
 	}
 	given := map[catalog.NodeID]bool{}
-	for info, err := range space.New(h.reactions.albums.fullViewConfig(sp, h.user)).Find(ctx, "/"+reactionsDir, catalog.Query{}) {
+	for info, err := range space.New(h.reactions.albums.fullViewConfig(sp, h.user)).Find(ctx, "/"+reactionsDir, catalog.FileQuery{}) {
 		if err != nil {
 			return given, ignoreNotFound(err)
 		}

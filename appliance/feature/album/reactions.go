@@ -258,7 +258,7 @@ func (t *ReactionStore) CountsByPath(ctx context.Context, user ident.AccountID, 
 		return nil, err
 	}
 	fullFS, byNode := space.New(t.albums.fullViewConfig(sp, user)), map[string]ReactionCounts{}
-	for info, err := range fullFS.Find(ctx, "/"+reactionsDir, catalog.Query{}) {
+	for info, err := range fullFS.Find(ctx, "/"+reactionsDir, catalog.FileQuery{}) {
 		if err != nil {
 			return nil, ignoreNotFound(err)
 		}

@@ -11,7 +11,7 @@ import (
 
 // Search returns the user's albums whose titles contain every word of text.
 func (s Albums) Search(user ident.AccountID, text string) ([]Album, error) {
-	list, err := s.ListForUser(user)
+	list, err := s.GetOrLoad(user)
 	query := collation.ParseQuery(text)
 	return slices.DeleteFunc(list, func(a Album) bool { return !query.Matches(a.Title) }), err
 }
@@ -26,7 +26,7 @@ func (s Albums) Orphans() (list []Album, err error) {
 	return list, err
 }
 
-// Orphan returns the orphaned album with the given [Album.Name].
+// Orphan returns the orphaned album with the given [Album.SpaceName].
 func (s Albums) Orphan(name string) (Album, error) {
 	sp, err := s.Spaces.LookupOrphan(name)
 	return albumFromSpace(sp, ""), err

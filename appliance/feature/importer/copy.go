@@ -59,11 +59,11 @@ func (c *copier) copyAll(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		before := c.Imported
+		before := c.ImportedCount
 		c.requiredBytes = 0
 		// Files in flight are briefly counted twice against the free space. A batch that ran out of
 		// space but made progress is therefore followed by another.
-		if err := c.copyBatch(ctx, c.nextBatch(freeBytes)); err != nil && (!errors.Is(err, space.ErrFull) || c.Imported == before) {
+		if err := c.copyBatch(ctx, c.nextBatch(freeBytes)); err != nil && (!errors.Is(err, space.ErrFull) || c.ImportedCount == before) {
 			return err
 		}
 	}
@@ -130,21 +130,21 @@ func (c *copier) copyItem(ctx context.Context, it *mediaItem) error {
 		c.requiredBytes = max(c.requiredBytes, it.Size)
 		return storeErr
 	default:
-		it.state, c.Imported, c.ImportedBytes = stateImported, c.Imported+1, c.ImportedBytes+it.Size
+		it.state, c.ImportedCount, c.ImportedBytes = stateImported, c.ImportedCount+1, c.ImportedBytes+it.Size
 	}
-	c.Pending, c.PendingBytes = c.Pending-1, c.PendingBytes-it.Size
+	c.PendingCount, c.PendingBytes = c.PendingCount-1, c.PendingBytes-it.Size
 	c.OnProgress(c.Stats)
 	return nil
 }
 
 // Limits on the metadata stored with a photo: the number of albums, and the lengths of an album
 // title and of the source folder.
-const maxAlbums, maxAlbumTitleBytes, maxSourceFolderBytes = 40, 200, 1000
+const maxAlbumsPerPhoto, maxAlbumTitleBytes, maxSourceFolderBytes = 40, 200, 1000
 
 // sidecarMetadata describes the item with the metadata that only the export provides.
 func (it *mediaItem) sidecarMetadata() IncomingFile {
 	a := IncomingFile{Path: it.destPath, Size: it.Size, Favourite: it.metadata.Favourite, Caption: it.metadata.Caption}
-	for _, title := range it.metadata.Albums[:min(len(it.metadata.Albums), maxAlbums)] {
+	for _, title := range it.metadata.Albums[:min(len(it.metadata.Albums), maxAlbumsPerPhoto)] {
 		a.Albums = append(a.Albums, strings.ToValidUTF8(title[:min(len(title), maxAlbumTitleBytes)], ""))
 	}
 	if it.isDateExternal {

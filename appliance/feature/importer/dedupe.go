@@ -17,7 +17,7 @@ import (
 // has, and assigns destination paths to the rest. It reads a file only if another file has the same
 // size.
 func (l *scanner) dedupeAndAssignPaths(ctx context.Context) error {
-	l.groupShots()
+	l.groupCompanionFiles()
 	bySize := map[int64][]*mediaItem{}
 	for _, it := range l.items {
 		bySize[it.Size] = append(bySize[it.Size], it)
@@ -36,7 +36,7 @@ func (l *scanner) dedupeAndAssignPaths(ctx context.Context) error {
 			if err := l.dropOnError(it, l.withReader(it, func(r *sourcefs.Reader) error { return it.computeFingerprint(ctx, r) })); err != nil {
 				return err
 			}
-			l.Scanned++
+			l.ScannedCount++
 			l.OnProgress(l.Stats)
 		}
 	}

@@ -41,9 +41,9 @@ func splitStem(name string) (stem, suffix string) {
 
 func foldCase(s string) string { return cases.Fold().String(s) }
 
-// groupShots groups the items that belong to the same shot. They may be in different parts of an
-// export.
-func (l *scanner) groupShots() {
+// groupCompanionFiles groups the items that belong to the same shot, such as a photo and the video
+// that the camera wrote with it. The items may be in different parts of an export.
+func (l *scanner) groupCompanionFiles() {
 	sameStem := map[string][]*mediaItem{}
 	for _, it := range l.items {
 		stem, _ := splitStem(it.destName)
@@ -57,7 +57,7 @@ func (l *scanner) groupShots() {
 	for _, all := range sameStem {
 		slices.SortStableFunc(all, compareDatePriority)
 		for len(all) > 1 {
-			all = formShot(all)
+			all = formCompanionGroup(all)
 		}
 	}
 }
@@ -76,14 +76,14 @@ func compareDatePriority(a, b *mediaItem) int {
 	return rank(a) - rank(b)
 }
 
-// formShot forms a shot from the first item and the items that match it, and returns the remaining
-// items.
-func formShot(sameStem []*mediaItem) (others []*mediaItem) {
+// formCompanionGroup forms a shot (the files that a camera wrote at once) from the first item and
+// the items that match it, and returns the remaining items.
+func formCompanionGroup(sameStem []*mediaItem) (others []*mediaItem) {
 	first, suffixes := sameStem[0], map[string]bool{}
 	var companions []*mediaItem
 	for _, it := range sameStem {
 		_, suffix := splitStem(it.destName)
-		if suffixes[foldCase(suffix)] || !it.takenAt.IsZero() && it.takenAt.Sub(first.takenAt).Abs() > maxZoneDifference {
+		if suffixes[foldCase(suffix)] || !it.takenAt.IsZero() && it.takenAt.Sub(first.takenAt).Abs() > maxTimeZoneDifference {
 			others = append(others, it)
 			continue
 		}
@@ -100,9 +100,9 @@ func formShot(sameStem []*mediaItem) (others []*mediaItem) {
 	return others
 }
 
-// shotItems returns the items of the same shot that are still in the plan, starting with the one
+// companionItems returns the items of the same shot that are still in the plan, starting with the one
 // whose date applies.
-func (it *mediaItem) shotItems() []*mediaItem {
+func (it *mediaItem) companionItems() []*mediaItem {
 	if it.companions == nil {
 		return []*mediaItem{it}
 	}
@@ -124,8 +124,8 @@ func (it *mediaItem) shotDate(zone *time.Location) time.Time {
 // pathAllocator tracks the destination paths that are taken, case-folded, both with and without
 // their suffixes.
 type pathAllocator struct {
-	paths, stems map[string]bool
-	lastNumber   map[string]int // the highest number given to each stem
+	paths, stems        map[string]bool
+	highestNumberByStem map[string]int // the highest number given to each stem
 }
 
 func newPathAllocator() pathAllocator {
@@ -149,7 +149,7 @@ func (l *scanner) assignPaths(names pathAllocator) {
 		if it.destPath != "" {
 			continue
 		}
-		shot := it.shotItems()
+		shot := it.companionItems()
 		stem, ok := names.existingShotStem(shot)
 		if !ok {
 			baseStem, _ := splitStem(shot[0].destName)
@@ -183,13 +183,13 @@ func (p pathAllocator) existingShotStem(shot []*mediaItem) (stem string, ok bool
 // allocateStem returns stem if no file uses it, and otherwise its first unused numbered variant.
 func (p pathAllocator) allocateStem(stem string) string {
 	key := foldCase(stem)
-	for n := p.lastNumber[key] + 1; ; n++ {
+	for n := p.highestNumberByStem[key] + 1; ; n++ {
 		numberSuffix := ""
 		if n > 1 {
 			numberSuffix = fmt.Sprintf(" (%d)", n)
 		}
 		if !p.stems[key+numberSuffix] {
-			p.lastNumber[key] = n
+			p.highestNumberByStem[key] = n
 			return stem + numberSuffix
 		}
 	}

@@ -66,12 +66,12 @@ type ExistingFile struct {
 	Size int64  `json:"size"`
 	// ImportID identifies the import that created the file. It is empty for other files.
 	ImportID ID `json:"from,omitempty"`
-	// HasDate is true if the file name, a user or an import has given the file a date. Starred is
-	// true if the file is a favourite or an import once made it one.
-	HasDate    bool     `json:"dated,omitempty"`
-	Starred    bool     `json:"starred,omitempty"`
-	HasCaption bool     `json:"captioned,omitempty"`
-	Albums     []string `json:"albums,omitempty"`
+	// HasDate is true if the file name, a user or an import has given the file a date.
+	// IsOrWasFavourite is true if the file is a favourite or an import once made it one.
+	HasDate          bool     `json:"dated,omitempty"`
+	IsOrWasFavourite bool     `json:"starred,omitempty"`
+	HasCaption       bool     `json:"captioned,omitempty"`
+	Albums           []string `json:"albums,omitempty"`
 }
 
 // IncomingFile describes a file that is to be added to the user's files.
@@ -119,7 +119,7 @@ type Config struct {
 	// imported.
 	Paths []string
 	// ID is the ID of an import to resume, even if its source has changed since. If it is empty,
-	// [Plan.ContentID] is used.
+	// [Plan.SourceContentID] is used.
 	ID ID
 	// SourceIsStore is true if the source consists of the Store's own files.
 	SourceIsStore bool
@@ -153,22 +153,22 @@ func (c *Config) applyDefaults() {
 // and its extra copy is counted in Duplicates.
 type Stats struct {
 	ID ID `json:"id"`
-	// Scanned counts all files that have been examined.
-	Scanned    int `json:"seen"`
-	Photos     int `json:"photos"`
-	Videos     int `json:"films"`
-	Duplicates int `json:"twice"`
+	// ScannedCount counts all files that have been examined.
+	ScannedCount int `json:"seen"`
+	Photos       int `json:"photos"`
+	Videos       int `json:"films"`
+	Duplicates   int `json:"twice"`
 	// FirstYear and LastYear are the range of years of the files that have a date. Both are zero if
 	// no file has one.
 	FirstYear  int   `json:"first"`
 	LastYear   int   `json:"last"`
 	TotalBytes int64 `json:"bytes"`
-	// Existing counts the photos and videos that were in the store before the import. Imported
-	// counts those copied by this run or an earlier one, and Pending those still to be copied. A
-	// file that is in none of these has failed and is counted in Unreadable.
-	Existing int `json:"here"`
-	Imported int `json:"came"`
-	Pending  int `json:"waits"`
+	// ExistingCount counts the photos and videos that were in the store before the import.
+	// ImportedCount counts those copied by this run or an earlier one, and PendingCount those still
+	// to be copied. A file that is in none of these has failed and is counted in Unreadable.
+	ExistingCount int `json:"here"`
+	ImportedCount int `json:"came"`
+	PendingCount  int `json:"waits"`
 	// ImportedBytes and PendingBytes are the total sizes of the imported and the pending files.
 	ImportedBytes int64 `json:"cameBytes"`
 	PendingBytes  int64 `json:"waitBytes"`
@@ -176,15 +176,15 @@ type Stats struct {
 	ShortfallBytes int64 `json:"lacks"`
 	// Unreadable counts the files that could not be read. Skipped counts those that are not photos
 	// or were in the export's trash.
-	Unreadable int `json:"unread"`
-	Skipped    int `json:"left"`
-	Undated    int `json:"undated"`
-	// MetadataPending counts the existing files that still have to receive metadata from their
-	// sidecars. MetadataUpdated counts those that have received it.
-	MetadataPending int `json:"gains,omitempty"`
-	MetadataUpdated int `json:"gained,omitempty"`
-	// WithAlbumOrCaption counts the files that belong to an album or have a caption.
-	WithAlbumOrCaption int `json:"described,omitempty"`
+	Unreadable   int `json:"unread"`
+	Skipped      int `json:"left"`
+	UndatedCount int `json:"undated"`
+	// MetadataPendingCount counts the existing files that still have to receive metadata from their
+	// sidecars. MetadataUpdatedCount counts those that have received it.
+	MetadataPendingCount int `json:"gains,omitempty"`
+	MetadataUpdatedCount int `json:"gained,omitempty"`
+	// WithAlbumOrCaptionCount counts the files that belong to an album or have a caption.
+	WithAlbumOrCaptionCount int `json:"described,omitempty"`
 	// MissingParts counts the parts of an export that the numbering of the other parts shows to be
 	// missing. MissingPartNumbers lists the first few of their numbers.
 	MissingParts       int    `json:"missing,omitempty"`
@@ -202,7 +202,7 @@ func (t Stats) IsExportIncomplete() bool {
 }
 
 // HasWork reports whether [Plan.Copy] would change anything.
-func (t Stats) HasWork() bool { return t.Pending+t.MetadataPending > 0 }
+func (t Stats) HasWork() bool { return t.PendingCount+t.MetadataPendingCount > 0 }
 
 // SkippedFile names a file that is not imported and gives the reason.
 type SkippedFile struct {

@@ -36,7 +36,7 @@ func newTestEnv(t *testing.T) *testEnv {
 	h.diskSize.Store(1 << 40)
 	h.SpaceStore = NewSpaceStore(space.New(space.Config{Store: store, Account: "anna", Usage: func(ctx context.Context) (space.Usage, error) {
 		used, err := store.Size(ctx, "")
-		return space.Usage{Used: used, Available: h.diskSize.Load() - used, Known: true}, err
+		return space.Usage{Used: used, Available: h.diskSize.Load() - used, IsMeasured: true}, err
 	}}))
 	return h
 }
@@ -115,7 +115,7 @@ func TestImport_TakeoutKeepsDatesFavouritesAndAlbums(t *testing.T) {
 	cfg := h.configWithFiles(zips)
 	p, err := Scan(t.Context(), cfg)
 	h.must(err)
-	if got := p.ContentsMessage(i18n.English()); !strings.HasPrefix(got, "200 photos, 2009 to 2015, ") || p.Duplicates != 20 || p.Skipped+p.Unreadable+p.Undated > 0 || len(h.readAllFiles()) > 0 {
+	if got := p.ContentsMessage(i18n.English()); !strings.HasPrefix(got, "200 photos, 2009 to 2015, ") || p.Duplicates != 20 || p.Skipped+p.Unreadable+p.UndatedCount > 0 || len(h.readAllFiles()) > 0 {
 		t.Fatalf("%s %+v %v", got, p.Stats, p.SkippedFiles)
 	}
 	h.must(p.Copy(t.Context(), cfg))
@@ -219,7 +219,7 @@ func TestCopy_StopsBeforeDiskIsFullAndResumes(t *testing.T) {
 		t.Error("the newest did not come first")
 	}
 	h.diskSize.Store(40_000)
-	if h.must(p.Copy(t.Context(), cfg)); len(h.readAllFiles()) != 20 || p.Pending != 0 {
+	if h.must(p.Copy(t.Context(), cfg)); len(h.readAllFiles()) != 20 || p.PendingCount != 0 {
 		t.Errorf("%+v", p.Stats)
 	}
 }

@@ -61,12 +61,12 @@ func translateCounts(tr *i18n.Translator, all ...countMessage) (lines []string) 
 
 // PreviewMessages returns the additional messages for a user who is asked to confirm the import.
 func (t Stats) PreviewMessages(tr *i18n.Translator) []string {
-	lines := append(t.incompleteExportMessages(tr), translateCounts(tr, countMessage{"bring.here", t.Existing + t.Imported}, countMessage{"bring.gains", t.MetadataPending}, countMessage{"bring.twice", t.Duplicates},
-		countMessage{"bring.unread", t.Unreadable}, countMessage{"bring.undated", t.Undated}, countMessage{"bring.left", t.Skipped})...)
+	lines := append(t.incompleteExportMessages(tr), translateCounts(tr, countMessage{"bring.here", t.ExistingCount + t.ImportedCount}, countMessage{"bring.gains", t.MetadataPendingCount}, countMessage{"bring.twice", t.Duplicates},
+		countMessage{"bring.unread", t.Unreadable}, countMessage{"bring.undated", t.UndatedCount}, countMessage{"bring.left", t.Skipped})...)
 	switch {
 	case t.ShortfallBytes > 0:
 		return append(lines, tr.Translate("bring.room.lacks", "bytes", tr.FormatBytes(t.ShortfallBytes)))
-	case t.Pending > 0:
+	case t.PendingCount > 0:
 		return append(lines, tr.Translate("bring.room"))
 	}
 	return lines
@@ -74,9 +74,9 @@ func (t Stats) PreviewMessages(tr *i18n.Translator) []string {
 
 // ResultMessages returns the messages that describe the outcome of the import.
 func (t Stats) ResultMessages(tr *i18n.Translator) []string {
-	return append(t.incompleteExportMessages(tr), translateCounts(tr, countMessage{"bring.came", t.Imported}, countMessage{"bring.were-here", t.Existing}, countMessage{"bring.gained", t.MetadataUpdated},
-		countMessage{"bring.twice", t.Duplicates}, countMessage{"bring.waits", t.Pending}, countMessage{"bring.unread", t.Unreadable}, countMessage{"bring.undated", t.Undated},
-		countMessage{"bring.described", t.WithAlbumOrCaption}, countMessage{"bring.left", t.Skipped})...)
+	return append(t.incompleteExportMessages(tr), translateCounts(tr, countMessage{"bring.came", t.ImportedCount}, countMessage{"bring.were-here", t.ExistingCount}, countMessage{"bring.gained", t.MetadataUpdatedCount},
+		countMessage{"bring.twice", t.Duplicates}, countMessage{"bring.waits", t.PendingCount}, countMessage{"bring.unread", t.Unreadable}, countMessage{"bring.undated", t.UndatedCount},
+		countMessage{"bring.described", t.WithAlbumOrCaptionCount}, countMessage{"bring.left", t.Skipped})...)
 }
 
 // incompleteExportMessages returns messages that describe what is missing from an export and what
@@ -97,7 +97,7 @@ func (t Stats) incompleteExportMessages(tr *i18n.Translator) (lines []string) {
 
 // ProgressMessage describes how much has been imported so far.
 func (t Stats) ProgressMessage(tr *i18n.Translator) string {
-	return TranslateCount(tr, "bring.far", t.Imported, "all", TranslateCount(tr, "bring.count", t.Imported+t.Pending), "done", tr.FormatBytes(t.ImportedBytes), "bytes", tr.FormatBytes(t.ImportedBytes+t.PendingBytes))
+	return TranslateCount(tr, "bring.far", t.ImportedCount, "all", TranslateCount(tr, "bring.count", t.ImportedCount+t.PendingCount), "done", tr.FormatBytes(t.ImportedBytes), "bytes", tr.FormatBytes(t.ImportedBytes+t.PendingBytes))
 }
 
 // EstimateRemaining estimates the remaining time from the progress made since an earlier snapshot,
@@ -114,7 +114,7 @@ func (t Stats) EstimateRemaining(earlier Stats, elapsed time.Duration) (time.Dur
 // the space.
 func IsReplicated(r status.Report, space string) bool {
 	sp, ok := r.SpaceByName(space)
-	return ok && sp.Known && len(sp.Houses) >= 2 && sp.UnreplicatedWrites == 0 && sp.InFlightWrites == 0 && !sp.Partitioned
+	return ok && sp.ReplicationKnown && len(sp.HousesWithCompleteCopy) >= 2 && sp.UnreplicatedWrites == 0 && sp.InFlightWrites == 0 && !sp.Partitioned
 }
 
 // IsSingleHouse reports whether, according to a status report, the circle has no second house.
@@ -153,10 +153,10 @@ func (p *Plan) SaveReport(ctx context.Context, store Store, tr *i18n.Translator,
 		}
 	}
 	section("bring.report.unread", describeSkipped(tr, p.UnreadableFiles), p.Unreadable)
-	section("bring.report.undated", p.reportLines((*mediaItem).isUndated), p.Undated)
+	section("bring.report.undated", p.reportLines((*mediaItem).isUndated), p.UndatedCount)
 	section("bring.report.left", describeSkipped(tr, p.SkippedFiles), p.Skipped)
-	section("bring.report.here", p.reportLines(func(it *mediaItem) bool { return it.state == stateExisting }), p.Existing)
-	section("bring.report.came", p.reportLines(func(it *mediaItem) bool { return it.state == stateImported }), p.Imported)
+	section("bring.report.here", p.reportLines(func(it *mediaItem) bool { return it.state == stateExisting }), p.ExistingCount)
+	section("bring.report.came", p.reportLines(func(it *mediaItem) bool { return it.state == stateImported }), p.ImportedCount)
 	return store.WriteReport(ctx, p.ID, head+".txt", strings.Join(lines, "\r\n")+"\r\n")
 }
 
@@ -194,7 +194,7 @@ func FinishTimeMessage(tr *i18n.Translator, now time.Time, remaining time.Durati
 
 // Describe returns the messages that describe what was undone.
 func (u UndoResult) Describe(tr *i18n.Translator) []string {
-	return append([]string{TranslateCount(tr, "bring.undone", u.Removed)}, translateCounts(tr, countMessage{"bring.undone.changed", u.Changed})...)
+	return append([]string{TranslateCount(tr, "bring.undone", u.Removed)}, translateCounts(tr, countMessage{"bring.undone.changed", u.ModifiedSinceImportCount})...)
 }
 
 var takeoutNamePattern = regexp.MustCompile(`^takeout-(\d{4})(\d\d)(\d\d)T\d{6}Z$`)

@@ -15,7 +15,7 @@ func existingFileFromInfo(i space.Info) ExistingFile {
 	_, hasDateInName := photometa.DateFromName(i.Name)
 	h := ExistingFile{
 		Path: i.Path, Size: i.Size, HasDate: hasDateInName || len(i.Props[photometa.TakenAtProp]) > 0, HasCaption: len(i.Props[CaptionProp]) > 0,
-		Starred: len(i.Props[favouriteProp])+len(i.Props[ImportedStarProp]) > 0,
+		IsOrWasFavourite: len(i.Props[favouriteProp])+len(i.Props[ImportedStarProp]) > 0,
 	}
 	h.ImportID, _ = parseImportMarker(i)
 	if json.Unmarshal(i.Props[AlbumsProp], &h.Albums) != nil {
@@ -30,7 +30,7 @@ func (h ExistingFile) missingProps(a IncomingFile) map[string][]byte {
 	if !a.TakenAt.IsZero() && !h.HasDate {
 		props[photometa.TakenAtProp] = photometa.FormatTakenAt(a.TakenAt)
 	}
-	if a.Favourite && !h.Starred {
+	if a.Favourite && !h.IsOrWasFavourite {
 		props[favouriteProp], props[ImportedStarProp] = []byte(favouriteValue), []byte("1")
 	}
 	if a.Caption != "" && !h.HasCaption {
@@ -38,7 +38,7 @@ func (h ExistingFile) missingProps(a IncomingFile) map[string][]byte {
 	}
 	albums := slices.Clone(h.Albums)
 	for _, title := range a.Albums {
-		if len(albums) < maxAlbums && !slices.Contains(albums, title) {
+		if len(albums) < maxAlbumsPerPhoto && !slices.Contains(albums, title) {
 			albums = append(albums, title)
 		}
 	}
@@ -64,7 +64,7 @@ func (c *copier) updateMetadata(ctx context.Context, it *mediaItem) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	it.needsMetadata, c.MetadataPending, c.MetadataUpdated = false, c.MetadataPending-1, c.MetadataUpdated+1
+	it.needsMetadata, c.MetadataPendingCount, c.MetadataUpdatedCount = false, c.MetadataPendingCount-1, c.MetadataUpdatedCount+1
 	c.OnProgress(c.Stats)
 	return nil
 }

@@ -45,7 +45,7 @@ func TestImport_ReportsMissingPartAndAddsItsMetadataLater(t *testing.T) {
 		"Takeout/Google Photos/Sea/metadata.json": []byte(`{"title":"Sea"}`),
 	})
 	second := h.runImport(h.configWithFiles(zips))
-	if second.IsExportIncomplete() || second.Existing != 3 || second.MetadataUpdated != 1 || second.HasWork() {
+	if second.IsExportIncomplete() || second.ExistingCount != 3 || second.MetadataUpdatedCount != 1 || second.HasWork() {
 		t.Errorf("%+v", second.Stats)
 	}
 	_, err = h.Undo(t.Context(), second.ID, nil)

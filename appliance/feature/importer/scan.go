@@ -26,8 +26,8 @@ type Plan struct {
 	// UnreadableFiles and SkippedFiles list the files that are counted in Unreadable and Skipped,
 	// up to MaxListedFiles each.
 	UnreadableFiles, SkippedFiles []SkippedFile
-	// ContentID is derived from the names and sizes of the photos in the source.
-	ContentID ID
+	// SourceContentID is derived from the names and sizes of the photos in the source.
+	SourceContentID ID
 	// ZipPaths lists the zip files of the source that contain photos, and the parts of a Takeout
 	// that contain their sidecars.
 	ZipPaths []string
@@ -42,13 +42,13 @@ const MaxListedFiles = 10_000
 // mediaItem is one photo or video of the source.
 type mediaItem struct {
 	sourcefs.File
-	destName          string // file name at the destination
-	isVideo           bool
-	takenAt           time.Time // local wall-clock time expressed as UTC; zero if unknown
-	isDateExternal    bool      // takenAt comes from neither the content nor the name
-	hasOwnDate        bool      // the content or name has a date, even if it is overridden
-	isDateBeyondLimit bool      // the date may lie beyond the bytes that were read
-	metadata          sidecar.Metadata
+	destName                   string // file name at the destination
+	isVideo                    bool
+	takenAt                    time.Time // local wall-clock time expressed as UTC; zero if unknown
+	isDateExternal             bool      // takenAt comes from neither the content nor the name
+	hasOwnDate                 bool      // the content or name has a date, even if it is overridden
+	mayHaveDateBeyondReadLimit bool      // the date may lie beyond the bytes that were read
+	metadata                   sidecar.Metadata
 
 	fingerprint   manifest.Fingerprint // zero if no other file has the same size
 	companions    []*mediaItem         // files of the same shot, including this one; nil if alone
@@ -106,8 +106,8 @@ func (l *scanner) walkSource(ctx context.Context) error {
 	for _, it := range l.items {
 		fmt.Fprintf(sum, "%q %d\n", it.Name(), it.Size)
 	}
-	l.ContentID = ID(hex.EncodeToString(sum.Sum(nil)[:8]))
-	l.Stats.ID = cmp.Or(l.Config.ID, l.ContentID)
+	l.SourceContentID = ID(hex.EncodeToString(sum.Sum(nil)[:8]))
+	l.Stats.ID = cmp.Or(l.Config.ID, l.SourceContentID)
 	return nil
 }
 
@@ -119,7 +119,7 @@ func (l *scanner) onSkipped(name string, reason error) error {
 // scanFile examines one file. It opens the file only if the name suggests a photo, a video or a
 // sidecar, or is inconclusive.
 func (l *scanner) scanFile(f sourcefs.File, open func() (*sourcefs.Reader, error)) error {
-	l.Scanned++
+	l.ScannedCount++
 	l.OnProgress(l.Stats)
 	l.exportParts.observeFile(cmp.Or(f.ZipPath(), f.Path))
 	class, sure := classifyByName(f.Name())
@@ -183,10 +183,10 @@ func (l *scanner) scanMedia(f sourcefs.File, r *sourcefs.Reader, class filetype.
 // readDate sets the item's date from its content and its name.
 func (l *scanner) readDate(it *mediaItem, r *sourcefs.Reader) error {
 	facts := photometa.ReadMetadata(it.destName, r, it.Size)
-	if it.takenAt = facts.TakenAt; facts.IsUTC {
+	if it.takenAt = facts.TakenAt; facts.TakenAtIsUTC {
 		it.takenAt = photometa.WallClockAsUTC(facts.TakenAt.In(l.Zone))
 	}
-	if it.isDateBeyondLimit = errors.Is(r.Err(), sourcefs.ErrDecompressLimit); it.isDateBeyondLimit {
+	if it.mayHaveDateBeyondReadLimit = errors.Is(r.Err(), sourcefs.ErrDecompressLimit); it.mayHaveDateBeyondReadLimit {
 		return nil
 	}
 	return r.Err()
@@ -221,7 +221,7 @@ func (l *scanner) applySidecars(ctx context.Context) error {
 			return ctx.Err()
 		case it.metadata.Trashed:
 			err = errTrashed
-		case it.isDateBeyondLimit && it.metadata.TakenAt.IsZero():
+		case it.mayHaveDateBeyondReadLimit && it.metadata.TakenAt.IsZero():
 			err = l.withReader(it, func(r *sourcefs.Reader) error { return l.readDate(it, r) })
 		}
 		if err := l.dropOnError(it, err); err != nil {
@@ -252,8 +252,8 @@ func (l *scanner) removeDropped() {
 	l.items = slices.DeleteFunc(l.items, func(it *mediaItem) bool { return it.state == stateDropped })
 }
 
-// maxZoneDifference exceeds the difference between any two time zones.
-const maxZoneDifference = 27 * time.Hour
+// maxTimeZoneDifference exceeds the difference between any two time zones.
+const maxTimeZoneDifference = 27 * time.Hour
 
 // applySidecarDate uses the sidecar's date if the photo has none of its own or if a user has set a
 // different one. Otherwise the photo's own date is better, because it is the local wall-clock time.
@@ -262,7 +262,7 @@ func (it *mediaItem) applySidecarDate(zone *time.Location) {
 		return
 	}
 	sidecarDate := photometa.WallClockAsUTC(it.metadata.TakenAt.In(zone))
-	if it.takenAt.IsZero() || !it.metadata.IsUploadTime && sidecarDate.Sub(it.takenAt).Abs() > maxZoneDifference {
+	if it.takenAt.IsZero() || !it.metadata.IsUploadTime && sidecarDate.Sub(it.takenAt).Abs() > maxTimeZoneDifference {
 		it.takenAt, it.isDateExternal = sidecarDate, true
 	}
 }
@@ -291,27 +291,27 @@ func (p *Plan) computeStats() {
 		p.countMetadata(it)
 		switch it.state {
 		case stateExisting:
-			p.Existing++
+			p.ExistingCount++
 		case stateImported:
-			p.Imported, p.ImportedBytes = p.Imported+1, p.ImportedBytes+it.Size
+			p.ImportedCount, p.ImportedBytes = p.ImportedCount+1, p.ImportedBytes+it.Size
 		default:
-			p.Pending, p.PendingBytes = p.Pending+1, p.PendingBytes+it.Size
+			p.PendingCount, p.PendingBytes = p.PendingCount+1, p.PendingBytes+it.Size
 		}
 	}
 }
 
 func (p *Plan) countMetadata(it *mediaItem) {
 	if it.isUndated() {
-		p.Undated++
+		p.UndatedCount++
 	}
 	if it.needsMetadata {
-		p.MetadataPending++
+		p.MetadataPendingCount++
 	}
 	if it.metadata.SidecarMissing {
 		p.MissingSidecars++
 	}
 	if len(it.metadata.Albums) > 0 || it.metadata.Caption != "" {
-		p.WithAlbumOrCaption++
+		p.WithAlbumOrCaptionCount++
 	}
 }
 

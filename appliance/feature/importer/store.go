@@ -85,7 +85,7 @@ func (f *SpaceStore) Fingerprint(ctx context.Context, path string) (manifest.Fin
 // FreeSpace returns the number of bytes that may still be imported.
 func (f *SpaceStore) FreeSpace(ctx context.Context) (int64, error) {
 	u, err := f.fs.Usage(ctx)
-	if err != nil || !u.Known {
+	if err != nil || !u.IsMeasured {
 		return math.MaxInt64, err
 	}
 	return max(0, u.Available-min(maxHeadroomBytes, (u.Available+u.Used)/10)), nil

@@ -16,8 +16,8 @@ import (
 type UndoResult struct {
 	// Removed counts the deleted files. They can be restored from the trash like any other.
 	Removed int `json:"removed"`
-	// Changed counts the files whose content has changed since the import. They are kept.
-	Changed int `json:"changed"`
+	// ModifiedSinceImportCount counts the files whose content has changed since the import. They are kept.
+	ModifiedSinceImportCount int `json:"changed"`
 }
 
 // Undo deletes the files that an import created, even if they have been moved. It then deletes the
@@ -30,7 +30,7 @@ func (f *SpaceStore) Undo(ctx context.Context, id ID, onProgress func(UndoResult
 	if err != nil {
 		return done, err
 	}
-	done.Changed = changed
+	done.ModifiedSinceImportCount = changed
 	var mu sync.Mutex // guards done
 	group, groupCtx := errgroup.WithContext(ctx)
 	group.SetLimit(maxParallelCopies * smallFilesPerSlot)

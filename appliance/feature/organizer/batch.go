@@ -21,38 +21,39 @@ import (
 )
 
 // A large export is never held in memory in full. A first pass finds where its entries begin and
-// which of them share a UID. A second pass parses them in batches of about batchSize bytes.
+// which of them share a UID. A second pass parses them in batches of about targetBatchBytes bytes.
 
 const (
-	batchSize         = 1 << 20
-	maxBatchLines     = 400_000 // more lines than fit into batchSize bytes
-	maxEntriesPerFile = 200_000 // per file
-	maxSampleBytes    = 32 << 10
+	targetBatchBytes      = 1 << 20
+	maxBatchLines         = 400_000 // more lines than fit into targetBatchBytes
+	maxEntriesPerFile     = 200_000 // per file
+	maxCharsetSampleBytes = 32 << 10
 )
 
 // byteRange is a range of a file that starts at the BEGIN line of an entry, a time zone or a
 // calendar.
 type byteRange struct{ offset, size int64 }
 
-// exportIndex is the result of the first pass.
+// exportIndex is the result of the first pass over a large calendar or contacts export. It records
+// where each entry is in the file and which entries share a UID.
 type exportIndex struct {
-	file         *spoolFile
-	header       []contentline.Property            // properties of the first calendar
-	zones        map[string]*contentline.Component // keyed by TZID
-	groups       [][]byteRange                     // the entries of each UID
-	groupByUID   map[string]int                    // index into groups, keyed by a hash of the UID
-	unterminated bool                              // the last calendar has no END line
+	file          *spoolFile
+	calendarProps []contentline.Property            // properties of the first calendar
+	zones         map[string]*contentline.Component // keyed by TZID
+	rangesPerUID  [][]byteRange                     // the entries of each UID
+	groupByUID    map[string]int                    // index into rangesPerUID, keyed by a hash of the UID
+	lacksEndLine  bool                              // the last calendar has no END line
 	// charsetSample holds lines from throughout the file that are not valid UTF-8. It is prepended
 	// to every batch, so that all batches are decoded with the same charset.
 	charsetSample []byte
-	sharedBytes   int64 // total size of the time zones, which every batch includes
+	timeZoneBytes int64 // total size of the time zones, which every batch includes
 }
 
 // readBatches yields the contents of a file that is not a zip archive, one batch at a time. The
 // sequence ends after an error.
 func (o *Organizer) readBatches(ctx context.Context, file *spoolFile) iter.Seq2[exportBatch, error] {
 	return func(yield func(exportBatch, error) bool) {
-		if file.size <= batchSize {
+		if file.size <= targetBatchBytes {
 			text, err := file.appendRanges(ctx, nil, byteRange{0, file.size})
 			e := exportBatch{}
 			if err == nil {
@@ -72,7 +73,7 @@ func (o *Organizer) readBatches(ctx context.Context, file *spoolFile) iter.Seq2[
 			yield(exportBatch{}, err)
 			return
 		}
-		for len(x.groups) > 0 {
+		for len(x.rangesPerUID) > 0 {
 			if e, err := x.nextBatch(ctx); !yield(e, err) || err != nil {
 				return
 			}
@@ -118,7 +119,8 @@ func totalSize(ranges []byteRange) (size int64) {
 	return size
 }
 
-// build performs the first pass.
+// build performs the first pass over the export file, which records where each entry begins and
+// ends.
 func (x *exportIndex) build(ctx context.Context) error {
 	lines := bufio.NewScanner(io.NewSectionReader(x.file, 0, x.file.size))
 	lines.Split(splitLines)
@@ -137,9 +139,9 @@ func (x *exportIndex) build(ctx context.Context) error {
 		}
 		if len(line) > 0 {
 			agent = bytes.EqualFold(line, []byte("AGENT:")) // a nested card follows (vCard 2.1)
-			x.unterminated = bytes.EqualFold(line, []byte("BEGIN:VCALENDAR")) || x.unterminated && !bytes.EqualFold(line, []byte("END:VCALENDAR"))
+			x.lacksEndLine = bytes.EqualFold(line, []byte("BEGIN:VCALENDAR")) || x.lacksEndLine && !bytes.EqualFold(line, []byte("END:VCALENDAR"))
 		}
-		if len(x.charsetSample) < maxSampleBytes && len(line) < 1000 && !utf8.Valid(line) {
+		if len(x.charsetSample) < maxCharsetSampleBytes && len(line) < 1000 && !utf8.Valid(line) {
 			x.charsetSample = fmt.Appendf(x.charsetSample, "X-SAMPLE:%s\n", line)
 		}
 		at += int64(len(lines.Bytes()))
@@ -177,13 +179,14 @@ func isComponentBegin(line []byte) bool {
 	return slices.Contains([]string{"VCALENDAR", "VTIMEZONE", "VEVENT", "VTODO", "VJOURNAL", "VCARD"}, name)
 }
 
-// indexRange indexes the range from begin to end. It does nothing if begin is negative.
+// indexRange adds the entry, time zone or calendar header between the file offsets begin and end to
+// the index. It does nothing if begin is negative.
 func (x *exportIndex) indexRange(ctx context.Context, begin, end int64) error {
 	if begin < 0 {
 		return nil
 	}
 	sp := byteRange{begin, end - begin}
-	text, err := x.file.appendRanges(ctx, nil, byteRange{sp.offset, min(sp.size, batchSize)}) // UIDs precede attachments
+	text, err := x.file.appendRanges(ctx, nil, byteRange{sp.offset, min(sp.size, targetBatchBytes)}) // UIDs precede attachments
 	if err != nil {
 		return err
 	}
@@ -192,28 +195,29 @@ func (x *exportIndex) indexRange(ctx context.Context, begin, end int64) error {
 		return nil
 	}
 	switch p := parts[0]; {
-	case p.Name == "VCALENDAR" && x.header == nil && sp.size < batchSize:
-		x.header = p.Props
+	case p.Name == "VCALENDAR" && x.calendarProps == nil && sp.size < targetBatchBytes:
+		x.calendarProps = p.Props
 	case p.Name == "VTIMEZONE" && x.zones[p.Get("TZID").Text()] == nil:
-		if x.sharedBytes += sp.size; x.sharedBytes > batchSize {
+		if x.timeZoneBytes += sp.size; x.timeZoneBytes > targetBatchBytes {
 			return ReasonTooLarge
 		}
 		x.zones[p.Get("TZID").Text()] = p
 	case p.Name != "VCALENDAR" && p.Name != "VTIMEZONE":
 		key := contentline.HashLines(cmp.Or(p.Get("UID").Text(), p.ContentHash()))
 		if _, known := x.groupByUID[key]; !known {
-			x.groupByUID[key], x.groups = len(x.groups), append(x.groups, nil)
+			x.groupByUID[key], x.rangesPerUID = len(x.rangesPerUID), append(x.rangesPerUID, nil)
 		}
-		x.groups[x.groupByUID[key]] = append(x.groups[x.groupByUID[key]], sp)
+		x.rangesPerUID[x.groupByUID[key]] = append(x.rangesPerUID[x.groupByUID[key]], sp)
 	}
 	return ctx.Err()
 }
 
-// nextBatch parses the next batch. A group that is larger than batchSize forms a batch of its own.
+// nextBatch parses the next batch of entries. If the entries of one UID are larger than
+// targetBatchBytes, they form a batch of their own.
 func (x *exportIndex) nextBatch(ctx context.Context) (e exportBatch, err error) {
-	ranges, size := slices.Clone(x.groups[0]), totalSize(x.groups[0])
-	for x.groups = x.groups[1:]; len(x.groups) > 0 && size+totalSize(x.groups[0]) <= batchSize; x.groups = x.groups[1:] {
-		ranges, size = append(ranges, x.groups[0]...), size+totalSize(x.groups[0])
+	ranges, size := slices.Clone(x.rangesPerUID[0]), totalSize(x.rangesPerUID[0])
+	for x.rangesPerUID = x.rangesPerUID[1:]; len(x.rangesPerUID) > 0 && size+totalSize(x.rangesPerUID[0]) <= targetBatchBytes; x.rangesPerUID = x.rangesPerUID[1:] {
+		ranges, size = append(ranges, x.rangesPerUID[0]...), size+totalSize(x.rangesPerUID[0])
 	}
 	if size > MaxItemBytes {
 		return x.oversizedBatch(ctx, ranges[0])
@@ -226,7 +230,7 @@ func (x *exportIndex) nextBatch(ctx context.Context) (e exportBatch, err error) 
 		return x.oversizedBatch(ctx, ranges[0])
 	}
 	for _, c := range e.calendars {
-		c.Props, c.Truncated = x.header, x.unterminated && len(x.groups) == 0
+		c.Props, c.Truncated = x.calendarProps, x.lacksEndLine && len(x.rangesPerUID) == 0
 		c.Children = append(slices.Collect(maps.Values(x.zones)), c.Children...)
 	}
 	return e, err
@@ -234,10 +238,10 @@ func (x *exportIndex) nextBatch(ctx context.Context) (e exportBatch, err error) 
 
 // oversizedBatch returns a batch that holds only the title of an entry that is too large to import.
 func (x *exportIndex) oversizedBatch(ctx context.Context, first byteRange) (exportBatch, error) {
-	text, err := x.file.appendRanges(ctx, nil, byteRange{first.offset, min(first.size, maxSampleBytes)})
+	text, err := x.file.appendRanges(ctx, nil, byteRange{first.offset, min(first.size, maxCharsetSampleBytes)})
 	title := ""
 	if parts, _ := contentline.Parse(text, maxBatchLines); len(parts) > 0 {
 		title = cmp.Or(parts[0].Get("SUMMARY").Text(), parts[0].Get("FN").Text())
 	}
-	return exportBatch{oversizedTitle: &title}, err
+	return exportBatch{oversizedEntryTitle: &title}, err
 }

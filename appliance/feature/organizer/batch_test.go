@@ -80,7 +80,7 @@ func TestBatches_MatchTheWholeFile(t *testing.T) {
 func FuzzBatches(f *testing.F) {
 	f.Add("BEGIN:VCALENDAR\nBEGIN:VEVENT\nUID:1\nDTSTART:20260101\nEND:VEVENT\nEND:VCALENDARBEGIN:VCARD\nAGENT:\nBEGIN:VCARD\n")
 	f.Add("\xff\xfeB\x00E\x00")
-	padding := strings.Repeat(" ", batchSize) + "\nBEGIN:VCARD\nFN:last\nEND:VCARD\n"
+	padding := strings.Repeat(" ", targetBatchBytes) + "\nBEGIN:VCARD\nFN:last\nEND:VCARD\n"
 	f.Fuzz(func(t *testing.T, text string) {
 		_, _, err := readEntriesInBatches(t, New(), []byte(text+padding))
 		if _, named := errors.AsType[RejectReason](err); err != nil && !named {

@@ -83,9 +83,9 @@ func collectionColour(info space.Info) string {
 	return colours[h.Sum32()%uint32(len(colours))]
 }
 
-// EnsureHomeFolder returns the folder that contains the collections of a kind, and creates it if
+// EnsureCollectionsFolder returns the folder that contains the collections of a kind, and creates it if
 // necessary.
-func (o *Organizer) EnsureHomeFolder(ctx context.Context, files *space.FS, kind CollectionKind) (space.Info, error) {
+func (o *Organizer) EnsureCollectionsFolder(ctx context.Context, files *space.FS, kind CollectionKind) (space.Info, error) {
 	homeDir, err := files.EnsureFolder(ctx, "/"+string(kind))
 	if err != nil {
 		return space.Info{}, err

@@ -66,7 +66,7 @@ func (o *Organizer) resolveConflicts(ctx context.Context, files *space.FS, c Col
 	for _, duplicates := range groupDuplicates(all) {
 		if _, _, ok := findConflictPair(duplicates); ok {
 			tried = true
-			o.mergeGroup.Do(string(files.Account())+c.Path+"\n"+duplicates[0].uid(), func() (any, error) {
+			o.conflictMergeSingleflight.Do(string(files.Account())+c.Path+"\n"+duplicates[0].uid(), func() (any, error) {
 				return nil, o.mergeDuplicates(ctx, files, c, duplicates)
 			})
 		}

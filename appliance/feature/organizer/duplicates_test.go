@@ -72,7 +72,7 @@ func (d *testEnv) putWhilePartitioned(file string, cond organizer.Preconditions)
 	partitioned.Put(d.t.Context(), partitioned.files, d.defaultCollection(organizer.KindCalendar), "a.ics", []byte(file), cond)
 	d.store.AdvanceClock(time.Minute)
 	return func() {
-		captured.If, captured.LastWriterWins = catalog.Condition{}, false // an acknowledged write becomes a conflict copy instead of failing
+		captured.Precondition, captured.LastWriterWins = catalog.Condition{}, false // an acknowledged write becomes a conflict copy instead of failing
 		if out, _, err := d.store.Write(d.t.Context(), "robin", captured, 0); err != nil || out.Status != catalog.ConflictCopy {
 			d.t.Fatalf("handed in: %v, %v", out.Status, err)
 		}

@@ -28,20 +28,21 @@ type ImportTarget struct{ Calendar, AddressBook string }
 // ImportResult reports the outcome of an import. An event and all of its exceptions count as one
 // entry.
 type ImportResult struct {
-	// Events and Cards count the readable entries of each kind. Events includes to-dos.
-	Events, Cards int
-	// Added counts the new entries. Unchanged counts the entries that already existed in the same
-	// form or were edited on the box after the export. Updated counts the entries that replaced an
-	// existing item, whose previous content is in the file's version history.
-	Added, Unchanged, Updated int
-	// Failed counts the entries that could not be read. Rejected lists the first 100 of them.
-	Failed   int
-	Rejected []RejectedEntry
+	// EventCount and ContactCount count the readable entries of each kind. EventCount includes
+	// to-dos.
+	EventCount, ContactCount int
+	// AddedCount counts the new entries. UnchangedCount counts the entries that already existed in
+	// the same form or were edited on the box after the export. UpdatedCount counts the entries
+	// that replaced an existing item, whose previous content is in the file's version history.
+	AddedCount, UnchangedCount, UpdatedCount int
+	// FailedCount counts the entries that could not be read. Rejected lists the first 100 of them.
+	FailedCount int
+	Rejected    []RejectedEntry
 	// CollectionTitles are the titles of the collections that received entries.
 	CollectionTitles []string
-	// Copies is the lowest number of houses that stored any of the writes. It is 0 if nothing was
+	// MinHouseCopies is the lowest number of houses that stored any of the writes. It is 0 if nothing was
 	// written.
-	Copies int
+	MinHouseCopies int
 }
 
 // RejectedEntry is an entry, or a file in a zip archive, that was not imported.
@@ -75,7 +76,7 @@ func (o *Organizer) Import(ctx context.Context, files *space.FS, r io.Reader, de
 	} else {
 		err = im.importFile(ctx, file, false)
 	}
-	if err == nil && im.result.Events+im.result.Cards+im.result.Failed == 0 {
+	if err == nil && im.result.EventCount+im.result.ContactCount+im.result.FailedCount == 0 {
 		err = ReasonEmpty
 	}
 	return im.result, err
@@ -101,8 +102,8 @@ func (im *importJob) importFile(ctx context.Context, file *spoolFile, byTitle bo
 		switch {
 		case err != nil:
 			return err
-		case e.oversizedTitle != nil:
-			im.rejectEntry(*e.oversizedTitle, ReasonTooLarge)
+		case e.oversizedEntryTitle != nil:
+			im.rejectEntry(*e.oversizedEntryTitle, ReasonTooLarge)
 		default:
 			if err := im.importBatch(ctx, e, byTitle); err != nil {
 				return err
@@ -135,7 +136,7 @@ func (im *importJob) importZip(ctx context.Context, file *spoolFile) error {
 func (im *importJob) rejectEntry(name string, cause RejectReason) {
 	im.mu.Lock()
 	defer im.mu.Unlock()
-	if im.result.Failed++; im.result.Failed <= maxListedRejects {
+	if im.result.FailedCount++; im.result.FailedCount <= maxListedRejects {
 		im.result.Rejected = append(im.result.Rejected, RejectedEntry{name, cause})
 	}
 }

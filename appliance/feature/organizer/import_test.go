@@ -64,7 +64,7 @@ func TestImport_IgnoresEncodingAndFormatting(t *testing.T) {
 		d.mustImport(readTestdata(name))
 		for variant, transform := range fileVariants() {
 			r, err := d.Import(t.Context(), d.files, strings.NewReader(transform(readTestdata(name))), organizer.ImportTarget{Calendar: organizer.DefaultCollectionName})
-			if err != nil || r.Unchanged != 2 || r.Added+r.Updated+r.Failed != 0 {
+			if err != nil || r.UnchangedCount != 2 || r.AddedCount+r.UpdatedCount+r.FailedCount != 0 {
 				t.Errorf("%s, %s: %+v, %v", name, variant, r, err)
 			}
 		}
@@ -88,8 +88,8 @@ func TestImport_UpdatesOnlyOlderItems(t *testing.T) {
 	d.mustImport(first)
 	later := strings.ReplaceAll(first, "DTSTAMP:202603", "DTSTAMP:202604") // Google sets DTSTAMP to the time of the export
 	later = strings.Replace(later, "20260220T100000Z\r\nSUMMARY:Reise nach Köln", "20260310T100000Z\r\nSUMMARY:Reise nach Bonn", 1)
-	assertEqual(t, d.mustImport(later), organizer.ImportResult{Events: 2, Unchanged: 1, Updated: 1, CollectionTitles: []string{"Personal"}, Copies: 1})
-	assertEqual(t, d.mustImport(first), organizer.ImportResult{Events: 2, Unchanged: 2, CollectionTitles: []string{"Personal"}})
+	assertEqual(t, d.mustImport(later), organizer.ImportResult{EventCount: 2, UnchangedCount: 1, UpdatedCount: 1, CollectionTitles: []string{"Personal"}, MinHouseCopies: 1})
+	assertEqual(t, d.mustImport(first), organizer.ImportResult{EventCount: 2, UnchangedCount: 2, CollectionTitles: []string{"Personal"}})
 	trip := must(d.Agenda(t.Context(), d.files, time.Date(2026, 3, 29, 0, 0, 0, 0, time.UTC), time.Date(2026, 3, 30, 0, 0, 0, 0, time.UTC), time.UTC)).Occurrences[0]
 	assertEqual(t, d.versionTitles(trip.Path), []string{"Reise nach Bonn", "Reise nach Köln"})
 }
@@ -98,11 +98,11 @@ func TestImport_KeepsZipCalendarsSeparate(t *testing.T) {
 	d := newTestEnv(t)
 	file := makeZip("Family_abc@group.calendar.google.com.ics", readTestdata("google.ics"), "b.ics", strings.Replace(readTestdata("outlook.ics"), ":Work", ":../Work", 1),
 		"All Contacts.vcf", readTestdata("icloud.vcf"), "photo.jpg", "x", "odd.ics", "<html>")
-	want := organizer.ImportResult{Events: 4, Cards: 2, Added: 6, Failed: 1, Rejected: []organizer.RejectedEntry{{Name: "odd.ics", Reason: organizer.ReasonWrongFormat}},
-		CollectionTitles: []string{"Family", "../Work", "Personal"}, Copies: 1}
+	want := organizer.ImportResult{EventCount: 4, ContactCount: 2, AddedCount: 6, FailedCount: 1, Rejected: []organizer.RejectedEntry{{Name: "odd.ics", Reason: organizer.ReasonWrongFormat}},
+		CollectionTitles: []string{"Family", "../Work", "Personal"}, MinHouseCopies: 1}
 	assertEqual(t, d.mustImport(file), want)
 	must(d.files.SetProps(t.Context(), "/Calendars/Family", map[string][]byte{organizer.TitleProp: []byte("Us")}, space.WriteOptions{}))
-	want.Added, want.Unchanged, want.Copies, want.CollectionTitles[0] = 0, 6, 0, "Us"
+	want.AddedCount, want.UnchangedCount, want.MinHouseCopies, want.CollectionTitles[0] = 0, 6, 0, "Us"
 	assertEqual(t, d.mustImport(file), want)
 }
 
@@ -113,7 +113,7 @@ func TestImport_ReportsBadEntriesAndImportsTheRest(t *testing.T) {
 		"BEGIN:VCARD\nFN:Large\nNOTE:" + strings.Repeat("x", organizer.MaxItemBytes) + "\nEND:VCARD\n" + google[:strings.Index(google, "DESCRIPTION:Schl")]
 	r := d.mustImport(file)
 	assertEqual(t, r.Rejected, []organizer.RejectedEntry{{"No date", organizer.ReasonBadDate}, {"Half", organizer.ReasonTruncated}, {"Large", organizer.ReasonTooLarge}, {"Reise nach Köln", organizer.ReasonTruncated}})
-	assertEqual(t, r.Added, 2)
+	assertEqual(t, r.AddedCount, 2)
 	assertEqual(t, d.mustImport(strings.TrimSuffix(google, "END:VCALENDAR\r\n")).Rejected, []organizer.RejectedEntry{{"", organizer.ReasonTruncated}})
 }
 
@@ -143,7 +143,7 @@ func TestImport_DoesNotOverwriteUnrelatedFiles(t *testing.T) {
 	d.mustImport(makeEvent("a", "First"))
 	path := must(d.Items(t.Context(), d.files, d.defaultCollection(organizer.KindCalendar)))[0].Path
 	d.writeRawFile(path, "my notes")
-	assertEqual(t, d.mustImport(makeEvent("a", "First")).Added, 1)
+	assertEqual(t, d.mustImport(makeEvent("a", "First")).AddedCount, 1)
 	assertEqual(t, d.readFileText(path), "my notes")
 }
 
@@ -151,7 +151,7 @@ func TestImport_StopsOnFullDisk(t *testing.T) {
 	d := newTestEnv(t)
 	d.defaultCollection(organizer.KindCalendar)
 	d.store.InjectError(space.ErrFull)
-	if r, err := d.Import(t.Context(), d.files, strings.NewReader(readTestdata("google.ics")), organizer.ImportTarget{}); !errors.Is(err, space.ErrFull) || r.Added != 0 {
+	if r, err := d.Import(t.Context(), d.files, strings.NewReader(readTestdata("google.ics")), organizer.ImportTarget{}); !errors.Is(err, space.ErrFull) || r.AddedCount != 0 {
 		t.Errorf("got %+v, %v", r, err)
 	}
 }
@@ -169,7 +169,7 @@ func FuzzNoImportMakesDoubles(f *testing.F) {
 		if _, refused := errors.AsType[organizer.RejectReason](err); refused {
 			return
 		}
-		if again := d.mustImport(file); err != nil || again.Added != 0 || again.Unchanged+again.Updated != first.Events+first.Cards {
+		if again := d.mustImport(file); err != nil || again.AddedCount != 0 || again.UnchangedCount+again.UpdatedCount != first.EventCount+first.ContactCount {
 			t.Errorf("%v; first %+v, again %+v", err, first, again)
 		}
 		d.agendaLines()

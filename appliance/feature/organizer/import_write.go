@@ -69,7 +69,7 @@ func (im *importJob) writeEntry(ctx context.Context, c Collection, a importEntry
 		written, err := im.files.Put(ctx, path, bytes.NewReader(file), space.PutOptions{IfNoneMatch: []string{"*"}, LastWriterWins: true, Size: int64(len(file))})
 		if err == nil {
 			im.organizer.cacheSummary(im.files, c.Kind, written.Info, g)
-			im.countEntry(c.Kind, &im.result.Added, written.Copies)
+			im.countEntry(c.Kind, &im.result.AddedCount, written.Copies)
 		}
 		if !errors.Is(err, space.ErrPrecondition) && !errors.Is(err, space.ErrIsDirectory) {
 			return err
@@ -90,12 +90,12 @@ func (im *importJob) replaceIfNewer(ctx context.Context, kind CollectionKind, pa
 	}
 	replaces := map[CollectionKind]func(incoming, existing *contentline.Component) bool{KindCalendar: ical.ShouldReplace, KindAddressBook: vcard.ShouldReplace}[kind]
 	if existing, err := parseItem(kind, old); err == nil && (bytes.Equal(old, file) || !replaces(incoming, existing)) {
-		im.countEntry(kind, &im.result.Unchanged, 0)
+		im.countEntry(kind, &im.result.UnchangedCount, 0)
 		return nil
 	}
 	written, err := im.files.Put(ctx, path, bytes.NewReader(file), space.PutOptions{Size: int64(len(file))})
 	if err == nil {
-		im.countEntry(kind, &im.result.Updated, written.Copies)
+		im.countEntry(kind, &im.result.UpdatedCount, written.Copies)
 	}
 	return err
 }
@@ -106,11 +106,11 @@ func (im *importJob) countEntry(kind CollectionKind, n *int, copies int) {
 	im.mu.Lock()
 	defer im.mu.Unlock()
 	if *n++; kind == KindCalendar {
-		im.result.Events++
+		im.result.EventCount++
 	} else {
-		im.result.Cards++
+		im.result.ContactCount++
 	}
-	if copies > 0 && (im.result.Copies == 0 || copies < im.result.Copies) {
-		im.result.Copies = copies
+	if copies > 0 && (im.result.MinHouseCopies == 0 || copies < im.result.MinHouseCopies) {
+		im.result.MinHouseCopies = copies
 	}
 }

@@ -39,8 +39,8 @@ func (it Item) uid() string {
 	return it.summary.uid
 }
 
-// isListed reports whether the item is listed. That is the case for an event or a contact, and for
-// a file whose content is unavailable.
+// isListed reports whether the item appears in the listing of its collection. That is the case for
+// an event or a contact, and for a file whose content is unavailable.
 func (it Item) isListed() bool {
 	return it.summary == nil || it.summary.event != nil || it.summary.card != nil
 }

@@ -43,12 +43,12 @@ type Organizer struct {
 	// was created.
 	OnConflict func(ctx context.Context, user ident.AccountID, title string)
 
-	zones        ical.ZoneCache
-	summaryCache *cache.Cache[versionKey, *itemSummary]
-	listingCache *cache.Cache[listingKey, *cachedListing]
-	uidCache     recentUIDCache
-	mergeGroup   singleflight.Group
-	importSem    chan struct{} // semaphore that is held while an import runs
+	zones                     ical.ZoneCache
+	summaryCache              *cache.Cache[versionKey, *itemSummary]
+	listingCache              *cache.Cache[listingKey, *cachedListing]
+	uidCache                  recentUIDCache
+	conflictMergeSingleflight singleflight.Group
+	importSem                 chan struct{} // semaphore that is held while an import runs
 }
 
 // New returns the organizer of a box.

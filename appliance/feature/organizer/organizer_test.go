@@ -97,10 +97,10 @@ func (d *testEnv) contactLines() (lines []string) {
 func TestImport_SampleExportsDisplayCorrectly(t *testing.T) {
 	d := newTestEnv(t)
 	for _, name := range []string{"google.ics", "outlook.ics", "android.vcf", "icloud.vcf"} {
-		if r := d.mustImport(readTestdata(name)); r.Added != 2 || r.Failed != 0 {
+		if r := d.mustImport(readTestdata(name)); r.AddedCount != 2 || r.FailedCount != 0 {
 			t.Errorf("%s: %+v", name, r)
 		}
-		if r := d.mustImport(readTestdata(name)); r.Unchanged != 2 || r.Added+r.Updated != 0 {
+		if r := d.mustImport(readTestdata(name)); r.UnchangedCount != 2 || r.AddedCount+r.UpdatedCount != 0 {
 			t.Errorf("%s again: %+v", name, r)
 		}
 	}

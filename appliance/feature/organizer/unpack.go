@@ -30,8 +30,8 @@ const (
 
 // exportBatch holds the VCALENDAR and VCARD components of a file, or of one batch of a large file.
 type exportBatch struct {
-	calendars, cards []*contentline.Component
-	oversizedTitle   *string // set instead of the above if the entry is too large
+	calendars, cards    []*contentline.Component
+	oversizedEntryTitle *string // set instead of the above if the entry is too large
 }
 
 // parseExport parses a small file that is not a zip archive. Its error is a [RejectReason].

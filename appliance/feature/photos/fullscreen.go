@@ -69,7 +69,7 @@ func (l *Library) obtainFullScreen(ctx context.Context, j fileVersion, schedule 
 
 func (l *Library) fetchFullScreen(ctx context.Context, j fileVersion) []byte {
 	for _, box := range l.otherHolders(j.spaceState) {
-		if item, ok := l.requestVersion(ctx, box, j, thumbsync.OpGenerateFullScreen); ok && item.JPEG != nil {
+		if item, ok := l.sendFileVersionRequest(ctx, box, j, thumbsync.OpGenerateFullScreen); ok && item.JPEG != nil {
 			return item.JPEG
 		}
 	}
@@ -82,12 +82,12 @@ type viewRequest struct {
 	path string
 }
 
-const priorityQueueSize = 256
+const requestedThumbnailQueueSize = 256
 
 // prioritizeThumbnail schedules a thumbnail to be generated ahead of those of newer photos.
 func (l *Library) prioritizeThumbnail(w viewRequest) {
 	select {
-	case l.priorityQueue <- w:
+	case l.requestedThumbnailQueue <- w:
 	default: // the regular pass generates it later
 	}
 }
@@ -101,7 +101,7 @@ func (l *Library) runPrefetcher(ctx context.Context) {
 			return
 		case w := <-l.prefetchQueue:
 			err = l.prefetchNeighbours(ctx, w)
-		case w := <-l.priorityQueue:
+		case w := <-l.requestedThumbnailQueue:
 			err = l.withFileVersion(ctx, w, func(j fileVersion) error {
 				_, err := l.obtainThumbnail(ctx, j, thumbsync.OpGenerate)
 				return err

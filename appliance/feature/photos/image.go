@@ -60,7 +60,7 @@ func fitToThumbnail(b []byte) ([]byte, error) {
 // are preserved.
 func reencodeAsThumbnail(b []byte) ([]byte, error) {
 	img := decodeSmallJPEG(b, maxUploadPixels)
-	if img == nil || len(b) > maxUploadBytes {
+	if img == nil || len(b) > maxUploadedThumbnailBytes {
 		return nil, ErrInvalidUpload
 	}
 	w, h := float64(img.Bounds().Dx()), float64(img.Bounds().Dy())
@@ -72,7 +72,7 @@ func reencodeAsThumbnail(b []byte) ([]byte, error) {
 
 // embeddedThumbnail returns the thumbnail that is embedded in a photo stored on this box. The
 // result is rotated upright, and black bars that change its aspect ratio are cropped. It is nil if
-// the photo has no embedded thumbnail or if no final thumbnail can follow.
+// the photo has no embedded thumbnail, or if no generated thumbnail can replace it later.
 func (j fileVersion) embeddedThumbnail(ctx context.Context) []byte {
 	if e, _ := j.thumbStore().Get(j.Key); e.State == thumbstore.StateUnavailable {
 		return nil
@@ -86,8 +86,8 @@ func (j fileVersion) embeddedThumbnail(ctx context.Context) []byte {
 		return nil
 	}
 	meta := photometa.ReadMetadata("", file, file.Info().Size)
-	b := make([]byte, min(meta.Thumbnail.Size, 64<<10))
-	if _, err := file.ReadAt(b, meta.Thumbnail.Offset); err != nil || meta.Width == 0 {
+	b := make([]byte, min(meta.ThumbnailRange.Size, 64<<10))
+	if _, err := file.ReadAt(b, meta.ThumbnailRange.Offset); err != nil || meta.Width == 0 {
 		return nil
 	}
 	img := decodeSmallJPEG(b, maxEmbeddedPixels)

@@ -54,15 +54,15 @@ type Config struct {
 	// Dir is the folder in which thumbnails are stored. If it is empty, they are kept in memory.
 	Dir string
 	// HasFreeSpace reports whether the disk has free space for thumbnails. If it is nil, the disk
-	// always has.
+	// is assumed to have free space.
 	HasFreeSpace func() bool
 	// Generator decodes and scales images. If it is nil, the Library creates its own.
 	Generator *thumbnail.Generator
-	// Circle provides the spaces for which Run generates thumbnails. If it is nil, there are none,
-	// and LoadTimeline spends up to a few seconds reading the metadata of unknown photos.
-	Circle SpaceLocator
+	// SpaceLocator provides the spaces for which Run generates thumbnails. If it is nil, there are
+	// none, and LoadTimeline spends up to a few seconds reading the metadata of unknown photos.
+	SpaceLocator SpaceLocator
 	// Box is the ID of this box, and Net connects to the other boxes. Both are used together with
-	// Circle.
+	// SpaceLocator.
 	Box ident.BoxID
 	Net thumbsync.Network
 	// Now returns the current time in the time zone of the house. If it is nil, time.Now is used.
@@ -77,19 +77,19 @@ type Config struct {
 // Every method reads through the caller's view of the space, so a user can see the photos of
 // exactly those spaces that they can read.
 type Library struct {
-	cfg           Config
-	scheduler     *priorityScheduler
-	imageCache    *lruImageCache
-	priorityQueue chan viewRequest // thumbnails that a user has requested
-	prefetchQueue chan viewRequest // the photo that was most recently shown full screen
+	cfg                     Config
+	scheduler               *priorityScheduler
+	imageCache              *lruImageCache
+	requestedThumbnailQueue chan viewRequest // thumbnails that a user has requested
+	prefetchQueue           chan viewRequest // the photo that was most recently shown full screen
 
 	scanSem   chan struct{} // semaphore held while a space is scanned in the background
 	uploadSem chan struct{} // semaphore held while an uploaded thumbnail is decoded
 
-	mu        sync.Mutex // guards the fields below
-	spaces    map[space.Identity]*spaceState
-	generated int
-	closed    bool // Run has returned, so Config.Dir must not be used
+	mu                      sync.Mutex // guards the fields below
+	spaces                  map[space.Identity]*spaceState
+	generatedThumbnailCount int
+	closed                  bool // Run has returned, so Config.Dir must not be used
 }
 
 // New returns a Library. The Library works without Run, but then does no background work.
@@ -105,7 +105,7 @@ func New(cfg Config) *Library {
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	l := &Library{
-		cfg: cfg, scheduler: newPriorityScheduler(), imageCache: &lruImageCache{}, priorityQueue: make(chan viewRequest, priorityQueueSize), prefetchQueue: make(chan viewRequest, 1),
+		cfg: cfg, scheduler: newPriorityScheduler(), imageCache: &lruImageCache{}, requestedThumbnailQueue: make(chan viewRequest, requestedThumbnailQueueSize), prefetchQueue: make(chan viewRequest, 1),
 		scanSem: make(chan struct{}, 1), uploadSem: make(chan struct{}, 1), spaces: map[space.Identity]*spaceState{},
 	}
 	if cfg.Net != nil {
@@ -119,11 +119,11 @@ func New(cfg Config) *Library {
 func (l *Library) GeneratedCount() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.generated
+	return l.generatedThumbnailCount
 }
 
-// idleTimeout is how long the timeline of an unused space stays in memory.
-const idleTimeout = time.Hour
+// idleSpaceEvictionDelay is how long the timeline of an unused space stays in memory.
+const idleSpaceEvictionDelay = time.Hour
 
 // spaceState is the in-memory state of one space.
 type spaceState struct {
@@ -145,7 +145,7 @@ type spaceState struct {
 // acquireSpace returns the state of a space and keeps it in memory until done is called.
 func (l *Library) acquireSpace(fs *space.FS) (c *spaceState, done func()) {
 	id := fs.Identity()
-	hasReplica := l.cfg.Circle == nil || slices.Contains(l.cfg.Circle.Holders(id.Shard), l.cfg.Box)
+	hasReplica := l.cfg.SpaceLocator == nil || slices.Contains(l.cfg.SpaceLocator.Holders(id.Shard), l.cfg.Box)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if c = l.spaces[id]; c == nil || c.hasReplica != hasReplica && c.refCount == 0 {
@@ -158,7 +158,7 @@ func (l *Library) acquireSpace(fs *space.FS) (c *spaceState, done func()) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		c.refCount--
-		c.idleTimer.Reset(idleTimeout)
+		c.idleTimer.Reset(idleSpaceEvictionDelay)
 	}
 }
 
@@ -171,7 +171,7 @@ func (l *Library) newSpaceState(id space.Identity, hasReplica bool) *spaceState 
 	}
 	c := &spaceState{id: id, hasReplica: hasReplica, timelineSem: make(chan struct{}, 1)}
 	c.thumbStore = sync.OnceValue(func() *thumbstore.Store { return thumbstore.Open(storeConfig) })
-	c.idleTimer = time.AfterFunc(idleTimeout, func() {
+	c.idleTimer = time.AfterFunc(idleSpaceEvictionDelay, func() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if c.refCount == 0 {

@@ -118,7 +118,7 @@ func TestSetFavourite_UsesPhoneStarProperty(t *testing.T) {
 	if !search.IsFavourite(must(d.fs.Stat(t.Context(), "/copy of a.jpg"))) {
 		t.Error("phones see no star")
 	}
-	if p := d.mustTimeline().At(0); !p.Favourite || p.Path != "/a.jpg" || p.Copies != 2 || d.mustTimeline().Len() != 1 {
+	if p := d.mustTimeline().At(0); !p.Favourite || p.Path != "/a.jpg" || p.IdenticalFileCount != 2 || d.mustTimeline().Len() != 1 {
 		t.Errorf("with a heart on its copy the photo is %+v", p)
 	}
 	d.assertNoError(d.SetFavourite(t.Context(), d.fs, "/a.jpg", false))

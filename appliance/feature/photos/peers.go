@@ -16,16 +16,16 @@ import (
 
 // otherHolders returns the other boxes that hold a replica of the space.
 func (l *Library) otherHolders(c *spaceState) []ident.BoxID {
-	if l.cfg.Circle == nil || l.cfg.Net == nil {
+	if l.cfg.SpaceLocator == nil || l.cfg.Net == nil {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(l.cfg.Circle.Holders(c.id.Shard)), func(b ident.BoxID) bool { return b == l.cfg.Box })
+	return slices.DeleteFunc(slices.Clone(l.cfg.SpaceLocator.Holders(c.id.Shard)), func(b ident.BoxID) bool { return b == l.cfg.Box })
 }
 
-// generatorOrder returns the boxes that may generate a thumbnail, in an order that is the same on
+// rankGeneratingBoxes returns the boxes that may generate a thumbnail, in an order that is the same on
 // every box. The box that received the file comes first. The others follow, rotated by the file's
 // key so that they share the work.
-func (l *Library) generatorOrder(j fileVersion, uploadBox ident.BoxID) []ident.BoxID {
+func (l *Library) rankGeneratingBoxes(j fileVersion, uploadBox ident.BoxID) []ident.BoxID {
 	boxes := l.otherHolders(j.spaceState)
 	if j.hasReplica {
 		boxes = append(boxes, l.cfg.Box)
@@ -45,9 +45,9 @@ func (l *Library) generatorOrder(j fileVersion, uploadBox ident.BoxID) []ident.B
 	return boxes
 }
 
-// obtainThumbnail returns a thumbnail from the first box, in generatorOrder, that has it or can
-// generate it. If a user is waiting and the file is stored on this box, it does not wait for
-// another house to decode the file.
+// obtainThumbnail returns a thumbnail from the first box, in the order of rankGeneratingBoxes, that
+// has it or can generate it. If a user is waiting and the file is stored on this box, it does not
+// wait for another house to decode the file.
 func (l *Library) obtainThumbnail(ctx context.Context, j fileVersion, want thumbsync.Operation) ([]byte, error) {
 	if jpeg := l.cachedThumbnail(j); jpeg != nil {
 		return jpeg, nil
@@ -59,7 +59,7 @@ func (l *Library) obtainThumbnail(ctx context.Context, j fileVersion, want thumb
 	info, isLocal := file.Info(), file.IsLocal()
 	file.Close()
 	e, _ := j.thumbStore().Get(j.Key)
-	undecodable, generators := isUndecodable(e, j.Path, info.Size), l.generatorOrder(j, info.Version.Box)
+	undecodable, generators := isUndecodable(e, j.Path, info.Size), l.rankGeneratingBoxes(j, info.Version.Box)
 	if want == thumbsync.OpGenerateUrgently && (undecodable || j.hasReplica && isLocal) {
 		quick, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
@@ -73,19 +73,19 @@ func (l *Library) obtainThumbnail(ctx context.Context, j fileVersion, want thumb
 	} else if undecodable {
 		return nil, ErrNoThumbnail
 	}
-	return l.tryGenerators(ctx, j, generators, want, info.Size)
+	return l.tryGeneratingBoxes(ctx, j, generators, want, info.Size)
 }
 
-// tryGenerators tries the given boxes in order until one returns the thumbnail or reports that none
+// tryGeneratingBoxes tries the given boxes in order until one returns the thumbnail or reports that none
 // can be generated.
-func (l *Library) tryGenerators(ctx context.Context, j fileVersion, generators []ident.BoxID, want thumbsync.Operation, size int64) (jpeg []byte, err error) {
+func (l *Library) tryGeneratingBoxes(ctx context.Context, j fileVersion, generators []ident.BoxID, want thumbsync.Operation, size int64) (jpeg []byte, err error) {
 	err = space.ErrContentUnavailable
 	for _, box := range generators {
 		if box == l.cfg.Box {
 			if jpeg, err = l.generateLocally(ctx, j, want); err == nil || errors.Is(err, ErrNoThumbnail) {
 				return jpeg, err
 			}
-		} else if item, ok := l.requestVersion(ctx, box, j, want); ok {
+		} else if item, ok := l.sendFileVersionRequest(ctx, box, j, want); ok {
 			if l.storeEntry(j.spaceState, item); item.JPEG != nil {
 				return item.JPEG, nil
 			} else if isUndecodable(item.Entry, j.Path, size) {
@@ -96,8 +96,8 @@ func (l *Library) tryGenerators(ctx context.Context, j fileVersion, generators [
 	return nil, err
 }
 
-// requestVersion sends a request about one file version to a box.
-func (l *Library) requestVersion(ctx context.Context, box ident.BoxID, j fileVersion, want thumbsync.Operation) (item thumbsync.ResponseItem, ok bool) {
+// sendFileVersionRequest sends a request about one file version to a box.
+func (l *Library) sendFileVersionRequest(ctx context.Context, box ident.BoxID, j fileVersion, want thumbsync.Operation) (item thumbsync.ResponseItem, ok bool) {
 	l.sendRequest(ctx, box, thumbsync.Request{Op: want, Space: j.id.Shard, Keys: []thumbstore.Key{j.Key}, Path: j.Path}, func(got thumbsync.ResponseItem) {
 		item, ok = got, got.Key == j.Key
 	})
@@ -147,7 +147,7 @@ func (l *Library) fetchFromHolders(ctx context.Context, c *spaceState, files []t
 // broadcastThumbnail sends a thumbnail that a browser uploaded to the other holders. A holder that
 // is offline requests the thumbnail later, when a user views the photo.
 func (l *Library) broadcastThumbnail(ctx context.Context, j fileVersion, jpeg []byte) {
-	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
+	ctx, cancel := context.WithTimeout(ctx, metadataFetchTimeout)
 	defer cancel()
 	var all sync.WaitGroup
 	for _, box := range l.otherHolders(j.spaceState) {
@@ -160,15 +160,15 @@ func (l *Library) broadcastThumbnail(ctx context.Context, j fileVersion, jpeg []
 // handleRequest answers another box's request about a space that this box holds. It never forwards
 // the request to a third box.
 func (l *Library) handleRequest(ctx context.Context, call thumbsync.Request, send func(thumbsync.ResponseItem) error) {
-	if l.cfg.Circle == nil || !slices.Contains(l.cfg.Circle.Holders(call.Space), l.cfg.Box) {
+	if l.cfg.SpaceLocator == nil || !slices.Contains(l.cfg.SpaceLocator.Holders(call.Space), l.cfg.Box) {
 		return
 	}
-	fs := l.cfg.Circle.ReadOnlyView(call.Space)
+	fs := l.cfg.SpaceLocator.ReadOnlyView(call.Space)
 	c, done := l.acquireSpace(fs)
 	defer done()
 	if call.Op != thumbsync.OpGetMetadata && call.Op != thumbsync.OpGetThumbnails {
 		if len(call.Keys) == 1 && c.hasReplica {
-			l.handleVersionRequest(ctx, fileVersion{c, timeline.File{Path: call.Path, Key: call.Keys[0]}, fs}, call, send)
+			l.handleFileVersionRequest(ctx, fileVersion{c, timeline.File{Path: call.Path, Key: call.Keys[0]}, fs}, call, send)
 		}
 		return
 	}
@@ -183,9 +183,9 @@ func (l *Library) handleRequest(ctx context.Context, call thumbsync.Request, sen
 	}
 }
 
-// handleVersionRequest answers a request about one file version. It sends nothing if the content of
+// handleFileVersionRequest answers a request about one file version. It sends nothing if the content of
 // that version is not on this box, because another box has it.
-func (l *Library) handleVersionRequest(ctx context.Context, j fileVersion, call thumbsync.Request, send func(thumbsync.ResponseItem) error) {
+func (l *Library) handleFileVersionRequest(ctx context.Context, j fileVersion, call thumbsync.Request, send func(thumbsync.ResponseItem) error) {
 	e, err := l.loadMetadata(ctx, j)
 	if err != nil {
 		return

@@ -95,7 +95,7 @@ func (s *testCluster) startBox(id ident.BoxID) *testBox {
 
 func (b *testBox) start() {
 	b.testEnv = &testEnv{t: b.testCluster.t, fs: space.New(space.Config{Store: b, Account: "ada"})}
-	b.testEnv.Library = photos.New(photos.Config{Dir: b.dir, HasFreeSpace: func() bool { return !b.diskFull.Load() }, Circle: b, Box: b.id, Net: b.mesh.Join(b.id)})
+	b.testEnv.Library = photos.New(photos.Config{Dir: b.dir, HasFreeSpace: func() bool { return !b.diskFull.Load() }, SpaceLocator: b, Box: b.id, Net: b.mesh.Join(b.id)})
 	ctx, cancel := context.WithCancel(b.t.Context())
 	var running sync.WaitGroup
 	running.Go(func() { b.Run(ctx) })

@@ -25,8 +25,8 @@ func (l *Library) Run(ctx context.Context) error {
 	workers := map[ident.ShardID]func(){}
 	for ctx.Err() == nil {
 		var circleChanged <-chan struct{}
-		if l.cfg.Circle != nil {
-			circleChanged = l.cfg.Circle.CircleChanged()
+		if l.cfg.SpaceLocator != nil {
+			circleChanged = l.cfg.SpaceLocator.CircleChanged()
 			l.reconcileWorkers(ctx, workers)
 		}
 		select {
@@ -44,7 +44,7 @@ func (l *Library) Run(ctx context.Context) error {
 // reconcileWorkers ensures that exactly the spaces that this box holds have a worker. The map
 // workers holds a function for each space that stops its worker and waits for it.
 func (l *Library) reconcileWorkers(ctx context.Context, workers map[ident.ShardID]func()) {
-	held, err := l.cfg.Circle.LocalSpaces()
+	held, err := l.cfg.SpaceLocator.LocalSpaces()
 	if err != nil {
 		return // the held spaces are currently unknown
 	}
@@ -58,7 +58,7 @@ func (l *Library) reconcileWorkers(ctx context.Context, workers map[ident.ShardI
 		if workers[id] == nil {
 			ctx, stop := context.WithCancel(ctx)
 			var running sync.WaitGroup
-			running.Go(func() { l.maintainSpace(ctx, l.cfg.Circle.ReadOnlyView(id)) })
+			running.Go(func() { l.maintainSpace(ctx, l.cfg.SpaceLocator.ReadOnlyView(id)) })
 			workers[id] = func() { stop(); running.Wait() }
 		}
 	}
@@ -107,7 +107,7 @@ const (
 func (l *Library) maintainSpace(ctx context.Context, fs *space.FS) {
 	var last syncPass
 	for wait, retryDelay := debounceDelay, minRetryDelay; sleepContext(ctx, wait); {
-		circleChanged := l.cfg.Circle.CircleChanged()
+		circleChanged := l.cfg.SpaceLocator.CircleChanged()
 		r, err := l.runSyncPass(ctx, fs, last)
 		last, wait = r, max(debounceDelay, scanPauseFactor*r.scanDuration)
 		var retry <-chan time.Time
@@ -121,7 +121,7 @@ func (l *Library) maintainSpace(ctx context.Context, fs *space.FS) {
 			retryDelay = minRetryDelay
 		}
 		select {
-		case <-r.changed:
+		case <-r.spaceChanged:
 		case <-circleChanged:
 		case <-retry:
 		case <-ctx.Done():

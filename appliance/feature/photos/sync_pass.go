@@ -16,11 +16,11 @@ import (
 
 // syncPass is one scan of a space together with the background work that the scan found.
 type syncPass struct {
-	changed      <-chan struct{} // closed when the space changes after the scan
-	digest       catalog.Digest  // digest of the space's root folder
-	startedAt    time.Time
-	scanDuration time.Duration // how long the scan took
-	complete     bool          // nothing is left to do now or to erase later
+	spaceChanged     <-chan struct{} // closed when the space changes after the scan
+	rootFolderDigest catalog.Digest  // rootFolderDigest of the space's root folder
+	startedAt        time.Time
+	scanDuration     time.Duration // how long the scan took
+	isComplete       bool          // nothing is left to do now or to erase later
 }
 
 var (
@@ -48,13 +48,13 @@ func (l *Library) SyncNow(ctx context.Context, fs *space.FS) error {
 // runSyncPass performs one pass over a space. It does nothing if the last pass was complete and the
 // space has not changed since.
 func (l *Library) runSyncPass(ctx context.Context, fs *space.FS, last syncPass) (r syncPass, err error) {
-	r = syncPass{changed: fs.Changed(), startedAt: time.Now()}
+	r = syncPass{spaceChanged: fs.Changed(), startedAt: time.Now()}
 	top, err := fs.Stat(ctx, "/")
 	if err != nil {
 		return r, err
 	}
-	if r.digest = top.Digest; last.complete && r.digest == last.digest && r.digest != (catalog.Digest{}) {
-		r.complete = true
+	if r.rootFolderDigest = top.Digest; last.isComplete && r.rootFolderDigest == last.rootFolderDigest && r.rootFolderDigest != (catalog.Digest{}) {
+		r.isComplete = true
 		return r, nil
 	}
 	c, done := l.acquireSpace(fs)
@@ -73,7 +73,7 @@ func (l *Library) runSyncPass(ctx context.Context, fs *space.FS, last syncPass) 
 		return r, err
 	}
 	failed, err := l.obtainAllThumbnails(ctx, c, fs, all, r)
-	r.complete = err == nil && failed+retained+all.CountWithoutMetadata() == 0
+	r.isComplete = err == nil && failed+retained+all.CountWithoutMetadata() == 0
 	return r, err
 }
 
@@ -89,7 +89,7 @@ func (l *Library) scanSpace(ctx context.Context, c *spaceState, fs *space.FS, r 
 	if err != nil {
 		return nil, 0, err
 	}
-	if retained, err = l.sweepThumbnails(ctx, c, fs, tree, r.changed); err != nil {
+	if retained, err = l.sweepThumbnails(ctx, c, fs, tree, r.spaceChanged); err != nil {
 		return nil, 0, err
 	}
 	r.scanDuration = time.Since(start)
@@ -105,7 +105,7 @@ func (l *Library) scanSpace(ctx context.Context, c *spaceState, fs *space.FS, r 
 // space has changed and is due for a new scan.
 func (r syncPass) checkInterrupted(ctx context.Context) error {
 	select {
-	case <-r.changed:
+	case <-r.spaceChanged:
 		if time.Since(r.startedAt) > max(rescanInterval, scanPauseFactor*r.scanDuration) {
 			return errRescanNeeded
 		}

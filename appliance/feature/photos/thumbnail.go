@@ -83,7 +83,7 @@ func (l *Library) Thumbnail(ctx context.Context, fs *space.FS, path string) (jpe
 	if jpeg = l.cachedThumbnail(j); jpeg != nil {
 		return jpeg, true, nil
 	}
-	if l.cfg.Circle != nil && c.hasReplica && l.cfg.HasFreeSpace() {
+	if l.cfg.SpaceLocator != nil && c.hasReplica && l.cfg.HasFreeSpace() {
 		if jpeg = j.embeddedThumbnail(ctx); jpeg != nil {
 			l.prioritizeThumbnail(viewRequest{fs, j.Path})
 			return jpeg, false, nil
@@ -93,9 +93,10 @@ func (l *Library) Thumbnail(ctx context.Context, fs *space.FS, path string) (jpe
 	return jpeg, err == nil, err
 }
 
-// FinalThumbnail is the variant of [Library.Thumbnail] for visitors. It never returns the embedded
-// thumbnail, which may show content that was cropped or painted over.
-func (l *Library) FinalThumbnail(ctx context.Context, fs *space.FS, path string) ([]byte, error) {
+// GeneratedThumbnail is the variant of [Library.Thumbnail] for visitors. It always returns a
+// generated thumbnail and never the one embedded in the photo, which may show content that was
+// cropped or painted over.
+func (l *Library) GeneratedThumbnail(ctx context.Context, fs *space.FS, path string) ([]byte, error) {
 	c, done := l.acquireSpace(fs)
 	defer done()
 	j, err := currentVersion(ctx, c, fs, path)
@@ -132,8 +133,8 @@ func (l *Library) storeEntry(c *spaceState, item thumbsync.ResponseItem) {
 	}
 }
 
-// isUndecodable reports whether it is pointless for this box to try to generate the thumbnail for
-// an entry.
+// isUndecodable reports whether this box is known to be unable to generate the thumbnail of the
+// file that a metadata entry describes.
 func isUndecodable(e thumbstore.Entry, path string, size int64) bool {
 	return e.State == thumbstore.StateUnavailable && (e.DecoderVersion >= decoderVersion || !thumbnail.MayHaveThumbnail(path, size))
 }
@@ -168,7 +169,7 @@ func (j fileVersion) readMetadata(ctx context.Context, file *space.File) (thumbs
 	if reader.err != nil {
 		return thumbstore.Entry{}, fmt.Errorf("read a photo: %w", reader.err)
 	}
-	e := thumbstore.Entry{ContentHash: binary.BigEndian.Uint64(content.Sum[:]), IsUTC: meta.IsUTC, DurationMillis: uint32(meta.Duration / time.Millisecond)}
+	e := thumbstore.Entry{ContentHash: binary.BigEndian.Uint64(content.Sum[:]), IsUTC: meta.TakenAtIsUTC, DurationMillis: uint32(meta.Duration / time.Millisecond)}
 	if e.Width, e.Height = clampDimensions(meta.Width, meta.Height); !meta.TakenAt.IsZero() {
 		e.TakenUnix = meta.TakenAt.Unix()
 	}
@@ -257,7 +258,7 @@ func (l *Library) decodeAndStore(ctx context.Context, j fileVersion, file *space
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.generated++
+	l.generatedThumbnailCount++
 	return jpeg, err
 }
 
@@ -280,8 +281,8 @@ func (l *Library) storeThumbnail(j fileVersion, e thumbstore.Entry, jpeg []byte)
 	l.storeEntry(j.spaceState, thumbsync.ResponseItem{Key: j.Key, Entry: e, JPEG: jpeg})
 }
 
-// maxUploadBytes is the maximum size of a thumbnail that a browser may upload.
-const maxUploadBytes = 2 << 20
+// maxUploadedThumbnailBytes is the maximum size of a thumbnail that a browser may upload.
+const maxUploadedThumbnailBytes = 2 << 20
 
 // UploadThumbnail accepts a JPEG that a browser rendered from a photo or video as that file's
 // thumbnail, and sends it to all reachable houses. The image is re-encoded. It is ignored if a
@@ -302,10 +303,10 @@ func (l *Library) UploadThumbnail(ctx context.Context, fs *space.FS, path string
 	if info, err := fs.Stat(ctx, path); err != nil || !fs.CanModify(info.Author) {
 		return cmp.Or(err, space.ErrReadOnly)
 	}
-	if err := budget.Reserve(ctx, 2*maxUploadBytes); err != nil {
+	if err := budget.Reserve(ctx, 2*maxUploadedThumbnailBytes); err != nil {
 		return err
 	}
-	uploaded, err := io.ReadAll(io.LimitReader(jpeg, maxUploadBytes+1))
+	uploaded, err := io.ReadAll(io.LimitReader(jpeg, maxUploadedThumbnailBytes+1))
 	if err != nil {
 		return fmt.Errorf("read a print: %w", err)
 	}

@@ -26,10 +26,10 @@ type (
 )
 
 const (
-	maxEagerReads    = 64                     // up to this many new photos are read before display
-	eagerReadTimeout = 300 * time.Millisecond // time limit for reading those photos
-	refetchInterval  = 10 * time.Second       // delay before missing metadata or a listing is requested again
-	fetchTimeout     = 5 * time.Second        // how long a page waits for metadata that it cannot get otherwise
+	maxEagerMetadataReads    = 64                     // metadata of up to this many new photos is read before display
+	eagerMetadataReadTimeout = 300 * time.Millisecond // time limit for reading that metadata before display
+	refetchInterval          = 10 * time.Second       // delay before missing metadata or a listing is requested again
+	metadataFetchTimeout     = 5 * time.Second        // how long a page waits for metadata that it cannot get otherwise
 )
 
 // LoadTimeline returns the current photos of a space. It lists only the folders that have changed
@@ -76,17 +76,17 @@ func (l *Library) rebuildIfStale(c *spaceState) {
 
 // loadMetadataNow loads missing metadata while a user is waiting.
 func (l *Library) loadMetadataNow(ctx context.Context, c *spaceState, fs *space.FS) {
-	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
+	ctx, cancel := context.WithTimeout(ctx, metadataFetchTimeout)
 	defer cancel()
 	if !c.hasReplica {
 		l.fetchFromHolders(ctx, c, slices.Collect(c.cachedTimeline.FilesWithoutMetadata()), thumbsync.OpGetMetadata)
 		return
 	}
-	if l.cfg.Circle != nil {
-		if c.cachedTimeline.CountWithoutMetadata() > maxEagerReads {
+	if l.cfg.SpaceLocator != nil {
+		if c.cachedTimeline.CountWithoutMetadata() > maxEagerMetadataReads {
 			return
 		}
-		ctx, cancel = context.WithTimeout(ctx, eagerReadTimeout)
+		ctx, cancel = context.WithTimeout(ctx, eagerMetadataReadTimeout)
 		defer cancel()
 	}
 	for f := range c.cachedTimeline.FilesWithoutMetadata() {

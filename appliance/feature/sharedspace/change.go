@@ -13,14 +13,14 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Errors that prevent a member from leaving or being removed.
+// Errors that prevent a member from leaving a shared space or being removed from it.
 var (
 	// ErrNoSuccessor indicates that no other member can take over the space. The owner can delete
 	// the space but cannot leave it.
 	ErrNoSuccessor = errors.New("nobody else is there to have it")
-	// ErrOwnerRightsFixed indicates an attempt to change the owner's rights. The owner manages the
+	// ErrOwnerPermissionImmutable indicates an attempt to change the owner's rights. The owner manages the
 	// space for as long as they are a member.
-	ErrOwnerRightsFixed = errors.New("that is the owner")
+	ErrOwnerPermissionImmutable = errors.New("that is the owner")
 )
 
 // NewSpaceID returns the ID for a new space of the given kind. key is an idempotency key that is
@@ -79,9 +79,10 @@ func (s Spaces) Rename(ctx context.Context, user ident.AccountID, name, title st
 	})
 }
 
-// SetMemberRight sets the right of a user in a space. The right [circlestate.PermissionNone]
-// removes the user from the space. The files that the user added remain.
-func (s Spaces) SetMemberRight(ctx context.Context, user ident.AccountID, name string, m circlestate.Member) error {
+// SetMemberPermission sets the permission of a user in a space. The value
+// [circlestate.PermissionNone] removes the user from the space. The files that the user added
+// remain.
+func (s Spaces) SetMemberPermission(ctx context.Context, user ident.AccountID, name string, m circlestate.Member) error {
 	sp, err := s.LookupActiveSpace(user, name, circlestate.PermissionManage)
 	switch {
 	case m.Permission > circlestate.PermissionManage:
@@ -89,7 +90,7 @@ func (s Spaces) SetMemberRight(ctx context.Context, user ident.AccountID, name s
 	case err != nil || sp.PermissionOf(m.Account) == m.Permission:
 		return err
 	case m.Account == sp.Owner:
-		return ErrOwnerRightsFixed
+		return ErrOwnerPermissionImmutable
 	}
 	return s.CommitCommand(ctx, circlestate.Command{SetMember: &circlestate.SetMember{Space: sp.ID, Account: m.Account, Permission: m.Permission}})
 }

@@ -22,7 +22,7 @@ func (s Spaces) Users() (p UserList, err error) {
 		all := v.Accounts()
 		p.DisplayNames = account.DisplayNames(all)
 		for _, a := range all {
-			if !a.Removed {
+			if !a.IsRemoved {
 				p.ActiveIDs = append(p.ActiveIDs, a.ID)
 			}
 		}

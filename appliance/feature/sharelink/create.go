@@ -19,8 +19,8 @@ type Settings struct {
 	// AllowView lets visitors see the existing files. AllowUpload lets them add photos to an album
 	// and see the photos that they added. At least one of the two must be set.
 	AllowView, AllowUpload bool
-	// KeepLocation serves photos and videos unmodified, including their location metadata.
-	KeepLocation bool
+	// KeepLocationMetadata serves photos and videos unmodified, including their location metadata.
+	KeepLocationMetadata bool
 	// Lifetime is how long the link is valid from now on. Zero means DefaultLifetime for a new
 	// link, and leaves the expiry of an existing link unchanged.
 	Lifetime time.Duration
@@ -118,12 +118,12 @@ func (l *Manager) Create(ctx context.Context, user ident.AccountID, opts CreateO
 	if err != nil {
 		return Link{}, fmt.Errorf("%w: %w", ErrPartitioned, err)
 	}
-	k.Hash = deriveKey(secret, k.Salt).hash()
-	if err := l.commitCommand(ctx, circlestate.Command{PutLink: &circlestate.PutLink{Link: k.ShareLink}}); err != nil && !errors.Is(err, space.ErrExists) {
+	k.KeyHash = deriveKey(secret, k.Salt).hash()
+	if err := l.commitCommand(ctx, circlestate.Command{PutShareLink: &circlestate.PutShareLink{Link: k.ShareLink}}); err != nil && !errors.Is(err, space.ErrExists) {
 		return Link{}, err
 	}
-	_ = waitForPropagation(ctx) // lets every house learn of the link; it exists even if this fails
-	return l.Get(user, k.Hash)
+	_ = waitForQuorumCacheExpiry(ctx) // lets every house learn of the link; it exists even if this fails
+	return l.Get(user, k.KeyHash)
 }
 
 // Update changes the settings of a link. Its URL stays the same. If removePassword is true, the
@@ -134,22 +134,22 @@ func (l *Manager) Update(ctx context.Context, user ident.AccountID, hash KeyHash
 		return err
 	}
 	if removePassword {
-		k.Password, t.Password = nil, ""
+		k.PasswordRecord, t.Password = nil, ""
 	}
 	if err := l.applySettings(ctx, &k, t); err != nil {
 		return err
 	}
-	if err := l.commitCommand(ctx, circlestate.Command{PutLink: &circlestate.PutLink{Link: k.ShareLink, IfVersion: k.Version}}); err != nil {
+	if err := l.commitCommand(ctx, circlestate.Command{PutShareLink: &circlestate.PutShareLink{Link: k.ShareLink, IfVersion: k.Version}}); err != nil {
 		return err
 	}
-	return waitForPropagation(ctx)
+	return waitForQuorumCacheExpiry(ctx)
 }
 
 func (l *Manager) applySettings(ctx context.Context, k *Link, t Settings) (err error) {
-	if k.AllowView, k.AllowUpload, k.KeepGeotags = t.AllowView, t.AllowUpload && k.SupportsUploads(), t.KeepLocation; !k.AllowView && !k.AllowUpload {
+	if k.AllowView, k.AllowUpload, k.KeepGeotags = t.AllowView, t.AllowUpload && k.SupportsUploads(), t.KeepLocationMetadata; !k.AllowView && !k.AllowUpload {
 		return ErrNoPermissions
 	}
-	switch now, known := l.trustedNow(k.Created); {
+	switch now, known := l.trustedNow(k.CreatedAt); {
 	case t.Lifetime == NoExpiry:
 		k.ExpiresAt = 0
 	case t.Lifetime > 0 && !known:
@@ -158,7 +158,7 @@ func (l *Manager) applySettings(ctx context.Context, k *Link, t Settings) (err e
 		k.ExpiresAt = now.Add(t.Lifetime).UnixMilli()
 	}
 	if t.Password != "" {
-		k.Password, err = l.cfg.Hasher.HashPassword(ctx, t.Password)
+		k.PasswordRecord, err = l.cfg.Hasher.HashPassword(ctx, t.Password)
 	}
 	return err
 }

@@ -52,12 +52,12 @@ func (v *Visit) newDownload(ctx context.Context, file *space.File) (*Download, e
 	if err != nil {
 		return nil, err
 	}
-	tag := computeMAC(v.tokens.secret, "version", info.ETag()) // hashed because a version ID reveals which box accepted the write
+	tag := computeMAC(v.pathTokenCipher.secret, "version", info.ETag()) // hashed because a version ID reveals which box accepted the write
 	out := &Download{io.NewSectionReader(file, 0, info.Size), file, info, filetype.Detect(info.Name, head), `"` + linkKey(tag).encode() + `"`}
 	if v.KeepGeotags {
 		return out, nil
 	}
-	redaction, err := v.manager.redactions.getOrCompute(ctx, file)
+	redaction, err := v.manager.redactionCache.getOrCompute(ctx, file)
 	switch {
 	case err == nil:
 		out.SectionReader, out.ETag = redaction.NewReader(file), `"v`+out.ETag[1:]
@@ -111,7 +111,8 @@ func isImageOrVideoKind(k filetype.Type) bool {
 // a video is fetched in many range requests.
 const maxRedactionCacheBytes = 16 << 20
 
-// redactionCache caches the redactions of recently served files by file version.
+// redactionCache caches, by file version, the plans for removing the location metadata from
+// recently served files.
 type redactionCache struct {
 	parseSlots chan struct{} // semaphore; a slot is held while a file is parsed
 
@@ -129,7 +130,8 @@ type fileVersion struct {
 
 func newRedactionCache() *redactionCache { return &redactionCache{parseSlots: make(chan struct{}, 2)} }
 
-// getOrCompute returns the redaction of a file, and computes it if it is not cached.
+// getOrCompute returns the plan for removing the location metadata from a file, and computes the
+// plan if it is not cached.
 func (c *redactionCache) getOrCompute(ctx context.Context, file *space.File) (*redact.Plan, error) {
 	name := fileVersion{file.Info().NodeID, file.Info().Version}
 	c.mu.Lock()

@@ -64,7 +64,7 @@ func newCircleEnv(t *testing.T, houses int) *testEnv {
 	c.must(err)
 	a, err := c.oak.Albums().CreateAlbum(t.Context(), account.ID, album.CreateOptions{Title: "Wedding <b>"})
 	c.must(err)
-	c.ada, c.albumName = account.ID, a.Name
+	c.ada, c.albumName = account.ID, a.SpaceName
 	c.putFile(c.albumName, "/one.jpg", testPhoto(1))
 	c.WaitForReplication(houses, 5*time.Minute)
 	return c

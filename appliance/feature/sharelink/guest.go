@@ -70,11 +70,11 @@ const guestTagProp = "redhen:guest"
 const GuestNameProp = "redhen:from"
 
 // linkTag returns the prefix that all values of guestTagProp have for this link.
-func (v *Visit) linkTag() string { return hex.EncodeToString(v.Hash[:8]) + " " }
+func (v *Visit) linkTag() string { return hex.EncodeToString(v.KeyHash[:8]) + " " }
 
 // guestTag returns the value of guestTagProp for this link and guest.
 func (v *Visit) guestTag() string {
-	return v.linkTag() + hex.EncodeToString(computeMAC(v.tokens.secret, "guest", v.Guest.ID)[:12])
+	return v.linkTag() + hex.EncodeToString(computeMAC(v.pathTokenCipher.secret, "guest", v.Guest.ID)[:12])
 }
 
 // guestUploadOwner is the pseudo-account that owns all guest uploads. All guests together therefore
@@ -94,7 +94,7 @@ func (v *Visit) BeginUpload(ctx context.Context, name string, size int64, modifi
 	if err != nil {
 		return "", 0, err
 	}
-	f := upload.FileSpec{Owner: guestUploadOwner, Space: v.guestTag(), Path: g.path, Size: size, ModTimeMillis: modified.UnixMilli(), Key: fileKey}
+	f := upload.FileSpec{Owner: guestUploadOwner, Space: v.guestTag(), Path: g.path, Size: size, ModTimeMillis: modified.UnixMilli(), DisambiguationKey: fileKey}
 	return v.manager.guests.uploads.Begin(context.WithoutCancel(ctx), f, g) // the upload lasts until Run returns
 }
 
@@ -140,7 +140,7 @@ func (v *Visit) CheckUploadSize(ctx context.Context, size int64) error {
 }
 
 // guestUpload is a guest's file that is being uploaded into the album. The file is written under
-// the host's account.
+// the account of the link's host (see [Link.HostAccount]).
 type guestUpload struct {
 	*space.FS
 	visit    *Visit
@@ -160,7 +160,7 @@ func (v *Visit) newGuestUpload(name string, modified time.Time) (g guestUpload, 
 	case !photometa.IsPhotoOrVideo(name):
 		return g, ErrNotPhotoOrVideo
 	}
-	fs, err := v.manager.cfg.Spaces.As(v.Host, v.Space)
+	fs, err := v.manager.cfg.Spaces.As(v.HostAccount, v.Space)
 	return guestUpload{fs, v, "/" + v.Guest.Name + "/" + name, modified}, err
 }
 
@@ -180,7 +180,7 @@ func (g guestUpload) checkCapacity(ctx context.Context, size int64) error {
 	if err := g.visit.checkLinkQuota(ctx, size); err != nil {
 		return err
 	}
-	if u, err := g.Usage(ctx); err == nil && u.Known && size > u.Available {
+	if u, err := g.Usage(ctx); err == nil && u.IsMeasured && size > u.Available {
 		return space.ErrFull
 	}
 	return g.CheckFreeSpace(ctx, size)
@@ -219,16 +219,16 @@ func (g guestUpload) CreateFile(ctx context.Context, c manifest.Content) (space.
 	case !isPhotoOrVideo(g.path, head):
 		return space.WriteResult{}, ErrNotPhotoOrVideo
 	}
-	unlock, err := g.visit.manager.guests.lockCommits(ctx) // keeps two uploads from both taking the last slot
+	unlock, err := g.visit.manager.guests.lockAddToAlbum(ctx) // keeps two uploads from both taking the last slot
 	if err != nil {
 		return space.WriteResult{}, err
 	}
 	defer unlock()
-	if k, err := g.visit.manager.findOpenLink(g.visit.Hash); err != nil || !k.AllowUpload {
+	if k, err := g.visit.manager.findOpenLink(g.visit.KeyHash); err != nil || !k.AllowUpload {
 		return space.WriteResult{}, errors.Join(err, space.ErrReadOnly)
 	}
 	if content, existing, err := g.StatWithFingerprint(ctx, g.path); err == nil && content == c.Fingerprint() {
-		return space.WriteResult{Info: existing, AlreadyExisted: true}, nil
+		return space.WriteResult{Info: existing, SameContentExisted: true}, nil
 	}
 	if err := g.visit.checkLinkQuota(ctx, c.Size); err != nil {
 		return space.WriteResult{}, err

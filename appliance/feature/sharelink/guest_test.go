@@ -100,7 +100,7 @@ func (g guestClient) uploadByForm(files ...string) appliancetest.Response {
 // of every entry.
 func (c *testEnv) albumFileSizes(at *appliancetest.Box) map[string]int {
 	sizes := map[string]int{}
-	for info, err := range c.openSpace(at, c.albumName).Find(c.t.Context(), "/", catalog.Query{}) {
+	for info, err := range c.openSpace(at, c.albumName).Find(c.t.Context(), "/", catalog.FileQuery{}) {
 		if c.must(err); !info.IsDir {
 			sizes[info.Path] = int(info.Size)
 		}

@@ -15,8 +15,8 @@ import (
 
 // guestUploadState holds a box's in-memory state for all guest uploads.
 type guestUploadState struct {
-	uploads    *upload.Manager
-	commitLock chan struct{} // held while an uploaded file is added to its album
+	uploads        *upload.Manager
+	addToAlbumLock chan struct{} // held while an uploaded file is added to its album
 
 	mu            sync.Mutex // guards the fields below
 	filesByLink   map[KeyHash]*guestFolder
@@ -24,14 +24,14 @@ type guestUploadState struct {
 }
 
 func newGuestUploadState() *guestUploadState {
-	return &guestUploadState{uploads: upload.NewManager(nil), commitLock: make(chan struct{}, 1), filesByLink: map[KeyHash]*guestFolder{}, trafficByLink: map[KeyHash]*trafficCounter{}}
+	return &guestUploadState{uploads: upload.NewManager(nil), addToAlbumLock: make(chan struct{}, 1), filesByLink: map[KeyHash]*guestFolder{}, trafficByLink: map[KeyHash]*trafficCounter{}}
 }
 
-// lockCommits acquires commitLock and returns a function that releases it.
-func (g *guestUploadState) lockCommits(ctx context.Context) (unlock func(), err error) {
+// lockAddToAlbum acquires addToAlbumLock and returns a function that releases it.
+func (g *guestUploadState) lockAddToAlbum(ctx context.Context) (unlock func(), err error) {
 	select {
-	case g.commitLock <- struct{}{}:
-		return func() { <-g.commitLock }, nil
+	case g.addToAlbumLock <- struct{}{}:
+		return func() { <-g.addToAlbumLock }, nil
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -71,7 +71,7 @@ func (v *Visit) guestFiles(ctx context.Context) (*guestFolder, error) {
 		return nil, err
 	}
 	g.mu.Lock()
-	old := g.filesByLink[v.Hash]
+	old := g.filesByLink[v.KeyHash]
 	g.mu.Unlock()
 	f, err := v.scanGuestFolder(ctx, top, old)
 	if err != nil {
@@ -82,7 +82,7 @@ func (v *Visit) guestFiles(ctx context.Context) (*guestFolder, error) {
 	if old == nil && len(g.filesByLink) >= maxCachedLinks {
 		clear(g.filesByLink)
 	}
-	g.filesByLink[v.Hash] = f
+	g.filesByLink[v.KeyHash] = f
 	return f, nil
 }
 
@@ -143,8 +143,8 @@ type trafficCounter struct {
 }
 
 const (
-	trafficWindow     = 7 * 24 * time.Hour
-	maxBytesPerWindow = MaxGuestBytes * 3 / 2
+	trafficWindow         = 7 * 24 * time.Hour
+	maxUploadBytesPerWeek = MaxGuestBytes * 3 / 2
 )
 
 // recordTraffic records n bytes received through a link and reports whether the link is still
@@ -157,7 +157,7 @@ func (g *guestUploadState) recordTraffic(link KeyHash, n int) bool {
 		g.trafficByLink[link] = &trafficCounter{windowStart: time.Now()}
 	}
 	g.trafficByLink[link].bytes += int64(n)
-	return g.trafficByLink[link].bytes <= maxBytesPerWindow
+	return g.trafficByLink[link].bytes <= maxUploadBytesPerWeek
 }
 
 // limitTraffic wraps a request body so that reading fails with [ErrUploadLimitReached] once the
@@ -172,7 +172,7 @@ type trafficLimitedReader struct {
 // Read reads from the body and counts the bytes toward the link's weekly limit.
 func (c trafficLimitedReader) Read(b []byte) (int, error) {
 	n, err := c.body.Read(b)
-	if !c.visit.manager.guests.recordTraffic(c.visit.Hash, n) {
+	if !c.visit.manager.guests.recordTraffic(c.visit.KeyHash, n) {
 		return 0, ErrUploadLimitReached
 	}
 	return n, err

@@ -27,9 +27,9 @@ type SecretStore interface {
 // such secret, or several if two boxes created the first one concurrently.
 const secretsPrefix = "links"
 
-// secretSpreadTimeout is how long the creation of the first link waits for the other boxes to
+// secretReplicationTimeout is how long the creation of the first link waits for the other boxes to
 // receive the secret.
-const secretSpreadTimeout = 4 * time.Second
+const secretReplicationTimeout = 4 * time.Second
 
 // linkKey is the secret that opens a link. In a URL it is written as 26 case-insensitive letters
 // and digits.
@@ -78,7 +78,7 @@ func (l *Manager) getOrCreateSecret(ctx context.Context) ([]byte, error) {
 	if err := l.cfg.Secrets.Put(ctx, secretsPrefix+"/"+rand.Text(), secret); err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, secretSpreadTimeout)
+	ctx, cancel := context.WithTimeout(ctx, secretReplicationTimeout)
 	defer cancel()
 	l.cfg.Secrets.WaitUntilSecretShared(ctx)
 	return secret, nil
@@ -98,7 +98,7 @@ func (l *Manager) readSecrets() (list [][]byte) {
 // secret from which the key was derived. The link still opens in that case.
 func (l *Manager) URLKey(k Link) (string, bool) {
 	for _, secret := range l.readSecrets() {
-		if key := deriveKey(secret, k.Salt); key.hash() == k.Hash {
+		if key := deriveKey(secret, k.Salt); key.hash() == k.KeyHash {
 			return key.encode(), true
 		}
 	}
@@ -114,7 +114,7 @@ type pathCipher struct {
 }
 
 func newPathCipher(k Link) pathCipher {
-	secret := computeMAC(k.Salt[:], "paths", string(k.Hash[:]))
+	secret := computeMAC(k.Salt[:], "paths", string(k.KeyHash[:]))
 	block, _ := aes.NewCipher(computeMAC(secret, "cipher", "")) // never fails: 32 bytes is a valid key size
 	aead, _ := cipher.NewGCM(block)
 	return pathCipher{secret, aead}

@@ -31,7 +31,8 @@ var (
 	// ErrLinkGone indicates that the link does not exist, was revoked, or has expired. Visitors are
 	// not told which.
 	ErrLinkGone = errors.New("link: ended")
-	// ErrSuspended indicates that this box cannot know whether the link has been revoked.
+	// ErrSuspended indicates that this box opens no links, because it has been out of contact with
+	// a majority of the circle for too long to know whether a link has been revoked.
 	ErrSuspended = errors.New("link: rests")
 	// ErrTimeUnknown indicates that the link has an expiry time and that this box does not know the
 	// current time.
@@ -83,15 +84,15 @@ type Manager struct {
 	cfg             Config
 	quorum          *quorumTracker
 	revocations     *revocationQueue
-	passwordLimiter attemptLimiter
-	redactions      *redactionCache
+	passwordLimiter passwordAttemptLimiter
+	redactionCache  *redactionCache
 	guests          *guestUploadState
 }
 
 // New returns the Manager of a box. Unless [Manager.Run] is running, links that have no visitors
 // become suspended.
 func New(cfg Config) *Manager {
-	return &Manager{cfg: cfg, quorum: newQuorumTracker(cfg), revocations: openRevocationQueue(cfg.RevocationsFile, cfg.Logger), redactions: newRedactionCache(), guests: newGuestUploadState()}
+	return &Manager{cfg: cfg, quorum: newQuorumTracker(cfg), revocations: openRevocationQueue(cfg.RevocationsFile, cfg.Logger), redactionCache: newRedactionCache(), guests: newGuestUploadState()}
 }
 
 // KeyHash is the hash of a link's key. It identifies the link to the users who may revoke it.
@@ -106,10 +107,10 @@ type Link struct {
 	// personal space. IsSharedFolder distinguishes a shared folder from an album.
 	AlbumTitle     string
 	IsSharedFolder bool
-	// Host is the creator of the link, or the owner of the space if the creator has left. HostName
-	// is the host's display name.
-	Host     ident.AccountID
-	HostName string
+	// HostAccount is the user on whose behalf the link is served: its creator, or the owner of the
+	// space if the creator has left. HostDisplayName is that user's display name.
+	HostAccount     ident.AccountID
+	HostDisplayName string
 	// CreatorName is the display name of the link's creator, even if the creator has left.
 	CreatorName string
 	// RevocationPending reports that the link was revoked at this box and that the circle has not
@@ -120,16 +121,16 @@ type Link struct {
 // linkFromRecord builds a Link from a stored record and the circle state.
 func (l *Manager) linkFromRecord(v circlestate.View, record circlestate.ShareLink) Link {
 	sp, _ := v.Space(record.Space)
-	k := Link{ShareLink: record, SpaceName: sp.Name, IsSharedFolder: sp.IsSharedFolder, Host: record.CreatedBy, RevocationPending: l.revocations.contains(record.Hash)}
+	k := Link{ShareLink: record, SpaceName: sp.Name, IsSharedFolder: sp.IsSharedFolder, HostAccount: record.CreatedBy, RevocationPending: l.revocations.contains(record.KeyHash)}
 	if v.IsAlbum(sp) {
 		k.AlbumTitle = cmp.Or(sp.Title, sp.Name)
 	}
-	if sp.PermissionOf(k.Host) < circlestate.PermissionAdd {
-		k.Host = sp.Owner
+	if sp.PermissionOf(k.HostAccount) < circlestate.PermissionAdd {
+		k.HostAccount = sp.Owner
 	}
-	host, _ := v.Account(k.Host)
+	host, _ := v.Account(k.HostAccount)
 	creator, _ := v.Account(record.CreatedBy)
-	k.HostName, k.CreatorName = account.FullName(host), account.FullName(creator)
+	k.HostDisplayName, k.CreatorName = account.FullName(host), account.FullName(creator)
 	return k
 }
 
@@ -151,7 +152,7 @@ func (l *Manager) ListForUser(user ident.AccountID) (list []Link, err error) {
 		return nil
 	})
 	slices.SortFunc(list, func(a, b Link) int {
-		return cmp.Or(cmp.Compare(b.Created, a.Created), cmp.Compare(b.Version, a.Version))
+		return cmp.Or(cmp.Compare(b.CreatedAt, a.CreatedAt), cmp.Compare(b.Version, a.Version))
 	})
 	return list, err
 }

@@ -20,15 +20,15 @@ const MaxWrongPasswordsPerHour = 10
 // requests. It returns [account.ErrWrongCredentials] for a wrong password and an
 // [account.ThrottledError] after too many attempts.
 func (v *Visit) Unlock(ctx context.Context, password string) (proof string, err error) {
-	at, wait := v.manager.passwordLimiter.recordAttempt(v.Hash)
+	at, wait := v.manager.passwordLimiter.recordAttempt(v.KeyHash)
 	if wait > 0 {
 		return "", &account.ThrottledError{Wait: wait}
 	}
-	correct, err := v.manager.cfg.Hasher.VerifyPassword(ctx, v.Password, password)
+	correct, err := v.manager.cfg.Hasher.VerifyPassword(ctx, v.PasswordRecord, password)
 	if err == nil && !correct {
 		return "", account.ErrWrongCredentials
 	}
-	if v.manager.passwordLimiter.forgetAttempt(v.Hash, at); err != nil {
+	if v.manager.passwordLimiter.forgetAttempt(v.KeyHash, at); err != nil {
 		return "", err
 	}
 	return v.passwordProof(), nil
@@ -37,24 +37,24 @@ func (v *Visit) Unlock(ctx context.Context, password string) (proof string, err 
 // passwordProof returns the proof of the link's password. The proof is valid at every box until the
 // password changes.
 func (v *Visit) passwordProof() string {
-	return hex.EncodeToString(computeMAC(v.Password, "proof", v.Key))
+	return hex.EncodeToString(computeMAC(v.PasswordRecord, "proof", v.Key))
 }
 
 // IsUnlockedBy reports whether the link has no password or proof was returned by [Visit.Unlock].
 func (v *Visit) IsUnlockedBy(proof string) bool {
-	return len(v.Password) == 0 || subtle.ConstantTimeCompare([]byte(proof), []byte(v.passwordProof())) == 1
+	return len(v.PasswordRecord) == 0 || subtle.ConstantTimeCompare([]byte(proof), []byte(v.passwordProof())) == 1
 }
 
-// attemptLimiter records the password attempts of the last hour that failed or are still being
+// passwordAttemptLimiter records the password attempts of the last hour that failed or are still being
 // checked.
-type attemptLimiter struct {
+type passwordAttemptLimiter struct {
 	mu       sync.Mutex // guards attempts
 	attempts map[KeyHash][]time.Time
 }
 
 // recordAttempt records an attempt and returns its time. If the limit has been reached, it instead
 // returns how long the caller must wait.
-func (t *attemptLimiter) recordAttempt(link KeyHash) (at time.Time, wait time.Duration) {
+func (t *passwordAttemptLimiter) recordAttempt(link KeyHash) (at time.Time, wait time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	expired := func(at time.Time) bool { return time.Since(at) >= time.Hour }
@@ -71,7 +71,7 @@ func (t *attemptLimiter) recordAttempt(link KeyHash) (at time.Time, wait time.Du
 }
 
 // forgetAttempt removes an attempt that should not count as a wrong password.
-func (t *attemptLimiter) forgetAttempt(link KeyHash, at time.Time) {
+func (t *passwordAttemptLimiter) forgetAttempt(link KeyHash, at time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if i := slices.Index(t.attempts[link], at); i >= 0 {

@@ -17,9 +17,9 @@ const MaxTimeWithoutQuorum = time.Hour
 const (
 	quorumCacheTTL         = 500 * time.Millisecond // visitors are admitted without a new check for this long
 	quorumTimeout          = 2 * time.Second        // how long a visitor waits for a quorum check
-	suspendedQuorumTimeout = 8 * time.Second        // the same if links would be suspended: an election may be running
-	quorumRetryDelay       = 10 * time.Second       // after a failed check, visitors do not wait for this long
-	quorumRefreshInterval  = 2 * time.Minute        // between checks without visitors, while links exist
+	suspendedQuorumTimeout = 8 * time.Second        // that wait if links would be suspended: an election may be running
+	quorumRetryDelay       = 10 * time.Second       // after a failed quorum check, visitors do not wait for another for this long
+	quorumRefreshInterval  = 2 * time.Minute        // time between quorum checks while links exist but have no visitors
 )
 
 // quorumTracker records when this box last confirmed that it has everything the circle has
@@ -29,9 +29,9 @@ type quorumTracker struct {
 	cfg       Config
 	checkLock chan struct{} // held while a check is in progress
 
-	mu            sync.Mutex // guards the fields below
-	lastConfirmed time.Time  // start of the last check that a majority answered
-	lastFailed    time.Time  // when a check last failed
+	mu              sync.Mutex // guards the fields below
+	lastConfirmedAt time.Time  // start of the last check that a majority answered
+	lastFailedAt    time.Time  // when a check last failed
 }
 
 func newQuorumTracker(cfg Config) *quorumTracker {
@@ -48,7 +48,7 @@ func elapsedSince(t time.Time) time.Duration {
 func (c *quorumTracker) lastCheckTimes() (confirmed, failed time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.lastConfirmed, c.lastFailed
+	return c.lastConfirmedAt, c.lastFailedAt
 }
 
 // isSuspended reports whether links are suspended because the last confirmation is too old.
@@ -93,7 +93,7 @@ func (c *quorumTracker) checkQuorum(ctx context.Context) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.lastFailed = time.Now()
+	c.lastFailedAt = time.Now()
 }
 
 // recordConfirmation records that this box has everything that a majority had committed at the time
@@ -101,14 +101,14 @@ func (c *quorumTracker) checkQuorum(ctx context.Context) {
 func (c *quorumTracker) recordConfirmation(startedAt time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if startedAt.After(c.lastConfirmed) {
-		c.lastConfirmed = startedAt
+	if startedAt.After(c.lastConfirmedAt) {
+		c.lastConfirmedAt = startedAt
 	}
 }
 
-// waitForPropagation waits for quorumCacheTTL. After that time, every reachable box has to repeat
+// waitForQuorumCacheExpiry waits for quorumCacheTTL. After that time, every reachable box has to repeat
 // its quorum check before it admits a visitor.
-func waitForPropagation(ctx context.Context) error {
+func waitForQuorumCacheExpiry(ctx context.Context) error {
 	select {
 	case <-time.After(quorumCacheTTL):
 		return nil
@@ -122,7 +122,7 @@ func waitForPropagation(ctx context.Context) error {
 // createdMillis, the link's creation time in Unix milliseconds.
 func (l *Manager) trustedNow(createdMillis int64) (now time.Time, known bool) {
 	now = l.cfg.Node.AgreedTime()
-	soon := now.Add(clock.MaxSkew)
+	soon := now.Add(clock.MaxLag)
 	return now, now.Unix() >= clock.MinValidUnixTime && !soon.Before(l.cfg.KnownPastTime()) && soon.UnixMilli() >= createdMillis
 }
 
@@ -158,7 +158,7 @@ func (l *Manager) Run(ctx context.Context) error {
 			return nil
 		case <-changed:
 		case <-timer:
-		case <-l.revocations.added:
+		case <-l.revocations.addedSignal:
 		}
 	}
 }

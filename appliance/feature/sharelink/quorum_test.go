@@ -29,7 +29,7 @@ func TestLink_OpensAfterLosingOneOfThreeHouses(t *testing.T) {
 		if c.must(err); time.Until(time.UnixMilli(list[0].ExpiresAt)).Round(time.Minute) != 30*24*time.Hour {
 			c.t.Errorf("it ends at %v", time.UnixMilli(list[0].ExpiresAt))
 		}
-		c.must(c.oak.ShareLinks().Update(c.t.Context(), c.ada, list[0].Hash, sharelink.Settings{AllowView: true, Lifetime: time.Minute}, false))
+		c.must(c.oak.ShareLinks().Update(c.t.Context(), c.ada, list[0].KeyHash, sharelink.Settings{AllowView: true, Lifetime: time.Minute}, false))
 
 		c.oak.Destroy()
 		c.assertOpens(lasting, c.mill, c.hill)

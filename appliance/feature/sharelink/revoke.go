@@ -32,9 +32,9 @@ func (l *Manager) Revoke(ctx context.Context, user ident.AccountID, hash KeyHash
 }
 
 func (l *Manager) revoke(ctx context.Context, k Link) (everywhere bool, err error) {
-	drop := circlestate.DropLink{Space: k.Space, Hash: k.Hash}
-	if l.commitCommand(ctx, circlestate.Command{DropLink: &drop}) == nil {
-		return true, waitForPropagation(ctx)
+	drop := circlestate.DropShareLink{Space: k.Space, Hash: k.KeyHash}
+	if l.commitCommand(ctx, circlestate.Command{DropShareLink: &drop}) == nil {
+		return true, waitForQuorumCacheExpiry(ctx)
 	}
 	return false, l.revocations.add(drop)
 }
@@ -44,7 +44,7 @@ func (l *Manager) revoke(ctx context.Context, k Link) (everywhere bool, err erro
 func (l *Manager) flushRevocations(ctx context.Context) bool {
 	for _, drop := range l.revocations.all() {
 		attemptCtx, cancel := context.WithTimeout(ctx, 3*time.Second)
-		err := l.commitCommand(attemptCtx, circlestate.Command{DropLink: &drop})
+		err := l.commitCommand(attemptCtx, circlestate.Command{DropShareLink: &drop})
 		cancel()
 		if err == nil || errors.Is(err, space.ErrNotFound) { // ErrNotFound: the link's space was deleted
 			err = l.revocations.remove(drop)
@@ -56,8 +56,8 @@ func (l *Manager) flushRevocations(ctx context.Context) bool {
 	return true
 }
 
-// For each revoked link, the file holds the space ID (8 bytes, big-endian) followed by the link's
-// hash.
+// For each revoked link, the file at Config.RevocationsFile holds the space ID (8 bytes,
+// big-endian) followed by the link's hash.
 const (
 	revocationRecordSize  = 8 + len(KeyHash{})
 	maxPendingRevocations = 1 << 14
@@ -66,51 +66,51 @@ const (
 // revocationQueue is the persistent list of links that were revoked at this box while the circle
 // could not commit the revocation.
 type revocationQueue struct {
-	path  string
-	added chan struct{} // signalled by add; capacity 1
+	path        string
+	addedSignal chan struct{} // signalled by add; capacity 1
 
 	mu      sync.Mutex // guards pending and is held while the file is written
-	pending []circlestate.DropLink
+	pending []circlestate.DropShareLink
 }
 
 func openRevocationQueue(file string, log *slog.Logger) *revocationQueue {
-	e := &revocationQueue{path: file, added: make(chan struct{}, 1)}
+	e := &revocationQueue{path: file, addedSignal: make(chan struct{}, 1)}
 	b, err := atomicfile.ReadWithBackup(file, int64(maxPendingRevocations*revocationRecordSize))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		log.Warn("the links that were ended here cannot be read", "err", err)
 	}
 	for ; len(b) >= revocationRecordSize; b = b[revocationRecordSize:] {
-		e.pending = append(e.pending, circlestate.DropLink{Space: ident.ShardID(binary.BigEndian.Uint64(b)), Hash: KeyHash(b[8:])})
+		e.pending = append(e.pending, circlestate.DropShareLink{Space: ident.ShardID(binary.BigEndian.Uint64(b)), Hash: KeyHash(b[8:])})
 	}
 	return e
 }
 
-func (e *revocationQueue) all() []circlestate.DropLink {
+func (e *revocationQueue) all() []circlestate.DropShareLink {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.pending
 }
 
 func (e *revocationQueue) contains(hash KeyHash) bool {
-	return slices.ContainsFunc(e.all(), func(d circlestate.DropLink) bool { return d.Hash == hash })
+	return slices.ContainsFunc(e.all(), func(d circlestate.DropShareLink) bool { return d.Hash == hash })
 }
 
-func (e *revocationQueue) add(drop circlestate.DropLink) error {
+func (e *revocationQueue) add(drop circlestate.DropShareLink) error {
 	err := e.update(drop, drop)
 	select {
-	case e.added <- struct{}{}:
+	case e.addedSignal <- struct{}{}:
 	default:
 	}
 	return err
 }
 
-func (e *revocationQueue) remove(drop circlestate.DropLink) error { return e.update(drop) }
+func (e *revocationQueue) remove(drop circlestate.DropShareLink) error { return e.update(drop) }
 
 // update removes toRemove from the list, appends toAdd, and writes the result to disk.
-func (e *revocationQueue) update(toRemove circlestate.DropLink, toAdd ...circlestate.DropLink) (err error) {
+func (e *revocationQueue) update(toRemove circlestate.DropShareLink, toAdd ...circlestate.DropShareLink) (err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	list := append(slices.DeleteFunc(slices.Clone(e.pending), func(d circlestate.DropLink) bool { return d == toRemove }), toAdd...)
+	list := append(slices.DeleteFunc(slices.Clone(e.pending), func(d circlestate.DropShareLink) bool { return d == toRemove }), toAdd...)
 	var b []byte
 	for _, d := range list {
 		b = append(binary.BigEndian.AppendUint64(b, uint64(d.Space)), d.Hash[:]...)

@@ -74,8 +74,8 @@ func (l *Manager) CreateForSite(ctx context.Context, editor ident.AccountID, sit
 	k := Link{ShareLink: circlestate.ShareLink{Space: site, CreatedBy: editor, AllowView: true}}
 	k.Salt = deriveSalt(k, "")
 	key := deriveKey(secret, k.Salt)
-	k.Hash = key.hash()
-	if err := l.commitCommand(ctx, circlestate.Command{PutLink: &circlestate.PutLink{Link: k.ShareLink}}); err != nil {
+	k.KeyHash = key.hash()
+	if err := l.commitCommand(ctx, circlestate.Command{PutShareLink: &circlestate.PutShareLink{Link: k.ShareLink}}); err != nil {
 		return "", err
 	}
 	return key.encode(), nil

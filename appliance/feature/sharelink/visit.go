@@ -22,9 +22,9 @@ type Visit struct {
 	// known.
 	Guest Guest
 
-	manager *Manager
-	tokens  pathCipher
-	files   *space.FS
+	manager         *Manager
+	pathTokenCipher pathCipher
+	files           *space.FS
 }
 
 // Open returns a Visit for the link that has the given key. If the link does not open at this box
@@ -40,7 +40,7 @@ func (l *Manager) Open(ctx context.Context, text string) (*Visit, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Visit{Link: k, Key: key.encode(), manager: l, tokens: newPathCipher(k)}, nil
+	return &Visit{Link: k, Key: key.encode(), manager: l, pathTokenCipher: newPathCipher(k)}, nil
 }
 
 // findOpenLink returns the link that has the given hash, and an error if this box may not open it
@@ -66,7 +66,7 @@ func (l *Manager) findOpenLink(hash KeyHash) (k Link, err error) {
 	case k.ExpiresAt == 0:
 		return k, nil
 	}
-	if _, known := l.trustedNow(k.Created); !known {
+	if _, known := l.trustedNow(k.CreatedAt); !known {
 		return k, ErrTimeUnknown
 	}
 	return k, nil
@@ -75,8 +75,8 @@ func (l *Manager) findOpenLink(hash KeyHash) (k Link, err error) {
 // CheckStillValid returns nil as long as the link still opens with the same permissions and
 // password. Long-running requests call it to notice a change.
 func (v *Visit) CheckStillValid() error {
-	k, err := v.manager.findOpenLink(v.Hash)
-	if err == nil && (k.AllowView != v.AllowView || k.AllowUpload != v.AllowUpload || k.KeepGeotags != v.KeepGeotags || string(k.Password) != string(v.Password)) {
+	k, err := v.manager.findOpenLink(v.KeyHash)
+	if err == nil && (k.AllowView != v.AllowView || k.AllowUpload != v.AllowUpload || k.KeepGeotags != v.KeepGeotags || string(k.PasswordRecord) != string(v.PasswordRecord)) {
 		return ErrLinkGone
 	}
 	return err
@@ -100,12 +100,12 @@ func (v *Visit) Files() *space.FS { return v.files }
 
 // PathToken returns the opaque token that stands for a path in URLs. Visitors never specify a path
 // directly.
-func (v *Visit) PathToken(path string) string { return v.tokens.encryptPath(path) }
+func (v *Visit) PathToken(path string) string { return v.pathTokenCipher.encryptPath(path) }
 
 // ResolveToken returns the path that a token stands for. It returns [space.ErrNotFound] unless the
 // visitor is currently allowed to see that path.
 func (v *Visit) ResolveToken(ctx context.Context, token string) (string, error) {
-	path, ok := v.tokens.decryptToken(token)
+	path, ok := v.pathTokenCipher.decryptToken(token)
 	if !ok || !v.IsSharedPath(path) {
 		return "", space.ErrNotFound
 	}

@@ -76,7 +76,7 @@ func TestVisit_ExposesOnlySharedContent(t *testing.T) {
 		c.oak.AddAccount("zoe")
 		zoe := c.oak.LoggedInBrowser("zoe")
 		account, _ := c.oak.Circle().Account("zoe")
-		c.must(c.oak.Albums().SetMemberRight(c.t.Context(), c.ada, c.albumName, circlestate.Member{Account: account.ID, Permission: circlestate.PermissionAdd}))
+		c.must(c.oak.Albums().SetMemberPermission(c.t.Context(), c.ada, c.albumName, circlestate.Member{Account: account.ID, Permission: circlestate.PermissionAdd}))
 		c.assertPage(zoe.Post("/links/new", "space", c.albumName), 403)
 		c.assertPage(zoe.Post("/links/new", "space", "ada", "path", "/Private"), 404)
 		c.assertPage(ada.Post("/links/new", "space", "ada", "path", "/"), 403)
@@ -95,7 +95,7 @@ func TestVisit_ExposesOnlySharedContent(t *testing.T) {
 // checkLinkOutlivesCreator checks that the link of a user who has left still names that user, and
 // not the current owner of the album.
 func (c *testEnv) checkLinkOutlivesCreator(zoe *appliancetest.Browser, id ident.AccountID) {
-	c.must(c.oak.Albums().SetMemberRight(c.t.Context(), c.ada, c.albumName, circlestate.Member{Account: id, Permission: circlestate.PermissionManage}))
+	c.must(c.oak.Albums().SetMemberPermission(c.t.Context(), c.ada, c.albumName, circlestate.Member{Account: id, Permission: circlestate.PermissionManage}))
 	hers := c.createLink(zoe)
 	c.assertPage(c.oak.LoggedInBrowser("ada").Get("/circle"), 200, "Leaving the circle?")
 	c.must(c.oak.Circle().RemoveAccount(c.t.Context(), "zoe"))

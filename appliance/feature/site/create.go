@@ -41,7 +41,7 @@ type CreateOptions struct {
 func (s Sites) Create(ctx context.Context, user ident.AccountID, opts CreateOptions) (Site, error) {
 	site, err := s.createRecord(ctx, user, opts)
 	if err == nil {
-		_, _ = s.GuardedView(site.record, user).Mkdir(ctx, PublicDir, space.WriteOptions{}) // on failure, the folder already exists or the first publish creates it
+		_, _ = s.GuardedView(site.spaceRecord, user).Mkdir(ctx, PublicDir, space.WriteOptions{}) // on failure, the folder already exists or the first publish creates it
 	}
 	return site, err
 }
@@ -52,7 +52,7 @@ func (s Sites) createRecord(ctx context.Context, user ident.AccountID, opts Crea
 	if err != nil {
 		return Site{}, err
 	}
-	sp := circlestate.Space{ID: sharedspace.NewSpaceID("site", user, opts.IdempotencyKey), Title: title, Owner: user, Site: &circlestate.Site{Audience: circlestate.AudienceCircle}}
+	sp := circlestate.Space{ID: sharedspace.NewSpaceID("site", user, opts.IdempotencyKey), Title: title, Owner: user, Site: &circlestate.Site{SiteAudience: circlestate.AudienceCircle}}
 	byID := func(v circlestate.View) (circlestate.Space, bool) { return v.Space(sp.ID) }
 	for range 3 { // another user may take the name concurrently
 		if site, err := s.findActive(byID); err == nil {
@@ -109,11 +109,11 @@ func isHouseLabel(v circlestate.View, name string) bool {
 }
 
 // SetAudience sets who may view a site.
-func (s Sites) SetAudience(ctx context.Context, editor ident.AccountID, name string, a circlestate.Audience) error {
+func (s Sites) SetAudience(ctx context.Context, editor ident.AccountID, name string, a circlestate.SiteAudience) error {
 	if a > circlestate.AudiencePublic {
 		return space.ErrNotFound
 	}
-	return s.updateSettings(ctx, editor, name, func(site *circlestate.Site) error { site.Audience = a; return nil })
+	return s.updateSettings(ctx, editor, name, func(site *circlestate.Site) error { site.SiteAudience = a; return nil })
 }
 
 // AddDomain adds a custom domain to a site. The domain must pass [circlestate.CheckDomain].
@@ -146,8 +146,8 @@ func (s Sites) RemoveDomain(ctx context.Context, editor ident.AccountID, name, d
 
 func (s Sites) updateSettings(ctx context.Context, editor ident.AccountID, name string, change func(*circlestate.Site) error) error {
 	return s.UpdateSpace(ctx, editor, name, func(sp circlestate.Space) (*circlestate.Command, error) {
-		site := circlestate.Site{Audience: sp.Site.Audience, Domains: slices.Clone(sp.Site.Domains)}
-		if err := change(&site); err != nil || site.Audience == sp.Site.Audience && slices.Equal(site.Domains, sp.Site.Domains) {
+		site := circlestate.Site{SiteAudience: sp.Site.SiteAudience, Domains: slices.Clone(sp.Site.Domains)}
+		if err := change(&site); err != nil || site.SiteAudience == sp.Site.SiteAudience && slices.Equal(site.Domains, sp.Site.Domains) {
 			return nil, err
 		}
 		return &circlestate.Command{SetSite: &circlestate.SetSite{Space: sp.ID, IfVersion: sp.Version, Site: site}}, nil

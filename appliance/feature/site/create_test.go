@@ -76,7 +76,7 @@ func (r testEnv) checkNameDerivation() {
 }
 
 func (r testEnv) checkAudiences() {
-	for audience, want := range map[circlestate.Audience]string{
+	for audience, want := range map[circlestate.SiteAudience]string{
 		circlestate.AudienceMembers: "true false false", circlestate.AudienceCircle: "true true false", circlestate.AudienceLinkHolders: "true true false", circlestate.AudiencePublic: "true true true",
 	} {
 		r.assertErrorIs(r.SetAudience(r.Context(), r.anna, "eggs", audience), nil)

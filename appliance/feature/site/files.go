@@ -11,23 +11,23 @@ import (
 // listPageSize is the number of entries that are read per call.
 const listPageSize = 1000
 
-// HideWorkFiles wraps the store of a site so that the internal files of the publishing process are
-// hidden. They remain visible in a context from [WithWorkAccess].
-func HideWorkFiles(store space.Store) space.Store { return workFilter{store} }
+// HideStagingFiles wraps the store of a site so that the internal files of the publishing process
+// are hidden. They remain visible in a context from [WithStagingAccess].
+func HideStagingFiles(store space.Store) space.Store { return stagingFileFilter{store} }
 
-// workFilter is a store that hides the internal files of the publishing process.
-type workFilter struct{ space.Store }
+// stagingFileFilter is a store that hides the internal files of the publishing process.
+type stagingFileFilter struct{ space.Store }
 
 // List lists a directory without the internal files of the publishing process.
-func (f workFilter) List(ctx context.Context, dir, from string, limit int) (visible []catalog.Entry, err error) {
-	if dir != "" || hasWorkAccess(ctx) {
+func (f stagingFileFilter) List(ctx context.Context, dir, from string, limit int) (visible []catalog.Entry, err error) {
+	if dir != "" || hasStagingAccess(ctx) {
 		return f.Store.List(ctx, dir, from, limit)
 	}
 	for {
 		want := limit - len(visible)
 		list, err := f.Store.List(ctx, dir, from, want)
 		for _, e := range list {
-			if from = e.Name; !isWorkPath("/" + e.Name) {
+			if from = e.Name; !isStagingPath("/" + e.Name) {
 				visible = append(visible, e)
 			}
 		}
@@ -38,25 +38,25 @@ func (f workFilter) List(ctx context.Context, dir, from string, limit int) (visi
 }
 
 // Search searches for names and omits the internal files of the publishing process.
-func (f workFilter) Search(ctx context.Context, text string, limit int) ([]catalog.SearchResult, bool, error) {
+func (f stagingFileFilter) Search(ctx context.Context, text string, limit int) ([]catalog.SearchResult, bool, error) {
 	found, more, err := f.Store.Search(ctx, text, limit)
-	return slices.DeleteFunc(found, func(x catalog.SearchResult) bool { return isWorkPath(x.Path) && !hasWorkAccess(ctx) }), more, err
+	return slices.DeleteFunc(found, func(x catalog.SearchResult) bool { return isStagingPath(x.Path) && !hasStagingAccess(ctx) }), more, err
 }
 
 // ListTrash lists the trash without the entries that the publishing process deleted.
-func (f workFilter) ListTrash(ctx context.Context, from string, limit int) ([]catalog.TrashEntry, error) {
-	return f.filterTrash(ctx, from, limit, func(r catalog.TrashEntry) bool { return hasWorkAccess(ctx) || !isRemovedByPublishing(r) })
+func (f stagingFileFilter) ListTrash(ctx context.Context, from string, limit int) ([]catalog.TrashEntry, error) {
+	return f.filterTrash(ctx, from, limit, func(r catalog.TrashEntry) bool { return hasStagingAccess(ctx) || !isRemovedByPublishing(r) })
 }
 
 // isRemovedByPublishing reports whether a trash entry was deleted by the publishing process rather
 // than by a user.
 func isRemovedByPublishing(r catalog.TrashEntry) bool {
-	_, replaced := r.Entry.Props[ReplacedProp]
-	return replaced || isWorkPath(r.Path)
+	_, replaced := r.Entry.Props[ReplacedPublicDirProp]
+	return replaced || isStagingPath(r.Path)
 }
 
 // filterTrash returns up to limit trash entries for which wanted returns true.
-func (f workFilter) filterTrash(ctx context.Context, from string, limit int, wanted func(catalog.TrashEntry) bool) (rows []catalog.TrashEntry, err error) {
+func (f stagingFileFilter) filterTrash(ctx context.Context, from string, limit int, wanted func(catalog.TrashEntry) bool) (rows []catalog.TrashEntry, err error) {
 	for {
 		list, err := f.Store.ListTrash(ctx, from, listPageSize)
 		for _, r := range list {

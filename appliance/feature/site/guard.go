@@ -13,7 +13,7 @@ import (
 // guardedStore is the store of a site as one editor uses it. It checks the editor's rights and the
 // site's limits on every write.
 type guardedStore struct {
-	workFilter
+	stagingFileFilter
 	shard ident.ShardID
 	// checkEditor returns an error if the circle state says that the user is not an editor.
 	checkEditor   func() error
@@ -46,7 +46,7 @@ func (g guardedStore) Upload(ctx context.Context, r io.Reader) (manifest.Content
 	if err := g.checkWriteAllowed(ctx); err != nil {
 		return manifest.Content{}, err
 	}
-	if hasWorkAccess(ctx) {
+	if hasStagingAccess(ctx) {
 		return g.Store.Upload(ctx, r)
 	}
 	// One byte over the limit is enough to reject the file. The rejection happens in Write, when
@@ -57,10 +57,10 @@ func (g guardedStore) Upload(ctx context.Context, r io.Reader) (manifest.Content
 // Write implements [space.Store].
 func (g guardedStore) Write(ctx context.Context, author ident.AccountID, op catalog.Op, minCopies int) (catalog.Outcome, int, error) {
 	err := g.checkWriteAllowed(ctx)
-	if err == nil && !hasWorkAccess(ctx) {
+	if err == nil && !hasStagingAccess(ctx) {
 		err = g.checkOpLimits(ctx, op)
 	}
-	if err == nil && !hasWorkAccess(ctx) && op.Kind == catalog.Mkdir && op.Dir == catalog.Root && isWorkPath("/"+op.Name) {
+	if err == nil && !hasStagingAccess(ctx) && op.Kind == catalog.Mkdir && op.Dir == catalog.Root && isStagingPath("/"+op.Name) {
 		err = space.ErrBadName
 	}
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 
 func TestGuardedStore_EnforcesLimitsOnEveryOperation(t *testing.T) {
 	ctx, none := t.Context(), space.WriteOptions{}
-	g := guardedStore{workFilter: workFilter{spacetest.New(t)}, checkEditor: func() error { return nil }}
+	g := guardedStore{stagingFileFilter: stagingFileFilter{spacetest.New(t)}, checkEditor: func() error { return nil }}
 	fs := space.New(space.Config{Store: g, Account: "ada"})
 	errOf := func(_ space.WriteResult, err error) error { return err }
 	put := func(p string) error { return errOf(fs.Put(ctx, p, strings.NewReader("x"), space.PutOptions{})) }
@@ -28,7 +28,7 @@ func TestGuardedStore_EnforcesLimitsOnEveryOperation(t *testing.T) {
 		want(dir, errOf(fs.Mkdir(ctx, dir, none)), "")
 	}
 	for i := range MaxFiles - 1 {
-		want("fill", errOf(fs.Put(WithWorkAccess(ctx), fmt.Sprint(PublicDir, "/deep/", i), strings.NewReader("x"), space.PutOptions{})), "")
+		want("fill", errOf(fs.Put(WithStagingAccess(ctx), fmt.Sprint(PublicDir, "/deep/", i), strings.NewReader("x"), space.PutOptions{})), "")
 	}
 	const tooManyFiles = "5,000 files"
 	want("the last file", put(PublicDir+"/last"), "")
@@ -55,5 +55,5 @@ func TestGuardedStore_EnforcesLimitsOnEveryOperation(t *testing.T) {
 	want("one film too many", errOf(fs.PutStaged(ctx, PublicDir+"/film", video, space.PutOptions{})), "1 GB")
 	want("a file that grows", errOf(fs.PutStaged(ctx, PublicDir+"/more", video, space.PutOptions{})), "1 GB")
 	want("the film in the draft", errOf(fs.PutStaged(ctx, DraftDir+"/film", video, space.PutOptions{})), "")
-	want("a name of publishing's", put(WorkPrefix+"x"), "name")
+	want("a name of publishing's", put(StagingPathPrefix+"x"), "name")
 }

@@ -29,8 +29,8 @@ func CheckLimits(files int, bytes int64) error {
 	return nil
 }
 
-// footprint is the number of files and bytes that count toward the limits.
-type footprint struct {
+// storageUsage is the number of files and bytes that count toward the limits.
+type storageUsage struct {
 	files int
 	bytes int64
 }
@@ -68,10 +68,10 @@ func (g guardedStore) checkPutLimits(ctx context.Context, op catalog.Op) error {
 	if err != nil {
 		return err
 	}
-	delta := footprint{1, op.Content.Size}
+	delta := storageUsage{1, op.Content.Size}
 	if op.Node != catalog.Root {
 		if old, err := g.Locate(ctx, op.Node[:]); err == nil {
-			delta = footprint{0, delta.bytes - old.Entry.Size}
+			delta = storageUsage{0, delta.bytes - old.Entry.Size}
 		}
 	}
 	return g.checkAreaLimits(ctx, path.Join("/", dir.Path, op.Name), delta)
@@ -84,13 +84,13 @@ func (g guardedStore) checkMoveLimits(ctx context.Context, op catalog.Op) error 
 		return err
 	}
 	to := path.Join("/", dir.Path, op.ToName)
-	if limitAreaOf(to) == limitAreaOf(from.Path) && !isWorkPath(to) {
+	if limitAreaOf(to) == limitAreaOf(from.Path) && !isStagingPath(to) {
 		return nil
 	}
-	delta := footprint{1, from.Entry.Size}
+	delta := storageUsage{1, from.Entry.Size}
 	if from.Entry.IsDir {
 		var err error
-		if delta, err = g.measure(ctx, from.Path, true); err != nil {
+		if delta, err = g.measureFolderUsage(ctx, from.Path, true); err != nil {
 			return err
 		}
 	}
@@ -98,7 +98,7 @@ func (g guardedStore) checkMoveLimits(ctx context.Context, op catalog.Op) error 
 		return CheckLimits(delta.files, delta.bytes)
 	}
 	if old, err := g.Stat(ctx, to[1:]); err == nil && op.Overwrite && !old.IsDir {
-		delta = footprint{delta.files - 1, delta.bytes - old.Size}
+		delta = storageUsage{delta.files - 1, delta.bytes - old.Size}
 	}
 	return g.checkAreaLimits(ctx, to, delta)
 }
@@ -113,13 +113,13 @@ func (g guardedStore) checkRestoreLimits(ctx context.Context, node catalog.NodeI
 	if err != nil || len(rows) == 0 {
 		return err
 	}
-	return g.checkAreaLimits(ctx, path.Join("/", rows[0].Path), footprint{1, rows[0].Entry.Size})
+	return g.checkAreaLimits(ctx, path.Join("/", rows[0].Path), storageUsage{1, rows[0].Entry.Size})
 }
 
 // checkAreaLimits returns an error if adding delta at the path p would exceed the limits of the
 // path's area.
-func (g guardedStore) checkAreaLimits(ctx context.Context, p string, delta footprint) error {
-	if isWorkPath(p) {
+func (g guardedStore) checkAreaLimits(ctx context.Context, p string, delta storageUsage) error {
+	if isStagingPath(p) {
 		return space.ErrBadName
 	}
 	area := limitAreaOf(p)
@@ -127,7 +127,7 @@ func (g guardedStore) checkAreaLimits(ctx context.Context, p string, delta footp
 		return nil
 	}
 	countFiles := delta.files > 0 && area != DataDir
-	current, err := g.measure(ctx, area, countFiles)
+	current, err := g.measureFolderUsage(ctx, area, countFiles)
 	if err != nil && !errors.Is(err, catalog.ErrNotFound) {
 		return err
 	}
@@ -136,7 +136,7 @@ func (g guardedStore) checkAreaLimits(ctx context.Context, p string, delta footp
 
 // isFarBelowLimits reports whether the entire space, including all its deleted folders, would stay
 // within the limits. It reads no directory listings.
-func (g guardedStore) isFarBelowLimits(ctx context.Context, delta footprint) bool {
+func (g guardedStore) isFarBelowLimits(ctx context.Context, delta storageUsage) bool {
 	counter, ok := g.Store.(interface {
 		Stats(context.Context) (catalog.Stats, error)
 	})
@@ -144,12 +144,12 @@ func (g guardedStore) isFarBelowLimits(ctx context.Context, delta footprint) boo
 		return false
 	}
 	all, err := counter.Stats(ctx)
-	return err == nil && CheckLimits(int(all.Files)+delta.files, all.Bytes+delta.bytes) == nil
+	return err == nil && CheckLimits(int(all.FileCount)+delta.files, all.Bytes+delta.bytes) == nil
 }
 
-// measure adds up the files and bytes in a folder. For the root, it skips the areas that have their
+// measureFolderUsage adds up the files and bytes in a folder. For the root, it skips the areas that have their
 // own limits. If countFiles is false, the number of files may be too low.
-func (g guardedStore) measure(ctx context.Context, dir string, countFiles bool) (sum footprint, err error) {
+func (g guardedStore) measureFolderUsage(ctx context.Context, dir string, countFiles bool) (sum storageUsage, err error) {
 	if !countFiles && dir != "/" {
 		sum.bytes, err = g.Size(ctx, dir[1:])
 		return sum, err
@@ -160,16 +160,16 @@ func (g guardedStore) measure(ctx context.Context, dir string, countFiles bool) 
 			return sum, err
 		}
 		for _, e := range list {
-			one, p := footprint{1, e.Size}, space.Join(dir, e.Name)
+			one, p := storageUsage{1, e.Size}, space.Join(dir, e.Name)
 			if from = e.Name; dir == "/" && limitAreaOf(p) != "/" {
 				continue
 			}
 			if e.IsDir {
-				if one, err = g.measure(ctx, p, countFiles); err != nil {
+				if one, err = g.measureFolderUsage(ctx, p, countFiles); err != nil {
 					return sum, err
 				}
 			}
-			sum = footprint{sum.files + one.files, sum.bytes + one.bytes}
+			sum = storageUsage{sum.files + one.files, sum.bytes + one.bytes}
 		}
 		more = len(list) == listPageSize
 	}

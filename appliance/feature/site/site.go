@@ -56,7 +56,7 @@ type Site struct {
 	ID ident.ShardID
 	// Name appears in the site's URLs. Title is shown to users.
 	Name, Title string
-	Audience    circlestate.Audience
+	Audience    circlestate.SiteAudience
 	// Domains lists the site's custom domains.
 	Domains []string
 	// Editors lists the owner first, followed by the other editors in the order in which they
@@ -64,16 +64,16 @@ type Site struct {
 	Editors []ident.AccountID
 	// Created is the creation time. DeletedAt is zero unless the site is soft-deleted.
 	Created, DeletedAt time.Time
-	// DisabledHere reports that the keeper of this box has disabled the site on this box.
-	DisabledHere bool
+	// IsDisabledOnThisBox reports that the keeper of this box has disabled the site on this box.
+	IsDisabledOnThisBox bool
 
-	record circlestate.Space
+	spaceRecord circlestate.Space
 }
 
 func (s Sites) siteFromRecord(v circlestate.View, sp circlestate.Space) Site {
 	site := Site{
-		ID: sp.ID, Name: sp.Name, Title: cmp.Or(sp.Title, sp.Name), Audience: sp.Site.Audience, Domains: sp.Site.Domains,
-		Editors: []ident.AccountID{sp.Owner}, Created: time.UnixMilli(sp.Created), DisabledHere: slices.Contains(v.BoxSettings(s.cfg.Box).HiddenSites, sp.ID), record: sp,
+		ID: sp.ID, Name: sp.Name, Title: cmp.Or(sp.Title, sp.Name), Audience: sp.Site.SiteAudience, Domains: sp.Site.Domains,
+		Editors: []ident.AccountID{sp.Owner}, Created: time.UnixMilli(sp.CreatedAt), IsDisabledOnThisBox: slices.Contains(v.BoxSettings(s.cfg.Box).HiddenSites, sp.ID), spaceRecord: sp,
 	}
 	for _, m := range sp.Members {
 		if m.Permission == circlestate.PermissionManage {
@@ -88,13 +88,13 @@ func (s Sites) siteFromRecord(v circlestate.View, sp circlestate.Space) Site {
 
 // HasEditor reports whether a user is an editor of the site.
 func (s Site) HasEditor(user ident.AccountID) bool {
-	return s.record.PermissionOf(user) == circlestate.PermissionManage
+	return s.spaceRecord.PermissionOf(user) == circlestate.PermissionManage
 }
 
 // IsVisibleTo reports whether a user of the circle may view the site without a share link. An empty
 // user stands for an anonymous visitor.
 func (s Site) IsVisibleTo(user ident.AccountID) bool {
-	return s.Audience == circlestate.AudiencePublic || user != "" && s.Audience >= circlestate.AudienceCircle || s.record.PermissionOf(user) > circlestate.PermissionNone
+	return s.Audience == circlestate.AudiencePublic || user != "" && s.Audience >= circlestate.AudienceCircle || s.spaceRecord.PermissionOf(user) > circlestate.PermissionNone
 }
 
 // List returns all sites of the circle sorted by title, including soft-deleted ones.

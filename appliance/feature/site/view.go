@@ -31,10 +31,10 @@ func (s Sites) GuardedView(sp circlestate.Space, editor ident.AccountID) *space.
 		_, err := s.LookupActiveSpace(editor, sp.Name, circlestate.PermissionManage)
 		return err
 	}
-	cfg.Store = guardedStore{workFilter: workFilter{cfg.Store}, shard: sp.ID, checkEditor: checkEditor, isPartitioned: s.Circle.Partitioned}
+	cfg.Store = guardedStore{stagingFileFilter: stagingFileFilter{cfg.Store}, shard: sp.ID, checkEditor: checkEditor, isPartitioned: s.Circle.Partitioned}
 	checkFreeSpace := cfg.CheckFreeSpace
 	cfg.CheckFreeSpace = func(ctx context.Context, size int64) error {
-		if err := CheckLimits(0, size); checkFreeSpace == nil || err != nil && !hasWorkAccess(ctx) {
+		if err := CheckLimits(0, size); checkFreeSpace == nil || err != nil && !hasStagingAccess(ctx) {
 			return err
 		}
 		return checkFreeSpace(ctx, size)
@@ -61,7 +61,7 @@ func publishedUsage(ctx context.Context, store space.Store, spaceUsage func(cont
 
 // ReadOnlyView returns a read-only view of a site that belongs to no account.
 func (s Sites) ReadOnlyView(site Site) *space.FS {
-	cfg := s.cfg.UnrestrictedView(site.record, "")
+	cfg := s.cfg.UnrestrictedView(site.spaceRecord, "")
 	cfg.ReadOnly = true
 	return space.New(cfg)
 }
@@ -69,5 +69,5 @@ func (s Sites) ReadOnlyView(site Site) *space.FS {
 // VisitorDataView returns the view through which a visitor's records are written under the
 // visitor's own account. The caller must not use paths outside DataDir.
 func (s Sites) VisitorDataView(site Site, user ident.AccountID) *space.FS {
-	return space.New(s.cfg.UnrestrictedView(site.record, user))
+	return space.New(s.cfg.UnrestrictedView(site.spaceRecord, user))
 }

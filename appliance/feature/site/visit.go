@@ -32,7 +32,8 @@ type Visit struct {
 	Translator *i18n.Translator
 }
 
-// RootDir returns the folder from which this visitor is served.
+// RootDir returns the folder from which files are served to this visitor: DraftDir for a draft, and
+// PublicDir otherwise.
 func (v Visit) RootDir() string {
 	if v.IsDraft {
 		return DraftDir

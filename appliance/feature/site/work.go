@@ -7,33 +7,33 @@ import (
 
 // Internal data that the publishing process stores in the space of a site. Users see none of it.
 const (
-	// WorkPrefix is the path prefix of staging folders and of the state files of drafts.
-	WorkPrefix = "/.work-"
-	// ReplacedProp marks a former PublicDir that was replaced by a newly published folder. Such a
+	// StagingPathPrefix is the path prefix of staging folders and of the state files of drafts.
+	StagingPathPrefix = "/.work-"
+	// ReplacedPublicDirProp marks a former PublicDir that was replaced by a newly published folder. Such a
 	// folder is restored by [draft.Publisher.Undo] and not through the trash.
-	ReplacedProp = "redhen:replaced"
+	ReplacedPublicDirProp = "redhen:replaced"
 )
 
-func isWorkPath(p string) bool { return strings.HasPrefix(p, WorkPrefix) }
+func isStagingPath(p string) bool { return strings.HasPrefix(p, StagingPathPrefix) }
 
 type (
-	workAccessKey struct{}
-	publishingKey struct{}
+	stagingAccessKey struct{}
+	publishingKey    struct{}
 )
 
-// WithWorkAccess returns a context in which an editor's view shows the internal files of the
+// WithStagingAccess returns a context in which an editor's view shows the internal files of the
 // publishing process and allows writes to them. The caller is responsible for keeping the files
 // that it stages within the site limits.
-func WithWorkAccess(ctx context.Context) context.Context {
-	return context.WithValue(ctx, workAccessKey{}, true)
+func WithStagingAccess(ctx context.Context) context.Context {
+	return context.WithValue(ctx, stagingAccessKey{}, true)
 }
 
-// WithPublishing is like [WithWorkAccess] but also rejects all writes while the house is
-// partitioned. Otherwise the other houses could receive the files and the move that publishes them
-// in any order.
+// WithPublishing is like [WithStagingAccess] but also rejects all writes while the house is
+// partitioned. Otherwise the other houses could receive, in any order, the staged files and the
+// folder rename that publishes them.
 func WithPublishing(ctx context.Context) context.Context {
-	return context.WithValue(WithWorkAccess(ctx), publishingKey{}, true)
+	return context.WithValue(WithStagingAccess(ctx), publishingKey{}, true)
 }
 
-func hasWorkAccess(ctx context.Context) bool { return ctx.Value(workAccessKey{}) != nil }
-func isPublishing(ctx context.Context) bool  { return ctx.Value(publishingKey{}) != nil }
+func hasStagingAccess(ctx context.Context) bool { return ctx.Value(stagingAccessKey{}) != nil }
+func isPublishing(ctx context.Context) bool     { return ctx.Value(publishingKey{}) != nil }

@@ -17,7 +17,7 @@ func (m *Generator) GenerateFromBytes(ctx context.Context, name string, data []b
 		return nil, err
 	}
 	defer releaseSlot(m.decodeLock)
-	jpeg, err = m.decode(ctx, &trackedFile{file: bytes.NewReader(data), size: int64(len(data))}, size.roundedUp())
+	jpeg, err = m.decode(ctx, &errorAndTimeTrackingFile{file: bytes.NewReader(data), size: int64(len(data))}, size.roundedUp())
 	if jpeg == nil && err == nil {
 		return nil, ErrNoThumbnail
 	}

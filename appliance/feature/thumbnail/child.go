@@ -16,8 +16,8 @@ import (
 const ChildCommand = "make-small-picture"
 
 const (
-	mainPackage     = "redhen/cmd/redhen" // the program that implements ChildCommand
-	maxMessageBytes = 32 << 20            // the most bytes that a child may request or return
+	redhenMainPackagePath = "redhen/cmd/redhen" // the program that implements ChildCommand
+	maxMessageBytes       = 32 << 20            // the most bytes that a child may request or return
 )
 
 // childJob is the first message that a child process reads.
@@ -28,19 +28,19 @@ type childJob struct {
 }
 
 // childMessage is a message from the child process. Normally it requests Length bytes of the file
-// from Offset on, which the parent then sends. The last message has the offset resultOffset and
-// announces that Length bytes of JPEG follow. A length of zero there means that no thumbnail can be
-// generated.
+// from Offset on, which the parent then sends. The last message has the offset resultMarkerOffset
+// and announces that Length bytes of JPEG follow. A length of zero there means that no thumbnail
+// can be generated.
 type childMessage struct{ Offset, Length int64 }
 
-// resultOffset is the Offset of the childMessage that announces the result.
-const resultOffset = -1
+// resultMarkerOffset is the Offset of the childMessage that announces the result.
+const resultMarkerOffset = -1
 
 // selfExecutable returns a path to the running executable that stays valid even if an update has
 // renamed the file. It returns "" if the program is not redhen. That includes tests, whose package
 // path ends in ".test".
 func selfExecutable() string {
-	if info, ok := debug.ReadBuildInfo(); ok && info.Path == mainPackage {
+	if info, ok := debug.ReadBuildInfo(); ok && info.Path == redhenMainPackagePath {
 		return "/proc/self/exe"
 	}
 	return ""
@@ -49,7 +49,7 @@ func selfExecutable() string {
 // decodeInChild generates a thumbnail in a child process. A nil result without an error means that
 // the file will never have a thumbnail: the child reported that, crashed on the file, or needed too
 // much memory or time.
-func (m *Generator) decodeInChild(ctx context.Context, src *trackedFile, size Size) ([]byte, error) {
+func (m *Generator) decodeInChild(ctx context.Context, src *errorAndTimeTrackingFile, size Size) ([]byte, error) {
 	limited, cancel := context.WithTimeout(ctx, m.cfg.ChildTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(limited, m.cfg.ChildProgram, ChildCommand)
@@ -87,7 +87,7 @@ func startWithPipes(cmd *exec.Cmd) (stdin io.WriteCloser, stdout io.ReadCloser, 
 
 // exchangeWithChild sends a child its job and then the byte ranges that it requests. For a video,
 // those are only a small part of the file.
-func exchangeWithChild(stdin io.Writer, stdout io.Reader, src *trackedFile, size Size) ([]byte, error) {
+func exchangeWithChild(stdin io.Writer, stdout io.Reader, src *errorAndTimeTrackingFile, size Size) ([]byte, error) {
 	if err := binary.Write(stdin, binary.BigEndian, childJob{src.size, int32(size.Width), int32(size.Height), size.Crop}); err != nil {
 		return nil, err
 	}
@@ -97,11 +97,11 @@ func exchangeWithChild(stdin io.Writer, stdout io.Reader, src *trackedFile, size
 			return nil, err
 		}
 		switch {
-		case m.Length < 0 || m.Length > maxMessageBytes || m.Offset < resultOffset || m.Offset != resultOffset && m.Offset > src.size-m.Length:
+		case m.Length < 0 || m.Length > maxMessageBytes || m.Offset < resultMarkerOffset || m.Offset != resultMarkerOffset && m.Offset > src.size-m.Length:
 			return nil, fmt.Errorf("the child wants %d bytes at %d", m.Length, m.Offset)
-		case m.Offset == resultOffset && m.Length == 0:
+		case m.Offset == resultMarkerOffset && m.Length == 0:
 			return nil, nil
-		case m.Offset == resultOffset:
+		case m.Offset == resultMarkerOffset:
 			jpeg := make([]byte, m.Length)
 			_, err := io.ReadFull(stdout, jpeg)
 			return jpeg, err
@@ -112,9 +112,9 @@ func exchangeWithChild(stdin io.Writer, stdout io.Reader, src *trackedFile, size
 	}
 }
 
-// trackedFile is a file that records read errors and the time spent reading. Failures with those
+// errorAndTimeTrackingFile is a file that records read errors and the time spent reading. Failures with those
 // causes do not mean that the file has no thumbnail.
-type trackedFile struct {
+type errorAndTimeTrackingFile struct {
 	file     io.ReaderAt
 	size     int64
 	wasRead  bool
@@ -122,7 +122,7 @@ type trackedFile struct {
 	readErr  error
 }
 
-func (s *trackedFile) ReadAt(b []byte, at int64) (int, error) {
+func (s *errorAndTimeTrackingFile) ReadAt(b []byte, at int64) (int, error) {
 	began := time.Now()
 	n, err := s.file.ReadAt(b, at)
 	s.wasRead, s.readTime = true, s.readTime+time.Since(began)

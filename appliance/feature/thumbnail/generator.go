@@ -48,10 +48,10 @@ type Config struct {
 // Generator generates and caches thumbnails. Each box has one Generator. It is safe for concurrent
 // use.
 type Generator struct {
-	cfg        Config
-	cache      *lruCache
-	openSlots  chan struct{} // one slot per file whose first chunk is in memory; allows prefetching
-	decodeLock chan struct{} // held while a file is decoded
+	cfg           Config
+	cache         *lruCache
+	openFileSlots chan struct{} // one slot per file whose first chunk is in memory; allows prefetching
+	decodeLock    chan struct{} // held while a file is decoded
 }
 
 // New returns a Generator, which does not need to be closed.
@@ -102,10 +102,10 @@ func (m *Generator) generateAndCache(ctx context.Context, file *space.File, k ca
 	if _, known := filetype.FromName(file.Info().Name); !known && !file.IsLocal() {
 		return nil, space.ErrContentUnavailable // a listing must not fetch files from other houses to detect their type
 	}
-	if err := acquireSlot(ctx, m.openSlots); err != nil {
+	if err := acquireSlot(ctx, m.openFileSlots); err != nil {
 		return nil, err
 	}
-	defer releaseSlot(m.openSlots)
+	defer releaseSlot(m.openFileSlots)
 	if decodable, err := looksDecodable(file); err != nil {
 		return nil, err
 	} else if !decodable {
@@ -119,7 +119,7 @@ func (m *Generator) generateAndCache(ctx context.Context, file *space.File, k ca
 	if jpeg, known := m.cache.get(k); known { // another request generated it while this one waited
 		return jpeg, nil
 	}
-	jpeg, err := m.decode(ctx, &trackedFile{file: file, size: file.Info().Size}, k.size)
+	jpeg, err := m.decode(ctx, &errorAndTimeTrackingFile{file: file, size: file.Info().Size}, k.size)
 	if err == nil {
 		m.cache.put(k, jpeg)
 	}
@@ -148,7 +148,7 @@ func looksDecodable(file *space.File) (bool, error) {
 }
 
 // decode returns nil and no error for a file that has no thumbnail.
-func (m *Generator) decode(ctx context.Context, src *trackedFile, size Size) (jpeg []byte, err error) {
+func (m *Generator) decode(ctx context.Context, src *errorAndTimeTrackingFile, size Size) (jpeg []byte, err error) {
 	if m.cfg.ChildProgram != "" {
 		jpeg, err = m.decodeInChild(ctx, src, size)
 	} else {

@@ -217,7 +217,7 @@ func TestDecode_UnavailableContentIsTemporaryError(t *testing.T) {
 	program, _ := writeChildScript(t, realChildScript)
 	b := noisyJPEG(300, 300)
 	for _, m := range []*Generator{New(Config{}), New(Config{ChildProgram: program})} {
-		if _, err := m.decode(t.Context(), &trackedFile{file: halfAvailableFile(b), size: int64(len(b))}, Size{64, 64, true}); !errors.Is(err, space.ErrContentUnavailable) {
+		if _, err := m.decode(t.Context(), &errorAndTimeTrackingFile{file: halfAvailableFile(b), size: int64(len(b))}, Size{64, 64, true}); !errors.Is(err, space.ErrContentUnavailable) {
 			t.Errorf("with %q: %v", m.cfg.ChildProgram, err)
 		}
 	}

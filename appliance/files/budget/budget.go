@@ -38,7 +38,7 @@ var (
 )
 
 // Budget is a memory budget that all frontends of a box share. It is safe for concurrent use.
-type Budget struct{ largePool, smallPool *semaphore.Weighted }
+type Budget struct{ largeReservationPool, smallReservationPool *semaphore.Weighted }
 
 // New returns a budget with nothing reserved.
 func New() *Budget {
@@ -73,9 +73,9 @@ func (b *Budget) Handler(next http.Handler) http.Handler {
 
 func (r *reservation) poolFor(size int64) *semaphore.Weighted {
 	if size <= maxSmallReservation {
-		return r.budget.smallPool
+		return r.budget.smallReservationPool
 	}
-	return r.budget.largePool
+	return r.budget.largeReservationPool
 }
 
 func (r *reservation) release() {

@@ -39,7 +39,7 @@ func (f *FS) OpenStaged(ctx context.Context, c manifest.Content) io.ReadCloser {
 //
 // If the path p is taken, the file gets a numbered name such as "image (2).jpg", and
 // WriteResult.RequestedPath is p. If one of those names already has the same content, nothing is
-// written and WriteResult.AlreadyExisted is true.
+// written and WriteResult.SameContentExisted is true.
 func (f *FS) AddUnique(ctx context.Context, p string, c manifest.Content, modTime time.Time) (WriteResult, error) {
 	return f.addUnique(ctx, p, c, modTime, nil)
 }
@@ -50,16 +50,16 @@ func (f *FS) addUnique(ctx context.Context, p string, c manifest.Content, modTim
 		return WriteResult{}, err
 	}
 	requested := s
-	if s.entry != nil || s.colliding != nil {
+	if s.entry != nil || s.collidingEntry != nil {
 		same, name, err := f.findDuplicateOrFreeName(ctx, s, c)
 		if err != nil {
 			return WriteResult{}, err
 		}
 		if same != nil {
-			return WriteResult{Info: *same, AlreadyExisted: true}, nil
+			return WriteResult{Info: *same, SameContentExisted: true}, nil
 		}
 		dir, _ := Split(s.path)
-		s.name, s.path, s.entry, s.colliding = name, Join(dir, name), nil, nil
+		s.name, s.path, s.entry, s.collidingEntry = name, Join(dir, name), nil, nil
 	}
 	op := catalog.Op{Kind: catalog.Put, Dir: s.parent.Node, Name: s.name, Content: &c, ModTime: f.catalogMillis(modTime), Props: props}
 	if isBeforeEpoch(modTime) {
@@ -97,16 +97,15 @@ func (f *FS) renumberConflictCopy(ctx context.Context, s resolvedPath, a *WriteR
 	}
 }
 
-// findDuplicateOrFreeName examines the entry that has the name of s and the entries with numbered
-// variants of that name. It returns either the file that has the same content or the first free
-// name.
+// findDuplicateOrFreeName examines the entry at the path s and the entries with numbered variants
+// of its name. It returns either the file that has the same content or the first free name.
 func (f *FS) findDuplicateOrFreeName(ctx context.Context, s resolvedPath, c manifest.Content) (same *Info, free string, err error) {
 	dir, _ := Split(s.path)
 	existing, err := f.listNumberedVariants(ctx, dir, s.name)
 	if err != nil {
 		return nil, "", err
 	}
-	if first := cmp.Or(s.entry, s.colliding); first != nil {
+	if first := cmp.Or(s.entry, s.collidingEntry); first != nil {
 		existing[foldCase(s.name)] = *first
 	}
 	for n := 1; ; n++ {

@@ -44,12 +44,12 @@ func TestAddUnique_NeverReplaces(t *testing.T) {
 	fs := space.New(space.Config{Store: spacetest.New(t), Account: "ada"})
 	for i, want := range []string{"/Image.JPG", "/image (2).jpg", "/image (3).jpg"} {
 		a := stageAndAdd(t, fs, "/"+map[bool]string{true: "Image.JPG", false: "image.jpg"}[i == 0], "photo "+want)
-		if a.Info.Path != want || a.AlreadyExisted || (a.RequestedPath != "") != (i > 0) {
+		if a.Info.Path != want || a.SameContentExisted || (a.RequestedPath != "") != (i > 0) {
 			t.Errorf("%s: %+v", want, a)
 		}
 	}
 	for _, again := range []string{"/Image.JPG", "/image (2).jpg", "/image (3).jpg"} {
-		if a := stageAndAdd(t, fs, "/image.jpg", "photo "+again); !a.AlreadyExisted || a.Info.Path != again {
+		if a := stageAndAdd(t, fs, "/image.jpg", "photo "+again); !a.SameContentExisted || a.Info.Path != again {
 			t.Errorf("%s again: %+v", again, a)
 		}
 	}

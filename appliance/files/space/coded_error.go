@@ -5,8 +5,9 @@ type CodedError struct {
 	// Cause is the error of this package that the CodedError matches. It determines the HTTP
 	// status.
 	Cause error
-	// Code selects the messages "trouble.CODE.what", ".lost" and ".do". MessageArgs holds the name
-	// and value pairs that fill in the first of them.
+	// Code selects the messages "trouble.CODE.what", ".lost" and ".do", which say what happened,
+	// what was lost and what to do. MessageArgs holds the name and value pairs that fill in the
+	// first of them.
 	Code        string
 	MessageArgs []any
 }

@@ -53,9 +53,9 @@ var (
 	// ErrSpaceLost indicates that no house has a replica of the space, so none will respond. Its
 	// HTTP status is never one that a client would interpret as a deletion.
 	ErrSpaceLost = fmt.Errorf("%w: lost", ErrUnreachable)
-	// ErrSpaceLeftInSplit indicates that no house of this circle has a replica of the space, but
+	// ErrSpaceOnOtherSideOfSplit indicates that no house of this circle has a replica of the space, but
 	// that the other side of a circle split has one.
-	ErrSpaceLeftInSplit = fmt.Errorf("%w here: with the other side", ErrSpaceLost)
+	ErrSpaceOnOtherSideOfSplit = fmt.Errorf("%w here: with the other side", ErrSpaceLost)
 	// ErrBoxBehindClient indicates that this box may lack changes that the client has already seen
 	// at another box.
 	ErrBoxBehindClient = errors.New("may be behind")
@@ -76,8 +76,8 @@ var (
 	ErrNotDirectory = errors.New("not a directory")
 	// ErrIsDirectory indicates that a directory was found where a file was expected.
 	ErrIsDirectory = errors.New("is a directory")
-	// ErrCycle indicates an attempt to move or copy a directory into itself.
-	ErrCycle = errors.New("would be inside itself")
+	// ErrDirectoryIntoItself indicates an attempt to move or copy a directory into itself.
+	ErrDirectoryIntoItself = errors.New("would be inside itself")
 	// ErrBadName indicates that a name is not a valid file name.
 	ErrBadName = errors.New("not a possible name")
 	// ErrTooDeep indicates that a path has too many directory levels for a new entry.
@@ -182,7 +182,7 @@ func errorMappings() []errorMapping {
 		{ErrFull, http.StatusInsufficientStorage, "full"},
 		{ErrTooFewHouses, http.StatusServiceUnavailable, "needs-house"},
 		{ErrCatalogCorrupt, http.StatusServiceUnavailable, "list-damaged"},
-		{ErrSpaceLeftInSplit, http.StatusServiceUnavailable, "other-side"},
+		{ErrSpaceOnOtherSideOfSplit, http.StatusServiceUnavailable, "other-side"},
 		{ErrSpaceLost, http.StatusServiceUnavailable, "lost"},
 		{ErrUnreachable, http.StatusServiceUnavailable, "out-of-reach"},
 		{ErrBoxBehindClient, http.StatusServiceUnavailable, "behind"},
@@ -194,7 +194,7 @@ func errorMappings() []errorMapping {
 		{ErrContentUnavailable, http.StatusServiceUnavailable, "owed"},
 		{ErrNotDirectory, http.StatusConflict, "not-a-folder"},
 		{ErrIsDirectory, http.StatusMethodNotAllowed, "a-folder"},
-		{ErrCycle, http.StatusConflict, "into-itself"},
+		{ErrDirectoryIntoItself, http.StatusConflict, "into-itself"},
 		{ErrTooDeep, http.StatusBadRequest, "too-deep"},
 		{ErrBadName, http.StatusBadRequest, "bad-name"},
 		{ErrLimitExceeded, http.StatusInsufficientStorage, "too-many"},

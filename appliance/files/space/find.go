@@ -10,14 +10,14 @@ import (
 
 // Find iterates over the entries below a directory that match a query, newest first. Every thousand
 // results cost one scan of all names below the directory. The iteration stops at the first error.
-func (f *FS) Find(ctx context.Context, dir string, q catalog.Query) iter.Seq2[Info, error] {
+func (f *FS) Find(ctx context.Context, dir string, q catalog.FileQuery) iter.Seq2[Info, error] {
 	return func(yield func(Info, error) bool) {
 		dir, err := Clean(dir)
 		for more := true; more && err == nil; {
 			var found []catalog.SearchResult
 			found, more, err = f.cfg.Store.Find(ctx, dir[1:], q, listPageSize)
 			for _, x := range found {
-				if q = q.NextPage(x.Entry); !yield(infoFromFound(x), nil) {
+				if q = q.NextPage(x.Entry); !yield(infoFromSearchResult(x), nil) {
 					return
 				}
 			}
@@ -35,7 +35,7 @@ func (f *FS) Locate(ctx context.Context, prefix []byte) (Info, error) {
 	if err != nil {
 		return Info{}, mapStoreError(err)
 	}
-	return infoFromFound(found), nil
+	return infoFromSearchResult(found), nil
 }
 
 // Size returns the size in bytes of a file, or of all files below a directory.
@@ -48,6 +48,6 @@ func (f *FS) Size(ctx context.Context, p string) (int64, error) {
 	return size, mapStoreError(err)
 }
 
-func infoFromFound(x catalog.SearchResult) Info {
+func infoFromSearchResult(x catalog.SearchResult) Info {
 	return infoFromEntry("/"+strings.TrimPrefix(x.Path, "/"), x.Entry)
 }

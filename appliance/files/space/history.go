@@ -29,7 +29,7 @@ func (f *FS) Versions(ctx context.Context, p string) ([]Info, error) {
 
 func infoFromVersion(p string, v catalog.Version) Info {
 	_, name := Split(p)
-	return Info{Path: p, Name: name, Version: v.ID, Size: v.Content.Size, ModTime: timeFromMillis(v.ModTime), Created: timeFromMillis(v.Time), Author: v.Author}
+	return Info{Path: p, Name: name, Version: v.ID, Size: v.Content.Size, ModTime: timeFromMillis(v.ModTime), Created: timeFromMillis(v.AcceptedAt), Author: v.Author}
 }
 
 // RestoreVersion makes a retained version of a file the current version again. The version that was
@@ -53,9 +53,9 @@ type TrashItem struct {
 	// IsRejectedWrite reports that the item was never part of the tree. It holds the content of a
 	// write that could not be applied, which was retained instead of being discarded.
 	IsRejectedWrite bool
-	// PurgedFiles is the number of files in a directory that have been deleted permanently to free
+	// PurgedFileCount is the number of files in a directory that have been deleted permanently to free
 	// up space.
-	PurgedFiles int
+	PurgedFileCount int
 }
 
 // ListTrash returns up to limit items from the trash and the cursor of the next page. The cursor of
@@ -69,7 +69,7 @@ func (f *FS) ListTrash(ctx context.Context, cursor string, limit int) (page []Tr
 		p := "/" + strings.TrimPrefix(r.Path, "/")
 		info := infoFromEntry(p, r.Entry)
 		info.Name = r.Entry.Name
-		page = append(page, TrashItem{Info: info, DeletedAt: timeFromMillis(r.Time), DeletedBy: r.RemovedBy, IsRejectedWrite: r.RejectedStatus != 0, PurgedFiles: r.PurgedFiles})
+		page = append(page, TrashItem{Info: info, DeletedAt: timeFromMillis(r.RemovedAt), DeletedBy: r.RemovedBy, IsRejectedWrite: r.RejectedStatus != 0, PurgedFileCount: r.PurgedFileCount})
 	}
 	if len(rows) == limit && limit > 0 {
 		next = rows[limit-1].Cursor

@@ -21,8 +21,8 @@ type Lock struct {
 	// Path is the locked path. If Recursive is true, everything below it is locked too.
 	Path      string
 	Recursive bool
-	// Owner is the client's own description of itself.
-	Owner string
+	// ClientDescription is the client's own description of itself.
+	ClientDescription string
 	// Author is the account that took the lock.
 	Author ident.AccountID
 	// Expires is when the lock expires.
@@ -38,8 +38,8 @@ func (l Lock) Covers(p string) bool { return p == l.Path || l.Recursive && IsWit
 type LockOptions struct {
 	// Recursive also locks everything below the path.
 	Recursive bool
-	// Owner is the client's own description of itself.
-	Owner string
+	// ClientDescription is the client's own description of itself.
+	ClientDescription string
 	// Timeout is how long the lock lasts unless it is refreshed.
 	Timeout time.Duration
 }
@@ -53,8 +53,8 @@ func (f *FS) Locks(ctx context.Context) ([]Lock, error) {
 	var locks []Lock
 	now := f.cfg.Now()
 	for _, l := range stored {
-		if expires := timeFromMillis(l.Expires); now.Before(expires) {
-			locks = append(locks, Lock{Token: l.Token, Path: "/" + strings.TrimPrefix(l.Path, "/"), Recursive: !l.Depth0, Owner: l.Owner, Author: l.Author, Expires: expires, node: l.Node})
+		if expires := timeFromMillis(l.ExpiresAt); now.Before(expires) {
+			locks = append(locks, Lock{Token: l.Token, Path: "/" + strings.TrimPrefix(l.Path, "/"), Recursive: !l.Depth0, ClientDescription: l.OwnerDescription, Author: l.Author, Expires: expires, node: l.Node})
 		}
 	}
 	return locks, nil
@@ -66,7 +66,7 @@ func (f *FS) Lock(ctx context.Context, p string, opt LockOptions) (Lock, WriteRe
 	if err != nil {
 		return Lock{}, WriteResult{}, err
 	}
-	l := Lock{Token: newLockToken(), Path: p, Recursive: opt.Recursive, Owner: opt.Owner, Author: f.cfg.Account}
+	l := Lock{Token: newLockToken(), Path: p, Recursive: opt.Recursive, ClientDescription: opt.ClientDescription, Author: f.cfg.Account}
 	return f.setLock(ctx, l, opt.Timeout)
 }
 
@@ -98,7 +98,7 @@ func (f *FS) setLock(ctx context.Context, l Lock, d time.Duration) (Lock, WriteR
 
 func (f *FS) lockNode(ctx context.Context, l Lock, e catalog.Entry) (WriteResult, error) {
 	return f.applyLockOp(ctx, catalog.Op{Kind: catalog.SetLock, Dir: e.Dir, Name: e.Name, Node: e.Node, Lock: &catalog.Lock{
-		Token: l.Token, Node: e.Node, Depth0: !l.Recursive, Owner: l.Owner, Author: f.cfg.Account, Expires: l.Expires.UnixMilli()}})
+		Token: l.Token, Node: e.Node, Depth0: !l.Recursive, OwnerDescription: l.ClientDescription, Author: f.cfg.Account, ExpiresAt: l.Expires.UnixMilli()}})
 }
 
 // applyLockOp applies an operation that sets or releases a lock. Only the Copies field of the
@@ -127,7 +127,7 @@ func (f *FS) Unlock(ctx context.Context, l Lock) (WriteResult, error) {
 // writeAndRebindLocks is like write for an operation that removes or replaces the entries at the
 // given paths. It keeps the locks on those paths up to date.
 func (f *FS) writeAndRebindLocks(ctx context.Context, s resolvedPath, op catalog.Op, minCopies int, paths ...string) (WriteResult, error) {
-	if rules, err := f.cfg.Store.Rules(ctx); err == nil && rules.Level >= 2 { // from format level 2 on, the catalog updates the locks
+	if rules, err := f.cfg.Store.FormatState(ctx); err == nil && rules.Level >= 2 { // from format level 2 on, the catalog updates the locks
 		return f.write(ctx, s, op, minCopies)
 	}
 	locks, err := f.Locks(ctx)

@@ -23,8 +23,8 @@ func (f *FS) Move(ctx context.Context, from, to string, opt MoveOptions) (WriteR
 	if err := checkSourceAndDest(src, dst, opt.Overwrite); err != nil {
 		return WriteResult{}, err
 	}
-	if dst.colliding != nil && dst.colliding.Node == src.entry.Node { // only the letter case changes
-		dst.colliding = nil
+	if dst.collidingEntry != nil && dst.collidingEntry.Node == src.entry.Node { // only the letter case changes
+		dst.collidingEntry = nil
 	}
 	if err := dst.checkNoCollision(); err != nil {
 		return WriteResult{}, err
@@ -44,7 +44,7 @@ func checkSourceAndDest(src, dst resolvedPath, overwrite bool) error {
 	case src.path == dst.path:
 		return ErrExists
 	case src.entry.IsDir && IsWithin(dst.path, src.path), IsWithin(src.path, dst.path):
-		return ErrCycle
+		return ErrDirectoryIntoItself
 	case dst.entry != nil && !overwrite:
 		return ErrExists
 	}

@@ -42,9 +42,9 @@ func TestMove(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 	_, err = x.move("/b", "/b/c", false)
-	assertErrorIs(t, "into itself", err, space.ErrCycle)
+	assertErrorIs(t, "into itself", err, space.ErrDirectoryIntoItself)
 	_, err = x.move("/b/f", "/b", true)
-	assertErrorIs(t, "onto its own directory", err, space.ErrCycle)
+	assertErrorIs(t, "onto its own directory", err, space.ErrDirectoryIntoItself)
 	_, err = x.move("/b", "/b", true)
 	assertErrorIs(t, "onto itself", err, space.ErrExists)
 	_, err = x.move("/none", "/c", false)
@@ -112,7 +112,7 @@ func TestCopy(t *testing.T) {
 		t.Errorf("over a directory: %v", err)
 	}
 	_, err = x.copy("/a", "/a/sub/a", false)
-	assertErrorIs(t, "into itself", err, space.ErrCycle)
+	assertErrorIs(t, "into itself", err, space.ErrDirectoryIntoItself)
 	shallow := space.CopyOptions{Shallow: true}
 	if _, err := x.Copy(t.Context(), "/a", "/empty", shallow); err != nil || len(x.listTree("/empty")) != 0 {
 		t.Errorf("shallow: %v, %v", x.listTree("/empty"), err)
@@ -229,7 +229,7 @@ func TestLock_BlocksOthersUntilExpiry(t *testing.T) {
 	other := newViewAs(t, x.store, ben)
 	x.mustMkdir("/dir")
 	x.mustPut("/dir/f", "x")
-	l, a, err := x.Lock(t.Context(), "/dir", space.LockOptions{Recursive: true, Owner: "an editor", Timeout: time.Minute})
+	l, a, err := x.Lock(t.Context(), "/dir", space.LockOptions{Recursive: true, ClientDescription: "an editor", Timeout: time.Minute})
 	if err != nil || a.Copies != 1 || !strings.HasPrefix(l.Token, "urn:uuid:") {
 		t.Fatalf("got %+v, %+v, %v", l, a, err)
 	}

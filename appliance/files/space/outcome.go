@@ -52,7 +52,7 @@ func outcomeError(op catalog.Op, out catalog.Outcome) error {
 	case catalog.Exists:
 		return ErrExists
 	case catalog.DirectoryCycle:
-		return ErrCycle
+		return ErrDirectoryIntoItself
 	case catalog.Locked:
 		return ErrLocked
 	case catalog.LimitExceeded:

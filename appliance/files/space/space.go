@@ -18,9 +18,9 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// NameReader reads the names and metadata of a space. Paths have the form that Clean returns,
+// MetadataReader reads the names and metadata of a space. Paths have the form that Clean returns,
 // without the leading slash, so the root is "".
-type NameReader interface {
+type MetadataReader interface {
 	// Stat returns the entry at path, or [catalog.ErrNotFound] if there is none.
 	Stat(ctx context.Context, path string) (catalog.Entry, error)
 	// List returns up to limit entries of a directory in name order, starting after the name from.
@@ -29,8 +29,8 @@ type NameReader interface {
 	// LookupName returns the entry of a directory that has the given name or an equivalent one,
 	// such as a name that differs only in case. It returns nil if there is none.
 	LookupName(ctx context.Context, dir, name string) (*catalog.Entry, error)
-	// Rules returns the format level of the space's catalog and the progress of its conversion.
-	Rules(ctx context.Context) (catalog.FormatState, error)
+	// FormatState returns the format level of the space's catalog and the progress of its conversion.
+	FormatState(ctx context.Context) (catalog.FormatState, error)
 	// Search returns up to limit entries whose names contain all words of text, ignoring word order
 	// and accents. more reports that there may be further matches.
 	Search(ctx context.Context, text string, limit int) (found []catalog.SearchResult, more bool, err error)
@@ -50,7 +50,7 @@ type HistoryReader interface {
 type Finder interface {
 	// Find returns up to limit matching entries below a directory, newest first. more reports that
 	// there may be further matches.
-	Find(ctx context.Context, path string, q catalog.Query, limit int) (found []catalog.SearchResult, more bool, err error)
+	Find(ctx context.Context, path string, q catalog.FileQuery, limit int) (found []catalog.SearchResult, more bool, err error)
 	// Locate returns the entry whose node ID begins with prefix, or [catalog.ErrNotFound] if there
 	// is none.
 	Locate(ctx context.Context, prefix []byte) (catalog.SearchResult, error)
@@ -61,7 +61,7 @@ type Finder interface {
 // Store is the storage of a space as this box accesses it: either a local replica or a replica on
 // another box.
 type Store interface {
-	NameReader
+	MetadataReader
 	Finder
 	HistoryReader
 	// Upload stores the bytes of r durably, on this box or otherwise in other houses. It uses a
@@ -83,8 +83,8 @@ type Store interface {
 type Usage struct {
 	// Used is the size of the files, and Available is how much more may be added.
 	Used, Available int64
-	// Known is false if the usage has not been measured.
-	Known bool
+	// IsMeasured is false if the usage has not been measured.
+	IsMeasured bool
 }
 
 // Config holds the settings of an FS.
@@ -103,8 +103,8 @@ type Config struct {
 	CheckFreeSpace func(ctx context.Context, size int64) error
 	// Usage measures the storage usage. If it is nil, the usage is unknown.
 	Usage func(ctx context.Context) (Usage, error)
-	// RootTime is the timestamp of the root folder.
-	RootTime time.Time
+	// RootFolderTime is the timestamp of the root folder.
+	RootFolderTime time.Time
 	// Now returns the current time. Nil means time.Now.
 	Now func() time.Time
 }
@@ -163,7 +163,7 @@ func (i Info) ETag() string {
 func infoFromEntry(p string, e catalog.Entry) Info {
 	_, name := Split(p)
 	return Info{Path: p, Name: name, NodeID: e.Node, Version: e.Version, Digest: e.Digest, IsDir: e.IsDir, Size: e.Size,
-		ModTime: clientModTime(e), Created: timeFromMillis(e.Created), Author: e.Author, Props: e.Props}
+		ModTime: clientModTime(e), Created: timeFromMillis(e.CreatedAt), Author: e.Author, Props: e.Props}
 }
 
 func timeFromMillis(ms int64) time.Time {
@@ -181,8 +181,8 @@ func (f *FS) Usage(ctx context.Context) (Usage, error) {
 	return f.cfg.Usage(ctx)
 }
 
-// RootTime returns the timestamp of the root folder.
-func (f *FS) RootTime() time.Time { return f.cfg.RootTime }
+// RootFolderTime returns the timestamp of the root folder.
+func (f *FS) RootFolderTime() time.Time { return f.cfg.RootFolderTime }
 
 // Account returns the account that the view belongs to.
 func (f *FS) Account() ident.AccountID { return f.cfg.Account }
@@ -202,7 +202,7 @@ func (f *FS) Stat(ctx context.Context, p string) (Info, error) {
 	}
 	info := infoFromEntry(p, e)
 	if p == "/" && info.ModTime.IsZero() {
-		info.ModTime, info.Created = f.cfg.RootTime, f.cfg.RootTime
+		info.ModTime, info.Created = f.cfg.RootFolderTime, f.cfg.RootFolderTime
 	}
 	return info, nil
 }
@@ -250,7 +250,7 @@ func (f *FS) forEachEntry(ctx context.Context, p string, fn func(catalog.Entry) 
 // names in the meantime. Otherwise a name could move from a later page to an earlier one, and a
 // sync client would treat it as deleted.
 func (f *FS) readAllEntries(ctx context.Context, p string) (all []catalog.Entry, err error) {
-	rules, err := f.cfg.Store.Rules(ctx)
+	rules, err := f.cfg.Store.FormatState(ctx)
 	for from := ""; err == nil; err = ctx.Err() {
 		more, err := f.cfg.Store.List(ctx, p[1:], from, listPageSize)
 		if all == nil {
@@ -261,11 +261,11 @@ func (f *FS) readAllEntries(ctx context.Context, p string) (all []catalog.Entry,
 		if err != nil || len(all) < listPageSize {
 			return all, err
 		}
-		now, err := f.cfg.Store.Rules(ctx)
+		now, err := f.cfg.Store.FormatState(ctx)
 		switch {
 		case err != nil:
 			return nil, err
-		case now.ConvertedNames != rules.ConvertedNames:
+		case now.ConvertedNameCount != rules.ConvertedNameCount:
 			all, from, rules = nil, "", now
 		case len(more) < listPageSize:
 			return all, nil
@@ -285,7 +285,7 @@ func (f *FS) Search(ctx context.Context, text string, limit int) (list []Info, m
 	}
 	infos := make([]Info, len(found))
 	for i, x := range found {
-		infos[i] = infoFromFound(x)
+		infos[i] = infoFromSearchResult(x)
 	}
 	return infos, more, nil
 }

@@ -323,7 +323,7 @@ func TestList_SpansMultiplePages(t *testing.T) {
 }
 
 func TestUsage_UnknownByDefault(t *testing.T) {
-	if u, err := newTestFS(t).Usage(context.Background()); err != nil || u.Known {
+	if u, err := newTestFS(t).Usage(context.Background()); err != nil || u.IsMeasured {
 		t.Errorf("got %+v, %v", u, err)
 	}
 }

@@ -34,8 +34,8 @@ func (i Info) ClientCreationTime() time.Time {
 	return i.Created
 }
 
-// timeProps returns the properties that hold those times of a Put that the catalog cannot
-// represent.
+// timeProps returns the properties that store the modification and creation times in o where the
+// catalog cannot represent them.
 func (o PutOptions) timeProps(stored int64) map[string][]byte {
 	props := map[string][]byte{}
 	if isBeforeEpoch(o.ModTime) {
@@ -109,7 +109,7 @@ func (f *FS) SetPropsAndModTime(ctx context.Context, p string, named map[string]
 			return WriteResult{}, err
 		}
 		// Writing the same content again changes the time without creating a new version.
-		op.Kind, op.Content, op.ModTime, op.If.Match = catalog.Put, &e.Content, modified.UnixMilli(), &e.Version
+		op.Kind, op.Content, op.ModTime, op.Precondition.MatchVersion = catalog.Put, &e.Content, modified.UnixMilli(), &e.Version
 		op.Node, op.BaseWrite = e.Node, e.Version
 		op.Props, op.ChangedProps = withModTimeProp(props, op.ModTime, modified), append(op.ChangedProps, modTimeProp)
 	}

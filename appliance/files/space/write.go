@@ -45,9 +45,9 @@ type PutOptions struct {
 	Size int64
 	// Props replaces the dead properties. If it is empty, the existing properties are kept.
 	Props map[string][]byte
-	// LastWriterWins marks the file as a record. Of two concurrent changes to a record, the later
-	// one wins and the other becomes an older version. At format level 1, a record behaves like any
-	// other file.
+	// LastWriterWins marks the file as a record that never gets a conflict copy. Of two concurrent
+	// changes to a record, the later one wins and the other becomes an older version. At format
+	// level 1, a record behaves like any other file.
 	LastWriterWins bool
 }
 
@@ -86,16 +86,16 @@ type WriteResult struct {
 	// RequestedPath is the path that was passed to AddUnique. It is set only if another entry has
 	// that path.
 	RequestedPath string
-	// AlreadyExisted reports that AddUnique found a file with the same content and wrote nothing.
-	AlreadyExisted bool
+	// SameContentExisted reports that AddUnique found a file with the same content and wrote nothing.
+	SameContentExisted bool
 }
 
 // resolvedPath is a position in the tree together with the entry that occupies it.
 type resolvedPath struct {
-	path, name string
-	parent     catalog.Entry  // the parent directory
-	entry      *catalog.Entry // nil if the path does not exist
-	colliding  *catalog.Entry // an entry with a different but equivalent name; nil if none
+	path, name     string
+	parent         catalog.Entry  // the parent directory
+	entry          *catalog.Entry // nil if the path does not exist
+	collidingEntry *catalog.Entry // an entry with a different but equivalent name; nil if none
 }
 
 // resolvePath resolves a path for a write. The parent directory must exist.
@@ -120,7 +120,7 @@ func (f *FS) resolvePath(ctx context.Context, p string) (s resolvedPath, err err
 	if !s.parent.IsDir {
 		return s, ErrNotDirectory
 	}
-	s.entry, s.colliding, err = f.lookupName(ctx, parent, name)
+	s.entry, s.collidingEntry, err = f.lookupName(ctx, parent, name)
 	if err == nil && s.entry == nil && isTooDeep(s.path) {
 		err = ErrTooDeep
 	}
@@ -157,8 +157,8 @@ func (f *FS) missingParentError(ctx context.Context, dir string) error {
 
 // checkNoCollision returns an error if an entry with a different but equivalent name exists.
 func (s resolvedPath) checkNoCollision() error {
-	if s.colliding != nil {
-		return &NameCollisionError{s.name, s.colliding.Name}
+	if s.collidingEntry != nil {
+		return &NameCollisionError{s.name, s.collidingEntry.Name}
 	}
 	return nil
 }
@@ -262,7 +262,7 @@ func (f *FS) setPreconditions(ctx context.Context, s resolvedPath, opt PutOption
 		if s.entry != nil && (t == "*" || t == tag) {
 			return ErrPrecondition
 		}
-		op.If.Absent = op.If.Absent || t == "*"
+		op.Precondition.MustNotExist = op.Precondition.MustNotExist || t == "*"
 	}
 	if len(opt.IfMatch) == 0 {
 		return nil
@@ -274,7 +274,7 @@ func (f *FS) setPreconditions(ctx context.Context, s resolvedPath, opt PutOption
 	if err != nil {
 		return err
 	}
-	op.If.Match, op.BaseWrite = &want, want
+	op.Precondition.MatchVersion, op.BaseWrite = &want, want
 	return nil
 }
 
@@ -363,9 +363,9 @@ func (f *FS) Remove(ctx context.Context, p string, opt WriteOptions) (WriteResul
 		if err != nil {
 			return WriteResult{}, err
 		}
-		op.If.Match, op.BaseWrite = &want, want
+		op.Precondition.MatchVersion, op.BaseWrite = &want, want
 		if !slices.Contains(opt.IfMatch, "*") {
-			op.If.Digest = s.entry.Digest
+			op.Precondition.MatchDigest = s.entry.Digest
 		}
 	}
 	return f.writeAndRebindLocks(ctx, s, op, opt.MinCopies, s.path)

@@ -17,10 +17,10 @@ import (
 // AffectedAlbum is an album or site that the user may see and that contains copies of some of the
 // content to be purged.
 type AffectedAlbum struct {
-	Key, Title string
-	// Removable lists the matching files that the user may remove from the album. NotRemovable
-	// lists the other matching files.
-	Removable, NotRemovable []space.Info
+	SelectionKey, Title string
+	// RemovableFiles lists the matching files that the user may remove from the album.
+	// NonRemovableFiles lists the other matching files.
+	RemovableFiles, NonRemovableFiles []space.Info
 	// SearchFailed reports that the album could not be searched completely.
 	SearchFailed bool
 
@@ -30,14 +30,14 @@ type AffectedAlbum struct {
 // AffectedLink is a share link through which some of the content to be purged can be seen. The link
 // points into a space that the user manages.
 type AffectedLink struct {
-	Key        string
-	TargetName string // name of the linked album, folder or file
-	CreatedAt  time.Time
+	SelectionKey string
+	TargetName   string // name of the linked album, folder or file
+	CreatedAt    time.Time
 	// TargetsPurgedItem reports that the link points at an item to be purged. Such a link is always
 	// revoked with the item.
 	TargetsPurgedItem bool
 
-	revokeCommand circlestate.DropLink
+	revokeCommand circlestate.DropShareLink
 }
 
 // findReferences adds to q the albums and share links that expose any of the given contents.
@@ -72,7 +72,7 @@ type referenceSearch struct {
 	isAlbum        bool
 	links          []circlestate.ShareLink
 	wantedContents map[manifest.Fingerprint]bool
-	wantedSizes    map[int64]bool // wantedSizes of the wanted contents; listings have no fingerprints
+	wantedSizes    map[int64]bool // sizes of the wanted contents; listings have no fingerprints
 
 	store  Store
 	fs     *space.FS
@@ -82,10 +82,10 @@ type referenceSearch struct {
 // run searches the whole space and adds the affected album and share links to the preview.
 func (s *referenceSearch) run(ctx context.Context, store Store) {
 	s.store, s.fs = store, space.New(space.Config{Store: store, Account: s.preview.user})
-	s.result = AffectedAlbum{Key: s.space.Name, Title: cmp.Or(s.space.Title, s.space.Name), space: s.space}
+	s.result = AffectedAlbum{SelectionKey: s.space.Name, Title: cmp.Or(s.space.Title, s.space.Name), space: s.space}
 	matches := s.visit(ctx, space.Info{Path: "/", Name: s.result.Title, IsDir: true})
 	if s.isAlbum && matches || s.result.SearchFailed {
-		s.preview.Albums = append(s.preview.Albums, s.result)
+		s.preview.AffectedAlbums = append(s.preview.AffectedAlbums, s.result)
 	}
 	if s.space.ID == s.preview.space.ID {
 		for _, r := range s.preview.Items {
@@ -120,9 +120,9 @@ func (s *referenceSearch) visit(ctx context.Context, entry space.Info) (matches 
 // addMatch records a matching file of the album, according to whether the user may remove it.
 func (s *referenceSearch) addMatch(file space.Info) {
 	if permission := s.space.PermissionOf(s.preview.user); permission == circlestate.PermissionManage || permission == circlestate.PermissionAdd && file.Author == s.preview.user {
-		s.result.Removable = append(s.result.Removable, file)
+		s.result.RemovableFiles = append(s.result.RemovableFiles, file)
 	} else {
-		s.result.NotRemovable = append(s.result.NotRemovable, file)
+		s.result.NonRemovableFiles = append(s.result.NonRemovableFiles, file)
 	}
 }
 
@@ -130,9 +130,9 @@ func (s *referenceSearch) addMatch(file space.Info) {
 func (s *referenceSearch) addLinksTo(node catalog.NodeID, name string, targetsPurgedItem bool) {
 	for _, l := range s.links {
 		if l.Node == node {
-			s.preview.Links = append(s.preview.Links, AffectedLink{
-				Key: fmt.Sprintf("link/%x", l.Hash[:8]), TargetName: name, CreatedAt: time.UnixMilli(l.Created), TargetsPurgedItem: targetsPurgedItem,
-				revokeCommand: circlestate.DropLink{Space: l.Space, Hash: l.Hash},
+			s.preview.AffectedLinks = append(s.preview.AffectedLinks, AffectedLink{
+				SelectionKey: fmt.Sprintf("link/%x", l.KeyHash[:8]), TargetName: name, CreatedAt: time.UnixMilli(l.CreatedAt), TargetsPurgedItem: targetsPurgedItem,
+				revokeCommand: circlestate.DropShareLink{Space: l.Space, Hash: l.KeyHash},
 			})
 		}
 	}
@@ -142,10 +142,10 @@ func (s *referenceSearch) addLinksTo(node catalog.NodeID, name string, targetsPu
 func (t Purger) purgeFromAlbum(ctx context.Context, user ident.AccountID, a AffectedAlbum) error {
 	store, removedNodes := t.OpenStore(a.space), map[catalog.NodeID]bool{}
 	fs := space.New(space.Config{Store: store, Account: user})
-	_, errs := space.WriteConcurrently(a.Removable, func(file space.Info) (space.WriteResult, error) {
+	_, errs := space.WriteConcurrently(a.RemovableFiles, func(file space.Info) (space.WriteResult, error) {
 		return fs.Remove(ctx, file.Path, space.WriteOptions{IfMatch: []string{file.ETag()}})
 	})
-	for i, file := range a.Removable {
+	for i, file := range a.RemovableFiles {
 		if errs[i] != nil {
 			return errs[i]
 		}
@@ -159,7 +159,7 @@ func (t Purger) purgeFromAlbum(ctx context.Context, user ident.AccountID, a Affe
 }
 
 func (t Purger) revokeLink(ctx context.Context, l AffectedLink) error {
-	out, err := t.Circle.ProposeCommand(ctx, circlestate.Command{DropLink: &l.revokeCommand})
+	out, err := t.Circle.ProposeCommand(ctx, circlestate.Command{DropShareLink: &l.revokeCommand})
 	if err != nil {
 		return fmt.Errorf("end link: %w: %w", space.ErrTooFewHouses, err)
 	}

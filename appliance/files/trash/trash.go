@@ -17,8 +17,8 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// MinPurgeLevel is the lowest format level at which items can be purged.
-const MinPurgeLevel = 2
+// MinPurgeFormatLevel is the lowest format level at which items can be purged.
+const MinPurgeFormatLevel = 2
 
 // CircleState reads and changes the circle state. [raftnode.Node] implements it.
 type CircleState interface {
@@ -50,7 +50,7 @@ type OutdatedBox struct {
 // OutdatedBoxes returns the boxes that must be updated before anything can be purged.
 func (t Purger) OutdatedBoxes() (list []OutdatedBox, err error) {
 	err = t.Circle.ViewCircleState(func(v circlestate.View) error {
-		for _, b := range v.BoxesBelowLevel(MinPurgeLevel) {
+		for _, b := range v.BoxesBelowLevel(MinPurgeFormatLevel) {
 			house, _ := v.Roster().House(b.House)
 			list = append(list, OutdatedBox{b.Name, house.Name, b.Keeper})
 		}
@@ -62,10 +62,10 @@ func (t Purger) OutdatedBoxes() (list []OutdatedBox, err error) {
 // PurgePreview describes the effects of a purge. The user confirms it before anything is deleted
 // permanently.
 type PurgePreview struct {
-	Items      []catalog.TrashEntry // most recently deleted first; never empty
-	FreedBytes int64                // an upper bound: another space may have the same content
-	Albums     []AffectedAlbum
-	Links      []AffectedLink
+	Items          []catalog.TrashEntry // most recently deleted first; never empty
+	FreedBytes     int64                // an upper bound: another space may have the same content
+	AffectedAlbums []AffectedAlbum
+	AffectedLinks  []AffectedLink
 
 	user  ident.AccountID
 	space circlestate.Space
@@ -75,14 +75,14 @@ type PurgePreview struct {
 // manage. If node is [catalog.Root], it describes the purge of all items.
 //
 // It returns [space.ErrNotFound] if there is no such item, and [space.ErrBoxOutdated] if the
-// circle's format level is below [MinPurgeLevel].
+// circle's format level is below [MinPurgeFormatLevel].
 func (t Purger) Preview(ctx context.Context, user ident.AccountID, name string, node catalog.NodeID) (*PurgePreview, error) {
 	q := &PurgePreview{user: user}
 	err := t.Circle.ViewCircleState(func(v circlestate.View) error {
 		if q.space, _ = v.SpaceByName(name); q.space.PermissionOf(user) < circlestate.PermissionManage || q.space.DeletedAt != 0 {
 			return space.ErrNotFound
 		}
-		if v.Level() < MinPurgeLevel {
+		if v.Level() < MinPurgeFormatLevel {
 			return space.ErrBoxOutdated
 		}
 		return nil
@@ -124,15 +124,15 @@ func (q *PurgePreview) ConfirmationKey() string {
 //
 // The items are purged last, so that the same preview can be requested again after an error.
 func (t Purger) Purge(ctx context.Context, q *PurgePreview, selectedKeys []string) error {
-	for _, l := range q.Links {
-		if l.TargetsPurgedItem || slices.Contains(selectedKeys, l.Key) {
+	for _, l := range q.AffectedLinks {
+		if l.TargetsPurgedItem || slices.Contains(selectedKeys, l.SelectionKey) {
 			if err := t.revokeLink(ctx, l); err != nil {
 				return err
 			}
 		}
 	}
-	for _, a := range q.Albums {
-		if slices.Contains(selectedKeys, a.Key) {
+	for _, a := range q.AffectedAlbums {
+		if slices.Contains(selectedKeys, a.SelectionKey) {
 			if err := t.purgeFromAlbum(ctx, q.user, a); err != nil {
 				return err
 			}

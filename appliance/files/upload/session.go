@@ -12,7 +12,7 @@ import (
 )
 
 // session is the state of one resumable upload. While pieces arrive, a worker streams them into the
-// store. When the upload is suspended, the bytes received so far remain staged in partial.
+// store. When the upload is suspended, the bytes received so far remain staged in stagedPartial.
 type session struct {
 	file  FileSpec
 	id    string
@@ -26,8 +26,8 @@ type session struct {
 	receivedBytes int64        // bytes that the store has accepted
 	lastActivity  time.Time    // when bytes last arrived or the worker ended
 	worker        *storeWorker // nil while no worker is running
-	partial       *manifest.Content
-	cancelStaging context.CancelFunc // cancels the context that keeps partial staged
+	stagedPartial *manifest.Content
+	cancelStaging context.CancelFunc // cancels the context that keeps stagedPartial staged
 	aborted       bool               // no worker may start any more
 	finished      bool               // result and err are final
 	result        space.WriteResult
@@ -52,7 +52,7 @@ func (e *session) startWorker() (*storeWorker, error) {
 	r, w := io.Pipe()
 	ctx, stop := context.WithCancel(e.ctx)
 	e.worker = &storeWorker{pipe: w, cancel: stop, done: make(chan struct{})}
-	go e.runWorker(ctx, e.worker, r, e.partial) // exits after the last piece, on suspension, or when ctx is done
+	go e.runWorker(ctx, e.worker, r, e.stagedPartial) // exits after the last piece, on suspension, or when ctx is done
 	return e.worker, nil
 }
 
@@ -85,13 +85,13 @@ func (e *session) runWorker(ctx context.Context, worker *storeWorker, r *io.Pipe
 	e.releasePartial()
 	switch {
 	case partialReader != nil && partialReader.err != nil: // the partial content is lost, so the upload restarts
-		e.partial, e.receivedBytes = nil, 0
+		e.stagedPartial, e.receivedBytes = nil, 0
 	case err == nil && !complete:
-		e.partial, e.receivedBytes = &c, c.Size
+		e.stagedPartial, e.receivedBytes = &c, c.Size
 	default:
-		e.partial, e.finished, e.result, e.err = nil, true, result, err
+		e.stagedPartial, e.finished, e.result, e.err = nil, true, result, err
 	}
-	if e.cancelStaging = worker.cancel; e.partial == nil || e.aborted {
+	if e.cancelStaging = worker.cancel; e.stagedPartial == nil || e.aborted {
 		e.releasePartial()
 	}
 }
@@ -137,8 +137,8 @@ func (e *session) trySuspend() bool {
 func (e *session) partialContent() (c manifest.Content, err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.partial != nil {
-		c = *e.partial
+	if e.stagedPartial != nil {
+		c = *e.stagedPartial
 	}
 	return c, e.err
 }

@@ -78,21 +78,21 @@ type FileSpec struct {
 	Size int64
 	// ModTimeMillis is the file's own modification time, in milliseconds.
 	ModTimeMillis int64
-	// Key distinguishes files whose other fields are all equal. For example, phones name many
+	// DisambiguationKey distinguishes files whose other fields are all equal. For example, phones name many
 	// photos image.jpg.
-	Key string
+	DisambiguationKey string
 }
 
 // UnknownSize is the Size of a file whose end only the sender knows. The store is never asked to
-// create such a file. Use [Manager.Flush] to get its content.
+// create such a file. Use [Manager.StageReceivedBytes] to get its content.
 const UnknownSize = math.MaxInt64
 
 // Manager tracks the uploads of a box. It is safe for concurrent use.
 type Manager struct {
 	now func() time.Time
 
-	batchMemory *semaphore.Weighted // batchMemory budget of all batches, in bytes
-	slotMu      sync.Mutex          // held while an upload looks for a worker slot
+	batchMemory  *semaphore.Weighted // memory budget of all batches, in bytes
+	workerSlotMu sync.Mutex          // held while an upload looks for a worker slot
 
 	mu       sync.Mutex // guards the fields below
 	sessions map[string]*session
@@ -223,8 +223,8 @@ func (u *Manager) ensureWorker(ctx context.Context, e *session) (*storeWorker, e
 	if worker := e.currentWorker(); worker != nil {
 		return worker, nil
 	}
-	u.slotMu.Lock()
-	defer u.slotMu.Unlock()
+	u.workerSlotMu.Lock()
+	defer u.workerSlotMu.Unlock()
 	for range 8 {
 		candidate, full := u.findSuspendCandidate(e.file.Owner)
 		if !full {
@@ -271,10 +271,10 @@ func (u *Manager) findSuspendCandidate(owner ident.AccountID) (candidate *sessio
 	return candidate, true
 }
 
-// Flush makes the store finish staging the bytes received so far and returns that content. The
-// content is retained until [Manager.Abort] is called, and more pieces may follow. Flush returns
-// [ErrWrongOffset] while a piece is arriving.
-func (u *Manager) Flush(owner ident.AccountID, id string) (manifest.Content, error) {
+// StageReceivedBytes makes the store finish staging the bytes received so far and returns that
+// content. The content is retained until [Manager.Abort] is called, and more pieces may follow. It
+// returns [ErrWrongOffset] while a piece is arriving.
+func (u *Manager) StageReceivedBytes(owner ident.AccountID, id string) (manifest.Content, error) {
 	e, err := u.findSession(owner, id)
 	if err != nil {
 		return manifest.Content{}, err

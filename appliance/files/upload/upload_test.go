@@ -235,7 +235,7 @@ func TestUpload_RestartsIfStagedContentIsLost(t *testing.T) {
 func TestBegin_KeyDistinguishesSimilarFiles(t *testing.T) {
 	u := NewManager(nil)
 	one, two := fileOfSize(5), fileOfSize(5)
-	one.Key, two.Key = "1", "2"
+	one.DisambiguationKey, two.DisambiguationKey = "1", "2"
 	if mustBegin(t, u, one, &fakeStore{}) == mustBegin(t, u, two, &fakeStore{}) {
 		t.Error("two photos are one upload")
 	}

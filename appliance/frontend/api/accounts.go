@@ -25,11 +25,11 @@ func (s *server) handleListAccounts(*http.Request) (any, error) {
 	list := []Account{}
 	for _, a := range all {
 		item := Account{
-			Login: a.Name, ID: a.ID, FullName: a.FullName, Boxes: boxes[a.ID],
-			AppPasswordCount: len(a.AppPasswords), Created: time.UnixMilli(a.Created),
+			Login: a.LoginName, ID: a.ID, FullName: a.FullName, KeptBoxNames: boxes[a.ID],
+			AppPasswordCount: len(a.AppPasswords), Created: time.UnixMilli(a.CreatedAt),
 		}
 		for _, sp := range spaces {
-			if sp.ID == a.Space {
+			if sp.ID == a.PersonalSpace {
 				item.Space = sp.Name
 			}
 		}
@@ -43,7 +43,7 @@ func (s *server) loginNamesByID() (map[ident.AccountID]string, error) {
 	all, err := s.Circle.Accounts()
 	names := map[ident.AccountID]string{}
 	for _, a := range all {
-		names[a.ID] = a.Name
+		names[a.ID] = a.LoginName
 	}
 	return names, err
 }
@@ -58,7 +58,7 @@ func (s *server) handleAddAccount(r *http.Request) (any, error) {
 		return nil, err
 	}
 	a, err := s.Circle.AddAccount(r.Context(), by, circle.UserDetails{Login: n.Login, FullName: n.FullName, Password: n.Password})
-	return Account{Login: a.Name, ID: a.ID, FullName: a.FullName, Space: a.Name, Created: time.UnixMilli(a.Created)}, err
+	return Account{Login: a.LoginName, ID: a.ID, FullName: a.FullName, Space: a.LoginName, Created: time.UnixMilli(a.CreatedAt)}, err
 }
 
 func (s *server) handleRemoveAccount(r *http.Request) (any, error) {
@@ -81,7 +81,7 @@ func (s *server) handleListAppPasswords(r *http.Request) (any, error) {
 	a, err := s.Circle.Account(r.PathValue("login"))
 	list := []AppPassword{}
 	for _, d := range a.AppPasswords {
-		list = append(list, AppPassword{ID: d.ID, Label: d.Name, Created: time.UnixMilli(d.Created)})
+		list = append(list, AppPassword{ID: d.ID, Label: d.Name, Created: time.UnixMilli(d.CreatedAt)})
 	}
 	slices.SortFunc(list, func(a, b AppPassword) int { return a.Created.Compare(b.Created) })
 	return list, err

@@ -33,13 +33,13 @@ import (
 // BoxInfo is a box's description of itself.
 type BoxInfo struct {
 	ID            ident.BoxID `json:"id"`
-	Claimed       bool        `json:"claimed"`        // the box belongs to a circle
-	HasLeftCircle bool        `json:"left,omitempty"` // the box has left Circle and can be reset
+	IsClaimed     bool        `json:"claimed"`        // the box belongs to a circle
+	HasLeftCircle bool        `json:"left,omitempty"` // the box has left its circle and can be reset
 	Circle        string      `json:"circle,omitempty"`
 	Name          string      `json:"name,omitempty"`
 	House         string      `json:"house,omitempty"`
 	WebAddress    string      `json:"pages,omitempty"` // host:port of the web interface; empty if none
-	Port          int         `json:"port"`            // port for connections from other boxes
+	PeerPort      int         `json:"port"`            // port for connections from other boxes
 	// Addresses lists the addresses at which other boxes can connect to this box, as far as it
 	// knows.
 	Addresses []netip.AddrPort `json:"addresses,omitempty"`
@@ -54,10 +54,10 @@ type BoxInfo struct {
 	// DegradedReason is the reason why the box cannot operate. A degraded box reports nothing about
 	// its circle and cannot be claimed.
 	DegradedReason degraded.Reason `json:"stuck,omitzero"`
-	// MaxLevel is the highest format level that this redhen version can read. CircleLevel is the
-	// format level that the circle has agreed on.
-	MaxLevel    uint64 `json:"level,omitempty"`
-	CircleLevel uint64 `json:"agreed,omitempty"`
+	// MaxFormatLevel is the highest format level that this redhen version can read.
+	// CircleFormatLevel is the format level that the circle has agreed on.
+	MaxFormatLevel    uint64 `json:"level,omitempty"`
+	CircleFormatLevel uint64 `json:"agreed,omitempty"`
 }
 
 // FirstBootStatus describes the setup that the SD card requested of the box and how far it has
@@ -67,11 +67,13 @@ type FirstBootStatus struct {
 	Message           string             `json:"sentence,omitempty"`
 	Circle            string             `json:"circle,omitempty"`
 	VerificationWords []VerificationWord `json:"words,omitempty"`
-	Problems          []string           `json:"problems,omitempty"` // problems with the SD card
+	SDCardProblems    []string           `json:"problems,omitempty"` // problems with the SD card
 }
 
 // IsZero reports whether there is no setup activity and no problem to report.
-func (s FirstBootStatus) IsZero() bool { return s.Phase == firstboot.StageIdle && len(s.Problems) == 0 }
+func (s FirstBootStatus) IsZero() bool {
+	return s.Phase == firstboot.StageIdle && len(s.SDCardProblems) == 0
+}
 
 // NewFirstBootStatus converts a first boot state to its API form, with messages in the language of
 // w.
@@ -98,10 +100,10 @@ type CreateCircleRequest struct {
 type JoinRequest struct {
 	Ticket string `json:"ticket"`
 	House  string `json:"house"`
-	// SameHouse reports that House is an existing house of the circle and that the box is located
+	// JoinsExistingHouse reports that House is an existing house of the circle and that the box is located
 	// there too.
-	SameHouse bool   `json:"sameHouse,omitempty"`
-	Box       string `json:"box"`
+	JoinsExistingHouse bool   `json:"sameHouse,omitempty"`
+	Box                string `json:"box"`
 	// Keeper is either a new user or an existing account of the circle with its password.
 	Keeper KeeperCredentials `json:"keeper"`
 }
@@ -111,11 +113,12 @@ type JoinProgress struct {
 	Stage             string             `json:"stage,omitempty"`   // "connecting", "waiting" or "admitted"
 	LastConnectError  string             `json:"trouble,omitempty"` // why the last connection attempt failed
 	Circle            string             `json:"circle,omitempty"`
-	Inviter           string             `json:"inviter,omitempty"` // name of the inviting box
+	InvitingBoxName   string             `json:"inviter,omitempty"` // name of the inviting box
 	VerificationWords []VerificationWord `json:"words,omitempty"`
-	// The next three fields describe the circle. They are set once the inviting box has responded.
-	Houses           []string `json:"houses,omitempty"`
-	Keepers          []string `json:"keepers,omitempty"` // login names of the users who keep a box
+	// CircleHouses, CircleKeepers and KeeperHasAccount describe the circle that is being joined.
+	// They are set once the inviting box has responded.
+	CircleHouses     []string `json:"houses,omitempty"`
+	CircleKeepers    []string `json:"keepers,omitempty"` // login names of the users who keep a box
 	KeeperHasAccount bool     `json:"known,omitempty"`   // the keeper already has an account in the circle
 	Error            *Error   `json:"error,omitempty"`   // set on the last line if joining failed
 	Done             bool     `json:"done,omitempty"`    // set on the last line if joining succeeded
@@ -153,7 +156,7 @@ type Ticket struct {
 	Text        string    `json:"ticket"`
 	Link        string    `json:"link"`
 	Expires     time.Time `json:"expires"`
-	VersionHint string    `json:"image,omitempty"` // a sentence on the redhen version that the new box needs; empty if any
+	VersionHint string    `json:"image,omitempty"` // a sentence naming the redhen version that the new box needs; empty if any version will do
 }
 
 // InviteUserRequest is a request to invite a user who has no box.
@@ -187,9 +190,9 @@ type PendingBox struct {
 	VerificationWords []VerificationWord `json:"words"`
 	WaitingSince      time.Time          `json:"since"`
 	// KeeperHasAccount reports that the keeper already has an account in the circle and gave the
-	// correct password. SameHouse reports that the house already has a box of the circle.
-	KeeperHasAccount bool `json:"known,omitempty"`
-	SameHouse        bool `json:"sameHouse,omitempty"`
+	// correct password. JoinsExistingHouse reports that the house already has a box of the circle.
+	KeeperHasAccount   bool `json:"known,omitempty"`
+	JoinsExistingHouse bool `json:"sameHouse,omitempty"`
 	// IsRejoining reports that the box was removed from the circle and is asking to rejoin.
 	IsRejoining bool `json:"back,omitempty"`
 	// NeedsUpdate reports that the box must be updated before it can rejoin.
@@ -213,7 +216,7 @@ type Account struct {
 	ID               ident.AccountID `json:"id"`
 	FullName         string          `json:"fullName,omitempty"`
 	Space            string          `json:"space,omitempty"`
-	Boxes            []string        `json:"boxes,omitempty"` // names of the boxes that the user keeps
+	KeptBoxNames     []string        `json:"boxes,omitempty"` // names of the boxes that the user keeps
 	AppPasswordCount int             `json:"devices"`
 	Created          time.Time       `json:"created"`
 }
@@ -243,16 +246,16 @@ type AppPassword struct {
 
 // DeclareLostRequest is a keeper's declaration that a box is permanently lost or stolen.
 type DeclareLostRequest struct {
-	Box         string `json:"box"`
-	Replacement string `json:"replacement,omitempty"`
-	Stolen      bool   `json:"stolen,omitempty"` // the box is in the wrong hands and is never readmitted
-	Keeper      string `json:"keeper"`
-	Password    string `json:"password"`
-	Confirm     string `json:"confirm"` // name of the box's house, as typed by the user
+	Box            string `json:"box"`
+	ReplacementBox string `json:"replacement,omitempty"`
+	IsStolen       bool   `json:"stolen,omitempty"` // the box is in the wrong hands and is never readmitted
+	Keeper         string `json:"keeper"`
+	Password       string `json:"password"`
+	TypedHouseName string `json:"confirm"` // name of the box's house, as typed by the user
 }
 
-// ChooseSideRequest selects the side that continues for both after two parts of the circle
-// continued independently. The side is identified by one of its houses.
+// ChooseSideRequest selects which side's history the whole circle adopts after two parts of the
+// circle continued independently. The side is identified by one of its houses.
 type ChooseSideRequest struct {
 	House    string `json:"house"`
 	Keeper   string `json:"keeper"`

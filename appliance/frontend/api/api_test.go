@@ -101,7 +101,7 @@ func TestListen_LongDirectoryPath(t *testing.T) {
 
 func TestAPI_NewBoxHasNoCircle(t *testing.T) {
 	_, c := runBox(t)
-	if b, err := c.BoxInfo(t.Context()); err != nil || b.Claimed || b.ID.PublicKey() == nil || b.Port == 0 {
+	if b, err := c.BoxInfo(t.Context()); err != nil || b.IsClaimed || b.ID.PublicKey() == nil || b.PeerPort == 0 {
 		t.Errorf("box: %+v, %v", b, err)
 	}
 	_, err := c.Status(t.Context())
@@ -124,7 +124,7 @@ func TestAPI_AccountsAndAppPasswords(t *testing.T) {
 		t.Fatalf("add: %+v, %v", mia, err)
 	}
 	list, err := c.Accounts(ctx)
-	if err != nil || len(list) != 2 || !slices.Equal(list[0].Boxes, []string{"hen"}) || list[1].Space != "mia" {
+	if err != nil || len(list) != 2 || !slices.Equal(list[0].KeptBoxNames, []string{"hen"}) || list[1].Space != "mia" {
 		t.Errorf("accounts: %+v, %v", list, err)
 	}
 	d, err := c.AddAppPassword(ctx, "mia", "laptop")
@@ -177,7 +177,7 @@ func TestAPI_Invites(t *testing.T) {
 func TestAPI_StatusAndMetrics(t *testing.T) {
 	dir, c := runBoxWithCircle(t)
 	r, err := c.Status(t.Context())
-	if err != nil || r.Circle != "Hens" || r.Safe != status.VerdictNotYetSafe || len(r.Houses) != 1 {
+	if err != nil || r.Circle != "Hens" || r.SafetyVerdict != status.VerdictNotYetSafe || len(r.Houses) != 1 {
 		t.Errorf("status: %+v, %v", r, err)
 	}
 	if _, err := c.EventLog(t.Context(), 5); err != nil {

@@ -44,7 +44,7 @@ type MergeApplicant struct {
 }
 
 func (s *server) registerMergeRoutes(handle func(string, func(*http.Request) (any, error))) {
-	if s.Merges == nil {
+	if s.CircleMergeCoordinator == nil {
 		return
 	}
 	for pattern, handler := range map[string]func(*http.Request) (any, error){
@@ -70,20 +70,20 @@ func (s *server) handleMergeStatus(*http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	w, state := i18n.English(), s.Merges.Status()
-	m := MergeStatus{Stage: state.Stage, TargetCircle: state.PendingMerge.Preview.Circle}
-	if head, lines := s.Merges.DescribeStatus(w, state, keeper); head != "" {
+	w, state := i18n.English(), s.CircleMergeCoordinator.Status()
+	m := MergeStatus{Stage: state.Stage, TargetCircle: state.PendingMerge.Preview.InvitingCircleID}
+	if head, lines := s.CircleMergeCoordinator.DescribeStatus(w, state, keeper); head != "" {
 		m.Messages = append([]string{head}, lines...)
 	}
 	if state.Stage == circlemerge.StageAwaitingApproval {
 		m.VerificationWords = toVerificationWords(state.VerificationWords)
 	}
-	for _, applicant := range s.Merges.Applicants() {
+	for _, applicant := range s.CircleMergeCoordinator.Applicants() {
 		head, lines := applicant.Describe(w)
 		m.Applicants = append(m.Applicants, MergeApplicant{applicant.CircleName, applicant.Box, append([]string{head}, lines...), toVerificationWords(applicant.VerificationWords)})
 	}
-	if len(state.AwaitingConsent) > 0 {
-		preview, err := s.Merges.DescribePreview(w, state.PendingMerge.Preview, keeper)
+	if len(state.BoxesAwaitingConsent) > 0 {
+		preview, err := s.CircleMergeCoordinator.DescribePreview(w, state.PendingMerge.Preview, keeper)
 		m.Preview = &preview
 		return m, err
 	}
@@ -96,11 +96,11 @@ func (s *server) handlePreviewMerge(r *http.Request) (any, error) {
 	if err = errors.Join(err, decodeRequest(r, &m)); err != nil {
 		return nil, err
 	}
-	preview, err := s.Merges.Preview(r.Context(), m.Ticket)
+	preview, err := s.CircleMergeCoordinator.Preview(r.Context(), m.Ticket)
 	if err != nil {
 		return nil, err
 	}
-	return s.Merges.DescribePreview(i18n.English(), preview, keeper)
+	return s.CircleMergeCoordinator.DescribePreview(i18n.English(), preview, keeper)
 }
 
 func (s *server) handleSignMerge(r *http.Request) (any, error) {
@@ -109,9 +109,9 @@ func (s *server) handleSignMerge(r *http.Request) (any, error) {
 		return nil, err
 	}
 	if m.Ticket == "" {
-		return nil, s.Merges.Agree(r.Context(), m.TargetCircle, m.Keeper, m.Password)
+		return nil, s.CircleMergeCoordinator.Agree(r.Context(), m.TargetCircle, m.Keeper, m.Password)
 	}
-	return nil, s.Merges.Propose(r.Context(), m.Ticket, m.Keeper, m.Password)
+	return nil, s.CircleMergeCoordinator.Propose(r.Context(), m.Ticket, m.Keeper, m.Password)
 }
 
 func (s *server) handleCancelMerge(r *http.Request) (any, error) {
@@ -119,21 +119,21 @@ func (s *server) handleCancelMerge(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return nil, s.Merges.Cancel(r.Context(), keeper)
+	return nil, s.CircleMergeCoordinator.Cancel(r.Context(), keeper)
 }
 
 // handleDecideApplicant accepts or rejects one applicant. The applicant is identified by the name
 // of its circle or by the ID of the box that applies.
 func (s *server) handleDecideApplicant(r *http.Request) (any, error) {
 	name := r.PathValue("circle")
-	matches := slices.DeleteFunc(s.Merges.Applicants(), func(c circlemerge.Applicant) bool { return c.CircleName != name && string(c.Box) != name })
+	matches := slices.DeleteFunc(s.CircleMergeCoordinator.Applicants(), func(c circlemerge.Applicant) bool { return c.CircleName != name && string(c.Box) != name })
 	switch {
 	case len(matches) == 0:
 		return nil, &Error{"not-waiting", "No such circle is waiting to be let in. Nothing was changed. Look who waits with redhen merge."}
 	case len(matches) > 1:
 		return nil, &Error{"not-waiting", "Two circles of that name are waiting. Nothing was changed. Name the one whose words are right by its ID."}
 	}
-	err := s.Merges.DecideApplicant(matches[0].Box, r.Method == http.MethodPost)
+	err := s.CircleMergeCoordinator.DecideApplicant(matches[0].Box, r.Method == http.MethodPost)
 	if errors.Is(err, pair.ErrNotPending) {
 		return nil, &Error{"not-waiting", "That circle waits no more. Nothing was changed. Look who waits with redhen merge."}
 	}

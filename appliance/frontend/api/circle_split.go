@@ -13,21 +13,21 @@ import (
 // SplitRequest is a keeper's request concerning a circle split, in which the listed boxes leave to
 // form their own circle.
 type SplitRequest struct {
-	Boxes    []string `json:"boxes"`
-	Keeper   string   `json:"keeper"`
-	Password string   `json:"password,omitempty"` // needed only for signing
-	// AllowOneSided allows the split even if some user's files would end up on only one side.
-	AllowOneSided bool `json:"anyway,omitempty"`
+	LeavingBoxes []string `json:"boxes"`
+	Keeper       string   `json:"keeper"`
+	Password     string   `json:"password,omitempty"` // needed only for signing
+	// AllowOneSidedFiles allows the split even if some user's files would end up on only one side.
+	AllowOneSidedFiles bool `json:"anyway,omitempty"`
 }
 
 // SplitPreview holds, as sentences, what a keeper should know before signing a circle split.
 type SplitPreview struct {
-	LeavingMessage string   `json:"going"`
-	StayingMessage string   `json:"staying"`
-	CopyMessages   []string `json:"copies"`
+	LeavingSideMessage string   `json:"going"`
+	StayingSideMessage string   `json:"staying"`
+	CopyMessages       []string `json:"copies"`
 	// HasOneSidedFiles reports that some user's files would end up on only one side.
-	HasOneSidedFiles bool   `json:"lopsided"`
-	SignersMessage   string `json:"signs"`
+	HasOneSidedFiles       bool   `json:"lopsided"`
+	RequiredSignersMessage string `json:"signs"`
 }
 
 // RecreateCircleRequest asks a box that is no longer a member of its circle to continue as a circle
@@ -40,21 +40,21 @@ type RecreateCircleRequest struct {
 	ExcludeOtherBoxes bool `json:"alone,omitempty"`
 }
 
-// RecreateCircleResult names the circle in which the box continues. JoinsExisting reports that
-// another box had already created that circle.
+// RecreateCircleResult names the circle in which the box continues. JoinsExistingCircle reports
+// that another box had already created that circle.
 type RecreateCircleResult struct {
-	Circle        string `json:"circle"`
-	JoinsExisting bool   `json:"moves,omitempty"`
+	Circle              string `json:"circle"`
+	JoinsExistingCircle bool   `json:"moves,omitempty"`
 }
 
 func (s *server) registerSplitRoutes(handle func(string, func(*http.Request) (any, error))) {
 	handle("POST /v1/part/look", s.splitHandler(s.previewSplit))
 	handle("POST /v1/part", s.splitHandler(s.signSplit))
 	handle("POST /v1/part/copy", s.splitHandler(func(ctx context.Context, p SplitRequest, keeper ident.AccountID) (any, error) {
-		return nil, s.Splits.CopyOneSidedData(ctx, p.Boxes, keeper, nil)
+		return nil, s.CircleSplitManager.CopyOneSidedData(ctx, p.LeavingBoxes, keeper, nil)
 	}))
 	handle("POST /v1/part/withdraw", s.splitHandler(func(ctx context.Context, p SplitRequest, keeper ident.AccountID) (any, error) {
-		return nil, s.Splits.Withdraw(ctx, p.Boxes, keeper)
+		return nil, s.CircleSplitManager.Withdraw(ctx, p.LeavingBoxes, keeper)
 	}))
 	handle("POST /v1/refound", s.handleRecreateCircle)
 }
@@ -86,22 +86,22 @@ func toSplitAPIError(err error) error {
 
 func (s *server) previewSplit(ctx context.Context, p SplitRequest, keeper ident.AccountID) (any, error) {
 	w := i18n.FromContext(ctx)
-	o, err := s.Splits.Preview(ctx, p.Boxes, keeper)
+	o, err := s.CircleSplitManager.Preview(ctx, p.LeavingBoxes, keeper)
 	if err != nil {
 		return nil, err
 	}
-	return SplitPreview{o.Leaving.Translate(w), o.Staying.Translate(w), o.DescribeOneSidedData(w), o.HasOneSidedData(), o.DescribeSigners(w)}, o.CheckCanSign(w)
+	return SplitPreview{o.LeavingBoxes.Translate(w), o.StayingBoxes.Translate(w), o.DescribeOneSidedData(w), o.HasOneSidedData(), o.DescribeSigners(w)}, o.CheckCanSign(w)
 }
 
 func (s *server) signSplit(ctx context.Context, p SplitRequest, keeper ident.AccountID) (any, error) {
-	o, err := s.Splits.Preview(ctx, p.Boxes, keeper)
+	o, err := s.CircleSplitManager.Preview(ctx, p.LeavingBoxes, keeper)
 	if err != nil {
 		return nil, err
 	}
-	if o.HasOneSidedData() && !p.AllowOneSided {
+	if o.HasOneSidedData() && !p.AllowOneSidedFiles {
 		return nil, &Error{"lopsided", "Some files would be on one side only. Nothing was changed. Have them copied first with --copy, or part all the same with --anyway."}
 	}
-	return s.Splits.Sign(ctx, p.Boxes, p.Keeper, p.Password)
+	return s.CircleSplitManager.Sign(ctx, p.LeavingBoxes, p.Keeper, p.Password)
 }
 
 func (s *server) handleRecreateCircle(r *http.Request) (any, error) {
@@ -110,12 +110,12 @@ func (s *server) handleRecreateCircle(r *http.Request) (any, error) {
 		return nil, err
 	}
 	var with []ident.BoxID
-	if out := s.Splits.Exclusion(); out != nil && !req.ExcludeOtherBoxes {
-		for _, b := range out.Companions {
+	if out := s.CircleSplitManager.Exclusion(); out != nil && !req.ExcludeOtherBoxes {
+		for _, b := range out.CoDepartedBoxes {
 			with = append(with, b.ID)
 		}
 	}
-	existing, err := s.Splits.ContinueAsNewCircle(r.Context(), req.Name, with, req.Keeper, req.Password)
+	existing, err := s.CircleSplitManager.ContinueAsNewCircle(r.Context(), req.Name, with, req.Keeper, req.Password)
 	switch {
 	case err != nil:
 		return nil, toSplitAPIError(err)

@@ -81,7 +81,7 @@ func (c *Client) connectionError(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if reason, ok := readDegradedNotice(c.stateDir); ok {
+	if reason, ok := readDegradedReason(c.stateDir); ok {
 		return DegradedError(reason)
 	}
 	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" || errors.Is(err, fs.ErrNotExist) {
@@ -179,8 +179,8 @@ func (c *Client) DeclareLost(ctx context.Context, g DeclareLostRequest) (Signatu
 	return fetchJSON[SignatureResult](ctx, c, "POST", "/v1/gone", g)
 }
 
-// ChooseSide selects the side that continues for both after two parts of the circle continued
-// independently.
+// ChooseSide selects which side's history the whole circle adopts after two parts of the circle
+// continued independently.
 func (c *Client) ChooseSide(ctx context.Context, k ChooseSideRequest) error {
 	return c.call(ctx, "POST", "/v1/keep", k, nil)
 }

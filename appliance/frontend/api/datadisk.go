@@ -13,8 +13,8 @@ import (
 // disk erases it, provided that the user has typed its name. The box then restarts and moves its
 // data there.
 type DataDiskManager interface {
-	Candidates() []datadisk.Candidate
-	FormatAndAssign(ctx context.Context, device, typed string) (datadisk.Candidate, error)
+	CandidateDisks() []datadisk.CandidateDisk
+	FormatAndAssign(ctx context.Context, device, typed string) (datadisk.CandidateDisk, error)
 }
 
 // DataDisk describes a disk that could hold the data of a box.
@@ -39,7 +39,7 @@ func (s *server) handleListDataDisks(*http.Request) (any, error) {
 	if s.DataDisks == nil {
 		return list, nil
 	}
-	for _, t := range s.DataDisks.Candidates() {
+	for _, t := range s.DataDisks.CandidateDisks() {
 		list = append(list, dataDiskFromTarget(t))
 	}
 	return list, nil
@@ -64,7 +64,7 @@ func (s *server) handleChooseDisk(r *http.Request) (any, error) {
 	return dataDiskFromTarget(t), nil
 }
 
-func dataDiskFromTarget(t datadisk.Candidate) DataDisk {
+func dataDiskFromTarget(t datadisk.CandidateDisk) DataDisk {
 	return DataDisk{t.Device, t.Name, t.Description, t.HasDataPartition}
 }
 

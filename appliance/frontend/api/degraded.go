@@ -72,50 +72,52 @@ func handleResetWhenHealthy(*http.Request) (any, error) {
 // Reset makes a degraded box set its data aside and start as a new box.
 func (c *Client) Reset(ctx context.Context) error { return c.call(ctx, "POST", "/v1/anew", nil, nil) }
 
-// A box that cannot create its API socket opens a notice socket instead. The notice socket is an
-// abstract socket (unix(7)) that is named after the state directory.
+// A box that cannot create its API socket opens a fallback socket instead, which reports why the
+// box is degraded. The fallback socket is an abstract socket (unix(7)) that is named after the
+// state directory.
 //
-// Anyone on the machine can connect to the notice socket or impersonate it. Clients therefore never
-// send anything to it, and it reveals only a [degraded.Reason].
+// Anyone on the machine can connect to the fallback socket or impersonate it. Clients therefore
+// never send anything to it, and it reveals only a [degraded.Reason].
 
-func noticeSocketName(dir string) string {
+func degradedReasonSocketName(dir string) string {
 	if abs, err := filepath.Abs(dir); err == nil {
 		dir = abs
 	}
 	return fmt.Sprintf("@redhen-%x", sha256.Sum256([]byte(dir)))
 }
 
-// ListenDegradedNotice opens the notice socket of a state directory.
-func ListenDegradedNotice(dir string) (net.Listener, error) {
-	return net.Listen("unix", noticeSocketName(dir))
+// ListenDegradedReasonSocket opens the fallback socket of a state directory, on which a box without
+// an API socket reports why it is degraded.
+func ListenDegradedReasonSocket(dir string) (net.Listener, error) {
+	return net.Listen("unix", degradedReasonSocketName(dir))
 }
 
-// ServeDegradedNotice sends the reason why the box is degraded to every client that connects, until
+// ServeDegradedReason sends the reason why the box is degraded to every client that connects, until
 // ctx is done.
-func ServeDegradedNotice(ctx context.Context, l net.Listener, reason func() degraded.Reason) {
+func ServeDegradedReason(ctx context.Context, l net.Listener, reason func() degraded.Reason) {
 	defer context.AfterFunc(ctx, func() { l.Close() })()
 	for {
 		c, err := l.Accept()
 		if err != nil {
 			return
 		}
-		c.SetDeadline(time.Now().Add(noticeTimeout))
+		c.SetDeadline(time.Now().Add(degradedReasonSocketTimeout))
 		json.NewEncoder(c).Encode(reason()) // an error means that the client has disconnected
 		c.Close()
 	}
 }
 
-const noticeTimeout = 5 * time.Second
+const degradedReasonSocketTimeout = 5 * time.Second
 
-// readDegradedNotice returns the reason that the notice socket of a state directory reports. It
-// returns false if there is none.
-func readDegradedNotice(dir string) (reason degraded.Reason, ok bool) {
-	c, err := net.DialTimeout("unix", noticeSocketName(dir), noticeTimeout)
+// readDegradedReason returns the reason why the box is degraded, as reported by the fallback socket
+// of its state directory. It returns false if there is none.
+func readDegradedReason(dir string) (reason degraded.Reason, ok bool) {
+	c, err := net.DialTimeout("unix", degradedReasonSocketName(dir), degradedReasonSocketTimeout)
 	if err != nil {
 		return reason, false
 	}
 	defer c.Close()
-	c.SetDeadline(time.Now().Add(noticeTimeout))
+	c.SetDeadline(time.Now().Add(degradedReasonSocketTimeout))
 	err = json.NewDecoder(io.LimitReader(c, maxBodyBytes)).Decode(&reason)
 	return reason, err == nil && slices.Contains(degraded.AllCodes(), reason.Code)
 }

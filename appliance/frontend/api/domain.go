@@ -11,16 +11,16 @@ import (
 
 // DomainStatus describes the public domain name of the circle.
 type DomainStatus struct {
-	Domain        string    `json:"domain,omitempty"` // empty if the circle has none
-	Provider      string    `json:"provider,omitempty"`
-	Zone          string    `json:"zone,omitempty"`
-	Server        string    `json:"server,omitempty"`
-	KeyName       string    `json:"keyName,omitempty"`
-	Email         string    `json:"email,omitempty"`
-	CertAuthority string    `json:"authority,omitempty"`
-	HostNames     []string  `json:"names,omitempty"`   // all host names, starting with the circle's
-	ProblemCode   string    `json:"trouble,omitempty"` // a [domain.Problem] code
-	CertExpiry    time.Time `json:"ends,omitzero"`     // expiry of this box's certificate; zero if it has none
+	Domain           string    `json:"domain,omitempty"` // empty if the circle has none
+	DNSProvider      string    `json:"provider,omitempty"`
+	DNSZone          string    `json:"zone,omitempty"`
+	DNSServer        string    `json:"server,omitempty"`
+	TSIGKeyName      string    `json:"keyName,omitempty"`
+	ACMEContactEmail string    `json:"email,omitempty"`
+	CertAuthority    string    `json:"authority,omitempty"`
+	HostNames        []string  `json:"names,omitempty"`   // all host names, starting with the circle's
+	ProblemCode      string    `json:"trouble,omitempty"` // a [domain.Problem] code
+	CertExpiry       time.Time `json:"ends,omitzero"`     // expiry of this box's certificate; zero if it has none
 	// CertError explains why the last attempt to obtain a certificate failed. It is meant for
 	// whoever configured the domain.
 	CertError         string `json:"noCertificate,omitempty"`

@@ -42,7 +42,7 @@ type DrillBoxResult struct {
 	LoginOK         bool    `json:"login"`
 	ReadOK          bool    `json:"read"`
 	WriteOK         bool    `json:"write"`
-	Copies          int     `json:"kept"`    // houses that had the test write when it was acknowledged
+	TestWriteCopies int     `json:"kept"`    // houses that had the test write when it was acknowledged
 	DurationSeconds float64 `json:"seconds"` // duration of all checks
 	FailureReason   string  `json:"why,omitempty"`
 }
@@ -72,7 +72,7 @@ func newDrillBoxResult(p drill.ProbeResult) DrillBoxResult {
 
 func newDrillReport(r drill.Report) *DrillReport {
 	out := &DrillReport{
-		House: r.House, Keeper: r.Keeper, StartedAt: time.UnixMilli(r.StartedAt), EndedAt: time.UnixMilli(r.EndedAt), HouseWasSilent: r.WentOffline, HouseCameBack: r.Recovered,
+		House: r.House, Keeper: r.Keeper, StartedAt: time.UnixMilli(r.StartedAt), EndedAt: time.UnixMilli(r.EndedAt), HouseWasSilent: r.WentOffline, HouseCameBack: r.CameBackOnline,
 		Passed: r.Passed(), BoxResults: []DrillBoxResult{}, Message: r.Summary(nil), SignedReport: base64.StdEncoding.EncodeToString(wire.MustMarshal(r)),
 	}
 	for _, p := range r.ProbeResults {

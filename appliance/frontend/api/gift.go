@@ -16,11 +16,11 @@ import (
 // GiftRequest is a request for the seed (the first boot configuration) of a box that is prepared
 // for a friend.
 type GiftRequest struct {
-	House        string        `json:"house"`
-	Box          string        `json:"box"`
-	Keeper       string        `json:"keeper"`           // login name of the recipient
-	AutoApprove  bool          `json:"waived,omitempty"` // admit the box without asking again
-	WifiNetworks []WifiNetwork `json:"wifi,omitempty"`
+	House          string        `json:"house"`
+	Box            string        `json:"box"`
+	RecipientLogin string        `json:"keeper"`           // login name of the recipient
+	AutoApprove    bool          `json:"waived,omitempty"` // admit the box without asking again
+	WifiNetworks   []WifiNetwork `json:"wifi,omitempty"`
 	// TargetDevice is the device path of an SD card in a reader of this box. The card is written
 	// from this box's own system slot. If the path is empty, no card is written. AllowAnyDisk
 	// permits a device that does not look like an SD card.
@@ -39,13 +39,13 @@ type WifiNetwork struct {
 // GiftResponse holds everything needed to prepare a gift box. It contains secrets, so it may be
 // passed on but must never be logged.
 type GiftResponse struct {
-	Seed          string    `json:"seed,omitempty"`    // redhen.toml for the SD card; empty if the card was written
+	SeedTOML      string    `json:"seed,omitempty"`    // redhen.toml for the SD card; empty if the card was written
 	WrittenDevice string    `json:"written,omitempty"` // description of the SD card that was written
 	ClaimCode     string    `json:"code"`              // claims the box; meant to be printed
 	Ticket        string    `json:"ticket"`
 	Expires       time.Time `json:"expires"`
 	GiftCardHTML  string    `json:"card"`            // printable page, without the ticket
-	VersionHint   string    `json:"image,omitempty"` // set with Seed; same meaning as in Ticket
+	VersionHint   string    `json:"image,omitempty"` // set with SeedTOML; same meaning as in Ticket
 }
 
 func (s *server) handleCreateGift(r *http.Request) (any, error) {
@@ -53,7 +53,7 @@ func (s *server) handleCreateGift(r *http.Request) (any, error) {
 	if err := decodeRequest(r, &o); err != nil {
 		return nil, err
 	}
-	order := circle.GiftOptions{Location: circle.BoxLocation{House: o.House, Box: o.Box}, RecipientLogin: o.Keeper, PreApproved: o.AutoApprove}
+	order := circle.GiftOptions{Location: circle.BoxLocation{House: o.House, Box: o.Box}, RecipientLogin: o.RecipientLogin, PreApproved: o.AutoApprove}
 	for _, w := range o.WifiNetworks {
 		n, problem := seed.NewWifi(w.SSID, w.Password, w.Country)
 		if problem != "" || len(order.Wifi) == seed.MaxNetworks {
@@ -71,14 +71,14 @@ func (s *server) handleCreateGift(r *http.Request) (any, error) {
 		return nil, err
 	}
 	if o.TargetDevice != "" {
-		if err := s.SDCardWriter.WriteCard(r.Context(), target, p.Seed); err != nil {
+		if err := s.SDCardWriter.WriteCard(r.Context(), target, p.FirstBootSettings); err != nil {
 			s.Logger.Warn("bake card", "onto", target.Path, "err", err)
 			return nil, &Error{CodeSDCard, flash.ExplainWriteError(errors.Join(err, s.Circle.Inviter().Revoke(p.TicketID)))} // nobody will use the ticket, so revoke it
 		}
 	}
 	card := giftcard.Card{
 		House: o.House, Circle: s.Circle.Roster().Name(), Giver: s.keeperDisplayName(), ClaimCode: p.ClaimCode, Expires: p.Expires, PreApproved: o.AutoApprove,
-		HotspotName: p.Seed.HotspotSSID(), HotspotPassword: string(p.Seed.HotspotPassword),
+		HotspotName: p.FirstBootSettings.HotspotSSID(), HotspotPassword: string(p.FirstBootSettings.HotspotPassword),
 	}
 	if len(order.Wifi) > 0 {
 		card.WifiName = order.Wifi[0].SSID
@@ -86,7 +86,7 @@ func (s *server) handleCreateGift(r *http.Request) (any, error) {
 	page, err := giftcard.RenderHTML(card, i18n.English())
 	g := GiftResponse{WrittenDevice: target.Description, ClaimCode: p.ClaimCode, Ticket: p.TicketID, Expires: p.Expires, GiftCardHTML: string(page)}
 	if o.TargetDevice == "" {
-		g.Seed, g.VersionHint = string(seed.EncodeTOML(p.Seed)), s.versionHint()
+		g.SeedTOML, g.VersionHint = string(seed.EncodeTOML(p.FirstBootSettings)), s.versionHint()
 	}
 	return g, err
 }
@@ -131,7 +131,7 @@ func (s *server) handleListSDCards(*http.Request) (any, error) {
 		return list, nil
 	}
 	for _, t := range s.SDCardWriter.ListCards() {
-		list = append(list, SDCardTarget{t.Path, t.Description, t.LooksLikeCard})
+		list = append(list, SDCardTarget{t.Path, t.Description, t.LooksLikeSDCard})
 	}
 	return list, nil
 }
@@ -150,7 +150,7 @@ func (s *server) keeperDisplayName() string {
 	all, _ := s.Circle.Accounts() // on error, the name is unknown
 	for _, a := range all {
 		if a.ID == id {
-			return stringOrDefault(a.FullName, a.Name)
+			return stringOrDefault(a.FullName, a.LoginName)
 		}
 	}
 	return ""

@@ -94,7 +94,7 @@ func (c *Client) Scrub(ctx context.Context, onProgress func(ScrubProgress)) (Scr
 	return callWithProgress(ctx, c, "/v1/scrub", nil, onProgress)
 }
 
-// MarkRestored tells the box that its data was restored from an old backup.
-func (c *Client) MarkRestored(ctx context.Context) error {
+// MarkRestoredFromBackup tells the box that its data was restored from an old backup.
+func (c *Client) MarkRestoredFromBackup(ctx context.Context) error {
 	return c.call(ctx, "POST", "/v1/restored", nil, nil)
 }

@@ -35,7 +35,7 @@ func (s *server) handleJoin(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	send := startProgressStream[JoinProgress](w)
-	err := s.Circle.Join(r.Context(), j.Ticket, circle.BoxLocation{House: j.House, Box: j.Box, ExistingHouse: j.SameHouse}, j.Keeper.toPerson(),
+	err := s.Circle.Join(r.Context(), j.Ticket, circle.BoxLocation{House: j.House, Box: j.Box, IsExistingHouse: j.JoinsExistingHouse}, j.Keeper.toPerson(),
 		func(p pair.JoinProgress) { send(newJoinProgress(p)) })
 	if err != nil {
 		send(JoinProgress{Error: s.streamError("join", err)})
@@ -45,12 +45,12 @@ func (s *server) handleJoin(w http.ResponseWriter, r *http.Request) {
 }
 
 func newJoinProgress(p pair.JoinProgress) JoinProgress {
-	step := JoinProgress{Stage: StageConnecting, Circle: p.CircleName, Inviter: p.InviterName, VerificationWords: toVerificationWords(p.VerificationWords)}
+	step := JoinProgress{Stage: StageConnecting, Circle: p.CircleName, InvitingBoxName: p.InviterName, VerificationWords: toVerificationWords(p.VerificationWords)}
 	switch p.Stage {
 	case pair.StageWaiting:
-		step.Stage, step.Keepers, step.KeeperHasAccount = StageWaiting, p.CircleInfo.KeeperLogins, p.CircleInfo.Account != nil
+		step.Stage, step.CircleKeepers, step.KeeperHasAccount = StageWaiting, p.CircleInfo.KeeperLogins, p.CircleInfo.RequestedAccount != nil
 		for _, h := range p.CircleInfo.Houses {
-			step.Houses = append(step.Houses, h.Name)
+			step.CircleHouses = append(step.CircleHouses, h.Name)
 		}
 	case pair.StageAdmitted:
 		step.Stage = StageAdmitted
@@ -105,7 +105,7 @@ func (s *server) handleInviteAccount(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	inv, err := s.Circle.InviteAccount(r.Context(), by, req.Login, req.FullName)
+	inv, err := s.Circle.InviteUser(r.Context(), by, req.Login, req.FullName)
 	return UserInvitation{inv.Code, inv.Expires}, err
 }
 
@@ -125,14 +125,14 @@ func (s *server) handleListInvites(*http.Request) (any, error) {
 	for _, p := range s.Circle.Inviter().PendingJoins() {
 		list.PendingBoxes = append(list.PendingBoxes, PendingBox{
 			Box: p.Application.BoxName, ID: p.Box, House: p.Application.HouseName, Keeper: p.Application.KeeperName,
-			Ticket: p.TicketID, IsGift: p.Application.Gift, VerificationWords: toVerificationWords(p.VerificationWords), WaitingSince: p.WaitingSince, KeeperHasAccount: p.ExistingKeeper, SameHouse: p.ExistingHouse,
+			Ticket: p.TicketID, IsGift: p.Application.Gift, VerificationWords: toVerificationWords(p.VerificationWords), WaitingSince: p.WaitingSince, KeeperHasAccount: p.HasExistingAccount, JoinsExistingHouse: p.JoinsExistingHouse,
 		})
 	}
 	for _, r := range s.Rejoin.PendingRequests() {
-		list.PendingBoxes = append(list.PendingBoxes, PendingBox{Box: r.Name, ID: r.Box, House: r.House, WaitingSince: r.Since, VerificationWords: []VerificationWord{}, IsRejoining: true, NeedsUpdate: r.TooOld})
+		list.PendingBoxes = append(list.PendingBoxes, PendingBox{Box: r.Name, ID: r.Box, House: r.House, WaitingSince: r.Since, VerificationWords: []VerificationWord{}, IsRejoining: true, NeedsUpdate: r.IsReleaseTooOld})
 	}
 	for _, t := range s.Circle.Inviter().Tickets() {
-		list.Tickets = append(list.Tickets, IssuedTicket{t.ID, ticketStateName(t), t.IssuedAt, t.ExpiresAt, t.AutoApprove, t.WrongProofs, t.GiftRecipient})
+		list.Tickets = append(list.Tickets, IssuedTicket{t.ID, ticketStateName(t), t.IssuedAt, t.ExpiresAt, t.AutoApprove, t.WrongProofCount, t.GiftRecipient})
 	}
 	return list, nil
 }

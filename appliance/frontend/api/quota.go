@@ -15,10 +15,10 @@ import (
 // BoxQuota describes the storage that this box provides to users other than its keeper. Sizes are
 // in bytes.
 type BoxQuota struct {
-	// LimitBytes is zero if there is no limit. UsedByOthers is the storage that counts against the
-	// limit.
-	LimitBytes   int64 `json:"given"`
-	UsedByOthers int64 `json:"others"`
+	// LimitBytes is zero if there is no limit. BytesUsedByNonKeepers is the storage that counts
+	// against the limit.
+	LimitBytes            int64 `json:"given"`
+	BytesUsedByNonKeepers int64 `json:"others"`
 	// LimitUnconfirmed reports that the limit was already exceeded before limits were enforced. It
 	// is not enforced until the keeper confirms it.
 	LimitUnconfirmed bool        `json:"unconfirmed,omitempty"`
@@ -57,11 +57,11 @@ func (s *server) handleGetQuota(r *http.Request) (any, error) {
 	}
 	accounts, err := s.Circle.Accounts()
 	w, box, names := i18n.English(), report.BoxByID(s.BoxInfo().ID), account.DisplayNames(accounts)
-	quota := BoxQuota{LimitBytes: box.QuotaBytes, UsedByOthers: box.OthersBytes, LimitUnconfirmed: box.QuotaUnconfirmed, Users: []UserQuota{}}
+	quota := BoxQuota{LimitBytes: box.QuotaBytes, BytesUsedByNonKeepers: box.OthersBytes, LimitUnconfirmed: box.QuotaUnconfirmed, Users: []UserQuota{}}
 	quota.Message = stringOrDefault(report.DescribeBoxQuota(w, box.ID), w.Translate("room.given.all"))
 	for _, a := range accounts {
 		if p, known := report.Quotas.Users[a.ID]; known {
-			userQuota := UserQuota{Login: a.Name, Name: names[a.ID], UsedBytes: p.Used, CircleLimitBytes: p.Limit, Message: report.Quotas.DescribeUsage(w, a.ID)}
+			userQuota := UserQuota{Login: a.LoginName, Name: names[a.ID], UsedBytes: p.Used, CircleLimitBytes: p.Limit, Message: report.Quotas.DescribeUsage(w, a.ID)}
 			if limit, bounded := settings.AccountQuotas[a.ID]; bounded {
 				userQuota.BoxLimitBytes = &limit
 			}
@@ -87,7 +87,7 @@ func (s *server) handleSetQuota(r *http.Request) (any, error) {
 		}
 	}
 	if g.Login == "" {
-		err = s.Circle.UpdateBoxSettings(r.Context(), by, func(w *circlestate.BoxSettings) { w.CircleQuota, w.QuotaConfirmed = max(0, bytes), true })
+		err = s.Circle.UpdateBoxSettings(r.Context(), by, func(w *circlestate.BoxSettings) { w.CircleQuota, w.IsQuotaConfirmed = max(0, bytes), true })
 	} else {
 		err = s.setUserQuota(r.Context(), by, g.Login, bytes)
 	}

@@ -21,18 +21,18 @@ type LostBoxPreview struct {
 	// LastSeen is when an online box last heard from the box. It is zero if none has since it
 	// started.
 	LastSeen time.Time `json:"lastSeen,omitzero"`
-	// SafeElsewhere names the data of which other houses have complete copies. AtRisk names the
-	// data that no reachable house has.
-	SafeElsewhere []string `json:"elsewhere"`
-	AtRisk        []string `json:"doubtful,omitempty"`
+	// DataSafeElsewhere names the data of which other houses have complete copies. DataAtRisk names
+	// the data that no reachable house has.
+	DataSafeElsewhere []string `json:"elsewhere"`
+	DataAtRisk        []string `json:"doubtful,omitempty"`
 	// SignaturesNeeded is the number of keepers of other boxes who must sign the declaration.
 	SignaturesNeeded int `json:"needs"`
-	// KnownMessage and LossMessage give the same information as sentences. If the preview is for a
-	// stolen box, they also say what the thief can and cannot do. Confirm is the name that the user
-	// must type.
-	KnownMessage string `json:"known"`
-	LossMessage  string `json:"lost"`
-	Confirm      string `json:"confirm"`
+	// KnownFactsMessage and LossMessage say in sentences what is known about the box and what may
+	// be lost with it. If the preview is for a stolen box, they also say what the thief can and
+	// cannot do. NameToType is the name that the user must type to confirm.
+	KnownFactsMessage string `json:"known"`
+	LossMessage       string `json:"lost"`
+	NameToType        string `json:"confirm"`
 }
 
 // handleLostBoxPreview reports what is known about a box and what may be lost with it.
@@ -50,7 +50,7 @@ func (s *server) handleLostBoxPreview(r *http.Request) (any, error) {
 	b, ok := report.PreviewRemoval(w, lost.Box.ID)
 	switch {
 	case !ok && !stolen:
-		return nil, circle.ErrNoBox
+		return nil, circle.ErrBoxNotFound
 	case !ok:
 		b = status.FormerBoxPreview(w, lost.Box.Name, lost.House)
 	}
@@ -58,8 +58,8 @@ func (s *server) handleLostBoxPreview(r *http.Request) (any, error) {
 		b = b.ForTheft(w)
 	}
 	return LostBoxPreview{
-		Box: b.Box, House: b.House, Keeper: b.Keeper, Online: b.Reachable, LastSeen: b.LastSeen, SafeElsewhere: b.SafeElsewhere, AtRisk: b.AtRisk,
-		SignaturesNeeded: lost.SignaturesNeeded, KnownMessage: b.StatusText, LossMessage: b.DataLoss, Confirm: lost.House,
+		Box: b.Box, House: b.House, Keeper: b.Keeper, Online: b.Reachable, LastSeen: b.LastSeen, DataSafeElsewhere: b.SpacesSafeElsewhere, DataAtRisk: b.SpacesAtRisk,
+		SignaturesNeeded: lost.SignaturesNeeded, KnownFactsMessage: b.StatusText, LossMessage: b.DataLossText, NameToType: lost.House,
 	}, nil
 }
 
@@ -70,19 +70,19 @@ func (s *server) handleDeclareLost(r *http.Request) (any, error) {
 	if err := decodeRequest(r, &g); err != nil {
 		return nil, err
 	}
-	lost, err := s.Circle.PreviewLoss(g.Box, g.Stolen)
+	lost, err := s.Circle.PreviewLoss(g.Box, g.IsStolen)
 	if err != nil {
 		return nil, err
 	}
-	if g.Confirm != lost.House {
+	if g.TypedHouseName != lost.House {
 		return nil, circle.ErrWrongConfirmation
 	}
 	signaturesNeeded := 0
 	switch {
-	case g.Stolen:
-		signaturesNeeded, err = s.Circle.DeclareStolen(r.Context(), g.Box, g.Replacement, g.Keeper, g.Password)
-	case g.Replacement != "":
-		signaturesNeeded, err = s.Circle.ReplaceBox(r.Context(), g.Box, g.Replacement, g.Keeper, g.Password)
+	case g.IsStolen:
+		signaturesNeeded, err = s.Circle.DeclareStolen(r.Context(), g.Box, g.ReplacementBox, g.Keeper, g.Password)
+	case g.ReplacementBox != "":
+		signaturesNeeded, err = s.Circle.ReplaceBox(r.Context(), g.Box, g.ReplacementBox, g.Keeper, g.Password)
 	default:
 		signaturesNeeded, err = s.Circle.DeclareLost(r.Context(), g.Box, g.Keeper, g.Password)
 	}
@@ -99,16 +99,16 @@ type RetireProgress struct {
 	Error               *Error `json:"error,omitempty"`
 }
 
-// RetireRequest asks this box to leave the circle. Confirm must be the name of the box.
+// RetireRequest asks this box to leave the circle. TypedBoxName must be the name of the box.
 type RetireRequest struct {
-	Confirm string `json:"confirm"`
+	TypedBoxName string `json:"confirm"`
 }
 
 func (s *server) handleRetire(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, maxBodyBytes)
 	var req RetireRequest
 	err := decodeRequest(r, &req)
-	if err == nil && s.BoxInfo().Name != "" && req.Confirm != s.BoxInfo().Name {
+	if err == nil && s.BoxInfo().Name != "" && req.TypedBoxName != s.BoxInfo().Name {
 		err = &Error{"confirm", "That is not the name of this box. Nothing was changed. Type the name of the box that is to leave, as redhen houses shows it."}
 	}
 	if err != nil {

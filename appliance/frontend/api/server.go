@@ -48,30 +48,30 @@ type SpaceProvider interface {
 // Config holds the dependencies of the API. All fields are required unless their comment says what
 // nil means.
 type Config struct {
-	BoxInfo      func() BoxInfo
-	Circle       *circle.Circle
-	Rejoin       RejoinManager
-	Splits       *circlesplit.Manager
-	Handover     *handover.Manager // nil disables handovers
-	Status       StatusSource
-	Spaces       SpaceProvider
-	Sites        site.Sites
-	Maintenance  Maintenance
-	Drills       DrillRunner
-	SDCardWriter SDCardWriter    // nil if the box does not run from an SD card
-	Updates      UpdateInstaller // nil if the box takes no updates
-	DataDisks    DataDiskManager // nil if the box does not run from an SD card
+	BoxInfo            func() BoxInfo
+	Circle             *circle.Circle
+	Rejoin             RejoinManager
+	CircleSplitManager *circlesplit.Manager
+	Handover           *handover.Manager // nil disables handovers
+	Status             StatusSource
+	Spaces             SpaceProvider
+	Sites              site.Sites
+	Maintenance        Maintenance
+	Drills             DrillRunner
+	SDCardWriter       SDCardWriter    // nil if the box does not run from an SD card
+	Updates            UpdateInstaller // nil if the box takes no updates
+	DataDisks          DataDiskManager // nil if the box does not run from an SD card
 	// VersionHint returns a sentence for an invite that says which redhen version the new box
 	// needs. A nil function or an empty result means any version.
 	VersionHint func(*i18n.Translator) string
 	// SetPublicDHT turns the use of public DHT peers on or off.
 	SetPublicDHT func(on bool) error
-	// MarkRestored records that the data was restored from an old backup.
-	MarkRestored  func(context.Context) error
-	Domain        DomainManager
-	Merges        *circlemerge.Coordinator // nil disables circle merges
-	LanguagePrefs *langpref.Store          // nil means that no user has chosen a language
-	Logger        *slog.Logger
+	// MarkRestoredFromBackup records that the box's data was restored from an old backup.
+	MarkRestoredFromBackup func(context.Context) error
+	Domain                 DomainManager
+	CircleMergeCoordinator *circlemerge.Coordinator // nil disables circle merges
+	LanguagePrefs          *langpref.Store          // nil means that no user has chosen a language
+	Logger                 *slog.Logger
 }
 
 // RejoinManager manages the boxes that were removed from the circle and are waiting to rejoin.
@@ -115,7 +115,7 @@ func NewHandler(cfg Config) http.Handler {
 	handle("PUT /v1/names", s.handleRename)
 	handle("GET /v1/room", s.handleGetQuota)
 	handle("PUT /v1/room", s.handleSetQuota)
-	handle("POST /v1/restored", func(r *http.Request) (any, error) { return nil, s.MarkRestored(r.Context()) })
+	handle("POST /v1/restored", func(r *http.Request) (any, error) { return nil, s.MarkRestoredFromBackup(r.Context()) })
 	handle("POST /v1/anew", handleResetWhenHealthy)
 	handle("POST /v1/found", s.handleCreateCircle)
 	mux.HandleFunc("POST /v1/join", s.handleJoin)

@@ -29,14 +29,14 @@ type Site struct {
 	Name  string `json:"name"`
 	Title string `json:"title"`
 	// Audience says who can see the site. It is one of [AudienceNames].
-	Audience string   `json:"for"`
-	Makers   []string `json:"makers"` // login names
+	Audience     string   `json:"for"`
+	EditorLogins []string `json:"makers"` // login names of the users who may edit the site
 	// Path is the URL path at which every box serves the site.
 	Path string `json:"path"`
 }
 
 // AudienceNames returns the names of the possible audiences of a site, in the order of the
-// [circlestate.Audience] values.
+// [circlestate.SiteAudience] values.
 func AudienceNames() []string { return []string{"makers", "circle", "link", "everybody"} }
 
 // PublishResult describes a site after its pages were changed.
@@ -49,9 +49,9 @@ type PublishResult struct {
 	FileCount int   `json:"files"`
 	Bytes     int64 `json:"bytes"`
 	// HasFrontPage reports whether the site has a front page.
-	HasFrontPage    bool     `json:"front"`
-	RestoredRecords int      `json:"records,omitempty"` // records restored from an export
-	SkippedFiles    []string `json:"left_out,omitempty"`
+	HasFrontPage               bool     `json:"front"`
+	RestoredVisitorRecordCount int      `json:"records,omitempty"` // records restored from an export
+	SkippedFiles               []string `json:"left_out,omitempty"`
 }
 
 // SetAudienceRequest sets who can see a site. The audience is one of [AudienceNames].
@@ -66,7 +66,7 @@ func (s *server) registerSiteRoutes(mux *http.ServeMux, handle func(string, func
 		s.writeResponse(w, out, err)
 	})
 	mux.HandleFunc("GET "+sitePagesPath("{site}")+"{path...}", s.sitePagesHandler())
-	handle("POST /v1/sites/{site}/undo", s.handleUndoSite)
+	handle("POST /v1/sites/{site}/undo", s.handleUndoSitePublish)
 	handle("PUT /v1/sites/{site}/audience", s.handleSetSiteAudience)
 }
 
@@ -83,10 +83,10 @@ func (s *server) handleListSites(*http.Request) (any, error) {
 
 func (s *server) toAPISite(st site.Site) Site {
 	logins, _ := s.loginNamesByID() // the site was just read from the same circle state
-	out := Site{Name: st.Name, Title: st.Title, Audience: AudienceNames()[min(st.Audience, circlestate.AudiencePublic)], Makers: []string{}, Path: access.SitePath(st.Name)}
+	out := Site{Name: st.Name, Title: st.Title, Audience: AudienceNames()[min(st.Audience, circlestate.AudiencePublic)], EditorLogins: []string{}, Path: access.SitePath(st.Name)}
 	for _, id := range st.Editors {
 		if logins[id] != "" {
-			out.Makers = append(out.Makers, logins[id])
+			out.EditorLogins = append(out.EditorLogins, logins[id])
 		}
 	}
 	return out
@@ -97,7 +97,7 @@ func siteNotFoundError(nameOrTitle string) error {
 }
 
 // findSite returns the site that a request refers to by name or title, and the acting user. That is
-// the user in the "as" parameter, or otherwise the site's first maker. If there is no such site,
+// the user in the "as" parameter, or otherwise the site's first editor. If there is no such site,
 // the returned site's ID is zero.
 func (s *server) findSite(r *http.Request) (found site.Site, user ident.AccountID, err error) {
 	nameOrTitle := r.PathValue("site")
@@ -171,7 +171,7 @@ func (s *server) createSite(ctx context.Context, user ident.AccountID, title str
 	return s.Sites.Create(ctx, user, site.CreateOptions{Title: title})
 }
 
-func (s *server) handleUndoSite(r *http.Request) (any, error) {
+func (s *server) handleUndoSitePublish(r *http.Request) (any, error) {
 	found, user, err := s.findExistingSite(r)
 	if err != nil {
 		return nil, err
@@ -185,7 +185,7 @@ func (s *server) applySiteChange(found site.Site, user ident.AccountID, change f
 		return nil, err
 	}
 	r, err := change(draft.NewPublisher(files))
-	return PublishResult{s.toAPISite(found), r.Unchanged, r.Copies, r.FileCount, r.Bytes, r.HasIndexPage, r.RestoredRecords, r.SkippedHidden}, err
+	return PublishResult{s.toAPISite(found), r.Unchanged, r.Copies, r.FileCount, r.Bytes, r.HasIndexPage, r.RestoredVisitorRecordCount, r.SkippedHidden}, err
 }
 
 func (s *server) handleSetSiteAudience(r *http.Request) (any, error) {
@@ -201,7 +201,7 @@ func (s *server) handleSetSiteAudience(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	found.Audience = circlestate.Audience(audience)
+	found.Audience = circlestate.SiteAudience(audience)
 	return s.toAPISite(found), s.Sites.SetAudience(r.Context(), user, found.Name, found.Audience)
 }
 
@@ -217,8 +217,8 @@ func siteURLPath(name, suffix, as string) string {
 // PublishZip publishes a ZIP or .xdc file as the site with the given name or title. The site is
 // created if it does not exist.
 //
-// The parameter as is the login name of the site's maker. If it is empty, the site's first maker is
-// used, or the only user of the circle.
+// The parameter as is the login name of the editor who publishes. If it is empty, the site's first
+// editor is used, or the only user of the circle.
 func (c *Client) PublishZip(ctx context.Context, name, as string, zip io.Reader) (out PublishResult, err error) {
 	body := &detachableReader{r: zip}
 	defer body.detach()
@@ -256,8 +256,8 @@ func (c *Client) PublishFolder(ctx context.Context, name, as string, folder fs.F
 	return out, err
 }
 
-// UndoSite restores the previous pages of a site.
-func (c *Client) UndoSite(ctx context.Context, name, as string) (PublishResult, error) {
+// UndoSitePublish restores the previous pages of a site.
+func (c *Client) UndoSitePublish(ctx context.Context, name, as string) (PublishResult, error) {
 	return fetchJSON[PublishResult](ctx, c, "POST", siteURLPath(name, "/undo", as), nil)
 }
 

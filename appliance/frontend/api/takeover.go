@@ -16,9 +16,9 @@ import (
 // TakeoverRequest declares, on behalf of this box's keeper, that houses are permanently lost. It is
 // for the case that so many are lost that the circle has no quorum.
 type TakeoverRequest struct {
-	Houses   []string `json:"houses"`
-	Keeper   string   `json:"keeper"`
-	Password string   `json:"password"`
+	LostHouses []string `json:"houses"`
+	Keeper     string   `json:"keeper"`
+	Password   string   `json:"password"`
 }
 
 // TakeoverPreview holds what a user should know about a house before declaring it permanently lost.
@@ -27,13 +27,14 @@ type TakeoverPreview struct {
 	// LastSeen is when an online box last heard from the house. It is zero if none has since it
 	// started.
 	LastSeen time.Time `json:"lastSeen,omitzero"`
-	// SafeElsewhere names the data of which other houses have complete copies. AtRisk names the
-	// data that no reachable house has.
-	SafeElsewhere []string `json:"elsewhere"`
-	AtRisk        []string `json:"doubtful,omitempty"`
-	// KnownMessage and LossMessage give the same information as sentences.
-	KnownMessage string `json:"known"`
-	LossMessage  string `json:"lost"`
+	// DataSafeElsewhere names the data of which other houses have complete copies. DataAtRisk names
+	// the data that no reachable house has.
+	DataSafeElsewhere []string `json:"elsewhere"`
+	DataAtRisk        []string `json:"doubtful,omitempty"`
+	// KnownFactsMessage and LossMessage say in sentences what is known about the house and what may
+	// be lost with it.
+	KnownFactsMessage string `json:"known"`
+	LossMessage       string `json:"lost"`
 }
 
 // handleTakeoverPreviews reports, for each requested house, what is known about it and what may be
@@ -54,7 +55,7 @@ func (s *server) handleTakeoverPreviews(r *http.Request) (any, error) {
 			return nil, houseNotOfflineError(report, house)
 		}
 		b := offline[i]
-		list = append(list, TakeoverPreview{b.House, b.LastSeen, b.SafeElsewhere, b.AtRisk, b.StatusText, b.DataLoss})
+		list = append(list, TakeoverPreview{b.House, b.LastSeen, b.SpacesSafeElsewhere, b.SpacesAtRisk, b.StatusText, b.DataLossText})
 	}
 	return list, nil
 }
@@ -67,7 +68,7 @@ func houseNotOfflineError(r status.Report, house string) error {
 	case slices.ContainsFunc(r.Houses, func(h status.House) bool { return h.Name == house }):
 		return raftnode.ErrBoxStillOnline
 	}
-	return circle.ErrNoHouse
+	return circle.ErrHouseNotFound
 }
 
 func (s *server) handleTakeover(r *http.Request) (any, error) {
@@ -75,7 +76,7 @@ func (s *server) handleTakeover(r *http.Request) (any, error) {
 	if err := decodeRequest(r, &k); err != nil {
 		return nil, err
 	}
-	return nil, s.Circle.TakeOver(r.Context(), k.Houses, k.Keeper, k.Password)
+	return nil, s.Circle.TakeOver(r.Context(), k.LostHouses, k.Keeper, k.Password)
 }
 
 // PreviewTakeover returns what is known about the given offline houses and what may be lost with

@@ -16,7 +16,7 @@ import (
 
 // UpdateInstaller installs releases on this box. [update.Updater] implements it.
 type UpdateInstaller interface {
-	Running() layout.ReleaseInfo
+	RunningRelease() layout.ReleaseInfo
 	OnTrial() (bool, error)
 	InstallFromURL(ctx context.Context, address string) (layout.ReleaseInfo, error)
 	Postpone(until time.Time) error
@@ -31,18 +31,18 @@ const CodeUpdate = "update"
 
 // UpdateStatus describes the running release and the keeper's settings for future updates.
 type UpdateStatus struct {
-	Release        string    `json:"release"`
-	ReleaseNumber  uint64    `json:"number"`
-	OnTrial        bool      `json:"trial,omitempty"`    // the release has yet to prove that it works
-	Pinned         bool      `json:"pinned,omitempty"`   // no updates are taken from other boxes
-	PostponedUntil time.Time `json:"postponed,omitzero"` // no updates are taken from other boxes until then
+	Release          string    `json:"release"`
+	ReleaseNumber    uint64    `json:"number"`
+	IsReleaseOnTrial bool      `json:"trial,omitempty"`    // the release has yet to prove that it works
+	IsReleasePinned  bool      `json:"pinned,omitempty"`   // no updates are taken from other boxes
+	PostponedUntil   time.Time `json:"postponed,omitzero"` // no updates are taken from other boxes until then
 }
 
 // UpdateRequest installs an update or changes the update settings. Fields that are nil or empty
 // have no effect.
 type UpdateRequest struct {
 	FromURL       string `json:"from,omitempty"`  // URL of an update file to install now
-	Pin           *bool  `json:"pin,omitempty"`   // whether to refuse updates from other boxes
+	PinRelease    *bool  `json:"pin,omitempty"`   // whether to refuse updates from other boxes
 	PostponeHours *int   `json:"hours,omitempty"` // refuse updates from other boxes for this long; 0 cancels
 }
 
@@ -55,9 +55,9 @@ func (s *server) handleUpdateStatus(*http.Request) (any, error) {
 	if s.Updates == nil {
 		return nil, errUpdatesDisabled
 	}
-	u := UpdateStatus{Release: s.Updates.Running().Release, ReleaseNumber: s.Updates.Running().Number, PostponedUntil: s.Updates.PostponedUntil()}
+	u := UpdateStatus{Release: s.Updates.RunningRelease().Release, ReleaseNumber: s.Updates.RunningRelease().Number, PostponedUntil: s.Updates.PostponedUntil()}
 	var err error
-	if u.OnTrial, err = s.Updates.OnTrial(); err != nil {
+	if u.IsReleaseOnTrial, err = s.Updates.OnTrial(); err != nil {
 		return nil, err
 	}
 	if s.Circle.IsClaimed() {
@@ -65,7 +65,7 @@ func (s *server) handleUpdateStatus(*http.Request) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		u.Pinned = settings.NoAutoUpdate
+		u.IsReleasePinned = settings.NoAutoUpdate
 	}
 	return u, nil
 }
@@ -86,12 +86,12 @@ func (s *server) handleUpdateRequest(r *http.Request) (any, error) {
 			return nil, err
 		}
 	}
-	if o.Pin != nil {
+	if o.PinRelease != nil {
 		by, err := s.keeperAccountID()
 		if err != nil {
 			return nil, err
 		}
-		if err := s.Circle.UpdateBoxSettings(r.Context(), by, func(w *circlestate.BoxSettings) { w.NoAutoUpdate = *o.Pin }); err != nil {
+		if err := s.Circle.UpdateBoxSettings(r.Context(), by, func(w *circlestate.BoxSettings) { w.NoAutoUpdate = *o.PinRelease }); err != nil {
 			return nil, err
 		}
 	}

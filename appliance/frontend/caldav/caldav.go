@@ -1,4 +1,4 @@
-// Package caldav serves NamespaceCalDAV (RFC 4791) and NamespaceCardDAV (RFC 6352) on top of package organizer. It
+// Package caldav serves CalDAV (RFC 4791) and CardDAV (RFC 6352) on top of package organizer. It
 // supports sync-collection (RFC 6578) and extended MKCOL (RFC 5689).
 //
 // The paths are the same as those of Nextcloud. Calendars and address books are stored in the
@@ -40,7 +40,7 @@ type UserRequest struct {
 	Translator *i18n.Translator
 }
 
-// Handler serves NamespaceCalDAV and NamespaceCardDAV for all users of one box.
+// Handler serves CalDAV and CardDAV for all users of one box.
 type Handler struct {
 	organizer *organizer.Organizer
 	timeZones ical.ZoneCache
@@ -53,8 +53,8 @@ func NewHandler(o *organizer.Organizer) *Handler { return &Handler{organizer: o}
 type requestState struct {
 	*Handler
 	UserRequest
-	target         resourcePath
-	recurrenceWork *ical.ExpansionBudget // recurrenceWork spent on expanding recurring events
+	target           resourcePath
+	recurrenceBudget *ical.ExpansionBudget // limits the work spent on expanding recurring events
 }
 
 func (q *requestState) ctx() context.Context { return q.Request.Context() }
@@ -107,8 +107,8 @@ func newStatusError(status int, condition string) error {
 	return &davxml.StatusError{Status: status, Condition: condition}
 }
 
-// mapOrganizerError maps the errors of package organizer to the precondition errors that NamespaceCalDAV and
-// NamespaceCardDAV define for them.
+// mapOrganizerError maps the errors of package organizer to the precondition errors that CalDAV and
+// CardDAV define for them.
 func (q *requestState) mapOrganizerError(err error) error {
 	d := protocolNamesFor(q.target.kind)
 	if e, ok := errors.AsType[*organizer.UIDConflictError](err); ok { // 409 rather than 403, on which DAVx5 aborts the whole sync

@@ -153,7 +153,7 @@ func assertEqual[T any](t testing.TB, got, want T) {
 }
 
 // xmlDocument returns an XML document whose default namespace is DAV. The prefixes C and R stand
-// for NamespaceCalDAV and NamespaceCardDAV, and S and A for Apple's two namespaces.
+// for CalDAV and CardDAV, and S and A for Apple's two namespaces.
 func xmlDocument(top, inner string) string {
 	return `<?xml version="1.0" encoding="UTF-8"?><` + top + ` xmlns="DAV:" xmlns:C="` + davxml.NamespaceCalDAV + `" xmlns:R="` + davxml.NamespaceCardDAV +
 		`" xmlns:S="` + davxml.NamespaceCalendarServer + `" xmlns:A="` + davxml.NamespaceAppleICal + `">` + inner + "</" + top + ">"

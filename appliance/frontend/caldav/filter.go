@@ -124,7 +124,7 @@ func (q *requestState) matchesFilter(c organizer.Collection, it organizer.Item, 
 		return false, err
 	}
 	for _, w := range f.components {
-		if it.ComponentName() != "" && it.ComponentName() != w.component || w.hasTimeRange && !it.MayOverlap(q.recurrenceWork, w.from, w.to, f.timeZone) {
+		if it.ComponentName() != "" && it.ComponentName() != w.component || w.hasTimeRange && !it.MayOverlap(q.recurrenceBudget, w.from, w.to, f.timeZone) {
 			return false, nil
 		}
 	}

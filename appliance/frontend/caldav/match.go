@@ -18,10 +18,10 @@ func supportedCollations() []string {
 // hasNameAttr reports whether the name attribute of e equals name, ignoring case.
 func hasNameAttr(e *davxml.Element, name string) bool { return strings.EqualFold(e.Attr("name"), name) }
 
-// evalTests reports whether the child tests of a filter element are satisfied. By default, NamespaceCalDAV
-// requires all tests to pass and NamespaceCardDAV requires any one. The "test" attribute overrides the
-// default.
-func evalTests(e *davxml.Element, passes func(test *davxml.Element) bool) bool {
+// evalFilterTests reports whether the child tests of a filter element are satisfied. By default,
+// CalDAV requires all tests to pass and CardDAV requires any one. The "test" attribute overrides
+// the default.
+func evalFilterTests(e *davxml.Element, passes func(test *davxml.Element) bool) bool {
 	if test := e.Attr("test"); len(e.Children) > 0 && (test == "anyof" || test == "" && e.Name.Space == davxml.NamespaceCardDAV) {
 		return slices.ContainsFunc(e.Children, passes)
 	}
@@ -40,7 +40,7 @@ func matchAny[T any](test *davxml.Element, candidates []T, isNamed func(T) bool,
 // matchComponent evaluates a filter or comp-filter element against a component. It does not
 // evaluate time ranges and treats them as satisfied.
 func matchComponent(e *davxml.Element, p *contentline.Component) bool {
-	return evalTests(e, func(test *davxml.Element) bool {
+	return evalFilterTests(e, func(test *davxml.Element) bool {
 		switch test.Name.Local {
 		case "comp-filter":
 			return matchAny(test, p.Children, func(inner *contentline.Component) bool { return hasNameAttr(test, inner.Name) }, matchComponent)
@@ -54,7 +54,7 @@ func matchComponent(e *davxml.Element, p *contentline.Component) bool {
 }
 
 func matchProp(e *davxml.Element, l contentline.Property) bool {
-	return evalTests(e, func(test *davxml.Element) bool {
+	return evalFilterTests(e, func(test *davxml.Element) bool {
 		switch test.Name.Local {
 		case "text-match":
 			return matchText(test, l.Text())
@@ -66,7 +66,7 @@ func matchProp(e *davxml.Element, l contentline.Property) bool {
 }
 
 func matchParam(e *davxml.Element, p contentline.Param) bool {
-	return evalTests(e, func(test *davxml.Element) bool {
+	return evalFilterTests(e, func(test *davxml.Element) bool {
 		return matchText(test, strings.Split(strings.ReplaceAll(p.Value, `"`, ""), ",")...)
 	})
 }

@@ -14,9 +14,9 @@ const (
 	principalsPath = davRootPath + "/principals/users"
 )
 
-// protocolNames holds the names that differ between NamespaceCalDAV and NamespaceCardDAV.
+// protocolNames holds the names that differ between CalDAV and CardDAV.
 type protocolNames struct {
-	homesPath            string // parent path of the users' home collections
+	homeCollectionsPath  string // parent path of the users' home collections
 	namespace, xmlPrefix string // XML namespace and prefix of the protocol's elements
 	collectionType       string // resource type of a collection; also prefixes report names
 	dataProp             string // property that holds the content of an item
@@ -34,14 +34,14 @@ func protocolNamesFor(kind organizer.CollectionKind) protocolNames {
 type pathLevel int
 
 const (
-	levelAncestor pathLevel = iota // an ancestor of the principal or of a home
+	levelAncestor pathLevel = iota // an ancestor of the principal or of a home collection
 	levelPrincipal
-	levelHome
+	levelHomeCollection
 	levelCollection
 	levelItem
 )
 
-// resourcePath is a parsed NamespaceCalDAV or NamespaceCardDAV request path.
+// resourcePath is a parsed CalDAV or CardDAV request path.
 type resourcePath struct {
 	level pathLevel
 	// basePath is the path as requested, truncated after the home collection. It ends with a slash.
@@ -58,7 +58,7 @@ func parseResourcePath(path, login string) (resourcePath, error) {
 	if err != nil {
 		return resourcePath{}, err
 	}
-	calendars, books := protocolNamesFor(organizer.KindCalendar).homesPath, protocolNamesFor(organizer.KindAddressBook).homesPath
+	calendars, books := protocolNamesFor(organizer.KindCalendar).homeCollectionsPath, protocolNamesFor(organizer.KindAddressBook).homeCollectionsPath
 	if slices.Contains([]string{"/", "/principals", "/principals/users", davRootPath, davRootPath + "/principals", principalsPath, calendars, davRootPath + "/addressbooks", books}, path) {
 		return resourcePath{basePath: strings.TrimSuffix(path, "/") + "/"}, nil
 	}
@@ -70,7 +70,7 @@ func parseResourcePath(path, login string) (resourcePath, error) {
 		case kind == "" && len(names) == 1:
 			return resourcePath{level: levelPrincipal, basePath: base}, nil
 		case kind != "" && len(names) <= 3:
-			level := levelHome + pathLevel(len(names)-1)
+			level := levelHomeCollection + pathLevel(len(names)-1)
 			names = append(names, "", "")
 			return resourcePath{level, base, kind, names[1], names[2]}, nil
 		}

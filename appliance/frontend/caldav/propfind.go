@@ -87,7 +87,7 @@ func (q *requestState) loadResources(requested davxml.PropRequest, withChildren 
 	switch q.target.level {
 	case levelAncestor, levelPrincipal:
 		return []davResource{q.principalResource()}, nil, nil
-	case levelHome:
+	case levelHomeCollection:
 		all, err := q.loadHomeResources(requested, withChildren)
 		return all, nil, err
 	}
@@ -114,7 +114,7 @@ func (q *requestState) loadHomeResources(requested davxml.PropRequest, withChild
 	if err != nil {
 		return nil, err
 	}
-	home, err := q.organizer.EnsureHomeFolder(q.ctx(), q.Files, q.target.kind)
+	home, err := q.organizer.EnsureCollectionsFolder(q.ctx(), q.Files, q.target.kind)
 	all := []davResource{q.homeResource(home)}
 	if err != nil || !withChildren {
 		return all, err

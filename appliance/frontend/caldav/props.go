@@ -54,7 +54,7 @@ func (q *requestState) commonProps() map[xml.Name]string {
 // collections too, because some clients look no further.
 func (q *requestState) principalResource() davResource {
 	home := func(kind organizer.CollectionKind) string {
-		return davxml.HrefElement(protocolNamesFor(kind).homesPath + "/" + q.Login + "/")
+		return davxml.HrefElement(protocolNamesFor(kind).homeCollectionsPath + "/" + q.Login + "/")
 	}
 	props := map[xml.Name]string{
 		davName("resourcetype"):                                      "<d:collection/>",

@@ -37,8 +37,8 @@ func (q *requestState) handleReport() error {
 	return newStatusError(http.StatusForbidden, "<d:supported-report/>")
 }
 
-// handlePrincipalReport handles reports on a principal, its ancestors or a home. Apple clients use
-// these reports to search for other users, and they always find none.
+// handlePrincipalReport handles REPORT requests on a principal, its ancestors or a home collection.
+// Apple clients use these reports to search for other users, and they always find none.
 func (q *requestState) handlePrincipalReport(body *davxml.Element) error {
 	switch {
 	case body.Is(davxml.NamespaceDAV, "expand-property") && q.target.level <= levelPrincipal:

@@ -152,12 +152,12 @@ func (q *requestState) handleProppatch() error {
 	return nil
 }
 
-// folderPath returns the path in the space of the addressed home or collection. It returns "" for
-// any other resource.
+// folderPath returns the path in the user's space of the calendar, address book or home collection
+// that the request addresses. It returns "" for any other resource.
 func (q *requestState) folderPath() (string, error) {
 	switch q.target.level {
-	case levelHome:
-		home, err := q.organizer.EnsureHomeFolder(q.ctx(), q.Files, q.target.kind)
+	case levelHomeCollection:
+		home, err := q.organizer.EnsureCollectionsFolder(q.ctx(), q.Files, q.target.kind)
 		return home.Path, err
 	case levelCollection:
 		c, err := q.loadCollection()
@@ -166,8 +166,8 @@ func (q *requestState) folderPath() (string, error) {
 	return "", nil
 }
 
-// handleMakeCollection creates a calendar or an address book, depending on the home in which it is
-// created.
+// handleMakeCollection creates a calendar or an address book, depending on the home collection in
+// which it is created.
 func (q *requestState) handleMakeCollection() error {
 	d := protocolNamesFor(q.target.kind)
 	if q.target.level < levelCollection {
@@ -195,8 +195,8 @@ func (q *requestState) handleMakeCollection() error {
 }
 
 // initialProps returns the properties with which a collection is created. It rejects a resource
-// type that does not match the home. Apple clients try to create a subscription that way, and would
-// then find an empty calendar.
+// type that does not match the home collection. Apple clients try to create a subscription that
+// way, and would then find an empty calendar.
 func (q *requestState) initialProps(body *davxml.Element) (map[string][]byte, error) {
 	c, err := parsePropUpdate(body)
 	if err != nil {

@@ -20,8 +20,8 @@ func (fakeAlbums) SpaceNames(context.Context, ident.AccountID) ([]string, error)
 	return []string{"anna"}, nil
 }
 
-func (fakeAlbums) ListForUser(ident.AccountID) ([]album.Album, error) {
-	return []album.Album{{Name: "album.1", FolderName: "Hochzeit & Fest"}, {Name: "album.2", FolderName: "Garden"}}, nil
+func (fakeAlbums) GetOrLoad(ident.AccountID) ([]album.Album, error) {
+	return []album.Album{{SpaceName: "album.1", FolderName: "Hochzeit & Fest"}, {SpaceName: "album.2", FolderName: "Garden"}}, nil
 }
 
 func (f fakeAlbums) Space(ctx context.Context, a ident.AccountID, name string) (*space.FS, error) {

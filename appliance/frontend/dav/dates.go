@@ -19,10 +19,10 @@ const (
 	namespaceNextcloud = "http://nextcloud.org/ns"
 )
 
-// writableTimePrefix is prepended to the names of the time properties that golang.org/x/net/webdav
+// writableTimePropPrefix is prepended to the names of the time properties that golang.org/x/net/webdav
 // would refuse to set, before the request is passed to that library. The response uses the original
 // names.
-const writableTimePrefix = "redhen-"
+const writableTimePropPrefix = "redhen-"
 
 // timePropKind says which of a file's two timestamps a property represents.
 type timePropKind int
@@ -36,11 +36,11 @@ const (
 // timePropKindOf returns the timestamp that clients set and read under a property name.
 func timePropKindOf(n xml.Name) timePropKind {
 	switch n {
-	case xml.Name{Space: "DAV:", Local: writableTimePrefix + "getlastmodified"}, // ownCloud's iPhone app
+	case xml.Name{Space: "DAV:", Local: writableTimePropPrefix + "getlastmodified"}, // ownCloud's iPhone app
 		xml.Name{Space: "DAV:", Local: "lastmodified"},                      // rclone, Cyberduck
 		xml.Name{Space: namespaceMicrosoft, Local: "Win32LastModifiedTime"}: // Windows
 		return modTimeProp
-	case xml.Name{Space: "DAV:", Local: writableTimePrefix + "creationdate"},
+	case xml.Name{Space: "DAV:", Local: writableTimePropPrefix + "creationdate"},
 		xml.Name{Space: namespaceNextcloud, Local: "creation_time"},
 		xml.Name{Space: namespaceMicrosoft, Local: "Win32CreationTime"}:
 		return creationTimeProp
@@ -91,10 +91,10 @@ func (d *timeUpdate) setFromProp(kind timePropKind, p webdav.Property) bool {
 	return ok
 }
 
-// withCurrentTime replaces the value of a stored time property with the file's current timestamp. A
-// client that has since written the file may not have known that another client stored the time
-// under this name too.
-func withCurrentTime(p webdav.Property, info *space.Info) webdav.Property {
+// withFileTimestamp replaces the value of a stored time property with the file's current timestamp.
+// The stored value may be out of date, because a client that has since written the file may not
+// have known that another client stored the time under this property name too.
+func withFileTimestamp(p webdav.Property, info *space.Info) webdav.Property {
 	t := info.ModTime
 	switch timePropKindOf(p.XMLName) {
 	case notTimeProp:
@@ -111,7 +111,7 @@ func withCurrentTime(p webdav.Property, info *space.Info) webdav.Property {
 }
 
 // renameProtectedTimeProps renames the protected time properties in a PROPPATCH body with
-// [writableTimePrefix], so that the WebDAV library accepts them.
+// [writableTimePropPrefix], so that the WebDAV library accepts them.
 func renameProtectedTimeProps(body []byte) []byte {
 	var out []byte
 	d := xml.NewDecoder(bytes.NewReader(body))
@@ -122,7 +122,7 @@ func renameProtectedTimeProps(body []byte) []byte {
 		}
 		raw, name := body[from:d.InputOffset()], elementName(t)
 		if name.Space == "DAV:" && (name.Local == "getlastmodified" || name.Local == "creationdate") {
-			raw = bytes.Replace(raw, []byte(name.Local), []byte(writableTimePrefix+name.Local), 1)
+			raw = bytes.Replace(raw, []byte(name.Local), []byte(writableTimePropPrefix+name.Local), 1)
 		}
 		out = append(out, raw...)
 	}

@@ -69,17 +69,17 @@ type Config struct {
 	// Albums lists the albums that appear next to the folders from Spaces. Spaces provides the
 	// views of the albums too. Nil means that there are no albums.
 	Albums AlbumLister
-	// Sites lists the sites, which appear as folders to their makers. Nil means that there are no
-	// sites.
+	// Sites lists the hosted websites, which appear as folders to their editors. Nil means that
+	// there are no sites.
 	Sites SiteLister
 	// LanguagePrefs holds the languages that users have chosen. If it is nil, the client's request
 	// determines the language.
 	LanguagePrefs *langpref.Store
 	// Prefix is the path at which the handler is mounted. The default is "/dav".
 	Prefix string
-	// MaxTreeEntries is the maximum number of entries that a PROPFIND of infinite depth may list.
+	// MaxPropfindEntries is the maximum number of entries that a PROPFIND of infinite depth may list.
 	// The default is 10,000.
-	MaxTreeEntries int
+	MaxPropfindEntries int
 	// Now returns the current time. Nil means time.Now.
 	Now func() time.Time
 	// Logger receives the internal errors of this box. Nil disables logging.
@@ -96,8 +96,8 @@ func NewHandler(cfg Config) *Handler {
 	if cfg.Prefix == "" {
 		cfg.Prefix = "/dav"
 	}
-	if cfg.MaxTreeEntries == 0 {
-		cfg.MaxTreeEntries = 10_000
+	if cfg.MaxPropfindEntries == 0 {
+		cfg.MaxPropfindEntries = 10_000
 	}
 	if cfg.Now == nil {
 		cfg.Now = time.Now

@@ -34,9 +34,9 @@ func (f fakeSpaces) Space(_ context.Context, a ident.AccountID, name string) (*s
 		return nil, space.ErrNotFound
 	}
 	usage := func(context.Context) (space.Usage, error) {
-		return space.Usage{Used: 1000, Available: 2000, Known: true}, nil
+		return space.Usage{Used: 1000, Available: 2000, IsMeasured: true}, nil
 	}
-	return space.New(space.Config{Store: s, Account: a, Usage: usage, RootTime: time.UnixMilli(1_700_000_000_000), Now: s.Now}), nil
+	return space.New(space.Config{Store: s, Account: a, Usage: usage, RootFolderTime: time.UnixMilli(1_700_000_000_000), Now: s.Now}), nil
 }
 
 // testServer is a WebDAV server and a client for its space "anna".

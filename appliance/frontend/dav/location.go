@@ -12,7 +12,7 @@ import (
 
 // AlbumLister lists the albums and shared folders of a user. [album.Albums] implements it.
 type AlbumLister interface {
-	ListForUser(ident.AccountID) ([]album.Album, error)
+	GetOrLoad(ident.AccountID) ([]album.Album, error)
 }
 
 // errAlbumRootProtected rejects deleting or moving the folder of an album. A slip in a file manager

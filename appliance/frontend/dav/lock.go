@@ -26,16 +26,16 @@ const (
 
 // writeTarget describes what a request is about to change.
 type writeTarget struct {
-	path          string
-	recursive     bool // everything below the path changes too
-	changesParent bool // the entry is added to or removed from its directory
+	path             string
+	recursive        bool // everything below the path changes too
+	changesParentDir bool // the entry is added to or removed from its directory
 }
 
 // conflictsWith reports whether changing the target affects anything that the lock protects (RFC
 // 4918 §6.1, §7.4).
 func (t writeTarget) conflictsWith(l space.Lock) bool {
 	dir, _ := space.Split(t.path)
-	return l.Covers(t.path) || t.recursive && space.IsWithin(l.Path, t.path) || t.changesParent && l.Path == dir
+	return l.Covers(t.path) || t.recursive && space.IsWithin(l.Path, t.path) || t.changesParentDir && l.Path == dir
 }
 
 // checkPreconditions rejects a request whose If header is not satisfied, or that would change a
@@ -162,7 +162,7 @@ func (q *requestState) handleLock() error {
 	if err != nil {
 		return err
 	}
-	l, a, err := q.fs.Lock(q.r.Context(), q.path, space.LockOptions{Recursive: depth != "0", Owner: li.ownerXML(), Timeout: ttl})
+	l, a, err := q.fs.Lock(q.r.Context(), q.path, space.LockOptions{Recursive: depth != "0", ClientDescription: li.ownerXML(), Timeout: ttl})
 	if err != nil {
 		return err
 	}
@@ -181,8 +181,8 @@ func (q *requestState) handleLock() error {
 func (q *requestState) prepareLock(recursive bool) (created bool, err error) {
 	t := writeTarget{path: q.path, recursive: recursive}
 	_, err = q.fs.Stat(q.r.Context(), q.path)
-	t.changesParent = errors.Is(err, space.ErrNotFound)
-	if err != nil && !t.changesParent {
+	t.changesParentDir = errors.Is(err, space.ErrNotFound)
+	if err != nil && !t.changesParentDir {
 		return false, err
 	}
 	locks, err := q.fs.Locks(q.r.Context())
@@ -194,7 +194,7 @@ func (q *requestState) prepareLock(recursive bool) (created bool, err error) {
 			return false, space.ErrLocked
 		}
 	}
-	if err := q.checkPreconditions(writeTarget{path: q.path, changesParent: t.changesParent}); err != nil || !t.changesParent {
+	if err := q.checkPreconditions(writeTarget{path: q.path, changesParentDir: t.changesParentDir}); err != nil || !t.changesParentDir {
 		return false, err
 	}
 	_, err = q.fs.Put(q.r.Context(), q.path, strings.NewReader(""), space.PutOptions{RejectNameCollision: true, IfNoneMatch: []string{"*"}})
@@ -282,7 +282,7 @@ func (q *requestState) activeLockXML(l space.Lock) string {
 	return fmt.Sprintf(`<D:activelock xmlns:D="DAV:"><D:locktype><D:write/></D:locktype><D:lockscope><D:exclusive/></D:lockscope>`+
 		`<D:depth>%s</D:depth><D:owner>%s</D:owner><D:timeout>Second-%d</D:timeout>`+
 		`<D:locktoken><D:href>%s</D:href></D:locktoken><D:lockroot><D:href>%s</D:href></D:lockroot></D:activelock>`,
-		depth, l.Owner, remainingSeconds, escapeXML(l.Token), escapeXML(q.hrefFor(l.Path)))
+		depth, l.ClientDescription, remainingSeconds, escapeXML(l.Token), escapeXML(q.hrefFor(l.Path)))
 }
 
 // hrefFor returns the escaped URL path of a path within the request's space.

@@ -184,7 +184,7 @@ func (l *propfindListing) liveProp(info *space.Info, n xml.Name) (string, bool) 
 	case "lockdiscovery":
 		return l.lockDiscoveryXML(info.Path), true
 	case quotaUsedProp, quotaAvailableProp:
-		return l.quotaValue(n.Local), info.IsDir && l.usage.Known
+		return l.quotaValue(n.Local), info.IsDir && l.usage.IsMeasured
 	}
 	return "", false
 }

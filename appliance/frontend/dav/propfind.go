@@ -98,9 +98,9 @@ func (l *propfindListing) addRow(href string, info *space.Info) listingRow {
 	return listingRow{href, info}
 }
 
-// addRequested adds the requested entry, spelled as in the request. macOS looks for its own Unicode
-// normalization of the name.
-func (l *propfindListing) addRequested(info *space.Info) listingRow {
+// addRequestedEntry adds the file or folder that the PROPFIND addresses, spelled as in the request.
+// macOS looks for its own Unicode normalization of the name.
+func (l *propfindListing) addRequestedEntry(info *space.Info) listingRow {
 	return l.addRow(escapePath(path.Clean(l.req.r.URL.Path)), info)
 }
 
@@ -122,7 +122,7 @@ func (l *propfindListing) load() error {
 	if info.Path == "/" {
 		info.Name = q.spaceFolder
 	}
-	if root := l.addRequested(&info); l.withChildren && info.IsDir {
+	if root := l.addRequestedEntry(&info); l.withChildren && info.IsDir {
 		if err := l.loadChildren(root); err != nil {
 			return err
 		}
@@ -137,7 +137,7 @@ func (l *propfindListing) loadChildren(dir listingRow) error {
 	if err != nil {
 		return err
 	}
-	if l.entryCount += len(infos); l.recursive && l.entryCount >= l.req.handler.cfg.MaxTreeEntries {
+	if l.entryCount += len(infos); l.recursive && l.entryCount >= l.req.handler.cfg.MaxPropfindEntries {
 		return &statusError{http.StatusForbidden, errTreeTooLarge}
 	}
 	l.rows = slices.Grow(l.rows, len(infos))
@@ -165,7 +165,7 @@ func (l *propfindListing) loadUsageAndLocks() (err error) {
 // newest space, and its usage is the total of all spaces. The root of the server contains only this
 // folder.
 func (l *propfindListing) loadSpaces() error {
-	q, root := l.req, l.addRequested(&space.Info{IsDir: true})
+	q, root := l.req, l.addRequestedEntry(&space.Info{IsDir: true})
 	folders, err := l.loadOwnSpaces(root.Info)
 	switch {
 	case err != nil || !l.withChildren:
@@ -178,7 +178,7 @@ func (l *propfindListing) loadSpaces() error {
 	}
 	all, err := q.listSharedFolders() // does not access the spaces, which may be unreachable
 	for _, a := range all {
-		folders = append(folders, space.Info{Name: a.folderName, IsDir: true, ModTime: a.created})
+		folders = append(folders, space.Info{Name: a.folderName, IsDir: true, ModTime: a.createdAt})
 	}
 	for i := range folders {
 		l.addChild(root, &folders[i])
@@ -199,13 +199,13 @@ func (l *propfindListing) loadOwnSpaces(root *space.Info) (folders []space.Info,
 		if err != nil {
 			return nil, err
 		}
-		if u := usageOrUnknown(q.r.Context(), fs); u.Known {
-			l.usage = space.Usage{Used: l.usage.Used + u.Used, Available: u.Available, Known: true}
+		if u := usageOrUnknown(q.r.Context(), fs); u.IsMeasured {
+			l.usage = space.Usage{Used: l.usage.Used + u.Used, Available: u.Available, IsMeasured: true}
 		}
-		if fs.RootTime().After(root.ModTime) {
-			root.ModTime = fs.RootTime()
+		if fs.RootFolderTime().After(root.ModTime) {
+			root.ModTime = fs.RootFolderTime()
 		}
-		folders = append(folders, space.Info{Name: n, IsDir: true, ModTime: fs.RootTime()})
+		folders = append(folders, space.Info{Name: n, IsDir: true, ModTime: fs.RootFolderTime()})
 	}
 	return folders, nil
 }

@@ -20,7 +20,7 @@ func deadProps(info *space.Info) (list []webdav.Property) {
 	}
 	for _, key := range slices.Sorted(maps.Keys(info.Props)) {
 		if p, ok := decodeProp(key, info.Props[key]); ok {
-			list = append(list, withCurrentTime(p, info))
+			list = append(list, withFileTimestamp(p, info))
 		}
 	}
 	return list
@@ -78,7 +78,7 @@ func (c *propUpdate) apply(p webdav.Property, remove bool) (status int) {
 			c.props[space.CreationTimeProp] = strconv.AppendInt(nil, c.times.created.UnixMilli(), 10)
 		}
 	}
-	p.XMLName.Local = strings.TrimPrefix(p.XMLName.Local, writableTimePrefix)
+	p.XMLName.Local = strings.TrimPrefix(p.XMLName.Local, writableTimePropPrefix)
 	c.names, c.failureStatus = append(c.names, p.XMLName), append(c.failureStatus, status)
 	return status
 }
@@ -104,7 +104,7 @@ func (c *propUpdate) propstats(status int, text string) (list []webdav.Propstat)
 // WebDAV library does not recognize as a live property.
 func isExtraLiveProp(n xml.Name) bool {
 	switch n.Local {
-	case "lockdiscovery", writableTimePrefix + "creationdate", writableTimePrefix + "getlastmodified", quotaUsedProp, quotaAvailableProp:
+	case "lockdiscovery", writableTimePropPrefix + "creationdate", writableTimePropPrefix + "getlastmodified", quotaUsedProp, quotaAvailableProp:
 		return n.Space == "DAV:"
 	}
 	return false

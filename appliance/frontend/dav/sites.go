@@ -18,7 +18,7 @@ type SiteLister interface {
 // sharedFolder is an album or a site that appears as a folder in the DAV root.
 type sharedFolder struct {
 	folderName, spaceName string
-	created               time.Time
+	createdAt             time.Time
 	isSite                bool
 }
 
@@ -29,20 +29,20 @@ func (q *requestState) listSharedFolders() (all []sharedFolder, err error) {
 	var albums []album.Album
 	var sites []site.Site
 	if q.handler.cfg.Albums != nil {
-		albums, err = q.handler.cfg.Albums.ListForUser(q.account)
+		albums, err = q.handler.cfg.Albums.GetOrLoad(q.account)
 	}
 	if q.handler.cfg.Sites != nil && err == nil {
 		sites, err = q.handler.cfg.Sites.List()
 	}
 	for _, a := range albums {
-		all = append(all, sharedFolder{a.FolderName, a.Name, a.CreatedAt, false})
+		all = append(all, sharedFolder{a.FolderName, a.SpaceName, a.CreatedAt, false})
 	}
 	for _, s := range sites {
 		if !s.HasEditor(q.account) || !s.DeletedAt.IsZero() {
 			continue
 		}
 		siteFolder := sharedFolder{s.Name, s.Name, s.Created, true}
-		if i := slices.IndexFunc(all, func(a sharedFolder) bool { return strings.EqualFold(a.folderName, s.Name) }); i >= 0 && all[i].created.After(s.Created) {
+		if i := slices.IndexFunc(all, func(a sharedFolder) bool { return strings.EqualFold(a.folderName, s.Name) }); i >= 0 && all[i].createdAt.After(s.Created) {
 			all[i].folderName += " (album)"
 		} else if i >= 0 {
 			siteFolder.folderName += " (site)"

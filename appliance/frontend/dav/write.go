@@ -33,7 +33,7 @@ func (q *requestState) storeFile(put func(space.PutOptions) (space.WriteResult, 
 		return err
 	}
 	_, err = q.fs.Stat(q.r.Context(), q.path)
-	if err := q.checkPreconditions(writeTarget{path: q.path, changesParent: errors.Is(err, space.ErrNotFound)}); err != nil {
+	if err := q.checkPreconditions(writeTarget{path: q.path, changesParentDir: errors.Is(err, space.ErrNotFound)}); err != nil {
 		return err
 	}
 	a, err := put(opt)
@@ -102,7 +102,7 @@ func (q *requestState) handleMkcol() error {
 	if err != nil {
 		return err
 	}
-	if err := q.checkPreconditions(writeTarget{path: q.path, changesParent: true}); err != nil {
+	if err := q.checkPreconditions(writeTarget{path: q.path, changesParentDir: true}); err != nil {
 		return err
 	}
 	a, err := q.fs.Mkdir(q.r.Context(), q.path, opt)
@@ -121,7 +121,7 @@ func (q *requestState) handleDelete() error {
 		return err
 	}
 	opt.IfMatch = splitETags(q.r.Header.Values("If-Match"))
-	if err := q.checkPreconditions(writeTarget{path: q.path, recursive: true, changesParent: true}); err != nil {
+	if err := q.checkPreconditions(writeTarget{path: q.path, recursive: true, changesParentDir: true}); err != nil {
 		return err
 	}
 	a, err := q.fs.Remove(q.r.Context(), q.path, opt)
@@ -156,7 +156,7 @@ func (q *requestState) parseDestination() (to location, overwrite bool, err erro
 // checkSourceAndDest is like checkPreconditions for a COPY or MOVE. It also checks the destination,
 // where everything is replaced.
 func (q *requestState) checkSourceAndDest(to location, sources ...writeTarget) error {
-	dest := writeTarget{path: to.path, recursive: true, changesParent: true}
+	dest := writeTarget{path: to.path, recursive: true, changesParentDir: true}
 	if q.inSameSpace(to) {
 		return q.checkPreconditions(append(sources, dest)...)
 	}
@@ -216,7 +216,7 @@ func (q *requestState) handleMove() error {
 	if err != nil {
 		return err
 	}
-	if err := q.checkSourceAndDest(to, writeTarget{path: q.path, recursive: true, changesParent: true}); err != nil {
+	if err := q.checkSourceAndDest(to, writeTarget{path: q.path, recursive: true, changesParentDir: true}); err != nil {
 		return err
 	}
 	var a space.WriteResult
@@ -234,7 +234,7 @@ func (q *requestState) respondToCopyOrMove(to string, a space.WriteResult, err e
 	switch {
 	case errors.Is(err, space.ErrExists):
 		return &statusError{http.StatusPreconditionFailed, err}
-	case errors.Is(err, space.ErrCycle):
+	case errors.Is(err, space.ErrDirectoryIntoItself):
 		return &statusError{http.StatusForbidden, err}
 	case err != nil:
 		return err

@@ -39,7 +39,7 @@ func (e *Element) ValidChildren() (all []*Element) {
 		return nil
 	}
 	for _, c := range e.Children {
-		if isWritableName(c.Name) {
+		if isValidElementName(c.Name) {
 			all = append(all, c)
 		}
 	}

@@ -18,7 +18,7 @@ type MultistatusWriter struct {
 	out          *bufio.Writer
 	requested    PropRequest
 	prefixes     map[string]string // by namespace
-	missingProps []xml.Name        // from the last response; reused to avoid allocations
+	missingProps []xml.Name        // properties that the last resource lacked; reused to avoid allocations
 }
 
 // BeginMultistatus starts a 207 response. extraNames must include every property name that will be
@@ -45,7 +45,8 @@ func (a *MultistatusWriter) declareNamespace(prefix, namespace string) {
 	a.write(" xmlns:", prefix, `="`, EscapeText(namespace), `"`)
 }
 
-// write ignores write errors, because a client that has disconnected reads nothing more.
+// write appends parts to the response. It ignores write errors, because a client that has
+// disconnected reads nothing more.
 func (a *MultistatusWriter) write(parts ...string) {
 	for _, s := range parts {
 		a.out.WriteString(s)

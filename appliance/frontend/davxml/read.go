@@ -158,7 +158,7 @@ func ParsePropRequest(e *Element) (a PropRequest) {
 	a.OnlyNames = e.Child(NamespaceDAV, "propname") != nil
 	if prop := e.Child(NamespaceDAV, "prop"); prop != nil {
 		for _, c := range prop.Children[:min(len(prop.Children), maxRequestedProps)] {
-			if isWritableName(c.Name) {
+			if isValidElementName(c.Name) {
 				a.Names = append(a.Names, c.Name)
 			}
 		}
@@ -166,10 +166,10 @@ func ParsePropRequest(e *Element) (a PropRequest) {
 	return a
 }
 
-// isWritableName reports whether n can be written as the name of an element in a response. Package
+// isValidElementName reports whether n can be written as the name of an element in a response. Package
 // xml also accepts names that cannot: names with an extra colon, names with a digit after the
 // prefix, and names in the namespaces that XML reserves.
-func isWritableName(n xml.Name) bool {
+func isValidElementName(n xml.Name) bool {
 	first, _ := utf8.DecodeRuneInString(n.Local)
 	return (unicode.IsLetter(first) || first == '_') && !strings.Contains(n.Local, ":") &&
 		n.Space != "http://www.w3.org/XML/1998/namespace" && n.Space != "http://www.w3.org/2000/xmlns/"

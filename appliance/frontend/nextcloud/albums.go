@@ -15,10 +15,10 @@ import (
 )
 
 // initTree sets up the tree of the user's own files and albums. The request refers to the user's
-// own space until enterMount selects another.
+// own space until enterMount selects an album.
 func (q *request) initTree() {
 	user := q.user
-	q.mount = mounts.Mount{Space: user.Space, Files: user.Files, ReadState: user.ReadState, Owner: user.Login, OwnerName: user.FullName}
+	q.mount = mounts.Mount{Space: user.Space, Files: user.Files, ReadState: user.ReadState, OwnerLogin: user.Login, OwnerName: user.FullName}
 	q.tree = mounts.New(q.mount, user.Albums)
 }
 
@@ -64,16 +64,17 @@ func (q *request) parseDestination() (root, p string, _ error) {
 // favouritePropName returns the name of the oc:favorite property.
 func favouritePropName() xml.Name { return davxml.Name(davxml.NamespaceOwnCloud, "favorite") }
 
-// heartsTimeout limits how long a directory listing waits for the user's hearts in an album.
-const heartsTimeout = time.Second
+// albumFavouritesTimeout limits how long a directory listing waits to learn which files of an album
+// the user has given a heart (a like).
+const albumFavouritesTimeout = time.Second
 
 // markFavourites marks the entries of an album listing as favourites if the user has given them a
-// heart.
+// heart (a like).
 func (q *request) markFavourites(list []mounts.Entry) {
 	if q.mount.Hearts == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(q.r.Context(), heartsTimeout)
+	ctx, cancel := context.WithTimeout(q.r.Context(), albumFavouritesTimeout)
 	defer cancel()
 	hearts, _ := q.mount.Hearts.HeartedFiles(ctx) // on error, serve the listing anyway
 	for i, e := range list {

@@ -119,8 +119,8 @@ func (q *request) autoCreateParents(p string) error {
 	return nil
 }
 
-// afterWrite sets the headers that describe what is at a path after the app's write. The desktop
-// app fails without them.
+// afterWrite sets the response headers that describe the file or folder at a path after the app has
+// written it. The desktop app fails without these headers.
 func (q *request) afterWrite(p string, a space.WriteResult) error {
 	if q.r.Method == http.MethodDelete {
 		return nil
@@ -153,7 +153,7 @@ func (q *request) recordAppUpload() {
 	if !q.isPhoneApp() && !syncguard.IsDesktopApp(q.r) {
 		return
 	}
-	if _, checked := q.appMarkedAccounts.LoadOrStore(q.user.ID, true); checked {
+	if _, checked := q.accountsWithAppUploads.LoadOrStore(q.user.ID, true); checked {
 		return
 	}
 	root, err := q.user.Files.Stat(q.r.Context(), "/")
@@ -161,7 +161,7 @@ func (q *request) recordAppUpload() {
 		_, err = q.user.Files.SetProps(q.r.Context(), "/", map[string][]byte{space.AppUploadedProp: []byte("1")}, space.WriteOptions{})
 	}
 	if err != nil { // retry with the next file
-		q.appMarkedAccounts.Delete(q.user.ID)
+		q.accountsWithAppUploads.Delete(q.user.ID)
 	}
 }
 

@@ -21,7 +21,7 @@ func (q *request) servePropfind(root, p string) error {
 	if err != nil {
 		return err
 	}
-	if q.guard != nil && withChildren && q.isAlbumParent(p) {
+	if q.guard != nil && withChildren && q.shouldListAlbums(p) {
 		q.tree.AttachAlbums(q.guard)
 	}
 	if err := q.admitListing(q.listingKind(asked, withChildren)); err != nil {
@@ -37,17 +37,17 @@ func (q *request) servePropfind(root, p string) error {
 	return q.writeMultistatus(root, asked, list)
 }
 
-// isAlbumParent reports whether a path of the current mount is the root folder, in which the albums
-// are listed. It is always false for rclone, which makes one folder equal to another and would
+// shouldListAlbums reports whether a path of the current mount is the root folder, in which the
+// albums are listed. It is always false for rclone, which mirrors one folder to another and would
 // empty the albums for all their members. rclone can still access an album by its name.
-func (q *request) isAlbumParent(p string) bool {
+func (q *request) shouldListAlbums(p string) bool {
 	return p == "/" && !q.mount.IsAlbum() && !strings.HasPrefix(q.r.UserAgent(), "rclone/")
 }
 
 // listEntries returns the entry at a path of the current mount, followed by its children if the
 // options ask for them.
 func (q *request) listEntries(p string, opts mounts.ListOptions) ([]mounts.Entry, error) {
-	if q.isAlbumParent(p) {
+	if q.shouldListAlbums(p) {
 		return q.tree.ListRoot(q.r.Context(), opts, q.cfg.Now())
 	}
 	return q.mount.List(q.r.Context(), p, opts)
@@ -70,12 +70,12 @@ func (q *request) listingKind(asked davxml.PropRequest, withChildren bool) syncg
 	return syncguard.RegularListing
 }
 
-// usageTimeout limits how long one listing waits for the used and free space to be computed.
-const usageTimeout = 3 * time.Second
+// storageUsageTimeout limits how long one listing waits for the used and free space to be computed.
+const storageUsageTimeout = 3 * time.Second
 
 // writeMultistatus writes a multistatus response with the requested properties of the entries.
 func (q *request) writeMultistatus(root string, asked davxml.PropRequest, list []mounts.Entry) error {
-	ctx, cancel := context.WithTimeout(q.r.Context(), usageTimeout)
+	ctx, cancel := context.WithTimeout(q.r.Context(), storageUsageTimeout)
 	defer cancel()
 	l := propResolver{request: q, usage: sync.OnceValues(func() (space.Usage, error) { return q.mount.Files.Usage(ctx) })}
 	a := davxml.BeginMultistatus(q.w, asked)

@@ -48,21 +48,22 @@ type User struct {
 	ReadState syncguard.ReadState
 	// Albums are the albums that appear in the user's root folder. Nil means none.
 	Albums mounts.AlbumSource
-	// LossHistory returns a string that changes whenever the user's space or one of their albums
+	// DataLossFingerprint returns a string that changes whenever the user's space or one of their albums
 	// may have lost writes, as in a takeover or a restore. A nil function or an empty string means
 	// that this has never happened.
-	LossHistory func() string
+	DataLossFingerprint func() string
 }
 
 // dataFingerprint appends the user's loss history to the data fingerprint that package syncguard
-// computed. A restarted desktop app has no cookies that record what it has seen, so it would
-// otherwise delete its local copies of the lost files.
+// computed. A changed fingerprint makes a desktop app upload missing files again. A restarted
+// desktop app has no cookies that record what it has seen, so it would otherwise delete its local
+// copies of the lost files.
 func (p User) dataFingerprint(base string) string {
 	// mutant: the fingerprint ignores lost history
-	if p.LossHistory == nil {
+	if p.DataLossFingerprint == nil {
 		return base
 	}
-	return base + p.LossHistory()
+	return base + p.DataLossFingerprint()
 }
 
 // urlLogin returns the login name that the app uses for the user in URL paths.
@@ -88,25 +89,26 @@ type Config struct {
 	Uploads       *upload.Manager
 	Thumbnails    *thumbnail.Generator
 	Organizer     *organizer.Organizer
-	// Notices returns the notices that a user must see, in the language of the request's context.
-	Notices func(r *http.Request, user ident.AccountID, login string) ([]status.Notification, error)
-	// Purge permanently deletes an item from the trash. If node is [catalog.Root], it empties the
+	// Notifications returns the notifications that a user's app must show, in the language of the
+	// request's context.
+	Notifications func(r *http.Request, user ident.AccountID, login string) ([]status.Notification, error)
+	// PurgeTrash permanently deletes an item from the trash. If node is [catalog.Root], it empties the
 	// trash.
-	Purge func(ctx context.Context, user User, node catalog.NodeID) error
+	PurgeTrash func(ctx context.Context, user User, node catalog.NodeID) error
 
 	LanguagePrefs *langpref.Store  // nil means the language that the app requests
 	Now           func() time.Time // nil means time.Now
 	Logger        *slog.Logger     // logs internal errors; nil disables logging
 }
 
-// Frontend serves the Nextcloud, NamespaceCalDAV and NamespaceCardDAV requests of apps. It is safe for concurrent
+// Frontend serves the Nextcloud, CalDAV and CardDAV requests of apps. It is safe for concurrent
 // use.
 type Frontend struct {
-	cfg               Config
-	dav               *dav.Handler
-	caldav            *caldav.Handler
-	chunkedUploads    *chunked.Registry
-	appMarkedAccounts sync.Map // set of accounts whose spaces have [space.AppUploadedProp]
+	cfg                    Config
+	dav                    *dav.Handler
+	caldav                 *caldav.Handler
+	chunkedUploads         *chunked.Registry
+	accountsWithAppUploads sync.Map // set of accounts whose spaces have [space.AppUploadedProp]
 }
 
 // New returns a Frontend with the given configuration.

@@ -87,12 +87,12 @@ func (l propResolver) quotaProp(i mounts.Entry, used bool) (string, bool) {
 	}
 	u, err := l.usage()
 	if !used {
-		return formatInt(u.Available), err == nil && u.Known
+		return formatInt(u.Available), err == nil && u.IsMeasured
 	}
 	if i.HasFolderSize {
 		return formatInt(i.FolderSize), true
 	}
-	return formatInt(u.Used), err == nil && u.Known && i.Mount.Space == l.mount.Space
+	return formatInt(u.Used), err == nil && u.IsMeasured && i.Mount.Space == l.mount.Space
 }
 
 func (l propResolver) ownCloudProp(i mounts.Entry, name string) (string, bool) {
@@ -111,7 +111,7 @@ func (l propResolver) ownCloudProp(i mounts.Entry, name string) (string, bool) {
 		}
 		return "0", true
 	case "owner-id":
-		return davxml.EscapeText(i.Mount.Owner), true
+		return davxml.EscapeText(i.Mount.OwnerLogin), true
 	case "owner-display-name":
 		return davxml.EscapeText(i.Mount.OwnerName), true
 	case "data-fingerprint":

@@ -41,9 +41,9 @@ func (q *request) serveDAV() error {
 		case q.isBelow(trashRoot):
 			return q.serveTrash()
 		case q.path == "/", q.path == davRoot, q.isBelow("/principals"), q.isBelow(davRoot + "/principals"):
-			return q.serveOrganizer(false)
+			return q.serveCalendarsAndContacts(false)
 		case q.isBelow(davRoot + "/calendars"), q.isBelow(davRoot + "/addressbooks"):
-			return q.serveOrganizer(q.r.Method == "PROPFIND" || q.r.Method == "REPORT")
+			return q.serveCalendarsAndContacts(q.r.Method == "PROPFIND" || q.r.Method == "REPORT")
 		}
 		return errNotSupported
 	})
@@ -61,9 +61,9 @@ func (q *request) serveOptions() error {
 	return nil
 }
 
-// serveOrganizer passes a request to the NamespaceCalDAV and NamespaceCardDAV frontend. A listing must be admitted
-// first.
-func (q *request) serveOrganizer(isListing bool) error {
+// serveCalendarsAndContacts passes a request to the CalDAV and CardDAV frontend. A listing must
+// first pass admitListing, which rejects it if it could be stale.
+func (q *request) serveCalendarsAndContacts(isListing bool) error {
 	if isListing {
 		if err := q.admitListing(syncguard.RegularListing); err != nil {
 			return err
@@ -94,16 +94,17 @@ func (q *request) isPhoneApp() bool {
 	return strings.Contains(agent, "Nextcloud-android") || strings.Contains(agent, "Nextcloud-iOS") || strings.Contains(agent, "ownCloud-android")
 }
 
-// phoneBarrierTimeout is how long a phone app waits for the other houses before it gets the local
-// listing.
-const phoneBarrierTimeout = time.Second
+// phoneReadBarrierTimeout is how long a phone app's listing waits for this box to catch up with the
+// other houses. After that the app gets the local listing.
+const phoneReadBarrierTimeout = time.Second
 
-// admitListing returns nil if this box may answer with a directory listing.
+// admitListing returns nil if this box is up to date enough to answer the client with a directory
+// listing.
 func (q *request) admitListing(kind syncguard.ListingKind) error {
 	if q.guard != nil {
 		return q.guard.AdmitListing(kind)
 	}
-	ctx, cancel := context.WithTimeout(q.r.Context(), phoneBarrierTimeout)
+	ctx, cancel := context.WithTimeout(q.r.Context(), phoneReadBarrierTimeout)
 	defer cancel()
 	_ = q.mount.ReadState.Barrier(ctx) // a stale listing is better than none
 	return nil

@@ -27,7 +27,7 @@ func (q *request) serveSearch() error {
 	if err != nil {
 		return err
 	}
-	root, dir, err := q.splitUserPath(filesRoot, path.Join(davRoot, strings.TrimPrefix(s.Scope, davRoot)))
+	root, dir, err := q.splitUserPath(filesRoot, path.Join(davRoot, strings.TrimPrefix(s.ScopeHref, davRoot)))
 	if err != nil {
 		return err
 	}
@@ -68,7 +68,7 @@ func (q *request) runSearch(s *search.Query, root, dir string) error {
 		return err
 	}
 	query := func(ctx context.Context, m mounts.Mount) ([]space.Info, error) { return s.SearchMount(ctx, m, dir) }
-	found, err := q.queryMounts(q.isAlbumParent(dir) && !s.Shallow, query)
+	found, err := q.queryMounts(q.shouldListAlbums(dir) && !s.Shallow, query)
 	if err != nil {
 		return err
 	}

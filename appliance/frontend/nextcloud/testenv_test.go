@@ -53,13 +53,13 @@ func newTestEnv(t testing.TB) *testEnv {
 	w := &testEnv{t: t, store: spacetest.New(t)}
 	w.store.DurableCopies = 2
 	w.userFS = space.New(space.Config{Store: w.store, Account: "a1", Usage: func(context.Context) (space.Usage, error) {
-		return space.Usage{Used: 25, Available: 75, Known: true}, nil
+		return space.Usage{Used: 25, Available: 75, IsMeasured: true}, nil
 	}})
 	uploads := upload.NewManager(nil)
 	t.Cleanup(uploads.Close)
 	w.handler = nextcloud.New(nextcloud.Config{
-		Authenticator: w, AppPasswords: w, Uploads: uploads, Thumbnails: thumbnail.New(thumbnail.Config{}), Organizer: organizer.New(), Purge: w.purge, Now: w.store.Now,
-		Notices: func(*http.Request, ident.AccountID, string) ([]status.Notification, error) {
+		Authenticator: w, AppPasswords: w, Uploads: uploads, Thumbnails: thumbnail.New(thumbnail.Config{}), Organizer: organizer.New(), PurgeTrash: w.purge, Now: w.store.Now,
+		Notifications: func(*http.Request, ident.AccountID, string) ([]status.Notification, error) {
 			return append([]status.Notification(nil), w.notices...), nil
 		},
 	}).Middleware(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -62,7 +62,7 @@ func (q *request) serveTrashRoot(dir string) error {
 }
 
 func (q *request) servePurge(node catalog.NodeID) error {
-	if err := q.cfg.Purge(q.r.Context(), q.user, node); err != nil && !errors.Is(err, space.ErrNotFound) {
+	if err := q.cfg.PurgeTrash(q.r.Context(), q.user, node); err != nil && !errors.Is(err, space.ErrNotFound) {
 		return err
 	}
 	q.w.WriteHeader(http.StatusNoContent)

@@ -16,7 +16,7 @@ func (q *request) userInfo() (any, error) {
 	}
 	const unlimited = -3
 	quota := jsonObject{"quota": unlimited, "free": 0, "used": 0, "total": 0, "relative": 0}
-	if u, err := q.user.Files.Usage(q.r.Context()); err == nil && u.Known { // the identity matters more than the quota
+	if u, err := q.user.Files.Usage(q.r.Context()); err == nil && u.IsMeasured { // the identity matters more than the quota
 		total := u.Used + u.Available
 		quota["free"], quota["used"], quota["total"] = u.Available, u.Used, total
 		quota["relative"] = math.Round(10_000*float64(u.Used)/float64(max(total, 1))) / 100

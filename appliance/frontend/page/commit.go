@@ -21,20 +21,20 @@ func WithCommitTimeout(fn Handler) Handler {
 }
 
 const (
-	visibilityTimeout      = 5 * time.Second
-	visibilityPollInterval = 200 * time.Millisecond
+	commitVisibilityTimeout      = 5 * time.Second
+	commitVisibilityPollInterval = 200 * time.Millisecond
 )
 
 // WaitUntilVisible polls isVisible until it reports that a committed change can be read, for at
-// most visibilityTimeout. This keeps the next page from showing the old state.
+// most commitVisibilityTimeout. This keeps the next page from showing the old state.
 func (q *Request) WaitUntilVisible(isVisible func(context.Context) bool) {
-	ctx, cancel := context.WithTimeout(q.R.Context(), visibilityTimeout)
+	ctx, cancel := context.WithTimeout(q.R.Context(), commitVisibilityTimeout)
 	defer cancel()
 	for !isVisible(ctx) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(visibilityPollInterval):
+		case <-time.After(commitVisibilityPollInterval):
 		}
 	}
 }

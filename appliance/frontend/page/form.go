@@ -149,7 +149,8 @@ func (f *Form) InvalidFields() []Field { return f.invalidFields }
 type Field struct {
 	Name, Label, Hint, Value, Error string
 	Type, Autocomplete, Accept      string
-	// Verbatim turns off automatic capitalization and spell checking.
+	// Optional, Multiline and Verbatim select the kind of input. Verbatim turns off automatic
+	// capitalization and spell checking.
 	Optional, Multiline, Verbatim bool
 	// Autofocus is set on the first invalid field, where the user continues.
 	Autofocus bool

@@ -10,8 +10,8 @@ import (
 )
 
 // SharedHostName is the host name that resolves to the box of the local house, whatever that box is
-// called. A browser would send anything stored under this name to any box in any house, so nothing
-// is stored under it.
+// called. A browser would send cookies for this name to any box in any house, so the pages store
+// nothing in the browser under it.
 const SharedHostName = "redhen.local"
 
 // IsServedAtSharedHost reports whether a claimed box serves path at redhen.local itself. These are

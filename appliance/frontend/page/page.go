@@ -63,7 +63,7 @@ type Renderer struct {
 	templatesByLang map[*i18n.Translator]templateSet
 	assets          map[string][]byte        // static files by name
 	gzippedAssets   map[string]func() []byte // gzip-compressed static files, except PNG images
-	assetHash       string                   // assetHash of all static files
+	assetHash       string                   // hash of all static files
 	savedPasswords  *FlashStore              // passwords from rejected forms; see savedPassword
 	liveStreams     streamSet                // event streams of live fragments
 
@@ -80,8 +80,8 @@ type Page struct {
 	// AutoUpdates marks a page that updates automatically. Without JavaScript, such a page has a
 	// reload link.
 	AutoUpdates bool
-	// Wide lets the page be wider than the usual text column.
-	Wide bool
+	// IsWide lets the page be wider than the usual text column.
+	IsWide bool
 	// ExtraStylesheet names an additional stylesheet that only a few pages need.
 	ExtraStylesheet string
 
@@ -99,8 +99,9 @@ type Page struct {
 
 // Message is the body of a page that shows a single message.
 type Message struct {
-	// DataLoss tells the user whether any data was lost.
-	Title, Text, DataLoss, Link, LinkText string
+	// Title and Text are the message, and Link and LinkText are its button. [Message.DataLossText]
+	// tells the user whether any data was lost.
+	Title, Text, DataLossText, Link, LinkText string
 	// AwaitsRestart means that the box is restarting. The page follows Link when the box is back.
 	AwaitsRestart bool
 }
@@ -111,18 +112,18 @@ type Flash struct {
 	IsError bool
 	// Details are further lines of detail.
 	Details []string
-	// Link leads to something that may remain to be done.
+	// Link leads to a page on which the user may still have something to do. LinkText is its label.
 	Link, LinkText string
-	// UndoAction is the URL of a form that undoes the change. UndoFields are the hidden fields of
-	// that form, and UndoLabel is the text of its button.
-	UndoAction string
+	// UndoURL is the URL of a form that undoes the change. UndoFields are the hidden fields of that
+	// form, and [Flash.Label] is the text of its button.
+	UndoURL    string
 	UndoFields map[string]string
 	Label      string
 }
 
 // SetUndo adds an undo button to the message. pairs are the names and values of its form fields.
 func (n *Flash) SetUndo(action, label string, pairs ...string) {
-	n.UndoAction, n.Label, n.UndoFields = action, label, map[string]string{}
+	n.UndoURL, n.Label, n.UndoFields = action, label, map[string]string{}
 	for i := 0; i+1 < len(pairs); i += 2 {
 		n.UndoFields[pairs[i]] = pairs[i+1]
 	}
@@ -322,7 +323,7 @@ func (q *Request) RenderError(err error) {
 		q.Logger.Error("page", "path", path.Clean(q.R.URL.Path), "err", err)
 	}
 	q.W.WriteHeader(userErr.Status)
-	body := Message{Title: userErr.Problem, DataLoss: userErr.DataLoss, Text: userErr.Advice, Link: "/", LinkText: q.Translate("nothing.link")}
+	body := Message{Title: userErr.Problem, DataLossText: userErr.DataLoss, Text: userErr.Advice, Link: "/", LinkText: q.Translate("nothing.link")}
 	if err := q.Render("message", Page{Title: q.Translate("trouble.title"), Body: body}); err != nil {
 		q.Logger.Error("page", "err", err)
 	}

@@ -187,9 +187,9 @@ func (q *Request) RedirectToLogin() {
 	q.Redirect("/login" + back)
 }
 
-// JoinResolvedFlash returns a message about a box that is no longer waiting to join. Either someone
-// has already admitted the box, or it has left.
-func (q *Request) JoinResolvedFlash(box ident.BoxID) Flash {
+// JoinNoLongerPendingFlash returns a flash message about a box that is no longer waiting to join
+// the circle. Either someone has already admitted the box, or the box has stopped waiting.
+func (q *Request) JoinNoLongerPendingFlash(box ident.BoxID) Flash {
 	if r := q.Circle.Roster(); r != nil && r.IsActive(box) {
 		b, _ := r.Box(box)
 		return Flash{Text: q.Translate("answer.in", "box", b.Name)}

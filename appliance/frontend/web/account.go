@@ -12,19 +12,19 @@ import (
 
 // accountBody is the template data of the current user's account page.
 type accountBody struct {
-	Name, Login string
-	Devices     []connectui.ConnectedClient
+	Name, Login      string
+	ConnectedClients []connectui.ConnectedClient
 	// FailedForm names the form that has an error: "password" or "copies".
 	FailedForm    string
-	Copies        int
+	WantedCopies  int
 	CopiesOptions []int  // the numbers of copies that can be chosen
-	Box           string // the name of this box, if the user keeps it
+	KeptBoxName   string // the name of this box, if the user is its keeper
 	// Languages lists the languages that can be chosen. Language is the code of the chosen one.
 	Languages []*i18n.Translator
 	Language  string
-	// Passkeys is the URL of the page for adding passkeys. It is empty while the circle has no
+	// PasskeysURL is the URL of the page for adding passkeys. It is empty while the circle has no
 	// public domain.
-	Passkeys        string
+	PasskeysURL     string
 	PasskeyCount    int  // the number of passkeys that the account has
 	AlertsAvailable bool // the circle can send alerts to users
 }
@@ -36,8 +36,8 @@ func (q *request) renderAccount(f *page.Form, failedForm string) error {
 	if err != nil {
 		return err
 	}
-	body := accountBody{Name: page.FullName(acc), Login: acc.Name, FailedForm: failedForm, AlertsAvailable: q.cfg.Alerts != nil, PasskeyCount: len(acc.Passkeys), Devices: connectui.ListConnectedClients(q.Request, acc)}
-	if body.Copies, err = q.cfg.Circle.WantedCopies(acc.Name); err != nil {
+	body := accountBody{Name: page.FullName(acc), Login: acc.LoginName, FailedForm: failedForm, AlertsAvailable: q.cfg.Alerts != nil, PasskeyCount: len(acc.Passkeys), ConnectedClients: connectui.ListConnectedClients(q.Request, acc)}
+	if body.WantedCopies, err = q.cfg.Circle.WantedCopies(acc.LoginName); err != nil {
 		return err
 	}
 	if body.Languages = q.Languages; len(body.Languages) > 1 {
@@ -46,13 +46,13 @@ func (q *request) renderAccount(f *page.Form, failedForm string) error {
 		}
 	}
 	if name := q.publicDomain(); name != "" {
-		body.Passkeys = "https://" + name + "/passkey"
+		body.PasskeysURL = "https://" + name + "/passkey"
 	}
 	for n := range circlestate.MaxCopies {
 		body.CopiesOptions = append(body.CopiesOptions, n+1)
 	}
 	if q.IsKeeperOfThisBox() {
-		body.Box = q.LocalBoxNames().Box
+		body.KeptBoxName = q.LocalBoxNames().Box
 	}
 	return q.Render("me", page.Page{Title: q.Translate("me.title"), ActiveTab: "me", Form: f, Body: body})
 }

@@ -20,12 +20,12 @@ type actionCard struct {
 	// Key identifies the issue. It does not depend on the language or the date.
 	Key                      string
 	Head, Text, Path, Button string
-	// faultCode is the kind of fault that this card replaces, because the card explains it better
+	// replacedFaultCode is the kind of fault that this card replaces, because the card explains it better
 	// and has a button. It is empty if the card replaces no fault.
-	faultCode status.FaultCode
-	// faultSpaces lists the spaces for which the card replaces that fault. If it is nil, the card
-	// replaces the fault for all spaces.
-	faultSpaces []string
+	replacedFaultCode status.FaultCode
+	// replacedFaultSpaces lists the spaces for which the card replaces the fault. If it is nil, the
+	// card replaces the fault for all spaces.
+	replacedFaultSpaces []string
 }
 
 // cardsAndFaults returns everything that is reported to the current user, both on pages and in
@@ -39,7 +39,7 @@ func (q *request) cardsAndFaults(r status.Report) ([]actionCard, []status.Fault)
 
 // coversFault reports whether the card replaces the fault f.
 func (d actionCard) coversFault(f status.Fault) bool {
-	return d.faultCode == f.Code && (d.faultSpaces == nil || !slices.ContainsFunc(f.Spaces, func(name string) bool { return !slices.Contains(d.faultSpaces, name) }))
+	return d.replacedFaultCode == f.Code && (d.replacedFaultSpaces == nil || !slices.ContainsFunc(f.AffectedSpaces, func(name string) bool { return !slices.Contains(d.replacedFaultSpaces, name) }))
 }
 
 // actionCards returns the action cards of the current user.
@@ -56,14 +56,14 @@ func (q *request) actionCards(r status.Report) (list []actionCard) {
 		}
 	}
 	for _, c := range evictionui.ActionCards(q.Request, r) {
-		list = append(list, actionCard{Key: c.Key, Head: c.Head, Text: c.Text, Path: c.Path, Button: c.Button, faultCode: c.FaultCode, faultSpaces: c.Spaces})
+		list = append(list, actionCard{Key: c.Key, Head: c.Head, Text: c.Text, Path: c.Path, Button: c.Button, replacedFaultCode: c.FaultCode, replacedFaultSpaces: c.Spaces})
 	}
 	for _, p := range r.Petitions {
 		if isAskedToSign(p, q.User.Account) {
 			list = append(list, q.petitionCard(p))
 		}
 	}
-	for _, n := range (&recoveryui.Pages{Losses: q.cfg.Circle}).TheftCards(q.Request) {
+	for _, n := range (&recoveryui.Pages{LossManager: q.cfg.Circle}).TheftCards(q.Request) {
 		list = append(list, actionCard{Key: n.Key, Head: i18n.Capitalize(n.Head), Text: n.Text, Path: n.Path, Button: n.Button})
 	}
 	if d, ok := q.mailErrorCard(); ok {
@@ -95,10 +95,10 @@ func (q *request) joinRequestCards() (list []actionCard) {
 			Head: q.Translate("home.waiting"), Text: q.Translate("home.waiting.text", "box", a.BoxName, "house", a.HouseName, "keeper", a.KeeperName)})
 	}
 	for _, b := range q.cfg.Rejoins.PendingRequests() {
-		if b.TooOld {
+		if b.IsReleaseTooOld {
 			continue // there is nothing to approve yet; the status report mentions the box
 		}
-		list = append(list, actionCard{Key: "returns " + string(b.Box), Path: "/circle/home", Button: buttonText, faultCode: status.CodeRejoinRequested,
+		list = append(list, actionCard{Key: "returns " + string(b.Box), Path: "/circle/home", Button: buttonText, replacedFaultCode: status.CodeRejoinRequested,
 			Head: q.Translate("returns.head", "box", b.Name), Text: q.Translate("returns.text", "box", b.Name, "house", b.House)})
 	}
 	return list
@@ -112,7 +112,7 @@ func isAskedToSign(p status.Petition, who ident.AccountID) bool {
 // petitionCard returns a card that asks a keeper to confirm that a box is lost or stolen, as other
 // keepers have declared.
 func (q *request) petitionCard(p status.Petition) actionCard {
-	place := q.Translator.FormatPlace(p.Box, p.House)
+	place := q.Translator.FormatBoxAndHouse(p.Box, p.House)
 	titleKey, textKey := "deed.gone", "deed.gone.said"
 	if p.Stolen {
 		titleKey, textKey = "deed.stolen", "deed.stolen.said"
@@ -123,7 +123,7 @@ func (q *request) petitionCard(p status.Petition) actionCard {
 	}
 	text := q.Translate(textKey, "by", q.Translator.JoinList(p.SignedBy), "since", q.FormatTime(p.Since)) + " " + needs
 	return actionCard{Key: titleKey + " " + string(p.ID), Head: i18n.Capitalize(q.Translate(titleKey, "place", place)), Text: text,
-		Path: "/circle/gone?box=" + url.QueryEscape(string(p.ID)), Button: q.Translate("deed.answer"), faultCode: status.CodePetitionPending}
+		Path: "/circle/gone?box=" + url.QueryEscape(string(p.ID)), Button: q.Translate("deed.answer"), replacedFaultCode: status.CodePetitionPending}
 }
 
 // lostBoxCard returns a card that explains how to get a new box, for a keeper whose boxes are all
@@ -135,7 +135,7 @@ func (q *request) lostBoxCard(r status.Report) (d actionCard, ok bool) {
 			continue
 		}
 		house, _ := circle.House(b.House)
-		place := q.Translator.FormatPlace(b.Name, house.Name)
+		place := q.Translator.FormatBoxAndHouse(b.Name, house.Name)
 		switch {
 		case b.Status == roster.StatusActive && !r.IsBoxOffline(b.ID):
 			return d, false // the user still has a running box
@@ -145,7 +145,7 @@ func (q *request) lostBoxCard(r status.Report) (d actionCard, ok bool) {
 		case !ok && (b.Status == roster.StatusLost || b.Status == roster.StatusStolen):
 			ok = true
 			d = actionCard{Key: "burnt " + string(b.ID), Head: q.Translate("deed.burnt.plain", "place", place), Text: q.Translate("deed.burnt.text")}
-			if own, _ := r.SpaceByName(q.User.LoginName); len(own.Houses) > 0 { // a reachable house has all of the user's files
+			if own, _ := r.SpaceByName(q.User.LoginName); len(own.HousesWithCompleteCopy) > 0 { // a reachable house has all of the user's files
 				d.Head = q.Translate("deed.burnt", "place", place)
 			}
 		}

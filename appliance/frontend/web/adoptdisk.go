@@ -10,19 +10,20 @@ import (
 
 // adoptDiskBody is the template data of the page that lists disks with the data of a box.
 type adoptDiskBody struct {
-	NeedsCode bool
-	Disks     []adoptableDisk
+	NeedsSetupCode bool
+	Disks          []adoptableDisk
 }
 
-// adoptableDisk is one disk on that page. Two disks may have the same name and size.
+// adoptableDisk is one disk on the page that lists disks with the data of a box. Two disks may have
+// the same name and size.
 type adoptableDisk struct {
-	datadisk.Candidate
-	Used string // says when the disk was last used and how much it holds; empty if unknown
+	datadisk.CandidateDisk
+	UsageText string // says when the disk was last used and how much it holds; empty if unknown
 }
 
 // adoptableDisks lists the disks whose data this box may adopt. Only an unclaimed box may adopt a
 // disk, because the data on its SD card is discarded.
-func (q *request) adoptableDisks() []datadisk.Candidate {
+func (q *request) adoptableDisks() []datadisk.CandidateDisk {
 	if q.cfg.DiskAdopter == nil || q.cfg.Circle.IsClaimed() {
 		return nil
 	}
@@ -39,9 +40,9 @@ func (q *request) handleAdoptDiskPage() error {
 func (q *request) renderAdoptDisk(f *page.Form) error {
 	var disks []adoptableDisk
 	for _, t := range q.adoptableDisks() {
-		d := adoptableDisk{Candidate: t}
-		if !t.LastUsed.IsZero() {
-			d.Used = q.Translate("found.used", "size", q.Translator.FormatBytes(t.UsedBytes), "at", q.Translator.FormatLongDate(t.LastUsed))
+		d := adoptableDisk{CandidateDisk: t}
+		if !t.LastUsedAt.IsZero() {
+			d.UsageText = q.Translate("found.used", "size", q.Translator.FormatBytes(t.UsedBytes), "at", q.Translator.FormatLongDate(t.LastUsedAt))
 		}
 		disks = append(disks, d)
 	}

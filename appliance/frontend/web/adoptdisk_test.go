@@ -12,14 +12,14 @@ import (
 
 // fakeDiskAdopter fakes the disks that hold the data of a box.
 type fakeDiskAdopter struct {
-	disks         []datadisk.Candidate
+	disks         []datadisk.CandidateDisk
 	adoptedDevice string
 	adoptErr      error
 }
 
-func (d *fakeDiskAdopter) AdoptableDisks() []datadisk.Candidate { return d.disks }
+func (d *fakeDiskAdopter) AdoptableDisks() []datadisk.CandidateDisk { return d.disks }
 
-func (d *fakeDiskAdopter) AdoptDisk(device string) (datadisk.Candidate, error) {
+func (d *fakeDiskAdopter) AdoptDisk(device string) (datadisk.CandidateDisk, error) {
 	if d.adoptErr == nil {
 		d.adoptedDevice = device
 	}
@@ -35,13 +35,13 @@ func TestAdoptDisk_RequiresUnclaimedBoxAndCode(t *testing.T) {
 	if body, _ := b.get("/"); strings.Contains(body, "/found") {
 		t.Error("a disk is offered that is not there")
 	}
-	disks.disks = []datadisk.Candidate{{Device: "/dev/sda", Name: "Extreme 55AE", Size: 1000204886016, HasDataPartition: true}}
+	disks.disks = []datadisk.CandidateDisk{{Device: "/dev/sda", Name: "Extreme 55AE", Size: 1000204886016, HasDataPartition: true}}
 	body, _ := b.get("/")
 	assertContains(t, body, "Or go on with what is on the disk", "“Extreme 55AE” has the data of a box.")
 	body, _ = b.get("/found")
 	assertContains(t, body, "Nothing on the disk is erased.", "Go on with “Extreme 55AE”, 1.0 TB", "Code of the box")
 	twin := disks.disks[0]
-	twin.Device, twin.UsedBytes, twin.LastUsed = "/dev/sdb", 5e9, time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+	twin.Device, twin.UsedBytes, twin.LastUsedAt = "/dev/sdb", 5e9, time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	disks.disks = append(disks.disks, twin)
 	body, _ = b.get("/found")
 	assertContains(t, body, "More than one disk", "It holds 5.0 GB, and was last used on 1 March 2026.")

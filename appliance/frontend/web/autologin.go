@@ -20,8 +20,8 @@ import (
 type pendingLogin struct {
 	login, fullName string
 	clientAddr      netip.Addr // address of the user's browser
-	expires         time.Time  // the link logs in until then; the greeting page lasts longer
-	used            bool       // the link has logged the user in
+	expiresAt       time.Time  // the link logs in until then; the greeting page lasts longer
+	isUsed          bool       // the link has logged the user in
 }
 
 const (
@@ -54,16 +54,16 @@ func (s *pendingLoginStore) add(code string, a pendingLogin) {
 	defer s.mu.Unlock()
 	oldest := ""
 	for c, old := range s.byCode {
-		if s.now().After(old.expires.Add(greetingTTL)) {
+		if s.now().After(old.expiresAt.Add(greetingTTL)) {
 			delete(s.byCode, c)
-		} else if oldest == "" || old.expires.Before(s.byCode[oldest].expires) {
+		} else if oldest == "" || old.expiresAt.Before(s.byCode[oldest].expiresAt) {
 			oldest = c
 		}
 	}
 	if len(s.byCode) >= maxPendingLogins {
 		delete(s.byCode, oldest)
 	}
-	a.expires = s.now().Add(autoLoginTTL)
+	a.expiresAt = s.now().Add(autoLoginTTL)
 	s.byCode[code] = a
 }
 
@@ -72,7 +72,7 @@ func (s *pendingLoginStore) lookup(code string) (a pendingLogin, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	a, ok = s.byCode[code]
-	return a, ok && !s.now().After(a.expires.Add(greetingTTL))
+	return a, ok && !s.now().After(a.expiresAt.Add(greetingTTL))
 }
 
 // consume uses a code up. It reports whether the code was unused and has not expired.
@@ -80,10 +80,10 @@ func (s *pendingLoginStore) consume(code string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	a, ok := s.byCode[code]
-	if !ok || a.used || s.now().After(a.expires) {
+	if !ok || a.isUsed || s.now().After(a.expiresAt) {
 		return false
 	}
-	a.used = true
+	a.isUsed = true
 	s.byCode[code] = a
 	return true
 }
@@ -96,7 +96,7 @@ func (q *request) logInNewUser(p circle.UserDetails) error {
 	p = q.withAccountNames(p)
 	if q.cfg.Wifi != nil && q.cfg.Wifi.IsHotspotRequest(q.R) {
 		return q.Render("arrive", page.Page{Title: q.Translate("arrive.title"), Body: greetingBody{
-			BoxNames: q.LocalBoxNames(), Name: p.FullName, Login: p.Login, Host: q.ownHostName(), Wifi: true}})
+			BoxNames: q.LocalBoxNames(), Name: p.FullName, Login: p.Login, HostName: q.ownHostName(), IsOnSetupHotspot: true}})
 	}
 	if page.NormalizeHost(q.R.Host) == page.SharedHostName {
 		code := rand.Text()
@@ -117,7 +117,7 @@ func (q *request) logInNewUser(p circle.UserDetails) error {
 // have existed before the user filled in the form.
 func (s *Server) withAccountNames(p circle.UserDetails) circle.UserDetails {
 	if acc, err := s.cfg.Circle.Account(p.Login); err == nil {
-		p.Login, p.FullName = acc.Name, page.FullName(acc)
+		p.Login, p.FullName = acc.LoginName, page.FullName(acc)
 	}
 	return p
 }
@@ -143,15 +143,15 @@ func (q *request) respondToLateClaim(f *page.Form) error {
 }
 
 // greetingBody is the template data of the greeting for a new user. It has the user's login name
-// and the way to the box.
+// and the links that lead to the box.
 type greetingBody struct {
 	page.BoxNames
-	Name, Login string
-	Home, Host  string // the one-time login link, and the box's own host name
-	Wifi        bool   // the user is on the setup hotspot, which only offers the Wi-Fi settings
-	// IPLoginURL is the same login link with the IP address of the box. [greetingBody.Address] is
-	// that IP address for display. Both may be empty.
-	IPLoginURL, Address string
+	Name, Login        string
+	LoginURL, HostName string // the one-time login link, and the box's own host name
+	IsOnSetupHotspot   bool   // the user is on the setup hotspot, which only offers the Wi-Fi settings
+	// IPLoginURL is the one-time login link with the IP address of the box.
+	// [greetingBody.IPAddress] is that IP address for display. Both may be empty.
+	IPLoginURL, IPAddress string
 }
 
 // ownHostName returns the host name that users type into a browser on the home network.
@@ -163,12 +163,12 @@ func (q *request) greetingFor(code string) (g greetingBody, ok bool) {
 	if !ok {
 		return g, false
 	}
-	g = greetingBody{BoxNames: q.LocalBoxNames(), Name: a.fullName, Login: a.login, Home: q.BaseURL() + "/arrive/" + code, Host: q.ownHostName()}
+	g = greetingBody{BoxNames: q.LocalBoxNames(), Name: a.fullName, Login: a.login, LoginURL: q.BaseURL() + "/arrive/" + code, HostName: q.ownHostName()}
 	if acc, err := q.cfg.Circle.Account(a.login); err == nil {
 		g.Name = page.FullName(acc)
 	}
 	if at := q.IPBaseURL(q.R); at != "" && at != q.BaseURL() {
-		g.IPLoginURL, g.Address = at+"/arrive/"+code, strings.TrimPrefix(at, "http://")
+		g.IPLoginURL, g.IPAddress = at+"/arrive/"+code, strings.TrimPrefix(at, "http://")
 	}
 	return g, true
 }
@@ -193,7 +193,7 @@ func (q *request) handleAutoLoginPage() error {
 	case ok && q.User.LoginName == a.login: // the user went back, or clicked twice
 		q.Redirect("/")
 		return nil
-	case ok && !a.used && (a.clientAddr != q.ClientAddr() || q.User.Account != "" || q.R.TLS != nil): // over HTTPS, a hosted site may have sent the user here
+	case ok && !a.isUsed && (a.clientAddr != q.ClientAddr() || q.User.Account != "" || q.R.TLS != nil): // over HTTPS, a hosted site may have sent the user here
 		return q.renderAutoLoginConfirm(code, a)
 	}
 	return q.redeemAutoLogin(code)

@@ -20,26 +20,26 @@ import (
 // boxSettingsBody is the template data of the settings page of a keeper's own box.
 type boxSettingsBody struct {
 	page.BoxNames
-	ActionCards        []actionCard // action cards about the handover of the box
-	Used, QuotaGB      string       // bytes in use, and the storage quota in gigabytes (empty for no limit)
-	Known              bool
-	QuotaUsage         string // describes how the storage quota is used
-	QuotaNeedsConfirm  bool   // the quota needs the keeper's confirmation
-	UploadLimitMbps    string // upload limit in Mbit/s; empty for no limit
-	From, To           string // hours of the upload limit, such as "08:00"; both empty means always
-	VisitorUsage       string // describes how much bandwidth visitors have used
-	VisitorLimitNotice string // says that visitors have used up their allowance; otherwise empty
-	Wifi               bool   // the box has a Wi-Fi adapter
-	People             []hostedUserRow
-	CustomBoxName      string // name of the box; empty if it equals the name of the house
-	Naming             bool   // the submitted form is the rename form
+	ActionCards                      []actionCard // action cards about the handover of the box
+	UsedBytesText, QuotaGB           string       // bytes in use, and the storage quota in gigabytes (empty for no limit)
+	IsUsageKnown                     bool
+	QuotaUsageText                   string // describes how the storage quota is used
+	QuotaNeedsConfirm                bool   // the quota needs the keeper's confirmation
+	UploadLimitMbps                  string // upload limit in Mbit/s; empty for no limit
+	UploadLimitStart, UploadLimitEnd string // hours of the upload limit, such as "08:00"; both empty means always
+	VisitorBandwidthText             string // describes how much bandwidth visitors have used
+	VisitorLimitNotice               string // says that visitors have used up their allowance; otherwise empty
+	HasWifi                          bool   // the box has a Wi-Fi adapter
+	Users                            []hostedUserRow
+	CustomBoxName                    string // name of the box; empty if it equals the name of the house
+	IsRenameForm                     bool   // the submitted form is the rename form
 }
 
 // hostedUserRow is a user in the list of those whose files the box stores or refuses to store.
 type hostedUserRow struct {
-	Login, Name string
-	Refused     bool
-	Warning     string // set if only one house stores the files, or would without this box
+	Login, Name     string
+	IsRefused       bool
+	LastCopyWarning string // set if only one house stores the files, or would without this box
 }
 
 func (q *request) handleBoxSettingsPage() error { return q.renderBoxSettings(q.NewForm()) }
@@ -56,7 +56,7 @@ func (q *request) renderBoxSettings(f *page.Form) error {
 	if err != nil {
 		return err
 	}
-	body := boxSettingsBody{BoxNames: q.LocalBoxNames(), ActionCards: q.handoverCards(), Wifi: q.cfg.Wifi != nil, Naming: q.R.URL.Path == "/box/names"}
+	body := boxSettingsBody{BoxNames: q.LocalBoxNames(), ActionCards: q.handoverCards(), HasWifi: q.cfg.Wifi != nil, IsRenameForm: q.R.URL.Path == "/box/names"}
 	if body.Box != body.House {
 		body.CustomBoxName = body.Box
 	}
@@ -66,24 +66,24 @@ func (q *request) renderBoxSettings(f *page.Form) error {
 	if settings.UploadKBps > 0 {
 		body.UploadLimitMbps = strconv.FormatFloat(math.Round(100*float64(settings.UploadKBps)/kilobytesPerMegabit)/100, 'f', -1, 64)
 	}
-	if settings.UploadLimitStart != settings.UploadLimitEnd {
-		body.From, body.To = formatTimeOfDay(settings.UploadLimitStart), formatTimeOfDay(settings.UploadLimitEnd)
+	if settings.UploadLimitStartMinute != settings.UploadLimitEndMinute {
+		body.UploadLimitStart, body.UploadLimitEnd = formatTimeOfDay(settings.UploadLimitStartMinute), formatTimeOfDay(settings.UploadLimitEndMinute)
 	}
-	body.VisitorUsage, body.VisitorLimitNotice = q.visitorBandwidthText()
+	body.VisitorBandwidthText, body.VisitorLimitNotice = q.visitorBandwidthText()
 	r, _ := q.cfg.Status.Report(q.R.Context()) // on error, the empty report just shows nothing
 	names := page.DisplayNames(accounts)
 	for _, a := range accounts {
 		if a.ID != q.User.Account {
 			refused := slices.Contains(settings.RefusedAccounts, a.ID)
-			if f.Failed() && !body.Naming { // keep the checkboxes as they were submitted
-				refused = !slices.Contains(q.R.Form["hold"], a.Name)
+			if f.Failed() && !body.IsRenameForm { // keep the checkboxes as they were submitted
+				refused = !slices.Contains(q.R.Form["hold"], a.LoginName)
 			}
-			body.People = append(body.People, hostedUserRow{a.Name, names[a.ID], refused, cmp.Or(evictionui.DescribeUserEvictions(q.Request, r, a.ID), q.lastCopyWarning(r, a.Name))})
+			body.Users = append(body.Users, hostedUserRow{a.LoginName, names[a.ID], refused, cmp.Or(evictionui.DescribeUserEvictions(q.Request, r, a.ID), q.lastCopyWarning(r, a.LoginName))})
 		}
 	}
-	b := r.BoxByID(q.cfg.Box)
-	body.Used, body.Known = q.Translator.FormatBytes(b.UsedBytes), b.HasUsage()
-	body.QuotaUsage, body.QuotaNeedsConfirm = r.DescribeBoxQuota(q.Translator, b.ID), b.QuotaUnconfirmed && r.Quotas.DescribePendingUpdates(q.Translator) == ""
+	b := r.BoxByID(q.cfg.BoxID)
+	body.UsedBytesText, body.IsUsageKnown = q.Translator.FormatBytes(b.UsedBytes), b.HasUsage()
+	body.QuotaUsageText, body.QuotaNeedsConfirm = r.DescribeBoxQuota(q.Translator, b.ID), b.QuotaUnconfirmed && r.Quotas.DescribePendingUpdates(q.Translator) == ""
 	return q.Render("mybox", page.Page{Title: q.Translate("box.title"), ActiveTab: "me", Form: f, Body: body})
 }
 
@@ -118,8 +118,8 @@ func (q *request) handleSaveBoxSettings() error {
 	}
 	err = q.cfg.Circle.UpdateBoxSettings(q.R.Context(), q.User.Account, func(s *circlestate.BoxSettings) {
 		s.CircleQuota, s.RefusedAccounts = quotaBytes, refuses
-		s.QuotaConfirmed = s.QuotaConfirmed || f.Get("confirm") != ""
-		s.UploadKBps, s.UploadLimitStart, s.UploadLimitEnd = upload, from, to
+		s.IsQuotaConfirmed = s.IsQuotaConfirmed || f.Get("confirm") != ""
+		s.UploadKBps, s.UploadLimitStartMinute, s.UploadLimitEndMinute = upload, from, to
 	})
 	if err != nil {
 		return q.RenderFormError(f, err, q.renderBoxSettings)
@@ -132,10 +132,10 @@ func (q *request) handleSaveBoxSettings() error {
 // their files, or would without this box.
 func (q *request) lastCopyWarning(r status.Report, login string) string {
 	switch s, _ := r.SpaceByName(login); {
-	case s.LastHouse != "":
-		return q.Translate("box.people.last", "house", s.LastHouse)
-	case s.LastHouseIfLeaving != "":
-		return q.Translate("box.people.beside", "house", s.LastHouseIfLeaving)
+	case s.SoleHolderHouse != "":
+		return q.Translate("box.people.last", "house", s.SoleHolderHouse)
+	case s.SoleHolderIfBoxLeaves != "":
+		return q.Translate("box.people.beside", "house", s.SoleHolderIfBoxLeaves)
 	}
 	return ""
 }
@@ -150,8 +150,8 @@ func (q *request) settingsSavedFlash() page.Flash {
 		return slices.Contains(s.UnwillingHouses, r.House)
 	}
 	for _, f := range r.Faults {
-		if last := f.Code == status.CodeLastCopy || f.Code == status.CodeLastCopyEvictionPending; (last || f.Code == status.CodeReplicasRefused || f.Code == status.CodeEvictionPending) && slices.ContainsFunc(f.Spaces, refusedHere) {
-			n.IsError, n.Details = n.IsError || last, append(n.Details, f.Description+" "+f.DataLoss)
+		if last := f.Code == status.CodeLastCopy || f.Code == status.CodeLastCopyEvictionPending; (last || f.Code == status.CodeReplicasRefused || f.Code == status.CodeEvictionPending) && slices.ContainsFunc(f.AffectedSpaces, refusedHere) {
+			n.IsError, n.Details = n.IsError || last, append(n.Details, f.Description+" "+f.DataLossText)
 		}
 	}
 	if n.IsError {
@@ -160,12 +160,12 @@ func (q *request) settingsSavedFlash() page.Flash {
 	return n
 }
 
-// uncheckedAccounts returns the accounts whose login names are not in checked, except for the
-// keeper's own.
+// uncheckedAccounts returns the accounts whose checkboxes the keeper has cleared, which are those
+// whose login names are not in checked. The keeper's own account is never included.
 func (q *request) uncheckedAccounts(checked []string) (list []ident.AccountID, err error) {
 	accounts, err := q.cfg.Circle.Accounts()
 	for _, a := range accounts {
-		if a.ID != q.User.Account && !slices.Contains(checked, a.Name) {
+		if a.ID != q.User.Account && !slices.Contains(checked, a.LoginName) {
 			list = append(list, a.ID)
 		}
 	}

@@ -30,7 +30,7 @@ func TestBoxSettings_SaveUploadLimit(t *testing.T) {
 		t.Errorf("a mistake changed it: %+v, %v", again, err)
 	}
 	body, _ = b.post("/box", "hold", "ben", "upload", "")
-	if settings, _ = w.BoxSettings(); settings.UploadLimitAt(time.Now()) != 0 || settings.UploadLimitStart != 0 || strings.Contains(body, `value="2.5"`) {
+	if settings, _ = w.BoxSettings(); settings.UploadLimitAt(time.Now()) != 0 || settings.UploadLimitStartMinute != 0 || strings.Contains(body, `value="2.5"`) {
 		t.Errorf("the limit stays: %+v", settings)
 	}
 }

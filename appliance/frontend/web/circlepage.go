@@ -21,47 +21,47 @@ import (
 // circleBody is the template data of the circle page. It shows how safe the data is, and lists the
 // boxes and the users.
 type circleBody struct {
-	Safety        *circleStatusPanel
-	People        []userRow
-	Boxes         []boxRow
-	FormerBoxes   []formerBoxRow // shown to keepers only
-	Keeper        bool
-	Open          []pendingInvitation
-	CanMerge      bool // the circle can merge with another one
-	CanChooseSide bool // the circle has split, and the user can choose a side
-	// Naming reports whether the circle can have a public domain. Domain is the one that it has.
-	Naming bool
-	Domain string
-	// Count is the number of users. [circleBody.MaxUsers] is the maximum, which includes invited
-	// users.
-	Count, MaxUsers int
+	StatusPanel        *circleStatusPanel
+	Users              []userRow
+	Boxes              []boxRow
+	FormerBoxes        []formerBoxRow // shown to keepers only
+	IsKeeper           bool
+	PendingInvitations []pendingInvitation
+	CanMerge           bool // the circle can merge with another one
+	CanChooseSplitSide bool // the circle has split, and the user can choose a side
+	// CanHaveDomain reports whether the circle can have a public domain. Domain is the one that it
+	// has.
+	CanHaveDomain bool
+	Domain        string
+	// UserCount is the number of users. MaxUsers is the maximum, which includes invited users.
+	UserCount, MaxUsers int
 }
 
 // userRow is one user in the list on the circle page.
 type userRow struct {
-	Name, Login, KeepsBoxes, InvitedBy string
-	StorageUsage                       string // describes the user's storage usage and quota
-	You                                bool
+	Name, Login, KeptBoxNames, InvitedBy string
+	StorageUsage                         string // describes the user's storage usage and quota
+	IsCurrentUser                        bool
 }
 
 // boxRow is one box in the list on the circle page.
 type boxRow struct {
-	ID                  ident.BoxID
-	House, Name, Keeper string
-	Here                bool // this is the box that serves the page
-	Yours               bool // the current user keeps the box
-	// ConnectionText describes how the box is connected. [boxRow.Why] and [boxRow.Do] explain an
-	// indirect connection and what to do about it. [boxRow.StorageUsage] is set while the box is
-	// online, and [boxRow.LastSeen] while it is offline.
-	ConnectionText, Why, Do, StorageUsage, LastSeen string
-	Offline                                         bool
+	ID                      ident.BoxID
+	House, Name, KeeperName string
+	IsThisBox               bool // this is the box that serves the page
+	IsKeptByCurrentUser     bool // the current user keeps the box
+	// ConnectionText describes how the box is connected. [boxRow.IndirectConnectionReason] and
+	// [boxRow.ConnectionAdvice] explain an indirect connection and what to do about it.
+	// StorageUsage is set while the box is online, and LastSeen while it is offline.
+	ConnectionText, IndirectConnectionReason, ConnectionAdvice, StorageUsage, LastSeen string
+	IsOffline                                                                          bool
 }
 
 // formerBoxRow is a box that has left the circle. It may later turn out to have been stolen.
 type formerBoxRow struct {
-	ID                 ident.BoxID
-	Name, House, Since string // Name is empty if it equals the name of the house
-	SplitOff           bool
+	ID                  ident.BoxID
+	Name, House, LeftAt string // the box name is empty if it equals the name of the house
+	HasSplitOff         bool
 }
 
 // listFormerBoxes lists the boxes that have left the circle and are not marked as stolen, the most
@@ -74,7 +74,7 @@ func (q *request) listFormerBoxes() (list []formerBoxRow) {
 	slices.SortStableFunc(left, func(a, b roster.Box) int { return cmp.Compare(b.Rev, a.Rev) })
 	for _, b := range left {
 		h, _ := r.House(b.House)
-		f := formerBoxRow{ID: b.ID, House: h.Name, Since: q.FormatTime(time.UnixMilli(b.Until)), SplitOff: b.Status == roster.StatusSplitOff}
+		f := formerBoxRow{ID: b.ID, House: h.Name, LeftAt: q.FormatTime(time.UnixMilli(b.Until)), HasSplitOff: b.Status == roster.StatusSplitOff}
 		if b.Name != h.Name {
 			f.Name = b.Name
 		}
@@ -92,7 +92,7 @@ func (q *request) handleCirclePage() error {
 	if err != nil {
 		return err
 	}
-	return q.Render("circle", page.Page{Title: q.Translate("circle.title"), ActiveTab: "circle", Body: body, AutoUpdates: true, Wide: true, ExtraStylesheet: "circle.css"})
+	return q.Render("circle", page.Page{Title: q.Translate("circle.title"), ActiveTab: "circle", Body: body, AutoUpdates: true, IsWide: true, ExtraStylesheet: "circle.css"})
 }
 
 func (q *request) handleLiveCircle() error {
@@ -112,11 +112,11 @@ func (q *request) loadCircleBody() (body circleBody, err error) {
 		return body, err
 	}
 	names := page.DisplayNames(accounts)
-	body = circleBody{Safety: q.loadCircleStatus(), Keeper: q.IsKeeper(), Count: len(accounts), MaxUsers: circle.MaxUsers}
+	body = circleBody{StatusPanel: q.loadCircleStatus(), IsKeeper: q.IsKeeper(), UserCount: len(accounts), MaxUsers: circle.MaxUsers}
 	body.CanMerge = q.cfg.CircleMerge != nil
-	body.CanChooseSide = q.canChooseSplitSide()
-	body.Naming, body.Domain = q.cfg.PublicDomain != nil, q.publicDomain()
-	if body.Keeper {
+	body.CanChooseSplitSide = q.canChooseSplitSide()
+	body.CanHaveDomain, body.Domain = q.cfg.DomainManager != nil, q.publicDomain()
+	if body.IsKeeper {
 		body.FormerBoxes = q.listFormerBoxes()
 	}
 	boxesByKeeper := map[ident.AccountID][]string{}
@@ -124,32 +124,32 @@ func (q *request) loadCircleBody() (body circleBody, err error) {
 	for _, h := range r.Houses() {
 		for _, id := range h.Boxes {
 			b, _ := r.Box(id)
-			row := boxRow{ID: id, House: h.Name, Name: b.Name, Keeper: names[b.Keeper], Here: id == q.cfg.Box, Yours: b.Keeper == q.User.Account}
-			if body.Safety != nil {
-				q.describeConnection(&row, body.Safety.Report)
+			row := boxRow{ID: id, House: h.Name, Name: b.Name, KeeperName: names[b.Keeper], IsThisBox: id == q.cfg.BoxID, IsKeptByCurrentUser: b.Keeper == q.User.Account}
+			if body.StatusPanel != nil {
+				q.describeConnection(&row, body.StatusPanel.Report)
 			}
 			body.Boxes, boxesByKeeper[b.Keeper] = append(body.Boxes, row), append(boxesByKeeper[b.Keeper], b.Name)
 		}
 	}
 	var quotas status.Quotas
-	if body.Safety != nil {
-		quotas = body.Safety.Quotas
+	if body.StatusPanel != nil {
+		quotas = body.StatusPanel.Quotas
 	}
 	for _, a := range accounts {
-		body.People = append(body.People, userRow{Name: names[a.ID], Login: a.Name, KeepsBoxes: strings.Join(boxesByKeeper[a.ID], ", "),
-			InvitedBy: names[a.InvitedBy], You: a.ID == q.User.Account, StorageUsage: quotas.DescribeUsage(q.Translator, a.ID)})
+		body.Users = append(body.Users, userRow{Name: names[a.ID], Login: a.LoginName, KeptBoxNames: strings.Join(boxesByKeeper[a.ID], ", "),
+			InvitedBy: names[a.InvitedBy], IsCurrentUser: a.ID == q.User.Account, StorageUsage: quotas.DescribeUsage(q.Translator, a.ID)})
 	}
-	collation.Sort(body.People, func(p userRow) string { return p.Name })
-	body.Open, err = q.listPendingInvitations()
+	collation.Sort(body.Users, func(p userRow) string { return p.Name })
+	body.PendingInvitations, err = q.listPendingInvitations()
 	return body, err
 }
 
 // publicDomain returns the public domain of the circle, or "" if it has none.
 func (s *Server) publicDomain() string {
-	if s.cfg.PublicDomain == nil {
+	if s.cfg.DomainManager == nil {
 		return ""
 	}
-	n, err := s.cfg.PublicDomain.PublicName()
+	n, err := s.cfg.DomainManager.PublicName()
 	if err != nil {
 		s.cfg.Logger.Warn("public name", "err", err)
 	}
@@ -172,7 +172,7 @@ func (q *request) renderInviteUserWithMatches(f *page.Form, b inviteUserBody) er
 }
 
 // handleInviteUser creates an invitation for a new user. If the name matches an account or a
-// pending invitation, it first asks the keeper about that.
+// pending invitation, it first asks the keeper whether this is the same person.
 func (q *request) handleInviteUser() error {
 	if !q.IsKeeper() {
 		return q.RenderKeepersOnly()
@@ -194,11 +194,11 @@ func (q *request) handleInviteUser() error {
 		if err != nil {
 			return err
 		}
-		if b.Known() {
+		if b.HasMatches() {
 			return q.renderInviteUserWithMatches(f, b)
 		}
 	}
-	inv, err := q.cfg.Circle.InviteAccount(q.R.Context(), q.User.Account, "", name) // the invited user chooses the login name
+	inv, err := q.cfg.Circle.InviteUser(q.R.Context(), q.User.Account, "", name) // the invited user chooses the login name
 	if err != nil {
 		return q.RenderFormError(f, err, q.renderInviteUser, "person")
 	}
@@ -224,10 +224,10 @@ func (q *request) handleInvitationPage() error {
 // password.
 type acceptInvitationBody struct {
 	page.BoxNames
-	Code, By      string
-	Name          string // the invited user
-	CurrentUser   string // the user who is logged in at this browser
-	MayBeSameUser bool   // the logged-in user may be the invited user
+	Code, InviterName string
+	Name              string // the invited user
+	CurrentUser       string // the user who is logged in at this browser
+	MayBeSameUser     bool   // the logged-in user may be the invited user
 }
 
 // validateInvitation looks up the invitation in the URL path. If ok is false, the response explains
@@ -254,17 +254,17 @@ func (q *request) handleAcceptInvitationPage() error {
 		return err
 	}
 	f := q.NewForm()
-	f.Values["person"], f.Values["login"] = inv.FullName, cmp.Or(inv.Name, q.cfg.Circle.SuggestLogin(inv.FullName))
+	f.Values["person"], f.Values["login"] = inv.FullName, cmp.Or(inv.LoginName, q.cfg.Circle.SuggestLogin(inv.FullName))
 	return q.renderAcceptInvitation(f, inv)
 }
 
 func (q *request) renderAcceptInvitation(f *page.Form, inv circlestate.Invite) error {
-	body := acceptInvitationBody{BoxNames: q.LocalBoxNames(), Code: q.R.PathValue("code"), Name: cmp.Or(inv.FullName, inv.Name), CurrentUser: q.otherLoggedInUser("")}
+	body := acceptInvitationBody{BoxNames: q.LocalBoxNames(), Code: q.R.PathValue("code"), Name: cmp.Or(inv.FullName, inv.LoginName), CurrentUser: q.otherLoggedInUser("")}
 	body.MayBeSameUser = account.MayBeSamePerson(body.Name, body.CurrentUser)
 	if accounts, err := q.cfg.Circle.Accounts(); err == nil {
 		for _, a := range accounts {
 			if a.ID == inv.InvitedBy {
-				body.By = page.FullName(a)
+				body.InviterName = page.FullName(a)
 			}
 		}
 	}
@@ -292,8 +292,8 @@ func (q *request) handleAcceptInvitation() error {
 	if !ok {
 		return err
 	}
-	if inv.Name != "" {
-		f.Values["login"] = inv.Name // the inviter chose the login name
+	if inv.LoginName != "" {
+		f.Values["login"] = inv.LoginName // the inviter chose the login name
 	} else if f.Get("login") == "" {
 		f.Values["login"] = q.cfg.Circle.SuggestLogin(f.Get("person"))
 	}

@@ -57,7 +57,7 @@ func TestJoinRequest_ShowsKeeperName(t *testing.T) {
 		t.Fatal(err)
 	}
 	record := func(fullName string) []byte {
-		bytes, err := wire.Marshal(circlestate.Account{ID: ident.NewAccountID(), Name: "dora", FullName: fullName})
+		bytes, err := wire.Marshal(circlestate.Account{ID: ident.NewAccountID(), LoginName: "dora", FullName: fullName})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -70,14 +70,14 @@ func TestJoinRequest_ShowsKeeperName(t *testing.T) {
 	}{
 		{pair.Application{KeeperName: "ben", Keeper: ben.ID}, true, "belongs to Ben Carter."},
 		{pair.Application{KeeperName: "ben", Keeper: ben.ID}, false, "belongs to ben."},
-		{pair.Application{KeeperName: "dora", Account: record("Dora Quinn")}, false, "belongs to Dora Quinn."},
-		{pair.Application{KeeperName: "dora", Account: record("")}, false, "belongs to dora."},
-		{pair.Application{KeeperName: "dora", Account: record("Dora\x00\x1b[2J")}, false, "belongs to dora."},
-		{pair.Application{KeeperName: "dora", Account: record(strings.Repeat("Dora ", 2000))}, false, "belongs to dora."},
-		{pair.Application{KeeperName: "dora", Account: []byte("nonsense")}, false, "belongs to dora."},
+		{pair.Application{KeeperName: "dora", NewAccountRecord: record("Dora Quinn")}, false, "belongs to Dora Quinn."},
+		{pair.Application{KeeperName: "dora", NewAccountRecord: record("")}, false, "belongs to dora."},
+		{pair.Application{KeeperName: "dora", NewAccountRecord: record("Dora\x00\x1b[2J")}, false, "belongs to dora."},
+		{pair.Application{KeeperName: "dora", NewAccountRecord: record(strings.Repeat("Dora ", 2000))}, false, "belongs to dora."},
+		{pair.Application{KeeperName: "dora", NewAccountRecord: []byte("nonsense")}, false, "belongs to dora."},
 	} {
 		c.app.BoxName, c.app.HouseName = "Quentin", "Quay Cottage"
-		w.inviter.pending = []pair.PendingJoin{{Box: testBoxKey(9).BoxID(), VerificationWords: sampleVerificationWords(), WaitingSince: time.Now(), ExistingKeeper: c.known, Application: c.app}}
+		w.inviter.pending = []pair.PendingJoin{{Box: testBoxKey(9).BoxID(), VerificationWords: sampleVerificationWords(), WaitingSince: time.Now(), HasExistingAccount: c.known, Application: c.app}}
 		body, _ := b.get("/invite/box")
 		assertContains(t, body, "It stands at Quay Cottage and "+c.want)
 	}

@@ -11,12 +11,12 @@ import (
 // circleStatusPanel is the part of the circle page that answers the question "Is everything safe?".
 type circleStatusPanel struct {
 	status.Report
-	Summary          status.Summary // about the current user's files
-	Diagram          template.HTML
-	HasIndirectHouse bool // some house is not reachable directly
-	ActionCards      []actionCard
-	ShownFaults      []status.Fault
-	Days             []eventLogDay
+	Summary                   status.Summary // status summary of the current user's files
+	Diagram                   template.HTML
+	HasIndirectlyReachedHouse bool // some house is not reachable directly
+	ActionCards               []actionCard
+	ShownFaults               []status.Fault
+	EventLogDays              []eventLogDay
 }
 
 // eventLogDay holds the event log lines of one day.
@@ -44,7 +44,7 @@ func (q *request) loadCircleStatus() *circleStatusPanel {
 	if !ok {
 		return nil
 	}
-	s := &circleStatusPanel{Report: r, Summary: r.SummaryFor(q.Translator, q.User.LoginName, q.IsKeeper()), Diagram: diagram.RenderCircle(r, q.Translator), Days: q.recentEventsByDay(r)}
+	s := &circleStatusPanel{Report: r, Summary: r.SummaryFor(q.Translator, q.User.LoginName, q.IsKeeper()), Diagram: diagram.RenderCircle(r, q.Translator), EventLogDays: q.recentEventsByDay(r)}
 	s.ActionCards, s.ShownFaults = q.cardsAndFaults(r)
 	seen := map[string]bool{}                                                                     // albums with the same description share one line
 	s.Spaces = slices.DeleteFunc(slices.Clone(s.Spaces), func(sp status.Space) (duplicate bool) { // clone, because all requests share the report
@@ -52,7 +52,7 @@ func (q *request) loadCircleStatus() *circleStatusPanel {
 		return duplicate
 	})
 	slices.SortStableFunc(s.Spaces, func(a, b status.Space) int { return q.spaceSortKey(a) - q.spaceSortKey(b) })
-	s.HasIndirectHouse = slices.ContainsFunc(r.Houses, func(h status.House) bool {
+	s.HasIndirectlyReachedHouse = slices.ContainsFunc(r.Houses, func(h status.House) bool {
 		return h.Connection.Kind == status.ConnRelayed || h.Connection.Kind == status.ConnOffline
 	})
 	return s
@@ -80,7 +80,7 @@ func (q *request) recentEventsByDay(r status.Report) (days []eventLogDay) {
 		if n := len(days); n == 0 || days[n-1].Day != l.Day {
 			days = append(days, eventLogDay{Day: l.Day})
 		}
-		l.DataLoss = status.QualifyNoLossClaim(q.Translator, r.Faults, l.DataLoss)
+		l.DataLossText = status.QualifyNoLossClaim(q.Translator, r.Faults, l.DataLossText)
 		last := &days[len(days)-1]
 		last.Lines = append(last.Lines, l)
 	}
@@ -96,13 +96,13 @@ func (q *request) describeConnection(row *boxRow, r status.Report) {
 			continue
 		}
 		b := house.Boxes[i]
-		row.ConnectionText, row.Offline = b.Connection.Description, b.Connection.Kind == status.ConnOffline
+		row.ConnectionText, row.IsOffline = b.Connection.Description, b.Connection.Kind == status.ConnOffline
 		if i == 0 && (house.Diagnosis.Action != "" || house.Connection.Kind == status.ConnRelayed) {
-			row.Why, row.Do = house.Diagnosis.Reason, house.Diagnosis.Action
+			row.IndirectConnectionReason, row.ConnectionAdvice = house.Diagnosis.Reason, house.Diagnosis.Action
 		}
 		if b.HasUsage() {
 			row.StorageUsage = q.Translator.FormatBytes(b.UsedBytes)
-		} else if !b.Known && !b.LastSeen.IsZero() {
+		} else if !b.StatusKnown && !b.LastSeen.IsZero() {
 			row.LastSeen = q.FormatTime(b.LastSeen)
 		}
 	}

@@ -17,9 +17,9 @@ import (
 // ClaimPolicy decides who may claim a box that has no keeper yet. Anyone who knows the setup code
 // may. For a while after startup, anyone on the same network may do so without the code.
 type ClaimPolicy struct {
-	code            string
-	isAltCode       func(code string) bool // accepts alternative codes; may be nil
-	graceEnd        time.Time              // local clients need no code until then
+	setupCode       string
+	isAltCode       func(setupCode string) bool // accepts alternative codes; may be nil
+	gracePeriodEnd  time.Time                   // local clients need no code until then
 	now             func() time.Time
 	localInterfaces func() lan.Interfaces // returns the network interfaces of this machine
 	throttler       *throttle.Throttler
@@ -33,7 +33,7 @@ func NewClaimPolicy(code string, gracePeriod time.Duration, now func() time.Time
 	if now == nil {
 		now = time.Now
 	}
-	return &ClaimPolicy{code: code, graceEnd: now().Add(gracePeriod), now: now, localInterfaces: lan.CurrentInterfaces, throttler: throttle.New(throttle.Config{Now: now})}
+	return &ClaimPolicy{setupCode: code, gracePeriodEnd: now().Add(gracePeriod), now: now, localInterfaces: lan.CurrentInterfaces, throttler: throttle.New(throttle.Config{Now: now})}
 }
 
 // WithAltCode makes the policy also accept the codes for which isValid returns true, such as the
@@ -45,7 +45,7 @@ func (r *ClaimPolicy) WithAltCode(isValid func(code string) bool) *ClaimPolicy {
 
 // NeedsCode implements ClaimGuard.
 func (r *ClaimPolicy) NeedsCode(from netip.Addr) bool {
-	return !r.now().Before(r.graceEnd) || !r.localInterfaces().IsHomeAddr(from)
+	return !r.now().Before(r.gracePeriodEnd) || !r.localInterfaces().IsHomeAddr(from)
 }
 
 // Check implements ClaimGuard. Wrong codes are throttled like wrong passwords.
@@ -53,14 +53,14 @@ func (r *ClaimPolicy) Check(from netip.Addr, code string) error {
 	if !r.NeedsCode(from) {
 		return nil
 	}
-	if r.code == "" && r.isAltCode == nil {
+	if r.setupCode == "" && r.isAltCode == nil {
 		return page.ErrClaimWindowClosed
 	}
 	try, wait := r.throttler.Begin(throttle.Attempt{ClientAddr: from})
 	if wait > 0 {
 		return &account.ThrottledError{Wait: wait}
 	}
-	if r.code != "" && code == r.code || r.isAltCode != nil && r.isAltCode(code) {
+	if r.setupCode != "" && code == r.setupCode || r.isAltCode != nil && r.isAltCode(code) {
 		try.MarkCorrect()
 		return nil
 	}
@@ -70,13 +70,13 @@ func (r *ClaimPolicy) Check(from netip.Addr, code string) error {
 // claimBody is the template data that the claim page and the join page show next to their forms.
 type claimBody struct {
 	NeedsCode bool
-	Wifi      bool // the box has a Wi-Fi adapter whose network can be chosen
+	HasWifi   bool // the box has a Wi-Fi adapter whose network can be chosen
 	// CurrentCircle describes the circle that the box already belongs to.
 	CurrentCircle page.BoxNames
 }
 
 func (q *request) newClaimBody() claimBody {
-	return claimBody{Wifi: q.cfg.Wifi != nil, NeedsCode: q.cfg.ClaimGuard.NeedsCode(q.ClientAddr()), CurrentCircle: q.LocalBoxNames()}
+	return claimBody{HasWifi: q.cfg.Wifi != nil, NeedsCode: q.cfg.ClaimGuard.NeedsCode(q.ClientAddr()), CurrentCircle: q.LocalBoxNames()}
 }
 
 func (q *request) handleClaimPage() error {
@@ -95,7 +95,7 @@ func (q *request) renderClaim(f *page.Form) error {
 }
 
 // renderAlreadyClaimed tells the client that the box already has a keeper. If the box has left its
-// circle, it redirects to the page about that.
+// circle, it redirects to the page of a retired box.
 func (q *request) renderAlreadyClaimed() error {
 	if q.cfg.Circle.HasRetired() {
 		q.Redirect("/box/retire")
@@ -121,7 +121,7 @@ func (q *request) handleClaim() error {
 	if q.redirectIfPendingGift(f.Get("instead")) {
 		return nil
 	}
-	place, person, ok := q.parsePlaceAndUser(f)
+	place, person, ok := q.parseLocationAndUser(f)
 	if !f.Require("circle") || !ok {
 		return q.renderClaim(f)
 	}
@@ -137,17 +137,17 @@ func (q *request) handleClaim() error {
 	return q.logInNewUser(person)
 }
 
-// parsePlaceAndUser reads the names of the house and the box, and the user's details, from a form.
+// parseLocationAndUser reads the names of the house and the box, and the user's details, from a form.
 // It returns false if it has added an error to a field.
-func (q *request) parsePlaceAndUser(f *page.Form) (circle.BoxLocation, circle.UserDetails, bool) {
+func (q *request) parseLocationAndUser(f *page.Form) (circle.BoxLocation, circle.UserDetails, bool) {
 	person, ok := q.parseUser(f)
-	place, named := parsePlace(f)
+	place, named := parseBoxLocation(f)
 	return place, person, ok && named
 }
 
-// parsePlace reads the names of the house and the box from a form. It returns false if a name is
+// parseBoxLocation reads the names of the house and the box from a form. It returns false if a name is
 // missing or invalid.
-func parsePlace(f *page.Form) (place circle.BoxLocation, ok bool) {
+func parseBoxLocation(f *page.Form) (place circle.BoxLocation, ok bool) {
 	place = circle.BoxLocation{House: roster.NormalizeName(f.Get("house")), Box: roster.NormalizeName(f.Get("box"))}
 	if place.Box == "" {
 		place.Box = place.House // most houses have only one box
@@ -173,7 +173,7 @@ func (q *request) parseUser(f *page.Form) (circle.UserDetails, bool) {
 		return p, false
 	}
 	if p.Login == "" {
-		p.Login, p.LoginGenerated = account.SuggestLoginName(p.FullName), true
+		p.Login, p.IsLoginGenerated = account.SuggestLoginName(p.FullName), true
 	}
 	if p.Login == "" {
 		f.AddError("login", "need.login")
@@ -196,6 +196,6 @@ func (q *request) waitForOwnSpace() {
 	q.WaitUntilVisible(func(ctx context.Context) bool {
 		r, err := q.cfg.Status.Report(ctx)
 		s, ok := r.SpaceByName(q.User.LoginName)
-		return err != nil || ok && s.Known
+		return err != nil || ok && s.ReplicationKnown
 	})
 }

@@ -17,17 +17,17 @@ import (
 
 // DegradedConfig holds the dependencies of a DegradedServer. None of them requires a circle.
 type DegradedConfig struct {
-	Name   string                // name of the box; empty if unknown
-	Card   bool                  // the box boots from an SD card
-	Wifi   wifiui.WifiController // nil if the box has no Wi-Fi
-	Logger *slog.Logger
+	BoxName         string                // name of the box; empty if unknown
+	BootsFromSDCard bool                  // the box boots from an SD card
+	Wifi            wifiui.WifiController // nil if the box has no Wi-Fi
+	Logger          *slog.Logger
 }
 
 // DegradedServer serves the pages of a box that cannot operate. The pages can change nothing but
 // the Wi-Fi settings, and only for clients on the box's setup hotspot.
 type DegradedServer struct {
-	cfg  DegradedConfig
-	site *page.Renderer
+	cfg      DegradedConfig
+	renderer *page.Renderer
 }
 
 // claimedCircleStub stands in for the circle of a degraded box. It reports that the box is claimed,
@@ -53,10 +53,10 @@ func (s *DegradedServer) Handler(reason degraded.Reason) http.Handler {
 	handle := func(pattern string, fn page.Handler) {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 			setSecurityHeaders(w.Header())
-			s.site.NewRequest(w, r).Serve(fn)
+			s.renderer.NewRequest(w, r).Serve(fn)
 		})
 	}
-	mux.HandleFunc("GET /static/{hash}/{name}", s.site.ServeStatic)
+	mux.HandleFunc("GET /static/{hash}/{name}", s.renderer.ServeStatic)
 	handle("GET /manifest.webmanifest", (*page.Request).ServeWebAppManifest)
 	handle("POST /language", func(q *page.Request) error { return (&request{Request: q}).handleSetBrowserLanguage() })
 	handle("/wifi", func(q *page.Request) error {
@@ -76,8 +76,8 @@ func (s *DegradedServer) Handler(reason degraded.Reason) http.Handler {
 // degradedBody is the template data of the page that explains why the box is degraded.
 type degradedBody struct {
 	status.Fault
-	Name                         string
-	Card, Readable, FactoryReset bool
+	BoxName                                          string
+	BootsFromSDCard, CanReadFiles, OfferFactoryReset bool
 }
 
 // renderReason responds with status 503 and the reason. The name of the box and the technical
@@ -88,9 +88,9 @@ func (s *DegradedServer) renderReason(q *page.Request, reason degraded.Reason) e
 		http.Error(q.W, reason.FullText(q.Translator), http.StatusServiceUnavailable)
 		return nil
 	}
-	body := degradedBody{Fault: reason.Fault(q.Translator), Name: s.cfg.Name, Card: s.cfg.Card, Readable: reason.CanReadFiles(), FactoryReset: reason.IsFixedByReset()}
+	body := degradedBody{Fault: reason.Fault(q.Translator), BoxName: s.cfg.BoxName, BootsFromSDCard: s.cfg.BootsFromSDCard, CanReadFiles: reason.CanReadFiles(), OfferFactoryReset: reason.IsFixedByReset()}
 	if q.R.TLS != nil || !lan.CurrentInterfaces().IsHomeAddr(q.ClientAddr()) {
-		body.Name, body.Details = "", nil
+		body.BoxName, body.Details = "", nil
 	}
 	q.W.Header().Set("Content-Type", "text/html; charset=utf-8")
 	q.W.WriteHeader(http.StatusServiceUnavailable)

@@ -44,7 +44,7 @@ func TestDemo_ServesPagesForManualInspection(t *testing.T) {
 	faulty := newDemoEnv(t)
 	faulty.admitBox(4, "Quay Cottage", "Quentin", "dora", "Dora")
 	faulty.offlineBoxes[testBoxKey(3).BoxID()] = true
-	faulty.peerLinks = []p2p.Link{{Box: testBoxKey(2).BoxID(), State: p2p.LinkDirect}, {Box: testBoxKey(4).BoxID(), State: p2p.LinkRelayed, Via: testBoxKey(2).BoxID()}}
+	faulty.peerLinks = []p2p.Link{{Box: testBoxKey(2).BoxID(), State: p2p.LinkDirect}, {Box: testBoxKey(4).BoxID(), State: p2p.LinkRelayed, RelayBox: testBoxKey(2).BoxID()}}
 	faulty.addSampleEvents(t)
 	go func() { t.Error(http.ListenAndServe(addr+"2", faulty.server)) }()
 	go unclaimed.server.Run(t.Context())
@@ -89,7 +89,7 @@ func addSampleFiles(t testing.TB, w *testEnv) {
 		t.Fatal(err)
 	}
 	for _, a := range accounts {
-		if a.Name == "ada" {
+		if a.LoginName == "ada" {
 			id = a.ID
 		}
 	}

@@ -12,33 +12,34 @@ import (
 	"redhen/provision/text/collation"
 )
 
-// cardOfferAnsweredProp is a property of a user's root folder. It records that the user has
-// answered the offer to print the emergency card, so that it holds for all houses and devices.
-const cardOfferAnsweredProp = "redhen:card"
+// emergencyCardOfferAnsweredProp is a property of a user's root folder. It records that the user
+// has answered the offer to print the emergency card, so that the answer holds for all houses and
+// devices.
+const emergencyCardOfferAnsweredProp = "redhen:card"
 
 // emergencyCard is the template data of a printable card for the day on which both phone and box
 // are lost. It is meant to hang on the fridge, where visitors can read it, so it contains no
 // credentials.
 type emergencyCard struct {
-	Name, Login, Circle, Day string
-	LocalHostName            string // the host name at which every box answers in its own house
-	PublicDomain             string // the public domain of the circle; empty if it has none
-	QR                       template.HTML
-	Houses                   []emergencyContact
-	SingleHouse              bool // the circle has only one house
-	Keeper                   bool
+	Name, Login, Circle, PrintDate string
+	LocalHostName                  string // the host name at which every box answers in its own house
+	PublicDomain                   string // the public domain of the circle; empty if it has none
+	QR                             template.HTML
+	Contacts                       []emergencyContact
+	HasSingleHouse                 bool // the circle has only one house
+	IsKeeper                       bool
 }
 
 // emergencyContact is a keeper to call in an emergency.
 type emergencyContact struct {
-	House, Keeper string
-	Yours         bool
+	House, KeeperName string
+	IsCurrentUser     bool
 }
 
 func (q *request) handleEmergencyCardPage() error {
 	names, r := q.userDisplayNames(), q.cfg.Circle.Roster()
-	card := emergencyCard{Name: names[q.User.Account], Login: q.User.LoginName, Circle: r.Name(), Day: q.Translator.FormatLongDate(q.cfg.Now()),
-		LocalHostName: page.SharedHostName, PublicDomain: q.publicDomain(), SingleHouse: len(r.Houses()) < 2, Keeper: q.IsKeeper()}
+	card := emergencyCard{Name: names[q.User.Account], Login: q.User.LoginName, Circle: r.Name(), PrintDate: q.Translator.FormatLongDate(q.cfg.Now()),
+		LocalHostName: page.SharedHostName, PublicDomain: q.publicDomain(), HasSingleHouse: len(r.Houses()) < 2, IsKeeper: q.IsKeeper()}
 	if card.PublicDomain != "" { // use the circle's domain, because this house may be the one that burns
 		code, err := qr.Encode("https://" + card.PublicDomain + "/")
 		if err != nil {
@@ -48,17 +49,17 @@ func (q *request) handleEmergencyCardPage() error {
 	}
 	for _, b := range r.Members() {
 		house, _ := r.House(b.House)
-		if line := (emergencyContact{house.Name, names[b.Keeper], b.Keeper == q.User.Account}); !slices.Contains(card.Houses, line) {
-			card.Houses = append(card.Houses, line)
+		if line := (emergencyContact{house.Name, names[b.Keeper], b.Keeper == q.User.Account}); !slices.Contains(card.Contacts, line) {
+			card.Contacts = append(card.Contacts, line)
 		}
 	}
-	collation.Sort(card.Houses, func(l emergencyContact) string { return l.House })
+	collation.Sort(card.Contacts, func(l emergencyContact) string { return l.House })
 	return q.Render("fridge", page.Page{Title: q.Translate("fridge.title"), ActiveTab: "me", Body: card, ExtraStylesheet: "fridge.css"})
 }
 
-// handleCardOfferAnswer records that the user has answered the offer of the emergency card. If the
+// handleEmergencyCardOfferAnswer records that the user has answered the offer of the emergency card. If the
 // answer cannot be stored, the offer is shown again.
-func (q *request) handleCardOfferAnswer() error {
+func (q *request) handleEmergencyCardOfferAnswer() error {
 	f, err := q.ParseForm()
 	if err != nil {
 		return err
@@ -67,7 +68,7 @@ func (q *request) handleCardOfferAnswer() error {
 	defer cancel()
 	fs, err := q.cfg.Spaces.Space(ctx, q.User.Account, q.User.LoginName)
 	if err == nil {
-		_, err = fs.SetProps(ctx, "/", map[string][]byte{cardOfferAnsweredProp: []byte("1")}, space.WriteOptions{})
+		_, err = fs.SetProps(ctx, "/", map[string][]byte{emergencyCardOfferAnsweredProp: []byte("1")}, space.WriteOptions{})
 	}
 	q.recentFiles.InvalidateUser(q.User.Account)
 	switch {

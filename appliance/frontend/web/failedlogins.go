@@ -19,8 +19,8 @@ type failedLoginTracker struct {
 
 // failedLoginStats is the number of failed logins of one account, and the time of the first.
 type failedLoginStats struct {
-	failures     int
-	firstFailure time.Time
+	failureCount     int
+	firstFailureTime time.Time
 }
 
 const (
@@ -49,9 +49,9 @@ func (g *failedLoginTracker) recordFailure(login string, err error) {
 		if len(g.byLogin) >= maxTrackedLogins {
 			return
 		}
-		stats.firstFailure = g.now()
+		stats.firstFailureTime = g.now()
 	}
-	stats.failures++
+	stats.failureCount++
 	g.byLogin[login] = stats
 }
 
@@ -62,5 +62,5 @@ func (g *failedLoginTracker) takeFailures(login string) (failedLoginStats, bool)
 	defer g.mu.Unlock()
 	stats := g.byLogin[login]
 	delete(g.byLogin, login)
-	return stats, stats.failures >= minFailuresToWarn
+	return stats, stats.failureCount >= minFailuresToWarn
 }

@@ -15,8 +15,8 @@ import (
 	"redhen/images/disk/datadisk"
 )
 
-// firstBootState returns the state of the setup that the SD card requests. It is zero if the box
-// has no SD card.
+// firstBootState returns the state of the automatic setup that the settings on the SD card request.
+// It is zero if the box has no SD card.
 func (q *request) firstBootState() firstboot.State {
 	if q.cfg.FirstBoot == nil {
 		return firstboot.State{}
@@ -38,10 +38,10 @@ func (q *request) newPrefilledForm() *page.Form {
 // setupBody is the template data of the first page of an unclaimed box.
 type setupBody struct {
 	firstboot.State
-	StatusText string               // describes what the box is doing
-	Wrong      []string             // problems with the settings on the SD card
-	Wifi       bool                 // the box has a Wi-Fi adapter whose network can be chosen
-	Disks      []datadisk.Candidate // disks with the data of a box, which this box may adopt
+	StatusText       string                   // describes what the box is doing
+	SettingsProblems []string                 // problems with the settings on the SD card
+	HasWifi          bool                     // the box has a Wi-Fi adapter whose network can be chosen
+	AdoptableDisks   []datadisk.CandidateDisk // disks with the data of a box, which this box may adopt
 }
 
 func (q *request) newSetupBody() setupBody {
@@ -49,8 +49,8 @@ func (q *request) newSetupBody() setupBody {
 	return setupBody{st, cmp.Or(st.Message.Translate(q.Translator), st.EnglishMessage), st.TranslateProblems(q.Translator), q.cfg.Wifi != nil, q.adoptableDisks()}
 }
 
-// renderSetup renders the first page of an unclaimed box. It shows what the box does because of its
-// SD card, and what the user can do.
+// renderSetup renders the first page of an unclaimed box. It shows the progress of the setup that
+// the settings on the SD card request, and what the user can do.
 func (q *request) renderSetup() error {
 	return q.Render("hello", page.Page{Title: q.Translate("hello.title"), Body: q.newSetupBody(), AutoUpdates: q.firstBootState().Stage != firstboot.StageIdle})
 }
@@ -132,20 +132,20 @@ func (q *request) handleReceiveGift() error {
 
 // checkBoxCode checks the box's code in the form. A client without the code never passes.
 func (q *request) checkBoxCode(f *page.Form) error {
-	if q.cfg.CodeGuard == nil {
+	if q.cfg.SetupCodeGuard == nil {
 		return page.ErrClaimWindowClosed
 	}
-	return q.cfg.CodeGuard.Check(q.ClientAddr(), f.Get("code"))
+	return q.cfg.SetupCodeGuard.Check(q.ClientAddr(), f.Get("code"))
 }
 
-func (q *request) handleKeeperResetPage() error {
+func (q *request) handleKeeperPasswordResetPage() error {
 	if q.firstBootState().Stage != firstboot.StageAwaitingNewPassword {
 		return q.renderNotFound()
 	}
-	return q.renderKeeperReset(q.NewForm())
+	return q.renderKeeperPasswordReset(q.NewForm())
 }
 
-func (q *request) renderKeeperReset(f *page.Form) error {
+func (q *request) renderKeeperPasswordReset(f *page.Form) error {
 	login, err := q.cfg.FirstBoot.KeeperLogin()
 	if err != nil {
 		return err
@@ -153,9 +153,9 @@ func (q *request) renderKeeperReset(f *page.Form) error {
 	return q.Render("presence", page.Page{Title: q.Translate("presence.title"), Form: f, Body: login})
 }
 
-// handleKeeperReset sets a new password for this box's keeper. The SD card must have requested a
+// handleKeeperPasswordReset sets a new password for this box's keeper. The SD card must have requested a
 // reset, and the client must know the code that the box displays.
-func (q *request) handleKeeperReset() error {
+func (q *request) handleKeeperPasswordReset() error {
 	if q.firstBootState().Stage != firstboot.StageAwaitingNewPassword {
 		return q.renderNotFound()
 	}
@@ -164,7 +164,7 @@ func (q *request) handleKeeperReset() error {
 		return err
 	}
 	if !f.Require("code", "new-password") {
-		return q.renderKeeperReset(f)
+		return q.renderKeeperPasswordReset(f)
 	}
 	login, err := q.cfg.FirstBoot.KeeperLogin()
 	if err != nil {
@@ -174,13 +174,13 @@ func (q *request) handleKeeperReset() error {
 		if f.SetError(err, "password") && f.Errors["password"] != "" {
 			f.Errors["new-password"] = f.Errors["password"]
 		}
-		return q.renderKeeperReset(f)
+		return q.renderKeeperPasswordReset(f)
 	}
 	if err := q.checkBoxCode(f); err != nil {
-		return q.RenderFormError(f, err, q.renderKeeperReset, "code")
+		return q.RenderFormError(f, err, q.renderKeeperPasswordReset, "code")
 	}
 	if err := q.cfg.FirstBoot.ResetKeeperPassword(q.R.Context(), f.Get("new-password")); err != nil {
-		return q.RenderFormError(f, err, q.renderKeeperReset)
+		return q.RenderFormError(f, err, q.renderKeeperPasswordReset)
 	}
 	if err := q.logInWithPassword(login, f.Get("new-password")); err != nil {
 		q.Redirect("/login")

@@ -40,15 +40,15 @@ func newEnvWithSDCard(t *testing.T, state firstboot.State) (*testEnv, *fakeFirst
 	t.Helper()
 	w, c := newTestEnv(t), &fakeFirstBoot{state: state}
 	w.server.cfg.FirstBoot = c
-	w.server.cfg.CodeGuard = NewClaimPolicy("", 0, nil).WithAltCode(func(code string) bool { return code == "ABCD-2345" })
+	w.server.cfg.SetupCodeGuard = NewClaimPolicy("", 0, nil).WithAltCode(func(code string) bool { return code == "ABCD-2345" })
 	return w, c
 }
 
 func TestSetupPage_ShowsSDCardProgress(t *testing.T) {
 	w, c := newEnvWithSDCard(t, firstboot.State{
 		Stage: firstboot.StageAwaitingApproval, EnglishMessage: "The box has found oak.", VerificationWords: []pair.VerificationWord{{Emoji: "x", Text: "bicycle"}},
-		Problems:    []firstboot.Problem{{SeedProblem: seed.Problem{File: "redhen.toml", Line: 3, Code: seed.CodeWrongType, Field: "<b>this</b>"}}},
-		PresetNames: firstboot.PresetNames{Circle: "Hens", House: "Mill Lane", Box: "mill", Keeper: "ada"},
+		CardProblems: []firstboot.Problem{{SeedProblem: seed.Problem{File: "redhen.toml", Line: 3, Code: seed.CodeWrongType, Field: "<b>this</b>"}}},
+		PresetNames:  firstboot.PresetNames{Circle: "Hens", House: "Mill Lane", Box: "mill", Keeper: "ada"},
 	})
 	b := w.newBrowser()
 	body, _ := b.get("/")
@@ -91,10 +91,10 @@ func TestPendingGift_CannotBeClaimedByAccident(t *testing.T) {
 	}
 	body, _ = b.get("/claim?instead=yes") // for when the giver is permanently gone
 	assertContains(t, body, `name="instead" value="yes"`)
-	c.state = firstboot.State{Stage: firstboot.StageRefused, IsGift: true, HasClaimCode: true, EnglishMessage: "The invite is too old."}
+	c.state = firstboot.State{Stage: firstboot.StageFailedPermanently, IsGift: true, HasClaimCode: true, EnglishMessage: "The invite is too old."}
 	body, _ = b.get("/")
 	assertContains(t, body, "The invite is too old. Ask whoever gave you the box", "Begin a circle of my own")
-	c.state = firstboot.State{IsGift: true, Problems: []firstboot.Problem{{SeedProblem: seed.Problem{File: "redhen.toml", Line: 3, Code: seed.CodeInvalidTicket}}}}
+	c.state = firstboot.State{IsGift: true, CardProblems: []firstboot.Problem{{SeedProblem: seed.Problem{File: "redhen.toml", Line: 3, Code: seed.CodeInvalidTicket}}}}
 	body, _ = b.get("/")
 	assertContains(t, body, "Its memory card is not right", "redhen.toml, line 3")
 	if strings.Contains(body, "/claim") {

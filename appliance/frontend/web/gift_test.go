@@ -99,7 +99,7 @@ func (o *fakeCardWriter) ListCards() []flash.Target { return o.cards }
 
 func (o *fakeCardWriter) CheckTarget(path string, anyDisk bool) (flash.Target, error) {
 	for _, c := range o.cards {
-		if c.Path == path && (c.LooksLikeCard || anyDisk) {
+		if c.Path == path && (c.LooksLikeSDCard || anyDisk) {
 			return c, nil
 		}
 	}
@@ -120,7 +120,7 @@ func (o *fakeCardWriter) WriteCard(ctx context.Context, to flash.Target, s seed.
 // only after confirmation, one card at a time, and only for its keeper. The page explains the
 // result.
 func TestGift_BoxWritesSDCard(t *testing.T) {
-	o := &fakeCardWriter{writeResults: make(chan error), startedWrites: make(chan string, 1), cards: []flash.Target{{Path: "/dev/sdb", Description: "card SD32G, 29.7 GiB", LooksLikeCard: true, HasBoxData: true}, {Path: "/dev/sda", Description: "disk"}}}
+	o := &fakeCardWriter{writeResults: make(chan error), startedWrites: make(chan string, 1), cards: []flash.Target{{Path: "/dev/sdb", Description: "card SD32G, 29.7 GiB", LooksLikeSDCard: true, HasBoxData: true}, {Path: "/dev/sda", Description: "disk"}}}
 	w := newTestEnvWith(t, func(c *Config) { c.Maintenance.CardWriter = o })
 	w.createCircle()
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")

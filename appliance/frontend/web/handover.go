@@ -42,7 +42,7 @@ func (s *Server) recordUserActivity(q *page.Request) {
 // lacksSigningKey reports whether the current user keeps a box but has no key to sign with.
 func (q *request) lacksSigningKey() bool {
 	acc, err := q.cfg.Circle.Account(q.User.LoginName)
-	return err == nil && q.IsKeeper() && len(acc.SealedKey) == 0
+	return err == nil && q.IsKeeper() && len(acc.SealedKeeperKey) == 0
 }
 
 // handoverState returns the state of keepers and handovers. The boolean is false if a keeper's

@@ -18,7 +18,7 @@ func TestHandover_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
 	w := newTestEnvWith(t, func(c *Config) {
 		w := c.Circle.(*testEnv)
 		c.Handover = handover.New(handover.Config{
-			Key: w.key, StateFile: filepath.Join(t.TempDir(), "torch"), Node: w.node, Circle: w.Circle, Accounts: c.Sessions.(*account.Authenticator), Logger: slog.New(slog.DiscardHandler),
+			Key: w.key, StateFile: filepath.Join(t.TempDir(), "torch"), RaftNode: w.node, Circle: w.Circle, Accounts: c.Sessions.(*account.Authenticator), Logger: slog.New(slog.DiscardHandler),
 		})
 	})
 	w.createCircle()

@@ -33,7 +33,7 @@ func (q *request) handleRoot() error {
 // boxes of the house.
 type landingBody struct {
 	page.BoxNames
-	Home        string
+	HomeURL     string
 	NearbyBoxes []nearbyBoxLink
 }
 
@@ -76,13 +76,13 @@ func (q *request) loadHomeStatus() homeStatus {
 	}
 	cards, faults := q.cardsAndFaults(r)
 	if slices.ContainsFunc(cards, func(d actionCard) bool {
-		return slices.Contains(d.faultSpaces, q.User.LoginName) && summary.LinksToFault(status.Fault{Code: d.faultCode})
+		return slices.Contains(d.replacedFaultSpaces, q.User.LoginName) && summary.LinksToFault(status.Fault{Code: d.replacedFaultCode})
 	}) {
 		summary.Action = status.ActionNone // the card below the summary has the button
 	}
 	severe := r.UrgentFaults(slices.DeleteFunc(faults, summary.LinksToFault))
 	if len(severe) > 0 { // one card covers them all; the circle page lists each with its help text
-		d := actionCard{Key: "faults", Head: severe[0].Description, Text: severe[0].DataLoss, Path: status.FaultsPath, Button: q.Translate("home.do.help")}
+		d := actionCard{Key: "faults", Head: severe[0].Description, Text: severe[0].DataLossText, Path: status.FaultsPath, Button: q.Translate("home.do.help")}
 		if len(severe) > 1 {
 			d.Text += " " + q.Translate("home.more", "n", len(severe)-1)
 		}
@@ -92,11 +92,11 @@ func (q *request) loadHomeStatus() homeStatus {
 }
 
 func (q *request) renderHome() error {
-	if r, ok := q.statusReport(); ok && q.cfg.Evictions != nil && !q.isOutOfCircle() {
+	if r, ok := q.statusReport(); ok && q.cfg.EvictionNode != nil && !q.isOutOfCircle() {
 		q.evictionPages.MarkNoticesRead(q.Request, r)
 	}
 	body := homeBody{q.loadHomeStatus(), q.loadHomeContent(homePageContentTimeout)}
-	return q.Render("home", page.Page{Title: q.Translate("nav.home"), ActiveTab: "home", Body: body, AutoUpdates: true, Wide: true, ExtraStylesheet: "home.css"})
+	return q.Render("home", page.Page{Title: q.Translate("nav.home"), ActiveTab: "home", Body: body, AutoUpdates: true, IsWide: true, ExtraStylesheet: "home.css"})
 }
 
 // handleLiveHomeStatus serves live updates of the status part of the home page.

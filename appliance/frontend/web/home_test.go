@@ -68,7 +68,7 @@ func TestHome_CombinesSevereFaultsInOneCard(t *testing.T) {
 
 func (w *testEnv) noticesFor(login string, in *i18n.Translator) []status.Notification {
 	r := httptest.NewRequestWithContext(i18n.NewContext(w.t.Context(), in), "GET", "/", nil)
-	list, err := w.server.Notices(r, w.accountID(login), login)
+	list, err := w.server.AppNotifications(r, w.accountID(login), login)
 	if err != nil {
 		w.t.Fatal(err)
 	}

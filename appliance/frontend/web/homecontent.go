@@ -27,8 +27,8 @@ const (
 // These limits say how many photos the home page shows: the newest ones, and those from this week
 // in earlier years.
 const (
-	maxNewestPhotos = 24
-	maxPhotosOfWeek = 8
+	maxNewestPhotos           = 24
+	maxPhotosFromEarlierYears = 8
 )
 
 // homeContent is what the home page shows of a user's own photos and files, and of what others
@@ -36,8 +36,8 @@ const (
 type homeContent struct {
 	photosui.PhotoSummary
 	UnavailableText    string // explains why there is no content yet
-	Lost               bool   // the user's space is lost, so nothing can be added either
-	Files              []recentFileRow
+	IsSpaceLost        bool   // the user's space is lost, so nothing can be added either
+	RecentFiles        []recentFileRow
 	Onboarding         *onboardingChecklist
 	OfferEmergencyCard bool // offer to print the emergency card
 	SharedAlbums       albumsui.SharedAlbums
@@ -45,7 +45,7 @@ type homeContent struct {
 }
 
 // recentFileRow is one file in the home page's list of recently changed files.
-type recentFileRow struct{ Name, URL, Kind, Where, When string }
+type recentFileRow struct{ Name, URL, Kind, FolderName, ModifiedAt string }
 
 func (q *request) loadHomeContent(timeout time.Duration) homeContent {
 	t := q.loadOwnContent(timeout)
@@ -63,7 +63,7 @@ func (q *request) orphanedAlbumCards() []actionCard {
 	if q.albumPages == nil {
 		return nil
 	}
-	if ask, ok := q.albumPages.PromptForOrphans(q.Request); ok {
+	if ask, ok := q.albumPages.PromptForOrphanedAlbums(q.Request); ok {
 		return []actionCard{{Key: "orphans", Head: ask.Heading, Text: ask.Text, Path: ask.Path, Button: q.Translate("deed.answer")}}
 	}
 	return nil
@@ -81,10 +81,10 @@ func (q *request) loadOwnContent(timeout time.Duration) (t homeContent) {
 	if err != nil {
 		return q.unavailableContent(err)
 	}
-	if t.PhotoSummary, err = q.recentPhotos.ListForUser(ctx, fs, q.photoOverviewLoader()); err != nil {
+	if t.PhotoSummary, err = q.recentPhotos.GetOrLoad(ctx, fs, q.photoOverviewLoader()); err != nil {
 		return q.unavailableContent(err)
 	}
-	files, err := q.recentFiles.ListForUser(ctx, fs, recent.LoadFiles)
+	files, err := q.recentFiles.GetOrLoad(ctx, fs, recent.LoadFiles)
 	switch {
 	case err != nil && t.Count == 0:
 		return q.unavailableContent(err)
@@ -92,12 +92,12 @@ func (q *request) loadOwnContent(timeout time.Duration) (t homeContent) {
 		return t
 	}
 	for _, info := range files.Newest {
-		t.Files = append(t.Files, q.newRecentFileRow(info))
+		t.RecentFiles = append(t.RecentFiles, q.newRecentFileRow(info))
 	}
 	b := q.loadOnboardingProgress(t)
 	b.AppConnected = files.RootFolder.Props[space.AppUploadedProp] != nil
 	t.Onboarding = b.checklist(q.Translator)
-	t.OfferEmergencyCard = t.Onboarding == nil && b.HasSecondHouse && !b.StorageAtRisk && files.RootFolder.Props[cardOfferAnsweredProp] == nil
+	t.OfferEmergencyCard = t.Onboarding == nil && b.HasSecondHouse && !b.StorageAtRisk && files.RootFolder.Props[emergencyCardOfferAnsweredProp] == nil
 	return t
 }
 
@@ -108,18 +108,18 @@ func (q *request) photoOverviewLoader() recent.LoadFunc[photosui.PhotoSummary] {
 	detached.W, detached.R = nil, q.R.WithContext(q.R.Context())
 	return func(ctx context.Context, _ *space.FS) (photosui.PhotoSummary, error) {
 		detached.R = detached.R.WithContext(ctx)
-		return pages.LoadSummary(&detached, maxNewestPhotos, maxPhotosOfWeek)
+		return pages.LoadSummary(&detached, maxNewestPhotos, maxPhotosFromEarlierYears)
 	}
 }
 
 func (q *request) loadOnboardingProgress(t homeContent) onboardingProgress {
-	b := onboardingProgress{Photos: t.Count, Files: len(t.Files) > 0, Keeper: q.IsKeeper(), HasSecondHouse: len(q.cfg.Circle.Roster().Houses()) > 1}
+	b := onboardingProgress{PhotoCount: t.Count, HasNonPhotoFiles: len(t.RecentFiles) > 0, IsKeeper: q.IsKeeper(), HasSecondHouse: len(q.cfg.Circle.Roster().Houses()) > 1}
 	if own, err := q.cfg.Circle.Account(q.User.LoginName); err == nil {
-		b.Age = q.cfg.Now().Sub(fromUnixMilli(own.Created))
+		b.AccountAge = q.cfg.Now().Sub(fromUnixMilli(own.CreatedAt))
 	}
 	if r, ok := q.statusReport(); ok {
 		own, _ := r.SpaceByName(q.User.LoginName)
-		b.ReplicatedToTwoHouses, b.StorageAtRisk = r.WasEverReplicated(q.User.LoginName), q.isOutOfCircle() || len(own.Evictions) > 0 || own.LastHouse != ""
+		b.ReplicatedToTwoHouses, b.StorageAtRisk = r.WasEverReplicated(q.User.LoginName), q.isOutOfCircle() || len(own.Evictions) > 0 || own.SoleHolderHouse != ""
 	}
 	return b
 }
@@ -130,7 +130,7 @@ func (q *request) checkOwnSpaceLost() error {
 	r, _ := q.statusReport() // on error, the empty report has no spaces
 	switch s, _ := r.SpaceByName(q.User.LoginName); {
 	case len(s.OtherSideHouses) > 0:
-		return space.ErrSpaceLeftInSplit
+		return space.ErrSpaceOnOtherSideOfSplit
 	case s.Lost:
 		return space.ErrSpaceLost
 	}
@@ -142,11 +142,11 @@ func (q *request) unavailableContent(reason error) homeContent {
 	if errors.Is(reason, context.DeadlineExceeded) {
 		return homeContent{UnavailableText: q.Translate("home.coming")}
 	}
-	if errors.Is(reason, space.ErrSpaceLeftInSplit) {
+	if errors.Is(reason, space.ErrSpaceOnOtherSideOfSplit) {
 		return homeContent{UnavailableText: q.Translate("behind.home")}
 	}
 	if errors.Is(reason, space.ErrSpaceLost) {
-		return homeContent{UnavailableText: q.Translate("going.home"), Lost: true}
+		return homeContent{UnavailableText: q.Translate("going.home"), IsSpaceLost: true}
 	}
 	return homeContent{UnavailableText: q.Translate("home.away")}
 }

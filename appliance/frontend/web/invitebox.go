@@ -16,12 +16,12 @@ import (
 
 // inviteBoxBody is the template data of the page from which a keeper invites a friend's box.
 type inviteBoxBody struct {
-	Open    []validTicketRow
-	Waiting []joinRequest
+	ValidTickets []validTicketRow
+	JoinRequests []joinRequest
 }
 
 // validTicketRow is the template data for a ticket that is unused and has not expired.
-type validTicketRow struct{ ID, Until string }
+type validTicketRow struct{ ID, ExpiresAt string }
 
 func (q *request) handleInviteBoxPage() error {
 	if !q.IsKeeper() {
@@ -31,10 +31,10 @@ func (q *request) handleInviteBoxPage() error {
 	if err != nil {
 		return err
 	}
-	body := inviteBoxBody{Waiting: waiting}
+	body := inviteBoxBody{JoinRequests: waiting}
 	for _, t := range q.cfg.Inviter.Tickets() {
 		if t.State == pair.TicketOpen && t.ExpiresAt.After(q.cfg.Now()) {
-			body.Open = append(body.Open, validTicketRow{t.ID, q.FormatTime(t.ExpiresAt)})
+			body.ValidTickets = append(body.ValidTickets, validTicketRow{t.ID, q.FormatTime(t.ExpiresAt)})
 		}
 	}
 	return q.Render("invite-box", page.Page{Title: q.Translate("invite.box.title"), ActiveTab: "circle", Body: body, AutoUpdates: true})
@@ -43,10 +43,10 @@ func (q *request) handleInviteBoxPage() error {
 // ticketView is a ticket that the current user has created. It is shown as a QR code for a friend
 // who is present, or as a link to send to a friend who is at home.
 type ticketView struct {
-	ID, Link, Text, Until string
-	QR                    template.HTML // empty if the ticket is sent as a link
-	Message               string        // the text to send: a sentence that contains the link
-	Image                 string        // says which redhen image the new box needs; empty if any will do
+	ID, Link, TicketText, ExpiresAt string
+	QR                              template.HTML // empty if the ticket is sent as a link
+	InviteMessage                   string        // the text to send: a sentence that contains the link
+	RequiredImageText               string        // says which redhen image the new box needs; empty if any will do
 }
 
 // ticketLinkTTL is how long a ticket that is sent as a link is valid. A link is read later than a
@@ -68,7 +68,7 @@ func (q *request) handleInviteBox() error {
 	if err != nil {
 		return err
 	}
-	view := ticketView{ID: t.ID(), Link: t.Link(), Text: t.Text(), Until: q.FormatTime(q.cfg.Now().Add(ttl)), Image: q.cfg.RequiredImageText(q.Translator)}
+	view := ticketView{ID: t.ID(), Link: t.Link(), TicketText: t.Text(), ExpiresAt: q.FormatTime(q.cfg.Now().Add(ttl)), RequiredImageText: q.cfg.RequiredImageText(q.Translator)}
 	if sendAsLink {
 		err = q.addInviteMessage(t, &view)
 	} else {
@@ -83,12 +83,12 @@ func (q *request) handleInviteBox() error {
 
 // SMSURL returns a URL that starts a text message with the invitation (RFC 5724).
 func (s ticketView) SMSURL() template.URL {
-	return template.URL("sms:?&body=" + escapeMessageBody(s.Message))
+	return template.URL("sms:?&body=" + escapeMessageBody(s.InviteMessage))
 }
 
 // MailtoURL returns a URL that starts an email with the invitation (RFC 6068).
 func (s ticketView) MailtoURL() template.URL {
-	return template.URL("mailto:?body=" + escapeMessageBody(s.Message))
+	return template.URL("mailto:?body=" + escapeMessageBody(s.InviteMessage))
 }
 
 // escapeMessageBody percent-encodes text for an sms: or mailto: URL, where a space must be written
@@ -114,8 +114,8 @@ func (q *request) addInviteMessage(t ticket.Ticket, s *ticketView) error {
 	}
 	b := q.LocalBoxNames()
 	s.Link = t.LinkWithSender(ticket.Sender{Person: page.FullName(acc), Circle: b.Circle, House: b.House})
-	s.Message = q.Translate("ticket.message", "name", page.FullName(acc), "circle", b.Circle, "image", s.Image, "link", s.Link)
-	s.Message = strings.Join(strings.Fields(s.Message), " ") // remove the double space left by an empty image hint
+	s.InviteMessage = q.Translate("ticket.message", "name", page.FullName(acc), "circle", b.Circle, "image", s.RequiredImageText, "link", s.Link)
+	s.InviteMessage = strings.Join(strings.Fields(s.InviteMessage), " ") // remove the double space left by an empty image hint
 	return nil
 }
 
@@ -123,7 +123,7 @@ func (q *request) addInviteMessage(t ticket.Ticket, s *ticketView) error {
 // for approval.
 type ticketBody struct {
 	ticketView
-	Waiting          []joinRequest
+	JoinRequests     []joinRequest
 	UnclaimedBoxURLs []string // base URLs of unclaimed boxes on this network
 }
 
@@ -177,7 +177,7 @@ func (q *request) handleJoinDecision() error {
 		err = q.cfg.Inviter.Reject(box)
 	}
 	if errors.Is(err, pair.ErrNotPending) {
-		q.RedirectFlash("/invite/box", q.JoinResolvedFlash(box))
+		q.RedirectFlash("/invite/box", q.JoinNoLongerPendingFlash(box))
 		return nil
 	}
 	if err != nil {

@@ -19,7 +19,7 @@ type joinTracker struct {
 	startRequests chan joinAttempt
 
 	mu              sync.Mutex // guards the fields below
-	running         bool
+	isRunning       bool
 	lastAttempt     joinAttempt       // the most recent attempt
 	formValues      map[string]string // the form values of that attempt, without the password
 	progress        pair.JoinProgress
@@ -32,7 +32,7 @@ type joinTracker struct {
 // joinAttempt holds the parameters of one attempt to join a circle.
 type joinAttempt struct {
 	ticket        string
-	place         circle.BoxLocation
+	location      circle.BoxLocation
 	user          circle.UserDetails
 	clientAddr    netip.Addr
 	autoLoginCode string // the auto-login code of the user who asked to join; see pendingLoginStore
@@ -62,9 +62,9 @@ func (j *joinTracker) update(fn func()) {
 func (j *joinTracker) snapshot() (joinProgressBody, map[string]string, <-chan struct{}, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	b := joinProgressBody{Begun: j.formValues != nil, Failed: j.err != nil, Stage: j.progress.Stage, Circle: j.progress.CircleName, Inviter: j.progress.InviterName, Words: j.progress.VerificationWords,
-		Retrying: j.progress.Err != nil, Known: j.progress.CircleInfo.Account != nil}
-	b.Houses = formatHouseNames(j.progress.CircleInfo)
+	b := joinProgressBody{HasStarted: j.formValues != nil, HasFailed: j.err != nil, Stage: j.progress.Stage, CircleName: j.progress.CircleName, InviterName: j.progress.InviterName, VerificationWords: j.progress.VerificationWords,
+		IsRetrying: j.progress.Err != nil, HasExistingAccount: j.progress.CircleInfo.RequestedAccount != nil}
+	b.HouseNames = formatHouseNames(j.progress.CircleInfo)
 	return b, j.formValues, j.changed, j.err
 }
 
@@ -77,7 +77,7 @@ func (s *Server) runJoin(ctx context.Context, a joinAttempt) {
 			cancel()
 		}
 	})
-	err := s.cfg.Circle.Join(ctx, a.ticket, a.place, a.user, func(p pair.JoinProgress) {
+	err := s.cfg.Circle.Join(ctx, a.ticket, a.location, a.user, func(p pair.JoinProgress) {
 		s.joinTracker.update(func() { s.joinTracker.progress = p })
 	})
 	if err == nil {
@@ -87,7 +87,7 @@ func (s *Server) runJoin(ctx context.Context, a joinAttempt) {
 		s.cfg.Logger.Info("joining ended", "err", err)
 	}
 	s.joinTracker.update(func() {
-		if s.joinTracker.running, s.joinTracker.err = false, err; err == nil {
+		if s.joinTracker.isRunning, s.joinTracker.err = false, err; err == nil {
 			s.joinTracker.lastAttempt.user.Password = ""
 		}
 	})
@@ -95,21 +95,21 @@ func (s *Server) runJoin(ctx context.Context, a joinAttempt) {
 
 // joinProgressBody is the template data of the page that is shown while the box joins a circle.
 type joinProgressBody struct {
-	Begun, Failed, Retrying, Done bool
-	Known                         bool   // the user already has an account in that circle
-	Houses                        string // names of the circle's houses
-	Stage                         pair.Stage
-	Circle, Inviter               string
-	Words                         []pair.VerificationWord
-	Home                          string
-	AutoLoginCode, Live           string        // the viewer's auto-login code, and the URL for live updates of the page
-	Greeting                      *greetingBody // set for the user who asked to join; nil for others
+	HasStarted, HasFailed, IsRetrying, IsDone bool
+	HasExistingAccount                        bool   // the user already has an account in the circle that is being joined
+	HouseNames                                string // names of the circle's houses
+	Stage                                     pair.Stage
+	CircleName, InviterName                   string
+	VerificationWords                         []pair.VerificationWord
+	LoginURL                                  string
+	AutoLoginCode, LiveUpdateURL              string        // the viewer's auto-login code, and the URL for live updates of the page
+	Greeting                                  *greetingBody // set for the user who asked to join; nil for others
 }
 
 // CurrentStep returns the current step: 0 is searching for the inviting box, 1 is waiting for
 // approval, 2 is admitted, and 3 is ready.
 func (b joinProgressBody) CurrentStep() int {
-	if b.Done {
+	if b.IsDone {
 		return 3
 	}
 	return int(b.Stage)
@@ -119,7 +119,7 @@ func (b joinProgressBody) CurrentStep() int {
 // already in a circle. The invitation may be meant for another box in this house.
 type alreadyJoinedBody struct {
 	page.BoxNames
-	Home             string
+	LoginURL         string
 	UnclaimedBoxURLs []string // base URLs of unclaimed boxes on this network
 	MergeURL         string   // URL of the page for merging the whole circle; empty if there is none
 }
@@ -131,7 +131,7 @@ func (q *request) renderAlreadyJoined() error {
 		q.Redirect("/box/retire")
 		return nil
 	}
-	body := alreadyJoinedBody{BoxNames: q.LocalBoxNames(), Home: q.BaseURL() + "/login", UnclaimedBoxURLs: q.unclaimedBoxURLs()}
+	body := alreadyJoinedBody{BoxNames: q.LocalBoxNames(), LoginURL: q.BaseURL() + "/login", UnclaimedBoxURLs: q.unclaimedBoxURLs()}
 	if q.cfg.CircleMerge != nil {
 		body.MergeURL = q.BaseURL() + "/circle/join"
 	}
@@ -157,8 +157,8 @@ func (q *request) handleStartJoin() error {
 	if q.cfg.Circle.IsClaimed() {
 		return q.respondToLateClaim(f)
 	}
-	place, person, ok := q.parsePlaceAndUser(f)
-	place.ExistingHouse = f.Get("same") != ""
+	place, person, ok := q.parseLocationAndUser(f)
+	place.IsExistingHouse = f.Get("same") != ""
 	if !f.Require("ticket") || !ok {
 		return q.renderJoin(f)
 	}
@@ -181,7 +181,7 @@ func (q *request) submitJoinAttempt(f *page.Form, a joinAttempt) error {
 		select {
 		case q.joinTracker.startRequests <- a:
 		case <-q.R.Context().Done():
-			q.joinTracker.update(func() { q.joinTracker.running = false })
+			q.joinTracker.update(func() { q.joinTracker.isRunning = false })
 			return q.R.Context().Err()
 		}
 	}
@@ -202,8 +202,8 @@ func autoLoginQuery(code string) string {
 // code is the sender's auto-login code, or empty if the running attempt belongs to someone else.
 func (j *joinTracker) tryBegin(filled map[string]string, a joinAttempt) (code string, begun bool) {
 	j.update(func() {
-		if begun = !j.running; begun {
-			j.running, j.lastAttempt, j.formValues, j.err, j.progress = true, a, filled, nil, pair.JoinProgress{}
+		if begun = !j.isRunning; begun {
+			j.isRunning, j.lastAttempt, j.formValues, j.err, j.progress = true, a, filled, nil, pair.JoinProgress{}
 			j.cancel, j.cancelRequested = nil, false
 		}
 		if j.lastAttempt.isDuplicateOf(a) {
@@ -229,28 +229,28 @@ func (q *request) handleCancelJoin() error {
 func (q *request) handleJoinProgressPage() error {
 	b, _ := q.joinProgress()
 	switch {
-	case b.Failed && !b.Done, !b.Begun && !b.Done:
+	case b.HasFailed && !b.IsDone, !b.HasStarted && !b.IsDone:
 		q.Redirect("/p" + autoLoginQuery(q.R.FormValue("me")))
 		return nil
 	}
 	title := "joining.title"
-	if b.Done {
+	if b.IsDone {
 		title = "arrive.title"
 	}
-	return q.Render("joining", page.Page{Title: q.Translate(title), Body: b, AutoUpdates: !b.Done})
+	return q.Render("joining", page.Page{Title: q.Translate(title), Body: b, AutoUpdates: !b.IsDone})
 }
 
 // joinProgress returns the progress as the sender of the request sees it, and a channel that is
 // closed at the next change.
 func (q *request) joinProgress() (joinProgressBody, <-chan struct{}) {
 	b, _, change, _ := q.joinTracker.snapshot()
-	b.Done, b.Home = q.cfg.Circle.IsClaimed() && !b.Failed, q.BaseURL()+"/login"
+	b.IsDone, b.LoginURL = q.cfg.Circle.IsClaimed() && !b.HasFailed, q.BaseURL()+"/login"
 	me := q.R.FormValue("me")
-	b.AutoLoginCode, b.Live = me, "/live/joining"+autoLoginQuery(me)
+	b.AutoLoginCode, b.LiveUpdateURL = me, "/live/joining"+autoLoginQuery(me)
 	if g, ok := q.greetingFor(me); ok {
 		b.Greeting = &g
 	} else if q.joinTracker.isRunningFor(me) {
-		b.Done = false // the attempt is about to finish
+		b.IsDone = false // the attempt is about to finish
 	}
 	return b, change
 }
@@ -270,13 +270,13 @@ func (j *joinTracker) lastPasswordFor(code string, from netip.Addr) string {
 func (j *joinTracker) isRunningFor(code string) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return j.running && code == j.lastAttempt.autoLoginCode
+	return j.isRunning && code == j.lastAttempt.autoLoginCode
 }
 
 // handleLiveJoinProgress serves live updates of the progress page. Once the attempt has ended, it
 // makes the browser reload the whole page.
 func (q *request) handleLiveJoinProgress() error {
-	if b, _ := q.joinProgress(); (b.Done || b.Failed || !b.Begun) && q.RedirectScriptPoll("/joining"+autoLoginQuery(b.AutoLoginCode)) {
+	if b, _ := q.joinProgress(); (b.IsDone || b.HasFailed || !b.HasStarted) && q.RedirectScriptPoll("/joining"+autoLoginQuery(b.AutoLoginCode)) {
 		return nil
 	}
 	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {

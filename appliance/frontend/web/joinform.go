@@ -22,13 +22,13 @@ import (
 // The page begins with who is inviting, to which circle, and in which house.
 type joinFormBody struct {
 	claimBody
-	From      ticket.Sender // taken from the link, and not verified
+	Inviter   ticket.Sender // the inviter's details; taken from the link, and not verified
 	HasTicket bool          // the ticket field is already filled in
 }
 
-// Words returns the names of the hidden fields that carry the inviter's details through a form
+// InviterFieldNames returns the names of the hidden fields that carry the inviter's details through a form
 // submission.
-func (joinFormBody) Words() []string { return []string{"by", "circle", "at"} }
+func (joinFormBody) InviterFieldNames() []string { return []string{"by", "circle", "at"} }
 
 func (q *request) handleJoinPage() error {
 	if q.cfg.Circle.IsClaimed() {
@@ -55,7 +55,7 @@ func (q *request) renderJoin(f *page.Form) error {
 	b := joinFormBody{claimBody: q.newClaimBody(), HasTicket: f.Get("ticket") != "" && f.Errors["ticket"] == ""}
 	from := ticket.Sender{Person: f.Get("by"), Circle: f.Get("circle"), House: f.Get("at")}
 	if roster.ValidateName(from.Person) == nil && roster.ValidateName(from.Circle) == nil && roster.ValidateName(from.House) == nil {
-		b.From = from
+		b.Inviter = from
 	}
 	return q.Render("join", page.Page{Title: q.Translate("join.title"), Form: f, Body: b})
 }
@@ -65,7 +65,7 @@ const invitePreviewTimeout = 20 * time.Second
 
 // invitePreviewBody is what the inviting box reports about its circle, or the reason why the ticket
 // is invalid.
-type invitePreviewBody struct{ Circle, Houses, Wrong string }
+type invitePreviewBody struct{ CircleName, HouseNames, ErrorText string }
 
 // handleInvitePreview asks the inviting box which circle a ticket leads to, and responds with an
 // HTML fragment for the join form. It contacts no box for a client that may not claim this box
@@ -82,9 +82,9 @@ func (q *request) handleInvitePreview() error {
 	ctx, cancel := context.WithTimeout(q.R.Context(), invitePreviewTimeout)
 	defer cancel()
 	preview, err := q.cfg.Circle.PreviewTicket(ctx, f.Get("ticket"))
-	b := invitePreviewBody{Circle: preview.CircleName, Houses: formatHouseNames(preview.CircleInfo)}
+	b := invitePreviewBody{CircleName: preview.CircleName, HouseNames: formatHouseNames(preview.CircleInfo)}
 	if refusal, ok := errors.AsType[*pair.RefusalError](err); ok {
-		_, b.Wrong, _ = page.FormErrorMessage(q.Translator, refusal)
+		_, b.ErrorText, _ = page.FormErrorMessage(q.Translator, refusal)
 	} else if err != nil { // the box is unreachable or the ticket is malformed; submitting the form reports that
 		q.W.WriteHeader(http.StatusNoContent)
 		return nil
@@ -143,7 +143,7 @@ var errNoPhoto = errors.New("no photo was chosen")
 // and the decoded text.
 func (q *request) readPhotoForm() (values map[string]string, text string, err error) {
 	values, err = map[string]string{}, errNoPhoto
-	q.R.Body = http.MaxBytesReader(q.W, q.R.Body, qr.MaxBytes+page.MaxFormBytes)
+	q.R.Body = http.MaxBytesReader(q.W, q.R.Body, qr.MaxPhotoBytes+page.MaxFormBytes)
 	mr, readErr := q.R.MultipartReader()
 	if readErr != nil {
 		return values, "", errNoPhoto

@@ -13,9 +13,9 @@ import (
 // joinRequest is the template data for a box that asks to join the circle.
 type joinRequest struct {
 	pair.PendingJoin
-	Keeper      string             // display name of the box's keeper
-	TooOldFault *status.Fault      // if set, replaces the fields above: the box's software was too old to join
-	Circle      *mergeui.Applicant // if set, replaces the fields above: a whole circle asks to merge
+	KeeperDisplayName string             // display name of the box's keeper
+	TooOldFault       *status.Fault      // if set, replaces the fields above: the box's software was too old to join
+	MergeApplicant    *mergeui.Applicant // if set, replaces the fields above: a whole circle asks to merge
 }
 
 // listJoinRequests returns the boxes that were too old to join, the circles that ask to merge, and
@@ -25,7 +25,7 @@ func (q *request) listJoinRequests() (list []joinRequest, err error) {
 		list = append(list, joinRequest{TooOldFault: &f})
 	}
 	for _, s := range mergeui.Applicants(q.Request, q.cfg.CircleMerge) {
-		list = append(list, joinRequest{Circle: &s})
+		list = append(list, joinRequest{MergeApplicant: &s})
 	}
 	waiting := q.cfg.Inviter.PendingJoins()
 	if len(waiting) == 0 {
@@ -36,7 +36,7 @@ func (q *request) listJoinRequests() (list []joinRequest, err error) {
 		return nil, err
 	}
 	for _, p := range waiting {
-		list = append(list, joinRequest{PendingJoin: p, Keeper: applicantKeeperName(p, accounts)})
+		list = append(list, joinRequest{PendingJoin: p, KeeperDisplayName: applicantKeeperName(p, accounts)})
 	}
 	return list, nil
 }
@@ -47,11 +47,11 @@ func (q *request) listJoinRequests() (list []joinRequest, err error) {
 // valid name.
 func applicantKeeperName(p pair.PendingJoin, accounts []circlestate.Account) string {
 	a := p.Application
-	if name := page.DisplayNames(accounts)[a.Keeper]; p.ExistingKeeper && name != "" {
+	if name := page.DisplayNames(accounts)[a.Keeper]; p.HasExistingAccount && name != "" {
 		return name
 	}
 	var own circlestate.Account
-	if err := wire.Unmarshal(a.Account, &own); err != nil || roster.ValidateName(own.FullName) != nil {
+	if err := wire.Unmarshal(a.NewAccountRecord, &own); err != nil || roster.ValidateName(own.FullName) != nil {
 		return a.KeeperName
 	}
 	return own.FullName

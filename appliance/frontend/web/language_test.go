@@ -49,7 +49,7 @@ func TestPages_HaveNoUntranslatedText(t *testing.T) {
 	w, _ := newTwoHouseEnv(t)
 	w.offlineBoxes[testBoxKey(2).BoxID()] = true
 	w.maintenance.rejoinRequests = []rejoin.Request{{Box: testBoxKey(3).BoxID(), Name: "Hilda", House: "Hill Farm", Since: time.Now()}}
-	w.maintenance.diverged = &rejoin.Fork{Since: time.Now(), LocalHouses: []string{"Mill Lane"}, RemoteHouses: []string{"Oak Street"}}
+	w.maintenance.diverged = &rejoin.Fork{Since: time.Now(), ThisSideHouses: []string{"Mill Lane"}, OtherSideHouses: []string{"Oak Street"}}
 	w.nearbyBoxes = []ident.BoxID{testBoxKey(2).BoxID()}
 	cfg := w.server.renderer.Config
 	cfg.Languages = []*i18n.Translator{newPseudoLanguage(t)}

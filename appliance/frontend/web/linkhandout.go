@@ -13,10 +13,10 @@ import (
 type linkHandout struct {
 	Name, Until           string
 	House                 string // the house of this box
-	OnlyAtHouse           string // the same house, if the QR code only works on its network
+	OnlyAtHouse           string // the house of this box, if the QR code works only on that house's network
 	QR                    template.HTML
 	MessageText, ShortURL string
-	Rows                  int  // height of the message's text area
+	MessageRowCount       int  // height of the message's text area
 	HasOtherHouses        bool // the message names other houses
 }
 
@@ -43,11 +43,11 @@ func (q *request) newLinkHandout(name, path, messageKey string, ttl time.Duratio
 	h.MessageText = q.Translate(messageKey, "name", name, "circle", q.LocalBoxNames().Circle, "at", h.Until)
 	if publicBase == "" {
 		h.MessageText += " " + q.Translate("door.only")
-		h.Rows += 2
+		h.MessageRowCount += 2
 	}
 	for _, d := range q.reachableURLs(path) {
-		h.MessageText += "\n\n" + d.Where + "\n" + d.URL
-		h.Rows += 3
+		h.MessageText += "\n\n" + d.Label + "\n" + d.URL
+		h.MessageRowCount += 3
 	}
 	return h, nil
 }

@@ -30,7 +30,7 @@ func (w *testEnv) atBox(n int) *testEnv {
 		w.t.Fatal(err)
 	}
 	cfg := w.server.cfg
-	cfg.Box, cfg.Sessions = testBoxKey(n).BoxID(), accounts
+	cfg.BoxID, cfg.Sessions = testBoxKey(n).BoxID(), accounts
 	if other.server, err = New(cfg); err != nil {
 		w.t.Fatal(err)
 	}

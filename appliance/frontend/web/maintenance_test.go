@@ -62,7 +62,7 @@ func (c *fakeMaintenance) ChooseSide(house string, key ident.Key) error {
 	if c.diverged == nil {
 		return rejoin.ErrNotForked
 	}
-	if house != c.diverged.LocalHouses[0] && house != c.diverged.RemoteHouses[0] {
+	if house != c.diverged.ThisSideHouses[0] && house != c.diverged.OtherSideHouses[0] {
 		return rejoin.ErrHouseOnNeitherSide
 	}
 	c.pickedSide = house + " by " + string(key.Public())
@@ -83,7 +83,7 @@ func (c *fakeMaintenance) Reject(box ident.BoxID) error {
 
 func (c *fakeMaintenance) Run(ctx context.Context, house, keeper, password string, progress func(drill.Progress)) (drill.Report, error) {
 	if house == "Nowhere" {
-		return drill.Report{}, drill.ErrNoHouse
+		return drill.Report{}, drill.ErrHouseNotFound
 	}
 	progress(drill.Progress{Stage: drill.StageOffline})
 	progress(drill.Progress{Stage: drill.StageProbed, ProbeResult: &drill.ProbeResult{Box: "Mabel", LoginOK: true, ReadOK: true, WriteOK: true, Copies: 1}})
@@ -93,7 +93,7 @@ func (c *fakeMaintenance) Run(ctx context.Context, house, keeper, password strin
 	c.mu.Lock()
 	c.lastDrill = house + " by " + keeper
 	c.mu.Unlock()
-	return drill.Report{House: house, Keeper: keeper, WentOffline: true, Recovered: true, EndedAt: time.Now().UnixMilli(),
+	return drill.Report{House: house, Keeper: keeper, WentOffline: true, CameBackOnline: true, EndedAt: time.Now().UnixMilli(),
 		ProbeResults: []drill.ProbeResult{{Box: "Mabel", LoginOK: true, ReadOK: true, WriteOK: true, Copies: 1}}}, nil
 }
 
@@ -133,7 +133,7 @@ func (c *fakeMaintenance) Postpone(until time.Time) error { c.postponedUntil = u
 
 func (c *fakeMaintenance) PostponedUntil() time.Time { return c.postponedUntil }
 
-func (c *fakeMaintenance) Running() layout.ReleaseInfo {
+func (c *fakeMaintenance) RunningRelease() layout.ReleaseInfo {
 	if c.runningRelease.Number != 0 {
 		return c.runningRelease
 	}
@@ -363,22 +363,22 @@ func TestUpdate_DrainsRejectedUpload(t *testing.T) {
 // fakeDataDisks fakes the disks on the box's USB ports.
 type fakeDataDisks struct {
 	mu         sync.Mutex // guards the fields below
-	available  []datadisk.Candidate
+	available  []datadisk.CandidateDisk
 	erasedDisk string
 	chooseErr  error
 }
 
-func (d *fakeDataDisks) Candidates() []datadisk.Candidate {
+func (d *fakeDataDisks) CandidateDisks() []datadisk.CandidateDisk {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.available
 }
 
-func (d *fakeDataDisks) FormatAndAssign(_ context.Context, device, typed string) (datadisk.Candidate, error) {
+func (d *fakeDataDisks) FormatAndAssign(_ context.Context, device, typed string) (datadisk.CandidateDisk, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.chooseErr != nil {
-		return datadisk.Candidate{}, d.chooseErr
+		return datadisk.CandidateDisk{}, d.chooseErr
 	}
 	d.erasedDisk = device + " " + typed
 	return d.available[0], nil
@@ -393,7 +393,7 @@ func TestDataDisk_EraseRequiresTypedName(t *testing.T) {
 		t.Error("a disk is offered that is not there")
 	}
 	d := &w.maintenance.disks
-	d.available = []datadisk.Candidate{{Device: "/dev/sda", Name: "Extreme 55AE", Description: "in English", Size: 1000204886016}}
+	d.available = []datadisk.CandidateDisk{{Device: "/dev/sda", Name: "Extreme 55AE", Description: "in English", Size: 1000204886016}}
 	body, _ := b.get("/box/care")
 	assertContains(t, body, "Keep it on a disk", "“Extreme 55AE”, 1.0 TB")
 	if strings.Contains(body, "has the data of a box") {
@@ -402,7 +402,7 @@ func TestDataDisk_EraseRequiresTypedName(t *testing.T) {
 	d.available[0].HasDataPartition = true
 	body, _ = b.get("/box/care")
 	assertContains(t, body, "This disk has the data of a box. What no other house keeps of that is lost when it is erased.")
-	d.available = append(d.available, datadisk.Candidate{Device: "/dev/sdb", Name: "Extreme 55AE"})
+	d.available = append(d.available, datadisk.CandidateDisk{Device: "/dev/sdb", Name: "Extreme 55AE"})
 	body, _ = b.post("/box/disk", "disk-name", "Extreme 55AE")
 	if assertContains(t, body, "More than one disk here is called so. Nothing was changed."); d.erasedDisk != "" {
 		t.Errorf("%q was erased, one of two alike", d.erasedDisk)
@@ -620,7 +620,7 @@ func TestDivergedCircle_KeeperPicksSide(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	body, _ := b.get("/circle/sides")
 	assertContains(t, body, "There is nothing to pick.")
-	w.maintenance.diverged = &rejoin.Fork{Since: time.Now().Add(-time.Hour), LocalHouses: []string{"Mill Lane", "Hill Farm"}, RemoteHouses: []string{"Oak Street"}}
+	w.maintenance.diverged = &rejoin.Fork{Since: time.Now().Add(-time.Hour), ThisSideHouses: []string{"Mill Lane", "Hill Farm"}, OtherSideHouses: []string{"Oak Street"}}
 	body, _ = b.get("/circle/sides")
 	assertContains(t, body, "the circle is in two", "Mill Lane, Hill Farm", "this side", `value="Oak Street"`)
 	for _, c := range []struct{ house, password, want string }{
@@ -677,7 +677,7 @@ func TestDamagedJournal_CanBeDiscarded(t *testing.T) {
 	if body, _ := b.get("/box/care"); strings.Contains(body, "A damaged note") {
 		t.Error("a note that is whole is told of")
 	}
-	w.maintenance.damagedJournals = []raftnode.QuarantinedJournal{{RecoveredWrites: 2}, {RecoveredWrites: 3}}
+	w.maintenance.damagedJournals = []raftnode.QuarantinedJournal{{RecoveredWriteCount: 2}, {RecoveredWriteCount: 3}}
 	body, _ := b.get("/box/care")
 	assertContains(t, body, "A damaged note", "5 changes could be read of it", "lost for good once it is given up")
 	body, _ = b.post("/box/unsent")

@@ -9,9 +9,9 @@ import (
 	"redhen/provision/ident"
 )
 
-// Notices returns the items of a user's home page that must also reach the user as notifications in
-// their app. They are in the language of the request's context.
-func (s *Server) Notices(r *http.Request, who ident.AccountID, login string) (list []status.Notification, _ error) {
+// AppNotifications returns the items of a user's home page that must also reach the user as
+// notifications in their app. They are in the language of the request's context.
+func (s *Server) AppNotifications(r *http.Request, who ident.AccountID, login string) (list []status.Notification, _ error) {
 	q := &request{s, s.renderer.NewRequest(nil, r)} // no response is written, so the writer is nil
 	q.User = account.Session{Account: who, LoginName: login}
 	q.SetLanguage(i18n.FromContext(r.Context()))

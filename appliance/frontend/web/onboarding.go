@@ -17,11 +17,11 @@ const (
 // onboardingProgress holds the facts from which the onboarding checklist is derived. None of them
 // is stored just for the checklist.
 type onboardingProgress struct {
-	Photos                int
-	Files                 bool          // the user has files other than photos
-	Age                   time.Duration // age of the account
+	PhotoCount            int
+	HasNonPhotoFiles      bool          // the user has files other than photos
+	AccountAge            time.Duration // age of the account
 	AppConnected          bool          // an app has uploaded a file
-	Keeper                bool
+	IsKeeper              bool
 	HasSecondHouse        bool // the circle has a second house
 	ReplicatedToTwoHouses bool // two houses have had all of the user's files
 	StorageAtRisk         bool // houses are evicting the files, or this box is out of the circle; the checklist would promise too much
@@ -31,60 +31,60 @@ type onboardingProgress struct {
 // cracked once the task is started and hatched once it is done. Path is empty if the user has
 // nothing to do.
 type onboardingStep struct {
-	Name, Head, Text, Path, Button string
-	Completed, Started, Next       bool
+	Name, Heading, Text, Path, Button string
+	IsCompleted, IsStarted, IsNext    bool
 }
 
 // onboardingChecklist holds the three onboarding steps, and counts those that are done.
 type onboardingChecklist struct {
-	List      []onboardingStep
-	Completed int
+	Steps          []onboardingStep
+	CompletedCount int
 }
 
 // checklist returns the onboarding checklist. It returns nil if all steps are done, if the
 // onboarding period is over, or if the checklist would be misleading.
 func (b onboardingProgress) checklist(w *i18n.Translator) *onboardingChecklist {
-	c := &onboardingChecklist{List: []onboardingStep{b.addPhotosStep(w), b.connectPhoneStep(w), b.inviteFriendStep(w)}}
-	next := slices.IndexFunc(c.List, func(e onboardingStep) bool { return !e.Completed })
-	if next < 0 || b.StorageAtRisk || b.Age >= onboardingPeriod && (b.Photos > 0 || b.Files) {
+	c := &onboardingChecklist{Steps: []onboardingStep{b.addPhotosStep(w), b.connectPhoneStep(w), b.inviteFriendStep(w)}}
+	next := slices.IndexFunc(c.Steps, func(e onboardingStep) bool { return !e.IsCompleted })
+	if next < 0 || b.StorageAtRisk || b.AccountAge >= onboardingPeriod && (b.PhotoCount > 0 || b.HasNonPhotoFiles) {
 		return nil
 	}
-	c.List[next].Next = true
-	for _, e := range c.List {
-		if e.Completed {
-			c.Completed++
+	c.Steps[next].IsNext = true
+	for _, e := range c.Steps {
+		if e.IsCompleted {
+			c.CompletedCount++
 		}
 	}
 	return c
 }
 
 func (b onboardingProgress) addPhotosStep(w *i18n.Translator) onboardingStep {
-	e := onboardingStep{Name: "photos", Head: w.Translate("eggs.photos"), Text: w.Translate("eggs.photos.text"), Path: "/photos", Button: w.Translate("photos.add")}
+	e := onboardingStep{Name: "photos", Heading: w.Translate("eggs.photos"), Text: w.Translate("eggs.photos.text"), Path: "/photos", Button: w.Translate("photos.add")}
 	switch {
-	case b.Photos >= onboardingPhotoGoal:
-		e.Completed, e.Path = true, ""
-	case b.Photos > 0:
-		e.Started, e.Text = true, w.Translate("eggs.photos.more", "n", onboardingPhotoGoal-b.Photos)
+	case b.PhotoCount >= onboardingPhotoGoal:
+		e.IsCompleted, e.Path = true, ""
+	case b.PhotoCount > 0:
+		e.IsStarted, e.Text = true, w.Translate("eggs.photos.more", "n", onboardingPhotoGoal-b.PhotoCount)
 	}
 	return e
 }
 
 func (b onboardingProgress) connectPhoneStep(w *i18n.Translator) onboardingStep {
 	if b.AppConnected {
-		return onboardingStep{Name: "phone", Head: w.Translate("eggs.phone"), Text: w.Translate("eggs.phone.done"), Completed: true}
+		return onboardingStep{Name: "phone", Heading: w.Translate("eggs.phone"), Text: w.Translate("eggs.phone.done"), IsCompleted: true}
 	}
-	return onboardingStep{Name: "phone", Head: w.Translate("eggs.phone"), Text: w.Translate("eggs.phone.text"), Path: "/connect", Button: w.Translate("eggs.phone.do")}
+	return onboardingStep{Name: "phone", Heading: w.Translate("eggs.phone"), Text: w.Translate("eggs.phone.text"), Path: "/connect", Button: w.Translate("eggs.phone.do")}
 }
 
 func (b onboardingProgress) inviteFriendStep(w *i18n.Translator) onboardingStep {
-	e := onboardingStep{Name: "friend", Head: w.Translate("eggs.friend")}
+	e := onboardingStep{Name: "friend", Heading: w.Translate("eggs.friend")}
 	switch {
-	case !b.Keeper:
-		e.Completed, e.Text = true, w.Translate("eggs.friend.guest")
+	case !b.IsKeeper:
+		e.IsCompleted, e.Text = true, w.Translate("eggs.friend.guest")
 	case b.HasSecondHouse && b.ReplicatedToTwoHouses:
-		e.Completed, e.Text = true, w.Translate("eggs.friend.done")
+		e.IsCompleted, e.Text = true, w.Translate("eggs.friend.done")
 	case b.HasSecondHouse:
-		e.Started, e.Text = true, w.Translate("eggs.friend.filling")
+		e.IsStarted, e.Text = true, w.Translate("eggs.friend.filling")
 	default:
 		e.Text, e.Path, e.Button = w.Translate("eggs.friend.text"), "/invite/box", w.Translate("home.do.invite")
 	}

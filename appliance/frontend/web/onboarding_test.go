@@ -17,25 +17,25 @@ func TestOnboardingChecklist_StepStates(t *testing.T) {
 		b    onboardingProgress
 		want string // per step: 0 not started, / started, v done; the next step is in brackets
 	}{
-		{"the first day", onboardingProgress{Keeper: true}, "[0]00"},
+		{"the first day", onboardingProgress{IsKeeper: true}, "[0]00"},
 		{"without a box", onboardingProgress{}, "[0]0v"},
 		{"refused by all", onboardingProgress{StorageAtRisk: true}, ""},
-		{"nine photos", onboardingProgress{Keeper: true, Photos: 9}, "[/]00"},
-		{"ten", onboardingProgress{Keeper: true, Photos: 10}, "v[0]0"},
-		{"the phone first", onboardingProgress{Keeper: true, AppConnected: true}, "[0]v0"},
-		{"a house is being filled", onboardingProgress{Keeper: true, Photos: 10, AppConnected: true, HasSecondHouse: true}, "vv[/]"},
-		{"the friend has left", onboardingProgress{Keeper: true, Photos: 10, AppConnected: true, ReplicatedToTwoHouses: true}, "vv[0]"},
-		{"all three", onboardingProgress{Keeper: true, Photos: 10, AppConnected: true, HasSecondHouse: true, ReplicatedToTwoHouses: true}, ""},
-		{"no app after 13 days", onboardingProgress{Photos: 5000, Age: 13 * day}, "v[0]v"},
-		{"no wish for the app", onboardingProgress{Photos: 5000, Age: 14 * day}, ""},
-		{"no wish for photos", onboardingProgress{Files: true, Age: 14 * day}, ""},
-		{"a late first day", onboardingProgress{Age: 100 * day}, "[0]0v"},
+		{"nine photos", onboardingProgress{IsKeeper: true, PhotoCount: 9}, "[/]00"},
+		{"ten", onboardingProgress{IsKeeper: true, PhotoCount: 10}, "v[0]0"},
+		{"the phone first", onboardingProgress{IsKeeper: true, AppConnected: true}, "[0]v0"},
+		{"a house is being filled", onboardingProgress{IsKeeper: true, PhotoCount: 10, AppConnected: true, HasSecondHouse: true}, "vv[/]"},
+		{"the friend has left", onboardingProgress{IsKeeper: true, PhotoCount: 10, AppConnected: true, ReplicatedToTwoHouses: true}, "vv[0]"},
+		{"all three", onboardingProgress{IsKeeper: true, PhotoCount: 10, AppConnected: true, HasSecondHouse: true, ReplicatedToTwoHouses: true}, ""},
+		{"no app after 13 days", onboardingProgress{PhotoCount: 5000, AccountAge: 13 * day}, "v[0]v"},
+		{"no wish for the app", onboardingProgress{PhotoCount: 5000, AccountAge: 14 * day}, ""},
+		{"no wish for photos", onboardingProgress{HasNonPhotoFiles: true, AccountAge: 14 * day}, ""},
+		{"a late first day", onboardingProgress{AccountAge: 100 * day}, "[0]0v"},
 	} {
 		got := ""
 		if c := tc.b.checklist(i18n.English()); c != nil {
-			for _, e := range c.List {
-				state := map[[2]bool]string{{}: "0", {true, false}: "/", {false, true}: "v"}[[2]bool{e.Started, e.Completed}]
-				if e.Next {
+			for _, e := range c.Steps {
+				state := map[[2]bool]string{{}: "0", {true, false}: "/", {false, true}: "v"}[[2]bool{e.IsStarted, e.IsCompleted}]
+				if e.IsNext {
 					state = "[" + state + "]"
 				}
 				got += state

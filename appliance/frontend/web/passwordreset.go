@@ -22,12 +22,12 @@ const resetLinkTTL = 24 * time.Hour
 // no other house.
 type forgotPasswordBody struct {
 	page.BoxNames
-	Card  bool // this box boots from an SD card
-	Reset bool // the box has already been asked for a password reset
+	BootsFromSDCard bool // this box boots from an SD card
+	Reset           bool // the box has already been asked for a password reset
 }
 
 func (q *request) handleForgotPasswordPage() error {
-	body := forgotPasswordBody{BoxNames: q.LocalBoxNames(), Card: q.cfg.Maintenance.Disks != nil, Reset: q.firstBootState().Stage == firstboot.StageAwaitingNewPassword}
+	body := forgotPasswordBody{BoxNames: q.LocalBoxNames(), BootsFromSDCard: q.cfg.Maintenance.Disks != nil, Reset: q.firstBootState().Stage == firstboot.StageAwaitingNewPassword}
 	return q.Render("forgot", page.Page{Title: q.Translate("forgot.title"), Body: body})
 }
 
@@ -35,14 +35,14 @@ func (q *request) handleForgotPasswordPage() error {
 // account. The password reset page asks whether the keeper knows the user who forgot their
 // password.
 type accountAdminBody struct {
-	Name, Login        string
-	UniqueName         string // the name, disambiguated from other users with the same name
-	KeepsBoxes         bool   // the target user keeps a box
-	OtherKeeperCanSign bool   // another keeper can still declare boxes lost
-	SigningRestorable  bool   // a keeper's ability to sign can be restored in this circle
-	HasTwoKeepers      bool   // the circle has exactly two keepers
-	CannotIssueReset   bool   // the current user may not issue a reset link for the target user
-	Sites              string // explains what happens to the target user's sites without them
+	Name, Login          string
+	UniqueName           string // the name, disambiguated from other users with the same name
+	KeepsBoxes           bool   // the target user keeps a box
+	OtherKeeperCanSign   bool   // another keeper can still declare boxes lost
+	CanRestoreSigningKey bool   // a keeper's ability to sign can be restored in this circle
+	HasTwoKeepers        bool   // the circle has exactly two keepers
+	CannotIssueReset     bool   // the current user may not issue a reset link for the target user
+	SiteRemovalText      string // explains what happens to the target user's sites when the account is removed
 }
 
 // targetAccount returns the account named by the "who" parameter. It returns false if the account
@@ -67,7 +67,7 @@ func (q *request) renderAccountAdmin(name string, f *page.Form) error {
 		return nil
 	}
 	keeperState, restorable := q.handoverState()
-	body := accountAdminBody{page.FullName(acc), acc.Name, q.displayName(acc), q.keepsBox(acc.ID), q.otherKeeperCanSign(acc.ID), restorable, len(keeperState.Keepers) == 2, !q.canIssueResetLink(acc.ID), q.siteRemovalNotice(acc.ID)}
+	body := accountAdminBody{page.FullName(acc), acc.LoginName, q.displayName(acc), q.keepsBox(acc.ID), q.otherKeeperCanSign(acc.ID), restorable, len(keeperState.Keepers) == 2, !q.canIssueResetLink(acc.ID), q.siteRemovalNotice(acc.ID)}
 	return q.Render(name, page.Page{Title: q.Translate(name+".title", "name", body.UniqueName), ActiveTab: "circle", Form: f, Body: body})
 }
 
@@ -85,7 +85,7 @@ func (q *request) otherKeeperCanSign(except ident.AccountID) bool {
 	r := q.cfg.Circle.Roster()
 	return err == nil && slices.ContainsFunc(accounts, func(a circlestate.Account) bool {
 		key, keeps := r.KeeperKey(a.ID)
-		return a.ID != except && keeps && len(a.SealedKey) > 0 && bytes.Equal(key, a.KeeperKey)
+		return a.ID != except && keeps && len(a.SealedKeeperKey) > 0 && bytes.Equal(key, a.KeeperKey)
 	})
 }
 
@@ -136,8 +136,8 @@ func (q *request) handleResetLinkPage() error {
 type resetPasswordBody struct {
 	page.BoxNames
 	Code, Name, Login              string
-	KeepsBoxes, OtherKeeperCanSign bool   // as in accountAdminBody
-	SigningRestorable              bool   // as in accountAdminBody
+	KeepsBoxes, OtherKeeperCanSign bool   // the user keeps a box; another keeper can still declare boxes lost
+	CanRestoreSigningKey           bool   // a keeper's ability to sign can be restored in this circle
 	CurrentUser                    string // another user who is logged in at this browser
 }
 
@@ -148,9 +148,9 @@ func (q *request) renderResetPassword(f *page.Form) error {
 	if !ok {
 		return err
 	}
-	body := resetPasswordBody{BoxNames: q.LocalBoxNames(), Code: q.R.PathValue("code"), Name: page.FullName(c.Account), Login: c.Account.Name,
+	body := resetPasswordBody{BoxNames: q.LocalBoxNames(), Code: q.R.PathValue("code"), Name: page.FullName(c.Account), Login: c.Account.LoginName,
 		KeepsBoxes: q.keepsBox(c.Account.ID), OtherKeeperCanSign: q.otherKeeperCanSign(c.Account.ID), CurrentUser: q.otherLoggedInUser(c.Account.ID)}
-	_, body.SigningRestorable = q.handoverState()
+	_, body.CanRestoreSigningKey = q.handoverState()
 	return q.Render("reset", page.Page{Title: q.Translate("reset.title"), Form: f, Body: body})
 }
 
@@ -180,6 +180,6 @@ func (q *request) handleResetPassword() error {
 	}
 	q.setSessionCookie(q.Request, token)
 	q.User = session
-	q.RedirectFlash("/", q.passwordChangedFlash(q.Translate("reset.done", "login", who.Name)))
+	q.RedirectFlash("/", q.passwordChangedFlash(q.Translate("reset.done", "login", who.LoginName)))
 	return nil
 }

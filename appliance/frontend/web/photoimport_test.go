@@ -33,7 +33,7 @@ func newImportEnv(t *testing.T) (*testEnv, *testBrowser) {
 	w := newTestEnvWith(t, func(c *Config) {
 		p = jobs.Open(jobs.Config{StateFile: filepath.Join(t.TempDir(), "imports"), OpenSpace: c.Spaces.Space, OpenDisk: func(string) (jobs.Disk, error) { return stick, nil }})
 		c.PhotoImport = importui.Config{Jobs: p, ListVolumes: func() []removable.Volume {
-			return []removable.Volume{{ID: "s", Name: "HOLIDAY", Size: 16e9, FileSystem: removable.FAT, Readable: true}, {ID: "m", Name: "Backup", Size: 1e12, FileSystem: removable.APFS}}
+			return []removable.Volume{{ID: "s", Name: "HOLIDAY", Size: 16e9, FileSystem: removable.FAT, IsFileSystemSupported: true}, {ID: "m", Name: "Backup", Size: 1e12, FileSystem: removable.APFS}}
 		}}
 	})
 	w.createCircle()

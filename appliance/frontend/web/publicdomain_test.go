@@ -24,7 +24,7 @@ func (n *fakePublicDomain) PublicName() (api.DomainStatus, error) {
 	if n.settings == nil {
 		return api.DomainStatus{}, nil
 	}
-	return api.DomainStatus{Domain: n.settings.Domain, Provider: n.settings.Provider, HostNames: []string{n.settings.Domain, "mill-lane." + n.settings.Domain},
+	return api.DomainStatus{Domain: n.settings.Domain, DNSProvider: n.settings.Provider, HostNames: []string{n.settings.Domain, "mill-lane." + n.settings.Domain},
 		CertExpiry: time.Date(2027, 1, 30, 0, 0, 0, 0, time.UTC), ServesVisitors: !n.visitorsDisabled, HasPublicListener: true}, nil
 }
 

@@ -53,7 +53,7 @@ func TestQuota_StoredButUnconfirmedAtLevelOne(t *testing.T) {
 	b.post("/box", "hold", "ben", "given", "2", "confirm", "yes")
 	body, _ := b.post("/box/room")
 	assertContains(t, body, "That waits until")
-	if settings, err := w.BoxSettings(); err != nil || settings.CircleQuota != 2e9 || settings.QuotaConfirmed {
+	if settings, err := w.BoxSettings(); err != nil || settings.CircleQuota != 2e9 || settings.IsQuotaConfirmed {
 		t.Errorf("%+v, %v", settings, err)
 	}
 }

@@ -18,15 +18,15 @@ func (q *request) handleRemoveAccount() error {
 	if !q.IsKeeper() || !ok || !f.Require("login-name", "password") {
 		return q.renderRemoveAccount(f)
 	}
-	if f.Get("login-name") != acc.Name {
-		f.AddError("login-name", "end.name", "login", acc.Name)
+	if f.Get("login-name") != acc.LoginName {
+		f.AddError("login-name", "end.name", "login", acc.LoginName)
 		return q.renderRemoveAccount(f)
 	}
 	if err := q.confirmPassword(f); err != nil {
 		return q.RenderFormError(f, err, q.renderRemoveAccount, "password")
 	}
 	name := q.displayName(acc)
-	if err := q.cfg.Circle.RemoveAccount(q.R.Context(), acc.Name); err != nil {
+	if err := q.cfg.Circle.RemoveAccount(q.R.Context(), acc.LoginName); err != nil {
 		return q.RenderFormError(f, err, q.renderRemoveAccount, "login-name")
 	}
 	q.RedirectFlash("/circle", page.Flash{Text: q.Translate("end.done", "name", name)})

@@ -17,7 +17,7 @@ func (q *request) handleRename() error {
 	if err != nil {
 		return err
 	}
-	to, ok := parsePlace(f)
+	to, ok := parseBoxLocation(f)
 	if !ok {
 		return q.renderBoxSettings(f)
 	}

@@ -47,7 +47,7 @@ func TestRename_ValidatesAndAppliesNames(t *testing.T) {
 func TestRename_LinksBrowserToNewHostName(t *testing.T) {
 	w := newTestEnvWith(t, func(c *Config) {
 		c.HostNames = func() (names []string) {
-			for _, label := range localname.LabelsFor(c.Circle.Roster()).BoxLabels(c.Box) {
+			for _, label := range localname.LabelsFor(c.Circle.Roster()).BoxLabels(c.BoxID) {
 				names = append(names, label+".local")
 			}
 			return names

@@ -7,21 +7,23 @@ import (
 )
 
 // inviteUserBody is the template data of the page on which a keeper invites a user by name. If the
-// name may refer to someone who has an account or an invitation, the page asks about that first,
-// because a second account would be empty.
+// name may refer to someone who has an account or an invitation, the page first asks whether this
+// is the same person, because a second account would be empty.
 type inviteUserBody struct {
-	Name     string // the name that was searched for
-	Accounts []matchingAccount
-	Open     []pendingInvitation
+	Name                string // the name that was searched for
+	MatchingAccounts    []matchingAccount
+	MatchingInvitations []pendingInvitation
 }
 
-// Known reports whether the name may refer to someone who already has an account or an invitation.
-func (p inviteUserBody) Known() bool { return len(p.Accounts)+len(p.Open) > 0 }
+// HasMatches reports whether the name may refer to someone who already has an account or an invitation.
+func (p inviteUserBody) HasMatches() bool {
+	return len(p.MatchingAccounts)+len(p.MatchingInvitations) > 0
+}
 
 // matchingAccount is an existing account that may belong to the invited user.
 type matchingAccount struct {
-	Name, Login, Since string
-	You                bool
+	Name, Login, CreatedAt string
+	IsCurrentUser          bool
 }
 
 // findNameMatches finds the accounts and pending invitations that a name may refer to.
@@ -33,12 +35,12 @@ func (q *request) findNameMatches(name string) (inviteUserBody, error) {
 	}
 	names := page.DisplayNames(accounts)
 	for _, a := range account.AccountsWithSimilarName(accounts, name) {
-		b.Accounts = append(b.Accounts, matchingAccount{names[a.ID], a.Name, q.FormatTime(fromUnixMilli(a.Created)), a.ID == q.User.Account})
+		b.MatchingAccounts = append(b.MatchingAccounts, matchingAccount{names[a.ID], a.LoginName, q.FormatTime(fromUnixMilli(a.CreatedAt)), a.ID == q.User.Account})
 	}
 	open, err := q.listPendingInvitations()
 	for _, i := range open {
 		if account.MayBeSamePerson(name, i.Name) {
-			b.Open = append(b.Open, i)
+			b.MatchingInvitations = append(b.MatchingInvitations, i)
 		}
 	}
 	return b, err

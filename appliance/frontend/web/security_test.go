@@ -56,7 +56,7 @@ func TestLogin_ThrottlesAndWarnsOfFailures(t *testing.T) {
 	if body, code := thief.post("/login", "login", "ada", "password", "one more guess"); code != 429 || !strings.Contains(body, "tried too often") {
 		t.Errorf("not slowed: %d", code)
 	}
-	if stats, warn := w.server.failedLogins.takeFailures("ada"); !warn || stats.failures != 41 {
+	if stats, warn := w.server.failedLogins.takeFailures("ada"); !warn || stats.failureCount != 41 {
 		t.Errorf("%+v", stats)
 	}
 	for range 7 {

@@ -70,16 +70,16 @@ func (q *request) handleLoginPage() error {
 // circle's public domain.
 type loginBody struct {
 	page.BoxNames
-	Reset, Passkeys bool
-	Lost            bool // the browser had a session that ended without a logout here
-	FromApp         bool // an app sent the user to this page
+	Reset, CanUsePasskeys bool
+	IsSessionLost         bool // the browser had a session that ended without a logout here
+	IsFromApp             bool // an app sent the user to this page
 }
 
 func (q *request) renderLogin(f *page.Form) error {
-	body := loginBody{BoxNames: q.LocalBoxNames(), Reset: q.firstBootState().Stage == firstboot.StageAwaitingNewPassword, Passkeys: q.R.TLS != nil && q.publicDomain() != ""}
+	body := loginBody{BoxNames: q.LocalBoxNames(), Reset: q.firstBootState().Stage == firstboot.StageAwaitingNewPassword, CanUsePasskeys: q.R.TLS != nil && q.publicDomain() != ""}
 	_, cookieErr := q.R.Cookie(sessionCookieName)
-	body.Lost = cookieErr == nil && !f.Failed()
-	body.FromApp = connectui.IsApprovalPath(f.Get("to"))
+	body.IsSessionLost = cookieErr == nil && !f.Failed()
+	body.IsFromApp = connectui.IsApprovalPath(f.Get("to"))
 	p := page.Page{Title: q.Translate("login.title"), Form: f, Body: body}
 	if q.R.URL.Query().Get("out") == "here" {
 		p.Flash = &page.Flash{Text: q.Translate("login.out.here")}
@@ -101,7 +101,7 @@ func (q *request) handleLogin() error {
 	login := f.Get("login")
 	if err := q.logInWithPassword(login, f.Get("password")); err != nil {
 		if a, lookupErr := q.cfg.Circle.Account(login); lookupErr == nil {
-			q.failedLogins.recordFailure(a.Name, err)
+			q.failedLogins.recordFailure(a.LoginName, err)
 		}
 		if !f.SetError(err, "login", "password") {
 			return err
@@ -109,7 +109,7 @@ func (q *request) handleLogin() error {
 		return q.renderLogin(f)
 	}
 	if stats, warn := q.failedLogins.takeFailures(q.User.LoginName); warn {
-		q.RedirectFlash(page.SafeRedirectPath(f.Get("to")), page.Flash{IsError: true, Text: q.Translate("guessed", "n", stats.failures, "since", q.FormatTime(stats.firstFailure)), Details: []string{q.Translate("guessed.do")}})
+		q.RedirectFlash(page.SafeRedirectPath(f.Get("to")), page.Flash{IsError: true, Text: q.Translate("guessed", "n", stats.failureCount, "since", q.FormatTime(stats.firstFailureTime)), Details: []string{q.Translate("guessed.do")}})
 		return nil
 	}
 	q.Redirect(page.SafeRedirectPath(f.Get("to")))

@@ -46,7 +46,7 @@ func (q *request) shareLinkBaseURLs() linksui.BaseURLs {
 		d.Public = "https://" + name
 	}
 	label, local := strings.CutSuffix(q.BoxHostName(), ".local")
-	if !local || !slices.Contains(localname.LabelsFor(q.cfg.Circle.Roster()).BoxLabels(q.cfg.Box), label) {
+	if !local || !slices.Contains(localname.LabelsFor(q.cfg.Circle.Roster()).BoxLabels(q.cfg.BoxID), label) {
 		return d // no .local names are served here
 	}
 	d.AnyHouse = "http://" + page.SharedHostName
@@ -67,11 +67,11 @@ func (q *request) visitorBandwidthText() (usage, limitNotice string) {
 	}
 	m := q.cfg.ShareLinks.Shaper.MonthlyUsage()
 	if m.IsExhausted() {
-		return "", q.Translate("line.rests", "limit", q.Translator.FormatBytes(m.Limit), "until", q.Translator.FormatRelativeTime(m.ResumesAt, q.Now()))
+		return "", q.Translate("line.rests", "limit", q.Translator.FormatBytes(m.LimitBytes), "until", q.Translator.FormatRelativeTime(m.ResumesAt, q.Now()))
 	}
-	text := q.Translate("line.share", "limit", q.Translator.FormatBytes(m.Limit))
-	if m.Sent > 0 {
-		text += " " + q.Translate("line.used", "sent", q.Translator.FormatBytes(m.Sent))
+	text := q.Translate("line.share", "limit", q.Translator.FormatBytes(m.LimitBytes))
+	if m.SentBytes > 0 {
+		text += " " + q.Translate("line.used", "sent", q.Translator.FormatBytes(m.SentBytes))
 	}
 	return text, ""
 }

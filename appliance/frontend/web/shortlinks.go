@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// shortLinkStore holds short URLs for users who have no camera and must type, since a code that
-// works at every house is too long for that. A short URL works only at this box, and only until it
-// restarts.
+// shortLinkStore holds short URLs for users who cannot scan a QR code and must type the URL. A
+// login code that works at every house is too long to type. A short URL works only at this box, and
+// only until the box restarts.
 type shortLinkStore struct {
 	now func() time.Time
 

@@ -13,7 +13,7 @@ func (s *Server) mountSites() {
 		return
 	}
 	s.sitePages = sitesui.New(s.cfg.Sites, sitesui.FrontendDeps{
-		Gate: s.cfg.SiteAccess, Files: s.filePages, Spaces: s.cfg.Spaces, BoxSettings: s.cfg.Circle,
+		SiteAccessGate: s.cfg.SiteAccess, Files: s.filePages, Spaces: s.cfg.Spaces, BoxSettings: s.cfg.Circle,
 		BaseURLs: func(q *page.Request) linksui.BaseURLs { return (&request{s, q}).shareLinkBaseURLs() },
 	})
 	s.mountAuthenticated(s.sitePages.Routes())
@@ -27,7 +27,7 @@ func (q *request) orphanedSiteCards() []actionCard {
 	if q.sitePages == nil {
 		return nil
 	}
-	if n := q.sitePages.OrphanCount(); n > 0 {
+	if n := q.sitePages.OrphanedSiteCount(); n > 0 {
 		return []actionCard{{Key: "sites-left", Head: q.Translate("sites.left.head", "n", n), Text: q.Translate("sites.left.text"), Path: sitesui.OrphansPath, Button: q.Translate("deed.answer")}}
 	}
 	return nil

@@ -12,7 +12,7 @@ import (
 func TestSites_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	cfg := w.server.cfg
-	all := site.New(site.Config{Circle: w.node, Box: cfg.Box})
+	all := site.New(site.Config{Circle: w.node, Box: cfg.BoxID})
 	cfg.Sites.Sites, cfg.SiteAccess = &all, access.New(access.Config{Sites: all})
 	server, err := New(cfg)
 	if err != nil {

@@ -13,7 +13,7 @@ func (q *request) splitCards() (list []actionCard) {
 		return nil
 	}
 	for _, c := range q.splitPages.ActionCards(q.Request) {
-		list = append(list, actionCard{Key: c.Key, Head: c.Head, Text: c.Text, Path: c.Path, Button: c.Button, faultCode: status.CodeDeparted})
+		list = append(list, actionCard{Key: c.Key, Head: c.Head, Text: c.Text, Path: c.Path, Button: c.Button, replacedFaultCode: status.CodeDeparted})
 	}
 	return list
 }
@@ -24,5 +24,5 @@ func (q *request) canChooseSplitSide() bool {
 		return false
 	}
 	s, ok := q.cfg.CircleSplits.SplitForUser(q.User.Account)
-	return ok && len(s.RemoteBoxes) > 0
+	return ok && len(s.OtherSideBoxes) > 0
 }

@@ -199,20 +199,20 @@ func newTestEnvWith(t testing.TB, change func(*Config)) *testEnv {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.Circle, err = circle.New(circle.Config{Key: w.key, Dir: t.TempDir(), Node: w.node, Host: host, Accounts: accounts, Hasher: hasher, Logger: log})
+	w.Circle, err = circle.New(circle.Config{Key: w.key, Dir: t.TempDir(), RaftNode: w.node, Host: host, Accounts: accounts, Hasher: hasher, Logger: log})
 	if err != nil {
 		t.Fatal(err)
 	}
 	w.accounts = accounts
 	w.maintenance, w.publicDomain, w.freeDomain = &fakeMaintenance{env: w}, &fakePublicDomain{}, &fakeFreeDomainProvider{}
 	w.inviter = &fakeInviter{Inviter: w.Circle.Inviter()}
-	monitor, err := status.New(status.Config{Box: w.key.BoxID(), Node: w.node, ReportMaxAge: time.Nanosecond, Links: func() []p2p.Link { return w.peerLinks }, LANBoxes: func() []ident.BoxID { return w.nearbyBoxes }})
+	monitor, err := status.New(status.Config{Box: w.key.BoxID(), RaftNode: w.node, ReportMaxAge: time.Nanosecond, PeerLinks: func() []p2p.Link { return w.peerLinks }, LANBoxes: func() []ident.BoxID { return w.nearbyBoxes }})
 	if err != nil {
 		t.Fatal(err)
 	}
 	cfg := Config{
-		Box: w.key.BoxID(), Circle: w, Inviter: w.inviter, Sessions: accounts, Status: monitor, Spaces: w, Trash: w.newTrash(),
-		Rejoins: w.maintenance, Maintenance: MaintenanceConfig{Drills: w.maintenance, Scrubber: w.maintenance, Updates: w.maintenance, Disks: &w.maintenance.disks, PublicDHT: w.maintenance, FactoryReset: w.maintenance}, PublicDomain: w.publicDomain, FreeDomain: w.freeDomain, UnclaimedBoxes: func(context.Context) []netip.Addr { return w.unclaimedBoxes },
+		BoxID: w.key.BoxID(), Circle: w, Inviter: w.inviter, Sessions: accounts, Status: monitor, Spaces: w, TrashPurger: w.newTrash(),
+		Rejoins: w.maintenance, Maintenance: MaintenanceConfig{Drills: w.maintenance, Scrubber: w.maintenance, Updates: w.maintenance, Disks: &w.maintenance.disks, ExternalPeers: w.maintenance, FactoryReset: w.maintenance}, DomainManager: w.publicDomain, FreeDomainRegistrar: w.freeDomain, UnclaimedBoxes: func(context.Context) []netip.Addr { return w.unclaimedBoxes },
 		ClaimGuard: NewClaimPolicy("hen-and-egg", 15*time.Minute, nil), HostNames: func() []string { return []string{"mill-lane.local"} }, Now: clock, Logger: log,
 	}
 	change(&cfg)
@@ -242,7 +242,7 @@ func (w *testEnv) SpaceNames(_ context.Context, id ident.AccountID) ([]string, e
 	accounts, err := w.Accounts()
 	for _, a := range accounts {
 		if a.ID == id {
-			return []string{a.Name}, nil
+			return []string{a.LoginName}, nil
 		}
 	}
 	return nil, err
@@ -284,10 +284,10 @@ func (w *testEnv) admitBox(n int, house, box, login, name string) {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	acc.Space = ident.ShardID(100 + n)
-	first, _ := w.node.InitialReplicas(acc.Space, acc.ID, 0) // never fails
+	acc.PersonalSpace = ident.ShardID(100 + n)
+	first, _ := w.node.InitialReplicas(acc.PersonalSpace, acc.ID, 0) // never fails
 	out, err := w.node.ProposeCommand(context.Background(), circlestate.Command{AdmitBox: &circlestate.AdmitBox{
-		Account: &acc, Space: &circlestate.SpaceSpec{Space: circlestate.Space{ID: acc.Space, Name: login, Owner: acc.ID}, Replicas: first},
+		Account: &acc, Space: &circlestate.SpaceSpec{Space: circlestate.Space{ID: acc.PersonalSpace, Name: login, Owner: acc.ID}, Replicas: first},
 		Change: roster.NewAdmit(roster.AdmitBody{
 			Circle: w.Roster().Circle(), Inviter: w.key.BoxID(), Box: testBoxKey(n).BoxID(), BoxName: box,
 			House: ident.HouseID(fmt.Sprintf("%016x", n)), HouseName: house, Keeper: acc.ID, KeeperKey: acc.KeeperKey,
@@ -307,7 +307,7 @@ func (w *testEnv) simulatedStatuses() []raftnode.Status {
 	list := []raftnode.Status{own}
 	var members []raftnode.MemberStatus
 	for i, b := range w.Roster().Members() {
-		members = append(members, raftnode.MemberStatus{Replica: ident.ReplicaID(i + 1), Box: b.ID, Voter: true, Online: !w.offlineBoxes[b.ID], ProgressKnown: true})
+		members = append(members, raftnode.MemberStatus{Replica: ident.ReplicaID(i + 1), Box: b.ID, IsVoter: true, Online: !w.offlineBoxes[b.ID], ProgressKnown: true})
 		switch {
 		case w.offlineBoxes[b.ID]:
 			list[0].Boxes = append(list[0].Boxes, raftnode.BoxStatus{Box: b.ID, LastSeen: now - 2*3600_000})
@@ -319,7 +319,7 @@ func (w *testEnv) simulatedStatuses() []raftnode.Status {
 	shards := []ident.ShardID{ident.CircleShard}
 	accounts, _ := w.Accounts() // on error, the missing spaces make the test fail
 	for _, a := range accounts {
-		shards = append(shards, a.Space)
+		shards = append(shards, a.PersonalSpace)
 	}
 	for _, id := range shards {
 		list[0].Shards = append(list[0].Shards, raftnode.ShardStatus{Shard: id, IsLeader: true, Term: 2, Members: members})
@@ -471,5 +471,5 @@ func textBetween(s, from, to string) string {
 	return got
 }
 
-// Barrier implements [circle.Node]. The in-memory state is always current.
+// Barrier implements [circle.RaftNode]. The in-memory state is always current.
 func (*fakeNode) Barrier(context.Context) error { return nil }

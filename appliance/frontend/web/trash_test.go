@@ -107,7 +107,7 @@ func (w *testEnv) accountID(login string) (id ident.AccountID) {
 func TestEventLog_ShowsAutoPurgedFilesOnlyToOwner(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "oak", "ben", "Ben Miller")
-	w.mustCommit(circlestate.Command{LogEvent: circlestate.FileEvent{Kind: circlestate.TrashPurgedEarly, Owner: w.accountID("ben"), Names: []string{"films/secret.txt"}, OmittedCount: 3}.ToEvent()})
+	w.mustCommit(circlestate.Command{LogEvent: circlestate.FileEvent{Kind: circlestate.TrashPurgedEarly, Owner: w.accountID("ben"), FileNames: []string{"films/secret.txt"}, OmittedCount: 3}.ToEvent()})
 	ben := w.newLoggedInBrowser("ben")
 	for his, hers := range map[string]string{"/circle": "/circle", "/removed/ben": "/removed/ada"} {
 		body, _ := ben.get(his)
@@ -147,7 +147,7 @@ func TestPurge_ListsAffectedAlbumsAndLinks(t *testing.T) {
 	ada, ben := w.accountID("ada"), ident.AccountID("00000000000000bb")
 	first, _ := w.node.InitialReplicas(499, ben, 0)
 	w.mustCommit(circlestate.Command{PutAccount: &circlestate.PutAccount{
-		Account: circlestate.Account{ID: ben, Name: "ben", Space: 499},
+		Account: circlestate.Account{ID: ben, LoginName: "ben", PersonalSpace: 499},
 		Space:   &circlestate.SpaceSpec{Space: circlestate.Space{ID: 499, Name: "ben", Owner: ben}, Replicas: first},
 	}})
 	albums := []struct {
@@ -170,7 +170,7 @@ func TestPurge_ListsAffectedAlbumsAndLinks(t *testing.T) {
 		first, _ := w.node.InitialReplicas(s.ID, ben, 0)
 		w.mustCommit(circlestate.Command{CreateSpace: &circlestate.SpaceSpec{Space: s, Replicas: first}})
 		w.mustCommit(circlestate.Command{SetMember: &circlestate.SetMember{Space: s.ID, Account: ada, Permission: a.right}})
-		w.mustCommit(circlestate.Command{PutLink: &circlestate.PutLink{Link: circlestate.ShareLink{Hash: [32]byte{byte(i + 1)}, Space: s.ID, AllowView: true, CreatedBy: ben}}})
+		w.mustCommit(circlestate.Command{PutShareLink: &circlestate.PutShareLink{Link: circlestate.ShareLink{KeyHash: [32]byte{byte(i + 1)}, Space: s.ID, AllowView: true, CreatedBy: ben}}})
 		fs := space.New(space.Config{Store: w.spaceStore(s.Name), Account: a.author})
 		if _, err := fs.Put(t.Context(), "/best.jpg", strings.NewReader(a.content), space.PutOptions{}); err != nil {
 			t.Fatal(err)

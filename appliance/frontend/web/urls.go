@@ -17,7 +17,7 @@ import (
 
 // labeledURL is a URL at which the circle can be reached, with a label that says from where it
 // works.
-type labeledURL struct{ Where, URL string }
+type labeledURL struct{ Label, URL string }
 
 // reachableURLs lists the URLs for a path. The first is the public URL that works from everywhere,
 // if there is one. Next is the local URL of this house. The last is the redhen.local URL, at which
@@ -56,12 +56,12 @@ func (q *request) otherHouseNames() (names []string) {
 // prefers this house's subdomain of the circle's domain. A client then reaches this box first,
 // which created what the client is opening, and reaches other boxes when this one is offline.
 func (q *request) publicBaseURL() string {
-	n := q.workingPublicName()
+	n := q.workingDomainStatus()
 	if n.Domain == "" {
 		return ""
 	}
 	r := q.cfg.Circle.Roster()
-	self, _ := r.Box(q.cfg.Box)
+	self, _ := r.Box(q.cfg.BoxID)
 	for _, label := range localname.LabelsFor(r).HouseLabels(self.House) {
 		for _, own := range []string{label + "." + n.Domain, label + localname.HouseConflictSuffix + "." + n.Domain} {
 			if slices.Contains(n.HostNames, own) {
@@ -72,13 +72,13 @@ func (q *request) publicBaseURL() string {
 	return "https://" + n.Domain
 }
 
-// workingPublicName returns the public name of the circle. The result is zero if the circle has no
-// such name, or if the name does not work.
-func (s *Server) workingPublicName() api.DomainStatus {
-	if s.cfg.PublicDomain == nil {
+// workingDomainStatus returns the status of the circle's public domain name. The result is zero if
+// the circle has no such name, or if the name does not work.
+func (s *Server) workingDomainStatus() api.DomainStatus {
+	if s.cfg.DomainManager == nil {
 		return api.DomainStatus{}
 	}
-	n, err := s.cfg.PublicDomain.PublicName()
+	n, err := s.cfg.DomainManager.PublicName()
 	if err != nil || n.CertExpiry.IsZero() || n.ProblemCode != "" {
 		return api.DomainStatus{}
 	}
@@ -86,7 +86,7 @@ func (s *Server) workingPublicName() api.DomainStatus {
 }
 
 // workingPublicDomain returns the public domain of the circle, or "" if it has none that works.
-func (s *Server) workingPublicDomain() string { return s.workingPublicName().Domain }
+func (s *Server) workingPublicDomain() string { return s.workingDomainStatus().Domain }
 
 // localBaseURL returns the base of URLs that other devices on this house's network can open, or ""
 // if none is known. It is the address that the user is using, unless that is a loopback address or
@@ -98,7 +98,7 @@ func (q *request) localBaseURL() string {
 	if q.R.TLS == nil && !isLoopback {
 		return q.BaseURL()
 	}
-	if label, local := strings.CutSuffix(q.BoxHostName(), ".local"); local && slices.Contains(localname.LabelsFor(q.cfg.Circle.Roster()).BoxLabels(q.cfg.Box), label) {
+	if label, local := strings.CutSuffix(q.BoxHostName(), ".local"); local && slices.Contains(localname.LabelsFor(q.cfg.Circle.Roster()).BoxLabels(q.cfg.BoxID), label) {
 		if isLoopback {
 			return q.BoxBaseURL(q.R)
 		}
@@ -111,13 +111,13 @@ func (q *request) localBaseURL() string {
 }
 
 // pendingInvitation is the template data for an invitation to a user that is still valid.
-type pendingInvitation struct{ ID, Name, By, Until string }
+type pendingInvitation struct{ ID, Name, InviterName, Until string }
 
 func (q *request) listPendingInvitations() (list []pendingInvitation, err error) {
 	open, err := q.cfg.Circle.Invitations()
 	userNames := q.userDisplayNames()
 	for _, i := range open {
-		list = append(list, pendingInvitation{invitationID(i), cmp.Or(i.FullName, i.Name), userNames[i.InvitedBy], q.FormatTime(fromUnixMilli(i.Expires))})
+		list = append(list, pendingInvitation{invitationID(i), cmp.Or(i.FullName, i.LoginName), userNames[i.InvitedBy], q.FormatTime(fromUnixMilli(i.ExpiresAt))})
 	}
 	return list, err
 }

@@ -120,12 +120,12 @@ type AccountService interface {
 	// EndSessions logs a user out of every browser.
 	EndSessions(ctx context.Context, login string) error
 	RemovePasskey(ctx context.Context, id ident.AccountID, key []byte) error
-	InviteAccount(ctx context.Context, by ident.AccountID, login, fullName string) (circle.Invitation, error)
+	InviteUser(ctx context.Context, by ident.AccountID, login, fullName string) (circle.Invitation, error)
 	// LookupInvitation returns the invitation with the given code. The boolean is false if the
 	// invitation is not valid, and the invitation is zero if this box does not know it.
 	LookupInvitation(code string) (circlestate.Invite, bool)
-	// Partitioned reports whether this box is partitioned, and so may not know yet what other boxes
-	// know.
+	// Partitioned reports whether this box is cut off from the rest of the circle, and so may not
+	// know yet what other boxes know.
 	Partitioned() bool
 	RedeemInvitation(ctx context.Context, code string, p circle.UserDetails) (circlestate.Account, error)
 	RemoveAccount(ctx context.Context, login string) error
@@ -207,21 +207,21 @@ type ClaimGuard interface {
 // MaintenanceConfig holds the dependencies of the maintenance pages for the circle and the box. See
 // package maintenanceui.
 type MaintenanceConfig struct {
-	RecordRestore func(context.Context) error // records that the box was restored from an old backup
-	Drills        maintenanceui.DrillRunner
-	Scrubber      maintenanceui.Scrubber
-	Updates       maintenanceui.Updater          // nil if the box has no update slots
-	Disks         maintenanceui.DataDiskSelector // nil if the box cannot move its data to another disk
-	PublicDHT     maintenanceui.ExternalPeerConfig
-	FactoryReset  maintenanceui.FactoryResetter
-	CardWriter    giftui.CardFlasher // nil if the box cannot write SD cards
+	RecordBackupRestore func(context.Context) error // records that the box was restored from an old backup
+	Drills              maintenanceui.DrillRunner
+	Scrubber            maintenanceui.Scrubber
+	Updates             maintenanceui.Updater          // nil if the box has no update slots
+	Disks               maintenanceui.DataDiskSelector // nil if the box cannot move its data to another disk
+	ExternalPeers       maintenanceui.ExternalPeerConfig
+	FactoryReset        maintenanceui.FactoryResetter
+	CardWriter          giftui.CardFlasher // nil if the box cannot write SD cards
 }
 
 // DiskAdopter finds disks with the data of a box that ran from another SD card.
 type DiskAdopter interface {
-	AdoptableDisks() []datadisk.Candidate
+	AdoptableDisks() []datadisk.CandidateDisk
 	// AdoptDisk makes this box continue as the box on the given disk, after a restart.
-	AdoptDisk(device string) (datadisk.Candidate, error)
+	AdoptDisk(device string) (datadisk.CandidateDisk, error)
 }
 
 // FirstBootSetup is the setup that the box's SD card requests, and its progress. [firstboot.Setup]
@@ -247,15 +247,15 @@ var (
 
 // Config holds the dependencies of a Server. Box, Circle, Inviter, Sessions, Status, Spaces,
 // ClaimGuard and Rejoins are required. So are [MaintenanceConfig.Drills],
-// [MaintenanceConfig.Scrubber], [MaintenanceConfig.PublicDHT] and [MaintenanceConfig.FactoryReset].
+// [MaintenanceConfig.Scrubber], [MaintenanceConfig.ExternalPeers] and [MaintenanceConfig.FactoryReset].
 type Config struct {
-	Box           ident.BoxID
+	BoxID         ident.BoxID
 	Circle        CircleService
 	Inviter       BoxInviter
 	Sessions      SessionService
 	Status        StatusReporter
 	Spaces        SpaceOpener
-	Trash         trash.Purger
+	TrashPurger   trash.Purger
 	LanguagePrefs *langpref.Store // nil means preferences stored in Spaces
 	ClaimGuard    ClaimGuard
 	Rejoins       recoveryui.RejoinManager
@@ -263,9 +263,9 @@ type Config struct {
 
 	// CircleSplits splits the circle in two. If it is nil, the pages for that are disabled.
 	CircleSplits *circlesplit.Manager
-	// CodeGuard guards the actions that always need the box's code: receiving a gift and resetting
-	// the keeper's password. If it is nil, nobody may perform them.
-	CodeGuard ClaimGuard
+	// SetupCodeGuard guards the actions that always need the box's setup code: receiving a gift and
+	// resetting the keeper's password. If it is nil, nobody may perform them.
+	SetupCodeGuard ClaimGuard
 	// Handover transfers boxes to other keepers. If it is nil, the pages for that are disabled.
 	Handover *handover.Manager
 	// ReadOnlyReason returns the reason why the box only shows its files and does nothing else. It
@@ -280,9 +280,9 @@ type Config struct {
 	// RequiredImageText returns the text, shown with an invitation, that says which redhen image
 	// the new box needs. If it is nil or returns "", any image will do.
 	RequiredImageText func(*i18n.Translator) string
-	// Evictions records that an eviction notice was read, and resets lost spaces. If it is nil,
-	// this server does neither.
-	Evictions evictionui.RaftNode
+	// EvictionNode records that a user has read the notice of a pending eviction, and resets lost
+	// spaces. If it is nil, this server does neither.
+	EvictionNode evictionui.RaftNode
 	// DiskAdopter finds the disks that an unclaimed box may adopt. It is nil if there can be no
 	// such disks.
 	DiskAdopter DiskAdopter
@@ -290,12 +290,12 @@ type Config struct {
 	Wifi wifiui.WifiController
 	// CircleMerge merges two circles into one. If it is nil, the pages for that are disabled.
 	CircleMerge mergeui.MergeCoordinator
-	// PublicDomain manages the public domain of the circle. If it is nil, no domain can be set up
+	// DomainManager manages the public domain of the circle. If it is nil, no domain can be set up
 	// here.
-	PublicDomain api.DomainManager
-	// FreeDomain registers a free domain. If it is nil, only a user who has a provider's token can
+	DomainManager api.DomainManager
+	// FreeDomainRegistrar registers a free domain. If it is nil, only a user who has a provider's token can
 	// set up a domain.
-	FreeDomain domainui.FreeDomainRegistrar
+	FreeDomainRegistrar domainui.FreeDomainRegistrar
 	// Alerts notifies users of problems. If it is nil, the page for that is disabled.
 	Alerts *alert.Notifier
 	// Organizer holds the calendars and contacts, which apps read too. If it is nil, the Server
@@ -333,7 +333,7 @@ type Config struct {
 
 // validate checks that the required fields are set, and fills in defaults for optional ones.
 func (c *Config) validate() error {
-	if c.Box == "" || c.Circle == nil || c.Inviter == nil || c.Sessions == nil || c.Status == nil || c.Spaces == nil || c.ClaimGuard == nil || c.Rejoins == nil || c.Maintenance.Drills == nil || c.Maintenance.Scrubber == nil || c.Maintenance.PublicDHT == nil || c.Maintenance.FactoryReset == nil {
+	if c.BoxID == "" || c.Circle == nil || c.Inviter == nil || c.Sessions == nil || c.Status == nil || c.Spaces == nil || c.ClaimGuard == nil || c.Rejoins == nil || c.Maintenance.Drills == nil || c.Maintenance.Scrubber == nil || c.Maintenance.ExternalPeers == nil || c.Maintenance.FactoryReset == nil {
 		return errors.New("web: incomplete config")
 	}
 	if c.HostNames == nil {
@@ -403,13 +403,13 @@ func New(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{cfg: cfg, mux: http.NewServeMux(), joinTracker: newJoinTracker(), qrDecodeSlot: make(chan struct{}, 1), shortLinks: newShortLinkStore(cfg.MonotonicNow), failedLogins: newFailedLoginTracker(cfg.Now), pendingLogins: newPendingLoginStore(cfg.MonotonicNow)}
-	s.filePages = filesui.New(filesui.Config{Spaces: cfg.Spaces, Accounts: cfg.Circle, Status: cfg.Status, Trash: cfg.Trash, Albums: cfg.Albums, Sites: cfg.Sites.Sites, MonotonicNow: cfg.MonotonicNow, Thumbnails: cfg.Thumbnails, Uploads: cfg.Uploads})
+	s.filePages = filesui.New(filesui.Config{Spaces: cfg.Spaces, Accounts: cfg.Circle, Status: cfg.Status, Trash: cfg.TrashPurger, Albums: cfg.Albums, Sites: cfg.Sites.Sites, MonotonicNow: cfg.MonotonicNow, Thumbnails: cfg.Thumbnails, Uploads: cfg.Uploads})
 	s.photoPages = &photosui.Pages{Library: cfg.Photos, Spaces: cfg.Spaces, Files: s.filePages}
 	if cfg.Albums != nil {
 		s.photoPages.Albums, s.photoPages.Reactions = cfg.Albums, album.NewReactionStore(*cfg.Albums, cfg.MonotonicNow)
 		s.albumPages = albumsui.New(s.photoPages, cfg.MonotonicNow)
 	}
-	s.evictionPages = &evictionui.Pages{Node: cfg.Evictions, Status: cfg.Status, Files: s.filePages}
+	s.evictionPages = &evictionui.Pages{Node: cfg.EvictionNode, Status: cfg.Status, Files: s.filePages}
 	s.connectPages = &connectui.Pages{
 		AppPasswords: cfg.Circle, Accounts: cfg.Circle, LoginFlows: cfg.Sessions, Status: cfg.Status,
 		PublicDomain: s.workingPublicDomain, LANBaseURL: func(q *page.Request) string { return (&request{s, q}).localBaseURL() },
@@ -417,7 +417,7 @@ func New(cfg Config) (*Server, error) {
 	s.recentFiles, s.recentPhotos = recent.NewFilesCache(cfg.MonotonicNow), recent.NewCache[photosui.PhotoSummary](cfg.MonotonicNow, 0, 4) // no caching period: the photo library knows when it has to reload
 	var err error
 	s.renderer, err = page.New(page.Config{
-		BoxID: cfg.Box, Circle: cfg.Circle, HostNames: cfg.HostNames, LookupSession: s.sessionFromCookie, PublicDomain: s.publicDomain, Logger: cfg.Logger, Now: cfg.Now, MonotonicNow: cfg.MonotonicNow, Languages: i18n.Languages(),
+		BoxID: cfg.BoxID, Circle: cfg.Circle, HostNames: cfg.HostNames, LookupSession: s.sessionFromCookie, PublicDomain: s.publicDomain, Logger: cfg.Logger, Now: cfg.Now, MonotonicNow: cfg.MonotonicNow, Languages: i18n.Languages(),
 		DegradedReason: cfg.ReadOnlyReason,
 	}, allTemplates()...)
 	if err != nil {
@@ -457,8 +457,8 @@ func (s *Server) registerRoutes() {
 	s.routePublic("GET /live/start", (*request).handleLiveSetup)
 	s.routePublic("GET /receive", (*request).handleReceiveGiftPage)
 	s.routePublic("POST /receive", (*request).handleReceiveGift)
-	s.routePublic("GET /reset", (*request).handleKeeperResetPage)
-	s.routePublic("POST /reset", (*request).handleKeeperReset)
+	s.routePublic("GET /reset", (*request).handleKeeperPasswordResetPage)
+	s.routePublic("POST /reset", (*request).handleKeeperPasswordReset)
 	s.routePublic("GET /claim", (*request).handleClaimPage)
 	s.routePublic("POST /claim", (*request).handleClaim)
 	s.routePublic("GET /found", (*request).handleAdoptDiskPage)
@@ -515,7 +515,7 @@ func (s *Server) registerRoutes() {
 
 	s.routeAuthenticated("GET /me", (*request).handleAccountPage)
 	s.routeAuthenticated("GET /me/card", (*request).handleEmergencyCardPage)
-	s.routeAuthenticated("POST /me/card", (*request).handleCardOfferAnswer)
+	s.routeAuthenticated("POST /me/card", (*request).handleEmergencyCardOfferAnswer)
 	s.routeAuthenticated("POST /me/password", withCommitTimeout((*request).handleChangePassword))
 	s.mountAuthenticated(s.connectPages.Routes())
 	s.routeAuthenticated("POST /me/elsewhere", withCommitTimeout((*request).handleLogoutElsewhere))
@@ -527,9 +527,9 @@ func (s *Server) registerRoutes() {
 	s.routeAuthenticated("GET /box", (*request).handleBoxSettingsPage)
 	s.routeAuthenticated("POST /box", withCommitTimeout((*request).handleSaveBoxSettings))
 	s.routeAuthenticated("POST /box/names", withCommitTimeout((*request).handleRename))
-	s.mountAuthenticated((&recoveryui.Pages{Losses: s.cfg.Circle, Rejoin: s.cfg.Rejoins, Status: s.cfg.Status}).Routes())
+	s.mountAuthenticated((&recoveryui.Pages{LossManager: s.cfg.Circle, Rejoin: s.cfg.Rejoins, Status: s.cfg.Status}).Routes())
 	s.mountHandover()
-	s.mountAuthenticated((&giftui.Pages{Preparer: s.cfg.Circle, Tickets: s.cfg.Inviter, Flasher: s.cfg.Maintenance.CardWriter, DescribeImage: s.cfg.RequiredImageText}).Routes())
+	s.mountAuthenticated((&giftui.Pages{Preparer: s.cfg.Circle, Tickets: s.cfg.Inviter, Flasher: s.cfg.Maintenance.CardWriter, DescribeRequiredImage: s.cfg.RequiredImageText}).Routes())
 	s.mountShareLinks()
 	s.mountSites()
 	if s.cfg.SiteAccess != nil {
@@ -546,17 +546,17 @@ func (s *Server) registerRoutes() {
 	if s.cfg.CircleMerge != nil {
 		s.mountAuthenticated((&mergeui.Pages{Coordinator: s.cfg.CircleMerge}).Routes())
 	}
-	if s.cfg.Evictions != nil {
+	if s.cfg.EvictionNode != nil {
 		s.mountAuthenticated(s.evictionPages.Routes())
 	}
-	if s.cfg.PublicDomain != nil {
-		s.mountAuthenticated((&domainui.Pages{DomainManager: s.cfg.PublicDomain, Registrar: s.cfg.FreeDomain, KeeperKeys: s.cfg.Circle}).Routes())
+	if s.cfg.DomainManager != nil {
+		s.mountAuthenticated((&domainui.Pages{DomainManager: s.cfg.DomainManager, Registrar: s.cfg.FreeDomainRegistrar, KeeperKeys: s.cfg.Circle}).Routes())
 	}
 	s.mountAuthenticated((&quotaui.Pages{Circle: s.cfg.Circle, Status: s.cfg.Status}).Routes())
 	c := &maintenanceui.Pages{
 		Drills: s.cfg.Maintenance.Drills, Scrubber: s.cfg.Maintenance.Scrubber, Retirer: s.cfg.Circle, Updater: s.cfg.Maintenance.Updates, Disks: s.cfg.Maintenance.Disks,
-		ExternalPeers: s.cfg.Maintenance.PublicDHT, NearbyBoxes: s.cfg.Status, BoxSettings: s.cfg.Circle, Status: s.cfg.Status, ConsentsToDrills: s.participatesInDrills,
-		Resetter: s.cfg.Maintenance.FactoryReset, RecordRestore: s.cfg.Maintenance.RecordRestore, ClaimGuard: s.cfg.ClaimGuard, Authenticator: s.cfg.Sessions,
+		ExternalPeers: s.cfg.Maintenance.ExternalPeers, NearbyBoxes: s.cfg.Status, BoxSettings: s.cfg.Circle, Status: s.cfg.Status, ConsentsToDrills: s.participatesInDrills,
+		Resetter: s.cfg.Maintenance.FactoryReset, RecordBackupRestore: s.cfg.Maintenance.RecordBackupRestore, ClaimGuard: s.cfg.ClaimGuard, Authenticator: s.cfg.Sessions,
 	}
 	s.mountAuthenticated(c.Routes())
 	if s.cfg.CircleSplits != nil {

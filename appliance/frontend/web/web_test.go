@@ -197,7 +197,7 @@ func TestJoin_ShowsProgressAndRefusal(t *testing.T) {
 	release, refuse := make(chan struct{}), make(chan error, 1)
 	w.joinFunc = func(ctx context.Context, progress func(pair.JoinProgress)) error {
 		progress(pair.JoinProgress{Stage: pair.StageWaiting, CircleName: "Riverside", InviterName: "Mabel", VerificationWords: sampleVerificationWords(),
-			CircleInfo: pair.CircleInfo{Houses: []pair.House{{Name: "Mill Lane"}, {Name: "Oak Street"}}, Account: &pair.ExistingAccount{}}})
+			CircleInfo: pair.CircleInfo{Houses: []pair.House{{Name: "Mill Lane"}, {Name: "Oak Street"}}, RequestedAccount: &pair.ExistingAccount{}}})
 		close(release)
 		select {
 		case err := <-refuse:
@@ -234,10 +234,10 @@ func TestJoin_ShowsProgressAndRefusal(t *testing.T) {
 // to its field, and that checked boxes stay checked.
 func TestJoin_ExplainsNameConflicts(t *testing.T) {
 	w := newTestEnv(t)
-	guide := pair.CircleInfo{Houses: []pair.House{{Name: "Mill Lane"}, {Name: "Oak Street"}}, Account: &pair.ExistingAccount{}}
+	guide := pair.CircleInfo{Houses: []pair.House{{Name: "Mill Lane"}, {Name: "Oak Street"}}, RequestedAccount: &pair.ExistingAccount{}}
 	reasons := []string{circle.ReasonHouseExists, circle.ReasonNoSuchHouse, circle.ReasonLoginExists, circle.ReasonNoKeeperKey}
 	for _, reason := range reasons {
-		joinErr := &circle.JoinError{Reason: reason, Name: "Oak Street", Guide: guide}
+		joinErr := &circle.JoinError{Reason: reason, Name: "Oak Street", CircleInfo: guide}
 		w.joinFunc = func(_ context.Context, progress func(pair.JoinProgress)) error {
 			progress(pair.JoinProgress{Stage: pair.StageWaiting, CircleName: "Riverside", CircleInfo: guide})
 			return joinErr
@@ -260,7 +260,7 @@ func TestJoin_ExplainsNameConflicts(t *testing.T) {
 func (w *testEnv) waitForJoinEnd() {
 	for {
 		w.server.joinTracker.mu.Lock()
-		busy, change := w.server.joinTracker.running, w.server.joinTracker.changed
+		busy, change := w.server.joinTracker.isRunning, w.server.joinTracker.changed
 		w.server.joinTracker.mu.Unlock()
 		if !busy {
 			return
@@ -291,7 +291,7 @@ func TestJoin_CanBeCancelled(t *testing.T) {
 	for {
 		b.post("/join/stop")
 		w.server.joinTracker.mu.Lock()
-		busy, change := w.server.joinTracker.running, w.server.joinTracker.changed
+		busy, change := w.server.joinTracker.isRunning, w.server.joinTracker.changed
 		w.server.joinTracker.mu.Unlock()
 		if !busy {
 			break

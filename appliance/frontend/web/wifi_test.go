@@ -48,7 +48,7 @@ func (a *fakeWifi) JoinNetwork(ssid, key string, hidden bool) seed.WifiField {
 func newEnvWithWifi(t *testing.T) (*testEnv, *fakeWifi) {
 	t.Helper()
 	w, a := newTestEnv(t), &fakeWifi{knownNetworks: []string{"Old"}, state: wifi.State{
-		Failure: wifi.FailureRejected, Network: "Home", VisibleNetworks: []wifi.ScanResult{{SSID: "Home", Security: wifi.SecurityWPA3}, {SSID: "<b>Café</b>"}, {SSID: "Office", Security: wifi.SecurityEnterprise}},
+		JoinFailure: wifi.FailureRejected, LastTriedSSID: "Home", VisibleNetworks: []wifi.ScanResult{{SSID: "Home", Security: wifi.SecurityWPA3}, {SSID: "<b>Café</b>"}, {SSID: "Office", Security: wifi.SecurityEnterprise}},
 	}}
 	w.server.cfg.Wifi = a
 	return w, a

@@ -10,8 +10,8 @@ import (
 
 // CircleInfo is what a [Notifier] needs to know about its circle.
 type CircleInfo struct {
-	Name, House string // the names of the circle and of this box's house
-	Users       []User
+	Name, LocalHouseName string // the names of the circle and of this box's house
+	Users                []User
 	// OutdatedBoxes lists the boxes that run the first release, which sends no notifications.
 	OutdatedBoxes []ident.BoxID
 	// RosterRevision is the number of changes in the roster, the signed list of the circle's boxes.
@@ -25,8 +25,8 @@ type User struct {
 	ID    ident.AccountID
 	Login string
 	// IsKeeper is true for the keeper of any box, and IsLocalKeeper for the keeper of this box.
-	// HasApps is true if the user has connected an app.
-	IsKeeper, IsLocalKeeper, HasApps bool
+	// HasConnectedApps is true if the user has connected an app.
+	IsKeeper, IsLocalKeeper, HasConnectedApps bool
 }
 
 // ReadCircleInfo extracts the [CircleInfo] for box from the circle state.
@@ -37,11 +37,11 @@ func ReadCircleInfo(v circlestate.View, box ident.BoxID) CircleInfo {
 	}
 	self, _ := r.Box(box)
 	house, _ := r.House(self.House)
-	c := CircleInfo{Name: r.Name(), House: house.Name, RosterRevision: uint64(r.Len()), LastExclusionRevision: r.LastLockoutRev()}
+	c := CircleInfo{Name: r.Name(), LocalHouseName: house.Name, RosterRevision: uint64(r.Len()), LastExclusionRevision: r.LastLockoutRev()}
 	for _, acc := range v.Accounts() {
 		keepsBox := slices.ContainsFunc(r.Members(), func(b roster.Box) bool { return b.Keeper == acc.ID })
-		if keepsThisBox := acc.ID == self.Keeper; !acc.Removed {
-			c.Users = append(c.Users, User{acc.ID, acc.Name, keepsBox || keepsThisBox, keepsThisBox, len(acc.AppPasswords) > 0})
+		if keepsThisBox := acc.ID == self.Keeper; !acc.IsRemoved {
+			c.Users = append(c.Users, User{acc.ID, acc.LoginName, keepsBox || keepsThisBox, keepsThisBox, len(acc.AppPasswords) > 0})
 		}
 	}
 	for _, b := range v.BoxesBelowLevel(2) {

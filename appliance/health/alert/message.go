@@ -22,14 +22,14 @@ func (a *Notifier) composeMessage(t localizedStatus, p recipient, n notification
 		if i == 0 {
 			subject = al.Description
 		}
-		fmt.Fprint(id, al.Key, a.cfg.Now().Unix()/int64(a.delays.severeDelay.Seconds()+1)) // a new leader that repeats the alert uses the same ID
+		fmt.Fprint(id, al.Key, a.cfg.Now().Unix()/int64(a.delays.severeFaultDelay.Seconds()+1)) // a new leader that repeats the alert uses the same ID
 		parts = append(parts, al.Description,
-			w.Translate("home.fault.lost")+"\n"+al.DataLoss, w.Translate("home.fault.heals")+"\n"+al.SelfHealing,
-			w.Translate("home.fault.do")+"\n"+al.Action, w.Translate("home.fault.help")+"\n"+al.Help)
+			w.Translate("home.fault.lost")+"\n"+al.DataLossText, w.Translate("home.fault.heals")+"\n"+al.SelfHealingText,
+			w.Translate("home.fault.do")+"\n"+al.Action, w.Translate("home.fault.help")+"\n"+al.WhoCanHelpText)
 	}
-	if len(n.resolved) > 0 {
+	if len(n.resolvedAlerts) > 0 {
 		lines := []string{w.Translate("alarm.over")}
-		for _, m := range n.resolved {
+		for _, m := range n.resolvedAlerts {
 			fmt.Fprint(id, m.Key, m.SentAt)
 			lines = append(lines, a.describeSentAlert(w, m))
 		}
@@ -38,7 +38,7 @@ func (a *Notifier) composeMessage(t localizedStatus, p recipient, n notification
 	summary := t.report.SummaryFor(w, p.Login, p.IsKeeper)
 	parts = append(parts, w.Translate("alarm.now", "text", strings.TrimSpace(summary.Text+" "+summary.Note)))
 	return a.addSenderAndFooter(w, t.report.Circle, t.report.House, mail.Message{
-		To: p.contact.Mail, Subject: subject, Text: strings.Join(parts, "\n\n"), ID: fmt.Sprintf("%x", id.Sum(nil)[:16]),
+		To: p.contact.EmailAddress, Subject: subject, Text: strings.Join(parts, "\n\n"), ID: fmt.Sprintf("%x", id.Sum(nil)[:16]),
 	})
 }
 

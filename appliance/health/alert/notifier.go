@@ -3,7 +3,8 @@
 // day, and another when the fault is resolved.
 //
 // Every box monitors the alerts. The box that is the Raft leader of the circle state notifies all
-// users. It records what it has sent in the vault, so that the next leader can continue from there.
+// users. It records what it has sent in the vault (the circle's replicated store of secrets), so
+// that the next leader can continue from there.
 //
 // Each box also notifies its own keeper of faults that only this box can know about, and of all
 // faults once there has been no leader for an hour. It records these notifications in a local file
@@ -49,12 +50,12 @@ type Config struct {
 	Box        ident.BoxID
 	LoadCircle func() (CircleInfo, error)
 	Vault      SecretStore
-	// Observe returns the box's current status, or a cached observation that is younger than
+	// ObserveStatus returns the box's current status, or a cached observation that is younger than
 	// maxAge.
-	Observe func(ctx context.Context, maxAge time.Duration) (StatusSnapshot, error)
-	// Leader returns the box that is the Raft leader of the circle state, or "" if there is no
+	ObserveStatus func(ctx context.Context, maxAge time.Duration) (StatusSnapshot, error)
+	// CircleLeader returns the box that is the Raft leader of the circle state, or "" if there is no
 	// leader.
-	Leader func(context.Context) ident.BoxID
+	CircleLeader func(context.Context) ident.BoxID
 	// UserLanguage returns the language that a user has chosen, or nil if the user has not chosen
 	// one.
 	UserLanguage func(context.Context, ident.AccountID) *i18n.Translator
@@ -64,10 +65,10 @@ type Config struct {
 	// StateFile is the path of the file that records what this box has sent to its own keeper.
 	StateFile string
 
-	Send       SendFunc         // nil means mail.Send
-	HourLength time.Duration    // all delays are fractions or multiples of this; 0 means one hour
-	Now        func() time.Time // the clock for dates; nil means time.Now
-	Logger     *slog.Logger     // nil discards the log
+	Send      SendFunc         // nil means mail.Send
+	BaseDelay time.Duration    // all delays are fractions or multiples of this; 0 means one hour
+	Now       func() time.Time // the clock for dates; nil means time.Now
+	Logger    *slog.Logger     // nil discards the log
 }
 
 // Notifier sends alert notifications to users while [Notifier.Run] is running. It is safe for
@@ -97,7 +98,7 @@ func New(cfg Config) *Notifier {
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	return &Notifier{
-		cfg: cfg, delays: newAlertDelays(cmp.Or(cfg.HourLength, time.Hour)), localRecord: readLocalRecord(cfg.StateFile),
+		cfg: cfg, delays: newAlertDelays(cmp.Or(cfg.BaseDelay, time.Hour)), localRecord: readLocalRecord(cfg.StateFile),
 		unsavedRecords: map[ident.AccountID]notificationRecord{}, sendFailures: map[ident.AccountID]sendFailure{}, testMailTimes: map[ident.AccountID][]time.Time{},
 	}
 }

@@ -61,8 +61,8 @@ func (w *testEnv) notifierConfig(box ident.BoxID) Config {
 	return Config{
 		Box: box, Vault: w, StateFile: filepath.Join(w.t.TempDir(), "told"), PublicURL: func() string { return "" },
 		UserLanguage: func(context.Context, ident.AccountID) *i18n.Translator { return nil },
-		Leader:       func(context.Context) (id ident.BoxID) { w.withLock(func() { id = w.leader }); return id },
-		Observe: func(context.Context, time.Duration) (s StatusSnapshot, _ error) {
+		CircleLeader: func(context.Context) (id ident.BoxID) { w.withLock(func() { id = w.leader }); return id },
+		ObserveStatus: func(context.Context, time.Duration) (s StatusSnapshot, _ error) {
 			w.withLock(func() { s = fakeSnapshot(w.alertsByBox[box]) })
 			return s, nil
 		},
@@ -139,7 +139,7 @@ func singleAlert(key, family string, policy status.AlertPolicy) []status.Alert {
 
 func TestNotifier_NextLeaderReportsResolution(t *testing.T) {
 	runInTestEnv(t, func(w *testEnv) {
-		offline := singleAlert("away", status.FamilyHouseOutage, status.PolicyDelayed)
+		offline := singleAlert("away", status.AlertFamilyHouseOutage, status.PolicyLongDelay)
 		w.runForHours(30, "a", offline, offline)
 		w.assertSent("24h1m0s to a: Hens: away", "24h1m0s to b: Hens: away")
 		w.runForHours(30, "b", offline, offline)
@@ -150,7 +150,7 @@ func TestNotifier_NextLeaderReportsResolution(t *testing.T) {
 
 func TestNotifier_LeaderlessBoxNotifiesKeeperOnce(t *testing.T) {
 	runInTestEnv(t, func(w *testEnv) {
-		alone := slices.Concat(singleAlert("alone", status.FamilyHouseOutage, status.PolicyPrompt), singleAlert("away", status.FamilyHouseOutage, status.PolicyDelayed))
+		alone := slices.Concat(singleAlert("alone", status.AlertFamilyHouseOutage, status.PolicyShortDelay), singleAlert("away", status.AlertFamilyHouseOutage, status.PolicyLongDelay))
 		w.runForHours(50, "", alone, alone)
 		w.assertSent("1h1m0s to a: Hens: alone", "1h1m0s to b: Hens: alone")
 		w.runForHours(2, "a", nil, nil)
@@ -160,7 +160,7 @@ func TestNotifier_LeaderlessBoxNotifiesKeeperOnce(t *testing.T) {
 
 func TestNotifier_SendsLocalAlertToOwnKeeper(t *testing.T) {
 	runInTestEnv(t, func(w *testEnv) {
-		worn := singleAlert("worn", "worn", status.PolicyPrompt)
+		worn := singleAlert("worn", "worn", status.PolicyShortDelay)
 		worn[0].LocalOnly = true
 		w.runForHours(2, "a", nil, worn)
 		w.runForHours(2, "b", nil, worn)
@@ -171,8 +171,8 @@ func TestNotifier_SendsLocalAlertToOwnKeeper(t *testing.T) {
 
 func TestNotifier_NotifiesAffectedUserOnceDespiteVaultFailure(t *testing.T) {
 	runInTestEnv(t, func(w *testEnv) {
-		last := singleAlert("last copy", "last", status.PolicyPrompt)
-		last[0].Spaces = []string{"c"}
+		last := singleAlert("last copy", "last", status.PolicyShortDelay)
+		last[0].AffectedSpaces = []string{"c"}
 		w.withLock(func() { w.vaultReadOnly = true })
 		w.runForHours(3, "a", last, last)
 		w.withLock(func() { w.vaultReadOnly = false })
@@ -185,7 +185,7 @@ func TestNotifier_NotifiesAffectedUserOnceDespiteVaultFailure(t *testing.T) {
 func TestNotifier_UpdatedBoxSendsForOutdatedLeader(t *testing.T) {
 	runInTestEnv(t, func(w *testEnv) {
 		w.withLock(func() { w.outdatedBoxes = []ident.BoxID{"old"} })
-		full := singleAlert("full", "full", status.PolicyPrompt)
+		full := singleAlert("full", "full", status.PolicyShortDelay)
 		w.runForHours(2, "old", full, full)
 		w.assertSent("1h1m0s to a: Hens: full", "1h1m0s to b: Hens: full")
 	})

@@ -36,21 +36,21 @@ func (a *Notifier) poll(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
 	defer cancel()
-	snapshot, err := a.cfg.Observe(ctx, a.delays.pollInterval/2)
+	snapshot, err := a.cfg.ObserveStatus(ctx, a.delays.pollInterval/2)
 	if err != nil {
 		return err
 	}
 	r := &pollRound{Notifier: a, snapshot: snapshot, byLanguage: map[*i18n.Translator]localizedStatus{}}
 	a.tracker.alertDelays = a.delays
-	a.tracker.observe(r.statusIn(i18n.English()).alerts, time.Now())
-	leader := a.cfg.Leader(ctx)
+	a.tracker.observe(r.statusInLanguage(i18n.English()).alerts, time.Now())
+	leader := a.cfg.CircleLeader(ctx)
 	switch {
 	case leader != "":
 		a.leaderlessSince = time.Time{}
 	case a.leaderlessSince.IsZero():
 		a.leaderlessSince = time.Now()
 	}
-	sendsForCircle := a.isCircleSender(leader, circle, r.statusIn(i18n.English()).report)
+	sendsForCircle := a.sendsForWholeCircle(leader, circle, r.statusInLanguage(i18n.English()).report)
 	if leader != "" && !sendsForCircle {
 		clear(a.unsavedRecords) // another box continues from what the vault records
 	}
@@ -72,17 +72,17 @@ func (a *Notifier) listRecipients(c CircleInfo) (list []recipient, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if address.Mail != "" || p.HasApps {
+		if address.EmailAddress != "" || p.HasConnectedApps {
 			list = append(list, recipient{p, address})
 		}
 	}
 	return list, nil
 }
 
-// isCircleSender reports whether this box sends the notifications for the whole circle. Normally
+// sendsForWholeCircle reports whether this box sends the notifications for the whole circle. Normally
 // the leader does. If the leader is outdated, the reachable up-to-date box with the lowest ID does
 // so instead.
-func (a *Notifier) isCircleSender(leader ident.BoxID, c CircleInfo, r status.Report) bool {
+func (a *Notifier) sendsForWholeCircle(leader ident.BoxID, c CircleInfo, r status.Report) bool {
 	if !slices.Contains(c.OutdatedBoxes, leader) || leader == a.cfg.Box {
 		return leader == a.cfg.Box
 	}
@@ -106,7 +106,7 @@ type localizedStatus struct {
 	alerts     []status.Alert
 }
 
-func (r *pollRound) statusIn(translator *i18n.Translator) localizedStatus {
+func (r *pollRound) statusInLanguage(translator *i18n.Translator) localizedStatus {
 	t, ok := r.byLanguage[translator]
 	if !ok {
 		t.translator = translator
@@ -148,10 +148,10 @@ func (r *pollRound) notifyLocalKeeper(ctx context.Context, p recipient) error {
 	stored := r.localRecordFor(p.ID)
 	before := stored
 	if r.leaderlessSince.IsZero() {
-		before = r.transferToCircle(ctx, p.ID, stored, shared)
+		before = r.moveLocalAlertsToVault(ctx, p.ID, stored, shared)
 		shared = shared.withAlerts(stored.OpenAlerts)
 	}
-	leaderless := !r.leaderlessSince.IsZero() && time.Since(r.leaderlessSince) >= r.delays.severeDelay
+	leaderless := !r.leaderlessSince.IsZero() && time.Since(r.leaderlessSince) >= r.delays.severeFaultDelay
 	updated, err := r.notifyUser(ctx, p, before, shared, func(al status.Alert) bool { return al.LocalOnly || leaderless })
 	if !reflect.DeepEqual(updated, stored) {
 		err = errors.Join(err, r.saveLocalRecord(p.ID, updated))
@@ -159,10 +159,10 @@ func (r *pollRound) notifyLocalKeeper(ctx context.Context, p recipient) error {
 	return err
 }
 
-// transferToCircle moves the circle-wide alerts that this box sent while there was no leader into
+// moveLocalAlertsToVault moves the circle-wide alerts that this box sent while there was no leader into
 // the shared record in the vault. It returns the alerts whose resolution this box must still
 // report.
-func (r *pollRound) transferToCircle(ctx context.Context, user ident.AccountID, local, shared notificationRecord) notificationRecord {
+func (r *pollRound) moveLocalAlertsToVault(ctx context.Context, user ident.AccountID, local, shared notificationRecord) notificationRecord {
 	circleWide := slices.DeleteFunc(slices.Clone(local.OpenAlerts), func(m sentAlert) bool { return m.LocalOnly })
 	if len(circleWide) == 0 || r.saveToVault(ctx, recordVaultKey(user), shared.withAlerts(circleWide)) != nil {
 		return local
@@ -178,20 +178,20 @@ func (r *pollRound) notifyUser(ctx context.Context, p recipient, before, sentEls
 		relevant := slices.DeleteFunc(slices.Clone(t.alerts), func(al status.Alert) bool { return !concerns(al) })
 		return r.tracker.nextNotification(before, sentElsewhere, relevant[:min(len(relevant), maxAlertsPerUser)], r.cfg.Now())
 	}
-	if n, updated := next(r.statusIn(i18n.English())); len(n.newAlerts)+len(n.resolved) == 0 {
+	if n, updated := next(r.statusInLanguage(i18n.English())); len(n.newAlerts)+len(n.resolvedAlerts) == 0 {
 		return updated, nil
 	}
-	t := r.statusIn(cmp.Or(r.cfg.UserLanguage(ctx, p.ID), i18n.ForLanguage(p.contact.Lang), i18n.English()))
+	t := r.statusInLanguage(cmp.Or(r.cfg.UserLanguage(ctx, p.ID), i18n.ForLanguage(p.contact.Lang), i18n.English()))
 	n, updated := next(t)
 	mailCfg, err := r.MailSettings()
 	if err != nil {
 		return before, err
 	}
-	if p.contact.Mail == "" || mailCfg.Host == "" {
+	if p.contact.EmailAddress == "" || mailCfg.Host == "" {
 		return updated, nil // the user sees the alerts in an app
 	}
 	f, failing := r.sendFailures[p.ID]
-	if failing && time.Since(f.lastAttemptAt) < r.delays.quietPeriod {
+	if failing && time.Since(f.lastAttemptAt) < r.delays.resolveDelay {
 		return before, nil // a server may lock an account that retries too often
 	}
 	if err = r.cfg.Send(ctx, mailCfg.Server, r.composeMessage(t, p, n)); err == nil {
@@ -199,11 +199,11 @@ func (r *pollRound) notifyUser(ctx context.Context, p recipient, before, sentEls
 		return updated, nil
 	}
 	r.cfg.Logger.Warn("mail is not sent", "err", err)
-	if !failing || before.MailFailure == "" && time.Since(f.lastAttemptAt) > r.delays.severeDelay {
+	if !failing || before.MailFailure == "" && time.Since(f.lastAttemptAt) > r.delays.severeFaultDelay {
 		f.firstFailedAt = time.Now()
 	}
 	r.sendFailures[p.ID] = sendFailure{f.firstFailedAt, time.Now()}
-	if reason, ok := errors.AsType[mail.FailureReason](err); ok && time.Since(f.firstFailedAt) >= r.delays.severeDelay {
+	if reason, ok := errors.AsType[mail.FailureReason](err); ok && time.Since(f.firstFailedAt) >= r.delays.severeFaultDelay {
 		before.MailFailure = reason
 	}
 	return before, err

@@ -36,9 +36,10 @@ type MailSettings struct {
 	RosterRevision uint64 `json:"roster"`
 }
 
-// UserContact says where a user is notified. If Mail is empty, the user is notified only in apps.
+// UserContact says where a user is notified. If EmailAddress is empty, the user is notified only in
+// apps.
 type UserContact struct {
-	Mail string `json:"mail"`
+	EmailAddress string `json:"mail"`
 	// Lang is the language that the user was using when entering the address.
 	Lang string `json:"lang"`
 }
@@ -85,10 +86,10 @@ func (a *Notifier) SetMailServer(ctx context.Context, by ident.AccountID, s mail
 	if err != nil {
 		return err
 	}
-	if to.Mail == "" {
-		to.Mail = s.From
+	if to.EmailAddress == "" {
+		to.EmailAddress = s.From
 	}
-	if err := a.sendTestMailVia(ctx, by, s, to.Mail); err != nil {
+	if err := a.sendTestMailVia(ctx, by, s, to.EmailAddress); err != nil {
 		return err
 	}
 	return a.saveToVault(ctx, mailSettingsVaultKey, MailSettings{s, by, c.RosterRevision})
@@ -122,7 +123,7 @@ func (a *Notifier) SendTestMail(ctx context.Context, user ident.AccountID) error
 	if mailCfg.Host == "" {
 		return ErrNoMailServer
 	}
-	return a.sendTestMailVia(ctx, user, mailCfg.Server, to.Mail)
+	return a.sendTestMailVia(ctx, user, mailCfg.Server, to.EmailAddress)
 }
 
 func (a *Notifier) sendTestMailVia(ctx context.Context, user ident.AccountID, s mail.Server, to string) error {
@@ -134,7 +135,7 @@ func (a *Notifier) sendTestMailVia(ctx context.Context, user ident.AccountID, s 
 		return err
 	}
 	w := i18n.FromContext(ctx)
-	return a.cfg.Send(ctx, s, a.addSenderAndFooter(w, c.Name, c.House, mail.Message{To: to, Subject: w.Translate("alarm.trial"), Text: w.Translate("alarm.trial.text"), ID: rand.Text()}))
+	return a.cfg.Send(ctx, s, a.addSenderAndFooter(w, c.Name, c.LocalHouseName, mail.Message{To: to, Subject: w.Translate("alarm.trial"), Text: w.Translate("alarm.trial.text"), ID: rand.Text()}))
 }
 
 // allowTestMail reports whether the user is within the rate limit for test emails, and if so counts

@@ -11,15 +11,15 @@ import (
 // alertDelays holds the durations that determine when users are notified.
 type alertDelays struct {
 	pollInterval time.Duration // the time between two polls
-	// severeDelay is how long a severe fault must last before it is reported.
-	severeDelay time.Duration
-	// offlineDelay is how long a house must be offline before it is reported.
-	offlineDelay time.Duration
-	quietPeriod  time.Duration // an alert that returns within this time was never resolved
+	// severeFaultDelay is how long a severe fault must last before it is reported.
+	severeFaultDelay time.Duration
+	// houseOfflineDelay is how long a house must be offline before it is reported.
+	houseOfflineDelay time.Duration
+	resolveDelay      time.Duration // an alert that recurs within this time does not count as resolved
 }
 
 func newAlertDelays(hour time.Duration) alertDelays {
-	return alertDelays{pollInterval: max(hour/60, time.Second), severeDelay: hour, offlineDelay: 24 * hour, quietPeriod: hour / 4}
+	return alertDelays{pollInterval: max(hour/60, time.Second), severeFaultDelay: hour, houseOfflineDelay: 24 * hour, resolveDelay: hour / 4}
 }
 
 // alertTracker tracks how long this box has observed each alert. It measures running time, so
@@ -38,7 +38,7 @@ type alertEpisode struct {
 }
 
 // observe records the alerts that are active at now, and forgets those that have been inactive for
-// the quiet period.
+// resolveDelay.
 func (w *alertTracker) observe(alerts []status.Alert, now time.Time) {
 	if w.episodes == nil {
 		w.startedAt, w.episodes = now, map[string]alertEpisode{}
@@ -52,40 +52,40 @@ func (w *alertTracker) observe(alerts []status.Alert, now time.Time) {
 		s.lastSeen = now
 		w.episodes[a.Key] = s
 	}
-	maps.DeleteFunc(w.episodes, func(_ string, s alertEpisode) bool { return now.Sub(s.lastSeen) >= w.quietPeriod })
+	maps.DeleteFunc(w.episodes, func(_ string, s alertEpisode) bool { return now.Sub(s.lastSeen) >= w.resolveDelay })
 }
 
 // isDue reports whether an alert has lasted long enough to be sent. A box that restarted during an
 // outage trusts the recorded date since which a house has been offline, but only after it has
-// observed the outage for severeDelay itself.
+// observed the outage for severeFaultDelay itself.
 func (w *alertTracker) isDue(a status.Alert, date time.Time) bool {
 	s, ok := w.episodes[a.Key]
 	switch lasted := w.lastObservedAt.Sub(s.firstSeen); {
 	case !ok || a.Policy == status.PolicyNeverSend:
 		return false
-	case a.Policy == status.PolicyDelayed:
-		return lasted >= w.offlineDelay || lasted >= w.severeDelay && !a.Since.IsZero() && date.Sub(a.Since) >= w.offlineDelay
+	case a.Policy == status.PolicyLongDelay:
+		return lasted >= w.houseOfflineDelay || lasted >= w.severeFaultDelay && !a.Since.IsZero() && date.Sub(a.Since) >= w.houseOfflineDelay
 	default:
-		return lasted >= w.severeDelay
+		return lasted >= w.severeFaultDelay
 	}
 }
 
-// isResolved reports whether no alert remains of a family that the user was notified of. Another
-// house that is offline only briefly, and was therefore never reported, does not keep the family
-// open.
+// isResolved reports whether no alert remains of a family (a group of related alerts) that the user
+// was notified of. Another house that is offline only briefly, and was therefore never reported,
+// does not keep the family open.
 func (w *alertTracker) isResolved(family string, t notificationRecord) bool {
 	for key, s := range w.episodes {
-		if s.family == family && (s.policy != status.PolicyDelayed || t.hasKey(key)) {
+		if s.family == family && (s.policy != status.PolicyLongDelay || t.hasKey(key)) {
 			return false
 		}
 	}
-	return w.lastObservedAt.Sub(w.startedAt) >= w.quietPeriod
+	return w.lastObservedAt.Sub(w.startedAt) >= w.resolveDelay
 }
 
 // notification is the content of one message: the new alerts and the resolved alerts.
 type notification struct {
-	newAlerts []status.Alert
-	resolved  []sentAlert
+	newAlerts      []status.Alert
+	resolvedAlerts []sentAlert
 }
 
 // nextNotification returns the notification that is due for a user with the record t, and the
@@ -105,7 +105,7 @@ func (w *alertTracker) nextNotification(t, sentElsewhere notificationRecord, ale
 		switch {
 		case w.isResolved(m.Family, t):
 			m.ResolvedAt = date.UnixMilli()
-			n.resolved = append(n.resolved, m)
+			n.resolvedAlerts = append(n.resolvedAlerts, m)
 		case !w.hasEndedBeforeFamily(m, t):
 			updated.OpenAlerts = append(updated.OpenAlerts, m)
 		}
@@ -116,8 +116,8 @@ func (w *alertTracker) nextNotification(t, sentElsewhere notificationRecord, ale
 			updated = updated.withAlerts([]sentAlert{{Key: a.Key, Family: a.Family, Description: a.Description, SentAt: date.UnixMilli(), LocalOnly: a.LocalOnly}})
 		}
 	}
-	if len(n.resolved) > 0 {
-		updated.LastResolved = &n.resolved[0]
+	if len(n.resolvedAlerts) > 0 {
+		updated.LastResolved = &n.resolvedAlerts[0]
 	}
 	return n, updated
 }
@@ -126,6 +126,6 @@ func (w *alertTracker) nextNotification(t, sentElsewhere notificationRecord, ale
 // still active. Such an alert is dropped from the record, so that it is sent again if it returns.
 func (w *alertTracker) hasEndedBeforeFamily(m sentAlert, t notificationRecord) bool {
 	isActive := func(m sentAlert) bool { _, ok := w.episodes[m.Key]; return ok }
-	return !isActive(m) && w.lastObservedAt.Sub(w.startedAt) >= w.quietPeriod &&
+	return !isActive(m) && w.lastObservedAt.Sub(w.startedAt) >= w.resolveDelay &&
 		slices.ContainsFunc(t.OpenAlerts, func(o sentAlert) bool { return o.Family == m.Family && isActive(o) })
 }

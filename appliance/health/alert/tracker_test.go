@@ -20,11 +20,11 @@ type alertSpan struct {
 const minutesPerDay = 24 * 60
 
 func (s alertSpan) toAlert(start time.Time) status.Alert {
-	a := status.Alert{Key: s.key, Family: status.FamilyHouseOutage}
+	a := status.Alert{Key: s.key, Family: status.AlertFamilyHouseOutage}
 	a.Since = start.Add(time.Duration(s.from) * time.Minute)
 	switch kind, _, _ := strings.Cut(s.key, " "); kind {
 	case "away":
-		a.Policy = status.PolicyDelayed
+		a.Policy = status.PolicyLongDelay
 	case "one-house":
 		a.Policy = status.PolicyFollowUp
 	case "growing":
@@ -58,7 +58,7 @@ func simulateNotifications(spans []alertSpan, restart int) (list []string) {
 		for _, a := range n.newAlerts {
 			lines = append(lines, a.Key)
 		}
-		for _, m := range n.resolved {
+		for _, m := range n.resolvedAlerts {
 			lines = append(lines, "over: "+m.Key)
 		}
 		if lines != nil {

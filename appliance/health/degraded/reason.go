@@ -20,10 +20,10 @@ type Code string
 // These are the conditions that can keep a box from operating.
 const (
 	CodeNoCircleState             Code = "no-records"         // the circle state is missing, but known peers have it
-	CodeNoCircleStateSoleBox      Code = "no-records-alone"   // as above, and the box was alone in its circle
-	CodeNoCircleStatePeersUnknown Code = "no-records-unknown" // as above, and the box does not know its peers
+	CodeNoCircleStateSoleBox      Code = "no-records-alone"   // the circle state is missing, and the box was alone in its circle
+	CodeNoCircleStatePeersUnknown Code = "no-records-unknown" // the circle state is missing, and the box does not know its peers
 	CodeNoBoxKey                  Code = "no-key"             // the box key is missing; files are readable and peers exist
-	CodeNoBoxKeySoleBox           Code = "no-key-alone"       // as above, but no other box has the files
+	CodeNoBoxKeySoleBox           Code = "no-key-alone"       // the box key is missing, and no other box has the files
 	CodeNoBoxKeyOrCircleState     Code = "no-key-no-records"
 	CodeDiskReadOnly              Code = "read-only"
 	CodeDiskFull                  Code = "disk-full"
@@ -80,7 +80,7 @@ func (r Reason) Heading(w *i18n.Translator) string { return r.translatePart(w, "
 func (r Reason) Fault(w *i18n.Translator) status.Fault {
 	f := status.Fault{
 		Code: status.FaultCode(r.Code), Severity: status.SeverityCritical,
-		Description: r.translatePart(w, "what"), DataLoss: r.translatePart(w, "lost"), SelfHealing: r.translatePart(w, "heals"), Action: r.translatePart(w, "do"),
+		Description: r.translatePart(w, "what"), DataLossText: r.translatePart(w, "lost"), SelfHealingText: r.translatePart(w, "heals"), Action: r.translatePart(w, "do"),
 	}
 	if r.Detail != "" {
 		f.Details = []string{r.Detail}
@@ -91,7 +91,7 @@ func (r Reason) Fault(w *i18n.Translator) status.Fault {
 // FullText returns the heading and all the explanations in one line, without Detail.
 func (r Reason) FullText(w *i18n.Translator) string {
 	f := r.Fault(w)
-	return strings.Join([]string{r.Heading(w) + ".", f.Description, f.DataLoss, f.SelfHealing, f.Action}, " ")
+	return strings.Join([]string{r.Heading(w) + ".", f.Description, f.DataLossText, f.SelfHealingText, f.Action}, " ")
 }
 
 // translatePart returns the code's own message for the given part of the description, or the

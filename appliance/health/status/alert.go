@@ -26,15 +26,15 @@ type AlertPolicy int
 
 // The alert policies.
 const (
-	PolicyPrompt    AlertPolicy = iota // send once the fault has lasted a while
-	PolicyDelayed                      // a house is offline: send once that has lasted long
-	PolicyFollowUp                     // like PolicyPrompt, unless the family was already reported
-	PolicyNeverSend                    // never send, but keep the family unresolved
+	PolicyShortDelay AlertPolicy = iota // send once the fault has lasted a while
+	PolicyLongDelay                     // a house is offline: send once that has lasted long
+	PolicyFollowUp                      // like PolicyShortDelay, unless the alert's family was already reported
+	PolicyNeverSend                     // never send, but keep the family unresolved
 )
 
-// FamilyHouseOutage is the family of all alerts that result from a house going offline. The family
+// AlertFamilyHouseOutage is the family of all alerts that result from a house going offline. The family
 // stays unresolved until all replicas are complete again.
-const FamilyHouseOutage = "houses"
+const AlertFamilyHouseOutage = "houses"
 
 // AppliesTo reports whether the alert is meant for the user with the given login name.
 func (a Alert) AppliesTo(login string, keeper bool) bool {
@@ -68,7 +68,7 @@ func (s Observation) ReportAndAlerts(tr *i18n.Translator) (Report, []Alert) {
 
 // withoutLocalFacts returns a copy of f without the facts that only this box can know.
 func (f Facts) withoutLocalFacts() Facts {
-	f.Disk, f.Hardware, f.Wifi, f.CardProblems, f.RepairedStateFiles = DiskSpace{}, Hardware{}, Wifi{}, nil, nil
+	f.Disk, f.Hardware, f.Wifi, f.CardSettingsProblems, f.RepairedStateFiles = DiskSpace{}, Hardware{}, Wifi{}, nil, nil
 	f.Departure, f.Expulsion, f.SplitBrain, f.RejoinRequests, f.Tickets = nil, nil, nil, nil, nil
 	return f
 }
@@ -80,7 +80,7 @@ func buildAlerts(f Facts) (r Report, list []Alert) {
 	for _, rule := range faultRules() {
 		for _, found := range rule.find(s) {
 			if a, ok := s.alertFor(rule, found); ok {
-				a.DataLoss = QualifyNoLossClaim(f.Translator, r.Faults, a.DataLoss)
+				a.DataLossText = QualifyNoLossClaim(f.Translator, r.Faults, a.DataLossText)
 				list = append(list, a)
 			}
 		}
@@ -90,22 +90,22 @@ func buildAlerts(f Facts) (r Report, list []Alert) {
 
 // alertFor converts a finding to an alert. It returns false if the finding raises no alert.
 func (s *ruleContext) alertFor(r faultRule, found finding) (a Alert, ok bool) {
-	a = Alert{Fault: r.toFault(s.Translator, found), Family: FamilyHouseOutage, Key: string(r.code)}
+	a = Alert{Fault: r.toFault(s.Translator, found), Family: AlertFamilyHouseOutage, Key: string(r.code)}
 	switch r.code {
 	case CodeIsolated, CodePartitioned:
 	case CodeHouseOffline, CodeHouseLongOffline:
-		a.Key, a.Policy = "away "+found.args["house"], PolicyDelayed
-		a.Since = s.houseOfflineSince(found.args["house"])
+		a.Key, a.Policy = "away "+found.messageArgs["house"], PolicyLongDelay
+		a.Since = s.houseOfflineSince(found.messageArgs["house"])
 	case CodePetitionPending:
 		a.Policy = PolicyFollowUp
 	case CodeSingleHouse:
 		a.Policy = PolicyFollowUp
-		return a, s.report.Safe == VerdictUnsafe
+		return a, s.report.SafetyVerdict == VerdictUnsafe
 	case CodeReplicasNotVoting, CodeReplicasSyncing, CodeWritesUnreplicated, CodeReplicationUnknown:
 		a.Policy = PolicyNeverSend
-		return a, s.report.Safe != VerdictSafe
+		return a, s.report.SafetyVerdict != VerdictSafe
 	default:
-		a.Family, a.Key = string(r.code), fmt.Sprint(r.code, " ", found.args["house"], " ", found.args["box"], " ", a.Spaces)
+		a.Family, a.Key = string(r.code), fmt.Sprint(r.code, " ", found.messageArgs["house"], " ", found.messageArgs["box"], " ", a.AffectedSpaces)
 		a.ForAllUsers = s.report.isVisible(a.Fault, false)
 		return a, r.severity > SeverityInfo || r.code == CodeDiskErrors
 	}

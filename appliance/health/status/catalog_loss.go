@@ -28,7 +28,7 @@ func withSingleBoxVariant(find func(*ruleContext) []finding) func(*ruleContext) 
 		list := find(s)
 		for i := range list {
 			if len(s.BoxStatuses) == 1 && len(s.BoxStatuses[0].Boxes) == 0 {
-				list[i].variant = "only"
+				list[i].messageVariant = "only"
 			}
 		}
 		return list
@@ -41,7 +41,7 @@ func describeCatalogLoss(tr *i18n.Translator, records []raftnode.QuarantinedJour
 	var names []string
 	for _, d := range records {
 		if isOwn(d.Space) {
-			names = append(names, d.LostNames...)
+			names = append(names, d.LostFileNames...)
 		}
 	}
 	text := tr.Translate("loss.text")
@@ -53,7 +53,7 @@ func describeCatalogLoss(tr *i18n.Translator, records []raftnode.QuarantinedJour
 
 // describePaths returns a sentence that names the first few paths and counts the rest.
 func describePaths(tr *i18n.Translator, paths []string) string {
-	shown := min(len(paths), maxLostNames)
+	shown := min(len(paths), maxListedLostWrites)
 	return tr.Translate("unsent.names", "names", tr.FormatFileNames(paths[:shown], len(paths)-shown))
 }
 

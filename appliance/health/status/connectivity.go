@@ -15,11 +15,11 @@ type DiagnosisCode string
 // The connectivity diagnoses.
 const (
 	DiagnosisPubliclyReachable  DiagnosisCode = "open"           // reachable from the internet
-	DiagnosisUntested           DiagnosisCode = "untried"        // no box has tested it from outside yet
+	DiagnosisUntested           DiagnosisCode = "untried"        // no box has tested the house from outside yet
 	DiagnosisRouterUnresponsive DiagnosisCode = "router-silent"  // the router blocks inbound traffic and ignores port mapping requests
 	DiagnosisRouterRefused      DiagnosisCode = "router-refuses" // the router refused a port mapping
 	DiagnosisCarrierNAT         DiagnosisCode = "carrier"        // the provider shares one address among many customers
-	DiagnosisFirewalled         DiagnosisCode = "filtered"       // it has a public address, but inbound traffic is blocked
+	DiagnosisFirewalled         DiagnosisCode = "filtered"       // the house has a public address, but inbound traffic is blocked
 	DiagnosisUDPBlocked         DiagnosisCode = "udp-blocked"    // only outbound TCP works
 	DiagnosisDirect             DiagnosisCode = "direct"
 	DiagnosisStrictNAT          DiagnosisCode = "strict"  // relayed, because the routers prevent a direct connection
@@ -54,10 +54,10 @@ func (t *factIndex) fillDiagnoses(houses []House) {
 	for i := range houses {
 		h := &houses[i]
 		code, house := t.diagnoseHouse(*h, len(houses)), h.Name
-		if code == DiagnosisUDPBlocked && t.houseObstacle(*h) != addrbook.ObstacleUDPBlocked {
+		if code == DiagnosisUDPBlocked && t.houseInboundObstacle(*h) != addrbook.ObstacleUDPBlocked {
 			house = here // it is the local network that blocks UDP
 		}
-		h.Diagnosis = translateDiagnosis(t.facts.Translator, code, "house", house, "here", here, "via", stringOr(h.Connection.Via, t.facts.Translator.Translate("another-house")), "slow", t.facts.Translator.FormatDuration(t.facts.Reachability.ClockLag))
+		h.Diagnosis = translateDiagnosis(t.facts.Translator, code, "house", house, "here", here, "via", stringOr(h.Connection.RelayBoxName, t.facts.Translator.Translate("another-house")), "slow", t.facts.Translator.FormatDuration(t.facts.Reachability.ClockLag))
 	}
 }
 
@@ -78,7 +78,7 @@ func translateDiagnosis(tr *i18n.Translator, code DiagnosisCode, pairs ...any) C
 func (t *factIndex) diagnoseHouse(h House, houses int) DiagnosisCode {
 	switch h.Connection.Kind {
 	case ConnLocal:
-		return diagnoseObstacle(t.facts.Reachability.Obstacle)
+		return diagnoseObstacle(t.facts.Reachability.InboundObstacle)
 	case ConnDirect, ConnHeartbeatOnly:
 		return DiagnosisDirect
 	case ConnRelayed:
@@ -89,7 +89,7 @@ func (t *factIndex) diagnoseHouse(h House, houses int) DiagnosisCode {
 		return DiagnosisClockBehind
 	case houses > 2 && len(t.offlineHouses()) == houses-1:
 		return DiagnosisIsolated
-	case !t.facts.InternetReachable && t.houseObstacle(h) != addrbook.ObstacleNone:
+	case !t.facts.AnyBoxInternetReachable && t.houseInboundObstacle(h) != addrbook.ObstacleNone:
 		return DiagnosisNoPublicBox
 	}
 	return DiagnosisHouseOffline
@@ -97,7 +97,7 @@ func (t *factIndex) diagnoseHouse(h House, houses int) DiagnosisCode {
 
 // diagnoseRelayed determines what prevents a direct connection to a house.
 func (t *factIndex) diagnoseRelayed(h House) DiagnosisCode {
-	ours, theirs := t.facts.Reachability.Obstacle, t.houseObstacle(h)
+	ours, theirs := t.facts.Reachability.InboundObstacle, t.houseInboundObstacle(h)
 	switch {
 	case ours == addrbook.ObstacleUDPBlocked || theirs == addrbook.ObstacleUDPBlocked:
 		return DiagnosisUDPBlocked
@@ -107,19 +107,21 @@ func (t *factIndex) diagnoseRelayed(h House) DiagnosisCode {
 	return DiagnosisSeekingDirectPath
 }
 
-// houseObstacle returns the obstacle to inbound connections for a house. There is none if any box
+// houseInboundObstacle returns the obstacle to inbound connections for a house. There is none if any box
 // of the house has none. Otherwise the first known obstacle counts.
-func (t *factIndex) houseObstacle(h House) addrbook.Obstacle {
+func (t *factIndex) houseInboundObstacle(h House) addrbook.Obstacle {
 	obstacle := addrbook.ObstacleUnknown
 	for _, b := range h.Boxes {
-		if candidate := t.boxObstacle(b.ID); candidate == addrbook.ObstacleNone || obstacle == addrbook.ObstacleUnknown {
+		if candidate := t.boxInboundObstacle(b.ID); candidate == addrbook.ObstacleNone || obstacle == addrbook.ObstacleUnknown {
 			obstacle = candidate
 		}
 	}
 	return obstacle
 }
 
-func (t *factIndex) boxObstacle(box ident.BoxID) addrbook.Obstacle { return t.facts.Obstacles[box] }
+func (t *factIndex) boxInboundObstacle(box ident.BoxID) addrbook.Obstacle {
+	return t.facts.InboundObstacles[box]
+}
 
 func diagnoseObstacle(obstacle addrbook.Obstacle) DiagnosisCode {
 	switch obstacle {

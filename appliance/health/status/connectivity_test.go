@@ -14,23 +14,23 @@ import (
 )
 
 func withRelayedBox(f Facts, n int, since time.Duration) Facts {
-	f.Links[n-2] = p2p.Link{Box: boxID(n), State: p2p.LinkRelayed, Via: boxID(3), Since: testNoon.Add(-since)}
+	f.PeerLinks[n-2] = p2p.Link{Box: boxID(n), State: p2p.LinkRelayed, RelayBox: boxID(3), StateChangedAt: testNoon.Add(-since)}
 	return f
 }
 
 func withObstacles(f Facts, local, remote addrbook.Obstacle) Facts {
-	f.Reachability.Obstacle = local
-	f.Obstacles = map[ident.BoxID]addrbook.Obstacle{boxID(1): local, boxID(2): remote, boxID(3): addrbook.ObstacleNone}
+	f.Reachability.InboundObstacle = local
+	f.InboundObstacles = map[ident.BoxID]addrbook.Obstacle{boxID(1): local, boxID(2): remote, boxID(3): addrbook.ObstacleNone}
 	return f
 }
 
 func TestDiscoveryStatus_Descriptions(t *testing.T) {
 	relay := addrbook.RentedRelay{Box: boxID(9), Addr: netip.MustParseAddrPort("8.0.0.1:4717")}
 	for want, f := range map[string]Facts{
-		"":                           {DHTAllowed: true, InternetReachable: true},
+		"":                           {DHTAllowed: true, AnyBoxInternetReachable: true},
 		"computers of strangers":     {DHTAllowed: true, DHTInUse: true},
 		"strangers may not help":     {},
-		"A rented relay at 8.0.0.1:": {Relays: []addrbook.RentedRelay{relay}, InternetReachable: true},
+		"A rented relay at 8.0.0.1:": {Relays: []addrbook.RentedRelay{relay}, AnyBoxInternetReachable: true},
 	} {
 		got := buildDiscoveryStatus(f)
 		if got.DHTAllowed != f.DHTAllowed || !strings.Contains(got.Description, want) || want == "" && got.Description != "" {
@@ -43,7 +43,7 @@ func TestDiscoveryStatus_Descriptions(t *testing.T) {
 // expected diagnosis.
 func TestConnectivity_Diagnoses(t *testing.T) {
 	nobody := withObstacles(withOfflineBox(healthyFacts(3), 2), addrbook.ObstacleNoPortMapping, addrbook.ObstacleNoPortMapping)
-	nobody.InternetReachable = false
+	nobody.AnyBoxInternetReachable = false
 	slow := withOfflineBox(healthyFacts(3), 2)
 	slow.Reachability.ClockLag = 3 * time.Hour
 	scenarios := []struct {

@@ -10,8 +10,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// isNewerFormatError reports whether a replica stopped because it met data that needs a newer
-// release. Like the functions below, it classifies the error text of a stopped replica.
+// isNewerFormatError reports whether errText, the error of a stopped replica, says that the replica
+// met data that needs a newer release.
 func isNewerFormatError(errText string) bool {
 	return strings.Contains(errText, circlestate.ErrUnknownCommand.Error()) || strings.Contains(errText, "this version of redhen does not know it")
 }
@@ -45,9 +45,9 @@ func findLostLogs(alone bool) func(*ruleContext) []finding {
 			return nil
 		}
 		for _, f := range findStoppedReplicas(isLogLostError)(s) {
-			f.args["houses"] = s.Translator.JoinList(s.index.offlineHouses())
+			f.messageArgs["houses"] = s.Translator.JoinList(s.index.offlineHouses())
 			if alone && !s.isIsolated() {
-				f.variant = "third"
+				f.messageVariant = "third"
 			}
 			list = append(list, f)
 		}
@@ -95,7 +95,7 @@ func DescribeQuarantined(tr *i18n.Translator, quarantined []raftnode.Quarantined
 func describeDamagedJournals(tr *i18n.Translator, quarantined []raftnode.QuarantinedJournal, isOwn func(ident.ShardID) bool) string {
 	read := 0
 	for _, d := range quarantined {
-		read += d.RecoveredWrites
+		read += d.RecoveredWriteCount
 	}
 	text := tr.Translate("unsent.text", "n", read)
 	if read == 0 {

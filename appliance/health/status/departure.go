@@ -10,8 +10,8 @@ const CodeDeparted FaultCode = "box-out"
 
 // Departure is what a box knows after it has split from its circle or was declared stolen.
 type Departure struct {
-	Since  time.Time
-	Stolen bool
+	Since          time.Time
+	DeclaredStolen bool
 }
 
 // HasDeparted reports whether the reporting box has split from its circle or was declared stolen.
@@ -24,9 +24,9 @@ func findDeparture(s *ruleContext) []finding {
 	if s.Departure == nil {
 		return nil
 	}
-	f := finding{since: s.Departure.Since, args: map[string]string{"circle": s.Circle.Name, "since": s.Translator.FormatRelativeTime(s.Departure.Since, s.Now)}}
-	if s.Departure.Stolen {
-		f.variant = "stolen"
+	f := finding{since: s.Departure.Since, messageArgs: map[string]string{"circle": s.Circle.Name, "since": s.Translator.FormatRelativeTime(s.Departure.Since, s.Now)}}
+	if s.Departure.DeclaredStolen {
+		f.messageVariant = "stolen"
 	}
 	return []finding{f}
 }

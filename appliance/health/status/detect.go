@@ -29,9 +29,9 @@ func singleFinding(pairs ...string) []finding { return []finding{newFinding(pair
 
 // newFinding returns a finding with the given alternating placeholder names and values.
 func newFinding(pairs ...string) finding {
-	f := finding{args: map[string]string{}}
+	f := finding{messageArgs: map[string]string{}}
 	for i := 0; i+1 < len(pairs); i += 2 {
-		f.args[pairs[i]] = pairs[i+1]
+		f.messageArgs[pairs[i]] = pairs[i+1]
 	}
 	return f
 }
@@ -110,7 +110,7 @@ func findOfflineHouses(s *ruleContext) (list []finding) {
 		f := newFinding("house", h.Name, "since", since, "keepers", help)
 		f.since = h.Connection.Since
 		if slices.ContainsFunc(h.Boxes, s.isMissingSinceSplit) {
-			f.variant = "split"
+			f.messageVariant = "split"
 		}
 		list = append(list, f)
 	}
@@ -120,8 +120,8 @@ func findOfflineHouses(s *ruleContext) (list []finding) {
 // isMissingSinceSplit reports whether a box was meant to move to this circle in a circle split but
 // has not been seen in it.
 func (s *ruleContext) isMissingSinceSplit(b Box) bool {
-	return s.index.boxes[b.ID].MovedInSplit && slices.ContainsFunc(s.index.members(ident.CircleShard), func(m raftnode.MemberStatus) bool {
-		return m.Box == b.ID && s.History.replicas[replicaKey{ident.CircleShard, m.Replica}].LastComplete == 0
+	return s.index.boxes[b.ID].MovedInSplit && slices.ContainsFunc(s.index.shardMembers(ident.CircleShard), func(m raftnode.MemberStatus) bool {
+		return m.Box == b.ID && s.ReplicationHistory.replicas[replicaKey{ident.CircleShard, m.Replica}].LastComplete == 0
 	})
 }
 
@@ -177,12 +177,12 @@ func findUnreplicatedWrites(s *ruleContext) []finding {
 func findSyncingReplicas(s *ruleContext) []finding {
 	var where, details []string
 	list := s.spacesWhere(func(sp Space) bool {
-		if _, missing := s.missingData(sp); missing || !sp.Known {
+		if _, missing := s.missingDataStall(sp); missing || !sp.ReplicationKnown {
 			return false
 		}
-		begun, syncing := withoutNames(sp.Houses, slices.Concat(sp.UnwillingHouses, sp.FullHouses)), false
-		for _, l := range sp.Lagging {
-			if l.Full || slices.Contains(sp.UnwillingHouses, l.House) {
+		begun, syncing := withoutNames(sp.HousesWithCompleteCopy, slices.Concat(sp.UnwillingHouses, sp.FullHouses)), false
+		for _, l := range sp.LaggingReplicas {
+			if l.IsOutOfSpace || slices.Contains(sp.UnwillingHouses, l.House) {
 				continue
 			}
 			if begun = append(begun, l.House); l.Offline || l.EntriesBehind == 0 && !l.LacksChunks {
@@ -194,7 +194,7 @@ func findSyncingReplicas(s *ruleContext) []finding {
 			}
 			details = append(details, fmt.Sprintf("%s at %s: %d behind, bytes missing: %v", sp.Title, l.Box, l.EntriesBehind, l.LacksChunks))
 		}
-		next := withoutNames(s.index.hosting[sp.ID].willing, slices.Concat(begun, sp.FullHouses, s.index.offlineHouses()))
+		next := withoutNames(s.index.hosting[sp.ID].willingHouses, slices.Concat(begun, sp.FullHouses, s.index.offlineHouses()))
 		return syncing || len(begun) < sp.PossibleCopies && len(next) > 0
 	})
 	if len(list) == 0 {
@@ -213,7 +213,7 @@ func findSyncingReplicas(s *ruleContext) []finding {
 // report the replicas that are offline or still being filled.
 func findNonVotingReplicas(s *ruleContext) []finding {
 	list := s.spacesWhere(func(sp Space) bool {
-		return sp.Known && sp.VotingHouses < sp.PlannedVotingHouses && len(sp.Lagging) == 0
+		return sp.ReplicationKnown && sp.VotingHouseCount < sp.PlannedVotingHouseCount && len(sp.LaggingReplicas) == 0
 	})
 	if len(list) == 0 {
 		return nil
@@ -223,7 +223,7 @@ func findNonVotingReplicas(s *ruleContext) []finding {
 
 // findUnknownReplication reports spaces for which no reachable box could describe the replicas.
 func findUnknownReplication(s *ruleContext) []finding {
-	if list := s.spacesWhere(func(sp Space) bool { return !sp.Known && !sp.Partitioned && !s.isReportedUnreachable(sp) }); len(list) > 0 && !s.isIsolated() {
+	if list := s.spacesWhere(func(sp Space) bool { return !sp.ReplicationKnown && !sp.Partitioned && !s.isReportedUnreachable(sp) }); len(list) > 0 && !s.isIsolated() {
 		return singleFinding("spaces", listSpaceTitles(s.Translator, list))
 	}
 	return nil
@@ -232,15 +232,15 @@ func findUnknownReplication(s *ruleContext) []finding {
 // isReportedUnreachable reports whether another rule already reports that no replica of the space
 // is reachable.
 func (s *ruleContext) isReportedUnreachable(sp Space) bool {
-	return sp.Lost || sp.LastHouse != "" && s.index.hosting[sp.ID].noneReachable
+	return sp.Lost || sp.SoleHolderHouse != "" && s.index.hosting[sp.ID].noneReachable
 }
 
-// missingData reports whether some data of a space is in no reachable house, and returns the
+// missingDataStall reports whether some data of a space is in no reachable house, and returns the
 // recorded stall. It is not enough that no house is complete, because each house may lack different
 // data. The data counts as missing only when no house makes progress any more.
-func (s *ruleContext) missingData(sp Space) (syncStall, bool) {
-	k, ok := s.History.stalls[sp.ID]
-	return k, ok && s.Now.Sub(s.Started) >= startupGracePeriod && s.Now.Sub(timeFromMillis(k.since)) >= stallReportDelay
+func (s *ruleContext) missingDataStall(sp Space) (syncStall, bool) {
+	k, ok := s.ReplicationHistory.stalls[sp.ID]
+	return k, ok && s.Now.Sub(s.StartedAt) >= startupGracePeriod && s.Now.Sub(timeFromMillis(k.since)) >= stallReportDelay
 }
 
 func findMissingData(s *ruleContext) []finding {
@@ -254,7 +254,7 @@ func findMissingData(s *ruleContext) []finding {
 		return broken
 	}
 	list := s.spacesWhere(func(sp Space) bool {
-		_, missing := s.missingData(sp)
+		_, missing := s.missingDataStall(sp)
 		return missing
 	})
 	if len(list) == 0 {
@@ -263,7 +263,7 @@ func findMissingData(s *ruleContext) []finding {
 	lost, since := s.Translator.Translate("bytes-missing.perhaps"), time.Time{}
 	if names := s.index.offlineHouses(); len(names) > 0 {
 		lost, since = s.Translator.Translate("bytes-missing.away", "names", s.Translator.Translate("away-now", "names", s.Translator.JoinList(names))), s.latestOutageStart()
-	} else if k, _ := s.missingData(list[0]); k.isDataLost(s.Now) {
+	} else if k, _ := s.missingDataStall(list[0]); k.isDataLost(s.Now) {
 		lost, since = s.Translator.Translate("bytes-missing.here"), timeFromMillis(k.since)
 	}
 	f := newFinding("spaces", listSpaceTitles(s.Translator, list), "lost", lost)
@@ -289,7 +289,7 @@ func findPetitions(s *ruleContext) (list []finding) {
 			"needs", s.Translator.Translate("more-keepers", "n", p.SignaturesNeeded, "number", i18n.Capitalize(s.Translator.Number(p.SignaturesNeeded))),
 			"since", s.Translator.FormatShortDate(p.Since.In(s.Now.Location())))
 		if only := s.report.spacesOnlyAt(p.House); len(only) > 0 {
-			f.variant, f.args["spaces"] = "last", listSpaceTitles(s.Translator, only)
+			f.messageVariant, f.messageArgs["spaces"] = "last", listSpaceTitles(s.Translator, only)
 		}
 		f.since = p.Since
 		list = append(list, f)
@@ -307,9 +307,9 @@ func findStolenBoxes(s *ruleContext) (list []finding) {
 		if s.Now.Sub(t.Since) >= TheftDisplayPeriod {
 			continue
 		}
-		f := newFinding("place", s.Translator.FormatPlace(t.Box, t.House), "since", s.Translator.FormatShortDate(t.Since.In(s.Now.Location())))
+		f := newFinding("place", s.Translator.FormatBoxAndHouse(t.Box, t.House), "since", s.Translator.FormatShortDate(t.Since.In(s.Now.Location())))
 		if f.since = t.Since; s.SecretsExposed {
-			f.variant = "pending"
+			f.messageVariant = "pending"
 		}
 		list = append(list, f)
 	}
@@ -351,9 +351,9 @@ func findLowDiskSpace(full bool) func(*ruleContext) []finding {
 		if d.Total == 0 || full != isFull || !isFull && !isLow {
 			return nil
 		}
-		f := s.boxFinding(s.Self, "free", s.Translator.FormatBytes(d.Free), "total", s.Translator.FormatBytes(d.Total), "reserve", s.Translator.FormatBytes(DiskReserveBytes))
+		f := s.boxFinding(s.LocalBoxID, "free", s.Translator.FormatBytes(d.Free), "total", s.Translator.FormatBytes(d.Total), "reserve", s.Translator.FormatBytes(DiskReserveBytes))
 		if slices.ContainsFunc(s.Circle.Boxes, BoxFacts.blocksEarlyPurge) {
-			f.variant = "old"
+			f.messageVariant = "old"
 		}
 		return []finding{f}
 	}
@@ -361,7 +361,7 @@ func findLowDiskSpace(full bool) func(*ruleContext) []finding {
 
 // findClockSkew reports boxes whose clock differs from that of most other boxes.
 func findClockSkew(s *ruleContext) (list []finding) {
-	own := s.index.statuses[s.Self]
+	own := s.index.statuses[s.LocalBoxID]
 	var skewed []ident.BoxID
 	for _, st := range s.BoxStatuses {
 		if d := time.Duration(st.Time-own.Time) * time.Millisecond; own.Time != 0 && d.Abs() > maxClockSkew {
@@ -372,7 +372,7 @@ func findClockSkew(s *ruleContext) (list []finding) {
 		list = append(list, s.boxFinding(box, "others", others, "by", s.Translator.FormatDuration(time.Duration(by)*time.Millisecond)))
 	}
 	if len(skewed) > 1 && len(skewed) == len(s.BoxStatuses)-1 { // all others disagree, so the local clock is wrong
-		add(s.Self, s.Translator.Translate("the-others"), s.index.statuses[skewed[0]].Time-own.Time)
+		add(s.LocalBoxID, s.Translator.Translate("the-others"), s.index.statuses[skewed[0]].Time-own.Time)
 		return list
 	}
 	for _, box := range skewed {
@@ -384,7 +384,7 @@ func findClockSkew(s *ruleContext) (list []finding) {
 // findNoInternetReachableBox reports that offline houses may be unable to reconnect, because no box
 // is reachable from the internet.
 func findNoInternetReachableBox(s *ruleContext) []finding {
-	if away := s.index.offlineHouses(); !s.InternetReachable && len(away) > 0 {
+	if away := s.index.offlineHouses(); !s.AnyBoxInternetReachable && len(away) > 0 {
 		return singleFinding("away", s.Translator.JoinList(away))
 	}
 	return nil
@@ -394,7 +394,7 @@ func findExpulsion(s *ruleContext) []finding {
 	if s.Expulsion == nil {
 		return nil
 	}
-	f := s.boxFinding(s.Self, "since", s.Translator.FormatDate(s.Expulsion.Since.In(s.Now.Location())), "at", s.Translator.FormatPlace(s.Expulsion.Box, s.Expulsion.House))
+	f := s.boxFinding(s.LocalBoxID, "since", s.Translator.FormatDate(s.Expulsion.Since.In(s.Now.Location())), "at", s.Translator.FormatBoxAndHouse(s.Expulsion.Box, s.Expulsion.House))
 	f.since = s.Expulsion.Since
 	return []finding{f}
 }
@@ -408,8 +408,8 @@ func findSplitBrain(chosen bool) func(*ruleContext) []finding {
 		if p == nil || chosen != (p.ChosenHouse != "") {
 			return nil
 		}
-		f := newFinding("here", s.Translator.JoinList(p.ThisSide), "there", s.Translator.JoinList(p.OtherSide), "since", s.Translator.FormatRelativeTime(p.Since, s.Now), "picked", p.ChosenHouse,
-			"one", slices.Concat(p.ThisSide, []string{"HOUSE"})[0])
+		f := newFinding("here", s.Translator.JoinList(p.ThisSideHouses), "there", s.Translator.JoinList(p.OtherSideHouses), "since", s.Translator.FormatRelativeTime(p.Since, s.Now), "picked", p.ChosenHouse,
+			"one", slices.Concat(p.ThisSideHouses, []string{"HOUSE"})[0])
 		f.since = p.Since
 		return []finding{f}
 	}
@@ -420,7 +420,7 @@ func findSplitBrain(chosen bool) func(*ruleContext) []finding {
 func findRejoinRequests(tooOld bool) func(*ruleContext) []finding {
 	return func(s *ruleContext) (list []finding) {
 		for _, r := range s.RejoinRequests {
-			if r.TooOld != tooOld {
+			if r.NeedsUpdate != tooOld {
 				continue
 			}
 			f := newFinding("box", r.Box, "house", r.House, "since", s.Translator.FormatRelativeTime(r.Since, s.Now))
@@ -431,18 +431,18 @@ func findRejoinRequests(tooOld bool) func(*ruleContext) []finding {
 	}
 }
 
-// UnconfirmedNeighbours returns the boxes that this box reaches on its local network although they
+// SuspectedSameHouseBoxes returns the boxes that this box reaches on its local network although they
 // are registered in other houses. It omits those for which a keeper has confirmed that the houses
 // differ.
-func (f Facts) UnconfirmedNeighbours() (list []BoxFacts) {
+func (f Facts) SuspectedSameHouseBoxes() (list []BoxFacts) {
 	var self BoxFacts
 	for _, b := range f.Circle.Boxes {
-		if b.ID == f.Self {
+		if b.ID == f.LocalBoxID {
 			self = b
 		}
 	}
 	for _, b := range f.Circle.Boxes {
-		answered := slices.Contains(self.InOtherHouses, b.ID) || slices.Contains(b.InOtherHouses, self.ID) // either keeper may confirm it
+		answered := slices.Contains(self.LANBoxesInOtherHouses, b.ID) || slices.Contains(b.LANBoxesInOtherHouses, self.ID) // either keeper may confirm it
 		if b.House != self.House && slices.Contains(f.LANBoxes, b.ID) && !answered {
 			list = append(list, b)
 		}
@@ -450,10 +450,10 @@ func (f Facts) UnconfirmedNeighbours() (list []BoxFacts) {
 	return list
 }
 
-// findSameHouse reports boxes that seem to be in this house although they are registered in
+// findSuspectedSameHouseBoxes reports boxes that seem to be in this house although they are registered in
 // another.
-func findSameHouse(s *ruleContext) (list []finding) {
-	for _, b := range s.UnconfirmedNeighbours() {
+func findSuspectedSameHouseBoxes(s *ruleContext) (list []finding) {
+	for _, b := range s.SuspectedSameHouseBoxes() {
 		list = append(list, newFinding("box", b.Name, "house", s.index.houseName(b.House), "here", stringOr(s.report.House, s.Translator.Translate("reached.here")), "mine", stringOr(s.report.Box, s.Translator.Translate("this-box"))))
 	}
 	return list

@@ -25,7 +25,7 @@ func buildDiscoveryStatus(f Facts) DiscoveryStatus {
 		s.Description = f.Translator.Translate("strangers.asked")
 	case len(s.Relays) > 0:
 		s.Description = f.Translator.Translate("strangers.relay", "at", f.Relays[0].Addr)
-	case !s.DHTAllowed && !f.InternetReachable:
+	case !s.DHTAllowed && !f.AnyBoxInternetReachable:
 		s.Description = f.Translator.Translate("strangers.refused")
 	}
 	return s

@@ -15,7 +15,7 @@ import (
 // The codes are stored and never change. The comments list the attributes of each event.
 const (
 	eventHouseOffline     = "house-away"   // house, since
-	eventHouseOnline      = "house-back"   // house, since
+	eventHouseBackOnline  = "house-back"   // house, since
 	eventReplicasComplete = "copies-whole" // houses
 
 	eventScrubbed         = "box-checked"     // house, box, bytes, bad, lists, left
@@ -41,8 +41,8 @@ type EventLine struct {
 	// House names the house that the event concerns. It may be empty.
 	House       string `json:"house,omitempty"`
 	Description string `json:"what"`
-	// DataLoss says whether any data was lost. It is empty for events that cannot involve a loss.
-	DataLoss string `json:"lost,omitempty"`
+	// DataLossText says whether any data was lost. It is empty for events that cannot involve a loss.
+	DataLossText string `json:"lost,omitempty"`
 }
 
 // EventLog returns up to limit events that every user may read, newest first.
@@ -54,7 +54,7 @@ func (m *Monitor) EventLog(tr *i18n.Translator, limit int) ([]EventLine, error) 
 // is private if it names a user's files.
 func (m *Monitor) EventLogFor(reader ident.AccountID, tr *i18n.Translator, limit int) (lines []EventLine, err error) {
 	now := m.cfg.Now()
-	err = m.cfg.Node.ViewCircleState(func(v circlestate.View) error {
+	err = m.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error {
 		for _, e := range dropRedundantResumeEvents(v.Events(circlestate.MaxEvents)) {
 			if r, ok := e.AsFileEvent(); ok && r.Owner != reader {
 				continue
@@ -104,7 +104,7 @@ func withFullNames(v circlestate.View, e circlestate.Event) circlestate.Event {
 		if s, ok := v.SpaceByName(e.Attrs["space"]); ok && v.IsAlbum(s) { // an album's name is random and its title is private
 			owner, _ := v.Account(s.Owner)
 			e.Attrs = maps.Clone(e.Attrs)
-			e.Attrs["space"] = owner.Name
+			e.Attrs["space"] = owner.LoginName
 		}
 	case "box-kept", "box-handed-on", "box-rekeyed", "box-inherited", "heir-named", "heir-dropped", "review-kept", "review-revoked":
 		userAttrs = []string{"keeper", "name"}
@@ -146,7 +146,7 @@ func DescribeEvent(tr *i18n.Translator, e circlestate.Event, now time.Time) (Eve
 	t := time.UnixMilli(e.Time).In(now.Location())
 	line := EventLine{Time: t, Day: tr.FormatRelativeDay(t, now), House: e.Attrs["house"], Description: i18n.Capitalize(tr.Translate(key, pairs...))}
 	if lost := key + ".lost"; tr.HasMessage(lost) {
-		line.DataLoss = tr.Translate(lost, pairs...)
+		line.DataLossText = tr.Translate(lost, pairs...)
 	}
 	return line, true
 }
@@ -155,7 +155,7 @@ func DescribeEvent(tr *i18n.Translator, e circlestate.Event, now time.Time) (Eve
 // the attributes of the event and values formatted from them.
 func eventMessageArgs(tr *i18n.Translator, e circlestate.Event, now time.Time) (pairs []any) {
 	if r, ok := e.AsFileEvent(); ok {
-		return []any{"names", tr.FormatFileNames(r.Names, r.OmittedCount)}
+		return []any{"names", tr.FormatFileNames(r.FileNames, r.OmittedCount)}
 	}
 	if l, ok := e.AsDataLossEvent(); ok {
 		return []any{"names", tr.FormatFileNames(l.Paths, l.OmittedCount)}
@@ -178,7 +178,7 @@ func eventMessageArgs(tr *i18n.Translator, e circlestate.Event, now time.Time) (
 		}
 	}
 	read, _ := strconv.ParseInt(a["bytes"], 10, 64) // an invalid number counts as zero
-	found := describeScrubFindings(tr, ScrubResult{BadChunks: parseCount(a["bad"]), BadStateFiles: parseCount(a["lists"]), Unrepaired: parseCount(a["left"])})
+	found := describeScrubFindings(tr, ScrubResult{BadChunks: parseCount(a["bad"]), BadStateFiles: parseCount(a["lists"]), UnrepairedChunks: parseCount(a["left"])})
 	return append(pairs, "since", tr.FormatRelativeTime(since, now), "away", tr.FormatDuration(at.Sub(since)), "houses", tr.FormatCount(parseCount(a["houses"]), "house"),
 		"read", tr.FormatBytes(read), "found", found, "pause", tr.FormatDuration(time.Duration(parseCount(a["pause"]))*time.Hour))
 }

@@ -41,7 +41,7 @@ func TestDescribeEvent_Golden(t *testing.T) {
 		{Type: "relay-flood", Attrs: map[string]string{"at": "192.0.2.7:7431", "n": "200"}},
 		{Type: "account-removed", Attrs: map[string]string{"name": "ada"}},
 		newEvent(eventHouseOffline, "", "house", "Mill Lane", "since", since),
-		newEvent(eventHouseOnline, "", "house", "Mill Lane", "since", since),
+		newEvent(eventHouseBackOnline, "", "house", "Mill Lane", "since", since),
 		newEvent(eventReplicasComplete, "", "houses", "3"),
 		newEvent(eventDrill, "", "house", "Mill Lane", "by", "Ada", "good", "yes"),
 		newEvent(eventDrill, "", "house", "Mill Lane", "by", "Ada", "good", "no"),
@@ -54,7 +54,7 @@ func TestDescribeEvent_Golden(t *testing.T) {
 		if !ok {
 			t.Errorf("%s is not told", e.Type)
 		}
-		got = append(got, strings.TrimSpace(line.Day+": "+line.Description+" "+line.DataLoss))
+		got = append(got, strings.TrimSpace(line.Day+": "+line.Description+" "+line.DataLossText))
 	}
 	checkGolden(t, "diary.golden", strings.Join(got, "\n")+"\n")
 	if _, ok := DescribeEvent(nil, circlestate.Event{Type: "of-tomorrow"}, testNoon); ok {
@@ -86,7 +86,7 @@ func TestEventLog_RecordsEachEventOnce(t *testing.T) {
 		{"complete", healthyFacts(3), []string{eventReplicasComplete}},
 		{"away", withOfflineBox(healthyFacts(3), 2), []string{eventHouseOffline}},
 		{"still away", withOfflineBox(healthyFacts(3), 2), nil},
-		{"back, not complete", factsWithLeaderChange(makeFollowerLag), []string{eventHouseOnline}},
+		{"back, not complete", factsWithLeaderChange(makeFollowerLag), []string{eventHouseBackOnline}},
 		{"complete again", healthyFacts(3), []string{eventReplicasComplete}},
 	} {
 		if d := cmp.Diff(step.want, record(step.facts)); d != "" {
@@ -105,7 +105,7 @@ func makeFollowerLag(s *raftnode.ShardStatus) { s.Members[1].EntriesBehind = 4 }
 
 func TestRecorder_WritesToCircleState(t *testing.T) {
 	c := newFakeNode(t)
-	m, err := New(Config{Box: boxID(1), Node: c, Now: func() time.Time { return testNoon }})
+	m, err := New(Config{Box: boxID(1), RaftNode: c, Now: func() time.Time { return testNoon }})
 	if err != nil {
 		t.Fatal(err)
 	}

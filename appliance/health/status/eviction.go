@@ -11,20 +11,21 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// PendingEviction describes a replica that a keeper has refused, and that the box keeps until the
-// notice period ends.
+// PendingEviction describes a replica that the keeper of a box no longer agrees to store. The box
+// keeps the replica until the notice period ends.
 type PendingEviction struct {
 	Box   ident.BoxID `json:"box"`
 	House string      `json:"house"`
-	// Until is the earliest end of the notice period if the owner does not read the notice before
-	// then, by the clock of the reporting box. DaysLeft is the number of days that remain. Both are
-	// zero while the notice period cannot run because a box of the circle must be updated first.
-	Until    time.Time `json:"until,omitzero"`
-	DaysLeft int       `json:"days,omitempty"`
+	// EarliestDeadline is the earliest end of the notice period if the space's owner does not read
+	// the eviction notice before then, by the clock of the reporting box. DaysLeft is the number of
+	// days that remain. Both are zero while the notice period cannot run because a box of the
+	// circle must be updated first.
+	EarliestDeadline time.Time `json:"until,omitzero"`
+	DaysLeft         int       `json:"days,omitempty"`
 	// OutdatedHouses lists the houses of the boxes that must be updated, as far as they are known.
 	OutdatedHouses []string `json:"waits,omitempty"`
-	// NoticeRead is set if the owner has seen the notice. Expired is set if the notice period has
-	// ended and the replica stays only until another house has all data.
+	// NoticeRead is set if the space's owner has seen the eviction notice. Expired is set if the
+	// notice period has ended and the replica stays only until another house has all data.
 	NoticeRead bool `json:"read,omitempty"`
 	Expired    bool `json:"over,omitempty"`
 }
@@ -32,9 +33,9 @@ type PendingEviction struct {
 // noticePeriodDays is the length of a notice period once it has begun.
 const noticePeriodDays = circlestate.NoticePeriodHours / 24
 
-// minSafeHouses is the number of willing houses that must have all data for a refused replica to be
-// removed without notice.
-const minSafeHouses = 2
+// minHousesForImmediateEviction is the number of houses that must be willing to store a space, and
+// have all its data, before a refused replica is removed without an eviction notice.
+const minHousesForImmediateEviction = 2
 
 // DescribeDeadline returns a translated phrase that says when the replica will be removed.
 func (g PendingEviction) DescribeDeadline(tr *i18n.Translator) string {
@@ -42,21 +43,21 @@ func (g PendingEviction) DescribeDeadline(tr *i18n.Translator) string {
 	switch {
 	case len(g.OutdatedHouses) > 0:
 		return tr.Translate("going.when.waits", "n", len(g.OutdatedHouses), "houses", tr.JoinList(g.OutdatedHouses))
-	case g.Until.IsZero():
+	case g.EarliestDeadline.IsZero():
 		key = "going.when.old"
 	case g.Expired:
 		key = "going.when.over"
 	case g.DaysLeft > noticePeriodDays:
 		key = "going.when.unread"
 	}
-	return tr.Translate(key, "n", g.DaysLeft, "date", tr.FormatDate(g.Until))
+	return tr.Translate(key, "n", g.DaysLeft, "date", tr.FormatDate(g.EarliestDeadline))
 }
 
 // memberLogins returns the login names of the owner and the members of a space.
 func memberLogins(v circlestate.View, s circlestate.Space) (logins []string) {
 	for _, m := range append([]circlestate.Member{{Account: s.Owner}}, s.Members...) {
-		if a, ok := v.Account(m.Account); ok && !a.Removed && s.DeletedAt == 0 {
-			logins = append(logins, a.Name)
+		if a, ok := v.Account(m.Account); ok && !a.IsRemoved && s.DeletedAt == 0 {
+			logins = append(logins, a.LoginName)
 		}
 	}
 	return logins
@@ -78,22 +79,22 @@ func refusalsFingerprint(v circlestate.View) (sum string) {
 // houses have all data.
 func (t *factIndex) fillEvictions(s *Space, sf SpaceFacts) {
 	h := t.hosting[sf.ID]
-	if s.Lost || h.noneReachable || len(withoutNames(s.Houses, s.UnwillingHouses)) >= min(minSafeHouses, sf.WantedCopies) {
+	if s.Lost || h.noneReachable || len(withoutNames(s.HousesWithCompleteCopy, s.UnwillingHouses)) >= min(minHousesForImmediateEviction, sf.WantedCopies) {
 		return
 	}
 	others := 0
 	for _, b := range t.facts.Circle.Boxes {
 		switch {
-		case !slices.Contains(sf.PlacedOn, b.ID):
+		case !slices.Contains(sf.PlacementBoxes, b.ID):
 		case b.acceptsSpace(sf) || !slices.Contains(b.RefusedUsers, sf.OwnerID):
 			others++
 		default:
 			s.Evictions = append(s.Evictions, t.pendingEviction(b, sf))
 		}
 	}
-	slices.SortStableFunc(s.Evictions, func(a, b PendingEviction) int { return a.Until.Compare(b.Until) })
-	if s.AllEvicted = others == 0 && len(s.Evictions) > 0; len(s.Evictions) > 0 && len(h.placed) > 1 {
-		s.LastHouse = ""
+	slices.SortStableFunc(s.Evictions, func(a, b PendingEviction) int { return a.EarliestDeadline.Compare(b.EarliestDeadline) })
+	if s.AllEvicted = others == 0 && len(s.Evictions) > 0; len(s.Evictions) > 0 && len(h.placedHouses) > 1 {
+		s.SoleHolderHouse = ""
 	}
 }
 
@@ -101,7 +102,7 @@ func (t *factIndex) pendingEviction(b BoxFacts, sf SpaceFacts) PendingEviction {
 	g := PendingEviction{Box: b.ID, House: t.houseName(b.House)}
 	if n, runs := b.EvictionNotices[sf.OwnerID]; runs {
 		const day = 24 * time.Hour
-		g.Until, g.DaysLeft, g.NoticeRead, g.Expired = t.facts.Now.Add(max(n.Remaining()-time.Hour, 0)), int((n.Remaining()+day-1)/day), n.ReadAt != 0, n.IsExpired()
+		g.EarliestDeadline, g.DaysLeft, g.NoticeRead, g.Expired = t.facts.Now.Add(max(n.Remaining()-time.Hour, 0)), int((n.Remaining()+day-1)/day), n.ReadAt != 0, n.IsExpired()
 	} else {
 		g.OutdatedHouses = t.housesWith(func(b BoxFacts) bool { return b.Outdated })
 	}
@@ -158,14 +159,14 @@ func findEvictions(allEvicted bool) func(*ruleContext) []finding {
 				return "", nil
 			}
 			switch {
-			case allEvicted && sp.LastEviction().Until.IsZero():
+			case allEvicted && sp.LastEviction().EarliestDeadline.IsZero():
 				variant = "old"
-			case allEvicted && len(h.willing) > 0:
+			case allEvicted && len(h.willingHouses) > 0:
 				variant = "full"
-			case !allEvicted && len(withoutNames(sp.StayingHouses, sp.FullHouses)) >= min(minSafeHouses, sp.WantedCopies):
+			case !allEvicted && len(withoutNames(sp.StayingHouses, sp.FullHouses)) >= min(minHousesForImmediateEviction, sp.WantedCopies):
 				variant = "moving"
 			}
-			return variant, []string{"when", DescribeEvictions(s.Translator, sp.Evictions), "houses", s.Translator.JoinList(sp.StayingHouses), "keepers", s.listKeepers(h.refusing...)}
+			return variant, []string{"when", DescribeEvictions(s.Translator, sp.Evictions), "houses", s.Translator.JoinList(sp.StayingHouses), "keepers", s.listKeepers(h.refusingHouses...)}
 		})
 	}
 }
@@ -174,37 +175,37 @@ func findEvictions(allEvicted bool) func(*ruleContext) []finding {
 // at least two houses keep the files.
 func (k Replication) evictionNote(tr *i18n.Translator) string {
 	switch {
-	case k.LastEviction.House == "" || len(k.StayingHouses) >= minSafeHouses:
+	case k.LastEviction.House == "" || len(k.StayingHouses) >= minHousesForImmediateEviction:
 		return ""
 	case k.AllEvicted:
 		return tr.Translate("calm.unwilling")
-	case k.LastEviction.Until.IsZero() || k.LastEviction.Expired || k.LastEviction.DaysLeft > noticePeriodDays:
+	case k.LastEviction.EarliestDeadline.IsZero() || k.LastEviction.Expired || k.LastEviction.DaysLeft > noticePeriodDays:
 		return tr.Translate("calm.going.later", "house", tr.JoinList(k.StayingHouses))
 	}
-	return tr.Translate("calm.going", "house", tr.JoinList(k.StayingHouses), "date", tr.FormatDate(k.LastEviction.Until))
+	return tr.Translate("calm.going", "house", tr.JoinList(k.StayingHouses), "date", tr.FormatDate(k.LastEviction.EarliestDeadline))
 }
 
-// lastEvictionKey returns the message key of the summary for files whose last replica is to be
+// lastReplicaEvictionMessageKey returns the message key of the summary for files whose last replica is to be
 // removed.
-func (k Replication) lastEvictionKey() string {
+func (k Replication) lastReplicaEvictionMessageKey() string {
 	if k.LastEviction.DaysLeft > noticePeriodDays {
 		return "calm.ending.later"
 	}
 	return "calm.ending"
 }
 
-// spacesOnlyWillingAt returns the spaces that would have only replicas awaiting eviction if the
+// spacesWithSoleWillingHouse returns the spaces that would have only replicas awaiting eviction if the
 // given house left the circle.
-func (r Report) spacesOnlyWillingAt(house string) []Space {
+func (r Report) spacesWithSoleWillingHouse(house string) []Space {
 	return slices.DeleteFunc(slices.Clone(r.Spaces), func(sp Space) bool {
-		return len(sp.Evictions) == 0 || !slices.Equal(r.hosting[sp.ID].willing, []string{house})
+		return len(sp.Evictions) == 0 || !slices.Equal(r.hosting[sp.ID].willingHouses, []string{house})
 	})
 }
 
-// describeOnlyWillingHouse returns a sentence about the spaces from spacesOnlyWillingAt, preceded
-// by a blank. It returns "" if there are none.
+// describeOnlyWillingHouse returns a sentence about the spaces from spacesWithSoleWillingHouse,
+// preceded by a space character. It returns "" if there are none.
 func (r Report) describeOnlyWillingHouse(tr *i18n.Translator, house string) string {
-	list := r.spacesOnlyWillingAt(house)
+	list := r.spacesWithSoleWillingHouse(house)
 	if len(list) == 0 {
 		return ""
 	}

@@ -12,13 +12,13 @@ import (
 
 // factIndex indexes [Facts] by box and by shard, for the lookups that building a report needs.
 type factIndex struct {
-	facts       Facts
-	houseOf     map[ident.BoxID]ident.HouseID
-	boxes       map[ident.BoxID]BoxFacts
-	connections map[ident.BoxID]Connection
-	statuses    map[ident.BoxID]raftnode.Status
-	lagging     map[ident.ShardID][]LaggingReplica
-	hosting     map[ident.ShardID]spaceHosting
+	facts           Facts
+	houseOf         map[ident.BoxID]ident.HouseID
+	boxes           map[ident.BoxID]BoxFacts
+	connections     map[ident.BoxID]Connection
+	statuses        map[ident.BoxID]raftnode.Status
+	laggingReplicas map[ident.ShardID][]LaggingReplica
+	hosting         map[ident.ShardID]spaceHosting
 }
 
 func newFactIndex(f Facts) *factIndex {
@@ -50,11 +50,11 @@ func (t *factIndex) houseName(id ident.HouseID) string {
 // connectionTo returns the connection to a box. The heartbeats determine whether the box is
 // reachable, and the link determines how.
 func (t *factIndex) connectionTo(box ident.BoxID) Connection {
-	if box == t.facts.Self {
+	if box == t.facts.LocalBoxID {
 		return t.withDescription(Connection{Kind: ConnLocal})
 	}
 	r := Connection{Kind: ConnOffline}
-	local := t.statuses[t.facts.Self]
+	local := t.statuses[t.facts.LocalBoxID]
 	for _, b := range local.Boxes {
 		if b.Box == box && b.Online {
 			r = Connection{Kind: ConnHeartbeatOnly, Since: timeFromMillis(b.OnlineSince)}
@@ -62,17 +62,17 @@ func (t *factIndex) connectionTo(box ident.BoxID) Connection {
 			r.Since = timeFromMillis(b.LastSeen)
 		}
 	}
-	for _, l := range t.facts.Links {
+	for _, l := range t.facts.PeerLinks {
 		if l.Box != box {
 			continue
 		}
 		switch {
 		case l.State == p2p.LinkDirect && r.Kind != ConnOffline:
-			r = Connection{Kind: ConnDirect, Since: l.Since}
+			r = Connection{Kind: ConnDirect, Since: l.StateChangedAt}
 		case l.State == p2p.LinkRelayed && r.Kind != ConnOffline:
-			r = Connection{Kind: ConnRelayed, Via: t.boxes[l.Via].Name, Since: l.Since}
+			r = Connection{Kind: ConnRelayed, RelayBoxName: t.boxes[l.RelayBox].Name, Since: l.StateChangedAt}
 		case l.State == p2p.LinkDown && r.Since.IsZero():
-			r.Since = l.Since
+			r.Since = l.StateChangedAt
 		}
 	}
 	return t.withDescription(r)
@@ -110,22 +110,22 @@ func (t *factIndex) buildHouses(spaces []Space) []House {
 				continue
 			}
 			boxStatus, known := t.statuses[b.ID]
-			box := Box{ID: b.ID, Name: b.Name, Keeper: b.Keeper, QuotaBytes: b.QuotaBytes, Known: known, UsedBytes: boxStatus.ChunkBytes,
-				OthersBytes: boxStatus.Quota.UsedByOthers, QuotaUnconfirmed: boxStatus.Quota.Unconfirmed,
+			box := Box{ID: b.ID, Name: b.Name, Keeper: b.Keeper, QuotaBytes: b.QuotaBytes, StatusKnown: known, UsedBytes: boxStatus.ChunkBytes,
+				OthersBytes: boxStatus.Quota.BytesUsedByOthers, QuotaUnconfirmed: boxStatus.Quota.IsNotYetEnforced,
 				Connection: t.connections[b.ID], LastSeen: t.lastSeen(b.ID)}
 			if known {
 				check := NewScrubResult(t.facts.Translator, boxStatus.Maintenance.Scrub, t.facts.Now)
 				box.Scrub = &check
 			}
-			house.IsLocal = house.IsLocal || b.ID == t.facts.Self
+			house.IsLocal = house.IsLocal || b.ID == t.facts.LocalBoxID
 			if len(house.Boxes) == 0 || isBetterConnection(box.Connection, house.Connection) {
 				house.Connection = box.Connection
 			}
 			house.Boxes = append(house.Boxes, box)
 		}
 		for _, s := range spaces {
-			if s.Name != "" && slices.Contains(s.Houses, h.Name) {
-				house.CompleteSpaces++
+			if s.Name != "" && slices.Contains(s.HousesWithCompleteCopy, h.Name) {
+				house.CompleteSpaceCount++
 			}
 		}
 		slices.SortFunc(house.Boxes, func(a, b Box) int { return collation.Compare(a.Name, b.Name) })
@@ -152,10 +152,10 @@ func isBetterConnection(a, b Connection) bool {
 
 // buildSpaces returns the status of each space, based on what its leader knows.
 func (t *factIndex) buildSpaces() []Space {
-	t.lagging, t.hosting = map[ident.ShardID][]LaggingReplica{}, map[ident.ShardID]spaceHosting{}
+	t.laggingReplicas, t.hosting = map[ident.ShardID][]LaggingReplica{}, map[ident.ShardID]spaceHosting{}
 	var list []Space
 	for _, sf := range t.facts.Circle.Spaces {
-		s := Space{ID: sf.ID, Name: sf.Name, Title: sf.Title, WantedCopies: sf.WantedCopies, Houses: []string{}}
+		s := Space{ID: sf.ID, Name: sf.Name, Title: sf.Title, WantedCopies: sf.WantedCopies, HousesWithCompleteCopy: []string{}}
 		t.fillHosting(&s, sf)
 		if sf.AlbumOwner != "" {
 			s.Title = t.facts.Translator.Translate("space.albums", "name", sf.AlbumOwner)
@@ -165,12 +165,12 @@ func (t *factIndex) buildSpaces() []Space {
 			s.Title = defaultSpaceTitle(t.facts.Translator, stringOr(sf.OwnerName, sf.Name))
 		}
 		leader, known := t.leaderStatus(sf.ID)
-		s.Known = known
+		s.ReplicationKnown = known
 		for _, m := range leader.Members {
 			t.addReplica(&s, m)
 		}
-		s.VotingHouses, s.PlannedVotingHouses = t.countVotingHouses(leader)
-		slices.SortFunc(s.Houses, collation.Compare)
+		s.VotingHouseCount, s.PlannedVotingHouseCount = t.countVotingHouses(leader)
+		slices.SortFunc(s.HousesWithCompleteCopy, collation.Compare)
 		t.fillEvictions(&s, sf)
 		for _, st := range t.facts.BoxStatuses {
 			for _, sh := range st.Shards {
@@ -181,7 +181,7 @@ func (t *factIndex) buildSpaces() []Space {
 				}
 			}
 		}
-		t.lagging[sf.ID] = s.Lagging
+		t.laggingReplicas[sf.ID] = s.LaggingReplicas
 		s.Description = describeSpace(t.facts.Translator, s)
 		list = append(list, s)
 	}
@@ -198,13 +198,13 @@ func (t *factIndex) addReplica(s *Space, m raftnode.MemberStatus) {
 	switch {
 	case m.Online && m.IsComplete():
 		s.CompleteCopies++
-		if !slices.Contains(s.Houses, house) {
-			s.Houses = append(s.Houses, house)
+		if !slices.Contains(s.HousesWithCompleteCopy, house) {
+			s.HousesWithCompleteCopy = append(s.HousesWithCompleteCopy, house)
 		}
 	case m.Online:
-		s.Lagging = append(s.Lagging, LaggingReplica{Box: b.Name, House: house, EntriesBehind: m.EntriesBehind, LacksChunks: m.MissingChunks, Full: t.isOutOfSpace(m.Box, s.ID)})
+		s.LaggingReplicas = append(s.LaggingReplicas, LaggingReplica{Box: b.Name, House: house, EntriesBehind: m.EntriesBehind, LacksChunks: m.HasMissingChunks, IsOutOfSpace: t.isOutOfSpace(m.Box, s.ID)})
 	default:
-		s.Lagging = append(s.Lagging, LaggingReplica{Box: b.Name, House: house, Offline: true})
+		s.LaggingReplicas = append(s.LaggingReplicas, LaggingReplica{Box: b.Name, House: house, Offline: true})
 	}
 }
 
@@ -214,7 +214,7 @@ func (t *factIndex) countVotingHouses(leader raftnode.ShardStatus) (current, pla
 	voting, all := map[ident.HouseID]bool{}, map[ident.HouseID]bool{}
 	for _, m := range leader.Members {
 		if h, ok := t.houseOf[m.Box]; ok {
-			all[h], voting[h] = true, voting[h] || m.Voter
+			all[h], voting[h] = true, voting[h] || m.IsVoter
 		}
 	}
 	for _, v := range voting {
@@ -242,9 +242,9 @@ func (t *factIndex) leaderStatus(id ident.ShardID) (found raftnode.ShardStatus, 
 	return found, ok
 }
 
-// journaledWrites counts the writes to a space that reachable boxes have acknowledged but not
+// countJournaledWrites counts the writes to a space that reachable boxes have acknowledged but not
 // replicated.
-func (t *factIndex) journaledWrites(id ident.ShardID) (n int) {
+func (t *factIndex) countJournaledWrites(id ident.ShardID) (n int) {
 	for _, st := range t.facts.BoxStatuses {
 		n += t.shardStatus(st.Box, id).JournaledWrites
 	}

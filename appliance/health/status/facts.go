@@ -26,40 +26,40 @@ type Translatable interface {
 type Facts struct {
 	Translator *i18n.Translator // the language of the report; nil means English
 	Now        time.Time        // its location is the time zone of all formatted times
-	Started    time.Time        // when the program started on this box
-	Self       ident.BoxID
+	StartedAt  time.Time        // when the program started on this box
+	LocalBoxID ident.BoxID
 	Circle     CircleFacts
 	// BoxStatuses holds the status that each box reported about itself. Boxes that did not answer
 	// are missing.
 	BoxStatuses []raftnode.Status
-	// Links describes the connections from this box to the others. For a box without an entry, only
+	// PeerLinks describes the connections from this box to the others. For a box without an entry, only
 	// its heartbeats count.
-	Links []p2p.Link
-	// InternetReachable is set if some box of the circle is reachable from the internet.
-	InternetReachable bool
+	PeerLinks []p2p.Link
+	// AnyBoxInternetReachable is set if some box of the circle is reachable from the internet.
+	AnyBoxInternetReachable bool
 	// DHTAllowed is set if boxes may use public DHT peers to find each other. DHTInUse is set if
 	// they currently do.
 	DHTAllowed, DHTInUse bool
 	// Relays lists the rented relays through which this box is reachable. They belong to no circle.
 	Relays []addrbook.RentedRelay
 	// Reachability is what this box knows about its own inbound and outbound connectivity.
-	// Obstacles is what the other boxes reported about theirs. Both may be unset.
-	Reachability p2p.Reachability
-	Obstacles    map[ident.BoxID]addrbook.Obstacle
-	Disk         DiskSpace
+	// InboundObstacles is what the other boxes reported about theirs. Both may be unset.
+	Reachability     p2p.Reachability
+	InboundObstacles map[ident.BoxID]addrbook.Obstacle
+	Disk             DiskSpace
 	// FreeBytes is the free space of each box. Boxes are asked for it only while some data is not
 	// fully replicated.
 	FreeBytes map[ident.BoxID]int64
-	// Allowances holds the quota of each user. Shortages lists the boxes that have no space for a
-	// replica.
-	Allowances map[ident.AccountID]raftnode.UserQuota
-	Shortages  []placement.CapacityShortage
+	// UserQuotas holds the quota of each user. CapacityShortages lists the boxes that have no space
+	// for a replica.
+	UserQuotas        map[ident.AccountID]raftnode.UserQuota
+	CapacityShortages []placement.CapacityShortage
 	// LostFiles lists the paths of the files whose content was lost by the only box of a circle.
 	LostFiles map[ident.ShardID][]string
 	// Hardware describes the machine that this box runs on.
 	Hardware Hardware
-	// CardProblems lists the problems with the settings on the SD card.
-	CardProblems []Translatable
+	// CardSettingsProblems lists the problems with the settings on the SD card.
+	CardSettingsProblems []Translatable
 	// RepairedStateFiles lists the state files of this box that were repaired at startup.
 	RepairedStateFiles []string
 	Wifi               Wifi
@@ -84,29 +84,29 @@ type Facts struct {
 	Tickets []pair.IssuedTicket
 	// LANBoxes lists the boxes that this box reaches on its local network.
 	LANBoxes []ident.BoxID
-	// History is the replication history of the spaces up to this moment.
-	History History
+	// ReplicationHistory is the replication history of the spaces up to this moment.
+	ReplicationHistory History
 }
 
 // Expulsion is what a box knows after the circle has declared it lost and removed it.
 type Expulsion struct {
-	Since      time.Time
-	Box, House string // where a keeper can readmit this box
-	TooOld     bool   // this box must be updated before it can rejoin
+	Since       time.Time
+	Box, House  string // where a keeper can readmit this box
+	NeedsUpdate bool   // this box must be updated before it can rejoin
 }
 
 // SplitBrain describes two sides of a circle that each took over and continued independently.
 type SplitBrain struct {
-	Since               time.Time
-	ThisSide, OtherSide []string // house names
-	ChosenHouse         string   // a house of the side that continues; empty until one is chosen
+	Since                           time.Time
+	ThisSideHouses, OtherSideHouses []string // house names
+	ChosenHouse                     string   // a house of the side that continues; empty until one is chosen
 }
 
 // RejoinRequest describes a box that was declared lost and is asking to rejoin.
 type RejoinRequest struct {
-	Box, House string
-	Since      time.Time
-	TooOld     bool // the box must be updated before it can rejoin
+	Box, House  string
+	Since       time.Time
+	NeedsUpdate bool // the box must be updated before it can rejoin
 }
 
 // CircleFacts is the part of the circle state that a report needs. It contains no secrets.
@@ -120,9 +120,9 @@ type CircleFacts struct {
 	Petitions      []Petition
 	Thefts         []Theft      // boxes that were declared stolen
 	LastDrill      *DrillResult // the most recent drill, or nil
-	// OfflineSince maps the name of each house that the event log records as offline to the start
+	// HouseOfflineSince maps the name of each house that the event log records as offline to the start
 	// of its outage.
-	OfflineSince map[string]time.Time
+	HouseOfflineSince map[string]time.Time
 }
 
 // HouseFacts identifies a house.
@@ -138,13 +138,13 @@ type BoxFacts struct {
 	House       ident.HouseID
 	Keeper      string // full name, or else login name
 	QuotaBytes  int64  // space offered to the circle; 0 means no limit
-	FormatLevel uint64 // the newest level that the box says it reads; 0 if it has not said
+	FormatLevel uint64 // the newest format level that the box can read; 0 if not announced
 	Outdated    bool   // the box keeps the circle below a format level that another box reads
-	// InOtherHouses lists the boxes that are on the same network as this box but, according to its
+	// LANBoxesInOtherHouses lists the boxes that are on the same network as this box but, according to its
 	// keeper, in another house.
-	InOtherHouses []ident.BoxID
-	RefusedUsers  []ident.AccountID // users whose files the keeper refuses to store
-	Leaving       bool
+	LANBoxesInOtherHouses []ident.BoxID
+	RefusedUsers          []ident.AccountID // users whose files the keeper refuses to store
+	Leaving               bool
 	// MovedInSplit is set for a box that was named as a member when this circle split from another.
 	MovedInSplit bool
 	// EvictionNotices holds the eviction notices for RefusedUsers. It is empty while notice periods
@@ -167,11 +167,11 @@ type SpaceFacts struct {
 	IsSite bool
 
 	OwnerID            ident.AccountID        // the account that owns the space
-	PlacedOn           []ident.BoxID          // the boxes in the placement; may include removed boxes
+	PlacementBoxes     []ident.BoxID          // the boxes in the placement; may include removed boxes
 	MayHaveLostReplica bool                   // a removed box may have held a replica
 	Loss               *circlestate.LostSpace // nil unless the circle has recorded that no box has the space
-	Logins             []string               // login names of the owner and the members
-	PrivateTitle       string                 // the title of an album or site, shown only to Logins
+	MemberLogins       []string               // login names of the owner and the members
+	PrivateTitle       string                 // the title of an album or site, shown only to MemberLogins
 }
 
 // Theft describes a box that was declared stolen.
@@ -211,7 +211,7 @@ const circleStateCopies = 3
 // display name of each account.
 func readSpace(v circlestate.View, s circlestate.Space, names map[ident.AccountID]string) SpaceFacts {
 	f := SpaceFacts{ID: s.ID, Name: s.Name, Title: s.Title, WantedCopies: s.WantedCopies(), OwnerID: s.Owner}
-	if owner, _ := v.Account(s.Owner); owner.Space == s.ID {
+	if owner, _ := v.Account(s.Owner); owner.PersonalSpace == s.ID {
 		f.OwnerName = names[s.Owner]
 	} else if s.Name == circlestate.AlbumName(s.ID) {
 		f.Title, f.AlbumOwner = "", names[s.Owner]
@@ -220,13 +220,13 @@ func readSpace(v circlestate.View, s circlestate.Space, names map[ident.AccountI
 	}
 	r := v.Roster()
 	p, _ := v.Placement(s.ID)
-	f.Loss, f.Logins, f.PrivateTitle = p.Lost, memberLogins(v, s), s.Title
+	f.Loss, f.MemberLogins, f.PrivateTitle = p.LossRecord, memberLogins(v, s), s.Title
 	for _, replica := range p.Replicas {
-		f.PlacedOn = append(f.PlacedOn, replica.Box)
+		f.PlacementBoxes = append(f.PlacementBoxes, replica.Box)
 	}
 	moved := int(p.NextReplicaID) > len(p.Replicas)+1 // some replica ID was abandoned
 	f.MayHaveLostReplica = slices.ContainsFunc(r.Boxes(), func(b roster.Box) bool {
-		return !r.IsActive(b.ID) && (moved || slices.Contains(f.PlacedOn, b.ID))
+		return !r.IsActive(b.ID) && (moved || slices.Contains(f.PlacementBoxes, b.ID))
 	})
 	return f
 }
@@ -244,15 +244,15 @@ func ReadCircle(v circlestate.View) (CircleFacts, error) {
 	names, outdated := account.DisplayNames(v.Accounts()), outdatedBoxIDs(v)
 	for _, b := range r.Members() {
 		c.Boxes = append(c.Boxes, BoxFacts{
-			ID: b.ID, Name: b.Name, House: b.House, Keeper: names[b.Keeper], QuotaBytes: v.BoxSettings(b.ID).CircleQuota, InOtherHouses: v.BoxSettings(b.ID).BoxesInOtherHouses,
-			FormatLevel: v.BoxSettings(b.ID).SupportedLevel, Outdated: slices.Contains(outdated, b.ID), RefusedUsers: v.BoxSettings(b.ID).RefusedAccounts, Leaving: v.BoxSettings(b.ID).Retiring,
-			EvictionNotices: v.EvictionNotices(b.ID), MovedInSplit: slices.ContainsFunc(v.CircleSplits(), func(p circlestate.CircleSplit) bool { return p.ThisSideLeft && p.Rev == b.Rev }),
+			ID: b.ID, Name: b.Name, House: b.House, Keeper: names[b.Keeper], QuotaBytes: v.BoxSettings(b.ID).CircleQuota, LANBoxesInOtherHouses: v.BoxSettings(b.ID).BoxesInOtherHouses,
+			FormatLevel: v.BoxSettings(b.ID).SupportedLevel, Outdated: slices.Contains(outdated, b.ID), RefusedUsers: v.BoxSettings(b.ID).RefusedAccounts, Leaving: v.BoxSettings(b.ID).IsRetiring,
+			EvictionNotices: v.EvictionNotices(b.ID), MovedInSplit: slices.ContainsFunc(v.CircleSplits(), func(p circlestate.CircleSplit) bool { return p.ThisSideLeft && p.RosterRev == b.Rev }),
 		})
 	}
 	for _, s := range v.Spaces() {
 		if houses := otherSideHouses(v, s.ID); len(houses) > 0 {
 			c.SplitOffSpaces = append(c.SplitOffSpaces, SplitOffSpace{readSpace(v, s, names), houses})
-		} else if sf := readSpace(v, s, names); sf.Loss == nil || len(sf.Logins) > 0 { // skip a lost space that has no users
+		} else if sf := readSpace(v, s, names); sf.Loss == nil || len(sf.MemberLogins) > 0 { // skip a lost space that has no users
 			c.Spaces = append(c.Spaces, sf)
 		}
 	}
@@ -268,7 +268,7 @@ func ReadCircle(v circlestate.View) (CircleFacts, error) {
 		}
 	}
 	eventLog := v.Events(circlestate.MaxEvents)
-	c.LastDrill, c.OfflineSince = lastDrill(eventLog), offlineSinceFromLog(eventLog)
+	c.LastDrill, c.HouseOfflineSince = lastDrill(eventLog), offlineSinceFromLog(eventLog)
 	return c, v.Err()
 }
 

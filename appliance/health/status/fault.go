@@ -44,17 +44,17 @@ type Fault struct {
 	Since    time.Time `json:"since,omitzero"`
 	// Description says what happened.
 	Description string `json:"what"`
-	// DataLoss says whether any data is lost.
-	DataLoss string `json:"lost"`
-	// SelfHealing says what will be repaired automatically.
-	SelfHealing string `json:"heals"`
+	// DataLossText says whether any data is lost.
+	DataLossText string `json:"lost"`
+	// SelfHealingText says what will be repaired automatically.
+	SelfHealingText string `json:"heals"`
 	// Action is the single step that the user should take.
 	Action string `json:"do"`
-	// Help says who can help.
-	Help string `json:"help"`
-	// Spaces names the affected spaces. Their users see the fault even if they are not keepers.
-	Spaces []string `json:"spaces,omitempty"`
-	logins []string // login names of the owners and members of Spaces
+	// WhoCanHelpText says who can help.
+	WhoCanHelpText string `json:"help"`
+	// AffectedSpaces names the affected spaces. Their users see the fault even if they are not keepers.
+	AffectedSpaces []string `json:"spaces,omitempty"`
+	affectedLogins []string // login names of the owners and members of AffectedSpaces
 	// Details holds diagnostics for a technical helper. They may use technical terms.
 	Details []string `json:"details,omitempty"`
 }
@@ -62,7 +62,7 @@ type Fault struct {
 // affectsUser reports whether the fault concerns a space of which the user with the given login
 // name is the owner or a member.
 func (f Fault) affectsUser(login string) bool {
-	return slices.Contains(f.Spaces, login) || slices.Contains(f.logins, login)
+	return slices.Contains(f.AffectedSpaces, login) || slices.Contains(f.affectedLogins, login)
 }
 
 // faultRule defines one kind of fault and how to detect it. Its messages have the keys
@@ -76,12 +76,12 @@ type faultRule struct {
 
 // finding is one occurrence of a fault, before it is translated.
 type finding struct {
-	args    map[string]string
-	since   time.Time
-	details []string
-	spaces  []string
-	logins  []string
-	variant string // selects the message "fault.CODE.PART.VARIANT" if that exists
+	messageArgs    map[string]string
+	since          time.Time
+	details        []string
+	spaces         []string
+	logins         []string
+	messageVariant string // selects the message "fault.CODE.PART.VARIANT" if that exists
 }
 
 // ruleContext is the input of the fault rules: the facts, their index and the report so far.
@@ -110,7 +110,7 @@ func findFaults(s *ruleContext) []Fault {
 		}
 	}
 	for i, f := range faults {
-		faults[i].DataLoss = QualifyNoLossClaim(s.Translator, faults, f.DataLoss)
+		faults[i].DataLossText = QualifyNoLossClaim(s.Translator, faults, f.DataLossText)
 	}
 	slices.SortStableFunc(faults, func(a, b Fault) int { return int(b.Severity) - int(a.Severity) })
 	return faults
@@ -119,16 +119,16 @@ func findFaults(s *ruleContext) []Fault {
 // toFault translates a finding of this rule into a fault.
 func (r faultRule) toFault(tr *i18n.Translator, f finding) Fault {
 	var pairs []any
-	for k, v := range f.args {
+	for k, v := range f.messageArgs {
 		pairs = append(pairs, k, v)
 	}
 	text := func(part string) string {
 		key := "fault." + string(r.code) + "." + part
-		if other := key + "." + f.variant; tr.HasMessage(other) {
+		if other := key + "." + f.messageVariant; tr.HasMessage(other) {
 			key = other
 		}
 		return i18n.Capitalize(tr.Translate(key, pairs...))
 	}
-	return Fault{Code: r.code, Severity: r.severity, Since: f.since, Details: f.details, Spaces: f.spaces, logins: f.logins,
-		Description: text("what"), DataLoss: text("lost"), SelfHealing: text("heals"), Action: text("do"), Help: text("help")}
+	return Fault{Code: r.code, Severity: r.severity, Since: f.since, Details: f.details, AffectedSpaces: f.spaces, affectedLogins: f.logins,
+		Description: text("what"), DataLossText: text("lost"), SelfHealingText: text("heals"), Action: text("do"), WhoCanHelpText: text("help")}
 }

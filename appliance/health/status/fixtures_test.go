@@ -34,7 +34,7 @@ func houseID(n int) ident.HouseID { return ident.HouseID(fmt.Sprintf("%016x", n)
 
 // healthyFacts returns the facts of n healthy houses with one box each, as box 1 sees them.
 func healthyFacts(n int) Facts {
-	f := Facts{Now: testNoon, Started: testNoon.Add(-time.Hour), Self: boxID(1), InternetReachable: true,
+	f := Facts{Now: testNoon, StartedAt: testNoon.Add(-time.Hour), LocalBoxID: boxID(1), AnyBoxInternetReachable: true,
 		Circle: CircleFacts{Name: "Riverside", Spaces: []SpaceFacts{{ID: ident.CircleShard, WantedCopies: 3}, {ID: adaShard, Name: "ada", WantedCopies: 3}}}}
 	names := []string{"Oak Street", "Mill Lane", "Hill Farm", "Quay"}
 	for i := 1; i <= n; i++ {
@@ -51,13 +51,13 @@ func healthyFacts(n int) Facts {
 		}
 		f.BoxStatuses = append(f.BoxStatuses, st)
 		if i > 1 {
-			f.Links = append(f.Links, p2p.Link{Box: boxID(i), State: p2p.LinkDirect, Since: testNoon.Add(-time.Hour)})
+			f.PeerLinks = append(f.PeerLinks, p2p.Link{Box: boxID(i), State: p2p.LinkDirect, StateChangedAt: testNoon.Add(-time.Hour)})
 		}
 	}
 	for s := range f.BoxStatuses[0].Shards {
 		for i := 1; i <= n; i++ {
 			f.BoxStatuses[0].Shards[s].Members = append(f.BoxStatuses[0].Shards[s].Members,
-				raftnode.MemberStatus{Replica: ident.ReplicaID(i), Box: boxID(i), Voter: true, Online: true, ProgressKnown: true})
+				raftnode.MemberStatus{Replica: ident.ReplicaID(i), Box: boxID(i), IsVoter: true, Online: true, ProgressKnown: true})
 		}
 	}
 	return f
@@ -66,7 +66,7 @@ func healthyFacts(n int) Facts {
 // withOfflineBox changes f so that box n has been offline for two hours.
 func withOfflineBox(f Facts, n int) Facts {
 	f.BoxStatuses[0].Boxes[n-2] = raftnode.BoxStatus{Box: boxID(n), LastSeen: testNoon.Add(-2 * time.Hour).UnixMilli()}
-	f.Links[n-2] = p2p.Link{Box: boxID(n), State: p2p.LinkDown, Since: testNoon.Add(-2 * time.Hour)}
+	f.PeerLinks[n-2] = p2p.Link{Box: boxID(n), State: p2p.LinkDown, StateChangedAt: testNoon.Add(-2 * time.Hour)}
 	for s := range f.BoxStatuses[0].Shards {
 		f.BoxStatuses[0].Shards[s].Members[n-1].Online = false
 	}
@@ -79,7 +79,7 @@ func withOfflineBox(f Facts, n int) Facts {
 	return f
 }
 
-// fakeNode implements [Node] for box 1 with an in-memory circle state.
+// fakeNode implements [RaftNode] for box 1 with an in-memory circle state.
 type fakeNode struct {
 	machine  circlestate.StateMachine
 	state    *kv.Layer
@@ -92,7 +92,7 @@ func newFakeNode(t *testing.T) *fakeNode {
 	c := &fakeNode{state: kv.NewLayer(kv.EmptyReader{}), statuses: healthyFacts(1).BoxStatuses}
 	keeper := boxKey(101)
 	c.mustApply(t, circlestate.Command{CreateCircle: &circlestate.CreateCircle{
-		Account: circlestate.Account{ID: "00000000000000aa", Name: "ada", FullName: "Ada", KeeperKey: keeper.Public(), SealedKey: []byte{1}},
+		Account: circlestate.Account{ID: "00000000000000aa", LoginName: "ada", FullName: "Ada", KeeperKey: keeper.Public(), SealedKeeperKey: []byte{1}},
 		Change: roster.NewCreateCircle(roster.CreateCircleBody{
 			CircleName: "Riverside", Box: boxID(1), BoxName: "box 1", House: houseID(1), HouseName: "Oak Street",
 			Keeper: "00000000000000aa", KeeperKey: keeper.Public(), Time: testNoon.UnixMilli(),
@@ -111,17 +111,17 @@ func (c *fakeNode) mustApply(t *testing.T, cmd circlestate.Command) {
 	}
 }
 
-// ProposeCommand implements Node.
+// ProposeCommand implements [RaftNode].
 func (c *fakeNode) ProposeCommand(_ context.Context, cmd circlestate.Command) (circlestate.Outcome, error) {
 	c.index++
 	cmd.Proposer, cmd.Time = boxID(1), testNoon.UnixMilli()
 	return c.machine.Apply(c.state, c.index, cmd)
 }
 
-// ViewCircleState implements Node.
+// ViewCircleState implements [RaftNode].
 func (c *fakeNode) ViewCircleState(fn func(circlestate.View) error) error {
 	return fn(c.machine.View(c.state))
 }
 
-// CircleStatus implements Node.
+// CircleStatus implements [RaftNode].
 func (c *fakeNode) CircleStatus(context.Context) ([]raftnode.Status, error) { return c.statuses, nil }

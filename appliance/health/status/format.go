@@ -20,7 +20,7 @@ func describeConnection(tr *i18n.Translator, r Connection, now time.Time) string
 	case ConnDirect:
 		return tr.Translate("reached.direct")
 	case ConnRelayed:
-		return tr.Translate("reached.through", "via", stringOr(r.Via, tr.Translate("another-house")))
+		return tr.Translate("reached.through", "via", stringOr(r.RelayBoxName, tr.Translate("another-house")))
 	case ConnHeartbeatOnly:
 		return tr.Translate("reached.heard")
 	}
@@ -82,17 +82,17 @@ func describeSpace(tr *i18n.Translator, s Space) string {
 	switch {
 	case s.Lost:
 		return tr.Translate("space.lost", "title", title)
-	case s.LastHouse != "" && !s.Known:
-		return tr.Translate("space.last", "title", title, "house", s.LastHouse)
+	case s.SoleHolderHouse != "" && !s.ReplicationKnown:
+		return tr.Translate("space.last", "title", title, "house", s.SoleHolderHouse)
 	case s.Partitioned:
 		return tr.Translate("space.apart", "title", title)
-	case !s.Known:
+	case !s.ReplicationKnown:
 		return tr.Translate("space.unknown", "title", title)
-	case len(s.Houses) == 0:
+	case len(s.HousesWithCompleteCopy) == 0:
 		return tr.Translate("space.nowhere", "title", title)
 	}
-	text := tr.Translate("space.complete", "title", title, "n", len(s.Houses), "houses", tr.JoinList(s.Houses))
-	for _, l := range s.Lagging {
+	text := tr.Translate("space.complete", "title", title, "n", len(s.HousesWithCompleteCopy), "houses", tr.JoinList(s.HousesWithCompleteCopy))
+	for _, l := range s.LaggingReplicas {
 		text += " " + describeLaggingReplica(tr, l)
 	}
 	if s.UnreplicatedWrites > 0 && s.FitsNoSecondHouse() {
@@ -107,7 +107,7 @@ func describeLaggingReplica(tr *i18n.Translator, l LaggingReplica) string {
 	switch {
 	case l.Offline:
 		return tr.Translate("space.late.away", "house", l.House)
-	case l.Full:
+	case l.IsOutOfSpace:
 		return tr.Translate("space.late.full", "house", l.House)
 	case l.EntriesBehind == 0 && !l.LacksChunks:
 		return tr.Translate("space.late.unchecked", "house", l.House)

@@ -13,14 +13,14 @@ import (
 
 // Thresholds of the hardware fault rules.
 const (
-	overheatMilliCelsius = 85_000   // processors start to throttle at about this temperature
-	wornLifePercent      = 90       // share of a disk's rated life
-	minBetterDiskBytes   = 16 << 30 // size that a disk needs to be suggested instead
+	overheatMilliCelsius     = 85_000   // processors start to throttle at about this temperature
+	diskWearThresholdPercent = 90       // share of a disk's rated life
+	minBetterDiskBytes       = 16 << 30 // minimum size of a disk that is suggested as a replacement
 )
 
 // Hardware describes the machine that a box runs on. The zero value means that nothing is known.
 type Hardware struct {
-	Board     board.Report
+	Board     board.HardwareReport
 	Volume    disk.Volume // the volume that holds the state directory
 	HasVolume bool        // whether Volume is valid
 }
@@ -36,21 +36,21 @@ func ReadHardware(fsys fs.FS, dir string) Hardware {
 
 // Wifi describes the Wi-Fi network that a box uses and the state of the connection.
 type Wifi struct {
-	Network       string // empty if there is none or Ethernet is preferred
-	Signal        int    // in hundredths of a dBm
-	JoinError     string // package wifi's code for why joining failed; empty if it did not
-	FailedNetwork string // the network that could not be joined
+	Network        string // empty if there is none or Ethernet is preferred
+	SignalStrength int    // in hundredths of a dBm
+	JoinError      string // package wifi's code for why joining failed; empty if it did not
+	FailedNetwork  string // the network that could not be joined
 }
 
 // MachineInfo is the hardware section of a report. Unknown values are omitted.
 type MachineInfo struct {
-	Kind      string    `json:"kind"` // "pi4", "pc", "virtual", …
-	Model     string    `json:"model,omitempty"`
-	Celsius   float64   `json:"celsius,omitempty"` // processor temperature
-	Power     string    `json:"power,omitempty"`   // "good", "low" or "was low"
-	Throttled bool      `json:"slowed,omitempty"`  // the processor is being throttled
-	Clock     string    `json:"clock,omitempty"`   // real-time clock driver; empty if the time is lost without power
-	Disk      *DiskInfo `json:"disk,omitempty"`    // the disk that holds the box's data
+	Kind             string    `json:"kind"` // "pi4", "pc", "virtual", …
+	Model            string    `json:"model,omitempty"`
+	CPUCelsius       float64   `json:"celsius,omitempty"` // processor temperature
+	PowerSupplyState string    `json:"power,omitempty"`   // "good", "low" or "was low"
+	Throttled        bool      `json:"slowed,omitempty"`  // the processor is being throttled
+	RTCDriver        string    `json:"clock,omitempty"`   // real-time clock driver; empty if the time is lost without power
+	Disk             *DiskInfo `json:"disk,omitempty"`    // the disk that holds the box's data
 }
 
 // DiskInfo describes the disk that holds the data of a box.
@@ -69,17 +69,17 @@ type DiskInfo struct {
 // machineInfo converts h to the hardware section of a report.
 func (h Hardware) machineInfo() MachineInfo {
 	b := h.Board
-	m := MachineInfo{Kind: b.Kind.String(), Model: b.Model, Throttled: b.Throttle.Throttled, Clock: b.Clock.RTCDriver}
+	m := MachineInfo{Kind: b.Kind.String(), Model: b.Model, Throttled: b.CPUThrottling.Throttled, RTCDriver: b.Clock.RTCDriver}
 	if b.Temperature.Known {
-		m.Celsius = float64(b.Temperature.MilliCelsius/100) / 10
+		m.CPUCelsius = float64(b.Temperature.MilliCelsius/100) / 10
 	}
 	switch {
-	case b.Power.Known && b.Power.UnderVoltage:
-		m.Power = "low"
-	case b.Power.Known && b.Power.HadUnderVoltage:
-		m.Power = "was low"
-	case b.Power.Known:
-		m.Power = "good"
+	case b.PowerSupply.Known && b.PowerSupply.UnderVoltage:
+		m.PowerSupplyState = "low"
+	case b.PowerSupply.Known && b.PowerSupply.HadUnderVoltage:
+		m.PowerSupplyState = "was low"
+	case b.PowerSupply.Known:
+		m.PowerSupplyState = "good"
 	}
 	if h.HasVolume {
 		d, v := h.Volume.Disk, h.Volume
@@ -110,7 +110,7 @@ func diskKindName(tr *i18n.Translator, k disk.Kind) string {
 // diskFinding returns a single finding about the disk of this box.
 func (s *ruleContext) diskFinding(pairs ...string) []finding {
 	d := s.Hardware.Volume.Disk
-	return []finding{s.boxFinding(s.Self, append([]string{"disk", diskKindName(s.Translator, d.Kind)}, pairs...)...)}
+	return []finding{s.boxFinding(s.LocalBoxID, append([]string{"disk", diskKindName(s.Translator, d.Kind)}, pairs...)...)}
 }
 
 func findReadOnlyDisk(s *ruleContext) []finding {
@@ -122,7 +122,7 @@ func findReadOnlyDisk(s *ruleContext) []finding {
 
 func findWornDisk(s *ruleContext) []finding {
 	l := s.Hardware.Volume.Disk.Wear
-	if !s.Hardware.HasVolume || !l.WornOut && l.PercentUsed < wornLifePercent && l.Reserve != disk.ReserveUrgent {
+	if !s.Hardware.HasVolume || !l.WornOut && l.PercentUsed < diskWearThresholdPercent && l.ReserveBlocks != disk.ReserveUrgent {
 		return nil
 	}
 	return s.diskFinding()
@@ -142,25 +142,25 @@ func findDiskErrors(s *ruleContext) []finding {
 
 func findOverheating(s *ruleContext) []finding {
 	b := s.Hardware.Board
-	if !(b.Throttle.Known && b.Throttle.Throttled && b.Throttle.ThermallyThrottled) && !(b.Temperature.Known && b.Temperature.MilliCelsius >= overheatMilliCelsius) {
+	if !(b.CPUThrottling.Known && b.CPUThrottling.Throttled && b.CPUThrottling.ThermallyThrottled) && !(b.Temperature.Known && b.Temperature.MilliCelsius >= overheatMilliCelsius) {
 		return nil
 	}
 	degrees := ""
 	if b.Temperature.Known {
 		degrees = fmt.Sprintf(" (%d °C)", b.Temperature.MilliCelsius/1000)
 	}
-	return []finding{s.boxFinding(s.Self, "degrees", degrees)}
+	return []finding{s.boxFinding(s.LocalBoxID, "degrees", degrees)}
 }
 
 // findUnderVoltage returns a detector for under-voltage. If now is set, the detector reports
 // current under-voltage. Otherwise it reports under-voltage that has ended.
 func findUnderVoltage(now bool) func(*ruleContext) []finding {
 	return func(s *ruleContext) []finding {
-		p := s.Hardware.Board.Power
+		p := s.Hardware.Board.PowerSupply
 		if !p.Known || now != p.UnderVoltage || !p.UnderVoltage && !p.HadUnderVoltage {
 			return nil
 		}
-		return []finding{s.boxFinding(s.Self)}
+		return []finding{s.boxFinding(s.LocalBoxID)}
 	}
 }
 
@@ -169,7 +169,7 @@ func findUnsetClock(s *ruleContext) []finding {
 	if s.Now.Unix() >= clock.MinValidUnixTime {
 		return nil
 	}
-	return []finding{s.boxFinding(s.Self, "date", s.Translator.FormatLongDate(s.Now))}
+	return []finding{s.boxFinding(s.LocalBoxID, "date", s.Translator.FormatLongDate(s.Now))}
 }
 
 // findBetterDisk reports an attached disk that would last longer than the SD card or USB stick in
@@ -190,7 +190,7 @@ func findWifiJoinError(s *ruleContext) []finding {
 	if s.Wifi.JoinError == "" {
 		return nil
 	}
-	return []finding{s.boxFinding(s.Self, "trouble", s.Translator.Translate("wifi.trouble."+s.Wifi.JoinError, "name", s.Wifi.FailedNetwork))}
+	return []finding{s.boxFinding(s.LocalBoxID, "trouble", s.Translator.Translate("wifi.trouble."+s.Wifi.JoinError, "name", s.Wifi.FailedNetwork))}
 }
 
 // weakSignalThreshold is the signal strength, in hundredths of a dBm, below which Wi-Fi loses many
@@ -198,15 +198,15 @@ func findWifiJoinError(s *ruleContext) []finding {
 const weakSignalThreshold = -8000
 
 func findWeakWifi(s *ruleContext) []finding {
-	if wifi := s.Wifi; wifi.Network != "" && wifi.Signal < weakSignalThreshold {
-		return []finding{s.boxFinding(s.Self, "network", wifi.Network)}
+	if wifi := s.Wifi; wifi.Network != "" && wifi.SignalStrength < weakSignalThreshold {
+		return []finding{s.boxFinding(s.LocalBoxID, "network", wifi.Network)}
 	}
 	return nil
 }
 
 func findCardSettingsProblems(s *ruleContext) (list []finding) {
-	for _, p := range s.CardProblems {
-		list = append(list, s.boxFinding(s.Self, "problem", i18n.EnsureFullStop(p.Translate(s.Translator))))
+	for _, p := range s.CardSettingsProblems {
+		list = append(list, s.boxFinding(s.LocalBoxID, "problem", i18n.EnsureFullStop(p.Translate(s.Translator))))
 	}
 	return list
 }
@@ -215,7 +215,7 @@ func findRepairedStateFiles(s *ruleContext) []finding {
 	if len(s.RepairedStateFiles) == 0 {
 		return nil
 	}
-	return []finding{s.boxFinding(s.Self)}
+	return []finding{s.boxFinding(s.LocalBoxID)}
 }
 
 // hardwareMaxAge is how long a hardware reading stays cached.

@@ -1,7 +1,6 @@
 package status
 
-// hardwareCriticalRules returns the critical fault rules for the machine that this box runs on. The
-// two functions below return the rules of the other severities.
+// hardwareCriticalRules returns the critical fault rules for the machine that this box runs on.
 func hardwareCriticalRules() []faultRule {
 	return []faultRule{
 		{code: CodeDiskReadOnly, severity: SeverityCritical, find: findReadOnlyDisk},

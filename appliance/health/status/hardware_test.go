@@ -33,14 +33,14 @@ func (c fixedMessage) Translate(*i18n.Translator) string { return string(c) }
 // hardwareScenarios returns facts that trigger each hardware fault, by fault code.
 func hardwareScenarios() map[FaultCode]Facts {
 	hot, low, wasLow, unset, card, worn := healthyFacts(3), healthyFacts(3), healthyFacts(3), healthyFacts(3), healthyFacts(3), healthyFacts(3)
-	hot.Hardware.Board = board.Report{Temperature: board.Temperature{Known: true, MilliCelsius: 86_200}}
-	low.Hardware.Board.Power = board.Power{Known: true, UnderVoltage: true, HadUnderVoltage: true}
-	wasLow.Hardware.Board.Power = board.Power{Known: true, HadUnderVoltage: true}
+	hot.Hardware.Board = board.HardwareReport{Temperature: board.Temperature{Known: true, MilliCelsius: 86_200}}
+	low.Hardware.Board.PowerSupply = board.PowerSupply{Known: true, UnderVoltage: true, HadUnderVoltage: true}
+	wasLow.Hardware.Board.PowerSupply = board.PowerSupply{Known: true, HadUnderVoltage: true}
 	wifi, weak := healthyFacts(3), healthyFacts(3)
 	wifi.Wifi.JoinError, wifi.Wifi.FailedNetwork = "absent", "Attic"
 	unset.Now = time.Date(1970, 1, 1, 0, 5, 0, 0, time.UTC)
-	weak.Wifi = Wifi{Network: "Attic", Signal: -8500}
-	card.CardProblems = []Translatable{fixedMessage("redhen-wifi.txt, line 2: a Wi-Fi password has 8 to 63 characters")}
+	weak.Wifi = Wifi{Network: "Attic", SignalStrength: -8500}
+	card.CardSettingsProblems = []Translatable{fixedMessage("redhen-wifi.txt, line 2: a Wi-Fi password has 8 to 63 characters")}
 	worn.Hardware = Hardware{HasVolume: true, Volume: disk.Volume{Disk: disk.Disk{Kind: disk.EMMC, Wear: disk.Wear{Known: true, PercentUsed: 90}}}}
 	repaired := healthyFacts(3)
 	repaired.RepairedStateFiles = []string{"tickets"}
@@ -88,10 +88,10 @@ func TestHardware_ReportsExpectedFaultsPerBoard(t *testing.T) {
 func TestHardware_Thresholds(t *testing.T) {
 	for want, edit := range map[string]func(*Hardware){
 		"hot": func(h *Hardware) {
-			h.Board.Throttle = board.Throttle{Known: true, Throttled: true, ThermallyThrottled: true}
+			h.Board.CPUThrottling = board.CPUThrottling{Known: true, Throttled: true, ThermallyThrottled: true}
 		},
 		"":               func(h *Hardware) { h.Board.Temperature = board.Temperature{Known: true, MilliCelsius: 84_999} },
-		"disk-worn":      func(h *Hardware) { h.Volume.Disk.Wear.Reserve = disk.ReserveUrgent },
+		"disk-worn":      func(h *Hardware) { h.Volume.Disk.Wear.ReserveBlocks = disk.ReserveUrgent },
 		"disk-read-only": func(h *Hardware) { h.Volume.ReadOnly = true },
 		"disk-faults":    func(h *Hardware) { h.Volume.Health.Errors = 1 },
 	} {
@@ -103,7 +103,7 @@ func TestHardware_Thresholds(t *testing.T) {
 		}
 	}
 	f := healthyFacts(3) // throttling caused by under-voltage is not overheating
-	f.Hardware.Board.Throttle = board.Throttle{Known: true, Throttled: true}
+	f.Hardware.Board.CPUThrottling = board.CPUThrottling{Known: true, Throttled: true}
 	if got := hardwareFaultCodes(f); len(got) != 0 {
 		t.Errorf("got %q", got)
 	}
@@ -128,8 +128,8 @@ func TestHardware_ReportJSON(t *testing.T) {
 // The monitor caches the hardware information and rereads it when it has expired.
 func TestMonitor_CachesHardware(t *testing.T) {
 	c, now, reads := newFakeNode(t), testNoon, 0
-	m, err := New(Config{Box: boxID(1), Node: c, Now: func() time.Time { return now }, ReportMaxAge: time.Nanosecond,
-		Hardware: func() Hardware { reads++; return Hardware{Board: board.Report{Model: "a board"}} }})
+	m, err := New(Config{Box: boxID(1), RaftNode: c, Now: func() time.Time { return now }, ReportMaxAge: time.Nanosecond,
+		Hardware: func() Hardware { reads++; return Hardware{Board: board.HardwareReport{Model: "a board"}} }})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,11 +19,11 @@ import (
 // all data. It lets a box that has restarted or is partitioned report what it knew before. The zero
 // value is an empty history. A History is immutable: the advance method returns a new one.
 type History struct {
-	replicas        map[replicaKey]replicaHistory
-	unreplicated    map[shardBoxKey]int          // acknowledged writes that only one box has; not persisted
-	leaderlessSince map[ident.ShardID]int64      // Unix milliseconds since which no leader has answered; not persisted
-	stalls          map[ident.ShardID]syncStall  // not persisted
-	syncStarts      map[ident.BoxID]syncBaseline // not persisted
+	replicas           map[replicaKey]replicaHistory
+	unreplicatedWrites map[shardBoxKey]int          // acknowledged writes that only one box has; not persisted
+	leaderlessSince    map[ident.ShardID]int64      // Unix milliseconds since which no leader has answered; not persisted
+	stalls             map[ident.ShardID]syncStall  // not persisted
+	syncStarts         map[ident.BoxID]syncBaseline // not persisted
 }
 
 // replicaKey identifies one replica of a space. Replica IDs are never reused, so a house with a new
@@ -124,8 +124,8 @@ func (p History) recordLeaderView(f Facts, t *factIndex, leader raftnode.ShardSt
 		case ok && m.Online && m.IsComplete():
 			complete[house] = true
 			p.replicas[key] = replicaHistory{House: house, LastComplete: f.Now.UnixMilli(), StillComplete: true}
-		case seen && m.Online && prev.isKeepingUp(m, leader.Applied):
-			p.replicas[key] = replicaHistory{House: house, LastComplete: f.Now.UnixMilli(), StillComplete: true, targetIndex: leader.Applied}
+		case seen && m.Online && prev.isKeepingUp(m, leader.AppliedIndex):
+			p.replicas[key] = replicaHistory{House: house, LastComplete: f.Now.UnixMilli(), StillComplete: true, targetIndex: leader.AppliedIndex}
 		case seen && m.Online && m.ProgressKnown && f.Now.Sub(timeFromMillis(prev.LastComplete)).Abs() >= backupGracePeriod:
 			prev.StillComplete = false
 			p.replicas[key] = prev
@@ -145,14 +145,14 @@ func (p History) recordLeaderView(f Facts, t *factIndex, leader raftnode.ShardSt
 // all chunks, and all entries that the leader had at the previous poll. Under steady writes no poll
 // would find it complete.
 func (c replicaHistory) isKeepingUp(m raftnode.MemberStatus, applied uint64) bool {
-	return c.StillComplete && m.ProgressKnown && !m.MissingChunks && applied >= c.targetIndex+m.EntriesBehind
+	return c.StillComplete && m.ProgressKnown && !m.HasMissingChunks && applied >= c.targetIndex+m.EntriesBehind
 }
 
 // countUnreplicated counts the writes that each box has acknowledged but not replicated. A box that
 // does not answer keeps the count that it reported last.
 func (p History) countUnreplicated(f Facts, t *factIndex) map[shardBoxKey]int {
 	next := map[shardBoxKey]int{}
-	for key, n := range p.unreplicated {
+	for key, n := range p.unreplicatedWrites {
 		_, member := t.boxes[key.box]
 		if _, answered := t.statuses[key.box]; member && !answered {
 			next[key] = n
@@ -174,7 +174,7 @@ func (p History) recordLeaderless(f Facts, shard ident.ShardID) {
 	for _, st := range f.BoxStatuses {
 		for _, sh := range st.Shards {
 			key := replicaKey{shard, sh.Replica}
-			if prev, ok := p.replicas[key]; ok && sh.Shard == shard && prev.StillComplete && !sh.MissingChunks && sh.FailureReason == "" {
+			if prev, ok := p.replicas[key]; ok && sh.Shard == shard && prev.StillComplete && !sh.HasMissingChunks && sh.FailureReason == "" {
 				prev.LastComplete = f.Now.UnixMilli()
 				p.replicas[key] = prev
 			}
@@ -185,13 +185,13 @@ func (p History) recordLeaderless(f Facts, shard ident.ShardID) {
 // detectStall reports whether every reachable replica of a space lacks chunks while at least one of
 // them has free space for them.
 func detectStall(f Facts, t *factIndex, leader raftnode.ShardStatus) (s syncStall, ok bool) {
-	s = syncStall{since: f.Now.UnixMilli(), applied: leader.Applied, allReachable: len(t.offlineHouses()) == 0}
+	s = syncStall{since: f.Now.UnixMilli(), applied: leader.AppliedIndex, allReachable: len(t.offlineHouses()) == 0}
 	for _, m := range leader.Members {
 		if !m.Online {
 			s.allReachable = false
 			continue
 		}
-		if !m.ProgressKnown || m.EntriesBehind > 0 || !m.MissingChunks {
+		if !m.ProgressKnown || m.EntriesBehind > 0 || !m.HasMissingChunks {
 			return s, false
 		}
 		ok = ok || !t.isOutOfSpace(m.Box, leader.Shard)
@@ -202,12 +202,12 @@ func detectStall(f Facts, t *factIndex, leader raftnode.ShardStatus) (s syncStal
 
 // hasPendingTransfers reports whether a box lacks chunks, or has writes that other boxes lack.
 func hasPendingTransfers(st raftnode.Status) bool {
-	return slices.ContainsFunc(st.Shards, func(sh raftnode.ShardStatus) bool { return sh.MissingChunks || sh.JournaledWrites > 0 })
+	return slices.ContainsFunc(st.Shards, func(sh raftnode.ShardStatus) bool { return sh.HasMissingChunks || sh.JournaledWrites > 0 })
 }
 
 func lacksChunks(st raftnode.Status) bool {
 	for _, sh := range st.Shards {
-		if sh.MissingChunks {
+		if sh.HasMissingChunks {
 			return true
 		}
 	}

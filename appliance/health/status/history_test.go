@@ -20,7 +20,7 @@ func simulateHours(p History, f Facts, hours int) (History, Facts) {
 		}
 		p = p.advance(f, newFactIndex(f))
 	}
-	f.History = p
+	f.ReplicationHistory = p
 	return p, f
 }
 
@@ -28,9 +28,9 @@ func simulateHours(p History, f Facts, hours int) (History, Facts) {
 // becomes critical.
 func TestSummary_OfflineHouseBecomesCriticalAfterAWeek(t *testing.T) {
 	_, f := simulateHours(History{}, healthyFacts(2), 1)
-	history, now := f.History, f.Now
+	history, now := f.ReplicationHistory, f.Now
 	f = withOfflineBox(f, 2)
-	f.Circle.OfflineSince = map[string]time.Time{"Mill Lane": now}
+	f.Circle.HouseOfflineSince = map[string]time.Time{"Mill Lane": now}
 	for s := range f.BoxStatuses[0].Shards {
 		f.BoxStatuses[0].Shards[s].IsLeader = false
 	}
@@ -51,12 +51,12 @@ func TestSummary_ReportsLossOnlyAfterStall(t *testing.T) {
 	lacking := func() Facts {
 		f := healthyFacts(2)
 		for i := range f.BoxStatuses[0].Shards[1].Members {
-			f.BoxStatuses[0].Shards[1].Members[i].MissingChunks = true
+			f.BoxStatuses[0].Shards[1].Members[i].HasMissingChunks = true
 		}
 		return f
 	}
 	_, f := simulateHours(History{}, lacking(), 2)
-	if visible := BuildReport(f).VisibleFaults(false); BuildReport(f).Summary.Text != "Some files are lost." || len(visible) != 1 || !strings.HasPrefix(visible[0].DataLoss, "All houses are there, and none has them") {
+	if visible := BuildReport(f).VisibleFaults(false); BuildReport(f).Summary.Text != "Some files are lost." || len(visible) != 1 || !strings.HasPrefix(visible[0].DataLossText, "All houses are there, and none has them") {
 		t.Errorf("nobody has it: %+v, %+v", BuildReport(f).Summary, visible)
 	}
 	var history History
@@ -77,7 +77,7 @@ func TestSummary_ReportsLossOnlyAfterStall(t *testing.T) {
 func TestHistory_NewDiskStartsEmpty(t *testing.T) {
 	history, f := simulateHours(History{}, healthyFacts(2), 1)
 	for s := range f.BoxStatuses[0].Shards {
-		f.BoxStatuses[0].Shards[s].Members[1].Replica, f.BoxStatuses[0].Shards[s].Members[1].MissingChunks = 9, true
+		f.BoxStatuses[0].Shards[s].Members[1].Replica, f.BoxStatuses[0].Shards[s].Members[1].HasMissingChunks = 9, true
 	}
 	if _, f = simulateHours(history, f, 1); BuildReport(f).SummaryText != "Everything is here, and on its way to Mill Lane." {
 		t.Errorf("%q", BuildReport(f).SummaryText)
@@ -89,7 +89,7 @@ func TestHistory_NewDiskStartsEmpty(t *testing.T) {
 func TestMonitor_HistorySurvivesRestart(t *testing.T) {
 	c, now, file := newFakeNode(t), testNoon, filepath.Join(t.TempDir(), "copies")
 	start := func() *Monitor {
-		m, err := New(Config{Box: boxID(1), Node: c, ReportMaxAge: time.Nanosecond, HistoryFile: file, Now: func() time.Time { return now }})
+		m, err := New(Config{Box: boxID(1), RaftNode: c, ReportMaxAge: time.Nanosecond, HistoryFile: file, Now: func() time.Time { return now }})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -141,9 +141,9 @@ func TestReport_RemainingHouseKeepsSpaceCount(t *testing.T) {
 	for s := range f.BoxStatuses[0].Shards {
 		f.BoxStatuses[0].Shards[s].IsLeader = false
 	}
-	_, f = simulateHours(f.History, f, 1)
-	if h := BuildReport(f).Houses; h[0].CompleteSpaces != 1 || h[1].CompleteSpaces != 0 {
-		t.Errorf("%d here and %d there, want 1 and 0", h[0].CompleteSpaces, h[1].CompleteSpaces)
+	_, f = simulateHours(f.ReplicationHistory, f, 1)
+	if h := BuildReport(f).Houses; h[0].CompleteSpaceCount != 1 || h[1].CompleteSpaceCount != 0 {
+		t.Errorf("%d here and %d there, want 1 and 0", h[0].CompleteSpaceCount, h[1].CompleteSpaceCount)
 	}
 }
 
@@ -156,11 +156,11 @@ func TestSummary_CountsFollowerOnlyWhileItKeepsUp(t *testing.T) {
 		applied, behind uint64
 		want            Verdict
 	}{{100, 2, VerdictSafe}, {200, 3, VerdictSafe}, {300, 1, VerdictSafe}, {400, 150, VerdictNotYetSafe}, {400, 0, VerdictSafe}} {
-		leader.Applied, leader.Members[1].EntriesBehind = step.applied, step.behind
+		leader.AppliedIndex, leader.Members[1].EntriesBehind = step.applied, step.behind
 		f.Now = f.Now.Add(recordInterval)
 		history = history.advance(f, newFactIndex(f))
-		f.History = history
-		if r := BuildReport(f); r.Safe != step.want {
+		f.ReplicationHistory = history
+		if r := BuildReport(f); r.SafetyVerdict != step.want {
 			t.Errorf("%d applied, %d behind: %q, want %q", step.applied, step.behind, r.SummaryText, step.want)
 		}
 	}
@@ -170,7 +170,7 @@ func TestSummary_CountsFollowerOnlyWhileItKeepsUp(t *testing.T) {
 // offline.
 func TestSummary_NamesUnreplicatedWrites(t *testing.T) {
 	f := healthyFacts(3)
-	f.BoxStatuses[0].Shards[1].JournaledWrites, f.BoxStatuses[0].Shards[1].UnsentNames = 1, []string{"tax.pdf"}
+	f.BoxStatuses[0].Shards[1].JournaledWrites, f.BoxStatuses[0].Shards[1].UnsentFileNames = 1, []string{"tax.pdf"}
 	if r := BuildReport(f); !strings.Contains(r.SummaryFor(nil, "ada", false).Note, "tax.pdf") || strings.Contains(r.SummaryText, "tax.pdf") {
 		t.Errorf("the owner reads %+v, and everybody %q", r.SummaryFor(nil, "ada", false), r.SummaryText)
 	}
@@ -191,8 +191,8 @@ func TestFaults_PromiseNothingWhileAHouseIsOffline(t *testing.T) {
 		t.Fatalf("faults: %+v", faults)
 	}
 	for _, fault := range faults {
-		if strings.Contains(fault.DataLoss, "Nothing is lost") {
-			t.Errorf("%s: %q", fault.Code, fault.DataLoss)
+		if strings.Contains(fault.DataLossText, "Nothing is lost") {
+			t.Errorf("%s: %q", fault.Code, fault.DataLossText)
 		}
 	}
 }

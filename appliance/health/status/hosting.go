@@ -13,13 +13,13 @@ import (
 
 // spaceHosting classifies the houses, by name, according to whether they hold a space.
 type spaceHosting struct {
-	willing       []string
-	refusing      []string // their keepers refuse the space
-	leaving       []string
-	full          []string // willing, but without free space for the data that they lack
-	tooSmall      []string // willing, but given no replica for lack of space
-	placed        []string // houses in the placement, even if a keeper refuses
-	noneReachable bool     // no reachable box has a replica
+	willingHouses  []string
+	refusingHouses []string // their keepers refuse the space
+	leavingHouses  []string
+	fullHouses     []string // willing, but without free space for the data that they lack
+	tooSmallHouses []string // willing, but given no replica for lack of space
+	placedHouses   []string // houses in the placement, even if a keeper refuses
+	noneReachable  bool     // no reachable box has a replica
 }
 
 // acceptsSpace reports whether the keeper of a box allows it to hold a space.
@@ -44,16 +44,16 @@ func withoutNames(names, excluded []string) []string {
 }
 
 func (t *factIndex) classifyHouses(sf SpaceFacts) (h spaceHosting) {
-	h.willing = t.housesWith(func(b BoxFacts) bool { return b.acceptsSpace(sf) })
-	h.refusing = withoutNames(t.housesWith(func(b BoxFacts) bool { return !b.Leaving }), h.willing)
-	h.leaving = withoutNames(t.housesWith(func(b BoxFacts) bool { return b.Leaving }), slices.Concat(h.willing, h.refusing))
-	h.placed = t.housesWith(func(b BoxFacts) bool { return slices.Contains(sf.PlacedOn, b.ID) })
-	h.full = withoutNames(t.housesWith(func(b BoxFacts) bool {
-		return b.acceptsSpace(sf) && slices.Contains(sf.PlacedOn, b.ID) && t.isOutOfSpace(b.ID, sf.ID)
+	h.willingHouses = t.housesWith(func(b BoxFacts) bool { return b.acceptsSpace(sf) })
+	h.refusingHouses = withoutNames(t.housesWith(func(b BoxFacts) bool { return !b.Leaving }), h.willingHouses)
+	h.leavingHouses = withoutNames(t.housesWith(func(b BoxFacts) bool { return b.Leaving }), slices.Concat(h.willingHouses, h.refusingHouses))
+	h.placedHouses = t.housesWith(func(b BoxFacts) bool { return slices.Contains(sf.PlacementBoxes, b.ID) })
+	h.fullHouses = withoutNames(t.housesWith(func(b BoxFacts) bool {
+		return b.acceptsSpace(sf) && slices.Contains(sf.PlacementBoxes, b.ID) && t.isOutOfSpace(b.ID, sf.ID)
 	}),
-		t.housesWith(func(b BoxFacts) bool { return slices.Contains(sf.PlacedOn, b.ID) && !t.isOutOfSpace(b.ID, sf.ID) }))
-	h.tooSmall = t.housesWithoutSpace(sf.ID)
-	h.noneReachable = len(sf.PlacedOn) > 0 && !slices.ContainsFunc(t.facts.Circle.Boxes, func(b BoxFacts) bool { return t.mayHaveReplica(b.ID, sf.ID) })
+		t.housesWith(func(b BoxFacts) bool { return slices.Contains(sf.PlacementBoxes, b.ID) && !t.isOutOfSpace(b.ID, sf.ID) }))
+	h.tooSmallHouses = t.housesWithoutSpace(sf.ID)
+	h.noneReachable = len(sf.PlacementBoxes) > 0 && !slices.ContainsFunc(t.facts.Circle.Boxes, func(b BoxFacts) bool { return t.mayHaveReplica(b.ID, sf.ID) })
 	return h
 }
 
@@ -75,17 +75,17 @@ func (t *factIndex) mayHaveReplica(box ident.BoxID, id ident.ShardID) bool {
 		return t.connections[box].Kind != ConnOffline
 	}
 	sh := t.shardStatus(box, id)
-	return sh.Applied > 0 || sh.Leader != "" || sh.FailureReason != ""
+	return sh.AppliedIndex > 0 || sh.Leader != "" || sh.FailureReason != ""
 }
 
 // isOutOfSpace reports whether the replica on a box lacks data that another replica may have,
 // because the box has no free space.
 func (t *factIndex) isOutOfSpace(box ident.BoxID, id ident.ShardID) bool {
 	sh := t.shardStatus(box, id)
-	if free, known := t.facts.FreeBytes[box]; sh.LimitReached == 0 && (!known || free >= chunk.MaxSize) {
+	if free, known := t.facts.FreeBytes[box]; sh.ReachedStorageLimit == 0 && (!known || free >= chunk.MaxSize) {
 		return false
 	}
-	return sh.Replica != 0 && len(t.members(id)) > 1 && (sh.MissingChunks || t.journaledWrites(id) > sh.JournaledWrites)
+	return sh.Replica != 0 && len(t.shardMembers(id)) > 1 && (sh.HasMissingChunks || t.countJournaledWrites(id) > sh.JournaledWrites)
 }
 
 // fillHosting records in s how many houses can hold the space, and whether only one house or none
@@ -93,32 +93,32 @@ func (t *factIndex) isOutOfSpace(box ident.BoxID, id ident.ShardID) bool {
 func (t *factIndex) fillHosting(s *Space, sf SpaceFacts) {
 	h := t.classifyHouses(sf)
 	t.hosting[sf.ID] = h
-	s.UnwillingHouses, s.FullHouses = slices.Concat(h.refusing, h.leaving), slices.Concat(h.full, h.tooSmall)
-	s.PossibleCopies = max(1, min(sf.WantedCopies, len(h.willing)-len(h.tooSmall))-len(h.full))
-	s.StayingHouses, s.Owner, s.logins, s.privateTitle = withoutNames(h.willing, h.tooSmall), sf.OwnerID, sf.Logins, sf.PrivateTitle
+	s.UnwillingHouses, s.FullHouses = slices.Concat(h.refusingHouses, h.leavingHouses), slices.Concat(h.fullHouses, h.tooSmallHouses)
+	s.PossibleCopies = max(1, min(sf.WantedCopies, len(h.willingHouses)-len(h.tooSmallHouses))-len(h.fullHouses))
+	s.StayingHouses, s.Owner, s.logins, s.privateTitle = withoutNames(h.willingHouses, h.tooSmallHouses), sf.OwnerID, sf.MemberLogins, sf.PrivateTitle
 	s.LostToEviction = sf.Loss != nil && len(sf.Loss.RefusingBoxes) > 0
-	s.Lost = sf.Loss != nil || h.noneReachable && sf.MayHaveLostReplica && (len(h.placed) == 0 || len(t.statuses) == len(t.boxes))
+	s.Lost = sf.Loss != nil || h.noneReachable && sf.MayHaveLostReplica && (len(h.placedHouses) == 0 || len(t.statuses) == len(t.boxes))
 	if sf.ID == ident.CircleShard || s.Lost || sf.WantedCopies < 2 {
 		return
 	}
-	switch offline := withoutNames(h.placed, withoutNames(h.placed, t.offlineHouses())); {
+	switch offline := withoutNames(h.placedHouses, withoutNames(h.placedHouses, t.offlineHouses())); {
 	case h.noneReachable && len(offline) == 1:
-		s.LastHouse = offline[0]
-	case len(h.willing) == 1 && len(s.UnwillingHouses) > 0:
-		s.LastHouse = h.willing[0]
-	case len(h.willing) == 0 && len(h.placed) == 1:
-		s.LastHouse = h.placed[0]
+		s.SoleHolderHouse = offline[0]
+	case len(h.willingHouses) == 1 && len(s.UnwillingHouses) > 0:
+		s.SoleHolderHouse = h.willingHouses[0]
+	case len(h.willingHouses) == 0 && len(h.placedHouses) == 1:
+		s.SoleHolderHouse = h.placedHouses[0]
 	}
-	others := t.housesWith(func(b BoxFacts) bool { return b.ID != t.facts.Self && b.acceptsSpace(sf) })
-	if len(others) == 1 && len(h.willing) == 2 {
-		s.LastHouseIfLeaving = others[0]
+	others := t.housesWith(func(b BoxFacts) bool { return b.ID != t.facts.LocalBoxID && b.acceptsSpace(sf) })
+	if len(others) == 1 && len(h.willingHouses) == 2 {
+		s.SoleHolderIfBoxLeaves = others[0]
 	}
 }
 
 // DescribeLeaveRisk says whose files would be left in only one house, or in no willing house, if
 // this box left the circle. It returns "" if there are no such files.
 func (r Report) DescribeLeaveRisk(tr *i18n.Translator) string {
-	list := slices.DeleteFunc(slices.Clone(r.Spaces), func(s Space) bool { return s.LastHouseIfLeaving == "" })
+	list := slices.DeleteFunc(slices.Clone(r.Spaces), func(s Space) bool { return s.SoleHolderIfBoxLeaves == "" })
 	text := r.describeOnlyWillingHouse(tr, r.House)
 	if len(list) > 0 {
 		text = tr.Translate("space.if-left", "spaces", listSpaceTitles(tr, list)) + text
@@ -142,25 +142,25 @@ func (s *ruleContext) groupedFindings(describe func(Space, spaceHosting) (varian
 			i, groupKeys, spaces, list = len(list), append(groupKeys, all), append(spaces, nil), append(list, newFinding(pairs...))
 		}
 		spaces[i] = append(spaces[i], sp)
-		list[i].variant, list[i].spaces = variant, append(list[i].spaces, sp.Name)
+		list[i].messageVariant, list[i].spaces = variant, append(list[i].spaces, sp.Name)
 		list[i].logins = append(list[i].logins, sp.logins...)
-		list[i].args["spaces"] = listSpaceTitles(s.Translator, spaces[i])
+		list[i].messageArgs["spaces"] = listSpaceTitles(s.Translator, spaces[i])
 	}
 	return list
 }
 
-// describeUnwilling says which houses refuse a space or are leaving. Each sentence is preceded by a
-// blank.
-func (s *ruleContext) describeUnwilling(h spaceHosting) (text string) {
+// describeUnwillingHouses says which houses refuse a space or are leaving. Each sentence is
+// preceded by a space character.
+func (s *ruleContext) describeUnwillingHouses(h spaceHosting) (text string) {
 	add := func(key string, houses []string) {
 		if len(houses) > 0 {
 			text += " " + s.Translator.Translate(key, "n", len(houses), "houses", s.Translator.JoinList(houses))
 		}
 	}
-	add("space.refused", h.refusing)
-	add("space.leaving", h.leaving)
-	if len(h.willing) == 0 {
-		add("space.unwilling", h.placed)
+	add("space.refused", h.refusingHouses)
+	add("space.leaving", h.leavingHouses)
+	if len(h.willingHouses) == 0 {
+		add("space.unwilling", h.placedHouses)
 	}
 	return text
 }
@@ -193,25 +193,25 @@ func findLostSpaces(s *ruleContext) []finding {
 
 func findLastCopy(s *ruleContext) []finding {
 	return s.groupedFindings(func(sp Space, h spaceHosting) (variant string, pairs []string) {
-		helpers := h.refusing
+		helpers := h.refusingHouses
 		switch {
-		case sp.LastHouse == "" || len(sp.Evictions) > 0:
+		case sp.SoleHolderHouse == "" || len(sp.Evictions) > 0:
 			return "", nil
 		case h.noneReachable:
-			variant, helpers = "away", []string{sp.LastHouse}
-		case len(h.refusing) == 0:
-			variant, helpers = "leaving", []string{sp.LastHouse}
+			variant, helpers = "away", []string{sp.SoleHolderHouse}
+		case len(h.refusingHouses) == 0:
+			variant, helpers = "leaving", []string{sp.SoleHolderHouse}
 		}
-		return variant, []string{"house", sp.LastHouse, "why", s.describeUnwilling(h), "keepers", s.listKeepers(helpers...)}
+		return variant, []string{"house", sp.SoleHolderHouse, "why", s.describeUnwillingHouses(h), "keepers", s.listKeepers(helpers...)}
 	})
 }
 
 func findRefusedReplicas(s *ruleContext) []finding {
 	return s.groupedFindings(func(sp Space, h spaceHosting) (string, []string) {
-		if sp.LastHouse != "" || sp.Lost || len(sp.Evictions) > 0 || len(h.refusing) == 0 || len(h.willing) >= sp.WantedCopies {
+		if sp.SoleHolderHouse != "" || sp.Lost || len(sp.Evictions) > 0 || len(h.refusingHouses) == 0 || len(h.willingHouses) >= sp.WantedCopies {
 			return "", nil
 		}
-		return "", []string{"why", s.describeUnwilling(h), "keepers", s.listKeepers(h.refusing...)}
+		return "", []string{"why", s.describeUnwillingHouses(h), "keepers", s.listKeepers(h.refusingHouses...)}
 	})
 }
 

@@ -15,7 +15,7 @@ import (
 // files.
 func factsRefusedBy(boxes ...int) Facts {
 	f := healthyFacts(3)
-	f.Circle.Spaces[1].OwnerID, f.Circle.Spaces[1].PlacedOn = "aa", []ident.BoxID{boxID(1), boxID(2), boxID(3)}
+	f.Circle.Spaces[1].OwnerID, f.Circle.Spaces[1].PlacementBoxes = "aa", []ident.BoxID{boxID(1), boxID(2), boxID(3)}
 	for _, n := range boxes {
 		f.Circle.Boxes[n-1].RefusedUsers = []ident.AccountID{"aa"}
 	}
@@ -32,7 +32,7 @@ func withNoticeAge(f Facts, days int64) Facts {
 
 // withFirstReplicas restricts the replicas of ada's files to the first n houses.
 func withFirstReplicas(f Facts, n int) Facts {
-	f.Circle.Spaces[1].PlacedOn = f.Circle.Spaces[1].PlacedOn[:n]
+	f.Circle.Spaces[1].PlacementBoxes = f.Circle.Spaces[1].PlacementBoxes[:n]
 	f.BoxStatuses[0].Shards[1].Members = f.BoxStatuses[0].Shards[1].Members[:n]
 	return f
 }
@@ -40,9 +40,9 @@ func withFirstReplicas(f Facts, n int) Facts {
 // withNoReachableReplica removes ada's files from all reachable boxes and places them on the given
 // boxes.
 func withNoReachableReplica(f Facts, placed ...int) Facts {
-	f.Circle.Spaces[1].PlacedOn, f.Circle.Spaces[1].MayHaveLostReplica = nil, true
+	f.Circle.Spaces[1].PlacementBoxes, f.Circle.Spaces[1].MayHaveLostReplica = nil, true
 	for _, n := range placed {
-		f.Circle.Spaces[1].PlacedOn = append(f.Circle.Spaces[1].PlacedOn, boxID(n))
+		f.Circle.Spaces[1].PlacementBoxes = append(f.Circle.Spaces[1].PlacementBoxes, boxID(n))
 	}
 	for i := range f.BoxStatuses {
 		f.BoxStatuses[i].Shards = f.BoxStatuses[i].Shards[:1]
@@ -56,7 +56,7 @@ func factsWithFullBoxes(boxes ...int) Facts {
 	f := factsRefusedBy()
 	f.FreeBytes = map[ident.BoxID]int64{}
 	for _, n := range boxes {
-		f.FreeBytes[boxID(n)], f.BoxStatuses[n-1].Shards[1].MissingChunks, f.BoxStatuses[0].Shards[1].Members[n-1].MissingChunks = 0, true, true
+		f.FreeBytes[boxID(n)], f.BoxStatuses[n-1].Shards[1].HasMissingChunks, f.BoxStatuses[0].Shards[1].Members[n-1].HasMissingChunks = 0, true, true
 	}
 	return f
 }
@@ -66,7 +66,7 @@ func factsWithFullBoxes(boxes ...int) Facts {
 func factsAllLackingChunks() Facts {
 	return factsWithLeaderChange(func(s *raftnode.ShardStatus) {
 		for i := range s.Members {
-			s.Members[i].MissingChunks = true
+			s.Members[i].HasMissingChunks = true
 		}
 	})
 }
@@ -102,8 +102,8 @@ func TestHosting_CountsOnlyWillingHousesWithSpace(t *testing.T) {
 		"a write finds no room":   {waiting, VerdictUnsafe, CodeNoSpaceForSecondCopy, "Hill Farm and Mill Lane"},
 	} {
 		r := BuildReport(tc.facts)
-		if visible := r.VisibleFaultsFor("ada", false); r.Safe != tc.safe || len(visible) != 1 || visible[0].Code != tc.code || !strings.Contains(visible[0].Description, tc.wantText) {
-			t.Errorf("%s: safe: %s; ada reads %+v", name, r.Safe, visible)
+		if visible := r.VisibleFaultsFor("ada", false); r.SafetyVerdict != tc.safe || len(visible) != 1 || visible[0].Code != tc.code || !strings.Contains(visible[0].Description, tc.wantText) {
+			t.Errorf("%s: safe: %s; ada reads %+v", name, r.SafetyVerdict, visible)
 		}
 		if !hasFault(r.VisibleFaultsFor("ben", true), tc.code) || hasFault(r.VisibleFaultsFor("eve", false), tc.code) {
 			t.Errorf("%s: keepers are to be told, and nobody whom it does not concern", name)
@@ -120,10 +120,10 @@ func TestHosting_WarnsBeforeLeavingOneReplica(t *testing.T) {
 	if got := BuildReport(factsRefusedBy(3)).DescribeLeaveRisk(nil); !strings.Contains(got, "ada") || BuildReport(factsRefusedBy()).DescribeLeaveRisk(nil) != "" {
 		t.Errorf("before leaving: %q", got)
 	}
-	if b, _ := BuildReport(withNoticeAge(factsRefusedBy(1, 2), 0)).PreviewRemoval(nil, boxID(3)); !strings.Contains(b.DataLoss, "only house that is willing to keep the files of ada") {
+	if b, _ := BuildReport(withNoticeAge(factsRefusedBy(1, 2), 0)).PreviewRemoval(nil, boxID(3)); !strings.Contains(b.DataLossText, "only house that is willing to keep the files of ada") {
 		t.Errorf("before the only willing one is said to be gone: %+v", b)
 	}
-	if b, _ := BuildReport(withNoReachableReplica(withOfflineBox(factsRefusedBy(1, 2), 3), 3)).PreviewRemoval(nil, boxID(3)); len(b.AtRisk) != 1 || !strings.Contains(b.DataLoss, "only copy") {
+	if b, _ := BuildReport(withNoReachableReplica(withOfflineBox(factsRefusedBy(1, 2), 3), 3)).PreviewRemoval(nil, boxID(3)); len(b.SpacesAtRisk) != 1 || !strings.Contains(b.DataLossText, "only copy") {
 		t.Errorf("before the last is said to be gone: %+v", b)
 	}
 }
@@ -132,7 +132,7 @@ func TestEviction_AtLevelOneWaitsForUpdate(t *testing.T) {
 	f := withFirstReplicas(factsRefusedBy(1, 2, 3), 1)
 	f.Circle.Boxes[1].Outdated = true
 	r := BuildReport(f)
-	if visible := r.VisibleFaultsFor("ada", false); len(visible) != 1 || !strings.Contains(visible[0].Description, "the box at Mill Lane is updated") || !strings.Contains(visible[0].DataLoss, "the last copy stays") {
+	if visible := r.VisibleFaultsFor("ada", false); len(visible) != 1 || !strings.Contains(visible[0].Description, "the box at Mill Lane is updated") || !strings.Contains(visible[0].DataLossText, "the last copy stays") {
 		t.Errorf("ada reads %+v", visible)
 	}
 	if line := r.SummaryFor(nil, "ada", false); line.Safety != LevelCritical || !strings.Contains(line.Text, "one house only") {
@@ -145,13 +145,13 @@ func TestFaults_DataInTransitIsNotMissing(t *testing.T) {
 	moved, slow := factsAllLackingChunks(), withEarlierFacts(factsAllLackingChunks(), factsAllLackingChunks())
 	moved.BoxStatuses[1].ChunkBytes++
 	slow.Now = slow.Now.Add(-time.Hour + time.Minute)
-	slow.Started = testNoon.Add(-2 * time.Hour)
+	slow.StartedAt = testNoon.Add(-2 * time.Hour)
 	for i, f := range []Facts{factsAllLackingChunks(), withEarlierFacts(moved, factsAllLackingChunks()), slow} {
 		if r := BuildReport(f); hasFault(r.Faults, CodeDataMissing) || !hasFault(r.Faults, CodeReplicasSyncing) {
 			t.Errorf("%d: %+v", i, r.Faults)
 		}
 	}
-	if r := BuildReport(withEarlierFacts(withOfflineBox(factsAllLackingChunks(), 3), withOfflineBox(factsAllLackingChunks(), 3))); !hasFault(r.Faults, CodeDataMissing) || hasFault(r.Faults, CodeReplicasSyncing) || r.Safe == VerdictUnsafe {
-		t.Errorf("nothing comes while a house is away: %s, %+v", r.Safe, r.Faults)
+	if r := BuildReport(withEarlierFacts(withOfflineBox(factsAllLackingChunks(), 3), withOfflineBox(factsAllLackingChunks(), 3))); !hasFault(r.Faults, CodeDataMissing) || hasFault(r.Faults, CodeReplicasSyncing) || r.SafetyVerdict == VerdictUnsafe {
+		t.Errorf("nothing comes while a house is away: %s, %+v", r.SafetyVerdict, r.Faults)
 	}
 }

@@ -6,9 +6,9 @@ import (
 	"redhen/provision/p2p"
 )
 
-// maxIdleSkips is the number of consecutive polls that the recorder skips while nothing happens.
-// The recorder then polls once a minute.
-const maxIdleSkips = 3
+// maxSkippedIdlePolls is the number of consecutive polls that [Monitor.Run] skips while nothing
+// happens. It then polls once a minute.
+const maxSkippedIdlePolls = 3
 
 // idlePeriod is a period in which the node has no activity and all other boxes stay connected. The
 // zero value is a period that has ended.
@@ -19,10 +19,10 @@ type idlePeriod struct {
 }
 
 func startIdlePeriod(cfg Config) idlePeriod {
-	if cfg.Activity == nil || cfg.Links == nil {
+	if cfg.NodeActivity == nil || cfg.PeerLinks == nil {
 		return idlePeriod{}
 	}
-	return idlePeriod{cfg.Activity(), cfg.Links(), maxIdleSkips}
+	return idlePeriod{cfg.NodeActivity(), cfg.PeerLinks(), maxSkippedIdlePolls}
 }
 
 // trySkipPoll reports whether the idle period continues, so that the recorder may skip one more
@@ -34,7 +34,7 @@ func (l *idlePeriod) trySkipPoll(cfg Config) bool {
 	default:
 	}
 	l.skipsLeft--
-	return l.skipsLeft >= 0 && slices.EqualFunc(l.links, cfg.Links(), func(before, after p2p.Link) bool {
-		return after.State != p2p.LinkDown && after.UnansweredFor == 0 && after.Box == before.Box && after.State == before.State && after.Since.Equal(before.Since)
+	return l.skipsLeft >= 0 && slices.EqualFunc(l.links, cfg.PeerLinks(), func(before, after p2p.Link) bool {
+		return after.State != p2p.LinkDown && after.UnansweredFor == 0 && after.Box == before.Box && after.State == before.State && after.StateChangedAt.Equal(before.StateChangedAt)
 	})
 }

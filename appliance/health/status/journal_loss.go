@@ -9,8 +9,8 @@ import (
 	"redhen/raftnode"
 )
 
-// maxLostNames is the maximum number of lost changes that a message names.
-const maxLostNames = 20
+// maxListedLostWrites is the maximum number of lost changes that a message names.
+const maxListedLostWrites = 20
 
 // findRepairedJournals reports journals that were restored from their backup copy.
 func findRepairedJournals(s *ruleContext) []finding {
@@ -23,8 +23,8 @@ func describeLostWrites(tr *i18n.Translator, quarantined []raftnode.QuarantinedJ
 	var names []string
 	n := 0
 	for _, d := range quarantined {
-		if n += len(d.LostNames); isOwn(d.Space) {
-			names = append(names, d.LostNames...)
+		if n += len(d.LostFileNames); isOwn(d.Space) {
+			names = append(names, d.LostFileNames...)
 		}
 	}
 	if n == 0 {

@@ -11,7 +11,7 @@ func detectLeaderlessStall(f Facts, t *factIndex, shard ident.ShardID) (s syncSt
 			if sh.Shard != shard || sh.Replica == 0 {
 				continue
 			}
-			if !sh.MissingChunks || sh.FailureReason != "" { // a stopped replica has its own fault
+			if !sh.HasMissingChunks || sh.FailureReason != "" { // a stopped replica has its own fault
 				return s, false
 			}
 			ok = ok || !t.isOutOfSpace(st.Box, shard)

@@ -53,22 +53,22 @@ func (c *reportCollector) Collect(ch chan<- prometheus.Metric) {
 		desc := prometheus.NewDesc("redhen_"+name, help, names, nil)
 		ch <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, value, values...)
 	}
-	gauge("safe", "1 when everything is safe, 0 otherwise.", boolToFloat(r.Safe == VerdictSafe))
+	gauge("safe", "1 when everything is safe, 0 otherwise.", boolToFloat(r.SafetyVerdict == VerdictSafe))
 	for _, h := range r.Houses {
 		for _, b := range h.Boxes {
 			gauge("box_reached", "1 when the box is in reach.", boolToFloat(b.Connection.Kind != ConnOffline), "house", h.Name, "box", b.Name)
-			if b.Known {
+			if b.StatusKnown {
 				gauge("box_bytes", "Room that the copies at the box take.", float64(b.UsedBytes), "house", h.Name, "box", b.Name)
 			}
 		}
 	}
 	for _, s := range r.Spaces {
 		id := s.ID.String()
-		gauge("space_houses", "Houses in reach that have everything of the space.", float64(len(s.Houses)), "space", id)
+		gauge("space_houses", "Houses in reach that have everything of the space.", float64(len(s.HousesWithCompleteCopy)), "space", id)
 		gauge("space_copies_wanted", "Copies wanted of the space.", float64(s.WantedCopies), "space", id)
 		gauge("space_writes_waiting", "Writes kept in one house, on their way to others.", float64(s.UnreplicatedWrites), "space", id)
 		var behind uint64
-		for _, l := range s.Lagging {
+		for _, l := range s.LaggingReplicas {
 			behind = max(behind, l.EntriesBehind)
 		}
 		gauge("space_behind", "Changes that the latest copy in reach has not got.", float64(behind), "space", id)

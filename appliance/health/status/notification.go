@@ -46,9 +46,9 @@ func (r Report) filterUrgent(visible []Fault, outageDelay time.Duration) []Fault
 func (r Report) Notifications(visible []Fault) (list []Notification) {
 	occurrences := map[string]int{}
 	for _, f := range r.filterUrgent(visible, appOutageDelay) {
-		key := fmt.Sprint(f.Code, f.Spaces)
+		key := fmt.Sprint(f.Code, f.AffectedSpaces)
 		occurrences[key]++
-		text := strings.Join(strings.Fields(f.DataLoss+" "+f.SelfHealing+" "+f.Action), " ")
+		text := strings.Join(strings.Fields(f.DataLossText+" "+f.SelfHealingText+" "+f.Action), " ")
 		list = append(list, Notification{fmt.Sprint(key, occurrences[key]), f.Description, text, FaultsPath, f.Since})
 	}
 	return list

@@ -33,10 +33,10 @@ func findOutdatedBoxes(s *ruleContext) (list []finding) {
 
 // findSelfTooOldToRejoin reports that this box must be updated before it can rejoin the circle.
 func findSelfTooOldToRejoin(s *ruleContext) []finding {
-	if s.Expulsion == nil || !s.Expulsion.TooOld {
+	if s.Expulsion == nil || !s.Expulsion.NeedsUpdate {
 		return nil
 	}
-	return []finding{s.boxFinding(s.Self)}
+	return []finding{s.boxFinding(s.LocalBoxID)}
 }
 
 // findOutdatedJoiners returns a detector for boxes that presented a ticket but ran too old a
@@ -44,9 +44,9 @@ func findSelfTooOldToRejoin(s *ruleContext) []finding {
 func findOutdatedJoiners(gifts bool) func(*ruleContext) []finding {
 	return func(s *ruleContext) (list []finding) {
 		for _, t := range s.Tickets {
-			if o := t.OutdatedBox; o != nil && o.Gift == gifts {
+			if o := t.OutdatedBox; o != nil && o.IsGift == gifts {
 				f := newFinding("box", o.BoxName, "house", o.HouseName)
-				f.since = o.LastAttempt
+				f.since = o.LastJoinAttemptAt
 				list = append(list, f)
 			}
 		}

@@ -11,10 +11,10 @@ import (
 func outdatedScenarios() map[FaultCode]Facts {
 	box, here, back, joiner, gift := healthyFacts(3), healthyFacts(3), healthyFacts(3), healthyFacts(3), healthyFacts(3)
 	box.Circle.Boxes[1].FormatLevel, box.Circle.Boxes[1].Outdated = 1, true
-	here.Expulsion = &Expulsion{Since: testNoon, Box: "box 2", House: "Mill Lane", TooOld: true}
-	back.RejoinRequests = []RejoinRequest{{Box: "box 4", House: "Quay", Since: testNoon, TooOld: true}}
-	joiner.Tickets = []pair.IssuedTicket{{}, {OutdatedBox: &pair.OutdatedBox{BoxName: "box 4", HouseName: "Quay", LastAttempt: testNoon}}}
-	gift.Tickets = []pair.IssuedTicket{{OutdatedBox: &pair.OutdatedBox{BoxName: "box 4", HouseName: "Quay", LastAttempt: testNoon, Gift: true}}}
+	here.Expulsion = &Expulsion{Since: testNoon, Box: "box 2", House: "Mill Lane", NeedsUpdate: true}
+	back.RejoinRequests = []RejoinRequest{{Box: "box 4", House: "Quay", Since: testNoon, NeedsUpdate: true}}
+	joiner.Tickets = []pair.IssuedTicket{{}, {OutdatedBox: &pair.OutdatedBox{BoxName: "box 4", HouseName: "Quay", LastJoinAttemptAt: testNoon}}}
+	gift.Tickets = []pair.IssuedTicket{{OutdatedBox: &pair.OutdatedBox{BoxName: "box 4", HouseName: "Quay", LastJoinAttemptAt: testNoon, IsGift: true}}}
 	return map[FaultCode]Facts{CodeBoxOutdated: box, CodeSelfTooOldToRejoin: here, CodeRejoinerOutdated: back, CodeJoinerOutdated: joiner, CodeGiftOutdated: gift}
 }
 

@@ -74,7 +74,7 @@ func findOverdueCertRenewal(s *ruleContext) []finding {
 }
 
 func findNoCertificate(s *ruleContext) []finding {
-	if s.PublicName == nil || !s.PublicName.CertExpiry.IsZero() || s.Now.Sub(s.PublicName.ConfiguredAt) < firstCertGracePeriod || s.Now.Sub(s.Started) < firstCertGracePeriod {
+	if s.PublicName == nil || !s.PublicName.CertExpiry.IsZero() || s.Now.Sub(s.PublicName.ConfiguredAt) < firstCertGracePeriod || s.Now.Sub(s.StartedAt) < firstCertGracePeriod {
 		return nil
 	}
 	return []finding{s.publicNameFinding()}

@@ -10,7 +10,7 @@ func publicNameScenarios() map[FaultCode]Facts {
 			Domain: "hens.dedyn.io", Provider: "desec.io", ProblemSince: testNoon.Add(-3 * time.Hour),
 			CertExpiry: testNoon.AddDate(0, 2, 0), ConfiguredAt: testNoon.AddDate(0, -1, 0),
 		}
-		f.Started = testNoon.Add(-time.Hour)
+		f.StartedAt = testNoon.Add(-time.Hour)
 		change(f.PublicName)
 		return f
 	}

@@ -61,10 +61,10 @@ func (r Quotas) DescribePendingUpdates(tr *i18n.Translator) string {
 }
 
 func (t *factIndex) buildQuotas() (r Quotas) {
-	if len(t.facts.Allowances) > 0 {
+	if len(t.facts.UserQuotas) > 0 {
 		r.Users = map[ident.AccountID]UserQuota{}
 	}
-	for user, a := range t.facts.Allowances {
+	for user, a := range t.facts.UserQuotas {
 		p := UserQuota{Used: a.UsedBytes}
 		if a.HasLimit {
 			p.Limit = &a.LimitBytes
@@ -73,7 +73,7 @@ func (t *factIndex) buildQuotas() (r Quotas) {
 	}
 	for _, b := range t.facts.Circle.Boxes {
 		if b.blocksEarlyPurge() {
-			r.OutdatedBoxes = append(r.OutdatedBoxes, t.facts.Translator.FormatPlace(b.Name, t.houseName(b.House)))
+			r.OutdatedBoxes = append(r.OutdatedBoxes, t.facts.Translator.FormatBoxAndHouse(b.Name, t.houseName(b.House)))
 		}
 	}
 	return r
@@ -97,7 +97,7 @@ func (r Report) DescribeBoxQuota(tr *i18n.Translator, id ident.BoxID) string {
 		return tr.Translate(key, "others", tr.FormatBytes(b.OthersBytes), "given", tr.FormatBytes(b.QuotaBytes))
 	}
 	switch {
-	case b.QuotaBytes == 0 || !b.Known:
+	case b.QuotaBytes == 0 || !b.StatusKnown:
 		return ""
 	case b.QuotaUnconfirmed && len(r.Quotas.Users) == 0:
 		return translate("room.given.old") + " " + r.Quotas.DescribePendingUpdates(tr)
@@ -115,7 +115,7 @@ func (r Report) DescribeBoxQuota(tr *i18n.Translator, id ident.BoxID) string {
 // had enough free space.
 func (t *factIndex) housesWithoutSpace(id ident.ShardID) []string {
 	return t.housesWith(func(b BoxFacts) bool {
-		return slices.ContainsFunc(t.facts.Shortages, func(l placement.CapacityShortage) bool { return l.Shard == id && l.Box == b.ID })
+		return slices.ContainsFunc(t.facts.CapacityShortages, func(l placement.CapacityShortage) bool { return l.Shard == id && l.Box == b.ID })
 	})
 }
 
@@ -123,8 +123,8 @@ func (t *factIndex) housesWithoutSpace(id ident.ShardID) []string {
 // in one of the given houses.
 func (t *factIndex) isLimitedByKeeper(id ident.ShardID, houses []string) bool {
 	return slices.ContainsFunc(t.facts.Circle.Boxes, func(b BoxFacts) bool {
-		lacks := slices.Contains(t.facts.Shortages, placement.CapacityShortage{Shard: id, Box: b.ID, LimitedByQuota: true})
-		return slices.Contains(houses, t.houseName(b.House)) && (lacks || t.shardStatus(b.ID, id).LimitReached.IsQuota())
+		lacks := slices.Contains(t.facts.CapacityShortages, placement.CapacityShortage{Shard: id, Box: b.ID, LimitedByQuota: true})
+		return slices.Contains(houses, t.houseName(b.House)) && (lacks || t.shardStatus(b.ID, id).ReachedStorageLimit.IsQuota())
 	})
 }
 

@@ -12,12 +12,12 @@ func TestFaults_FullHousesNameKeepersWhoCanHelp(t *testing.T) {
 	unplaced := func(n int, byKeeperLimit bool) Facts {
 		f := withFirstReplicas(factsRefusedBy(), n)
 		for i := n + 1; i <= 3; i++ {
-			f.Shortages = append(f.Shortages, placement.CapacityShortage{Shard: adaShard, Box: boxID(i), LimitedByQuota: byKeeperLimit})
+			f.CapacityShortages = append(f.CapacityShortages, placement.CapacityShortage{Shard: adaShard, Box: boxID(i), LimitedByQuota: byKeeperLimit})
 		}
 		return f
 	}
 	bound := factsWithFullBoxes(3)
-	bound.FreeBytes, bound.BoxStatuses[2].Shards[1].LimitReached = nil, quota.LimitOthersQuota
+	bound.FreeBytes, bound.BoxStatuses[2].Shards[1].ReachedStorageLimit = nil, quota.LimitOthersQuota
 	for name, tc := range map[string]struct {
 		facts   Facts
 		safe    Verdict
@@ -30,10 +30,10 @@ func TestFaults_FullHousesNameKeepersWhoCanHelp(t *testing.T) {
 	} {
 		r := BuildReport(tc.facts)
 		visible := r.VisibleFaultsFor("ada", false)
-		if r.Safe != tc.safe || r.IsFullyReplicated() || !strings.Contains(r.SummaryText, tc.who+" can help") || hasFault(r.Faults, CodeReplicasSyncing) {
-			t.Errorf("%s: safe: %s, %q, %+v", name, r.Safe, r.SummaryText, r.Faults)
+		if r.SafetyVerdict != tc.safe || r.IsFullyReplicated() || !strings.Contains(r.SummaryText, tc.who+" can help") || hasFault(r.Faults, CodeReplicasSyncing) {
+			t.Errorf("%s: safe: %s, %q, %+v", name, r.SafetyVerdict, r.SummaryText, r.Faults)
 		}
-		if len(visible) != 1 || visible[0].Code != tc.code || !strings.Contains(visible[0].Help, tc.who) || !strings.Contains(visible[0].Action, tc.do) {
+		if len(visible) != 1 || visible[0].Code != tc.code || !strings.Contains(visible[0].WhoCanHelpText, tc.who) || !strings.Contains(visible[0].Action, tc.do) {
 			t.Errorf("%s: ada reads %+v", name, visible)
 		}
 	}

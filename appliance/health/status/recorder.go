@@ -54,7 +54,7 @@ func (m *Monitor) recordOnce(ctx context.Context) error {
 		return nil
 	}
 	var eventLog []circlestate.Event
-	err = m.cfg.Node.ViewCircleState(func(v circlestate.View) error {
+	err = m.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error {
 		eventLog = v.Events(circlestate.MaxEvents)
 		return nil
 	})
@@ -71,7 +71,7 @@ func (m *Monitor) recordOnce(ctx context.Context) error {
 
 func isCircleLeader(f Facts) bool {
 	return slices.ContainsFunc(f.BoxStatuses, func(st raftnode.Status) bool {
-		return st.Box == f.Self && slices.ContainsFunc(st.Shards, func(sh raftnode.ShardStatus) bool {
+		return st.Box == f.LocalBoxID && slices.ContainsFunc(st.Shards, func(sh raftnode.ShardStatus) bool {
 			return sh.Shard == ident.CircleShard && sh.IsLeader
 		})
 	})
@@ -131,7 +131,7 @@ func KeyRepairEvent(key, box, house string) circlestate.Event {
 // is logged only once.
 func (m *Monitor) LogEvent(ctx context.Context, e circlestate.Event) error {
 	id := sha256.Sum256([]byte("redhen diary " + e.Type + " " + e.Attrs["key"]))
-	_, err := m.cfg.Node.ProposeCommand(ctx, circlestate.Command{ID: [16]byte(id[:16]), LogEvent: &e})
+	_, err := m.cfg.RaftNode.ProposeCommand(ctx, circlestate.Command{ID: [16]byte(id[:16]), LogEvent: &e})
 	return err
 }
 
@@ -148,7 +148,7 @@ func newEvent(code, key string, pairs ...string) circlestate.Event {
 // houseOutageEvent returns the event for a house that has gone offline or come back. It returns
 // false if there is nothing new to log.
 func houseOutageEvent(r Report, h House, eventLog []circlestate.Event, offlineAfter time.Duration) (circlestate.Event, bool) {
-	last := newestEvent(eventLog, h.Name, eventHouseOffline, eventHouseOnline)
+	last := newestEvent(eventLog, h.Name, eventHouseOffline, eventHouseBackOnline)
 	wasOffline := last != nil && last.Type == eventHouseOffline
 	since := h.Connection.Since
 	switch isOffline := h.Connection.Kind == ConnOffline; {
@@ -157,7 +157,7 @@ func houseOutageEvent(r Report, h House, eventLog []circlestate.Event, offlineAf
 		return newEvent(eventHouseOffline, h.Name+" "+at, "house", h.Name, "since", at), true
 	case !isOffline && wasOffline:
 		at := last.Attrs["since"]
-		return newEvent(eventHouseOnline, h.Name+" "+at, "house", h.Name, "since", at), true
+		return newEvent(eventHouseBackOnline, h.Name+" "+at, "house", h.Name, "since", at), true
 	}
 	return circlestate.Event{}, false
 }
@@ -165,13 +165,13 @@ func houseOutageEvent(r Report, h House, eventLog []circlestate.Event, offlineAf
 // replicasCompleteEvent returns the event that says that all replicas are complete again after an
 // outage or a membership change. It returns false if there is nothing new to log.
 func replicasCompleteEvent(r Report, eventLog []circlestate.Event) (circlestate.Event, bool) {
-	last := newestEvent(eventLog, "", eventReplicasComplete, eventBoxLost, eventTakeover, eventBoxStolen, eventBoxSplitOff, eventBoxRetired, eventBoxAdmitted, eventHouseOnline)
+	last := newestEvent(eventLog, "", eventReplicasComplete, eventBoxLost, eventTakeover, eventBoxStolen, eventBoxSplitOff, eventBoxRetired, eventBoxAdmitted, eventHouseBackOnline)
 	if last == nil || last.Type == eventReplicasComplete || !r.IsFullyReplicated() {
 		return circlestate.Event{}, false
 	}
 	least := len(r.Houses)
 	for _, s := range r.Spaces {
-		least = min(least, len(s.Houses))
+		least = min(least, len(s.HousesWithCompleteCopy))
 	}
 	return newEvent(eventReplicasComplete, strconv.FormatInt(last.Time, 10), "houses", strconv.Itoa(least)), true
 }

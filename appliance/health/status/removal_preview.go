@@ -19,17 +19,17 @@ type RemovalPreview struct {
 	// LastSeen is when a reachable box last heard from the box or house. It is zero if none has
 	// since startup.
 	LastSeen time.Time
-	// SafeElsewhere lists the titles of the spaces that another reachable house holds completely.
-	// AtRisk lists those that no other reachable house holds completely.
-	SafeElsewhere    []string
-	AtRisk           []string
-	soleCopies       []string // the spaces in AtRisk of which no other reachable house has any part
-	unwillingWarning string   // a sentence about spaces that no other house is willing to hold
-	// Place names the box and its house, or only the house if both have the same name.
-	Place string
-	// StatusText and DataLoss present the fields above as translated sentences.
-	StatusText string
-	DataLoss   string
+	// SpacesSafeElsewhere lists the titles of the spaces that another reachable house holds
+	// completely. SpacesAtRisk lists those that no other reachable house holds completely.
+	SpacesSafeElsewhere []string
+	SpacesAtRisk        []string
+	soleCopies          []string // the spaces in SpacesAtRisk of which no other reachable house has any part
+	unwillingWarning    string   // a sentence about spaces that no other house is willing to hold
+	// BoxAndHouseLabel names the box and its house, or only the house if both have the same name.
+	BoxAndHouseLabel string
+	// StatusText and DataLossText present the other fields as translated sentences.
+	StatusText   string
+	DataLossText string
 }
 
 // PreviewRemoval returns the removal preview for a box. It returns false if the box is not in the
@@ -49,17 +49,18 @@ func (r Report) PreviewRemoval(tr *i18n.Translator, box ident.BoxID) (RemovalPre
 
 // FormerBoxPreview returns the removal preview for a box that has already left the circle.
 func FormerBoxPreview(tr *i18n.Translator, box, house string) RemovalPreview {
-	b := RemovalPreview{Box: box, House: house, Place: tr.FormatPlace(box, house), SafeElsewhere: []string{}}
-	b.StatusText = i18n.Capitalize(tr.Translate("brief.former", "place", b.Place))
+	b := RemovalPreview{Box: box, House: house, BoxAndHouseLabel: tr.FormatBoxAndHouse(box, house), SpacesSafeElsewhere: []string{}}
+	b.StatusText = i18n.Capitalize(tr.Translate("brief.former", "place", b.BoxAndHouseLabel))
 	return b
 }
 
-// ForTheft adapts the preview for declaring the box stolen. Only StatusText and DataLoss change.
+// ForTheft adapts the preview for declaring the box stolen. Only StatusText and DataLossText
+// change.
 func (b RemovalPreview) ForTheft(tr *i18n.Translator) RemovalPreview {
 	if b.Reachable {
-		b.StatusText = i18n.Capitalize(tr.Translate("brief.here.stolen", "place", b.Place))
+		b.StatusText = i18n.Capitalize(tr.Translate("brief.here.stolen", "place", b.BoxAndHouseLabel))
 	}
-	b.DataLoss = tr.Translate("brief.stolen", "house", b.House) + b.riskWarning(tr)
+	b.DataLossText = tr.Translate("brief.stolen", "house", b.House) + b.riskWarning(tr)
 	return b
 }
 
@@ -83,38 +84,38 @@ func (r Report) PreviewOfflineHouses(tr *i18n.Translator) (list []RemovalPreview
 
 // fillFromReport fills in the space lists and the translated sentences of b from the report.
 func (b *RemovalPreview) fillFromReport(tr *i18n.Translator, r Report) {
-	b.SafeElsewhere, b.unwillingWarning = []string{}, r.describeOnlyWillingHouse(tr, b.House)
+	b.SpacesSafeElsewhere, b.unwillingWarning = []string{}, r.describeOnlyWillingHouse(tr, b.House)
 	for _, sp := range r.spacesOnlyAt(b.House) {
-		b.soleCopies, b.AtRisk = append(b.soleCopies, sp.Title), append(b.AtRisk, sp.Title)
+		b.soleCopies, b.SpacesAtRisk = append(b.soleCopies, sp.Title), append(b.SpacesAtRisk, sp.Title)
 	}
 	for _, sp := range r.Spaces {
-		if slices.ContainsFunc(sp.Houses, func(h string) bool { return h != b.House }) {
-			b.SafeElsewhere = append(b.SafeElsewhere, sp.Title)
-		} else if sp.Known && !sp.Partitioned { // for other spaces, no reachable box can tell
-			b.AtRisk = append(b.AtRisk, sp.Title)
+		if slices.ContainsFunc(sp.HousesWithCompleteCopy, func(h string) bool { return h != b.House }) {
+			b.SpacesSafeElsewhere = append(b.SpacesSafeElsewhere, sp.Title)
+		} else if sp.ReplicationKnown && !sp.Partitioned { // for other spaces, no reachable box can tell
+			b.SpacesAtRisk = append(b.SpacesAtRisk, sp.Title)
 		}
 	}
 	since := tr.Translate("brief.start")
 	if !b.LastSeen.IsZero() {
 		since = tr.FormatRelativeTime(b.LastSeen, r.Time)
 	}
-	b.Place = tr.FormatPlace(b.Box, b.House)
-	known := tr.Translate("brief.away", "place", b.Place, "since", since)
+	b.BoxAndHouseLabel = tr.FormatBoxAndHouse(b.Box, b.House)
+	known := tr.Translate("brief.away", "place", b.BoxAndHouseLabel, "since", since)
 	if b.Reachable {
-		known = tr.Translate("brief.here", "place", b.Place)
+		known = tr.Translate("brief.here", "place", b.BoxAndHouseLabel)
 	}
 	b.StatusText = i18n.Capitalize(known)
-	b.DataLoss = tr.Translate("brief.lost", "house", b.House)
-	if slices.ContainsFunc(r.Spaces, func(sp Space) bool { return !sp.Known }) { // no quorum confirms that the rest is safe
-		b.DataLoss = r.DescribeTakeoverGap(tr)
+	b.DataLossText = tr.Translate("brief.lost", "house", b.House)
+	if slices.ContainsFunc(r.Spaces, func(sp Space) bool { return !sp.ReplicationKnown }) { // no quorum confirms that the rest is safe
+		b.DataLossText = r.DescribeTakeoverGap(tr)
 	}
-	b.DataLoss += b.riskWarning(tr)
+	b.DataLossText += b.riskWarning(tr)
 }
 
-// riskWarning returns the warnings about spaces that are at risk, each preceded by a blank. It
-// returns "" if there are none.
+// riskWarning returns the warnings about spaces that are at risk, each preceded by a space
+// character. It returns "" if there are none.
 func (b RemovalPreview) riskWarning(tr *i18n.Translator) (text string) {
-	if rest := withoutNames(b.AtRisk, b.soleCopies); len(rest) > 0 {
+	if rest := withoutNames(b.SpacesAtRisk, b.soleCopies); len(rest) > 0 {
 		text = " " + tr.Translate("brief.doubtful", "spaces", strings.Join(rest, ", "))
 	}
 	if len(b.soleCopies) > 0 {
@@ -128,6 +129,6 @@ func (b RemovalPreview) riskWarning(tr *i18n.Translator) (text string) {
 func (r Report) spacesOnlyAt(house string) []Space {
 	return slices.DeleteFunc(slices.Clone(r.Spaces), func(sp Space) bool {
 		h := r.hosting[sp.ID]
-		return sp.Lost || !h.noneReachable || !slices.Contains(h.placed, house)
+		return sp.Lost || !h.noneReachable || !slices.Contains(h.placedHouses, house)
 	})
 }

@@ -14,39 +14,39 @@ import (
 // buildReplication collects the input of the status summary for one space.
 func (t *factIndex) buildReplication(sp Space, houses []House, history History) Replication {
 	f := t.facts
-	k := Replication{Now: f.Now, WantedCopies: sp.WantedCopies, LastHouse: sp.LastHouse, NoReplicaLeft: sp.Lost, NoSecondHouseFits: sp.FitsNoSecondHouse(), SingleHouse: len(f.Circle.Houses) == 1, LocalDiskFull: f.Disk.Total > 0 && f.Disk.Free < DiskFullBytes}
+	k := Replication{Now: f.Now, WantedCopies: sp.WantedCopies, SoleHolderHouse: sp.SoleHolderHouse, NoReplicaLeft: sp.Lost, NoSecondHouseFits: sp.FitsNoSecondHouse(), SingleHouse: len(f.Circle.Houses) == 1, LocalDiskFull: f.Disk.Total > 0 && f.Disk.Free < DiskFullBytes}
 	k.FullHouses, k.FullHouseKeepers = sp.FullHouses, t.listKeepers(sp.FullHouses...)
 	k.LastEviction, k.StayingHouses, k.AllEvicted = sp.LastEviction(), sp.StayingHouses, sp.AllEvicted
-	members := t.members(sp.ID)
+	members := t.shardMembers(sp.ID)
 	for _, h := range f.Circle.Houses {
 		if replica, ok := t.houseReplica(sp.ID, h, members, houses, history); ok {
-			replica.Gone = slices.Contains(sp.FullHouses, h.Name) || slices.ContainsFunc(sp.Lagging, func(l LaggingReplica) bool { return l.Full && l.House == h.Name })
-			k.Houses = append(k.Houses, replica)
+			replica.IsLost = slices.Contains(sp.FullHouses, h.Name) || slices.ContainsFunc(sp.LaggingReplicas, func(l LaggingReplica) bool { return l.IsOutOfSpace && l.House == h.Name })
+			k.HouseReplicas = append(k.HouseReplicas, replica)
 		}
 	}
-	if k.SingleHouse && len(k.Houses) == 1 && k.Houses[0].LastComplete.IsZero() {
-		k.Houses[0].LastComplete = f.Now // the only house must have all data
+	if k.SingleHouse && len(k.HouseReplicas) == 1 && k.HouseReplicas[0].LastCompleteAt.IsZero() {
+		k.HouseReplicas[0].LastCompleteAt = f.Now // the only house must have all data
 	}
 	for key, c := range history.replicas { // add houses that left the circle or dropped the space
 		gone := func(h HouseReplica) bool { return h.House == t.houseName(c.House) }
-		if key.Shard == sp.ID && !slices.ContainsFunc(k.Houses, gone) {
-			k.Houses = append(k.Houses, HouseReplica{House: t.houseName(c.House), LastComplete: timeFromMillis(c.LastComplete), Gone: true})
+		if key.Shard == sp.ID && !slices.ContainsFunc(k.HouseReplicas, gone) {
+			k.HouseReplicas = append(k.HouseReplicas, HouseReplica{House: t.houseName(c.House), LastCompleteAt: timeFromMillis(c.LastComplete), IsLost: true})
 		}
 	}
-	k.JustStarted = !k.SingleHouse && f.Now.Sub(f.Started) < startupGracePeriod && !slices.ContainsFunc(t.statuses[f.Self].Boxes, func(b raftnode.BoxStatus) bool { return b.LastSeen != 0 })
+	k.BoxJustStarted = !k.SingleHouse && f.Now.Sub(f.StartedAt) < startupGracePeriod && !slices.ContainsFunc(t.statuses[f.LocalBoxID].Boxes, func(b raftnode.BoxStatus) bool { return b.LastSeen != 0 })
 	for _, b := range f.Circle.Boxes {
-		k.UnreplicatedWrites += history.unreplicated[shardBoxKey{sp.ID, b.ID}]
+		k.UnreplicatedWrites += history.unreplicatedWrites[shardBoxKey{sp.ID, b.ID}]
 	}
 	if since, leaderless := history.leaderlessSince[sp.ID]; leaderless && !k.SingleHouse {
-		k.Unconfirmed = sp.Partitioned || f.Now.Sub(timeFromMillis(since)).Abs() >= backupGracePeriod
+		k.UnconfirmedByLeader = sp.Partitioned || f.Now.Sub(timeFromMillis(since)).Abs() >= backupGracePeriod
 	}
 	if history.stalls[sp.ID].isDataLost(f.Now) {
-		k.LostFiles = UnknownCount
+		k.LostFileCount = UnknownCount
 	}
 	if paths, counted := f.LostFiles[sp.ID]; counted { // lost old versions do not count as files
-		k.LostFiles, k.OnlyPhotosLost = len(paths), len(paths) > 0 && !slices.ContainsFunc(paths, isNotImage)
+		k.LostFileCount, k.OnlyPhotosLost = len(paths), len(paths) > 0 && !slices.ContainsFunc(paths, isNotImage)
 	}
-	here := t.shardStatus(f.Self, sp.ID)
+	here := t.shardStatus(f.LocalBoxID, sp.ID)
 	k.CatalogDamaged = isLossRecord(here.QuarantinedFile) || len(f.Circle.Boxes) == 1 && isStateDamagedError(here.FailureReason)
 	return k
 }
@@ -59,20 +59,20 @@ func isNotImage(path string) bool {
 // countLeaderlessSpace adds a space that currently has no leader to the space count of each
 // reachable house that still has all of its data.
 func countLeaderlessSpace(houses []House, sp Space, k Replication) {
-	if sp.Known || sp.Name == "" {
+	if sp.ReplicationKnown || sp.Name == "" {
 		return
 	}
 	for i, house := range houses {
 		has := func(h HouseReplica) bool { return h.House == house.Name && h.countsAsBackup(k.Now) }
-		if slices.ContainsFunc(k.Houses, has) {
-			houses[i].CompleteSpaces++
+		if slices.ContainsFunc(k.HouseReplicas, has) {
+			houses[i].CompleteSpaceCount++
 		}
 	}
 }
 
-// members returns the replicas of a space as its leader reports them. Without a leader, it uses the
+// shardMembers returns the replicas of a space as its leader reports them. Without a leader, it uses the
 // box with the highest term that lists replicas.
-func (t *factIndex) members(id ident.ShardID) []raftnode.MemberStatus {
+func (t *factIndex) shardMembers(id ident.ShardID) []raftnode.MemberStatus {
 	last, _ := t.leaderStatus(id)
 	for _, st := range t.facts.BoxStatuses {
 		for _, sh := range st.Shards {
@@ -99,10 +99,10 @@ func (t *factIndex) houseReplica(id ident.ShardID, h HouseFacts, members []raftn
 		} else if r.Since.After(k.OfflineSince) {
 			k.OfflineSince = r.Since
 		}
-		if lastComplete := timeFromMillis(history.replicas[replicaKey{id, m.Replica}].LastComplete); lastComplete.After(k.LastComplete) && !t.isKnownIncomplete(id, m.Box) {
-			k.LastComplete = lastComplete
+		if lastComplete := timeFromMillis(history.replicas[replicaKey{id, m.Replica}].LastComplete); lastComplete.After(k.LastCompleteAt) && !t.isKnownIncomplete(id, m.Box) {
+			k.LastCompleteAt = lastComplete
 		}
-		if k.LastComplete.IsZero() {
+		if k.LastCompleteAt.IsZero() {
 			k.PercentDone, k.TimeLeft = t.syncProgress(m.Box, history)
 		}
 	}
@@ -125,11 +125,11 @@ func (t *factIndex) houseReplica(id ident.ShardID, h HouseFacts, members []raftn
 // whichever is earlier. It falls back to the startup time.
 func (t *factIndex) offlineSince(h House) time.Time {
 	since := h.Connection.Since
-	if noted, known := t.facts.Circle.OfflineSince[h.Name]; known && (since.IsZero() || noted.Before(since)) {
+	if noted, known := t.facts.Circle.HouseOfflineSince[h.Name]; known && (since.IsZero() || noted.Before(since)) {
 		since = noted
 	}
 	if since.IsZero() {
-		return t.facts.Started
+		return t.facts.StartedAt
 	}
 	return since
 }
@@ -166,7 +166,7 @@ const maxUnreplicatedNames = 3
 type spaceReplication struct {
 	Replication
 	name, ownerName   string
-	lostPaths         []string // paths, shown only to the owner
+	lostPaths         []string // paths of lost files, shown only to the owner
 	unreplicatedNames []string // names of files that only this box has, shown only to the owner
 }
 
@@ -221,7 +221,7 @@ func (r Report) overallSummary(tr *i18n.Translator, keeper bool) Summary {
 		lost, unreplicated = lost+len(k.lostPaths), unreplicated+k.UnreplicatedWrites
 	}
 	if lost > 0 {
-		return Replication{LostFiles: lost}.Summarize(tr, subject)
+		return Replication{LostFileCount: lost}.Summarize(tr, subject)
 	}
 	var lines []Summary
 	for i, k := range r.replication {
@@ -255,5 +255,5 @@ func (c Summary) isWorseThan(b Summary) bool {
 	if c.Safety != b.Safety {
 		return slices.Index(order, c.Safety) < slices.Index(order, b.Safety)
 	}
-	return c.completeHouses < b.completeHouses
+	return c.completeHouseCount < b.completeHouseCount
 }

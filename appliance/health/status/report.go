@@ -25,7 +25,7 @@ type ConnectionKind string
 const (
 	ConnLocal         ConnectionKind = "here"
 	ConnDirect        ConnectionKind = "direct"
-	ConnRelayed       ConnectionKind = "through" // relayed by another box; see Connection.Via
+	ConnRelayed       ConnectionKind = "through" // relayed by another box; see Connection.RelayBoxName
 	ConnHeartbeatOnly ConnectionKind = "heard"   // heartbeats arrive, but the route is unknown
 	ConnOffline       ConnectionKind = "away"
 )
@@ -38,13 +38,13 @@ type Report struct {
 	House    string    `json:"house"`         // the house of the reporting box
 	Time     time.Time `json:"time"`
 
-	// Safe and SummaryText are the status summary of all users' files, including its note. Other
-	// problems are listed in Faults and do not affect these fields.
-	Safe        Verdict `json:"safe"`
-	SummaryText string  `json:"sentence"`
-	Summary     Summary `json:"calm"`
-	replication []spaceReplication
-	hosting     map[ident.ShardID]spaceHosting
+	// SafetyVerdict and SummaryText are the status summary of all users' files, including its note.
+	// Other problems are listed in Faults and do not affect these fields.
+	SafetyVerdict Verdict `json:"safe"`
+	SummaryText   string  `json:"sentence"`
+	Summary       Summary `json:"calm"`
+	replication   []spaceReplication
+	hosting       map[ident.ShardID]spaceHosting
 
 	Houses []House `json:"houses"`
 	Spaces []Space `json:"spaces"`
@@ -85,15 +85,15 @@ type House struct {
 	// Diagnosis explains why the house has this kind of connection, and what would improve it.
 	Diagnosis ConnectivityDiagnosis `json:"way"`
 	Boxes     []Box                 `json:"boxes"`
-	// CompleteSpaces is the number of the circle's spaces that the house holds completely.
-	CompleteSpaces int `json:"spaces"`
+	// CompleteSpaceCount is the number of the circle's spaces that the house holds completely.
+	CompleteSpaceCount int `json:"spaces"`
 }
 
 // Connection describes how this box reaches another box.
 type Connection struct {
 	Kind ConnectionKind `json:"how"`
-	// Via is the name of the box that relays the traffic.
-	Via string `json:"via,omitempty"`
+	// RelayBoxName is the name of the box that relays the traffic.
+	RelayBoxName string `json:"via,omitempty"`
 	// Since is when the current state began, or zero if that is unknown.
 	Since time.Time `json:"since,omitzero"`
 	// Description presents the other fields as translated text.
@@ -116,14 +116,15 @@ type Box struct {
 	// was already exceeded before quotas were enforced, and is therefore not enforced yet.
 	OthersBytes      int64 `json:"others,omitempty"`
 	QuotaUnconfirmed bool  `json:"unconfirmed,omitempty"`
-	// Known is false if the box did not answer. UsedBytes and Scrub are then unknown.
-	Known bool         `json:"known"`
-	Scrub *ScrubResult `json:"check,omitempty"`
+	// StatusKnown is false if the box did not answer the status request. UsedBytes and Scrub are
+	// then unknown.
+	StatusKnown bool         `json:"known"`
+	Scrub       *ScrubResult `json:"check,omitempty"`
 }
 
 // HasUsage reports whether UsedBytes is worth showing. Zero is not, because the figure excludes
 // small files and data that the box has yet to count.
-func (b Box) HasUsage() bool { return b.Known && b.UsedBytes > 0 }
+func (b Box) HasUsage() bool { return b.StatusKnown && b.UsedBytes > 0 }
 
 // Space is the replication status of one space.
 type Space struct {
@@ -139,11 +140,11 @@ type Space struct {
 	// that have no free space for the data that they lack.
 	UnwillingHouses []string `json:"unwilling,omitempty"`
 	FullHouses      []string `json:"full,omitempty"`
-	// LastHouse names the only house that holds the space if more replicas are wanted and no other
-	// house will or can fetch it. LastHouseIfLeaving names the house that would be in that position
-	// if the reporting box left.
-	LastHouse          string `json:"last,omitempty"`
-	LastHouseIfLeaving string `json:"lastBeside,omitempty"`
+	// SoleHolderHouse names the only house that holds the space if more replicas are wanted and no
+	// other house will or can fetch it. SoleHolderIfBoxLeaves names the house that would be in that
+	// position if the reporting box left.
+	SoleHolderHouse       string `json:"last,omitempty"`
+	SoleHolderIfBoxLeaves string `json:"lastBeside,omitempty"`
 	// Evictions lists the replicas that await eviction, earliest first. StayingHouses lists the
 	// willing houses that have free space. AllEvicted is set if none of those has a replica.
 	Evictions     []PendingEviction `json:"going,omitempty"`
@@ -161,23 +162,23 @@ type Space struct {
 	OtherSideHouses []string `json:"-"`
 	// CompleteCopies is the number of reachable boxes that have all data.
 	CompleteCopies int `json:"copies"`
-	// Houses names the reachable houses that have all data.
-	Houses []string `json:"houses"`
-	// VotingHouses is the number of houses with a Raft voter for the space. PlannedVotingHouses is
-	// the number that there should be. A new replica becomes a voter only after its house has
-	// proved stable.
-	VotingHouses        int `json:"deciding"`
-	PlannedVotingHouses int `json:"deciders"`
-	// Lagging lists the replicas that do not have all data.
-	Lagging []LaggingReplica `json:"late,omitempty"`
+	// HousesWithCompleteCopy names the reachable houses that have all data.
+	HousesWithCompleteCopy []string `json:"houses"`
+	// VotingHouseCount is the number of houses with a Raft voter for the space.
+	// PlannedVotingHouseCount is the number that there should be. A new replica becomes a voter
+	// only after its house has proved stable.
+	VotingHouseCount        int `json:"deciding"`
+	PlannedVotingHouseCount int `json:"deciders"`
+	// LaggingReplicas lists the replicas that do not have all data.
+	LaggingReplicas []LaggingReplica `json:"late,omitempty"`
 	// UnreplicatedWrites counts the acknowledged writes that one house has and is still to
 	// replicate. InFlightWrites counts the writes that are being stored at this moment.
 	UnreplicatedWrites int `json:"waiting,omitempty"`
 	InFlightWrites     int `json:"moving,omitempty"`
 	// Partitioned is set if too few houses are reachable to commit writes.
 	Partitioned bool `json:"apart,omitempty"`
-	// Known is false if no reachable box could report the state of the replicas.
-	Known bool `json:"known"`
+	// ReplicationKnown is false if no reachable box could report the state of the replicas.
+	ReplicationKnown bool `json:"known"`
 	// Description presents the other fields as translated text.
 	Description string `json:"words"`
 }
@@ -190,15 +191,15 @@ type LaggingReplica struct {
 	// lacks file content.
 	EntriesBehind uint64 `json:"behind,omitempty"`
 	LacksChunks   bool   `json:"bytes,omitempty"`
-	// Offline is set if the box is unreachable. The two fields above are then unknown.
+	// Offline is set if the box is unreachable. EntriesBehind and LacksChunks are then unknown.
 	Offline bool `json:"away,omitempty"`
-	// Full is set if the box has no free space for the data that it lacks.
-	Full bool `json:"full,omitempty"`
+	// IsOutOfSpace is set if the box has no free space for the data that it lacks.
+	IsOutOfSpace bool `json:"full,omitempty"`
 }
 
 // IsComplete reports whether the space has all possible replicas and no write awaits replication.
 func (s Space) IsComplete() bool {
-	return s.Known && len(s.Houses) >= s.PossibleCopies && s.UnreplicatedWrites == 0 && !s.Partitioned
+	return s.ReplicationKnown && len(s.HousesWithCompleteCopy) >= s.PossibleCopies && s.UnreplicatedWrites == 0 && !s.Partitioned
 }
 
 // FitsNoSecondHouse reports whether no second house has enough free space for the whole space.
@@ -216,27 +217,27 @@ func evaluateFacts(f Facts) *ruleContext {
 	t.fillDiagnoses(r.Houses)
 	r.Discovery, r.Quotas = buildDiscoveryStatus(f), t.buildQuotas()
 	for _, b := range f.Circle.Boxes {
-		if b.ID == f.Self {
+		if b.ID == f.LocalBoxID {
 			r.Box, r.House = b.Name, t.houseName(b.House)
 		}
 	}
 	if f.Circle.LastDrill != nil {
 		r.LastDrill = f.Circle.LastDrill.withDescription(f.Translator, f.Now)
 	}
-	f.History = f.History.advance(f, t)
+	f.ReplicationHistory = f.ReplicationHistory.advance(f, t)
 	s := &ruleContext{Facts: f, index: t, report: &r}
 	r.Faults = findFaults(s)
 	for i, sp := range r.Spaces {
 		if sf := f.Circle.Spaces[i]; sp.ID != ident.CircleShard || len(r.Spaces) == 1 { // the circle state shard does not affect the summary
-			k := t.buildReplication(sp, r.Houses, f.History)
+			k := t.buildReplication(sp, r.Houses, f.ReplicationHistory)
 			countLeaderlessSpace(r.Houses, sp, k)
-			r.replication = append(r.replication, spaceReplication{k, sp.Name, stringOr(stringOr(sf.Title, sf.OwnerName), stringOr(sf.AlbumOwner, sf.Name)), f.LostFiles[sp.ID], t.shardStatus(f.Self, sp.ID).UnsentNames})
+			r.replication = append(r.replication, spaceReplication{k, sp.Name, stringOr(stringOr(sf.Title, sf.OwnerName), stringOr(sf.AlbumOwner, sf.Name)), f.LostFiles[sp.ID], t.shardStatus(f.LocalBoxID, sp.ID).UnsentFileNames})
 		}
 	}
 	if r.Summary = r.overallSummary(f.Translator, true); f.Departure != nil {
 		r.Summary = Summary{Safety: LevelCritical, Text: f.Translator.Translate("out.calm")}
 	}
-	r.Safe, r.SummaryText = r.Summary.Safety.Verdict(), strings.TrimSpace(r.Summary.Text+" "+r.Summary.Note)
+	r.SafetyVerdict, r.SummaryText = r.Summary.Safety.Verdict(), strings.TrimSpace(r.Summary.Text+" "+r.Summary.Note)
 	return s
 }
 
@@ -245,6 +246,6 @@ func evaluateFacts(f Facts) *ruleContext {
 // then continue automatically if any one house is destroyed.
 func (r Report) IsFullyReplicated() bool {
 	return len(r.Houses) > 1 && !slices.ContainsFunc(r.Spaces, func(s Space) bool {
-		return !s.IsComplete() || s.LastHouse != "" || len(s.FullHouses) > 0 || s.VotingHouses < s.PlannedVotingHouses
+		return !s.IsComplete() || s.SoleHolderHouse != "" || len(s.FullHouses) > 0 || s.VotingHouseCount < s.PlannedVotingHouseCount
 	})
 }

@@ -15,7 +15,7 @@ type rollbackStatus = raftnode.RollbackStatus
 // has rolled back if it lost writes that it had confirmed, which can also make replicas diverge.
 func findDiskRollbacks(match func(rollbackStatus) bool) func(*ruleContext) []finding {
 	return func(s *ruleContext) []finding {
-		return s.findingsPerBox(func(sh raftnode.ShardStatus) (string, bool) { return "card", match(sh.Rollback) })
+		return s.findingsPerBox(func(sh raftnode.ShardStatus) (string, bool) { return "card", match(sh.DiskRollback) })
 	}
 }
 
@@ -25,7 +25,7 @@ func findDiskRollbacks(match func(rollbackStatus) bool) func(*ruleContext) []fin
 func (t *factIndex) isKnownIncomplete(id ident.ShardID, box ident.BoxID) bool {
 	for _, st := range t.facts.BoxStatuses {
 		for _, sh := range st.Shards {
-			if sh.Shard == id && (sh.Rollback.StillBehind && st.Box == box || sh.Rollback.HasUnmergedBranch && st.Box != box) {
+			if sh.Shard == id && (sh.DiskRollback.StillBehind && st.Box == box || sh.DiskRollback.HasUnmergedBranch && st.Box != box) {
 				return true
 			}
 		}
@@ -36,7 +36,7 @@ func (t *factIndex) isKnownIncomplete(id ident.ShardID, box ident.BoxID) bool {
 // isIgnoredBy reports whether a box is running but has rejected this box for longer than a fire
 // drill lasts.
 func (t *factIndex) isIgnoredBy(box ident.BoxID) bool {
-	return slices.ContainsFunc(t.facts.Links, func(l p2p.Link) bool { return l.Box == box && l.UnansweredFor > p2p.MaxSimulatedOutage })
+	return slices.ContainsFunc(t.facts.PeerLinks, func(l p2p.Link) bool { return l.Box == box && l.UnansweredFor > p2p.MaxSimulatedOutage })
 }
 
 // findIgnoringBoxes reports boxes that do not recognize this box. Most likely their disk was

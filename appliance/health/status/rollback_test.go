@@ -20,10 +20,10 @@ func TestSummary_DiscountsRolledBackAndDivergedReplicas(t *testing.T) {
 		CodeDivergenceResolved:  {rollbackStatus{Diverged: true}, VerdictSafe},
 	} {
 		f := healthyFacts(2)
-		f.BoxStatuses[1].Shards = []raftnode.ShardStatus{{Shard: adaShard, Rollback: tc.card}}
+		f.BoxStatuses[1].Shards = []raftnode.ShardStatus{{Shard: adaShard, DiskRollback: tc.card}}
 		r := BuildReport(withEarlierFacts(f, healthyFacts(2)))
-		if r.Safe != tc.want || !slices.ContainsFunc(r.Faults, func(f Fault) bool { return f.Code == code }) {
-			t.Errorf("%s: %s, %+v", code, r.Safe, r.Faults)
+		if r.SafetyVerdict != tc.want || !slices.ContainsFunc(r.Faults, func(f Fault) bool { return f.Code == code }) {
+			t.Errorf("%s: %s, %+v", code, r.SafetyVerdict, r.Faults)
 		}
 	}
 }
@@ -32,12 +32,12 @@ func TestSummary_DiscountsRolledBackAndDivergedReplicas(t *testing.T) {
 // this one.
 func ignoredByPeerFacts() Facts {
 	f := withOfflineBox(healthyFacts(2), 2)
-	f.Links[0].UnansweredFor = 3 * time.Minute
+	f.PeerLinks[0].UnansweredFor = 3 * time.Minute
 	return f
 }
 
 func TestSummary_DiscountsHouseThatIgnoresThisBox(t *testing.T) {
-	if r := BuildReport(withEarlierFacts(ignoredByPeerFacts(), healthyFacts(2))); r.Safe == VerdictSafe {
-		t.Errorf("safe: %s", r.Safe)
+	if r := BuildReport(withEarlierFacts(ignoredByPeerFacts(), healthyFacts(2))); r.SafetyVerdict == VerdictSafe {
+		t.Errorf("safe: %s", r.SafetyVerdict)
 	}
 }

@@ -146,7 +146,7 @@ func infoRules() []faultRule {
 		{code: CodeBoxStolen, severity: SeverityInfo, find: findStolenBoxes},
 		{code: CodeRollbackRecovered, severity: SeverityInfo, find: findDiskRollbacks(func(c rollbackStatus) bool { return c.RolledBack && !c.StillBehind && !c.Unrecoverable })},
 		{code: CodeDivergenceResolved, severity: SeverityInfo, find: findDiskRollbacks(func(c rollbackStatus) bool { return c.Diverged && !c.HasUnmergedBranch })},
-		{code: CodeSameHouse, severity: SeverityInfo, find: findSameHouse},
+		{code: CodeSameHouse, severity: SeverityInfo, find: findSuspectedSameHouseBoxes},
 		{code: CodeJoinerOutdated, severity: SeverityInfo, find: findOutdatedJoiners(false)},
 		{code: CodeBoxOutdated, severity: SeverityInfo, find: findOutdatedBoxes},
 		{code: CodeTooFewHouses, severity: SeverityInfo, find: findTooFewHouses},

@@ -12,16 +12,16 @@ import (
 )
 
 // ScrubResult is the outcome of a scrub, in which a box rereads and verifies all data that it
-// stores. Began is zero until a scrub has finished.
+// stores. StartedAt is zero until a scrub has finished.
 type ScrubResult struct {
-	Began time.Time `json:"began,omitzero"`
-	Ended time.Time `json:"ended,omitzero"`
-	Bytes int64     `json:"bytes,omitempty"`
+	StartedAt time.Time `json:"began,omitzero"`
+	EndedAt   time.Time `json:"ended,omitzero"`
+	Bytes     int64     `json:"bytes,omitempty"`
 	// BadChunks counts the chunks that were corrupt or missing, and BadStateFiles counts the
-	// corrupt state files. Unrepaired counts the chunks that no reachable house had.
-	BadChunks     int `json:"bad,omitempty"`
-	BadStateFiles int `json:"badLists,omitempty"`
-	Unrepaired    int `json:"left,omitempty"`
+	// corrupt state files. UnrepairedChunks counts the chunks that no reachable house had.
+	BadChunks        int `json:"bad,omitempty"`
+	BadStateFiles    int `json:"badLists,omitempty"`
+	UnrepairedChunks int `json:"left,omitempty"`
 	// PercentDone is the progress of the running scrub. It is zero between scrubs.
 	PercentDone int `json:"done,omitempty"`
 	// Description presents the other fields as translated text.
@@ -34,13 +34,13 @@ const scrubOverdueAfter = 45 * 24 * time.Hour
 // NewScrubResult converts the scrub status of a box to a result with a translated description.
 func NewScrubResult(tr *i18n.Translator, st scrub.Status, now time.Time) ScrubResult {
 	last := st.LastPass
-	c := ScrubResult{Began: timeFromMillis(last.StartedAt), Ended: timeFromMillis(last.FinishedAt), Bytes: last.BytesRead, BadChunks: max(last.CorruptChunks, last.UnrepairedChunks), BadStateFiles: last.CorruptStateFiles, Unrepaired: last.UnrepairedChunks}
+	c := ScrubResult{StartedAt: timeFromMillis(last.StartedAt), EndedAt: timeFromMillis(last.FinishedAt), Bytes: last.BytesRead, BadChunks: max(last.CorruptChunks, last.UnrepairedChunks), BadStateFiles: last.CorruptStateFiles, UnrepairedChunks: last.UnrepairedChunks}
 	if st.CurrentPass.StartedAt != 0 {
 		c.PercentDone = int(100 * min(st.CurrentPass.BytesRead, st.TotalBytes) / max(st.TotalBytes, 1))
 	}
 	c.Description = tr.Translate("check.not-yet")
 	if last.FinishedAt != 0 {
-		c.Description = tr.Translate("check.was", "when", tr.FormatRelativeTime(c.Ended, now), "found", describeScrubFindings(tr, c))
+		c.Description = tr.Translate("check.was", "when", tr.FormatRelativeTime(c.EndedAt, now), "found", describeScrubFindings(tr, c))
 	}
 	if st.CurrentPass.StartedAt != 0 {
 		c.Description = tr.Translate("check.now", "was", c.Description, "percent", c.PercentDone)
@@ -53,8 +53,8 @@ func describeScrubFindings(tr *i18n.Translator, c ScrubResult) string {
 	switch {
 	case c.BadChunks+c.BadStateFiles == 0:
 		return tr.Translate("check.good")
-	case c.Unrepaired > 0:
-		return tr.Translate("check.left", "bad", describeCorruptCounts(tr, c), "left", c.Unrepaired)
+	case c.UnrepairedChunks > 0:
+		return tr.Translate("check.left", "bad", describeCorruptCounts(tr, c), "left", c.UnrepairedChunks)
 	case c.BadStateFiles > 0:
 		return tr.Translate("check.lists", "bad", describeCorruptCounts(tr, c))
 	}
@@ -80,8 +80,8 @@ func (c ScrubResult) FullDescription(tr *i18n.Translator) string {
 	switch {
 	case c.BadChunks+c.BadStateFiles == 0:
 		return tr.Translate("check.read.good", "read", read)
-	case c.Unrepaired > 0:
-		return tr.Translate("check.read.left", "read", read, "bad", bad, "left", c.Unrepaired)
+	case c.UnrepairedChunks > 0:
+		return tr.Translate("check.read.left", "read", read, "bad", bad, "left", c.UnrepairedChunks)
 	case c.BadStateFiles > 0:
 		return tr.Translate("check.read.lists", "read", read, "bad", bad)
 	}
@@ -124,7 +124,7 @@ func offlineSinceFromLog(eventLog []circlestate.Event) map[string]time.Time {
 	since, seen := map[string]time.Time{}, map[string]bool{}
 	for _, e := range eventLog {
 		house := e.Attrs["house"]
-		if (e.Type != eventHouseOffline && e.Type != eventHouseOnline) || seen[house] {
+		if (e.Type != eventHouseOffline && e.Type != eventHouseBackOnline) || seen[house] {
 			continue
 		}
 		seen[house] = true
@@ -165,15 +165,15 @@ func findLongOutages(s *ruleContext) (list []finding) {
 // scrubEvent returns the event for the last completed scrub of a box. It returns false if there is
 // no such scrub or the log already has the event.
 func scrubEvent(h House, b Box, eventLog []circlestate.Event) (circlestate.Event, bool) {
-	if b.Scrub == nil || b.Scrub.Ended.IsZero() {
+	if b.Scrub == nil || b.Scrub.EndedAt.IsZero() {
 		return circlestate.Event{}, false
 	}
-	key := string(b.ID) + " " + strconv.FormatInt(b.Scrub.Ended.UnixMilli(), 10)
+	key := string(b.ID) + " " + strconv.FormatInt(b.Scrub.EndedAt.UnixMilli(), 10)
 	for _, e := range eventLog {
 		if e.Type == eventScrubbed && e.Attrs["key"] == key {
 			return circlestate.Event{}, false
 		}
 	}
 	return newEvent(eventScrubbed, key, "house", h.Name, "box", b.Name, "bytes", strconv.FormatInt(b.Scrub.Bytes, 10),
-		"bad", strconv.Itoa(b.Scrub.BadChunks), "lists", strconv.Itoa(b.Scrub.BadStateFiles), "left", strconv.Itoa(b.Scrub.Unrepaired)), true
+		"bad", strconv.Itoa(b.Scrub.BadChunks), "lists", strconv.Itoa(b.Scrub.BadStateFiles), "left", strconv.Itoa(b.Scrub.UnrepairedChunks)), true
 }

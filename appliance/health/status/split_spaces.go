@@ -23,7 +23,7 @@ type SplitOffSpace struct {
 // otherSideHouses returns the sorted names of the houses that kept a space after a circle split. It
 // returns nil for a space of this circle.
 func otherSideHouses(v circlestate.View, space ident.ShardID) (houses []string) {
-	for _, b := range v.SplitOffHolders(space) {
+	for _, b := range v.SpaceHoldersOnOtherSide(space) {
 		h, _ := v.Roster().House(b.House)
 		houses = append(houses, h.Name)
 	}
@@ -36,7 +36,7 @@ func otherSideHouses(v circlestate.View, space ident.ShardID) (houses []string) 
 func splitOffSpaces(f Facts) (list []Space) {
 	for _, b := range f.Circle.SplitOffSpaces {
 		list = append(list, Space{
-			ID: b.ID, Name: b.Name, Title: stringOr(b.PrivateTitle, b.Name), Lost: true, OtherSideHouses: b.Houses, Owner: b.OwnerID, logins: b.Logins, privateTitle: b.PrivateTitle,
+			ID: b.ID, Name: b.Name, Title: stringOr(b.PrivateTitle, b.Name), Lost: true, OtherSideHouses: b.Houses, Owner: b.OwnerID, logins: b.MemberLogins, privateTitle: b.PrivateTitle,
 		})
 	}
 	return list

@@ -41,32 +41,32 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Node is the part of [raftnode.Node] that this package uses.
-type Node interface {
+// RaftNode is the part of [raftnode.Node] that this package uses.
+type RaftNode interface {
 	CircleStatus(ctx context.Context) ([]raftnode.Status, error)
 	ViewCircleState(fn func(circlestate.View) error) error
 	// ProposeCommand proposes a change to the circle state. This package uses it to append events.
 	ProposeCommand(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error)
 }
 
-var _ Node = (*raftnode.Node)(nil)
+var _ RaftNode = (*raftnode.Node)(nil)
 
-// Config holds the data sources and settings of a [Monitor]. Box and Node are required.
+// Config holds the data sources and settings of a [Monitor]. Box and RaftNode are required.
 type Config struct {
-	Box  ident.BoxID
-	Node Node
+	Box      ident.BoxID
+	RaftNode RaftNode
 	// LocalStatus returns the status of this box without querying other boxes, like
 	// [raftnode.Node.Status]. If it is nil, every poll queries the other boxes.
 	LocalStatus func(context.Context) (raftnode.Status, error)
-	// Links returns the connections to the other boxes, like [p2p.Host.Links]. If it is nil, only
+	// PeerLinks returns the connections to the other boxes, like [p2p.Host.Links]. If it is nil, only
 	// heartbeats are used.
-	Links func() []p2p.Link
-	// Activity returns a channel that is closed on the next activity at the node, like
+	PeerLinks func() []p2p.Link
+	// NodeActivity returns a channel that is closed on the next activity at the node, like
 	// [raftnode.Node.Activity]. If it is nil, the node is never considered idle.
-	Activity func() <-chan struct{}
-	// InternetReachable reports whether some box of the circle is reachable from the internet. If
+	NodeActivity func() <-chan struct{}
+	// AnyBoxInternetReachable reports whether some box of the circle is reachable from the internet. If
 	// it is nil, that is assumed.
-	InternetReachable func() bool
+	AnyBoxInternetReachable func() bool
 	// DHTStatus reports whether boxes may use public DHT peers to find each other, and whether they
 	// currently do. Relays returns the rented relays through which this box is reachable. A nil
 	// function means false or none.
@@ -76,7 +76,7 @@ type Config struct {
 	// reachable from the internet, like [p2p.Host.Reachability] and [p2p.Host.ReachabilityOf]. If
 	// either is nil, that is unknown.
 	Reachability     func() p2p.Reachability
-	PeerReachability func(ident.BoxID) addrbook.ReachabilityReport
+	PeerReachability func(ident.BoxID) addrbook.InboundReachability
 	// Disk returns the capacity and free space for the state directory; see [ReadDiskSpace]. If it
 	// is nil, they are unknown.
 	Disk func() (DiskSpace, error)
@@ -91,9 +91,9 @@ type Config struct {
 	LostFiles func() map[ident.ShardID][]string
 	// Hardware describes the machine; see [ReadHardware]. If it is nil, the hardware is unknown.
 	Hardware func() Hardware
-	// CardProblems returns the problems with the settings on the SD card. If it is nil, there are
+	// CardSettingsProblems returns the problems with the settings on the SD card. If it is nil, there are
 	// none.
-	CardProblems func() []Translatable
+	CardSettingsProblems func() []Translatable
 	// RepairedStateFiles lists the state files that were corrupt and were repaired at startup.
 	RepairedStateFiles []string
 	Wifi               func() Wifi // nil if the box has no Wi-Fi
@@ -133,8 +133,8 @@ type Config struct {
 
 // Monitor collects facts about the circle and produces reports. It is safe for concurrent use.
 type Monitor struct {
-	cfg     Config
-	started time.Time
+	cfg       Config
+	startedAt time.Time
 
 	mu                sync.Mutex // guards the fields below and serializes report requests
 	cachedFacts       Facts
@@ -142,22 +142,23 @@ type Monitor struct {
 	cachedFingerprint string                      // the circle fingerprint when cachedFacts were collected
 	cachedReports     map[*i18n.Translator]Report // reports of cachedFacts in the requested languages
 
-	recordedFacts  atomic.Pointer[Facts] // the facts that the recorder collected last
+	recordedFacts  atomic.Pointer[Facts] // the facts that Run collected last
 	cachedStatuses atomic.Pointer[statusCache]
 
-	historyMu    sync.Mutex // guards the fields below
-	history      History
-	savedHistory History // the content of the history file
-	savedAt      time.Time
+	historyMu      sync.Mutex // guards the fields below
+	history        History
+	savedHistory   History // the content of the history file
+	historySavedAt time.Time
 
 	hardwareMu     sync.Mutex // guards lastHardware and hardwareReadAt
 	lastHardware   Hardware
 	hardwareReadAt time.Time
 }
 
-// New returns a [Monitor] and loads the saved history. It fails if cfg.Box or cfg.Node is unset.
+// New returns a [Monitor] and loads the saved history. It fails if cfg.Box or cfg.RaftNode is
+// unset.
 func New(cfg Config) (*Monitor, error) {
-	if cfg.Node == nil || cfg.Box == "" {
+	if cfg.RaftNode == nil || cfg.Box == "" {
 		return nil, errors.New("status: incomplete config")
 	}
 	if cfg.Now == nil {
@@ -172,14 +173,14 @@ func New(cfg Config) (*Monitor, error) {
 	if cfg.OfflineEventDelay == 0 {
 		cfg.OfflineEventDelay = 2 * time.Minute
 	}
-	m := &Monitor{cfg: cfg, started: cfg.Now()}
+	m := &Monitor{cfg: cfg, startedAt: cfg.Now()}
 	if cfg.HistoryFile != "" {
 		var err error
 		if m.history, err = loadHistory(cfg.HistoryFile); err != nil {
 			cfg.Logger.Warn("begin without it", "err", err)
 		}
 	}
-	m.savedHistory, m.savedAt = m.history, m.started
+	m.savedHistory, m.historySavedAt = m.history, m.startedAt
 	return m, nil
 }
 
@@ -207,21 +208,21 @@ func (m *Monitor) Report(ctx context.Context) (Report, error) {
 	return r, nil
 }
 
-// UnconfirmedNeighbours returns the boxes that seem to be in this house; see
-// [Facts.UnconfirmedNeighbours].
-func (m *Monitor) UnconfirmedNeighbours(ctx context.Context) ([]BoxFacts, error) {
+// SuspectedSameHouseBoxes returns the boxes that seem to be in this house although they are
+// registered in another; see [Facts.SuspectedSameHouseBoxes].
+func (m *Monitor) SuspectedSameHouseBoxes(ctx context.Context) ([]BoxFacts, error) {
 	if _, err := m.Report(ctx); err != nil {
 		return nil, err
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.cachedFacts.UnconfirmedNeighbours(), nil
+	return m.cachedFacts.SuspectedSameHouseBoxes(), nil
 }
 
 // circleFingerprint returns a string that changes with the roster, the settings of this box, and
 // the users whom other boxes refuse. A change invalidates the cached report.
 func (m *Monitor) circleFingerprint() (sum string) {
-	_ = m.cfg.Node.ViewCircleState(func(v circlestate.View) error { // collectFacts reports a missing circle
+	_ = m.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error { // collectFacts reports a missing circle
 		sum = fmt.Sprint(v.Roster().Len(), v.BoxSettings(m.cfg.Box), refusalsFingerprint(v))
 		return nil
 	})
@@ -231,8 +232,8 @@ func (m *Monitor) circleFingerprint() (sum string) {
 // collectFacts collects the facts from all sources. While the circle is idle, it reuses statuses of
 // other boxes that are younger than maxAge.
 func (m *Monitor) collectFacts(ctx context.Context, maxAge time.Duration) (f Facts, err error) {
-	f = Facts{Started: m.started, Self: m.cfg.Box, InternetReachable: true}
-	err = m.cfg.Node.ViewCircleState(func(v circlestate.View) (err error) {
+	f = Facts{StartedAt: m.startedAt, LocalBoxID: m.cfg.Box, AnyBoxInternetReachable: true}
+	err = m.cfg.RaftNode.ViewCircleState(func(v circlestate.View) (err error) {
 		f.Circle, err = ReadCircle(v)
 		return err
 	})
@@ -247,7 +248,7 @@ func (m *Monitor) collectFacts(ctx context.Context, maxAge time.Duration) (f Fac
 		f.FreeBytes = m.cfg.FreeBytes(ctx)
 	}
 	if m.cfg.Quotas != nil {
-		f.Allowances, f.Shortages = m.cfg.Quotas.UserQuotas(), m.cfg.Quotas.CapacityShortfalls()
+		f.UserQuotas, f.CapacityShortages = m.cfg.Quotas.UserQuotas(), m.cfg.Quotas.CapacityShortfalls()
 	}
 	if m.cfg.LostFiles != nil {
 		f.LostFiles = m.cfg.LostFiles()
@@ -255,17 +256,17 @@ func (m *Monitor) collectFacts(ctx context.Context, maxAge time.Duration) (f Fac
 	f.Now = m.cfg.Now()
 	f.Hardware = m.cachedHardware(f.Now)
 	f.RepairedStateFiles = m.cfg.RepairedStateFiles
-	if m.cfg.CardProblems != nil {
-		f.CardProblems = m.cfg.CardProblems()
+	if m.cfg.CardSettingsProblems != nil {
+		f.CardSettingsProblems = m.cfg.CardSettingsProblems()
 	}
 	if m.cfg.Wifi != nil {
 		f.Wifi = m.cfg.Wifi()
 	}
-	if m.cfg.Links != nil {
-		f.Links = m.cfg.Links()
+	if m.cfg.PeerLinks != nil {
+		f.PeerLinks = m.cfg.PeerLinks()
 	}
-	if m.cfg.InternetReachable != nil {
-		f.InternetReachable = m.cfg.InternetReachable()
+	if m.cfg.AnyBoxInternetReachable != nil {
+		f.AnyBoxInternetReachable = m.cfg.AnyBoxInternetReachable()
 	}
 	if m.cfg.DHTStatus != nil {
 		f.DHTAllowed, f.DHTInUse = m.cfg.DHTStatus()
@@ -274,9 +275,9 @@ func (m *Monitor) collectFacts(ctx context.Context, maxAge time.Duration) (f Fac
 		f.Relays = m.cfg.Relays()
 	}
 	if m.cfg.Reachability != nil && m.cfg.PeerReachability != nil {
-		f.Reachability, f.Obstacles = m.cfg.Reachability(), map[ident.BoxID]addrbook.Obstacle{}
+		f.Reachability, f.InboundObstacles = m.cfg.Reachability(), map[ident.BoxID]addrbook.Obstacle{}
 		for _, b := range f.Circle.Boxes {
-			f.Obstacles[b.ID] = m.cfg.PeerReachability(b.ID).Obstacle
+			f.InboundObstacles[b.ID] = m.cfg.PeerReachability(b.ID).Obstacle
 		}
 	}
 	if m.cfg.PublicName != nil {
@@ -300,7 +301,7 @@ func (m *Monitor) collectFacts(ctx context.Context, maxAge time.Duration) (f Fac
 			m.cfg.Logger.Warn("room of the disk is not known", "err", err)
 		}
 	}
-	f.History = m.updateHistory(f, queried)
+	f.ReplicationHistory = m.updateHistory(f, queried)
 	return f, nil
 }
 
@@ -319,7 +320,7 @@ func (m *Monitor) updateHistory(f Facts, queried bool) History {
 	if queried {
 		m.history = m.history.advance(f, newFactIndex(f))
 	}
-	if ago := f.Now.Sub(m.savedAt).Abs(); ago >= historySaveInterval || ago >= historyChangeSaveDelay && m.history.hasDifferentReplicas(m.savedHistory) {
+	if ago := f.Now.Sub(m.historySavedAt).Abs(); ago >= historySaveInterval || ago >= historyChangeSaveDelay && m.history.hasDifferentReplicas(m.savedHistory) {
 		m.saveHistory(f.Now)
 	}
 	return m.history
@@ -327,7 +328,7 @@ func (m *Monitor) updateHistory(f Facts, queried bool) History {
 
 // saveHistory writes the history to its file. The caller must hold historyMu.
 func (m *Monitor) saveHistory(now time.Time) {
-	if m.savedAt = now; m.cfg.HistoryFile == "" {
+	if m.historySavedAt = now; m.cfg.HistoryFile == "" {
 		return
 	}
 	if err := m.history.save(m.cfg.HistoryFile); err != nil {

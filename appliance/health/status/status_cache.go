@@ -44,7 +44,7 @@ func (m *Monitor) boxStatuses(ctx context.Context, maxAge time.Duration) (list [
 			return last.withLocalStatus(local), false, nil
 		}
 	}
-	if list, err = m.cfg.Node.CircleStatus(ctx); err == nil {
+	if list, err = m.cfg.RaftNode.CircleStatus(ctx); err == nil {
 		m.cachedStatuses.Store(&statusCache{now, list})
 	}
 	return list, true, err
@@ -74,7 +74,7 @@ func allIdle(boxes []raftnode.Status) bool {
 
 // isShardBusy reports whether a shard has pending work, no leader or an error.
 func isShardBusy(sh raftnode.ShardStatus) bool {
-	return sh.MissingChunks || sh.PendingWrites > 0 || sh.Leader == "" || sh.FailureReason != "" || sh.HousekeepingError != "" || sh.Rollback.StillBehind || sh.Rollback.HasUnmergedBranch ||
+	return sh.HasMissingChunks || sh.PendingWrites > 0 || sh.Leader == "" || sh.FailureReason != "" || sh.HousekeepingError != "" || sh.DiskRollback.StillBehind || sh.DiskRollback.HasUnmergedBranch ||
 		sh.IsLeader && slices.ContainsFunc(sh.Members, func(m raftnode.MemberStatus) bool { return m.Online && !m.IsComplete() })
 }
 
@@ -82,10 +82,10 @@ func isShardBusy(sh raftnode.ShardStatus) bool {
 func withoutVolatileFields(st raftnode.Status) raftnode.Status {
 	out := raftnode.Status{Boxes: slices.Clone(st.Boxes), Shards: slices.Clone(st.Shards)}
 	for i := range out.Boxes {
-		out.Boxes[i].LastSeen, out.Boxes[i].RTT = 0, 0
+		out.Boxes[i].LastSeen, out.Boxes[i].RTTMicros = 0, 0
 	}
 	for i := range out.Shards {
-		out.Shards[i].Asleep = false
+		out.Shards[i].IsRaftGroupAsleep = false
 	}
 	return out
 }

@@ -20,9 +20,9 @@ func TestMonitor_QueriesPeersOnlyOnActivity(t *testing.T) {
 		{name: "nothing", elapsed: 4 * time.Minute},
 		{name: "nothing for long", elapsed: idleStatusMaxAge, wantQuery: true},
 		{name: "a beat", localChange: func(s []raftnode.Status) []raftnode.Status { s[0].Boxes[0].LastSeen++; return s }},
-		{name: "a write", localChange: func(s []raftnode.Status) []raftnode.Status { s[0].Shards[1].Applied++; return s }, wantQuery: true},
+		{name: "a write", localChange: func(s []raftnode.Status) []raftnode.Status { s[0].Shards[1].AppliedIndex++; return s }, wantQuery: true},
 		{name: "a box goes", localChange: func(s []raftnode.Status) []raftnode.Status { s[0].Boxes[0].Online = false; return s }, wantQuery: true},
-		{name: "a friend misses chunks", before: func(s []raftnode.Status) []raftnode.Status { s[1].Shards[1].MissingChunks = true; return s }, wantQuery: true},
+		{name: "a friend misses chunks", before: func(s []raftnode.Status) []raftnode.Status { s[1].Shards[1].HasMissingChunks = true; return s }, wantQuery: true},
 		{name: "a friend did not answer", before: func(s []raftnode.Status) []raftnode.Status { return s[:2] }, wantQuery: true},
 	} {
 		c, next, now := &fakeNode{statuses: healthyFacts(3).BoxStatuses}, healthyFacts(3).BoxStatuses, testNoon
@@ -34,7 +34,7 @@ func TestMonitor_QueriesPeersOnlyOnActivity(t *testing.T) {
 		}
 		next[0].Time += tc.elapsed.Milliseconds()
 		m, err := New(Config{
-			Box: boxID(1), Node: c, Now: func() time.Time { return now },
+			Box: boxID(1), RaftNode: c, Now: func() time.Time { return now },
 			LocalStatus: func(context.Context) (raftnode.Status, error) { return next[0], nil },
 		})
 		if err != nil {

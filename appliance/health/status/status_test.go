@@ -24,7 +24,7 @@ import (
 // before.
 func withEarlierFacts(f, earlier Facts) Facts {
 	earlier.Now = f.Now.Add(-time.Hour)
-	f.History = History{}.advance(earlier, newFactIndex(earlier))
+	f.ReplicationHistory = History{}.advance(earlier, newFactIndex(earlier))
 	return f
 }
 
@@ -41,7 +41,7 @@ func TestSummary_AllSpaces(t *testing.T) {
 	}
 	burnt := healthyFacts(1)
 	started := withEarlierFacts(leaderless(withOfflineBox(healthyFacts(2), 2)), two)
-	started.Started, started.BoxStatuses[0].Boxes[0].LastSeen = testNoon.Add(-time.Minute), 0
+	started.StartedAt, started.BoxStatuses[0].Boxes[0].LastSeen = testNoon.Add(-time.Minute), 0
 	for _, tc := range []struct {
 		name     string
 		facts    Facts
@@ -56,17 +56,17 @@ func TestSummary_AllSpaces(t *testing.T) {
 		{"one of two burnt", withEarlierFacts(burnt, two), VerdictUnsafe, "Everything is in one house only: Oak Street."},
 		{"just started, and nobody answers", started, VerdictNotYetSafe, "Everything was in 2 houses at 11:00. Mill Lane has been offline since 10:00. Newer changes may be missing here."},
 		{"a copy is behind", withEarlierFacts(factsWithLeaderChange(makeFollowerLag), three), VerdictSafe, "Backed up in 2 houses. A third house is being filled."},
-		{"a fresh copy has no say", factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.Members[1].Voter = false }), VerdictSafe, "Backed up in 3 houses."},
+		{"a fresh copy has no say", factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.Members[1].IsVoter = false }), VerdictSafe, "Backed up in 3 houses."},
 		{"a third copy is not there yet", factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.Members = s.Members[:2] }), VerdictSafe, "Backed up in 2 houses."},
 		{"somebody's second copy is not there yet", factsWithLeaderChange(func(s *raftnode.ShardStatus) {
-			s.Members[1].MissingChunks, s.Members = true, s.Members[:2]
+			s.Members[1].HasMissingChunks, s.Members = true, s.Members[:2]
 		}), VerdictNotYetSafe, "Everything is here, and on its way to Mill Lane."},
 		{"a write waits", factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.PendingWrites, s.JournaledWrites = 2, 1 }), VerdictNotYetSafe, "One change is in one house only. The rest is backed up in 3 houses."},
 		{"nobody leads", leaderless(healthyFacts(3)), VerdictNotYetSafe, "The backup cannot be checked right now."},
 		{"nobody leads since a moment ago", withEarlierFacts(leaderless(healthyFacts(3)), three), VerdictSafe, "Backed up in 3 houses."},
 	} {
-		if got := BuildReport(tc.facts); got.Safe != tc.want || got.SummaryText != tc.wantText {
-			t.Errorf("%s: %q, %q; want %q, %q", tc.name, got.Safe, got.SummaryText, tc.want, tc.wantText)
+		if got := BuildReport(tc.facts); got.SafetyVerdict != tc.want || got.SummaryText != tc.wantText {
+			t.Errorf("%s: %q, %q; want %q, %q", tc.name, got.SafetyVerdict, got.SummaryText, tc.want, tc.wantText)
 		}
 	}
 }
@@ -78,11 +78,11 @@ func TestSummary_NamesLeastSafeUser(t *testing.T) {
 	f.Circle.Spaces = append(f.Circle.Spaces, SpaceFacts{ID: adaShard + 1, Name: "ben", OwnerName: "Ben Carter", WantedCopies: 3})
 	sh := f.BoxStatuses[0].Shards[1]
 	sh.Shard, sh.Members = adaShard+1, []raftnode.MemberStatus{sh.Members[0], sh.Members[1]}
-	sh.Members[1].MissingChunks = true
+	sh.Members[1].HasMissingChunks = true
 	f.BoxStatuses[0].Shards = append(f.BoxStatuses[0].Shards, sh)
 	r := BuildReport(f)
-	if want := "Everything of Ben Carter is here, and on its way to Mill Lane."; r.SummaryText != want || r.Safe != VerdictNotYetSafe {
-		t.Errorf("%s: %q, want %q", r.Safe, r.SummaryText, want)
+	if want := "Everything of Ben Carter is here, and on its way to Mill Lane."; r.SummaryText != want || r.SafetyVerdict != VerdictNotYetSafe {
+		t.Errorf("%s: %q, want %q", r.SafetyVerdict, r.SummaryText, want)
 	}
 	for name, want := range map[string]string{"ada": "Backed up in 3 houses.", "ben": "All yours is here, and on its way to Mill Lane.", "": r.SummaryText} {
 		if got := r.SummaryFor(nil, name, true); got.Text != want {
@@ -106,12 +106,12 @@ func TestVerdict_SafeRequiresTwoHouses(t *testing.T) {
 	f := healthyFacts(3)
 	for bits := range 1 << 6 {
 		for m := range f.BoxStatuses[0].Shards[1].Members {
-			f.BoxStatuses[0].Shards[1].Members[m].MissingChunks = bits>>(2*m)&1 == 1
+			f.BoxStatuses[0].Shards[1].Members[m].HasMissingChunks = bits>>(2*m)&1 == 1
 			f.BoxStatuses[0].Shards[1].Members[m].Online = m == 0 || bits>>(2*m+1)&1 == 0
 		}
 		r := BuildReport(f)
-		if enough := len(r.Spaces[1].Houses) >= 2; enough != (r.Safe == VerdictSafe) {
-			t.Fatalf("bits %b: %s with %d houses", bits, r.Safe, len(r.Spaces[1].Houses))
+		if enough := len(r.Spaces[1].HousesWithCompleteCopy) >= 2; enough != (r.SafetyVerdict == VerdictSafe) {
+			t.Fatalf("bits %b: %s with %d houses", bits, r.SafetyVerdict, len(r.Spaces[1].HousesWithCompleteCopy))
 		} else if enough {
 			yes++
 		}
@@ -123,7 +123,7 @@ func TestVerdict_SafeRequiresTwoHouses(t *testing.T) {
 
 func TestConnection_Descriptions(t *testing.T) {
 	f := withOfflineBox(healthyFacts(4), 4)
-	f.Links[1] = p2p.Link{Box: boxID(3), State: p2p.LinkRelayed, Via: boxID(2), Since: testNoon.Add(-time.Minute)}
+	f.PeerLinks[1] = p2p.Link{Box: boxID(3), State: p2p.LinkRelayed, RelayBox: boxID(2), StateChangedAt: testNoon.Add(-time.Minute)}
 	r := BuildReport(f)
 	var got []string
 	for _, h := range r.Houses {
@@ -133,8 +133,8 @@ func TestConnection_Descriptions(t *testing.T) {
 	if d := cmp.Diff(want, got); d != "" {
 		t.Error(d)
 	}
-	if q := r.Houses[3].Boxes[0]; q.Known || !q.LastSeen.Equal(testNoon) { // the other boxes still hear from it
-		t.Errorf("known %v, last seen %v", q.Known, q.LastSeen)
+	if q := r.Houses[3].Boxes[0]; q.StatusKnown || !q.LastSeen.Equal(testNoon) { // the other boxes still hear from it
+		t.Errorf("known %v, last seen %v", q.StatusKnown, q.LastSeen)
 	}
 }
 
@@ -146,15 +146,15 @@ func TestReport_CountsVotingHouses(t *testing.T) {
 		f := healthyFacts(houses)
 		for s := range f.BoxStatuses[0].Shards {
 			for m := range f.BoxStatuses[0].Shards[s].Members {
-				f.BoxStatuses[0].Shards[s].Members[m].Voter = m < want
+				f.BoxStatuses[0].Shards[s].Members[m].IsVoter = m < want
 			}
 		}
 		r := BuildReport(f)
-		if sp := r.Spaces[0]; sp.VotingHouses != want || sp.PlannedVotingHouses != want || r.IsFullyReplicated() != (houses > 1) {
-			t.Errorf("%d houses: %d of %d decide, safe: %s", houses, sp.VotingHouses, sp.PlannedVotingHouses, r.Safe)
+		if sp := r.Spaces[0]; sp.VotingHouseCount != want || sp.PlannedVotingHouseCount != want || r.IsFullyReplicated() != (houses > 1) {
+			t.Errorf("%d houses: %d of %d decide, safe: %s", houses, sp.VotingHouseCount, sp.PlannedVotingHouseCount, r.SafetyVerdict)
 		}
-		f.BoxStatuses[0].Shards[0].Members[want-1].Voter = false
-		if r := BuildReport(f); r.IsFullyReplicated() || houses > 1 && r.Safe != VerdictSafe {
+		f.BoxStatuses[0].Shards[0].Members[want-1].IsVoter = false
+		if r := BuildReport(f); r.IsFullyReplicated() || houses > 1 && r.SafetyVerdict != VerdictSafe {
 			t.Errorf("%d houses: settled with %d that decide, or not safe: %s", houses, want-1, r.SummaryText)
 		}
 	}
@@ -174,8 +174,8 @@ func faultScenarios() map[FaultCode]Facts {
 			s.IsLeader, s.Partitioned = false, true
 		}),
 		CodeWritesUnreplicated:   factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.PendingWrites, s.JournaledWrites = 3, 3 }),
-		CodeReplicasSyncing:      factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.Members[1].EntriesBehind, s.Members[2].MissingChunks = 12, true }),
-		CodeReplicasNotVoting:    factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.Members[2].Voter = false }),
+		CodeReplicasSyncing:      factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.Members[1].EntriesBehind, s.Members[2].HasMissingChunks = 12, true }),
+		CodeReplicasNotVoting:    factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.Members[2].IsVoter = false }),
 		CodeReplicationUnknown:   factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.IsLeader = false }),
 		CodeStoppedOnNewerFormat: factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.FailureReason = "entry 9: directory: command of an unknown kind" }),
 		CodeStoppedOnDamage:      factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.FailureReason = raftnode.ErrStateCorrupt.Error() }),
@@ -188,15 +188,17 @@ func faultScenarios() map[FaultCode]Facts {
 		CodeStateCorrupt: factsWithLeaderChange(func(s *raftnode.ShardStatus) {
 			s.HousekeepingError = raftnode.ErrStateCorruptNoPeer.Error() + ": checksum"
 		}),
-		CodeJournalDamaged:          factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.QuarantinedFile, s.HousekeepingError = "x", "the disk is full" }),
-		CodeJournalRepaired:         factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.JournalRepaired = true }),
-		CodeChunksRepaired:          factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.Repairs = 2 }),
-		CodeRollbackNotCaughtUp:     factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.Rollback = rollbackStatus{RolledBack: true, StillBehind: true} }),
-		CodeIgnoredByPeer:           ignoredByPeerFacts(),
-		CodeRollbackDataLost:        factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.Rollback = rollbackStatus{RolledBack: true, Unrecoverable: true} }),
-		CodeRollbackRecovered:       factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.Rollback = rollbackStatus{RolledBack: true} }),
-		CodeReplicaDiverged:         factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.Rollback = rollbackStatus{Diverged: true, HasUnmergedBranch: true} }),
-		CodeDivergenceResolved:      factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.Rollback = rollbackStatus{Diverged: true} }),
+		CodeJournalDamaged:      factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.QuarantinedFile, s.HousekeepingError = "x", "the disk is full" }),
+		CodeJournalRepaired:     factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.JournalRepaired = true }),
+		CodeChunksRepaired:      factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.Repairs = 2 }),
+		CodeRollbackNotCaughtUp: factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.DiskRollback = rollbackStatus{RolledBack: true, StillBehind: true} }),
+		CodeIgnoredByPeer:       ignoredByPeerFacts(),
+		CodeRollbackDataLost:    factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.DiskRollback = rollbackStatus{RolledBack: true, Unrecoverable: true} }),
+		CodeRollbackRecovered:   factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.DiskRollback = rollbackStatus{RolledBack: true} }),
+		CodeReplicaDiverged: factsWithLeaderChange(func(s *raftnode.ShardStatus) {
+			s.DiskRollback = rollbackStatus{Diverged: true, HasUnmergedBranch: true}
+		}),
+		CodeDivergenceResolved:      factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.DiskRollback = rollbackStatus{Diverged: true} }),
 		CodeStateRebuilt:            factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.Repairs, s.StateRepairs = 1, 1 }),
 		CodeLogRepaired:             factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.Repairs, s.LogRepairs = 1, 1 }),
 		CodeDataMissing:             withEarlierFacts(factsAllLackingChunks(), factsAllLackingChunks()),
@@ -216,10 +218,10 @@ func faultScenarios() map[FaultCode]Facts {
 	drilled.Circle.LastDrill = lastDrill([]circlestate.Event{{Type: eventDrill, Time: testNoon.Add(-3 * time.Hour).UnixMilli(), Attrs: map[string]string{"house": "Mill Lane", "by": "Ben", "good": "no"}}})
 	f[CodeDrillFailed] = drilled
 	silent := withOfflineBox(healthyFacts(3), 2)
-	silent.Circle.OfflineSince = offlineSinceFromLog([]circlestate.Event{
+	silent.Circle.HouseOfflineSince = offlineSinceFromLog([]circlestate.Event{
 		newEvent(eventHouseOffline, "", "house", "Mill Lane", "since", fmt.Sprint(testNoon.Add(-9*24*time.Hour).UnixMilli())),
-		newEvent(eventHouseOnline, "", "house", "Mill Lane", "since", "1"),
-		newEvent(eventHouseOnline, "", "house", "Hill Farm", "since", "1"),
+		newEvent(eventHouseBackOnline, "", "house", "Mill Lane", "since", "1"),
+		newEvent(eventHouseBackOnline, "", "house", "Hill Farm", "since", "1"),
 	})
 	f[CodeHouseLongOffline] = silent
 	near := healthyFacts(2)
@@ -227,9 +229,9 @@ func faultScenarios() map[FaultCode]Facts {
 	f[CodeSameHouse] = near
 	lost, back := withOfflineBox(healthyFacts(2), 2), healthyFacts(1)
 	two := healthyFacts(1)
-	two.SplitBrain = &SplitBrain{Since: testNoon.Add(-50 * time.Minute), ThisSide: []string{"Oak Street"}, OtherSide: []string{"Mill Lane"}}
+	two.SplitBrain = &SplitBrain{Since: testNoon.Add(-50 * time.Minute), ThisSideHouses: []string{"Oak Street"}, OtherSideHouses: []string{"Mill Lane"}}
 	chosen := healthyFacts(1)
-	chosen.SplitBrain = &SplitBrain{Since: testNoon.Add(-50 * time.Minute), ThisSide: []string{"Oak Street"}, OtherSide: []string{"Mill Lane"}, ChosenHouse: "Mill Lane"}
+	chosen.SplitBrain = &SplitBrain{Since: testNoon.Add(-50 * time.Minute), ThisSideHouses: []string{"Oak Street"}, OtherSideHouses: []string{"Mill Lane"}, ChosenHouse: "Mill Lane"}
 	lost.Expulsion = &Expulsion{Since: testNoon.Add(-30 * time.Hour), Box: "box 2", House: "Mill Lane"}
 	back.RejoinRequests = []RejoinRequest{{Box: "box 2", House: "Mill Lane", Since: testNoon.Add(-time.Hour)}}
 	f[CodeExpelled], f[CodeRejoinRequested], f[CodeSplitBrain], f[CodeSplitBrainSideChosen] = lost, back, two, chosen
@@ -242,7 +244,7 @@ func faultScenarios() map[FaultCode]Facts {
 	out := withOfflineBox(healthyFacts(2), 2)
 	out.Departure = &Departure{Since: testNoon.Add(-time.Hour)}
 	f[CodeBoxStolen], f[CodeDeparted] = stolen, out
-	outside.InternetReachable = false
+	outside.AnyBoxInternetReachable = false
 	for code, facts := range hardwareScenarios() {
 		f[code] = facts
 	}
@@ -272,7 +274,7 @@ func TestFaults_GoldenText(t *testing.T) {
 		}
 		x := faults[i]
 		fmt.Fprintf(&got, "%s (%s)\n  What:  %s\n  Lost:  %s\n  Heals: %s\n  Do:    %s\n  Help:  %s\n\n",
-			x.Code, x.Severity, x.Description, x.DataLoss, x.SelfHealing, x.Action, x.Help)
+			x.Code, x.Severity, x.Description, x.DataLossText, x.SelfHealingText, x.Action, x.WhoCanHelpText)
 	}
 	checkGolden(t, "faults.golden", got.String())
 }
@@ -300,7 +302,7 @@ func TestFaults_AvoidJargon(t *testing.T) {
 	banned := []string{"node", "quorum", "raft", "shard", "replica", "term", "peer", "cluster", "device", "error", "{", "}", "%!"}
 	for code, f := range faultScenarios() {
 		for _, x := range BuildReport(f).Faults {
-			for _, text := range []string{x.Description, x.DataLoss, x.SelfHealing, x.Action, x.Help} {
+			for _, text := range []string{x.Description, x.DataLossText, x.SelfHealingText, x.Action, x.WhoCanHelpText} {
 				if text == "" || !strings.ContainsAny(text[len(text)-1:], ".!?”") {
 					t.Errorf("%s: %s: not a sentence: %q", code, x.Code, text)
 				}
@@ -321,8 +323,8 @@ func TestFaults_StolenBoxIsReportedForAMonth(t *testing.T) {
 	f := healthyFacts(3)
 	f.Circle.Thefts = []Theft{{Box: "Quay", House: "Quay", Since: testNoon.Add(-29 * 24 * time.Hour)}}
 	r := BuildReport(f)
-	if r.Safe != VerdictSafe || len(r.Faults) != 1 || !strings.HasPrefix(r.Faults[0].Description, "Quay was marked as stolen on 14 Oct.") {
-		t.Errorf("safe %s, faults %+v", r.Safe, r.Faults)
+	if r.SafetyVerdict != VerdictSafe || len(r.Faults) != 1 || !strings.HasPrefix(r.Faults[0].Description, "Quay was marked as stolen on 14 Oct.") {
+		t.Errorf("safe %s, faults %+v", r.SafetyVerdict, r.Faults)
 	}
 	f.Now = testNoon.Add(24 * time.Hour)
 	if got := BuildReport(f).Faults; len(got) != 0 {
@@ -374,12 +376,12 @@ func TestFormatBytes(t *testing.T) {
 
 func TestMonitor_ServesReportAndMetrics(t *testing.T) {
 	c := newFakeNode(t)
-	m, err := New(Config{Box: boxID(1), Node: c, Now: func() time.Time { return testNoon }, Disk: func() (DiskSpace, error) { return ReadDiskSpace(t.TempDir()) }})
+	m, err := New(Config{Box: boxID(1), RaftNode: c, Now: func() time.Time { return testNoon }, Disk: func() (DiskSpace, error) { return ReadDiskSpace(t.TempDir()) }})
 	if err != nil {
 		t.Fatal(err)
 	}
 	r, err := m.Report(t.Context())
-	if err != nil || r.Circle != "Riverside" || r.Box != "box 1" || r.House != "Oak Street" || r.Safe != VerdictNotYetSafe {
+	if err != nil || r.Circle != "Riverside" || r.Box != "box 1" || r.House != "Oak Street" || r.SafetyVerdict != VerdictNotYetSafe {
 		t.Fatalf("report: %+v, %v", r, err)
 	}
 	recorder := httptest.NewRecorder()
@@ -399,16 +401,16 @@ func TestMonitor_ServesReportAndMetrics(t *testing.T) {
 func TestNeighbours_EitherKeeperCanConfirm(t *testing.T) {
 	f := healthyFacts(2)
 	f.LANBoxes = []ident.BoxID{boxID(2)}
-	if got := f.UnconfirmedNeighbours(); len(got) != 1 {
+	if got := f.SuspectedSameHouseBoxes(); len(got) != 1 {
 		t.Fatalf("%d neighbours without an answer", len(got))
 	}
 	for i := range f.Circle.Boxes {
-		f.Circle.Boxes[i].InOtherHouses = nil
+		f.Circle.Boxes[i].LANBoxesInOtherHouses = nil
 		if f.Circle.Boxes[i].ID == boxID(2) {
-			f.Circle.Boxes[i].InOtherHouses = []ident.BoxID{f.Self}
+			f.Circle.Boxes[i].LANBoxesInOtherHouses = []ident.BoxID{f.LocalBoxID}
 		}
 	}
-	if got := f.UnconfirmedNeighbours(); len(got) != 0 {
+	if got := f.SuspectedSameHouseBoxes(); len(got) != 0 {
 		t.Errorf("asked again: %v", got)
 	}
 }

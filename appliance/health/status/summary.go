@@ -50,8 +50,8 @@ type Summary struct {
 	Text   string          `json:"text"`
 	Note   string          `json:"note,omitempty"`
 	Action SuggestedAction `json:"do,omitempty"`
-	// completeHouses is the number of houses that have all data.
-	completeHouses int
+	// completeHouseCount is the number of houses that have all data.
+	completeHouseCount int
 }
 
 // LinksToFault reports whether the summary already describes the fault and offers a button that
@@ -67,21 +67,21 @@ func (c Summary) LinksToFault(f Fault) bool {
 // Replication describes how the files of one user are replicated. It is the only input of the
 // status summary.
 type Replication struct {
-	Now          time.Time
-	Houses       []HouseReplica
-	WantedCopies int // the desired number of replicas
-	// LostFiles is the number of files whose content no house has, although all houses were asked.
+	Now           time.Time
+	HouseReplicas []HouseReplica
+	WantedCopies  int // the desired number of replicas
+	// LostFileCount is the number of files whose content no house has, although all houses were asked.
 	// It is UnknownCount if the files were not counted.
-	LostFiles int
+	LostFileCount int
 	// OnlyPhotosLost is set if all lost files are images.
 	OnlyPhotosLost bool
 	// CatalogDamaged is set if part of the catalog is unreadable and no other house has that part.
 	CatalogDamaged bool
 	// NoReplicaLeft is set if no house has the files any more. NoSecondHouseFits is set if no
-	// second house has enough free space for them. LastHouse names the only house that will keep
-	// them.
+	// second house has enough free space for them. SoleHolderHouse names the only house that will
+	// keep them.
 	NoReplicaLeft, NoSecondHouseFits bool
-	LastHouse                        string
+	SoleHolderHouse                  string
 	// FullHouses lists the houses that have no free space for a replica. FullHouseKeepers names
 	// their keepers.
 	FullHouses       []string
@@ -92,15 +92,15 @@ type Replication struct {
 	LastEviction  PendingEviction
 	StayingHouses []string
 	AllEvicted    bool
-	// JustStarted is set if this box has just started and has not yet heard from any of the other
+	// BoxJustStarted is set if this box has just started and has not yet heard from any of the other
 	// boxes.
-	JustStarted bool
+	BoxJustStarted bool
 	// UnreplicatedWrites is the number of acknowledged changes that only one house has.
 	UnreplicatedWrites int
-	// Unconfirmed is set if no leader has compared the replicas recently. A reachable house may
+	// UnconfirmedByLeader is set if no leader has compared the replicas recently. A reachable house may
 	// then lack writes that other houses acknowledged.
-	Unconfirmed   bool
-	LocalDiskFull bool // nothing can be added at this house
+	UnconfirmedByLeader bool
+	LocalDiskFull       bool // nothing can be added at this house
 	// SingleHouse is set if the circle has no other house. ReaderIsKeeper is set if the reader of
 	// the summary is a keeper and can therefore invite a box.
 	SingleHouse, ReaderIsKeeper bool
@@ -111,11 +111,11 @@ const UnknownCount = -1
 
 // HouseReplica describes the state of a user's files in one house.
 type HouseReplica struct {
-	House        string
-	IsLocal      bool      // this box is in the house
-	LastComplete time.Time // when the house last had all data; zero if never
-	Gone         bool      // the replica was removed or cannot become complete
-	OfflineSince time.Time // zero if the house is reachable
+	House          string
+	IsLocal        bool      // this box is in the house
+	LastCompleteAt time.Time // when the house last had all data; zero if never
+	IsLost         bool      // the replica was removed or cannot become complete
+	OfflineSince   time.Time // zero if the house is reachable
 	// PercentDone is the progress of the initial copy. TimeLeft estimates how long the rest takes.
 	// Zero means unknown.
 	PercentDone int
@@ -127,46 +127,46 @@ const (
 	// backupGracePeriod is how long a reachable house still counts as a backup after it last had
 	// all data. The period covers writes in flight. Together with recordInterval it stays below the
 	// 30 s that the manual promises.
-	backupGracePeriod = 10 * time.Second
-	askKeeperAfter    = 24 * time.Hour     // users are asked to check on an offline house
-	presumeLostAfter  = 7 * 24 * time.Hour // an offline house counts as lost
-	offlineFaultDelay = 5 * time.Minute    // a shorter outage appears in the summary but not as a fault
+	backupGracePeriod      = 10 * time.Second
+	checkOfflineHouseAfter = 24 * time.Hour     // after this outage, users are asked to check on the house
+	presumeLostAfter       = 7 * 24 * time.Hour // after this outage, the house counts as lost
+	offlineFaultDelay      = 5 * time.Minute    // a shorter outage appears in the summary but not as a fault
 )
 
 // countsAsBackup reports whether the house is reachable and holds every acknowledged write.
 func (h HouseReplica) countsAsBackup(now time.Time) bool {
 	// mutant: an offline house counts as a backup
-	return !h.Gone && h.OfflineSince.IsZero() && !h.LastComplete.IsZero() && now.Sub(h.LastComplete).Abs() < backupGracePeriod
+	return !h.IsLost && h.OfflineSince.IsZero() && !h.LastCompleteAt.IsZero() && now.Sub(h.LastCompleteAt).Abs() < backupGracePeriod
 }
 
 // isPresumedLost reports whether the replica in the house is unlikely to come back.
 func (h HouseReplica) isPresumedLost(now time.Time) bool {
-	return h.Gone || !h.OfflineSince.IsZero() && now.Sub(h.OfflineSince) >= presumeLostAfter
+	return h.IsLost || !h.OfflineSince.IsZero() && now.Sub(h.OfflineSince) >= presumeLostAfter
 }
 
 // houseGroups groups the houses by the criteria that the status summary uses. A house can be in
 // more than one group.
 type houseGroups struct {
-	complete         []HouseReplica // count as a backup
-	formerlyComplete []HouseReplica // formerlyComplete all data once but do not count as a backup
-	presumedLost     int            // how many of formerlyComplete are presumed lost
-	syncing          []HouseReplica // reachable, with part of the data
-	offline          []HouseReplica
+	complete          []HouseReplica // count as a backup
+	formerlyComplete  []HouseReplica // had all data once, but do not count as a backup
+	presumedLostCount int            // how many of formerlyComplete are presumed lost
+	syncing           []HouseReplica // reachable, with part of the data
+	offline           []HouseReplica
 }
 
 func (k Replication) groupHouses() (s houseGroups) {
-	for _, h := range k.Houses {
+	for _, h := range k.HouseReplicas {
 		switch counts := h.countsAsBackup(k.Now); {
 		case counts:
 			s.complete = append(s.complete, h)
-		case !h.LastComplete.IsZero():
+		case !h.LastCompleteAt.IsZero():
 			s.formerlyComplete = append(s.formerlyComplete, h)
 			if h.isPresumedLost(k.Now) {
-				s.presumedLost++
+				s.presumedLostCount++
 			}
 		}
 		switch {
-		case h.Gone:
+		case h.IsLost:
 		case !h.OfflineSince.IsZero():
 			s.offline = append(s.offline, h)
 		case !h.countsAsBackup(k.Now):
@@ -185,7 +185,7 @@ func (k Replication) Summarize(tr *i18n.Translator, subject string) Summary {
 		c.Note, c.Action = tr.Translate("calm.full"), ActionFreeSpace
 	}
 	c = k.addFullHousesNote(tr, c)
-	if k.UnreplicatedWrites > 0 && c.Safety == LevelUncertain && c.completeHouses < 2 && !k.SingleHouse && !k.NoSecondHouseFits {
+	if k.UnreplicatedWrites > 0 && c.Safety == LevelUncertain && c.completeHouseCount < 2 && !k.SingleHouse && !k.NoSecondHouseFits {
 		c.Note = strings.TrimSpace(c.Note + " " + tr.Translate("calm.unsent", "n", k.UnreplicatedWrites))
 	}
 	return c
@@ -196,19 +196,19 @@ func (k Replication) baseSummary(tr *i18n.Translator, subject string) Summary {
 	s := k.groupHouses()
 	n := len(s.complete)
 	line := func(level SafetyLevel, key string, pairs ...any) Summary {
-		return Summary{Safety: level, completeHouses: n, Text: i18n.Capitalize(tr.Translate(key, append(pairs, "all", subject)...))}
+		return Summary{Safety: level, completeHouseCount: n, Text: i18n.Capitalize(tr.Translate(key, append(pairs, "all", subject)...))}
 	}
 	switch {
 	case k.NoReplicaLeft:
 		c := line(LevelCritical, "calm.nowhere")
-		c.Action, c.completeHouses = ActionShowLostFiles, 0
+		c.Action, c.completeHouseCount = ActionShowLostFiles, 0
 		return c
-	case k.LostFiles != 0:
-		c := line(LevelCritical, "calm.lost", "n", k.LostFiles)
-		if k.LostFiles == UnknownCount {
+	case k.LostFileCount != 0:
+		c := line(LevelCritical, "calm.lost", "n", k.LostFileCount)
+		if k.LostFileCount == UnknownCount {
 			c = line(LevelCritical, "calm.lost.some")
 		} else if k.OnlyPhotosLost {
-			c = line(LevelCritical, "calm.lost.photos", "n", k.LostFiles)
+			c = line(LevelCritical, "calm.lost.photos", "n", k.LostFileCount)
 		}
 		c.Action = ActionShowLostFiles
 		return c
@@ -216,26 +216,26 @@ func (k Replication) baseSummary(tr *i18n.Translator, subject string) Summary {
 		c := line(LevelCritical, "calm.lost.perhaps")
 		c.Action = ActionShowLostFiles
 		return c
-	case k.AllEvicted && !k.LastEviction.Until.IsZero():
-		c := line(LevelCritical, k.lastEvictionKey(), "date", tr.FormatDate(k.LastEviction.Until))
+	case k.AllEvicted && !k.LastEviction.EarliestDeadline.IsZero():
+		c := line(LevelCritical, k.lastReplicaEvictionMessageKey(), "date", tr.FormatDate(k.LastEviction.EarliestDeadline))
 		c.Action = ActionRescueLastCopy
 		return c
-	case k.LastHouse != "" || k.NoSecondHouseFits && n == 1 && k.WantedCopies > 1:
-		if k.LastHouse == "" {
-			k.LastHouse = s.complete[0].House
+	case k.SoleHolderHouse != "" || k.NoSecondHouseFits && n == 1 && k.WantedCopies > 1:
+		if k.SoleHolderHouse == "" {
+			k.SoleHolderHouse = s.complete[0].House
 		}
-		c := line(LevelCritical, "calm.last", "house", k.LastHouse)
+		c := line(LevelCritical, "calm.last", "house", k.SoleHolderHouse)
 		c.Action = ActionRescueLastCopy
 		return c
 	case k.NoSecondHouseFits && n == 0:
 		c := line(LevelUncertain, "calm.crowded")
 		c.Action = ActionFreeSpace
 		return c
-	case k.JustStarted && len(k.lastKnownComplete()) > 1:
+	case k.BoxJustStarted && len(k.lastKnownComplete()) > 1:
 		last := k.lastKnownComplete()
 		return line(LevelUncertain, "calm.waking", "n", len(last), "at", tr.FormatRelativeTime(latestRemoteComplete(last), k.Now)).
 			withNote(strings.TrimSpace(k.offlineNote(tr, s) + " " + tr.Translate("calm.waking.note")))
-	case n == 1 && k.WantedCopies > 1 && len(s.formerlyComplete) > 0 && s.presumedLost == len(s.formerlyComplete):
+	case n == 1 && k.WantedCopies > 1 && len(s.formerlyComplete) > 0 && s.presumedLostCount == len(s.formerlyComplete):
 		c := line(LevelCritical, "calm.last", "house", s.complete[0].House)
 		if c.Action = ActionRescueLastCopy; !k.ReaderIsKeeper {
 			c.Note, c.Action = tr.Translate("calm.last.ask"), ActionNone
@@ -243,13 +243,13 @@ func (k Replication) baseSummary(tr *i18n.Translator, subject string) Summary {
 		return c
 	case n == 1 && len(s.formerlyComplete) > 0 && len(s.offline) > 0 && len(s.syncing) == 0:
 		return line(LevelUncertain, "calm.now", "where", describeLocation(tr, s.complete[0])).withNote(k.offlineNote(tr, s))
-	case k.Unconfirmed:
+	case k.UnconfirmedByLeader:
 		return line(LevelUncertain, "calm.unknown").withNote(k.offlineNote(tr, s))
 	case n == 1 && len(s.syncing) > 0:
 		return line(LevelUncertain, "calm.growing", "where", describeLocation(tr, s.complete[0]), "house", s.syncing[0].House).withNote(strings.TrimSpace(k.describeProgress(tr, s) + " " + k.offlineNote(tr, s)))
 	case n == 1 && len(s.offline) > 0: // the house went offline before it had all data
 		return line(LevelUncertain, "calm.growing", "where", describeLocation(tr, s.complete[0]), "house", s.offline[0].House).withNote(k.offlineNote(tr, s))
-	case n == 1 && len(k.Houses) == 1 && k.SingleHouse && k.ReaderIsKeeper && k.WantedCopies > 1:
+	case n == 1 && len(k.HouseReplicas) == 1 && k.SingleHouse && k.ReaderIsKeeper && k.WantedCopies > 1:
 		c := line(LevelUncertain, "calm.alone", "where", describeLocation(tr, s.complete[0]))
 		c.Action = ActionInvite
 		return c
@@ -268,7 +268,7 @@ func (k Replication) baseSummary(tr *i18n.Translator, subject string) Summary {
 // offlineNote returns a note that names the offline houses, or "" if there are none.
 func (k Replication) offlineNote(tr *i18n.Translator, s houseGroups) string {
 	note := k.describeOffline(tr, s.offline)
-	if long, _ := partitionHouses(s.offline, func(h HouseReplica) bool { return k.Now.Sub(h.OfflineSince) >= askKeeperAfter }); len(long) > 0 {
+	if long, _ := partitionHouses(s.offline, func(h HouseReplica) bool { return k.Now.Sub(h.OfflineSince) >= checkOfflineHouseAfter }); len(long) > 0 {
 		note += " " + tr.Translate("calm.away.ask", "n", len(long))
 	}
 	return note
@@ -298,13 +298,13 @@ func (c Summary) withNote(note string) Summary {
 // houses.
 func (k Replication) lastKnownComplete() (list []HouseReplica) {
 	heard := time.Time{}
-	for _, h := range k.Houses {
-		if !h.IsLocal && h.LastComplete.After(heard) {
-			heard = h.LastComplete
+	for _, h := range k.HouseReplicas {
+		if !h.IsLocal && h.LastCompleteAt.After(heard) {
+			heard = h.LastCompleteAt
 		}
 	}
-	for _, h := range k.Houses {
-		if !h.Gone && !h.LastComplete.IsZero() && heard.Sub(h.LastComplete) < backupGracePeriod {
+	for _, h := range k.HouseReplicas {
+		if !h.IsLost && !h.LastCompleteAt.IsZero() && heard.Sub(h.LastCompleteAt) < backupGracePeriod {
 			list = append(list, h)
 		}
 	}
@@ -315,8 +315,8 @@ func (k Replication) lastKnownComplete() (list []HouseReplica) {
 // have all data.
 func latestRemoteComplete(list []HouseReplica) (t time.Time) {
 	for _, h := range list {
-		if !h.IsLocal && h.LastComplete.After(t) {
-			t = h.LastComplete
+		if !h.IsLocal && h.LastCompleteAt.After(t) {
+			t = h.LastCompleteAt
 		}
 	}
 	return t

@@ -8,19 +8,19 @@ import (
 // localReplica returns the replica in the local house, which last had all data the given time ago.
 // The helpers below build the other house states for the test table.
 func localReplica(age time.Duration) HouseReplica {
-	return HouseReplica{House: "Mill Lane", IsLocal: true, LastComplete: testNoon.Add(-age)}
+	return HouseReplica{House: "Mill Lane", IsLocal: true, LastCompleteAt: testNoon.Add(-age)}
 }
 
 func remoteReplica(house string, age time.Duration) HouseReplica {
-	return HouseReplica{House: house, LastComplete: testNoon.Add(-age)}
+	return HouseReplica{House: house, LastCompleteAt: testNoon.Add(-age)}
 }
 
 func offlineReplica(house string, since time.Duration) HouseReplica {
-	return HouseReplica{House: house, LastComplete: testNoon.Add(-since), OfflineSince: testNoon.Add(-since)}
+	return HouseReplica{House: house, LastCompleteAt: testNoon.Add(-since), OfflineSince: testNoon.Add(-since)}
 }
 
 func removedReplica(house string) HouseReplica {
-	return HouseReplica{House: house, LastComplete: testNoon.Add(-time.Hour), Gone: true}
+	return HouseReplica{House: house, LastCompleteAt: testNoon.Add(-time.Hour), IsLost: true}
 }
 
 const day = 24 * time.Hour
@@ -28,7 +28,7 @@ const day = 24 * time.Hour
 // TestSummary_AllCases checks every case of the rule that answers "is everything safe?".
 func TestSummary_AllCases(t *testing.T) {
 	replication := func(houses ...HouseReplica) Replication {
-		return Replication{Now: testNoon, WantedCopies: 3, Houses: houses, ReaderIsKeeper: true}
+		return Replication{Now: testNoon, WantedCopies: 3, HouseReplicas: houses, ReaderIsKeeper: true}
 	}
 	with := func(k Replication, change func(*Replication)) Replication { change(&k); return k }
 	two, three := replication(localReplica(0), remoteReplica("Oak Street", 0)), replication(localReplica(0), remoteReplica("Oak Street", 0), remoteReplica("Elm Road", 0))
@@ -37,10 +37,10 @@ func TestSummary_AllCases(t *testing.T) {
 		k    Replication
 		want Summary
 	}{
-		{"a loss", with(three, func(k *Replication) { k.LostFiles = 3 }), Summary{LevelCritical, "3 files are lost.", "", ActionShowLostFiles, 3}},
-		{"a loss of photos", with(three, func(k *Replication) { k.LostFiles, k.OnlyPhotosLost = 3, true }), Summary{LevelCritical, "3 photos are lost.", "", ActionShowLostFiles, 3}},
-		{"a loss that nobody counted", with(three, func(k *Replication) { k.LostFiles = UnknownCount }), Summary{LevelCritical, "Some files are lost.", "", ActionShowLostFiles, 3}},
-		{"just started, heard none", with(replication(localReplica(0), offlineReplica("Oak Street", 5*time.Hour), offlineReplica("Elm Road", 2*time.Hour)), func(k *Replication) { k.JustStarted = true }),
+		{"a loss", with(three, func(k *Replication) { k.LostFileCount = 3 }), Summary{LevelCritical, "3 files are lost.", "", ActionShowLostFiles, 3}},
+		{"a loss of photos", with(three, func(k *Replication) { k.LostFileCount, k.OnlyPhotosLost = 3, true }), Summary{LevelCritical, "3 photos are lost.", "", ActionShowLostFiles, 3}},
+		{"a loss that nobody counted", with(three, func(k *Replication) { k.LostFileCount = UnknownCount }), Summary{LevelCritical, "Some files are lost.", "", ActionShowLostFiles, 3}},
+		{"just started, heard none", with(replication(localReplica(0), offlineReplica("Oak Street", 5*time.Hour), offlineReplica("Elm Road", 2*time.Hour)), func(k *Replication) { k.BoxJustStarted = true }),
 			Summary{LevelUncertain, "All yours was in 2 houses at 10:00.", "Oak Street and Elm Road have been offline since 07:00. Newer changes may be missing here.", "", 1}},
 		{"the last of two, the other burnt", replication(localReplica(0), removedReplica("Oak Street")), Summary{LevelCritical, "All yours is in one house only: Mill Lane.", "", ActionRescueLastCopy, 1}},
 		{"the last of two, the other away for a week", replication(localReplica(0), offlineReplica("Oak Street", 7*day)), Summary{LevelCritical, "All yours is in one house only: Mill Lane.", "", ActionRescueLastCopy, 1}},
@@ -61,9 +61,9 @@ func TestSummary_AllCases(t *testing.T) {
 		{"one copy is all that was wanted", with(replication(localReplica(0), removedReplica("Oak Street")), func(k *Replication) { k.WantedCopies = 1 }), Summary{LevelUncertain, "All yours is here.", "", "", 1}},
 		{"changes that one house acknowledged alone", with(two, func(k *Replication) { k.UnreplicatedWrites = 100 }),
 			Summary{LevelUncertain, "100 changes are in one house only. The rest is backed up in 2 houses.", "", "", 2}},
-		{"the same while the other house is offline", with(replication(localReplica(0), offlineReplica("Elm Road", time.Minute)), func(k *Replication) { k.UnreplicatedWrites, k.Unconfirmed = 1, true }),
+		{"the same while the other house is offline", with(replication(localReplica(0), offlineReplica("Elm Road", time.Minute)), func(k *Replication) { k.UnreplicatedWrites, k.UnconfirmedByLeader = 1, true }),
 			Summary{LevelUncertain, "Only one copy can be reached right now, here.", "Elm Road has been offline since 11:59. One change is not backed up yet.", "", 1}},
-		{"two of five answer and nobody leads", with(replication(localReplica(0), remoteReplica("Oak Street", 0), offlineReplica("Elm Road", time.Minute)), func(k *Replication) { k.Unconfirmed = true }),
+		{"two of five answer and nobody leads", with(replication(localReplica(0), remoteReplica("Oak Street", 0), offlineReplica("Elm Road", time.Minute)), func(k *Replication) { k.UnconfirmedByLeader = true }),
 			Summary{LevelUncertain, "The backup cannot be checked right now.", "Elm Road has been offline since 11:59.", "", 2}},
 		{"a house answers but trails", replication(localReplica(0), remoteReplica("Oak Street", 0), remoteReplica("Elm Road", backupGracePeriod)),
 			Summary{LevelSafe, "Backed up in 2 houses.", "A third house is being filled.", "", 2}},

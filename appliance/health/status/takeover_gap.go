@@ -17,12 +17,12 @@ const eventTakeoverGap = "takeover-gap"
 // other houses. It returns the zero time if that is unknown.
 func (r Report) upToDateUntil() (until time.Time) {
 	for _, k := range r.replication {
-		i := slices.IndexFunc(k.Houses, func(h HouseReplica) bool { return h.IsLocal })
-		others := latestRemoteComplete(k.Houses)
+		i := slices.IndexFunc(k.HouseReplicas, func(h HouseReplica) bool { return h.IsLocal })
+		others := latestRemoteComplete(k.HouseReplicas)
 		if i < 0 || others.IsZero() {
 			continue
 		}
-		for _, t := range []time.Time{k.Houses[i].LastComplete, others} {
+		for _, t := range []time.Time{k.HouseReplicas[i].LastCompleteAt, others} {
 			if !t.IsZero() && (until.IsZero() || t.Before(until)) {
 				until = t
 			}

@@ -17,7 +17,7 @@ func (b BoxFacts) blocksEarlyPurge() bool { return b.Outdated && b.FormatLevel <
 // EarlyPurgeEvents returns up to limit events about files of the given user that were purged from
 // the trash to free space, newest first.
 func (m *Monitor) EarlyPurgeEvents(owner ident.AccountID, tr *i18n.Translator, limit int) (lines []EventLine, err error) {
-	err = m.cfg.Node.ViewCircleState(func(v circlestate.View) error {
+	err = m.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error {
 		for _, e := range v.Events(circlestate.MaxEvents) {
 			if r, ok := e.AsFileEvent(); ok && r.Kind == circlestate.TrashPurgedEarly && r.Owner == owner && len(lines) < limit {
 				line, _ := DescribeEvent(tr, e, m.cfg.Now())

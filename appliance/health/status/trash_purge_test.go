@@ -13,7 +13,7 @@ func TestFaults_LowDiskMentionsUpdatesOnlyWithOutdatedBox(t *testing.T) {
 			f.Disk, f.Circle.Boxes[1].Outdated = DiskSpace{Total: 32e9, Free: free}, old
 			faults := BuildReport(f).Faults
 			got := faults[slices.IndexFunc(faults, func(f Fault) bool { return f.Code == code })]
-			if strings.Contains(got.SelfHealing, "up to date") != old || strings.Contains(got.Action, "for good") == old {
+			if strings.Contains(got.SelfHealingText, "up to date") != old || strings.Contains(got.Action, "for good") == old {
 				t.Errorf("a box is old: %t; %+v", old, got)
 			}
 		}

@@ -42,10 +42,10 @@ func (r Report) isVisible(f Fault, keeper bool) bool {
 	case CodeSingleHouse:
 		return keeper && r.Summary.Safety == LevelCritical
 	case CodeIsolated, CodePartitioned, CodeHouseOffline, CodeDataMissing:
-		if f.Code == CodeDataMissing && len(f.Spaces) > 0 { // not waiting for an offline house
+		if f.Code == CodeDataMissing && len(f.AffectedSpaces) > 0 { // not waiting for an offline house
 			return keeper
 		}
-		if f.Code == CodeIsolated && r.Safe != VerdictSafe && r.Time.Sub(f.Since) >= isolationFaultDelay && !r.hasJustStarted() {
+		if f.Code == CodeIsolated && r.SafetyVerdict != VerdictSafe && r.Time.Sub(f.Since) >= isolationFaultDelay && !r.hasJustStarted() {
 			return true
 		}
 		if f.Since.IsZero() || r.Time.Sub(f.Since) < offlineFaultDelay {
@@ -76,5 +76,5 @@ const isolationFaultDelay = time.Minute
 
 // hasJustStarted reports whether this box has just started and has not yet heard from another box.
 func (r Report) hasJustStarted() bool {
-	return slices.ContainsFunc(r.replication, func(k spaceReplication) bool { return k.JustStarted })
+	return slices.ContainsFunc(r.replication, func(k spaceReplication) bool { return k.BoxJustStarted })
 }

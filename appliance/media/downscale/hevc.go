@@ -31,10 +31,10 @@ func thumbnailFromHEVC(file *io.SectionReader, size resample.Size) ([]byte, erro
 	if err != nil {
 		return nil, err
 	}
-	f := resample.New(p.Crop.Dx(), p.Crop.Dy(), p.Orientation, size)
-	slices.SortFunc(p.Thumbnails, func(a, b *heif.Picture) int { return a.Crop.Dx() - b.Crop.Dx() })
+	f := resample.New(p.VisibleRect.Dx(), p.VisibleRect.Dy(), p.Orientation, size)
+	slices.SortFunc(p.Thumbnails, func(a, b *heif.Picture) int { return a.VisibleRect.Dx() - b.VisibleRect.Dx() })
 	for _, thumb := range p.Thumbnails {
-		if thumb.Orientation == p.Orientation && isUsableThumbnail(thumb.Crop.Size(), p.Crop.Size(), f) {
+		if thumb.Orientation == p.Orientation && isUsableThumbnail(thumb.VisibleRect.Size(), p.VisibleRect.Size(), f) {
 			if b, err := thumbnailFromTiles(thumb, p, size); err == nil {
 				return b, nil
 			}
@@ -50,15 +50,15 @@ func thumbnailFromHEVC(file *io.SectionReader, size resample.Size) ([]byte, erro
 // thumbnailFromTiles returns a thumbnail of the image primary by decoding p, which is either
 // primary itself or one of its embedded thumbnails. It keeps only one row of tiles in memory.
 func thumbnailFromTiles(p, primary *heif.Picture, size resample.Size) ([]byte, error) {
-	f := resample.New(primary.Crop.Dx(), primary.Crop.Dy(), primary.Orientation, size)
+	f := resample.New(primary.VisibleRect.Dx(), primary.VisibleRect.Dy(), primary.Orientation, size)
 	var m *tileStitcher
-	for row := range slices.Chunk(p.Tiles, p.Columns) {
+	for row := range slices.Chunk(p.Tiles, p.TileColumns) {
 		tiles, err := decodeTileRow(row)
 		if err != nil {
 			return nil, err
 		}
 		if m == nil {
-			m = newTileStitcher(f, p, primary.Crop.Size(), tiles[0])
+			m = newTileStitcher(f, p, primary.VisibleRect.Size(), tiles[0])
 		}
 		if err := m.addTileRow(tiles); err != nil {
 			return nil, err
@@ -105,12 +105,12 @@ type tileStitcher struct {
 }
 
 func newTileStitcher(f *resample.Scaler, p *heif.Picture, fullSize image.Point, first *hevc.Picture) *tileStitcher {
-	m := &tileStitcher{crop: p.Crop, colourInfo: first.ColourInfo}
-	m.gridBounds.Max = image.Pt(p.Columns*first.Planes[0].Width, len(p.Tiles)/p.Columns*first.Planes[0].Height)
+	m := &tileStitcher{crop: p.VisibleRect, colourInfo: first.ColourInfo}
+	m.gridBounds.Max = image.Pt(p.TileColumns*first.Planes[0].Width, len(p.Tiles)/p.TileColumns*first.Planes[0].Height)
 	for i, plane := range first.Planes {
 		plane.Pix = nil
 		m.planeLayouts = append(m.planeLayouts, plane)
-		stepX, stepY := float64(fullSize.X<<plane.ShiftX)/float64(p.Crop.Dx()), float64(fullSize.Y<<plane.ShiftY)/float64(p.Crop.Dy())
+		stepX, stepY := float64(fullSize.X<<plane.ShiftX)/float64(p.VisibleRect.Dx()), float64(fullSize.Y<<plane.ShiftY)/float64(p.VisibleRect.Dy())
 		m.planes = append(m.planes, f.NewPlaneScaler(i, stepX, stepY))
 	}
 	return m

@@ -6,8 +6,8 @@ import (
 	"iter"
 )
 
-// maxAtoms limits the length of every list in a file. For comparison, a 200-megapixel photo has 800
-// tiles.
+// maxAtoms limits the length of every list of atoms, items or tiles in a HEIF file. For comparison,
+// a 200-megapixel photo has 800 tiles.
 const maxAtoms = 1 << 13
 
 // iterateAtoms iterates over the types and payloads of the atoms in r, which ISO 14496-12 calls

@@ -24,16 +24,16 @@ const (
 
 // Picture is a grid of tiles of equal size. Most pictures have a single tile.
 type Picture struct {
-	// Crop is the part of the grid that is visible. It is never empty.
-	Crop        image.Rectangle
+	// VisibleRect is the part of the grid that is visible. It is never empty.
+	VisibleRect image.Rectangle
 	Orientation resample.Orientation
 	// ColourSpace is the colour space that the container specifies. Unless HasColourParams is set,
 	// only its ICC profile is valid, and the other parameters come from the coded tiles.
 	ColourSpace     srgb.ColorSpace
 	HasColourParams bool
-	// Tiles lists the tiles in row-major order. Its length is a multiple of Columns.
-	Tiles   []Tile
-	Columns int
+	// Tiles lists the tiles in row-major order. Its length is a multiple of TileColumns.
+	Tiles       []Tile
+	TileColumns int
 	// Thumbnails lists the embedded thumbnails of the picture.
 	Thumbnails []*Picture
 }
@@ -111,8 +111,8 @@ func (p *Picture) parseColourInfo(f *fieldReader) {
 
 // validate returns p, or an error if its dimensions are empty or too large.
 func (p *Picture) validate() (*Picture, error) {
-	if p.Crop.Empty() || !p.Crop.In(image.Rect(0, 0, maxDimension, maxDimension)) {
-		return nil, fmt.Errorf("%w: its size is %v", ErrNoPicture, p.Crop)
+	if p.VisibleRect.Empty() || !p.VisibleRect.In(image.Rect(0, 0, maxDimension, maxDimension)) {
+		return nil, fmt.Errorf("%w: its size is %v", ErrNoPicture, p.VisibleRect)
 	}
 	return p, nil
 }

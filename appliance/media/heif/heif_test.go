@@ -28,7 +28,7 @@ func TestOpen_GridWithThumbnail(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if p.Columns != 3 || len(p.Tiles) != 6 || len(p.Thumbnails) != 1 || p.Crop != image.Rect(90, 75, 190, 135) || p.Orientation != resample.ExifOrientation(6) {
+	if p.TileColumns != 3 || len(p.Tiles) != 6 || len(p.Thumbnails) != 1 || p.VisibleRect != image.Rect(90, 75, 190, 135) || p.Orientation != resample.ExifOrientation(6) {
 		t.Errorf("got %+v", p)
 	}
 	if c := p.ColourSpace; !p.HasColourParams || c.Primaries != 9 || c.Transfer != 18 || c.Matrix != 1 || !c.LimitedRange {
@@ -41,7 +41,7 @@ func TestOpen_GridWithThumbnail(t *testing.T) {
 
 func TestOpen_FirstVideoFrame(t *testing.T) {
 	p, err := openBytes([]byte(heiftest.Video))
-	if err != nil || p.Crop != image.Rect(0, 0, 64, 32) || p.Orientation != resample.ExifOrientation(6) {
+	if err != nil || p.VisibleRect != image.Rect(0, 0, 64, 32) || p.Orientation != resample.ExifOrientation(6) {
 		t.Errorf("got %+v, %v", p, err)
 	}
 }
@@ -65,7 +65,7 @@ func FuzzOpen(f *testing.F) {
 			return
 		}
 		for _, p := range append(main.Thumbnails, main) {
-			if p.Crop.Empty() || len(p.Tiles) == 0 || len(p.Tiles)%p.Columns != 0 {
+			if p.VisibleRect.Empty() || len(p.Tiles) == 0 || len(p.Tiles)%p.TileColumns != 0 {
 				t.Fatalf("got %+v", p)
 			}
 			p.Tiles[0].ReadNALUnits() // must not panic or hang

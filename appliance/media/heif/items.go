@@ -139,13 +139,13 @@ func (all itemTable) parseProperties(iprp *io.SectionReader) {
 
 // buildPicture returns the picture for an item that is a single HEVC tile or a grid of such tiles.
 func (all itemTable) buildPicture(it *item) (*Picture, error) {
-	p, tiles := &Picture{Columns: 1}, []*item{it}
+	p, tiles := &Picture{TileColumns: 1}, []*item{it}
 	if it.itemType == "grid" && len(it.extents) > 0 { // ISO 23008-12, 6.6.2.3
 		f := readPayload(it.extents[0], 4)
 		f.readBytes(2)
 		rows := 1 + f.readInt(1)
-		if p.Columns = 1 + f.readInt(1); len(it.tileIDs) != rows*p.Columns || len(it.tileIDs) > maxAtoms {
-			return nil, fmt.Errorf("%w: %d tiles in a grid of %d by %d", ErrNoPicture, len(it.tileIDs), p.Columns, rows)
+		if p.TileColumns = 1 + f.readInt(1); len(it.tileIDs) != rows*p.TileColumns || len(it.tileIDs) > maxAtoms {
+			return nil, fmt.Errorf("%w: %d tiles in a grid of %d by %d", ErrNoPicture, len(it.tileIDs), p.TileColumns, rows)
 		}
 		tiles = nil
 		for _, id := range it.tileIDs {
@@ -172,7 +172,7 @@ func (p *Picture) applyProperties(it *item) {
 		switch f := (&fieldReader{data: prop.body}); prop.name {
 		case "ispe":
 			f.readFullBoxHeader()
-			p.Crop = image.Rect(0, 0, f.readInt(4), f.readInt(4))
+			p.VisibleRect = image.Rect(0, 0, f.readInt(4), f.readInt(4))
 		case "colr":
 			p.parseColourInfo(f)
 		case "clap":
@@ -202,6 +202,6 @@ func (p *Picture) applyCleanAperture(f *fieldReader) {
 	if p.Orientation.Transpose {
 		v = [4]float64{v[1], v[0], v[3], v[2]}
 	}
-	at := p.Crop.Min.Add(image.Pt(int((float64(p.Crop.Dx())-v[0])/2+v[2]), int((float64(p.Crop.Dy())-v[1])/2+v[3])))
-	p.Crop = p.Crop.Intersect(image.Rectangle{at, at.Add(image.Pt(int(v[0]), int(v[1])))})
+	at := p.VisibleRect.Min.Add(image.Pt(int((float64(p.VisibleRect.Dx())-v[0])/2+v[2]), int((float64(p.VisibleRect.Dy())-v[1])/2+v[3])))
+	p.VisibleRect = p.VisibleRect.Intersect(image.Rectangle{at, at.Add(image.Pt(int(v[0]), int(v[1])))})
 }

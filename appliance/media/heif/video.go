@@ -29,7 +29,7 @@ func parseVideo(file, moov *io.SectionReader) (*Picture, error) {
 // the given sample.
 func parseSampleEntry(f *fieldReader, sample *io.SectionReader, orientation resample.Orientation) (*Picture, error) {
 	f.readBytes(24)
-	p := &Picture{Crop: image.Rect(0, 0, f.readInt(2), f.readInt(2)), Orientation: orientation, Columns: 1}
+	p := &Picture{VisibleRect: image.Rect(0, 0, f.readInt(2), f.readInt(2)), Orientation: orientation, TileColumns: 1}
 	f.readBytes(50)
 	p.parseColourInfo(readPayload(findAtom(f.remaining(), "colr"), 64<<10))
 	p.Tiles = []Tile{{readPayload(findAtom(f.remaining(), "hvcC"), 64<<10).data, []*io.SectionReader{sample}}}

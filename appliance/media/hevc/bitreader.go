@@ -22,11 +22,11 @@ func (r *bitReader) readBits(n int) (v int) {
 
 func (r *bitReader) skipBits(n int) {
 	r.bitPos += n
-	r.require(r.bitPos <= 8*len(r.data))
+	r.invalidateUnless(r.bitPos <= 8*len(r.data))
 }
 
-// require marks the header as invalid unless ok is true.
-func (r *bitReader) require(ok bool) { r.invalid = r.invalid || !ok }
+// invalidateUnless marks the header as invalid unless ok is true.
+func (r *bitReader) invalidateUnless(ok bool) { r.invalid = r.invalid || !ok }
 
 func (r *bitReader) readFlag() bool { return r.readBits(1) == 1 }
 
@@ -37,7 +37,7 @@ func (r *bitReader) readIndex(n int) int { return r.readBits(bits.Len(uint(max(n
 func (r *bitReader) readLeadingZeros() (n int) {
 	for !r.readFlag() && !r.invalid {
 		n++
-		r.require(n <= 32)
+		r.invalidateUnless(n <= 32)
 	}
 	return n
 }
@@ -46,7 +46,7 @@ func (r *bitReader) readLeadingZeros() (n int) {
 func (r *bitReader) readUE(limit int) int {
 	n := r.readLeadingZeros()
 	v := 1<<n - 1 + r.readBits(n)
-	if r.require(n < 30 && v <= limit); r.invalid {
+	if r.invalidateUnless(n < 30 && v <= limit); r.invalid {
 		return 0
 	}
 	return v

@@ -100,7 +100,8 @@ func (d *decoder) decodeLastPosition(c *residualState) scanPosition {
 }
 
 // decodeSignificanceMap decodes which coefficients of a sub-block are non-zero. A sub-block that is
-// neither the first nor the last starts with a flag that says whether any is.
+// neither the first nor the last starts with a flag that says whether it has any non-zero
+// coefficient.
 func (d *decoder) decodeSignificanceMap(c *residualState, g scanPosition, from int, middle bool) {
 	codedNeighbours := boolToInt(c.codedSubBlocks[g.y][g.x+1]) + 2*boolToInt(c.codedSubBlocks[g.y+1][g.x])
 	if middle && !d.decodeFlag(ctxCodedSubBlock+2*c.isChroma+min(codedNeighbours, 1)) {

@@ -15,7 +15,7 @@ type sliceHeader struct {
 // decodeSliceSegment decodes a slice segment. The reader must be positioned after the PPS ID.
 func (d *decoder) decodeSliceSegment(r *bitReader, nalType int, first bool) error {
 	dependent := !first && d.pps.dependentSlicesEnabled && r.readFlag()
-	r.require(first || r.readIndex(len(d.ctbs)) == d.ctbOrder[d.nextCTB])
+	r.invalidateUnless(first || r.readIndex(len(d.ctbs)) == d.ctbOrder[d.nextCTB])
 	if !dependent {
 		if r.skipBits(d.pps.extraSliceHeaderBits); r.readUE(2) != sliceTypeIntra && !r.invalid {
 			return fmt.Errorf("%w: a picture that needs others", ErrUnsupported)
@@ -30,7 +30,7 @@ func (d *decoder) decodeSliceSegment(r *bitReader, nalType int, first bool) erro
 	if d.pps.hasSliceHeaderExtension {
 		r.skipBits(8 * r.readUE(256))
 	}
-	if r.require(r.readFlag()); r.invalid {
+	if r.invalidateUnless(r.readFlag()); r.invalid {
 		return fmt.Errorf("%w: header of a slice", ErrMalformed)
 	}
 	d.startCABAC(r.data[(r.bitPos+7)/8:])
@@ -48,7 +48,7 @@ func (d *decoder) parseSliceHeader(r *bitReader, nalType int) *sliceHeader {
 		s.saoEnabled = [2]bool{r.readFlag(), d.sps.chromaFormat != 0 && r.readFlag()}
 	}
 	s.qp = p.initQP + r.readSE(128)
-	r.require(-6*(d.sps.bitDepth[0]-8) <= s.qp && s.qp <= 51)
+	r.invalidateUnless(-6*(d.sps.bitDepth[0]-8) <= s.qp && s.qp <= 51)
 	if p.hasSliceChromaQPOffsets {
 		s.chromaQPOffsets[0] += r.readSE(12)
 		s.chromaQPOffsets[1] += r.readSE(12)

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-const maxDimension = 16888 // the limit of the highest level (A.4.1)
+const maxDimension = 16888 // the limit of the highest HEVC level (H.265, A.4.1)
 
 // sequenceParamSet is a sequence parameter set (SPS, 7.3.2.2). Block sizes are base-2 logarithms.
 type sequenceParamSet struct {
@@ -85,7 +85,7 @@ func (s *sequenceParamSet) parsePictureFormat(r *bitReader) {
 			s.conformanceWindow[i] = r.readUE(maxDimension) << shift
 		}
 	}
-	r.require(s.conformanceWindow[0]+s.conformanceWindow[1] < s.width && s.conformanceWindow[2]+s.conformanceWindow[3] < s.height)
+	r.invalidateUnless(s.conformanceWindow[0]+s.conformanceWindow[1] < s.width && s.conformanceWindow[2]+s.conformanceWindow[3] < s.height)
 	s.bitDepth = [2]int{8 + r.readUE(4), 8 + r.readUE(4)}
 }
 
@@ -94,8 +94,8 @@ func (s *sequenceParamSet) parseCodingTools(r *bitReader) {
 	s.log2CTBSize = s.log2MinCodingSize + r.readUE(3)
 	s.log2MinTransformSize = 2 + r.readUE(3)
 	s.log2MaxTransformSize = s.log2MinTransformSize + r.readUE(3)
-	r.require(4 <= s.log2CTBSize && s.log2CTBSize <= 6 && s.log2MinTransformSize < s.log2MinCodingSize && s.log2MaxTransformSize <= min(5, s.log2CTBSize))
-	r.require((s.width|s.height)&(1<<s.log2MinCodingSize-1) == 0)
+	r.invalidateUnless(4 <= s.log2CTBSize && s.log2CTBSize <= 6 && s.log2MinTransformSize < s.log2MinCodingSize && s.log2MaxTransformSize <= min(5, s.log2CTBSize))
+	r.invalidateUnless((s.width|s.height)&(1<<s.log2MinCodingSize-1) == 0)
 	r.skipExpGolomb(1)
 	s.maxTransformDepth = r.readUE(4)
 	if r.readFlag() {
@@ -110,7 +110,7 @@ func (s *sequenceParamSet) parseCodingTools(r *bitReader) {
 		s.log2MinPCMSize = 3 + r.readUE(2)
 		s.log2MaxPCMSize = s.log2MinPCMSize + r.readUE(2)
 		s.pcmLoopFilterDisabled = r.readFlag()
-		r.require(s.pcmBitDepth[0] <= s.bitDepth[0] && s.pcmBitDepth[1] <= s.bitDepth[1])
+		r.invalidateUnless(s.pcmBitDepth[0] <= s.bitDepth[0] && s.pcmBitDepth[1] <= s.bitDepth[1])
 	}
 }
 

@@ -1,6 +1,6 @@
 package hevc
 
-// This file holds the tables of the standard. They are never modified.
+// This file holds the constant tables of ITU-T H.265. They are never modified.
 
 // The index of the first CABAC context of each syntax element.
 const (

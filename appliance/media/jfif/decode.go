@@ -18,8 +18,8 @@ type component struct {
 	dcTable, acTable *huffmanTable // Huffman tables of the current scan
 	prevDC           int           // DC coefficient of the previous block
 
-	coeffs       []int16  // blockSize*blockSize coefficients per block
-	nonzeroMasks []uint64 // block.nonzeroMask of each block, for progressive images
+	coeffs       []int16  // decodedBlockSize squared coefficients per block
+	nonzeroMasks []uint64 // coeffBlock.nonzeroMask of each block, for progressive images
 	rowSamples   []byte   // samples of one row of blocks
 	writeRow     func(row []byte)
 }
@@ -66,22 +66,22 @@ func (p *Decoder) allocBuffers(scale float64, memory, mcuRows int, rows RowSink)
 	if 2*blocks > memory {
 		return fmt.Errorf("%w: %d blocks", ErrTooLarge, blocks)
 	}
-	for p.blockSize = 1; p.blockSize < 8 && float64(p.blockSize) < 8*scale && 8*p.blockSize*p.blockSize+8 <= memory/blocks; {
-		p.blockSize *= 2
+	for p.decodedBlockSize = 1; p.decodedBlockSize < 8 && float64(p.decodedBlockSize) < 8*scale && 8*p.decodedBlockSize*p.decodedBlockSize+8 <= memory/blocks; {
+		p.decodedBlockSize *= 2
 	}
 	for k := range p.coeffIndex {
 		x, y := int(zigzagOrder[k]&7), int(zigzagOrder[k]>>3)
-		if p.coeffIndex[k] = -1; max(x, y) < p.blockSize {
-			p.coeffIndex[k] = int8(y*p.blockSize + x)
+		if p.coeffIndex[k] = -1; max(x, y) < p.decodedBlockSize {
+			p.coeffIndex[k] = int8(y*p.decodedBlockSize + x)
 		}
 	}
 	for i := range p.components {
 		c := &p.components[i]
-		c.coeffs, c.rowSamples = make([]int16, mcuRows*p.mcuColumns*c.hSampling*c.vSampling*p.blockSize*p.blockSize), make([]byte, p.mcuColumns*c.hSampling*p.blockSize*p.blockSize)
-		if p.progressive && p.blockSize > 1 {
+		c.coeffs, c.rowSamples = make([]int16, mcuRows*p.mcuColumns*c.hSampling*c.vSampling*p.decodedBlockSize*p.decodedBlockSize), make([]byte, p.mcuColumns*c.hSampling*p.decodedBlockSize*p.decodedBlockSize)
+		if p.progressive && p.decodedBlockSize > 1 {
 			c.nonzeroMasks = make([]uint64, mcuRows*p.mcuColumns*c.hSampling*c.vSampling)
 		}
-		c.writeRow = rows(i, float64(8*p.maxHSampling)/float64(p.blockSize*c.hSampling), float64(8*p.maxVSampling)/float64(p.blockSize*c.vSampling))
+		c.writeRow = rows(i, float64(8*p.maxHSampling)/float64(p.decodedBlockSize*c.hSampling), float64(8*p.maxVSampling)/float64(p.decodedBlockSize*c.vSampling))
 	}
 	return nil
 }
@@ -97,7 +97,7 @@ func (p *Decoder) readAllScans() error {
 		if n == maxScans {
 			return fmt.Errorf("%w: over %d scans", ErrTooLarge, n)
 		}
-		if s.spectralStart == 0 || p.blockSize > 1 {
+		if s.spectralStart == 0 || p.decodedBlockSize > 1 {
 			if err := p.readScan(s, func() {}); err != nil {
 				return err
 			}
@@ -112,21 +112,21 @@ func (p *Decoder) readAllScans() error {
 // emitMCURow converts row y of MCUs to samples, passes the samples to the row functions, and clears
 // the row's coefficients.
 func (p *Decoder) emitMCURow(y int) {
-	t := newInverseDCT(p.blockSize)
+	t := newInverseDCT(p.decodedBlockSize)
 	for _, c := range p.components {
 		for k, slot := range p.coeffIndex {
 			if slot >= 0 {
 				t.quantFactors[slot] = float32(p.quantTables[c.quantTableID][k])
 			}
 		}
-		stride := len(c.rowSamples) / p.blockSize
+		stride := len(c.rowSamples) / p.decodedBlockSize
 		for j := range c.vSampling {
 			coeffs := c.coeffs[(y*c.vSampling+j)*len(c.rowSamples):][:len(c.rowSamples)]
-			for x := 0; x < stride; x += p.blockSize {
-				t.transformBlock(c.rowSamples[x:], stride, coeffs[x*p.blockSize:])
+			for x := 0; x < stride; x += p.decodedBlockSize {
+				t.transformBlock(c.rowSamples[x:], stride, coeffs[x*p.decodedBlockSize:])
 			}
 			clear(coeffs)
-			for row := range p.blockSize {
+			for row := range p.decodedBlockSize {
 				c.writeRow(c.rowSamples[row*stride:][:stride])
 			}
 		}

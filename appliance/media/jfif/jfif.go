@@ -52,7 +52,7 @@ type Decoder struct {
 	Exif, ICCProfile []byte
 
 	in                         bitReader
-	nextScanHeader             []byte // nextScanHeader of the next scan; nil after the last scan
+	nextScanHeader             []byte // the header of the next scan; nil after the last scan
 	components                 []component
 	progressive                bool
 	isRGB                      bool
@@ -62,7 +62,7 @@ type Decoder struct {
 	restartInterval            int
 	quantTables                [4][64]uint16      // in zigzag order
 	huffmanTables              [2][4]huffmanTable // DC tables, then AC tables
-	blockSize                  int                // blockSize length of a decoded block: 1, 2, 4 or 8
+	decodedBlockSize           int                // side length of a decoded block: 1, 2, 4 or 8
 	coeffIndex                 [64]int8           // by zigzag index: position in a block; -1 if dropped
 	eobRun                     int                // EOBRUN: remaining blocks of an end-of-band run
 }

@@ -84,10 +84,10 @@ func (p *Decoder) readMCU(s *scanHeader, x, y int) {
 
 func (p *Decoder) readBlock(s *scanHeader, c *component, x, y int) {
 	n := y*p.mcuColumns*c.hSampling + x
-	if len(c.coeffs) == c.vSampling*p.mcuColumns*c.hSampling*p.blockSize*p.blockSize { // only one row of MCUs is buffered
+	if len(c.coeffs) == c.vSampling*p.mcuColumns*c.hSampling*p.decodedBlockSize*p.decodedBlockSize { // only one row of MCUs is buffered
 		n = y%c.vSampling*p.mcuColumns*c.hSampling + x
 	}
-	b := coeffBlock{coeffs: c.coeffs[n*p.blockSize*p.blockSize:][:p.blockSize*p.blockSize]}
+	b := coeffBlock{coeffs: c.coeffs[n*p.decodedBlockSize*p.decodedBlockSize:][:p.decodedBlockSize*p.decodedBlockSize]}
 	if s.spectralStart == 0 {
 		p.readDC(s, c, b.coeffs)
 	}

@@ -122,7 +122,7 @@ func (f *Metadata) parseExif(p fileSection) tiffIFD {
 	}
 	second := main.ifdAt(main.nextIFDOffset)
 	if thumbnail := p.subsection(second.intTag(tagThumbnailOffset), second.intTag(tagThumbnailLength)); thumbnail.size > 0 {
-		f.Thumbnail = ByteRange{thumbnail.offset, thumbnail.size}
+		f.ThumbnailRange = ByteRange{thumbnail.offset, thumbnail.size}
 	}
 	return main
 }

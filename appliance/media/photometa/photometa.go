@@ -41,9 +41,9 @@ func WallClockAsUTC(t time.Time) time.Time {
 type Metadata struct {
 	// TakenAt is the local wall-clock time of the capture, represented as UTC.
 	TakenAt time.Time
-	// IsUTC reports that TakenAt is true UTC rather than local time. Most videos do not record
+	// TakenAtIsUTC reports that TakenAt is true UTC rather than local time. Most videos do not record
 	// their time zone.
-	IsUTC bool
+	TakenAtIsUTC bool
 	// Width and Height are the size of the upright image in pixels.
 	Width, Height int
 	// Duration is the playing time of a video.
@@ -51,8 +51,8 @@ type Metadata struct {
 	// Orientation is the Exif orientation, from 1 to 8. It is needed to display the thumbnail
 	// upright.
 	Orientation int
-	// Thumbnail is the location of the embedded JPEG thumbnail in the file.
-	Thumbnail ByteRange
+	// ThumbnailRange is the location of the embedded JPEG thumbnail in the file.
+	ThumbnailRange ByteRange
 }
 
 // ByteRange is a range of bytes in a file.
@@ -84,20 +84,20 @@ func ReadMetadata(name string, r io.ReaderAt, size int64) Metadata {
 		f.Width, f.Height = 0, 0
 	}
 	nameDate, _ := DateFromName(name)
-	return f.WithNameDate(nameDate)
+	return f.WithFileNameDate(nameDate)
 }
 
-// WithNameDate returns f with the date from the file name, if that date is better. The date may be
+// WithFileNameDate returns f with the date from the file name, if that date is better. The date may be
 // zero. It is better if f has no date, or if f has only a UTC time and the name shows the same
 // moment in some time zone.
-func (f Metadata) WithNameDate(nameDate time.Time) Metadata {
+func (f Metadata) WithFileNameDate(nameDate time.Time) Metadata {
 	diff := nameDate.Sub(f.TakenAt).Abs()
 	// Time zone offsets are multiples of 15 minutes. Phones name a video when the recording starts,
 	// but record the time at which it ends.
 	const quarter, slack = 15 * time.Minute, time.Minute
 	inZone := diff <= 14*time.Hour+f.Duration+slack && (diff-diff.Round(quarter)).Abs() <= f.Duration+slack
-	if !nameDate.IsZero() && (f.TakenAt.IsZero() || f.IsUTC && inZone) {
-		f.TakenAt, f.IsUTC = nameDate, false
+	if !nameDate.IsZero() && (f.TakenAt.IsZero() || f.TakenAtIsUTC && inZone) {
+		f.TakenAt, f.TakenAtIsUTC = nameDate, false
 	}
 	return f
 }

@@ -49,7 +49,7 @@ func buildSamples(pixels int) []sampleFile {
 		"\x01\x01\x03\x00\x01\x00\x00\x00\xb8\x0b\x00\x00" + "\x00\x00\x00\x00" + "2024:07:13 15:30:12\x00"
 	video := photometa.Metadata{TakenAt: when, Width: 1920, Height: 1080, Duration: 90 * time.Second}
 	inUTC := video
-	inUTC.TakenAt, inUTC.IsUTC = tokyo.UTC(), true
+	inUTC.TakenAt, inUTC.TakenAtIsUTC = tokyo.UTC(), true
 	return []sampleFile{
 		{"IMG_20200101_000000.jpg", phototest.Photo{TakenAt: when, Orientation: 6}.JPEG(), photometa.Metadata{TakenAt: when, Width: 48, Height: 64, Orientation: 6}},
 		{"IMG_20240713_153012.jpg", phototest.Photo{}.JPEG(), photometa.Metadata{TakenAt: when, Width: 64, Height: 48}},
@@ -98,7 +98,7 @@ func FuzzOf(f *testing.F) {
 	f.Add("a.jpg", phototest.Photo{WithThumbnail: true}.JPEG())
 	f.Fuzz(func(t *testing.T, name string, b []byte) {
 		got := photometa.ReadMetadata(name, bytes.NewReader(b), int64(len(b)))
-		if got.Width < 0 || (got.Width == 0) != (got.Height == 0) || got.Duration < 0 || got.Thumbnail.Offset < 0 || got.Thumbnail.Offset+got.Thumbnail.Size > int64(len(b)) ||
+		if got.Width < 0 || (got.Width == 0) != (got.Height == 0) || got.Duration < 0 || got.ThumbnailRange.Offset < 0 || got.ThumbnailRange.Offset+got.ThumbnailRange.Size > int64(len(b)) ||
 			!got.TakenAt.IsZero() && (got.TakenAt.Year() < 1826 || got.TakenAt.Year() > 2099) {
 			t.Errorf("%+v", got)
 		}

@@ -26,7 +26,7 @@ func (f *Metadata) parseVideo(moov fileSection) {
 		}
 	}
 	if !local.IsZero() {
-		f.TakenAt, f.IsUTC = local, false
+		f.TakenAt, f.TakenAtIsUTC = local, false
 	}
 }
 
@@ -38,7 +38,7 @@ func (f *Metadata) parseMovieHeader(c byteCursor) {
 	c.readShortOrLong(4, long)
 	scale, length := c.readUint(4), c.readShortOrLong(4, long)
 	if t := time.Unix(int64(created%(1<<40))-mp4EpochOffset, 0).UTC(); created > mp4EpochOffset && isPlausibleDate(t) {
-		f.TakenAt, f.IsUTC = t, true
+		f.TakenAt, f.TakenAtIsUTC = t, true
 	}
 	if seconds := float64(length) / float64(scale); seconds < maxVideoDuration.Seconds() {
 		f.Duration = time.Duration(seconds*1000) * time.Millisecond

@@ -13,7 +13,7 @@ const (
 	maxTableSize       = 16 << 20 // bytes per video table; enough for ten hours
 	maxPatchBytes      = 16 << 20 // total size of all patches
 	maxSpansAndPatches = 1 << 20  // total number of kept spans and patches
-	maxNestingDepth    = 16       // of embedded images and of TIFF directories
+	maxNestingDepth    = 16       // nesting limit for embedded images and TIFF directories
 )
 
 var bigEndian, littleEndian = binary.BigEndian, binary.LittleEndian

@@ -93,7 +93,7 @@ func TestRedact_RemovesLocationAndKeepsPixels(t *testing.T) {
 			t.Errorf("%s still has %q", name, trace)
 		}
 		got, want := photometa.ReadMetadata("", bytes.NewReader(out), int64(len(out))), photometa.ReadMetadata("", bytes.NewReader(file), int64(len(file)))
-		if want.Thumbnail = got.Thumbnail; got != want || got.Thumbnail.Size > 0 {
+		if want.ThumbnailRange = got.ThumbnailRange; got != want || got.ThumbnailRange.Size > 0 {
 			t.Errorf("%s: facts %+v, want %+v", name, got, want)
 		}
 		if want, _, err := image.Decode(bytes.NewReader(file)); err == nil {

@@ -37,12 +37,12 @@ func TestRotateKeys_DeactivatesACMEAccount(t *testing.T) {
 		t.Fatal(err)
 	}
 	roots := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: authority.Certificate().Raw})
-	magic, cache, err := c.newMagicConfig(Order{Domain: "hens.example", DirectoryURL: authority.URL + "/dir", RootCAs: string(roots)})
+	magic, cache, err := c.newCertmagicConfig(Order{Domain: "hens.example", DirectoryURL: authority.URL + "/dir", RootCAs: string(roots)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer cache.Stop()
-	c.magicConfig, c.cache = magic, cache
+	c.certmagicConfig, c.cache = magic, cache
 	private, _ := ecdsa.GenerateKey(elliptic.P256(), rand.Reader) // never fails
 	key, _ := certmagic.PEMEncodePrivateKey(private)
 	base := "acme/" + certmagic.StorageKeys.Safe(magic.Issuers[0].IssuerKey()) + "/users/default/default"

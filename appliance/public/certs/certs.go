@@ -40,9 +40,10 @@ type Order struct {
 	DirectoryURL string   // ACME directory URL; empty means Let's Encrypt
 	RootCAs      string   // PEM roots of a private CA; empty means the system roots
 	Email        string   // optional
-	Resolvers    []string // check DNS propagation; empty means the system resolvers
-	// Fingerprint is any string that changes whenever the fields above change.
-	Fingerprint string
+	Resolvers    []string // DNS servers that check propagation; empty means the system's
+	// SettingsFingerprint is any string that changes whenever the other settings of the order, from
+	// Domain to Resolvers, change.
+	SettingsFingerprint string
 	// KeyGeneration is used only by [CustomDomainCerts]. It is any string that changes whenever
 	// someone outside the circle may know the private keys.
 	KeyGeneration string
@@ -69,13 +70,13 @@ type Manager struct {
 	storage       *vaultStorage
 	customDomains *CustomDomainCerts
 
-	mu           sync.Mutex // guards the fields below
-	order        Order
-	magicConfig  *certmagic.Config // nil if there is no order
-	cache        *certmagic.Cache
-	cancel       context.CancelFunc // stops the background work for the order
-	lastErr      error              // latest failure to obtain a certificate
-	failingSince time.Time          // when the failures began
+	mu              sync.Mutex // guards the fields below
+	order           Order
+	certmagicConfig *certmagic.Config // nil if there is no order
+	cache           *certmagic.Cache
+	cancel          context.CancelFunc // stops the background work for the order
+	lastErr         error              // latest failure to obtain a certificate
+	failingSince    time.Time          // when the failures began
 }
 
 // New returns a Manager that has no order yet.
@@ -89,7 +90,7 @@ func New(cfg Config) (*Manager, error) {
 	if cfg.RenewCheckInterval == 0 {
 		cfg.RenewCheckInterval = certmagic.DefaultRenewCheckInterval
 	}
-	return &Manager{cfg: cfg, log: newZapLogger(cfg.Logger), storage: newVaultStorage(cfg.Vault), customDomains: &CustomDomainCerts{cfg: cfg, parsedCerts: map[string]*customCert{}}}, nil
+	return &Manager{cfg: cfg, log: newZapLogger(cfg.Logger), storage: newVaultStorage(cfg.Vault), customDomains: &CustomDomainCerts{cfg: cfg, parsedCerts: map[string]*customDomainCert{}}}, nil
 }
 
 // SetOrder starts obtaining, renewing and serving the certificates of o, and stops doing so for the
@@ -97,7 +98,7 @@ func New(cfg Config) (*Manager, error) {
 func (c *Manager) SetOrder(ctx context.Context, o Order) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if o.Domain == c.order.Domain && o.Fingerprint == c.order.Fingerprint {
+	if o.Domain == c.order.Domain && o.SettingsFingerprint == c.order.SettingsFingerprint {
 		return nil
 	}
 	c.stopLocked()
@@ -105,7 +106,7 @@ func (c *Manager) SetOrder(ctx context.Context, o Order) error {
 		return nil
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	magic, cache, err := c.newMagicConfig(o)
+	magic, cache, err := c.newCertmagicConfig(o)
 	if err == nil {
 		err = magic.ManageAsync(ctx, o.hostNames())
 	}
@@ -116,18 +117,18 @@ func (c *Manager) SetOrder(ctx context.Context, o Order) error {
 		}
 		return fmt.Errorf("certs: %w", err)
 	}
-	c.order, c.magicConfig, c.cache, c.cancel = o, magic, cache, cancel
+	c.order, c.certmagicConfig, c.cache, c.cancel = o, magic, cache, cancel
 	return nil
 }
 
 // stopLocked stops managing the current order. The caller must hold mu.
 func (c *Manager) stopLocked() {
-	if c.magicConfig == nil {
+	if c.certmagicConfig == nil {
 		return
 	}
 	c.cancel()
 	c.cache.Stop()
-	c.order, c.magicConfig, c.cache, c.lastErr = Order{}, nil, nil, nil
+	c.order, c.certmagicConfig, c.cache, c.lastErr = Order{}, nil, nil, nil
 }
 
 // Close stops all background work.
@@ -137,9 +138,9 @@ func (c *Manager) Close() {
 	c.stopLocked()
 }
 
-// newMagicConfig creates the certmagic configuration and cache that manage the certificates of an
+// newCertmagicConfig creates the certmagic configuration and cache that manage the certificates of an
 // order.
-func (c *Manager) newMagicConfig(o Order) (*certmagic.Config, *certmagic.Cache, error) {
+func (c *Manager) newCertmagicConfig(o Order) (*certmagic.Config, *certmagic.Cache, error) {
 	var roots *x509.CertPool
 	if o.RootCAs != "" {
 		roots = x509.NewCertPool()
@@ -200,7 +201,7 @@ func (c *Manager) TLSConfig() *tls.Config {
 				return cert, err
 			}
 			c.mu.Lock()
-			magic := c.magicConfig
+			magic := c.certmagicConfig
 			c.mu.Unlock()
 			if magic == nil {
 				return nil, errors.New("certs: this box serves no public name")
@@ -212,7 +213,7 @@ func (c *Manager) TLSConfig() *tls.Config {
 
 // CertStatus describes the certificate that this box has for a host name.
 type CertStatus struct {
-	Expires        time.Time // zero if there is no certificate
+	ExpiresAt      time.Time // zero if there is no certificate
 	RenewalOverdue bool      // the renewal should have happened some time ago
 	// LastErr is the reason why a certificate could not be obtained. It is nil if no attempt on
 	// this box has failed.
@@ -232,8 +233,8 @@ func (c *Manager) Status(name string) (h CertStatus) {
 		return h
 	}
 	for _, cert := range cache.AllMatchingCertificates(name) {
-		if leaf := cert.Leaf; leaf != nil && leaf.NotAfter.After(h.Expires) && slices.ContainsFunc(cert.Names, func(n string) bool { return certmagic.MatchWildcard(name, n) }) {
-			h.Expires = leaf.NotAfter
+		if leaf := cert.Leaf; leaf != nil && leaf.NotAfter.After(h.ExpiresAt) && slices.ContainsFunc(cert.Names, func(n string) bool { return certmagic.MatchWildcard(name, n) }) {
+			h.ExpiresAt = leaf.NotAfter
 			h.RenewalOverdue = time.Until(leaf.NotAfter) < leaf.NotAfter.Sub(leaf.NotBefore)/6 // renewal starts when a third of the lifetime is left
 		}
 	}
@@ -241,4 +242,4 @@ func (c *Manager) Status(name string) (h CertStatus) {
 }
 
 // HasValidCert reports whether this box has an unexpired certificate for the host name.
-func (c *Manager) HasValidCert(name string) bool { return time.Now().Before(c.Status(name).Expires) }
+func (c *Manager) HasValidCert(name string) bool { return time.Now().Before(c.Status(name).ExpiresAt) }

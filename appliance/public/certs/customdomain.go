@@ -19,9 +19,9 @@ import (
 // The names under which [CustomDomainCerts] stores its data in the vault. The entries in the two
 // directories are named by a hash of the domain.
 const (
-	customAccountEntry  = "own/account"
-	customCertsDir      = "own/cert"
-	customChallengesDir = "own/proof"
+	customDomainAccountVaultEntry  = "own/account"
+	customDomainCertsVaultDir      = "own/cert"
+	customDomainChallengesVaultDir = "own/proof"
 )
 
 func domainEntryName(folder, domain string) string {
@@ -36,12 +36,12 @@ type CustomDomainCerts struct {
 	cfg Config
 
 	mu          sync.Mutex // guards parsedCerts
-	parsedCerts map[string]*customCert
+	parsedCerts map[string]*customDomainCert
 }
 
-// customCert is a certificate and its private key. They share one vault entry, so no box can see
+// customDomainCert is a certificate and its private key. They share one vault entry, so no box can see
 // one without the other.
-type customCert struct {
+type customDomainCert struct {
 	Domain        string `json:"domain"`
 	ChainPEM      string `json:"chain"`
 	KeyPEM        string `json:"key"`
@@ -56,7 +56,7 @@ func (c *Manager) CustomDomains() *CustomDomainCerts { return c.customDomains }
 
 // loadCert returns the certificate in a vault entry, or nil if the entry is missing or this box
 // cannot use it.
-func (o *CustomDomainCerts) loadCert(name string) *customCert {
+func (o *CustomDomainCerts) loadCert(name string) *customDomainCert {
 	raw, err := o.cfg.Vault.Get(name)
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -64,7 +64,7 @@ func (o *CustomDomainCerts) loadCert(name string) *customCert {
 		return c
 	}
 	delete(o.parsedCerts, name)
-	c := &customCert{rawJSON: raw}
+	c := &customDomainCert{rawJSON: raw}
 	if err != nil || json.Unmarshal(raw, c) != nil {
 		return nil
 	}
@@ -84,7 +84,7 @@ type CertInfo struct {
 	KeyGeneration    string // from the Order that obtained the certificate
 }
 
-func (c *customCert) info() CertInfo {
+func (c *customDomainCert) info() CertInfo {
 	if c == nil {
 		return CertInfo{}
 	}
@@ -94,12 +94,12 @@ func (c *customCert) info() CertInfo {
 
 // CertInfo describes the certificate of one domain.
 func (o *CustomDomainCerts) CertInfo(domain string) CertInfo {
-	return o.loadCert(domainEntryName(customCertsDir, domain)).info()
+	return o.loadCert(domainEntryName(customDomainCertsVaultDir, domain)).info()
 }
 
 // ListCerts describes all stored certificates.
 func (o *CustomDomainCerts) ListCerts() (list []CertInfo) {
-	names, _ := o.cfg.Vault.Names(customCertsDir) // treat an unreadable vault as empty
+	names, _ := o.cfg.Vault.Names(customDomainCertsVaultDir) // treat an unreadable vault as empty
 	for _, name := range names {
 		if c := o.loadCert(name); c != nil {
 			list = append(list, c.info())
@@ -111,7 +111,7 @@ func (o *CustomDomainCerts) ListCerts() (list []CertInfo) {
 // HasChallenge reports whether this box currently has the response to an ACME challenge for the
 // domain.
 func (o *CustomDomainCerts) HasChallenge(domain string) bool {
-	_, _, err := o.cfg.Vault.Stat(domainEntryName(customChallengesDir, domain))
+	_, _, err := o.cfg.Vault.Stat(domainEntryName(customDomainChallengesVaultDir, domain))
 	return err == nil
 }
 
@@ -120,12 +120,12 @@ func (o *CustomDomainCerts) HasChallenge(domain string) bool {
 func (o *CustomDomainCerts) getCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	domain := strings.ToLower(strings.TrimSuffix(hello.ServerName, "."))
 	if !slices.Equal(hello.SupportedProtos, []string{acmez.ACMETLS1Protocol}) {
-		if c := o.loadCert(domainEntryName(customCertsDir, domain)); c != nil && time.Now().Before(c.keyPair.Leaf.NotAfter) {
+		if c := o.loadCert(domainEntryName(customDomainCertsVaultDir, domain)); c != nil && time.Now().Before(c.keyPair.Leaf.NotAfter) {
 			return &c.keyPair, nil
 		}
 		return nil, nil
 	}
-	keyAuth, err := o.cfg.Vault.Get(domainEntryName(customChallengesDir, domain))
+	keyAuth, err := o.cfg.Vault.Get(domainEntryName(customDomainChallengesVaultDir, domain))
 	if err != nil {
 		return nil, nil
 	}
@@ -142,7 +142,7 @@ const challengePropagationDelay = 2 * time.Second
 
 // Present implements acmez.Solver.
 func (p vaultALPNSolver) Present(ctx context.Context, c acme.Challenge) error {
-	if err := p.vault.Put(ctx, domainEntryName(customChallengesDir, c.Identifier.Value), []byte(c.KeyAuthorization)); err != nil {
+	if err := p.vault.Put(ctx, domainEntryName(customDomainChallengesVaultDir, c.Identifier.Value), []byte(c.KeyAuthorization)); err != nil {
 		return err
 	}
 	select {
@@ -158,5 +158,5 @@ func (p vaultALPNSolver) Present(ctx context.Context, c acme.Challenge) error {
 func (p vaultALPNSolver) CleanUp(ctx context.Context, _ acme.Challenge) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), challengePropagationDelay)
 	defer cancel()
-	return p.vault.Delete(ctx, customChallengesDir)
+	return p.vault.Delete(ctx, customDomainChallengesVaultDir)
 }

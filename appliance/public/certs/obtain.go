@@ -53,7 +53,7 @@ func (o *CustomDomainCerts) newACMEClient(order Order) *acmez.Client {
 func (o *CustomDomainCerts) Obtain(ctx context.Context, order Order) error {
 	ctx, cancel := context.WithTimeout(ctx, obtainTimeout)
 	defer cancel()
-	name := domainEntryName(customCertsDir, order.Domain)
+	name := domainEntryName(customDomainCertsVaultDir, order.Domain)
 	old := o.loadCert(name)
 	c, err := o.orderCertificate(ctx, order)
 	if err == nil {
@@ -67,7 +67,7 @@ func (o *CustomDomainCerts) Obtain(ctx context.Context, order Order) error {
 	return nil
 }
 
-func (o *CustomDomainCerts) orderCertificate(ctx context.Context, order Order) (c customCert, err error) {
+func (o *CustomDomainCerts) orderCertificate(ctx context.Context, order Order) (c customDomainCert, err error) {
 	client := o.newACMEClient(order)
 	account, err := o.loadOrCreateAccount(ctx, client, order)
 	if err != nil {
@@ -79,7 +79,7 @@ func (o *CustomDomainCerts) orderCertificate(ctx context.Context, order Order) (
 	}
 	chains, err := client.ObtainCertificateForSANs(ctx, account, key, []string{order.Domain})
 	if p, ok := errors.AsType[acme.Problem](err); ok && (p.Type == acme.ProblemTypeAccountDoesNotExist || p.Type == acme.ProblemTypeUnauthorized && p.Status == http.StatusUnauthorized) {
-		err = errors.Join(err, o.cfg.Vault.Delete(ctx, customAccountEntry)) // the next order creates a new account
+		err = errors.Join(err, o.cfg.Vault.Delete(ctx, customDomainAccountVaultEntry)) // the next order creates a new account
 	}
 	if err != nil {
 		return c, err
@@ -88,7 +88,7 @@ func (o *CustomDomainCerts) orderCertificate(ctx context.Context, order Order) (
 		return c, errors.New("the authority sent none")
 	}
 	_, err = tls.X509KeyPair(chains[0].ChainPEM, keyPEM)
-	return customCert{Domain: order.Domain, ChainPEM: string(chains[0].ChainPEM), KeyPEM: string(keyPEM), KeyGeneration: order.KeyGeneration}, err
+	return customDomainCert{Domain: order.Domain, ChainPEM: string(chains[0].ChainPEM), KeyPEM: string(keyPEM), KeyGeneration: order.KeyGeneration}, err
 }
 
 func generateKey() (key crypto.Signer, keyPEM []byte, err error) {
@@ -123,7 +123,7 @@ func (o *CustomDomainCerts) loadOrCreateAccount(ctx context.Context, client *acm
 	if account, err = client.NewAccount(ctx, account); err != nil {
 		return account, err
 	}
-	return account, o.putJSON(ctx, customAccountEntry, storedAccount{order.DirectoryURL, account.Location, string(keyPEM), order.KeyGeneration})
+	return account, o.putJSON(ctx, customDomainAccountVaultEntry, storedAccount{order.DirectoryURL, account.Location, string(keyPEM), order.KeyGeneration})
 }
 
 // loadAccount returns the stored ACME account, or the zero value if no stored account fits the
@@ -131,7 +131,7 @@ func (o *CustomDomainCerts) loadOrCreateAccount(ctx context.Context, client *acm
 // explains why.
 func (o *CustomDomainCerts) loadAccount(ctx context.Context, order Order) (acme.Account, error) {
 	var stored storedAccount
-	raw, err := o.cfg.Vault.Get(customAccountEntry)
+	raw, err := o.cfg.Vault.Get(customDomainAccountVaultEntry)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return acme.Account{}, err
 	}
@@ -150,12 +150,12 @@ func (o *CustomDomainCerts) loadAccount(ctx context.Context, order Order) (acme.
 	if _, err := o.newACMEClient(order).UpdateAccount(ctx, account); err != nil {
 		o.cfg.Logger.Warn("old account at the authority not closed", "err", err)
 	}
-	return acme.Account{}, o.cfg.Vault.Delete(ctx, customAccountEntry)
+	return acme.Account{}, o.cfg.Vault.Delete(ctx, customDomainAccountVaultEntry)
 }
 
 // revokeIfCompromised revokes the certificate if it belongs to a different KeyGeneration than the
 // order. The request is signed with the certificate's own key.
-func (o *CustomDomainCerts) revokeIfCompromised(ctx context.Context, order Order, c *customCert) {
+func (o *CustomDomainCerts) revokeIfCompromised(ctx context.Context, order Order, c *customDomainCert) {
 	if c == nil || c.KeyGeneration == order.KeyGeneration {
 		return
 	}
@@ -170,7 +170,7 @@ func (o *CustomDomainCerts) revokeIfCompromised(ctx context.Context, order Order
 func (o *CustomDomainCerts) DeleteCert(ctx context.Context, order Order) error {
 	ctx, cancel := context.WithTimeout(ctx, obtainTimeout)
 	defer cancel()
-	name := domainEntryName(customCertsDir, order.Domain)
+	name := domainEntryName(customDomainCertsVaultDir, order.Domain)
 	o.revokeIfCompromised(ctx, order, o.loadCert(name))
 	_, err := o.loadAccount(ctx, order)
 	return errors.Join(err, o.cfg.Vault.Delete(ctx, name))

@@ -41,13 +41,13 @@ func newVaultStorage(v Vault) *vaultStorage {
 	return &vaultStorage{vault: v, leases: map[string]*vault.Lease{}}
 }
 
-const storagePrefix = "certs"
+const certmagicVaultPrefix = "certs"
 
 func vaultName(key string) string {
 	if key == "" {
-		return storagePrefix
+		return certmagicVaultPrefix
 	}
-	return storagePrefix + "/" + key
+	return certmagicVaultPrefix + "/" + key
 }
 
 // leaseName converts a certmagic lock name, which may contain "*", to a valid vault name.
@@ -114,7 +114,7 @@ func (s *vaultStorage) List(_ context.Context, dir string, recursive bool) ([]st
 		}
 	}
 	for _, n := range names {
-		key := strings.TrimPrefix(n, storagePrefix+"/")
+		key := strings.TrimPrefix(n, certmagicVaultPrefix+"/")
 		rest := strings.TrimPrefix(strings.TrimPrefix(key, dir), "/")
 		for i := range len(rest) {
 			if rest[i] != '/' {

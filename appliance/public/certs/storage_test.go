@@ -147,7 +147,7 @@ func TestManager_ServesNothingWithoutOrder(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if c.HasValidCert("hens.dedyn.io") || !c.Status("hens.dedyn.io").Expires.IsZero() {
+	if c.HasValidCert("hens.dedyn.io") || !c.Status("hens.dedyn.io").ExpiresAt.IsZero() {
 		t.Error("a certificate from nowhere")
 	}
 	if err := c.SetOrder(t.Context(), Order{}); err != nil {

@@ -33,7 +33,7 @@ func (c *Manager) Run(ctx context.Context) error {
 // reloadFromStorage replaces the cached certificates with the stored ones wherever they differ.
 func (c *Manager) reloadFromStorage(ctx context.Context) {
 	c.mu.Lock()
-	magic, cache, names := c.magicConfig, c.cache, c.order.hostNames()
+	magic, cache, names := c.certmagicConfig, c.cache, c.order.hostNames()
 	c.mu.Unlock()
 	if magic == nil {
 		return
@@ -98,7 +98,7 @@ func (c *Manager) loadStoredCert(ctx context.Context, magic *certmagic.Config, n
 // account is deactivated too.
 func (c *Manager) RotateKeys(ctx context.Context) error {
 	c.mu.Lock()
-	magic, names := c.magicConfig, c.order.hostNames()
+	magic, names := c.certmagicConfig, c.order.hostNames()
 	c.mu.Unlock()
 	if magic == nil {
 		return nil

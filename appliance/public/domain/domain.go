@@ -41,16 +41,16 @@ type Config struct {
 	BoxAddrs func(ident.BoxID) []netip.AddrPort
 	// OpenStream opens a stream to another box in order to request a probe.
 	OpenStream func(ctx context.Context, to ident.BoxID, protocol string) (p2p.Stream, error)
-	// Probe returns nil if the public listener of the box responds at the address.
-	Probe func(ctx context.Context, at netip.AddrPort, box ident.BoxID) error
+	// ProbeListener returns nil if the public listener of the box responds at the address.
+	ProbeListener func(ctx context.Context, at netip.AddrPort, box ident.BoxID) error
 
 	// SitesEnabled reports whether the circle can have sites. IsSiteName reports whether a site
 	// has, or ever had, the name. If either is nil, both are treated as returning false.
 	SitesEnabled func() bool
 	IsSiteName   func(name string) bool
-	// IsTrafficExhausted reports whether a box has used up its current traffic allowance for
+	// IsVisitorTrafficUsedUp reports whether a box has used up its current traffic allowance for
 	// visitors. If it is nil, no box has.
-	IsTrafficExhausted func(ident.BoxID) bool
+	IsVisitorTrafficUsedUp func(ident.BoxID) bool
 	// Relays returns the rented relays that forward visitors to the circle. If it is nil, there are
 	// none.
 	Relays func() []addrbook.RentedRelay
@@ -62,7 +62,7 @@ type Config struct {
 	SignupFile string
 	DeSECURL   string // empty means the official API
 
-	HTTPSPort     uint16           // of the public listeners; 0 means 443
+	HTTPSPort     uint16           // port of the public listeners; 0 means 443
 	CheckInterval time.Duration    // 0 means 20 seconds
 	Now           func() time.Time // nil means time.Now
 	Logger        *slog.Logger     // nil discards logs
@@ -70,15 +70,15 @@ type Config struct {
 
 // Manager maintains the circle's public domain. It is safe for concurrent use.
 type Manager struct {
-	cfg        Config
-	peerProbes probeLimiter
+	cfg              Config
+	peerProbeLimiter probeLimiter
 
-	mu            sync.Mutex // guards the fields below
-	probeFailures map[endpoint]int
-	lastUpdate    dnsUpdate
-	lastFailure   updateFailure
+	mu                 sync.Mutex // guards the fields below
+	probeFailureCounts map[endpoint]int
+	lastUpdate         dnsUpdate
+	lastFailure        updateFailure
 
-	lastSignupPoll time.Time // used only by Run
+	lastSignupPollAt time.Time // used only by Run
 }
 
 // endpoint is an IP address at which the public listener of a box may be reachable.
@@ -96,7 +96,7 @@ type dnsUpdate struct {
 
 // New returns a Manager. It maintains the DNS records only while [Manager.Run] is running.
 func New(cfg Config) (*Manager, error) {
-	if cfg.Self == "" || cfg.Vault == nil || cfg.Roster == nil || cfg.IsLeader == nil || cfg.PeerLinks == nil || cfg.BoxAddrs == nil || cfg.OpenStream == nil || cfg.Probe == nil {
+	if cfg.Self == "" || cfg.Vault == nil || cfg.Roster == nil || cfg.IsLeader == nil || cfg.PeerLinks == nil || cfg.BoxAddrs == nil || cfg.OpenStream == nil || cfg.ProbeListener == nil {
 		return nil, errors.New("domain: incomplete config")
 	}
 	if cfg.Relays == nil {
@@ -105,8 +105,8 @@ func New(cfg Config) (*Manager, error) {
 	if cfg.SitesEnabled == nil || cfg.IsSiteName == nil {
 		cfg.SitesEnabled, cfg.IsSiteName = func() bool { return false }, func(string) bool { return false }
 	}
-	if cfg.IsTrafficExhausted == nil {
-		cfg.IsTrafficExhausted = func(ident.BoxID) bool { return false }
+	if cfg.IsVisitorTrafficUsedUp == nil {
+		cfg.IsVisitorTrafficUsedUp = func(ident.BoxID) bool { return false }
 	}
 	if cfg.NewProvider == nil {
 		cfg.NewProvider = NewProvider
@@ -131,12 +131,12 @@ func New(cfg Config) (*Manager, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Manager{cfg: cfg, probeFailures: map[endpoint]int{}}, nil
+	return &Manager{cfg: cfg, probeFailureCounts: map[endpoint]int{}}, nil
 }
 
-// Name returns the circle's public domain. It returns "" if the circle has none, or if this box
+// PublicDomain returns the circle's public domain. It returns "" if the circle has none, or if this box
 // cannot read the settings yet.
-func (d *Manager) Name() string {
+func (d *Manager) PublicDomain() string {
 	s, ok, err := d.Settings()
 	if err != nil || !ok {
 		return ""
@@ -160,7 +160,7 @@ func (d *Manager) PrimaryHostNames() []string {
 }
 
 func (d *Manager) primaryAndAliasNames() (primary, aliases []string) {
-	name := d.Name()
+	name := d.PublicDomain()
 	if name == "" {
 		return nil, nil
 	}
@@ -182,7 +182,7 @@ func (d *Manager) primaryAndAliasNames() (primary, aliases []string) {
 // circle's domain itself. The result known reports whether the name belongs to the circle or to one
 // of its houses.
 func (d *Manager) BoxesForHost(name string) (boxes []ident.BoxID, known bool) {
-	circleDomain := d.Name()
+	circleDomain := d.PublicDomain()
 	if circleDomain == "" {
 		return nil, false
 	}
@@ -215,30 +215,32 @@ const (
 	ProblemTokenStolen       Problem = "stolen"    // a stolen box knew the token
 )
 
-// StatusReport is the latest result of the box that maintains the domain.
+// StatusReport is the result of the latest check of the domain's DNS records, as published by the
+// box that maintains them.
 type StatusReport struct {
-	Problem    Problem     `json:"trouble,omitempty"`
-	Since      int64       `json:"since"` // in Unix milliseconds
-	ReportedBy ident.BoxID `json:"by"`
+	Problem      Problem     `json:"trouble,omitempty"`
+	ProblemSince int64       `json:"since"` // in Unix milliseconds
+	ReportedBy   ident.BoxID `json:"by"`
 }
 
-// LatestReport returns the latest report, or the zero value if there is none.
+// LatestReport returns the latest [StatusReport] on the domain's DNS records, or the zero value if
+// there is none.
 func (d *Manager) LatestReport() (r StatusReport) {
-	raw, err := d.cfg.Vault.Get(reportVaultEntry)
+	raw, err := d.cfg.Vault.Get(statusReportVaultEntry)
 	if err != nil || json.Unmarshal(raw, &r) != nil {
 		return StatusReport{}
 	}
 	return r
 }
 
-// publishReport stores a new report for all boxes if the problem has changed.
+// publishReport stores a new [StatusReport] for all boxes if the domain's problem has changed.
 func (d *Manager) publishReport(ctx context.Context, t Problem) {
-	if previous := d.LatestReport(); previous.Since != 0 && previous.Problem == t {
+	if previous := d.LatestReport(); previous.ProblemSince != 0 && previous.Problem == t {
 		return
 	}
 	raw, err := json.Marshal(StatusReport{t, d.cfg.Now().UnixMilli(), d.cfg.Self})
 	if err == nil {
-		err = d.cfg.Vault.Put(ctx, reportVaultEntry, raw)
+		err = d.cfg.Vault.Put(ctx, statusReportVaultEntry, raw)
 	}
 	if err != nil && ctx.Err() == nil {
 		d.cfg.Logger.Warn("trouble of the name not told", "trouble", string(t), "err", err)

@@ -168,7 +168,7 @@ func (w *testEnv) newManager(self ident.BoxID) *Manager {
 		IsLeader:   func(context.Context) (bool, bool) { w.mu.Lock(); defer w.mu.Unlock(); return w.isLeader, w.hasLeader },
 		PeerLinks:  w.peerLinks,
 		BoxAddrs:   func(b ident.BoxID) []netip.AddrPort { w.mu.Lock(); defer w.mu.Unlock(); return w.addrs[b] },
-		OpenStream: w.openStream, Probe: w.probe,
+		OpenStream: w.openStream, ProbeListener: w.probe,
 		LookupIP:    func(context.Context, string) ([]netip.Addr, error) { return w.lookupResult, nil },
 		NewProvider: func(Settings) DNSProvider { return (*fakeProvider)(w) },
 	})
@@ -242,7 +242,7 @@ func TestManager_PublishesReachableHouses(t *testing.T) {
 		if got := w.lastUpdate()[0].Addrs; !slices.Equal(got, both[:1]) {
 			t.Errorf("a minute after the fire: %v", got)
 		}
-		if r := d.LatestReport(); r.Problem != NoProblem || r.Since == 0 {
+		if r := d.LatestReport(); r.Problem != NoProblem || r.ProblemSince == 0 {
 			t.Errorf("report: %+v", r)
 		}
 	})

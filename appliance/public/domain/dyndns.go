@@ -17,11 +17,11 @@ import (
 )
 
 const (
-	checkTimeout          = 30 * time.Second // for one check, including all probes
-	recordRefreshInterval = 10 * time.Minute // even without changes, in case someone edited the records
-	maxProbeFailures      = 2                // consecutive failures that drop a box that is still connected
+	domainCheckTimeout    = 30 * time.Second // limit for one check of the domain, including all probes
+	recordRefreshInterval = 10 * time.Minute // records are rewritten this often, in case someone edited them
+	maxProbeFailures      = 2                // failed probes in a row that remove a connected box from DNS
 	maxAddrsPerBox        = 8
-	maxRetryDelay         = time.Hour // between two failed updates
+	maxRetryDelay         = time.Hour // longest wait before a failed DNS update is retried
 )
 
 // Run maintains the DNS records and completes a pending signup, until ctx is done.
@@ -50,11 +50,11 @@ func (d *Manager) Run(ctx context.Context) error {
 // box is responsible for the domain.
 func (d *Manager) checkAndUpdate(ctx context.Context) {
 	s, ok, err := d.Settings()
-	if err != nil || !ok || !d.isResponsible(ctx) {
-		d.resetHistory()
+	if err != nil || !ok || !d.shouldMaintainDomain(ctx) {
+		d.resetUpdateAndProbeHistory()
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	ctx, cancel := context.WithTimeout(ctx, domainCheckTimeout)
 	defer cancel()
 	reachable := d.findReachableAddrs(ctx)
 	hosts := d.desiredHosts(s, reachable)
@@ -76,10 +76,10 @@ func (d *Manager) checkAndUpdate(ctx context.Context) {
 	}
 }
 
-// isResponsible reports whether this box should maintain the domain. That is the job of the leader.
+// shouldMaintainDomain reports whether this box should maintain the domain. That is the job of the leader.
 // While there is no leader, it is the job of the box with the lowest ID among those that are
 // connected to each other. A box that is no longer a member of the circle is never responsible.
-func (d *Manager) isResponsible(ctx context.Context) bool {
+func (d *Manager) shouldMaintainDomain(ctx context.Context) bool {
 	if !d.cfg.Roster().IsActive(d.cfg.Self) {
 		return false
 	}
@@ -95,13 +95,13 @@ func (d *Manager) isResponsible(ctx context.Context) bool {
 	return true
 }
 
-// resetHistory clears the update and probe history, so that this box starts with a DNS update the
+// resetUpdateAndProbeHistory clears the update and probe history, so that this box starts with a DNS update the
 // next time it is responsible.
-func (d *Manager) resetHistory() {
+func (d *Manager) resetUpdateAndProbeHistory() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.lastUpdate, d.lastFailure = dnsUpdate{}, updateFailure{}
-	clear(d.probeFailures)
+	clear(d.probeFailureCounts)
 }
 
 // candidateAddrs returns the addresses at which the public listener of a box may be reachable,
@@ -153,16 +153,16 @@ func (d *Manager) recordProbeResult(target endpoint, reachable bool) bool {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	n, known := d.probeFailures[target]
+	n, known := d.probeFailureCounts[target]
 	switch {
 	case reachable:
-		d.probeFailures[target] = 0
+		d.probeFailureCounts[target] = 0
 		return true
 	case known && linked && n+1 < maxProbeFailures:
-		d.probeFailures[target] = n + 1
+		d.probeFailureCounts[target] = n + 1
 		return true
 	}
-	delete(d.probeFailures, target)
+	delete(d.probeFailureCounts, target)
 	return false
 }
 
@@ -170,7 +170,7 @@ func (d *Manager) recordProbeResult(target endpoint, reachable bool) bool {
 // does not succeed, it asks up to three other boxes to probe the endpoint.
 func (d *Manager) probeEndpoint(ctx context.Context, target endpoint) bool {
 	at := netip.AddrPortFrom(target.ip, d.cfg.HTTPSPort)
-	if target.box != d.cfg.Self && d.cfg.Probe(ctx, at, target.box) == nil {
+	if target.box != d.cfg.Self && d.cfg.ProbeListener(ctx, at, target.box) == nil {
 		return true
 	}
 	asked := 0
@@ -189,7 +189,7 @@ func (d *Manager) probeEndpoint(ctx context.Context, target endpoint) bool {
 		asked++
 	}
 	// If no other box could run the probe, probe this box's own listener from inside its network.
-	return asked == 0 && target.box == d.cfg.Self && d.cfg.Probe(ctx, at, target.box) == nil
+	return asked == 0 && target.box == d.cfg.Self && d.cfg.ProbeListener(ctx, at, target.box) == nil
 }
 
 // desiredHosts returns the host names and the addresses that they should have. The circle's domain
@@ -238,7 +238,7 @@ func (d *Manager) desiredHosts(s Settings, reachable map[ident.BoxID][]netip.Add
 // its house's uplink.
 func (d *Manager) wildcardAddrs(reachable map[ident.BoxID][]netip.Addr, all []netip.Addr) (list []netip.Addr) {
 	for box, addrs := range reachable {
-		if !d.cfg.IsTrafficExhausted(box) {
+		if !d.cfg.IsVisitorTrafficUsedUp(box) {
 			list = append(list, addrs...)
 		}
 	}
@@ -271,7 +271,7 @@ func (d *Manager) updateRecords(ctx context.Context, s Settings, hosts []HostRec
 	err := d.cfg.NewProvider(s).SetAddresses(ctx, slices.Concat(hosts, obsoleteHosts(last, s, hosts)), s.recordTTL())
 	if err != nil {
 		d.cfg.Logger.Warn("name not pointed", "name", s.Domain, "err", err)
-		return d.recordFailure(err, s, same)
+		return d.recordUpdateFailure(err, s, same)
 	}
 	d.cfg.Logger.Info("name pointed", "name", s.Domain, "at", hosts[0].Addrs)
 	d.mu.Lock()
@@ -288,10 +288,10 @@ type updateFailure struct {
 	problem    Problem
 }
 
-// recordFailure records a failed update, schedules the retry and returns the problem to report. The
+// recordUpdateFailure records a failed update, schedules the retry and returns the problem to report. The
 // parameter upToDate says that the last successful update already wrote the same records. Rate
 // limiting is not a problem in that case.
-func (d *Manager) recordFailure(err error, s Settings, upToDate bool) Problem {
+func (d *Manager) recordUpdateFailure(err error, s Settings, upToDate bool) Problem {
 	f := updateFailure{settings: s, problem: ProblemUpdateFailed}
 	if errors.Is(err, ErrTokenRejected) {
 		f.problem = ProblemTokenRejected

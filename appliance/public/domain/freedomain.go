@@ -16,10 +16,10 @@ import (
 const FreeDomainSuffix = "dedyn.io"
 
 const (
-	signupLinkLifetime     = 12 * time.Hour // validity of the link in the confirmation email
-	signupFastPollPeriod   = 10 * time.Minute
-	signupSlowPollInterval = time.Minute // applies after signupFastPollPeriod
-	maxSignupFileSize      = 8 << 10
+	signupLinkLifetime        = 12 * time.Hour // validity of the link in the confirmation email
+	signupFastPollPhaseLength = 10 * time.Minute
+	signupSlowPollInterval    = time.Minute // applies once the fast polling phase has ended
+	maxSignupFileSize         = 8 << 10
 )
 
 // SignupRequest is the input that a user provides to sign up for a free domain.
@@ -156,11 +156,11 @@ func (d *Manager) ClearSignup() error {
 func (d *Manager) pollSignup(ctx context.Context) {
 	w, ok := d.PendingSignup()
 	now := d.cfg.Now()
-	if !ok || w.Expired || now.Sub(w.StartedAt) > signupFastPollPeriod && now.Sub(d.lastSignupPoll) < signupSlowPollInterval {
+	if !ok || w.Expired || now.Sub(w.StartedAt) > signupFastPollPhaseLength && now.Sub(d.lastSignupPollAt) < signupSlowPollInterval {
 		return
 	}
-	d.lastSignupPoll = now
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	d.lastSignupPollAt = now
+	ctx, cancel := context.WithTimeout(ctx, domainCheckTimeout)
 	defer cancel()
 	if w.Token == "" {
 		token, err := d.accountClient().createToken(ctx, w.Email, w.Password)

@@ -157,7 +157,7 @@ func TestSignup_ExpiresWithoutConfirmation(t *testing.T) {
 	if got, ok := d.PendingSignup(); !ok || !got.Expired {
 		t.Errorf("%+v, %v", got, ok)
 	}
-	if d.pollSignup(t.Context()); !d.lastSignupPoll.IsZero() {
+	if d.pollSignup(t.Context()); !d.lastSignupPollAt.IsZero() {
 		t.Error("asked for a link that is good no more")
 	}
 	if err := d.ClearSignup(); err != nil {

@@ -51,9 +51,9 @@ func TestManager_PublishesWildcardAndYieldsLabelsToSites(t *testing.T) {
 		}
 	}
 
-	d.cfg.IsTrafficExhausted = func(b ident.BoxID) bool { return b == w.boxes[0] }
+	d.cfg.IsVisitorTrafficUsedUp = func(b ident.BoxID) bool { return b == w.boxes[0] }
 	one := records()
-	d.cfg.IsTrafficExhausted = func(ident.BoxID) bool { return true }
+	d.cfg.IsVisitorTrafficUsedUp = func(ident.BoxID) bool { return true }
 	if one["*"] != 1 || one[""] != 2 || records()["*"] != 2 {
 		t.Errorf("one house rests: %v; all do: %v", one, records())
 	}

@@ -77,17 +77,17 @@ func (d *Manager) requestProbe(ctx context.Context, member ident.BoxID, target e
 func (d *Manager) HandleProbeRequest(ctx context.Context, _ ident.BoxID, s p2p.Stream) {
 	s.SetDeadline(time.Now().Add(probeRequestTimeout))
 	var q probeRequest
-	if err := wire.Read(s, 512, &q); err != nil || !d.peerProbes.tryAdd(1) {
+	if err := wire.Read(s, 512, &q); err != nil || !d.peerProbeLimiter.tryAdd(1) {
 		s.Reset()
 		return
 	}
-	defer d.peerProbes.tryAdd(-1)
+	defer d.peerProbeLimiter.tryAdd(-1)
 	ip, err := netip.ParseAddr(q.IP)
 	if err != nil || !d.isProbeAllowed(q.Box, ip) {
 		s.Reset()
 		return
 	}
-	wire.Write(s, probeResponse{d.cfg.Probe(ctx, netip.AddrPortFrom(ip, d.cfg.HTTPSPort), q.Box) == nil})
+	wire.Write(s, probeResponse{d.cfg.ProbeListener(ctx, netip.AddrPortFrom(ip, d.cfg.HTTPSPort), q.Box) == nil})
 }
 
 func (d *Manager) isProbeAllowed(box ident.BoxID, ip netip.Addr) bool {

@@ -33,7 +33,7 @@ const (
 type Settings struct {
 	Domain   string `json:"domain"`          // lower case, no trailing dot; e.g. hens.dedyn.io
 	Provider string `json:"provider"`        // one of the Provider constants
-	Zone     string `json:"zone,omitempty"`  // contains Domain; empty means Domain itself
+	Zone     string `json:"zone,omitempty"`  // DNS zone that contains Domain; empty means Domain itself
 	Token    string `json:"token,omitempty"` // for deSEC
 
 	NameServer    string `json:"server,omitempty"` // host:port, for RFC 2136
@@ -44,7 +44,7 @@ type Settings struct {
 	ACMEDirectoryURL string   `json:"authority,omitempty"` // empty means Let's Encrypt
 	RootCAs          string   `json:"roots,omitempty"`     // PEM, for a private CA; empty means the system roots
 	Email            string   `json:"email,omitempty"`     // contact address for the CA
-	Resolvers        []string `json:"resolvers,omitempty"` // host:port, to check propagation; empty means the system's
+	Resolvers        []string `json:"resolvers,omitempty"` // DNS servers (host:port) that check propagation; empty means the system's
 
 	MinTTL           int   `json:"minTTL,omitempty"` // the provider's minimum, in seconds
 	CredentialsSetAt int64 `json:"since,omitempty"`  // when Token and TSIGSecret were set, in Unix milliseconds
@@ -67,10 +67,10 @@ func (e *SettingError) Translate(w *i18n.Translator) string {
 func newSettingError(code string, args ...any) error { return &SettingError{code, args} }
 
 const (
-	settingsVaultEntry = "domain/settings"
-	reportVaultEntry   = "domain/report"
-	maxDomainLength    = 100 // in bytes; certificate names are derived from the domain
-	maxFieldLength     = 4 << 10
+	settingsVaultEntry     = "domain/settings"
+	statusReportVaultEntry = "domain/report"
+	maxDomainLength        = 100 // in bytes; certificate names are derived from the domain
+	maxFieldLength         = 4 << 10
 )
 
 func isValidDomain(s string) bool {
@@ -192,7 +192,7 @@ func (d *Manager) SetSettings(ctx context.Context, s Settings) error {
 	if err != nil {
 		return fmt.Errorf("domain: settings: %w", err)
 	}
-	if err := d.cfg.Vault.Delete(ctx, reportVaultEntry); err != nil {
+	if err := d.cfg.Vault.Delete(ctx, statusReportVaultEntry); err != nil {
 		return err
 	}
 	return d.cfg.Vault.Put(ctx, settingsVaultEntry, raw)
@@ -200,7 +200,7 @@ func (d *Manager) SetSettings(ctx context.Context, s Settings) error {
 
 // ClearSettings deletes the domain settings. The records at the provider are left unchanged.
 func (d *Manager) ClearSettings(ctx context.Context) error {
-	if err := d.cfg.Vault.Delete(ctx, reportVaultEntry); err != nil {
+	if err := d.cfg.Vault.Delete(ctx, statusReportVaultEntry); err != nil {
 		return err
 	}
 	return d.cfg.Vault.Delete(ctx, settingsVaultEntry)

@@ -11,9 +11,9 @@ import (
 	"redhen/provision/wire"
 )
 
-// FloodProtocol is the stream protocol by which a relay reports a connection flood to one box of
+// ConnectionFloodProtocol is the stream protocol by which a relay reports a connection flood to one box of
 // each circle. A relay has no event log of its own.
-const FloodProtocol = "/redhen/flood/1"
+const ConnectionFloodProtocol = "/redhen/flood/1"
 
 const (
 	maxFloodMessageSize = 32 // in bytes
@@ -21,25 +21,27 @@ const (
 	floodReportTimeout  = time.Minute // the box logs the event before it replies
 )
 
-// floodMessage is the wire form of a [FloodReport].
-type floodMessage struct {
-	Refused int `cbor:"1,keyasint"`
+// refusedConnectionsMessage is the wire form of a [FloodReport].
+type refusedConnectionsMessage struct {
+	RefusedCount int `cbor:"1,keyasint"`
 }
 
-// errFloodNotRecorded means that the box did not record the flood.
+// errFloodNotRecorded means that the box that received a relay's [FloodReport] did not record it in
+// the event log.
 var errFloodNotRecorded = errors.New("ingress: the box does not write it down")
 
-// SendFloodReport reports a flood to a box. It returns nil if the flood was recorded in the event
-// log of the box's circle. The function open has the same meaning as [Config.OpenStream].
+// SendFloodReport tells a box that this relay has refused many connections. It returns nil if the
+// report was recorded in the event log of the box's circle. The function open has the same meaning
+// as [Config.OpenStream].
 func SendFloodReport(ctx context.Context, open func(context.Context, ident.BoxID, string) (p2p.Stream, error), to ident.BoxID, f FloodReport) error {
-	s, err := open(ctx, to, FloodProtocol)
+	s, err := open(ctx, to, ConnectionFloodProtocol)
 	if err != nil {
 		return err
 	}
 	defer s.Reset()
 	s.SetDeadline(time.Now().Add(floodReportTimeout))
 	var reply acceptReply
-	err = wire.Write(s, floodMessage{min(f.Refused, maxRefusedCount)})
+	err = wire.Write(s, refusedConnectionsMessage{min(f.RefusedCount, maxRefusedCount)})
 	if err == nil {
 		err = wire.Read(s, 16, &reply)
 	}
@@ -58,10 +60,10 @@ func HandleFloodReport(ctx context.Context, s p2p.Stream, record func(context.Co
 	ctx, cancel := context.WithTimeout(ctx, floodReportTimeout)
 	defer cancel()
 	s.SetDeadline(time.Now().Add(floodReportTimeout))
-	var f floodMessage
+	var f refusedConnectionsMessage
 	err := wire.Read(s, maxFloodMessageSize, &f)
-	if err == nil && (f.Refused < 1 || f.Refused > maxRefusedCount) {
-		err = fmt.Errorf("hear of a flood: %d turned away", f.Refused)
+	if err == nil && (f.RefusedCount < 1 || f.RefusedCount > maxRefusedCount) {
+		err = fmt.Errorf("hear of a flood: %d turned away", f.RefusedCount)
 	}
 	if err == nil {
 		err = record(ctx, FloodReport(f))

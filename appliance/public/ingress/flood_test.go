@@ -34,8 +34,8 @@ func exchangeFloodReport(t *testing.T, f FloodReport, record func(context.Contex
 // its report.
 func TestSendFloodReport_ReturnsWhetherRecorded(t *testing.T) {
 	var recorded []int
-	record := func(_ context.Context, f FloodReport) error { recorded = append(recorded, f.Refused); return nil }
-	if sendErr, handleErr := exchangeFloodReport(t, FloodReport{Refused: 200}, record); sendErr != nil || handleErr != nil {
+	record := func(_ context.Context, f FloodReport) error { recorded = append(recorded, f.RefusedCount); return nil }
+	if sendErr, handleErr := exchangeFloodReport(t, FloodReport{RefusedCount: 200}, record); sendErr != nil || handleErr != nil {
 		t.Errorf("told: %v, %v", sendErr, handleErr)
 	}
 	if sendErr, handleErr := exchangeFloodReport(t, FloodReport{}, record); !errors.Is(sendErr, errFloodNotRecorded) || handleErr == nil {
@@ -45,7 +45,7 @@ func TestSendFloodReport_ReturnsWhetherRecorded(t *testing.T) {
 		t.Errorf("noted %v", recorded)
 	}
 	errPartitioned := errors.New("apart")
-	if sendErr, handleErr := exchangeFloodReport(t, FloodReport{Refused: 200}, func(context.Context, FloodReport) error { return errPartitioned }); !errors.Is(sendErr, errFloodNotRecorded) || !errors.Is(handleErr, errPartitioned) {
+	if sendErr, handleErr := exchangeFloodReport(t, FloodReport{RefusedCount: 200}, func(context.Context, FloodReport) error { return errPartitioned }); !errors.Is(sendErr, errFloodNotRecorded) || !errors.Is(handleErr, errPartitioned) {
 		t.Errorf("told a box that is apart: %v, %v", sendErr, handleErr)
 	}
 }
@@ -62,7 +62,7 @@ func (p *recordingStream) Write(b []byte) (int, error) { return p.output.Write(b
 
 func FuzzTold(f *testing.F) {
 	var good bytes.Buffer
-	if err := wire.Write(&good, floodMessage{200}); err != nil {
+	if err := wire.Write(&good, refusedConnectionsMessage{200}); err != nil {
 		f.Fatal(err)
 	}
 	f.Add(good.Bytes())
@@ -71,7 +71,7 @@ func FuzzTold(f *testing.F) {
 		a, _ := net.Pipe()
 		p := &recordingStream{pipeStream: pipeStream{a}, input: bytes.NewReader(b)}
 		recorded := 0
-		err := HandleFloodReport(t.Context(), p, func(_ context.Context, f FloodReport) error { recorded = f.Refused; return nil })
+		err := HandleFloodReport(t.Context(), p, func(_ context.Context, f FloodReport) error { recorded = f.RefusedCount; return nil })
 		if (err == nil) != (recorded > 0) || recorded > maxRefusedCount {
 			t.Errorf("noted %d, %v", recorded, err)
 		}

@@ -40,18 +40,18 @@ type acceptReply struct {
 	OK bool `cbor:"1,keyasint"`
 }
 
-// errNotAccepted means that the box does not currently serve the host name.
-var errNotAccepted = errors.New("ingress: the box does not serve that name now")
+// errHostNotServed means that the box does not currently serve the host name.
+var errHostNotServed = errors.New("ingress: the box does not serve that name now")
 
-// orderBoxes returns the boxes of a route in the order in which to try them. The box that last
+// boxesInAttemptOrder returns the boxes of a route in the order in which to try them. The box that last
 // served the client moves ahead of the boxes that are equally suitable.
-func (d *Proxy) orderBoxes(from netip.Addr, r Route) []ident.BoxID {
+func (d *Proxy) boxesInAttemptOrder(from netip.Addr, r Route) []ident.BoxID {
 	boxes := slices.Clone(r.Boxes)
 	preferred := boxes
-	if r.NumPreferred > 0 {
-		preferred = boxes[:r.NumPreferred]
+	if r.NumPreferredBoxes > 0 {
+		preferred = boxes[:r.NumPreferredBoxes]
 	}
-	if i := slices.Index(preferred, d.affinity.lookup(from)); i > 0 {
+	if i := slices.Index(preferred, d.clientAffinity.lookup(from)); i > 0 {
 		previous := preferred[i]
 		copy(preferred[1:], preferred[:i])
 		preferred[0] = previous
@@ -61,7 +61,7 @@ func (d *Proxy) orderBoxes(from netip.Addr, r Route) []ident.BoxID {
 
 // forward connects a client to the first box that accepts it.
 func (d *Proxy) forward(ctx context.Context, c net.Conn, from netip.AddrPort, h clientHello, r Route) {
-	boxes := d.orderBoxes(from.Addr(), r)
+	boxes := d.boxesInAttemptOrder(from.Addr(), r)
 	for _, box := range boxes[:min(len(boxes), MaxForwardAttempts)] {
 		if box == d.self {
 			if d.cfg.LocalListener != nil && d.cfg.LocalListener.serveLocal(ctx, newReplayConn(c, h.rawBytes), from, h) {
@@ -82,7 +82,7 @@ func (d *Proxy) forward(ctx context.Context, c net.Conn, from netip.AddrPort, h 
 			d.cfg.Logger.Debug("visitor not taken", "box", box.Short(), "err", err)
 			continue
 		}
-		d.affinity.record(from.Addr(), box)
+		d.clientAffinity.record(from.Addr(), box)
 		if d.cfg.Throttle != nil {
 			s = throttledStream{s, func(n int) error { return d.cfg.Throttle(ctx, from.Addr(), n, r.IsSite) }}
 		}
@@ -108,7 +108,7 @@ func (d *Proxy) openForwardStream(ctx context.Context, box ident.BoxID, from net
 		err = wire.Read(s, 16, &reply)
 	}
 	if err == nil && !reply.OK {
-		err = errNotAccepted
+		err = errHostNotServed
 	}
 	if err == nil {
 		_, err = s.Write(h.rawBytes)

@@ -60,17 +60,17 @@ type Route struct {
 	IsKnownHost bool
 	// Boxes lists the boxes that serve the name, best first. It may include this box.
 	Boxes []ident.BoxID
-	// NumPreferred is the number of leading entries of Boxes that belong to the house that the host
+	// NumPreferredBoxes is the number of leading entries of Boxes that belong to the house that the host
 	// name refers to. These boxes take precedence over the box that last served the visitor.
-	NumPreferred int
+	NumPreferredBoxes int
 	// IsSite reports that the host name belongs to a site. Site visitors may use only three
 	// quarters of the connections, which leaves the rest for the circle's users.
 	IsSite bool
 }
 
-// Config configures a [Proxy]. Key and Route are required.
+// Config configures a [Proxy]. BoxKey and Route are required.
 type Config struct {
-	Key ident.Key // identifies this box in reachability probes
+	BoxKey ident.Key // identifies this box in reachability probes
 	// Route returns the route for the host name that a client requested.
 	Route func(name string) Route
 	// OpenStream opens a stream to a box, like [p2p.Host.Open]. If it is nil, no connections are
@@ -83,11 +83,11 @@ type Config struct {
 	// delay them. The parameter isSite is the value of [Route.IsSite]. If it is nil, nothing is
 	// throttled.
 	Throttle func(ctx context.Context, to netip.Addr, n int, isSite bool) error
-	// OnFlood is called when many connections are being refused, at most once an hour.
-	OnFlood func(FloodReport)
-	Limits  Limits
-	Logger  *slog.Logger     // nil discards logs
-	Now     func() time.Time // nil means time.Now
+	// OnConnectionFlood is called when many connections are being refused, at most once an hour.
+	OnConnectionFlood func(FloodReport)
+	Limits            Limits
+	Logger            *slog.Logger     // nil discards logs
+	Now               func() time.Time // nil means time.Now
 }
 
 // Proxy accepts TLS connections and routes them by server name, without decrypting them. It is safe
@@ -97,12 +97,12 @@ type Proxy struct {
 	self           ident.BoxID
 	probeResponder *probeServer
 	limiter        *connLimiter
-	affinity       *affinityTable
+	clientAffinity *affinityTable
 }
 
 // NewProxy returns a Proxy. Call [Proxy.Serve] to accept connections.
 func NewProxy(cfg Config) (*Proxy, error) {
-	if cfg.Key.IsZero() || cfg.Route == nil {
+	if cfg.BoxKey.IsZero() || cfg.Route == nil {
 		return nil, errors.New("ingress: key and route are required")
 	}
 	if cfg.Logger == nil {
@@ -112,11 +112,11 @@ func NewProxy(cfg Config) (*Proxy, error) {
 		cfg.Now = time.Now
 	}
 	cfg.Limits.applyDefaults()
-	k, err := newProbeServer(cfg.Key)
+	k, err := newProbeServer(cfg.BoxKey)
 	if err != nil {
 		return nil, err
 	}
-	return &Proxy{cfg: cfg, self: cfg.Key.BoxID(), probeResponder: k, limiter: newConnLimiter(cfg), affinity: newAffinityTable(cfg.Now)}, nil
+	return &Proxy{cfg: cfg, self: cfg.BoxKey.BoxID(), probeResponder: k, limiter: newConnLimiter(cfg), clientAffinity: newAffinityTable(cfg.Now)}, nil
 }
 
 // Serve accepts connections from l until ctx is done. It then closes the listener and all

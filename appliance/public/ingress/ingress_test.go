@@ -128,7 +128,7 @@ func newTestEnv(t *testing.T, limits Limits, names ...string) *testEnv {
 	}
 	var err error
 	v.proxy, err = NewProxy(Config{
-		Key: testKey(t, 99), Limits: limits, OpenStream: v.openStream, OnFlood: func(f FloodReport) { v.floods <- f },
+		BoxKey: testKey(t, 99), Limits: limits, OpenStream: v.openStream, OnConnectionFlood: func(f FloodReport) { v.floods <- f },
 		Route: func(name string) Route {
 			r := Route{IsKnownHost: name == "hens.test"}
 			for _, h := range v.houses {
@@ -241,7 +241,7 @@ func TestProxy_PrefersNamedHouseOverAffinity(t *testing.T) {
 	v := newTestEnv(t, Limits{}, "mill", "oak", "elm")
 	mill, oak, elm := v.houses[0].id, v.houses[1].id, v.houses[2].id
 	all, from := []ident.BoxID{mill, oak, elm}, netip.MustParseAddr("192.0.2.1")
-	v.proxy.affinity.record(from, elm)
+	v.proxy.clientAffinity.record(from, elm)
 	for _, c := range []struct {
 		numPreferred int
 		want         []ident.BoxID
@@ -251,7 +251,7 @@ func TestProxy_PrefersNamedHouseOverAffinity(t *testing.T) {
 		{2, all},
 		{3, []ident.BoxID{elm, mill, oak}},
 	} {
-		if got := v.proxy.orderBoxes(from, Route{IsKnownHost: true, Boxes: all, NumPreferred: c.numPreferred}); !slices.Equal(got, c.want) {
+		if got := v.proxy.boxesInAttemptOrder(from, Route{IsKnownHost: true, Boxes: all, NumPreferredBoxes: c.numPreferred}); !slices.Equal(got, c.want) {
 			t.Errorf("%d boxes of the house: %v, want %v", c.numPreferred, got, c.want)
 		}
 	}
@@ -337,17 +337,17 @@ func TestConnLimiter_EnforcesLimits(t *testing.T) {
 func TestConnLimiter_ReportsFloodOncePerHour(t *testing.T) {
 	now := time.Unix(1_700_000_000, 0)
 	reports := make(chan FloodReport, 10)
-	c := newConnLimiter(Config{Limits: Limits{MaxConns: 1, MaxConnsPerSource: 1}, Now: func() time.Time { return now }, OnFlood: func(f FloodReport) { reports <- f }})
+	c := newConnLimiter(Config{Limits: Limits{MaxConns: 1, MaxConnsPerSource: 1}, Now: func() time.Time { return now }, OnConnectionFlood: func(f FloodReport) { reports <- f }})
 	from := netip.MustParseAddr("203.0.113.7")
 	c.acquireConn(from)
 	flood := func() {
-		for range 3 * floodThreshold {
+		for range 3 * floodRefusalThreshold {
 			c.acquireConn(from)
 		}
 	}
 	flood()
-	if f := <-reports; f.Refused != floodThreshold {
-		t.Errorf("told of %d", f.Refused)
+	if f := <-reports; f.RefusedCount != floodRefusalThreshold {
+		t.Errorf("told of %d", f.RefusedCount)
 	}
 	now = now.Add(floodReportInterval / 2)
 	flood()
@@ -365,7 +365,7 @@ func TestConnLimiter_BlocksAbusiveSourceTemporarily(t *testing.T) {
 	now := time.Unix(1_700_000_000, 0)
 	c := newConnLimiter(Config{Limits: Limits{MaxConns: 9, MaxConnsPerSource: 9}, Now: func() time.Time { return now }})
 	from := netip.MustParseAddr("203.0.113.7")
-	for range maxInvalidConns {
+	for range maxInvalidConnsPerSource {
 		release, ok := c.acquireConn(from)
 		if !ok {
 			t.Fatal("refused too early")
@@ -376,7 +376,7 @@ func TestConnLimiter_BlocksAbusiveSourceTemporarily(t *testing.T) {
 	if _, ok := c.acquireConn(from); ok {
 		t.Error("it may go on")
 	}
-	now = now.Add(floodWindow)
+	now = now.Add(floodDetectionWindow)
 	if _, ok := c.acquireConn(from); !ok {
 		t.Error("it was not forgiven")
 	}

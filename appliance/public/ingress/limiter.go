@@ -10,47 +10,47 @@ import (
 
 // FloodReport reports that a proxy has refused many connections.
 type FloodReport struct {
-	Refused int // connections refused since the previous report
+	RefusedCount int // connections refused since the previous report
 }
 
 const (
-	floodThreshold      = 200 // this many refusals within floodWindow are reported
-	floodWindow         = time.Minute
-	floodReportInterval = time.Hour
-	maxInvalidConns     = 32 // invalid connections from one source within floodWindow
+	floodRefusalThreshold    = 200 // this many refusals within floodDetectionWindow count as a flood
+	floodDetectionWindow     = time.Minute
+	floodReportInterval      = time.Hour
+	maxInvalidConnsPerSource = 32 // within floodDetectionWindow
 )
 
 // connLimiter limits the number of open connections, and temporarily blocks sources that keep
 // opening invalid ones.
 type connLimiter struct {
-	limits  Limits
-	now     func() time.Time
-	onFlood func(FloodReport)
+	limits            Limits
+	now               func() time.Time
+	onConnectionFlood func(FloodReport)
 
-	mu              sync.Mutex // guards the fields below
-	openConns       int
-	siteConns       int // open connections that are for sites
-	sources         map[netip.Prefix]*sourceState
-	connsPerBox     map[ident.BoxID]int
-	windowStart     time.Time // when counting of recentRefusals began
-	recentRefusals  int
-	lastFloodReport time.Time // when a flood was last reported
-	totalRefusals   int       // refusals since the proxy started
+	mu                sync.Mutex // guards the fields below
+	openConns         int
+	siteConns         int // open connections that are for sites
+	sources           map[netip.Prefix]*sourceState
+	connsPerBox       map[ident.BoxID]int
+	windowStart       time.Time // when counting of recentRefusals began
+	recentRefusals    int
+	lastFloodReportAt time.Time // when a flood was last reported
+	totalRefusals     int       // refusals since the proxy started
 }
 
 // sourceState holds the connection counts of one IPv4 address or one IPv6 /64 prefix.
 type sourceState struct {
-	openConns    int
-	invalidConns int
-	invalidSince time.Time // when counting of invalidConns began
+	openConns               int
+	invalidConns            int
+	invalidConnsWindowStart time.Time // when counting of invalidConns began
 }
 
 func newConnLimiter(cfg Config) *connLimiter {
-	onFlood := cfg.OnFlood
+	onFlood := cfg.OnConnectionFlood
 	if onFlood == nil {
 		onFlood = func(FloodReport) {}
 	}
-	return &connLimiter{limits: cfg.Limits, now: cfg.Now, onFlood: onFlood, sources: map[netip.Prefix]*sourceState{}, connsPerBox: map[ident.BoxID]int{}}
+	return &connLimiter{limits: cfg.Limits, now: cfg.Now, onConnectionFlood: onFlood, sources: map[netip.Prefix]*sourceState{}, connsPerBox: map[ident.BoxID]int{}}
 }
 
 // sourcePrefix returns the prefix that identifies a client. That is the full address for IPv4, and
@@ -95,7 +95,7 @@ func (c *connLimiter) acquireConn(from netip.Addr) (release func(), ok bool) {
 }
 
 func (s *sourceState) isBlocked(now time.Time) bool {
-	return s.invalidConns >= maxInvalidConns && now.Sub(s.invalidSince) < floodWindow
+	return s.invalidConns >= maxInvalidConnsPerSource && now.Sub(s.invalidConnsWindowStart) < floodDetectionWindow
 }
 
 // pruneSources removes idle sources when the table of sources grows large. The caller must hold mu.
@@ -104,7 +104,7 @@ func (c *connLimiter) pruneSources(now time.Time) {
 		return
 	}
 	for p, s := range c.sources {
-		if s.openConns == 0 && (now.Sub(s.invalidSince) >= floodWindow || len(c.sources) >= 8*c.limits.MaxConns) {
+		if s.openConns == 0 && (now.Sub(s.invalidConnsWindowStart) >= floodDetectionWindow || len(c.sources) >= 8*c.limits.MaxConns) {
 			delete(c.sources, p)
 		}
 	}
@@ -120,8 +120,8 @@ func (c *connLimiter) recordInvalidConn(from netip.Addr) {
 	if s == nil {
 		return
 	}
-	if now.Sub(s.invalidSince) >= floodWindow {
-		s.invalidConns, s.invalidSince = 0, now
+	if now.Sub(s.invalidConnsWindowStart) >= floodDetectionWindow {
+		s.invalidConns, s.invalidConnsWindowStart = 0, now
 	}
 	s.invalidConns++
 	c.recordRefusal(now)
@@ -130,15 +130,15 @@ func (c *connLimiter) recordInvalidConn(from netip.Addr) {
 // recordRefusal counts a refused connection and reports a flood if there are many. The caller must
 // hold mu.
 func (c *connLimiter) recordRefusal(now time.Time) {
-	if now.Sub(c.windowStart) >= floodWindow && now.Sub(c.lastFloodReport) >= floodReportInterval {
+	if now.Sub(c.windowStart) >= floodDetectionWindow && now.Sub(c.lastFloodReportAt) >= floodReportInterval {
 		c.recentRefusals, c.windowStart = 0, now
 	}
 	c.recentRefusals++
 	c.totalRefusals++
-	if c.recentRefusals >= floodThreshold && (c.lastFloodReport.IsZero() || now.Sub(c.lastFloodReport) >= floodReportInterval) {
+	if c.recentRefusals >= floodRefusalThreshold && (c.lastFloodReportAt.IsZero() || now.Sub(c.lastFloodReportAt) >= floodReportInterval) {
 		f := FloodReport{c.recentRefusals}
-		c.recentRefusals, c.windowStart, c.lastFloodReport = 0, now, now
-		go c.onFlood(f) // the callback may block on a write to the circle state
+		c.recentRefusals, c.windowStart, c.lastFloodReportAt = 0, now, now
+		go c.onConnectionFlood(f) // the callback may block on a write to the circle state
 	}
 }
 

@@ -18,12 +18,13 @@ import (
 // local proxy and from remote ones. The remote address of each connection is that of the original
 // client.
 type Listener struct {
-	// IsLocalOnly reports that connections for a host name are accepted only from this box's own
-	// proxy, which has already tried the other boxes by then. If it is nil, that applies to no
-	// name. Like OnSent, it must be set before the first connection arrives.
-	IsLocalOnly func(hostName string) bool
-	// OnSent is called for all bytes that are sent to clients. It may be nil.
-	OnSent func(to netip.Addr, n int)
+	// AcceptsOnlyFromLocalProxy reports that connections for a host name are accepted only from
+	// this box's own proxy, which has already tried the other boxes by then. If the field is nil,
+	// no name has this restriction. Like OnBytesSent, the field must be set before the first
+	// connection arrives.
+	AcceptsOnlyFromLocalProxy func(hostName string) bool
+	// OnBytesSent is called for all bytes that are sent to clients. It may be nil.
+	OnBytesSent func(to netip.Addr, n int)
 
 	canServe    func(hostName string, acme bool) bool
 	acceptQueue chan net.Conn
@@ -81,7 +82,7 @@ func (l *Listener) serveLocal(ctx context.Context, c net.Conn, from netip.AddrPo
 // deliver queues a connection for Accept and waits until it is closed. It returns false if the
 // queue is full or the listener is closed.
 func (l *Listener) deliver(ctx context.Context, v *clientConn) bool {
-	v.onSent = l.OnSent
+	v.onBytesSent = l.OnBytesSent
 	select {
 	case l.acceptQueue <- v:
 	case <-l.closed:
@@ -109,7 +110,7 @@ func (l *Listener) HandleStream(ctx context.Context, _ ident.BoxID, s p2p.Stream
 	}
 	from, err := netip.ParseAddrPort(p.ClientAddr)
 	hostName := normalizeHostName(p.ServerName)
-	if err != nil || !l.canServe(hostName, p.IsACMEChallenge) || !p.IsACMEChallenge && l.IsLocalOnly != nil && l.IsLocalOnly(hostName) || len(l.acceptQueue) == cap(l.acceptQueue) {
+	if err != nil || !l.canServe(hostName, p.IsACMEChallenge) || !p.IsACMEChallenge && l.AcceptsOnlyFromLocalProxy != nil && l.AcceptsOnlyFromLocalProxy(hostName) || len(l.acceptQueue) == cap(l.acceptQueue) {
 		wire.Write(s, acceptReply{}) // the proxy tries another box even if this write fails
 		return
 	}
@@ -133,10 +134,10 @@ func (streamConn) RemoteAddr() net.Addr { return virtualAddr("visitors") }
 // closed.
 type clientConn struct {
 	net.Conn
-	clientAddr netip.AddrPort
-	onSent     func(to netip.Addr, n int) // may be nil
-	closeOnce  sync.Once
-	closed     chan struct{}
+	clientAddr  netip.AddrPort
+	onBytesSent func(to netip.Addr, n int) // may be nil
+	closeOnce   sync.Once
+	closed      chan struct{}
 }
 
 func newClientConn(c net.Conn, from netip.AddrPort) *clientConn {
@@ -148,8 +149,8 @@ func (v *clientConn) RemoteAddr() net.Addr { return net.TCPAddrFromAddrPort(v.cl
 
 func (v *clientConn) Write(b []byte) (int, error) {
 	n, err := v.Conn.Write(b)
-	if v.onSent != nil {
-		v.onSent(v.clientAddr.Addr(), n)
+	if v.onBytesSent != nil {
+		v.onBytesSent(v.clientAddr.Addr(), n)
 	}
 	return n, err
 }

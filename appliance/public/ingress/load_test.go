@@ -81,7 +81,7 @@ func (p hostPair) startProxy(t *testing.T, onFlood func(FloodReport)) (at string
 	t.Cleanup(func() { srv.Close() })
 	p.serverHost.Handle(ForwardProtocol, p2p.AllowRentedRelays, listener.HandleStream)
 	p.proxyHost.Handle(ForwardProtocol, p2p.AllowRentedRelays, NewListener(func(string, bool) bool { return false }).HandleStream)
-	d, err := NewProxy(Config{Key: testKey(t, 1), OpenStream: p.proxyHost.Open, OnFlood: onFlood, Route: func(name string) Route {
+	d, err := NewProxy(Config{BoxKey: testKey(t, 1), OpenStream: p.proxyHost.Open, OnConnectionFlood: onFlood, Route: func(name string) Route {
 		return Route{IsKnownHost: name == "hens.test", Boxes: []ident.BoxID{p.serverHost.Self()}}
 	}})
 	if err != nil {
@@ -187,7 +187,7 @@ func TestProxy_SurvivesConnectionFlood(t *testing.T) {
 	p.waitFor(t, "visitors are served", func() bool { return served.Load() > 0 })
 	p.waitFor(t, "the circle is told", func() bool { return len(floods) > 0 })
 	millAfter, oakAfter := p.links()
-	if millAfter.State != p2p.LinkDirect || oakAfter.State != p2p.LinkDirect || !millAfter.Since.Equal(mill.Since) || !oakAfter.Since.Equal(oak.Since) {
+	if millAfter.State != p2p.LinkDirect || oakAfter.State != p2p.LinkDirect || !millAfter.StateChangedAt.Equal(mill.StateChangedAt) || !oakAfter.StateChangedAt.Equal(oak.StateChangedAt) {
 		t.Errorf("a link went down:\n%+v\n%+v\nwas\n%+v\n%+v", millAfter, oakAfter, mill, oak)
 	}
 	cancel()
@@ -203,8 +203,8 @@ func TestProxy_SurvivesConnectionFlood(t *testing.T) {
 		_, err = fetchPage(c, "hens.test")
 		return err == nil
 	})
-	if f := <-floods; f.Refused < floodThreshold || len(floods) > 0 {
-		t.Errorf("told of %d, and %d times more", f.Refused, len(floods))
+	if f := <-floods; f.RefusedCount < floodRefusalThreshold || len(floods) > 0 {
+		t.Errorf("told of %d, and %d times more", f.RefusedCount, len(floods))
 	}
 	t.Logf("%d visitors were served in the crowd; answers of the link took %v", served.Load(), millAfter.RTT)
 }

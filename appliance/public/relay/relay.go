@@ -28,25 +28,25 @@ const metricsHeaderTimeout = 15 * time.Second
 
 // Config configures a relay. StateDir and AllowedCircles are required.
 type Config struct {
-	StateDir       string           // holds the relay's key
-	P2PPort        int              // TCP and UDP; 0 picks a free port
-	ListenIP       netip.Addr       // zero listens on all addresses of the machine
-	AllowedCircles []ident.CircleID // the circles that the operator lets use the relay
-	DailyByteLimit int64            // bytes forwarded per circle and day; 0 means no limit
-	MetricsAddr    string           // host:port for Prometheus metrics; "" disables them
-	HTTPSAddr      string           // host:port for visitors; "" disables it
-	HTTPAddr       string           // host:port that redirects visitors to HTTPS; "" disables it
-	Logger         *slog.Logger     // nil discards logs
+	StateDir                string           // holds the relay's key
+	P2PPort                 int              // TCP and UDP; 0 picks a free port
+	ListenIP                netip.Addr       // zero listens on all addresses of the machine
+	AllowedCircles          []ident.CircleID // the circles that the operator lets use the relay
+	DailyByteLimitPerCircle int64            // bytes forwarded per circle and day; 0 means no limit
+	MetricsAddr             string           // host:port for Prometheus metrics; "" disables them
+	HTTPSAddr               string           // host:port for visitors; "" disables it
+	HTTPAddr                string           // host:port that redirects visitors to HTTPS; "" disables it
+	Logger                  *slog.Logger     // nil discards logs
 }
 
 // Relay forwards traffic between the boxes of the allowed circles. It is not a member of any
 // circle.
 type Relay struct {
-	cfg             Config
-	host            *p2p.Host
-	metricsListener net.Listener
-	visitors        visitorListeners
-	unlockStateDir  func()
+	cfg              Config
+	host             *p2p.Host
+	metricsListener  net.Listener
+	visitorListeners visitorListeners
+	unlockStateDir   func()
 }
 
 // Open creates a relay and opens its listeners.
@@ -75,7 +75,7 @@ func (r *Relay) openListeners() error {
 		return err
 	}
 	r.host, err = p2p.New(p2p.Config{
-		Key: key, Port: r.cfg.P2PPort, ListenIP: r.cfg.ListenIP, RelayForCircles: r.cfg.AllowedCircles, RelayDailyByteLimit: r.cfg.DailyByteLimit, Logger: r.cfg.Logger,
+		Key: key, Port: r.cfg.P2PPort, ListenIP: r.cfg.ListenIP, RelayForCircles: r.cfg.AllowedCircles, RelayDailyByteLimit: r.cfg.DailyByteLimitPerCircle, Logger: r.cfg.Logger,
 	})
 	if err != nil {
 		return err
@@ -118,7 +118,7 @@ func (r *Relay) close() {
 	if r.metricsListener != nil {
 		r.metricsListener.Close()
 	}
-	r.visitors.close()
+	r.visitorListeners.close()
 	r.unlockStateDir()
 }
 
@@ -126,9 +126,9 @@ func (r *Relay) close() {
 // each circle.
 func (r *Relay) metricsHandler() http.Handler {
 	reg := prometheus.NewRegistry()
-	reg.MustRegister(tenantMetrics{r.host}, collectors.NewGoCollector(),
+	reg.MustRegister(circleUsageCollector{r.host}, collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	if proxy := r.visitors.proxy; proxy != nil {
+	if proxy := r.visitorListeners.proxy; proxy != nil {
 		reg.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
 			Name: "redhen_relay_visitors_refused", Help: "Visitors who were turned away since the start.",
 		}, func() float64 { return float64(proxy.RefusedCount()) }))
@@ -136,14 +136,14 @@ func (r *Relay) metricsHandler() http.Handler {
 	return promhttp.HandlerFor(reg, promhttp.HandlerOpts{})
 }
 
-// tenantMetrics is a Prometheus collector for the usage of each circle.
-type tenantMetrics struct{ host *p2p.Host }
+// circleUsageCollector is a Prometheus collector for the usage of each circle.
+type circleUsageCollector struct{ host *p2p.Host }
 
 // Describe sends no descriptors, because the circles are not known in advance.
-func (tenantMetrics) Describe(chan<- *prometheus.Desc) {}
+func (circleUsageCollector) Describe(chan<- *prometheus.Desc) {}
 
 // Collect sends the metrics of each circle that has identified itself to the relay.
-func (t tenantMetrics) Collect(ch chan<- prometheus.Metric) {
+func (t circleUsageCollector) Collect(ch chan<- prometheus.Metric) {
 	gauge := func(name, help string, v float64, circle ident.CircleID) {
 		ch <- prometheus.MustNewConstMetric(prometheus.NewDesc("redhen_relay_"+name, help, []string{"circle"}, nil),
 			prometheus.GaugeValue, v, string(circle))

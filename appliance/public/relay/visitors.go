@@ -22,7 +22,7 @@ import (
 // reads the TLS server name and forwards the encrypted bytes.
 type visitorListeners struct {
 	httpsListener, httpListener net.Listener // nil if not listening
-	failures                    []ListenFailure
+	listenFailures              []ListenFailure
 	proxy                       *ingress.Proxy
 }
 
@@ -44,7 +44,7 @@ func (r *Relay) openVisitorListeners(key ident.Key) (err error) {
 	if r.cfg.HTTPSAddr == "" {
 		return nil
 	}
-	v := &r.visitors
+	v := &r.visitorListeners
 	if v.httpsListener = v.listen(r.cfg.HTTPSAddr); v.httpsListener == nil {
 		return nil
 	}
@@ -52,8 +52,8 @@ func (r *Relay) openVisitorListeners(key ident.Key) (err error) {
 		v.httpListener = v.listen(r.cfg.HTTPAddr)
 	}
 	v.proxy, err = ingress.NewProxy(ingress.Config{
-		Key: key, Route: r.routeHost, OpenStream: r.host.Open, Logger: r.cfg.Logger,
-		OnFlood: r.reportFlood,
+		BoxKey: key, Route: r.routeHost, OpenStream: r.host.Open, Logger: r.cfg.Logger,
+		OnConnectionFlood: r.reportFlood,
 	})
 	return err
 }
@@ -61,7 +61,7 @@ func (r *Relay) openVisitorListeners(key ident.Key) (err error) {
 func (v *visitorListeners) listen(addr string) net.Listener {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
-		v.failures = append(v.failures, ListenFailure{addr, err})
+		v.listenFailures = append(v.listenFailures, ListenFailure{addr, err})
 		return nil
 	}
 	return l
@@ -78,10 +78,10 @@ func (v *visitorListeners) close() {
 // VisitorAddr returns the address of the HTTPS listener for visitors, or "" if there is none. It
 // also returns the listeners that could not be opened.
 func (r *Relay) VisitorAddr() (addr string, failures []ListenFailure) {
-	if r.visitors.httpsListener != nil {
-		addr = r.visitors.httpsListener.Addr().String()
+	if r.visitorListeners.httpsListener != nil {
+		addr = r.visitorListeners.httpsListener.Addr().String()
 	}
-	return addr, r.visitors.failures
+	return addr, r.visitorListeners.listenFailures
 }
 
 // ServesHost reports whether a circle has asked the relay to forward visitors for the host name.
@@ -100,12 +100,12 @@ func (r *Relay) routeHost(name string) ingress.Route {
 			return ingress.Route{} // subdomains of a house are not routed
 		}
 	}
-	return ingress.Route{IsKnownHost: known, Boxes: append(house, others...), NumPreferred: len(house), IsSite: !r.host.IsCircleHostname(name)}
+	return ingress.Route{IsKnownHost: known, Boxes: append(house, others...), NumPreferredBoxes: len(house), IsSite: !r.host.IsCircleHostname(name)}
 }
 
 // serveVisitors accepts visitors until ctx is done.
 func (r *Relay) serveVisitors(ctx context.Context, group *errgroup.Group) {
-	v := &r.visitors
+	v := &r.visitorListeners
 	if v.httpsListener != nil {
 		group.Go(func() error { return v.proxy.Serve(ctx, v.httpsListener) })
 	}
@@ -143,7 +143,7 @@ func (r *Relay) redirectHandler() http.Handler {
 // reportFlood records a connection flood in the event log of each circle that receives visitors
 // through this relay. It is enough to reach one box per circle.
 func (r *Relay) reportFlood(f ingress.FloodReport) {
-	r.cfg.Logger.Warn("visitors turned away", "number", f.Refused)
+	r.cfg.Logger.Warn("visitors turned away", "number", f.RefusedCount)
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
 	var wg sync.WaitGroup

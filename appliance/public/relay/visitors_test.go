@@ -160,7 +160,7 @@ func TestRelay_ForwardsVisitors(t *testing.T) {
 	}
 	plainClient := &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	for host, want := range map[string]string{"hens.test": "https://hens.test/a?b", "HENS.test.:80": "https://hens.test/a?b", "foxes.test": ""} {
-		q, err := http.NewRequestWithContext(t.Context(), "GET", fmt.Sprintf("http://%s/a?b", r.visitors.httpListener.Addr()), nil)
+		q, err := http.NewRequestWithContext(t.Context(), "GET", fmt.Sprintf("http://%s/a?b", r.visitorListeners.httpListener.Addr()), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -201,7 +201,7 @@ func TestRelay_RunsWhenVisitorPortsAreInUse(t *testing.T) {
 			t.Fatal(err)
 		}
 		at, failures := r.VisitorAddr()
-		if (at != "") != (want == 2) || len(failures) != 1 || failures[0].Addr != taken.Addr().String() || r.visitors.httpListener != nil {
+		if (at != "") != (want == 2) || len(failures) != 1 || failures[0].Addr != taken.Addr().String() || r.visitorListeners.httpListener != nil {
 			t.Errorf("%d: visitors at %q, closed %v", want, at, failures)
 		}
 		ctx, cancel := context.WithCancel(t.Context())
@@ -239,7 +239,7 @@ func checkMetrics(t *testing.T, r *Relay, id ident.CircleID) {
 		t.Fatal(err)
 	}
 	circle := fmt.Sprintf("{circle=%q}", id)
-	refused := fmt.Sprintf("redhen_relay_visitors_refused %d\n", max(1, r.visitors.proxy.RefusedCount()))
+	refused := fmt.Sprintf("redhen_relay_visitors_refused %d\n", max(1, r.visitorListeners.proxy.RefusedCount()))
 	for _, want := range []string{refused, "redhen_relay_boxes" + circle + " 1", "redhen_relay_boxes_here" + circle + " 1", "redhen_relay_bytes_today" + circle} {
 		if !strings.Contains(string(metrics), "\n"+want) {
 			t.Errorf("no figure %s in\n%s", want, metrics)

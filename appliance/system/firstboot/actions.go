@@ -21,12 +21,12 @@ func (s *Setup) joinCircle(ctx context.Context, sd seed.Seed) {
 	ctx, cancel := s.cancelWhenClaimed(ctx)
 	defer cancel()
 	if sd.HouseName == "" || sd.BoxName == "" {
-		s.setStage(StageRefused, Message{key: "no-names"})
+		s.setStage(StageFailedPermanently, Message{key: "no-names"})
 		return
 	}
-	s.setStage(StageSearching, Message{key: "looking"})
+	s.setStage(StageSearchingForGiver, Message{key: "looking"})
 	for {
-		err := s.cfg.Circle.JoinGift(ctx, sd, s.updateJoinProgress)
+		err := s.cfg.CircleOperations.JoinGift(ctx, sd, s.updateJoinProgress)
 		switch refusal, isRefusal := errors.AsType[*pair.RefusalError](err); {
 		case err == nil:
 			s.setStage(StageJoining, Message{key: "entering"})
@@ -35,11 +35,11 @@ func (s *Setup) joinCircle(ctx context.Context, sd seed.Seed) {
 			return
 		case isRefusal:
 			why, _ := circle.Explain(refusal)
-			s.setStage(StageRefused, Message{key: "refused", reason: &why})
+			s.setStage(StageFailedPermanently, Message{key: "refused", reason: &why})
 			return
 		}
 		if why, known := circle.Explain(err); known {
-			s.setStage(StageRefused, Message{key: "not-joined", reason: &why})
+			s.setStage(StageFailedPermanently, Message{key: "not-joined", reason: &why})
 			return
 		}
 		s.cfg.Logger.Warn("join by the card", "err", err)
@@ -65,13 +65,13 @@ func (s *Setup) updateJoinProgress(p pair.JoinProgress) {
 			st.Stage = StageJoining
 			st.setMessage(Message{key: "entering"})
 		case p.Stage == pair.StageUpdating:
-			st.Stage = StageSearching
+			st.Stage = StageSearchingForGiver
 			st.setMessage(Message{key: "renewing"})
 		case p.Err != nil:
-			st.Stage = StageSearching
+			st.Stage = StageSearchingForGiver
 			st.setMessage(Message{key: "trying", networkProblem: netProblem})
 		default:
-			st.Stage = StageSearching
+			st.Stage = StageSearchingForGiver
 			st.setMessage(Message{key: "looking"})
 		}
 	})
@@ -85,13 +85,13 @@ func (s *Setup) createCircle(ctx context.Context, sd seed.Seed) {
 		place.Box = place.House
 	}
 	for {
-		err := s.cfg.Circle.Create(ctx, sd.CircleName, place, circle.UserDetails{Login: sd.KeeperLogin, Password: string(sd.KeeperPassword)})
+		err := s.cfg.CircleOperations.Create(ctx, sd.CircleName, place, circle.UserDetails{Login: sd.KeeperLogin, Password: string(sd.KeeperPassword)})
 		if err == nil || errors.Is(err, circle.ErrInCircle) || ctx.Err() != nil {
 			return
 		}
 		why, known := circle.Explain(err)
 		if known && !errors.Is(err, account.ErrHasherBusy) {
-			s.setStage(StageRefused, Message{key: "not-founded", reason: &why})
+			s.setStage(StageFailedPermanently, Message{key: "not-founded", reason: &why})
 			return
 		}
 		s.cfg.Logger.Warn("begin a circle by the card", "err", err)
@@ -101,19 +101,19 @@ func (s *Setup) createCircle(ctx context.Context, sd seed.Seed) {
 	}
 }
 
-// handleResetRequest resets the password of this box's keeper if the SD card requests it. Anyone
+// handlePasswordResetRequest resets the password of this box's keeper if the SD card requests it. Anyone
 // who can put a file on the card has physical access to the box. If the card has no new password,
 // the web UI asks for one.
-func (s *Setup) handleResetRequest(ctx context.Context) {
-	sd := s.Seed()
+func (s *Setup) handlePasswordResetRequest(ctx context.Context) {
+	sd := s.ImportedSettings()
 	switch {
 	case !sd.PasswordReset.Requested:
 		return
-	case !s.cfg.Circle.IsClaimed():
-		s.updateSeed(func(sd *seed.Seed) { sd.PasswordReset = seed.PasswordReset{} }) // there is no account yet
+	case !s.cfg.CircleOperations.IsClaimed():
+		s.updateImportedSettings(func(sd *seed.Seed) { sd.PasswordReset = seed.PasswordReset{} }) // there is no account yet
 		return
-	case s.cfg.SelfBox().Gift: // the giver is still the keeper, and the card must not reset that password
-		s.updateSeed(func(sd *seed.Seed) { sd.PasswordReset = seed.PasswordReset{} })
+	case s.cfg.OwnRosterEntry().IsUnclaimedGift: // the giver is still the keeper, and the card must not reset that password
+		s.updateImportedSettings(func(sd *seed.Seed) { sd.PasswordReset = seed.PasswordReset{} })
 		s.addProblem(Problem{messageKey: "no-keeper"})
 		return
 	case sd.PasswordReset.NewPassword == "":
@@ -128,7 +128,7 @@ func (s *Setup) handleResetRequest(ctx context.Context) {
 		}
 		s.cfg.Logger.Warn("new password by the card", "err", err)
 		if errors.Is(err, account.ErrWeakPassword) {
-			s.updateSeed(func(sd *seed.Seed) { sd.PasswordReset.NewPassword = "" })
+			s.updateImportedSettings(func(sd *seed.Seed) { sd.PasswordReset.NewPassword = "" })
 			s.setStage(StageAwaitingNewPassword, Message{key: "weak-reset"})
 			return
 		}
@@ -145,10 +145,10 @@ func (s *Setup) ResetKeeperPassword(ctx context.Context, password string) error 
 	if err != nil {
 		return err
 	}
-	if err := s.cfg.Circle.ResetPassword(ctx, login, password); err != nil {
+	if err := s.cfg.CircleOperations.ResetPassword(ctx, login, password); err != nil {
 		return err
 	}
-	s.updateSeed(func(sd *seed.Seed) { sd.PasswordReset = seed.PasswordReset{} })
+	s.updateImportedSettings(func(sd *seed.Seed) { sd.PasswordReset = seed.PasswordReset{} })
 	s.setStage(StageIdle, Message{})
 	s.cfg.Logger.Info("password set by the card", "account", login)
 	return nil
@@ -156,15 +156,15 @@ func (s *Setup) ResetKeeperPassword(ctx context.Context, password string) error 
 
 // KeeperLogin returns the login name of this box's keeper.
 func (s *Setup) KeeperLogin() (string, error) {
-	accounts, err := s.cfg.Circle.Accounts()
+	accounts, err := s.cfg.CircleOperations.Accounts()
 	if err != nil {
 		return "", err
 	}
-	self := s.cfg.SelfBox()
+	self := s.cfg.OwnRosterEntry()
 	for _, a := range accounts {
 		if a.ID == self.Keeper {
-			return a.Name, nil
+			return a.LoginName, nil
 		}
 	}
-	return "", fmt.Errorf("%w: the keeper of this box", circle.ErrNoAccount)
+	return "", fmt.Errorf("%w: the keeper of this box", circle.ErrAccountNotFound)
 }

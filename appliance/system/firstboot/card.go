@@ -7,19 +7,21 @@ import (
 	"redhen/provision/seed"
 )
 
-// wipeCardWhenDone wipes the secrets from the SD card once the box is in a circle or has run for a
+// wipeCardSecretsWhenDone wipes the secrets from the SD card once the box is in a circle or has run for a
 // month. Until then the settings stay on the card, so that a user can correct a typo there.
-func (s *Setup) wipeCardWhenDone(ctx context.Context) {
-	if s.cfg.Card == nil {
+func (s *Setup) wipeCardSecretsWhenDone(ctx context.Context) {
+	if s.cfg.BootPartition == nil {
 		return
 	}
-	claimedAtStart := s.cfg.Circle.IsClaimed() // if so, an unparsable file is new and is not wiped
+	claimedAtStart := s.cfg.CircleOperations.IsClaimed() // if so, an unparsable file is new and is not wiped
 	day := time.NewTicker(24 * time.Hour)
 	defer day.Stop()
 	for {
 		changed := s.cfg.CircleChanged()
-		if s.cfg.Circle.IsClaimed() {
-			s.runCardOperation(func() []seed.Problem { return seed.WipeSecrets(s.cfg.Card, s.cfg.SeedStore, !claimedAtStart) })
+		if s.cfg.CircleOperations.IsClaimed() {
+			s.runCardOperation(func() []seed.Problem {
+				return seed.WipeSecrets(s.cfg.BootPartition, s.cfg.ImportedSettingsStore, !claimedAtStart)
+			})
 			return
 		}
 		select {
@@ -27,7 +29,7 @@ func (s *Setup) wipeCardWhenDone(ctx context.Context) {
 			return
 		case <-changed:
 		case <-day.C:
-			s.runCardOperation(func() []seed.Problem { return seed.RecordUptimeDay(s.cfg.Card, s.cfg.SeedStore) })
+			s.runCardOperation(func() []seed.Problem { return seed.RecordUptimeDay(s.cfg.BootPartition, s.cfg.ImportedSettingsStore) })
 		}
 	}
 }

@@ -24,8 +24,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Circle lists the operations that an SD card can request. [circle.Circle] implements it.
-type Circle interface {
+// CircleOperations lists the operations that an SD card can request. [circle.Circle] implements it.
+type CircleOperations interface {
 	IsClaimed() bool
 	Accounts() ([]circlestate.Account, error)
 	Create(ctx context.Context, name string, place circle.BoxLocation, keeper circle.UserDetails) error
@@ -33,19 +33,19 @@ type Circle interface {
 	ResetPassword(ctx context.Context, login, password string) error
 }
 
-var _ Circle = (*circle.Circle)(nil)
+var _ CircleOperations = (*circle.Circle)(nil)
 
-// Config configures a [Setup]. All fields except Card, BootFaults, NetworkProblem and Logger are
-// required.
+// Config configures a [Setup]. All fields except BootPartition, BootFaults, NetworkProblem and
+// Logger are required.
 type Config struct {
-	Card           seed.Volume // FAT partition of the SD card; nil if there is none
-	SeedStore      seed.Store  // stores the imported settings
-	Circle         Circle
-	SelfBox        func() roster.Box      // this box's roster entry; zero outside a circle
-	CircleChanged  func() <-chan struct{} // the channel is closed when the circle next changes
-	BootFaults     []layout.Fault         // problems found while the system booted
-	NetworkProblem func() NetworkProblem  // why the box is offline; nil means it never is
-	Logger         *slog.Logger           // nil discards logs
+	BootPartition         seed.Volume // FAT partition of the SD card; nil if there is none
+	ImportedSettingsStore seed.Store  // stores the imported settings
+	CircleOperations      CircleOperations
+	OwnRosterEntry        func() roster.Box      // this box's roster entry; zero outside a circle
+	CircleChanged         func() <-chan struct{} // the channel is closed when the circle next changes
+	BootFaults            []layout.BootFault     // problems found while the system booted
+	NetworkProblem        func() NetworkProblem  // why the box is offline; nil means it never is
+	Logger                *slog.Logger           // nil discards logs
 }
 
 // NetworkProblem describes why a box has no network connection. The zero value means that there is
@@ -61,12 +61,12 @@ type Stage string
 // The stages of the setup. The values appear in the output of --json and must never change.
 const (
 	StageIdle                Stage = ""          // the card requested nothing, or everything is done
-	StageSearching           Stage = "looking"   // searching for the giver's box
+	StageSearchingForGiver   Stage = "looking"   // searching for the giver's box
 	StageAwaitingApproval    Stage = "waiting"   // waiting for the giver to approve
 	StageJoining             Stage = "entering"  // admitted, and receiving the circle state
 	StageCreatingCircle      Stage = "founding"  // creating a new circle
-	StageNeedsPassword       Stage = "named"     // the names are known, but a user must choose a password
-	StageRefused             Stage = "refused"   // failed, and will not be retried
+	StageNeedsPassword       Stage = "named"     // the card supplied the names, but a user must choose a password
+	StageFailedPermanently   Stage = "refused"   // failed, and will not be retried
 	StageResettingPassword   Stage = "resetting" // a password is being set
 	StageAwaitingNewPassword Stage = "ask-reset" // a user with the code may choose a password in the web UI
 )
@@ -78,7 +78,7 @@ type State struct {
 	Message           Message                 // the same message, translatable for the web UI
 	CircleName        string                  // the circle that the box is joining, once known
 	VerificationWords []pair.VerificationWord // shown on both sides while waiting for approval
-	Problems          []Problem               // problems with the SD card
+	CardProblems      []Problem               // problems with the SD card
 	PresetNames       PresetNames             // used to prefill forms
 	IsGift            bool                    // the box was prepared for someone; see [Setup.IsGift]
 	HasClaimCode      bool                    // the recipient's printed code claims the box
@@ -87,7 +87,7 @@ type State struct {
 // IsGiftJoining reports whether the box is a gift that is still joining its giver's circle. The
 // recipient only has to wait.
 func (st State) IsGiftJoining() bool {
-	return st.IsGift && (st.Stage == StageSearching || st.Stage == StageAwaitingApproval || st.Stage == StageJoining)
+	return st.IsGift && (st.Stage == StageSearchingForGiver || st.Stage == StageAwaitingApproval || st.Stage == StageJoining)
 }
 
 // PresetNames holds the names from the SD card. Each of them may be empty.
@@ -97,10 +97,10 @@ type PresetNames struct{ Circle, House, Box, Keeper string }
 type Setup struct {
 	cfg Config
 
-	mu      sync.Mutex // guards the fields below
-	seed    seed.Seed
-	state   State
-	changed chan struct{}
+	mu               sync.Mutex // guards the fields below
+	importedSettings seed.Seed
+	state            State
+	changed          chan struct{}
 }
 
 // Open imports the settings from the SD card. Problems with the card are recorded in the [State].
@@ -111,25 +111,25 @@ func Open(cfg Config) *Setup {
 	}
 	s := &Setup{cfg: cfg, changed: make(chan struct{})}
 	for _, f := range cfg.BootFaults {
-		s.state.Problems = append(s.state.Problems, Problem{bootFault: f})
+		s.state.CardProblems = append(s.state.CardProblems, Problem{bootFault: f})
 	}
-	if cfg.Card == nil {
+	if cfg.BootPartition == nil {
 		var err error
-		if s.seed, err = seed.Load(cfg.SeedStore); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if s.importedSettings, err = seed.Load(cfg.ImportedSettingsStore); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			cfg.Logger.Warn("settings of the card", "err", err)
 		}
 		s.state.PresetNames = s.presetNames()
 		return s
 	}
-	r, err := seed.Import(cfg.Card, cfg.SeedStore)
-	s.seed = r.Seed
+	r, err := seed.Import(cfg.BootPartition, cfg.ImportedSettingsStore)
+	s.importedSettings = r.Seed
 	for _, p := range r.Problems {
 		cfg.Logger.Warn("card", "problem", p.String())
-		s.state.Problems = append(s.state.Problems, Problem{SeedProblem: p})
+		s.state.CardProblems = append(s.state.CardProblems, Problem{SeedProblem: p})
 	}
 	if err != nil {
 		cfg.Logger.Error("settings of the card are not kept", "err", err)
-		s.state.Problems = append(s.state.Problems, Problem{messageKey: "not-stored"})
+		s.state.CardProblems = append(s.state.CardProblems, Problem{messageKey: "not-stored"})
 	}
 	for _, name := range r.NewFiles {
 		cfg.Logger.Info("settings taken from the card", "file", name)
@@ -139,14 +139,14 @@ func Open(cfg Config) *Setup {
 }
 
 func (s *Setup) presetNames() PresetNames {
-	return PresetNames{Circle: s.seed.CircleName, House: s.seed.HouseName, Box: s.seed.BoxName, Keeper: s.seed.KeeperLogin}
+	return PresetNames{Circle: s.importedSettings.CircleName, House: s.importedSettings.HouseName, Box: s.importedSettings.BoxName, Keeper: s.importedSettings.KeeperLogin}
 }
 
-// Seed returns the settings, including secrets.
-func (s *Setup) Seed() seed.Seed {
+// ImportedSettings returns the settings that were imported from the SD card, including secrets.
+func (s *Setup) ImportedSettings() seed.Seed {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.seed
+	return s.importedSettings
 }
 
 // State returns a snapshot of the progress. The caller owns the returned value.
@@ -154,8 +154,8 @@ func (s *Setup) State() State {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	st := s.state
-	st.HasClaimCode = s.seed.ClaimHash != ""
-	st.IsGift = st.HasClaimCode || s.seed.ClaimBlocked
+	st.HasClaimCode = s.importedSettings.ClaimCodeHash != ""
+	st.IsGift = st.HasClaimCode || s.importedSettings.ClaimBlocked
 	return st
 }
 
@@ -210,34 +210,37 @@ func (t Message) Translate(w *i18n.Translator) string {
 	return w.Translate("start."+t.key, args...)
 }
 
-// updateSeed applies fn to the settings and saves them. If saving fails, the box repeats the same
-// request after its next start, which is harmless.
-func (s *Setup) updateSeed(fn func(*seed.Seed)) {
+// updateImportedSettings applies fn to the settings that were imported from the SD card and saves
+// them. If saving fails, the box repeats the card's request after its next start, which is
+// harmless.
+func (s *Setup) updateImportedSettings(fn func(*seed.Seed)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	previous := s.seed
-	fn(&s.seed)
-	if s.seed.Equal(previous) {
+	previous := s.importedSettings
+	fn(&s.importedSettings)
+	if s.importedSettings.Equal(previous) {
 		return
 	}
-	if err := seed.Save(s.cfg.SeedStore, s.seed); err != nil {
+	if err := seed.Save(s.cfg.ImportedSettingsStore, s.importedSettings); err != nil {
 		s.cfg.Logger.Warn("settings are not kept", "err", err)
 	}
 }
 
 // HasClaimCode reports whether the SD card came with a printed claim code.
-func (s *Setup) HasClaimCode() bool { return s.Seed().ClaimHash != "" }
+func (s *Setup) HasClaimCode() bool { return s.ImportedSettings().ClaimCodeHash != "" }
 
 // IsGift reports whether the box was prepared for someone. Only the recipient's printed code can
 // claim such a box. If the code cannot be read from the SD card, no code can.
-func (s *Setup) IsGift() bool { return s.HasClaimCode() || s.Seed().ClaimBlocked }
+func (s *Setup) IsGift() bool { return s.HasClaimCode() || s.ImportedSettings().ClaimBlocked }
 
 // MatchesClaimCode reports whether code is the claim code that came with the SD card.
-func (s *Setup) MatchesClaimCode(code string) bool { return s.Seed().MatchesClaimCode(code) }
+func (s *Setup) MatchesClaimCode(code string) bool {
+	return s.ImportedSettings().MatchesClaimCode(code)
+}
 
 // ClearClaimCode discards the claim code after the recipient has used it.
 func (s *Setup) ClearClaimCode() {
-	s.updateSeed(func(sd *seed.Seed) { sd.ClaimHash, sd.ClaimBlocked = "", false })
+	s.updateImportedSettings(func(sd *seed.Seed) { sd.ClaimCodeHash, sd.ClaimBlocked = "", false })
 }
 
 // Run carries out the requests on the SD card until they are done or ctx is done. It always returns
@@ -245,10 +248,10 @@ func (s *Setup) ClearClaimCode() {
 func (s *Setup) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	wg.Go(func() { s.wipeCardWhenDone(ctx) })
-	s.handleResetRequest(ctx)
-	switch sd := s.Seed(); {
-	case s.cfg.Circle.IsClaimed():
+	wg.Go(func() { s.wipeCardSecretsWhenDone(ctx) })
+	s.handlePasswordResetRequest(ctx)
+	switch sd := s.ImportedSettings(); {
+	case s.cfg.CircleOperations.IsClaimed():
 	case sd.Ticket != "":
 		s.joinCircle(ctx, sd)
 	case sd.CircleName != "" && sd.HouseName != "" && sd.KeeperLogin != "" && sd.KeeperPassword != "":
@@ -265,8 +268,8 @@ func (s *Setup) Run(ctx context.Context) error {
 func (s *Setup) cleanUpWhenClaimed(ctx context.Context) {
 	for {
 		changed := s.cfg.CircleChanged()
-		if s.cfg.Circle.IsClaimed() {
-			s.updateSeed(func(sd *seed.Seed) { sd.Ticket, sd.Routes, sd.KeeperPassword = "", nil, "" })
+		if s.cfg.CircleOperations.IsClaimed() {
+			s.updateImportedSettings(func(sd *seed.Seed) { sd.Ticket, sd.InviterRoutes, sd.KeeperPassword = "", nil, "" })
 			s.updateState(func(st *State) {
 				if st.Stage != StageAwaitingNewPassword && st.Stage != StageResettingPassword {
 					st.Stage, st.VerificationWords = StageIdle, nil
@@ -290,7 +293,7 @@ func (s *Setup) cancelWhenClaimed(ctx context.Context) (context.Context, context
 	go func() { // ends when ctx is done
 		for {
 			changed := s.cfg.CircleChanged()
-			if s.cfg.Circle.IsClaimed() {
+			if s.cfg.CircleOperations.IsClaimed() {
 				cancel()
 				return
 			}

@@ -59,7 +59,7 @@ func (f *fakeCircle) News() <-chan struct{} {
 func (f *fakeCircle) Self() roster.Box { return f.self }
 
 func (f *fakeCircle) Accounts() ([]circlestate.Account, error) {
-	return []circlestate.Account{{ID: "a", Name: "anna"}, {ID: "b", Name: "ben"}}, nil
+	return []circlestate.Account{{ID: "a", LoginName: "anna"}, {ID: "b", LoginName: "ben"}}, nil
 }
 
 // recordCall records a call and returns the next preset error.
@@ -126,8 +126,8 @@ func newTestBox(t *testing.T, files map[string]string) *testBox {
 func (b *testBox) start() (s *Setup, stop func()) {
 	b.t.Helper()
 	s = Open(Config{
-		Card: seed.DirVolume(b.cardDir), SeedStore: seed.FileStore(filepath.Join(b.stateDir, "seed.toml")),
-		Circle: b.circle, SelfBox: b.circle.Self, CircleChanged: b.circle.News,
+		BootPartition: seed.DirVolume(b.cardDir), ImportedSettingsStore: seed.FileStore(filepath.Join(b.stateDir, "seed.toml")),
+		CircleOperations: b.circle, OwnRosterEntry: b.circle.Self, CircleChanged: b.circle.News,
 		NetworkProblem: func() NetworkProblem { return b.networkProblem },
 	})
 	ctx, cancel := context.WithCancel(b.t.Context())
@@ -152,7 +152,7 @@ func checkStage(t *testing.T, s *Setup, stage Stage, text string) {
 
 func newGiftSeed(t *testing.T) seed.Seed {
 	t.Helper()
-	s := seed.Seed{HouseName: "Mill Lane", BoxName: "mill", KeeperLogin: "ben", ClaimHash: seed.HashClaimCode("ABCD-2345")}
+	s := seed.Seed{HouseName: "Mill Lane", BoxName: "mill", KeeperLogin: "ben", ClaimCodeHash: seed.HashClaimCode("ABCD-2345")}
 	s.Ticket = seed.Secret(fakeTicketText(t))
 	return s
 }
@@ -170,7 +170,7 @@ func TestSetup_CreatesCircleFromCard(t *testing.T) {
 			t.Errorf("got %q, want the third to be %q", b.circle.createCalls, want)
 		}
 		stop()
-		if sd := s.Seed(); sd.KeeperPassword != "" || sd.CircleName != "Hens" {
+		if sd := s.ImportedSettings(); sd.KeeperPassword != "" || sd.CircleName != "Hens" {
 			t.Errorf("the password is kept: %v", sd.KeeperPassword != "")
 		}
 		checkSecretWiped(t, b, "three brown hens")
@@ -222,18 +222,18 @@ func TestSetup_GiftJoinsAutomatically(t *testing.T) {
 		b.circle.blockJoin = true
 		b.circle.progressSteps = []pair.JoinProgress{{Stage: pair.StageConnecting}}
 		s, stop := b.start()
-		checkStage(t, s, StageSearching, "looking for the friend’s box")
+		checkStage(t, s, StageSearchingForGiver, "looking for the friend’s box")
 		if !s.HasClaimCode() || !s.MatchesClaimCode("abcd 2345") || s.MatchesClaimCode("ABCD-2346") {
 			t.Error("the code of the gift card is not known")
 		}
 		stop() // simulates a power cut
 		b.circle.progressSteps = append(b.circle.progressSteps, pair.JoinProgress{Err: errors.New("no link")})
 		s, stop = b.start()
-		checkStage(t, s, StageSearching, "does not answer yet")
+		checkStage(t, s, StageSearchingForGiver, "does not answer yet")
 		stop()
 		b.networkProblem = NetworkProblem{MessageKey: "snag.cable"}
 		s, stop = b.start()
-		checkStage(t, s, StageSearching, "No network cable is plugged in")
+		checkStage(t, s, StageSearchingForGiver, "No network cable is plugged in")
 		stop()
 		b.circle.progressSteps = append(b.circle.progressSteps, pair.JoinProgress{Stage: pair.StageWaiting, CircleName: "Hens", InviterName: "oak", VerificationWords: []pair.VerificationWord{{Emoji: "x", Text: "hen"}}})
 		s, stop = b.start()
@@ -254,7 +254,7 @@ func TestSetup_GiftJoinsAutomatically(t *testing.T) {
 		}
 		s.ClearClaimCode()
 		stop()
-		if s, stop = b.start(); s.HasClaimCode() || s.Seed().Ticket != "" {
+		if s, stop = b.start(); s.HasClaimCode() || s.ImportedSettings().Ticket != "" {
 			t.Error("what is used up comes back at the next start")
 		}
 		stop()
@@ -272,7 +272,7 @@ func TestSetup_ReportsWhyGiftWasRefused(t *testing.T) {
 			defer stop()
 			time.Sleep(time.Hour)
 			synctest.Wait()
-			checkStage(t, s, StageRefused, want)
+			checkStage(t, s, StageFailedPermanently, want)
 			if len(b.circle.joinCalls) != 2 {
 				t.Errorf("asked %d times, want to be refused once", len(b.circle.joinCalls))
 			}
@@ -287,7 +287,7 @@ func TestSetup_GiftWithoutNamesDoesNotJoin(t *testing.T) {
 		b := newTestBox(t, map[string]string{"redhen.toml": string(seed.EncodeTOML(sd))})
 		s, stop := b.start()
 		defer stop()
-		checkStage(t, s, StageRefused, "no name for the house or the box")
+		checkStage(t, s, StageFailedPermanently, "no name for the house or the box")
 	})
 }
 
@@ -302,7 +302,7 @@ func TestSetup_StopsSearchingWhenClaimed(t *testing.T) {
 		b.circle.markClaimed()
 		synctest.Wait()
 		checkStage(t, s, StageIdle, "")
-		if s.Seed().Ticket != "" {
+		if s.ImportedSettings().Ticket != "" {
 			t.Error("the ticket is kept")
 		}
 	})
@@ -361,7 +361,7 @@ func TestSetup_AsksForNewPasswordInWebUI(t *testing.T) {
 func TestSetup_IgnoresResetOnGiftOrNewBox(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newTestBox(t, map[string]string{"redhen-reset.txt": "password: three brown hens\n"})
-		b.circle.claimed, b.circle.self = true, roster.Box{Keeper: "a", Gift: true}
+		b.circle.claimed, b.circle.self = true, roster.Box{Keeper: "a", IsUnclaimedGift: true}
 		s, stop := b.start()
 		if got := s.State().TranslateProblems(nil); len(b.circle.resetCalls) != 0 || len(got) != 1 || !strings.Contains(got[0], "present that nobody has taken") {
 			t.Errorf("set %q, problems %q", b.circle.resetCalls, got)
@@ -372,7 +372,7 @@ func TestSetup_IgnoresResetOnGiftOrNewBox(t *testing.T) {
 		b.circle.markClaimed()
 		synctest.Wait()
 		stop()
-		if s.Seed().PasswordReset.Requested || len(b.circle.resetCalls) != 0 {
+		if s.ImportedSettings().PasswordReset.Requested || len(b.circle.resetCalls) != 0 {
 			t.Errorf("set %q", b.circle.resetCalls)
 		}
 	})
@@ -406,8 +406,8 @@ func TestSetup_ReportsCardProblems(t *testing.T) {
 }
 
 func TestSetup_IsIdleWithoutCard(t *testing.T) {
-	s := Open(Config{SeedStore: seed.FileStore(filepath.Join(t.TempDir(), "seed.toml")), Circle: newFakeCircle()})
-	if st := s.State(); st.Stage != StageIdle || len(st.Problems) != 0 || s.HasClaimCode() || s.MatchesClaimCode("") {
+	s := Open(Config{ImportedSettingsStore: seed.FileStore(filepath.Join(t.TempDir(), "seed.toml")), CircleOperations: newFakeCircle()})
+	if st := s.State(); st.Stage != StageIdle || len(st.CardProblems) != 0 || s.HasClaimCode() || s.MatchesClaimCode("") {
 		t.Errorf("got %+v", st)
 	}
 }

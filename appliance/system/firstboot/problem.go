@@ -13,8 +13,8 @@ import (
 type Problem struct {
 	SeedProblem seed.Problem // a problem in the settings on an SD card or USB stick
 	OnUSBStick  bool
-	messageKey  string       // alternatively, the message "start.KEY"
-	bootFault   layout.Fault // alternatively, a fault from the system's boot
+	messageKey  string           // alternatively, the message "start.KEY"
+	bootFault   layout.BootFault // alternatively, a fault from the system's boot
 }
 
 // Translate returns the description in the language of w.
@@ -27,15 +27,15 @@ func (p Problem) Translate(w *i18n.Translator) string {
 	case p.SeedProblem.Code != "":
 		return DescribeSeedProblem(w, p.SeedProblem)
 	}
-	return w.Translate("system."+string(p.bootFault.Code), "disk", p.bootFault.Disk, "why", p.bootFault.Detail)
+	return w.Translate("system."+string(p.bootFault.Code), "disk", p.bootFault.DiskName, "why", p.bootFault.Detail)
 }
 
 // DescribeSeedProblem returns a translated description of a problem on an SD card, including the
 // file and line.
 func DescribeSeedProblem(w *i18n.Translator, p seed.Problem) string {
-	text := w.Translate("card.wrong."+string(p.Code), "n", p.N)
-	if p.Network != "" {
-		text = w.Translate("card.of-network", "name", strings.ToValidUTF8(p.Network, "\uFFFD"), "problem", text)
+	text := w.Translate("card.wrong."+string(p.Code), "n", p.LimitOrIndex)
+	if p.SSID != "" {
+		text = w.Translate("card.of-network", "name", strings.ToValidUTF8(p.SSID, "\uFFFD"), "problem", text)
 	}
 	if p.Field != "" {
 		text = w.Translate("card.of-field", "field", p.Field, "problem", text)
@@ -51,7 +51,7 @@ func DescribeSeedProblem(w *i18n.Translator, p seed.Problem) string {
 
 // TranslateProblems returns the descriptions of all problems in the language of w.
 func (st State) TranslateProblems(w *i18n.Translator) (all []string) {
-	for _, p := range st.Problems {
+	for _, p := range st.CardProblems {
 		all = append(all, p.Translate(w))
 	}
 	return all
@@ -60,8 +60,8 @@ func (st State) TranslateProblems(w *i18n.Translator) (all []string) {
 // addProblem adds a problem to the state, unless it is already listed.
 func (s *Setup) addProblem(p Problem) {
 	s.updateState(func(st *State) {
-		if !slices.Contains(st.Problems, p) {
-			st.Problems = append(slices.Clone(st.Problems), p)
+		if !slices.Contains(st.CardProblems, p) {
+			st.CardProblems = append(slices.Clone(st.CardProblems), p)
 		}
 	})
 }

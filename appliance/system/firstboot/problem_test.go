@@ -37,7 +37,7 @@ func TestProblem_DescribesSampleCards(t *testing.T) {
 		if err := os.CopyFS(card, os.DirFS(filepath.Join("../../../provision/seed/testdata/cards", name))); err != nil {
 			t.Fatal(err)
 		}
-		s := Open(Config{Card: seed.DirVolume(card), SeedStore: seed.FileStore(filepath.Join(t.TempDir(), "seed.toml"))})
+		s := Open(Config{BootPartition: seed.DirVolume(card), ImportedSettingsStore: seed.FileStore(filepath.Join(t.TempDir(), "seed.toml"))})
 		if diff := cmp.Diff(want, s.State().TranslateProblems(nil)); diff != "" {
 			t.Errorf("%s: %s", name, diff)
 		}
@@ -117,8 +117,8 @@ func TestProblem_IsTranslated(t *testing.T) {
 // TestProblem_DescribesBootFaults checks the messages for faults that were found while the system
 // booted.
 func TestProblem_DescribesBootFaults(t *testing.T) {
-	s := Open(Config{SeedStore: seed.FileStore(filepath.Join(t.TempDir(), "seed.toml")), BootFaults: []layout.Fault{
-		{Code: layout.FaultDiskErrors, Disk: "Extreme 55AE"}, {Code: layout.FaultMigrationFailed, Disk: "Extreme 55AE", Detail: "no such device"}, {Code: layout.FaultSettingsUnreadable, Detail: "bad superblock"},
+	s := Open(Config{ImportedSettingsStore: seed.FileStore(filepath.Join(t.TempDir(), "seed.toml")), BootFaults: []layout.BootFault{
+		{Code: layout.FaultDiskErrors, DiskName: "Extreme 55AE"}, {Code: layout.FaultDataMigrationFailed, DiskName: "Extreme 55AE", Detail: "no such device"}, {Code: layout.FaultSettingsUnreadable, Detail: "bad superblock"},
 	}})
 	if diff := cmp.Diff([]string{
 		"Something was wrong with the file system of the disk “Extreme 55AE”. What friends keep is not affected, and what is damaged here is fetched from them. The disk may be worn out: have a new one ready.",

@@ -9,13 +9,13 @@ import (
 // AddWifi adds a Wi-Fi network with the highest priority. It replaces a known network of the same
 // name. If there are too many networks, those with the lowest priority are dropped.
 func (s *Setup) AddWifi(w seed.Wifi) {
-	s.updateSeed(func(sd *seed.Seed) { *sd = seed.Seed{Wifi: []seed.Wifi{w}}.MergeOver(*sd) })
+	s.updateImportedSettings(func(sd *seed.Seed) { *sd = seed.Seed{Wifi: []seed.Wifi{w}}.MergeOver(*sd) })
 	s.updateState(func(*State) {})
 }
 
 // ForgetWifi removes a Wi-Fi network and reports whether it was known.
 func (s *Setup) ForgetWifi(ssid string) (known bool) {
-	s.updateSeed(func(sd *seed.Seed) {
+	s.updateImportedSettings(func(sd *seed.Seed) {
 		oldLen := len(sd.Wifi)
 		sd.Wifi = slices.DeleteFunc(slices.Clone(sd.Wifi), func(w seed.Wifi) bool { return w.SSID == ssid })
 		known = len(sd.Wifi) < oldLen
@@ -26,28 +26,28 @@ func (s *Setup) ForgetWifi(ssid string) (known bool) {
 
 // SetCountry sets the Wi-Fi regulatory country, as a code of two capital letters.
 func (s *Setup) SetCountry(country string) {
-	s.updateSeed(func(sd *seed.Seed) { sd.Country = country })
+	s.updateImportedSettings(func(sd *seed.Seed) { sd.Country = country })
 	s.updateState(func(*State) {})
 }
 
 // HotspotPassword returns the password of the setup hotspot that the box opens. Unless the SD card
 // supplied a password, one is generated on the first call and stored.
 func (s *Setup) HotspotPassword() string {
-	s.updateSeed(func(sd *seed.Seed) {
+	s.updateImportedSettings(func(sd *seed.Seed) {
 		if sd.HotspotPassword == "" {
 			sd.HotspotPassword = seed.NewHotspotPassword()
 		}
 	})
-	return string(s.Seed().HotspotPassword)
+	return string(s.ImportedSettings().HotspotPassword)
 }
 
 // ImportUSBStick imports the Wi-Fi networks from a USB stick and reports whether there were any.
 // Problems with them are recorded in the [State].
 func (s *Setup) ImportUSBStick(stick seed.Volume) (imported bool) {
 	s.mu.Lock()
-	r, err := seed.ImportWifiFromUSB(stick, s.cfg.SeedStore)
+	r, err := seed.ImportWifiFromUSB(stick, s.cfg.ImportedSettingsStore)
 	if err == nil {
-		s.seed = r.Seed
+		s.importedSettings = r.Seed
 	} else {
 		s.cfg.Logger.Warn("settings of a stick are not kept", "err", err)
 	}

@@ -31,16 +31,16 @@ func TestAddWifi_TakesPriorityAndPersists(t *testing.T) {
 		s.SetCountry("GB")
 		stop()
 		s, stop = b.start()
-		if got := s.Seed().Country; got != "GB" {
+		if got := s.ImportedSettings().Country; got != "GB" {
 			t.Errorf("the box is in %q", got)
 		}
-		if got := s.Seed().Wifi; len(got) != 2 || got[0] != (seed.Wifi{SSID: "Attic", Passphrase: "battery staple"}) || got[1].SSID != "Cellar" || s.HotspotPassword() != password {
+		if got := s.ImportedSettings().Wifi; len(got) != 2 || got[0] != (seed.Wifi{SSID: "Attic", Passphrase: "battery staple"}) || got[1].SSID != "Cellar" || s.HotspotPassword() != password {
 			t.Errorf("kept %d networks, password %t", len(got), s.HotspotPassword() == password)
 		}
 		if !s.ForgetWifi("Attic") || s.ForgetWifi("Attic") {
 			t.Error("a network is forgotten once")
 		}
-		if got := s.Seed().Wifi; len(got) != 1 || got[0].SSID != "Cellar" {
+		if got := s.ImportedSettings().Wifi; len(got) != 1 || got[0].SSID != "Cellar" {
 			t.Errorf("left: %d", len(got))
 		}
 		stop()
@@ -74,8 +74,8 @@ func TestImportUSBStick_ImportsOnlyWifi(t *testing.T) {
 			t.Errorf("problems %q", got)
 		}
 		put("redhen-wifi.txt", "name: Attic\npassword: correct horse\n")
-		if !s.ImportUSBStick(seed.DirVolume(dir)) || len(s.Seed().Wifi) != 1 || s.Seed().HouseName != "" || s.Seed().PasswordReset.Requested {
-			t.Errorf("%d networks, house %q, reset %t", len(s.Seed().Wifi), s.Seed().HouseName, s.Seed().PasswordReset.Requested)
+		if !s.ImportUSBStick(seed.DirVolume(dir)) || len(s.ImportedSettings().Wifi) != 1 || s.ImportedSettings().HouseName != "" || s.ImportedSettings().PasswordReset.Requested {
+			t.Errorf("%d networks, house %q, reset %t", len(s.ImportedSettings().Wifi), s.ImportedSettings().HouseName, s.ImportedSettings().PasswordReset.Requested)
 		}
 		if b, err := os.ReadFile(filepath.Join(dir, "redhen-wifi.txt")); err != nil || !strings.Contains(string(b), "correct horse") {
 			t.Errorf("the stick was written to: %s, %v", b, err)

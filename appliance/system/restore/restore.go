@@ -42,13 +42,13 @@ const MaxDowntime = 6 * time.Hour
 const (
 	checkInterval = time.Minute
 	saveInterval  = time.Hour
-	// tokenValueName is the name of the value in the circle state that holds the restore token. The
+	// restoreTokenStateKey is the name of the value in the circle state that holds the restore token. The
 	// value is not encrypted.
-	tokenValueName = "restored"
+	restoreTokenStateKey = "restored"
 )
 
-// Node is the part of the box's node that a [Detector] needs. [raftnode.Node] implements it.
-type Node interface {
+// RaftNode is the part of the box's node that a [Detector] needs. [raftnode.Node] implements it.
+type RaftNode interface {
 	ViewCircleState(fn func(circlestate.View) error) error
 	ProposeCommand(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error)
 	Status(ctx context.Context) (raftnode.Status, error)
@@ -58,56 +58,57 @@ type Node interface {
 type Config struct {
 	Box      ident.BoxID
 	StateDir string
-	Node     Node
+	RaftNode RaftNode
 	Logger   *slog.Logger
 }
 
-// runRecord is the content of the state file. It records when the box was last known to be running,
+// lastRunRecord is the content of the state file. It records when the box was last known to be running,
 // and the ctime of the marker file at that time.
-type runRecord struct {
-	LastRunningAt int64  `cbor:"1,keyasint"` // in Unix milliseconds
-	MarkerCtime   int64  `cbor:"2,keyasint,omitempty"`
-	CorruptFiles  string `cbor:"3,keyasint,omitempty"` // corrupt files that were already handled
-	// PendingToken is a restore token that has not been committed to the circle state yet.
-	PendingToken string `cbor:"4,keyasint,omitempty"`
+type lastRunRecord struct {
+	LastRunningAt       int64  `cbor:"1,keyasint"` // in Unix milliseconds
+	MarkerCtime         int64  `cbor:"2,keyasint,omitempty"`
+	HandledCorruptFiles string `cbor:"3,keyasint,omitempty"` // corrupt files that were already handled
+	// PendingRestoreToken is a restore token that has not been committed to the circle state yet.
+	PendingRestoreToken string `cbor:"4,keyasint,omitempty"`
 }
 
 // Detector watches for restores. It is safe for concurrent use.
 type Detector struct {
 	cfg Config
 
-	mu              sync.Mutex // guards the fields below
-	lastRun         runRecord
-	lastSaved       time.Time
-	stateDirCopied  bool // the marker did not match at startup; not handled yet
-	handledSalvages int  // lossy repairs since startup that were already handled
+	mu                  sync.Mutex // guards the fields below
+	lastRun             lastRunRecord
+	lastSavedAt         time.Time
+	stateDirCopied      bool // the marker did not match at startup; not handled yet
+	handledSalvageCount int  // lossy repairs since startup that were already handled
 }
 
-// Open reads the state file of the previous run. If there is none, the box does not count as
-// restored.
+// Open returns a Detector that is initialized from the state file of the previous run. If there is
+// no such file, the box does not count as restored from an old copy.
 func Open(cfg Config) *Detector {
 	d := &Detector{cfg: cfg}
-	var last runRecord
-	if b, err := atomicfile.ReadWithBackup(filepath.Join(cfg.StateDir, statedir.LastRunFile), 64<<10); err == nil && wire.Unmarshal(b, &last) == nil {
+	var last lastRunRecord
+	if b, err := atomicfile.ReadWithBackup(filepath.Join(cfg.StateDir, statedir.LastRunTimeFile), 64<<10); err == nil && wire.Unmarshal(b, &last) == nil {
 		d.lastRun, d.stateDirCopied = last, last.MarkerCtime != 0 && last.MarkerCtime != fileCtime(filepath.Join(cfg.StateDir, statedir.RestoreMarkerFile))
 	}
 	return d
 }
 
-// MarkRestoredOffline marks the box with the state directory dir as restored. The box must not be
-// running.
+// MarkRestoredOffline records that the box with the state directory dir was restored from an old
+// copy. The box must not be running.
 func MarkRestoredOffline(dir string) error {
-	return atomicfile.WriteWithBackup(filepath.Join(dir, statedir.LastRunFile), wire.MustMarshal(runRecord{PendingToken: newToken()}))
+	return atomicfile.WriteWithBackup(filepath.Join(dir, statedir.LastRunTimeFile), wire.MustMarshal(lastRunRecord{PendingRestoreToken: newRestoreToken()}))
 }
 
-func newToken() string { return strings.ToLower(rand.Text()[:10]) }
+func newRestoreToken() string { return strings.ToLower(rand.Text()[:10]) }
 
-// RestoreToken returns a string that changes with each restore. It is empty if there has never been
-// a restore. Once the token is committed, all boxes of the circle return the same one.
+// RestoreToken returns a string that changes each time a box is restored from an old copy. It is
+// empty if there has never been a restore. Once the token is committed to the circle state, all
+// boxes of the circle return the same one.
 func (d *Detector) RestoreToken(ctx context.Context) (token string) {
 	if token = d.detectRestore(ctx); token == "" {
-		_ = d.cfg.Node.ViewCircleState(func(v circlestate.View) error { // without a circle there is no token
-			value, _ := v.SealedValue(tokenValueName)
+		_ = d.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error { // without a circle there is no token
+			value, _ := v.SealedValue(restoreTokenStateKey)
 			token = string(value.Value)
 			return nil
 		})
@@ -115,10 +116,10 @@ func (d *Detector) RestoreToken(ctx context.Context) (token string) {
 	return token
 }
 
-// MarkRestored records a keeper's report that the circle's data was restored.
+// MarkRestored records a keeper's report that the circle's data was restored from an old copy.
 func (d *Detector) MarkRestored(ctx context.Context) error {
 	d.mu.Lock()
-	d.lastRun.PendingToken = newToken()
+	d.lastRun.PendingRestoreToken = newRestoreToken()
 	err := d.saveRunRecord()
 	d.mu.Unlock()
 	return cmp.Or(err, d.commitPendingToken(ctx))
@@ -149,27 +150,27 @@ func (d *Detector) Run(ctx context.Context) error {
 // detectRestore checks for all signs of a restore and returns the token that is waiting to be
 // committed, if any.
 func (d *Detector) detectRestore(ctx context.Context) (pending string) {
-	st, err := d.cfg.Node.Status(ctx)
+	st, err := d.cfg.RaftNode.Status(ctx)
 	soleVoter := d.isSoleVoter()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if err != nil {
-		return d.lastRun.PendingToken
+		return d.lastRun.PendingRestoreToken
 	}
 	damage, salvages := summarizeDataLoss(st)
 	now := time.Now().UnixMilli()
 	gap := d.lastRun.LastRunningAt != 0 && now-d.lastRun.LastRunningAt > MaxDowntime.Milliseconds()
 	// mutant: a restored box keeps its fingerprint
-	restored := soleVoter && (d.stateDirCopied || gap) || salvages > d.handledSalvages || damage != "" && damage != d.lastRun.CorruptFiles
+	restored := soleVoter && (d.stateDirCopied || gap) || salvages > d.handledSalvageCount || damage != "" && damage != d.lastRun.HandledCorruptFiles
 	if restored {
 		d.cfg.Logger.Info("recent writes may be missing", "copied", d.stateDirCopied, "gap", gap, "damage", damage)
-		d.lastRun.PendingToken = newToken()
+		d.lastRun.PendingRestoreToken = newRestoreToken()
 	}
-	d.lastRun.LastRunningAt, d.lastRun.CorruptFiles, d.stateDirCopied, d.handledSalvages = now, damage, false, salvages
-	if restored || time.Since(d.lastSaved) >= saveInterval {
+	d.lastRun.LastRunningAt, d.lastRun.HandledCorruptFiles, d.stateDirCopied, d.handledSalvageCount = now, damage, false, salvages
+	if restored || time.Since(d.lastSavedAt) >= saveInterval {
 		d.saveOrWarn()
 	}
-	return d.lastRun.PendingToken
+	return d.lastRun.PendingRestoreToken
 }
 
 // summarizeDataLoss lists the corrupt files that caused writes to be lost, and counts the repairs
@@ -177,7 +178,7 @@ func (d *Detector) detectRestore(ctx context.Context) (pending string) {
 func summarizeDataLoss(st raftnode.Status) (damage string, salvages int) {
 	for _, sh := range st.Shards {
 		damage += sh.QuarantinedFile
-		if salvages += sh.SalvagedLogs; sh.Rollback.Unrecoverable {
+		if salvages += sh.SalvagedLogs; sh.DiskRollback.Unrecoverable {
 			salvages++
 		}
 	}
@@ -186,7 +187,7 @@ func summarizeDataLoss(st raftnode.Status) (damage string, salvages int) {
 
 // isSoleVoter reports whether this box is the only voter of some shard.
 func (d *Detector) isSoleVoter() (soleVoter bool) {
-	_ = d.cfg.Node.ViewCircleState(func(v circlestate.View) error { // without a circle there is no data
+	_ = d.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error { // without a circle there is no data
 		for _, p := range v.Placements() {
 			voters := slices.DeleteFunc(p.Replicas, func(r placement.Replica) bool { return r.Role != placement.Voter })
 			soleVoter = soleVoter || len(voters) == 1 && voters[0].Box == d.cfg.Box
@@ -202,14 +203,14 @@ func (d *Detector) commitPendingToken(ctx context.Context) error {
 	if token == "" {
 		return nil
 	}
-	out, err := d.cfg.Node.ProposeCommand(ctx, circlestate.Command{PutSealed: &circlestate.PutSealed{Name: tokenValueName, Value: []byte(token)}})
+	out, err := d.cfg.RaftNode.ProposeCommand(ctx, circlestate.Command{PutSealedValue: &circlestate.PutSealedValue{Name: restoreTokenStateKey, Value: []byte(token)}})
 	if err != nil || out.Code != circlestate.Done {
 		return cmp.Or(err, fmt.Errorf("record a restore: %s", out.Code))
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.lastRun.PendingToken == token {
-		d.lastRun.PendingToken = ""
+	if d.lastRun.PendingRestoreToken == token {
+		d.lastRun.PendingRestoreToken = ""
 	}
 	return d.saveRunRecord()
 }
@@ -224,10 +225,10 @@ func (d *Detector) saveOrWarn() {
 // writes the state file. The caller must hold mu.
 func (d *Detector) saveRunRecord() error {
 	marker := filepath.Join(d.cfg.StateDir, statedir.RestoreMarkerFile)
-	d.lastSaved = time.Now()
-	if err := atomicfile.Replace(marker, []byte(newToken())); err != nil {
+	d.lastSavedAt = time.Now()
+	if err := atomicfile.Replace(marker, []byte(newRestoreToken())); err != nil {
 		return err
 	}
 	d.lastRun.MarkerCtime = fileCtime(marker)
-	return atomicfile.WriteWithBackup(filepath.Join(d.cfg.StateDir, statedir.LastRunFile), wire.MustMarshal(d.lastRun))
+	return atomicfile.WriteWithBackup(filepath.Join(d.cfg.StateDir, statedir.LastRunTimeFile), wire.MustMarshal(d.lastRun))
 }

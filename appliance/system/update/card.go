@@ -17,27 +17,27 @@ import (
 	"redhen/images/update/slot"
 )
 
-// CardSystem is the [System] of a box that boots from one of the two A/B slots of an SD card.
-type CardSystem struct {
+// SDCardInstallTarget is the [InstallTarget] of a box that boots from one of the two A/B slots of an SD card.
+type SDCardInstallTarget struct {
 	slot.Loader
 	BootDir    string                   // mount point of the FAT boot partition
 	RootDevice func(layout.Slot) string // returns the device or file of a slot's root file system
 }
 
-var _ System = CardSystem{}
+var _ InstallTarget = SDCardInstallTarget{}
 
-// CardSystem returns the SD card from which the box runs. It returns false if the box does not run
+// SDCardInstallTarget returns the SD card from which the box runs. It returns false if the box does not run
 // from a card, or if c is nil.
-func (c *Config) CardSystem() (card CardSystem, ok bool) {
+func (c *Config) SDCardInstallTarget() (card SDCardInstallTarget, ok bool) {
 	if c != nil {
-		card, ok = c.System.(CardSystem)
+		card, ok = c.InstallTarget.(SDCardInstallTarget)
 	}
 	return card, ok
 }
 
-// LocalConfig returns a Config with the System, Running and TrustedKeys of this machine. The caller
-// adds the remaining fields. The error is [slot.ErrNoSlots] on a computer that does not boot from a
-// card.
+// LocalConfig returns a Config with the InstallTarget, RunningRelease and TrustedKeys of this
+// machine. The caller adds the remaining fields. The error is [slot.ErrNoSlots] on a computer that
+// does not boot from a card.
 func LocalConfig() (Config, error) {
 	l, err := slot.Open()
 	if err != nil {
@@ -56,8 +56,8 @@ func LocalConfig() (Config, error) {
 	if err != nil {
 		return Config{}, err
 	}
-	card := CardSystem{Loader: l, BootDir: layout.BootDir, RootDevice: func(s layout.Slot) string { return disk.Partition(s.RootPartition()) }}
-	return Config{System: card, Running: about, TrustedKeys: keys}, nil
+	card := SDCardInstallTarget{Loader: l, BootDir: layout.BootDir, RootDevice: func(s layout.Slot) string { return disk.Partition(s.RootPartition()) }}
+	return Config{InstallTarget: card, RunningRelease: about, TrustedKeys: keys}, nil
 }
 
 // readTrustedKeys reads the public keys whose updates an image accepts. The file has one key per
@@ -77,8 +77,8 @@ func readTrustedKeys(root fs.FS) (keys []ed25519.PublicKey, err error) {
 	return keys, nil
 }
 
-// ScheduleTrial implements [System].
-func (c CardSystem) ScheduleTrial(h bundle.Header) error {
+// ScheduleTrial implements [InstallTarget].
+func (c SDCardInstallTarget) ScheduleTrial(h bundle.Header) error {
 	target := c.RunningSlot().Other()
 	if _, pi := c.Loader.(*slot.PiLoader); pi {
 		return c.Loader.ScheduleTrial(h.Release, h.Cmdlines.ForPi(target))
@@ -86,8 +86,8 @@ func (c CardSystem) ScheduleTrial(h bundle.Header) error {
 	return c.Loader.ScheduleTrial(h.Release, h.Cmdlines.ForUEFI(target))
 }
 
-// WriteRelease implements [System]. It writes the release to the inactive slot.
-func (c CardSystem) WriteRelease(d *bundle.Reader) error {
+// WriteRelease implements [InstallTarget]. It writes the release to the inactive slot.
+func (c SDCardInstallTarget) WriteRelease(d *bundle.Reader) error {
 	if err := c.DisableInactiveSlot(); err != nil {
 		return err
 	}

@@ -13,8 +13,8 @@ import (
 	"redhen/images/update/slot"
 )
 
-// MaxFileSize is the maximum size of an update file in bytes.
-const MaxFileSize = 300 << 20
+// MaxUpdateFileSize is the maximum size of an update file in bytes.
+const MaxUpdateFileSize = 300 << 20
 
 // DescribeError returns a translated message for an error from [Updater.Install]. The message says
 // what happened, whether anything is lost, and what the user should do.
@@ -64,7 +64,7 @@ func (u *Updater) UploadHandler(allowed func(http.ResponseWriter, *http.Request)
 			fmt.Fprintln(w, tr.Translate("update.put"))
 			return
 		}
-		release, err := u.Install(r.Context(), http.MaxBytesReader(w, r.Body, MaxFileSize))
+		release, err := u.Install(r.Context(), http.MaxBytesReader(w, r.Body, MaxUpdateFileSize))
 		if err != nil {
 			u.cfg.Logger.Warn("update refused", "err", err)
 			w.WriteHeader(http.StatusUnprocessableEntity)

@@ -27,24 +27,24 @@ const DefaultCanaryPeriod = 24 * time.Hour
 
 // Limits for one request to a peer.
 const (
-	maxMessageSize  = 4 << 10 // in bytes
-	queryTimeout    = 15 * time.Second
-	transferTimeout = 6 * time.Hour // enough for a whole release over the slowest home uplink
+	maxMessageSize      = 4 << 10 // in bytes
+	releaseQueryTimeout = 15 * time.Second
+	transferTimeout     = 6 * time.Hour // enough for a whole release over the slowest home uplink
 )
 
 // releaseRequest asks a peer which release it offers.
 type releaseRequest struct {
-	SendFile bool `cbor:"1,keyasint,omitempty"` // the update file should follow the offer
+	WantsUpdateFile bool `cbor:"1,keyasint,omitempty"` // the update file should follow the offer
 }
 
-// PeerConfig specifies the peers from which a box gets releases, and the keeper's update policy.
-type PeerConfig struct {
+// AutoUpdateConfig specifies the peers from which a box gets releases, and the keeper's update policy.
+type AutoUpdateConfig struct {
 	// OnlinePeers returns the boxes that are currently connected.
 	OnlinePeers func() []ident.BoxID
 	// OpenStream opens a stream of [Protocol] to a box.
 	OpenStream func(ctx context.Context, box ident.BoxID) (p2p.Stream, error)
-	// IsPinned reports that the keeper approves each update manually.
-	IsPinned func() bool
+	// RequiresManualApproval reports that the keeper approves each update manually.
+	RequiresManualApproval func() bool
 	// IsUpdateRequired reports that the running release is too old for the circle. The box then
 	// polls more often and does not wait for the canary period. If it is nil, an update is never
 	// required.
@@ -65,14 +65,14 @@ func (u *Updater) HandleStream(_ context.Context, _ ident.BoxID, s p2p.Stream) {
 // ServeRelease answers one request for a release on a stream of any protocol.
 func (u *Updater) ServeRelease(s p2p.Stream) error {
 	var a releaseRequest
-	if err := s.SetDeadline(time.Now().Add(queryTimeout)); err != nil {
+	if err := s.SetDeadline(time.Now().Add(releaseQueryTimeout)); err != nil {
 		return err
 	}
 	if err := wire.Read(s, maxMessageSize, &a); err != nil {
 		return err
 	}
-	o, ok := u.CurrentOffer()
-	if err := wire.Write(s, o); err != nil || !ok || !a.SendFile {
+	o, ok := u.CurrentReleaseOffer()
+	if err := wire.Write(s, o); err != nil || !ok || !a.WantsUpdateFile {
 		return err
 	}
 	f, err := u.store.openUpdateFile()
@@ -87,13 +87,13 @@ func (u *Updater) ServeRelease(s p2p.Stream) error {
 	return err
 }
 
-// CurrentOffer returns the running release if it is confirmed and its update file is stored.
+// CurrentReleaseOffer returns the running release if it is confirmed and its update file is stored.
 // Otherwise it returns the zero value and false.
-func (u *Updater) CurrentOffer() (ReleaseOffer, bool) {
+func (u *Updater) CurrentReleaseOffer() (ReleaseOffer, bool) {
 	u.storeMu.Lock() // the first caller sets HealthySince
 	defer u.storeMu.Unlock()
-	o, ok := u.store.loadOffer(u.cfg.Running)
-	if trial, err := u.cfg.System.OnTrial(); !ok || err != nil || trial {
+	o, ok := u.store.loadOffer(u.cfg.RunningRelease)
+	if trial, err := u.cfg.InstallTarget.OnTrial(); !ok || err != nil || trial {
 		return ReleaseOffer{}, false
 	}
 	if o.HealthySince == 0 { // this is the first box to run the release
@@ -105,14 +105,14 @@ func (u *Updater) CurrentOffer() (ReleaseOffer, bool) {
 	return o, true
 }
 
-// RecordFailure records that the release with the given number, which was tried at the given time,
+// RecordReleaseFailure records that the release with the given number, which was tried at the given time,
 // did not become healthy on this box. It returns the backoff period during which the release is not
 // fetched from peers again. Recording the same attempt twice has no effect.
-func (u *Updater) RecordFailure(number uint64, tried time.Time) (backoff time.Duration, err error) {
+func (u *Updater) RecordReleaseFailure(number uint64, tried time.Time) (backoff time.Duration, err error) {
 	u.storeMu.Lock()
 	defer u.storeMu.Unlock()
 	f := u.store.loadState().Failures[number]
-	if f.Attempts > 0 && f.LastAttempt.Equal(tried) {
+	if f.Attempts > 0 && f.LastAttemptAt.Equal(tried) {
 		return f.backoff(), nil // spare the SD card: callers repeat this until the event is logged
 	}
 	f = releaseFailure{tried, f.Attempts + 1}
@@ -120,7 +120,7 @@ func (u *Updater) RecordFailure(number uint64, tried time.Time) (backoff time.Du
 		if n.Failures == nil {
 			n.Failures = map[uint64]releaseFailure{}
 		}
-		maps.DeleteFunc(n.Failures, func(other uint64, _ releaseFailure) bool { return other <= u.cfg.Running.Number }) // these can never be installed again
+		maps.DeleteFunc(n.Failures, func(other uint64, _ releaseFailure) bool { return other <= u.cfg.RunningRelease.Number }) // these can never be installed again
 		n.Failures[number] = f
 	})
 }
@@ -153,16 +153,16 @@ func (u *Updater) InstallFromURL(ctx context.Context, address string) (layout.Re
 	if resp.StatusCode != http.StatusOK {
 		return layout.ReleaseInfo{}, fmt.Errorf("%w: %s", ErrDownloadFailed, resp.Status)
 	}
-	return u.Install(ctx, io.LimitReader(resp.Body, MaxFileSize))
+	return u.Install(ctx, io.LimitReader(resp.Body, MaxUpdateFileSize))
 }
 
 // ErrDownloadFailed means that no update could be downloaded from a URL.
 var ErrDownloadFailed = errors.New("no update is there")
 
 // RunAutoUpdate installs newer releases from peers until ctx is done. It installs a release once
-// the release has run well on the first box for the canary period, unless the keeper has pinned or
-// postponed updates.
-func (u *Updater) RunAutoUpdate(ctx context.Context, f PeerConfig) error {
+// the release has run well on the first box for the canary period, unless the keeper approves each
+// update manually or has postponed updates.
+func (u *Updater) RunAutoUpdate(ctx context.Context, f AutoUpdateConfig) error {
 	if f.CanaryPeriod == 0 {
 		f.CanaryPeriod = DefaultCanaryPeriod
 	}
@@ -176,7 +176,7 @@ func (u *Updater) RunAutoUpdate(ctx context.Context, f PeerConfig) error {
 		box, o, ok := u.findBestOffer(ctx, f)
 		if ok {
 			if err := u.installFromPeer(ctx, f, box, o); err != nil {
-				u.cfg.Logger.Warn("update from a friend", "box", box.Short(), "release", o.Release, "err", err)
+				u.cfg.Logger.Warn("update from a friend", "box", box.Short(), "release", o.ReleaseName, "err", err)
 			}
 		}
 		if !f.waitForNextPoll(ctx, ok) {
@@ -191,7 +191,7 @@ const urgentPollInterval = 3 * time.Second
 // waitForNextPoll waits until the next poll is due. It returns false if ctx is done. After a
 // download it always waits for the full interval, so that a failing download does not saturate the
 // uplink.
-func (f PeerConfig) waitForNextPoll(ctx context.Context, fetched bool) bool {
+func (f AutoUpdateConfig) waitForNextPoll(ctx context.Context, fetched bool) bool {
 	next := time.After(f.PollInterval)
 	for {
 		select {
@@ -207,14 +207,16 @@ func (f PeerConfig) waitForNextPoll(ctx context.Context, fetched bool) bool {
 	}
 }
 
-func (f PeerConfig) updateRequired() bool { return f.IsUpdateRequired != nil && f.IsUpdateRequired() }
+func (f AutoUpdateConfig) updateRequired() bool {
+	return f.IsUpdateRequired != nil && f.IsUpdateRequired()
+}
 
 // findBestOffer returns the newest release on offer that may be installed now, and the box that
 // offers it.
-func (u *Updater) findBestOffer(ctx context.Context, f PeerConfig) (from ident.BoxID, best ReleaseOffer, ok bool) {
+func (u *Updater) findBestOffer(ctx context.Context, f AutoUpdateConfig) (from ident.BoxID, best ReleaseOffer, ok bool) {
 	n, now := u.store.loadState(), f.Now()
-	trial, err := u.cfg.System.OnTrial()
-	if err != nil || trial || f.IsPinned() || now.Before(n.PostponedUntil) {
+	trial, err := u.cfg.InstallTarget.OnTrial()
+	if err != nil || trial || f.RequiresManualApproval() || now.Before(n.PostponedUntil) {
 		return "", ReleaseOffer{}, false
 	}
 	boxes := f.OnlinePeers()
@@ -222,7 +224,7 @@ func (u *Updater) findBestOffer(ctx context.Context, f PeerConfig) (from ident.B
 		box := boxes[i]
 		o, err := requestRelease(ctx, f, box, releaseRequest{}, nil)
 		age := now.Sub(time.UnixMilli(o.HealthySince))
-		if err != nil || o.Board != u.cfg.Running.Board || o.Number <= max(u.cfg.Running.Number, best.Number) || n.isInBackoff(o.Number, now) || age < f.CanaryPeriod && !f.updateRequired() {
+		if err != nil || o.Board != u.cfg.RunningRelease.Board || o.ReleaseNumber <= max(u.cfg.RunningRelease.Number, best.ReleaseNumber) || n.isInBackoff(o.ReleaseNumber, now) || age < f.CanaryPeriod && !f.updateRequired() {
 			continue
 		}
 		from, best, ok = box, o, true
@@ -231,30 +233,30 @@ func (u *Updater) findBestOffer(ctx context.Context, f PeerConfig) (from ident.B
 }
 
 // installFromPeer downloads a release from a peer and installs it.
-func (u *Updater) installFromPeer(ctx context.Context, f PeerConfig, box ident.BoxID, want ReleaseOffer) error {
-	_, err := requestRelease(ctx, f, box, releaseRequest{SendFile: true}, func(o ReleaseOffer, r io.Reader) error {
-		if o.Number != want.Number {
-			return fmt.Errorf("it has release %d by now, and not %d", o.Number, want.Number)
+func (u *Updater) installFromPeer(ctx context.Context, f AutoUpdateConfig, box ident.BoxID, want ReleaseOffer) error {
+	_, err := requestRelease(ctx, f, box, releaseRequest{WantsUpdateFile: true}, func(o ReleaseOffer, r io.Reader) error {
+		if o.ReleaseNumber != want.ReleaseNumber {
+			return fmt.Errorf("it has release %d by now, and not %d", o.ReleaseNumber, want.ReleaseNumber)
 		}
-		_, err := u.install(ctx, io.LimitReader(r, min(o.Size, MaxFileSize)), o.HealthySince)
+		_, err := u.install(ctx, io.LimitReader(r, min(o.Size, MaxUpdateFileSize)), o.HealthySince)
 		return err
 	})
 	return err
 }
 
-// errNoOffer means that a peer has no release that this box would install.
-var errNoOffer = errors.New("no release is to be had there")
+// errNoReleaseOffered means that a peer has no release that this box would install.
+var errNoReleaseOffered = errors.New("no release is to be had there")
 
 // InstallFromStream immediately installs the release that [Updater.ServeRelease] offers at the
 // other end of a stream. It is meant for a box that is not in a circle yet. As always, trust
 // depends only on the signature, not on the sender.
 func (u *Updater) InstallFromStream(ctx context.Context, s p2p.Stream) error {
-	source := PeerConfig{OpenStream: func(context.Context, ident.BoxID) (p2p.Stream, error) { return s, nil }}
-	_, err := requestRelease(ctx, source, "", releaseRequest{SendFile: true}, func(o ReleaseOffer, r io.Reader) error {
-		if o.Number == 0 || u.store.loadState().isInBackoff(o.Number, time.Now()) {
-			return errNoOffer
+	source := AutoUpdateConfig{OpenStream: func(context.Context, ident.BoxID) (p2p.Stream, error) { return s, nil }}
+	_, err := requestRelease(ctx, source, "", releaseRequest{WantsUpdateFile: true}, func(o ReleaseOffer, r io.Reader) error {
+		if o.ReleaseNumber == 0 || u.store.loadState().isInBackoff(o.ReleaseNumber, time.Now()) {
+			return errNoReleaseOffered
 		}
-		_, err := u.install(ctx, io.LimitReader(r, min(o.Size, MaxFileSize)), o.HealthySince)
+		_, err := u.install(ctx, io.LimitReader(r, min(o.Size, MaxUpdateFileSize)), o.HealthySince)
 		return err
 	})
 	return err
@@ -262,8 +264,8 @@ func (u *Updater) InstallFromStream(ctx context.Context, s p2p.Stream) error {
 
 // requestRelease sends a request to one box and returns its offer. If readFile is not nil, it is
 // called to read the update file that follows the offer.
-func requestRelease(ctx context.Context, f PeerConfig, box ident.BoxID, a releaseRequest, readFile func(ReleaseOffer, io.Reader) error) (o ReleaseOffer, err error) {
-	timeout := queryTimeout
+func requestRelease(ctx context.Context, f AutoUpdateConfig, box ident.BoxID, a releaseRequest, readFile func(ReleaseOffer, io.Reader) error) (o ReleaseOffer, err error) {
+	timeout := releaseQueryTimeout
 	if readFile != nil {
 		timeout = transferTimeout
 	}

@@ -17,10 +17,10 @@ import (
 
 // ReleaseOffer describes a release that runs well on a box and that the box offers to its peers.
 type ReleaseOffer struct {
-	Board   layout.Board `cbor:"1,keyasint" json:"board"`
-	Release string       `cbor:"2,keyasint" json:"release"`
-	Number  uint64       `cbor:"3,keyasint" json:"number"`
-	Size    int64        `cbor:"4,keyasint" json:"size"` // of the update file, in bytes
+	Board         layout.Board `cbor:"1,keyasint" json:"board"`
+	ReleaseName   string       `cbor:"2,keyasint" json:"release"`
+	ReleaseNumber uint64       `cbor:"3,keyasint" json:"number"`
+	Size          int64        `cbor:"4,keyasint" json:"size"` // of the update file, in bytes
 	// HealthySince is when the release first ran well on a box of the circle, in Unix milliseconds.
 	HealthySince int64 `cbor:"5,keyasint" json:"since,omitempty"`
 }
@@ -37,8 +37,8 @@ type autoUpdateState struct {
 
 // releaseFailure records that a release did not become healthy on this box.
 type releaseFailure struct {
-	LastAttempt time.Time `json:"tried"` // time of the latest attempt
-	Attempts    int       `json:"times"` // number of failed attempts
+	LastAttemptAt time.Time `json:"tried"` // time of the latest attempt
+	Attempts      int       `json:"times"` // number of failed attempts
 }
 
 // backoff returns how long a failed release is not tried again. The period starts at one day and
@@ -52,7 +52,7 @@ func (f releaseFailure) backoff() time.Duration {
 // in the future comes from a wrong clock and is ignored.
 func (n autoUpdateState) isInBackoff(number uint64, now time.Time) bool {
 	f, failed := n.Failures[number]
-	return failed && now.Sub(f.LastAttempt).Abs() < f.backoff()
+	return failed && now.Sub(f.LastAttemptAt).Abs() < f.backoff()
 }
 
 func (s releaseStore) path(name string) string { return filepath.Join(s.dir, name) }
@@ -96,7 +96,7 @@ func (s releaseStore) discardTemp(f *os.File) {
 // loadOffer returns the offer for the stored update file. It returns false if the file is not that
 // of the running release.
 func (s releaseStore) loadOffer(running layout.ReleaseInfo) (o ReleaseOffer, ok bool) {
-	if err := s.readJSON(statedir.LastUpdateInfoFile, &o); err != nil || o.Number != running.Number || o.Board != running.Board {
+	if err := s.readJSON(statedir.LastUpdateInfoFile, &o); err != nil || o.ReleaseNumber != running.Number || o.Board != running.Board {
 		return ReleaseOffer{}, false
 	}
 	st, err := os.Stat(s.path(statedir.LastUpdateFile))

@@ -23,7 +23,7 @@ import (
 )
 
 // Errors that [Updater.Install] returns, in addition to those of images/update/bundle and of
-// [System.CheckTrialSupport].
+// [InstallTarget.CheckTrialSupport].
 var (
 	ErrWrongBoard        = errors.New("the update is for another kind of box")
 	ErrOlderRelease      = errors.New("the update is older than what runs")
@@ -38,9 +38,9 @@ var (
 // shut the box down and start it again.
 var ErrRestartRequired = errors.New("restart for the update")
 
-// System is where a box stores its releases: a [CardSystem], or the directory of an installed
+// InstallTarget is where a box stores its releases: a [SDCardInstallTarget], or the directory of an installed
 // program.
-type System interface {
+type InstallTarget interface {
 	// OnTrial reports whether the running release still has to be confirmed.
 	OnTrial() (bool, error)
 	// CheckTrialSupport returns nil if a release can be started on trial on this system, and the
@@ -56,17 +56,17 @@ type System interface {
 	Confirm() error
 }
 
-var _ System = selfupdate.ReleaseDir{}
+var _ InstallTarget = selfupdate.ReleaseDir{}
 
 // Config describes the running release and how to update it. The first three fields are required.
 type Config struct {
-	System      System
-	Running     layout.ReleaseInfo
-	TrustedKeys []ed25519.PublicKey // updates must be signed by one of these
+	InstallTarget  InstallTarget
+	RunningRelease layout.ReleaseInfo
+	TrustedKeys    []ed25519.PublicKey // updates must be signed by one of these
 
-	// FormatLevel returns the format level that the circle has agreed on. If it is nil, the lowest
+	// CircleFormatLevel returns the format level that the circle has agreed on. If it is nil, the lowest
 	// level is assumed.
-	FormatLevel func() uint64
+	CircleFormatLevel func() uint64
 	// CheckHealth returns the reason why the box is not healthy yet, or nil if it is healthy. If
 	// the field is nil, the box always counts as healthy.
 	CheckHealth func(ctx context.Context) error
@@ -97,8 +97,8 @@ type Updater struct {
 
 // New returns an Updater.
 func New(cfg Config) *Updater {
-	if cfg.FormatLevel == nil {
-		cfg.FormatLevel = func() uint64 { return 0 }
+	if cfg.CircleFormatLevel == nil {
+		cfg.CircleFormatLevel = func() uint64 { return 0 }
 	}
 	if cfg.CheckHealth == nil {
 		cfg.CheckHealth = func(context.Context) error { return nil }
@@ -118,11 +118,11 @@ func New(cfg Config) *Updater {
 	return &Updater{cfg: cfg, store: releaseStore{cfg.StoreDir}, restartRequested: make(chan struct{}, 1)}
 }
 
-// Running returns the running release.
-func (u *Updater) Running() layout.ReleaseInfo { return u.cfg.Running }
+// RunningRelease returns the running release.
+func (u *Updater) RunningRelease() layout.ReleaseInfo { return u.cfg.RunningRelease }
 
 // OnTrial reports whether the running release still has to be confirmed.
-func (u *Updater) OnTrial() (bool, error) { return u.cfg.System.OnTrial() }
+func (u *Updater) OnTrial() (bool, error) { return u.cfg.InstallTarget.OnTrial() }
 
 // Install reads an update from r, writes it next to the running release, and activates it for the
 // next restart. [Updater.Run] then requests that restart. After an error the box keeps running its
@@ -149,7 +149,7 @@ func (u *Updater) install(ctx context.Context, r io.Reader, since int64) (releas
 	if err != nil {
 		return release, err
 	}
-	release = layout.ReleaseInfo{Board: d.Board, Release: d.Release, Number: d.Number, Level: d.Level}
+	release = layout.ReleaseInfo{Board: d.Board, Release: d.Release, Number: d.Number, FormatLevel: d.Level}
 	if err := u.checkInstallable(release); err != nil {
 		return release, err
 	}
@@ -188,7 +188,7 @@ func (u *Updater) RequestRestart() {
 // again before the activation, because a download over a slow connection may outlast the lease.
 func (u *Updater) writeAndActivate(ctx context.Context, d *bundle.Reader, release layout.ReleaseInfo) error {
 	u.cfg.Logger.Info("update begins", "release", release.Release)
-	if err := u.cfg.System.WriteRelease(d); err != nil {
+	if err := u.cfg.InstallTarget.WriteRelease(d); err != nil {
 		return err
 	}
 	if err := u.acquireUpdateLease(ctx); err != nil {
@@ -197,7 +197,7 @@ func (u *Updater) writeAndActivate(ctx context.Context, d *bundle.Reader, releas
 	if err := u.cfg.OnInstalled(release.Release, release.Number); err != nil {
 		return err
 	}
-	if err := u.cfg.System.ScheduleTrial(d.Header); err != nil {
+	if err := u.cfg.InstallTarget.ScheduleTrial(d.Header); err != nil {
 		return err
 	}
 	u.cfg.Logger.Info("update installed", "release", release.Release)
@@ -222,24 +222,24 @@ func (l *bestEffortWriter) Write(b []byte) (int, error) {
 // checkInstallable returns an error if the release that the update's header describes may not be
 // installed now.
 func (u *Updater) checkInstallable(release layout.ReleaseInfo) error {
-	switch running := u.cfg.Running; {
+	switch running := u.cfg.RunningRelease; {
 	case release.Board != running.Board:
 		return ErrWrongBoard
 	case release.Number < running.Number:
 		return ErrOlderRelease
 	case release.Number == running.Number:
 		return ErrAlreadyInstalled
-	case release.Level < u.cfg.FormatLevel():
+	case release.FormatLevel < u.cfg.CircleFormatLevel():
 		return ErrFormatLevelTooLow
 	}
-	trial, err := u.cfg.System.OnTrial()
+	trial, err := u.cfg.InstallTarget.OnTrial()
 	if err != nil {
 		return err
 	}
 	if trial {
 		return ErrReleaseOnTrial
 	}
-	return u.cfg.System.CheckTrialSupport()
+	return u.cfg.InstallTarget.CheckTrialSupport()
 }
 
 // contextReader is a reader that fails once its context is done.
@@ -273,7 +273,7 @@ func (u *Updater) Run(ctx context.Context) error {
 // confirmWhenHealthy waits until the box is healthy and then confirms the running release, if that
 // release is on trial.
 func (u *Updater) confirmWhenHealthy(ctx context.Context) error {
-	trial, err := u.cfg.System.OnTrial()
+	trial, err := u.cfg.InstallTarget.OnTrial()
 	if err != nil || !trial {
 		return err
 	}
@@ -293,9 +293,9 @@ func (u *Updater) confirmWhenHealthy(ctx context.Context) error {
 		case <-time.After(u.cfg.HealthCheckInterval):
 		}
 	}
-	if err := u.cfg.System.Confirm(); err != nil {
+	if err := u.cfg.InstallTarget.Confirm(); err != nil {
 		return err
 	}
-	u.cfg.Logger.Info("update confirmed", "release", u.cfg.Running.Release)
+	u.cfg.Logger.Info("update confirmed", "release", u.cfg.RunningRelease.Release)
 	return nil
 }

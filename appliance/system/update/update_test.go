@@ -44,8 +44,8 @@ type testBox struct {
 }
 
 // cardInDir returns the card in dir, as seen from the running slot.
-func cardInDir(dir string, running layout.Slot) CardSystem {
-	return CardSystem{slot.NewUEFILoader(dir, running), dir, func(s layout.Slot) string { return filepath.Join(dir, "root."+string(s)) }}
+func cardInDir(dir string, running layout.Slot) SDCardInstallTarget {
+	return SDCardInstallTarget{slot.NewUEFILoader(dir, running), dir, func(s layout.Slot) string { return filepath.Join(dir, "root."+string(s)) }}
 }
 
 func newTestBox(t *testing.T, change ...func(*Config)) *testBox {
@@ -69,7 +69,7 @@ func newTestBox(t *testing.T, change ...func(*Config)) *testBox {
 		}
 	}
 	cfg := Config{
-		System: cardInDir(b.dir, layout.SlotA), Running: layout.ReleaseInfo{Board: layout.AMD64, Release: "0.1", Number: 10, Level: 1},
+		InstallTarget: cardInDir(b.dir, layout.SlotA), RunningRelease: layout.ReleaseInfo{Board: layout.AMD64, Release: "0.1", Number: 10, FormatLevel: 1},
 		TrustedKeys: []ed25519.PublicKey{testKey("us").Public().(ed25519.PublicKey)},
 	}
 	for _, c := range change {
@@ -129,7 +129,7 @@ func buildUpdate(t testing.TB, k ed25519.PrivateKey, change ...func(*bundle.Head
 func TestInstall_WritesInactiveSlot(t *testing.T) {
 	b := newTestBox(t)
 	release, err := b.Install(t.Context(), bytes.NewReader(buildUpdate(t, testKey("us"))))
-	if err != nil || release != (layout.ReleaseInfo{Board: layout.AMD64, Release: "0.2", Number: 11, Level: 1}) {
+	if err != nil || release != (layout.ReleaseInfo{Board: layout.AMD64, Release: "0.2", Number: 11, FormatLevel: 1}) {
 		t.Fatalf("installed %+v, %v", release, err)
 	}
 	if got, want := b.bootEntries(), []string{"redhen-1-a.conf", "redhen-2-b+3.conf"}; !slices.Equal(got, want) {
@@ -158,7 +158,9 @@ func TestInstall_WritesInactiveSlot(t *testing.T) {
 }
 
 func TestInstall_RejectedUpdateChangesNothing(t *testing.T) {
-	trial := func(c *Config) { c.System = cardInDir(c.System.(CardSystem).BootDir, layout.SlotB) }
+	trial := func(c *Config) {
+		c.InstallTarget = cardInDir(c.InstallTarget.(SDCardInstallTarget).BootDir, layout.SlotB)
+	}
 	for _, c := range []struct {
 		name   string
 		b      []byte
@@ -171,7 +173,7 @@ func TestInstall_RejectedUpdateChangesNothing(t *testing.T) {
 		{"other board", buildUpdate(t, testKey("us"), func(h *bundle.Header) { h.Board = layout.ARM64 }), ErrWrongBoard, nil},
 		{"older", buildUpdate(t, testKey("us"), func(h *bundle.Header) { h.Number = 9 }), ErrOlderRelease, nil},
 		{"the same", buildUpdate(t, testKey("us"), func(h *bundle.Header) { h.Number = 10 }), ErrAlreadyInstalled, nil},
-		{"below the level", buildUpdate(t, testKey("us")), ErrFormatLevelTooLow, func(c *Config) { c.FormatLevel = func() uint64 { return 2 } }},
+		{"below the level", buildUpdate(t, testKey("us")), ErrFormatLevelTooLow, func(c *Config) { c.CircleFormatLevel = func() uint64 { return 2 } }},
 		{"on trial", buildUpdate(t, testKey("us")), ErrReleaseOnTrial, trial},
 	} {
 		b := newTestBox(t)
@@ -281,17 +283,17 @@ func (s slowStream) ReadFrom(r io.Reader) (int64, error) {
 func (s slowStream) CloseWrite() error { return nil }
 func (s slowStream) Reset() error      { return s.Close() }
 
-// newUpdatedPeer returns a PeerConfig with one peer that runs release 11. Downloading the release
-// from it takes the given time.
-func newUpdatedPeer(t *testing.T, transferTime time.Duration) PeerConfig {
+// newUpdatedPeer returns an [AutoUpdateConfig] with one peer that runs release 11. Downloading the
+// release from that peer takes the given time.
+func newUpdatedPeer(t *testing.T, transferTime time.Duration) AutoUpdateConfig {
 	t.Helper()
 	peer := newTestBox(t, func(c *Config) { c.StoreDir = t.TempDir() })
 	if _, err := peer.Install(t.Context(), bytes.NewReader(buildUpdate(t, testKey("us")))); err != nil {
 		t.Fatal(err)
 	}
-	peer.cfg.Running.Number = 11 // simulates the restart
-	return PeerConfig{
-		OnlinePeers: func() []ident.BoxID { return []ident.BoxID{"friend"} }, IsPinned: func() bool { return false }, CanaryPeriod: DefaultCanaryPeriod,
+	peer.cfg.RunningRelease.Number = 11 // simulates the restart
+	return AutoUpdateConfig{
+		OnlinePeers: func() []ident.BoxID { return []ident.BoxID{"friend"} }, RequiresManualApproval: func() bool { return false }, CanaryPeriod: DefaultCanaryPeriod,
 		OpenStream: func(context.Context, ident.BoxID) (p2p.Stream, error) {
 			local, remote := net.Pipe()
 			go peer.HandleStream(t.Context(), "me", slowStream{remote, transferTime}) // ends after it has answered
@@ -306,7 +308,7 @@ func newUpdatedPeer(t *testing.T, transferTime time.Duration) PeerConfig {
 func TestInstallFromPeer_ToleratesSlowUplink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newTestBox(t, func(c *Config) { c.StoreDir = t.TempDir() })
-		if err := b.installFromPeer(t.Context(), newUpdatedPeer(t, 2*time.Hour), "friend", ReleaseOffer{Number: 11}); err != nil {
+		if err := b.installFromPeer(t.Context(), newUpdatedPeer(t, 2*time.Hour), "friend", ReleaseOffer{ReleaseNumber: 11}); err != nil {
 			t.Error(err)
 		}
 	})
@@ -327,7 +329,7 @@ func TestRecordFailure_BacksOffExponentially(t *testing.T) {
 	for _, days := range []int{1, 2, 4, 8, 16, 16} {
 		tried, backoff := now, time.Duration(days)*24*time.Hour
 		for range 2 { // the call repeats until the event is logged
-			if got, err := b.RecordFailure(11, tried); err != nil || got != backoff {
+			if got, err := b.RecordReleaseFailure(11, tried); err != nil || got != backoff {
 				t.Fatalf("pause of %v, %v; want %v", got, err, backoff)
 			}
 		}
@@ -346,7 +348,7 @@ func TestRecordFailure_BacksOffExponentially(t *testing.T) {
 func TestRecordFailure_TracksEachRelease(t *testing.T) {
 	b, now := newTestBox(t, func(c *Config) { c.StoreDir = t.TempDir() }), time.Now()
 	for _, number := range []uint64{11, 12} {
-		if _, err := b.RecordFailure(number, now); err != nil {
+		if _, err := b.RecordReleaseFailure(number, now); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -363,11 +365,11 @@ func TestRecordFailure_TracksEachRelease(t *testing.T) {
 func TestRecordFailure_WritesOnce(t *testing.T) {
 	b, now := newTestBox(t, func(c *Config) { c.StoreDir = t.TempDir() }), time.Now()
 	file, before := b.store.path(statedir.UpdateHistoryFile), now.Add(-time.Hour).Truncate(time.Second)
-	_, first := b.RecordFailure(11, now)
+	_, first := b.RecordReleaseFailure(11, now)
 	if err := errors.Join(first, os.Chtimes(file, before, before)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := b.RecordFailure(11, now); err != nil {
+	if _, err := b.RecordReleaseFailure(11, now); err != nil {
 		t.Fatal(err)
 	}
 	if st, err := os.Stat(file); err != nil || !st.ModTime().Equal(before) {
@@ -389,7 +391,7 @@ func TestRun_ConfirmsWhenHealthy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		begin := time.Now()
 		l := &fakeLoader{onTrial: true}
-		u := New(Config{System: CardSystem{Loader: l}, CheckHealth: func(context.Context) error {
+		u := New(Config{InstallTarget: SDCardInstallTarget{Loader: l}, CheckHealth: func(context.Context) error {
 			if time.Since(begin) < time.Minute {
 				return errors.New("not all friends are in reach")
 			}
@@ -409,7 +411,7 @@ func TestRun_ConfirmsWhenHealthy(t *testing.T) {
 func TestRun_NeverConfirmsWhenUnhealthy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &fakeLoader{onTrial: true}
-		u := New(Config{System: CardSystem{Loader: l}, CheckHealth: func(context.Context) error { return errors.New("ill") }})
+		u := New(Config{InstallTarget: SDCardInstallTarget{Loader: l}, CheckHealth: func(context.Context) error { return errors.New("ill") }})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
 		if err := u.Run(ctx); err != nil || !l.confirmedAt.IsZero() {

@@ -23,23 +23,23 @@ const (
 type dhcpServer struct {
 	serverIP net.IP
 
-	mu           sync.Mutex // guards assigned and nextHostByte
-	assigned     map[string]byte
-	nextHostByte byte
+	mu               sync.Mutex // guards hostByteByClient and nextHostByte
+	hostByteByClient map[string]byte
+	nextHostByte     byte
 }
 
 // addressFor returns the address of a client, and assigns one if the client has none.
 func (d *dhcpServer) addressFor(client net.HardwareAddr) net.IP {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	n, ok := d.assigned[client.String()]
+	n, ok := d.hostByteByClient[client.String()]
 	if !ok {
 		if d.nextHostByte < firstHostByte || d.nextHostByte > lastHostByte {
-			d.nextHostByte, d.assigned = firstHostByte, map[string]byte{} // the pool is exhausted, so start over
+			d.nextHostByte, d.hostByteByClient = firstHostByte, map[string]byte{} // the pool is exhausted, so start over
 		}
 		n = d.nextHostByte
 		d.nextHostByte++
-		d.assigned[client.String()] = n
+		d.hostByteByClient[client.String()] = n
 	}
 	ip := slices.Clone(d.serverIP)
 	ip[3] = n
@@ -76,7 +76,7 @@ func (d *dhcpServer) replyTo(m *dhcpv4.DHCPv4) (*dhcpv4.DHCPv4, error) {
 // ServeDHCP runs a DHCP server for the network serverIP/24 on an interface until ctx is done. It
 // announces serverIP as router and DNS server. serverIP must be an IPv4 address of the interface.
 func ServeDHCP(ctx context.Context, iface string, serverIP netip.Addr) error {
-	d := &dhcpServer{serverIP: serverIP.AsSlice(), assigned: map[string]byte{}, nextHostByte: firstHostByte}
+	d := &dhcpServer{serverIP: serverIP.AsSlice(), hostByteByClient: map[string]byte{}, nextHostByte: firstHostByte}
 	s, err := server4.NewServer(iface, &net.UDPAddr{IP: net.IPv4zero, Port: dhcpv4.ServerPort}, func(conn net.PacketConn, peer net.Addr, m *dhcpv4.DHCPv4) {
 		reply, err := d.replyTo(m)
 		if err == nil && reply != nil {

@@ -83,9 +83,9 @@ func TestLogTail_ShortensLines(t *testing.T) {
 // The status summary that a failed test shows names the houses, spaces and faults.
 func TestFormatStatus(t *testing.T) {
 	got := FormatStatus(status.Report{
-		Safe: "no", SummaryText: "Not everything is safe.",
+		SafetyVerdict: "no", SummaryText: "Not everything is safe.",
 		Houses: []status.House{{Name: "Mill Lane", Connection: status.Connection{Description: "direct"}}},
-		Spaces: []status.Space{{Description: "Files of Mia: one copy.", Houses: []string{"Mill Lane"}, PlannedVotingHouses: 2, VotingHouses: 1, UnreplicatedWrites: 3}},
+		Spaces: []status.Space{{Description: "Files of Mia: one copy.", HousesWithCompleteCopy: []string{"Mill Lane"}, PlannedVotingHouseCount: 2, VotingHouseCount: 1, UnreplicatedWrites: 3}},
 		Faults: []status.Fault{{Code: "parted", Description: "Two houses went on alone.", Details: []string{"era 3"}}},
 	})
 	for _, want := range []string{"safe: no", "Mill Lane: direct", "Files of Mia", "1 of 2 decide, 3 writes in one house", "parted: Two houses", "era 3"} {

@@ -20,9 +20,9 @@ func Build(dir string, flags ...string) (string, error) {
 	return path, nil
 }
 
-// RunTestsWithProgram runs tests with [ProgramEnvVar] set, and returns their exit code. It builds
+// RunTestsWithRedhenBinary runs tests with [ProgramEnvVar] set, and returns their exit code. It builds
 // redhen unless the variable is already set.
-func RunTestsWithProgram(tests func() int) int {
+func RunTestsWithRedhenBinary(tests func() int) int {
 	if os.Getenv(ProgramEnvVar) != "" {
 		return tests()
 	}

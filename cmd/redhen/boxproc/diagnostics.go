@@ -46,12 +46,12 @@ func shortenLogLine(line string) string {
 // FormatStatus summarises a status report in a few lines, for diagnosing a failure.
 func FormatStatus(r status.Report) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "safe: %s. %s\n", r.Safe, r.SummaryText)
+	fmt.Fprintf(&b, "safe: %s. %s\n", r.SafetyVerdict, r.SummaryText)
 	for _, h := range r.Houses {
 		fmt.Fprintf(&b, "  %s: %s; ", h.Name, h.Connection.Description)
 	}
 	for _, s := range r.Spaces {
-		fmt.Fprintf(&b, "\n  %s (complete in %s; %d of %d decide, %d writes in one house)", s.Description, strings.Join(s.Houses, ", "), s.VotingHouses, s.PlannedVotingHouses, s.UnreplicatedWrites)
+		fmt.Fprintf(&b, "\n  %s (complete in %s; %d of %d decide, %d writes in one house)", s.Description, strings.Join(s.HousesWithCompleteCopy, ", "), s.VotingHouseCount, s.PlannedVotingHouseCount, s.UnreplicatedWrites)
 	}
 	for _, f := range r.Faults {
 		fmt.Fprintf(&b, "\n  %s: %s %v", f.Code, f.Description, f.Details)

@@ -50,9 +50,9 @@ const setupTimeout = 5 * time.Minute
 // demoCircle is a running demo.
 type demoCircle struct {
 	Config
-	boxes []*boxproc.Box
-	saved savedSettings
-	sites []api.Site
+	boxes         []*boxproc.Box
+	savedSettings savedSettings
+	sites         []api.Site
 }
 
 // savedSettings holds the values that stay the same when a demo is restarted in the same directory.
@@ -108,10 +108,10 @@ func (d *demoCircle) reportFailure(ctx context.Context, err error) error {
 // startBoxes starts the boxes. It reuses their previous ports if the directory has a record of
 // them.
 func (d *demoCircle) startBoxes(ctx context.Context) (err error) {
-	if d.saved, err = d.loadOrCreateSettings(); err != nil {
+	if d.savedSettings, err = d.loadOrCreateSettings(); err != nil {
 		return err
 	}
-	p, flags := d.saved, []string{"--promote-after=0"} // use the default delay, as real boxes do
+	p, flags := d.savedSettings, []string{"--promote-after=0"} // use the default delay, as real boxes do
 	for i := range d.NumBoxes {
 		name := filepath.Join(d.Dir, "box-"+strconv.Itoa(i+1))
 		b, err := boxproc.Start(ctx, boxproc.Config{Program: d.Program, StateDir: name, LogFile: name + ".log", HTTPAddr: p.HTTPAddrs[i], P2PPort: p.P2PPorts[i], ServeOnLAN: d.ServeOnLAN, ExtraFlags: flags})
@@ -174,7 +174,7 @@ func (d *demoCircle) setUpCircle(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if me.Claimed {
+	if me.IsClaimed {
 		return d.waitForReplication(ctx)
 	}
 	fmt.Fprintf(d.Out, "Founding a circle of %d houses on this machine …\n", d.NumBoxes)
@@ -201,8 +201,8 @@ func (d *demoCircle) setUpCircle(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d.saved.AppPassword = device.Password
-	if err := d.saveSettings(d.saved); err != nil {
+	d.savedSettings.AppPassword = device.Password
+	if err := d.saveSettings(d.savedSettings); err != nil {
 		return err
 	}
 	if err := d.waitForReplication(ctx); err != nil {
@@ -344,5 +344,5 @@ To try:
   A fire at %s:      kill -9 %d, then go on at another house.
 
 Ctrl-C ends all.
-`, userLogin, demoPassword, keeperLogin(0), d.boxes[last].URL(), userLogin, d.saved.AppPassword, d.Program, d.boxes[0].StateDir, houseName(last), d.boxes[last].PID())
+`, userLogin, demoPassword, keeperLogin(0), d.boxes[last].URL(), userLogin, d.savedSettings.AppPassword, d.Program, d.boxes[0].StateDir, houseName(last), d.boxes[last].PID())
 }

@@ -105,9 +105,9 @@ func checkVerificationWords(steps []byte, words []api.VerificationWord) error {
 	}
 }
 
-// waitUntilSafe waits until the houses have complete copies of all spaces and each house has its
+// waitUntilHouseLossIsSurvivable waits until the houses have complete copies of all spaces and each house has its
 // vote. From then on, any one house may be lost.
-func (s *scenario) waitUntilSafe(ctx context.Context, box *boxproc.Box, houses ...string) error {
+func (s *scenario) waitUntilHouseLossIsSurvivable(ctx context.Context, box *boxproc.Box, houses ...string) error {
 	return s.waitForStatus(ctx, box, func(r status.Report) bool { return r.IsFullyReplicated() && isFullyReplicated(r, houses) })
 }
 
@@ -145,7 +145,7 @@ func isFullyReplicated(r status.Report, houses []string) bool {
 			return false
 		}
 		for _, h := range houses {
-			if !slices.Contains(sp.Houses, h) {
+			if !slices.Contains(sp.HousesWithCompleteCopy, h) {
 				return false
 			}
 		}

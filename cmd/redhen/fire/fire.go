@@ -41,16 +41,16 @@ const password = "a good enough password"
 // scenario holds the state of one scenario run.
 type scenario struct {
 	Config
-	dir            string
-	rng            *rand.Rand
-	source         *uploadSource
-	ledger         *writeLedger
-	isolatedLedger *writeLedger // writes made at a house while it was on its own
-	albumActivity  *albumActivity
-	shoppingList   *shoppingList
-	startTime      time.Time
+	dir                 string
+	rng                 *rand.Rand
+	uploadSource        *uploadSource
+	writeLedger         *writeLedger
+	isolatedWriteLedger *writeLedger // writes made at a house while it was on its own
+	albumActivity       *albumActivity
+	shoppingList        *shoppingList
+	startTime           time.Time
 
-	boxA, boxB, boxC, boxD *boxproc.Box // boxA is lost and d replaces it; nil if the box does not exist
+	boxA, boxB, boxC, boxD *boxproc.Box // boxA is lost and boxD replaces it; nil if the box does not exist
 }
 
 // testUser is the login of the user who owns the test files. This user is not the keeper of a box.
@@ -63,7 +63,7 @@ func scenarioHouses() (a, b, c, d houseNames) {
 
 // RunThreeHouses runs the scenario in which one of three houses is lost and a new box replaces it.
 func RunThreeHouses(ctx context.Context, cfg Config) error {
-	return runScenario(ctx, cfg, scenarioPhase{"three houses settle", (*scenario).setUpThreeHouses}, scenarioPhase{"one of them burns", (*scenario).destroyOneOfThree},
+	return runScenario(ctx, cfg, scenarioPhase{"three houses settle", (*scenario).setUpThreeHouses}, scenarioPhase{"one of them burns", (*scenario).destroyOneOfThreeHouses},
 		scenarioPhase{"a fresh box takes its place", (*scenario).replaceLostBox})
 }
 
@@ -79,7 +79,7 @@ func runScenario(ctx context.Context, cfg Config, phases ...scenarioPhase) (err 
 	if err != nil {
 		return fmt.Errorf("fire: %w", err)
 	}
-	s := &scenario{Config: cfg, dir: dir, rng: rand.New(rand.NewPCG(cfg.Seed, 0xf17e)), ledger: newWriteLedger(), isolatedLedger: newWriteLedger(), startTime: time.Now()}
+	s := &scenario{Config: cfg, dir: dir, rng: rand.New(rand.NewPCG(cfg.Seed, 0xf17e)), writeLedger: newWriteLedger(), isolatedWriteLedger: newWriteLedger(), startTime: time.Now()}
 	s.printMetric("fire_seed", fmt.Sprint(cfg.Seed), "seed")
 	defer func() {
 		s.stopBoxes()
@@ -93,7 +93,7 @@ func runScenario(ctx context.Context, cfg Config, phases ...scenarioPhase) (err 
 		}
 		fmt.Fprintf(cfg.Out, "states and logs are in %s\n", dir)
 	}()
-	if s.source, err = generateSource(filepath.Join(dir, "source"), cfg, s.rng); err != nil {
+	if s.uploadSource, err = generateSource(filepath.Join(dir, "source"), cfg, s.rng); err != nil {
 		return err
 	}
 	for _, c := range phases {
@@ -157,16 +157,16 @@ func (s *scenario) setUpThreeHouses(ctx context.Context) (err error) {
 	if err := s.publishShoppingList(ctx); err != nil {
 		return err
 	}
-	if err := s.waitUntilSafe(ctx, s.boxA, houseA.houseName, houseB.houseName, houseC.houseName); err != nil {
+	if err := s.waitUntilHouseLossIsSurvivable(ctx, s.boxA, houseA.houseName, houseB.houseName, houseC.houseName); err != nil {
 		return err
 	}
 	s.printSeconds("fire_circle_of_three_ready", time.Since(s.startTime))
 	return nil
 }
 
-// destroyOneOfThree uploads to box a until a random moment, then kills and wipes that box. It
+// destroyOneOfThreeHouses uploads to boxA until a random moment, then kills and wipes that box. It
 // checks what the surviving boxes have.
-func (s *scenario) destroyOneOfThree(ctx context.Context) error {
+func (s *scenario) destroyOneOfThreeHouses(ctx context.Context) error {
 	moment := 0.05 + 0.9*s.rng.Float64()
 	s.printMetric("fire_moment", fmt.Sprintf("%.2f", moment), "of the upload")
 	session, err := logIn(ctx, s.boxA)
@@ -194,7 +194,7 @@ func (s *scenario) destroyOneOfThree(ctx context.Context) error {
 	if err := up.waitForProgress(ctx, moment); err != nil {
 		return err
 	}
-	reads := startReadWorkload(ctx, s.boxB, s.ledger, s.Seed)
+	reads := startReadWorkload(ctx, s.boxB, s.writeLedger, s.Seed)
 	defer reads.stop()
 	s.albumActivity.startPosting(ctx, s.boxB)
 	close(s.shoppingList.fireStarted)
@@ -211,14 +211,14 @@ func (s *scenario) destroyOneOfThree(ctx context.Context) error {
 		return err
 	}
 	start = time.Now()
-	if err := s.verifyFiles(ctx, s.boxB, s.ledger.durableFiles()); err != nil {
+	if err := s.verifyFiles(ctx, s.boxB, s.writeLedger.durableFiles()); err != nil {
 		return err
 	}
 	s.printSeconds("fire_all_read_at_one_box", time.Since(start))
 	if err := s.shoppingList.stopAndReport(ctx, s, fireTime); err != nil {
 		return err
 	}
-	durable, singleCopy := s.ledger.counts()
+	durable, singleCopy := s.writeLedger.countFilesByDurability()
 	s.printCount("fire_writes_kept_in_two_houses", durable, "writes")
 	s.printCount("fire_writes_kept_in_one_house", singleCopy, "writes")
 	return reads.report(s, "fire_reads_during_the_fire")
@@ -244,7 +244,7 @@ func (s *scenario) measureFailover(ctx context.Context, fireTime time.Time, sess
 		grid = time.Since(fireTime)
 		return err
 	})
-	firstAck, firstDurable, err := timeFirstWrites(ctx, newDAVClient(s.boxB), s.ledger, fireTime)
+	firstAck, firstDurable, err := timeFirstWrites(ctx, newDAVClient(s.boxB), s.writeLedger, fireTime)
 	if err := errors.Join(err, group.Wait()); err != nil {
 		return err
 	}
@@ -266,9 +266,9 @@ func (s *scenario) replaceLostBox(ctx context.Context) (err error) {
 		return err
 	}
 	defer up.stop()
-	reads := startReadWorkload(ctx, s.boxC, s.ledger, s.Seed)
+	reads := startReadWorkload(ctx, s.boxC, s.writeLedger, s.Seed)
 	defer reads.stop()
-	writes := startWriteWorkload(ctx, s.boxB, s.ledger)
+	writes := startWriteWorkload(ctx, s.boxB, s.writeLedger)
 	defer writes.stop()
 	if s.boxD, err = boxproc.StartOnFreePorts(ctx, s.Program, s.dir, "d"); err != nil {
 		return err
@@ -293,16 +293,16 @@ func (s *scenario) replaceLostBox(ctx context.Context) (err error) {
 	if err := errors.Join(writes.report(s), reads.report(s, "fire_reads_during_replacement")); err != nil {
 		return err
 	}
-	if err := s.waitUntilSafe(ctx, s.boxB, houseB.houseName, houseC.houseName, houseD.houseName); err != nil {
+	if err := s.waitUntilHouseLossIsSurvivable(ctx, s.boxB, houseB.houseName, houseC.houseName, houseD.houseName); err != nil {
 		return err
 	}
 	s.printSeconds("fire_safe_again_after", time.Since(start))
 	start = time.Now()
-	for _, p := range s.source.paths {
-		s.ledger.requireFile(p, s.source.hashes[p]) // every file must exist by now, whatever the responses said
+	for _, p := range s.uploadSource.paths {
+		s.writeLedger.requireFile(p, s.uploadSource.hashes[p]) // every file must exist by now, whatever the responses said
 	}
 	for _, box := range []*boxproc.Box{s.boxB, s.boxC, s.boxD} {
-		if err := s.verifyFiles(ctx, box, s.ledger.durableFiles()); err != nil {
+		if err := s.verifyFiles(ctx, box, s.writeLedger.durableFiles()); err != nil {
 			return err
 		}
 	}
@@ -310,7 +310,7 @@ func (s *scenario) replaceLostBox(ctx context.Context) (err error) {
 	return errors.Join(s.verifyAlbumActivity(ctx), s.shoppingList.verifyItems(ctx, s, s.boxC, s.boxB, s.boxD))
 }
 
-// confirmReplacement has two keepers confirm that box d replaces box a.
+// confirmReplacement has two keepers confirm that boxD replaces boxA.
 func (s *scenario) confirmReplacement(ctx context.Context) error {
 	a, b, c, d := scenarioHouses()
 	if err := s.runCLI(ctx, s.boxB, password, nil, "replace", a.boxName, d.boxName, "--confirm", a.houseName, "--keeper", b.keeperLogin); err != nil {

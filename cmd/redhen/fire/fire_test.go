@@ -51,7 +51,7 @@ func TestWriteLedger_KeepsHighestCopyCount(t *testing.T) {
 	l.recordAck("a", fileHash{1}, 3)
 	l.recordAck("a", fileHash{1}, 2)
 	l.recordAck("c", fileHash{3}, 1)
-	if safe, one := l.counts(); safe != 2 || one != 1 {
+	if safe, one := l.countFilesByDurability(); safe != 2 || one != 1 {
 		t.Errorf("counts: %d safe, %d in one house; want 2 and 1", safe, one)
 	}
 	if m := l.durableFiles(); len(m) != 2 || m["a"] != (fileHash{1}) || m["b"] != (fileHash{2}) {
@@ -88,7 +88,7 @@ func TestCheckVerificationWords_RejectsMismatch(t *testing.T) {
 
 func TestIsFullyReplicated_RequiresExactHouses(t *testing.T) {
 	all := []string{"x", "y"}
-	space := status.Space{Houses: all}
+	space := status.Space{HousesWithCompleteCopy: all}
 	good := status.Report{Houses: []status.House{{Name: "x"}, {Name: "y"}}, Spaces: []status.Space{space, space, space}}
 	if !isFullyReplicated(good, all) {
 		t.Error("not everywhere, though it is")
@@ -96,9 +96,9 @@ func TestIsFullyReplicated_RequiresExactHouses(t *testing.T) {
 	burnt := good
 	burnt.Houses = append(burnt.Houses[:2:2], status.House{Name: "burnt"})
 	late := good
-	late.Spaces = []status.Space{space, {Houses: all[:1]}, space}
+	late.Spaces = []status.Space{space, {HousesWithCompleteCopy: all[:1]}, space}
 	waits := good
-	waits.Spaces = []status.Space{space, {Houses: all, UnreplicatedWrites: 1}, space}
+	waits.Spaces = []status.Space{space, {HousesWithCompleteCopy: all, UnreplicatedWrites: 1}, space}
 	for _, bad := range []status.Report{burnt, late, waits, {}} {
 		if isFullyReplicated(bad, all) {
 			t.Errorf("everywhere: %+v", bad)
@@ -119,7 +119,7 @@ func TestRecordingProxy_RecordsAckedWrites(t *testing.T) {
 		}
 	}))
 	defer box.Close()
-	s := &scenario{source: &uploadSource{hashes: map[string]fileHash{"a b.txt": {1}, "refused": {2}}}, ledger: newWriteLedger()}
+	s := &scenario{uploadSource: &uploadSource{hashes: map[string]fileHash{"a b.txt": {1}, "refused": {2}}}, writeLedger: newWriteLedger()}
 	u := &rcloneUpload{scenario: s}
 	target, err := url.Parse(box.URL)
 	if err != nil {
@@ -149,7 +149,7 @@ func TestRecordingProxy_RecordsAckedWrites(t *testing.T) {
 			t.Errorf("%s %s: %s, want %d", c.method, c.path, resp.Status, c.want)
 		}
 	}
-	if m := s.ledger.durableFiles(); len(m) != 1 || m["a b.txt"] != (fileHash{1}) {
+	if m := s.writeLedger.durableFiles(); len(m) != 1 || m["a b.txt"] != (fileHash{1}) {
 		t.Errorf("noted %v", m)
 	}
 	if u.bytesSent.Load() != 20 || u.filesAcked.Load() != 1 {

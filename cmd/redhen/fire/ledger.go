@@ -10,8 +10,8 @@ type writeLedger struct {
 }
 
 type ledgerEntry struct {
-	hash   fileHash
-	copies int // number of houses, as reported by the box
+	hash      fileHash
+	copyCount int // number of houses, as reported by the box
 }
 
 func newWriteLedger() *writeLedger { return &writeLedger{entries: map[string]ledgerEntry{}} }
@@ -22,10 +22,10 @@ func (l *writeLedger) recordAck(path string, hash fileHash, copies int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	before := l.entries[path]
-	if before.copies < 2 && copies >= 2 {
+	if before.copyCount < 2 && copies >= 2 {
 		l.durablePaths = append(l.durablePaths, path)
 	}
-	l.entries[path] = ledgerEntry{hash, max(copies, before.copies)}
+	l.entries[path] = ledgerEntry{hash, max(copies, before.copyCount)}
 }
 
 // requireFile marks a file as one that must exist, regardless of the responses to its writes.
@@ -66,8 +66,8 @@ func (l *writeLedger) pickDurableFile(randN func(n int) int) (path string, hash 
 	return path, l.entries[path].hash, true
 }
 
-// counts returns how many files are durable in at least two houses, and how many in only one.
-func (l *writeLedger) counts() (durable, singleCopy int) {
+// countFilesByDurability returns how many files are durable in at least two houses, and how many in only one.
+func (l *writeLedger) countFilesByDurability() (durable, singleCopy int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.durablePaths), len(l.entries) - len(l.durablePaths)

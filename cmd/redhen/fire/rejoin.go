@@ -31,11 +31,11 @@ func RunRejoin(ctx context.Context, cfg Config) error {
 // files of its own and files with the same names as the other. It then kills box a, so that the
 // other house must assume that a is lost.
 func (s *scenario) writeWhilePartitioned(ctx context.Context) error {
-	if err := writeSmallFile(ctx, newDAVClient(s.boxA), s.ledger, "before.txt", nil); err != nil {
+	if err := writeSmallFile(ctx, newDAVClient(s.boxA), s.writeLedger, "before.txt", nil); err != nil {
 		return err
 	}
 	houseA, houseB, _, _ := scenarioHouses()
-	if err := s.waitUntilSafe(ctx, s.boxB, houseA.houseName, houseB.houseName); err != nil {
+	if err := s.waitUntilHouseLossIsSurvivable(ctx, s.boxB, houseA.houseName, houseB.houseName); err != nil {
 		return err
 	}
 	cancelDrill, err := s.partitionHouses(ctx)
@@ -84,7 +84,7 @@ func (s *scenario) partitionHouses(ctx context.Context) (cancelDrill func(), err
 func (s *scenario) writeOwnAndConflictingFiles(ctx context.Context, box *boxproc.Box, boxName string) error {
 	client := newDAVClient(box)
 	for i := range partitionedWriteCount {
-		if err := writeSmallFile(ctx, client, s.isolatedLedger, fmt.Sprintf("%s %03d.txt", boxName, i), nil); err != nil {
+		if err := writeSmallFile(ctx, client, s.isolatedWriteLedger, fmt.Sprintf("%s %03d.txt", boxName, i), nil); err != nil {
 			return err
 		}
 		body := conflictingContent(boxName, i)
@@ -107,7 +107,7 @@ func (s *scenario) rejoinLostBox(ctx context.Context) (err error) {
 	if s.boxA, err = boxproc.Start(ctx, s.boxA.Config); err != nil {
 		return err
 	}
-	if err := s.verifyFiles(ctx, s.boxA, s.ledger.durableFiles()); err != nil {
+	if err := s.verifyFiles(ctx, s.boxA, s.writeLedger.durableFiles()); err != nil {
 		return err
 	}
 	if err := s.waitForRejoinRequest(ctx, houseA.boxName); err != nil {
@@ -117,12 +117,12 @@ func (s *scenario) rejoinLostBox(ctx context.Context) (err error) {
 	if err := s.runCLI(ctx, s.boxB, "", nil, "invite", "--approve", houseA.boxName); err != nil {
 		return err
 	}
-	if err := s.waitUntilSafe(ctx, s.boxB, houseA.houseName, houseB.houseName); err != nil {
+	if err := s.waitUntilHouseLossIsSurvivable(ctx, s.boxB, houseA.houseName, houseB.houseName); err != nil {
 		return err
 	}
 	s.printSeconds("back_safe_again_after", time.Since(start))
 	for _, box := range []*boxproc.Box{s.boxA, s.boxB} {
-		if err := errors.Join(s.verifyFiles(ctx, box, s.ledger.durableFiles()), s.verifyFiles(ctx, box, s.isolatedLedger.allFiles())); err != nil {
+		if err := errors.Join(s.verifyFiles(ctx, box, s.writeLedger.durableFiles()), s.verifyFiles(ctx, box, s.isolatedWriteLedger.allFiles())); err != nil {
 			return err
 		}
 	}

@@ -22,29 +22,29 @@ import (
 )
 
 const (
-	listSiteName    = "shopping"
-	listTitle       = "For the picnic"
-	addItemInterval = 150 * time.Millisecond
+	shoppingListSiteName = "shopping"
+	shoppingListTitle    = "For the picnic"
+	addItemInterval      = 150 * time.Millisecond
 )
 
 // shoppingList is a shared shopping list, published as a webxdc site. Each keeper adds items at
 // their own house while the house at which the list was created is lost.
 type shoppingList struct {
-	clients             []*listClient
-	survivor            *boxproc.Box
+	clients             []*shoppingListClient
+	survivingBox        *boxproc.Box
 	fireStarted         chan struct{} // closed just before the fire
 	group               errgroup.Group
 	stopClients         context.CancelFunc
 	lastDurableAddNanos atomic.Int64 // start of the last add that is durable in two houses, in Unix nanoseconds
 }
 
-// listClient is one user of the shopping list. It does what webxdc.js does in a browser.
-type listClient struct {
+// shoppingListClient is one user of the shopping list. It does what webxdc.js does in a browser.
+type shoppingListClient struct {
 	keeperSession
 	sitePath, webxdcAddr string // the site's path with the user's access ticket; the user's webxdc address
 	turnToken            chan struct{}
-	cursor               string
-	seenItems            map[string]bool // the items received up to cursor
+	updateCursor         string
+	seenItems            map[string]bool // the items received up to updateCursor
 	addedItems           []addedItem
 }
 
@@ -52,31 +52,31 @@ type listClient struct {
 type addedItem struct {
 	text                           string
 	box                            *boxproc.Box
-	copies                         int
+	copyCount                      int
 	requestedAt, loadedAt, ackedAt time.Time // when the page was requested, when it had loaded, and when the write was acknowledged
 }
 
 // publishShoppingList publishes the shopping list template at the box that will be lost. That box
 // thereby becomes the leader of the site's space.
 func (s *scenario) publishShoppingList(ctx context.Context) error {
-	files, err := templates.RenderFiles("shopping", listTitle, nil)
+	files, err := templates.RenderFiles("shopping", shoppingListTitle, nil)
 	if err != nil {
 		return err
 	}
-	dir := filepath.Join(s.dir, listSiteName)
+	dir := filepath.Join(s.dir, shoppingListSiteName)
 	if err := os.CopyFS(dir, files); err != nil {
 		return err
 	}
-	return s.runCLI(ctx, s.boxA, password, nil, "site", listSiteName, "--from", dir, "--as", testUser)
+	return s.runCLI(ctx, s.boxA, password, nil, "site", shoppingListSiteName, "--from", dir, "--as", testUser)
 }
 
 // startShoppingList has the keepers add items to the list until stopAndReport is called. They take
 // turns until the fire, because the leadership of a space moves to a box that is the only one
 // writing.
 func startShoppingList(ctx context.Context, keepers []keeperSession, survivor *boxproc.Box) (*shoppingList, error) {
-	sh := &shoppingList{survivor: survivor, fireStarted: make(chan struct{})}
+	sh := &shoppingList{survivingBox: survivor, fireStarted: make(chan struct{})}
 	for _, k := range keepers {
-		v := &listClient{keeperSession: k, seenItems: map[string]bool{}, turnToken: make(chan struct{}, 1)}
+		v := &shoppingListClient{keeperSession: k, seenItems: map[string]bool{}, turnToken: make(chan struct{}, 1)}
 		if err := v.fetchAccessTicket(ctx); err != nil {
 			return nil, err
 		}
@@ -106,15 +106,15 @@ func startShoppingList(ctx context.Context, keepers []keeperSession, survivor *b
 
 // addNextItem has a client add one more item. When the box of the first client is lost, that client
 // resends the item to the surviving box.
-func (sh *shoppingList) addNextItem(ctx context.Context, v *listClient) error {
+func (sh *shoppingList) addNextItem(ctx context.Context, v *shoppingListClient) error {
 	n := len(v.addedItems)
 	item := fmt.Sprintf("%d eggs for %s", n, v.login)
 	err := v.addItem(ctx, item)
-	if errors.Is(err, errNoResponse) && v == sh.clients[0] && v.box != sh.survivor {
-		v.box = sh.survivor
+	if errors.Is(err, errNoResponse) && v == sh.clients[0] && v.box != sh.survivingBox {
+		v.box = sh.survivingBox
 		err = v.addItem(ctx, item)
 	}
-	if err == nil && v.addedItems[n].copies > 1 {
+	if err == nil && v.addedItems[n].copyCount > 1 {
 		sh.lastDurableAddNanos.Store(v.addedItems[n].requestedAt.UnixNano())
 	}
 	return err
@@ -122,8 +122,8 @@ func (sh *shoppingList) addNextItem(ctx context.Context, v *listClient) error {
 
 // fetchAccessTicket obtains the site's access ticket, which is valid at every house, and the user's
 // webxdc address.
-func (v *listClient) fetchAccessTicket(ctx context.Context) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, v.box.URL()+access.SitePath(listSiteName), nil)
+func (v *shoppingListClient) fetchAccessTicket(ctx context.Context) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, v.box.URL()+access.SitePath(shoppingListSiteName), nil)
 	if err != nil {
 		return err
 	}
@@ -147,7 +147,7 @@ func (v *listClient) fetchAccessTicket(ctx context.Context) error {
 var errNoResponse = errors.New("no answer")
 
 // request sends a GET request for a path of the site, or a POST request if body is not nil.
-func (v *listClient) request(ctx context.Context, path string, body []byte) ([]byte, error) {
+func (v *shoppingListClient) request(ctx context.Context, path string, body []byte) ([]byte, error) {
 	method := map[bool]string{true: http.MethodGet, false: http.MethodPost}[body == nil]
 	req, err := http.NewRequestWithContext(ctx, method, v.box.URL()+v.sitePath+path, bytes.NewReader(body))
 	if err != nil {
@@ -169,9 +169,9 @@ func (v *listClient) request(ctx context.Context, path string, body []byte) ([]b
 }
 
 // addItem opens the page, fetches new updates, and adds an item to the list.
-func (v *listClient) addItem(ctx context.Context, item string) error {
+func (v *shoppingListClient) addItem(ctx context.Context, item string) error {
 	a := addedItem{text: item, box: v.box, requestedAt: time.Now()}
-	if page, err := v.request(ctx, "", nil); err != nil || !bytes.Contains(page, []byte(listTitle)) {
+	if page, err := v.request(ctx, "", nil); err != nil || !bytes.Contains(page, []byte(shoppingListTitle)) {
 		return errors.Join(errors.New("the list does not open"), err)
 	}
 	if _, err := v.fetchUpdates(ctx); err != nil {
@@ -184,14 +184,14 @@ func (v *listClient) addItem(ctx context.Context, item string) error {
 	}
 	var receipt struct{ Kept int }
 	err = json.Unmarshal(body, &receipt)
-	a.copies, a.ackedAt = receipt.Kept, time.Now()
+	a.copyCount, a.ackedAt = receipt.Kept, time.Now()
 	v.addedItems = append(v.addedItems, a)
 	return err
 }
 
 // fetchUpdates fetches the updates after the cursor and advances the cursor. It returns how often
 // each item occurred in them.
-func (v *listClient) fetchUpdates(ctx context.Context) (map[string]int, error) {
+func (v *shoppingListClient) fetchUpdates(ctx context.Context) (map[string]int, error) {
 	items := map[string]int{}
 	for more := true; more; {
 		var page struct {
@@ -205,7 +205,7 @@ func (v *listClient) fetchUpdates(ctx context.Context) (map[string]int, error) {
 			Mark string
 			More bool
 		}
-		b, err := v.request(ctx, "_updates?after="+v.cursor, nil)
+		b, err := v.request(ctx, "_updates?after="+v.updateCursor, nil)
 		if err != nil {
 			return nil, err
 		}
@@ -218,7 +218,7 @@ func (v *listClient) fetchUpdates(ctx context.Context) (map[string]int, error) {
 				v.seenItems[item.Text] = true
 			}
 		}
-		v.cursor, more = page.Mark, page.More
+		v.updateCursor, more = page.Mark, page.More
 	}
 	return items, nil
 }
@@ -245,7 +245,7 @@ func (sh *shoppingList) stopAndReport(ctx context.Context, s *scenario, fireTime
 				first(&loaded, a.loadedAt)
 				first(&acked, a.ackedAt)
 			}
-			if a.requestedAt.After(fireTime) && a.copies > 1 {
+			if a.requestedAt.After(fireTime) && a.copyCount > 1 {
 				first(&durable, a.ackedAt)
 			}
 		}
@@ -267,7 +267,7 @@ func (sh *shoppingList) verifyItems(ctx context.Context, s *scenario, boxes ...*
 	for i, box := range boxes {
 		old := sh.clients[i]
 		old.box = box
-		fresh := &listClient{keeperSession: old.keeperSession, sitePath: old.sitePath, seenItems: map[string]bool{}}
+		fresh := &shoppingListClient{keeperSession: old.keeperSession, sitePath: old.sitePath, seenItems: map[string]bool{}}
 		_, catchUpErr := old.fetchUpdates(ctx)
 		items, err := fresh.fetchUpdates(ctx)
 		if err := errors.Join(catchUpErr, err); err != nil {
@@ -275,7 +275,7 @@ func (sh *shoppingList) verifyItems(ctx context.Context, s *scenario, boxes ...*
 		}
 		for _, v := range sh.clients {
 			for _, a := range v.addedItems {
-				mayBeLost := a.copies < 2 && a.box != s.boxB && a.box != s.boxC
+				mayBeLost := a.copyCount < 2 && a.box != s.boxB && a.box != s.boxC
 				if n := items[a.text]; n > 1 || !mayBeLost && (n == 0 || !old.seenItems[a.text]) {
 					return fmt.Errorf("%s has %q %d times; %s has heard of it: %v", box.URL(), a.text, n, old.login, old.seenItems[a.text])
 				}

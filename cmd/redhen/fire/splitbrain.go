@@ -31,7 +31,7 @@ func (s *scenario) takeOverAtOtherHouse(ctx context.Context) (err error) {
 	if err := s.declareHouseLost(ctx, s.boxA, houseB.houseName, houseA.keeperLogin); err != nil {
 		return err
 	}
-	if err := writeSmallFile(ctx, newDAVClient(s.boxA), s.isolatedLedger, "after the other takeover.txt", nil); err != nil {
+	if err := writeSmallFile(ctx, newDAVClient(s.boxA), s.isolatedWriteLedger, "after the other takeover.txt", nil); err != nil {
 		return err
 	}
 	s.boxB, err = boxproc.Start(ctx, s.boxB.Config)
@@ -56,7 +56,7 @@ func (s *scenario) resolveSplitBrain(ctx context.Context) error {
 		return err
 	}
 	for _, box := range []*boxproc.Box{s.boxB, s.boxA} {
-		if err := s.waitUntilSafe(ctx, box, houseA.houseName, houseB.houseName); err != nil {
+		if err := s.waitUntilHouseLossIsSurvivable(ctx, box, houseA.houseName, houseB.houseName); err != nil {
 			return err
 		}
 		if err := s.waitForStatus(ctx, box, hasNoPendingWrites); err != nil {
@@ -65,7 +65,7 @@ func (s *scenario) resolveSplitBrain(ctx context.Context) error {
 	}
 	s.printSeconds("both_safe_again_after", time.Since(start))
 	for _, box := range []*boxproc.Box{s.boxA, s.boxB} {
-		if err := errors.Join(s.verifyFiles(ctx, box, s.ledger.durableFiles()), s.verifyFiles(ctx, box, s.isolatedLedger.allFiles())); err != nil {
+		if err := errors.Join(s.verifyFiles(ctx, box, s.writeLedger.durableFiles()), s.verifyFiles(ctx, box, s.isolatedWriteLedger.allFiles())); err != nil {
 			return err
 		}
 	}

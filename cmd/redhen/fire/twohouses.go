@@ -20,7 +20,7 @@ const survivorWriteCount = 200
 // keeper of that house declares the other house lost. A new box in a new house then makes the data
 // safe again.
 func RunTwoHouses(ctx context.Context, cfg Config) error {
-	return runScenario(ctx, cfg, scenarioPhase{"two houses settle", (*scenario).setUpTwoHouses}, scenarioPhase{"one of them burns", (*scenario).destroyOneOfTwo},
+	return runScenario(ctx, cfg, scenarioPhase{"two houses settle", (*scenario).setUpTwoHouses}, scenarioPhase{"one of them burns", (*scenario).destroyOneOfTwoHouses},
 		scenarioPhase{"the other takes over", (*scenario).takeOver}, scenarioPhase{"a new neighbour joins", (*scenario).addNewHouse})
 }
 
@@ -41,14 +41,14 @@ func (s *scenario) setUpTwoHouses(ctx context.Context) (err error) {
 	if err := s.runCLI(ctx, s.boxA, password, nil, "account", "add", testUser); err != nil {
 		return err
 	}
-	if err := s.waitUntilSafe(ctx, s.boxA, houseA.houseName, houseB.houseName); err != nil {
+	if err := s.waitUntilHouseLossIsSurvivable(ctx, s.boxA, houseA.houseName, houseB.houseName); err != nil {
 		return err
 	}
 	s.printSeconds("two_houses_ready", time.Since(s.startTime))
 	return nil
 }
 
-func (s *scenario) destroyOneOfTwo(ctx context.Context) error {
+func (s *scenario) destroyOneOfTwoHouses(ctx context.Context) error {
 	moment := 0.05 + 0.9*s.rng.Float64()
 	s.printMetric("two_moment", fmt.Sprintf("%.2f", moment), "of the upload")
 	up, err := s.startUpload(ctx, s.boxA)
@@ -75,7 +75,7 @@ func (s *scenario) destroyOneOfTwo(ctx context.Context) error {
 	}
 	s.printSeconds("two_logged_in_at_the_other_after", time.Since(fireTime))
 	client := newDAVClient(s.boxB)
-	if err := writeSmallFile(ctx, client, s.isolatedLedger, "first alone.txt", nil); err != nil {
+	if err := writeSmallFile(ctx, client, s.isolatedWriteLedger, "first alone.txt", nil); err != nil {
 		return fmt.Errorf("first write at the house that is left: %w", err)
 	}
 	first := time.Since(fireTime)
@@ -84,16 +84,16 @@ func (s *scenario) destroyOneOfTwo(ctx context.Context) error {
 		return fmt.Errorf("the first write was answered after %v, want %v at most", first, maxFirstWriteDelay)
 	}
 	start := time.Now()
-	if err := s.verifyFiles(ctx, s.boxB, s.ledger.durableFiles()); err != nil {
+	if err := s.verifyFiles(ctx, s.boxB, s.writeLedger.durableFiles()); err != nil {
 		return err
 	}
 	for i := range survivorWriteCount {
-		if err := writeSmallFile(ctx, client, s.isolatedLedger, fmt.Sprintf("alone %03d.txt", i), nil); err != nil {
+		if err := writeSmallFile(ctx, client, s.isolatedWriteLedger, fmt.Sprintf("alone %03d.txt", i), nil); err != nil {
 			return fmt.Errorf("write %d at the house that is left: %w", i, err)
 		}
 	}
 	s.printSeconds("two_read_all_and_wrote_200_in", time.Since(start))
-	durable, singleCopy := s.ledger.counts()
+	durable, singleCopy := s.writeLedger.countFilesByDurability()
 	s.printCount("two_writes_kept_in_two_houses", durable, "writes")
 	s.printCount("two_writes_kept_in_the_burnt_house_alone", singleCopy, "writes")
 	return nil
@@ -112,7 +112,7 @@ func (s *scenario) takeOver(ctx context.Context) error {
 		return err
 	}
 	s.printSeconds("two_taken_over_after", time.Since(start))
-	if err := writeSmallFile(ctx, newDAVClient(s.boxB), s.isolatedLedger, "after the takeover.txt", nil); err != nil {
+	if err := writeSmallFile(ctx, newDAVClient(s.boxB), s.isolatedWriteLedger, "after the takeover.txt", nil); err != nil {
 		return err
 	}
 	if err := s.waitForStatus(ctx, s.boxB, hasNoPendingWrites); err != nil {
@@ -130,7 +130,7 @@ func hasNoPendingWrites(r status.Report) bool {
 func (s *scenario) addNewHouse(ctx context.Context) (err error) {
 	_, houseB, houseC, _ := scenarioHouses()
 	start := time.Now()
-	writes := startWriteWorkload(ctx, s.boxB, s.isolatedLedger)
+	writes := startWriteWorkload(ctx, s.boxB, s.isolatedWriteLedger)
 	defer writes.stop()
 	if s.boxC, err = boxproc.StartOnFreePorts(ctx, s.Program, s.dir, "c"); err != nil {
 		return err
@@ -145,12 +145,12 @@ func (s *scenario) addNewHouse(ctx context.Context) (err error) {
 	if err := writes.report(s); err != nil {
 		return err
 	}
-	if err := s.waitUntilSafe(ctx, s.boxB, houseB.houseName, houseC.houseName); err != nil {
+	if err := s.waitUntilHouseLossIsSurvivable(ctx, s.boxB, houseB.houseName, houseC.houseName); err != nil {
 		return err
 	}
 	s.printSeconds("two_safe_again_after", time.Since(start))
 	for _, box := range []*boxproc.Box{s.boxB, s.boxC} {
-		if err := errors.Join(s.verifyFiles(ctx, box, s.ledger.durableFiles()), s.verifyFiles(ctx, box, s.isolatedLedger.allFiles())); err != nil {
+		if err := errors.Join(s.verifyFiles(ctx, box, s.writeLedger.durableFiles()), s.verifyFiles(ctx, box, s.isolatedWriteLedger.allFiles())); err != nil {
 			return err
 		}
 	}

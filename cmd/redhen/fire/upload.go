@@ -60,7 +60,7 @@ func (u *rcloneUpload) startRclone(ctx context.Context, davURL string) error {
 	if err != nil {
 		return fmt.Errorf("the fire needs rclone: %w", err)
 	}
-	u.cmd = exec.Command("rclone", "copy", u.scenario.source.dir, "box:", "--transfers", "4", "--checkers", "4",
+	u.cmd = exec.Command("rclone", "copy", u.scenario.uploadSource.dir, "box:", "--transfers", "4", "--checkers", "4",
 		"--retries", "3", "--low-level-retries", "3", "--size-only", "--stats", "0")
 	u.cmd.Env = append(os.Environ(), "RCLONE_CONFIG="+os.DevNull, "RCLONE_CONFIG_BOX_TYPE=webdav", "RCLONE_CONFIG_BOX_VENDOR=other",
 		"RCLONE_CONFIG_BOX_URL="+davURL, "RCLONE_CONFIG_BOX_USER="+testUser, "RCLONE_CONFIG_BOX_PASS="+strings.TrimSpace(string(obscured)))
@@ -85,12 +85,12 @@ func (u *rcloneUpload) newRecordingProxy(target *url.URL) http.Handler {
 			return nil
 		}
 		path := strings.TrimPrefix(r.Request.URL.Path, "/dav/"+testUser+"/")
-		hash, known := u.scenario.source.hashes[path]
+		hash, known := u.scenario.uploadSource.hashes[path]
 		copies, err := strconv.Atoi(r.Header.Get("Redhen-Kept"))
 		if !known || err != nil {
 			return fmt.Errorf("write of %q answered Redhen-Kept %q", path, r.Header.Get("Redhen-Kept"))
 		}
-		u.scenario.ledger.recordAck(path, hash, copies)
+		u.scenario.writeLedger.recordAck(path, hash, copies)
 		u.filesAcked.Add(1)
 		return nil
 	}
@@ -114,7 +114,7 @@ func (c *countingReader) Read(b []byte) (int, error) {
 // progress returns the completed fraction of the upload, from 0 to 1. Files and bytes have equal
 // weight.
 func (u *rcloneUpload) progress() float64 {
-	src := u.scenario.source
+	src := u.scenario.uploadSource
 	return float64(u.filesAcked.Load())/float64(len(src.paths))/2 + float64(u.bytesSent.Load())/float64(src.totalBytes)/2
 }
 

@@ -57,8 +57,8 @@ type Config struct {
 
 	// RunCommand runs a system command and waits for it to exit.
 	RunCommand func(ctx context.Context, name string, args ...string) error
-	// UID is the user ID of the caller; 0 is root.
-	UID int
+	// CallerUID is the user ID of the caller; 0 is root.
+	CallerUID int
 }
 
 func (c *Config) rootedPath(p string) string { return filepath.Join("/", c.Root, p) }
@@ -101,7 +101,7 @@ func Install(ctx context.Context, c Config) error {
 
 func (c *Config) checkCanInstall() error {
 	switch {
-	case c.UID != 0:
+	case c.CallerUID != 0:
 		return ErrNotRoot
 	case c.fileExists(debianUnitPath):
 		return ErrDebianPackageInstalled
@@ -241,7 +241,7 @@ func (c *Config) enableUnitBySymlink() error {
 // and the user that owns it.
 func Uninstall(ctx context.Context, c Config) error {
 	switch {
-	case c.UID != 0:
+	case c.CallerUID != 0:
 		return ErrNotRoot
 	case c.fileExists(debianUnitPath):
 		return ErrDebianPackageInstalled

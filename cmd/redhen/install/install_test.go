@@ -163,7 +163,7 @@ func TestInstall_ChangesNothingIfChecksFail(t *testing.T) {
 		setUp func(*fakeMachine)
 		want  error
 	}{
-		"not root":   {func(m *fakeMachine) { m.UID = 1000 }, ErrNotRoot},
+		"not root":   {func(m *fakeMachine) { m.CallerUID = 1000 }, ErrNotRoot},
 		"no systemd": {func(m *fakeMachine) { os.Remove(filepath.Join(m.Root, "/usr/lib/systemd/systemd")) }, ErrNoSystemd},
 		"a package":  {func(m *fakeMachine) { m.writeFile(debianUnitPath, "") }, ErrDebianPackageInstalled},
 		"port taken": {func(m *fakeMachine) { m.HTTPAddr = taken.Addr().String() }, ErrPortInUse},

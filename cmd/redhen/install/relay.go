@@ -72,7 +72,7 @@ func InstallRelay(ctx context.Context, c Config, r RelayOptions) error {
 
 func (c *Config) checkCanInstallRelay() error {
 	switch {
-	case c.UID != 0:
+	case c.CallerUID != 0:
 		return ErrNotRoot
 	case !c.fileExists(systemdRuntimeDir):
 		return ErrNoSystemd
@@ -113,7 +113,7 @@ func (c *Config) renderRelaySettings(r RelayOptions) (string, error) {
 // relay has the same identity. The binary stays if a box uses it.
 func UninstallRelay(ctx context.Context, c Config) error {
 	switch {
-	case c.UID != 0:
+	case c.CallerUID != 0:
 		return ErrNotRoot
 	case !c.fileExists(RelayUnitPath):
 		return ErrNotInstalled

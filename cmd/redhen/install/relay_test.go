@@ -48,7 +48,7 @@ func TestInstallRelay_PreservesSettingsAndKey(t *testing.T) {
 func TestInstallRelay_RequiresRootAndSystemd(t *testing.T) {
 	r := RelayOptions{AllowedCircles: []string{strings.Repeat("ab", 16)}}
 	m := newFakeMachine(t, true)
-	m.UID = 1000
+	m.CallerUID = 1000
 	if err := InstallRelay(t.Context(), m.Config, r); !errors.Is(err, ErrNotRoot) {
 		t.Errorf("not root: %v", err)
 	}

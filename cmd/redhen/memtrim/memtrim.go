@@ -17,9 +17,9 @@ const (
 	heapSlackBytes    = 12 << 20 // an idle box's heap grows by less than this between two collections
 )
 
-// Trim polls the heap of this process and releases unused memory after each burst of work. It runs
+// RunTrimmer polls the heap of this process and releases unused memory after each burst of work. It runs
 // until ctx is done.
-func Trim(ctx context.Context) { trimLoop(ctx, readHeapStats, releaseMemory) }
+func RunTrimmer(ctx context.Context) { trimLoop(ctx, readHeapStats, releaseMemory) }
 
 // heapStats holds the heap memory obtained from the operating system and the cumulative total of
 // all allocations, both in bytes.

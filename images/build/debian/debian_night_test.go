@@ -20,7 +20,7 @@ func TestAddWifi_IncludesAllLibrariesAndFirmware(t *testing.T) {
 		if err := os.MkdirAll(filepath.Join(tree, "lib"), 0o755); err != nil {
 			t.Fatal(err)
 		}
-		if err := s.AddWifi(t.Context(), arch, tree); err != nil {
+		if err := s.AddWifiFiles(t.Context(), arch, tree); err != nil {
 			t.Fatal(err)
 		}
 		for _, program := range []string{"usr/sbin/wpa_supplicant", "usr/sbin/hostapd"} {

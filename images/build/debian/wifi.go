@@ -97,10 +97,10 @@ func wifiPackageNames(arch string) (names []string) {
 	return slices.Compact(names)
 }
 
-// AddWifi adds the files that are needed to join and to host Wi-Fi networks to an image's root
+// AddWifiFiles adds the files that are needed to join and to host Wi-Fi networks to an image's root
 // tree. These are wpa_supplicant and hostapd, their libraries in the places where the dynamic
 // linker looks for them, the regulatory database and, for Raspberry Pis, the Wi-Fi firmware.
-func (s *PackageStore) AddWifi(ctx context.Context, arch, tree string) error {
+func (s *PackageStore) AddWifiFiles(ctx context.Context, arch, tree string) error {
 	names := wifiPackageNames(arch)
 	paths, err := s.Fetch(ctx, arch, names...)
 	if err != nil {

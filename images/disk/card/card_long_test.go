@@ -17,7 +17,7 @@ import (
 func TestMakeFAT_IsReadableByMtools(t *testing.T) {
 	mcopy := testtier.RequireTool(t, "mcopy")
 	f := newTestImage(t, sampleFiles())
-	at := fmt.Sprintf("%s@@%d", f.Name(), int64(layout.BootStart))
+	at := fmt.Sprintf("%s@@%d", f.Name(), int64(layout.BootPartitionOffset))
 	for name, want := range sampleFiles() {
 		cmd := exec.Command(mcopy, "-n", "-i", at, "::"+name, "-")
 		cmd.Env = append(os.Environ(), "LC_ALL=C.UTF-8")

@@ -19,7 +19,7 @@ import (
 // 1.03).
 const (
 	clusterSize           = 2048 // small enough that 192 MiB have at least 65,525 clusters; fewer would mean FAT16
-	reservedSectors       = 32   // sectors before the first allocation table
+	reservedSectorCount   = 32   // sectors before the first allocation table
 	rootCluster           = 2
 	endOfChain            = 0x0fffffff
 	dirEntrySize          = 32
@@ -37,8 +37,8 @@ const (
 func MakeFAT(w io.WriterAt, x layout.Extent, files map[string][]byte, at time.Time) error {
 	m := &fatWriter{w: w, extent: x, modTime: at, allocTable: []uint32{0x0ffffff8, endOfChain}}
 	perTable := (x.Size/clusterSize + 2) * 4
-	m.tableSectors = (perTable + layout.SectorSize - 1) / layout.SectorSize
-	m.dataOffset = reservedSectors*layout.SectorSize + 2*m.tableSectors*layout.SectorSize
+	m.allocTableSectorCount = (perTable + layout.SectorSize - 1) / layout.SectorSize
+	m.dataOffset = reservedSectorCount*layout.SectorSize + 2*m.allocTableSectorCount*layout.SectorSize
 	m.clusterCount = (x.Size - m.dataOffset) / clusterSize
 	if m.clusterCount < 65525 || m.clusterCount > 1<<22 {
 		return fmt.Errorf("make FAT: %d clusters", m.clusterCount)
@@ -138,13 +138,13 @@ func (d *fileNode) fitsShortName() bool {
 
 // fatWriter writes one FAT32 file system.
 type fatWriter struct {
-	w            io.WriterAt
-	extent       layout.Extent
-	modTime      time.Time
-	allocTable   []uint32 // one entry for each allocated cluster
-	tableSectors int64
-	dataOffset   int64 // offset of cluster 2 in the partition
-	clusterCount int64
+	w                     io.WriterAt
+	extent                layout.Extent
+	modTime               time.Time
+	allocTable            []uint32 // one entry for each allocated cluster
+	allocTableSectorCount int64
+	dataOffset            int64 // offset of cluster 2 in the partition
+	clusterCount          int64
 }
 
 // allocateChain allocates a contiguous cluster chain for size bytes and returns its first cluster.
@@ -284,12 +284,12 @@ func longNameCharOffset(j int) int {
 }
 
 func (m *fatWriter) writeAllocTables() error {
-	b := make([]byte, m.tableSectors*layout.SectorSize)
+	b := make([]byte, m.allocTableSectorCount*layout.SectorSize)
 	for i, next := range m.allocTable {
 		binary.LittleEndian.PutUint32(b[4*i:], next)
 	}
 	for i := range int64(2) {
-		if _, err := m.w.WriteAt(b, m.extent.Start+(reservedSectors+i*m.tableSectors)*layout.SectorSize); err != nil {
+		if _, err := m.w.WriteAt(b, m.extent.Start+(reservedSectorCount+i*m.allocTableSectorCount)*layout.SectorSize); err != nil {
 			return err
 		}
 	}
@@ -300,17 +300,17 @@ func (m *fatWriter) writeAllocTables() error {
 // backup copies of both.
 func (m *fatWriter) writeBootSectors() error {
 	put16, put32 := binary.LittleEndian.PutUint16, binary.LittleEndian.PutUint32
-	b := make([]byte, reservedSectors*layout.SectorSize)
+	b := make([]byte, reservedSectorCount*layout.SectorSize)
 	copy(b, "\xeb\x58\x90redhen  ")
 	put16(b[11:], layout.SectorSize)
 	b[13] = clusterSize / layout.SectorSize
-	put16(b[14:], reservedSectors)
+	put16(b[14:], reservedSectorCount)
 	b[16], b[21] = 2, 0xf8 // two allocation tables; media type of a fixed disk
 	put16(b[24:], 63)
 	put16(b[26:], 255)
 	put32(b[28:], uint32(m.extent.Start/layout.SectorSize))
 	put32(b[32:], uint32(m.extent.Size/layout.SectorSize))
-	put32(b[36:], uint32(m.tableSectors))
+	put32(b[36:], uint32(m.allocTableSectorCount))
 	put32(b[44:], rootCluster)
 	put16(b[48:], 1)
 	put16(b[50:], 6)

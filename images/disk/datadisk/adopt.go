@@ -15,22 +15,22 @@ import (
 // adoptableDisk is a disk with the data of a box that ran from another SD card. It is either that
 // box's data disk or its SD card.
 type adoptableDisk struct {
-	Candidate
-	partitionID string // as in Assignment.PartitionID
+	CandidateDisk
+	partitionID string // as in DiskAssignment.PartitionID
 }
 
 // partitionContents is the result of inspecting a partition.
 type partitionContents struct {
 	hasBoxState bool // the partition has the state of a box that is in a circle
-	lastUsed    time.Time
+	lastUsedAt  time.Time
 	usedBytes   int64
 }
 
 // AdoptableDisks returns the disks and SD cards that hold the data of a box that ran from another
 // SD card.
-func (b *Manager) AdoptableDisks() (all []Candidate) {
+func (b *Manager) AdoptableDisks() (all []CandidateDisk) {
 	for _, o := range b.scanAdoptableDisks() {
-		all = append(all, o.Candidate)
+		all = append(all, o.CandidateDisk)
 	}
 	return all
 }
@@ -39,17 +39,17 @@ func (b *Manager) AdoptableDisks() (all []Candidate) {
 // the given disk. Nothing on the disk is erased. The data on the current SD card is deleted at that
 // boot, so this method is meant for an unclaimed box. An error is either a *[flash.RefusedError] or
 // means that the SD card does not work.
-func (b *Manager) AdoptDisk(device string) (Candidate, error) {
+func (b *Manager) AdoptDisk(device string) (CandidateDisk, error) {
 	if !b.assignMu.TryLock() {
-		return Candidate{}, newRefusal(CodeBusy, nil, "A disk is being made ready already. Nothing else was changed. Wait until that is done.")
+		return CandidateDisk{}, newRefusal(CodeFormatInProgress, nil, "A disk is being made ready already. Nothing else was changed. Wait until that is done.")
 	}
 	defer b.assignMu.Unlock()
 	for _, o := range b.scanAdoptableDisks() {
 		if o.Device == device {
-			return o.Candidate, Assignment{PartitionID: o.partitionID, DiskName: o.Name, AdoptExisting: true}.Write(b.CardDataDir)
+			return o.CandidateDisk, DiskAssignment{PartitionID: o.partitionID, DiskName: o.Name, AdoptExisting: true}.Write(b.CardDataDir)
 		}
 	}
-	return Candidate{}, newRefusal(CodeDiskNotFound, []any{"device", device}, "There is no disk %s with the data of a box. Nothing was changed. Is it plugged in?", device)
+	return CandidateDisk{}, newRefusal(CodeDiskNotFound, []any{"device", device}, "There is no disk %s with the data of a box. Nothing was changed. Is it plugged in?", device)
 }
 
 func (b *Manager) scanAdoptableDisks() (all []adoptableDisk) {
@@ -66,7 +66,7 @@ func (b *Manager) scanAdoptableDisks() (all []adoptableDisk) {
 		}
 		if seen[p.device+p.id] = c; c.hasBoxState {
 			d := p.disk
-			all = append(all, adoptableDisk{Candidate{Device: "/dev/" + d.Name, Name: displayName(d), Description: flash.DescribeDisk(d), Size: d.Size, HasDataPartition: true, LastUsed: c.lastUsed, UsedBytes: c.usedBytes}, p.id})
+			all = append(all, adoptableDisk{CandidateDisk{Device: "/dev/" + d.Name, Name: displayName(d), Description: flash.DescribeDisk(d), Size: d.Size, HasDataPartition: true, LastUsedAt: c.lastUsedAt, UsedBytes: c.usedBytes}, p.id})
 		}
 	}
 	b.contentsCache = seen

@@ -29,7 +29,7 @@ const adoptedMarkerSuffix = ".taken-up"
 // the SD card obsolete except its Wi-Fi settings. card and diskDir are the mount points of the two.
 // CompleteAdoption fails if the disk holds no box, or if the box on the SD card has joined a circle
 // since the assignment was written.
-func (o Assignment) CompleteAdoption(card, diskDir string) (Assignment, error) {
+func (o DiskAssignment) CompleteAdoption(card, diskDir string) (DiskAssignment, error) {
 	cardState, state := filepath.Join(card, layout.DataDiskStateDir), filepath.Join(diskDir, layout.DataDiskStateDir)
 	if err := checkHasBoxData(diskDir); err != nil {
 		return o, err
@@ -43,7 +43,7 @@ func (o Assignment) CompleteAdoption(card, diskDir string) (Assignment, error) {
 	if err := atomicfile.Replace(state+adoptedMarkerSuffix, []byte("another card went on with this disk\n")); err != nil {
 		return o, err
 	}
-	completed := Assignment{PartitionID: o.PartitionID, DiskName: o.DiskName, MoveComplete: true}
+	completed := DiskAssignment{PartitionID: o.PartitionID, DiskName: o.DiskName, MoveComplete: true}
 	if err := completed.Write(card); err != nil {
 		return o, err
 	}

@@ -58,8 +58,8 @@ func newSDCard(t *testing.T, booted bool) fakeDisk {
 	must(t, layout.WritePartitionTable(f, layout.ARM64, layout.ImageSize))
 	if booted {
 		_, data := newBlankDisk(t, 0)
-		must(t, datapart.Format(data, layout.MinDataSize))
-		_, err := io.Copy(io.NewOffsetWriter(f, layout.DataStart), io.NewSectionReader(data, 0, 1<<20))
+		must(t, datapart.Format(data, layout.MinDataPartitionSize))
+		_, err := io.Copy(io.NewOffsetWriter(f, layout.DataPartitionOffset), io.NewSectionReader(data, 0, 1<<20))
 		must(t, err)
 		writeStateFiles(t, m.dataDir, marchDate, statedir.KeyFile)
 	}
@@ -110,14 +110,14 @@ func newManagerWithDisks(t *testing.T, disks map[string]fakeDisk) *Manager {
 func TestAdoptableDisks_ListsOnlyDisksWithBoxData(t *testing.T) {
 	may := marchDate.AddDate(0, 2, 0)
 	moved := newSDCard(t, true).withBoxState(t, marchDate)
-	must(t, Assignment{PartitionID: newGUID(), MoveComplete: true}.Write(moved.dataDir))
+	must(t, DiskAssignment{PartitionID: newGUID(), MoveComplete: true}.Write(moved.dataDir))
 	b := newManagerWithDisks(t, map[string]fakeDisk{
 		"sda": newDataDisk(t).withBoxState(t, marchDate), "sdb": newSDCard(t, true).withBoxState(t, may),
 		"sdc": newSDCard(t, false), "sdd": newSDCard(t, true), "sde": moved, "sdf": newDataDisk(t),
 	})
 	got := map[string]time.Time{}
 	for _, d := range b.AdoptableDisks() {
-		got[d.Device] = d.LastUsed
+		got[d.Device] = d.LastUsedAt
 	}
 	if diff := cmp.Diff(map[string]time.Time{"/dev/sda": marchDate, "/dev/sdb": may}, got); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
@@ -154,7 +154,7 @@ func TestAdoptDisk_IsFoundOnAnotherBoard(t *testing.T) {
 
 // The data on the SD card becomes obsolete only if the SD card has no box and the disk has one.
 func TestCompleteAdoption_NeverDiscardsBoxData(t *testing.T) {
-	o := Assignment{PartitionID: newGUID(), DiskName: "the disk", AdoptExisting: true}
+	o := DiskAssignment{PartitionID: newGUID(), DiskName: "the disk", AdoptExisting: true}
 	old, own := newDataDisk(t).withBoxState(t, marchDate).dataDir, newDataDisk(t).withBoxState(t, marchDate).dataDir
 	for what, c := range map[string]struct{ card, disk string }{"an empty disk": {t.TempDir(), t.TempDir()}, "a card in a circle": {own, old}} {
 		_, err := o.CompleteAdoption(c.card, c.disk)
@@ -164,7 +164,7 @@ func TestCompleteAdoption_NeverDiscardsBoxData(t *testing.T) {
 	}
 	card := t.TempDir()
 	taken, err := o.CompleteAdoption(card, old)
-	if now, _, _ := ReadAssignment(card); err != nil || now != taken || now != (Assignment{PartitionID: o.PartitionID, DiskName: o.DiskName, MoveComplete: true}) {
+	if now, _, _ := ReadAssignment(card); err != nil || now != taken || now != (DiskAssignment{PartitionID: o.PartitionID, DiskName: o.DiskName, MoveComplete: true}) {
 		t.Errorf("%+v, %v", now, err)
 	}
 	// The old SD card is back. It failed before it recorded that its move was complete.
@@ -184,7 +184,7 @@ func TestCompleteAdoption_KeepsWifiOfNewCard(t *testing.T) {
 	attic, barn := seed.Wifi{SSID: "Attic", Passphrase: "correct horse"}, seed.Wifi{SSID: "Barn"}
 	must(t, seed.Save(settingsPath(card), seed.Seed{HouseName: "New", Wifi: []seed.Wifi{attic}}))
 	must(t, seed.Save(settingsPath(old), seed.Seed{HouseName: "Mill", Wifi: []seed.Wifi{barn}}))
-	_, err := Assignment{PartitionID: newGUID(), AdoptExisting: true}.CompleteAdoption(card, old)
+	_, err := DiskAssignment{PartitionID: newGUID(), AdoptExisting: true}.CompleteAdoption(card, old)
 	must(t, err)
 	if got, _ := seed.Load(settingsPath(old)); !got.Equal(seed.Seed{HouseName: "Mill", Wifi: []seed.Wifi{attic, barn}}) {
 		t.Errorf("got\n%s", seed.EncodeTOML(got))

@@ -25,9 +25,9 @@ import (
 	"redhen/provision/atomicfile"
 )
 
-// Assignment is a state file on the SD card. It says which disk holds the box's data, or will hold
+// DiskAssignment is a state file on the SD card. It says which disk holds the box's data, or will hold
 // it after the next boot.
-type Assignment struct {
+type DiskAssignment struct {
 	// PartitionID is the GUID of the partition. All redhen SD cards have the same partition GUIDs,
 	// so for another SD card it is the UUID of the file system instead.
 	PartitionID string `json:"part"`
@@ -38,7 +38,8 @@ type Assignment struct {
 	// AdoptExisting is true if the disk holds the data of a box that ran from another SD card, and
 	// this box is to continue with that data. Nothing is copied to the disk.
 	AdoptExisting bool `json:"found,omitempty"`
-	// FailureReason is the reason why the move failed. The data is then still on the SD card.
+	// FailureReason is the reason why moving the data to the disk failed. The data is then still on
+	// the SD card.
 	FailureReason string `json:"failed,omitempty"`
 }
 
@@ -47,9 +48,10 @@ const (
 	maxAssignmentSize  = 4 << 10 // bytes
 )
 
-// ReadAssignment returns the assignment in the data directory of an SD card, or false if there is
-// none. After an error, the location of the data is unknown.
-func ReadAssignment(dir string) (o Assignment, ok bool, err error) {
+// ReadAssignment returns the [DiskAssignment] of a data disk that is stored in the data directory
+// of an SD card, or false if there is none. After an error, the location of the box's data is
+// unknown.
+func ReadAssignment(dir string) (o DiskAssignment, ok bool, err error) {
 	b, err := atomicfile.Read(filepath.Join(dir, assignmentFileName), maxAssignmentSize)
 	if errors.Is(err, fs.ErrNotExist) {
 		return o, false, nil
@@ -67,7 +69,7 @@ func ReadAssignment(dir string) (o Assignment, ok bool, err error) {
 }
 
 // Write stores the assignment in the data directory of an SD card.
-func (o Assignment) Write(dir string) error {
+func (o DiskAssignment) Write(dir string) error {
 	b, err := json.Marshal(o)
 	if err != nil {
 		return err
@@ -75,11 +77,12 @@ func (o Assignment) Write(dir string) error {
 	return atomicfile.Replace(filepath.Join(dir, assignmentFileName), append(b, '\n'))
 }
 
-// RemoveAssignment deletes the assignment. The data stays on the SD card.
+// RemoveAssignment deletes the [DiskAssignment] of a data disk from the SD card. The box's data
+// stays on the SD card.
 func RemoveAssignment(dir string) error { return os.Remove(filepath.Join(dir, assignmentFileName)) }
 
-// Candidate is a disk that could hold the data of a box.
-type Candidate struct {
+// CandidateDisk is a disk that could hold the data of a box.
+type CandidateDisk struct {
 	Device      string // such as "/dev/sda"
 	Name        string // the user types this to confirm erasing the disk
 	Description string // for the command line: "USB disk Extreme 55AE, 931.5 GiB"
@@ -87,11 +90,11 @@ type Candidate struct {
 	// HasDataPartition is true if the disk has a redhen data partition. Such a disk may hold files
 	// that exist nowhere else.
 	HasDataPartition bool
-	// LastUsed and UsedBytes help the user tell apart the disks that [Manager.AdoptableDisks]
+	// LastUsedAt and UsedBytes help the user tell apart the disks that [Manager.AdoptableDisks]
 	// lists. They are the time at which the disk's box last recorded a change, and the amount of
 	// data on the disk. They are zero if unknown.
-	LastUsed  time.Time
-	UsedBytes int64
+	LastUsedAt time.Time
+	UsedBytes  int64
 }
 
 // Manager lists and selects data disks for a running box. The box's data may be on its SD card or
@@ -111,8 +114,8 @@ type Manager struct {
 	contentsCache map[string]partitionContents // for the partitions that are plugged in
 }
 
-// Candidates returns the disks that could take the data, sorted by device name.
-func (b *Manager) Candidates() (all []Candidate) {
+// CandidateDisks returns the disks that could store the box's data, sorted by device name.
+func (b *Manager) CandidateDisks() (all []CandidateDisk) {
 	for _, d := range disk.List(b.RootFS) {
 		if t, err := b.checkSuitable("/dev/"+d.Name, d); err == nil {
 			all = append(all, t)
@@ -125,9 +128,9 @@ func (b *Manager) Candidates() (all []Candidate) {
 // provided that typed is the name of the disk. Formatting takes minutes, during which the box keeps
 // serving. An error is either a *[flash.RefusedError] or means that the disk does not work. In both
 // cases the box's data stays where it was.
-func (b *Manager) FormatAndAssign(ctx context.Context, device, typed string) (Candidate, error) {
+func (b *Manager) FormatAndAssign(ctx context.Context, device, typed string) (CandidateDisk, error) {
 	if !b.assignMu.TryLock() {
-		return Candidate{}, newRefusal(CodeBusy, nil, "A disk is being made ready already. Nothing else was changed. Wait until that is done.")
+		return CandidateDisk{}, newRefusal(CodeFormatInProgress, nil, "A disk is being made ready already. Nothing else was changed. Wait until that is done.")
 	}
 	defer b.assignMu.Unlock()
 	t, err := b.findCandidate(device)
@@ -144,55 +147,55 @@ func (b *Manager) FormatAndAssign(ctx context.Context, device, typed string) (Ca
 	if err := ctx.Err(); err != nil { // the caller has stopped waiting
 		return t, err
 	}
-	return t, Assignment{PartitionID: part, DiskName: t.Name}.Write(b.CardDataDir)
+	return t, DiskAssignment{PartitionID: part, DiskName: t.Name}.Write(b.CardDataDir)
 }
 
 // MatchesName reports whether typed is the name of the disk, ignoring case and extra white space.
-func (t Candidate) MatchesName(typed string) bool {
+func (t CandidateDisk) MatchesName(typed string) bool {
 	return strings.EqualFold(strings.Join(strings.Fields(typed), " "), strings.Join(strings.Fields(t.Name), " "))
 }
 
 // findCandidate returns the candidate for a device. It fails if the box already has a data disk
 // assigned, or if the disk is missing or unsuitable.
-func (b *Manager) findCandidate(device string) (Candidate, error) {
+func (b *Manager) findCandidate(device string) (CandidateDisk, error) {
 	if o, ok, err := ReadAssignment(b.CardDataDir); err != nil || ok {
-		return Candidate{}, newRefusal(CodeAlreadyAssigned, []any{"disk", o.DiskName}, "This box keeps what it has on %s already, or is about to. Nothing was changed. To change that disk for another one, let a new box take the place of this one.", orDefault(o.DiskName, "a disk"))
+		return CandidateDisk{}, newRefusal(CodeAlreadyAssigned, []any{"disk", o.DiskName}, "This box keeps what it has on %s already, or is about to. Nothing was changed. To change that disk for another one, let a new box take the place of this one.", orDefault(o.DiskName, "a disk"))
 	}
 	for _, d := range disk.List(b.RootFS) {
 		if "/dev/"+d.Name == device {
 			return b.checkSuitable(device, d)
 		}
 	}
-	return Candidate{}, newRefusal(CodeDiskNotFound, []any{"device", device}, "There is no disk %s. Nothing was changed. Is it plugged in?", device)
+	return CandidateDisk{}, newRefusal(CodeDiskNotFound, []any{"device", device}, "There is no disk %s. Nothing was changed. Is it plugged in?", device)
 }
 
 // checkSuitable rejects a disk that is no better than the SD card or is too small for the box's
 // data.
-func (b *Manager) checkSuitable(device string, d disk.Disk) (Candidate, error) {
+func (b *Manager) checkSuitable(device string, d disk.Disk) (CandidateDisk, error) {
 	description := flash.DescribeDisk(d)
 	if where, ok := flash.FindDiskUse(b.RootFS, d); ok {
-		return Candidate{}, newRefusal(CodeDiskInUse, []any{"disk", displayName(d), "where", where}, "%s (%s) is in use, at %s. Nothing was changed. Name another disk.", device, description, where)
+		return CandidateDisk{}, newRefusal(CodeDiskInUse, []any{"disk", displayName(d), "where", where}, "%s (%s) is in use, at %s. Nothing was changed. Name another disk.", device, description, where)
 	}
 	usage, err := disk.UsageOf(b.StateDir)
 	if err != nil {
-		return Candidate{}, newRefusal(CodeUsageUnknown, []any{"why", err}, "Nobody can tell how much this box keeps (%v). Nothing was changed. Look at the box's faults first.", err)
+		return CandidateDisk{}, newRefusal(CodeDataSizeUnknown, []any{"why", err}, "Nobody can tell how much this box keeps (%v). Nothing was changed. Look at the box's faults first.", err)
 	}
 	switch {
 	case d.Kind == disk.SDCard || d.Kind == disk.USBStick || d.Kind == disk.EMMC || d.Kind == disk.OtherKind:
-		return Candidate{}, newRefusal(CodeLowEndurance, []any{"disk", displayName(d)}, "%s (%s) does not last longer than the card. Nothing was changed. Take an SSD or another real disk.", device, description)
+		return CandidateDisk{}, newRefusal(CodeLowEndurance, []any{"disk", displayName(d)}, "%s (%s) does not last longer than the card. Nothing was changed. Take an SSD or another real disk.", device, description)
 	case d.ReadOnly || d.Wear.WornOut:
-		return Candidate{}, newRefusal(CodeWornOut, []any{"disk", displayName(d)}, "%s (%s) is worn out or locked. Nothing was changed. Take another disk.", device, description)
-	case d.Block != layout.SectorSize:
-		return Candidate{}, newRefusal(CodeUnsupportedSectorSize, []any{"disk", displayName(d), "n", d.Block}, "%s (%s) counts in pieces of %d bytes, which redhen cannot use yet. Nothing was changed. Take another disk.", device, description, d.Block)
+		return CandidateDisk{}, newRefusal(CodeWornOut, []any{"disk", displayName(d)}, "%s (%s) is worn out or locked. Nothing was changed. Take another disk.", device, description)
+	case d.LogicalBlockSize != layout.SectorSize:
+		return CandidateDisk{}, newRefusal(CodeUnsupportedSectorSize, []any{"disk", displayName(d), "n", d.LogicalBlockSize}, "%s (%s) counts in pieces of %d bytes, which redhen cannot use yet. Nothing was changed. Take another disk.", device, description, d.LogicalBlockSize)
 	case d.Size < max(minDiskSize, usage.Used*5/4):
-		return Candidate{}, newRefusal(CodeTooSmall, []any{"disk", displayName(d)}, "%s (%s) is too small for what this box keeps. Nothing was changed. Take a larger disk.", device, description)
+		return CandidateDisk{}, newRefusal(CodeTooSmall, []any{"disk", displayName(d)}, "%s (%s) is too small for what this box keeps. Nothing was changed. Take a larger disk.", device, description)
 	}
-	return Candidate{Device: device, Name: displayName(d), Description: description, Size: d.Size, HasDataPartition: hasDataPartition(d)}, nil
+	return CandidateDisk{Device: device, Name: displayName(d), Description: description, Size: d.Size, HasDataPartition: hasDataPartition(d)}, nil
 }
 
 // hasDataPartition reports whether a disk has a redhen data partition.
 func hasDataPartition(d disk.Disk) bool {
-	return slices.ContainsFunc(d.Parts, func(p disk.Partition) bool { return p.Label == layout.DataPartitionLabel })
+	return slices.ContainsFunc(d.Partitions, func(p disk.Partition) bool { return p.Label == layout.DataPartitionLabel })
 }
 
 // displayName returns the name that the user sees for a disk and must type to have it erased.
@@ -208,12 +211,12 @@ type RefusalCode string
 // Reasons for rejecting a disk. The comments list the keys that the error has in
 // [flash.RefusedError.Details].
 const (
-	CodeBusy                  RefusalCode = "busy"      // another disk is being formatted
+	CodeFormatInProgress      RefusalCode = "busy"      // another disk is being formatted
 	CodeNameMismatch          RefusalCode = "misnamed"  // the typed name is wrong; keys: name, typed
 	CodeAlreadyAssigned       RefusalCode = "settled"   // the box already has a data disk; key: disk
 	CodeDiskNotFound          RefusalCode = "missing"   // there is no such disk; key: device
 	CodeDiskInUse             RefusalCode = "in-use"    // keys: disk, where
-	CodeUsageUnknown          RefusalCode = "uncounted" // the size of the box's data is unknown; key: why
+	CodeDataSizeUnknown       RefusalCode = "uncounted" // the size of the box's data is unknown; key: why
 	CodeLowEndurance          RefusalCode = "short"     // the disk does not last longer than an SD card; key: disk
 	CodeWornOut               RefusalCode = "worn"      // the disk is worn out or write-protected; key: disk
 	CodeUnsupportedSectorSize RefusalCode = "odd"       // the disk has sectors of n bytes; keys: disk, n

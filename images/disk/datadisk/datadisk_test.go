@@ -46,8 +46,8 @@ func refusalMessage(t *testing.T, err error) string {
 func TestManager_RejectsUnsuitableDisks(t *testing.T) {
 	root, name := piWithUnusedSSD(t)
 	b := &Manager{RootFS: root, CardDataDir: t.TempDir(), StateDir: t.TempDir()}
-	want := []Candidate{{Device: "/dev/sdz", Name: "SanDisk Extreme 55AE", Description: "USB disk SanDisk Extreme 55AE, 931.5 GiB", Size: 1953525168 * 512}}
-	if diff := cmp.Diff(want, b.Candidates()); diff != "" {
+	want := []CandidateDisk{{Device: "/dev/sdz", Name: "SanDisk Extreme 55AE", Description: "USB disk SanDisk Extreme 55AE, 931.5 GiB", Size: 1953525168 * 512}}
+	if diff := cmp.Diff(want, b.CandidateDisks()); diff != "" {
 		t.Fatalf("targets, -want +got:\n%s", diff)
 	}
 	dir := "sys/devices/platform/usb2/2-1/host0/block/" + name
@@ -81,7 +81,7 @@ func TestCandidates_FlagsDiskWithDataPartition(t *testing.T) {
 		boardtest.SetFile(root, part+"/partition", "1\n")
 		boardtest.SetFile(root, part+"/uevent", label)
 		b := &Manager{RootFS: root, CardDataDir: t.TempDir(), StateDir: t.TempDir()}
-		if all := b.Candidates(); len(all) != 1 || all[0].HasDataPartition != want {
+		if all := b.CandidateDisks(); len(all) != 1 || all[0].HasDataPartition != want {
 			t.Errorf("%q: %+v, want one with Box %t", label, all, want)
 		}
 	}
@@ -100,7 +100,7 @@ func TestFormatAndAssign_RequiresTypedDiskName(t *testing.T) {
 	if _, err := b.FormatAndAssign(t.Context(), "/dev/sdz", " sandisk  extreme 55ae"); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("with its name: %v", err)
 	}
-	if err := (Assignment{PartitionID: newGUID(), DiskName: "the disk"}).Write(b.CardDataDir); err != nil {
+	if err := (DiskAssignment{PartitionID: newGUID(), DiskName: "the disk"}).Write(b.CardDataDir); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := b.FormatAndAssign(t.Context(), "/dev/sdz", "SanDisk Extreme 55AE"); !strings.Contains(refusalMessage(t, err), "keeps what it has on the disk already") {
@@ -113,7 +113,7 @@ func TestAssignment_RoundTripsAndRejectsGarbage(t *testing.T) {
 	if _, ok, err := ReadAssignment(dir); ok || err != nil {
 		t.Fatalf("without one: %t, %v", ok, err)
 	}
-	want := Assignment{PartitionID: newGUID(), DiskName: "USB disk", MoveComplete: true}
+	want := DiskAssignment{PartitionID: newGUID(), DiskName: "USB disk", MoveComplete: true}
 	if err := want.Write(dir); err != nil {
 		t.Fatal(err)
 	}

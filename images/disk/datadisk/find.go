@@ -24,7 +24,7 @@ var (
 )
 
 // FindPartition returns the device path of the partition with the given ID, as stored in an
-// [Assignment]. The search is needed because device names change between boots and between boards.
+// [DiskAssignment]. The search is needed because device names change between boots and between boards.
 // root is rooted at /, and dev is the directory of the device files.
 func FindPartition(root fs.FS, dev, id string) (device string, err error) {
 	for _, p := range unusedPartitions(root, dev) {
@@ -46,7 +46,7 @@ func FindPartition(root fs.FS, dev, id string) (device string, err error) {
 type partitionInfo struct {
 	disk          disk.Disk
 	device, label string
-	id            string // as in Assignment.PartitionID
+	id            string // as in DiskAssignment.PartitionID
 }
 
 // unusedPartitions returns the partitions of all disks that are not in use.
@@ -56,7 +56,7 @@ func unusedPartitions(root fs.FS, dev string) (all []partitionInfo) {
 			continue
 		}
 		ids := readPartitionIDs(filepath.Join(dev, d.Name))
-		for _, p := range d.Parts {
+		for _, p := range d.Partitions {
 			if id := ids[p.Number]; id != "" {
 				all = append(all, partitionInfo{d, filepath.Join(dev, p.Name), p.Label, id})
 			}

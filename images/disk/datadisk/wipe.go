@@ -18,9 +18,9 @@ import (
 
 const (
 	wipeDoneMarkerName = "wiped"  // created on the SD card when WipeFreeSpace has finished
-	fillDirName        = "wiping" // holds the files with which WipeFreeSpace fills the SD card
-	fillBlockSize      = 4 << 20
-	fillFileSize       = 256 << 20
+	zeroFillDirName    = "wiping" // holds the files with which WipeFreeSpace fills the SD card
+	zeroFillBlockSize  = 4 << 20
+	zeroFillFileSize   = 256 << 20
 )
 
 // EraseStateDir removes a state directory whose content was moved. It first overwrites the small
@@ -31,7 +31,7 @@ func EraseStateDir(state string) error {
 		return nil
 	}
 	for _, e := range entries {
-		if info, statErr := e.Info(); statErr == nil && info.Mode().IsRegular() && info.Size() <= fillBlockSize {
+		if info, statErr := e.Info(); statErr == nil && info.Mode().IsRegular() && info.Size() <= zeroFillBlockSize {
 			err = errors.Join(err, overwriteWithZeros(filepath.Join(state, e.Name()), info.Size()))
 		}
 	}
@@ -53,7 +53,7 @@ func overwriteWithZeros(path string, size int64) error {
 // WipeFreeSpace overwrites all free blocks of the file system mounted at card with zeros. This is
 // done only once and may take hours. After a restart, the wipe resumes where it stopped.
 func WipeFreeSpace(card string) error {
-	done, dir := filepath.Join(card, wipeDoneMarkerName), filepath.Join(card, fillDirName)
+	done, dir := filepath.Join(card, wipeDoneMarkerName), filepath.Join(card, zeroFillDirName)
 	if _, err := os.Stat(done); err == nil {
 		return nil
 	}
@@ -71,7 +71,7 @@ func WipeFreeSpace(card string) error {
 	return atomicfile.Replace(done, nil)
 }
 
-// fillWithZeros extends a file with zeros to fillFileSize bytes.
+// fillWithZeros extends a file with zeros to zeroFillFileSize bytes.
 func fillWithZeros(path string) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	if err != nil {
@@ -79,7 +79,7 @@ func fillWithZeros(path string) error {
 	}
 	defer f.Close()
 	size, err := f.Seek(0, io.SeekEnd)
-	for zeros := make([]byte, fillBlockSize); err == nil && size < fillFileSize; size += fillBlockSize {
+	for zeros := make([]byte, zeroFillBlockSize); err == nil && size < zeroFillFileSize; size += zeroFillBlockSize {
 		_, err = f.Write(zeros)
 		err = errors.Join(err, f.Sync()) // also flushes a last, partial block, and limits dirty memory
 	}

@@ -28,11 +28,11 @@ const (
 )
 
 const (
-	// formatMarker is stored at the start of the partition while it is being formatted. ext4 does
+	// formattingInProgressMarker is stored at the start of the partition while it is being formatted. ext4 does
 	// not use the first 1024 bytes.
-	formatMarker = "redhen makes this file system\n"
-	// inspectSize is how many leading bytes are zero in an unformatted partition.
-	inspectSize = 1 << 20
+	formattingInProgressMarker = "redhen makes this file system\n"
+	// unformattedZeroPrefixSize is how many leading bytes are zero in an unformatted partition.
+	unformattedZeroPrefixSize = 1 << 20
 
 	superblockOffset = 1024 // see Documentation/filesystems/ext4/super.rst
 	magicOffset      = superblockOffset + 0x38
@@ -44,12 +44,12 @@ const (
 
 // Inspect reports what a partition holds.
 func Inspect(part io.ReaderAt) (PartitionState, error) {
-	b := make([]byte, inspectSize)
+	b := make([]byte, unformattedZeroPrefixSize)
 	if _, err := part.ReadAt(b, 0); err != nil {
 		return StateUnrecognized, fmt.Errorf("look at the data partition: %w", err)
 	}
 	switch {
-	case bytes.HasPrefix(b, []byte(formatMarker)):
+	case bytes.HasPrefix(b, []byte(formattingInProgressMarker)):
 		return StateUnformatted, nil
 	case binary.LittleEndian.Uint16(b[magicOffset:]) == ext4Magic:
 		if binary.LittleEndian.Uint16(b[fsStateOffset:])&fsStateErrorFlag != 0 {
@@ -66,7 +66,7 @@ func Inspect(part io.ReaderAt) (PartitionState, error) {
 // there is no file system.
 func FileSystemUUID(part io.ReaderAt) string {
 	var b [uuidOffset + 16]byte
-	if _, err := part.ReadAt(b[:], 0); err != nil || bytes.HasPrefix(b[:], []byte(formatMarker)) || binary.LittleEndian.Uint16(b[magicOffset:]) != ext4Magic {
+	if _, err := part.ReadAt(b[:], 0); err != nil || bytes.HasPrefix(b[:], []byte(formattingInProgressMarker)) || binary.LittleEndian.Uint16(b[magicOffset:]) != ext4Magic {
 		return ""
 	}
 	id := b[uuidOffset:]
@@ -94,7 +94,7 @@ func inodesPerGroup(size int64) int64 {
 // Format creates the file system on an unformatted partition of size bytes. If it is interrupted,
 // the partition still counts as unformatted.
 func Format(part *os.File, size int64) error {
-	if size < layout.MinDataSize/2 {
+	if size < layout.MinDataPartitionSize/2 {
 		return fmt.Errorf("make data partition: %d bytes are too few", size)
 	}
 	if err := formatWithMarker(part, size/blockSize*blockSize); err != nil {
@@ -103,13 +103,13 @@ func Format(part *os.File, size int64) error {
 	return nil
 }
 
-// formatWithMarker writes formatMarker, creates the file system, and removes the marker once the
-// file system reads back as valid.
+// formatWithMarker writes formattingInProgressMarker, creates the file system, and removes the
+// marker once the file system reads back as valid.
 func formatWithMarker(part *os.File, size int64) error {
-	if err := writeAndSync(part, []byte(formatMarker), 0); err != nil {
+	if err := writeAndSync(part, []byte(formattingInProgressMarker), 0); err != nil {
 		return err
 	}
-	if err := writeAndSync(part, make([]byte, preformatWipeSize), int64(len(formatMarker))); err != nil {
+	if err := writeAndSync(part, make([]byte, preformatWipeSize), int64(len(formattingInProgressMarker))); err != nil {
 		return err
 	}
 	groups := (size/blockSize + blocksPerGroup - 1) / blocksPerGroup
@@ -128,16 +128,17 @@ func formatWithMarker(part *os.File, size int64) error {
 	if err != nil || state != StateReady {
 		return errors.Join(err, fmt.Errorf("it does not read back"))
 	}
-	return writeAndSync(part, make([]byte, len(formatMarker)), 0)
+	return writeAndSync(part, make([]byte, len(formattingInProgressMarker)), 0)
 }
 
-// inspectIgnoringMarker is like [Inspect], but treats the bytes of formatMarker as zeros.
+// inspectIgnoringMarker is like [Inspect], but treats the bytes of formattingInProgressMarker as
+// zeros.
 func inspectIgnoringMarker(part *os.File) (PartitionState, error) {
-	b := make([]byte, inspectSize)
+	b := make([]byte, unformattedZeroPrefixSize)
 	if _, err := part.ReadAt(b, 0); err != nil {
 		return StateUnrecognized, err
 	}
-	return Inspect(bytes.NewReader(append(make([]byte, len(formatMarker)), b[len(formatMarker):]...)))
+	return Inspect(bytes.NewReader(append(make([]byte, len(formattingInProgressMarker)), b[len(formattingInProgressMarker):]...)))
 }
 
 func writeAndSync(f *os.File, b []byte, at int64) error {

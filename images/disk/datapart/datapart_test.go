@@ -46,7 +46,7 @@ func checkFileSystem(t *testing.T, f *os.File) {
 }
 
 func TestFormat_CreatesCleanFileSystem(t *testing.T) {
-	for _, size := range []int64{layout.MinDataSize, 900<<20 + 12345, 3 << 30} {
+	for _, size := range []int64{layout.MinDataPartitionSize, 900<<20 + 12345, 3 << 30} {
 		f := newTestPartition(t, size)
 		if got := mustInspect(t, f); got != StateUnformatted {
 			t.Fatalf("an empty partition is %d, want Fresh", got)
@@ -69,7 +69,7 @@ func TestFormat_HandlesLeftoverData(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := f.WriteAt(make([]byte, inspectSize), 0); err != nil { // writing an image does the same
+	if _, err := f.WriteAt(make([]byte, unformattedZeroPrefixSize), 0); err != nil { // writing an image does the same
 		t.Fatal(err)
 	}
 	if err := Format(f, size); err != nil {
@@ -79,17 +79,17 @@ func TestFormat_HandlesLeftoverData(t *testing.T) {
 }
 
 func TestFormat_RestartsAfterInterruption(t *testing.T) {
-	f := newTestPartition(t, layout.MinDataSize)
-	if err := Format(f, layout.MinDataSize); err != nil {
+	f := newTestPartition(t, layout.MinDataPartitionSize)
+	if err := Format(f, layout.MinDataPartitionSize); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := f.WriteAt([]byte(formatMarker), 0); err != nil { // simulates the loss of the last write
+	if _, err := f.WriteAt([]byte(formattingInProgressMarker), 0); err != nil { // simulates the loss of the last write
 		t.Fatal(err)
 	}
 	if got := mustInspect(t, f); got != StateUnformatted {
 		t.Fatalf("a marked partition is %d, want Fresh", got)
 	}
-	if err := Format(f, layout.MinDataSize); err != nil {
+	if err := Format(f, layout.MinDataPartitionSize); err != nil {
 		t.Fatal(err)
 	}
 	if got := mustInspect(t, f); got != StateReady {
@@ -99,8 +99,8 @@ func TestFormat_RestartsAfterInterruption(t *testing.T) {
 }
 
 func TestInspect_NeverReportsUsedPartitionAsUnformatted(t *testing.T) {
-	f := newTestPartition(t, layout.MinDataSize)
-	if err := Format(f, layout.MinDataSize); err != nil {
+	f := newTestPartition(t, layout.MinDataPartitionSize)
+	if err := Format(f, layout.MinDataPartitionSize); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := f.WriteAt([]byte{fsStateErrorFlag | 1, 0}, fsStateOffset); err != nil {

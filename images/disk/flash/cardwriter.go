@@ -26,7 +26,7 @@ func (b CardWriter) CheckTarget(path string, anyDisk bool) (Target, error) {
 		return t, err
 	case !t.IsDevice:
 		return t, newRefusal("%s is no card. Nothing was changed. Name the device of a card in this box's reader.", path)
-	case !t.LooksLikeCard && !anyDisk:
+	case !t.LooksLikeSDCard && !anyDisk:
 		return t, newRefusal("%s does not look like a card: it is a %s. Nothing was changed. If you are sure, say that any disk will do.", path, t.Description)
 	}
 	return t, nil

@@ -120,15 +120,15 @@ func TestListCards_OmitsDisksInUse(t *testing.T) {
 		t.Errorf("all disks are in use, and yet %+v", got)
 	}
 	got := ListCards(piWithoutMounts(t))
-	if len(got) != 2 || got[0].Path != "/dev/mmcblk0" || !got[0].LooksLikeCard || got[1].LooksLikeCard {
+	if len(got) != 2 || got[0].Path != "/dev/mmcblk0" || !got[0].LooksLikeSDCard || got[1].LooksLikeSDCard {
 		t.Errorf("got %+v", got)
 	}
 }
 
 // The SD card of a box is flagged, so that it is not offered to the user as if it were empty.
 func TestCheckWholeDisk_FlagsCardWithBoxData(t *testing.T) {
-	for size, want := range map[int64]bool{layout.MinDataSize: false, 7 << 30: true} {
-		d := disk.Disk{Name: "sdz", Kind: disk.USBStick, Size: 8 << 30, Parts: []disk.Partition{{Label: layout.DataPartitionLabel, Size: size}}}
+	for size, want := range map[int64]bool{layout.MinDataPartitionSize: false, 7 << 30: true} {
+		d := disk.Disk{Name: "sdz", Kind: disk.USBStick, Size: 8 << 30, Partitions: []disk.Partition{{Label: layout.DataPartitionLabel, Size: size}}}
 		if got, err := checkWholeDisk(piWithoutMounts(t), "/dev/sdz", d); err != nil || got.HasBoxData != want {
 			t.Errorf("with %d bytes for data: %+v, %v", size, got, err)
 		}

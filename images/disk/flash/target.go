@@ -35,9 +35,9 @@ type Target struct {
 	Path        string
 	IsDevice    bool   // false for a file
 	Description string // for the user: "card SD32G, 29.7 GiB"
-	// LooksLikeCard is false for a disk that does not look like an SD card. Writing to such a disk
+	// LooksLikeSDCard is false for a disk that does not look like an SD card. Writing to such a disk
 	// needs a second confirmation.
-	LooksLikeCard bool
+	LooksLikeSDCard bool
 	// HasBoxData is true if a box has stored its data on the target.
 	HasBoxData bool
 }
@@ -81,7 +81,7 @@ func checkNewFile(path string) (Target, error) {
 	if strings.HasPrefix(filepath.Clean(path), "/dev/") {
 		return Target{}, newRefusal("There is no %s. Nothing was changed. Is the card in its reader?", path)
 	}
-	return Target{Path: path, Description: "the file " + path, LooksLikeCard: true}, nil
+	return Target{Path: path, Description: "the file " + path, LooksLikeSDCard: true}, nil
 }
 
 // checkExistingFile accepts an existing file as a target only if it is empty or a redhen image.
@@ -92,19 +92,19 @@ func checkExistingFile(path string) (Target, error) {
 	}
 	defer f.Close()
 	if st, err := f.Stat(); err == nil && st.Size() == 0 {
-		return Target{Path: path, Description: "the file " + path, LooksLikeCard: true}, nil
+		return Target{Path: path, Description: "the file " + path, LooksLikeSDCard: true}, nil
 	}
 	if _, err := layout.FindDataPartition(f); err != nil {
 		return Target{}, newRefusal("%s is there already, and is no redhen image. Nothing was changed. Name another file, or remove that one.", path)
 	}
-	return Target{Path: path, Description: "the file " + path, LooksLikeCard: true}, nil
+	return Target{Path: path, Description: "the file " + path, LooksLikeSDCard: true}, nil
 }
 
 // checkDevice checks that a block device is a whole disk that may be flashed.
 func checkDevice(root fs.FS, path string) (Target, error) {
 	name := filepath.Base(path)
 	for _, d := range disk.List(root) {
-		for _, p := range d.Parts {
+		for _, p := range d.Partitions {
 			if p.Name == name {
 				return Target{}, newRefusal("%s is one partition of %s. Nothing was changed. Name the whole card: /dev/%s.", path, d.Name, d.Name)
 			}
@@ -131,17 +131,17 @@ func checkWholeDisk(root fs.FS, path string, d disk.Disk) (Target, error) {
 	case d.Size > maxCardSize:
 		return Target{}, newRefusal("%s (%s) is too large to be a card. Nothing was changed. Name the card's device.", path, description)
 	}
-	return Target{Path: path, IsDevice: true, Description: description, LooksLikeCard: looksLikeCard(d), HasBoxData: slices.ContainsFunc(d.Parts, hasBoxData)}, nil
+	return Target{Path: path, IsDevice: true, Description: description, LooksLikeSDCard: looksLikeSDCard(d), HasBoxData: slices.ContainsFunc(d.Partitions, hasBoxData)}, nil
 }
 
 // hasBoxData reports whether a box has stored its data on a partition. This shows in the size,
 // because the data partition of an image grows at the first boot.
 func hasBoxData(p disk.Partition) bool {
-	return p.Label == layout.DataPartitionLabel && p.Size > layout.MinDataSize
+	return p.Label == layout.DataPartitionLabel && p.Size > layout.MinDataPartitionSize
 }
 
-// looksLikeCard reports whether a disk is an SD card, or a USB stick or card reader.
-func looksLikeCard(d disk.Disk) bool {
+// looksLikeSDCard reports whether a disk is an SD card, or a USB stick or card reader.
+func looksLikeSDCard(d disk.Disk) bool {
 	return d.Kind == disk.SDCard || d.Kind == disk.USBStick
 }
 
@@ -159,7 +159,7 @@ func DescribeDisk(d disk.Disk) string {
 func FindDiskUse(root fs.FS, d disk.Disk) (string, bool) {
 	names := map[string]bool{"/dev/" + d.Name: true}
 	dirs := []string{"sys/block/" + d.Name}
-	for _, p := range d.Parts {
+	for _, p := range d.Partitions {
 		names["/dev/"+p.Name] = true
 		dirs = append(dirs, "sys/block/"+d.Name+"/"+p.Name)
 	}

@@ -126,7 +126,7 @@ func (h *Header) validate() error {
 		switch {
 		case f.Size < 0 || len(f.Name) > maxNameLen:
 			return fmt.Errorf("%q is out of its limits", f.Name)
-		case f.Name == RootFileName && f.Size <= layout.RootSize:
+		case f.Name == RootFileName && f.Size <= layout.RootPartitionSize:
 		case isBoot && fs.ValidPath(name) && name != "." && !strings.ContainsAny(name, `\:*?"<>|`):
 			boot += f.Size
 		default:

@@ -25,8 +25,8 @@ import (
 //	redhen-1795000000+2   a release on trial, which may be started two more times
 //	root, new             temporary files of a release that is being unpacked
 type ReleaseDir struct {
-	Path           string
-	RunningRelease uint64 // release number of the calling program
+	Path                 string
+	RunningReleaseNumber uint64 // release number of the calling program
 }
 
 // NewReleaseDir returns the release directory inside the state directory, as seen by the release
@@ -45,14 +45,14 @@ var ErrNoExec = errors.New("the state directory is mounted noexec")
 
 // releaseFile describes one executable in the release directory.
 type releaseFile struct {
-	releaseNumber uint64
-	onTrial       bool
-	startsLeft    uint64 // remaining starts of a release on trial
+	releaseNumber   uint64
+	onTrial         bool
+	trialStartsLeft uint64 // remaining starts of a release on trial
 }
 
 func (e releaseFile) fileName() string {
 	if e.onTrial {
-		return fmt.Sprintf("redhen-%d+%d", e.releaseNumber, e.startsLeft)
+		return fmt.Sprintf("redhen-%d+%d", e.releaseNumber, e.trialStartsLeft)
 	}
 	return fmt.Sprintf("redhen-%d", e.releaseNumber)
 }
@@ -63,7 +63,7 @@ func parseReleaseFile(name string) (e releaseFile, ok bool) {
 	number, left, trial := strings.Cut(strings.TrimPrefix(name, "redhen-"), "+")
 	e.onTrial = trial
 	e.releaseNumber, _ = strconv.ParseUint(number, 10, 64) // an invalid number fails the name comparison below
-	e.startsLeft, _ = strconv.ParseUint(left, 10, 64)
+	e.trialStartsLeft, _ = strconv.ParseUint(left, 10, 64)
 	return e, e.fileName() == name
 }
 
@@ -94,7 +94,7 @@ func (f ReleaseDir) listReleases() (all []releaseFile, err error) {
 // release is the installed executable.
 func (f ReleaseDir) runningFile() (releaseFile, error) {
 	all, err := f.listReleases()
-	if i := slices.IndexFunc(all, func(e releaseFile) bool { return e.releaseNumber == f.RunningRelease }); i >= 0 {
+	if i := slices.IndexFunc(all, func(e releaseFile) bool { return e.releaseNumber == f.RunningReleaseNumber }); i >= 0 {
 		return all[i], nil
 	}
 	return releaseFile{}, err
@@ -163,7 +163,7 @@ func (f ReleaseDir) removeAllButRunning() error {
 	}
 	files, err := f.listFiles()
 	for _, file := range files {
-		if e, ok := parseReleaseFile(file.Name()); !ok || e.releaseNumber != f.RunningRelease {
+		if e, ok := parseReleaseFile(file.Name()); !ok || e.releaseNumber != f.RunningReleaseNumber {
 			err = errors.Join(err, os.RemoveAll(f.filePath(file.Name())))
 		}
 	}

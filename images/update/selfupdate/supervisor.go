@@ -72,7 +72,7 @@ func (s Supervisor) selectRelease() (releaseFile, string) {
 		s.Log.Error("releases are not known", "err", err)
 	}
 	for _, e := range all {
-		if e.releaseNumber <= s.Releases.RunningRelease || e.onTrial && e.startsLeft == 0 {
+		if e.releaseNumber <= s.Releases.RunningReleaseNumber || e.onTrial && e.trialStartsLeft == 0 {
 			s.removeRelease(e)
 			continue
 		}
@@ -83,7 +83,7 @@ func (s Supervisor) selectRelease() (releaseFile, string) {
 		}
 		s.Log.Error("release is passed over", "number", e.releaseNumber, "err", err)
 	}
-	return releaseFile{releaseNumber: s.Releases.RunningRelease}, s.InstalledPath
+	return releaseFile{releaseNumber: s.Releases.RunningReleaseNumber}, s.InstalledPath
 }
 
 // prepareStart verifies the checksum of an executable. If the release is on trial, it also
@@ -93,7 +93,7 @@ func (s Supervisor) prepareStart(e releaseFile) (releaseFile, error) {
 	if _, err := ReadStamp(path); err != nil || !e.onTrial {
 		return e, err
 	}
-	e.startsLeft--
+	e.trialStartsLeft--
 	return e, atomicfile.Rename(path, s.Releases.filePath(e.fileName()))
 }
 

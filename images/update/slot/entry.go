@@ -15,12 +15,12 @@ import (
 // bootEntry is a systemd-boot entry file for one slot
 // (https://uapi-group.org/specifications/specs/boot_loader_specification).
 type bootEntry struct {
-	stem        string // file name before the counter: "redhen-4-b", or "redhen-b" in the first release
-	bootCounter string // "+2-1": tries left and tries made; "" if confirmed
-	extension   string // ".conf", in the letter case found on the card
-	slot        layout.Slot
-	generation  uint64 // the entry with the highest generation boots
-	content     []byte
+	fileNameStem string // file name before the counter: "redhen-4-b", or "redhen-b" in the first release
+	bootCounter  string // "+2-1": tries left and tries made; "" if confirmed
+	extension    string // ".conf", in the letter case found on the card
+	slot         layout.Slot
+	generation   uint64 // the entry with the highest generation boots
+	content      []byte
 }
 
 // EncodeBootEntry returns the file name and the content of a slot's boot entry with the kernel
@@ -41,7 +41,7 @@ func newBootEntry(s layout.Slot, release string, generation uint64, cmdline stri
 
 // withGeneration returns a copy of the entry with the given generation in its name and content.
 func (e bootEntry) withGeneration(generation uint64) bootEntry {
-	e.stem, e.generation = fmt.Sprintf("redhen-%d-%s", generation, e.slot), generation
+	e.fileNameStem, e.generation = fmt.Sprintf("redhen-%d-%s", generation, e.slot), generation
 	e.content = versionLineRegexp.ReplaceAll(e.content, fmt.Appendf(nil, "version %d", generation))
 	return e
 }
@@ -50,7 +50,7 @@ var versionLineRegexp = regexp.MustCompile(`(?m)^version .*$`)
 
 // path returns the entry's path on the boot partition.
 func (e bootEntry) path() string {
-	return path.Join(layout.BootEntriesDir, e.stem+e.bootCounter+e.extension)
+	return path.Join(layout.BootEntriesDir, e.fileNameStem+e.bootCounter+e.extension)
 }
 
 // isBootable reports whether the entry has a linux line, without which it boots nothing.
@@ -82,7 +82,7 @@ func readBootEntries(boot fs.FS) (all bootEntries, err error) {
 		if m == nil {
 			continue
 		}
-		e := bootEntry{stem: m[1], bootCounter: m[4], extension: m[5], slot: layout.Slot(strings.ToLower(m[3]))}
+		e := bootEntry{fileNameStem: m[1], bootCounter: m[4], extension: m[5], slot: layout.Slot(strings.ToLower(m[3]))}
 		e.content, _ = fs.ReadFile(boot, path.Join(layout.BootEntriesDir, f.Name())) // an unreadable entry counts as not bootable
 		e.generation = max(parseUintOrZero(m[2]), parseGeneration(e.content))
 		all = append(all, e)

@@ -20,7 +20,7 @@ var legacyEntryNameRegexp = regexp.MustCompile(`^redhen-[ab](\+\d(-\d)?)?\.conf$
 func (u legacyUEFILoader) knownEntries() (all bootEntries) {
 	list, err := u.readEntries()
 	for _, e := range list {
-		if legacyEntryNameRegexp.MatchString(e.stem + e.bootCounter + e.extension) {
+		if legacyEntryNameRegexp.MatchString(e.fileNameStem + e.bootCounter + e.extension) {
 			all = append(all, e)
 		}
 	}
@@ -32,7 +32,7 @@ func (u legacyUEFILoader) knownEntries() (all bootEntries) {
 
 func (u legacyUEFILoader) runningEntry() (own bootEntry) {
 	for _, e := range u.knownEntries() {
-		if e.slot == u.running {
+		if e.slot == u.runningSlot {
 			return e
 		}
 	}
@@ -43,7 +43,7 @@ func (u legacyUEFILoader) OnTrial() (bool, error) { return u.runningEntry().boot
 
 func (u legacyUEFILoader) DisableInactiveSlot() error {
 	for _, e := range u.knownEntries() {
-		if e.slot != u.running {
+		if e.slot != u.runningSlot {
 			u.remove(e.path())
 		}
 	}
@@ -52,8 +52,8 @@ func (u legacyUEFILoader) DisableInactiveSlot() error {
 
 func (u legacyUEFILoader) ScheduleTrial(release, cmdline string) error {
 	u.DisableInactiveSlot()
-	e := newBootEntry(u.running.Other(), release, u.knownEntries().maxGeneration()+1, cmdline)
-	e.stem, e.bootCounter = "redhen-"+string(e.slot), "+3"
+	e := newBootEntry(u.runningSlot.Other(), release, u.knownEntries().maxGeneration()+1, cmdline)
+	e.fileNameStem, e.bootCounter = "redhen-"+string(e.slot), "+3"
 	return u.create(e.path(), e.content)
 }
 

@@ -22,16 +22,16 @@ import (
 // scenarios run it against a model that is based on that documentation.
 type PiLoader struct {
 	bootFS
-	running    layout.Slot
-	reboot     func(command string) error
-	deviceTree fs.FS // if nil, the hardware is not inspected
+	runningSlot layout.Slot
+	reboot      func(command string) error
+	deviceTree  fs.FS // if nil, the hardware is not inspected
 }
 
 var _ Loader = (*PiLoader)(nil)
 
 // NewPiLoader returns a loader for the boot partition that is mounted at dir.
 func NewPiLoader(dir string, running layout.Slot) *PiLoader {
-	return &PiLoader{bootFS: mountedFAT(dir), running: running, reboot: reboot}
+	return &PiLoader{bootFS: mountedFAT(dir), runningSlot: running, reboot: reboot}
 }
 
 // osPrefixKey is the key in config.txt that selects the slot to boot.
@@ -92,7 +92,7 @@ func (p *PiLoader) hasChip(name string) bool {
 }
 
 // RunningSlot implements Loader.
-func (p *PiLoader) RunningSlot() layout.Slot { return p.running }
+func (p *PiLoader) RunningSlot() layout.Slot { return p.runningSlot }
 
 // OnTrial implements Loader.
 func (p *PiLoader) OnTrial() (bool, error) {
@@ -102,7 +102,7 @@ func (p *PiLoader) OnTrial() (bool, error) {
 	}
 	for line := range strings.Lines(string(b)) {
 		if v, ok := strings.CutPrefix(strings.TrimSpace(line), osPrefixKey); ok {
-			return v != p.running.KernelDir()+"/", nil
+			return v != p.runningSlot.KernelDir()+"/", nil
 		}
 	}
 	return false, nil
@@ -130,7 +130,7 @@ func (p *PiLoader) DisableInactiveSlot() error {
 
 // ScheduleTrial implements Loader.
 func (p *PiLoader) ScheduleTrial(_, cmdline string) error {
-	other := p.running.Other()
+	other := p.runningSlot.Other()
 	if err := p.create(path.Join(other.KernelDir(), layout.CmdlineTxt), []byte(cmdline+"\n")); err != nil {
 		return fmt.Errorf("try slot: %w", err)
 	}
@@ -189,7 +189,7 @@ func (p *PiLoader) Confirm() error {
 	if err != nil || !trial {
 		return err
 	}
-	b, err := p.configForSlot(p.running)
+	b, err := p.configForSlot(p.runningSlot)
 	if err == nil {
 		err = p.replace(layout.ConfigTxt, b)
 	}

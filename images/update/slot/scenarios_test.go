@@ -359,7 +359,7 @@ func (staleTrybootPiLoader) DiscardFailedTrial() error { return nil }
 type nonAtomicPiLoader struct{ *PiLoader }
 
 func (p nonAtomicPiLoader) Confirm() error {
-	b, err := p.configForSlot(p.running)
+	b, err := p.configForSlot(p.runningSlot)
 	return errors.Join(err, p.create(layout.ConfigTxt, b), p.remove(layout.TrybootTxt))
 }
 

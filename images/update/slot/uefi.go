@@ -14,8 +14,8 @@ import (
 // version field. The entry's generation is therefore stored in both places.
 type UEFILoader struct {
 	bootFS
-	running layout.Slot
-	reboot  func(command string) error
+	runningSlot layout.Slot
+	reboot      func(command string) error
 }
 
 var _ Loader = (*UEFILoader)(nil)
@@ -32,7 +32,7 @@ func NewUEFILoader(dir string, running layout.Slot) *UEFILoader {
 func (u *UEFILoader) readEntries() (bootEntries, error) { return readBootEntries(u) }
 
 // RunningSlot implements Loader.
-func (u *UEFILoader) RunningSlot() layout.Slot { return u.running }
+func (u *UEFILoader) RunningSlot() layout.Slot { return u.runningSlot }
 
 // CheckTrialSupport implements Loader.
 func (u *UEFILoader) CheckTrialSupport() error { return nil }
@@ -43,7 +43,7 @@ func (u *UEFILoader) OnTrial() (bool, error) {
 	if err != nil {
 		return false, fmt.Errorf("look at the slots: %w", err)
 	}
-	return all.isOnTrial(u.running), nil
+	return all.isOnTrial(u.runningSlot), nil
 }
 
 // DiscardFailedTrial implements Loader. It has nothing to do, because a slot that failed its trial
@@ -56,11 +56,11 @@ func (u *UEFILoader) DisableInactiveSlot() error {
 	if err != nil {
 		return fmt.Errorf("clear slot: %w", err)
 	}
-	if all.isOnTrial(u.running) {
+	if all.isOnTrial(u.runningSlot) {
 		return errors.New("clear slot: it is the one that is known to work")
 	}
 	for _, e := range all {
-		if e.slot != u.running {
+		if e.slot != u.runningSlot {
 			if err := u.remove(e.path()); err != nil {
 				return fmt.Errorf("clear slot: %w", err)
 			}
@@ -78,7 +78,7 @@ func (u *UEFILoader) ScheduleTrial(release, cmdline string) error {
 	if err != nil {
 		return fmt.Errorf("try slot: %w", err)
 	}
-	trialEntry := newBootEntry(u.running.Other(), release, all.maxGeneration()+1, cmdline)
+	trialEntry := newBootEntry(u.runningSlot.Other(), release, all.maxGeneration()+1, cmdline)
 	trialEntry.bootCounter = fmt.Sprintf("+%d", maxTrialBoots)
 	if err := u.create(trialEntry.path(), trialEntry.content); err != nil {
 		return fmt.Errorf("try slot: %w", err)
@@ -90,10 +90,10 @@ func (u *UEFILoader) ScheduleTrial(release, cmdline string) error {
 // the boot counter.
 func (u *UEFILoader) Confirm() error {
 	all, err := u.readEntries()
-	if err != nil || !all.isOnTrial(u.running) {
+	if err != nil || !all.isOnTrial(u.runningSlot) {
 		return err
 	}
-	current := all.newestFor(u.running)
+	current := all.newestFor(u.runningSlot)
 	if err := u.create(current.asConfirmed(all).path(), current.asConfirmed(all).content); err != nil {
 		return fmt.Errorf("confirm slot: %w", err)
 	}
@@ -104,7 +104,7 @@ func (u *UEFILoader) Confirm() error {
 // one at the path except.
 func (u *UEFILoader) removeTrialEntries(all bootEntries, except string) error {
 	for _, e := range all {
-		if e.slot == u.running && e.bootCounter != "" && e.path() != except {
+		if e.slot == u.runningSlot && e.bootCounter != "" && e.path() != except {
 			if err := u.remove(e.path()); err != nil {
 				return fmt.Errorf("remove entry: %w", err)
 			}
@@ -121,10 +121,10 @@ func (u *UEFILoader) Restart() error {
 // abandonTrial sets the remaining tries of the running slot to zero if the slot is on trial.
 func (u *UEFILoader) abandonTrial() error {
 	all, err := u.readEntries()
-	if err != nil || !all.isOnTrial(u.running) {
+	if err != nil || !all.isOnTrial(u.runningSlot) {
 		return err
 	}
-	failed := all.newestFor(u.running)
+	failed := all.newestFor(u.runningSlot)
 	failed.bootCounter = fmt.Sprintf("+0-%d", maxTrialBoots)
 	if err := u.create(failed.path(), failed.content); err != nil {
 		return err

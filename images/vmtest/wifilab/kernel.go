@@ -21,9 +21,9 @@ import (
 // debianKernel is Debian's kernel together with the modules that the lab needs. Modules that are
 // built into the kernel are not listed.
 type debianKernel struct {
-	imagePath string // imagePath of the kernel image
-	loadOrder []string
-	modules   map[string][]byte // by name, without the file extension
+	imagePath       string // path of the kernel image
+	moduleLoadOrder []string
+	modules         map[string][]byte // by name, without the file extension
 }
 
 // requiredModules returns the modules that the lab needs. Their dependencies are added
@@ -89,7 +89,7 @@ func (k *debianKernel) collectModules(dir string) error {
 			return err
 		}
 	}
-	if !slices.Contains(k.loadOrder, "mac80211_hwsim") {
+	if !slices.Contains(k.moduleLoadOrder, "mac80211_hwsim") {
 		return errors.New("the kernel has no simulated radios")
 	}
 	return nil
@@ -126,7 +126,7 @@ func (k *debianKernel) addModule(name string, files map[string]string) error {
 			return err
 		}
 	}
-	k.loadOrder = append(k.loadOrder, name)
+	k.moduleLoadOrder = append(k.moduleLoadOrder, name)
 	return nil
 }
 

@@ -110,7 +110,7 @@ func buildInitramfs(t *testing.T, k *debianKernel, tree string) []byte {
 		}
 	}
 	order := ""
-	for _, name := range k.loadOrder {
+	for _, name := range k.moduleLoadOrder {
 		a.addFile("modules/"+name, k.modules[name])
 		if name == "mac80211_hwsim" {
 			name += fmt.Sprintf(" radios=%d", NumRadios)
@@ -159,7 +159,7 @@ func startQEMU(t *testing.T, dir, disk, kernel, initramfs string) *labVM {
 	l.scanner = bufio.NewScanner(l.serial)
 	l.scanner.Buffer(nil, 4<<20)
 	l.serial.SetDeadline(time.Now().Add(2 * defaultTimeout))
-	for l.scanner.Text() != ReadyLine {
+	for l.scanner.Text() != SimulatorReadyLine {
 		if !l.scanner.Scan() {
 			t.Fatalf("the street does not come: %v", l.scanner.Err())
 		}

@@ -11,9 +11,9 @@ const (
 	PhoneRadio = 4
 )
 
-// ReadyLine is the first line that the simulator writes to the serial port. Anything before it
-// comes from another source.
-const ReadyLine = "the street is there"
+// SimulatorReadyLine is the first line that the simulator writes to the serial port. Anything
+// before it comes from another source.
+const SimulatorReadyLine = "the street is there"
 
 // Request is a command for the simulator.
 type Request struct {

@@ -43,14 +43,14 @@ var errBadRecord = errors.New("bad address record")
 // addrRecord describes how a box can be reached. The box signs the record, and the record with the
 // highest Seq wins.
 type addrRecord struct {
-	Box           ident.BoxID          `cbor:"1,keyasint"`
-	Seq           int64                `cbor:"2,keyasint"`           // Unix milliseconds; strictly increasing
-	Addrs         [][]byte             `cbor:"3,keyasint,omitempty"` // encoded netip.AddrPort values, for both TCP and QUIC
-	MemberRelays  []ident.BoxID        `cbor:"4,keyasint,omitempty"` // members that relay to the box
-	PairingUntil  int64                `cbor:"5,keyasint,omitempty"` // end of the pairing window, in Unix milliseconds
-	ReachableMask uint16               `cbor:"6,keyasint,omitempty"` // bit i is set if Addrs[i] was reached from the internet
-	Obstacle      Obstacle             `cbor:"7,keyasint,omitempty"` // may be a newer value that this version does not know
-	RentedRelays  []encodedRentedRelay `cbor:"8,keyasint,omitempty"` // relays outside the circle that relay to the box
+	Box             ident.BoxID          `cbor:"1,keyasint"`
+	Seq             int64                `cbor:"2,keyasint"`           // Unix milliseconds; strictly increasing
+	Addrs           [][]byte             `cbor:"3,keyasint,omitempty"` // encoded netip.AddrPort values, for both TCP and QUIC
+	MemberRelays    []ident.BoxID        `cbor:"4,keyasint,omitempty"` // members that relay to the box
+	PairingUntil    int64                `cbor:"5,keyasint,omitempty"` // end of the pairing window, in Unix milliseconds
+	ReachableMask   uint16               `cbor:"6,keyasint,omitempty"` // bit i is set if Addrs[i] was reached from the internet
+	InboundObstacle Obstacle             `cbor:"7,keyasint,omitempty"` // may be a newer value that this version does not know
+	RentedRelays    []encodedRentedRelay `cbor:"8,keyasint,omitempty"` // relays outside the circle that relay to the box
 }
 
 type signedRecord struct {
@@ -115,11 +115,11 @@ type Book struct {
 	path string // empty if the book is not persisted
 	log  *slog.Logger
 
-	mu              sync.Mutex
-	entries         map[ident.BoxID]verifiedRecord
-	forgottenOwnSeq int64 // highest Seq of a forgotten record of ours that peers still hold; ours must exceed it
-	dirty           bool
-	saveUrgently    bool // a box's addresses changed; unsaved, it might be unreachable after a power cut
+	mu                   sync.Mutex
+	entries              map[ident.BoxID]verifiedRecord
+	maxOwnSeqHeldByPeers int64 // highest Seq of a forgotten record of ours that peers still hold; ours must exceed it
+	dirty                bool
+	needsUrgentSave      bool // a box's addresses changed; unsaved, it might be unreachable after a power cut
 }
 
 // Open loads the address book in dir. If the file is corrupt, Open starts with an empty book: the
@@ -179,12 +179,12 @@ func (b *Book) Put(raw []byte, want func(ident.BoxID) bool) (ident.BoxID, bool, 
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if e.Box == b.self && !slices.Equal(raw, b.entries[b.self].raw) {
-		b.forgottenOwnSeq = max(b.forgottenOwnSeq, e.Seq)
+		b.maxOwnSeqHeldByPeers = max(b.maxOwnSeqHeldByPeers, e.Seq)
 	}
 	if e.Box == b.self || !want(e.Box) || b.entries[e.Box].Seq >= e.Seq {
 		return e.Box, false, nil
 	}
-	b.saveUrgently = b.saveUrgently || !slices.Equal(b.entries[e.Box].addrs, e.addrs)
+	b.needsUrgentSave = b.needsUrgentSave || !slices.Equal(b.entries[e.Box].addrs, e.addrs)
 	b.entries[e.Box] = e
 	b.dirty = true
 	return e.Box, true, nil
@@ -192,8 +192,8 @@ func (b *Book) Put(raw []byte, want func(ident.BoxID) bool) (ident.BoxID, bool, 
 
 // Publish signs a new record for this box if its contents have changed or peers hold a record of
 // this box with a higher sequence number. It reports whether it signed a record.
-func (b *Book) Publish(addrs []netip.AddrPort, relays []ident.BoxID, pairingUntil time.Time, reach ReachabilityReport) bool {
-	rec := addrRecord{Box: b.self, MemberRelays: relays[:min(len(relays), MaxMemberRelays)], Obstacle: reach.Obstacle}
+func (b *Book) Publish(addrs []netip.AddrPort, relays []ident.BoxID, pairingUntil time.Time, reach InboundReachability) bool {
+	rec := addrRecord{Box: b.self, MemberRelays: relays[:min(len(relays), MaxMemberRelays)], InboundObstacle: reach.Obstacle}
 	addrs = addrs[:min(len(addrs), maxAddrs)]
 	for _, r := range reach.RentedRelays {
 		raw, _ := r.Addr.MarshalBinary() // never fails
@@ -212,11 +212,11 @@ func (b *Book) Publish(addrs []netip.AddrPort, relays []ident.BoxID, pairingUnti
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	old, ok := b.entries[b.self]
-	if ok && old.Seq > b.forgottenOwnSeq && slices.Equal(old.addrs, addrs) && slices.Equal(old.MemberRelays, rec.MemberRelays) && old.PairingUntil == rec.PairingUntil &&
-		old.ReachableMask == rec.ReachableMask && old.Obstacle == rec.Obstacle && slices.Equal(old.rentedRelays, reach.RentedRelays) {
+	if ok && old.Seq > b.maxOwnSeqHeldByPeers && slices.Equal(old.addrs, addrs) && slices.Equal(old.MemberRelays, rec.MemberRelays) && old.PairingUntil == rec.PairingUntil &&
+		old.ReachableMask == rec.ReachableMask && old.InboundObstacle == rec.InboundObstacle && slices.Equal(old.rentedRelays, reach.RentedRelays) {
 		return false
 	}
-	rec.Seq = max(time.Now().UnixMilli(), old.Seq+1, b.forgottenOwnSeq+1)
+	rec.Seq = max(time.Now().UnixMilli(), old.Seq+1, b.maxOwnSeqHeldByPeers+1)
 	body := wire.MustMarshal(rec)
 	raw := wire.MustMarshal(signedRecord{body, b.key.Sign(recordSigningPurpose, body)})
 	b.entries[b.self] = verifiedRecord{addrRecord: rec, addrs: slices.Clone(addrs), rentedRelays: reach.RentedRelays, raw: raw}
@@ -287,7 +287,7 @@ func (b *Book) HasReachablePeer() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for box, e := range b.entries {
-		if box != b.self && e.Obstacle == ObstacleNone {
+		if box != b.self && e.InboundObstacle == ObstacleNone {
 			return true
 		}
 	}
@@ -295,11 +295,11 @@ func (b *Book) HasReachablePeer() bool {
 }
 
 // Reachability returns the reachability information in the latest record of box.
-func (b *Book) Reachability(box ident.BoxID) ReachabilityReport {
+func (b *Book) Reachability(box ident.BoxID) InboundReachability {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	e := b.entries[box]
-	r := ReachabilityReport{Obstacle: e.Obstacle}
+	r := InboundReachability{Obstacle: e.InboundObstacle}
 	for i, a := range e.addrs {
 		if e.ReachableMask&(1<<i) != 0 {
 			r.ReachableAddrs = append(r.ReachableAddrs, a)
@@ -360,7 +360,7 @@ func (b *Book) TimeUntilSave(lastSaved time.Time) time.Duration {
 	switch {
 	case !b.dirty:
 		return normalSaveDelay
-	case b.saveUrgently:
+	case b.needsUrgentSave:
 		return max(0, urgentSaveDelay-time.Since(lastSaved))
 	}
 	return max(0, normalSaveDelay-time.Since(lastSaved))
@@ -370,7 +370,7 @@ func (b *Book) TimeUntilSave(lastSaved time.Time) time.Duration {
 func (b *Book) Save() error {
 	b.mu.Lock()
 	dirty := b.dirty && b.path != ""
-	b.dirty, b.saveUrgently = false, false
+	b.dirty, b.needsUrgentSave = false, false
 	b.mu.Unlock()
 	if !dirty {
 		return nil

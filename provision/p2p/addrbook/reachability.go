@@ -22,8 +22,9 @@ const (
 	ObstacleUDPBlocked                     // the network blocks UDP
 )
 
-// ReachabilityReport is the reachability that a member reports in its signed record.
-type ReachabilityReport struct {
+// InboundReachability says whether and where a member can be reached from the internet. The member
+// reports it in its signed address record.
+type InboundReachability struct {
 	Obstacle       Obstacle
 	ReachableAddrs []netip.AddrPort // addresses at which the box was reached from the internet
 

@@ -36,7 +36,7 @@ func LabelsFor(r *roster.State) *Labels {
 	if last := labelCache.Load(); last != nil && last.roster == r {
 		return last.labels
 	}
-	l := &Labels{boxes: assignLabels(namedBoxes(r), DefaultLabel, UnclaimedLabel, "localhost"), houses: assignLabels(namedHouses(r)), boxesByHouseLabel: map[string][]ident.BoxID{}}
+	l := &Labels{boxes: assignLabels(namedBoxes(r), AnyBoxLabel, UnclaimedBoxLabel, "localhost"), houses: assignLabels(namedHouses(r)), boxesByHouseLabel: map[string][]ident.BoxID{}}
 	for _, b := range r.Members() {
 		for _, label := range l.houses[b.House] {
 			l.boxesByHouseLabel[label] = append(l.boxesByHouseLabel[label], b.ID)
@@ -44,7 +44,7 @@ func LabelsFor(r *roster.State) *Labels {
 	}
 	for _, h := range namedHouses(r) {
 		for _, label := range h.labelVariants() {
-			if h.leftAt != stillActive && len(l.boxesByHouseLabel[label]) == 0 && label != "" && !slices.Contains(l.departedHouseLabels, label) {
+			if h.leftAt != neverLeftTime && len(l.boxesByHouseLabel[label]) == 0 && label != "" && !slices.Contains(l.departedHouseLabels, label) {
 				l.departedHouseLabels = append(l.departedHouseLabels, label)
 			}
 		}
@@ -85,12 +85,12 @@ func namedBoxes(r *roster.State) (list []namedEntity[ident.BoxID]) {
 	return list
 }
 
-// stillActive is the end time of a box or house that is still in the circle.
-const stillActive = math.MaxInt64
+// neverLeftTime is the departure time that is used for a box or house that is still in the circle.
+const neverLeftTime = math.MaxInt64
 
 func departureTime(b roster.Box) int64 {
 	if b.Status == roster.StatusActive {
-		return stillActive
+		return neverLeftTime
 	}
 	return b.Until
 }
@@ -134,13 +134,13 @@ func assignLabels[ID cmp.Ordered](list []namedEntity[ID], reserved ...string) ma
 		a.taken[label] = true
 	}
 	for i, c := range list {
-		if label := DNSLabel(c.name); c.leftAt == stillActive && !a.tryAssign(c.id, label) {
+		if label := DNSLabel(c.name); c.leftAt == neverLeftTime && !a.tryAssign(c.id, label) {
 			for n := max(2, c.duplicateNumber(list[:i])); !a.tryAssign(c.id, withNumberSuffix(label, n)); n++ {
 			}
 		}
 	}
 	for i, c := range list {
-		if c.leftAt != stillActive {
+		if c.leftAt != neverLeftTime {
 			continue
 		}
 		if n := c.duplicateNumber(list[:i]); n > 1 {
@@ -151,7 +151,7 @@ func assignLabels[ID cmp.Ordered](list []namedEntity[ID], reserved ...string) ma
 		}
 	}
 	for _, c := range list { // a departed entity keeps its label if free, so that it can be found and reused
-		if c.leftAt != stillActive {
+		if c.leftAt != neverLeftTime {
 			a.tryAssign(c.id, DNSLabel(c.name))
 		}
 	}

@@ -18,27 +18,27 @@ func TestAssignLabels_GivesUniqueLabels(t *testing.T) {
 		want map[string][]string
 	}{
 		"as the first release wrote it": {
-			[]namedEntity[string]{newEntity("a", "Straße 12", 1, 0, stillActive), newEntity("b", "Müllerweg", 2, 0, stillActive)},
+			[]namedEntity[string]{newEntity("a", "Straße 12", 1, 0, neverLeftTime), newEntity("b", "Müllerweg", 2, 0, neverLeftTime)},
 			map[string][]string{"a": {"strasse-12", "stra-e-12"}, "b": {"mullerweg", "muellerweg", "m-llerweg"}},
 		},
 		"two that come out the same": {
-			[]namedEntity[string]{newEntity("b", "Strasse 12", 2, 0, stillActive), newEntity("a", "Straße 12", 1, 0, stillActive), newEntity("c", "strasse-12", 3, 0, stillActive)},
+			[]namedEntity[string]{newEntity("b", "Strasse 12", 2, 0, neverLeftTime), newEntity("a", "Straße 12", 1, 0, neverLeftTime), newEntity("c", "strasse-12", 3, 0, neverLeftTime)},
 			map[string][]string{"a": {"strasse-12", "stra-e-12"}, "b": {"strasse-12-2"}, "c": {"strasse-12-3"}},
 		},
 		"the first of two left": {
-			[]namedEntity[string]{newEntity("a", "Oak", 1, 0, 9), newEntity("b", "oak!", 2, 5, stillActive)},
+			[]namedEntity[string]{newEntity("a", "Oak", 1, 0, 9), newEntity("b", "oak!", 2, 5, neverLeftTime)},
 			map[string][]string{"b": {"oak", "oak-2"}},
 		},
 		"in place of one that was gone": {
-			[]namedEntity[string]{newEntity("a", "Oak", 1, 0, 4), newEntity("b", "Oak", 2, 5, stillActive)},
+			[]namedEntity[string]{newEntity("a", "Oak", 1, 0, 4), newEntity("b", "Oak", 2, 5, neverLeftTime)},
 			map[string][]string{"b": {"oak"}},
 		},
 		"renamed": {
-			[]namedEntity[string]{newEntity("a", "Elm", 3, 0, stillActive, "Żuk", "Oak"), newEntity("b", "Oak", 4, 0, stillActive)},
+			[]namedEntity[string]{newEntity("a", "Elm", 3, 0, neverLeftTime, "Żuk", "Oak"), newEntity("b", "Oak", 4, 0, neverLeftTime)},
 			map[string][]string{"a": {"elm", "zuk", "uk"}, "b": {"oak", "oak-2"}},
 		},
 		"a name that is everybody's": {
-			[]namedEntity[string]{newEntity("a", "Redhen", 1, 0, stillActive)},
+			[]namedEntity[string]{newEntity("a", "Redhen", 1, 0, neverLeftTime)},
 			map[string][]string{"a": {"redhen-2"}},
 		},
 		"left, and nobody came": {
@@ -46,7 +46,7 @@ func TestAssignLabels_GivesUniqueLabels(t *testing.T) {
 			map[string][]string{"a": {"oak"}},
 		},
 	} {
-		got := assignLabels(tt.list, DefaultLabel)
+		got := assignLabels(tt.list, AnyBoxLabel)
 		for id, want := range tt.want {
 			if !slices.Equal(got[id], want) {
 				t.Errorf("%s: %s has %q, want %q", about, id, got[id], want)

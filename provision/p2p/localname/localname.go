@@ -20,8 +20,8 @@ import (
 	"golang.org/x/net/ipv6"
 )
 
-// DefaultLabel is the label that every box answers to, whatever its name.
-const DefaultLabel = "redhen"
+// AnyBoxLabel is the mDNS label that every box answers to, whatever its name.
+const AnyBoxLabel = "redhen"
 
 // Responder answers mDNS queries for NAME.local on the local network (RFC 6762). If the network has
 // no multicast, it does nothing and retries later.

@@ -24,7 +24,7 @@ func TestDNSLabel_ConvertsNames(t *testing.T) {
 }
 
 func TestResponder_DeduplicatesLabels(t *testing.T) {
-	n := NewResponder(nil, "Oak Street", DefaultLabel, "oak street", " ")
+	n := NewResponder(nil, "Oak Street", AnyBoxLabel, "oak street", " ")
 	if got, want := n.Labels(), []string{"oak-street", "redhen"}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}

@@ -14,8 +14,8 @@ import (
 	"golang.org/x/net/ipv4"
 )
 
-// UnclaimedLabel is the mDNS label of boxes that have no keeper yet.
-const UnclaimedLabel = "redhen-new"
+// UnclaimedBoxLabel is the mDNS label of boxes that have no keeper yet.
+const UnclaimedBoxLabel = "redhen-new"
 
 const (
 	maxLookupResults = 16   // addresses that Lookup returns

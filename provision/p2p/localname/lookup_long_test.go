@@ -16,7 +16,7 @@ func TestLookup_FindsResponderOverMulticast(t *testing.T) {
 		return
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	n := NewResponder(nil, UnclaimedLabel)
+	n := NewResponder(nil, UnclaimedBoxLabel)
 	done := make(chan error, 1)
 	go func() { done <- n.Run(ctx) }()
 	defer func() { cancel(); <-done }()
@@ -30,7 +30,7 @@ func TestLookup_FindsResponderOverMulticast(t *testing.T) {
 		return addrs
 	}
 	for range 100 {
-		if len(lookup(UnclaimedLabel)) > 0 {
+		if len(lookup(UnclaimedBoxLabel)) > 0 {
 			if addrs := lookup("nobody-has-this-name"); len(addrs) > 0 {
 				t.Errorf("%v answer to a name that nobody has", addrs)
 			}

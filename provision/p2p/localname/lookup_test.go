@@ -25,14 +25,14 @@ func buildDNSMessage(t testing.TB, id uint16, name string, response bool) []byte
 
 func TestParseResponse_AcceptsOnlyMatchingResponse(t *testing.T) {
 	good := buildDNSMessage(t, 7, "redhen-new.local.", true)
-	if a, ok := parseResponse(good, 7, UnclaimedLabel); !ok || a != netip.MustParseAddr("192.168.1.41") {
+	if a, ok := parseResponse(good, 7, UnclaimedBoxLabel); !ok || a != netip.MustParseAddr("192.168.1.41") {
 		t.Errorf("got %v", a)
 	}
 	for name, b := range map[string][]byte{
 		"nothing": nil, "cut": good[:len(good)-2], "of another question": buildDNSMessage(t, 8, "redhen-new.local.", true),
 		"of another name": buildDNSMessage(t, 7, "redhen.local.", true), "a question": buildDNSMessage(t, 7, "redhen-new.local.", false),
 	} {
-		if a, ok := parseResponse(b, 7, UnclaimedLabel); ok {
+		if a, ok := parseResponse(b, 7, UnclaimedBoxLabel); ok {
 			t.Errorf("%s: got %v", name, a)
 		}
 	}
@@ -41,7 +41,7 @@ func TestParseResponse_AcceptsOnlyMatchingResponse(t *testing.T) {
 func FuzzAnswered(f *testing.F) {
 	f.Add(buildDNSMessage(f, 7, "redhen-new.local.", true), uint16(7))
 	f.Fuzz(func(t *testing.T, b []byte, id uint16) {
-		if a, ok := parseResponse(b, id, UnclaimedLabel); ok && !a.Is4() {
+		if a, ok := parseResponse(b, id, UnclaimedBoxLabel); ok && !a.Is4() {
 			t.Errorf("%v", a)
 		}
 	})

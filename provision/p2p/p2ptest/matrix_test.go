@@ -60,7 +60,7 @@ func TestNATMatrix_WithPublicMember(t *testing.T) {
 			moved := time.Now()
 			r.ChangeWANAddr()
 			a.WaitFor(t, "both to link anew", maxRecoveryTime, func() bool {
-				return linkTo(a, b).Since.After(moved) && linkTo(b, a).Since.After(moved) && a.LinkStateTo(b) == expectedLinkState(x, y) && b.LinkStateTo(a) == expectedLinkState(x, y)
+				return linkTo(a, b).StateChangedAt.After(moved) && linkTo(b, a).StateChangedAt.After(moved) && a.LinkStateTo(b) == expectedLinkState(x, y) && b.LinkStateTo(a) == expectedLinkState(x, y)
 			})
 			healed = append(healed, time.Since(moved))
 			checkEcho(t, a, b)
@@ -163,10 +163,10 @@ func TestNATMatrix_PacketLoss(t *testing.T) {
 			relay, a, b, _, _ := startTwoHomesAndRelay(t, n, PortRestricted, PortRestricted)
 			waitForMutualState(t, a, b, p2p.LinkDirect, 2*time.Minute) // a failed hole punch is retried after 5 s, then 10 s, and so on
 			time.Sleep(20 * time.Second)
-			since := map[*Box]time.Time{b: linkTo(a, b).Since, relay: linkTo(a, relay).Since}
+			since := map[*Box]time.Time{b: linkTo(a, b).StateChangedAt, relay: linkTo(a, relay).StateChangedAt}
 			time.Sleep(30 * time.Minute)
 			for to, was := range since {
-				if l := linkTo(a, to); l.State != p2p.LinkDirect || !l.Since.Equal(was) {
+				if l := linkTo(a, to); l.State != p2p.LinkDirect || !l.StateChangedAt.Equal(was) {
 					t.Errorf("seed %d: a link did not outlive half an hour of 5 %% loss: %+v", seed, l)
 				}
 			}
@@ -189,10 +189,10 @@ func TestLink_RecoversFromFlappingUplink(t *testing.T) {
 		}
 		waitForMutualState(t, a, b, p2p.LinkDirect, maxRecoveryTime)
 		time.Sleep(20 * time.Second)
-		since := linkTo(a, b).Since
+		since := linkTo(a, b).StateChangedAt
 		time.Sleep(20 * time.Minute)
-		if l := linkTo(a, b); !l.Since.Equal(since) {
-			t.Errorf("the link was replaced on a quiet line: %v, then %v", since, l.Since)
+		if l := linkTo(a, b); !l.StateChangedAt.Equal(since) {
+			t.Errorf("the link was replaced on a quiet line: %v, then %v", since, l.StateChangedAt)
 		}
 	})
 }

@@ -38,7 +38,7 @@ const ListenPort = 4717
 // Config configures the simulated internet. The zero value means no latency and no loss.
 type Config struct {
 	Latency  time.Duration // one way, between any two routers or public machines
-	LossRate float64       // fraction of packets lost on that path, from 0 to 1
+	LossRate float64       // fraction of packets lost between routers or public machines, from 0 to 1
 	Seed     uint64        // seeds packet loss and the ports that NATs choose
 }
 
@@ -50,11 +50,11 @@ type Network struct {
 	randMu sync.Mutex // guards rand; no other lock is acquired while it is held
 	rand   *rand.Rand
 
-	mu            sync.Mutex                    // must be acquired before Router.mu
-	publicSockets map[netip.AddrPort]*udpSocket // sockets with a public address
-	routers       map[netip.Addr]*Router        // keyed by public address
-	tcpListeners  map[tcpListenerKey]*tcpListener
-	lastAddr      uint32 // the last public address that was assigned
+	mu                     sync.Mutex                    // must be acquired before Router.mu
+	publicSockets          map[netip.AddrPort]*udpSocket // sockets with a public address
+	routers                map[netip.Addr]*Router        // keyed by public address
+	tcpListeners           map[tcpListenerKey]*tcpListener
+	lastAssignedPublicAddr uint32 // the last public address that was assigned
 }
 
 // udpPacket is a UDP datagram in transit.
@@ -77,8 +77,8 @@ func New(cfg Config) *Network {
 // allocatePublicAddr assigns the next public address, starting at 8.0.0.1. Hole punching works only
 // with globally routable addresses. The caller must hold n.mu.
 func (n *Network) allocatePublicAddr() netip.Addr {
-	n.lastAddr++
-	return netip.AddrFrom4([4]byte{8, byte(n.lastAddr >> 16), byte(n.lastAddr >> 8), byte(n.lastAddr)})
+	n.lastAssignedPublicAddr++
+	return netip.AddrFrom4([4]byte{8, byte(n.lastAssignedPublicAddr >> 16), byte(n.lastAssignedPublicAddr >> 8), byte(n.lastAssignedPublicAddr)})
 }
 
 // routePacket carries a packet across the public internet to the socket or router that has the
@@ -170,7 +170,7 @@ func (s *Machine) Addr() netip.AddrPort { return netip.AddrPortFrom(s.addr, List
 
 // HostConfig returns cfg with the network settings for a box on this machine filled in.
 func (s *Machine) HostConfig(cfg p2p.Config) p2p.Config {
-	cfg.ListenIP, cfg.Port, cfg.MDNS, cfg.PortMap = s.addr, ListenPort, false, true
+	cfg.ListenIP, cfg.Port, cfg.MDNS, cfg.EnablePortMapping = s.addr, ListenPort, false, true
 	cfg.FindRouter = s.findRouter
 	cfg.DHTFallback, cfg.BootstrapPeers = len(s.net.bootstrapPeers) > 0, s.net.bootstrapPeers
 	cfg.TransportOverrides = s.transportOptions()
@@ -206,7 +206,7 @@ func (s fixedSourceIP) PreferredSourceIPForDestination(*net.UDPAddr) (net.IP, er
 	return net.IP(s), nil
 }
 
-// Box is a running host.
+// Box is a p2p host that runs on a simulated machine.
 type Box struct {
 	*p2p.Host
 	stop func()

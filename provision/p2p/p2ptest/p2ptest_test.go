@@ -47,7 +47,7 @@ func startEchoBox(t testing.TB, machine *Machine, seed byte) *Box {
 func startEchoBoxWithDir(t testing.TB, machine *Machine, seed byte, dir string) *Box {
 	t.Helper()
 	cfg := boxConfig(t, seed)
-	cfg.Dir = dir
+	cfg.AddrBookDir = dir
 	h, err := p2p.New(machine.HostConfig(cfg))
 	if err != nil {
 		t.Fatal(err)
@@ -100,7 +100,7 @@ func startTwoHomesAndRelay(t testing.TB, n *Network, x, y NATType) (relay, a, b 
 func relayBetween(a, b *Box) ident.BoxID {
 	for _, l := range a.Links() {
 		if l.Box == b.Self() {
-			return l.Via
+			return l.RelayBox
 		}
 	}
 	return ""

@@ -49,14 +49,14 @@ func TestReachability_DiagnosesObstacle(t *testing.T) {
 				n := New(Config{Latency: 20 * time.Millisecond})
 				a, x, y := startEchoBox(t, c.machine(n), 1), startEchoBox(t, n.AddMachine(), 2), startEchoBox(t, n.AddMachine(), 3)
 				FormCircle(t, a, x, y)
-				a.WaitFor(t, "an outlook", 2*time.Minute, func() bool { return a.Reachability().Obstacle == c.want })
+				a.WaitFor(t, "an outlook", 2*time.Minute, func() bool { return a.Reachability().InboundObstacle == c.want })
 				time.Sleep(time.Minute) // the diagnosis must stay the same
 				o := a.Reachability()
-				if o.Obstacle != c.want || o.PortMapStatus != c.router || o.SymmetricNAT != c.symmetricNAT {
+				if o.InboundObstacle != c.want || o.PortMapStatus != c.router || o.SymmetricNAT != c.symmetricNAT {
 					t.Errorf("outlook %+v, want wall %d, router %v, strict %v", o, c.want, c.router, c.symmetricNAT)
 				}
 				if (len(o.ReachableAddrs) > 0) != (c.want == addrbook.ObstacleNone) {
-					t.Errorf("open at %v, wall %d", o.ReachableAddrs, o.Obstacle)
+					t.Errorf("open at %v, wall %d", o.ReachableAddrs, o.InboundObstacle)
 				}
 				x.WaitFor(t, "the record", time.Minute, func() bool {
 					r := x.ReachabilityOf(a.Self())
@@ -79,7 +79,7 @@ func TestReachability_FollowsAddressChange(t *testing.T) {
 		reachableAt := func(ip netip.Addr) func() bool {
 			return func() bool {
 				o := a.Reachability()
-				return o.Obstacle == addrbook.ObstacleNone && slices.Equal(o.ReachableAddrs, []netip.AddrPort{netip.AddrPortFrom(ip, ListenPort)})
+				return o.InboundObstacle == addrbook.ObstacleNone && slices.Equal(o.ReachableAddrs, []netip.AddrPort{netip.AddrPortFrom(ip, ListenPort)})
 			}
 		}
 		a.WaitFor(t, "reached", 2*time.Minute, reachableAt(r.WANAddr()))
@@ -88,7 +88,7 @@ func TestReachability_FollowsAddressChange(t *testing.T) {
 		time.Sleep(5 * time.Minute)
 		r.SetPortMapPolicy(PortMapRefuse)
 		r.ClearPortForwards()
-		a.WaitFor(t, "the wall", time.Hour, func() bool { return a.Reachability().Obstacle == addrbook.ObstacleMappingRefused })
+		a.WaitFor(t, "the wall", time.Hour, func() bool { return a.Reachability().InboundObstacle == addrbook.ObstacleMappingRefused })
 	})
 }
 

@@ -167,13 +167,13 @@ func TestLink_KeepsSameConnectionWhileIdle(t *testing.T) {
 				if l.State != p2p.LinkDirect {
 					t.Errorf("link %+v", l)
 				}
-				since[x] = l.Since
+				since[x] = l.StateChangedAt
 			}
 		}
 		time.Sleep(65 * time.Minute) // idle for longer than any NAT mapping or relay reservation lasts
 		for _, x := range []*Box{relay, a, b} {
 			links := x.Links()
-			if last := links[len(links)-1]; last.State != p2p.LinkDirect || !last.Since.Equal(since[x]) {
+			if last := links[len(links)-1]; last.State != p2p.LinkDirect || !last.StateChangedAt.Equal(since[x]) {
 				t.Errorf("an idle link was replaced: %+v", last)
 			}
 		}
@@ -222,7 +222,7 @@ func TestHeartbeat_SurvivesSaturatedUplink(t *testing.T) {
 		ra.LimitBandwidth(rate, 10*rate, 256<<10)
 		waitForLinkState(t, a, b, p2p.LinkDirect, 30*time.Second)
 		time.Sleep(20 * time.Second)
-		since := linkTo(a, b).Since
+		since := linkTo(a, b).StateChangedAt
 		s, err := a.Open(t.Context(), b.Self(), echoProtocol)
 		if err != nil {
 			t.Fatal(err)
@@ -238,7 +238,7 @@ func TestHeartbeat_SurvivesSaturatedUplink(t *testing.T) {
 		if err != nil || got != size || share > 1 || share < 0.5 {
 			t.Errorf("%d bytes, %v, %.2f of the line", got, err, share)
 		}
-		if !linkTo(a, b).Since.Equal(since) {
+		if !linkTo(a, b).StateChangedAt.Equal(since) {
 			t.Error("the connection was replaced")
 		}
 	})

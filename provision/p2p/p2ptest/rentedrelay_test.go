@@ -99,7 +99,7 @@ func TestRentedRelay_ServesOnlyAllowedCircles(t *testing.T) {
 		moved := time.Now()
 		ra.ChangeWANAddr()
 		healed := a.WaitFor(t, "a link again", 2*maxRecoveryTime, func() bool {
-			return linkTo(a, b).Since.After(moved) && linkTo(b, a).Since.After(moved)
+			return linkTo(a, b).StateChangedAt.After(moved) && linkTo(b, a).StateChangedAt.After(moved)
 		})
 		t.Logf("healed in %v", healed)
 		checkEcho(t, b, a)

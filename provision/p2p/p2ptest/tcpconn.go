@@ -67,13 +67,13 @@ func (p *tcpPath) isUp() bool {
 // tcpFlow is one direction of a TCP connection. Bytes arrive in order, however often they are
 // retransmitted.
 type tcpFlow struct {
-	path    *tcpPath
-	reverse bool // from the listener to the dialler
+	path           *tcpPath
+	isFromListener bool // from the listener to the dialler
 
 	mu            sync.Mutex   // guards the fields below
 	sendQueue     [][]byte     // written but not yet transmitted
 	inFlight      []tcpSegment // transmitted, in order of arrival
-	bufferedBytes int          // bufferedBytes in sendQueue and inFlight
+	bufferedBytes int          // total bytes in sendQueue and inFlight
 	writeClosed   bool         // the sender has closed its end
 	readClosed    bool         // the receiver has closed its end
 	transmitting  bool
@@ -86,7 +86,7 @@ type tcpSegment struct {
 }
 
 func newTCPFlow(p *tcpPath, reverse bool) *tcpFlow {
-	return &tcpFlow{path: p, reverse: reverse, changed: make(chan struct{})}
+	return &tcpFlow{path: p, isFromListener: reverse, changed: make(chan struct{})}
 }
 
 // notifyChanged wakes all waiting goroutines. The caller must hold f.mu.
@@ -140,7 +140,7 @@ func (f *tcpFlow) transmitQueued() {
 				break
 			}
 		}
-		delay := f.path.transitDelay(len(b), f.reverse)
+		delay := f.path.transitDelay(len(b), f.isFromListener)
 		f.mu.Lock()
 		if !f.readClosed {
 			f.sendQueue = f.sendQueue[1:]

@@ -37,9 +37,9 @@ type Client struct {
 	localAddr netip.Addr
 	nonce     [12]byte // proves that later requests come from the mapping's creator
 
-	cancelRenewals context.CancelFunc
-	ctx            context.Context // used for renewals; cancelled by Close
-	renewals       sync.WaitGroup
+	cancelRenewals   context.CancelFunc
+	ctx              context.Context // used for renewals; cancelled by Close
+	renewalWaitGroup sync.WaitGroup
 
 	mu       sync.Mutex
 	mappings map[internalPort]netip.AddrPort // the external address of each mapped port
@@ -73,7 +73,7 @@ func (c *Client) AddMapping(ctx context.Context, protocol string, port int) erro
 	in := newInternalPort(protocol, port)
 	want := mapMessage{lifetime: requestedLifetime, protocol: in.protocol, internalPort: in.port, externalAddr: netip.AddrPortFrom(unspecifiedAddr(c.localAddr), in.port)}
 	renewDelay, err := c.renewMapping(ctx, want)
-	c.renewals.Go(func() { // exits on Close
+	c.renewalWaitGroup.Go(func() { // exits on Close
 		for {
 			t := time.NewTimer(renewDelay)
 			select {
@@ -125,7 +125,7 @@ func (c *Client) GetMapping(protocol string, port int) (netip.AddrPort, bool) {
 // deletion, the mappings expire within two hours.
 func (c *Client) Close() error {
 	c.cancelRenewals()
-	c.renewals.Wait()
+	c.renewalWaitGroup.Wait()
 	c.mu.Lock()
 	ports := maps.Clone(c.mappings)
 	clear(c.mappings)

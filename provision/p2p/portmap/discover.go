@@ -56,8 +56,8 @@ func internetRoutes() (routes [2]pcp.Route) {
 	return routes
 }
 
-// discoveredMapper is the result of [Discover]. It holds the mappers that were found from one
-// position in the network.
+// discoveredMapper is the result of [Discover]. It holds the mappers that were found with the
+// routes that this machine had at the time of discovery.
 type discoveredMapper struct {
 	multiMapper
 	// routeChanged reports whether the router or address of this machine has changed since

@@ -35,13 +35,13 @@ type Registry struct {
 
 // tenantState holds the roster and the usage counters of one circle.
 type tenantState struct {
-	roster             *roster.State
-	minuteStart        time.Time
-	circuitsThisMinute int // connections opened since minuteStart
-	refusedCircuits    int // total connections refused because of a limit
-	dayStart           time.Time
-	bytesToday         int64 // bytes forwarded since dayStart
-	totalBytes         int64 // totalBytes forwarded in total
+	roster               *roster.State
+	rateLimitMinuteStart time.Time
+	circuitsThisMinute   int // connections opened since rateLimitMinuteStart
+	refusedCircuits      int // total connections refused because of a limit
+	quotaDayStart        time.Time
+	bytesToday           int64 // bytes forwarded since quotaDayStart
+	totalBytes           int64 // bytes forwarded since the relay started
 }
 
 // New creates the registry of a relay that the given circles may use. daily is the number of bytes
@@ -83,8 +83,8 @@ func (r *Registry) AllowCircuit(from, to ident.BoxID, now time.Time) bool {
 		if !t.roster.IsActive(from) || !t.roster.IsActive(to) {
 			continue
 		}
-		if now.Sub(t.minuteStart) >= time.Minute {
-			t.minuteStart, t.circuitsThisMinute = now, 0
+		if now.Sub(t.rateLimitMinuteStart) >= time.Minute {
+			t.rateLimitMinuteStart, t.circuitsThisMinute = now, 0
 		}
 		if t.circuitsThisMinute >= maxCircuitsPerMinute || r.isOverQuota(t, now) {
 			t.refusedCircuits++
@@ -99,8 +99,8 @@ func (r *Registry) AllowCircuit(from, to ident.BoxID, now time.Time) bool {
 // isOverQuota reports whether a circle has used up its daily quota. It starts a new quota period if
 // 24 hours have passed. The caller must hold r.mu.
 func (r *Registry) isOverQuota(t *tenantState, now time.Time) bool {
-	if now.Sub(t.dayStart) >= 24*time.Hour {
-		t.dayStart, t.bytesToday = now, 0
+	if now.Sub(t.quotaDayStart) >= 24*time.Hour {
+		t.quotaDayStart, t.bytesToday = now, 0
 	}
 	return r.dailyByteLimit > 0 && t.bytesToday >= r.dailyByteLimit
 }

@@ -135,7 +135,7 @@ func BenchmarkSort(b *testing.B) {
 	}
 }
 
-// TestFormsVersion_ChangesWithForms checks that [FormsVersion] changes whenever [SearchForms] does,
+// TestFormsVersion_ChangesWithForms checks that [SearchFormsVersion] changes whenever [SearchForms] does,
 // because the forms are stored.
 func TestFormsVersion_ChangesWithForms(t *testing.T) {
 	sum := crc32.NewIEEE()
@@ -143,8 +143,8 @@ func TestFormsVersion_ChangesWithForms(t *testing.T) {
 		folded, spelled := SearchForms(string(r))
 		fmt.Fprintln(sum, folded, spelled)
 	}
-	want, known := map[string]uint32{"1, Unicode 15.0.0 and 15.0.0": 0xf2d20f5}[FormsVersion()]
+	want, known := map[string]uint32{"1, Unicode 15.0.0 and 15.0.0": 0xf2d20f5}[SearchFormsVersion()]
 	if got := sum.Sum32(); !known || got != want {
-		t.Errorf("rules %q give forms with the sum %#x: raise their number if Unicode is the same, and note both here", FormsVersion(), got)
+		t.Errorf("rules %q give forms with the sum %#x: raise their number if Unicode is the same, and note both here", SearchFormsVersion(), got)
 	}
 }

@@ -14,7 +14,7 @@ type Query struct{ words []queryWord }
 
 // queryWord is one word of a query, in folded form and with umlauts expanded to two letters, as
 // Germans type them on a keyboard without umlauts.
-type queryWord struct{ folded, expanded string }
+type queryWord struct{ folded, umlautsExpanded string }
 
 // ParseQuery parses the text that a user typed to find a name.
 func ParseQuery(typed string) Query {
@@ -49,7 +49,7 @@ func (w Query) Matches(name string) bool {
 // MatchesForms is like [Query.Matches] for a name whose [SearchForms] are already known.
 func (w Query) MatchesForms(folded, expanded string) bool {
 	for _, x := range w.words {
-		if !strings.Contains(folded, x.folded) && !strings.Contains(folded, x.expanded) && !strings.Contains(expanded, x.folded) {
+		if !strings.Contains(folded, x.folded) && !strings.Contains(folded, x.umlautsExpanded) && !strings.Contains(expanded, x.folded) {
 			return false
 		}
 	}
@@ -71,7 +71,7 @@ func (w Query) RequiredSubstring() (longest string) {
 
 // commonAffixes returns the common prefix and the common suffix of the word's two spellings.
 func (x queryWord) commonAffixes() [2]string {
-	a, b, head, tail := x.folded, x.expanded, 0, 0
+	a, b, head, tail := x.folded, x.umlautsExpanded, 0, 0
 	for head < min(len(a), len(b)) && a[head] == b[head] {
 		head++
 	}
@@ -85,7 +85,7 @@ func (x queryWord) commonAffixes() [2]string {
 // a word may occur in the [SearchForms] of one of those names.
 func (w Query) MayMatch(has func(word string) bool) bool {
 	for _, x := range w.words {
-		if !has(x.folded) && (x.expanded == x.folded || !has(x.expanded)) {
+		if !has(x.folded) && (x.umlautsExpanded == x.folded || !has(x.umlautsExpanded)) {
 			return false
 		}
 	}
@@ -105,9 +105,9 @@ func SearchForms(name string) (folded, expanded string) {
 	return folded, Fold(expanded)
 }
 
-// FormsVersion identifies the rules that [SearchForms] applies. Forms that were stored under
-// another version must be computed again.
-func FormsVersion() string { return "1, Unicode " + unicode.Version + " and " + norm.Version }
+// SearchFormsVersion identifies the rules that [SearchForms] applies. Search forms that were stored
+// under another version must be computed again.
+func SearchFormsVersion() string { return "1, Unicode " + unicode.Version + " and " + norm.Version }
 
 // Fold returns the form in which a name is searched: lower case, without accents, of normal width,
 // and with ß as ss. It must not be used to compare names that have to stay distinct.

@@ -9,11 +9,11 @@ import (
 // The Indic scripts share one layout in Unicode: each has a block of 128 characters in the same
 // order. Devanagari is the first block and Malayalam the last.
 const (
-	indicRangeStart     = 0x0900
-	indicRangeEnd       = 0x0d80
-	silentFinalVowelEnd = 0x0b00 // scripts below this code point do not pronounce a word's final a
-	viramaOffset        = 0x4d
-	nuktaOffset         = 0x3c
+	indicRangeStart          = 0x0900
+	indicRangeEnd            = 0x0d80
+	silentFinalVowelRangeEnd = 0x0b00 // scripts below this code point do not pronounce a word's final a
+	viramaOffset             = 0x4d
+	nuktaOffset              = 0x3c
 )
 
 // Romanizations by offset within a block, for independent vowels, consonants and vowel signs.
@@ -67,7 +67,7 @@ func romanizeIndic(word string) string {
 			add(phoneme{[]string{"n", "n", "r", "l", "l", "k"}[offset-0x7a], false, false})
 		}
 	}
-	return joinPhonemes(list, unicode.Is(unicode.Tamil, firstRune(word)) || firstRune(word) >= silentFinalVowelEnd)
+	return joinPhonemes(list, unicode.Is(unicode.Tamil, firstRune(word)) || firstRune(word) >= silentFinalVowelRangeEnd)
 }
 
 // nasalSuffix returns the letters that end a nasalized vowel.

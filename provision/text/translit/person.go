@@ -6,10 +6,10 @@ import (
 	"unicode/utf8"
 )
 
-// PersonWords returns the transliterated words of a person's name. In names such as 王小明 and 김민준,
-// the family name precedes the given name without a space, and becomes a separate word. Hyphenated
-// parts stay one word and keep the hyphen.
-func PersonWords(name string) (words []string) {
+// PersonNameWords returns the transliterated words of a person's name. In names such as 王小明 and
+// 김민준, the family name precedes the given name without a space, and becomes a separate word.
+// Hyphenated parts stay one word and keep the hyphen.
+func PersonNameWords(name string) (words []string) {
 	name = normalize(name)
 	t := newRomanizer(name)
 	for i, field := range strings.Fields(name) {
@@ -39,7 +39,7 @@ func LoginName(person string) string {
 	if len(OriginalWords(person)) == 0 {
 		return ""
 	}
-	words := PersonWords(strings.NewReplacer(".", " ", ",", " ").Replace(person))
+	words := PersonNameWords(strings.NewReplacer(".", " ", ",", " ").Replace(person))
 	if len(words) == 0 {
 		words = FallbackWords(person)
 	}

@@ -45,7 +45,7 @@ func TestPersonWords_SeparatesFamilyName(t *testing.T) {
 		"王小明": "wang xiaoming", "欧阳娜娜": "ouyang nana", "李": "li", "김민준": "kim minjun", "이 서연": "lee seoyeon",
 		"曾国藩": "zeng guofan", "Anna Kern": "anna kern", "田中太郎": "tanaka taro", "Anna-Lena Kern": "anna-lena kern",
 	} {
-		if got := strings.Join(PersonWords(name), " "); got != want {
+		if got := strings.Join(PersonNameWords(name), " "); got != want {
 			t.Errorf("%q: got %q, want %q", name, got, want)
 		}
 	}
@@ -89,7 +89,7 @@ func FuzzWords(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, name string) {
-		for _, w := range append(ASCIIWords(name), PersonWords(name)...) {
+		for _, w := range append(ASCIIWords(name), PersonNameWords(name)...) {
 			w = strings.ReplaceAll(w, "-", "")
 			if w == "" || strings.Trim(w, "abcdefghijklmnopqrstuvwxyz0123456789") != "" {
 				t.Errorf("%q has the word %q", name, w)

@@ -9,8 +9,9 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// maxOutcomesForgotten limits how many stored outcomes a single write may delete.
-const maxOutcomesForgotten = 256
+// maxOutcomesDeletedPerWrite limits how many stored outcomes of earlier writes a single write may
+// delete.
+const maxOutcomesDeletedPerWrite = 256
 
 // Apply applies the write at the given log index and returns its outcome.
 //
@@ -41,7 +42,7 @@ func Apply(tx kv.Writer, index uint64, w Write, holders func() bool) (Outcome, e
 		return Outcome{Status: TooFewHolders, Index: index}, nil
 	}
 	t.meta = t.View.readMeta()
-	if t.isLevel1() && w.Level == Level {
+	if t.isLevel1() && w.FormatLevel == Level {
 		t.upgradeLevel(index)
 	}
 	t.advanceClock()
@@ -51,7 +52,7 @@ func Apply(tx kv.Writer, index uint64, w Write, holders func() bool) (Outcome, e
 	}
 	out.Index = index
 	t.storeOutcome(out)
-	t.recordArrival(out)
+	t.recordSubtreeWrite(out)
 	t.updateDigests()
 	t.purgeStep()
 	tx.Put(metaKey(), encode(t.meta))
@@ -78,7 +79,7 @@ type txn struct {
 // and must succeed this time.
 func (t *txn) execute(isRetry bool) (Outcome, error) {
 	if isRetry {
-		return t.redoRejected(), nil
+		return t.reapplyRejectedWrite(), nil
 	}
 	switch t.op.Kind {
 	case Put:
@@ -108,31 +109,31 @@ func (t *txn) execute(isRetry bool) (Outcome, error) {
 // storeOutcome stores the outcome of the write and deletes the outcomes below the write's
 // deduplication floor, which no box will ask for again.
 func (t *txn) storeOutcome(out Outcome) {
-	t.tx.Put(writeKey(tableOutcomes, t.w.ID), encode(out))
+	t.tx.Put(writeIDKey(tableOutcomes, t.w.ID), encode(out))
 	if t.w.DedupFloor <= t.dedupFloor {
 		return
 	}
 	first, end := t.w.ID, t.w.ID
 	first.Seq, end.Seq = t.dedupFloor, t.w.DedupFloor
-	old, reached := t.forgettableOutcomes(first, end)
+	old, reached := t.prunableOutcomeKeys(first, end)
 	for _, k := range old {
 		t.tx.Delete(k)
 	}
 	t.tx.Put(incarnationKey(tableDedupFloors, t.w.ID), encode(reached))
 }
 
-// forgettableOutcomes returns the keys of at most maxOutcomesForgotten outcomes of one incarnation
-// in the range [first, end), and the new floor that deleting them reaches. From level 2 on, it
-// stops at a write that is not committed here, because that write was committed on a branch and may
-// still be merged back.
-func (t *txn) forgettableOutcomes(first, end WriteID) (keys [][]byte, reached uint64) {
-	stop, next := string(writeKey(tableOutcomes, end)), max(first.Seq, 1)
-	for k := range t.tx.Scan(incarnationKey(tableOutcomes, first), writeKey(tableOutcomes, first)) {
+// prunableOutcomeKeys returns the keys of at most maxOutcomesDeletedPerWrite outcomes of one
+// incarnation in the range [first, end), and the deduplication floor that results from deleting
+// them. From level 2 on, it stops at a write that this state has not committed, because that write
+// was committed on a branch and may still be merged back.
+func (t *txn) prunableOutcomeKeys(first, end WriteID) (keys [][]byte, reached uint64) {
+	stop, next := string(writeIDKey(tableOutcomes, end)), max(first.Seq, 1)
+	for k := range t.tx.Scan(incarnationKey(tableOutcomes, first), writeIDKey(tableOutcomes, first)) {
 		seq := binary.BigEndian.Uint64(k[len(k)-8:])
 		if string(k) >= stop || seq > next && !t.isLevel1() {
 			break
 		}
-		if len(keys) == maxOutcomesForgotten {
+		if len(keys) == maxOutcomesDeletedPerWrite {
 			return keys, seq // the next write continues from here
 		}
 		keys, next = append(keys, slices.Clone(k)), seq+1
@@ -178,7 +179,7 @@ func (t *txn) newFileEntry(dir NodeID, name string) Entry {
 // newEntry returns the entry of a node that this write creates.
 func (t *txn) newEntry(n, dir NodeID, name string) Entry {
 	return Entry{Node: n, Dir: dir, Name: name, ModTime: t.op.ModTime, Version: t.w.ID, LocationVersion: t.w.ID,
-		Author: t.w.Author, Created: t.writeDate, Changed: t.writeDate}
+		Author: t.w.Author, CreatedAt: t.writeDate, ChangedAt: t.writeDate}
 }
 
 func (t *txn) putContent(n NodeID, c manifest.Content) {

@@ -55,7 +55,7 @@ func TestApply_RetryableStatusDoesNotConsumeID(t *testing.T) {
 func TestApply_ForgetsOutcomesBelowFloor(t *testing.T) {
 	s := newTestSpace(t)
 	var first Write
-	for i := range 3 * maxOutcomesForgotten {
+	for i := range 3 * maxOutcomesDeletedPerWrite {
 		w := s.newWrite(ann, Op{Kind: SetProps})
 		if i == 0 {
 			first = w
@@ -83,7 +83,7 @@ func TestApply_ForgetsOutcomesBelowFloor(t *testing.T) {
 // still count as committed in the meantime.
 func TestApply_ForgetsOutcomesInBatches(t *testing.T) {
 	s := newTestSpace(t)
-	for range 2 * maxOutcomesForgotten {
+	for range 2 * maxOutcomesDeletedPerWrite {
 		s.mustApply(ann, Op{Kind: SetProps})
 	}
 	w := s.newWrite(ann, Op{Kind: SetProps})
@@ -93,10 +93,10 @@ func TestApply_ForgetsOutcomesInBatches(t *testing.T) {
 	for range s.state.Scan([]byte{tableOutcomes}, nil) {
 		n++
 	}
-	if n == 0 || n > 2*maxOutcomesForgotten+1 {
+	if n == 0 || n > 2*maxOutcomesDeletedPerWrite+1 {
 		t.Errorf("%d outcomes", n)
 	}
-	if !s.view().IsCommitted(WriteID{"box-ann", 7, 1}) || !s.view().IsCommitted(WriteID{"box-ann", 7, 2 * maxOutcomesForgotten}) {
+	if !s.view().IsCommitted(WriteID{"box-ann", 7, 1}) || !s.view().IsCommitted(WriteID{"box-ann", 7, 2 * maxOutcomesDeletedPerWrite}) {
 		t.Error("a decided write is thought undecided")
 	}
 }
@@ -112,17 +112,17 @@ func TestApply_FailsOnUnknownKind(t *testing.T) {
 func TestClock_AdvancesAtMostOneDayPerWrite(t *testing.T) {
 	s := newTestSpace(t)
 	s.put("/f", "one")
-	s.now += 400 * day
+	s.now += 400 * millisPerDay
 	s.put("/f", "two")
-	if got := s.view().Clock().Time; got != testStartTime+day {
-		t.Errorf("got %d days ahead, want 1", (got-testStartTime)/day)
+	if got := s.view().Clock().CatalogTime; got != testStartTime+millisPerDay {
+		t.Errorf("got %d days ahead, want 1", (got-testStartTime)/millisPerDay)
 	}
-	s.now = testStartTime - 400*day // a box whose clock is behind
+	s.now = testStartTime - 400*millisPerDay // a box whose clock is behind
 	s.put("/f", "three")
-	if got := s.view().Clock().Time; got != testStartTime+day {
+	if got := s.view().Clock().CatalogTime; got != testStartTime+millisPerDay {
 		t.Errorf("time went back to %d", got)
 	}
-	if e := s.stat("/f"); e.Changed != testStartTime-400*day || len(s.view().Versions(e.Node)) != 3 {
+	if e := s.stat("/f"); e.ChangedAt != testStartTime-400*millisPerDay || len(s.view().Versions(e.Node)) != 3 {
 		t.Errorf("got %+v", e)
 	}
 }
@@ -131,7 +131,7 @@ func TestVersions_ExpireAfterThirtyDays(t *testing.T) {
 	s := newTestSpace(t)
 	out := s.put("/f", "0")
 	for i := 1; i <= 40; i++ {
-		s.now += day
+		s.now += millisPerDay
 		s.put("/f", fmt.Sprint(i))
 	}
 	versions := s.view().Versions(out.Node)
@@ -155,12 +155,12 @@ func TestPurge_DeletesLargeDirectoryInBatches(t *testing.T) {
 	lateNew := s.putOp("/d/sub/new", "late too")
 	s.mustApply(ann, s.removeOp("/d"))
 	for range 30 {
-		s.now += day
+		s.now += millisPerDay
 		s.mustApply(ann, Op{Kind: SetProps})
 	}
-	left := func() int64 { return s.view().Stats().Files }
+	left := func() int64 { return s.view().Stats().FileCount }
 	for last := left(); left() > 0; last = left() {
-		s.now += day / 24
+		s.now += millisPerDay / 24
 		s.mustApply(ann, Op{Kind: SetProps})
 		if last-left() > purgeBatchSize || last == left() {
 			t.Fatalf("%d files, then %d", last, left())
@@ -170,7 +170,7 @@ func TestPurge_DeletesLargeDirectoryInBatches(t *testing.T) {
 	s.applyOp(bob, late)
 	s.applyOp(bob, lateNew)
 	kept := map[string]bool{}
-	for c := range s.view().Contents() {
+	for c := range s.view().RetainedContents() {
 		kept[string(c.Inline)] = true
 	}
 	if !kept["late"] || !kept["late too"] {
@@ -187,10 +187,10 @@ func TestPut_RestoresFileDuringPurge(t *testing.T) {
 	late := s.putOp(fmt.Sprintf("/d/f%03d", 3*purgeBatchSize-1), "late")
 	s.mustApply(ann, s.removeOp("/d"))
 	for range 31 {
-		s.now += day
+		s.now += millisPerDay
 		s.mustApply(ann, Op{Kind: SetProps})
 	}
-	if m := s.view().readMeta(); m.PurgeQueueLen != 1 || m.Stats.Files == 0 {
+	if m := s.view().readMeta(); m.PurgeQueueLen != 1 || m.Stats.FileCount == 0 {
 		t.Fatalf("not half-way: %+v", m)
 	}
 	s.wantStatus(s.applyOp(bob, late), Done)
@@ -201,7 +201,7 @@ func TestPut_RestoresFileDuringPurge(t *testing.T) {
 		s.mustApply(ann, Op{Kind: SetProps})
 	}
 	checkInvariants(t, s.view())
-	if st := s.view().Stats(); st.Files != 1 || st.Dirs != 1 {
+	if st := s.view().Stats(); st.FileCount != 1 || st.DirCount != 1 {
 		t.Errorf("got %+v", st)
 	}
 }
@@ -215,14 +215,14 @@ func TestLock_TakeRefreshExpireAndRelease(t *testing.T) {
 	s.wantStatus(s.applyOp(ann, s.lockOp("/g", "one", false)), Exists)
 	s.wantStatus(s.applyOp(bob, Op{Kind: Unlock, Lock: &Lock{Token: "one"}}), Locked)
 	s.wantStatus(s.applyOp(bob, Op{Kind: Unlock, Lock: &Lock{Token: "none"}}), NotFound)
-	s.now += day / 48
+	s.now += millisPerDay / 48
 	s.mustApply(ann, s.lockOp("/d", "one", true)) // refresh the lock
 	s.mustApply(ann, s.moveOp("/d", "/e"))
 	locks := s.locks()
-	if len(locks) != 1 || locks[0].Path != "/e" || locks[0].Author != ann || locks[0].Expires != s.now+day/24 {
+	if len(locks) != 1 || locks[0].Path != "/e" || locks[0].Author != ann || locks[0].ExpiresAt != s.now+millisPerDay/24 {
 		t.Errorf("locks %+v", locks)
 	}
-	s.now += day / 24
+	s.now += millisPerDay / 24
 	s.mustApply(bob, s.putOp("/e/f", "expired"))
 	if locks := s.locks(); len(locks) != 0 {
 		t.Errorf("expired, but %+v", locks)
@@ -249,7 +249,7 @@ func TestLock_CountIsLimited(t *testing.T) {
 	s.put("/more", "")
 	s.wantStatus(s.applyOp(ann, s.lockOp("/more", "more", false)), LimitExceeded)
 	s.mustApply(ann, s.lockOp("/f0", "t0", false)) // a refresh is always possible
-	s.now += day
+	s.now += millisPerDay
 	for range 2 * MaxLocks / purgeBatchSize {
 		s.mustApply(ann, Op{Kind: SetProps})
 	}
@@ -293,13 +293,13 @@ func TestApply_RejectsInvalidTargets(t *testing.T) {
 		{Op{Kind: Put, Dir: none, Name: "x", Content: inlineContent("x")}, NotFound},
 		{Op{Kind: Put, Dir: f.Node, Name: "x", Content: inlineContent("x")}, NotDirectory},
 		{Op{Kind: Put, Name: "d", Node: d.Node, BaseWrite: d.Version, Content: inlineContent("x")}, IsDirectory},
-		{Op{Kind: Put, Name: "new", Content: inlineContent("x"), If: Condition{Match: &f.Version}}, PreconditionFailed},
+		{Op{Kind: Put, Name: "new", Content: inlineContent("x"), Precondition: Condition{MatchVersion: &f.Version}}, PreconditionFailed},
 		{Op{Kind: Mkdir, Dir: f.Node, Name: "x"}, NotDirectory},
 		{Op{Kind: Move, Node: none, ToName: "x"}, NotFound},
 		{Op{Kind: Move, Name: "nothing", ToName: "x"}, NotFound},
 		{Op{Kind: Move, Name: "f", ToDir: f.Node, ToName: "x"}, NotDirectory},
 		{Op{Kind: Move, Name: "d", ToDir: d.Node, ToName: "x"}, DirectoryCycle},
-		{Op{Kind: Move, Name: "f", ToName: "d", If: Condition{Absent: true}}, PreconditionFailed},
+		{Op{Kind: Move, Name: "f", ToName: "d", Precondition: Condition{MustNotExist: true}}, PreconditionFailed},
 		{Op{Kind: Remove, Name: "nothing"}, NotFound},
 		{Op{Kind: Remove, Name: "F"}, NotFound},
 		{Op{Kind: Restore, Node: none}, NotFound},

@@ -2,45 +2,47 @@ package catalog
 
 import "redhen/provision/ident"
 
-// arrivalCounts counts, for each box, the writes that created, changed or moved something into a
-// directory or its subtree. A removal uses the counts to state how much its author had seen,
-// regardless of how the log orders the writes of the author's own box. A digest would not work for
-// this, because it depends on that order.
-type arrivalCounts map[ident.BoxID]uint64
+// subtreeWriteCounts counts, for each box, the writes that created, changed or moved something into
+// a directory or its subtree. A write that removes the directory uses the counts to state how many
+// of those writes its author had seen, regardless of how the log orders the writes of the author's
+// own box. A digest would not work for this purpose, because it depends on that order.
+type subtreeWriteCounts map[ident.BoxID]uint64
 
-func arrivalsKey(dir NodeID) []byte { return nodeIDKey(tableArrivals, dir, 0) }
+func subtreeWriteCountsKey(dir NodeID) []byte { return nodeIDKey(tableSubtreeWriteCounts, dir, 0) }
 
-// recordArrival counts a write that created, changed or moved a node. If a move may have been
-// acknowledged but is rejected, the node counts as an arrival at its current location, attributed
-// to no box, because the author believes that it is gone from there.
-func (t *txn) recordArrival(out Outcome) {
+// recordSubtreeWrite counts a write that created, changed or moved a node in the subtreeWriteCounts
+// of the node's directory. If a Move is rejected but may already have been acknowledged, its author
+// believes that the node has left its directory. Such a Move is therefore counted in the directory
+// where the node still is, and is attributed to no box.
+func (t *txn) recordSubtreeWrite(out Outcome) {
 	switch k := t.op.Kind; {
 	case t.isLevel1() || k != Put && k != Mkdir && k != Move && k != Restore:
 	case !out.Status.IsRejected():
-		t.incrementArrivals(out.Dir, t.w.ID.Box)
-	case k == Move && t.mayBeAcked():
+		t.incrementSubtreeWrites(out.Dir, t.w.ID.Box)
+	case k == Move && t.mayBeEarlyAcked():
 		if _, at, ok := t.targetNode(); ok && at.RemovedAt == 0 {
-			t.incrementArrivals(at.Dir, "")
+			t.incrementSubtreeWrites(at.Dir, "")
 		}
 	}
 }
 
-// incrementArrivals adds one arrival from the given box to dir and to its ancestors below the root.
-func (t *txn) incrementArrivals(dir NodeID, by ident.BoxID) {
+// incrementSubtreeWrites adds one write from the given box to the subtreeWriteCounts of dir and of
+// its ancestors below the root.
+func (t *txn) incrementSubtreeWrites(dir NodeID, by ident.BoxID) {
 	for at, ok := t.locationOf(dir); ok && dir != Root; at, ok = t.locationOf(dir) {
-		counts := arrivalCounts{}
-		t.get(arrivalsKey(dir), &counts)
+		counts := subtreeWriteCounts{}
+		t.get(subtreeWriteCountsKey(dir), &counts)
 		counts[by]++
-		t.tx.Put(arrivalsKey(dir), encode(counts))
+		t.tx.Put(subtreeWriteCountsKey(dir), encode(counts))
 		dir = at.Dir
 	}
 }
 
-// countArrivals returns one plus the number of arrivals in a directory from all boxes other than
-// except.
-func (v View) countArrivals(dir NodeID, except ident.BoxID) uint64 {
-	var counts arrivalCounts
-	v.get(arrivalsKey(dir), &counts)
+// countSubtreeWrites returns one plus the number of writes that all boxes other than except have
+// made into a directory or its subtree.
+func (v View) countSubtreeWrites(dir NodeID, except ident.BoxID) uint64 {
+	var counts subtreeWriteCounts
+	v.get(subtreeWriteCountsKey(dir), &counts)
 	sum := uint64(1)
 	for _, n := range counts {
 		sum += n
@@ -48,9 +50,10 @@ func (v View) countArrivals(dir NodeID, except ident.BoxID) uint64 {
 	return sum - counts[except]
 }
 
-// SeenArrivals returns the value of [Op.SeenArrivals] for an operation that the given box is
-// accepting. The result is zero unless the operation removes or overwrites a directory.
-func (v View) SeenArrivals(op Op, box ident.BoxID) uint64 {
+// SeenSubtreeWriteCount returns the value of [Op.SeenSubtreeWriteCount] for an operation that the
+// given box is accepting. The result is zero unless the operation removes or overwrites a
+// directory.
+func (v View) SeenSubtreeWriteCount(op Op, box ident.BoxID) uint64 {
 	var e Entry
 	switch {
 	case op.Kind == Remove:
@@ -61,21 +64,21 @@ func (v View) SeenArrivals(op Op, box ident.BoxID) uint64 {
 	if !e.IsDir {
 		return 0
 	}
-	return v.countArrivals(e.Node, box)
+	return v.countSubtreeWrites(e.Node, box)
 }
 
-// mayBeAcked reports whether the write was acknowledged before commit, or has been in flight for so
+// mayBeEarlyAcked reports whether the write was acknowledged before commit, or has been in flight for so
 // long that it may have been acknowledged in the meantime.
-func (t *txn) mayBeAcked() bool {
+func (t *txn) mayBeEarlyAcked() bool {
 	const earlyAckDelay = 4000 // milliseconds
 	return t.w.EarlyAck || t.w.AcceptedAt > 0 && t.w.LeaderTime-t.w.AcceptedAt > earlyAckDelay
 }
 
-// hasUnseenArrivals reports whether a directory has received something that the write's author,
+// hasUnseenSubtreeWrites reports whether a directory has received something that the write's author,
 // whose box was partitioned, could not have seen.
-func (t *txn) hasUnseenArrivals(e Entry) bool {
+func (t *txn) hasUnseenSubtreeWrites(e Entry) bool {
 	// mutant: a folder takes the unseen along
-	return t.mayBeAcked() && t.op.SeenArrivals != 0 && t.countArrivals(e.Node, t.w.ID.Box) > t.op.SeenArrivals
+	return t.mayBeEarlyAcked() && t.op.SeenSubtreeWriteCount != 0 && t.countSubtreeWrites(e.Node, t.w.ID.Box) > t.op.SeenSubtreeWriteCount
 }
 
 // hasUnseenChanges reports whether the target has something in a directory or its subtree that the

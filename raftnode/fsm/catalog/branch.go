@@ -23,21 +23,21 @@ type BranchMergeConfig struct {
 	Now       int64 // Unix milliseconds
 }
 
-// BranchWrites yields the writes that merge a branch (source) back into the state that continues
-// (target). Both states must have diverged from a common state.
+// BranchMergeWrites yields the writes that merge a branch (source) back into the state that
+// continues (target). Both states must have diverged from a common state.
 //
-// The log may have been truncated long ago, so BranchWrites compares the complete states by write
-// ID. It finds new versions, new directories, changed locations and removals. Each write is yielded
-// after the writes that it depends on, and lists them in DependsOn. When the writes are applied to
-// target, they follow the normal conflict rules and each takes effect once. After all of them have
-// been applied, there is nothing left to yield.
+// The log may have been truncated long ago, so BranchMergeWrites compares the complete states by
+// write ID. It finds new versions, new directories, changed locations and removals. Each write is
+// yielded after the writes that it depends on, and lists them in DependsOn. When the writes are
+// applied to target, they follow the normal conflict rules and each takes effect once. After all of
+// them have been applied, there is nothing left to yield.
 //
-// If one side moved a file and the other side removed it, the file is restored, because the states
-// do not show which happened first. Locks are not merged. Neither are removals that source has
-// purged or has forgotten after 30 days. The writes have the format level of target and are marked
-// as acknowledged before commit.
-func BranchWrites(source, target View, cfg BranchMergeConfig, yield func(Write) bool) {
-	b := &branchDiff{source: source, target: target, cfg: cfg, yield: yield, dirs: map[NodeID]dirRef{}, locationWrites: map[NodeID][]WriteID{}}
+// If one side moved a file and the other side removed it, the file is restored from the trash,
+// because the two states do not show which happened first. Locks are not merged. Neither are
+// removals that source has purged or has forgotten after 30 days. The writes have the format level
+// of target and are marked as acknowledged before commit.
+func BranchMergeWrites(source, target View, cfg BranchMergeConfig, yield func(Write) bool) {
+	b := &branchDiff{source: source, target: target, cfg: cfg, yield: yield, dirs: map[NodeID]targetDirRef{}, locationWrites: map[NodeID][]WriteID{}}
 	b.level = target.Level()
 	b.mergeLiveTree(Root)
 	b.mergeTrash()
@@ -50,15 +50,15 @@ type branchDiff struct {
 	cfg            BranchMergeConfig
 	yield          func(Write) bool
 	level          uint64 // format level of target
-	// stopped is set once yield has returned false.
-	stopped        bool
-	dirs           map[NodeID]dirRef
+	// isStopped is set once yield has returned false.
+	isStopped      bool
+	dirs           map[NodeID]targetDirRef
 	locationWrites map[NodeID][]WriteID // for each visited node of target, the writes that move or remove it
 }
 
-// dirRef identifies a source directory by the node ID that a write to the target must use. It also
-// lists the writes that must be committed first.
-type dirRef struct {
+// targetDirRef identifies a directory of the branch (source) by the node ID that a write to the
+// continuing state (target) must use for it. It also lists the writes that must be committed first.
+type targetDirRef struct {
 	node      NodeID
 	dependsOn []WriteID
 }
@@ -69,9 +69,9 @@ func (b *branchDiff) syntheticID(purpose string, n NodeID) WriteID {
 	return WriteID{Box: b.cfg.Box, Incarnation: b.cfg.Incarnation, Seq: binary.BigEndian.Uint64(sum[:]) | 1}
 }
 
-// emit yields a write unless the target has already committed it. It returns the write's ID for use
+// emitWrite yields a write unless the target has already committed it. It returns the write's ID for use
 // as a dependency of later writes, or nil if the write is already committed.
-func (b *branchDiff) emit(w Write) []WriteID {
+func (b *branchDiff) emitWrite(w Write) []WriteID {
 	if b.target.IsCommitted(w.ID) {
 		return nil
 	}
@@ -80,10 +80,10 @@ func (b *branchDiff) emit(w Write) []WriteID {
 	}
 	w.HouseName = b.cfg.HouseName(w.ID.Box)
 	w.DependsOn = slices.CompactFunc(slices.SortedFunc(slices.Values(w.DependsOn), WriteID.Compare), func(x, y WriteID) bool { return x == y })
-	w.DependsOn = w.DependsOn[max(0, len(w.DependsOn)-MaxDependencies):]
-	if !b.stopped {
+	w.DependsOn = w.DependsOn[max(0, len(w.DependsOn)-MaxWriteDependencies):]
+	if !b.isStopped {
 		w.EarlyAck = true
-		b.stopped = !b.yield(w.ForLevel(b.level))
+		b.isStopped = !b.yield(w.ForLevel(b.level))
 	}
 	return []WriteID{w.ID}
 }
@@ -91,7 +91,7 @@ func (b *branchDiff) emit(w Write) []WriteID {
 // mergeLiveTree recursively merges the live entries of a source directory.
 func (b *branchDiff) mergeLiveTree(dir NodeID) {
 	for e := range b.source.dirEntries(dir) {
-		if b.stopped {
+		if b.isStopped {
 			return
 		}
 		n, at, known := b.target.resolveAlias(e.Node)
@@ -117,26 +117,26 @@ func (b *branchDiff) mergeLiveTree(dir NodeID) {
 
 // ensureDir returns a reference to a source directory that is valid in the target. If the target
 // does not know the directory, ensureDir emits a write that creates it.
-func (b *branchDiff) ensureDir(n NodeID) dirRef {
+func (b *branchDiff) ensureDir(n NodeID) targetDirRef {
 	if ref, ok := b.dirs[n]; ok || n == Root {
 		return ref
 	}
 	if targetID, at, ok := b.target.resolveAlias(n); ok && at.IsDir {
-		b.dirs[n] = dirRef{node: targetID}
+		b.dirs[n] = targetDirRef{node: targetID}
 		return b.dirs[n]
 	}
 	at, ok := b.source.locationOf(n)
 	e, found := b.source.entryByNode(n, at)
 	if !ok || !found {
-		return dirRef{} // fall back to the root
+		return targetDirRef{} // fall back to the root
 	}
 	id := e.Version
 	if NodeIDFor(id) != n || b.target.IsCommitted(id) { // created implicitly by another write, or purged in target
 		id = b.syntheticID("directory", n)
 	}
 	parent := b.ensureDir(at.Dir)
-	ref := dirRef{node: NodeIDFor(id)}
-	ref.dependsOn = b.emit(Write{ID: id, Author: e.Author, Time: e.Created, DependsOn: slices.Concat(parent.dependsOn, b.vacateName(parent.node, e.Name)),
+	ref := targetDirRef{node: NodeIDFor(id)}
+	ref.dependsOn = b.emitWrite(Write{ID: id, Author: e.Author, Time: e.CreatedAt, DependsOn: slices.Concat(parent.dependsOn, b.vacateName(parent.node, e.Name)),
 		Op: Op{Kind: Mkdir, Dir: parent.node, Name: e.Name, Props: e.Props}})
 	b.dirs[n] = ref
 	return ref
@@ -185,7 +185,7 @@ func (b *branchDiff) isRejectedInTarget(n NodeID, at nodeLocation) bool {
 func (b *branchDiff) restoreRejectedEdit(e Entry) {
 	n := NodeIDFor(e.Version)
 	if at, _ := b.target.locationOf(n); n != e.Node && b.isRejectedInTarget(n, at) {
-		b.emit(Write{ID: b.syntheticID("place", n), Author: e.Author, Op: Op{Kind: Restore, Node: n}})
+		b.emitWrite(Write{ID: b.syntheticID("place", n), Author: e.Author, Op: Op{Kind: Restore, Node: n}})
 	}
 }
 
@@ -202,7 +202,7 @@ func (b *branchDiff) mergeMove(e Entry, n NodeID, at nodeLocation, targetEntry E
 	if isLive {
 		w.Op.Kind, w.Op.Dir, w.Op.Name, w.Op.BaseWrite = Move, targetEntry.Dir, targetEntry.Name, targetEntry.LocationVersion
 	}
-	return b.emit(w)
+	return b.emitWrite(w)
 }
 
 // locationWriteID returns the ID to use for the write that put a source entry at its location. The
@@ -229,7 +229,7 @@ func (b *branchDiff) mergeRemoval(m NodeID, sourceLoc nodeLocation, known bool, 
 	changed := !b.source.IsCommitted(targetEntry.LocationVersion) || !b.source.IsCommitted(targetEntry.Version)
 	var r TrashEntry
 	if b.source.get(trashKey(sourceLoc.RemovedAt, m), &r) {
-		w.Author, w.Time = r.RemovedBy, cmp.Or(r.Date, r.Time)
+		w.Author, w.Time = r.RemovedBy, cmp.Or(r.StoredRemovalDate, r.RemovedAt)
 		if targetEntry.IsDir {
 			w.DependsOn, changed = b.mergeTrashedDir(m), changed || b.hasUnseenChanges(n)
 		} else if w.DependsOn = b.mergeEdits(r.Entry, n, targetEntry); len(w.DependsOn) > 0 {
@@ -239,7 +239,7 @@ func (b *branchDiff) mergeRemoval(m NodeID, sourceLoc nodeLocation, known bool, 
 	if changed {
 		return nil
 	}
-	return b.emit(w)
+	return b.emitWrite(w)
 }
 
 // mergeTrashedDir merges the changes that were made inside a directory before it was removed. Each
@@ -267,7 +267,7 @@ func (b *branchDiff) mergeTrashedDir(dir NodeID) (last []WriteID) {
 // mergeTrash merges the entries in the source's trash.
 func (b *branchDiff) mergeTrash() {
 	for k, v := range b.source.Reader.Scan([]byte{tableTrash}, nil) {
-		if b.stopped {
+		if b.isStopped {
 			return
 		}
 		var r TrashEntry
@@ -297,7 +297,7 @@ func (b *branchDiff) oldVersions(e Entry) (all []Version) {
 // unmergedVersions returns the versions of a source file that the target has not committed, oldest
 // first, and the ID of the version that precedes them.
 func (b *branchDiff) unmergedVersions(e Entry) (list []Version, before WriteID) {
-	all := append(b.oldVersions(e), Version{ID: e.Version, Content: b.source.contentOf(e), ModTime: e.ModTime, Author: e.Author, Time: e.Changed})
+	all := append(b.oldVersions(e), Version{ID: e.Version, Content: b.source.contentOf(e), ModTime: e.ModTime, Author: e.Author, AcceptedAt: e.ChangedAt})
 	for _, v := range all {
 		switch {
 		case !b.target.IsCommitted(v.ID):
@@ -322,7 +322,7 @@ func (b *branchDiff) mergeNewFile(e Entry) {
 		if w.DependsOn = after; i == len(list)-1 {
 			w.Op.Props = e.Props
 		}
-		after = b.emit(w)
+		after = b.emitWrite(w)
 		if base = v.ID; node == Root {
 			node = NodeIDFor(v.ID)
 		}
@@ -345,7 +345,7 @@ func (b *branchDiff) mergeEdits(e Entry, n NodeID, targetEntry Entry, after ...W
 		if w.DependsOn = after; i == len(list)-1 {
 			w.Op.Props, w.Op.ChangedProps = e.Props, slices.Sorted(maps.Keys(e.Props))
 		}
-		after, base = b.emit(w), v.ID
+		after, base = b.emitWrite(w), v.ID
 		last = after
 	}
 	return last
@@ -356,7 +356,7 @@ func (b *branchDiff) mergeEdits(e Entry, n NodeID, targetEntry Entry, after ...W
 // again. The newest version does not use them as its base, because it would then replace them.
 func (b *branchDiff) versionWrite(e Entry, v Version, op Op) Write {
 	op.Kind, op.Content, op.ModTime, op.LastWriterWins = Put, &v.Content, v.ModTime, e.RecordChangedAt != 0 && b.level >= 2
-	w := Write{ID: v.ID, Author: v.Author, Time: v.Time, AcceptedAt: e.RecordChangedAt, Op: op}
+	w := Write{ID: v.ID, Author: v.Author, Time: v.AcceptedAt, AcceptedAt: e.RecordChangedAt, Op: op}
 	if op.LastWriterWins && v.ID != e.Version {
 		w.Op.BaseWrite, w.AcceptedAt = WriteID{}, earliestTime
 	} else if op.LastWriterWins && slices.ContainsFunc(b.oldVersions(e), func(old Version) bool { return old.ID == op.BaseWrite }) {
@@ -375,7 +375,7 @@ func (b *branchDiff) mergeIntoTrash(e Entry) {
 	}
 	for _, v := range list {
 		if v.Content.Size > 0 {
-			b.emit(b.versionWrite(e, v, Op{Dir: dir, Name: e.Name, If: Condition{Match: &v.ID}}))
+			b.emitWrite(b.versionWrite(e, v, Op{Dir: dir, Name: e.Name, Precondition: Condition{MatchVersion: &v.ID}}))
 		}
 	}
 }
@@ -392,6 +392,6 @@ func (b *branchDiff) mergeProps(e Entry, n NodeID, targetEntry Entry) {
 	maps.Copy(all, targetEntry.Props)
 	missing := slices.DeleteFunc(slices.Sorted(maps.Keys(e.Props)), func(name string) bool { _, has := targetEntry.Props[name]; return has })
 	if len(missing) > 0 && PropsWithinLimits(all) {
-		b.emit(Write{ID: id, Author: e.Author, Op: Op{Kind: SetProps, Dir: targetEntry.Dir, Name: targetEntry.Name, Node: n, BaseWrite: targetEntry.Version, Props: all, ChangedProps: missing}})
+		b.emitWrite(Write{ID: id, Author: e.Author, Op: Op{Kind: SetProps, Dir: targetEntry.Dir, Name: targetEntry.Name, Node: n, BaseWrite: targetEntry.Version, Props: all, ChangedProps: missing}})
 	}
 }

@@ -34,7 +34,7 @@ func (s *testSpace) mergeBranch(from *testSpace) {
 	s.t.Helper()
 	for round := 1; ; round++ {
 		var ws []Write
-		BranchWrites(from.view(), s.view(), testMergeConfig(), func(w Write) bool { ws = append(ws, w); return true })
+		BranchMergeWrites(from.view(), s.view(), testMergeConfig(), func(w Write) bool { ws = append(ws, w); return true })
 		if len(ws) == 0 {
 			break
 		}
@@ -217,7 +217,7 @@ func TestBranchWrites_AreIdempotent(t *testing.T) {
 	other.runScript("f=1 new=1 e/ e/f=2 -d/x")
 	for part := 1; ; part++ {
 		var ws []Write
-		BranchWrites(other.view(), s.view(), testMergeConfig(), func(w Write) bool {
+		BranchMergeWrites(other.view(), s.view(), testMergeConfig(), func(w Write) bool {
 			ws = append(ws, w)
 			return len(ws) < 1
 		})
@@ -306,7 +306,7 @@ func (s *testSpace) applyRandomOp(rnd *rand.Rand, by ident.AccountID) {
 // contentSet returns the set of all inline contents that a state holds anywhere.
 func contentSet(v View) map[string]bool {
 	all := map[string]bool{}
-	for c := range v.Contents() {
+	for c := range v.RetainedContents() {
 		all[string(c.Inline)] = true
 	}
 	return all
@@ -317,7 +317,7 @@ func TestBranchWrites_RestoreAckedWriteThatTargetRejected(t *testing.T) {
 	target.runScript("f=0")
 	source := target.fork()
 	op := source.putOp("/f", "yes")
-	op.If.Match = &op.BaseWrite
+	op.Precondition.MatchVersion = &op.BaseWrite
 	w := source.newWrite(bob, op)
 	target.put("/f", "rival")
 	target.wantStatus(target.apply(w), PreconditionFailed)
@@ -347,11 +347,11 @@ func TestBranchWrites_OldWriteDoesNotRewindDate(t *testing.T) {
 	target := newLevel2Space(t)
 	source := target.fork()
 	source.mustApply(bob, source.putOp("/g", "1"))
-	target.now += 3 * day
+	target.now += 3 * millisPerDay
 	target.runScript("f=0")
 	target.mustApply(ann, target.lockOp("/f", "t", false))
 	target.mergeBranch(source)
-	if now := target.view().Clock().Now(0, target.now); now != target.now {
-		t.Errorf("all clocks are right; a replica that starts is %d h ahead and sees %d locks", (now-target.now)/hour, len(target.view().Locks(Clock{now, target.now})))
+	if now := target.view().Clock().EstimateCatalogTime(0, target.now); now != target.now {
+		t.Errorf("all clocks are right; a replica that starts is %d h ahead and sees %d locks", (now-target.now)/millisPerHour, len(target.view().Locks(Clock{now, target.now})))
 	}
 }

@@ -18,7 +18,7 @@
 //     [WriteID].
 //   - A digest is a short hash that changes whenever anything in a directory's subtree changes.
 //   - A branch is the state of a replica whose history has diverged from the history that
-//     continues. [BranchWrites] merges it back.
+//     continues. [BranchMergeWrites] merges it back.
 //   - A record file is a small file of a site or an app. Its conflicts are resolved by last writer
 //     wins instead of by conflict copies.
 //   - The format level is the version of the stored formats and rules that a space follows.
@@ -130,12 +130,12 @@ const (
 
 // Condition holds the preconditions of an operation. They are evaluated when the write is applied.
 type Condition struct {
-	// Match is the version that must be the file's current one, if it is not nil.
-	Match *WriteID `cbor:"1,keyasint,omitempty"`
-	// Absent requires that the name is not in use yet.
-	Absent bool `cbor:"2,keyasint,omitempty"`
-	// Digest is the digest that the directory must have, if it is not zero. It requires level 2.
-	Digest Digest `cbor:"3,keyasint,omitzero"`
+	// MatchVersion is the version that must be the file's current one, if it is not nil.
+	MatchVersion *WriteID `cbor:"1,keyasint,omitempty"`
+	// MustNotExist requires that the name is not in use yet.
+	MustNotExist bool `cbor:"2,keyasint,omitempty"`
+	// MatchDigest is the digest that the directory must have, if it is not zero. It requires level 2.
+	MatchDigest Digest `cbor:"3,keyasint,omitzero"`
 }
 
 // Op describes the operation of a write, as its author intended it. Dir and Name are the location
@@ -148,7 +148,7 @@ type Op struct {
 	Node NodeID `cbor:"4,keyasint,omitzero"`
 	// BaseWrite is the state of Node that the author saw. For Move it is the write that put Node at
 	// its location ([Entry.LocationVersion]). For other kinds it is the content version
-	// ([Entry.Version]). Zero means that the author saw none; Move and Remove then proceed
+	// ([Entry.Version]). Zero means that the author saw no such state; Move and Remove then proceed
 	// regardless of concurrent changes.
 	BaseWrite WriteID `cbor:"5,keyasint,omitzero"`
 	// ToDir and ToName are the destination of Move and Restore. A Restore without ToName puts Node
@@ -160,8 +160,8 @@ type Op struct {
 	// ModTime is the modification time that the author gave the content, in Unix milliseconds.
 	ModTime int64 `cbor:"9,keyasint,omitempty"`
 	// Props holds WebDAV dead properties. For a Put, an empty map keeps the existing properties.
-	Props map[string][]byte `cbor:"10,keyasint,omitempty"`
-	If    Condition         `cbor:"11,keyasint,omitzero"`
+	Props        map[string][]byte `cbor:"10,keyasint,omitempty"`
+	Precondition Condition         `cbor:"11,keyasint,omitzero"`
 	// RestoreVersion is the version that Restore makes current again. If it is zero, Restore only
 	// takes Node out of the trash.
 	RestoreVersion WriteID `cbor:"12,keyasint,omitzero"`
@@ -187,10 +187,11 @@ type Op struct {
 	// Node becomes a conflict copy next to it. If OverwriteVersion is nil, Overwrite replaces
 	// whatever is there.
 	OverwriteVersion *WriteID `cbor:"18,keyasint,omitempty"`
-	// SeenArrivals is the arrival count that the author saw in the directory that the operation
-	// removes (see [View.SeenArrivals]). If the write was acknowledged before commit, a directory
-	// with a higher count is not removed. Zero removes the directory regardless of its contents.
-	SeenArrivals uint64 `cbor:"19,keyasint,omitempty"`
+	// SeenSubtreeWriteCount is the number of writes into a directory and its subtree that the
+	// author had seen when removing that directory (see [View.SeenSubtreeWriteCount]). If the
+	// removal was acknowledged before commit, a directory with a higher count is not removed. Zero
+	// removes the directory regardless of its contents.
+	SeenSubtreeWriteCount uint64 `cbor:"19,keyasint,omitempty"`
 }
 
 // Write is an [Op] together with its ID, author, time and dependencies.
@@ -210,9 +211,9 @@ type Write struct {
 	DedupFloor uint64 `cbor:"6,keyasint,omitempty"`
 	Op         Op     `cbor:"7,keyasint"`
 
-	// Level is zero or the constant [Level]. In the latter case, the space follows the rules of
-	// that level from this write on. Only such a write may set the fields below.
-	Level uint64 `cbor:"8,keyasint,omitempty"`
+	// FormatLevel is zero or the constant [Level]. In the latter case, the space follows the rules
+	// of that format level from this write on. Only such a write may set the fields below.
+	FormatLevel uint64 `cbor:"8,keyasint,omitempty"`
 	// EarlyAck means that the write may have been acknowledged to its author before it was
 	// committed.
 	EarlyAck bool `cbor:"9,keyasint,omitempty"`
@@ -230,7 +231,7 @@ type Status uint8
 const (
 	Done               Status = 1  // applied as intended
 	ConflictCopy       Status = 2  // applied at another location or name; see the Outcome
-	PreconditionFailed Status = 3  // the base or the condition does not hold any more
+	PreconditionFailed Status = 3  // the base version or the precondition does not match
 	NotFound           Status = 4  // the node, its directory or the version does not exist
 	NotDirectory       Status = 5  // found a file where a directory was expected
 	IsDirectory        Status = 6  // found a directory where a file was expected
@@ -275,12 +276,12 @@ type Entry struct {
 	ModTime int64 `cbor:"6,keyasint,omitempty"`
 	// Version is the write that created the current content, or that created the directory.
 	// LocationVersion is the write that put the node at its current location. Author is the account
-	// that created the version, at the time Changed.
+	// that created the version, at the time ChangedAt.
 	Version         WriteID         `cbor:"7,keyasint,omitzero"`
 	LocationVersion WriteID         `cbor:"8,keyasint,omitzero"`
 	Author          ident.AccountID `cbor:"9,keyasint,omitempty"`
-	Created         int64           `cbor:"10,keyasint,omitempty"`
-	Changed         int64           `cbor:"11,keyasint,omitempty"`
+	CreatedAt       int64           `cbor:"10,keyasint,omitempty"`
+	ChangedAt       int64           `cbor:"11,keyasint,omitempty"`
 	// Content is complete in the results of Stat, Lookup and Node. List sets only its Size, and a
 	// Put of a non-empty file does not accept such a value.
 	Content manifest.Content  `cbor:"12,keyasint,omitzero"`
@@ -298,12 +299,12 @@ type Entry struct {
 
 // Version describes one version of a file.
 type Version struct {
-	ID        WriteID          `cbor:"1,keyasint"`
-	Content   manifest.Content `cbor:"2,keyasint"`
-	ModTime   int64            `cbor:"3,keyasint,omitempty"`
-	Author    ident.AccountID  `cbor:"4,keyasint,omitempty"`
-	Time      int64            `cbor:"5,keyasint,omitempty"` // when the write was accepted
-	ExpiresAt int64            `cbor:"6,keyasint,omitempty"` // in catalog time; 0 for the current version
+	ID         WriteID          `cbor:"1,keyasint"`
+	Content    manifest.Content `cbor:"2,keyasint"`
+	ModTime    int64            `cbor:"3,keyasint,omitempty"`
+	Author     ident.AccountID  `cbor:"4,keyasint,omitempty"`
+	AcceptedAt int64            `cbor:"5,keyasint,omitempty"` // when the write was accepted
+	ExpiresAt  int64            `cbor:"6,keyasint,omitempty"` // in catalog time; 0 for the current version
 }
 
 // TrashEntry is a removed file or directory that can be restored.
@@ -312,32 +313,32 @@ type TrashEntry struct {
 	Entry Entry `cbor:"1,keyasint"`
 	// Path is the original path, if the parent directory is still known.
 	Path      string          `cbor:"2,keyasint,omitempty"`
-	Time      int64           `cbor:"3,keyasint"` // of the removal; stored as catalog time, returned as a date
+	RemovedAt int64           `cbor:"3,keyasint"` // stored as catalog time, returned as a date
 	RemovedBy ident.AccountID `cbor:"4,keyasint,omitempty"`
 	// RejectedStatus is the status of the rejected Put if the content never became a file.
 	// Otherwise it is zero.
 	RejectedStatus Status `cbor:"5,keyasint,omitempty"`
 	// Cursor continues a listing after this entry.
 	Cursor string `cbor:"6,keyasint,omitempty"`
-	// Date is the wall-clock date of the removal. It is stored from level 2 on, and reads return it
-	// in Time.
-	Date int64 `cbor:"7,keyasint,omitempty"`
-	// PurgedFiles is the number of files inside a removed directory that have already been purged
+	// StoredRemovalDate is the wall-clock date of the removal. It is stored from level 2 on, and
+	// reads return it in RemovedAt.
+	StoredRemovalDate int64 `cbor:"7,keyasint,omitempty"`
+	// PurgedFileCount is the number of files inside a removed directory that have already been purged
 	// individually. It is set from level 2 on.
-	PurgedFiles int `cbor:"8,keyasint,omitempty"`
+	PurgedFileCount int `cbor:"8,keyasint,omitempty"`
 }
 
 // Lock is a WebDAV write lock. It prevents other accounts from changing a node and, unless Depth0
 // is set, its subtree. The frontends decide which of the account's own clients holds the lock.
 type Lock struct {
-	Token  string          `cbor:"1,keyasint"`
-	Node   NodeID          `cbor:"2,keyasint,omitzero"`
-	Depth0 bool            `cbor:"3,keyasint,omitempty"`
-	Owner  string          `cbor:"4,keyasint,omitempty"` // owner description supplied by the client
-	Author ident.AccountID `cbor:"5,keyasint,omitempty"`
-	// Expires is a wall-clock date in writes and in query results, according to the clock of the
+	Token            string          `cbor:"1,keyasint"`
+	Node             NodeID          `cbor:"2,keyasint,omitzero"`
+	Depth0           bool            `cbor:"3,keyasint,omitempty"`
+	OwnerDescription string          `cbor:"4,keyasint,omitempty"` // owner description supplied by the client
+	Author           ident.AccountID `cbor:"5,keyasint,omitempty"`
+	// ExpiresAt is a wall-clock date in writes and in query results, according to the clock of the
 	// writer or reader. The stored value is in catalog time.
-	Expires int64 `cbor:"6,keyasint,omitempty"`
+	ExpiresAt int64 `cbor:"6,keyasint,omitempty"`
 	// Path is the current path of the node. [View.Locks] fills it in.
 	Path string `cbor:"7,keyasint,omitempty"`
 }
@@ -351,11 +352,11 @@ type SearchResult struct {
 // Stats holds the totals of a space. Chunks that several files share are counted once for each
 // file.
 type Stats struct {
-	// Files, Dirs and Bytes count the live tree. The contents of a removed directory are included
-	// until the directory is purged.
-	Files int64 `cbor:"1,keyasint,omitempty"`
-	Dirs  int64 `cbor:"2,keyasint,omitempty"`
-	Bytes int64 `cbor:"3,keyasint,omitempty"`
+	// FileCount, DirCount and Bytes count the live tree. The contents of a removed directory are
+	// included until the directory is purged.
+	FileCount int64 `cbor:"1,keyasint,omitempty"`
+	DirCount  int64 `cbor:"2,keyasint,omitempty"`
+	Bytes     int64 `cbor:"3,keyasint,omitempty"`
 	// RetainedBytes is the total size of old versions and of files in the trash.
 	RetainedBytes int64 `cbor:"4,keyasint,omitempty"`
 }

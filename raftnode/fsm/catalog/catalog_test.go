@@ -53,7 +53,7 @@ func (s *testSpace) newWrite(by ident.AccountID, op Op) Write {
 
 func (s *testSpace) apply(w Write) Outcome {
 	s.t.Helper()
-	if w.Level > 0 {
+	if w.FormatLevel > 0 {
 		w.LeaderTime = s.now
 	}
 	if _, err := EncodeWrite(w); err != nil {
@@ -142,7 +142,7 @@ func (s *testSpace) propsOp(path, value string) Op {
 func (s *testSpace) lockOp(path, token string, deep bool) Op {
 	s.t.Helper()
 	e := s.stat(path)
-	return Op{Kind: SetLock, Dir: e.Dir, Name: e.Name, Node: e.Node, Lock: &Lock{Token: token, Depth0: !deep, Expires: s.now + s.clockSkew + hour}}
+	return Op{Kind: SetLock, Dir: e.Dir, Name: e.Name, Node: e.Node, Lock: &Lock{Token: token, Depth0: !deep, ExpiresAt: s.now + s.clockSkew + millisPerHour}}
 }
 
 func (s *testSpace) put(path, bytes string) Outcome {
@@ -207,14 +207,14 @@ func TestApply_CreatesAndEditsFile(t *testing.T) {
 	s.wantTree("/photos", "dir", "/photos/hen.jpg", "cluck")
 	e := s.stat("photos/hen.jpg/")
 	if e.Node != made.Node || e.Version != made.Version || e.LocationVersion != made.Version || e.Author != ann ||
-		e.Size != 5 || e.Created != testStartTime || e.Changed != testStartTime || e.Dir != s.stat("/photos").Node {
+		e.Size != 5 || e.CreatedAt != testStartTime || e.ChangedAt != testStartTime || e.Dir != s.stat("/photos").Node {
 		t.Errorf("got %+v after %+v", e, made)
 	}
 	s.now += 1000
 	second := s.mustApply(bob, s.putOp("/photos/hen.jpg", "cluck cluck"))
 	e = s.stat("/photos/hen.jpg")
 	if e.Node != made.Node || e.Version != second.Version || e.LocationVersion != made.Version || e.Author != bob ||
-		e.Created != testStartTime || e.Changed != testStartTime+1000 {
+		e.CreatedAt != testStartTime || e.ChangedAt != testStartTime+1000 {
 		t.Errorf("after the edit: %+v", e)
 	}
 	versions := s.view().Versions(e.Node)
@@ -222,7 +222,7 @@ func TestApply_CreatesAndEditsFile(t *testing.T) {
 		versions[1].ID != made.Version || versions[1].Author != ann || versions[1].ExpiresAt != testStartTime+1000+RetentionPeriod {
 		t.Errorf("versions %+v", versions)
 	}
-	if d := cmp.Diff(Stats{Files: 1, Dirs: 1, Bytes: 11, RetainedBytes: 5}, s.view().Stats()); d != "" {
+	if d := cmp.Diff(Stats{FileCount: 1, DirCount: 1, Bytes: 11, RetainedBytes: 5}, s.view().Stats()); d != "" {
 		t.Error(d)
 	}
 }
@@ -256,7 +256,7 @@ func TestRestore_FromTrash(t *testing.T) {
 	s.mustApply(ann, s.removeOp("/d"))
 	s.wantTree()
 	rows := s.view().ListTrash("", 10)
-	if len(rows) != 1 || rows[0].Path != "/d" || rows[0].RemovedBy != ann || rows[0].Time != testStartTime || !rows[0].Entry.IsDir {
+	if len(rows) != 1 || rows[0].Path != "/d" || rows[0].RemovedBy != ann || rows[0].RemovedAt != testStartTime || !rows[0].Entry.IsDir {
 		t.Fatalf("removed: %+v", rows)
 	}
 	s.mustApply(bob, Op{Kind: Restore, Node: rows[0].Entry.Node})
@@ -379,10 +379,10 @@ func TestListTrash_Paginates(t *testing.T) {
 	for {
 		page := s.view().ListTrash(cursor, 7)
 		for _, r := range page {
-			if r.Time > last {
+			if r.RemovedAt > last {
 				t.Error("not the latest first")
 			}
-			got[r.Path], last = true, r.Time
+			got[r.Path], last = true, r.RemovedAt
 		}
 		if len(page) < 7 {
 			break
@@ -425,13 +425,13 @@ func TestContents_IncludeVersionsAndTrash(t *testing.T) {
 	s.put("/d/empty", "")
 	s.mustApply(ann, s.removeOp("/d"))
 	got := map[string]bool{}
-	for c := range s.view().Contents() {
+	for c := range s.view().RetainedContents() {
 		got[string(c.Inline)] = true
 	}
 	if !maps.Equal(got, map[string]bool{"one": true, "two": true, "three": true, "four": true}) {
 		t.Errorf("got %v", got)
 	}
-	for range s.view().Contents() {
+	for range s.view().RetainedContents() {
 		break
 	}
 }

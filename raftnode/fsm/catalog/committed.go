@@ -15,8 +15,8 @@ func (v View) DedupFloor(id WriteID) (floor uint64) {
 }
 
 // IsWriteVisible is like [View.IsCommitted], but returns false for a Put that is known to be
-// rejected and whose content its box has not restored. If the box acknowledged that Put before
-// commit, the content has yet to become visible.
+// rejected and whose content the accepting box has not restored from the trash. If the box
+// acknowledged that Put before commit, the content has yet to become visible.
 func (v View) IsWriteVisible(id WriteID) bool {
 	out, ok := v.Outcome(id)
 	if !ok {
@@ -25,8 +25,9 @@ func (v View) IsWriteVisible(id WriteID) bool {
 	return !out.Status.IsRejected() || out.Node == Root || v.IsCommitted(id.RestoreID())
 }
 
-// RestoreID returns the ID of the write with which a box restores the content of a Put that it
-// acknowledged before commit and that level 1 then rejected.
+// RestoreID returns the ID of the write with which a box restores the content of a Put from the
+// trash. The box needs that write if it acknowledged the Put before commit and the rules of level 1
+// then rejected the Put.
 func (id WriteID) RestoreID() WriteID {
 	id.Incarnation ^= 1 << 62
 	return id
@@ -40,7 +41,7 @@ func (v View) WriterBoxes() (boxes []ident.BoxID) {
 		for k := range rows {
 			id := parseWriteKey(k)
 			id.Incarnation, id.Seq = 1<<64-1, 1<<64-1
-			boxes, from = append(boxes, id.Box), append(writeKey(tableOutcomes, id), 0)
+			boxes, from = append(boxes, id.Box), append(writeIDKey(tableOutcomes, id), 0)
 			break
 		}
 	}
@@ -59,7 +60,7 @@ func (v View) LastSuccessfulWrite() (id WriteID, index uint64) {
 	return id, index
 }
 
-// parseWriteKey parses a key that writeKey produced.
+// parseWriteKey parses a key that writeIDKey produced.
 func parseWriteKey(k []byte) WriteID {
 	if len(k) < 18 || len(k) != 18+int(k[1]) {
 		kv.PanicInvalidRecord("catalog key %x", k)

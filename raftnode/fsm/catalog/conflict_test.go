@@ -36,7 +36,7 @@ func buildOverwritingMove(from, to string) opBuilder {
 func ifMatch(o opBuilder) opBuilder {
 	return func(s *testSpace) Op {
 		op := o(s)
-		op.If.Match = &op.BaseWrite
+		op.Precondition.MatchVersion = &op.BaseWrite
 		return op
 	}
 }
@@ -44,7 +44,7 @@ func ifMatch(o opBuilder) opBuilder {
 func ifAbsent(o opBuilder) opBuilder {
 	return func(s *testSpace) Op {
 		op := o(s)
-		op.If.Absent = true
+		op.Precondition.MustNotExist = true
 		return op
 	}
 }
@@ -254,7 +254,7 @@ func TestPut_LaterEditsFollowConflictCopy(t *testing.T) {
 		w.Op.BaseWrite = WriteID{w.ID.Box, w.ID.Incarnation, w.ID.Seq - 1}
 		w.Op.Content = inlineContent("B" + string(rune('2'+i)))
 	}
-	last.Op.If.Match = &last.Op.BaseWrite
+	last.Op.Precondition.MatchVersion = &last.Op.BaseWrite
 	s.mustApply(ann, annsOp)
 	for _, w := range []Write{first, second, third, last} {
 		s.wantStatus(s.apply(w), ConflictCopy)

@@ -11,12 +11,12 @@ import (
 // converted. At most a quarter of that number get a new key. The values are part of the state
 // machine's rules, so all replicas must agree on them.
 const (
-	upgradeConvertBatch = 512  // for the write that upgrades the space
-	cleanupConvertBatch = 4096 // for a Cleanup write
+	upgradeNameBatchSize = 512  // for the write that upgrades the space
+	cleanupNameBatchSize = 4096 // for a Cleanup write
 )
 
-// convertNames converts the next batch of names to the keys of level 2.
-func (t *txn) convertNames(steps int) {
+// convertNameKeys converts the next batch of names to the keys of level 2.
+func (t *txn) convertNameKeys(steps int) {
 	from, examined := t.meta.ConvertCursor, 0
 	if from == nil {
 		return
@@ -29,52 +29,54 @@ func (t *txn) convertNames(steps int) {
 			break
 		}
 		var e Entry
-		if decode(k, b, &e); !isConverted(k, e) {
+		if decode(k, b, &e); !isLevel2NameKey(k, e) {
 			keys = append(keys, slices.Clone(k))
 		}
 	}
 	for _, k := range keys {
-		t.convertName(k)
+		t.convertNameKey(k)
 	}
 }
 
-// isConverted reports whether key is the level 2 key of the entry.
-func isConverted(key []byte, e Entry) bool { return bytes.Equal(key, nameKey(e.Dir, foldName(e.Name))) }
+// isLevel2NameKey reports whether key is the level 2 key of the entry.
+func isLevel2NameKey(key []byte, e Entry) bool {
+	return bytes.Equal(key, nameKey(e.Dir, foldName(e.Name)))
+}
 
-// convertName moves the entry at the given key to its level 2 key, if that key differs. If two
+// convertNameKey moves the entry at the given key to its level 2 key, if that key differs. If two
 // names fold to the same key, both files are kept and the one created later gets a number in its
 // name.
-func (t *txn) convertName(old []byte) {
+func (t *txn) convertNameKey(old []byte) {
 	var e, other Entry
-	if !t.get(old, &e) || isConverted(old, e) {
+	if !t.get(old, &e) || isLevel2NameKey(old, e) {
 		return
 	}
 	t.tx.Delete(old)
-	t.meta.ConvertedNames++
+	t.meta.ConvertedNameCount++
 	key := nameKey(e.Dir, foldName(e.Name))
-	t.convertName(key) // the entry at that key may itself need to move
+	t.convertNameKey(key) // the entry at that key may itself need to move
 	taken := t.get(key, &other)
-	if taken && cmp.Or(cmp.Compare(e.Created, other.Created), e.LocationVersion.Compare(other.LocationVersion)) > 0 {
+	if taken && cmp.Or(cmp.Compare(e.CreatedAt, other.CreatedAt), e.LocationVersion.Compare(other.LocationVersion)) > 0 {
 		e, other = other, e
 	}
 	t.tx.Put(key, encode(e))
 	if taken {
-		t.renumber(other, e.Name)
+		t.renameWithNumberSuffix(other, e.Name)
 	}
 }
 
-// renumber renames an entry that lost its key to a conflicting name. It uses the first number that
-// is free in both spellings. The entry keeps its LocationVersion, so that a pending move of the
-// entry still succeeds.
-func (t *txn) renumber(e Entry, conflicting string) {
+// renameWithNumberSuffix adds a number to the name of an entry whose level 2 key is taken by a
+// conflicting name. It uses the first number that is free in the spellings of both names. The entry
+// keeps its LocationVersion, so that a pending move of the entry still succeeds.
+func (t *txn) renameWithNumberSuffix(e Entry, conflicting string) {
 	for n := 2; ; n++ {
 		_, taken := t.entryByName(e.Dir, numberedName(e.Name, n))
 		if _, too := t.entryByName(e.Dir, numberedName(conflicting, n)); !taken && !too {
 			e.Name = numberedName(e.Name, n)
 			t.linkEntry(e)
-			key := nodeIDKey(tableRenumbered, e.Node, 0)
+			key := nodeIDKey(tableRenumberedNodes, e.Node, 0)
 			t.tx.Put(key, nil)
-			t.scheduleExpiry(t.meta.Time+RetentionPeriod, key)
+			t.scheduleExpiry(t.meta.CatalogTime+RetentionPeriod, key)
 			return
 		}
 	}
@@ -84,7 +86,7 @@ func (t *txn) renumber(e Entry, conflicting string) {
 // directories that got a number in their name during the upgrade to level 2. It also returns how
 // many more there are.
 func (v View) RenumberedPaths(limit int) (paths []string, more int) {
-	for k := range v.Reader.Scan([]byte{tableRenumbered}, nil) {
+	for k := range v.Reader.Scan([]byte{tableRenumberedNodes}, nil) {
 		if len(paths) >= limit {
 			more++
 		} else if path, ok := v.Path(NodeID(k[1:])); ok {
@@ -102,14 +104,14 @@ func numberedName(name string, n int) string {
 	return truncateName(stem, MaxNameLen-len(suffix)-len(ext)) + suffix + ext
 }
 
-// convertLocks converts the expiry times of locks from wall-clock dates, which level 1 uses, to
+// convertLockExpiries converts the expiry times of locks from wall-clock dates, which level 1 uses, to
 // catalog time. No frontend of level 1 granted a lock for more than an hour.
-func (t *txn) convertLocks() {
+func (t *txn) convertLockExpiries() {
 	for _, l := range t.allLocks() {
 		t.dropLock(l.Node)
-		t.tx.Delete(expiryKey(l.Expires, lockKey(l.Node)))
-		if left := l.Expires - t.meta.Date; left > 0 {
-			l.Expires = t.meta.Time + min(left, hour)
+		t.tx.Delete(expiryKey(l.ExpiresAt, lockKey(l.Node)))
+		if left := l.ExpiresAt - t.meta.WallTime; left > 0 {
+			l.ExpiresAt = t.meta.CatalogTime + min(left, millisPerHour)
 			t.putLock(l)
 		}
 	}

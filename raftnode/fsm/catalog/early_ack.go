@@ -8,7 +8,7 @@ func (s Status) IsRejected() bool { return s >= PreconditionFailed && s <= Limit
 // Put whose condition names its own ID as the version: a branch merge uses that form to put content
 // into the trash.
 func (w *Write) MustSucceed() bool {
-	m := w.Op.If.Match
+	m := w.Op.Precondition.MatchVersion
 	return w.EarlyAck && (w.Op.Kind == Put || w.Op.Kind == Mkdir) && (m == nil || *m != w.ID)
 }
 
@@ -22,7 +22,7 @@ func (t *txn) forceCreate() Outcome {
 		}
 		at = loc
 	}
-	s := t.originalDir(at)
+	s := t.restoreTargetDir(at)
 	if s.depth >= MaxPathDepth {
 		s = targetDir{dir: Root, isFallback: true}
 	}
@@ -37,12 +37,12 @@ func (t *txn) forceCreate() Outcome {
 // neither creates nor restores a file.
 func (t *txn) isMetadataOnlyPut(e Entry) bool {
 	base, ok := t.findVersion(e, t.baseWrite)
-	return ok && t.op.Kind == Put && t.op.If.Match != nil && !e.IsDir && base.Content.Equal(*t.op.Content)
+	return ok && t.op.Kind == Put && t.op.Precondition.MatchVersion != nil && !e.IsDir && base.Content.Equal(*t.op.Content)
 }
 
-// redoRejected applies a write that was rejected before and must succeed this time. This happens if
+// reapplyRejectedWrite applies a write that was rejected before and must succeed this time. This happens if
 // the write was already in a log when its box became partitioned and acknowledged it.
-func (t *txn) redoRejected() Outcome {
+func (t *txn) reapplyRejectedWrite() Outcome {
 	n := NodeIDFor(t.w.ID)
 	if at, exists := t.locationOf(n); exists {
 		e, _ := t.entryByNode(n, at)

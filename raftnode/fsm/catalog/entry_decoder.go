@@ -63,9 +63,9 @@ func decodeEntryFast(b []byte, previous *Entry) (e Entry, ok bool) {
 		case 9:
 			e.Author = ident.AccountID(r.readText(string(previous.Author)))
 		case 10:
-			e.Created = r.readInt(math.MaxInt64)
+			e.CreatedAt = r.readInt(math.MaxInt64)
 		case 11:
-			e.Changed = r.readInt(math.MaxInt64)
+			e.ChangedAt = r.readInt(math.MaxInt64)
 		case 13:
 			e.Props = r.readProps()
 		case 14:

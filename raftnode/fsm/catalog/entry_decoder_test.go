@@ -11,7 +11,7 @@ import (
 )
 
 func entryWithAllFields() Entry {
-	return Entry{Node: NodeID{1}, Dir: NodeID{2}, Name: "Grüße.jpg", IsDir: true, Size: 1 << 40, ModTime: 23, Author: "anna", Created: 24, Changed: 1 << 16,
+	return Entry{Node: NodeID{1}, Dir: NodeID{2}, Name: "Grüße.jpg", IsDir: true, Size: 1 << 40, ModTime: 23, Author: "anna", CreatedAt: 24, ChangedAt: 1 << 16,
 		Version: WriteID{"hen", math.MaxUint64, 256}, LocationVersion: WriteID{"oak", 1, 2}, Props: map[string][]byte{"a": {}, "bb": {1}}, OldVersionCount: math.MaxUint32, RecordChangedAt: 7}
 }
 

@@ -9,8 +9,8 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// Query selects files by type and modification time. A zero field imposes no restriction.
-type Query struct {
+// FileQuery selects files by type and modification time. A zero field imposes no restriction.
+type FileQuery struct {
 	// Extensions lists file extensions such as ".jpg". A name must have one of them, ignoring case.
 	Extensions []string `cbor:"1,keyasint,omitempty"`
 	// ModifiedFrom and ModifiedBefore bound ModTime, in Unix milliseconds. The first bound is
@@ -27,12 +27,12 @@ type Query struct {
 }
 
 // NextPage returns the query for the page of results that follows e.
-func (q Query) NextPage(e Entry) Query {
+func (q FileQuery) NextPage(e Entry) FileQuery {
 	q.ModifiedBefore, q.AfterNode = e.ModTime, e.Node
 	return q
 }
 
-func (q Query) matches(e Entry) bool {
+func (q FileQuery) matches(e Entry) bool {
 	_, has := e.Props[q.RequiredProp]
 	bounded := q.ModifiedBefore != 0 || q.AfterNode != Root
 	if q.RequiredProp != "" && !has || e.ModTime < q.ModifiedFrom || bounded && compareNewestFirst(e, Entry{ModTime: q.ModifiedBefore, Node: q.AfterNode}) <= 0 {
@@ -48,7 +48,7 @@ func compareNewestFirst(a, b Entry) int {
 
 // FindFiles returns at most limit matching files from a directory and its subtree, newest first. It
 // reads all names in the subtree and holds up to twice limit entries in memory.
-func (v View) FindFiles(dir NodeID, q Query, limit int) (found []SearchResult) {
+func (v View) FindFiles(dir NodeID, q FileQuery, limit int) (found []SearchResult) {
 	var best []Entry
 	truncate := func() {
 		slices.SortFunc(best, compareNewestFirst)

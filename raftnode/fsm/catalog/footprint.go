@@ -5,14 +5,15 @@ import "slices"
 // Footprint describes the nodes and names that a write touches. It is computed once per write,
 // because each new write is compared with all writes that are pending before it.
 type Footprint struct {
-	id          WriteID
-	op          *Op
-	createdNode NodeID
-	slots       []nameSlot
+	id           WriteID
+	op           *Op
+	createdNode  NodeID
+	touchedNames []foldedNameInDir
 }
 
-// nameSlot is a folded name in a directory. Names that collide at either format level share a slot.
-type nameSlot struct {
+// foldedNameInDir identifies a case-folded name in a directory. Names that collide at either format
+// level have the same value.
+type foldedNameInDir struct {
 	dir        NodeID
 	foldedName string
 }
@@ -22,18 +23,18 @@ type nameSlot struct {
 func (o *Op) Footprint(id WriteID) Footprint {
 	t := Footprint{id: id, op: o, createdNode: NodeIDFor(id)}
 	if o.Name != "" {
-		t.slots = append(t.slots, nameSlot{o.Dir, foldName(o.Name)}, nameSlot{o.Dir, foldNameLevel1(o.Name)})
+		t.touchedNames = append(t.touchedNames, foldedNameInDir{o.Dir, foldName(o.Name)}, foldedNameInDir{o.Dir, foldNameLevel1(o.Name)})
 	}
 	if o.ToName != "" {
-		t.slots = append(t.slots, nameSlot{o.ToDir, foldName(o.ToName)}, nameSlot{o.ToDir, foldNameLevel1(o.ToName)})
+		t.touchedNames = append(t.touchedNames, foldedNameInDir{o.ToDir, foldName(o.ToName)}, foldedNameInDir{o.ToDir, foldNameLevel1(o.ToName)})
 	}
-	t.slots = slices.Compact(t.slots)
+	t.touchedNames = slices.Compact(t.touchedNames)
 	return t
 }
 
-// MustPrecede reports whether a later write depends on this one. That is the case if it uses a node
-// that this write creates, changes, moves or removes, or a name that this write touches. Such
-// writes must be committed in order.
+// MustPrecede reports whether the later write next depends on the write of this footprint. That is
+// the case if next uses a node that this write creates, changes, moves or removes, or a name that
+// this write touches. Such writes must be committed in order.
 func (t Footprint) MustPrecede(next Footprint) bool {
 	o, later := t.op, next.op
 	if later.BaseWrite == t.id || later.RestoreVersion == t.id || later.OverwriteVersion != nil && *later.OverwriteVersion == t.id {
@@ -54,5 +55,5 @@ func (t Footprint) MustPrecede(next Footprint) bool {
 	if later.Node != Root && (later.Node == o.Dir || later.Node == o.ToDir) && (later.Kind == Remove || later.Kind == Move) {
 		return true
 	}
-	return slices.ContainsFunc(t.slots, func(p nameSlot) bool { return slices.Contains(next.slots, p) })
+	return slices.ContainsFunc(t.touchedNames, func(p foldedNameInDir) bool { return slices.Contains(next.touchedNames, p) })
 }

@@ -28,10 +28,10 @@ func checkInvariants(t testing.TB, v View) {
 		}
 		names[e.Node] = true
 		if e.IsDir {
-			got.Dirs++
+			got.DirCount++
 			continue
 		}
-		got.Files++
+		got.FileCount++
 		got.Bytes += e.Size
 		if c := v.contentOf(e); c.Size != e.Size {
 			t.Fatalf("%s: size %d, content %d", e.Name, e.Size, c.Size)
@@ -41,7 +41,7 @@ func checkInvariants(t testing.TB, v View) {
 		var r TrashEntry
 		decode(k, b, &r)
 		got.RetainedBytes += r.Entry.Size
-		if at, ok := v.locationOf(r.Entry.Node); !ok || at.RemovedAt != r.Time {
+		if at, ok := v.locationOf(r.Entry.Node); !ok || at.RemovedAt != r.RemovedAt {
 			t.Fatalf("removed %+v, node %+v", r, at)
 		}
 	}
@@ -113,7 +113,7 @@ func (h *partitionedBox) addRandomWrite(rnd *rand.Rand, now int64) Write {
 	w.DedupFloor = w.ID.Seq
 	for _, p := range h.journal {
 		w.DedupFloor = min(w.DedupFloor, p.ID.Seq)
-		if len(w.DependsOn) < MaxDependencies && p.Op.Footprint(p.ID).MustPrecede(w.Op.Footprint(w.ID)) {
+		if len(w.DependsOn) < MaxWriteDependencies && p.Op.Footprint(p.ID).MustPrecede(w.Op.Footprint(w.ID)) {
 			w.DependsOn = append(w.DependsOn, p.ID)
 		}
 	}
@@ -151,7 +151,7 @@ func (h *partitionedBox) randomOp(rnd *rand.Rand, now int64) Op {
 	case k < 5:
 		op.Kind, op.Content, op.BaseWrite, op.ToDir, op.ToName, op.Overwrite = Move, nil, e.LocationVersion, dir, name, rnd.IntN(3) == 0
 	case k == 5:
-		op.Kind, op.Content, op.Lock = SetLock, nil, &Lock{Token: fmt.Sprint(h.box, h.seq), Expires: now + rnd.Int64N(day/24)}
+		op.Kind, op.Content, op.Lock = SetLock, nil, &Lock{Token: fmt.Sprint(h.box, h.seq), ExpiresAt: now + rnd.Int64N(millisPerDay/24)}
 	case k == 6:
 		op.Kind, op.Content, op.Props = SetProps, nil, map[string][]byte{"x": []byte(h.box)}
 	case k == 7:
@@ -164,7 +164,7 @@ func (h *partitionedBox) randomOp(rnd *rand.Rand, now int64) Op {
 			return Op{Kind: Put, Dir: e.Node, Name: name, Content: content}
 		}
 		if rnd.IntN(4) == 0 {
-			op.If.Match = &e.Version
+			op.Precondition.MatchVersion = &e.Version
 		}
 	}
 	return op
@@ -218,7 +218,7 @@ func TestApply_LosesNoContent(t *testing.T) {
 		}
 		checkInvariants(t, View{state})
 		kept := map[string]bool{}
-		for c := range (View{state}).Contents() {
+		for c := range (View{state}).RetainedContents() {
 			kept[string(c.Inline)] = true
 		}
 		for _, w := range log {
@@ -233,7 +233,7 @@ func TestApply_LosesNoContent(t *testing.T) {
 // from their encodings, or twice each.
 func TestApply_IsIndependentOfBatching(t *testing.T) {
 	for seed := range uint64(20) {
-		log := randomHistory(t, seed, 120, 8*day/100)
+		log := randomHistory(t, seed, 120, 8*millisPerDay/100)
 		want := kv.NewLayer(kv.EmptyReader{})
 		apply := func(tx kv.Writer, i int, w Write) {
 			b, err := EncodeWrite(w)
@@ -279,12 +279,12 @@ func TestPurge_LeavesOnlyLiveData(t *testing.T) {
 			}
 		}
 		for range 365 {
-			s.now += day
+			s.now += millisPerDay
 			s.mustApply(ann, Op{Kind: SetProps})
 			checkInvariants(t, s.view())
 		}
 		v := s.view()
-		for table, name := range map[byte]string{tableVersions: "version", tableTrash: "removed", tableExpiry: "expiry", tableRedirects: "landed",
+		for table, name := range map[byte]string{tableVersions: "version", tableTrash: "removed", tableExpiry: "expiry", tableWriteRedirects: "landed",
 			tableNodeAliases: "alias", tableLocks: "lock", tableLockTokens: "token", tablePurgeQueue: "doomed"} {
 			for k := range v.Reader.Scan([]byte{table}, nil) {
 				t.Fatalf("seed %d: %s left: %x", seed, name, k)
@@ -295,10 +295,10 @@ func TestPurge_LeavesOnlyLiveData(t *testing.T) {
 			nodes++
 		}
 		contents := int64(0)
-		for range v.Contents() {
+		for range v.RetainedContents() {
 			contents++
 		}
-		if st := v.Stats(); nodes != st.Files+st.Dirs || contents != st.Files || st.RetainedBytes != 0 {
+		if st := v.Stats(); nodes != st.FileCount+st.DirCount || contents != st.FileCount || st.RetainedBytes != 0 {
 			t.Errorf("seed %d: %d nodes, %d contents, %+v", seed, nodes, contents, st)
 		}
 	}

@@ -8,21 +8,21 @@ const Level = 2
 type FormatState struct {
 	// Level is 1 or the constant [Level].
 	Level uint64 `cbor:"1,keyasint,omitempty"`
-	// Converting means that some names may still be stored in the order of level 1.
-	Converting bool `cbor:"2,keyasint,omitempty"`
-	// ConvertedNames counts the names that the conversion has moved to a different position in
+	// IsConvertingNames means that some names may still be stored in the order of level 1.
+	IsConvertingNames bool `cbor:"2,keyasint,omitempty"`
+	// ConvertedNameCount counts the names that the conversion has moved to a different position in
 	// their directory listings. The pages of a listing are consistent only if this count did not
 	// change between them.
-	ConvertedNames int64 `cbor:"3,keyasint,omitempty"`
+	ConvertedNameCount int64 `cbor:"3,keyasint,omitempty"`
 }
 
 // IsFullyUpgraded reports whether the state has the newest level and nothing left to convert.
-func (r FormatState) IsFullyUpgraded() bool { return r.Level == Level && !r.Converting }
+func (r FormatState) IsFullyUpgraded() bool { return r.Level == Level && !r.IsConvertingNames }
 
 // FormatState returns the format level and conversion progress of the state.
 func (v View) FormatState() FormatState {
 	m := v.readMeta()
-	return FormatState{Level: max(m.Level, 1), Converting: m.ConvertCursor != nil, ConvertedNames: m.ConvertedNames}
+	return FormatState{Level: max(m.Level, 1), IsConvertingNames: m.ConvertCursor != nil, ConvertedNameCount: m.ConvertedNameCount}
 }
 
 // Level returns the format level whose rules the state follows.
@@ -44,11 +44,11 @@ func (k OpKind) MinLevel() uint64 {
 // circle that still contains a box with old software.
 func (w Write) ForLevel(level uint64) Write {
 	if level >= Level {
-		w.Level = Level
+		w.FormatLevel = Level
 		return w
 	}
-	w.Level, w.EarlyAck, w.AcceptedAt, w.LeaderTime = 0, false, 0, 0
-	w.Op.LastWriterWins, w.Op.ChangedProps, w.Op.OverwriteVersion, w.Op.If.Digest, w.Op.SeenArrivals = false, nil, nil, Digest{}, 0
+	w.FormatLevel, w.EarlyAck, w.AcceptedAt, w.LeaderTime = 0, false, 0, 0
+	w.Op.LastWriterWins, w.Op.ChangedProps, w.Op.OverwriteVersion, w.Op.Precondition.MatchDigest, w.Op.SeenSubtreeWriteCount = false, nil, nil, Digest{}, 0
 	if w.Op.Kind.MinLevel() > 1 {
 		w.Op = Op{Kind: Unlock, Lock: &Lock{Token: w.ID.String()}}
 	}
@@ -57,8 +57,8 @@ func (w Write) ForLevel(level uint64) Write {
 
 // fitsLevel1 reports whether a box that only supports level 1 could decode the write.
 func (w *Write) fitsLevel1() bool {
-	return w.Level == 0 && !w.EarlyAck && w.AcceptedAt == 0 && w.LeaderTime == 0 &&
-		!w.Op.LastWriterWins && len(w.Op.ChangedProps) == 0 && w.Op.OverwriteVersion == nil && w.Op.SeenArrivals == 0 && w.Op.If.Digest == Digest{} && w.Op.Kind.MinLevel() == 1
+	return w.FormatLevel == 0 && !w.EarlyAck && w.AcceptedAt == 0 && w.LeaderTime == 0 &&
+		!w.Op.LastWriterWins && len(w.Op.ChangedProps) == 0 && w.Op.OverwriteVersion == nil && w.Op.SeenSubtreeWriteCount == 0 && w.Op.Precondition.MatchDigest == Digest{} && w.Op.Kind.MinLevel() == 1
 }
 
 // isLevel1 reports whether the space still follows the rules of level 1.
@@ -68,12 +68,12 @@ func (t *txn) isLevel1() bool { return t.meta.Level < 2 }
 // convert the rest.
 func (t *txn) upgradeLevel(index uint64) {
 	t.meta.Level, t.meta.DigestSeed, t.meta.ConvertCursor = Level, digestSeed(t.w.ID, index), []byte{tableNames}
-	if t.meta.Time == 0 {
-		t.meta.Time = max(t.w.Time, 1)
+	if t.meta.CatalogTime == 0 {
+		t.meta.CatalogTime = max(t.w.Time, 1)
 	}
-	t.meta.Date = t.meta.Time
+	t.meta.WallTime = t.meta.CatalogTime
 	t.tx.Put(metaKey(), encode(t.meta)) // name keys depend on the stored metadata
 	t.advanceClock()
-	t.convertLocks()
-	t.convertNames(upgradeConvertBatch)
+	t.convertLockExpiries()
+	t.convertNameKeys(upgradeNameBatchSize)
 }

@@ -17,7 +17,7 @@ func TestLevel1_MatchesReleasedFormat(t *testing.T) {
 	sum := sha256.New()
 	for seed := range uint64(12) {
 		state := kv.NewLayer(kv.EmptyReader{})
-		for i, w := range randomHistory(t, seed, 150, []int64{1000, day / 4, 3 * day}[seed%3]) {
+		for i, w := range randomHistory(t, seed, 150, []int64{1000, millisPerDay / 4, 3 * millisPerDay}[seed%3]) {
 			w.DependsOn = nil // each box chooses its own dependencies
 			out, err := Apply(state, uint64(i+1), w, nil)
 			if err != nil {

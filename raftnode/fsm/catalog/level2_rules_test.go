@@ -48,13 +48,13 @@ func TestLock_BelongsToPath(t *testing.T) {
 // The first write at level 1 can set the catalog time to any value. After the upgrade, a wrong
 // value has no effect.
 func TestUpgrade_ToleratesWrongCatalogTime(t *testing.T) {
-	for _, skew := range []int64{0, 20000 * day, 1 - testStartTime} {
+	for _, skew := range []int64{0, 20000 * millisPerDay, 1 - testStartTime} {
 		s := newTestSpace(t)
 		s.clockSkew = skew
 		s.runScript("f=0 g=1")
 		s.clockSkew = 0
 		s.runScript("-g")
-		time := s.view().Clock().Time
+		time := s.view().Clock().CatalogTime
 		s.now, s.clockSkew = time, testStartTime-time // the boxes' catalog time, and the offset of their wall clocks
 		s.upgrade()
 		s.mustApply(ann, s.lockOp("/f", "t", false))
@@ -62,14 +62,14 @@ func TestUpgrade_ToleratesWrongCatalogTime(t *testing.T) {
 			after   int64
 			status  Status
 			removed string
-		}{{hour - 1, Locked, "/g"}, {hour, Done, "/g"}, {RetentionPeriod - 1, Done, "/g"}, {RetentionPeriod, Done, ""}} {
+		}{{millisPerHour - 1, Locked, "/g"}, {millisPerHour, Done, "/g"}, {RetentionPeriod - 1, Done, "/g"}, {RetentionPeriod, Done, ""}} {
 			s.now = time + step.after
 			s.wantStatus(s.applyOp(bob, s.propsOp("/f", "x")), step.status)
 			s.wantTrash(step.removed)
 		}
 		s.runScript("-f")
-		if got := s.view().ListTrash("", 1)[0].Time; got != testStartTime+RetentionPeriod || s.view().Clock().Date != got {
-			t.Errorf("%d days wrong: removed at %d, %+v", skew/day, got, s.view().Clock())
+		if got := s.view().ListTrash("", 1)[0].RemovedAt; got != testStartTime+RetentionPeriod || s.view().Clock().WallTime != got {
+			t.Errorf("%d days wrong: removed at %d, %+v", skew/millisPerDay, got, s.view().Clock())
 		}
 	}
 }
@@ -77,11 +77,11 @@ func TestUpgrade_ToleratesWrongCatalogTime(t *testing.T) {
 func TestUpgrade_PreservesLockExpiry(t *testing.T) {
 	s := newTestSpace(t)
 	s.runScript("f=0")
-	s.now += 10 * day // the catalog time advances by only one day
+	s.now += 10 * millisPerDay // the catalog time advances by only one day
 	s.mustApply(ann, s.lockOp("/f", "t", false))
-	s.now, s.clockSkew = testStartTime+day+hour/2, 9*day
+	s.now, s.clockSkew = testStartTime+millisPerDay+millisPerHour/2, 9*millisPerDay
 	s.upgrade()
-	if got := s.locks(); len(got) != 1 || got[0].Expires != s.now+hour/2 {
+	if got := s.locks(); len(got) != 1 || got[0].ExpiresAt != s.now+millisPerHour/2 {
 		t.Errorf("got %+v, want half an hour left", got)
 	}
 }
@@ -90,26 +90,26 @@ func TestLock_FromOldJournalIsAlreadyExpired(t *testing.T) {
 	s := newLevel2Space(t)
 	s.runScript("f=0")
 	w := withEarlyAck(s.newWrite(bob, s.lockOp("/f", "t", false)))
-	s.now += 2 * hour
+	s.now += 2 * millisPerHour
 	s.apply(w)
 	s.put("/f", "1")
 }
 
 func TestClock_EstimatesCatalogTime(t *testing.T) {
-	c := Clock{Time: 1000, Date: testStartTime}
+	c := Clock{CatalogTime: 1000, WallTime: testStartTime}
 	for name, tt := range map[string]struct{ estimated, wall, want int64 }{
 		"a write that was just made":     {1000 + 40, 40, 40},
-		"its author's clock is ahead":    {1000 + 40, -900 * day, 40},
-		"the clock here is ahead":        {1000 + 40, 900 * day, 40},
-		"an old write, heard of late":    {1000 + 5*hour, 5 * hour, 5 * hour},
+		"its author's clock is ahead":    {1000 + 40, -900 * millisPerDay, 40},
+		"the clock here is ahead":        {1000 + 40, 900 * millisPerDay, 40},
+		"an old write, heard of late":    {1000 + 5*millisPerHour, 5 * millisPerHour, 5 * millisPerHour},
 		"the leader reckons more":        {500, 40, 0},
-		"the leader reckons much less":   {1000 + 60*day, 40, maxWriteDelay},
-		"a start after a night":          {0, 8 * hour, 8 * hour},
+		"the leader reckons much less":   {1000 + 60*millisPerDay, 40, maxWriteDelay},
+		"a start after a night":          {0, 8 * millisPerHour, 8 * millisPerHour},
 		"a start in 1970":                {0, -testStartTime, 0},
-		"a start with a clock far ahead": {0, 900 * day, 0},
-		"a start after a week":           {0, 7 * day, day},
+		"a start with a clock far ahead": {0, 900 * millisPerDay, 0},
+		"a start after a week":           {0, 7 * millisPerDay, millisPerDay},
 	} {
-		if got := c.Now(tt.estimated, testStartTime+tt.wall) - c.Time; got != tt.want {
+		if got := c.EstimateCatalogTime(tt.estimated, testStartTime+tt.wall) - c.CatalogTime; got != tt.want {
 			t.Errorf("%s: %d ms have passed, want %d", name, got, tt.want)
 		}
 	}
@@ -267,7 +267,7 @@ func TestRecordFile_LastWriterWins(t *testing.T) {
 		if variant&1 == 0 {
 			s.mustApply(ann, buildRecordPut("/r", "0")(s))
 		}
-		s.now, s.clockSkew = s.now+1000, 5*hour
+		s.now, s.clockSkew = s.now+1000, 5*millisPerHour
 		first := withEarlyAck(s.newWrite(ann, buildRecordPut("/r", "earlier")(s)))
 		s.now, s.clockSkew = s.now+1000, 0
 		second := withEarlyAck(s.newWrite(bob, buildRecordPut("/r", "later")(s)))
@@ -318,7 +318,7 @@ func TestBranchWrites_MergeBothConcurrentRecordChanges(t *testing.T) {
 func TestRecordFile_KeepsOneVersionPerDay(t *testing.T) {
 	s := newLevel2Space(t)
 	for i := range 9 {
-		s.now = testStartTime + int64(i/3)*day
+		s.now = testStartTime + int64(i/3)*millisPerDay
 		s.mustApply(ann, buildRecordPut("/r", fmt.Sprint(i))(s))
 	}
 	s.wantVersions("/r", "8 5 2")
@@ -377,24 +377,24 @@ func TestFindFiles_FiltersByExtensionAndTime(t *testing.T) {
 		s.put(path, "")
 	}
 	s.mustApply(ann, s.propsOp("/2.txt", "x"))
-	pages := func(dir string, q Query) (paths []string) {
+	pages := func(dir string, q FileQuery) (paths []string) {
 		for page := s.view().FindFiles(s.stat(dir).Node, q, 1); len(page) > 0; page = s.view().FindFiles(s.stat(dir).Node, q.NextPage(page[0].Entry), 1) {
 			paths = append(paths, page[0].Path)
 		}
 		return paths
 	}
 	for want, got := range map[string][]string{
-		"/4.jpg /d/1.JPG /0.jpg": pages("/", Query{Extensions: []string{".jpg"}}),
-		"/d/3.mov /d/1.JPG":      pages("/d", Query{}),
-		"/2.txt /d/1.JPG":        pages("/", Query{ModifiedFrom: testStartTime + 1, ModifiedBefore: testStartTime + 3}),
-		"/2.txt":                 pages("/", Query{RequiredProp: "p"}),
+		"/4.jpg /d/1.JPG /0.jpg": pages("/", FileQuery{Extensions: []string{".jpg"}}),
+		"/d/3.mov /d/1.JPG":      pages("/d", FileQuery{}),
+		"/2.txt /d/1.JPG":        pages("/", FileQuery{ModifiedFrom: testStartTime + 1, ModifiedBefore: testStartTime + 3}),
+		"/2.txt":                 pages("/", FileQuery{RequiredProp: "p"}),
 	} {
 		if strings.Join(got, " ") != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 	s.runScript("5= 6= 7=")
-	if got := pages("/", Query{ModifiedFrom: s.now}); len(got) != 4 {
+	if got := pages("/", FileQuery{ModifiedFrom: s.now}); len(got) != 4 {
 		t.Errorf("of one moment: %q", got)
 	}
 }
@@ -409,7 +409,7 @@ func TestPurge_SkipsDirectoryWithUnseenFiles(t *testing.T) {
 	s.put("/d/thesis", "thesis")
 	s.apply(remove)
 	s.apply(purge)
-	for c := range s.view().Contents() {
+	for c := range s.view().RetainedContents() {
 		if string(c.Inline) == "thesis" {
 			return
 		}
@@ -423,7 +423,7 @@ func TestEarlyAck_ModTimeChangeCreatesNoFile(t *testing.T) {
 		s := newLevel2Space(t)
 		s.runScript("f=old")
 		op := s.putOp("/f", "old")
-		op.If.Match, op.ModTime, op.ChangedProps = &op.BaseWrite, 5000, []string{"time"}
+		op.Precondition.MatchVersion, op.ModTime, op.ChangedProps = &op.BaseWrite, 5000, []string{"time"}
 		w := withEarlyAck(s.newWrite(bob, op))
 		s.runScript(conflicting)
 		want := s.tree()
@@ -471,9 +471,9 @@ func TestIfMatch_FollowsConflictCopyOnlyWithEarlyAck(t *testing.T) {
 	edit := s.putOp("/f", "B1")
 	s.runScript("f=A")
 	tag := s.applyOp(bob, edit).Version
-	edit.Content, edit.BaseWrite, edit.If.Match = inlineContent("B2"), tag, &tag
+	edit.Content, edit.BaseWrite, edit.Precondition.MatchVersion = inlineContent("B2"), tag, &tag
 	s.wantStatus(s.applyOp(bob, edit), PreconditionFailed)
-	s.wantStatus(s.applyOp(bob, Op{Kind: Remove, Node: edit.Node, BaseWrite: tag, If: edit.If}), PreconditionFailed)
+	s.wantStatus(s.applyOp(bob, Op{Kind: Remove, Node: edit.Node, BaseWrite: tag, Precondition: edit.Precondition}), PreconditionFailed)
 	s.apply(withEarlyAck(s.newWrite(bob, edit)))
 	s.wantTree("/f", "A", "/f (kept at Mill Lane, 12 Nov)", "B2")
 }

@@ -44,7 +44,7 @@ func level2Writes() (ws []Write) {
 	for _, w := range []Write{
 		{Op: Op{Kind: Cleanup}},
 		{Op: Op{Kind: Purge, PurgeRefs: []TrashRef{{Node: NodeID{1}, LocationVersion: id}}}},
-		{Op: Op{Kind: Remove, Name: "d", If: Condition{Digest: Digest{1}}}},
+		{Op: Op{Kind: Remove, Name: "d", Precondition: Condition{MatchDigest: Digest{1}}}},
 		{Op: Op{Kind: Put, Name: "r", Content: inlineContent("x"), LastWriterWins: true}},
 		{Op: Op{Kind: SetProps, ChangedProps: []string{"p"}}},
 		{Op: Op{Kind: Move, Name: "a", ToName: "b", OverwriteVersion: &WriteID{}}},
@@ -68,9 +68,9 @@ func TestWrite_Level2FieldsRequireLevel2(t *testing.T) {
 		if s.apply(w.ForLevel(1)); s.view().Level() != 1 || !s.view().IsCommitted(w.ID) {
 			t.Errorf("%d, for level 1: it switched the space, or is not decided", i)
 		}
-		for _, w.Level = range []uint64{0, 1, 3} {
+		for _, w.FormatLevel = range []uint64{0, 1, 3} {
 			if _, err := DecodeWrite(encode(w)); !errors.Is(err, ErrInvalidWrite) {
-				t.Errorf("%d at level %d: got %v", i, w.Level, err)
+				t.Errorf("%d at level %d: got %v", i, w.FormatLevel, err)
 			}
 		}
 	}
@@ -118,7 +118,7 @@ func TestUpgrade_RenumbersCollidingNames(t *testing.T) {
 // against the names that exist, and nothing is overwritten.
 func TestUpgrade_AllowsWritesDuringConversion(t *testing.T) {
 	base := newTestSpace(t)
-	for i := range upgradeConvertBatch {
+	for i := range upgradeNameBatchSize {
 		base.put(fmt.Sprintf("/a%d", i), "")
 	}
 	names := []string{"/zß", "/Zß", "/zss", "/zı", "/zi", "/zİ", "/zßı", "/zssi", "/zßi"}
@@ -137,13 +137,13 @@ func TestUpgrade_AllowsWritesDuringConversion(t *testing.T) {
 				t.Fatalf("seed %d: %+v is not where it is said to be", seed, out)
 			}
 		}
-		if !s.view().FormatState().Converting {
+		if !s.view().FormatState().IsConvertingNames {
 			t.Fatal("all was converted at once")
 		}
 		s.runCleanup()
 		for k, b := range s.state.Scan([]byte{tableNames}, nil) {
 			var e Entry
-			if decode(k, b, &e); !isConverted(k, e) {
+			if decode(k, b, &e); !isLevel2NameKey(k, e) {
 				t.Errorf("seed %d: %s was left out", seed, e.Name)
 			}
 		}
@@ -155,16 +155,16 @@ func TestUpgrade_AllowsWritesDuringConversion(t *testing.T) {
 
 func TestUpgrade_ConvertsNamesInBatches(t *testing.T) {
 	s := newTestSpace(t)
-	const files = cleanupConvertBatch / 2
+	const files = cleanupNameBatchSize / 2
 	for i := range files {
 		s.put(fmt.Sprintf("/ışık %d", i), "")
 	}
 	s.level = 2
 	s.put("/one more", "")
-	if got := s.view().FormatState().ConvertedNames; got != upgradeConvertBatch/4 {
+	if got := s.view().FormatState().ConvertedNameCount; got != upgradeNameBatchSize/4 {
 		t.Errorf("the switch converted %d names", got)
 	}
-	if steps := s.runCleanup(); steps < 2 || s.view().FormatState() != (FormatState{Level: 2, ConvertedNames: files}) || len(s.view().Search("ISIK 2047", 5)) != 1 {
+	if steps := s.runCleanup(); steps < 2 || s.view().FormatState() != (FormatState{Level: 2, ConvertedNameCount: files}) || len(s.view().Search("ISIK 2047", 5)) != 1 {
 		t.Errorf("%d steps, %+v", steps, s.view().FormatState())
 	}
 }
@@ -194,7 +194,7 @@ func TestUpgrade_PreservesInvariantsInRandomHistories(t *testing.T) {
 				s.checkDigestsUnique(s.stat("/"), trees)
 			}
 			s.upgrade()
-			s.now += RetentionPeriod + day
+			s.now += RetentionPeriod + millisPerDay
 			s.runCleanup()
 			s.wantNothingRetained()
 		}

@@ -8,11 +8,11 @@ const MaxLocks = 1000
 // lockOn returns the lock stored on a node and reports whether the lock is unexpired.
 func (t *txn) lockOn(n NodeID) (l Lock, active bool) {
 	ok := t.get(lockKey(n), &l)
-	return l, ok && l.Expires > t.meta.Time
+	return l, ok && l.ExpiresAt > t.meta.CatalogTime
 }
 
-// isLockedByOther reports whether another account's lock prevents this write from changing n.
-func (t *txn) isLockedByOther(n NodeID) bool {
+// isLockedByOtherAccount reports whether another account's lock prevents this write from changing n.
+func (t *txn) isLockedByOtherAccount(n NodeID) bool {
 	if t.meta.LockCount == 0 {
 		return false
 	}
@@ -34,19 +34,19 @@ func (t *txn) findCoveringLock(n NodeID, match func(Lock) bool) (Lock, bool) {
 	}
 }
 
-// isSubtreeLocked is like isLockedByOther, but also checks everything below the entry.
+// isSubtreeLocked is like isLockedByOtherAccount, but also checks everything below the entry.
 func (t *txn) isSubtreeLocked(e Entry) bool {
 	if t.meta.LockCount == 0 {
 		return false
 	}
-	return t.isLockedByOther(e.Node) || e.IsDir && t.hasLockInSubtree(e.Node, func(l Lock) bool { return l.Author != t.w.Author })
+	return t.isLockedByOtherAccount(e.Node) || e.IsDir && t.hasLockInSubtree(e.Node, func(l Lock) bool { return l.Author != t.w.Author })
 }
 
 // hasLockInSubtree reports whether an active lock on n or below it satisfies match.
 func (t *txn) hasLockInSubtree(n NodeID, match func(Lock) bool) bool {
 	for k, b := range t.tx.Scan([]byte{tableLocks}, nil) {
 		var l Lock
-		if decode(k, b, &l); l.Expires > t.meta.Time && match(l) && t.isInSubtree(l.Node, n) {
+		if decode(k, b, &l); l.ExpiresAt > t.meta.CatalogTime && match(l) && t.isInSubtree(l.Node, n) {
 			return true
 		}
 	}
@@ -75,7 +75,7 @@ func (t *txn) setLock() Outcome {
 	}
 	t.dropLock(e.Node) // an expired lock, or the one being refreshed
 	if !t.isLevel1() { // the author's clock determines only the duration
-		l.Expires = t.acceptedTime() + min(max(l.Expires-t.w.Time, 0), day)
+		l.ExpiresAt = t.acceptedTime() + min(max(l.ExpiresAt-t.w.Time, 0), millisPerDay)
 	}
 	t.putLock(l)
 	return t.outcomeFor(Done, e)
@@ -87,7 +87,7 @@ func (t *txn) putLock(l Lock) {
 	t.tx.Put(key, encode(l))
 	t.tx.Put(lockTokenKey(l.Token), l.Node[:])
 	t.meta.LockCount++
-	t.scheduleExpiry(l.Expires, key)
+	t.scheduleExpiry(l.ExpiresAt, key)
 }
 
 // detachLocks removes the locks on a node and its subtree before the node leaves its location, and
@@ -110,7 +110,7 @@ func (t *txn) detachLocks(n NodeID) (detached []Lock) {
 // reattachLocks puts detached locks on the nodes that are at their paths after the operation.
 func (t *txn) reattachLocks(detached []Lock) {
 	for _, l := range detached {
-		e, ok := Entry{}, l.Expires > t.meta.Time
+		e, ok := Entry{}, l.ExpiresAt > t.meta.CatalogTime
 		for name := range strings.SplitSeq(strings.TrimPrefix(l.Path, "/"), "/") {
 			if ok {
 				e, ok = t.Lookup(e.Node, name)
@@ -171,12 +171,12 @@ func (v View) Locks(now Clock) (list []Lock) {
 	if last := v.Clock(); v.Level() < 2 {
 		now = last
 	} else {
-		now.Time = max(now.Time, last.Time)
+		now.CatalogTime = max(now.CatalogTime, last.CatalogTime)
 	}
 	for _, l := range v.allLocks() {
-		if at, ok := v.locationOf(l.Node); ok && l.Expires > now.Time && v.isLive(l.Node, at) {
+		if at, ok := v.locationOf(l.Node); ok && l.ExpiresAt > now.CatalogTime && v.isLive(l.Node, at) {
 			l.Path, _ = v.Path(l.Node)
-			l.Expires += now.Date - now.Time
+			l.ExpiresAt += now.WallTime - now.CatalogTime
 			list = append(list, l)
 		}
 	}

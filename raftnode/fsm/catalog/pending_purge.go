@@ -1,6 +1,6 @@
 package catalog
 
-// HasPendingPurge reports whether [View.Contents] still includes purged content that upcoming
+// HasPendingPurge reports whether [View.RetainedContents] still includes purged content that upcoming
 // Cleanup writes will delete. It is always false at level 1, which has no Cleanup writes.
 func (v View) HasPendingPurge() bool {
 	m := v.readMeta()

@@ -11,10 +11,10 @@ const maxConflictNameAttempts = 1000
 // targetDir is a destination directory that exists or can be recreated. If a directory was removed
 // while a user was putting something into it, it is created again without its removed contents.
 type targetDir struct {
-	dir        NodeID
-	missing    []string // nested directories to create below dir
-	depth      int      // number of names in the path
-	isFallback bool     // a file blocks the path, and dir is the nearest usable directory
+	dir             NodeID
+	missingDirNames []string // nested directories to create below dir
+	depth           int      // number of names in the path
+	isFallback      bool     // a file blocks the path, and dir is the nearest usable directory
 }
 
 // resolveTargetDir returns the destination that corresponds to directory d. The status is NotFound
@@ -46,7 +46,7 @@ func (t *txn) resolveTargetDir(d NodeID) (targetDir, Status) {
 		switch {
 		case !taken:
 			for ; i >= 0; i-- {
-				s.missing = append(s.missing, names[i])
+				s.missingDirNames = append(s.missingDirNames, names[i])
 			}
 		case !e.IsDir:
 			s.isFallback, s.depth = true, len(names)-i-1
@@ -61,21 +61,21 @@ func (t *txn) resolveTargetDir(d NodeID) (targetDir, Status) {
 // createMissingDirs creates the missing directories of s and returns the innermost directory.
 func (t *txn) createMissingDirs(s targetDir) NodeID {
 	dir := s.dir
-	for i, name := range s.missing {
+	for i, name := range s.missingDirNames {
 		made := NodeIDFor(t.w.ID)
 		sum := sha256.Sum256(append(made[:], byte(i)))
 		e := t.newEntry(NodeID(sum[:16]), dir, name)
 		e.IsDir, e.ModTime = true, t.writeDate
 		t.linkEntry(e)
-		t.meta.Stats.Dirs++
+		t.meta.Stats.DirCount++
 		dir = e.Node
 	}
 	return dir
 }
 
 // findFreeName returns a name under which an entry can be stored in dir: the wanted name if it is
-// free, or else a conflict copy name. If an existing entry has one of the names tried and same
-// accepts it, findFreeName returns that entry too.
+// free, or else a conflict copy name. If an existing entry has one of the names tried and the
+// function same returns true for that entry, findFreeName returns the entry too.
 func (t *txn) findFreeName(dir NodeID, name string, same func(Entry) bool) (string, *Entry) {
 	candidate := name
 	for i := 1; ; i++ {
@@ -128,15 +128,15 @@ func (t *txn) moveToTrash(e Entry) {
 }
 
 func (t *txn) putTrashEntry(r TrashEntry) {
-	r.Time, r.RemovedBy = t.meta.Time, t.w.Author
+	r.RemovedAt, r.RemovedBy = t.meta.CatalogTime, t.w.Author
 	if !t.isLevel1() {
-		r.Date = t.writeDate
+		r.StoredRemovalDate = t.writeDate
 	}
 	e := r.Entry
-	t.tx.Put(locationKey(e.Node), encode(nodeLocation{Dir: e.Dir, Name: e.Name, IsDir: e.IsDir, RemovedAt: r.Time}))
-	key := trashKey(r.Time, e.Node)
+	t.tx.Put(locationKey(e.Node), encode(nodeLocation{Dir: e.Dir, Name: e.Name, IsDir: e.IsDir, RemovedAt: r.RemovedAt}))
+	key := trashKey(r.RemovedAt, e.Node)
 	t.tx.Put(key, encode(r))
-	t.scheduleExpiry(r.Time+RetentionPeriod, key)
+	t.scheduleExpiry(r.RemovedAt+RetentionPeriod, key)
 }
 
 // restoreFromTrash restores a node that was removed, or is inside a removed directory, to the given
@@ -157,8 +157,8 @@ func (t *txn) restoreFromTrash(e Entry, at nodeLocation, s targetDir, name strin
 	return e, e.Name == name && !s.isFallback
 }
 
-// originalDir returns the directory into which a removed node would be restored.
-func (t *txn) originalDir(at nodeLocation) targetDir {
+// restoreTargetDir returns the directory into which a removed node would be restored.
+func (t *txn) restoreTargetDir(at nodeLocation) targetDir {
 	s, status := t.resolveTargetDir(at.Dir)
 	if status != 0 {
 		return targetDir{dir: Root, isFallback: true}
@@ -169,10 +169,10 @@ func (t *txn) originalDir(at nodeLocation) targetDir {
 // adjustStats adds an entry to the totals of the space (by is +1) or subtracts it (by is -1).
 func (t *txn) adjustStats(e Entry, by int64) {
 	if e.IsDir {
-		t.meta.Stats.Dirs += by
+		t.meta.Stats.DirCount += by
 		return
 	}
-	t.meta.Stats.Files += by
+	t.meta.Stats.FileCount += by
 	t.meta.Stats.Bytes += by * e.Size
 }
 
@@ -188,8 +188,8 @@ func (t *txn) isInSubtree(n, top NodeID) bool {
 	return true
 }
 
-// writeRedirect records where the content of a write is stored, if it did not become a version of
-// its own in the node that the write named or created.
+// writeRedirect records the node and version that hold the content of a write, if the content did
+// not become a version of its own in the node that the write named or created.
 type writeRedirect struct {
 	Node    NodeID  `cbor:"1,keyasint"`
 	Version WriteID `cbor:"2,keyasint"`
@@ -200,24 +200,24 @@ type writeRedirect struct {
 func (t *txn) recordRedirect(e Entry) { t.recordRedirectFor(t.w.ID, e) }
 
 func (t *txn) recordRedirectFor(id WriteID, e Entry) {
-	key := writeKey(tableRedirects, id)
+	key := writeIDKey(tableWriteRedirects, id)
 	t.tx.Put(key, encode(writeRedirect{e.Node, e.Version}))
-	t.scheduleExpiry(t.meta.Time+RetentionPeriod, key)
+	t.scheduleExpiry(t.meta.CatalogTime+RetentionPeriod, key)
 }
 
-// reuseExisting records that e takes the place of the node that this write would have created.
-func (t *txn) reuseExisting(e Entry) {
+// aliasToExistingEntry records that e takes the place of the node that this write would have created.
+func (t *txn) aliasToExistingEntry(e Entry) {
 	if NodeIDFor(t.w.ID) != e.Node {
-		t.addAlias(e.Node)
+		t.addNodeAlias(e.Node)
 		t.recordRedirect(e)
 	}
 }
 
-// addAlias makes references to the node that this write would have created resolve to n.
-func (t *txn) addAlias(n NodeID) {
+// addNodeAlias makes references to the node that this write would have created resolve to n.
+func (t *txn) addNodeAlias(n NodeID) {
 	key := aliasKey(NodeIDFor(t.w.ID))
 	t.tx.Put(key, n[:])
-	t.scheduleExpiry(t.meta.Time+RetentionPeriod, key)
+	t.scheduleExpiry(t.meta.CatalogTime+RetentionPeriod, key)
 }
 
 // targetNode returns the node that the operation applies to. This is op.Node or, if that is zero,
@@ -240,7 +240,7 @@ func (t *txn) targetNode() (e Entry, at nodeLocation, ok bool) {
 		return e, at, ok
 	}
 	redirect := writeRedirect{NodeIDFor(t.op.BaseWrite), t.op.BaseWrite}
-	t.get(writeKey(tableRedirects, t.op.BaseWrite), &redirect)
+	t.get(writeIDKey(tableWriteRedirects, t.op.BaseWrite), &redirect)
 	if loc, known := t.locationOf(redirect.Node); known && !loc.IsDir {
 		if other, found := t.entryByNode(redirect.Node, loc); found {
 			t.baseWrite = redirect.Version

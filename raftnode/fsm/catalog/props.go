@@ -11,7 +11,7 @@ func (t *txn) setProps() Outcome {
 		return t.reject(NotFound)
 	case !t.meetsCondition(e):
 		return t.reject(PreconditionFailed)
-	case t.isLockedByOther(e.Node):
+	case t.isLockedByOtherAccount(e.Node):
 		return t.reject(Locked)
 	}
 	if e.Props, ok = t.applyPropChanges(e.Props); !ok {

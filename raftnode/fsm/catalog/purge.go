@@ -16,7 +16,7 @@ const purgeStepsPerCleanup = 32
 // NeedsCleanup reports whether a Cleanup write would have work to do immediately.
 func (v View) NeedsCleanup() bool {
 	m := v.readMeta()
-	return m.ConvertCursor != nil || m.PurgeQueueLen > 0 || m.NextExpiry != 0 && m.NextExpiry <= m.Time
+	return m.ConvertCursor != nil || m.PurgeQueueLen > 0 || m.NextExpiry != 0 && m.NextExpiry <= m.CatalogTime
 }
 
 // NextCleanupTime returns the catalog time at which the next Cleanup write is due. It returns false
@@ -25,14 +25,14 @@ func (v View) NeedsCleanup() bool {
 func (v View) NextCleanupTime() (int64, bool) {
 	m := v.readMeta()
 	if v.NeedsCleanup() {
-		return m.Time, true
+		return m.CatalogTime, true
 	}
-	return m.Time + maxClockJump, m.NextExpiry != 0
+	return m.CatalogTime + maxClockJump, m.NextExpiry != 0
 }
 
 // cleanup does a large batch of the pending name conversion and purging.
 func (t *txn) cleanup() Outcome {
-	t.convertNames(cleanupConvertBatch)
+	t.convertNameKeys(cleanupNameBatchSize)
 	return t.applyPurge()
 }
 
@@ -48,11 +48,11 @@ func (t *txn) applyPurge() Outcome {
 
 // purgeStep deletes a small batch of expired rows and continues the purge of queued nodes.
 func (t *txn) purgeStep() {
-	if t.meta.NextExpiry != 0 && t.meta.NextExpiry <= t.meta.Time {
+	if t.meta.NextExpiry != 0 && t.meta.NextExpiry <= t.meta.CatalogTime {
 		t.purgeExpired()
 	}
 	if t.meta.PurgeQueueLen > 0 {
-		t.purgeQueued()
+		t.purgeNextQueuedNode()
 	}
 }
 
@@ -61,7 +61,7 @@ func (t *txn) purgeExpired() {
 	var due [][]byte
 	for k := range t.tx.Scan([]byte{tableExpiry}, nil) {
 		at := int64(binary.BigEndian.Uint64(k[1:]))
-		if at > t.meta.Time || len(due) == purgeBatchSize {
+		if at > t.meta.CatalogTime || len(due) == purgeBatchSize {
 			t.meta.NextExpiry = at
 			break
 		}
@@ -127,8 +127,8 @@ func (t *txn) queueForPurge(n NodeID) {
 	}
 }
 
-// purgeQueued performs one purge step on the first queued node.
-func (t *txn) purgeQueued() {
+// purgeNextQueuedNode performs one purge step on the first queued node.
+func (t *txn) purgeNextQueuedNode() {
 	var n NodeID
 	for k := range t.tx.Scan([]byte{tablePurgeQueue}, nil) {
 		n = NodeID(k[1:])
@@ -143,7 +143,7 @@ func (t *txn) purgeQueued() {
 		t.tx.Delete(locationKey(n))
 		t.tx.Delete(digestKey(n))
 		if !t.isLevel1() {
-			t.tx.Delete(arrivalsKey(n))
+			t.tx.Delete(subtreeWriteCountsKey(n))
 		}
 		t.dropLock(n)
 	}
@@ -178,7 +178,7 @@ func (t *txn) purgeChildren(dir NodeID) int {
 			t.purgeFile(e)
 			continue
 		}
-		t.tx.Put(locationKey(e.Node), encode(nodeLocation{Dir: dir, Name: e.Name, IsDir: true, RemovedAt: t.meta.Time}))
+		t.tx.Put(locationKey(e.Node), encode(nodeLocation{Dir: dir, Name: e.Name, IsDir: true, RemovedAt: t.meta.CatalogTime}))
 		t.purgeNode(e)
 	}
 	return len(children)

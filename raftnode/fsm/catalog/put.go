@@ -16,9 +16,9 @@ func (t *txn) put() Outcome {
 	switch {
 	case e.IsDir:
 		return t.reject(IsDirectory)
-	case isLive && t.op.If.Absent, t.op.If.Match != nil && (!isLive || !t.meetsCondition(e)):
+	case isLive && t.op.Precondition.MustNotExist, t.op.Precondition.MatchVersion != nil && (!isLive || !t.meetsCondition(e)):
 		return t.reject(PreconditionFailed)
-	case isLive && t.isLockedByOther(e.Node):
+	case isLive && t.isLockedByOtherAccount(e.Node):
 		return t.reject(Locked)
 	case t.op.LastWriterWins && isLive:
 		return t.putRecordFile(e)
@@ -32,7 +32,7 @@ func (t *txn) put() Outcome {
 	status := Done
 	if !isLive {
 		var exact bool
-		if e, exact = t.restoreFromTrash(e, at, t.originalDir(at), e.Name); !exact {
+		if e, exact = t.restoreFromTrash(e, at, t.restoreTargetDir(at), e.Name); !exact {
 			status = ConflictCopy
 		}
 	}
@@ -54,12 +54,12 @@ func (t *txn) putNew() Outcome {
 		return t.reject(status)
 	case s.depth >= MaxPathDepth:
 		return t.reject(LimitExceeded)
-	case t.op.If.Match != nil:
+	case t.op.Precondition.MatchVersion != nil:
 		return t.reject(PreconditionFailed)
-	case t.isLockedByOther(s.dir):
+	case t.isLockedByOtherAccount(s.dir):
 		return t.reject(Locked)
 	}
-	if _, taken := t.entryByName(s.dir, t.op.Name); taken && t.op.If.Absent && len(s.missing) == 0 {
+	if _, taken := t.entryByName(s.dir, t.op.Name); taken && t.op.Precondition.MustNotExist && len(s.missingDirNames) == 0 {
 		return t.reject(PreconditionFailed)
 	}
 	if e, ok := t.findRecordFile(s); ok {
@@ -71,7 +71,7 @@ func (t *txn) putNew() Outcome {
 // putConflictCopy stores the content as a conflict copy of a file that has changed, or has been
 // removed, since the author saw it.
 func (t *txn) putConflictCopy(e Entry, at nodeLocation) Outcome {
-	out := t.createFile(t.originalDir(at), e.Name)
+	out := t.createFile(t.restoreTargetDir(at), e.Name)
 	out.Status = ConflictCopy
 	return out
 }
@@ -88,7 +88,7 @@ func (t *txn) createFile(s targetDir, name string) Outcome {
 		status = ConflictCopy
 	}
 	if same != nil {
-		t.reuseExisting(*same)
+		t.aliasToExistingEntry(*same)
 		return t.outcomeFor(status, *same)
 	}
 	e := t.newFileEntry(dir, got)
@@ -113,7 +113,7 @@ func (t *txn) updateContent(e Entry, c manifest.Content, modTime int64) Entry {
 		t.archiveVersion(&e, old)
 		t.putContent(e.Node, c)
 		t.meta.Stats.Bytes += c.Size - e.Size
-		e.Size, e.Version, e.Author, e.Changed = c.Size, t.w.ID, t.w.Author, t.writeDate
+		e.Size, e.Version, e.Author, e.ChangedAt = c.Size, t.w.ID, t.w.Author, t.writeDate
 	}
 	t.updateEntry(e)
 	return e
@@ -124,9 +124,9 @@ func (t *txn) archiveVersion(e *Entry, c manifest.Content) {
 	if c.Size == 0 {
 		return
 	}
-	until := t.meta.Time + RetentionPeriod
+	until := t.meta.CatalogTime + RetentionPeriod
 	key := versionKey(e.Node, e.OldVersionCount)
-	t.tx.Put(key, encode(Version{ID: e.Version, Content: c, ModTime: e.ModTime, Author: e.Author, Time: e.Changed, ExpiresAt: until}))
+	t.tx.Put(key, encode(Version{ID: e.Version, Content: c, ModTime: e.ModTime, Author: e.Author, AcceptedAt: e.ChangedAt, ExpiresAt: until}))
 	t.scheduleExpiry(until, key)
 	e.OldVersionCount++
 	t.meta.Stats.RetainedBytes += c.Size
@@ -150,7 +150,7 @@ func (t *txn) restore() Outcome {
 		return Outcome{Status: IsDirectory}
 	case !ok || !isLive && name == "":
 		return Outcome{Status: NotFound}
-	case isLive && t.isLockedByOther(n) || !isLive && t.isLockedByOther(s.dir):
+	case isLive && t.isLockedByOtherAccount(n) || !isLive && t.isLockedByOtherAccount(s.dir):
 		return Outcome{Status: Locked}
 	case s.depth >= MaxPathDepth:
 		return Outcome{Status: LimitExceeded}
@@ -172,7 +172,7 @@ func (t *txn) restore() Outcome {
 // requested directory does not exist.
 func (t *txn) restoreDestination(e Entry, at nodeLocation) (targetDir, string) {
 	if t.op.ToName == "" {
-		return t.originalDir(at), e.Name
+		return t.restoreTargetDir(at), e.Name
 	}
 	s, status := t.resolveTargetDir(t.op.ToDir)
 	if status != 0 {

@@ -14,12 +14,12 @@ func (t *txn) putRecordFile(e Entry) Outcome { // mutant: the earlier change win
 		t.updateEntry(e)
 		return t.outcomeFor(Done, e)
 	}
-	if !isConcurrent && e.RecordChangedAt != 0 && e.Changed/day == t.writeDate/day && !t.contentOf(e).Equal(*t.op.Content) {
+	if !isConcurrent && e.RecordChangedAt != 0 && e.ChangedAt/millisPerDay == t.writeDate/millisPerDay && !t.contentOf(e).Equal(*t.op.Content) {
 		// Only one old version per day is kept. Dropping the current content here prevents it from
 		// being archived.
 		t.meta.Stats.Bytes -= e.Size
 		t.tx.Delete(contentKey(e.Node))
-		e.Size, e.Version, e.Author, e.Changed = 0, t.w.ID, t.w.Author, t.writeDate
+		e.Size, e.Version, e.Author, e.ChangedAt = 0, t.w.ID, t.w.Author, t.writeDate
 	}
 	e.RecordChangedAt = max(e.RecordChangedAt, t.acceptedTime())
 	if e = t.updateContent(e, *t.op.Content, t.op.ModTime); e.Version != t.w.ID {
@@ -31,13 +31,13 @@ func (t *txn) putRecordFile(e Entry) Outcome { // mutant: the earlier change win
 // findRecordFile returns the existing file that has the name of a new record file. It also adds an
 // alias, so that later writes find the same file.
 func (t *txn) findRecordFile(s targetDir) (Entry, bool) {
-	if !t.op.LastWriterWins || len(s.missing) > 0 || s.isFallback {
+	if !t.op.LastWriterWins || len(s.missingDirNames) > 0 || s.isFallback {
 		return Entry{}, false
 	}
 	e, taken := t.entryByName(s.dir, t.op.Name)
-	if !taken || e.IsDir || e.Name != t.op.Name || t.isLockedByOther(e.Node) {
+	if !taken || e.IsDir || e.Name != t.op.Name || t.isLockedByOtherAccount(e.Node) {
 		return Entry{}, false
 	}
-	t.addAlias(e.Node)
+	t.addNodeAlias(e.Node)
 	return e, true
 }

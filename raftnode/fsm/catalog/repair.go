@@ -9,14 +9,14 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// LostAndFound is the name of the top-level directory in which Repair puts nodes that have lost
-// their name or location.
-const LostAndFound = "lost+found"
+// LostAndFoundDirName is the name of the top-level directory in which Repair puts nodes that have
+// lost their name or location.
+const LostAndFoundDirName = "lost+found"
 
-// Repair makes a state consistent again after arbitrary rows were lost or reverted to older values.
-// It rebuilds what can be derived from the remaining rows. The rebuilt entries get the given date
-// and write IDs that follow by, whose incarnation must not be used for anything else. All locks are
-// released.
+// Repair makes a catalog state consistent again after arbitrary rows were lost or reverted to older
+// values. It rebuilds what can be derived from the remaining rows. The rebuilt entries get the
+// given date, and write IDs whose sequence numbers follow that of the argument by. The incarnation
+// of that argument must not be used for anything else. All locks are released.
 //
 // Repair returns the paths, without the leading slash, of the files whose newest content is lost.
 func Repair(tx kv.Writer, by WriteID, date int64) (lost []string) {
@@ -28,7 +28,7 @@ func Repair(tx kv.Writer, by WriteID, date int64) (lost []string) {
 	r.repairParents()
 	r.adoptOrphanContents()
 	lost = r.recoverContents()
-	r.recount()
+	r.recomputeTotals()
 	tx.Put(incarnationKey(tableDedupFloors, by), encode(w.ID.Seq+1))
 	return lost
 }
@@ -71,7 +71,7 @@ func (r *repairTxn) forEachEntry(fn func(key []byte, e Entry, at nodeLocation)) 
 	r.forEachRow(tableTrash, func(k, b []byte) {
 		var row TrashEntry
 		decode(k, b, &row)
-		fn(k, row.Entry, nodeLocation{row.Entry.Dir, row.Entry.Name, row.Entry.IsDir, row.Time})
+		fn(k, row.Entry, nodeLocation{row.Entry.Dir, row.Entry.Name, row.Entry.IsDir, row.RemovedAt})
 	})
 }
 
@@ -88,7 +88,7 @@ func (r *repairTxn) recoverMeta() {
 	}
 	for k := range r.tx.ScanReverse([]byte{tableExpiry}, nil) {
 		if k[9] != tableLocks {
-			r.meta.Time = max(r.meta.Time, int64(binary.BigEndian.Uint64(k[1:]))-RetentionPeriod)
+			r.meta.CatalogTime = max(r.meta.CatalogTime, int64(binary.BigEndian.Uint64(k[1:]))-RetentionPeriod)
 			break
 		}
 	}
@@ -163,19 +163,19 @@ func (r *repairTxn) storeEntry(e Entry, removed int64) {
 		r.tx.Put(r.nameKeyFor(e.Dir, e.Name), encode(e))
 		return
 	}
-	row := TrashEntry{Time: removed}
+	row := TrashEntry{RemovedAt: removed}
 	r.get(trashKey(removed, e.Node), &row)
 	row.Entry = e
 	r.tx.Put(trashKey(removed, e.Node), encode(row))
 }
 
-// moveToLostAndFound creates an entry for a node in the LostAndFound directory.
+// moveToLostAndFound creates an entry for a node in the directory named by LostAndFoundDirName.
 func (r *repairTxn) moveToLostAndFound(n NodeID, name string, isDir bool) {
-	dir, taken := r.entryByName(Root, LostAndFound)
+	dir, taken := r.entryByName(Root, LostAndFoundDirName)
 	if !taken {
 		r.w.ID.Seq++
 		dir = Entry{Node: NodeIDFor(r.w.ID), IsDir: true}
-		r.recreateEntry(dir.Node, nodeLocation{Name: LostAndFound, IsDir: true})
+		r.recreateEntry(dir.Node, nodeLocation{Name: LostAndFoundDirName, IsDir: true})
 	}
 	if !dir.IsDir {
 		dir.Node = Root
@@ -263,9 +263,9 @@ func (r *repairTxn) newestOldVersion(n NodeID) (v Version, next uint32) {
 	return v, 0
 }
 
-// recount recomputes the totals from the tables and ensures that all retained data has an expiry
+// recomputeTotals recomputes the totals from the tables and ensures that all retained data has an expiry
 // row.
-func (r *repairTxn) recount() {
+func (r *repairTxn) recomputeTotals() {
 	r.meta.Stats, r.meta.LockCount, r.meta.PurgeQueueLen, r.meta.NextExpiry = Stats{}, 0, 0, 0
 	countRetained := func(key []byte, size, until int64) {
 		if r.meta.Stats.RetainedBytes += size; r.tx.Get(expiryKey(until, key)) == nil {

@@ -22,10 +22,10 @@ func TestRepair_RebuildsFromRemainingRows(t *testing.T) {
 			return [][]byte{locationKey(f.Node), locationKey(d.Node)}, "d/f", "one", nil
 		},
 		"both": func(d, f, g Entry) ([][]byte, string, string, []string) {
-			return [][]byte{name(f), locationKey(f.Node)}, LostAndFound + "/" + f.Node.String()[:8], "one", nil
+			return [][]byte{name(f), locationKey(f.Node)}, LostAndFoundDirName + "/" + f.Node.String()[:8], "one", nil
 		},
 		"a directory": func(d, f, g Entry) ([][]byte, string, string, []string) {
-			return [][]byte{name(d), locationKey(d.Node)}, LostAndFound + "/" + d.Node.String()[:8] + "/f", "one", nil
+			return [][]byte{name(d), locationKey(d.Node)}, LostAndFoundDirName + "/" + d.Node.String()[:8] + "/f", "one", nil
 		},
 		"contents": func(d, f, g Entry) ([][]byte, string, string, []string) {
 			return [][]byte{contentKey(f.Node), contentKey(g.Node)}, "g", "older", []string{"d/f", "g"}
@@ -56,7 +56,7 @@ func TestRepair_RebuildsFromRemainingRows(t *testing.T) {
 // consistent under further writes.
 func TestRepair_HandlesMissingAndOutdatedRows(t *testing.T) {
 	for seed := range uint64(60) {
-		log, rnd := randomHistory(t, seed, 150, int64(seed%3)*day/2), rand.New(rand.NewPCG(seed, 3))
+		log, rnd := randomHistory(t, seed, 150, int64(seed%3)*millisPerDay/2), rand.New(rand.NewPCG(seed, 3))
 		state := kv.NewLayer(kv.EmptyReader{})
 		play := func(from, to int) kv.Reader {
 			for i, w := range log[from:to] {

@@ -32,7 +32,7 @@ func (v View) Search(text string, limit int) []SearchResult {
 	if wanted.IsEmpty() {
 		return nil
 	}
-	return v.LookupKeys(limit, func(yield func(SearchKey) bool) {
+	return v.LookupSearchKeys(limit, func(yield func(SearchKey) bool) {
 		for k := range v.Reader.Scan([]byte{tableNames}, nil) {
 			if wanted.Matches(string(k[keyNameOffset:])) && !yield(SearchKey{NodeID(k[1:]), string(k[keyNameOffset:])}) {
 				return
@@ -41,9 +41,9 @@ func (v View) Search(text string, limit int) []SearchResult {
 	})
 }
 
-// LookupKeys returns the entries at the given keys, at most limit of them. It skips keys that have
+// LookupSearchKeys returns the entries at the given keys, at most limit of them. It skips keys that have
 // no entry or are inside a removed directory.
-func (v View) LookupKeys(limit int, keys iter.Seq[SearchKey]) (list []SearchResult) {
+func (v View) LookupSearchKeys(limit int, keys iter.Seq[SearchKey]) (list []SearchResult) {
 	if limit <= 0 {
 		return nil
 	}
@@ -74,7 +74,7 @@ func growResults(list []SearchResult, limit int) []SearchResult {
 	return slices.Grow(list, min(16+7*len(list), limit-len(list)))
 }
 
-// cachedDirPath returns the path of a directory with a trailing slash, and adds it to the cache
+// cachedDirPath returns the path of a directory with a trailing slash, and caches it in the map
 // known. It returns "" for a directory that is not reachable from the root.
 func (v View) cachedDirPath(dir NodeID, known map[NodeID]string) string {
 	path, ok := known[dir]

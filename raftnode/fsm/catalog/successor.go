@@ -2,8 +2,9 @@ package catalog
 
 import "encoding/binary"
 
-// IsSuccessorOf reports whether v has committed every write that an earlier state has committed.
-// This is true for every later state of the same log, however many outcomes it has forgotten since.
+// IsSuccessorOf reports whether v has committed every write that an earlier catalog state has
+// committed. This is true for every later state of the same log, however many write outcomes that
+// state has deleted since.
 func (v View) IsSuccessorOf(earlier View) bool {
 	for k, b := range earlier.Reader.Scan([]byte{tableDedupFloors}, nil) {
 		var earlierFloor, laterFloor uint64

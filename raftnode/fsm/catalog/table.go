@@ -10,40 +10,40 @@ import (
 // The tables of a space, identified by the first byte of their keys. The range 0x10–0x3f is
 // reserved for the catalog. Numbers in keys are big-endian, so that they sort numerically.
 const (
-	tableMeta        = 0x10 // → catalogMeta
-	tableLocations   = 0x11 // node ID → nodeLocation
-	tableNames       = 0x12 // directory, folded name → Entry without content
-	tableContents    = 0x13 // node ID → manifest.Content; no row for an empty file
-	tableVersions    = 0x14 // node ID, number → Version that was replaced
-	tableTrash       = 0x15 // inverted time, node ID → TrashEntry; latest first
-	tableExpiry      = 0x16 // expiry time, key in another table → empty
-	tableOutcomes    = 0x17 // box, incarnation, sequence number → Outcome
-	tableDedupFloors = 0x18 // box, incarnation → deduplication floor
-	tableRedirects   = 0x19 // write ID → writeRedirect
-	tableNodeAliases = 0x1a // node that a write would have created → node used instead
-	tableLocks       = 0x1b // node ID → Lock
-	tableLockTokens  = 0x1c // lock token → node ID
-	tablePurgeQueue  = 0x1d // node whose children or versions are being purged → empty
-	tableDigests     = 0x1e // directory → Digest
-	tableRenumbered  = 0x1f // node renamed by the upgrade → empty; kept for 30 days
-	tableArrivals    = 0x20 // directory → arrivalCounts
+	tableMeta               = 0x10 // → catalogMeta
+	tableLocations          = 0x11 // node ID → nodeLocation
+	tableNames              = 0x12 // directory, folded name → Entry without content
+	tableContents           = 0x13 // node ID → manifest.Content; no row for an empty file
+	tableVersions           = 0x14 // node ID, number → Version that was replaced
+	tableTrash              = 0x15 // inverted time, node ID → TrashEntry; latest first
+	tableExpiry             = 0x16 // expiry time, key in another table → empty
+	tableOutcomes           = 0x17 // box, incarnation, sequence number → Outcome
+	tableDedupFloors        = 0x18 // box, incarnation → deduplication floor
+	tableWriteRedirects     = 0x19 // write ID → writeRedirect
+	tableNodeAliases        = 0x1a // node that a write would have created → node used instead
+	tableLocks              = 0x1b // node ID → Lock
+	tableLockTokens         = 0x1c // lock token → node ID
+	tablePurgeQueue         = 0x1d // node whose children or versions are being purged → empty
+	tableDigests            = 0x1e // directory → Digest
+	tableRenumberedNodes    = 0x1f // node renamed by the upgrade → empty; kept for 30 days
+	tableSubtreeWriteCounts = 0x20 // directory → subtreeWriteCounts
 )
 
 // catalogMeta holds the clock, the totals and the format state of a catalog.
 type catalogMeta struct {
-	Time      int64 `cbor:"1,keyasint,omitempty"` // Clock.Time
-	Stats     Stats `cbor:"2,keyasint,omitzero"`
-	LockCount int64 `cbor:"3,keyasint,omitempty"` // rows of tableLocks, including expired ones
+	CatalogTime int64 `cbor:"1,keyasint,omitempty"` // Clock.CatalogTime
+	Stats       Stats `cbor:"2,keyasint,omitzero"`
+	LockCount   int64 `cbor:"3,keyasint,omitempty"` // rows of tableLocks, including expired ones
 	// NextExpiry is the earliest time at which something expires, or 0 if nothing will.
 	NextExpiry    int64 `cbor:"4,keyasint,omitempty"`
 	PurgeQueueLen int64 `cbor:"5,keyasint,omitempty"` // rows of tablePurgeQueue
 
 	// The following fields are zero at level 1.
-	Level          uint64 `cbor:"6,keyasint,omitempty"`
-	Date           int64  `cbor:"7,keyasint,omitempty"`  // Clock.Date
-	DigestSeed     Digest `cbor:"8,keyasint,omitzero"`   // seed of the digests that have no row
-	ConvertCursor  []byte `cbor:"9,keyasint,omitempty"`  // key of tableNames at which conversion resumes; nil when done
-	ConvertedNames int64  `cbor:"10,keyasint,omitempty"` // FormatState.ConvertedNames
+	Level              uint64 `cbor:"6,keyasint,omitempty"`
+	WallTime           int64  `cbor:"7,keyasint,omitempty"`  // Clock.WallTime
+	DigestSeed         Digest `cbor:"8,keyasint,omitzero"`   // seed of the digests that have no row
+	ConvertCursor      []byte `cbor:"9,keyasint,omitempty"`  // key of tableNames at which conversion resumes; nil when done
+	ConvertedNameCount int64  `cbor:"10,keyasint,omitempty"` // FormatState.ConvertedNameCount
 }
 
 // nodeLocation records the parent directory and name of a node.
@@ -88,9 +88,9 @@ func expiryKey(at int64, key []byte) []byte {
 	return append(binary.BigEndian.AppendUint64(b, uint64(at)), key...)
 }
 
-// writeKey returns the key of a write in the given table. The box ID is prefixed with its length,
+// writeIDKey returns the key of a write in the given table. The box ID is prefixed with its length,
 // so that the key of one incarnation is never a prefix of another's.
-func writeKey(table byte, id WriteID) []byte {
+func writeIDKey(table byte, id WriteID) []byte {
 	return binary.BigEndian.AppendUint64(incarnationKey(table, id), id.Seq)
 }
 

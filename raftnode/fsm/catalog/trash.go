@@ -9,8 +9,10 @@ import (
 )
 
 // TrashRef identifies a trash entry together with everything that would be purged with it, or a
-// single [TrashFile]. The reference changes if the entry is restored and removed again. It also
-// differs if the log put more into a directory before its removal than a partitioned box could see.
+// single [TrashFile]. The reference changes if the entry is restored from the trash and removed
+// again. The reference to a removed directory also differs from the one that a partitioned box
+// computed if, before the removal, the log added entries to the directory that the box could not
+// see.
 type TrashRef struct {
 	Node            NodeID  `cbor:"1,keyasint"`
 	LocationVersion WriteID `cbor:"2,keyasint"`
@@ -38,7 +40,7 @@ func (v View) ListTrash(from string, limit int) (list []TrashEntry) {
 		var r TrashEntry
 		decode(k, b, &r)
 		r.Entry = v.forListing(r.Entry)
-		r.Time, r.Date = cmp.Or(r.Date, r.Time), 0
+		r.RemovedAt, r.StoredRemovalDate = cmp.Or(r.StoredRemovalDate, r.RemovedAt), 0
 		r.Cursor = hex.EncodeToString(k[1:])
 		r.Path, _ = v.Path(r.Entry.Node)
 		list = append(list, r)

@@ -9,9 +9,9 @@ import (
 // TrashFile is a file that a Purge can delete individually: a removed file, or a file inside a
 // removed directory.
 type TrashFile struct {
-	Ref  TrashRef
-	Name string // slash-separated path, starting at the removed entry
-	Time int64  // date of the removal
+	Ref       TrashRef
+	Name      string // slash-separated path, starting at the removed entry
+	RemovedAt int64  // date of the removal
 }
 
 // TrashFiles returns at most limit files from the trash, earliest removal first. The files of one
@@ -24,7 +24,7 @@ func (v View) TrashFiles(limit int) (list []TrashFile) {
 			if len(list) >= limit {
 				return list
 			}
-			list = append(list, TrashFile{r.fileRef(e), name, cmp.Or(r.Date, r.Time)})
+			list = append(list, TrashFile{r.fileRef(e), name, cmp.Or(r.StoredRemovalDate, r.RemovedAt)})
 		}
 	}
 	return list
@@ -101,8 +101,8 @@ func (t *txn) purgeByRefs(refs []TrashRef) {
 
 // purgeTrashEntry permanently deletes a whole trash entry.
 func (t *txn) purgeTrashEntry(r TrashEntry) {
-	key := trashKey(r.Time, r.Entry.Node)
-	t.tx.Delete(expiryKey(r.Time+RetentionPeriod, key))
+	key := trashKey(r.RemovedAt, r.Entry.Node)
+	t.tx.Delete(expiryKey(r.RemovedAt+RetentionPeriod, key))
 	t.dropRow(key)
 }
 
@@ -117,7 +117,7 @@ func (t *txn) purgeTrashFile(r TrashEntry, m TrashRef) bool {
 	t.unlinkEntry(e.Dir, e.Name)
 	t.adjustStats(e, -1)
 	t.purgeFile(e)
-	r.PurgedFiles++
-	t.tx.Put(trashKey(r.Time, r.Entry.Node), encode(r))
+	r.PurgedFileCount++
+	t.tx.Put(trashKey(r.RemovedAt, r.Entry.Node), encode(r))
 	return true
 }

@@ -23,8 +23,8 @@ func TestPurge_DeletesTrashFilesIndividually(t *testing.T) {
 	}
 	s.mustApply(ann, purgeFilesOp(files[0], files[0]))
 	checkInvariants(t, s.view())
-	if r := s.view().ListTrash("", 1)[0]; r.PurgedFiles != 1 {
-		t.Errorf("it lacks %d", r.PurgedFiles)
+	if r := s.view().ListTrash("", 1)[0]; r.PurgedFileCount != 1 {
+		t.Errorf("it lacks %d", r.PurgedFileCount)
 	}
 	back := s.fork()
 	back.mustApply(bob, buildRestore("/d")(back))

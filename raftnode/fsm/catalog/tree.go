@@ -10,10 +10,10 @@ func (t *txn) mkdir() Outcome {
 		return t.reject(status)
 	case s.depth >= MaxPathDepth:
 		return t.reject(LimitExceeded)
-	case t.isLockedByOther(s.dir):
+	case t.isLockedByOtherAccount(s.dir):
 		return t.reject(Locked)
 	}
-	if _, taken := t.entryByName(s.dir, t.op.Name); taken && t.op.If.Absent && len(s.missing) == 0 {
+	if _, taken := t.entryByName(s.dir, t.op.Name); taken && t.op.Precondition.MustNotExist && len(s.missingDirNames) == 0 {
 		return t.reject(PreconditionFailed)
 	}
 	return t.createDir(s)
@@ -28,7 +28,7 @@ func (t *txn) createDir(s targetDir) Outcome {
 		status = ConflictCopy
 	}
 	if same != nil {
-		t.reuseExisting(*same)
+		t.aliasToExistingEntry(*same)
 		return t.outcomeFor(status, *same)
 	}
 	e := t.newEntry(NodeIDFor(t.w.ID), dir, name)
@@ -45,7 +45,7 @@ func (t *txn) move() Outcome {
 		return t.reject(NotFound)
 	}
 	s, status := t.resolveTargetDir(t.op.ToDir)
-	if status == 0 && (len(s.missing) > 0 || s.isFallback) {
+	if status == 0 && (len(s.missingDirNames) > 0 || s.isFallback) {
 		status = NotFound // the destination was removed, so the node should stay put
 	}
 	if status != 0 {
@@ -90,7 +90,7 @@ func (t *txn) moveTargetName(dir NodeID) string {
 		return t.op.ToName
 	}
 	redirect := writeRedirect{Node: NodeIDFor(*t.op.OverwriteVersion)}
-	t.get(writeKey(tableRedirects, *t.op.OverwriteVersion), &redirect)
+	t.get(writeIDKey(tableWriteRedirects, *t.op.OverwriteVersion), &redirect)
 	stem, _ := splitExt(t.op.ToName)
 	if at, ok := t.locationOf(redirect.Node); ok && at.RemovedAt == 0 && at.Dir == dir && strings.HasPrefix(at.Name, stem+conflictCopyMarker) {
 		return at.Name
@@ -104,9 +104,9 @@ func (t *txn) canOverwrite(target Entry) bool {
 	expected := writeRedirect{Version: target.Version}
 	if t.op.OverwriteVersion != nil && *t.op.OverwriteVersion != target.Version {
 		expected.Version = *t.op.OverwriteVersion
-		t.get(writeKey(tableRedirects, *t.op.OverwriteVersion), &expected) // the same content may have another version ID
+		t.get(writeIDKey(tableWriteRedirects, *t.op.OverwriteVersion), &expected) // the same content may have another version ID
 	}
-	return t.op.Overwrite && target.Name == t.moveTargetName(target.Dir) && expected.Version == target.Version && !t.hasUnseenArrivals(target)
+	return t.op.Overwrite && target.Name == t.moveTargetName(target.Dir) && expected.Version == target.Version && !t.hasUnseenSubtreeWrites(target)
 }
 
 // checkMove validates a move of e to a destination whose name is used by target if taken is true.
@@ -114,25 +114,26 @@ func (t *txn) canOverwrite(target Entry) bool {
 func (t *txn) checkMove(e Entry, s targetDir, target Entry, taken bool) Status {
 	replaces := taken && t.canOverwrite(target)
 	switch {
-	case !t.op.BaseWrite.IsZero() && e.LocationVersion != t.op.BaseWrite, !t.meetsCondition(e), taken && t.op.If.Absent:
+	case !t.op.BaseWrite.IsZero() && e.LocationVersion != t.op.BaseWrite, !t.meetsCondition(e), taken && t.op.Precondition.MustNotExist:
 		return PreconditionFailed // another user moved the node first and knows where it is
 	case e.IsDir && t.isInSubtree(s.dir, e.Node), replaces && t.isInSubtree(e.Dir, target.Node):
 		return DirectoryCycle
 	case s.depth >= MaxPathDepth:
 		return LimitExceeded
-	case t.isLockedByOther(e.Dir), t.isSubtreeLocked(e), t.isLockedByOther(s.dir), replaces && t.isSubtreeLocked(target):
+	case t.isLockedByOtherAccount(e.Dir), t.isSubtreeLocked(e), t.isLockedByOtherAccount(s.dir), replaces && t.isSubtreeLocked(target):
 		return Locked
 	}
 	return 0
 }
 
-// meetsCondition evaluates If.Match and If.Digest. It allows for the version that the author saw
-// having become another version with the same content.
+// meetsCondition evaluates the MatchVersion and MatchDigest preconditions of the operation. The
+// version that the author saw still matches if it was stored as another version with the same
+// content.
 func (t *txn) meetsCondition(e Entry) bool {
-	if d := t.op.If.Digest; d != (Digest{}) && d != t.dirDigest(e.Node) {
+	if d := t.op.Precondition.MatchDigest; d != (Digest{}) && d != t.dirDigest(e.Node) {
 		return false
 	}
-	m := t.op.If.Match
+	m := t.op.Precondition.MatchVersion
 	if m != nil && !t.isLevel1() && !t.w.EarlyAck && t.op.Node != Root {
 		if n, _, _ := t.resolveAlias(t.op.Node); n != e.Node {
 			return false // that version is a conflict copy, and its author can still be told
@@ -149,9 +150,9 @@ func (t *txn) remove() Outcome {
 		return t.reject(NotFound)
 	case !t.isLive(e.Node, at):
 		return t.outcomeFor(Done, e)
-	case !e.IsDir && !t.op.BaseWrite.IsZero() && e.Version != t.baseWrite, !t.meetsCondition(e), t.hasUnseenArrivals(e):
+	case !e.IsDir && !t.op.BaseWrite.IsZero() && e.Version != t.baseWrite, !t.meetsCondition(e), t.hasUnseenSubtreeWrites(e):
 		return t.reject(PreconditionFailed)
-	case t.isLockedByOther(e.Dir), t.isSubtreeLocked(e):
+	case t.isLockedByOtherAccount(e.Dir), t.isSubtreeLocked(e):
 		return t.reject(Locked)
 	}
 	t.detachLocks(e.Node)

@@ -244,7 +244,7 @@ func (v View) Versions(n NodeID) []Version {
 	if !ok {
 		return nil
 	}
-	list := []Version{{ID: e.Version, Content: v.contentOf(e), ModTime: e.ModTime, Author: e.Author, Time: e.Changed}}
+	list := []Version{{ID: e.Version, Content: v.contentOf(e), ModTime: e.ModTime, Author: e.Author, AcceptedAt: e.ChangedAt}}
 	from := versionKey(n, e.OldVersionCount-min(e.OldVersionCount, MaxVersions-1))
 	var older []Version
 	for k, b := range v.Reader.Scan(versionsPrefix(n), from) {
@@ -273,18 +273,18 @@ func (v View) PathsWithContent(contents map[manifest.Fingerprint]bool) (paths []
 
 // Outcome returns the outcome of a write, as long as the outcome is still stored.
 func (v View) Outcome(id WriteID) (out Outcome, ok bool) {
-	ok = v.get(writeKey(tableOutcomes, id), &out)
+	ok = v.get(writeIDKey(tableOutcomes, id), &out)
 	return out, ok
 }
 
 // IsCommitted reports whether a write has been committed and has used up its ID.
 func (v View) IsCommitted(id WriteID) bool {
-	return id.Seq < v.DedupFloor(id) || v.Reader.Get(writeKey(tableOutcomes, id)) != nil
+	return id.Seq < v.DedupFloor(id) || v.Reader.Get(writeIDKey(tableOutcomes, id)) != nil
 }
 
-// Contents yields every content that must be retained: those of files, of old versions and of the
+// RetainedContents yields every content that must be retained: those of files, of old versions and of the
 // trash. The same content may be yielded more than once.
-func (v View) Contents() iter.Seq[manifest.Content] {
+func (v View) RetainedContents() iter.Seq[manifest.Content] {
 	return func(yield func(manifest.Content) bool) {
 		for k, b := range v.Reader.Scan([]byte{tableContents}, nil) {
 			var c manifest.Content

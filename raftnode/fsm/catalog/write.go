@@ -13,9 +13,9 @@ import (
 
 // Limits of a write. Sizes are in bytes.
 const (
-	MaxWriteSize    = 1 << 20
-	MaxDependencies = 16
-	MaxNameLen      = 255
+	MaxWriteSize         = 1 << 20
+	MaxWriteDependencies = 16
+	MaxNameLen           = 255
 	// MaxPathDepth is the maximum number of names in the path of a node at the time when it is put
 	// there.
 	MaxPathDepth = 64
@@ -99,9 +99,9 @@ func (w *Write) check() error {
 	switch {
 	case len(w.Author) > maxIDLen || len(w.HouseName) > maxHouseNameLen || !utf8.ValidString(w.HouseName):
 		return fmt.Errorf("%w: author or house", ErrInvalidWrite)
-	case w.Level != Level && !w.fitsLevel1():
-		return fmt.Errorf("%w: not of level %d, or from a newer version", ErrInvalidWrite, max(w.Level, 1))
-	case w.Time < 0 || w.AcceptedAt < 0 || w.LeaderTime < 0 || w.DedupFloor > w.ID.Seq || len(w.DependsOn) > MaxDependencies:
+	case w.FormatLevel != Level && !w.fitsLevel1():
+		return fmt.Errorf("%w: not of level %d, or from a newer version", ErrInvalidWrite, max(w.FormatLevel, 1))
+	case w.Time < 0 || w.AcceptedAt < 0 || w.LeaderTime < 0 || w.DedupFloor > w.ID.Seq || len(w.DependsOn) > MaxWriteDependencies:
 		return fmt.Errorf("%w: time, floor or predecessors", ErrInvalidWrite)
 	}
 	if err := w.ID.check(); err != nil {
@@ -128,8 +128,8 @@ func (o *Op) check() error {
 			return err
 		}
 	}
-	if o.If.Match != nil {
-		if err := o.If.Match.check(); err != nil {
+	if o.Precondition.MatchVersion != nil {
+		if err := o.Precondition.MatchVersion.check(); err != nil {
 			return err
 		}
 	}
@@ -176,7 +176,7 @@ func (o *Op) checkKind() error {
 		}
 	case SetLock, Unlock:
 		l := o.Lock
-		bad = l == nil || l.Token == "" || len(l.Token) > MaxLockTokenLen || len(l.Owner) > MaxLockOwnerLen || l.Expires < 0 || len(l.Author) > maxIDLen || l.Path != ""
+		bad = l == nil || l.Token == "" || len(l.Token) > MaxLockTokenLen || len(l.OwnerDescription) > MaxLockOwnerLen || l.ExpiresAt < 0 || len(l.Author) > maxIDLen || l.Path != ""
 	case Restore:
 		bad = o.Node == Root
 	case Purge:
@@ -197,6 +197,6 @@ func (o *Op) hasFieldOfOtherKind() bool {
 		o.Kind != SetLock && o.Kind != Unlock && o.Lock != nil ||
 		o.Kind != Put && o.Kind != SetProps && len(o.ChangedProps) > 0 ||
 		o.Kind != Purge && len(o.PurgeRefs) > 0 ||
-		o.Kind != Move && o.Kind != Remove && o.SeenArrivals != 0 ||
+		o.Kind != Move && o.Kind != Remove && o.SeenSubtreeWriteCount != 0 ||
 		o.Kind != Move && o.OverwriteVersion != nil
 }

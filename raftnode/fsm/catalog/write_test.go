@@ -30,13 +30,13 @@ func sampleWrites() map[OpKind]Write {
 	}
 	props := map[string][]byte{"DAV:x": []byte("<x/>"), "a": nil}
 	return map[OpKind]Write{
-		Put:      write(Op{Kind: Put, Dir: NodeID{1}, Name: "f.txt", Node: NodeID{2}, BaseWrite: base, Content: inlineContent("hen"), ModTime: 5, Props: props, If: Condition{Match: &base, Absent: true}}),
+		Put:      write(Op{Kind: Put, Dir: NodeID{1}, Name: "f.txt", Node: NodeID{2}, BaseWrite: base, Content: inlineContent("hen"), ModTime: 5, Props: props, Precondition: Condition{MatchVersion: &base, MustNotExist: true}}),
 		Mkdir:    write(Op{Kind: Mkdir, Dir: NodeID{1}, Name: "d", Props: props}),
 		Move:     write(Op{Kind: Move, Dir: NodeID{1}, Name: "a", Node: NodeID{2}, BaseWrite: base, ToDir: NodeID{3}, ToName: "b", Overwrite: true}),
 		Remove:   write(Op{Kind: Remove, Dir: NodeID{1}, Name: "a", Node: NodeID{2}, BaseWrite: base}),
 		Restore:  write(Op{Kind: Restore, Node: NodeID{2}, ToDir: NodeID{3}, ToName: "b", RestoreVersion: base}),
 		SetProps: write(Op{Kind: SetProps, Props: props}),
-		SetLock:  write(Op{Kind: SetLock, Node: NodeID{2}, Lock: &Lock{Token: "urn:uuid:1", Owner: "<o/>", Depth0: true, Expires: 9}}),
+		SetLock:  write(Op{Kind: SetLock, Node: NodeID{2}, Lock: &Lock{Token: "urn:uuid:1", OwnerDescription: "<o/>", Depth0: true, ExpiresAt: 9}}),
 		Unlock:   write(Op{Kind: Unlock, Node: NodeID{2}, Lock: &Lock{Token: "urn:uuid:1"}}),
 	}
 }
@@ -93,10 +93,10 @@ func TestEncodeWrite_RejectsInvalidWrites(t *testing.T) {
 		"negative time":      bad(Put, func(w *Write) { w.Time = -1 }),
 		"long author":        bad(Put, func(w *Write) { w.Author = ident.AccountID(long) }),
 		"long house":         bad(Put, func(w *Write) { w.HouseName = strings.Repeat("x", 65) }),
-		"many predecessors":  bad(Put, func(w *Write) { w.DependsOn = slices.Repeat(w.DependsOn, MaxDependencies+1) }),
+		"many predecessors":  bad(Put, func(w *Write) { w.DependsOn = slices.Repeat(w.DependsOn, MaxWriteDependencies+1) }),
 		"zero predecessor":   bad(Put, func(w *Write) { w.DependsOn = []WriteID{{}} }),
 		"bad base":           bad(Put, func(w *Write) { w.Op.BaseWrite = WriteID{Seq: 1} }),
-		"bad match":          bad(Put, func(w *Write) { w.Op.If.Match = &WriteID{} }),
+		"bad match":          bad(Put, func(w *Write) { w.Op.Precondition.MatchVersion = &WriteID{} }),
 		"no content":         bad(Put, func(w *Write) { w.Op.Content = nil }),
 		"content of a list":  bad(Put, func(w *Write) { w.Op.Content = &manifest.Content{Size: 5} }),
 		"negative mtime":     bad(Put, func(w *Write) { w.Op.ModTime = -1 }),
@@ -106,7 +106,7 @@ func TestEncodeWrite_RejectsInvalidWrites(t *testing.T) {
 		"no lock":            bad(SetLock, func(w *Write) { w.Op.Lock = nil }),
 		"no token":           bad(Unlock, func(w *Write) { w.Op.Lock = &Lock{} }),
 		"long token":         bad(SetLock, func(w *Write) { w.Op.Lock.Token = long + long }),
-		"long owner":         bad(SetLock, func(w *Write) { w.Op.Lock.Owner = strings.Repeat("x", MaxLockOwnerLen+1) }),
+		"long owner":         bad(SetLock, func(w *Write) { w.Op.Lock.OwnerDescription = strings.Repeat("x", MaxLockOwnerLen+1) }),
 		"restore of nothing": bad(Restore, func(w *Write) { w.Op.Node = Root }),
 		"kind zero":          bad(Mkdir, func(w *Write) { w.Op.Kind = 0 }),
 		"unknown kind":       bad(Mkdir, func(w *Write) { w.Op.Kind = 77 }),
@@ -207,10 +207,10 @@ func FuzzApply(f *testing.F) {
 			if len(c) < 8 {
 				break
 			}
-			s.now += int64(c[7]) * day / 16
+			s.now += int64(c[7]) * millisPerDay / 16
 			s.level = uint64(1 + c[0]/128)
 			op := Op{Kind: OpKind(c[0]%10 + 1), Dir: pick(c[1]), Node: pick(c[2]), Name: string('a' + rune(c[3]%8)), ToDir: pick(c[4]), ToName: string('A' + rune(c[5]%8)),
-				BaseWrite: versions[int(c[6])%len(versions)], Overwrite: c[5] > 127, If: Condition{Absent: c[3] > 200}}
+				BaseWrite: versions[int(c[6])%len(versions)], Overwrite: c[5] > 127, Precondition: Condition{MustNotExist: c[3] > 200}}
 			switch op.Kind {
 			case Put:
 				op.Content, op.LastWriterWins = inlineContent(fmt.Sprint(c[6]%16)), c[4] > 127
@@ -219,7 +219,7 @@ func FuzzApply(f *testing.F) {
 					continue
 				}
 			case SetLock, Unlock:
-				op.Lock = &Lock{Token: fmt.Sprint(c[6] % 4), Depth0: c[5] > 127, Expires: s.now + int64(c[4])*day/16}
+				op.Lock = &Lock{Token: fmt.Sprint(c[6] % 4), Depth0: c[5] > 127, ExpiresAt: s.now + int64(c[4])*millisPerDay/16}
 			case Restore:
 				op.RestoreVersion = versions[int(c[5])%len(versions)]
 				if op.Node == Root {

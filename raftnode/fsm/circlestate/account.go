@@ -13,18 +13,18 @@ func (t *txn) createAccount(a Account, space *SpaceSpec) ResultCode {
 		return LimitReached
 	case t.has(accountKey(a.ID)):
 		return AlreadyExists
-	case t.has(accountNameKey(a.Name)):
+	case t.has(accountNameKey(a.LoginName)):
 		return NameTaken
-	case space == nil && a.Space != 0:
+	case space == nil && a.PersonalSpace != 0:
 		return NotFound
-	case space != nil && (space.Space.ID != a.Space || space.Space.Owner != a.ID || space.requiredLevel() > 1):
+	case space != nil && (space.Space.ID != a.PersonalSpace || space.Space.Owner != a.ID || space.requiredLevel() > 1):
 		return Invalid
 	}
-	a.Created, a.AppPasswords, a.Passkeys, a.Removed = t.cmd.Time, nil, nil, false
+	a.CreatedAt, a.AppPasswords, a.Passkeys, a.IsRemoved = t.cmd.Time, nil, nil, false
 	t.putAccount(a)
-	t.putRaw(accountNameKey(a.Name), []byte(a.ID))
+	t.putRaw(accountNameKey(a.LoginName), []byte(a.ID))
 	t.meta.AccountCount++
-	t.logEvent(Event{Type: "account-added", Attrs: map[string]string{"account": string(a.ID), "name": a.Name}})
+	t.logEvent(Event{Type: "account-added", Attrs: map[string]string{"account": string(a.ID), "name": a.LoginName}})
 	if space == nil {
 		return Done
 	}
@@ -40,13 +40,13 @@ func (t *txn) putAccount(a Account) {
 // isActiveAccount reports whether an account exists and has not been removed.
 func (v View) isActiveAccount(id ident.AccountID) bool {
 	a, ok := v.Account(id)
-	return ok && !a.Removed
+	return ok && !a.IsRemoved
 }
 
 // activeAccount returns an account and reports whether it exists and has not been removed.
 func (t *txn) activeAccount(id ident.AccountID) (Account, bool) {
 	a, ok := t.Account(id)
-	return a, ok && !a.Removed
+	return a, ok && !a.IsRemoved
 }
 
 // isKeeper reports whether the account is the keeper of an active box.
@@ -76,22 +76,22 @@ func (p *PutAccount) apply(t *txn) ResultCode {
 // to the key by which the roster knows the keeper of an active box.
 func (t *txn) updateAccount(old, a Account) ResultCode {
 	switch {
-	case a.Name != old.Name:
+	case a.LoginName != old.LoginName:
 		return Invalid
 	case !old.KeeperKey.Equal(a.KeeperKey) && t.isKeeper(old.ID):
 		return StillKeeper
 	}
-	if a.Space != old.Space {
-		if s, ok := t.Space(a.Space); a.Space != 0 && (!ok || s.Owner != a.ID) {
+	if a.PersonalSpace != old.PersonalSpace {
+		if s, ok := t.Space(a.PersonalSpace); a.PersonalSpace != 0 && (!ok || s.Owner != a.ID) {
 			return NotFound
 		} else if s.requiredLevel() > 1 || len(t.ShareLinks(s.ID)) > 0 {
 			return Invalid // Invariant: personal files never end up in a shared space.
 		}
 	}
-	a.AppPasswords, a.Created, a.Removed, a.InvitedBy = old.AppPasswords, old.Created, false, old.InvitedBy
+	a.AppPasswords, a.CreatedAt, a.IsRemoved, a.InvitedBy = old.AppPasswords, old.CreatedAt, false, old.InvitedBy
 	a.Passkeys, a.SessionEpoch = old.Passkeys, max(a.SessionEpoch, old.SessionEpoch)
-	if !old.KeeperKey.Equal(a.KeeperKey) || len(a.SealedKey) == 0 && !bytes.Equal(old.Password, a.Password) {
-		t.dropTransfersTo(a)
+	if !old.KeeperKey.Equal(a.KeeperKey) || len(a.SealedKeeperKey) == 0 && !bytes.Equal(old.PasswordRecord, a.PasswordRecord) {
+		t.dropBoxTransferPetitionsTo(a)
 	}
 	t.putAccount(a)
 	return Done
@@ -107,19 +107,19 @@ func (r *RemoveAccount) apply(t *txn) ResultCode {
 	case t.isKeeper(r.ID):
 		return StillKeeper
 	}
-	t.delete(accountNameKey(a.Name))
-	t.delete(pendingKeeperKeyKey(a.ID))
-	t.dropTransfersTo(a)
+	t.delete(accountNameKey(a.LoginName))
+	t.delete(pendingKeeperKeyRowKey(a.ID))
+	t.dropBoxTransferPetitionsTo(a)
 	t.meta.AccountCount--
 	if t.Level() >= 2 {
 		t.delete(sideChoiceKey(a.ID))
 		t.removeFromAllSpaces(a)
-		(&DropSealed{Name: AccountSealedPrefix(a.ID)}).apply(t)
+		(&DropSealedValue{Name: AccountSealedPrefix(a.ID)}).apply(t)
 	}
-	a.Removed, a.Password, a.SealedKey, a.AppPasswords, a.Passkeys = true, nil, nil, nil, nil
+	a.IsRemoved, a.PasswordRecord, a.SealedKeeperKey, a.AppPasswords, a.Passkeys = true, nil, nil, nil, nil
 	a.SessionEpoch++
 	t.putAccount(a)
-	t.logEvent(Event{Type: "account-removed", Attrs: map[string]string{"account": string(a.ID), "name": a.Name}})
+	t.logEvent(Event{Type: "account-removed", Attrs: map[string]string{"account": string(a.ID), "name": a.LoginName}})
 	return Done
 }
 
@@ -135,7 +135,7 @@ func (d *AddAppPassword) apply(t *txn) ResultCode {
 		return AlreadyExists
 	}
 	added := d.AppPassword
-	added.Created = t.cmd.Time
+	added.CreatedAt = t.cmd.Time
 	a.AppPasswords = append(a.AppPasswords, added)
 	t.putAccount(a)
 	return Done
@@ -171,7 +171,7 @@ func (i *Invite) apply(t *txn) ResultCode {
 		return NotFound
 	}
 	known := t.has(inviteKey(i.Hash))
-	if i.Expires <= t.cmd.Time {
+	if i.ExpiresAt <= t.cmd.Time {
 		return t.dropInvite(i.Hash, known)
 	}
 	if !known {
@@ -183,7 +183,7 @@ func (i *Invite) apply(t *txn) ResultCode {
 		t.recordOrigin(CredentialRef{Kind: CredInvite, ID: i.Hash[:]})
 	}
 	made := *i
-	made.Created = t.cmd.Time
+	made.CreatedAt = t.cmd.Time
 	t.put(inviteKey(i.Hash), made)
 	return Done
 }
@@ -204,7 +204,7 @@ func (t *txn) dropExpiredInvites() {
 		return
 	}
 	for _, i := range t.Invites() {
-		if i.Expires <= t.cmd.Time {
+		if i.ExpiresAt <= t.cmd.Time {
 			t.dropInvite(i.Hash, true)
 		}
 	}
@@ -215,9 +215,9 @@ func (u *UseInvite) apply(t *txn) ResultCode {
 	switch {
 	case !ok:
 		return NotFound
-	case i.Expires <= t.cmd.Time:
+	case i.ExpiresAt <= t.cmd.Time:
 		return InviteExpired
-	case i.Name != "" && i.Name != u.Account.Name:
+	case i.LoginName != "" && i.LoginName != u.Account.LoginName:
 		return Invalid
 	}
 	t.dropInvite(u.Hash, true)

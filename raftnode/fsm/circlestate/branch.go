@@ -12,7 +12,7 @@ import (
 // maxLoginLen is the maximum length of a login name, in bytes.
 const maxLoginLen = 32
 
-// BranchCommands returns the commands that merge the users and spaces of a diverged circle state
+// BranchMergeCommands returns the commands that merge the users and spaces of a diverged circle state
 // (source) back into the state that continues (target). Some commands depend on others, so the
 // caller must apply the result and call again until nothing is left. The caller must also fill in
 // the Replicas of new spaces.
@@ -31,15 +31,15 @@ const maxLoginLen = 32
 //
 // Invites, petitions, sealed values and the event log are not merged. Boxes that were admitted
 // after a takeover must be invited again.
-func BranchCommands(source, target View, box ident.BoxID, autonomous bool) []Command {
+func BranchMergeCommands(source, target View, box ident.BoxID, autonomous bool) []Command {
 	if _, wasMerged := target.FindCompletedMerge(source.Roster().Circle(), box); wasMerged {
-		return (&branchDiff{source: source, target: target, box: box}).commandsAfterCircleMerge()
+		return (&branchDiff{source: source, target: target, mergingBox: box}).commandsAfterCircleMerge()
 	}
 	sourceTakeoverAt, sourceTookOver := takeoverTime(source, target)
 	targetTakeoverAt, targetTookOver := takeoverTime(target, source)
-	b := &branchDiff{source: source, target: target, box: box, divergedAt: min(sourceTakeoverAt, targetTakeoverAt), autonomous: autonomous || sourceTookOver}
+	b := &branchDiff{source: source, target: target, mergingBox: box, divergedAt: min(sourceTakeoverAt, targetTakeoverAt), isSourceAutonomous: autonomous || sourceTookOver}
 	if f, forked := findForkPoint(source, target); forked && !sourceTookOver && !targetTookOver {
-		b.fork, b.autonomous = &f, true
+		b.fork, b.isSourceAutonomous = &f, true
 	}
 	supportsSharing := min(source.Level(), target.Level()) >= 2
 	if supportsSharing {
@@ -56,7 +56,7 @@ func BranchCommands(source, target View, box ident.BoxID, autonomous bool) []Com
 	if supportsSharing {
 		b.deferAccountRemovals()
 	}
-	if b.autonomous {
+	if b.isSourceAutonomous {
 		b.mergeBoxSettings(box)
 	}
 	if b.fork != nil && len(b.commands) == 0 { // a box is merged after its keeper and before its replicas
@@ -71,15 +71,15 @@ func BranchCommands(source, target View, box ident.BoxID, autonomous bool) []Com
 // branchDiff holds the state of one comparison between a branch (source) and the state that it is
 // merged into (target).
 type branchDiff struct {
-	source, target View
-	box            ident.BoxID
-	fork           *forkPoint // nil unless the states diverged within one era
-	divergedAt     int64      // Unix milliseconds
-	autonomous     bool       // source continued on its own
-	commands       []Command
+	source, target     View
+	mergingBox         ident.BoxID
+	fork               *forkPoint // nil unless the states diverged within one era
+	divergedAt         int64      // Unix milliseconds
+	isSourceAutonomous bool       // source continued on its own
+	commands           []Command
 }
 
-func (b *branchDiff) add(c Command) { b.commands = append(b.commands, c) }
+func (b *branchDiff) addCommand(c Command) { b.commands = append(b.commands, c) }
 
 // deferAccountRemovals postpones the removal of accounts until no other commands are left, so that
 // the heirs of their spaces are merged first.
@@ -101,9 +101,9 @@ func level1SpaceSpec(s Space) *SpaceSpec {
 	return &SpaceSpec{Space: s}
 }
 
-// takeoverTime returns the time at which side continued on its own through a takeover or by
-// refounding the circle, according to the clock of the box that declared it. If that never
-// happened, it returns a time far in the future and false.
+// takeoverTime returns the time at which the circle state side continued on its own through a
+// takeover or by refounding the circle, according to the clock of the box that declared it. If that
+// never happened, it returns a time far in the future and false.
 func takeoverTime(side, other View) (at int64, ok bool) {
 	for _, c := range side.RosterChanges(uint64(roster.CommonPrefixLen(side.Roster(), other.Roster())), 1) {
 		if body, err := c.BreakawayBody(); err == nil {
@@ -119,12 +119,12 @@ func takeoverTime(side, other View) (at int64, ok bool) {
 func (b *branchDiff) mergeAccount(a Account) {
 	t, known := b.target.Account(a.ID)
 	switch {
-	case !known && !a.Removed:
+	case !known && !a.IsRemoved:
 		b.mergeNewAccount(a)
-	case !known || t.Removed:
-	case a.Removed:
+	case !known || t.IsRemoved:
+	case a.IsRemoved:
 		if _, isKeeper := b.target.Roster().KeeperKey(a.ID); !isKeeper {
-			b.add(Command{RemoveAccount: &RemoveAccount{ID: a.ID, IfVersion: t.Version}})
+			b.addCommand(Command{RemoveAccount: &RemoveAccount{ID: a.ID, IfVersion: t.Version}})
 		}
 	default:
 		b.mergePassword(a, t)
@@ -134,14 +134,14 @@ func (b *branchDiff) mergeAccount(a Account) {
 
 func (b *branchDiff) mergeNewAccount(a Account) {
 	put := &PutAccount{Account: a}
-	put.Account.Name = b.uniqueName(a.Name, func(name string) bool { _, taken := b.target.AccountByName(name); return taken })
-	if s, ok := b.source.Space(a.Space); ok && s.Owner == a.ID && b.targetLacksSpace(s.ID) {
+	put.Account.LoginName = b.uniqueName(a.LoginName, func(name string) bool { _, taken := b.target.AccountByName(name); return taken })
+	if s, ok := b.source.Space(a.PersonalSpace); ok && s.Owner == a.ID && b.targetLacksSpace(s.ID) {
 		put.Space = level1SpaceSpec(s)
-		put.Space.Space.Name = b.uniqueSpaceName(put.Account.Name)
+		put.Space.Space.Name = b.uniqueSpaceName(put.Account.LoginName)
 	} else {
-		put.Account.Space = 0
+		put.Account.PersonalSpace = 0
 	}
-	b.add(Command{PutAccount: put})
+	b.addCommand(Command{PutAccount: put})
 }
 
 // mergePassword merges a password that was changed on the branch, if it was changed more often
@@ -151,24 +151,24 @@ func (b *branchDiff) mergePassword(a, t Account) {
 		return
 	}
 	next := t
-	next.Password, next.SessionEpoch, next.FullName = a.Password, a.SessionEpoch, a.FullName
-	next.SealedKey = nil // the old key is sealed with the other password
+	next.PasswordRecord, next.SessionEpoch, next.FullName = a.PasswordRecord, a.SessionEpoch, a.FullName
+	next.SealedKeeperKey = nil // the old key is sealed with the other password
 	if _, isKeeper := b.target.Roster().KeeperKey(a.ID); !isKeeper || a.KeeperKey.Equal(t.KeeperKey) {
-		next.KeeperKey, next.SealedKey = a.KeeperKey, a.SealedKey
+		next.KeeperKey, next.SealedKeeperKey = a.KeeperKey, a.SealedKeeperKey
 	}
-	b.add(Command{PutAccount: &PutAccount{Account: next, IfVersion: t.Version}})
+	b.addCommand(Command{PutAccount: &PutAccount{Account: next, IfVersion: t.Version}})
 }
 
 func (b *branchDiff) mergeAppPasswords(a, t Account) {
 	createdAfter, removedUntil := b.appPasswordCutoffs(a, t)
 	for _, d := range a.AppPasswords {
-		if t.appPasswordIndex(d.ID) < 0 && d.Created > createdAfter {
-			b.add(Command{AddAppPassword: &AddAppPassword{Account: a.ID, AppPassword: d}})
+		if t.appPasswordIndex(d.ID) < 0 && d.CreatedAt > createdAfter {
+			b.addCommand(Command{AddAppPassword: &AddAppPassword{Account: a.ID, AppPassword: d}})
 		}
 	}
 	for _, d := range t.AppPasswords {
-		if a.appPasswordIndex(d.ID) < 0 && d.Created <= removedUntil {
-			b.add(Command{RemoveAppPassword: &RemoveAppPassword{Account: a.ID, AppPasswordID: d.ID}})
+		if a.appPasswordIndex(d.ID) < 0 && d.CreatedAt <= removedUntil {
+			b.addCommand(Command{RemoveAppPassword: &RemoveAppPassword{Account: a.ID, AppPasswordID: d.ID}})
 		}
 	}
 }
@@ -183,12 +183,12 @@ func (b *branchDiff) mergeNewSpace(s Space, box ident.BoxID) {
 	sourceOwner, _ := b.source.Account(s.Owner)
 	targetOwner, known := b.target.Account(s.Owner)
 	switch {
-	case !known && !sourceOwner.Removed:
+	case !known && !sourceOwner.IsRemoved:
 		return // the account must be merged first
-	case !known, targetOwner.Removed:
+	case !known, targetOwner.IsRemoved:
 		by, _ := b.target.Roster().Box(box)
 		s.Owner = by.Keeper
-		s.Members = slices.DeleteFunc(s.Members, func(m Member) bool { a, _ := b.target.Account(m.Account); return a.Removed })
+		s.Members = slices.DeleteFunc(s.Members, func(m Member) bool { a, _ := b.target.Account(m.Account); return a.IsRemoved })
 		if heir, ok := s.Heir(); ok {
 			if s.Owner = heir; !b.target.isActiveAccount(heir) {
 				return // the heir's account must be merged first
@@ -198,18 +198,18 @@ func (b *branchDiff) mergeNewSpace(s Space, box ident.BoxID) {
 	s.Name = b.uniqueSpaceName(s.Name)
 	spec := level1SpaceSpec(s) // the other fields follow with their change histories
 	spec.Space.IsSharedFolder = s.IsSharedFolder && b.target.Level() >= 2
-	b.add(Command{CreateSpace: spec})
+	b.addCommand(Command{CreateSpace: spec})
 }
 
 func (b *branchDiff) mergeBoxSettings(box ident.BoxID) {
 	m, t := b.source.BoxSettings(box), b.target.BoxSettings(box)
-	m.SupportedLevel, m.Retiring = t.SupportedLevel, t.Retiring
+	m.SupportedLevel, m.IsRetiring = t.SupportedLevel, t.IsRetiring
 	if min(b.source.Level(), b.target.Level()) < 2 {
-		m.EvictionNotices, m.AccountQuotas, m.HiddenSites, m.QuotaConfirmed = t.EvictionNotices, t.AccountQuotas, t.HiddenSites, t.QuotaConfirmed
+		m.EvictionNotices, m.AccountQuotas, m.HiddenSites, m.IsQuotaConfirmed = t.EvictionNotices, t.AccountQuotas, t.HiddenSites, t.IsQuotaConfirmed
 	}
 	t.EvictionNotices = m.EvictionNotices // the target keeps its eviction notices, whatever is merged
 	if !reflect.DeepEqual(m, t) {
-		b.add(Command{SetBoxSettings: &SetBoxSettings{Settings: m}})
+		b.addCommand(Command{SetBoxSettings: &SetBoxSettings{Settings: m}})
 	}
 }
 

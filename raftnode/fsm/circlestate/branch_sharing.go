@@ -21,7 +21,7 @@ func (b *branchDiff) unmergedChanges(key []byte) (changes *BranchHistory, concur
 	if t.hasSeen(m) {
 		return nil, false
 	}
-	return &BranchHistory{IfLastChange: t.last(), Changes: m[max(0, len(m)-mergedHistoryLen):]}, !m.hasSeen(t)
+	return &BranchHistory{IfLastChangeID: t.last(), ChangeIDs: m[max(0, len(m)-mergedHistoryLen):]}, !m.hasSeen(t)
 }
 
 // mergeSharing merges the sharing settings of a space that the target has. A change that only one
@@ -53,14 +53,14 @@ func (b *branchDiff) mergeSoftDelete(t Space, deleted bool) {
 		return
 	}
 	deleted = deleted || concurrent && t.DeletedAt != 0
-	b.add(Command{SoftDeleteSpace: &SoftDeleteSpace{Space: t.ID, Undo: !deleted, BranchHistory: changes}})
+	b.addCommand(Command{SoftDeleteSpace: &SoftDeleteSpace{Space: t.ID, Undo: !deleted, BranchHistory: changes}})
 }
 
 func (b *branchDiff) mergeMembers(m, t Space) {
 	if b.target.IsPersonalSpace(t) {
 		return
 	}
-	accountIDs := b.source.historySubjects(m.ID, settingMember)
+	accountIDs := b.source.membersOrLinksWithHistory(m.ID, settingMember)
 	// Removed members come first, to make room. The others follow in their original order, which
 	// determines the heir.
 	slices.SortStableFunc(accountIDs, func(x, y string) int { return m.memberIndex(ident.AccountID(x)) - m.memberIndex(ident.AccountID(y)) })
@@ -74,7 +74,7 @@ func (b *branchDiff) mergeMembers(m, t Space) {
 		}
 		fits := perm == PermissionNone || t.memberIndex(who) >= 0 || len(t.Members) < MaxMembers
 		if changes != nil && fits && who != t.Owner && b.target.isActiveAccount(who) {
-			b.add(Command{SetMember: &SetMember{Space: t.ID, Account: who, Permission: perm, BranchHistory: changes}})
+			b.addCommand(Command{SetMember: &SetMember{Space: t.ID, Account: who, Permission: perm, BranchHistory: changes}})
 		}
 	}
 }
@@ -92,8 +92,8 @@ func (b *branchDiff) mergeOwner(m, t Space) {
 		next, ok = t.Heir()
 	}
 	if ok && (ownerIneligible || changes != nil && !concurrent) {
-		changes = cmp.Or(changes, &BranchHistory{IfLastChange: b.target.changeHistory(key).last()})
-		b.add(Command{SetOwner: &SetOwner{Space: t.ID, Owner: next, BranchHistory: changes}})
+		changes = cmp.Or(changes, &BranchHistory{IfLastChangeID: b.target.changeHistory(key).last()})
+		b.addCommand(Command{SetOwner: &SetOwner{Space: t.ID, Owner: next, BranchHistory: changes}})
 	}
 }
 
@@ -102,7 +102,7 @@ func (b *branchDiff) mergeSite(m, t Space) {
 	if changes == nil || m.Site == nil || b.target.IsPersonalSpace(t) || CheckSiteName(t.Name) != nil {
 		return
 	}
-	site := Site{Audience: m.Site.Audience}
+	site := Site{SiteAudience: m.Site.SiteAudience}
 	for _, d := range m.Site.Domains {
 		switch {
 		case !b.target.isDomainTaken(d, t.ID):
@@ -112,13 +112,13 @@ func (b *branchDiff) mergeSite(m, t Space) {
 		}
 	}
 	if concurrent && t.Site != nil {
-		site = Site{Audience: min(site.Audience, t.Site.Audience), Domains: t.Site.Domains}
+		site = Site{SiteAudience: min(site.SiteAudience, t.Site.SiteAudience), Domains: t.Site.Domains}
 	}
-	b.add(Command{SetSite: &SetSite{Space: t.ID, IfVersion: t.Version, Site: site, BranchHistory: changes}})
+	b.addCommand(Command{SetSite: &SetSite{Space: t.ID, IfVersion: t.Version, Site: site, BranchHistory: changes}})
 }
 
-// mayReleaseDomain reports whether the target's site that has the domain will be updated in this
-// round, which may release the domain.
+// mayReleaseDomain reports whether the target's site that has the domain will be updated by the
+// current batch of branch merge commands. The update may release the domain.
 func (b *branchDiff) mayReleaseDomain(domain string) bool {
 	t, _ := b.target.SiteByDomain(domain)
 	m, _ := b.source.Space(t.ID)
@@ -129,27 +129,27 @@ func (b *branchDiff) mayReleaseDomain(domain string) bool {
 // mergeDroppedLinks merges the deletion of share links, including links that the target never knew.
 // Another box of the branch may know of such a link but not of its deletion.
 func (b *branchDiff) mergeDroppedLinks(space ident.ShardID) {
-	for _, key := range b.source.historySubjects(space, settingLink) {
+	for _, key := range b.source.membersOrLinksWithHistory(space, settingLink) {
 		var hash [32]byte
 		copy(hash[:], key)
 		unknown := !b.target.has(linkHistoryKey(space, hash)) && !b.target.has(linkHashKey(hash))
 		if !b.source.has(linkKey(space, hash)) && (unknown || b.target.has(linkKey(space, hash))) {
-			b.add(Command{DropLink: &DropLink{Space: space, Hash: hash}})
+			b.addCommand(Command{DropShareLink: &DropShareLink{Space: space, Hash: hash}})
 		}
 	}
 }
 
 func (b *branchDiff) mergeLinks(space ident.ShardID) {
 	for _, l := range b.source.ShareLinks(space) {
-		changes, concurrent := b.unmergedChanges(linkHistoryKey(space, l.Hash))
-		t, known := b.target.ShareLink(l.Hash)
+		changes, concurrent := b.unmergedChanges(linkHistoryKey(space, l.KeyHash))
+		t, known := b.target.ShareLink(l.KeyHash)
 		same := known && t.Space == l.Space && t.Node == l.Node && t.CreatedBy == l.CreatedBy
 		switch {
 		case changes == nil, !same && b.target.checkNewLink(l) != Done:
 		case concurrent && !l.intersect(t):
-			b.add(Command{DropLink: &DropLink{Space: space, Hash: l.Hash}})
+			b.addCommand(Command{DropShareLink: &DropShareLink{Space: space, Hash: l.KeyHash}})
 		default:
-			b.add(Command{PutLink: &PutLink{Link: l, IfVersion: t.Version, BranchHistory: changes}})
+			b.addCommand(Command{PutShareLink: &PutShareLink{Link: l, IfVersion: t.Version, BranchHistory: changes}})
 		}
 	}
 }
@@ -162,8 +162,8 @@ func (l *ShareLink) intersect(o ShareLink) bool {
 	if l.ExpiresAt == 0 || o.IsExpired(l.ExpiresAt) {
 		l.ExpiresAt = o.ExpiresAt
 	}
-	if len(l.Password) == 0 {
-		l.Password = o.Password
+	if len(l.PasswordRecord) == 0 {
+		l.PasswordRecord = o.PasswordRecord
 	}
-	return (l.AllowView || l.AllowUpload) && (len(o.Password) == 0 || bytes.Equal(l.Password, o.Password))
+	return (l.AllowView || l.AllowUpload) && (len(o.PasswordRecord) == 0 || bytes.Equal(l.PasswordRecord, o.PasswordRecord))
 }

@@ -89,7 +89,7 @@ func TestBranchCommands_ConflictWithInterveningChange(t *testing.T) {
 	c, by := newSharingCircle(t)
 	branch := c.fork()
 	branch.runScenario("may c 3")
-	late := BranchCommands(branch.view(), c.view(), by.boxID(), true)
+	late := BranchMergeCommands(branch.view(), c.view(), by.boxID(), true)
 	c.runScenario("may c 0")
 	c.applyExpect(VersionConflict, by, late[0])
 	c.applyExpect(VersionConflict, by, Command{SetOwner: &SetOwner{albumID, accountIDOf("c"), &BranchHistory{}}})
@@ -130,7 +130,7 @@ func TestBranchCommands_PassPartlyMergedAlbumToHeir(t *testing.T) {
 	c, by := newSharingCircle(t)
 	branch := c.fork()
 	branch.runScenario("@new make a, @new may c 1")
-	made := BranchCommands(branch.view(), c.view(), by.boxID(), true)[0]
+	made := BranchMergeCommands(branch.view(), c.view(), by.boxID(), true)[0]
 	made.CreateSpace.Replicas = by.spaceSpec().Replicas
 	c.applyExpect(Done, by, made)
 	c.runScenario("leave a")

@@ -18,7 +18,7 @@ func (c *testCircle) fork() *testCircle {
 func (c *testCircle) mergeBranch(by testMember, branch *testCircle, autonomous bool) {
 	c.t.Helper()
 	for range 6 {
-		for _, cmd := range BranchCommands(branch.view(), c.view(), by.boxID(), autonomous) {
+		for _, cmd := range BranchMergeCommands(branch.view(), c.view(), by.boxID(), autonomous) {
 			spec := cmd.CreateSpace
 			if cmd.PutAccount != nil {
 				spec = cmd.PutAccount.Space
@@ -29,7 +29,7 @@ func (c *testCircle) mergeBranch(by testMember, branch *testCircle, autonomous b
 			c.applyExpect(Done, by, cmd)
 		}
 	}
-	if left := BranchCommands(branch.view(), c.view(), by.boxID(), autonomous); len(left) > 0 {
+	if left := BranchMergeCommands(branch.view(), c.view(), by.boxID(), autonomous); len(left) > 0 {
 		c.t.Errorf("%d commands are left after six rounds", len(left))
 	}
 }

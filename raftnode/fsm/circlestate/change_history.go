@@ -17,18 +17,18 @@ const maxHistoryLen = 32
 type ChangeHistory []uint64
 
 // BranchHistory carries a branch's change history for a setting. It is set only in commands that
-// BranchCommands generates.
+// BranchMergeCommands generates.
 type BranchHistory struct {
-	// IfLastChange is the ID of the last change that the circle had when the command was generated.
+	// IfLastChangeID is the ID of the last change that the circle had when the command was generated.
 	// If the circle's last change is a different one, the result is VersionConflict.
-	IfLastChange uint64 `cbor:"1,keyasint,omitempty"`
-	// Changes is the branch's history. Once the command is applied, the circle counts those changes
+	IfLastChangeID uint64 `cbor:"1,keyasint,omitempty"`
+	// ChangeIDs is the branch's history. Once the command is applied, the circle counts those changes
 	// as seen.
-	Changes ChangeHistory `cbor:"2,keyasint,omitempty"`
+	ChangeIDs ChangeHistory `cbor:"2,keyasint,omitempty"`
 }
 
 func (b *BranchHistory) check() error {
-	if b != nil && len(b.Changes) > maxHistoryLen {
+	if b != nil && len(b.ChangeIDs) > maxHistoryLen {
 		return errOutOfBounds
 	}
 	return nil
@@ -66,11 +66,11 @@ func (t ChangeHistory) last() uint64 {
 func (t *txn) recordChange(key []byte, b *BranchHistory) ResultCode {
 	history := t.changeHistory(key)
 	if b != nil {
-		if b.IfLastChange != history.last() {
+		if b.IfLastChangeID != history.last() {
 			return VersionConflict
 		}
-		history = slices.DeleteFunc(history, func(m uint64) bool { return slices.Contains(b.Changes, m) })
-		history = append(history, b.Changes...)
+		history = slices.DeleteFunc(history, func(m uint64) bool { return slices.Contains(b.ChangeIDs, m) })
+		history = append(history, b.ChangeIDs...)
 	}
 	sum := sha256.Sum256(t.cmd.ID[:])
 	history = append(history, binary.BigEndian.Uint64(sum[:]))
@@ -83,8 +83,8 @@ func (t ChangeHistory) hasSeen(o ChangeHistory) bool {
 	return len(o) == 0 || slices.Contains(t, o.last())
 }
 
-// historySubjects returns the keys of the members or share links that a space has or once had.
-func (v View) historySubjects(space ident.ShardID, setting byte) (list []string) {
+// membersOrLinksWithHistory returns the keys of the members or share links that a space has or once had.
+func (v View) membersOrLinksWithHistory(space ident.ShardID, setting byte) (list []string) {
 	prefix := historyKey(space, setting, "")
 	for key := range v.r.Scan(prefix, nil) {
 		list = append(list, string(key[len(prefix):]))

@@ -11,7 +11,7 @@ import (
 
 // Result codes that explain why another circle cannot be merged in. A merge can also fail with
 // BoxTooOld (for a box of the joining circle), CircleLevelTooLow (because of a box in this circle),
-// AlreadyExists (a box or the circle itself is already here) and Rejected.
+// AlreadyExists (a box or the circle itself is already here) and RejectedByRoster.
 const (
 	TooManyUsers  ResultCode = "too-many-people"
 	TooManyBoxes  ResultCode = "too-many-boxes"
@@ -23,26 +23,26 @@ const (
 // MergeCircle atomically merges another circle into this one, with its boxes, users and spaces. The
 // MergeBundle must have been stored in parts beforehand; see [MergeBundle.Commands].
 type MergeCircle struct {
-	From     ident.CircleID `cbor:"1,keyasint"`
-	Parts    int            `cbor:"2,keyasint"`
-	Checksum [32]byte       `cbor:"3,keyasint"` // SHA-256 of the concatenated parts
-	MaxUsers int            `cbor:"4,keyasint"` // maximum number of accounts after the merge
+	JoiningCircleID ident.CircleID `cbor:"1,keyasint"`
+	BundlePartCount int            `cbor:"2,keyasint"`
+	BundleChecksum  [32]byte       `cbor:"3,keyasint"` // SHA-256 of the concatenated parts
+	MaxUsers        int            `cbor:"4,keyasint"` // maximum number of accounts after the merge
 }
 
 // CompletedMerge records that a circle merged into this one, either directly or by way of another
 // circle that merged later.
 type CompletedMerge struct {
-	From  ident.CircleID `cbor:"1,keyasint"`
-	Name  string         `cbor:"2,keyasint"`
-	Time  int64          `cbor:"3,keyasint"` // Unix milliseconds
-	Boxes []ident.BoxID  `cbor:"4,keyasint"`
+	JoinedCircleID   ident.CircleID `cbor:"1,keyasint"`
+	JoinedCircleName string         `cbor:"2,keyasint"`
+	MergedAt         int64          `cbor:"3,keyasint"` // Unix milliseconds
+	JoinedBoxes      []ident.BoxID  `cbor:"4,keyasint"`
 	// CommonSpaces lists the spaces that both circles had. This circle's version of each continues,
 	// and the replicas on the joining boxes become branches.
 	CommonSpaces  []ident.ShardID `cbor:"5,keyasint,omitempty"`
 	RenamedLogins []RenamedLogin  `cbor:"6,keyasint,omitempty"`
 	// OldBoxNames holds the previous names of the boxes that were renamed or whose house was
 	// renamed.
-	OldBoxNames []PlannedBox `cbor:"7,keyasint,omitempty"`
+	OldBoxNames []JoiningBoxPlan `cbor:"7,keyasint,omitempty"`
 	// ReplicaIDFloors holds, for each of the CommonSpaces, an ID that is higher than all replica
 	// IDs that the joining boxes had before the merge.
 	ReplicaIDFloors map[ident.ShardID]ident.ReplicaID `cbor:"8,keyasint,omitempty"`
@@ -55,52 +55,54 @@ type RenamedLogin struct {
 	NewName string          `cbor:"3,keyasint"`
 }
 
-// MergePreview is what a circle tells another circle about the expected result of merging it in.
-// The names in it are for display.
+// MergePreview is what the inviting circle tells a joining circle about the expected result of
+// merging the two. The names in it are for display.
 type MergePreview struct {
-	Circle  ident.CircleID `cbor:"1,keyasint"`
-	Name    string         `cbor:"2,keyasint"`
-	Inviter ident.BoxID    `cbor:"3,keyasint"`
-	// Houses, Keepers and UserCount describe the inviting circle before the merge.
-	Houses    []string `cbor:"4,keyasint,omitempty"`
-	Keepers   []string `cbor:"5,keyasint,omitempty"`
-	UserCount int      `cbor:"6,keyasint,omitempty"`
+	InvitingCircleID   ident.CircleID `cbor:"1,keyasint"`
+	InvitingCircleName string         `cbor:"2,keyasint"`
+	InvitingBox        ident.BoxID    `cbor:"3,keyasint"`
+	// InvitingCircleHouses, InvitingCircleKeepers and InvitingCircleUserCount describe the inviting
+	// circle before the merge.
+	InvitingCircleHouses    []string `cbor:"4,keyasint,omitempty"`
+	InvitingCircleKeepers   []string `cbor:"5,keyasint,omitempty"`
+	InvitingCircleUserCount int      `cbor:"6,keyasint,omitempty"`
 
-	Boxes            []PlannedBox   `cbor:"7,keyasint,omitempty"`
-	RenamedLogins    []RenamedLogin `cbor:"8,keyasint,omitempty"`
-	CommonSpaceCount int            `cbor:"9,keyasint,omitempty"`
+	JoiningBoxes     []JoiningBoxPlan `cbor:"7,keyasint,omitempty"`
+	RenamedLogins    []RenamedLogin   `cbor:"8,keyasint,omitempty"`
+	CommonSpaceCount int              `cbor:"9,keyasint,omitempty"`
 }
 
-// PlannedBox describes a joining box: its names, and the Rev that its admission must name.
-type PlannedBox struct {
+// JoiningBoxPlan describes a box that joins through a circle merge: its name, the name of its
+// house, and the Rev that its admission must name.
+type JoiningBoxPlan struct {
 	Box   ident.BoxID `cbor:"1,keyasint"`
 	Rev   uint64      `cbor:"2,keyasint,omitempty"`
 	Name  string      `cbor:"3,keyasint"`
 	House string      `cbor:"4,keyasint"`
 }
 
-// Box returns the plan for a box. It returns the zero value for a box that was added after the
-// preview was made.
-func (o MergePreview) Box(id ident.BoxID) PlannedBox {
-	if i := slices.IndexFunc(o.Boxes, func(f PlannedBox) bool { return f.Box == id }); i >= 0 {
-		return o.Boxes[i]
+// JoiningBox returns the plan for one box of the joining circle. It returns the zero value for a
+// box that was added after the preview was made.
+func (o MergePreview) JoiningBox(id ident.BoxID) JoiningBoxPlan {
+	if i := slices.IndexFunc(o.JoiningBoxes, func(f JoiningBoxPlan) bool { return f.Box == id }); i >= 0 {
+		return o.JoiningBoxes[i]
 	}
-	return PlannedBox{}
+	return JoiningBoxPlan{}
 }
 
 // Check returns an error if the preview has values that no circle can have.
 func (o *MergePreview) Check() error {
-	if max(len(o.Houses), len(o.Keepers)) > roster.MaxBoxes || o.Inviter.PublicKey() == nil {
+	if max(len(o.InvitingCircleHouses), len(o.InvitingCircleKeepers)) > roster.MaxBoxes || o.InvitingBox.PublicKey() == nil {
 		return errOutOfBounds
 	}
-	errs := []error{checkCircleID(o.Circle), roster.ValidateName(o.Name), checkRenamedLogins(o.RenamedLogins)}
-	for _, name := range slices.Concat(o.Houses, o.Keepers) {
+	errs := []error{checkCircleID(o.InvitingCircleID), roster.ValidateName(o.InvitingCircleName), checkRenamedLogins(o.RenamedLogins)}
+	for _, name := range slices.Concat(o.InvitingCircleHouses, o.InvitingCircleKeepers) {
 		errs = append(errs, checkText(name))
 	}
-	return errors.Join(append(errs, checkPlannedBoxes(o.Boxes))...)
+	return errors.Join(append(errs, checkJoiningBoxPlans(o.JoiningBoxes))...)
 }
 
-func checkPlannedBoxes(list []PlannedBox) error {
+func checkJoiningBoxPlans(list []JoiningBoxPlan) error {
 	if len(list) > roster.MaxBoxes {
 		return errOutOfBounds
 	}
@@ -115,10 +117,10 @@ func checkPlannedBoxes(list []PlannedBox) error {
 }
 
 func (m *CompletedMerge) check() error {
-	if len(m.Boxes) > roster.MaxBoxes || slices.ContainsFunc(m.Boxes, func(b ident.BoxID) bool { return b.PublicKey() == nil }) {
+	if len(m.JoinedBoxes) > roster.MaxBoxes || slices.ContainsFunc(m.JoinedBoxes, func(b ident.BoxID) bool { return b.PublicKey() == nil }) {
 		return errOutOfBounds
 	}
-	return errors.Join(checkCircleID(m.From), roster.ValidateName(m.Name), checkRenamedLogins(m.RenamedLogins), checkPlannedBoxes(m.OldBoxNames))
+	return errors.Join(checkCircleID(m.JoinedCircleID), roster.ValidateName(m.JoinedCircleName), checkRenamedLogins(m.RenamedLogins), checkJoiningBoxPlans(m.OldBoxNames))
 }
 
 func checkRenamedLogins(list []RenamedLogin) error {
@@ -141,7 +143,7 @@ func (v View) CompletedMerges() []CompletedMerge {
 // circle.
 func (v View) FindCompletedMerge(from ident.CircleID, box ident.BoxID) (CompletedMerge, bool) {
 	for _, m := range slices.Backward(v.CompletedMerges()) {
-		if m.From == from && slices.Contains(m.Boxes, box) {
+		if m.JoinedCircleID == from && slices.Contains(m.JoinedBoxes, box) {
 			return m, true
 		}
 	}
@@ -154,7 +156,7 @@ func (v View) FindCompletedMerge(from ident.CircleID, box ident.BoxID) (Complete
 // circle split.
 func (v View) ReplicaIDFloor(space ident.ShardID, box ident.BoxID) (below ident.ReplicaID) {
 	for _, m := range v.CompletedMerges() {
-		if slices.Contains(m.Boxes, box) {
+		if slices.Contains(m.JoinedBoxes, box) {
 			below = max(below, m.ReplicaIDFloors[space])
 		}
 	}
@@ -174,8 +176,8 @@ func (v View) AccountsForLogin(login string, at ident.BoxID) (list []Account) {
 				continue
 			}
 			switch a, ok := v.Account(l.Account); {
-			case !ok || a.Removed:
-			case slices.Contains(m.Boxes, at):
+			case !ok || a.IsRemoved:
+			case slices.Contains(m.JoinedBoxes, at):
 				list = slices.Insert(list, 0, a)
 			default:
 				list = append(list, a)
@@ -196,13 +198,13 @@ func (v View) HadLoginName(id ident.AccountID, login string) bool {
 // which may be redacted. It does not change the state.
 func (v View) PreviewMerge(d MergeBundle, inviter ident.BoxID, maxUsers int) (MergePreview, ResultCode) {
 	r := v.Roster()
-	o := MergePreview{Circle: r.Circle(), Name: r.Name(), Inviter: inviter, UserCount: int(v.readMeta().AccountCount)}
+	o := MergePreview{InvitingCircleID: r.Circle(), InvitingCircleName: r.Name(), InvitingBox: inviter, InvitingCircleUserCount: int(v.readMeta().AccountCount)}
 	for _, h := range r.Houses() {
-		o.Houses = append(o.Houses, h.Name)
+		o.InvitingCircleHouses = append(o.InvitingCircleHouses, h.Name)
 	}
 	for _, a := range v.Accounts() {
 		if _, isKeeper := r.KeeperKey(a.ID); isKeeper {
-			o.Keepers = append(o.Keepers, displayName(a))
+			o.InvitingCircleKeepers = append(o.InvitingCircleKeepers, displayName(a))
 		}
 	}
 	w := newCircleMergeTxn(&txn{View: v, cmd: Command{Proposer: inviter}, meta: v.readMeta(), roster: r}, d)
@@ -210,13 +212,13 @@ func (v View) PreviewMerge(d MergeBundle, inviter ident.BoxID, maxUsers int) (Me
 	if code := w.mergeAll(maxUsers); code != Done {
 		return o, code
 	}
-	for _, id := range w.result.Boxes {
+	for _, id := range w.completedMerge.JoinedBoxes {
 		was, _ := r.Box(id)
 		b, _ := w.roster.Box(id)
 		h, _ := w.roster.House(b.House)
-		o.Boxes = append(o.Boxes, PlannedBox{id, was.Rev, b.Name, h.Name})
+		o.JoiningBoxes = append(o.JoiningBoxes, JoiningBoxPlan{id, was.Rev, b.Name, h.Name})
 	}
-	o.RenamedLogins, o.CommonSpaceCount = w.result.RenamedLogins, len(w.result.CommonSpaces)
+	o.RenamedLogins, o.CommonSpaceCount = w.completedMerge.RenamedLogins, len(w.completedMerge.CommonSpaces)
 	return o, Done
 }
 
@@ -224,27 +226,27 @@ func displayName(a Account) string {
 	if a.FullName != "" {
 		return a.FullName
 	}
-	return a.Name
+	return a.LoginName
 }
 
 func (m *MergeCircle) check() error {
-	if m.Parts < 1 || m.Parts > MaxSealedValues || m.MaxUsers < 0 {
+	if m.BundlePartCount < 1 || m.BundlePartCount > MaxSealedValues || m.MaxUsers < 0 {
 		return errOutOfBounds
 	}
-	return checkCircleID(m.From)
+	return checkCircleID(m.JoiningCircleID)
 }
 
 func (m *MergeCircle) apply(t *txn) ResultCode {
 	var encoded []byte
-	for n := range m.Parts {
-		part, _ := t.SealedValue(mergeBundlePartName(m.From, n))
+	for n := range m.BundlePartCount {
+		part, _ := t.SealedValue(mergeBundlePartName(m.JoiningCircleID, n))
 		encoded = append(encoded, part.Value...)
 	}
-	if sha256.Sum256(encoded) != m.Checksum {
+	if sha256.Sum256(encoded) != m.BundleChecksum {
 		return NotFound
 	}
 	d, err := DecodeMergeBundle(encoded)
-	if err != nil || d.Circle != m.From {
+	if err != nil || d.JoiningCircleID != m.JoiningCircleID {
 		return Invalid
 	}
 	w := newCircleMergeTxn(t, d)
@@ -253,18 +255,18 @@ func (m *MergeCircle) apply(t *txn) ResultCode {
 	return code
 }
 
-// commandsAfterCircleMerge is the variant of BranchCommands for the state of a circle that was
+// commandsAfterCircleMerge is the variant of BranchMergeCommands for the state of a circle that was
 // merged into the target. The merge bundle normally contained everything. If that circle kept
 // running for a while in the belief that the merge had failed, the commands add the users and
 // spaces that it created in that time.
 func (b *branchDiff) commandsAfterCircleMerge() []Command {
 	for _, a := range b.source.Accounts() {
-		if _, known := b.target.Account(a.ID); !known && !a.Removed {
+		if _, known := b.target.Account(a.ID); !known && !a.IsRemoved {
 			b.mergeNewAccount(a)
 		}
 	}
 	for _, s := range b.source.Spaces() {
-		b.mergeNewSpace(s, b.box)
+		b.mergeNewSpace(s, b.mergingBox)
 	}
 	return b.commands
 }

@@ -23,14 +23,14 @@ func (w *circleMergeTxn) mergeSpaces() ResultCode {
 			if !known {
 				return Invalid
 			}
-			if isPersonal == (owner.Space == s.Space.ID && !owner.Removed) {
+			if isPersonal == (owner.PersonalSpace == s.Space.ID && !owner.IsRemoved) {
 				w.mergeSpace(s, owner, isPersonal)
 			}
 		}
 	}
 	for _, id := range w.bundle.PurgedSpaces {
 		if w.has(spaceKey(id)) {
-			w.result.CommonSpaces = append(w.result.CommonSpaces, id) // a box that was offline may still hold it
+			w.completedMerge.CommonSpaces = append(w.completedMerge.CommonSpaces, id) // a box that was offline may still hold it
 		} else {
 			w.put(purgedSpaceKey(id), id)
 		}
@@ -46,11 +46,11 @@ func (w *circleMergeTxn) mergeSpace(d MergeBundleSpace, owner Account, isPersona
 	} else {
 		s = w.prepareNewSpace(d.Space, isPersonal)
 	}
-	if isPersonal && w.addedAccounts[s.Owner] && s.Owner == owner.ID && s.Name != owner.Name {
+	if isPersonal && w.addedAccounts[s.Owner] && s.Owner == owner.ID && s.Name != owner.LoginName {
 		if known {
 			w.delete(spaceNameKey(s.Name))
 		}
-		s.Name = owner.Name
+		s.Name = owner.LoginName
 	}
 	w.putSpace(s)
 	w.putRaw(spaceNameKey(s.Name), binary.BigEndian.AppendUint64(nil, uint64(s.ID)))
@@ -67,13 +67,13 @@ func (w *circleMergeTxn) isSpaceNameTaken(name string, except ident.ShardID) boo
 // prepareNewSpace returns a space that this circle does not have, adjusted for storing it here.
 func (w *circleMergeTxn) prepareNewSpace(s Space, isPersonal bool) Space {
 	w.meta.SpaceCount++
-	if !isPersonal && slices.ContainsFunc(w.bundle.Accounts, func(a Account) bool { return a.Space == s.ID && !a.Removed }) {
+	if !isPersonal && slices.ContainsFunc(w.bundle.Accounts, func(a Account) bool { return a.PersonalSpace == s.ID && !a.IsRemoved }) {
 		s.Name, s.Title, s.IsSharedFolder = AlbumName(s.ID), cmp.Or(s.Title, s.Name), true // its user has a different personal space here
 	}
 	s.Name = w.uniqueName(s.Name, func(name string) bool { return w.has(spaceNameKey(name)) })
 	s.Members = slices.DeleteFunc(slices.Clone(s.Members), func(m Member) bool { return !w.isActiveAccount(m.Account) })
 	if s.Site != nil {
-		site := Site{Audience: s.Site.Audience}
+		site := Site{SiteAudience: s.Site.SiteAudience}
 		for _, domain := range s.Site.Domains {
 			if !w.isDomainTaken(domain, s.ID) {
 				site.Domains = append(site.Domains, domain)
@@ -117,8 +117,8 @@ func (w *circleMergeTxn) mergePlacement(id ident.ShardID, incoming Placement) {
 	isInThisCircle := func(r placement.Replica) bool { return w.rosterBefore.IsActive(r.Box) }
 	next := max(p.NextReplicaID, incoming.NextReplicaID, 1)
 	if slices.ContainsFunc(p.Replicas, isInThisCircle) {
-		w.result.CommonSpaces, w.result.ReplicaIDFloors[id] = append(w.result.CommonSpaces, id), next
-		p.Replicas = slices.DeleteFunc(p.Replicas, func(r placement.Replica) bool { return slices.Contains(w.result.Boxes, r.Box) })
+		w.completedMerge.CommonSpaces, w.completedMerge.ReplicaIDFloors[id] = append(w.completedMerge.CommonSpaces, id), next
+		p.Replicas = slices.DeleteFunc(p.Replicas, func(r placement.Replica) bool { return slices.Contains(w.completedMerge.JoinedBoxes, r.Box) })
 	} else {
 		p = incoming
 		p.Replicas = slices.DeleteFunc(slices.Clone(p.Replicas), isInThisCircle)
@@ -137,15 +137,15 @@ func (w *circleMergeTxn) mergePlacement(id ident.ShardID, incoming Placement) {
 // mergeLinks adds the share links that this circle has never known. Their keys work at this
 // circle's address.
 func (w *circleMergeTxn) mergeLinks(id ident.ShardID, links []ShareLink) {
-	freeSlots := MaxLinksPerSpace - w.countKeys(numberKey(tableLinks, uint64(id)))
+	freeSlots := MaxLinksPerSpace - w.countKeys(numberKey(tableShareLinks, uint64(id)))
 	for _, l := range links {
-		if freeSlots == 0 || l.Space != id || w.has(linkHashKey(l.Hash)) || w.has(linkHistoryKey(id, l.Hash)) {
+		if freeSlots == 0 || l.Space != id || w.has(linkHashKey(l.KeyHash)) || w.has(linkHistoryKey(id, l.KeyHash)) {
 			continue
 		}
 		l.Version = w.index
-		w.put(linkKey(id, l.Hash), l)
-		w.put(linkHashKey(l.Hash), id)
-		w.recordChange(linkHistoryKey(id, l.Hash), nil)
+		w.put(linkKey(id, l.KeyHash), l)
+		w.put(linkHashKey(l.KeyHash), id)
+		w.recordChange(linkHistoryKey(id, l.KeyHash), nil)
 		freeSlots--
 	}
 }

@@ -54,7 +54,7 @@ func (p mergeFixture) consentAndFreeze() MergePreview {
 	p.applyStep(Done, UpdatePendingMerge{Step: MergeStepAccept, Preview: &o})
 	p.applyStep(NotAuthorized, UpdatePendingMerge{Step: MergeStepFreeze})
 	forged := o.SignAdmissions(r, p.joiningMembers[1].keeper, 1)[0]
-	p.applyStep(Rejected, UpdatePendingMerge{Step: MergeStepConsent, SignedAdmissions: []roster.Change{roster.AddSignature(roster.Change{Kind: forged.Kind, Body: forged.Body}, p.joiningMembers[0].keeper)}})
+	p.applyStep(RejectedByRoster, UpdatePendingMerge{Step: MergeStepConsent, SignedAdmissions: []roster.Change{roster.AddSignature(roster.Change{Kind: forged.Kind, Body: forged.Body}, p.joiningMembers[0].keeper)}})
 	p.applyStep(Done, UpdatePendingMerge{Step: MergeStepConsent, SignedAdmissions: []roster.Change{forged}})
 	p.applyStep(Done, UpdatePendingMerge{Step: MergeStepFreeze})
 	return o
@@ -73,9 +73,9 @@ func TestMergeCircle_TransfersAllRecords(t *testing.T) {
 	p := newMergeFixture(t)
 	anna, bert := p.joiningMembers[0], p.joiningMembers[1]
 	album := SpaceSpec{Space{ID: 900, Name: AlbumName(900), Title: "Summer", Owner: anna.account, Members: []Member{{bert.account, PermissionAdd}}}, anna.spaceSpec(bert).Replicas}
-	link := ShareLink{Hash: [32]byte{9}, Space: 900, AllowView: true, CreatedBy: anna.account}
+	link := ShareLink{KeyHash: [32]byte{9}, Space: 900, AllowView: true, CreatedBy: anna.account}
 	p.joining.applyExpect(Done, anna, Command{CreateSpace: &album})
-	p.joining.applyExpect(Done, anna, Command{PutLink: &PutLink{Link: link}})
+	p.joining.applyExpect(Done, anna, Command{PutShareLink: &PutShareLink{Link: link}})
 	p.joining.applyExpect(Done, anna, Command{AddAppPassword: &AddAppPassword{anna.account, AppPassword{ID: "phone"}}})
 	p.joining.applyExpect(Done, bert, Command{SetBoxSettings: &SetBoxSettings{BoxSettings{SupportedLevel: 2, UploadKBps: 7}}})
 	o := p.consentAndFreeze()
@@ -89,7 +89,7 @@ func TestMergeCircle_TransfersAllRecords(t *testing.T) {
 		t.Errorf("foreseen %v, done %v, want %v: hen12 comes along", o.RenamedLogins, m.RenamedLogins, want)
 	}
 	box, _ := v.Roster().Box(anna.boxID())
-	if got := o.Box(anna.boxID()); got.Name != "box hen1 2" || got.House != "house hen1 2" || box.Name != got.Name {
+	if got := o.JoiningBox(anna.boxID()); got.Name != "box hen1 2" || got.House != "house hen1 2" || box.Name != got.Name {
 		t.Errorf("foreseen %+v, done %q", got, box.Name)
 	}
 	if s, _ := v.SpaceByName("hen13"); s.ID != anna.spaceID() || len(p.inviting.account(anna.account).AppPasswords) != 1 || v.BoxSettings(bert.boxID()).UploadKBps != 7 {
@@ -102,15 +102,15 @@ func TestMergeCircle_TransfersAllRecords(t *testing.T) {
 	}
 	here, _ := v.Placement(ident.CircleShard)
 	there, _ := was.Placement(ident.CircleShard)
-	if here.ReplicaIDAt(anna.boxID()) < there.NextReplicaID || len(v.SealedNames("dowry")) > 0 {
-		t.Errorf("numbers %v after %v; left over: %v", here, there, v.SealedNames("dowry"))
+	if here.ReplicaIDOnBox(anna.boxID()) < there.NextReplicaID || len(v.SealedValueNames("dowry")) > 0 {
+		t.Errorf("numbers %v after %v; left over: %v", here, there, v.SealedValueNames("dowry"))
 	}
 	for at, first := range map[ident.BoxID]ident.AccountID{p.invitingMembers[1].boxID(): p.invitingMembers[0].account, bert.boxID(): anna.account} {
 		if meant := v.AccountsForLogin("hen1", at); len(meant) != 2 || meant[0].ID != first {
 			t.Errorf("hen1 means %v, want %s first", meant, first)
 		}
 	}
-	if left := BranchCommands(was, v, anna.boxID(), true); len(left) > 0 {
+	if left := BranchMergeCommands(was, v, anna.boxID(), true); len(left) > 0 {
 		t.Errorf("the old records still bring %+v", left)
 	}
 	before := kv.HashState(p.inviting.state)
@@ -140,10 +140,10 @@ func TestMergeCircle_RejectsInvalidBundle(t *testing.T) {
 		want   ResultCode
 		tamper func(p mergeFixture, d *MergeBundle)
 	}{
-		"no keeper's word": {Rejected, func(p mergeFixture, d *MergeBundle) { d.Boxes[0].Change.Sigs = nil }},
+		"no keeper's word": {RejectedByRoster, func(p mergeFixture, d *MergeBundle) { d.Boxes[0].Change.Sigs = nil }},
 		"an old box":       {BoxTooOld, func(p mergeFixture, d *MergeBundle) { d.Boxes[1].Settings.SupportedLevel = 1 }},
 		"a higher level":   {CircleLevelTooLow, func(p mergeFixture, d *MergeBundle) { d.Level = 3 }},
-		"a host's files":   {Invalid, func(p mergeFixture, d *MergeBundle) { d.Accounts[0].Space = p.invitingMembers[1].spaceID() }},
+		"a host's files":   {Invalid, func(p mergeFixture, d *MergeBundle) { d.Accounts[0].PersonalSpace = p.invitingMembers[1].spaceID() }},
 		"too many spaces": {TooManySpaces, func(p mergeFixture, d *MergeBundle) {
 			for i := range MaxSpaces {
 				d.Spaces = append(d.Spaces, MergeBundleSpace{Space: Space{ID: ident.ShardID(1000 + i), Name: fmt.Sprint("s", i), Owner: d.Accounts[0].ID}})
@@ -176,7 +176,7 @@ func TestMergeCircle_RestoresUserWhoLeft(t *testing.T) {
 	v := p.inviting.view()
 	a, _ := v.AccountByName(robin.name)
 	placed, _ := v.Placement(robin.spaceID())
-	if a.ID != robin.account || len(a.Password) == 0 || v.IsSpacePurged(a.Space) || placed.ReplicaIDAt(p.joiningMembers[0].boxID()) != 1 || placed.NextReplicaID < replicaIDGap {
+	if a.ID != robin.account || len(a.PasswordRecord) == 0 || v.IsSpacePurged(a.PersonalSpace) || placed.ReplicaIDOnBox(p.joiningMembers[0].boxID()) != 1 || placed.NextReplicaID < replicaIDGap {
 		t.Errorf("account %+v at %+v", a, placed)
 	}
 }

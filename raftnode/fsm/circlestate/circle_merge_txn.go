@@ -20,22 +20,22 @@ type circleMergeTxn struct {
 	bundle       MergeBundle
 	dryRun       bool // preview only; nothing is signed and nothing is stored
 
-	layer         *kv.Layer
-	flushedWrites []pendingWrite
-	result        CompletedMerge
-	bundleNames   map[string]bool          // account and space names in the bundle
-	addedAccounts map[ident.AccountID]bool // users who were not in this circle before
+	writeLayer     *kv.Layer
+	flushedWrites  []pendingWrite
+	completedMerge CompletedMerge
+	bundleNames    map[string]bool          // account and space names in the bundle
+	addedAccounts  map[ident.AccountID]bool // users who were not in this circle before
 }
 
 func newCircleMergeTxn(t *txn, d MergeBundle) *circleMergeTxn {
 	layer, layered := kv.NewLayer(t.r), *t
 	layered.r, layered.writes = layer, nil
 	w := &circleMergeTxn{
-		txn: &layered, rosterBefore: t.roster, bundle: d, layer: layer, bundleNames: map[string]bool{}, addedAccounts: map[ident.AccountID]bool{},
-		result: CompletedMerge{From: d.Circle, Name: d.Name, Time: t.cmd.Time, ReplicaIDFloors: map[ident.ShardID]ident.ReplicaID{}},
+		txn: &layered, rosterBefore: t.roster, bundle: d, writeLayer: layer, bundleNames: map[string]bool{}, addedAccounts: map[ident.AccountID]bool{},
+		completedMerge: CompletedMerge{JoinedCircleID: d.JoiningCircleID, JoinedCircleName: d.JoiningCircleName, MergedAt: t.cmd.Time, ReplicaIDFloors: map[ident.ShardID]ident.ReplicaID{}},
 	}
 	for _, a := range d.Accounts {
-		w.bundleNames[a.Name] = true
+		w.bundleNames[a.LoginName] = true
 	}
 	for _, s := range d.Spaces {
 		w.bundleNames[s.Space.Name] = true
@@ -47,9 +47,9 @@ func newCircleMergeTxn(t *txn, d MergeBundle) *circleMergeTxn {
 func (w *circleMergeTxn) flush() {
 	for _, x := range w.writes {
 		if x.value == nil {
-			w.layer.Delete(x.key)
+			w.writeLayer.Delete(x.key)
 		} else {
-			w.layer.Put(x.key, x.value)
+			w.writeLayer.Put(x.key, x.value)
 		}
 	}
 	w.flushedWrites, w.writes = append(w.flushedWrites, w.writes...), nil
@@ -58,7 +58,7 @@ func (w *circleMergeTxn) flush() {
 // mergeAll merges the bundle into the circle, allowing at most maxUsers users afterwards.
 func (w *circleMergeTxn) mergeAll(maxUsers int) ResultCode {
 	switch {
-	case w.bundle.Circle == w.roster.Circle():
+	case w.bundle.JoiningCircleID == w.roster.Circle():
 		return AlreadyExists
 	case w.Level() < max(w.bundle.Level, 2):
 		return CircleLevelTooLow
@@ -96,10 +96,10 @@ func (w *circleMergeTxn) admitBoxes() ResultCode {
 		}
 		b.Settings.UpdatingUntil = 0
 		w.put(boxSettingsKey(body.Box), b.Settings)
-		if code := w.admitReplica(body.Box); code != Done {
+		if code := w.addCircleShardLearner(body.Box); code != Done {
 			return code
 		}
-		w.result.Boxes = append(w.result.Boxes, body.Box)
+		w.completedMerge.JoinedBoxes = append(w.completedMerge.JoinedBoxes, body.Box)
 		w.recordOldNames(body)
 	}
 	w.flush()
@@ -110,7 +110,7 @@ func (w *circleMergeTxn) admitBoxes() ResultCode {
 func (w *circleMergeTxn) recordOldNames(body roster.MergeAdmitBody) {
 	b, _ := w.roster.Box(body.Box)
 	if h, _ := w.roster.House(b.House); b.Name != body.BoxName || h.Name != body.HouseName {
-		w.result.OldBoxNames = append(w.result.OldBoxNames, PlannedBox{Box: b.ID, Name: body.BoxName, House: body.HouseName})
+		w.completedMerge.OldBoxNames = append(w.completedMerge.OldBoxNames, JoiningBoxPlan{Box: b.ID, Name: body.BoxName, House: body.HouseName})
 	}
 }
 
@@ -128,7 +128,7 @@ func (w *circleMergeTxn) admitBox(c roster.Change, body roster.MergeAdmitBody) R
 	case w.roster.IsActive(body.Box):
 		return AlreadyExists
 	case err != nil || body.Inviter != w.cmd.Proposer:
-		return Rejected
+		return RejectedByRoster
 	case w.dryRun:
 		w.roster = next
 		return Done
@@ -140,18 +140,18 @@ func (w *circleMergeTxn) mergeAccounts() ResultCode {
 	for _, a := range w.bundle.Accounts {
 		old, known := w.Account(a.ID)
 		switch {
-		case a.Removed && !known:
+		case a.IsRemoved && !known:
 			w.putAccount(a)
-		case a.Removed: // the user chose this side
-		case !known || old.Removed:
+		case a.IsRemoved: // the user chose this side
+		case !known || old.IsRemoved:
 			w.addAccount(a, old)
 		default:
 			w.combineAccounts(a, old)
 		}
 		w.delete(sideChoiceKey(a.ID)) // cancel any pending removal of the account after a split
 		w.flush()
-		if now, _ := w.Account(a.ID); !a.Removed && now.Name != a.Name {
-			w.result.RenamedLogins = append(w.result.RenamedLogins, RenamedLogin{a.ID, a.Name, now.Name})
+		if now, _ := w.Account(a.ID); !a.IsRemoved && now.LoginName != a.LoginName {
+			w.completedMerge.RenamedLogins = append(w.completedMerge.RenamedLogins, RenamedLogin{a.ID, a.LoginName, now.LoginName})
 		}
 	}
 	return Done
@@ -159,18 +159,20 @@ func (w *circleMergeTxn) mergeAccounts() ResultCode {
 
 // addAccount adds a user who is new to this circle or was removed from it.
 func (w *circleMergeTxn) addAccount(a, old Account) {
-	a.Name = w.uniqueName(a.Name, func(name string) bool { return w.has(accountNameKey(name)) || w.isSpaceNameTaken(name, a.Space) })
+	a.LoginName = w.uniqueName(a.LoginName, func(name string) bool {
+		return w.has(accountNameKey(name)) || w.isSpaceNameTaken(name, a.PersonalSpace)
+	})
 	a.SessionEpoch, a.Passkeys = max(a.SessionEpoch, old.SessionEpoch), nil
 	w.putAccount(a)
-	w.putRaw(accountNameKey(a.Name), []byte(a.ID))
+	w.putRaw(accountNameKey(a.LoginName), []byte(a.ID))
 	w.meta.AccountCount++
 	w.addedAccounts[a.ID] = true
 	w.copyPendingKey(a.ID)
 }
 
 func (w *circleMergeTxn) copyPendingKey(id ident.AccountID) {
-	if k, ok := w.bundle.PendingKeys[id]; ok {
-		w.put(pendingKeeperKeyKey(id), k)
+	if k, ok := w.bundle.PendingKeeperKeys[id]; ok {
+		w.put(pendingKeeperKeyRowKey(id), k)
 	}
 }
 
@@ -181,13 +183,13 @@ func (w *circleMergeTxn) copyPendingKey(id ident.AccountID) {
 func (w *circleMergeTxn) combineAccounts(a, old Account) {
 	_, wasKeeperHere := w.rosterBefore.KeeperKey(a.ID)
 	if !wasKeeperHere && (w.isKeeper(a.ID) || a.SessionEpoch > old.SessionEpoch) {
-		old.Password, old.KeeperKey, old.SealedKey, old.SessionEpoch = a.Password, a.KeeperKey, a.SealedKey, max(a.SessionEpoch, old.SessionEpoch)
+		old.PasswordRecord, old.KeeperKey, old.SealedKeeperKey, old.SessionEpoch = a.PasswordRecord, a.KeeperKey, a.SealedKeeperKey, max(a.SessionEpoch, old.SessionEpoch)
 		w.copyPendingKey(a.ID)
 	}
 	splitAt := w.splitTime()
-	old.AppPasswords = slices.DeleteFunc(old.AppPasswords, func(d AppPassword) bool { return a.appPasswordIndex(d.ID) < 0 && d.Created < splitAt })
+	old.AppPasswords = slices.DeleteFunc(old.AppPasswords, func(d AppPassword) bool { return a.appPasswordIndex(d.ID) < 0 && d.CreatedAt < splitAt })
 	for _, d := range a.AppPasswords {
-		if old.appPasswordIndex(d.ID) < 0 && d.Created >= splitAt && len(old.AppPasswords) < MaxAppPasswords {
+		if old.appPasswordIndex(d.ID) < 0 && d.CreatedAt >= splitAt && len(old.AppPasswords) < MaxAppPasswords {
 			old.AppPasswords = append(old.AppPasswords, d)
 		}
 	}
@@ -197,7 +199,7 @@ func (w *circleMergeTxn) combineAccounts(a, old Account) {
 // splitTime returns the time at which the first of the joining boxes left this circle, or zero if
 // none of them was ever in it.
 func (w *circleMergeTxn) splitTime() (at int64) {
-	for _, id := range w.result.Boxes {
+	for _, id := range w.completedMerge.JoinedBoxes {
 		if b, known := w.rosterBefore.Box(id); known && (at == 0 || b.Until < at) {
 			at = b.Until
 		}
@@ -218,15 +220,15 @@ func (w *circleMergeTxn) uniqueName(name string, taken func(string) bool) string
 
 // checkConsistency checks that the merged records are consistent, whatever the bundle contained.
 func (w *circleMergeTxn) checkConsistency() ResultCode {
-	for _, id := range w.result.Boxes {
+	for _, id := range w.completedMerge.JoinedBoxes {
 		b, _ := w.roster.Box(id)
 		if a, ok := w.activeAccount(b.Keeper); !ok || !a.KeeperKey.Equal(b.KeeperKey) {
-			return Rejected
+			return RejectedByRoster
 		}
 	}
 	for id := range w.addedAccounts {
 		a, _ := w.Account(id)
-		if s, ok := w.Space(a.Space); a.Space != 0 && (!ok || s.Owner != id || s.Name != a.Name || s.requiredLevel() > 1) {
+		if s, ok := w.Space(a.PersonalSpace); a.PersonalSpace != 0 && (!ok || s.Owner != id || s.Name != a.LoginName || s.requiredLevel() > 1) {
 			return Invalid // Invariant: personal files never end up in a shared space.
 		}
 	}
@@ -237,11 +239,11 @@ func (w *circleMergeTxn) checkConsistency() ResultCode {
 // circle had recorded. Those are still needed because a box from one of them may not have caught up
 // yet, and because users still type their old login names.
 func (w *circleMergeTxn) recordMerge() {
-	(&DropSealed{Name: mergeBundlePrefix(w.bundle.Circle)}).apply(w.txn)
-	for _, id := range w.result.Boxes {
+	(&DropSealedValue{Name: mergeBundlePrefix(w.bundle.JoiningCircleID)}).apply(w.txn)
+	for _, id := range w.completedMerge.JoinedBoxes {
 		w.flush()
-		if list := w.bundle.Logouts[id]; len(list) > 0 && len(list) <= MaxSealedValueSize {
-			(&PutSealed{Name: logoutsPrefix + "/" + string(id), Value: list}).apply(w.txn) // if there is no room, the box writes its list again
+		if list := w.bundle.LoggedOutSessions[id]; len(list) > 0 && len(list) <= MaxSealedValueSize {
+			(&PutSealedValue{Name: logoutsPrefix + "/" + string(id), Value: list}).apply(w.txn) // if there is no room, the box writes its list again
 		}
 	}
 	known := w.CompletedMerges()
@@ -249,19 +251,19 @@ func (w *circleMergeTxn) recordMerge() {
 	earlier := slices.Clone(w.bundle.CompletedMerges)
 	for i := range earlier { // this merge's floors take precedence for common spaces
 		earlier[i].ReplicaIDFloors = maps.Clone(earlier[i].ReplicaIDFloors)
-		maps.DeleteFunc(earlier[i].ReplicaIDFloors, func(id ident.ShardID, _ ident.ReplicaID) bool { return w.result.ReplicaIDFloors[id] != 0 })
+		maps.DeleteFunc(earlier[i].ReplicaIDFloors, func(id ident.ShardID, _ ident.ReplicaID) bool { return w.completedMerge.ReplicaIDFloors[id] != 0 })
 	}
-	for _, m := range append(earlier, w.result) {
-		if m.From != w.result.From && slices.ContainsFunc(known, func(k CompletedMerge) bool { return k.From == m.From && k.Time == m.Time }) {
+	for _, m := range append(earlier, w.completedMerge) {
+		if m.JoinedCircleID != w.completedMerge.JoinedCircleID && slices.ContainsFunc(known, func(k CompletedMerge) bool { return k.JoinedCircleID == m.JoinedCircleID && k.MergedAt == m.MergedAt }) {
 			continue
 		}
-		m.CommonSpaces = slices.Compact(slices.Sorted(slices.Values(slices.Concat(m.CommonSpaces, w.result.CommonSpaces))))
+		m.CommonSpaces = slices.Compact(slices.Sorted(slices.Values(slices.Concat(m.CommonSpaces, w.completedMerge.CommonSpaces))))
 		w.put(numberKey(tableCompletedMerges, n), m)
 		n++
 	}
-	for _, l := range w.result.RenamedLogins {
+	for _, l := range w.completedMerge.RenamedLogins {
 		w.logEvent(Event{Type: "login-changed", Attrs: map[string]string{"account": string(l.Account), "was": l.OldName, "name": l.NewName}})
 	}
-	w.logEvent(Event{Type: "circles-joined", Attrs: map[string]string{"was": w.bundle.Name, "name": w.roster.Name()}})
+	w.logEvent(Event{Type: "circles-joined", Attrs: map[string]string{"was": w.bundle.JoiningCircleName, "name": w.roster.Name()}})
 	w.flush()
 }

@@ -13,13 +13,14 @@ import (
 
 // CircleSplit records, from the point of view of one side, that a circle was split into two.
 type CircleSplit struct {
-	Rev  uint64 `cbor:"1,keyasint"` // number of the roster change
-	Time int64  `cbor:"2,keyasint,omitempty"`
+	RosterRev uint64 `cbor:"1,keyasint"` // number of the roster change
+	SplitAt   int64  `cbor:"2,keyasint,omitempty"`
 	// OtherSideBoxes lists the boxes of the other side.
 	OtherSideBoxes []ident.BoxID `cbor:"3,keyasint,omitempty"`
-	// SpacesOnlyHere and SpacesOnlyThere list the spaces that were placed on only one of the sides.
-	SpacesOnlyHere  []ident.ShardID `cbor:"4,keyasint,omitempty"`
-	SpacesOnlyThere []ident.ShardID `cbor:"5,keyasint,omitempty"`
+	// SpacesOnlyOnThisSide and SpacesOnlyOnOtherSide list the spaces that were placed on only one
+	// of the sides.
+	SpacesOnlyOnThisSide  []ident.ShardID `cbor:"4,keyasint,omitempty"`
+	SpacesOnlyOnOtherSide []ident.ShardID `cbor:"5,keyasint,omitempty"`
 	// ThisSideLeft reports that this is the side that left and founded a circle of its own.
 	ThisSideLeft bool `cbor:"6,keyasint,omitempty"`
 }
@@ -27,15 +28,15 @@ type CircleSplit struct {
 // CircleSplits returns all circle splits, oldest first.
 func (v View) CircleSplits() []CircleSplit { return allRecords[CircleSplit](v, tableCircleSplits) }
 
-// SplitOffHolders returns the boxes on the other side of the split that left this side without a
+// SpaceHoldersOnOtherSide returns the boxes on the other side of the split that left this side without a
 // copy of a space. It returns nil if this side has a copy, or if those boxes have returned.
-func (v View) SplitOffHolders(space ident.ShardID) (boxes []roster.Box) {
+func (v View) SpaceHoldersOnOtherSide(space ident.ShardID) (boxes []roster.Box) {
 	if !v.IsSpaceLost(space) {
 		return nil
 	}
 	for _, p := range v.CircleSplits() {
 		for _, id := range p.OtherSideBoxes {
-			if b, _ := v.Roster().Box(id); b.Status == roster.StatusSplitOff && slices.Contains(p.SpacesOnlyThere, space) {
+			if b, _ := v.Roster().Box(id); b.Status == roster.StatusSplitOff && slices.Contains(p.SpacesOnlyOnOtherSide, space) {
 				boxes = append(boxes, b)
 			}
 		}
@@ -47,17 +48,17 @@ func (v View) SplitOffHolders(space ident.ShardID) (boxes []roster.Box) {
 // side too.
 func (t *txn) markSpaceRegained(space ident.ShardID) {
 	for _, p := range t.CircleSplits() {
-		if i := slices.Index(p.SpacesOnlyThere, space); i >= 0 {
-			p.SpacesOnlyThere = slices.Delete(p.SpacesOnlyThere, i, i+1)
-			t.put(numberKey(tableCircleSplits, p.Rev), p)
+		if i := slices.Index(p.SpacesOnlyOnOtherSide, space); i >= 0 {
+			p.SpacesOnlyOnOtherSide = slices.Delete(p.SpacesOnlyOnOtherSide, i, i+1)
+			t.put(numberKey(tableCircleSplits, p.RosterRev), p)
 		}
 	}
 }
 
-// PendingDepartures returns the fully signed roster changes that remove boxes through a split or
+// PendingBoxRemovals returns the fully signed roster changes that remove boxes through a split or
 // because of a theft. The changes wait as petitions until those boxes have given up their votes.
 // The leader arranges that, and then proposes each change as a RosterChange.
-func (v View) PendingDepartures() (list []roster.Change) {
+func (v View) PendingBoxRemovals() (list []roster.Change) {
 	for _, p := range v.Petitions() {
 		if k := p.Change.Kind; k != roster.KindSplit && k != roster.KindDeclareStolen {
 			continue
@@ -69,9 +70,10 @@ func (v View) PendingDepartures() (list []roster.Change) {
 	return list
 }
 
-// needsVoteTransfer reports whether a change must wait as one of the PendingDepartures. Every split
-// must. From level 2 on, so must the theft of a box without which the other voters are not a
-// majority, as in a circle of two boxes.
+// needsVoteTransfer reports whether a roster change must wait as one of the PendingBoxRemovals
+// until the departing boxes have given up their Raft votes. Every circle split must wait. From
+// level 2 on, so must the theft of a box without which the other voters are not a majority, as in a
+// circle of two boxes.
 func (t *txn) needsVoteTransfer(c roster.Change) bool {
 	if c.Kind != roster.KindDeclareStolen || t.Level() < 2 {
 		return c.Kind == roster.KindSplit
@@ -83,9 +85,9 @@ func (t *txn) needsVoteTransfer(c roster.Change) bool {
 // recordSplit stores the record of a split. It must be called after the roster has applied the
 // change and before the placements change.
 func (t *txn) recordSplit(before *roster.State) {
-	p := CircleSplit{Rev: uint64(t.roster.Len()), Time: t.cmd.Time, ThisSideLeft: before.Circle() != t.roster.Circle()}
+	p := CircleSplit{RosterRev: uint64(t.roster.Len()), SplitAt: t.cmd.Time, ThisSideLeft: before.Circle() != t.roster.Circle()}
 	for _, b := range t.roster.Boxes() {
-		if b.Status == roster.StatusSplitOff && b.Rev == p.Rev {
+		if b.Status == roster.StatusSplitOff && b.Rev == p.RosterRev {
 			p.OtherSideBoxes = append(p.OtherSideBoxes, b.ID)
 		}
 	}
@@ -95,27 +97,27 @@ func (t *txn) recordSplit(before *roster.State) {
 		switch {
 		case shard == ident.CircleShard:
 		case here && !there:
-			p.SpacesOnlyHere = append(p.SpacesOnlyHere, shard)
+			p.SpacesOnlyOnThisSide = append(p.SpacesOnlyOnThisSide, shard)
 		case there && !here:
-			p.SpacesOnlyThere = append(p.SpacesOnlyThere, shard)
+			p.SpacesOnlyOnOtherSide = append(p.SpacesOnlyOnOtherSide, shard)
 		}
 	}
-	t.put(numberKey(tableCircleSplits, p.Rev), p)
+	t.put(numberKey(tableCircleSplits, p.RosterRev), p)
 }
 
-// Refound turns the state into that of a separate circle. It forms the first entry of an era in
-// which one box is the only voter, with replica ID id. Refound is not a command and never appears
-// in a log.
+// RefoundAsSeparateCircle turns the circle state into that of a separate circle. It forms the first
+// entry of an era in which one box is the only voter, with replica ID id. The operation is not a
+// command and never appears in a log.
 //
 // Users, spaces and their members are kept. What remains with the old circle is deleted: the public
 // name along with all sealed values that do not belong to a user, share links, the domains of
 // sites, and invites.
-func (m *StateMachine) Refound(tx kv.Writer, index uint64, c roster.Change, id ident.ReplicaID) error {
+func (m *StateMachine) RefoundAsSeparateCircle(tx kv.Writer, index uint64, c roster.Change, id ident.ReplicaID) error {
 	body, err := c.BreakawayBody()
 	if err != nil {
 		return fmt.Errorf("refound: %w", err)
 	}
-	t := &txn{View: m.View(tx), cmd: Command{Proposer: body.Box, Time: body.Time}, index: index}
+	t := &txn{View: m.View(tx), cmd: Command{Proposer: body.InitiatingBox, Time: body.Time}, index: index}
 	t.meta, t.roster = t.readMeta(), t.Roster()
 	if code := t.refound(c, body, id); code != Done {
 		return fmt.Errorf("refound: refused: %s", code)
@@ -138,14 +140,14 @@ func (t *txn) refound(c roster.Change, body roster.BreakawayBody, id ident.Repli
 	if code := t.appendToRoster(c); code != Done {
 		return code
 	}
-	settings := t.BoxSettings(body.Box)
-	settings.SupportedLevel, settings.Retiring = max(settings.SupportedLevel, 2), false
-	t.put(boxSettingsKey(body.Box), settings)
+	settings := t.BoxSettings(body.InitiatingBox)
+	settings.SupportedLevel, settings.IsRetiring = max(settings.SupportedLevel, 2), false
+	t.put(boxSettingsKey(body.InitiatingBox), settings)
 	t.meta.FormatLevel = max(t.meta.FormatLevel, 2) // the roster now contains a change of that level
 	t.recordSplit(before)
 	t.dropObsoletePetitions()
 	t.dropOldCircleRecords()
-	return t.beginCircleEra(body.Box, id)
+	return t.beginCircleEra(body.InitiatingBox, id)
 }
 
 func (t *txn) dropOldCircleRecords() {
@@ -155,8 +157,8 @@ func (t *txn) dropOldCircleRecords() {
 	}
 	for _, s := range t.Spaces() {
 		for _, l := range t.ShareLinks(s.ID) {
-			t.dropLink(s.ID, l.Hash)
-			t.recordChange(linkHistoryKey(s.ID, l.Hash), nil)
+			t.dropLink(s.ID, l.KeyHash)
+			t.recordChange(linkHistoryKey(s.ID, l.KeyHash), nil)
 		}
 		if s.Site != nil && len(s.Site.Domains) > 0 {
 			t.releaseDomains(s)
@@ -168,10 +170,10 @@ func (t *txn) dropOldCircleRecords() {
 		t.delete(slices.Clone(key))
 	}
 	n := t.readSealedTotals()
-	for _, name := range t.SealedNames("value") {
+	for _, name := range t.SealedValueNames("value") {
 		if old, _ := t.SealedValue(name); !strings.HasPrefix(name, AccountSealedPrefix("")) {
-			n.Values, n.Bytes = n.Values-1, n.Bytes-int64(len(old.Value))
-			t.delete(sealedKey(name))
+			n.ValueCount, n.Bytes = n.ValueCount-1, n.Bytes-int64(len(old.Value))
+			t.delete(sealedValueKey(name))
 		}
 	}
 	t.putSealedTotals(n)

@@ -17,7 +17,7 @@ func newCircleAfterSplit(t *testing.T) (c *testCircle, m []testMember, guest tes
 
 func (c *testCircle) chooseSide(want ResultCode, at testMember, s SideChoice) {
 	c.t.Helper()
-	c.applyExpect(want, at, Command{ChooseSide: &ChooseSide{s}})
+	c.applyExpect(want, at, Command{ChooseSplitSide: &ChooseSplitSide{s}})
 }
 
 func (c *testCircle) advanceLeaveDays(want ResultCode, at, who testMember, days int) {
@@ -33,11 +33,11 @@ func TestChooseSide_RemovesAccountAfterThirtyDaysUnlessUndone(t *testing.T) {
 	if !slices.Equal(p.OtherSideBoxes, append(p.OtherSideBoxes[:0:0], m[2].boxID())) || p.ThisSideLeft {
 		t.Fatalf("got %+v", p)
 	}
-	c.chooseSide(StillKeeper, m[0], SideChoice{Account: m[1].account, SplitRev: p.Rev, Stay: StayOnOtherSide, ChosenAt: 1})
-	leave := SideChoice{Account: guest.account, SplitRev: p.Rev, Stay: StayOnOtherSide, ChosenAt: 1}
+	c.chooseSide(StillKeeper, m[0], SideChoice{Account: m[1].account, SplitRev: p.RosterRev, ChosenSide: StayOnOtherSide, ChosenAt: 1})
+	leave := SideChoice{Account: guest.account, SplitRev: p.RosterRev, ChosenSide: StayOnOtherSide, ChosenAt: 1}
 	c.chooseSide(Done, m[0], leave)
 	c.advanceLeaveDays(Done, m[0], guest, 29)
-	c.chooseSide(Done, m[0], SideChoice{Account: guest.account, SplitRev: p.Rev, Stay: StayOnBothSides, ChosenAt: 2})
+	c.chooseSide(Done, m[0], SideChoice{Account: guest.account, SplitRev: p.RosterRev, ChosenSide: StayOnBothSides, ChosenAt: 2})
 	c.chooseSide(VersionConflict, m[0], leave) // the other side sends the old choice again
 	c.advanceLeaveDays(VersionConflict, m[0], guest, 1)
 	leave.ChosenAt = 3
@@ -57,13 +57,13 @@ func TestChooseSide_RemovesAccountAfterThirtyDaysUnlessUndone(t *testing.T) {
 func TestRefound_IsRejectedAsCommand(t *testing.T) {
 	c, m, _ := newCircleWithKeepers(t, 3)
 	r := c.view().Roster()
-	change := roster.NewBreakaway(roster.BreakawayBody{Circle: r.Circle(), Box: m[1].boxID(), Head: r.Head(), CircleName: "Ours"}, m[1].box, m[1].keeper)
+	change := roster.NewBreakaway(roster.BreakawayBody{FormerCircle: r.Circle(), InitiatingBox: m[1].boxID(), RosterHeadHash: r.Head(), NewCircleName: "Ours"}, m[1].box, m[1].keeper)
 	if next, err := r.Apply(change); err != nil || next.Circle() == r.Circle() || !next.HasFormerCircle(r.Circle()) || len(next.Members()) != 1 {
 		t.Fatalf("the roster does not take it: %v", err)
 	}
 	c.applyExpect(Invalid, m[1], rosterCommand(change))
 	c.applyExpect(Invalid, m[1], petitionCommand(change))
-	c.applyExpect(Rejected, m[1], Command{Takeover: &Takeover{Change: change, Replica: 99}})
+	c.applyExpect(RejectedByRoster, m[1], Command{Takeover: &Takeover{Change: change, Replica: 99}})
 }
 
 func TestRefound_KeepsAlbumsAndDropsLinks(t *testing.T) {
@@ -72,8 +72,8 @@ func TestRefound_KeepsAlbumsAndDropsLinks(t *testing.T) {
 	c.applyExpect(Done, m[0], rosterCommand(c.splitChange(m[2], true, m[2].keeper)))
 	c.wantSpace("a b3 c1 link1(look)")
 	r := c.view().Roster()
-	change := roster.NewBreakaway(roster.BreakawayBody{Circle: r.Circle(), Box: m[2].boxID(), Head: r.Head(), CircleName: "Ours"}, m[2].box, m[2].keeper)
-	if err := c.machine.Refound(c.state, c.index+1, change, 99); err != nil {
+	change := roster.NewBreakaway(roster.BreakawayBody{FormerCircle: r.Circle(), InitiatingBox: m[2].boxID(), RosterHeadHash: r.Head(), NewCircleName: "Ours"}, m[2].box, m[2].keeper)
+	if err := c.machine.RefoundAsSeparateCircle(c.state, c.index+1, change, 99); err != nil {
 		t.Fatal(err)
 	}
 	c.wantSpace("a b3 c1")

@@ -48,7 +48,7 @@ func newTestMember(t *testing.T, n byte) testMember {
 func (m testMember) boxID() ident.BoxID { return m.box.BoxID() }
 
 func (m testMember) newAccount() Account {
-	return Account{ID: m.account, Name: m.name, FullName: "Hen", KeeperKey: m.keeper.Public(), Password: []byte("p"), Space: m.spaceID()}
+	return Account{ID: m.account, LoginName: m.name, FullName: "Hen", KeeperKey: m.keeper.Public(), PasswordRecord: []byte("p"), PersonalSpace: m.spaceID()}
 }
 
 func (m testMember) spaceID() ident.ShardID { return ident.ShardID(m.house[15]) + 100 }

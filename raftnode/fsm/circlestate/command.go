@@ -39,30 +39,30 @@ type Command struct {
 	UpdateSpace       *UpdateSpace       `cbor:"18,keyasint,omitempty"`
 	Takeover          *Takeover          `cbor:"19,keyasint,omitempty"`
 	BeginEra          *BeginEra          `cbor:"20,keyasint,omitempty"`
-	PutSealed         *PutSealed         `cbor:"41,keyasint,omitempty"`
-	DropSealed        *DropSealed        `cbor:"42,keyasint,omitempty"`
+	PutSealedValue    *PutSealedValue    `cbor:"41,keyasint,omitempty"`
+	DropSealedValue   *DropSealedValue   `cbor:"42,keyasint,omitempty"`
 	TakeLease         *TakeLease         `cbor:"43,keyasint,omitempty"`
 	AddPasskey        *AddPasskey        `cbor:"44,keyasint,omitempty"`
 	RemovePasskey     *RemovePasskey     `cbor:"45,keyasint,omitempty"`
 
 	// The following commands require level 2.
-	SetMember       *SetMember       `cbor:"21,keyasint,omitempty"`
-	SetOwner        *SetOwner        `cbor:"22,keyasint,omitempty"`
-	SoftDeleteSpace *SoftDeleteSpace `cbor:"23,keyasint,omitempty"`
-	PurgeSpace      *PurgeSpace      `cbor:"24,keyasint,omitempty"`
-	SetSite         *SetSite         `cbor:"25,keyasint,omitempty"`
-	PutLink         *PutLink         `cbor:"26,keyasint,omitempty"`
-	DropLink        *DropLink        `cbor:"27,keyasint,omitempty"`
-	MarkNoticeRead  *MarkNoticeRead  `cbor:"28,keyasint,omitempty"`
+	SetMember              *SetMember              `cbor:"21,keyasint,omitempty"`
+	SetOwner               *SetOwner               `cbor:"22,keyasint,omitempty"`
+	SoftDeleteSpace        *SoftDeleteSpace        `cbor:"23,keyasint,omitempty"`
+	PurgeSpace             *PurgeSpace             `cbor:"24,keyasint,omitempty"`
+	SetSite                *SetSite                `cbor:"25,keyasint,omitempty"`
+	PutShareLink           *PutShareLink           `cbor:"26,keyasint,omitempty"`
+	DropShareLink          *DropShareLink          `cbor:"27,keyasint,omitempty"`
+	MarkEvictionNoticeRead *MarkEvictionNoticeRead `cbor:"28,keyasint,omitempty"`
 
-	AdvanceNotice  *AdvanceNotice  `cbor:"60,keyasint,omitempty"`
-	MarkSpaceLost  *MarkSpaceLost  `cbor:"61,keyasint,omitempty"`
-	ResetLostSpace *ResetLostSpace `cbor:"62,keyasint,omitempty"`
+	AdvanceEvictionNotice *AdvanceEvictionNotice `cbor:"60,keyasint,omitempty"`
+	MarkSpaceLost         *MarkSpaceLost         `cbor:"61,keyasint,omitempty"`
+	ResetLostSpace        *ResetLostSpace        `cbor:"62,keyasint,omitempty"`
 
 	ResetKeeperPassword *ResetKeeperPassword `cbor:"35,keyasint,omitempty"`
 	DropPetition        *DropPetition        `cbor:"36,keyasint,omitempty"`
 
-	ChooseSide        *ChooseSide        `cbor:"50,keyasint,omitempty"`
+	ChooseSplitSide   *ChooseSplitSide   `cbor:"50,keyasint,omitempty"`
 	AdvanceLeaveTimer *AdvanceLeaveTimer `cbor:"51,keyasint,omitempty"`
 
 	UpdatePendingMerge *UpdatePendingMerge `cbor:"70,keyasint,omitempty"`
@@ -101,10 +101,10 @@ type RosterChange struct {
 // change once it has enough signatures.
 type SignPetition struct {
 	Change roster.Change `cbor:"1,keyasint"`
-	// ElapsedDueAt is the DueAt of an inheritance petition for which the proposer has waited
+	// AwaitedInheritanceDueAt is the InheritanceDueAt of an inheritance petition for which the proposer has waited
 	// InheritanceDelay, measured in its own running time. Only a command with this field can
 	// complete an inheritance, and such a command never opens a petition.
-	ElapsedDueAt int64 `cbor:"2,keyasint,omitempty"`
+	AwaitedInheritanceDueAt int64 `cbor:"2,keyasint,omitempty"`
 }
 
 // PutAccount creates an account if IfVersion is zero. Otherwise it updates the account whose
@@ -180,9 +180,9 @@ const (
 	InactiveBox ResultCode = "stranger"
 	// NotAuthorized means that the decision belongs to another box or keeper.
 	NotAuthorized ResultCode = "not-yours"
-	// Rejected means that the roster rejects the change, for example because of a bad signature, a
+	// RejectedByRoster means that the roster rejects the change, for example because of a bad signature, a
 	// name that is taken, or a repetition.
-	Rejected ResultCode = "refused"
+	RejectedByRoster ResultCode = "refused"
 	// VersionConflict means that the record has changed since the proposer read it.
 	VersionConflict ResultCode = "changed"
 	// NotFound means that the account, space, app password or invite does not exist.
@@ -196,7 +196,7 @@ const (
 	// StillKeeper means that the account is still the keeper of an active box.
 	StillKeeper ResultCode = "keeps-a-box"
 	// WouldLoseQuorum means that the circle would have no quorum without the boxes that are
-	// leaving. Those boxes must give up their votes first; see [View.PendingDepartures].
+	// leaving. Those boxes must give up their votes first; see [View.PendingBoxRemovals].
 	WouldLoseQuorum ResultCode = "still-votes"
 	// InviteExpired means that the invite has expired.
 	InviteExpired ResultCode = "expired"
@@ -211,10 +211,10 @@ type Outcome struct {
 	Code ResultCode `cbor:"1,keyasint,omitempty"`
 	// Index is the command's log index, which is also the Version of the records that it wrote.
 	Index uint64 `cbor:"2,keyasint,omitempty"`
-	// Replica is the replica ID that an admitted box got in the circle shard.
-	Replica ident.ReplicaID `cbor:"3,keyasint,omitempty"`
-	// MissingSignatures is the number of further keepers who must sign a pending petition.
-	MissingSignatures int `cbor:"4,keyasint,omitempty"`
+	// AdmittedReplicaID is the replica ID that an admitted box got in the circle shard.
+	AdmittedReplicaID ident.ReplicaID `cbor:"3,keyasint,omitempty"`
+	// MissingSignatureCount is the number of further keepers who must sign a pending petition.
+	MissingSignatureCount int `cbor:"4,keyasint,omitempty"`
 }
 
 // commandPayload is implemented by the payload of each kind of command. The check method validates
@@ -240,7 +240,7 @@ func (c *Command) payload() (commandPayload, error) {
 	set(c.SignPetition != nil, c.SignPetition)
 	set(c.DropPetition != nil, c.DropPetition)
 	set(c.ResetKeeperPassword != nil, c.ResetKeeperPassword)
-	set(c.ChooseSide != nil, c.ChooseSide)
+	set(c.ChooseSplitSide != nil, c.ChooseSplitSide)
 	set(c.AdvanceLeaveTimer != nil, c.AdvanceLeaveTimer)
 	set(c.UpdatePendingMerge != nil, c.UpdatePendingMerge)
 	set(c.MergeCircle != nil, c.MergeCircle)
@@ -257,11 +257,11 @@ func (c *Command) payload() (commandPayload, error) {
 	set(c.UpdateSpace != nil, c.UpdateSpace)
 	set(c.Takeover != nil, c.Takeover)
 	set(c.BeginEra != nil, c.BeginEra)
-	set(c.AdvanceNotice != nil, c.AdvanceNotice)
+	set(c.AdvanceEvictionNotice != nil, c.AdvanceEvictionNotice)
 	set(c.MarkSpaceLost != nil, c.MarkSpaceLost)
 	set(c.ResetLostSpace != nil, c.ResetLostSpace)
-	set(c.PutSealed != nil, c.PutSealed)
-	set(c.DropSealed != nil, c.DropSealed)
+	set(c.PutSealedValue != nil, c.PutSealedValue)
+	set(c.DropSealedValue != nil, c.DropSealedValue)
 	set(c.TakeLease != nil, c.TakeLease)
 	set(c.AddPasskey != nil, c.AddPasskey)
 	set(c.RemovePasskey != nil, c.RemovePasskey)
@@ -270,9 +270,9 @@ func (c *Command) payload() (commandPayload, error) {
 	set(c.SoftDeleteSpace != nil, c.SoftDeleteSpace)
 	set(c.PurgeSpace != nil, c.PurgeSpace)
 	set(c.SetSite != nil, c.SetSite)
-	set(c.PutLink != nil, c.PutLink)
-	set(c.DropLink != nil, c.DropLink)
-	set(c.MarkNoticeRead != nil, c.MarkNoticeRead)
+	set(c.PutShareLink != nil, c.PutShareLink)
+	set(c.DropShareLink != nil, c.DropShareLink)
+	set(c.MarkEvictionNoticeRead != nil, c.MarkEvictionNoticeRead)
 	set(c.ReviewCredential != nil, c.ReviewCredential)
 	if n != 1 {
 		return nil, ErrUnknownCommand

@@ -49,7 +49,7 @@ func (b *BeginEra) check() error {
 func (k *Takeover) apply(t *txn) ResultCode {
 	body, err := k.Change.TakeoverBody()
 	if err != nil || body.Box != t.cmd.Proposer {
-		return Rejected
+		return RejectedByRoster
 	}
 	p, ok := t.Placement(ident.CircleShard)
 	if !ok || k.Replica < p.NextReplicaID {
@@ -92,8 +92,8 @@ func (b *BeginEra) apply(t *txn) ResultCode {
 		return Invalid // Invariant: a replica ID is never reused.
 	case !t.isActiveBox(b.Box):
 		return InactiveBox
-	case p.Lost == nil && !t.hasLostQuorum(b.Shard, b.Voters):
-		return Rejected // the other voters can continue, or may already have
+	case p.LossRecord == nil && !t.hasLostQuorum(b.Shard, b.Voters):
+		return RejectedByRoster // the other voters can continue, or may already have
 	}
 	t.putPlacement(b.Shard, Placement{
 		Replicas:      []placement.Replica{{ID: b.Replica, Box: b.Box, Role: placement.Voter}},

@@ -12,7 +12,7 @@ import (
 
 func (c *testCircle) takeoverCommand(by testMember, replica ident.ReplicaID, lost ...testMember) Command {
 	r := c.view().Roster()
-	body := roster.TakeoverBody{Circle: r.Circle(), Box: by.boxID(), Era: r.Era() + 1, Head: r.Head(), Time: c.now}
+	body := roster.TakeoverBody{Circle: r.Circle(), Box: by.boxID(), NewEra: r.Era() + 1, RosterHeadHash: r.Head(), Time: c.now}
 	for _, l := range lost {
 		box, _ := r.Box(l.boxID())
 		body.LostBoxes = append(body.LostBoxes, roster.BoxRevision{Box: box.ID, Rev: box.Rev})
@@ -25,11 +25,11 @@ func TestTakeover_AssignsNewReplicaIDs(t *testing.T) {
 	c, m := newCircleWithMembers(t, 3)
 	before, _ := c.view().Placement(ident.CircleShard)
 	c.applyExpect(Invalid, m[0], c.takeoverCommand(m[0], before.NextReplicaID-1, m[1]))
-	c.applyExpect(Rejected, m[2], c.takeoverCommand(m[0], 100, m[1])) // another box's takeover
+	c.applyExpect(RejectedByRoster, m[2], c.takeoverCommand(m[0], 100, m[1])) // another box's takeover
 	c.applyExpect(Invalid, m[0], Command{RosterChange: &RosterChange{c.takeoverCommand(m[0], 100, m[1]).Takeover.Change}})
 	out := c.applyExpect(Done, m[0], c.takeoverCommand(m[0], 100, m[1]))
-	if out.Replica != 100 {
-		t.Errorf("replica %d", out.Replica)
+	if out.AdmittedReplicaID != 100 {
+		t.Errorf("replica %d", out.AdmittedReplicaID)
 	}
 	p, _ := c.view().Placement(ident.CircleShard)
 	want := []placement.Replica{{ID: 100, Box: m[0].boxID(), Role: placement.Voter}, {ID: 101, Box: m[2].boxID(), Role: placement.Learner}}
@@ -63,9 +63,9 @@ func TestBeginEra_RequiresLostQuorum(t *testing.T) {
 		return Command{BeginEra: &b}
 	}
 	unchanged := func(*BeginEra) {}
-	c.applyExpect(Rejected, m[0], begin(unchanged)) // all three voters can continue
+	c.applyExpect(RejectedByRoster, m[0], begin(unchanged)) // all three voters can continue
 	c.applyExpect(Done, m[0], Command{RosterChange: &RosterChange{c.lostBoxChange(m[1], m[0], m[2])}})
-	c.applyExpect(Rejected, m[0], begin(unchanged)) // two of three voters can continue
+	c.applyExpect(RejectedByRoster, m[0], begin(unchanged)) // two of three voters can continue
 	c.applyExpect(Done, m[0], Command{RosterChange: &RosterChange{c.lostBoxChange(m[2], m[0])}})
 	c.applyExpect(VersionConflict, m[0], begin(func(b *BeginEra) { b.IfVersion++ }))
 	c.applyExpect(NotFound, m[0], begin(func(b *BeginEra) { b.Shard = 99 }))

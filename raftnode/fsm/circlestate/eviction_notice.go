@@ -15,56 +15,60 @@ import (
 // wrong wall clock therefore cannot shorten the period, and the period pauses while nobody could
 // download from the box.
 const (
-	// MaxUnreadHours is how long the start of the notice period waits for the user to read the
-	// notice.
-	MaxUnreadHours = 60 * 24
-	// NoticePeriodHours is the length of the notice period.
+	// MaxNoticeUnreadHours is the longest time that the notice period of an eviction waits for the
+	// user to read the eviction notice before it starts.
+	MaxNoticeUnreadHours = 60 * 24
+	// NoticePeriodHours is how many hours a box must wait between giving an eviction notice and
+	// deleting the data.
 	NoticePeriodHours = 30 * 24
 )
 
 // EvictionNotice tracks the notice period for one entry of [BoxSettings.RefusedAccounts].
 type EvictionNotice struct {
-	// IssuedAt is when the notice was issued. ReadAt is when the user read it, or zero if they have
-	// not. Both are in Unix milliseconds and are only for display.
+	// IssuedAt is when the eviction notice was issued. ReadAt is when the user read it, or zero if
+	// they have not. Both are in Unix milliseconds and are only for display.
 	IssuedAt int64 `cbor:"1,keyasint,omitempty"`
 	ReadAt   int64 `cbor:"2,keyasint,omitempty"`
-	// ElapsedHours counts the hours that have passed, first of MaxUnreadHours and then of
-	// NoticePeriodHours. Reading the notice skips the rest of MaxUnreadHours.
+	// ElapsedHours counts the hours of the eviction notice that have passed, first of
+	// MaxNoticeUnreadHours and then of NoticePeriodHours. Reading the notice skips the rest of
+	// MaxNoticeUnreadHours.
 	ElapsedHours int64 `cbor:"3,keyasint,omitempty"`
-	// Version is the log index at which the notice was issued or read. Zero means that the circle
-	// has not recorded the notice yet.
+	// Version is the log index at which the eviction notice was issued or read. Zero means that the
+	// circle has not recorded the notice yet.
 	Version uint64 `cbor:"4,keyasint,omitempty"`
-	// CoveredReplicas holds the replicas that the notice applies to. The notice restarts for any
-	// other replica, because the user was not told about that one.
-	CoveredReplicas map[ident.ShardID]CoveredReplica `cbor:"5,keyasint,omitempty"`
+	// CoveredReplicas holds the replicas that the eviction notice applies to. The notice period
+	// restarts if the box holds any other replica of the user's spaces, because the user was not
+	// told about that replica.
+	CoveredReplicas map[ident.ShardID]NoticeCoveredReplica `cbor:"5,keyasint,omitempty"`
 }
 
-// CoveredReplica is a replica to which an eviction notice applies.
-type CoveredReplica struct {
+// NoticeCoveredReplica is a replica to which an eviction notice applies.
+type NoticeCoveredReplica struct {
 	Replica ident.ReplicaID `cbor:"1,keyasint,omitempty"`
-	// IsLastCopy means that no willing box holds the space, and that this notice warns that no copy
-	// will remain.
+	// IsLastCopy means that no box that is willing to store the space holds it, and that the
+	// eviction notice warns that no copy will remain.
 	IsLastCopy bool `cbor:"2,keyasint,omitempty"`
 }
 
-// Remaining returns the time until the notice expires if nobody reads it. The result includes the
-// current hour.
+// Remaining returns the time until the eviction notice expires if nobody reads it. The result
+// includes the current hour.
 func (r EvictionNotice) Remaining() time.Duration {
-	return time.Duration(max(MaxUnreadHours+NoticePeriodHours-r.ElapsedHours, 0)) * time.Hour
+	return time.Duration(max(MaxNoticeUnreadHours+NoticePeriodHours-r.ElapsedHours, 0)) * time.Hour
 }
 
-// IsExpired reports whether the notice has expired, so that the box may delete even the last copy.
+// IsExpired reports whether the eviction notice has expired, so that the refusing box may delete
+// even the last copy of the user's spaces.
 func (r EvictionNotice) IsExpired() bool { return r.Remaining() == 0 }
 
 // EvictionNotices returns the current eviction notice for each account that a box refuses. It
-// returns nil at level 1, which has no notices. If a result differs from the stored
-// [BoxSettings.EvictionNotices], an AdvanceNotice command records it.
+// returns nil at level 1, which has no eviction notices. If a result differs from the stored
+// [BoxSettings.EvictionNotices], an AdvanceEvictionNotice command records it.
 func (v View) EvictionNotices(box ident.BoxID) map[ident.AccountID]EvictionNotice {
 	s := v.BoxSettings(box)
-	return v.computeNotices(box, s.RefusedAccounts, s.EvictionNotices)
+	return v.computeEvictionNotices(box, s.RefusedAccounts, s.EvictionNotices)
 }
 
-func (v View) computeNotices(box ident.BoxID, refusedAccounts []ident.AccountID, stored map[ident.AccountID]EvictionNotice) map[ident.AccountID]EvictionNotice {
+func (v View) computeEvictionNotices(box ident.BoxID, refusedAccounts []ident.AccountID, stored map[ident.AccountID]EvictionNotice) map[ident.AccountID]EvictionNotice {
 	if len(refusedAccounts) == 0 || v.Level() < 2 {
 		return nil
 	}
@@ -86,24 +90,25 @@ func (v View) computeNotices(box ident.BoxID, refusedAccounts []ident.AccountID,
 	return all
 }
 
-// withReplica returns the notice with one more replica added. The notice restarts unless it has
-// already announced that replica.
-func (r EvictionNotice) withReplica(space ident.ShardID, c CoveredReplica, announced bool) EvictionNotice {
+// withReplica returns the eviction notice with one more replica added. The notice period restarts
+// unless the notice has already announced that replica.
+func (r EvictionNotice) withReplica(space ident.ShardID, c NoticeCoveredReplica, announced bool) EvictionNotice {
 	// mutant: an old notice holds for the last copy
 	if !announced {
 		r = EvictionNotice{CoveredReplicas: r.CoveredReplicas}
 	}
 	if r.CoveredReplicas == nil {
-		r.CoveredReplicas = map[ident.ShardID]CoveredReplica{}
+		r.CoveredReplicas = map[ident.ShardID]NoticeCoveredReplica{}
 	}
 	r.CoveredReplicas[space] = c
 	return r
 }
 
 // coveredReplica returns the replica of a space that a refusing box holds, and reports whether the
-// stored notice has announced it. If several refusing boxes hold the space, one of their notices
-// must have IsLastCopy set. Another notice gets the flag too if it will not expire before that one.
-func (v View) coveredReplica(box ident.BoxID, s Space, stored EvictionNotice) (covered CoveredReplica, announced bool) {
+// stored eviction notice has announced that replica. If only refusing boxes hold the space, the
+// notice of one of them must have IsLastCopy set. The notice of another box gets the flag too if it
+// will not expire before that notice.
+func (v View) coveredReplica(box ident.BoxID, s Space, stored EvictionNotice) (covered NoticeCoveredReplica, announced bool) {
 	p, _ := v.Placement(s.ID)
 	var hasWillingHolder, anotherIsLast, outlasts bool
 	for _, r := range v.activeReplicas(p) {
@@ -112,20 +117,20 @@ func (v View) coveredReplica(box ident.BoxID, s Space, stored EvictionNotice) (c
 		}
 		other := v.BoxSettings(r.Box)
 		n := other.EvictionNotices[s.Owner]
-		last := n.CoveredReplicas[s.ID] == CoveredReplica{r.ID, true}
+		last := n.CoveredReplicas[s.ID] == NoticeCoveredReplica{r.ID, true}
 		hasWillingHolder = hasWillingHolder || !slices.Contains(other.RefusedAccounts, s.Owner)
 		anotherIsLast, outlasts = anotherIsLast || last, outlasts || last && n.ElapsedHours >= stored.ElapsedHours
 	}
-	previous, id := stored.CoveredReplicas[s.ID], p.ReplicaIDAt(box)
+	previous, id := stored.CoveredReplicas[s.ID], p.ReplicaIDOnBox(box)
 	switch {
 	case id != previous.Replica:
-		return CoveredReplica{id, !hasWillingHolder}, false
+		return NoticeCoveredReplica{id, !hasWillingHolder}, false
 	case !hasWillingHolder && (previous.IsLastCopy || outlasts):
-		return CoveredReplica{id, true}, true
+		return NoticeCoveredReplica{id, true}, true
 	case hasWillingHolder || anotherIsLast:
-		return CoveredReplica{id, false}, true
+		return NoticeCoveredReplica{id, false}, true
 	}
-	return CoveredReplica{id, true}, false
+	return NoticeCoveredReplica{id, true}, false
 }
 
 // activeReplicas returns the replicas of a placement that are on active boxes.
@@ -134,11 +139,11 @@ func (v View) activeReplicas(p Placement) []placement.Replica {
 	return slices.DeleteFunc(slices.Clone(p.Replicas), func(replica placement.Replica) bool { return r == nil || !r.IsActive(replica.Box) })
 }
 
-// noticesToStore returns the notices to store for a box that refuses the given accounts. Only the
-// state machine maintains notices, so a change of settings can neither drop a notice nor add hours
-// to it.
-func (t *txn) noticesToStore(box ident.BoxID, refusedAccounts []ident.AccountID) map[ident.AccountID]EvictionNotice {
-	all := t.computeNotices(box, refusedAccounts, t.BoxSettings(box).EvictionNotices)
+// evictionNoticesToStore returns the eviction notices to store for a box that refuses the given
+// accounts. Only the state machine maintains eviction notices, so a change of settings can neither
+// drop a notice nor add hours to it.
+func (t *txn) evictionNoticesToStore(box ident.BoxID, refusedAccounts []ident.AccountID) map[ident.AccountID]EvictionNotice {
+	all := t.computeEvictionNotices(box, refusedAccounts, t.BoxSettings(box).EvictionNotices)
 	for account, r := range all {
 		r.IssuedAt, r.Version = cmp.Or(r.IssuedAt, t.cmd.Time), cmp.Or(r.Version, t.index)
 		all[account] = r
@@ -146,10 +151,10 @@ func (t *txn) noticesToStore(box ident.BoxID, refusedAccounts []ident.AccountID)
 	return all
 }
 
-// updateNotice applies change to one account's eviction notice at a box.
-func (t *txn) updateNotice(box ident.BoxID, account ident.AccountID, change func(*EvictionNotice)) ResultCode {
+// updateEvictionNotice applies change to one account's eviction notice at a box.
+func (t *txn) updateEvictionNotice(box ident.BoxID, account ident.AccountID, change func(*EvictionNotice)) ResultCode {
 	s := t.BoxSettings(box)
-	s.EvictionNotices = t.noticesToStore(box, s.RefusedAccounts)
+	s.EvictionNotices = t.evictionNoticesToStore(box, s.RefusedAccounts)
 	r, refused := s.EvictionNotices[account]
 	if !refused {
 		return NotFound
@@ -160,53 +165,53 @@ func (t *txn) updateNotice(box ident.BoxID, account ident.AccountID, change func
 	return Done
 }
 
-// MarkNoticeRead records that a user has read the notice that a box refuses their data. The user
-// can read it at any house. Only the first time counts.
-type MarkNoticeRead struct {
+// MarkEvictionNoticeRead records that a user has read the eviction notice of a box that refuses to
+// store their data. The user can read the notice at any house. Only the first reading counts.
+type MarkEvictionNoticeRead struct {
 	Box     ident.BoxID     `cbor:"1,keyasint"`
 	Account ident.AccountID `cbor:"2,keyasint"`
 }
 
-func (r *MarkNoticeRead) check() error {
+func (r *MarkEvictionNoticeRead) check() error {
 	if r.Box.PublicKey() == nil {
 		return ident.ErrInvalidBoxID
 	}
 	return checkHexID(string(r.Account))
 }
 
-func (r *MarkNoticeRead) apply(t *txn) ResultCode {
-	return t.updateNotice(r.Box, r.Account, func(n *EvictionNotice) {
+func (r *MarkEvictionNoticeRead) apply(t *txn) ResultCode {
+	return t.updateEvictionNotice(r.Box, r.Account, func(n *EvictionNotice) {
 		if n.ReadAt == 0 {
-			n.ReadAt, n.ElapsedHours, n.Version = max(t.cmd.Time, 1), max(n.ElapsedHours, MaxUnreadHours), t.index
+			n.ReadAt, n.ElapsedHours, n.Version = max(t.cmd.Time, 1), max(n.ElapsedHours, MaxNoticeUnreadHours), t.index
 		}
 	})
 }
 
-// AdvanceNotice reports that the proposing box has run for Hours more hours since it saw the notice
-// whose Version equals IfVersion. If the version differs, the command only stores the current
-// notice.
-type AdvanceNotice struct {
+// AdvanceEvictionNotice reports that the proposing box has run for Hours more hours since it saw
+// the eviction notice whose Version equals IfVersion. If the version differs, the command only
+// stores the current notice.
+type AdvanceEvictionNotice struct {
 	Account   ident.AccountID `cbor:"1,keyasint"`
 	IfVersion uint64          `cbor:"2,keyasint,omitempty"`
 	Hours     int64           `cbor:"3,keyasint,omitempty"`
 }
 
-func (c *AdvanceNotice) check() error {
-	if c.Hours < 0 || c.Hours > MaxUnreadHours+NoticePeriodHours {
+func (c *AdvanceEvictionNotice) check() error {
+	if c.Hours < 0 || c.Hours > MaxNoticeUnreadHours+NoticePeriodHours {
 		return errOutOfBounds
 	}
 	return checkHexID(string(c.Account))
 }
 
-func (c *AdvanceNotice) apply(t *txn) ResultCode {
-	return t.updateNotice(t.cmd.Proposer, c.Account, func(n *EvictionNotice) {
+func (c *AdvanceEvictionNotice) apply(t *txn) ResultCode {
+	return t.updateEvictionNotice(t.cmd.Proposer, c.Account, func(n *EvictionNotice) {
 		if n.Version == c.IfVersion && n.Version != t.index {
 			n.ElapsedHours += c.Hours
 		}
 	})
 }
 
-// IsRecorded reports whether the circle has recorded the notice in its current form.
+// IsRecorded reports whether the circle has recorded the eviction notice in its current form.
 func (r EvictionNotice) IsRecorded(stored EvictionNotice) bool {
 	return r.Version != 0 && maps.Equal(r.CoveredReplicas, stored.CoveredReplicas)
 }

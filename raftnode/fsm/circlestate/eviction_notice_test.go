@@ -21,7 +21,7 @@ func newEvictionFixture(t *testing.T) evictionFixture {
 	c.setSupportedLevel(2, m...)
 	own := Space{ID: personalSpaceID, Name: "a", Owner: accountIDOf("a")}
 	c.applyExpect(Done, m[0], Command{PutAccount: &PutAccount{
-		Account: Account{ID: own.Owner, Name: own.Name, Space: own.ID}, Space: &SpaceSpec{own, m[0].spaceSpec(m[1:]...).Replicas},
+		Account: Account{ID: own.Owner, LoginName: own.Name, PersonalSpace: own.ID}, Space: &SpaceSpec{own, m[0].spaceSpec(m[1:]...).Replicas},
 	}})
 	return evictionFixture{c, m}
 }
@@ -37,11 +37,11 @@ func (h evictionFixture) notice(box int) EvictionNotice {
 }
 
 func (h evictionFixture) advanceDays(box int, days int64) {
-	h.applyExpect(Done, h.boxes[box], Command{AdvanceNotice: &AdvanceNotice{accountIDOf("a"), h.notice(box).Version, 24 * days}})
+	h.applyExpect(Done, h.boxes[box], Command{AdvanceEvictionNotice: &AdvanceEvictionNotice{accountIDOf("a"), h.notice(box).Version, 24 * days}})
 }
 
 func (h evictionFixture) markRead(box int) {
-	h.applyExpect(Done, h.boxes[0], Command{MarkNoticeRead: &MarkNoticeRead{h.boxes[box].boxID(), accountIDOf("a")}})
+	h.applyExpect(Done, h.boxes[0], Command{MarkEvictionNoticeRead: &MarkEvictionNoticeRead{h.boxes[box].boxID(), accountIDOf("a")}})
 }
 
 func (h evictionFixture) wantDaysLeft(box int, days time.Duration) {
@@ -64,7 +64,7 @@ func (h evictionFixture) evictSpace(want ResultCode, full ...ident.BoxID) {
 func TestEvictionNotice_StartsWhenReadOrAfterSixtyDays(t *testing.T) {
 	for readOn, left := range map[int64]time.Duration{0: 30, 59: 30, 80: 10, 95: 0} {
 		h := newEvictionFixture(t)
-		h.applyExpect(NotFound, h.boxes[0], Command{MarkNoticeRead: &MarkNoticeRead{h.boxes[1].boxID(), accountIDOf("a")}})
+		h.applyExpect(NotFound, h.boxes[0], Command{MarkEvictionNoticeRead: &MarkEvictionNoticeRead{h.boxes[1].boxID(), accountIDOf("a")}})
 		h.setRefusedAccounts(1, accountIDOf("a"))
 		h.wantDaysLeft(1, 90)
 		h.advanceDays(1, readOn/2)
@@ -82,7 +82,7 @@ func TestEvictionNotice_IgnoresStaleHours(t *testing.T) {
 	h.setRefusedAccounts(1, accountIDOf("a"))
 	unread := h.notice(1).Version
 	h.markRead(1)
-	h.applyExpect(Done, h.boxes[1], Command{AdvanceNotice: &AdvanceNotice{accountIDOf("a"), unread, 24}})
+	h.applyExpect(Done, h.boxes[1], Command{AdvanceEvictionNotice: &AdvanceEvictionNotice{accountIDOf("a"), unread, 24}})
 	h.wantDaysLeft(1, 30)
 	h.advanceDays(1, 30)
 	stale := h.view().BoxSettings(h.boxes[1].boxID())
@@ -100,11 +100,11 @@ func TestEvictionNotice_RestartsForLastCopy(t *testing.T) {
 		h.advanceDays(box, 90)
 	}
 	h.applyExpect(Done, h.boxes[0], Command{RosterChange: &RosterChange{h.lostBoxChange(h.boxes[2], h.boxes[0], h.boxes[1])}})
-	h.evictSpace(Rejected)
+	h.evictSpace(RejectedByRoster)
 	h.advanceDays(0, 0)
 	h.wantDaysLeft(0, 90)
 	h.wantDaysLeft(1, 0) // restarting one of the notices is enough
-	h.evictSpace(Rejected)
+	h.evictSpace(RejectedByRoster)
 	h.advanceDays(0, 90)
 	h.evictSpace(Done)
 }
@@ -138,10 +138,10 @@ func TestMarkSpaceLost_WillingBoxSavesLastCopy(t *testing.T) {
 		h.setRefusedAccounts(box, accountIDOf("a"))
 	}
 	h.advanceDays(0, 89)
-	h.evictSpace(Rejected)
+	h.evictSpace(RejectedByRoster)
 	h.advanceDays(0, 1)
 	h.setRefusedAccounts(2)
-	h.evictSpace(Rejected)
+	h.evictSpace(RejectedByRoster)
 	h.evictSpace(Done, h.boxes[2].boxID())
 }
 

@@ -14,7 +14,7 @@ import (
 type FileEvent struct {
 	Kind         FileEventKind
 	Owner        ident.AccountID
-	Names        []string // a file in a removed folder is named "folder/file"
+	FileNames    []string // a file in a removed folder is named "folder/file"
 	OmittedCount int      // number of files whose names did not fit into the event
 }
 
@@ -34,8 +34,8 @@ const (
 )
 
 const (
-	maxNameAttrs  = 14
-	nameSeparator = "//" // separates the names within one attribute
+	maxFileNameAttrs  = 14
+	fileNameSeparator = "//" // separates the names within one attribute
 )
 
 func nameAttrKey(i int) string { return "names-" + strconv.Itoa(i) }
@@ -44,18 +44,18 @@ func nameAttrKey(i int) string { return "names-" + strconv.Itoa(i) }
 func (r FileEvent) ToEvent() *Event {
 	attrs := map[string]string{"account": string(r.Owner)}
 	field := 0
-	for _, name := range r.Names {
+	for _, name := range r.FileNames {
 		if len(name) > maxTextLen {
 			name = path.Base(name)
 		}
-		if has := attrs[nameAttrKey(field)]; has != "" && len(has+nameSeparator+name) > maxTextLen {
+		if has := attrs[nameAttrKey(field)]; has != "" && len(has+fileNameSeparator+name) > maxTextLen {
 			field++
 		}
-		if field >= maxNameAttrs || checkText(name) != nil {
+		if field >= maxFileNameAttrs || checkText(name) != nil {
 			r.OmittedCount++
 			continue
 		}
-		attrs[nameAttrKey(field)] = strings.TrimPrefix(attrs[nameAttrKey(field)]+nameSeparator+name, nameSeparator)
+		attrs[nameAttrKey(field)] = strings.TrimPrefix(attrs[nameAttrKey(field)]+fileNameSeparator+name, fileNameSeparator)
 	}
 	attrs["more"] = strconv.Itoa(r.OmittedCount)
 	return &Event{Type: string(r.Kind), Attrs: attrs}
@@ -68,9 +68,9 @@ func (e Event) AsFileEvent() (r FileEvent, ok bool) {
 	}
 	r.Owner = ident.AccountID(e.Attrs["account"])
 	r.OmittedCount, _ = strconv.Atoi(e.Attrs["more"]) // a value that is not a number counts as zero
-	for i := range maxNameAttrs {
+	for i := range maxFileNameAttrs {
 		if names := e.Attrs[nameAttrKey(i)]; names != "" {
-			r.Names = append(r.Names, strings.Split(names, nameSeparator)...)
+			r.FileNames = append(r.FileNames, strings.Split(names, fileNameSeparator)...)
 		}
 	}
 	return r, true

@@ -17,12 +17,12 @@ func FuzzRoomMadeFitsARow(f *testing.F) {
 		if slices.Contains(strings.Split(name, "/"), "") {
 			return
 		}
-		e := FileEvent{Kind: TrashPurgedEarly, Owner: "00000000000000aa", Names: slices.Repeat([]string{name}, int(n))}.ToEvent()
+		e := FileEvent{Kind: TrashPurgedEarly, Owner: "00000000000000aa", FileNames: slices.Repeat([]string{name}, int(n))}.ToEvent()
 		if len(name) > maxTextLen {
 			name = path.Base(name)
 		}
 		r, _ := e.AsFileEvent()
-		if err := e.check(); err != nil || len(r.Names)+r.OmittedCount != int(n) || slices.ContainsFunc(r.Names, func(s string) bool { return s != name }) {
+		if err := e.check(); err != nil || len(r.FileNames)+r.OmittedCount != int(n) || slices.ContainsFunc(r.FileNames, func(s string) bool { return s != name }) {
 			t.Errorf("%+v, %v", r, err)
 		}
 	})

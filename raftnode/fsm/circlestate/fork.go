@@ -14,7 +14,7 @@ import (
 // forkPoint is the point at which two circle states diverged.
 type forkPoint struct {
 	index uint64 // log index of the last command that both applied
-	time  int64  // of the last common event; they diverged no earlier
+	time  int64  // time of the last common event; the states diverged no earlier
 }
 
 // findForkPoint returns the point up to which two states agree. It also reports whether source has
@@ -38,19 +38,20 @@ func findForkPoint(source, target View) (f forkPoint, forked bool) {
 	return f, forked
 }
 
-// remembersCommandsOf reports whether v would still remember the last command of an earlier state.
+// remembersCommandsOf reports whether the command IDs that v keeps for deduplication would still
+// include the last command of an earlier circle state.
 func (v View) remembersCommandsOf(earlier View) bool {
-	return v.readMeta().NextCommand < earlier.readMeta().NextCommand+MaxRememberedCommands
+	return v.readMeta().NextCommandSeq < earlier.readMeta().NextCommandSeq+MaxRememberedCommands
 }
 
-// IsSuccessorOf reports whether v contains everything that an earlier state contains. This is true
-// for every later state of the same log.
+// IsSuccessorOf reports whether v contains everything that an earlier circle state contains. This
+// is true for every later state of the same log.
 func (v View) IsSuccessorOf(earlier View) bool {
 	if v.remembersCommandsOf(earlier) {
 		_, forked := findForkPoint(earlier, v)
 		return !forked
 	}
-	return roster.CommonPrefixLen(v.Roster(), earlier.Roster()) == earlier.Roster().Len() && len(BranchCommands(earlier, v, "", false)) == 0
+	return roster.CommonPrefixLen(v.Roster(), earlier.Roster()) == earlier.Roster().Len() && len(BranchMergeCommands(earlier, v, "", false)) == 0
 }
 
 // appPasswordCutoffs returns the times that determine which app passwords of an account were
@@ -59,7 +60,7 @@ func (v View) IsSuccessorOf(earlier View) bool {
 // that only the target has was removed on the branch if it was created at or before removedUntil.
 func (b *branchDiff) appPasswordCutoffs(a, t Account) (createdAfter, removedUntil int64) {
 	switch {
-	case b.fork == nil && b.autonomous:
+	case b.fork == nil && b.isSourceAutonomous:
 		return b.divergedAt, b.divergedAt
 	case b.fork == nil:
 		return b.divergedAt, math.MinInt64
@@ -104,11 +105,11 @@ func (b *branchDiff) mergeReplicaIDs() {
 // did.
 func (b *branchDiff) addIfAccepted(c Command) bool {
 	t := &txn{View: b.target, cmd: c, meta: b.target.readMeta(), roster: b.target.Roster()}
-	t.cmd.ID, t.cmd.Proposer, t.cmd.Time = [16]byte{1}, b.box, 1
+	t.cmd.ID, t.cmd.Proposer, t.cmd.Time = [16]byte{1}, b.mergingBox, 1
 	act, err := c.payload()
 	if err != nil || t.execute(act) != Done {
 		return false
 	}
-	b.add(c)
+	b.addCommand(c)
 	return true
 }

@@ -19,23 +19,23 @@ type ResetKeeperPassword struct {
 	Password  []byte            `cbor:"3,keyasint"`
 	Key       ed25519.PublicKey `cbor:"4,keyasint"`
 	SealedKey []byte            `cbor:"5,keyasint"`
-	// Helper is the user who created the reset link, and must be a keeper who still has their own
-	// key. If Helper is empty, somebody had physical access to the proposing box, and that box's
-	// keeper counts as the helper. If Helper equals Account, the command changes the password of an
-	// existing pending key, whose helper stays the same.
-	Helper ident.AccountID `cbor:"6,keyasint,omitempty"`
+	// HelperAccount is the user who created the password reset link, and must be a keeper who still
+	// has their own key. If HelperAccount is empty, somebody had physical access to the proposing
+	// box, and that box's keeper counts as the helper. If HelperAccount equals Account, the command
+	// changes the password of an existing pending key, whose helper stays the same.
+	HelperAccount ident.AccountID `cbor:"6,keyasint,omitempty"`
 }
 
 // PendingKeeperKey is a keeper's new key after a password reset. It becomes the account's key
-// through a [roster.KindRekey] change that names the same Key and Helper.
+// through a [roster.KindRekey] change that names the same key and helper.
 type PendingKeeperKey struct {
 	Key       ed25519.PublicKey `cbor:"1,keyasint"`
 	SealedKey []byte            `cbor:"2,keyasint"`
-	// Helper is the user who may know the password. It is empty if the password was set at one of
-	// the keeper's own boxes.
-	Helper ident.AccountID `cbor:"3,keyasint,omitempty"`
-	// PasswordHash is the SHA-256 hash of Account.Password. Setting the password in any other way
-	// invalidates the pending key.
+	// HelperAccount is the user who helped with the password reset and may therefore know the new
+	// password. It is empty if the password was set at one of the keeper's own boxes.
+	HelperAccount ident.AccountID `cbor:"3,keyasint,omitempty"`
+	// PasswordHash is the SHA-256 hash of Account.PasswordRecord. Setting the password in any other
+	// way invalidates the pending key.
 	PasswordHash [32]byte `cbor:"4,keyasint"`
 }
 
@@ -43,7 +43,7 @@ type PendingKeeperKey struct {
 func (v View) PendingKeeperKey(id ident.AccountID) (PendingKeeperKey, bool) {
 	var k PendingKeeperKey
 	a, _ := v.Account(id)
-	if len(a.SealedKey) > 0 || !v.get(pendingKeeperKeyKey(id), &k) || k.PasswordHash != sha256.Sum256(a.Password) {
+	if len(a.SealedKeeperKey) > 0 || !v.get(pendingKeeperKeyRowKey(id), &k) || k.PasswordHash != sha256.Sum256(a.PasswordRecord) {
 		return PendingKeeperKey{}, false
 	}
 	return k, true
@@ -54,7 +54,7 @@ func (v View) PendingKeeperKey(id ident.AccountID) (PendingKeeperKey, bool) {
 func (v View) HasKeeperKey(id ident.AccountID) bool {
 	a, _ := v.Account(id)
 	key, isKeeper := v.Roster().KeeperKey(id)
-	return isKeeper && len(a.SealedKey) > 0 && key.Equal(a.KeeperKey)
+	return isKeeper && len(a.SealedKeeperKey) > 0 && key.Equal(a.KeeperKey)
 }
 
 // WithEffectiveKey returns the account with the key under which it would receive a box. That is the
@@ -63,20 +63,22 @@ func (v View) HasKeeperKey(id ident.AccountID) bool {
 func (v View) WithEffectiveKey(a Account) Account {
 	_, isKeeper := v.Roster().KeeperKey(a.ID)
 	if next, hasPendingKey := v.PendingKeeperKey(a.ID); hasPendingKey && !isKeeper {
-		a.KeeperKey, a.SealedKey = next.Key, next.SealedKey
+		a.KeeperKey, a.SealedKeeperKey = next.Key, next.SealedKey
 	}
 	return a
 }
 
-func pendingKeeperKeyKey(id ident.AccountID) []byte { return textKey(tablePendingKeys, string(id)) }
+func pendingKeeperKeyRowKey(id ident.AccountID) []byte {
+	return textKey(tablePendingKeeperKeys, string(id))
+}
 
 func (r *ResetKeeperPassword) check() error {
 	if len(r.Key) != ed25519.PublicKeySize || len(r.Password) == 0 || len(r.SealedKey) == 0 {
 		return errors.New("a password or a key is missing")
 	}
 	err := errors.Join(checkHexID(string(r.Account)), checkSecretSizes(r.Password, r.SealedKey))
-	if r.Helper != "" {
-		err = errors.Join(err, checkHexID(string(r.Helper)))
+	if r.HelperAccount != "" {
+		err = errors.Join(err, checkHexID(string(r.HelperAccount)))
 	}
 	return err
 }
@@ -92,11 +94,11 @@ func (r *ResetKeeperPassword) apply(t *txn) ResultCode {
 	case !helperKnown:
 		return NotAuthorized
 	}
-	a.Password, a.SealedKey = r.Password, nil
+	a.PasswordRecord, a.SealedKeeperKey = r.Password, nil
 	a.SessionEpoch++
 	t.putAccount(a)
-	t.dropTransfersTo(a)
-	t.put(pendingKeeperKeyKey(a.ID), PendingKeeperKey{Key: r.Key, SealedKey: r.SealedKey, Helper: helper, PasswordHash: sha256.Sum256(r.Password)})
+	t.dropBoxTransferPetitionsTo(a)
+	t.put(pendingKeeperKeyRowKey(a.ID), PendingKeeperKey{Key: r.Key, SealedKey: r.SealedKey, HelperAccount: helper, PasswordHash: sha256.Sum256(r.Password)})
 	return Done
 }
 
@@ -104,15 +106,15 @@ func (r *ResetKeeperPassword) apply(t *txn) ResultCode {
 // determined. An account that has lost its own key does not qualify, because it may be controlled
 // by whoever helped to reset it.
 func (r *ResetKeeperPassword) resolveHelper(t *txn) (ident.AccountID, bool) {
-	id := r.Helper
+	id := r.HelperAccount
 	switch id {
 	case r.Account:
 		k, ok := t.PendingKeeperKey(id)
-		return k.Helper, ok
+		return k.HelperAccount, ok
 	case "":
 		box, _ := t.roster.Box(t.cmd.Proposer)
 		if id = box.Keeper; id == r.Account {
-			return "", !box.Gift
+			return "", !box.IsUnclaimedGift
 		}
 	}
 	return id, t.HasKeeperKey(id)
@@ -125,13 +127,13 @@ func (t *txn) checkNewKeeper(kind roster.Kind, body roster.KeeperChangeBody) (Ac
 	a, ok := t.activeAccount(body.Keeper)
 	next, hasPendingKey := t.PendingKeeperKey(a.ID)
 	if hasPendingKey { // the roster decides whether it may replace an existing key
-		a.KeeperKey, a.SealedKey = next.Key, next.SealedKey
+		a.KeeperKey, a.SealedKeeperKey = next.Key, next.SealedKey
 	}
 	switch {
 	case !ok, kind == roster.KindRekey && !hasPendingKey:
 		return a, NotFound
-	case !a.KeeperKey.Equal(body.KeeperKey) || len(a.SealedKey) == 0, kind == roster.KindRekey && next.Helper != body.ResetHelper:
-		return a, Rejected
+	case !a.KeeperKey.Equal(body.KeeperKey) || len(a.SealedKeeperKey) == 0, kind == roster.KindRekey && next.HelperAccount != body.ResetHelper:
+		return a, RejectedByRoster
 	}
 	return a, Done
 }
@@ -161,7 +163,7 @@ func (t *txn) applyKeeperChange(c roster.Change) ResultCode {
 // adoptPendingKey stores an account that has adopted its pending key, and deletes the pending key.
 func (t *txn) adoptPendingKey(a Account) {
 	t.putAccount(a)
-	t.delete(pendingKeeperKeyKey(a.ID))
+	t.delete(pendingKeeperKeyRowKey(a.ID))
 }
 
 // liftKeeperRestrictions removes the refusal, the eviction notice and the quota that the previous
@@ -181,5 +183,5 @@ func (t *txn) keeperChangeEvent(eventType string, r *roster.State, id ident.BoxI
 	house, _ := r.House(box.House)
 	oldKeeper, _ := t.Account(box.Keeper)
 	keeper, _ := t.Account(to)
-	return Event{Type: eventType, Attrs: map[string]string{"box": box.Name, "house": house.Name, "keeper": keeper.Name, "name": oldKeeper.Name}}
+	return Event{Type: eventType, Attrs: map[string]string{"box": box.Name, "house": house.Name, "keeper": keeper.LoginName, "name": oldKeeper.LoginName}}
 }

@@ -13,11 +13,11 @@ func newCircleWithKeepers(t *testing.T, n int) (c *testCircle, m []testMember, g
 	c, m = newCircleWithMembers(t, n)
 	for _, k := range m {
 		c.applyExpect(Done, k, Command{SetBoxSettings: &SetBoxSettings{Settings: BoxSettings{SupportedLevel: 2}}})
-		c.editAccount(k, func(a *Account) { a.SealedKey = []byte("old") })
+		c.editAccount(k, func(a *Account) { a.SealedKeeperKey = []byte("old") })
 	}
 	guest = newTestMember(t, 9)
 	a := guest.newAccount()
-	a.Space, a.SealedKey = 0, []byte("old")
+	a.PersonalSpace, a.SealedKeeperKey = 0, []byte("old")
 	c.applyExpect(Done, m[0], Command{PutAccount: &PutAccount{Account: a}})
 	return c, m, guest
 }
@@ -58,9 +58,9 @@ func TestLevel1_RejectsNewRosterKindsAsUnknown(t *testing.T) {
 	part := c.splitChange(m[1], true, m[1].keeper)
 	for kind := roster.KindHandover; kind <= roster.KindBreakaway+1; kind++ {
 		part.Kind = kind
-		c.applyExpect(Rejected, m[0], rosterCommand(part))
+		c.applyExpect(RejectedByRoster, m[0], rosterCommand(part))
 		c.applyExpect(Invalid, m[0], petitionCommand(part))
-		c.applyExpect(Rejected, m[0], Command{AdmitBox: &AdmitBox{Change: part}})
+		c.applyExpect(RejectedByRoster, m[0], Command{AdmitBox: &AdmitBox{Change: part}})
 	}
 	c.applyExpect(CircleLevelTooLow, m[0], Command{DropPetition: &DropPetition{Account: m[0].account}})
 	c.applyExpect(CircleLevelTooLow, m[0], c.resetPasswordCommand(m[0], ""))
@@ -70,9 +70,9 @@ func TestHandover_RequiresRecipientsOwnKey(t *testing.T) {
 	c, m, guest := newCircleWithKeepers(t, 3)
 	stranger, forged := newTestMember(t, 8), guest
 	forged.keeper = stranger.keeper
-	c.editAccount(m[2], func(a *Account) { a.SealedKey = nil })
+	c.editAccount(m[2], func(a *Account) { a.SealedKeeperKey = nil })
 	for i, to := range []testMember{stranger, forged, m[2]} {
-		want := []ResultCode{NotFound, Rejected, Rejected}[i]
+		want := []ResultCode{NotFound, RejectedByRoster, RejectedByRoster}[i]
 		c.applyExpect(want, m[0], petitionCommand(roster.NewHandover(c.handoverBody(m[0], to), m[0].keeper)))
 		c.applyExpect(want, m[0], rosterCommand(roster.NewHandover(c.handoverBody(m[0], to), m[0].keeper, to.keeper)))
 	}
@@ -91,7 +91,7 @@ func TestHandover_RequiresRecipientsOwnKey(t *testing.T) {
 func (c *testCircle) resetPasswordCommand(m testMember, helper ident.AccountID) Command {
 	return Command{ResetKeeperPassword: &ResetKeeperPassword{
 		Account: m.account, IfVersion: c.account(m.account).Version, Password: []byte{byte(c.index)},
-		Key: m.keeper.Public(), SealedKey: []byte("new"), Helper: helper,
+		Key: m.keeper.Public(), SealedKey: []byte("new"), HelperAccount: helper,
 	}}
 }
 
@@ -115,24 +115,24 @@ func TestRekey_HelperCannotVouch(t *testing.T) {
 		cmd := c.resetPasswordCommand(a, tt.named)
 		c.applyExpect(Done, tt.at, cmd)
 		c.applyExpect(VersionConflict, tt.at, cmd)
-		if got, ok := c.view().PendingKeeperKey(a.account); !ok || got.Helper != tt.want {
-			t.Errorf("at %s with %q: got helper %q, want %q", tt.at.name, tt.named, got.Helper, tt.want)
+		if got, ok := c.view().PendingKeeperKey(a.account); !ok || got.HelperAccount != tt.want {
+			t.Errorf("at %s with %q: got helper %q, want %q", tt.at.name, tt.named, got.HelperAccount, tt.want)
 		}
 	}
 	c.applyExpect(NotAuthorized, a, c.resetPasswordCommand(m[2], a.account))
-	c.editAccount(a, func(a *Account) { a.Password = []byte("by another way") })
+	c.editAccount(a, func(a *Account) { a.PasswordRecord = []byte("by another way") })
 	c.applyExpect(NotFound, a, rekey(m[1].account, m[2]))
 
 	c.applyExpect(Done, a, c.resetPasswordCommand(a, m[1].account))
-	c.applyExpect(Rejected, a, rekey("", m[1]))
+	c.applyExpect(RejectedByRoster, a, rekey("", m[1]))
 	c.applyExpect(PetitionPending, a, rekey(m[1].account, m[1]))
 	c.applyExpect(Done, a, rekey(m[1].account, m[2]))
 	c.wantLastEvent("box-rekeyed", 0)
 	_, waits := c.view().PendingKeeperKey(a.account)
-	if got := c.account(a.account); !got.KeeperKey.Equal(a.keeper.Public()) || string(got.SealedKey) != "new" || got.SessionEpoch != 5 || waits {
+	if got := c.account(a.account); !got.KeeperKey.Equal(a.keeper.Public()) || string(got.SealedKeeperKey) != "new" || got.SessionEpoch != 5 || waits {
 		t.Errorf("got %+v; a key waits: %t", got, waits)
 	}
-	c.applyExpect(Rejected, a, rosterCommand(c.lostBoxChange(m[2], m[0], m[1])))
+	c.applyExpect(RejectedByRoster, a, rosterCommand(c.lostBoxChange(m[2], m[0], m[1])))
 	c.applyExpect(Done, a, rosterCommand(c.lostBoxChange(m[2], a, m[1])))
 }
 
@@ -146,10 +146,10 @@ func TestInheritance_WaitsThirtyDaysAndLoginCancelsIt(t *testing.T) {
 	c.now = body.Time + InheritanceDelay - 10
 	c.applyExpect(PetitionPending, m[1], petitionCommand(all))
 	c.wantLastEvent("heir-named", 1)
-	c.applyExpect(Done, m[2], NewAliveCommand(m[1].account))
+	c.applyExpect(Done, m[2], NewProofOfLifeCommand(m[1].account))
 	c.wantLastEvent("heir-named", 1)
 	late := c.completeInheritanceCommand()
-	c.applyExpect(Done, m[2], NewAliveCommand(m[0].account))
+	c.applyExpect(Done, m[2], NewProofOfLifeCommand(m[0].account))
 	c.wantLastEvent("heir-dropped", 0)
 	c.applyExpect(NotFound, m[1], late) // from a box that had not seen the withdrawal
 
@@ -187,7 +187,7 @@ func TestCircleSplit_PreservesQuorum(t *testing.T) {
 	c.applyExpect(PetitionPending, m[0], petitionCommand(first))
 	c.applyExpect(NotAuthorized, m[2], Command{DropPetition: &DropPetition{petitionID(first), m[2].account}})
 	c.applyExpect(PetitionPending, m[1], petitionCommand(c.splitChange(m[2], false, m[1].keeper))) // left to the leader, which knows who votes
-	c.applyExpect(Done, m[0], rosterCommand(c.view().PendingDepartures()[0]))
+	c.applyExpect(Done, m[0], rosterCommand(c.view().PendingBoxRemovals()[0]))
 	c.wantLastEvent("box-parted", 0)
 	c.applyExpect(InactiveBox, m[2], Command{SetBoxSettings: &SetBoxSettings{}})
 }
@@ -196,13 +196,13 @@ func TestCircleSplit_PreservesQuorum(t *testing.T) {
 // waiting period of the only open petition.
 func (c *testCircle) completeInheritanceCommand() Command {
 	p := c.view().Petitions()[0]
-	return Command{SignPetition: &SignPetition{Change: p.Change, ElapsedDueAt: p.DueAt}}
+	return Command{SignPetition: &SignPetition{Change: p.Change, AwaitedInheritanceDueAt: p.InheritanceDueAt}}
 }
 
 func TestPetition_IsDroppedWhenKeyIsLost(t *testing.T) {
 	c, m, guest := newCircleWithKeepers(t, 3)
 	c.applyExpect(PetitionPending, m[0], petitionCommand(roster.NewHandover(c.handoverBody(m[0], guest), m[0].keeper)))
-	c.editAccount(testMember{box: m[0].box, account: guest.account}, func(a *Account) { a.Password = []byte("with the old one") })
+	c.editAccount(testMember{box: m[0].box, account: guest.account}, func(a *Account) { a.PasswordRecord = []byte("with the old one") })
 	c.wantLastEvent("account-added", 1)
 	c.editAccount(testMember{box: m[0].box, account: guest.account}, func(a *Account) { a.KeeperKey = newTestMember(t, 7).keeper.Public() })
 	c.wantLastEvent("account-added", 0)
@@ -225,7 +225,7 @@ func TestHandover_FormerKeeperUsesPendingKey(t *testing.T) {
 	a.keeper = newTestMember(t, 8).keeper
 	c.applyExpect(Done, m[1], c.resetPasswordCommand(a, m[1].account))
 	c.applyExpect(Done, m[1], Command{SetBoxSettings: &SetBoxSettings{Settings: BoxSettings{SupportedLevel: 2, RefusedAccounts: []ident.AccountID{a.account}}}})
-	c.applyExpect(Rejected, m[1], rosterCommand(roster.NewHandover(c.handoverBody(m[1], a), m[1].keeper, a.keeper))) // would bypass the signatures of the box and the witness
+	c.applyExpect(RejectedByRoster, m[1], rosterCommand(roster.NewHandover(c.handoverBody(m[1], a), m[1].keeper, a.keeper))) // would bypass the signatures of the box and the witness
 	c.applyExpect(Done, m[1], rosterCommand(c.lostBoxChange(m[0], m[1], m[2])))
 	c.applyExpect(Done, m[1], rosterCommand(roster.NewHandover(c.handoverBody(m[1], a), m[1].keeper, a.keeper)))
 	if v := c.view(); !v.HasKeeperKey(a.account) || v.HasKeeperKey(m[1].account) || len(v.BoxSettings(m[1].boxID()).RefusedAccounts) > 0 {

@@ -34,18 +34,18 @@ func (c *Command) RequiredLevel() uint64 {
 	case *RosterChange:
 		return a.Change.Kind.Level()
 	case *SignPetition:
-		return max(a.Change.Kind.Level(), level2If(a.ElapsedDueAt != 0))
+		return max(a.Change.Kind.Level(), level2If(a.AwaitedInheritanceDueAt != 0))
 	case *Takeover:
 		return a.Change.Level()
 	case *ReviewCredential:
 		return CredentialOriginLevel
 	case *ResetKeeperPassword, *DropPetition:
 		return 2
-	case *ChooseSide, *AdvanceLeaveTimer:
+	case *ChooseSplitSide, *AdvanceLeaveTimer:
 		return 2
 	case *UpdatePendingMerge, *MergeCircle:
 		return 2
-	case *AdvanceNotice, *MarkSpaceLost, *ResetLostSpace:
+	case *AdvanceEvictionNotice, *MarkSpaceLost, *ResetLostSpace:
 		return 2
 	case *PutAccount:
 		return a.Space.requiredLevel()
@@ -57,7 +57,7 @@ func (c *Command) RequiredLevel() uint64 {
 		return a.Space.requiredLevel()
 	case *SetBoxSettings:
 		return a.Settings.requiredLevel()
-	case *SetMember, *SetOwner, *SoftDeleteSpace, *PurgeSpace, *SetSite, *PutLink, *DropLink, *MarkNoticeRead:
+	case *SetMember, *SetOwner, *SoftDeleteSpace, *PurgeSpace, *SetSite, *PutShareLink, *DropShareLink, *MarkEvictionNoticeRead:
 		return 2
 	}
 	return 1
@@ -82,7 +82,7 @@ func (n *SpaceSpec) requiredLevel() uint64 {
 }
 
 func (b *BoxSettings) requiredLevel() uint64 {
-	return level2If(len(b.EvictionNotices) > 0 || len(b.AccountQuotas) > 0 || len(b.HiddenSites) > 0 || b.QuotaConfirmed)
+	return level2If(len(b.EvictionNotices) > 0 || len(b.AccountQuotas) > 0 || len(b.HiddenSites) > 0 || b.IsQuotaConfirmed)
 }
 
 // admitSupportedLevel rejects a box that does not support the circle's format level. Otherwise it

@@ -50,7 +50,7 @@ func (c *testCircle) randomLevel1Command(rng *rand.Rand, by testMember, m []test
 	s, _ := v.Space(other.ID)
 	p, _ := v.Placement(other.ID)
 	moved := who.newAccount()
-	moved.Space = other.ID
+	moved.PersonalSpace = other.ID
 	sealed, hash, key := "value/account/"+string(who.account)+"/mail", [32]byte{byte(n % 2)}, make([]byte, 16)
 	all := []Command{
 		{PutAccount: &PutAccount{Account: who.newAccount(), Space: made}},
@@ -65,11 +65,11 @@ func (c *testCircle) randomLevel1Command(rng *rand.Rand, by testMember, m []test
 		{SetPlacement: &SetPlacement{Shard: other.ID, IfVersion: p.Version, Replicas: box.spaceSpec(m[0]).Replicas, NextReplicaID: 3}},
 		{BeginEra: &BeginEra{Shard: other.ID, IfVersion: p.Version, Box: by.boxID(), Replica: p.NextReplicaID + 1, Voters: []ident.BoxID{box.boxID()}}},
 		{SetBoxSettings: &SetBoxSettings{BoxSettings{SupportedLevel: 2, RefusedAccounts: []ident.AccountID{who.account}, UpdatingUntil: c.now + rng.Int64N(30)}}},
-		{Invite: &Invite{Hash: hash, InvitedBy: who.account, Expires: c.now + rng.Int64N(60)}},
+		{Invite: &Invite{Hash: hash, InvitedBy: who.account, ExpiresAt: c.now + rng.Int64N(60)}},
 		{UseInvite: &UseInvite{Hash: hash, Account: who.newAccount(), Space: made}},
 		{LogEvent: &Event{Type: who.name}},
-		{PutSealed: &PutSealed{Name: sealed, Value: key}},
-		{DropSealed: &DropSealed{Name: sealed}},
+		{PutSealedValue: &PutSealedValue{Name: sealed, Value: key}},
+		{DropSealedValue: &DropSealedValue{Name: sealed}},
 		{TakeLease: &TakeLease{Name: "lease", Holder: [16]byte{byte(n)}, Duration: 20}},
 	}
 	switch i := rng.IntN(len(all) + 3); i - len(all) {

@@ -19,31 +19,31 @@ func (c *testCircle) setSupportedLevel(level uint64, boxes ...testMember) {
 // level2Commands returns one command of each kind that level 2 introduced, and one for each place
 // in which a level 2 field can occur.
 func level2Commands(m testMember) []Command {
-	history, person := &BranchHistory{IfLastChange: 1, Changes: ChangeHistory{2}}, m.newAccount()
+	history, person := &BranchHistory{IfLastChangeID: 1, ChangeIDs: ChangeHistory{2}}, m.newAccount()
 	list := []Command{
 		{SetMember: &SetMember{siteID, m.account, PermissionAdd, history}},
 		{SetOwner: &SetOwner{siteID, m.account, history}},
 		{SoftDeleteSpace: &SoftDeleteSpace{siteID, true, history}},
 		{PurgeSpace: &PurgeSpace{siteID, 1}},
 		{SetSite: &SetSite{siteID, 1, Site{AudienceLinkHolders, []string{"eggs.example"}}, history}},
-		{PutLink: &PutLink{ShareLink{Hash: [32]byte{1}, Space: siteID, Node: [16]byte{1}, AllowView: true, CreatedBy: m.account}, 1, history}},
-		{DropLink: &DropLink{siteID, [32]byte{1}}},
-		{MarkNoticeRead: &MarkNoticeRead{m.boxID(), m.account}},
+		{PutShareLink: &PutShareLink{ShareLink{KeyHash: [32]byte{1}, Space: siteID, Node: [16]byte{1}, AllowView: true, CreatedBy: m.account}, 1, history}},
+		{DropShareLink: &DropShareLink{siteID, [32]byte{1}}},
+		{MarkEvictionNoticeRead: &MarkEvictionNoticeRead{m.boxID(), m.account}},
 		{ResetKeeperPassword: &ResetKeeperPassword{Account: m.account, Password: []byte{1}, Key: unrelatedPublicKey(), SealedKey: []byte{1}}},
 		{DropPetition: &DropPetition{Account: m.account}},
-		{SignPetition: &SignPetition{ElapsedDueAt: 1}},
-		{ChooseSide: &ChooseSide{SideChoice{Account: m.account, Stay: StayOnBothSides}}},
+		{SignPetition: &SignPetition{AwaitedInheritanceDueAt: 1}},
+		{ChooseSplitSide: &ChooseSplitSide{SideChoice{Account: m.account, ChosenSide: StayOnBothSides}}},
 		{AdvanceLeaveTimer: &AdvanceLeaveTimer{Account: m.account, Elapsed: 1}},
 		{UpdatePendingMerge: &UpdatePendingMerge{Step: MergeStepFreeze, Ticket: "t"}},
-		{MergeCircle: &MergeCircle{From: "0123456789abcdef0123456789abcdef", Parts: 1}},
+		{MergeCircle: &MergeCircle{JoiningCircleID: "0123456789abcdef0123456789abcdef", BundlePartCount: 1}},
 		{AdmitBox: &AdmitBox{SupportedLevel: 2}},
-		{AdvanceNotice: &AdvanceNotice{m.account, 1, 1}},
+		{AdvanceEvictionNotice: &AdvanceEvictionNotice{m.account, 1, 1}},
 		{MarkSpaceLost: &MarkSpaceLost{siteID, 1, true, []ident.BoxID{m.boxID()}}},
 		{ResetLostSpace: &ResetLostSpace{siteID, 1, m.boxID(), 2}},
 		{SetBoxSettings: &SetBoxSettings{BoxSettings{EvictionNotices: map[ident.AccountID]EvictionNotice{m.account: {}}}}},
 		{SetBoxSettings: &SetBoxSettings{BoxSettings{AccountQuotas: map[ident.AccountID]int64{m.account: 0}}}},
 		{SetBoxSettings: &SetBoxSettings{BoxSettings{HiddenSites: []ident.ShardID{7}}}},
-		{SetBoxSettings: &SetBoxSettings{BoxSettings{QuotaConfirmed: true}}},
+		{SetBoxSettings: &SetBoxSettings{BoxSettings{IsQuotaConfirmed: true}}},
 	}
 	for _, s := range []Space{{Members: []Member{{accountIDOf("b"), PermissionView}}}, {DeletedAt: 1}, {Site: &Site{}}, {IsSharedFolder: true}} {
 		s.ID, s.Name, s.Owner = 7, "eggs", m.account
@@ -133,7 +133,7 @@ func TestBranchCommands_RespectTargetLevel(t *testing.T) {
 		branch.setSupportedLevel(2, m...)
 		branch.runScenario(baseSharingScenario)
 		branch.applyExpect(Done, m[0], Command{SetBoxSettings: &SetBoxSettings{BoxSettings{
-			SupportedLevel: 2, RefusedAccounts: []ident.AccountID{accountIDOf("a")}, AccountQuotas: map[ident.AccountID]int64{accountIDOf("b"): 5}, HiddenSites: []ident.ShardID{siteID}, QuotaConfirmed: true,
+			SupportedLevel: 2, RefusedAccounts: []ident.AccountID{accountIDOf("a")}, AccountQuotas: map[ident.AccountID]int64{accountIDOf("b"): 5}, HiddenSites: []ident.ShardID{siteID}, IsQuotaConfirmed: true,
 		}}})
 		c.mergeBranch(m[0], branch, true)
 		want := branch.view().BoxSettings(m[0].boxID())

@@ -9,11 +9,11 @@ import (
 // MaxLinksPerSpace is the maximum number of share links of one space.
 const MaxLinksPerSpace = 1024
 
-// ShareLink gives anyone who knows the key behind Hash access to a space, or to one file or folder
-// in it.
+// ShareLink gives anyone who knows the key behind KeyHash access to a space, or to one file or
+// folder in it.
 type ShareLink struct {
-	Hash  [32]byte      `cbor:"1,keyasint"`
-	Space ident.ShardID `cbor:"2,keyasint"`
+	KeyHash [32]byte      `cbor:"1,keyasint"`
+	Space   ident.ShardID `cbor:"2,keyasint"`
 	// Node is the catalog node ID of a file or folder. Zero means the whole space, which then must
 	// not be a personal space.
 	Node [16]byte `cbor:"3,keyasint,omitzero"`
@@ -25,30 +25,30 @@ type ShareLink struct {
 	KeepGeotags bool `cbor:"6,keyasint,omitempty"`
 	// ExpiresAt is the expiry time in Unix milliseconds. Zero means that the link does not expire.
 	ExpiresAt int64 `cbor:"7,keyasint,omitempty"`
-	// Password is a password record of appliance/account, or empty if the link has no password.
-	Password []byte `cbor:"8,keyasint,omitempty"`
+	// PasswordRecord is a password record of appliance/account, or empty if the link has no password.
+	PasswordRecord []byte `cbor:"8,keyasint,omitempty"`
 	// CreatedBy is the user who created the link, and who managed the space at that time.
 	CreatedBy ident.AccountID `cbor:"9,keyasint"`
-	// Created and Version are set by Apply.
-	Created int64  `cbor:"10,keyasint,omitempty"`
-	Version uint64 `cbor:"11,keyasint,omitempty"`
+	// CreatedAt and Version are set by Apply.
+	CreatedAt int64  `cbor:"10,keyasint,omitempty"`
+	Version   uint64 `cbor:"11,keyasint,omitempty"`
 	// Salt is random and is never revealed to visitors. The link's key can be derived again from
 	// the salt and a sealed secret of the circle.
 	Salt [16]byte `cbor:"12,keyasint,omitzero"`
 }
 
-// PutLink creates a share link if IfVersion is zero. Otherwise it updates the link whose Version
+// PutShareLink creates a share link if IfVersion is zero. Otherwise it updates the link whose Version
 // equals IfVersion. Space, Node and CreatedBy cannot be changed.
-type PutLink struct {
+type PutShareLink struct {
 	Link          ShareLink      `cbor:"1,keyasint"`
 	IfVersion     uint64         `cbor:"2,keyasint,omitempty"`
 	BranchHistory *BranchHistory `cbor:"3,keyasint,omitempty"`
 }
 
-// DropLink deletes a share link, so that its key never gives access to the space again. It also
+// DropShareLink deletes a share link, so that its key never gives access to the space again. It also
 // applies to a link that the circle does not know, because a branch merge might still add that
 // link.
-type DropLink struct {
+type DropShareLink struct {
 	Space ident.ShardID `cbor:"1,keyasint"`
 	Hash  [32]byte      `cbor:"2,keyasint"`
 }
@@ -75,7 +75,7 @@ func (v View) UsableShareLink(hash [32]byte, at int64) (ShareLink, bool) {
 
 // ShareLinks returns the share links of a space, including expired ones, ordered by hash.
 func (v View) ShareLinks(space ident.ShardID) (list []ShareLink) {
-	for key, b := range v.r.Scan(numberKey(tableLinks, uint64(space)), nil) {
+	for key, b := range v.r.Scan(numberKey(tableShareLinks, uint64(space)), nil) {
 		var l ShareLink
 		if v.decode(key, b, &l) {
 			list = append(list, l)
@@ -85,33 +85,33 @@ func (v View) ShareLinks(space ident.ShardID) (list []ShareLink) {
 }
 
 func linkKey(space ident.ShardID, hash [32]byte) []byte {
-	return append(numberKey(tableLinks, uint64(space)), hash[:]...)
+	return append(numberKey(tableShareLinks, uint64(space)), hash[:]...)
 }
 
-func linkHashKey(hash [32]byte) []byte { return append([]byte{tableLinkHashes}, hash[:]...) }
+func linkHashKey(hash [32]byte) []byte { return append([]byte{tableShareLinkHashes}, hash[:]...) }
 
 func linkHistoryKey(space ident.ShardID, hash [32]byte) []byte {
 	return historyKey(space, settingLink, string(hash[:]))
 }
 
-func (p *PutLink) check() error {
+func (p *PutShareLink) check() error {
 	l := p.Link
-	if l.Hash == ([32]byte{}) || !l.AllowView && !l.AllowUpload || l.ExpiresAt < 0 {
+	if l.KeyHash == ([32]byte{}) || !l.AllowView && !l.AllowUpload || l.ExpiresAt < 0 {
 		return errors.New("a link without a key, a right or a proper end")
 	}
-	return errors.Join(checkHexID(string(l.CreatedBy)), checkSecretSizes(l.Password), p.BranchHistory.check())
+	return errors.Join(checkHexID(string(l.CreatedBy)), checkSecretSizes(l.PasswordRecord), p.BranchHistory.check())
 }
 
-func (d *DropLink) check() error { return nil }
+func (d *DropShareLink) check() error { return nil }
 
-func (p *PutLink) apply(t *txn) ResultCode {
+func (p *PutShareLink) apply(t *txn) ResultCode {
 	l := p.Link
-	switch old, known := t.ShareLink(l.Hash); {
+	switch old, known := t.ShareLink(l.KeyHash); {
 	case p.IfVersion == 0:
 		if code := t.checkNewLink(l); code != Done {
 			return code
 		}
-		l.Created = t.cmd.Time
+		l.CreatedAt = t.cmd.Time
 	case !known:
 		return NotFound
 	case old.Version != p.IfVersion:
@@ -119,12 +119,12 @@ func (p *PutLink) apply(t *txn) ResultCode {
 	case old.Space != l.Space || old.Node != l.Node || old.CreatedBy != l.CreatedBy:
 		return Invalid
 	default:
-		l.Created = old.Created
+		l.CreatedAt = old.CreatedAt
 	}
 	l.Version = t.index
-	t.put(linkKey(l.Space, l.Hash), l)
-	t.put(linkHashKey(l.Hash), l.Space)
-	return t.recordChange(linkHistoryKey(l.Space, l.Hash), p.BranchHistory)
+	t.put(linkKey(l.Space, l.KeyHash), l)
+	t.put(linkHashKey(l.KeyHash), l.Space)
+	return t.recordChange(linkHistoryKey(l.Space, l.KeyHash), p.BranchHistory)
 }
 
 // checkNewLink returns Done if the share link can be created, and otherwise the reason why it
@@ -138,15 +138,15 @@ func (v View) checkNewLink(l ShareLink) ResultCode {
 		return NotAuthorized
 	case l.Node == [16]byte{} && v.IsPersonalSpace(s):
 		return Invalid
-	case v.has(linkHashKey(l.Hash)), v.has(linkHistoryKey(l.Space, l.Hash)):
+	case v.has(linkHashKey(l.KeyHash)), v.has(linkHistoryKey(l.Space, l.KeyHash)):
 		return AlreadyExists
-	case v.countKeys(numberKey(tableLinks, uint64(l.Space))) >= MaxLinksPerSpace:
+	case v.countKeys(numberKey(tableShareLinks, uint64(l.Space))) >= MaxLinksPerSpace:
 		return LimitReached
 	}
 	return Done
 }
 
-func (d *DropLink) apply(t *txn) ResultCode {
+func (d *DropShareLink) apply(t *txn) ResultCode {
 	if l, known := t.ShareLink(d.Hash); known && l.Space != d.Space || !t.has(spaceKey(d.Space)) {
 		return NotFound
 	}
@@ -164,7 +164,7 @@ func (t *txn) dropLink(space ident.ShardID, hash [32]byte) {
 func (t *txn) dropLinksBy(space ident.ShardID, by ident.AccountID) {
 	for _, l := range t.ShareLinks(space) {
 		if l.CreatedBy == by {
-			t.dropLink(space, l.Hash)
+			t.dropLink(space, l.KeyHash)
 		}
 	}
 }

@@ -12,26 +12,27 @@ import (
 // era of the space.
 type LostSpace struct {
 	Since int64 `cbor:"1,keyasint,omitempty"`
-	// RefusingBoxes lists the boxes that refused the space when the last notice period ended. Only
-	// those boxes discard what they have of it. An empty list means that the space's boxes are
-	// gone.
+	// RefusingBoxes lists the boxes that refused to store the space when the period of the last
+	// eviction notice ended. Only those boxes discard what they have of the space. An empty list
+	// means that the space's boxes are gone.
 	RefusingBoxes []ident.BoxID `cbor:"2,keyasint,omitempty"`
 }
 
-// IsSpaceLost reports whether a space has no replica placed on an active box. [Placement.Lost] is
-// set later, once the other boxes have been asked.
+// IsSpaceLost reports whether a space has no replica placed on an active box.
+// [Placement.LossRecord] is set later, once the other boxes have been asked whether they have any
+// data of the space.
 func (v View) IsSpaceLost(id ident.ShardID) bool {
 	p, ok := v.Placement(id)
 	return ok && id != ident.CircleShard && len(v.activeReplicas(p)) == 0
 }
 
 // MarkSpaceLost removes all replicas from the space whose placement has Version IfVersion. Either
-// the proposer has asked all boxes and none has any data of the space, or Evicted is set and all
-// notice periods have ended.
+// the proposer has asked all boxes and none has any data of the space, or IsEviction is set and the
+// periods of all eviction notices have ended.
 type MarkSpaceLost struct {
-	Space     ident.ShardID `cbor:"1,keyasint"`
-	IfVersion uint64        `cbor:"2,keyasint"`
-	Evicted   bool          `cbor:"3,keyasint,omitempty"`
+	Space      ident.ShardID `cbor:"1,keyasint"`
+	IfVersion  uint64        `cbor:"2,keyasint"`
+	IsEviction bool          `cbor:"3,keyasint,omitempty"`
 	// FullBoxes lists the boxes that are willing to hold the space but cannot take it. If any other
 	// box is willing, an eviction is rejected.
 	FullBoxes []ident.BoxID `cbor:"4,keyasint,omitempty"`
@@ -59,19 +60,19 @@ func (l *MarkSpaceLost) apply(t *txn) ResultCode {
 	switch {
 	case !ok:
 		return NotFound
-	case p.Version != l.IfVersion, p.Lost != nil:
+	case p.Version != l.IfVersion, p.LossRecord != nil:
 		return VersionConflict
 	}
 	loss, eventSuffix := &LostSpace{Since: t.cmd.Time}, "lost"
-	if l.Evicted {
+	if l.IsEviction {
 		if loss.RefusingBoxes, eventSuffix = t.boxesRefusing(s.Owner), "given-up"; !l.canEvict(t, s, t.activeReplicas(p)) {
-			return Rejected
+			return RejectedByRoster
 		}
 	}
-	if len(t.SplitOffHolders(s.ID)) > 0 {
+	if len(t.SpaceHoldersOnOtherSide(s.ID)) > 0 {
 		eventSuffix = "parted"
 	}
-	p.Replicas, p.Lost = nil, loss
+	p.Replicas, p.LossRecord = nil, loss
 	t.putPlacement(s.ID, p)
 	t.logSpaceEvent(s, eventSuffix)
 	return Done
@@ -87,8 +88,8 @@ func (t *txn) boxesRefusing(who ident.AccountID) (boxes []ident.BoxID) {
 	return boxes
 }
 
-// canEvict checks the proposer's plan against the settings that keepers may have changed since the
-// plan was made.
+// canEvict reports whether the eviction that the proposer planned is still allowed by the box
+// settings, which keepers may have changed since the plan was made.
 func (l *MarkSpaceLost) canEvict(t *txn, s Space, last []placement.Replica) bool {
 	for _, b := range t.roster.Members() {
 		// mutant: a tick comes too late
@@ -116,7 +117,7 @@ func (b *ResetLostSpace) apply(t *txn) ResultCode {
 	switch {
 	case !ok:
 		return NotFound
-	case p.Version != b.IfVersion, p.Lost == nil:
+	case p.Version != b.IfVersion, p.LossRecord == nil:
 		return VersionConflict
 	case b.Replica < p.NextReplicaID:
 		return Invalid // Invariant: a replica ID is never reused.
@@ -133,7 +134,7 @@ func (b *ResetLostSpace) apply(t *txn) ResultCode {
 // an album, because all users can read the event log.
 func (t *txn) logSpaceEvent(s Space, eventSuffix string) {
 	owner, _ := t.Account(s.Owner)
-	kind, attrs := "album-", map[string]string{"name": owner.Name}
+	kind, attrs := "album-", map[string]string{"name": owner.LoginName}
 	if t.IsPersonalSpace(s) {
 		kind = "files-"
 	} else if s.Site != nil {

@@ -79,7 +79,7 @@ func (s *Space) setMember(account ident.AccountID, perm Permission) {
 // removed account. A personal space has no members, is not a site and never changes its owner.
 func (v View) IsPersonalSpace(s Space) bool {
 	a, ok := v.Account(s.Owner)
-	return ok && a.Space == s.ID
+	return ok && a.PersonalSpace == s.ID
 }
 
 // IsAlbum reports whether a space is an album or a shared folder, which means that it is neither a
@@ -176,7 +176,7 @@ func (t *txn) transferOwnership(s Space, owner ident.AccountID, b *BranchHistory
 // shared stays available to those it was shared with. Share links to the user's personal files are
 // deleted, because no other user could delete them.
 func (t *txn) removeFromAllSpaces(a Account) {
-	t.dropLinksBy(a.Space, a.ID)
+	t.dropLinksBy(a.PersonalSpace, a.ID)
 	for _, s := range t.SpacesOf(a.ID) {
 		if s.Owner != a.ID {
 			s.setMember(a.ID, PermissionNone)

@@ -16,24 +16,25 @@ import (
 // MaxMergeBundleSize is the maximum size of an encoded MergeBundle, in bytes.
 const MaxMergeBundleSize = 2 << 20
 
-// logoutsPrefix is the prefix of the values in which boxes list the sessions that were logged out.
+// logoutsPrefix is the name prefix of the sealed values in which boxes list the sessions that were
+// logged out.
 const logoutsPrefix = "logout"
 
 // MergeBundle holds the records that a circle brings along when it merges into another circle. It
 // does not include passkeys, invites, petitions, the event log or encrypted sealed values.
 type MergeBundle struct {
-	Circle ident.CircleID `cbor:"1,keyasint"`
-	Name   string         `cbor:"2,keyasint"`
-	Level  uint64         `cbor:"3,keyasint"`
+	JoiningCircleID   ident.CircleID `cbor:"1,keyasint"`
+	JoiningCircleName string         `cbor:"2,keyasint"`
+	Level             uint64         `cbor:"3,keyasint"`
 	// NextReplicaID is higher than every replica ID that the joining circle's own shard has used.
-	NextReplicaID   ident.ReplicaID                      `cbor:"4,keyasint"`
-	Boxes           []MergeBundleBox                     `cbor:"5,keyasint"`
-	Accounts        []Account                            `cbor:"6,keyasint"`
-	PendingKeys     map[ident.AccountID]PendingKeeperKey `cbor:"7,keyasint,omitempty"`
-	Spaces          []MergeBundleSpace                   `cbor:"8,keyasint,omitempty"`
-	PurgedSpaces    []ident.ShardID                      `cbor:"9,keyasint,omitempty"`
-	CompletedMerges []CompletedMerge                     `cbor:"10,keyasint,omitempty"`
-	Logouts         map[ident.BoxID][]byte               `cbor:"11,keyasint,omitempty"`
+	NextReplicaID     ident.ReplicaID                      `cbor:"4,keyasint"`
+	Boxes             []MergeBundleBox                     `cbor:"5,keyasint"`
+	Accounts          []Account                            `cbor:"6,keyasint"`
+	PendingKeeperKeys map[ident.AccountID]PendingKeeperKey `cbor:"7,keyasint,omitempty"`
+	Spaces            []MergeBundleSpace                   `cbor:"8,keyasint,omitempty"`
+	PurgedSpaces      []ident.ShardID                      `cbor:"9,keyasint,omitempty"`
+	CompletedMerges   []CompletedMerge                     `cbor:"10,keyasint,omitempty"`
+	LoggedOutSessions map[ident.BoxID][]byte               `cbor:"11,keyasint,omitempty"`
 }
 
 // MergeBundleBox is an active box of the joining circle, with the roster change of kind
@@ -57,8 +58,8 @@ func (v View) MergeBundle() MergeBundle {
 	e, _ := v.PendingMerge()
 	p, _ := v.Placement(ident.CircleShard)
 	d := MergeBundle{
-		Circle: r.Circle(), Name: r.Name(), Level: v.Level(), NextReplicaID: p.NextReplicaID, PurgedSpaces: v.PurgedSpaces(), CompletedMerges: v.CompletedMerges(),
-		PendingKeys: map[ident.AccountID]PendingKeeperKey{}, Logouts: map[ident.BoxID][]byte{},
+		JoiningCircleID: r.Circle(), JoiningCircleName: r.Name(), Level: v.Level(), NextReplicaID: p.NextReplicaID, PurgedSpaces: v.PurgedSpaces(), CompletedMerges: v.CompletedMerges(),
+		PendingKeeperKeys: map[ident.AccountID]PendingKeeperKey{}, LoggedOutSessions: map[ident.BoxID][]byte{},
 	}
 	for _, b := range r.Members() {
 		change := roster.NewMergeAdmit(admissionBody(r, b))
@@ -67,14 +68,14 @@ func (v View) MergeBundle() MergeBundle {
 		}
 		d.Boxes = append(d.Boxes, MergeBundleBox{change, v.BoxSettings(b.ID)})
 		if s, ok := v.SealedValue(logoutsPrefix + "/" + string(b.ID)); ok {
-			d.Logouts[b.ID] = s.Value
+			d.LoggedOutSessions[b.ID] = s.Value
 		}
 	}
 	for _, a := range v.Accounts() {
 		a.Passkeys = nil // passkeys are bound to the public name, which is given up
 		d.Accounts = append(d.Accounts, a)
 		if k, ok := v.PendingKeeperKey(a.ID); ok {
-			d.PendingKeys[a.ID] = k
+			d.PendingKeeperKeys[a.ID] = k
 		}
 	}
 	for _, s := range v.Spaces() {
@@ -87,12 +88,12 @@ func (v View) MergeBundle() MergeBundle {
 // Redacted returns a copy that has only what [View.PreviewMerge] needs, and no credentials. It is
 // safe to send to a circle before anybody has agreed to the merge.
 func (d MergeBundle) Redacted() MergeBundle {
-	s := MergeBundle{Circle: d.Circle, Name: d.Name, Level: d.Level, NextReplicaID: d.NextReplicaID}
+	s := MergeBundle{JoiningCircleID: d.JoiningCircleID, JoiningCircleName: d.JoiningCircleName, Level: d.Level, NextReplicaID: d.NextReplicaID}
 	for _, b := range d.Boxes {
 		s.Boxes = append(s.Boxes, MergeBundleBox{roster.Change{Kind: b.Change.Kind, Body: b.Change.Body}, BoxSettings{SupportedLevel: b.Settings.SupportedLevel}})
 	}
 	for _, a := range d.Accounts {
-		s.Accounts = append(s.Accounts, Account{ID: a.ID, Name: a.Name, FullName: a.FullName, KeeperKey: a.KeeperKey, Space: a.Space, Removed: a.Removed})
+		s.Accounts = append(s.Accounts, Account{ID: a.ID, LoginName: a.LoginName, FullName: a.FullName, KeeperKey: a.KeeperKey, PersonalSpace: a.PersonalSpace, IsRemoved: a.IsRemoved})
 	}
 	for _, p := range d.Spaces {
 		s.Spaces = append(s.Spaces, MergeBundleSpace{Space: Space{ID: p.Space.ID, Name: p.Space.Name, Owner: p.Space.Owner}})
@@ -122,7 +123,7 @@ func (d *MergeBundle) check() error {
 	if len(d.Boxes) == 0 || len(d.Boxes) > roster.MaxBoxes || d.NextReplicaID > maxBundleReplicaID {
 		return errOutOfBounds
 	}
-	errs := []error{checkCircleID(d.Circle), roster.ValidateName(d.Name)}
+	errs := []error{checkCircleID(d.JoiningCircleID), roster.ValidateName(d.JoiningCircleName)}
 	for _, b := range d.Boxes {
 		_, err := b.Change.MergeAdmitBody()
 		errs = append(errs, err, b.Settings.check())
@@ -130,8 +131,8 @@ func (d *MergeBundle) check() error {
 	for _, a := range d.Accounts {
 		errs = append(errs, a.check())
 	}
-	for _, k := range d.PendingKeys {
-		errs = append(errs, checkSecretSizes(k.Key, k.SealedKey, []byte(k.Helper)))
+	for _, k := range d.PendingKeeperKeys {
+		errs = append(errs, checkSecretSizes(k.Key, k.SealedKey, []byte(k.HelperAccount)))
 	}
 	for _, s := range d.Spaces {
 		errs = append(errs, s.check())
@@ -151,7 +152,7 @@ func (s *MergeBundleSpace) check() error {
 	}
 	errs := []error{s.Space.check(), placement.ValidateReplicas(s.Placement.Replicas, s.Placement.NextReplicaID)}
 	for _, l := range s.Links {
-		errs = append(errs, (&PutLink{Link: l}).check())
+		errs = append(errs, (&PutShareLink{Link: l}).check())
 	}
 	return errors.Join(errs...)
 }
@@ -172,12 +173,13 @@ func mergeBundlePartName(from ident.CircleID, n int) string {
 }
 
 // Commands returns the commands with which the inviting box makes its circle accept the bundle. It
-// signs the bundle's admissions with the inviter's key. The caller proposes the parts first and
-// then merge, which allows at most maxUsers users in the resulting circle. If merge is rejected,
-// drop deletes the parts.
+// signs the bundle's admissions with the inviter's key. The caller first proposes the commands in
+// parts, which store the bundle, and then the merge command, which allows at most maxUsers users in
+// the resulting circle. If the merge command is rejected, the drop command deletes the stored
+// parts.
 //
-// The ID of merge is derived from the invite. Every retry therefore gets the outcome of the first
-// attempt, and a rejection is final.
+// The ID of the merge command is derived from the invite. Every retry therefore gets the outcome of
+// the first attempt, and a rejection is final.
 func (d MergeBundle) Commands(inviter ident.Key, invite string, maxUsers int) (parts []Command, merge, drop Command) {
 	d.Boxes = slices.Clone(d.Boxes)
 	for i, b := range d.Boxes {
@@ -185,9 +187,9 @@ func (d MergeBundle) Commands(inviter ident.Key, invite string, maxUsers int) (p
 	}
 	encoded := wire.MustMarshal(d)
 	for part := range slices.Chunk(encoded, MaxSealedValueSize) {
-		parts = append(parts, Command{PutSealed: &PutSealed{Name: mergeBundlePartName(d.Circle, len(parts)), Value: part}})
+		parts = append(parts, Command{PutSealedValue: &PutSealedValue{Name: mergeBundlePartName(d.JoiningCircleID, len(parts)), Value: part}})
 	}
-	id := sha256.Sum256([]byte("marry " + string(d.Circle) + " " + invite))
-	merge = Command{ID: [16]byte(id[:]), MergeCircle: &MergeCircle{From: d.Circle, Parts: len(parts), Checksum: sha256.Sum256(encoded), MaxUsers: maxUsers}}
-	return parts, merge, Command{DropSealed: &DropSealed{Name: mergeBundlePrefix(d.Circle)}}
+	id := sha256.Sum256([]byte("marry " + string(d.JoiningCircleID) + " " + invite))
+	merge = Command{ID: [16]byte(id[:]), MergeCircle: &MergeCircle{JoiningCircleID: d.JoiningCircleID, BundlePartCount: len(parts), BundleChecksum: sha256.Sum256(encoded), MaxUsers: maxUsers}}
+	return parts, merge, Command{DropSealedValue: &DropSealedValue{Name: mergeBundlePrefix(d.JoiningCircleID)}}
 }

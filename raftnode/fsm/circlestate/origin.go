@@ -19,12 +19,12 @@ type CredentialKind uint8
 
 // The kinds of credential. The comments say what CredentialRef.ID holds for each.
 const (
-	CredAccount     CredentialKind = 1 // empty if the account was created at the box, "invited" if its invite was
+	CredAccount     CredentialKind = 1 // empty if the account was created at the box; "invited" if its invite was created there
 	CredPassword    CredentialKind = 2 // empty; the account's password was set at the box
 	CredAppPassword CredentialKind = 3 // AppPassword.ID
 	CredPasskey     CredentialKind = 4 // Passkey.ID
 	CredInvite      CredentialKind = 5 // Invite.Hash; the account is empty
-	CredLink        CredentialKind = 6 // ShareLink.Hash; the stolen box knew the link's key
+	CredLink        CredentialKind = 6 // ShareLink.KeyHash; the stolen box knew the link's key
 	CredBox         CredentialKind = 7 // the ID of a box that the stolen box invited
 )
 
@@ -32,15 +32,15 @@ const (
 // revoked or reviewed if that box is stolen. Credentials that predate CredentialOriginLevel or come
 // from another circle have no origin.
 type CredentialOrigin struct {
-	Ref  CredentialRef `cbor:"1,keyasint"`
-	Box  ident.BoxID   `cbor:"2,keyasint"`
-	Time int64         `cbor:"3,keyasint,omitempty"` // Unix milliseconds
+	Ref       CredentialRef `cbor:"1,keyasint"`
+	Box       ident.BoxID   `cbor:"2,keyasint"`
+	CreatedAt int64         `cbor:"3,keyasint,omitempty"` // Unix milliseconds
 	// RosterLen is the length of the roster when the credential was created.
 	RosterLen uint64 `cbor:"4,keyasint,omitempty"`
-	// Revoked is set for an app password that was revoked because of the theft. Name is the name
-	// that the app password had.
-	Revoked bool   `cbor:"5,keyasint,omitempty"`
-	Name    string `cbor:"6,keyasint,omitempty"`
+	// IsRevoked is set for an app password that was revoked because the box was stolen.
+	// RevokedAppPasswordName is the name that the app password had.
+	IsRevoked              bool   `cbor:"5,keyasint,omitempty"`
+	RevokedAppPasswordName string `cbor:"6,keyasint,omitempty"`
 }
 
 // CredentialRef identifies one credential.
@@ -99,7 +99,7 @@ func (t *txn) recordOrigin(ref CredentialRef) { t.recordOriginAt(ref, t.cmd.Prop
 
 func (t *txn) recordOriginAt(ref CredentialRef, box ident.BoxID) {
 	if t.Level() >= CredentialOriginLevel {
-		t.put(ref.key(), CredentialOrigin{Ref: ref, Box: box, Time: t.cmd.Time, RosterLen: t.meta.RosterLen})
+		t.put(ref.key(), CredentialOrigin{Ref: ref, Box: box, CreatedAt: t.cmd.Time, RosterLen: t.meta.RosterLen})
 	}
 }
 
@@ -118,7 +118,7 @@ func (t *txn) trackOrigins(a Account) {
 	}
 	old, existed := t.Account(a.ID)
 	switch {
-	case a.Removed:
+	case a.IsRemoved:
 		for key, o := range scanTable[CredentialOrigin](t.View, tableCredentialOrigins) {
 			if o.Ref.Account == a.ID && o.Ref.Kind != CredLink { // links in shared spaces outlive their creator
 				t.delete(append([]byte{tableCredentialOrigins}, key...))
@@ -126,7 +126,7 @@ func (t *txn) trackOrigins(a Account) {
 		}
 	case !existed:
 		t.recordOrigin(CredentialRef{Kind: CredAccount, Account: a.ID})
-	case len(a.Password) > 0 && !bytes.Equal(old.Password, a.Password):
+	case len(a.PasswordRecord) > 0 && !bytes.Equal(old.PasswordRecord, a.PasswordRecord):
 		t.recordOrigin(CredentialRef{Kind: CredPassword, Account: a.ID})
 	}
 	had, has := old.credentialRefs(), a.credentialRefs()

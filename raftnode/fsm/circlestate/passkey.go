@@ -18,9 +18,9 @@ type Passkey struct {
 	Name string `cbor:"2,keyasint,omitempty"`
 	// PublicKey is in COSE format, at most 1,024 bytes.
 	PublicKey []byte `cbor:"3,keyasint"`
-	// Flags holds the authenticator's flags at registration; see appliance/account.
-	Flags   uint8 `cbor:"4,keyasint,omitempty"`
-	Created int64 `cbor:"5,keyasint,omitempty"`
+	// AuthenticatorFlags holds the authenticator's flags at registration; see appliance/account.
+	AuthenticatorFlags uint8 `cbor:"4,keyasint,omitempty"`
+	CreatedAt          int64 `cbor:"5,keyasint,omitempty"`
 }
 
 // AddPasskey adds a passkey to an account.
@@ -66,10 +66,10 @@ func (a *AddPasskey) apply(t *txn) ResultCode {
 		return AlreadyExists
 	}
 	added := a.Passkey
-	added.Created = t.cmd.Time
+	added.CreatedAt = t.cmd.Time
 	acc.Passkeys = append(acc.Passkeys, added)
 	t.putAccount(acc)
-	t.logEvent(Event{Type: "passkey-added", Attrs: map[string]string{"name": acc.Name}})
+	t.logEvent(Event{Type: "passkey-added", Attrs: map[string]string{"name": acc.LoginName}})
 	return Done
 }
 

@@ -19,9 +19,9 @@ const maxTicketSize = 2 << 10 // bytes
 // was cancelled. A circle has at most one.
 type PendingMerge struct {
 	// Ticket is the invitation as text. It distinguishes one pending merge from the next.
-	Ticket  string          `cbor:"1,keyasint"`
-	Preview MergePreview    `cbor:"2,keyasint"`
-	Account ident.AccountID `cbor:"3,keyasint"` // the user who started the merge, or who cancelled it
+	Ticket               string          `cbor:"1,keyasint"`
+	Preview              MergePreview    `cbor:"2,keyasint"`
+	StartedOrCancelledBy ident.AccountID `cbor:"3,keyasint"` // the user who started the merge, or who cancelled it
 
 	// The remaining fields are set by Apply. Times are in Unix milliseconds.
 
@@ -30,8 +30,8 @@ type PendingMerge struct {
 	StartedAt  int64       `cbor:"5,keyasint,omitempty"`
 	// SignedAdmissions holds the admissions that keepers have signed, at most one per box.
 	SignedAdmissions []roster.Change `cbor:"6,keyasint,omitempty"`
-	// Accepted reports that a keeper of the other circle has agreed.
-	Accepted bool `cbor:"7,keyasint,omitempty"`
+	// IsAcceptedByInviter reports that a keeper of the other circle has agreed.
+	IsAcceptedByInviter bool `cbor:"7,keyasint,omitempty"`
 	// FrozenAt is the time since which the circle state accepts no changes. It is zero until then.
 	FrozenAt int64 `cbor:"8,keyasint,omitempty"`
 	// CancelledAt is the time at which the merge was cancelled, and CancelReason is a short code
@@ -45,7 +45,7 @@ type MergeStep uint8
 
 // The steps of a pending merge. MergeStepConsent and MergeStepAccept can occur in either order.
 const (
-	MergeStepBegin   MergeStep = 1 // uses Preview, Account and SignedAdmissions
+	MergeStepBegin   MergeStep = 1 // uses Preview, Account and SignedAdmissions of UpdatePendingMerge
 	MergeStepConsent MergeStep = 2 // uses SignedAdmissions
 	MergeStepAccept  MergeStep = 3 // uses Preview
 	MergeStepFreeze  MergeStep = 4 // allowed once everybody has agreed
@@ -87,7 +87,7 @@ func (e PendingMerge) BoxesWithoutConsent(r *roster.State) []roster.Box {
 func (e PendingMerge) admissionIndex(b roster.Box) int {
 	return slices.IndexFunc(e.SignedAdmissions, func(c roster.Change) bool {
 		body, _ := c.MergeAdmitBody()
-		return body.Box == b.ID && body.Keeper == b.Keeper && body.Gift == b.Gift && body.KeeperKey.Equal(b.KeeperKey)
+		return body.Box == b.ID && body.Keeper == b.Keeper && body.Gift == b.IsUnclaimedGift && body.KeeperKey.Equal(b.KeeperKey)
 	})
 }
 
@@ -99,7 +99,7 @@ func (o MergePreview) SignAdmissions(r *roster.State, keeper ident.Key, at int64
 			continue
 		}
 		body := admissionBody(r, b)
-		body.Circle, body.Inviter, body.Rev, body.Time = o.Circle, o.Inviter, o.Box(b.ID).Rev, at
+		body.Circle, body.Inviter, body.Rev, body.Time = o.InvitingCircleID, o.InvitingBox, o.JoiningBox(b.ID).Rev, at
 		signed = append(signed, roster.NewMergeAdmit(body, keeper))
 	}
 	return signed
@@ -108,7 +108,7 @@ func (o MergePreview) SignAdmissions(r *roster.State, keeper ident.Key, at int64
 // admissionBody returns an admission body that describes a box as it is in its own circle.
 func admissionBody(r *roster.State, b roster.Box) roster.MergeAdmitBody {
 	h, _ := r.House(b.House)
-	return roster.MergeAdmitBody{Box: b.ID, BoxName: b.Name, House: b.House, HouseName: h.Name, Keeper: b.Keeper, KeeperKey: b.KeeperKey, Gift: b.Gift}
+	return roster.MergeAdmitBody{Box: b.ID, BoxName: b.Name, House: b.House, HouseName: h.Name, Keeper: b.Keeper, KeeperKey: b.KeeperKey, Gift: b.IsUnclaimedGift}
 }
 
 // isFrozenFor reports whether the state is being transferred to another circle and must not be
@@ -150,7 +150,7 @@ func (g *UpdatePendingMerge) apply(t *txn) ResultCode {
 	case g.Step == MergeStepBegin && e.IsActive():
 		return AlreadyExists
 	case g.Step == MergeStepBegin:
-		e = PendingMerge{Ticket: g.Ticket, Preview: *g.Preview, Account: g.Account, ContactBox: t.cmd.Proposer, StartedAt: t.cmd.Time}
+		e = PendingMerge{Ticket: g.Ticket, Preview: *g.Preview, StartedOrCancelledBy: g.Account, ContactBox: t.cmd.Proposer, StartedAt: t.cmd.Time}
 	case !e.IsActive() || e.Ticket != g.Ticket:
 		return NotFound
 	case e.FrozenAt != 0 && !(g.Step == MergeStepCancel && g.ConfirmUnfreeze):
@@ -166,17 +166,17 @@ func (g *UpdatePendingMerge) applyStep(t *txn, e *PendingMerge) ResultCode {
 	case MergeStepBegin, MergeStepConsent:
 		return e.addAdmissions(t.roster, g.SignedAdmissions)
 	case MergeStepAccept:
-		if g.Preview.Circle != e.Preview.Circle || g.Preview.Inviter != e.Preview.Inviter {
+		if g.Preview.InvitingCircleID != e.Preview.InvitingCircleID || g.Preview.InvitingBox != e.Preview.InvitingBox {
 			return Invalid
 		}
-		e.Accepted, e.Preview = true, *g.Preview
+		e.IsAcceptedByInviter, e.Preview = true, *g.Preview
 	case MergeStepFreeze:
-		if !e.Accepted || len(e.BoxesWithoutConsent(t.roster)) > 0 {
+		if !e.IsAcceptedByInviter || len(e.BoxesWithoutConsent(t.roster)) > 0 {
 			return NotAuthorized // Invariant: no box changes circles without its keeper's signature.
 		}
 		e.FrozenAt = max(t.cmd.Time, 1)
 	case MergeStepCancel:
-		e.CancelledAt, e.CancelReason, e.Account, e.SignedAdmissions = max(t.cmd.Time, 1), g.CancelReason, g.Account, nil
+		e.CancelledAt, e.CancelReason, e.StartedOrCancelledBy, e.SignedAdmissions = max(t.cmd.Time, 1), g.CancelReason, g.Account, nil
 	}
 	return Done
 }
@@ -190,9 +190,9 @@ func (e *PendingMerge) addAdmissions(r *roster.State, signed []roster.Change) Re
 	for _, c := range signed {
 		body, err := c.MergeAdmitBody()
 		box, _ := r.Box(body.Box)
-		if err != nil || roster.Validate(c) != nil || body.Circle != e.Preview.Circle || body.Inviter != e.Preview.Inviter ||
+		if err != nil || roster.Validate(c) != nil || body.Circle != e.Preview.InvitingCircleID || body.Inviter != e.Preview.InvitingBox ||
 			!r.IsActive(box.ID) || len(c.Sigs) != 1 || !c.IsSignedBy(box.KeeperKey) {
-			return Rejected
+			return RejectedByRoster
 		}
 	}
 	all := PendingMerge{SignedAdmissions: slices.Concat(signed, e.SignedAdmissions)}

@@ -10,10 +10,10 @@ import (
 )
 
 // InheritanceDelay is how long a [roster.KindInherit] change waits after its last required
-// signature, in milliseconds. During that time, SignPetition returns PetitionPending with zero
-// MissingSignatures. Afterwards the change is applied when it is proposed with ElapsedDueAt set.
-// The proposer must be a box of one of the other keepers, if there are any, because the heir may be
-// able to set the clocks of the remaining boxes.
+// signature, in milliseconds. During that time, SignPetition returns PetitionPending with a
+// MissingSignatureCount of zero. Afterwards the change is applied when it is proposed with
+// AwaitedInheritanceDueAt set. The proposer must be a box of one of the other keepers, if there are
+// any, because the heir may be able to set the clocks of the remaining boxes.
 const InheritanceDelay = 30 * 24 * 60 * 60 * 1000
 
 // DropPetition withdraws a petition whose kind requires level 2. Account must have signed the
@@ -35,14 +35,15 @@ func petitionID(c roster.Change) [32]byte {
 	return sha256.Sum256(append([]byte{byte(c.Kind)}, c.Body...))
 }
 
-// NewAliveCommand returns the command to propose when a user has logged in. The command withdraws
+// NewProofOfLifeCommand returns the command to propose when a user has logged in. The command withdraws
 // every petition that presumes the user dead.
-func NewAliveCommand(id ident.AccountID) Command {
+func NewProofOfLifeCommand(id ident.AccountID) Command {
 	return Command{DropPetition: &DropPetition{Account: id}}
 }
 
-// InheritanceClaims returns the petitions that presume a keeper dead.
-func (v View) InheritanceClaims(id ident.AccountID) []Petition {
+// InheritancePetitions returns the petitions that presume the given keeper dead and would pass one
+// of the keeper's boxes to an heir.
+func (v View) InheritancePetitions(id ident.AccountID) []Petition {
 	return slices.DeleteFunc(v.Petitions(), func(p Petition) bool {
 		old, _ := v.oldAndNewKeeper(p.Change)
 		return p.Change.Kind != roster.KindInherit || old != id
@@ -67,11 +68,11 @@ func (p *SignPetition) apply(t *txn) ResultCode {
 	open := t.get(key, &known)
 	combined, missing, code := t.combineSignatures(p.Change, known, open)
 	switch {
-	case p.ElapsedDueAt != 0 && p.ElapsedDueAt != known.DueAt:
+	case p.AwaitedInheritanceDueAt != 0 && p.AwaitedInheritanceDueAt != known.InheritanceDueAt:
 		return NotFound // the petition was withdrawn in the meantime
 	case code != Done:
 		return code
-	case missing == 0 && !t.needsVoteTransfer(combined) && (kind != roster.KindInherit || t.isInheritanceDue(known, p.ElapsedDueAt)): // see PendingDepartures
+	case missing == 0 && !t.needsVoteTransfer(combined) && (kind != roster.KindInherit || t.isInheritanceDue(known, p.AwaitedInheritanceDueAt)): // see PendingBoxRemovals
 		return t.applyRosterChange(combined)
 	case !open && t.meta.PetitionCount >= petitionLimit(kind):
 		return LimitReached
@@ -80,7 +81,7 @@ func (p *SignPetition) apply(t *txn) ResultCode {
 		t.meta.PetitionCount++
 	}
 	if kind == roster.KindInherit {
-		known.DueAt = t.scheduleInheritance(known, combined, missing)
+		known.InheritanceDueAt = t.scheduleInheritance(known, combined, missing)
 	}
 	known.Change, t.missingSignatures = combined, missing
 	t.put(key, known)
@@ -98,7 +99,7 @@ func (t *txn) combineSignatures(c roster.Change, known Petition, open bool) (com
 	case errors.Is(err, roster.ErrStaleRevision):
 		return combined, 0, VersionConflict
 	case err != nil:
-		return combined, 0, Rejected
+		return combined, 0, RejectedByRoster
 	}
 	if body, err := c.KeeperChangeBody(); err == nil {
 		_, code = t.checkNewKeeper(c.Kind, body)
@@ -120,8 +121,8 @@ func petitionLimit(k roster.Kind) uint64 {
 // period once all signatures are present. The period starts at the latest of three clock readings,
 // so that a slow clock cannot shorten it.
 func (t *txn) scheduleInheritance(p Petition, combined roster.Change, missing int) int64 {
-	if missing > 0 || p.DueAt != 0 {
-		return p.DueAt
+	if missing > 0 || p.InheritanceDueAt != 0 {
+		return p.InheritanceDueAt
 	}
 	body, _ := combined.KeeperChangeBody() // the roster has already validated the body
 	t.logEvent(t.keeperChangeEvent("heir-named", t.roster, body.Box, body.Keeper))
@@ -129,12 +130,12 @@ func (t *txn) scheduleInheritance(p Petition, combined roster.Change, missing in
 }
 
 func (t *txn) isInheritanceDue(p Petition, elapsedDueAt int64) bool {
-	return p.DueAt > 0 && elapsedDueAt == p.DueAt && t.cmd.Time >= p.DueAt && t.CanTimeInheritance(t.cmd.Proposer, p)
+	return p.InheritanceDueAt > 0 && elapsedDueAt == p.InheritanceDueAt && t.cmd.Time >= p.InheritanceDueAt && t.BoxMayMeasureInheritanceWait(t.cmd.Proposer, p)
 }
 
-// CanTimeInheritance reports whether a box is one of those that may measure the waiting period of
+// BoxMayMeasureInheritanceWait reports whether a box is one of those that may measure the waiting period of
 // an inheritance.
-func (v View) CanTimeInheritance(box ident.BoxID, p Petition) bool {
+func (v View) BoxMayMeasureInheritanceWait(box ident.BoxID, p Petition) bool {
 	old, heir := v.oldAndNewKeeper(p.Change)
 	other := func(b roster.Box) bool { return b.Keeper != old && b.Keeper != heir }
 	by, _ := v.Roster().Box(box)
@@ -148,7 +149,7 @@ func (d *DropPetition) apply(t *txn) ResultCode {
 	a, ok := t.activeAccount(d.Account)
 	switch {
 	case ok && d.ID == [32]byte{}:
-		for _, claim := range t.InheritanceClaims(a.ID) {
+		for _, claim := range t.InheritancePetitions(a.ID) {
 			t.withdrawPetition(claim, a)
 		}
 		return Done
@@ -168,21 +169,22 @@ func (t *txn) canDropPetition(p Petition, a Account) bool {
 	return kind.Level() > 1 && (a.ID == old || a.ID == next || canVouch || p.Change.IsSignedBy(a.KeeperKey))
 }
 
-// withdrawPetition deletes a petition because of the given user. It logs an event for an
-// inheritance that everybody had signed, or that was requested while its keeper is alive.
+// withdrawPetition deletes a petition on behalf of the given user. It logs an event for an
+// inheritance that everybody had signed, or that was requested while the keeper of the box is
+// alive.
 func (t *txn) withdrawPetition(p Petition, by Account) {
 	t.dropPetition(p)
 	body, _ := p.Change.KeeperChangeBody()
-	if old, heir := t.oldAndNewKeeper(p.Change); p.Change.Kind == roster.KindInherit && (p.DueAt != 0 || by.ID == old) {
+	if old, heir := t.oldAndNewKeeper(p.Change); p.Change.Kind == roster.KindInherit && (p.InheritanceDueAt != 0 || by.ID == old) {
 		e := t.keeperChangeEvent("heir-dropped", t.roster, body.Box, heir)
-		e.Attrs["by"] = by.Name
+		e.Attrs["by"] = by.LoginName
 		t.logEvent(e)
 	}
 }
 
-// dropTransfersTo withdraws the petitions that would give a box to an account under a key that the
+// dropBoxTransferPetitionsTo withdraws the petitions that would give a box to an account under a key that the
 // account's password does not unlock any more.
-func (t *txn) dropTransfersTo(a Account) {
+func (t *txn) dropBoxTransferPetitionsTo(a Account) {
 	for _, p := range t.Petitions() {
 		if _, next := t.oldAndNewKeeper(p.Change); next == a.ID {
 			t.withdrawPetition(p, a)

@@ -16,7 +16,7 @@ import (
 func SubmitPetition(change roster.Change, key ident.Key, read func(func(View) error) error, submit func(Command) (Outcome, error)) (Outcome, error) {
 	best, err := submit(Command{SignPetition: &SignPetition{Change: change}})
 	// mutant: simultaneous signatures stay apart
-	if err != nil || best.Code != PetitionPending || best.MissingSignatures == 0 {
+	if err != nil || best.Code != PetitionPending || best.MissingSignatureCount == 0 {
 		return best, err
 	}
 	var open []Petition
@@ -24,7 +24,7 @@ func SubmitPetition(change roster.Change, key ident.Key, read func(func(View) er
 		return best, err
 	}
 	for _, p := range open {
-		if best.MissingSignatures == 0 || !p.Change.IsSameRequest(change) || p.Change.IsSignedBy(key.Public()) {
+		if best.MissingSignatureCount == 0 || !p.Change.IsSameRequest(change) || p.Change.IsSignedBy(key.Public()) {
 			continue
 		}
 		out, err := submit(Command{SignPetition: &SignPetition{Change: roster.AddSignature(p.Change, key)}})
@@ -33,7 +33,7 @@ func SubmitPetition(change roster.Change, key ident.Key, read func(func(View) er
 			return Outcome{Code: Done}, nil
 		case err != nil:
 			return best, err
-		case out.MissingSignatures < best.MissingSignatures:
+		case out.MissingSignatureCount < best.MissingSignatureCount:
 			best = out
 		}
 	}

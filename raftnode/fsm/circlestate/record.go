@@ -34,28 +34,28 @@ const (
 // concurrently.
 type Account struct {
 	ID ident.AccountID `cbor:"1,keyasint"`
-	// Name is the login name; see [CheckName].
-	Name string `cbor:"2,keyasint"`
+	// LoginName is the login name; see [CheckName].
+	LoginName string `cbor:"2,keyasint"`
 	// FullName is the display name, at most 255 bytes.
 	FullName string `cbor:"3,keyasint,omitempty"`
-	// Password is a password record of appliance/account. It is empty while no password is set.
-	Password []byte `cbor:"4,keyasint,omitempty"`
+	// PasswordRecord is a password record of appliance/account. It is empty while no password is set.
+	PasswordRecord []byte `cbor:"4,keyasint,omitempty"`
 	// SessionEpoch invalidates all older sessions when it increases. It never decreases.
 	SessionEpoch uint64 `cbor:"5,keyasint,omitempty"`
-	// KeeperKey is the public key that belongs to SealedKey. Every user has one, in case they
+	// KeeperKey is the public key that belongs to SealedKeeperKey. Every user has one, in case they
 	// become the keeper of a box.
 	KeeperKey ed25519.PublicKey `cbor:"6,keyasint,omitempty"`
-	// SealedKey is the encrypted private keeper key. Only the user's password unlocks it.
-	SealedKey    []byte        `cbor:"7,keyasint,omitempty"`
-	AppPasswords []AppPassword `cbor:"8,keyasint,omitempty"`
-	// Space is the account's personal space, or zero if it has none.
-	Space ident.ShardID `cbor:"9,keyasint,omitempty"`
+	// SealedKeeperKey is the encrypted private keeper key. Only the user's password unlocks it.
+	SealedKeeperKey []byte        `cbor:"7,keyasint,omitempty"`
+	AppPasswords    []AppPassword `cbor:"8,keyasint,omitempty"`
+	// PersonalSpace is the account's personal space, or zero if it has none.
+	PersonalSpace ident.ShardID `cbor:"9,keyasint,omitempty"`
 	// InvitedBy is the account that invited this user. It is empty for the founder of the circle.
 	InvitedBy ident.AccountID `cbor:"10,keyasint,omitempty"`
-	Created   int64           `cbor:"11,keyasint,omitempty"`
-	// Removed marks a removed account. Its ID stays reserved forever, but its name and its secrets
+	CreatedAt int64           `cbor:"11,keyasint,omitempty"`
+	// IsRemoved marks a removed account. Its ID stays reserved forever, but its name and its secrets
 	// are not valid any more.
-	Removed bool `cbor:"12,keyasint,omitempty"`
+	IsRemoved bool `cbor:"12,keyasint,omitempty"`
 	// Version is the log index of the last change. Apply sets it, and the next change must pass it
 	// as IfVersion.
 	Version uint64 `cbor:"13,keyasint,omitempty"`
@@ -69,7 +69,7 @@ type AppPassword struct {
 	ID             string `cbor:"1,keyasint"`
 	Name           string `cbor:"2,keyasint,omitempty"`
 	PasswordRecord []byte `cbor:"3,keyasint,omitempty"`
-	Created        int64  `cbor:"4,keyasint,omitempty"`
+	CreatedAt      int64  `cbor:"4,keyasint,omitempty"`
 }
 
 // Space describes a tree of files that belongs to one account or is shared by a group.
@@ -82,9 +82,9 @@ type Space struct {
 	Title string          `cbor:"3,keyasint,omitempty"`
 	Owner ident.AccountID `cbor:"4,keyasint"`
 	// Copies is the desired number of copies. Zero means three.
-	Copies  int    `cbor:"5,keyasint,omitempty"`
-	Created int64  `cbor:"6,keyasint,omitempty"`
-	Version uint64 `cbor:"7,keyasint,omitempty"`
+	Copies    int    `cbor:"5,keyasint,omitempty"`
+	CreatedAt int64  `cbor:"6,keyasint,omitempty"`
+	Version   uint64 `cbor:"7,keyasint,omitempty"`
 	// InitialReplicas lists the replicas with which the space was created; Apply sets it. They form
 	// the shard's membership at its first log index, however the placement has changed since.
 	InitialReplicas []placement.Replica `cbor:"8,keyasint,omitempty"`
@@ -122,14 +122,14 @@ type Placement struct {
 
 	// The remaining fields require level 2.
 
-	// Lost is nil unless the space is lost, in which case Replicas is empty.
-	Lost *LostSpace `cbor:"6,keyasint,omitempty"`
+	// LossRecord is nil unless the space is lost, in which case Replicas is empty.
+	LossRecord *LostSpace `cbor:"6,keyasint,omitempty"`
 	// LastResetEra is the last era that began with an empty space, or zero if none did.
 	LastResetEra uint64 `cbor:"7,keyasint,omitempty"`
 }
 
-// ReplicaIDAt returns the ID of the replica that a box should hold, or zero if there is none.
-func (p Placement) ReplicaIDAt(box ident.BoxID) (id ident.ReplicaID) {
+// ReplicaIDOnBox returns the ID of the replica that a box should hold, or zero if there is none.
+func (p Placement) ReplicaIDOnBox(box ident.BoxID) (id ident.ReplicaID) {
 	for _, r := range p.Replicas {
 		if r.Box == box {
 			id = r.ID
@@ -146,20 +146,20 @@ type BoxSettings struct {
 	// RefusedAccounts lists the accounts whose spaces the box will not store.
 	RefusedAccounts []ident.AccountID `cbor:"2,keyasint,omitempty"`
 	// UploadKBps limits bulk uploads, in units of 1,000 bytes per second. Zero means no limit. The
-	// limit applies from UploadLimitStart to UploadLimitEnd, which are minutes after midnight on
-	// the box's clock. If the two are equal, it always applies.
-	UploadKBps       int64 `cbor:"3,keyasint,omitempty"`
-	UploadLimitStart int   `cbor:"9,keyasint,omitempty"`
-	UploadLimitEnd   int   `cbor:"10,keyasint,omitempty"`
+	// limit applies from UploadLimitStartMinute to UploadLimitEndMinute, which are minutes after
+	// midnight on the box's clock. If the two are equal, the limit always applies.
+	UploadKBps             int64 `cbor:"3,keyasint,omitempty"`
+	UploadLimitStartMinute int   `cbor:"9,keyasint,omitempty"`
+	UploadLimitEndMinute   int   `cbor:"10,keyasint,omitempty"`
 	// NoAutoUpdate stops the box from installing updates by itself.
 	NoAutoUpdate bool `cbor:"4,keyasint,omitempty"`
 	// SupportedLevel is the newest format level that the software on the box can read.
 	SupportedLevel uint64 `cbor:"5,keyasint,omitempty"`
 	// NoDrills excludes the box from fire drills.
 	NoDrills bool `cbor:"6,keyasint,omitempty"`
-	// Retiring means that the box is about to retire, and that its replicas are moving to other
+	// IsRetiring means that the box is about to retire, and that its replicas are moving to other
 	// boxes.
-	Retiring bool `cbor:"7,keyasint,omitempty"`
+	IsRetiring bool `cbor:"7,keyasint,omitempty"`
 	// UpdatingUntil is the time, in Unix milliseconds, until which the box may be offline to
 	// install a release. No other box starts an update before then, because all boxes hold the
 	// circle shard.
@@ -170,17 +170,17 @@ type BoxSettings struct {
 
 	// The remaining fields require level 2.
 
-	// EvictionNotices holds the last recorded notice for each of the RefusedAccounts. Apply
-	// maintains it. Readers should call [View.EvictionNotices] instead.
+	// EvictionNotices holds the last recorded eviction notice for each of the RefusedAccounts.
+	// Apply maintains it. Readers should call [View.EvictionNotices] instead.
 	EvictionNotices map[ident.AccountID]EvictionNotice `cbor:"12,keyasint,omitempty"`
 	// AccountQuotas limits how many bytes the spaces of each account may use on this box. An
 	// account without an entry has no limit.
 	AccountQuotas map[ident.AccountID]int64 `cbor:"13,keyasint,omitempty"`
 	// HiddenSites lists the sites that the box does not serve.
 	HiddenSites []ident.ShardID `cbor:"14,keyasint,omitempty"`
-	// QuotaConfirmed means that the keeper has confirmed CircleQuota as a limit for which replicas
+	// IsQuotaConfirmed means that the keeper has confirmed CircleQuota as a limit for which replicas
 	// may be evicted.
-	QuotaConfirmed bool `cbor:"15,keyasint,omitempty"`
+	IsQuotaConfirmed bool `cbor:"15,keyasint,omitempty"`
 }
 
 const minutesPerDay = 24 * 60
@@ -189,12 +189,12 @@ const minutesPerDay = 24 * 60
 // which must be in the box's local time zone. Zero means no limit.
 func (b BoxSettings) UploadLimitAt(now time.Time) int64 {
 	minute := now.Hour()*60 + now.Minute()
-	applies := b.UploadLimitStart <= minute && minute < b.UploadLimitEnd
+	applies := b.UploadLimitStartMinute <= minute && minute < b.UploadLimitEndMinute
 	switch {
-	case b.UploadLimitStart == b.UploadLimitEnd:
+	case b.UploadLimitStartMinute == b.UploadLimitEndMinute:
 		applies = true
-	case b.UploadLimitStart > b.UploadLimitEnd: // the period spans midnight
-		applies = minute >= b.UploadLimitStart || minute < b.UploadLimitEnd
+	case b.UploadLimitStartMinute > b.UploadLimitEndMinute: // the period spans midnight
+		applies = minute >= b.UploadLimitStartMinute || minute < b.UploadLimitEndMinute
 	}
 	if !applies {
 		return 0
@@ -202,17 +202,17 @@ func (b BoxSettings) UploadLimitAt(now time.Time) int64 {
 	return b.UploadKBps * 1000
 }
 
-// MaxUpdateDuration limits how far in the future UpdatingUntil may be, in milliseconds.
-const MaxUpdateDuration = 60 * 60 * 1000
+// MaxSoftwareUpdateDuration limits how far in the future UpdatingUntil may be, in milliseconds.
+const MaxSoftwareUpdateDuration = 60 * 60 * 1000
 
 // Invite lets anyone who knows the secret behind Hash create one account.
 type Invite struct {
 	Hash      [32]byte        `cbor:"1,keyasint"`
-	Name      string          `cbor:"2,keyasint,omitempty"`
+	LoginName string          `cbor:"2,keyasint,omitempty"`
 	FullName  string          `cbor:"3,keyasint,omitempty"`
 	InvitedBy ident.AccountID `cbor:"4,keyasint"`
-	Created   int64           `cbor:"5,keyasint,omitempty"`
-	Expires   int64           `cbor:"6,keyasint"`
+	CreatedAt int64           `cbor:"5,keyasint,omitempty"`
+	ExpiresAt int64           `cbor:"6,keyasint"`
 }
 
 // Petition is a roster change that is waiting for more signatures.
@@ -220,9 +220,9 @@ type Petition struct {
 	Change roster.Change `cbor:"1,keyasint"`
 	// OpenedAt is the time of the first signature.
 	OpenedAt int64 `cbor:"2,keyasint,omitempty"`
-	// DueAt is the time at which the waiting period of an inheritance ends. It is zero until
+	// InheritanceDueAt is the time at which the waiting period of an inheritance ends. It is zero until
 	// everybody has signed.
-	DueAt int64 `cbor:"3,keyasint,omitempty"`
+	InheritanceDueAt int64 `cbor:"3,keyasint,omitempty"`
 }
 
 // Event is an entry in the event log. It records what happened in structured form, which the
@@ -289,8 +289,8 @@ func checkSecretSizes(bs ...[]byte) error {
 }
 
 func (a *Account) check() error {
-	err := errors.Join(checkHexID(string(a.ID)), CheckName(a.Name), checkText(a.FullName),
-		checkSecretSizes(a.Password, a.SealedKey))
+	err := errors.Join(checkHexID(string(a.ID)), CheckName(a.LoginName), checkText(a.FullName),
+		checkSecretSizes(a.PasswordRecord, a.SealedKeeperKey))
 	if a.InvitedBy != "" {
 		err = errors.Join(err, checkHexID(string(a.InvitedBy)))
 	}
@@ -331,7 +331,7 @@ func (n *SpaceSpec) check() error {
 }
 
 func (b *BoxSettings) check() error {
-	if b.CircleQuota < 0 || b.UploadKBps < 0 || b.UploadLimitStart < 0 || b.UploadLimitEnd < 0 || b.UploadLimitStart >= minutesPerDay || b.UploadLimitEnd >= minutesPerDay || len(b.RefusedAccounts) > maxSettingsListLen || len(b.BoxesInOtherHouses) > maxSettingsListLen {
+	if b.CircleQuota < 0 || b.UploadKBps < 0 || b.UploadLimitStartMinute < 0 || b.UploadLimitEndMinute < 0 || b.UploadLimitStartMinute >= minutesPerDay || b.UploadLimitEndMinute >= minutesPerDay || len(b.RefusedAccounts) > maxSettingsListLen || len(b.BoxesInOtherHouses) > maxSettingsListLen {
 		return errOutOfBounds
 	}
 	err := b.checkLevel2Fields()
@@ -348,8 +348,8 @@ func (b *BoxSettings) check() error {
 
 func (i *Invite) check() error {
 	err := errors.Join(checkText(i.FullName), checkHexID(string(i.InvitedBy)))
-	if i.Name != "" {
-		err = errors.Join(err, CheckName(i.Name))
+	if i.LoginName != "" {
+		err = errors.Join(err, CheckName(i.LoginName))
 	}
 	return err
 }

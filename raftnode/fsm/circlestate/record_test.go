@@ -39,11 +39,11 @@ func TestCommand_EnforcesLimits(t *testing.T) {
 	}
 	for name, cmd := range map[string]Command{
 		"account ID":         person(func(a *Account) { a.ID = "x" }),
-		"login name":         person(func(a *Account) { a.Name = "Ä" }),
+		"login name":         person(func(a *Account) { a.LoginName = "Ä" }),
 		"full name too long": person(func(a *Account) { a.FullName = strings.Repeat("x", 256) }),
 		"control character":  person(func(a *Account) { a.FullName = "a\nb" }),
 		"C1 control":         person(func(a *Account) { a.FullName = "a\u0085b" }),
-		"password record":    person(func(a *Account) { a.Password = make([]byte, maxSecretSize+1) }),
+		"password record":    person(func(a *Account) { a.PasswordRecord = make([]byte, maxSecretSize+1) }),
 		"keeper key":         person(func(a *Account) { a.KeeperKey = []byte{1} }),
 		"inviter":            person(func(a *Account) { a.InvitedBy = "nobody" }),
 		"devices":            person(func(a *Account) { a.AppPasswords = make([]AppPassword, MaxAppPasswords+1) }),
@@ -91,7 +91,7 @@ func TestPutAccount_CreatesAndUpdates(t *testing.T) {
 	c.applyExpect(Done, m[0], put(a, 0, space))
 	c.applyExpect(AlreadyExists, m[0], put(a, 0, space))
 	twin := a
-	twin.ID, twin.Space = "00000000000000aa", 0
+	twin.ID, twin.PersonalSpace = "00000000000000aa", 0
 	c.applyExpect(NameTaken, m[0], put(twin, 0, nil))
 
 	a = c.account(guest.account)
@@ -109,10 +109,10 @@ func TestPutAccount_CreatesAndUpdates(t *testing.T) {
 		t.Errorf("epoch %d, devices %v: want 4 and none", a.SessionEpoch, a.AppPasswords)
 	}
 	renamed := a
-	renamed.Name = "other"
+	renamed.LoginName = "other"
 	c.applyExpect(Invalid, m[0], put(renamed, a.Version, nil))
 	greedy := a
-	greedy.Space = m[0].spaceID()
+	greedy.PersonalSpace = m[0].spaceID()
 	c.applyExpect(NotFound, m[0], put(greedy, a.Version, nil))
 	key := c.account(m[0].account)
 	key.KeeperKey = unrelatedPublicKey()
@@ -138,7 +138,7 @@ func TestAppPasswords_AddAndRemove(t *testing.T) {
 	c.applyExpect(NotFound, m[0], Command{RemoveAppPassword: &RemoveAppPassword{id, "d3"}})
 	c.applyExpect(NotFound, m[0], Command{RemoveAppPassword: &RemoveAppPassword{"00000000000000ff", "d3"}})
 	a := c.account(id)
-	if len(a.AppPasswords) != MaxAppPasswords-1 || a.AppPasswords[2].ID != "d4" || a.AppPasswords[0].Created == 0 {
+	if len(a.AppPasswords) != MaxAppPasswords-1 || a.AppPasswords[2].ID != "d4" || a.AppPasswords[0].CreatedAt == 0 {
 		t.Errorf("%d devices, third %q", len(a.AppPasswords), a.AppPasswords[2].ID)
 	}
 }
@@ -154,7 +154,7 @@ func TestRemoveAccount_InvalidatesNameAndCredentials(t *testing.T) {
 	epoch := c.account(m[1].account).SessionEpoch
 	c.applyExpect(Done, m[0], remove(m[1].account))
 	a := c.account(m[1].account)
-	if !a.Removed || a.SessionEpoch != epoch+1 || a.Password != nil || a.SealedKey != nil || a.AppPasswords != nil {
+	if !a.IsRemoved || a.SessionEpoch != epoch+1 || a.PasswordRecord != nil || a.SealedKeeperKey != nil || a.AppPasswords != nil {
 		t.Errorf("got %+v", a)
 	}
 	if _, ok := c.view().AccountByName("hen2"); ok {
@@ -164,9 +164,9 @@ func TestRemoveAccount_InvalidatesNameAndCredentials(t *testing.T) {
 	c.applyExpect(NotFound, m[0], Command{PutAccount: &PutAccount{Account: a, IfVersion: a.Version}})
 	c.applyExpect(NotFound, m[0], Command{AddAppPassword: &AddAppPassword{a.ID, AppPassword{ID: "d"}}})
 	heir := m[1].newAccount()
-	heir.ID, heir.Space = "00000000000000aa", 0
+	heir.ID, heir.PersonalSpace = "00000000000000aa", 0
 	c.applyExpect(Done, m[0], Command{PutAccount: &PutAccount{Account: heir}}) // the name is free again
-	heir.ID, heir.Name = a.ID, "hen9"
+	heir.ID, heir.LoginName = a.ID, "hen9"
 	c.applyExpect(AlreadyExists, m[0], Command{PutAccount: &PutAccount{Account: heir}}) // the ID is never free again
 	if _, ok := c.view().SpaceByName("hen2"); !ok {
 		t.Error("the space went with the account")
@@ -175,10 +175,10 @@ func TestRemoveAccount_InvalidatesNameAndCredentials(t *testing.T) {
 
 func TestInvite_CreateUseAndExpire(t *testing.T) {
 	c, m := newCircleWithMembers(t, 1)
-	invite := Invite{Hash: [32]byte{1}, Name: "guest", InvitedBy: m[0].account, Expires: c.now + 1000}
+	invite := Invite{Hash: [32]byte{1}, LoginName: "guest", InvitedBy: m[0].account, ExpiresAt: c.now + 1000}
 	c.applyExpect(Done, m[0], Command{Invite: &invite})
 	use := func(name string) Command {
-		return Command{UseInvite: &UseInvite{Hash: invite.Hash, Account: Account{ID: "00000000000000aa", Name: name}}}
+		return Command{UseInvite: &UseInvite{Hash: invite.Hash, Account: Account{ID: "00000000000000aa", LoginName: name}}}
 	}
 	c.applyExpect(Invalid, m[0], use("other"))
 	c.applyExpect(Done, m[0], use("guest"))
@@ -188,16 +188,16 @@ func TestInvite_CreateUseAndExpire(t *testing.T) {
 	c.applyExpect(NotFound, m[0], use("guest")) // used up
 
 	c.applyExpect(Done, m[0], Command{Invite: &invite})
-	c.now = invite.Expires + 1
+	c.now = invite.ExpiresAt + 1
 	c.applyExpect(InviteExpired, m[0], use("guest"))
 	c.applyExpect(Done, m[0], Command{Invite: &invite}) // an invite that has already expired deletes the stored one
 	c.applyExpect(NotFound, m[0], Command{Invite: &invite})
-	c.applyExpect(NotFound, m[0], Command{Invite: &Invite{InvitedBy: "00000000000000ff", Expires: c.now + 1000}})
+	c.applyExpect(NotFound, m[0], Command{Invite: &Invite{InvitedBy: "00000000000000ff", ExpiresAt: c.now + 1000}})
 
 	for i := range MaxInvites {
-		c.applyExpect(Done, m[0], Command{Invite: &Invite{Hash: [32]byte{2, byte(i >> 8), byte(i)}, InvitedBy: m[0].account, Expires: c.now + 5000}})
+		c.applyExpect(Done, m[0], Command{Invite: &Invite{Hash: [32]byte{2, byte(i >> 8), byte(i)}, InvitedBy: m[0].account, ExpiresAt: c.now + 5000}})
 	}
-	one := Command{Invite: &Invite{Hash: [32]byte{3}, InvitedBy: m[0].account, Expires: c.now + 50_000}}
+	one := Command{Invite: &Invite{Hash: [32]byte{3}, InvitedBy: m[0].account, ExpiresAt: c.now + 50_000}}
 	c.applyExpect(LimitReached, m[0], one)
 	c.now += 6000
 	c.applyExpect(Done, m[0], one) // the expired invites were deleted to make room
@@ -322,20 +322,20 @@ func TestSignPetition_CollectsSignatures(t *testing.T) {
 	c, m := newCircleWithMembers(t, 3)
 	fullySigned := c.lostBoxChange(m[2], m[0], m[1])
 	one, two := c.lostBoxChange(m[2], m[0]), c.lostBoxChange(m[2], m[1])
-	c.applyExpect(Rejected, m[0], Command{RosterChange: &RosterChange{one}})
+	c.applyExpect(RejectedByRoster, m[0], Command{RosterChange: &RosterChange{one}})
 	out := c.applyExpect(PetitionPending, m[0], Command{SignPetition: &SignPetition{Change: one}})
-	if out.MissingSignatures != 1 || len(c.view().Petitions()) != 1 {
-		t.Errorf("needs %d more, %d petitions", out.MissingSignatures, len(c.view().Petitions()))
+	if out.MissingSignatureCount != 1 || len(c.view().Petitions()) != 1 {
+		t.Errorf("needs %d more, %d petitions", out.MissingSignatureCount, len(c.view().Petitions()))
 	}
-	c.applyExpect(PetitionPending, m[0], Command{SignPetition: &SignPetition{Change: one}})                  // the same keeper again
-	c.applyExpect(Rejected, m[0], Command{SignPetition: &SignPetition{Change: c.lostBoxChange(m[2], m[2])}}) // not the box's own keeper
+	c.applyExpect(PetitionPending, m[0], Command{SignPetition: &SignPetition{Change: one}})                          // the same keeper again
+	c.applyExpect(RejectedByRoster, m[0], Command{SignPetition: &SignPetition{Change: c.lostBoxChange(m[2], m[2])}}) // not the box's own keeper
 	c.applyExpect(Invalid, m[0], Command{SignPetition: &SignPetition{Change: c.admissionChange(m[0], newTestMember(t, 9))}})
 	c.applyExpect(Done, m[1], Command{SignPetition: &SignPetition{Change: two}})
 	v := c.view()
 	if v.Roster().IsActive(m[2].boxID()) || len(v.Petitions()) != 0 || v.readMeta().PetitionCount != 0 {
 		t.Error("the box is still a member, or the petition still open")
 	}
-	c.applyExpect(Rejected, m[1], Command{SignPetition: &SignPetition{Change: fullySigned}}) // the box has already been removed
+	c.applyExpect(RejectedByRoster, m[1], Command{SignPetition: &SignPetition{Change: fullySigned}}) // the box has already been removed
 }
 
 func TestPetition_IsDroppedWhenObsolete(t *testing.T) {

@@ -15,10 +15,10 @@ import (
 // ErrNoRoster means that the stored state does not show which boxes belong to the circle.
 var ErrNoRoster = errors.New("directory: the roster cannot be read")
 
-// Repair makes the state consistent again after arbitrary records were lost or reverted to older
-// values. It rebuilds what can be derived from the remaining records, with index as the version. A
-// rebuilt account has no password. For each replica in held, which box holds, Repair creates a
-// space and a placement if they are missing.
+// Repair makes the circle state consistent again after arbitrary records were lost or reverted to
+// older values. It rebuilds what can be derived from the remaining records, with index as their
+// version. A rebuilt account has no password. The map held lists the replicas that the given box
+// holds. For each of them, Repair creates a space and a placement if they are missing.
 //
 // It returns the names of the accounts and spaces whose records were lost.
 func (m *StateMachine) Repair(tx kv.Writer, index uint64, box ident.BoxID, held map[ident.ShardID]ident.ReplicaID) (lost []string, err error) {
@@ -29,7 +29,7 @@ func (m *StateMachine) Repair(tx kv.Writer, index uint64, box ident.BoxID, held 
 	if r.roster = r.Roster(); r.roster == nil || r.Err() != nil || uint64(r.countKeys([]byte{tableRoster})) != r.meta.RosterLen {
 		return nil, ErrNoRoster
 	}
-	for _, step := range []func(){r.rebuildAccounts, r.rebuildSpaces, r.rebuildOwners, r.rebuildPlacements, r.rebuildIndexes, r.recount} {
+	for _, step := range []func(){r.rebuildAccounts, r.rebuildSpaces, r.rebuildOwners, r.rebuildPlacements, r.rebuildIndexes, r.recomputeRowCounts} {
 		r.writes = nil
 		step()
 		r.commit(tx)
@@ -65,14 +65,14 @@ func (r *repairTxn) ensureAccount(id ident.AccountID, name string) {
 	if r.has(accountKey(id)) {
 		return
 	}
-	a := Account{ID: id, Name: name, SessionEpoch: r.index} // keeps logged-out sessions invalid
+	a := Account{ID: id, LoginName: name, SessionEpoch: r.index} // keeps logged-out sessions invalid
 	a.KeeperKey, _ = r.roster.KeeperKey(id)
 	if b := r.r.Get(spaceNameKey(name)); len(b) == 8 && !r.has(spaceKey(ident.ShardID(binary.BigEndian.Uint64(b)))) {
-		a.Space = ident.ShardID(binary.BigEndian.Uint64(b))
+		a.PersonalSpace = ident.ShardID(binary.BigEndian.Uint64(b))
 	}
 	for _, s := range r.Spaces() {
 		if s.Owner == id && s.Name == name {
-			a.Space = s.ID
+			a.PersonalSpace = s.ID
 		}
 	}
 	r.putAccount(a)
@@ -88,7 +88,7 @@ func (r *repairTxn) rebuildSpaces() {
 		found[id] = Space{ID: id, Name: "found-" + id.String(), Owner: localBox.Keeper}
 	}
 	for _, a := range r.Accounts() {
-		found[a.Space] = Space{ID: a.Space, Name: a.Name, Owner: a.ID}
+		found[a.PersonalSpace] = Space{ID: a.PersonalSpace, Name: a.LoginName, Owner: a.ID}
 	}
 	names := map[ident.ShardID]string{}
 	for key, id := range r.r.Scan([]byte{tableSpaceNames}, nil) {
@@ -108,7 +108,7 @@ func (r *repairTxn) rebuildSpaces() {
 func (r *repairTxn) rebuildOwners() {
 	oldest := map[ident.AccountID]Space{}
 	for _, s := range r.Spaces() {
-		if other, ok := oldest[s.Owner]; !ok || s.Created < other.Created {
+		if other, ok := oldest[s.Owner]; !ok || s.CreatedAt < other.CreatedAt {
 			oldest[s.Owner] = s
 		}
 	}
@@ -128,17 +128,17 @@ func (r *repairTxn) rebuildPlacements() {
 // rebuildIndexes rebuilds the lookup tables for account names, space names, share links and
 // domains.
 func (r *repairTxn) rebuildIndexes() {
-	for _, table := range []byte{tableAccountNames, tableLinkHashes} {
+	for _, table := range []byte{tableAccountNames, tableShareLinkHashes} {
 		for key := range r.r.Scan([]byte{table}, nil) {
 			r.delete(slices.Clone(key))
 		}
 	}
 	r.meta.AccountCount = 0
 	accounts := r.Accounts()
-	slices.SortStableFunc(accounts, func(a, b Account) int { return cmp.Compare(a.Created, b.Created) }) // the newest account gets a shared name
+	slices.SortStableFunc(accounts, func(a, b Account) int { return cmp.Compare(a.CreatedAt, b.CreatedAt) }) // the newest account gets a shared name
 	for _, a := range accounts {
-		if !a.Removed {
-			r.putRaw(accountNameKey(a.Name), []byte(a.ID))
+		if !a.IsRemoved {
+			r.putRaw(accountNameKey(a.LoginName), []byte(a.ID))
 			r.meta.AccountCount++
 		}
 	}
@@ -152,7 +152,7 @@ func (r *repairTxn) indexSpace(s Space) {
 		r.putRaw(spaceNameKey(s.Name), binary.BigEndian.AppendUint64(nil, uint64(s.ID)))
 	}
 	for _, l := range r.ShareLinks(s.ID) {
-		r.put(linkHashKey(l.Hash), l.Space)
+		r.put(linkHashKey(l.KeyHash), l.Space)
 	}
 	if s.Site == nil {
 		return
@@ -164,13 +164,13 @@ func (r *repairTxn) indexSpace(s Space) {
 	}
 }
 
-func (r *repairTxn) recount() {
+func (r *repairTxn) recomputeRowCounts() {
 	rows := func(table byte) uint64 { return uint64(r.countKeys([]byte{table})) }
 	r.meta.SpaceCount, r.meta.InviteCount, r.meta.PetitionCount = rows(tableSpaces), rows(tableInvites), rows(tablePetitions)
-	r.meta.NextEvent, r.meta.NextCommand = r.nextRowNumber(tableEvents), r.nextRowNumber(tableCommandOrder)
+	r.meta.NextEventSeq, r.meta.NextCommandSeq = r.nextRowNumber(tableEvents), r.nextRowNumber(tableCommandOrder)
 	var n sealedTotals
 	for _, s := range scanTable[SealedValue](r.View, tableSealedValues) {
-		n.Values++
+		n.ValueCount++
 		n.Bytes += int64(len(s.Value))
 	}
 	if n != r.readSealedTotals() {

@@ -23,14 +23,14 @@ func TestRepair_RecoversFromAnyMissingRecord(t *testing.T) {
 			continue
 		}
 		v := machine.View(tx)
-		a, _ := v.AccountByName(m.newAccount().Name)
+		a, _ := v.AccountByName(m.newAccount().LoginName)
 		s, _ := v.SpaceByName(m.spaceSpec(m).Space.Name)
 		p, _ := v.Placement(m.spaceID())
 		now := v.readMeta()
-		if err != nil || a.Space != m.spaceID() || s.Owner != a.ID || len(p.Replicas) != 1 || now.AccountCount != was.AccountCount || now.SpaceCount != was.SpaceCount || now.RosterLen != was.RosterLen {
+		if err != nil || a.PersonalSpace != m.spaceID() || s.Owner != a.ID || len(p.Replicas) != 1 || now.AccountCount != was.AccountCount || now.SpaceCount != was.SpaceCount || now.RosterLen != was.RosterLen {
 			t.Errorf("without %x: %v, %+v, %+v, %+v, %+v", key, err, a, s, p, now)
 		}
-		if named := slices.Contains(lost, a.Name); named != (key[0] == tableAccounts || key[0] == tableSpaces) {
+		if named := slices.Contains(lost, a.LoginName); named != (key[0] == tableAccounts || key[0] == tableSpaces) {
 			t.Errorf("without %x: lost %q", key, lost)
 		}
 	}

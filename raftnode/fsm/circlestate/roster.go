@@ -36,7 +36,7 @@ func (m *rosterCache) load(v View, length uint64) (*roster.State, error) {
 		if len(suffix) == 0 || !v.get(rosterKey(n+uint64(len(suffix))-1), &last) {
 			return nil, fmt.Errorf("roster of %d changes ends at %d", length, n)
 		}
-		next, err := s.Extend(suffix, last.Head)
+		next, err := s.Extend(suffix, last.HeadHash)
 		if err != nil {
 			return nil, err
 		}
@@ -55,7 +55,7 @@ func (m *rosterCache) longestCachedPrefix(v View, length uint64) (best *roster.S
 			continue
 		}
 		var row rosterRow
-		if v.get(rosterKey(n-1), &row) && row.Head == s.Head() {
+		if v.get(rosterKey(n-1), &row) && row.HeadHash == s.Head() {
 			best = s
 		}
 	}
@@ -74,9 +74,9 @@ func (t *txn) appendToRoster(c roster.Change) ResultCode {
 	case errors.Is(err, roster.ErrStaleRevision):
 		return VersionConflict
 	default:
-		return Rejected
+		return RejectedByRoster
 	}
-	t.put(rosterKey(t.meta.RosterLen), rosterRow{Change: c, Head: next.Head()})
+	t.put(rosterKey(t.meta.RosterLen), rosterRow{Change: c, HeadHash: next.Head()})
 	t.meta.RosterLen++
 	t.logRosterEvents(c.Kind, t.roster, next)
 	t.roster = next
@@ -116,10 +116,10 @@ func (t *txn) logRosterEvents(k roster.Kind, old, next *roster.State) {
 // logGiftClaimed logs who has become the keeper of a box that was a gift.
 func (t *txn) logGiftClaimed(old, next *roster.State) {
 	for _, b := range next.Members() {
-		if was, _ := old.Box(b.ID); was.Keeper != b.Keeper || was.Gift != b.Gift {
+		if was, _ := old.Box(b.ID); was.Keeper != b.Keeper || was.IsUnclaimedGift != b.IsUnclaimedGift {
 			house, _ := next.House(b.House)
 			keeper, _ := t.Account(b.Keeper)
-			t.logEvent(Event{Type: "box-kept", Attrs: map[string]string{"box": b.Name, "house": house.Name, "keeper": keeper.Name}})
+			t.logEvent(Event{Type: "box-kept", Attrs: map[string]string{"box": b.Name, "house": house.Name, "keeper": keeper.LoginName}})
 		}
 	}
 }
@@ -130,7 +130,7 @@ func boxEvent(k roster.Kind, old, next *roster.State, b roster.Box) Event {
 	if was, ok := old.Box(b.ID); ok && was.Name != b.Name {
 		attrs["was"] = was.Name
 	}
-	if r, ok := next.Box(b.Replacement); ok {
+	if r, ok := next.Box(b.ReplacedBy); ok {
 		attrs["replacement"] = r.Name
 	}
 	return Event{Type: rosterEventType(k), Attrs: attrs}
@@ -150,10 +150,10 @@ func (f *CreateCircle) apply(t *txn) ResultCode {
 	}
 	body, err := f.Change.CreateCircleBody()
 	if err != nil || body.Box != t.cmd.Proposer {
-		return Rejected
+		return RejectedByRoster
 	}
 	if f.Account.ID != body.Keeper || !bytes.Equal(f.Account.KeeperKey, body.KeeperKey) {
-		return Rejected
+		return RejectedByRoster
 	}
 	if code := t.appendToRoster(f.Change); code != Done {
 		return code
@@ -171,12 +171,12 @@ func (f *CreateCircle) apply(t *txn) ResultCode {
 func (a *AdmitBox) apply(t *txn) ResultCode {
 	body, err := a.Change.AdmitBody()
 	if err != nil || body.Inviter != t.cmd.Proposer && (t.Level() < 2 || a.Account != nil) { // any box may propose it when merging a branch
-		return Rejected
+		return RejectedByRoster
 	}
 	if code := t.admitSupportedLevel(body.Box, a.SupportedLevel); code != Done {
 		return code
 	}
-	if code := t.admitKeeper(a, body); code != Done {
+	if code := t.admitKeeperAccount(a, body); code != Done {
 		return code
 	}
 	if code := t.appendToRoster(a.Change); code != Done {
@@ -190,12 +190,12 @@ func (a *AdmitBox) apply(t *txn) ResultCode {
 			return code
 		}
 	}
-	return t.admitReplica(body.Box)
+	return t.addCircleShardLearner(body.Box)
 }
 
-// admitKeeper checks that the keeper's account, whether new or existing, is the one that the
+// admitKeeperAccount checks that the keeper's account, whether new or existing, is the one that the
 // joining box signed for.
-func (t *txn) admitKeeper(a *AdmitBox, body roster.AdmitBody) ResultCode {
+func (t *txn) admitKeeperAccount(a *AdmitBox, body roster.AdmitBody) ResultCode {
 	keeper := a.Account
 	if keeper == nil {
 		known, ok := t.activeAccount(body.Keeper)
@@ -209,14 +209,14 @@ func (t *txn) admitKeeper(a *AdmitBox, body roster.AdmitBody) ResultCode {
 		keeper = &known
 	}
 	if keeper.ID != body.Keeper || !bytes.Equal(keeper.KeeperKey, body.KeeperKey) {
-		return Rejected
+		return RejectedByRoster
 	}
 	return Done
 }
 
-// admitReplica gives a box a learner replica of the circle shard with an unused ID. It does so even
+// addCircleShardLearner gives a box a learner replica of the circle shard with an unused ID. It does so even
 // if the box is returning and its old replica is still in the placement.
-func (t *txn) admitReplica(box ident.BoxID) ResultCode {
+func (t *txn) addCircleShardLearner(box ident.BoxID) ResultCode {
 	p, ok := t.Placement(ident.CircleShard)
 	if !ok {
 		return NotFound
@@ -263,8 +263,8 @@ func (t *txn) applyRosterChange(c roster.Change) ResultCode {
 	return t.applyKeeperChange(c)
 }
 
-// quorumRemains reports whether a majority of the circle shard's voters are active boxes that are
-// not among leaving.
+// quorumRemains reports whether a majority of the circle shard's voters are active boxes other than
+// the given leaving boxes.
 func (t *txn) quorumRemains(leaving ...ident.BoxID) bool {
 	p, _ := t.Placement(ident.CircleShard)
 	margin := 0
@@ -286,7 +286,7 @@ func (t *txn) quorumRemains(leaving ...ident.BoxID) bool {
 func levelTooLowCode(act commandPayload) ResultCode {
 	switch act.(type) {
 	case *RosterChange:
-		return Rejected
+		return RejectedByRoster
 	case *SignPetition:
 		return Invalid
 	}

@@ -65,12 +65,12 @@ func (c *testCircle) stepCommand(by testMember, id ident.ShardID, w []string) Co
 	switch w[0] {
 	case "person":
 		own := Space{ID: ident.ShardID(w[1][0]), Name: w[1], Owner: accountIDOf(w[1])}
-		return Command{PutAccount: &PutAccount{Account: Account{ID: own.Owner, Name: own.Name, Space: own.ID}, Space: &SpaceSpec{own, by.spaceSpec().Replicas}}}
+		return Command{PutAccount: &PutAccount{Account: Account{ID: own.Owner, LoginName: own.Name, PersonalSpace: own.ID}, Space: &SpaceSpec{own, by.spaceSpec().Replicas}}}
 	case "leave":
 		return Command{RemoveAccount: &RemoveAccount{accountIDOf(w[1]), c.account(accountIDOf(w[1])).Version}}
 	case "move-in":
 		a := c.account(s.Owner)
-		a.Space = id
+		a.PersonalSpace = id
 		return Command{PutAccount: &PutAccount{Account: a, IfVersion: a.Version}}
 	case "make":
 		return Command{CreateSpace: &SpaceSpec{Space{ID: id, Name: append(w, AlbumName(id))[2], Owner: accountIDOf(w[1])}, by.spaceSpec().Replicas}}
@@ -85,22 +85,22 @@ func (c *testCircle) stepCommand(by testMember, id ident.ShardID, w []string) Co
 	case "remove":
 		return Command{PurgeSpace: &PurgeSpace{id, s.Version}}
 	case "for":
-		return Command{SetSite: &SetSite{Space: id, IfVersion: s.Version, Site: Site{Audience(w[1][0] - '0'), w[2:]}}}
+		return Command{SetSite: &SetSite{Space: id, IfVersion: s.Version, Site: Site{SiteAudience(w[1][0] - '0'), w[2:]}}}
 	case "drop":
-		return Command{DropLink: &DropLink{id, [32]byte{w[1][0]}}}
+		return Command{DropShareLink: &DropShareLink{id, [32]byte{w[1][0]}}}
 	case "link":
-		l := ShareLink{Hash: [32]byte{w[1][0]}, Space: id, CreatedBy: accountIDOf(w[2]), AllowView: slices.Contains(w, "look"), AllowUpload: slices.Contains(w, "send")}
+		l := ShareLink{KeyHash: [32]byte{w[1][0]}, Space: id, CreatedBy: accountIDOf(w[2]), AllowView: slices.Contains(w, "look"), AllowUpload: slices.Contains(w, "send")}
 		for _, word := range w[3:] {
 			if until, err := strconv.ParseInt(word, 10, 64); err == nil {
 				l.ExpiresAt = until
 			} else if word == "photo" {
 				l.Node[0] = 1
 			} else if word[0] == '*' {
-				l.Password = []byte(word)
+				l.PasswordRecord = []byte(word)
 			}
 		}
-		old, _ := c.view().ShareLink(l.Hash)
-		return Command{PutLink: &PutLink{Link: l, IfVersion: old.Version}}
+		old, _ := c.view().ShareLink(l.KeyHash)
+		return Command{PutShareLink: &PutShareLink{Link: l, IfVersion: old.Version}}
 	}
 	c.t.Fatalf("no step %q", w)
 	return Command{}
@@ -117,12 +117,12 @@ func (c *testCircle) describeSpace(id ident.ShardID) string {
 		text += fmt.Sprintf(" %s%d", m.Account[15:], m.Permission)
 	}
 	if s.Site != nil {
-		text += fmt.Sprintf(" for%d %s", s.Site.Audience, strings.Join(s.Site.Domains, " "))
+		text += fmt.Sprintf(" for%d %s", s.Site.SiteAudience, strings.Join(s.Site.Domains, " "))
 	}
 	when := func(so bool, word string) string { return map[bool]string{true: " " + word}[so] }
 	for _, l := range c.view().ShareLinks(id) {
-		has := when(l.AllowView, "look") + when(l.AllowUpload, "send") + when(l.ExpiresAt != 0, fmt.Sprint(l.ExpiresAt)) + when(l.Password != nil, string(l.Password))
-		text += fmt.Sprintf(" link%c(%s)", l.Hash[0], has[1:])
+		has := when(l.AllowView, "look") + when(l.AllowUpload, "send") + when(l.ExpiresAt != 0, fmt.Sprint(l.ExpiresAt)) + when(l.PasswordRecord != nil, string(l.PasswordRecord))
+		text += fmt.Sprintf(" link%c(%s)", l.KeyHash[0], has[1:])
 	}
 	return strings.TrimSpace(text) + when(s.DeletedAt != 0, "ended")
 }

@@ -24,8 +24,8 @@ const (
 // SealedValue is a stored value whose content is opaque to the state machine.
 type SealedValue struct {
 	Value []byte `cbor:"1,keyasint,omitempty"`
-	// Time is when the value was written, in Unix milliseconds by the writer's clock.
-	Time int64 `cbor:"2,keyasint,omitempty"`
+	// WrittenAt is when the value was written, in Unix milliseconds by the writer's clock.
+	WrittenAt int64 `cbor:"2,keyasint,omitempty"`
 	// Version is the log index of the last change. A conditional update must pass it as IfVersion.
 	Version uint64 `cbor:"3,keyasint,omitempty"`
 }
@@ -36,19 +36,19 @@ type Lease struct {
 	ExpiresAt int64    `cbor:"2,keyasint"` // Unix milliseconds
 }
 
-// PutSealed stores a value under a name. The name consists of slash-separated parts made of
+// PutSealedValue stores a value under a name. The name consists of slash-separated parts made of
 // letters, digits and a few symbols. If Conditional is set, the stored version must equal
 // IfVersion, where zero means that the value must not exist.
-type PutSealed struct {
+type PutSealedValue struct {
 	Name        string `cbor:"1,keyasint"`
 	Value       []byte `cbor:"2,keyasint"`
 	Conditional bool   `cbor:"3,keyasint,omitempty"`
 	IfVersion   uint64 `cbor:"4,keyasint,omitempty"`
 }
 
-// DropSealed deletes the value with the given name and all values below that name. It is not an
+// DropSealedValue deletes the value with the given name and all values below that name. It is not an
 // error if there are none.
-type DropSealed struct {
+type DropSealedValue struct {
 	Name string `cbor:"1,keyasint"`
 }
 
@@ -66,13 +66,13 @@ const LeaseHeld ResultCode = "leased"
 
 // sealedTotals holds the number and total size of the sealed values, and the number of leases.
 type sealedTotals struct {
-	Values int   `cbor:"1,keyasint,omitempty"`
-	Bytes  int64 `cbor:"2,keyasint,omitempty"`
-	Leases int   `cbor:"3,keyasint,omitempty"`
+	ValueCount int   `cbor:"1,keyasint,omitempty"`
+	Bytes      int64 `cbor:"2,keyasint,omitempty"`
+	LeaseCount int   `cbor:"3,keyasint,omitempty"`
 }
 
-func sealedKey(name string) []byte { return textKey(tableSealedValues, name) }
-func leaseKey(name string) []byte  { return textKey(tableLeases, name) }
+func sealedValueKey(name string) []byte { return textKey(tableSealedValues, name) }
+func leaseKey(name string) []byte       { return textKey(tableLeases, name) }
 
 var errInvalidSealedName = errors.New("a name of a sealed value has 1 to 255 of a–z, 0–9, dot, dash, underscore, @ and slash")
 
@@ -90,14 +90,14 @@ func CheckSealedName(s string) error {
 	return nil
 }
 
-func (p *PutSealed) check() error {
+func (p *PutSealedValue) check() error {
 	if len(p.Value) > MaxSealedValueSize {
 		return errOutOfBounds
 	}
 	return CheckSealedName(p.Name)
 }
 
-func (d *DropSealed) check() error { return CheckSealedName(d.Name) }
+func (d *DropSealedValue) check() error { return CheckSealedName(d.Name) }
 
 func (l *TakeLease) check() error {
 	if l.Duration < 0 || l.Duration > MaxLeaseDuration {
@@ -113,16 +113,16 @@ func AccountSealedPrefix(id ident.AccountID) string { return "value/account/" + 
 // SealedValue returns the sealed value with the given name.
 func (v View) SealedValue(name string) (SealedValue, bool) {
 	var s SealedValue
-	ok := v.get(sealedKey(name), &s)
+	ok := v.get(sealedValueKey(name), &s)
 	return s, ok
 }
 
-// SealedNames returns, in sorted order, the names below a prefix that consists of whole parts. An
+// SealedValueNames returns, in sorted order, the names below a prefix that consists of whole parts. An
 // empty prefix selects all names.
-func (v View) SealedNames(below string) (names []string) {
+func (v View) SealedValueNames(below string) (names []string) {
 	prefix := []byte{tableSealedValues}
 	if below != "" {
-		prefix = sealedKey(below + "/")
+		prefix = sealedValueKey(below + "/")
 	}
 	for key := range v.r.Scan(prefix, nil) {
 		names = append(names, string(key[1:]))
@@ -144,7 +144,7 @@ func (t *txn) readSealedTotals() (n sealedTotals) {
 
 func (t *txn) putSealedTotals(n sealedTotals) { t.put([]byte{tableSealedTotals}, n) }
 
-func (p *PutSealed) apply(t *txn) ResultCode {
+func (p *PutSealedValue) apply(t *txn) ResultCode {
 	old, known := t.SealedValue(p.Name)
 	if p.Conditional && old.Version != p.IfVersion {
 		return VersionConflict
@@ -152,26 +152,26 @@ func (p *PutSealed) apply(t *txn) ResultCode {
 	n := t.readSealedTotals()
 	n.Bytes += int64(len(p.Value) - len(old.Value))
 	if !known {
-		n.Values++
+		n.ValueCount++
 	}
-	if n.Values > MaxSealedValues || n.Bytes > MaxSealedTotalSize {
+	if n.ValueCount > MaxSealedValues || n.Bytes > MaxSealedTotalSize {
 		return LimitReached
 	}
 	t.putSealedTotals(n)
-	t.put(sealedKey(p.Name), SealedValue{Value: p.Value, Time: t.cmd.Time, Version: t.index})
+	t.put(sealedValueKey(p.Name), SealedValue{Value: p.Value, WrittenAt: t.cmd.Time, Version: t.index})
 	return Done
 }
 
-func (d *DropSealed) apply(t *txn) ResultCode {
+func (d *DropSealedValue) apply(t *txn) ResultCode {
 	n := t.readSealedTotals()
-	for _, name := range slices.Concat([]string{d.Name}, t.SealedNames(d.Name)) {
+	for _, name := range slices.Concat([]string{d.Name}, t.SealedValueNames(d.Name)) {
 		old, ok := t.SealedValue(name)
 		if !ok {
 			continue
 		}
-		n.Values--
+		n.ValueCount--
 		n.Bytes -= int64(len(old.Value))
-		t.delete(sealedKey(name))
+		t.delete(sealedValueKey(name))
 	}
 	t.putSealedTotals(n)
 	return Done
@@ -187,14 +187,14 @@ func (l *TakeLease) apply(t *txn) ResultCode {
 	case l.Duration == 0 && !known:
 		return NotFound
 	case l.Duration == 0:
-		n.Leases--
+		n.LeaseCount--
 		t.delete(leaseKey(l.Name))
 	default:
 		if !known {
-			n.Leases++
+			n.LeaseCount++
 		}
-		if n.Leases > MaxLeases {
-			if n.Leases -= t.dropExpiredLeases(); n.Leases > MaxLeases {
+		if n.LeaseCount > MaxLeases {
+			if n.LeaseCount -= t.dropExpiredLeases(); n.LeaseCount > MaxLeases {
 				return LimitReached
 			}
 		}

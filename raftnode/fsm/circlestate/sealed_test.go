@@ -10,7 +10,7 @@ import (
 )
 
 func putSealedCommand(name, value string) Command {
-	return Command{PutSealed: &PutSealed{Name: name, Value: []byte(value)}}
+	return Command{PutSealedValue: &PutSealedValue{Name: name, Value: []byte(value)}}
 }
 
 func TestSealedValue_PutReplaceAndDrop(t *testing.T) {
@@ -19,26 +19,26 @@ func TestSealedValue_PutReplaceAndDrop(t *testing.T) {
 	c.applyExpect(Done, m[0], putSealedCommand("certs/a/a.key", "two"))
 	c.applyExpect(Done, m[0], putSealedCommand("certs/ab", "three"))
 	c.applyExpect(Done, m[0], putSealedCommand("certs/a/a.crt", "four"))
-	if got, ok := c.view().SealedValue("certs/a/a.crt"); !ok || string(got.Value) != "four" || got.Version != c.index || got.Time != c.now {
+	if got, ok := c.view().SealedValue("certs/a/a.crt"); !ok || string(got.Value) != "four" || got.Version != c.index || got.WrittenAt != c.now {
 		t.Errorf("got %q %v", got.Value, got)
 	}
-	if got := c.view().SealedNames("certs/a"); !slices.Equal(got, []string{"certs/a/a.crt", "certs/a/a.key"}) {
+	if got := c.view().SealedValueNames("certs/a"); !slices.Equal(got, []string{"certs/a/a.crt", "certs/a/a.key"}) {
 		t.Errorf("names below certs/a: %q", got)
 	}
-	c.applyExpect(Done, m[0], Command{DropSealed: &DropSealed{Name: "certs/a"}})
-	c.applyExpect(Done, m[0], Command{DropSealed: &DropSealed{Name: "certs/a"}})
-	if got := c.view().SealedNames(""); !slices.Equal(got, []string{"certs/ab"}) {
+	c.applyExpect(Done, m[0], Command{DropSealedValue: &DropSealedValue{Name: "certs/a"}})
+	c.applyExpect(Done, m[0], Command{DropSealedValue: &DropSealedValue{Name: "certs/a"}})
+	if got := c.view().SealedValueNames(""); !slices.Equal(got, []string{"certs/ab"}) {
 		t.Errorf("names after the drop: %q", got)
 	}
 }
 
 func TestPutSealed_ChecksVersion(t *testing.T) {
 	c, m := newCircleWithMembers(t, 1)
-	first := Command{PutSealed: &PutSealed{Name: "ring/1", Value: []byte("a"), Conditional: true}}
+	first := Command{PutSealedValue: &PutSealedValue{Name: "ring/1", Value: []byte("a"), Conditional: true}}
 	c.applyExpect(Done, m[0], first)
 	seen := c.index
 	c.applyExpect(VersionConflict, m[0], first)
-	c.applyExpect(Done, m[0], Command{PutSealed: &PutSealed{Name: "ring/1", Value: []byte("b"), Conditional: true, IfVersion: seen}})
+	c.applyExpect(Done, m[0], Command{PutSealedValue: &PutSealedValue{Name: "ring/1", Value: []byte("b"), Conditional: true, IfVersion: seen}})
 }
 
 // The space for sealed values is limited. It is accounted for on every write and freed when values
@@ -53,7 +53,7 @@ func TestPutSealed_EnforcesTotalLimits(t *testing.T) {
 	c.applyExpect(LimitReached, m[0], putSealedCommand("b", "x"))
 	c.applyExpect(Done, m[0], putSealedCommand("a/0", "x"))
 	c.applyExpect(Done, m[0], putSealedCommand("b", "x"))
-	c.applyExpect(Done, m[0], Command{DropSealed: &DropSealed{Name: "a"}})
+	c.applyExpect(Done, m[0], Command{DropSealedValue: &DropSealedValue{Name: "a"}})
 	for i := range MaxSealedValues - 1 {
 		c.applyExpect(Done, m[0], putSealedCommand(fmt.Sprintf("c/%d", i), ""))
 	}
@@ -94,7 +94,7 @@ func TestCommand_EnforcesSealedAndPasskeyLimits(t *testing.T) {
 		"strange letter": putSealedCommand("a b", ""),
 		"long name":      putSealedCommand(strings.Repeat("a", 256), ""),
 		"large":          putSealedCommand("a", strings.Repeat("x", MaxSealedValueSize+1)),
-		"drop all":       {DropSealed: &DropSealed{}},
+		"drop all":       {DropSealedValue: &DropSealedValue{}},
 		"long lease":     {TakeLease: &TakeLease{Name: "a", Duration: MaxLeaseDuration + 1}},
 		"back in time":   {TakeLease: &TakeLease{Name: "a", Duration: -1}},
 		"short ID":       {AddPasskey: &AddPasskey{m.account, Passkey{ID: []byte("x"), PublicKey: []byte("k")}}},
@@ -123,7 +123,7 @@ func TestPasskey_SurvivesUpdateAndEndsWithAccount(t *testing.T) {
 	before.Version = c.account(id).Version
 	before.FullName = "Henrietta"
 	c.applyExpect(Done, m[0], Command{PutAccount: &PutAccount{Account: before, IfVersion: before.Version}})
-	if got := c.account(id).Passkeys; len(got) != 1 || got[0].Name != "phone" || got[0].Created == 0 {
+	if got := c.account(id).Passkeys; len(got) != 1 || got[0].Name != "phone" || got[0].CreatedAt == 0 {
 		t.Fatalf("after a change of the account: %v", got)
 	}
 	for i := range MaxPasskeys - 1 {
@@ -136,7 +136,7 @@ func TestPasskey_SurvivesUpdateAndEndsWithAccount(t *testing.T) {
 	c.applyExpect(NotFound, m[0], Command{RemovePasskey: &RemovePasskey{id, make([]byte, 16)}})
 
 	second := newTestMember(t, 2).newAccount()
-	second.Space = 0
+	second.PersonalSpace = 0
 	c.applyExpect(Done, m[0], Command{PutAccount: &PutAccount{Account: second}})
 	c.applyExpect(Done, m[0], Command{AddPasskey: &AddPasskey{ident.AccountID(second.ID), key}})
 	c.applyExpect(Done, m[0], Command{RemoveAccount: &RemoveAccount{second.ID, c.index}})

@@ -24,25 +24,25 @@ func (b *BoxSettings) checkLevel2Fields() (err error) {
 func (s *SetBoxSettings) apply(t *txn) ResultCode {
 	if until := s.Settings.UpdatingUntil; until > t.cmd.Time {
 		switch {
-		case until-t.cmd.Time > MaxUpdateDuration:
+		case until-t.cmd.Time > MaxSoftwareUpdateDuration:
 			return Invalid
 		case t.BoxSettings(t.cmd.Proposer).UpdatingUntil != until && t.IsOtherBoxUpdating(t.cmd.Proposer, t.cmd.Time):
 			return VersionConflict
 		}
 	}
 	next := s.Settings
-	next.EvictionNotices = t.noticesToStore(t.cmd.Proposer, next.RefusedAccounts)
+	next.EvictionNotices = t.evictionNoticesToStore(t.cmd.Proposer, next.RefusedAccounts)
 	t.put(boxSettingsKey(t.cmd.Proposer), next)
 	t.raiseLevel(s.Settings.SupportedLevel)
 	return Done
 }
 
-// IsOtherBoxUpdating reports whether a box other than except is in the middle of an update at the
-// given time, in Unix milliseconds. A deadline that is more than MaxUpdateDuration ahead came from
-// a wrong clock and is ignored.
+// IsOtherBoxUpdating reports whether a box other than except is in the middle of a software update
+// at the given time, in Unix milliseconds. A deadline that is more than MaxSoftwareUpdateDuration
+// ahead came from a wrong clock and is ignored.
 func (v View) IsOtherBoxUpdating(except ident.BoxID, at int64) bool {
 	for _, b := range v.Roster().Members() {
-		if left := v.BoxSettings(b.ID).UpdatingUntil - at; b.ID != except && left > 0 && left <= MaxUpdateDuration {
+		if left := v.BoxSettings(b.ID).UpdatingUntil - at; b.ID != except && left > 0 && left <= MaxSoftwareUpdateDuration {
 			return true
 		}
 	}

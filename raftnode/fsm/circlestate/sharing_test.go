@@ -65,7 +65,7 @@ func TestView_SharingQueries(t *testing.T) {
 
 func TestPurgeSpace_LeavesTwoRows(t *testing.T) {
 	c, _ := newSharingCircle(t)
-	rows := func() int { v := c.view(); return v.countKeys(nil) - 2*int(v.readMeta().NextCommand) }
+	rows := func() int { v := c.view(); return v.countKeys(nil) - 2*int(v.readMeta().NextCommandSeq) }
 	before, spaces := rows(), c.view().readMeta().SpaceCount
 	c.runScenario("@new make a hens, @new for 2 x.example, @new owner b, @new link 2 b look, @new end, @new remove")
 	if got := rows() - before; got != 2 || c.view().readMeta().SpaceCount != spaces {
@@ -92,7 +92,7 @@ func TestSharing_EnforcesLimits(t *testing.T) {
 	}
 	c.applyExpect(NotFound, by, Command{CreateSpace: full})
 	for _, m := range full.Space.Members {
-		c.applyExpect(Done, by, Command{PutAccount: &PutAccount{Account: Account{ID: m.Account, Name: string(m.Account)}}})
+		c.applyExpect(Done, by, Command{PutAccount: &PutAccount{Account: Account{ID: m.Account, LoginName: string(m.Account)}}})
 	}
 	c.applyExpect(Done, by, Command{CreateSpace: full})
 	for i := range MaxLinksPerSpace - 1 {
@@ -107,10 +107,10 @@ func TestSharing_EnforcesLimits(t *testing.T) {
 	bad := []Command{
 		with(Member{a, PermissionView}), with(Member{b, PermissionNone}), with(Member{b, PermissionView}, Member{b, PermissionAdd}), with(append(full.Space.Members, Member{b, PermissionAdd})...),
 		{SetMember: &SetMember{Account: a, Permission: PermissionManage + 1}},
-		{SoftDeleteSpace: &SoftDeleteSpace{BranchHistory: &BranchHistory{Changes: make(ChangeHistory, maxHistoryLen+1)}}},
-		{PutLink: &PutLink{Link: ShareLink{Hash: [32]byte{1}, CreatedBy: a}}},
-		{PutLink: &PutLink{Link: ShareLink{AllowView: true, CreatedBy: a}}},
-		{SetSite: &SetSite{Site: Site{Audience: AudiencePublic + 1}}},
+		{SoftDeleteSpace: &SoftDeleteSpace{BranchHistory: &BranchHistory{ChangeIDs: make(ChangeHistory, maxHistoryLen+1)}}},
+		{PutShareLink: &PutShareLink{Link: ShareLink{KeyHash: [32]byte{1}, CreatedBy: a}}},
+		{PutShareLink: &PutShareLink{Link: ShareLink{AllowView: true, CreatedBy: a}}},
+		{SetSite: &SetSite{Site: Site{SiteAudience: AudiencePublic + 1}}},
 		{SetBoxSettings: &SetBoxSettings{BoxSettings{AccountQuotas: map[ident.AccountID]int64{a: -1}}}},
 		{SetBoxSettings: &SetBoxSettings{BoxSettings{HiddenSites: make([]ident.ShardID, maxSettingsListLen+1)}}},
 	}

@@ -15,38 +15,39 @@ const LeaveGracePeriod = 30 * 24 * 60 * 60 * 1000
 // milliseconds.
 const MaxLeaveTimerStep = 24 * 60 * 60 * 1000
 
-// StayOption says with which side a user stays after a circle split, from the point of view of this
+// SplitSideOption says with which side a user stays after a circle split, from the point of view of this
 // side. The numeric values are stored.
-type StayOption uint8
+type SplitSideOption uint8
 
-// The possible choices.
+// The sides with which a user can stay after a circle split.
 const (
-	StayOnBothSides StayOption = iota + 1
+	StayOnBothSides SplitSideOption = iota + 1
 	StayOnThisSide
 	StayOnOtherSide
 )
 
 // SideChoice records which side a user chose after a circle split.
 type SideChoice struct {
-	Account  ident.AccountID `cbor:"1,keyasint"`
-	SplitRev uint64          `cbor:"2,keyasint"` // CircleSplit.Rev
-	Stay     StayOption      `cbor:"3,keyasint"`
+	Account    ident.AccountID `cbor:"1,keyasint"`
+	SplitRev   uint64          `cbor:"2,keyasint"` // CircleSplit.RosterRev
+	ChosenSide SplitSideOption `cbor:"3,keyasint"`
 	// ChosenAt orders the choices of one user, on whichever side they were made. It is
 	// approximately a time in Unix milliseconds.
 	ChosenAt int64 `cbor:"4,keyasint"`
 	// Signature is the user's signature, which proves to the other side that the user is leaving
 	// it.
 	Signature []byte `cbor:"5,keyasint,omitempty"`
-	// OtherSideNotified reports that the other side has received the choice too.
-	OtherSideNotified bool `cbor:"6,keyasint,omitempty"`
-	// Elapsed is how many milliseconds of LeaveGracePeriod have passed. Apply sets it.
-	Elapsed int64  `cbor:"7,keyasint,omitempty"`
-	Version uint64 `cbor:"8,keyasint,omitempty"`
+	// IsOtherSideNotified reports that the other side has received the choice too.
+	IsOtherSideNotified bool `cbor:"6,keyasint,omitempty"`
+	// GracePeriodElapsed is how many milliseconds of LeaveGracePeriod have passed. Apply sets it.
+	GracePeriodElapsed int64  `cbor:"7,keyasint,omitempty"`
+	Version            uint64 `cbor:"8,keyasint,omitempty"`
 }
 
-// ChooseSide records a user's choice, unless a later choice is already known. A user cannot leave a
-// side on which they keep a box, or the only side that has their files.
-type ChooseSide struct {
+// ChooseSplitSide records which side a user chose after a circle split, unless a later choice is
+// already known. A user cannot leave a side on which they keep a box, or the only side that has
+// their files.
+type ChooseSplitSide struct {
 	Choice SideChoice `cbor:"1,keyasint"`
 }
 
@@ -60,20 +61,20 @@ type AdvanceLeaveTimer struct {
 	Elapsed   int64           `cbor:"3,keyasint"`
 }
 
-// SideChoice returns a user's latest choice.
+// SideChoice returns a user's latest choice of a side after a circle split.
 func (v View) SideChoice(id ident.AccountID) (SideChoice, bool) {
 	var s SideChoice
 	ok := v.get(sideChoiceKey(id), &s)
 	return s, ok
 }
 
-// SideChoices returns the choices of all users, ordered by account.
+// SideChoices returns the sides that all users chose after a circle split, ordered by account.
 func (v View) SideChoices() []SideChoice { return allRecords[SideChoice](v, tableSideChoices) }
 
 func sideChoiceKey(id ident.AccountID) []byte { return textKey(tableSideChoices, string(id)) }
 
-func (c *ChooseSide) check() error {
-	if c.Choice.Stay < StayOnBothSides || c.Choice.Stay > StayOnOtherSide || c.Choice.ChosenAt < 0 {
+func (c *ChooseSplitSide) check() error {
+	if c.Choice.ChosenSide < StayOnBothSides || c.Choice.ChosenSide > StayOnOtherSide || c.Choice.ChosenAt < 0 {
 		return errors.New("no side")
 	}
 	return errors.Join(checkHexID(string(c.Choice.Account)), checkSecretSizes(c.Choice.Signature))
@@ -86,7 +87,7 @@ func (a *AdvanceLeaveTimer) check() error {
 	return checkHexID(string(a.Account))
 }
 
-func (c *ChooseSide) apply(t *txn) ResultCode {
+func (c *ChooseSplitSide) apply(t *txn) ResultCode {
 	s := c.Choice
 	var p CircleSplit
 	a, isActive := t.activeAccount(s.Account)
@@ -94,16 +95,16 @@ func (c *ChooseSide) apply(t *txn) ResultCode {
 	switch {
 	case !isActive || !t.get(numberKey(tableCircleSplits, s.SplitRev), &p):
 		return NotFound
-	case s.ChosenAt < old.ChosenAt, s.ChosenAt == old.ChosenAt && s.Stay != old.Stay:
+	case s.ChosenAt < old.ChosenAt, s.ChosenAt == old.ChosenAt && s.ChosenSide != old.ChosenSide:
 		return VersionConflict
-	case s.Stay == StayOnOtherSide && t.isKeeper(a.ID):
+	case s.ChosenSide == StayOnOtherSide && t.isKeeper(a.ID):
 		return StillKeeper
-	case s.Stay == StayOnOtherSide && slices.Contains(p.SpacesOnlyHere, a.Space), s.Stay == StayOnThisSide && slices.Contains(p.SpacesOnlyThere, a.Space):
+	case s.ChosenSide == StayOnOtherSide && slices.Contains(p.SpacesOnlyOnThisSide, a.PersonalSpace), s.ChosenSide == StayOnThisSide && slices.Contains(p.SpacesOnlyOnOtherSide, a.PersonalSpace):
 		return Invalid
 	}
-	s.Elapsed, s.Version = 0, t.index
+	s.GracePeriodElapsed, s.Version = 0, t.index
 	if s.ChosenAt == old.ChosenAt {
-		s.Elapsed = old.Elapsed
+		s.GracePeriodElapsed = old.GracePeriodElapsed
 	}
 	t.put(sideChoiceKey(s.Account), s)
 	return Done
@@ -114,10 +115,10 @@ func (w *AdvanceLeaveTimer) apply(t *txn) ResultCode {
 	switch {
 	case !ok:
 		return NotFound
-	case s.Version != w.IfVersion || s.Stay != StayOnOtherSide:
+	case s.Version != w.IfVersion || s.ChosenSide != StayOnOtherSide:
 		return VersionConflict
 	}
-	if s.Elapsed, s.Version = s.Elapsed+w.Elapsed, t.index; s.Elapsed < LeaveGracePeriod {
+	if s.GracePeriodElapsed, s.Version = s.GracePeriodElapsed+w.Elapsed, t.index; s.GracePeriodElapsed < LeaveGracePeriod {
 		t.put(sideChoiceKey(s.Account), s)
 		return Done
 	}
@@ -129,15 +130,15 @@ func (w *AdvanceLeaveTimer) apply(t *txn) ResultCode {
 	return Done
 }
 
-// dropSpacesOf purges the spaces of a leaving user that have no heir. A space that the other side
-// never received is only soft-deleted.
+// dropSpacesOf purges the spaces without an heir of a user who chose the other side of a circle
+// split. A space that the other side never received is only soft-deleted.
 func (t *txn) dropSpacesOf(a Account, splitRev uint64) {
 	var p CircleSplit
 	t.get(numberKey(tableCircleSplits, splitRev), &p)
 	for _, s := range t.SpacesOf(a.ID) {
 		switch _, hasHeir := s.Heir(); {
 		case s.Owner != a.ID || hasHeir:
-		case s.ID == a.Space || s.Created < p.Time && !slices.Contains(p.SpacesOnlyHere, s.ID):
+		case s.ID == a.PersonalSpace || s.CreatedAt < p.SplitAt && !slices.Contains(p.SpacesOnlyOnThisSide, s.ID):
 			t.purgeSpace(s)
 		case s.DeletedAt == 0:
 			s.DeletedAt = max(t.cmd.Time, 1)

@@ -11,12 +11,12 @@ import (
 // MaxDomainsPerSite is the maximum number of custom domains of one site.
 const MaxDomainsPerSite = 8
 
-// Audience says who can view a site. Each audience includes the preceding ones.
-type Audience uint8
+// SiteAudience says who can view a site. Each audience includes the preceding ones.
+type SiteAudience uint8
 
 // The audiences. Their numeric values are stored.
 const (
-	AudienceMembers Audience = iota
+	AudienceMembers SiteAudience = iota
 	AudienceCircle
 	AudienceLinkHolders // anyone who has a share link to the space
 	AudiencePublic
@@ -25,7 +25,7 @@ const (
 // Site holds the settings that make a space a website. Its editors are the users who have
 // PermissionManage in the space.
 type Site struct {
-	Audience Audience `cbor:"1,keyasint,omitempty"`
+	SiteAudience SiteAudience `cbor:"1,keyasint,omitempty"`
 	// Domains must each satisfy CheckDomain. No two sites have the same domain.
 	Domains []string `cbor:"2,keyasint,omitempty"`
 }
@@ -79,8 +79,8 @@ func (s *Site) check() error {
 	if s == nil {
 		return nil
 	}
-	if s.Audience > AudiencePublic || len(s.Domains) > MaxDomainsPerSite {
-		return fmt.Errorf("site for audience %d with %d domains", s.Audience, len(s.Domains))
+	if s.SiteAudience > AudiencePublic || len(s.Domains) > MaxDomainsPerSite {
+		return fmt.Errorf("site for audience %d with %d domains", s.SiteAudience, len(s.Domains))
 	}
 	for i, d := range s.Domains {
 		if err := CheckDomain(d); err != nil {

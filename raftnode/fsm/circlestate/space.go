@@ -21,7 +21,7 @@ func (t *txn) createSpace(n SpaceSpec) ResultCode {
 	case !t.allOnActiveBoxes(n.Replicas):
 		return InactiveBox
 	}
-	s.Created, s.InitialReplicas, s.DeletedAt = t.cmd.Time, n.Replicas, 0
+	s.CreatedAt, s.InitialReplicas, s.DeletedAt = t.cmd.Time, n.Replicas, 0
 	t.putSpace(s)
 	t.putRaw(spaceNameKey(s.Name), binary.BigEndian.AppendUint64(nil, uint64(s.ID)))
 	t.meta.SpaceCount++
@@ -86,7 +86,7 @@ func (s *SetPlacement) apply(t *txn) ResultCode {
 		return NotFound
 	case old.Version != s.IfVersion:
 		return VersionConflict
-	case len(s.Replicas) == 0 || s.NextReplicaID < old.NextReplicaID || old.Lost != nil:
+	case len(s.Replicas) == 0 || s.NextReplicaID < old.NextReplicaID || old.LossRecord != nil:
 		return Invalid
 	}
 	existing := map[placement.Replica]bool{}

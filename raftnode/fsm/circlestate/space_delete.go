@@ -68,7 +68,7 @@ func (r *PurgeSpace) apply(t *txn) ResultCode {
 
 func (t *txn) purgeSpace(s Space) {
 	for _, l := range t.ShareLinks(s.ID) {
-		t.dropLink(s.ID, l.Hash)
+		t.dropLink(s.ID, l.KeyHash)
 	}
 	for key := range t.r.Scan(numberKey(tableChangeHistories, uint64(s.ID)), nil) {
 		if !bytes.Equal(key, softDeleteHistoryKey(s.ID)) { // a branch merge needs this history to carry over the deletion

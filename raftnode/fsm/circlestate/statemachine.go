@@ -17,7 +17,7 @@
 //     replica begins the next era as the only voter. For the circle shard this is called a
 //     takeover.
 //   - A branch is a copy of the state whose history has diverged from the history that continues.
-//     [BranchCommands] merges it back.
+//     [BranchMergeCommands] merges it back.
 //   - A gift is a box that was set up for a user who has not yet become its keeper.
 //   - A ticket is an invitation to join a circle, encoded as text.
 //   - A sealed value is a named value that its writer has usually encrypted. A lease is a lock that
@@ -74,10 +74,10 @@ func (m *StateMachine) Apply(tx kv.Writer, index uint64, c Command) (Outcome, er
 	}
 	t.meta = t.readMeta()
 	t.roster = t.Roster()
-	out := Outcome{Code: t.execute(act), Index: index, Replica: t.assignedReplica, MissingSignatures: t.missingSignatures}
+	out := Outcome{Code: t.execute(act), Index: index, AdmittedReplicaID: t.assignedReplica, MissingSignatureCount: t.missingSignatures}
 	if out.Code != Done && out.Code != PetitionPending {
 		t.writes, t.meta = nil, t.readMeta()
-		out.Replica = 0
+		out.AdmittedReplicaID = 0
 	}
 	t.storeOutcome(out)
 	if err := t.Err(); err != nil {
@@ -151,8 +151,8 @@ func (t *txn) previousOutcome(id [16]byte) (Outcome, bool) {
 // storeOutcome stores the command's outcome and deletes the outcome that is MaxRememberedCommands
 // older.
 func (t *txn) storeOutcome(out Outcome) {
-	n := t.meta.NextCommand
-	t.meta.NextCommand++
+	n := t.meta.NextCommandSeq
+	t.meta.NextCommandSeq++
 	t.put(outcomeKey(t.cmd.ID), outcomeRow{Outcome: out})
 	t.putRaw(commandOrderKey(n), t.cmd.ID[:])
 	if n < MaxRememberedCommands {
@@ -167,8 +167,8 @@ func (t *txn) storeOutcome(out Outcome) {
 
 // logEvent appends an event to the event log and deletes the event that is MaxEvents older.
 func (t *txn) logEvent(e Event) {
-	n := t.meta.NextEvent
-	t.meta.NextEvent++
+	n := t.meta.NextEventSeq
+	t.meta.NextEventSeq++
 	e.Time, e.Proposer = t.cmd.Time, t.cmd.Proposer
 	t.put(eventKey(n), e)
 	if n >= MaxEvents {

@@ -23,13 +23,13 @@ func TestCreateCircle_CreatesAccountAndSpace(t *testing.T) {
 	}
 	got, ok := v.AccountByName("hen1")
 	want := m[0].newAccount()
-	want.Created, want.Version = c.now, 1
+	want.CreatedAt, want.Version = c.now, 1
 	if d := cmp.Diff(want, got); !ok || d != "" {
 		t.Errorf("account: %v %s", ok, d)
 	}
 	first := Placement{Version: 1, Replicas: []placement.Replica{{ID: 1, Box: m[0].boxID(), Role: placement.Voter}}, NextReplicaID: 2}
 	s, ok := v.SpaceByName("hen1")
-	space := Space{ID: m[0].spaceID(), Name: "hen1", Owner: m[0].account, Created: c.now, Version: 1, InitialReplicas: first.Replicas}
+	space := Space{ID: m[0].spaceID(), Name: "hen1", Owner: m[0].account, CreatedAt: c.now, Version: 1, InitialReplicas: first.Replicas}
 	if d := cmp.Diff(space, s); !ok || d != "" {
 		t.Errorf("space: %v %s", ok, d)
 	}
@@ -58,7 +58,7 @@ func TestCreateCircle_RejectsInconsistentCommand(t *testing.T) {
 		c := newEmptyCircle(t)
 		cmd := createCircleCommand(a)
 		change(cmd.CreateCircle)
-		if out := c.apply(a, cmd); out.Code != Rejected {
+		if out := c.apply(a, cmd); out.Code != RejectedByRoster {
 			t.Errorf("%s: got %q", name, out.Code)
 		}
 		if c.view().Roster() != nil || c.view().Accounts() != nil || c.view().Events(1) != nil {
@@ -66,15 +66,15 @@ func TestCreateCircle_RejectsInconsistentCommand(t *testing.T) {
 		}
 	}
 	c := newEmptyCircle(t)
-	c.applyExpect(Rejected, b, createCircleCommand(a)) // proposed by a different box
+	c.applyExpect(RejectedByRoster, b, createCircleCommand(a)) // proposed by a different box
 }
 
 func TestAdmitBox_AssignsCircleReplica(t *testing.T) {
 	c, m := newCircleWithMembers(t, 2)
 	late := newTestMember(t, 3)
 	out := c.applyExpect(Done, m[1], c.admitCommand(m[1], late))
-	if out.Replica != 3 {
-		t.Errorf("replica %d, want 3", out.Replica)
+	if out.AdmittedReplicaID != 3 {
+		t.Errorf("replica %d, want 3", out.AdmittedReplicaID)
 	}
 	p, _ := c.view().Placement(ident.CircleShard)
 	want := []placement.Replica{
@@ -111,15 +111,15 @@ func TestAdmitBox_RequiresSignedKeeperAccount(t *testing.T) {
 	joiner := newTestMember(t, 3)
 	stranger := c.admitCommand(m[0], joiner)
 	stranger.AdmitBox.Account.KeeperKey = unrelatedPublicKey()
-	c.applyExpect(Rejected, m[0], stranger)
+	c.applyExpect(RejectedByRoster, m[0], stranger)
 	c.applyExpect(NotFound, m[0], Command{AdmitBox: &AdmitBox{Change: c.admissionChange(m[0], joiner)}})
-	c.applyExpect(Rejected, m[1], c.admitCommand(m[0], joiner)) // proposed by a box other than the inviter
-	second := newTestMember(t, 4)                               // hen2's second box, in a house of its own
+	c.applyExpect(RejectedByRoster, m[1], c.admitCommand(m[0], joiner)) // proposed by a box other than the inviter
+	second := newTestMember(t, 4)                                       // hen2's second box, in a house of its own
 	second.account, second.keeper = m[1].account, m[1].keeper
 	c.applyExpect(Done, m[0], Command{AdmitBox: &AdmitBox{Change: c.admissionChange(m[0], second)}})
 	forged := newTestMember(t, 5)
 	forged.account = m[1].account
-	c.applyExpect(Rejected, m[0], Command{AdmitBox: &AdmitBox{Change: c.admissionChange(m[0], forged)}})
+	c.applyExpect(RejectedByRoster, m[0], Command{AdmitBox: &AdmitBox{Change: c.admissionChange(m[0], forged)}})
 }
 
 // A stolen box cannot admit other boxes, not even with an admission that it signed before the theft
@@ -132,13 +132,13 @@ func TestAdmitBox_RejectsStolenInviterOrJoiner(t *testing.T) {
 	body := roster.RemoveBody{Circle: r.Circle(), Box: b.ID, Rev: b.Rev, Time: 9}
 	c.applyExpect(Done, m[0], Command{RosterChange: &RosterChange{roster.NewDeclareStolen(body, m[0].keeper, m[1].keeper)}})
 	c.applyExpect(InactiveBox, m[2], early)
-	c.applyExpect(Rejected, m[0], early)
+	c.applyExpect(RejectedByRoster, m[0], early)
 	b, _ = c.view().Roster().Box(m[2].boxID())
 	again := roster.NewAdmit(roster.AdmitBody{
 		Circle: r.Circle(), Inviter: m[0].boxID(), Box: m[2].boxID(), Rev: b.Rev, BoxName: "back",
 		House: m[2].house, Keeper: m[2].account, KeeperKey: m[2].keeper.Public(), Time: 10,
 	}, m[0].box, m[2].box)
-	c.applyExpect(Rejected, m[0], Command{AdmitBox: &AdmitBox{Change: again}})
+	c.applyExpect(RejectedByRoster, m[0], Command{AdmitBox: &AdmitBox{Change: again}})
 	if n := len(c.view().Roster().Members()); n != 2 {
 		t.Errorf("%d members", n)
 	}
@@ -154,8 +154,8 @@ func TestAdmitBox_ReturningBoxGetsNewReplicaID(t *testing.T) {
 	}, m[0].box, m[1].box)
 	out := c.applyExpect(Done, m[0], Command{AdmitBox: &AdmitBox{Change: again}})
 	p, _ := c.view().Placement(ident.CircleShard)
-	if out.Replica != 3 || len(p.Replicas) != 2 || p.Replicas[1].ID != 3 || p.NextReplicaID != 4 {
-		t.Errorf("got replica %d of %+v", out.Replica, p)
+	if out.AdmittedReplicaID != 3 || len(p.Replicas) != 2 || p.Replicas[1].ID != 3 || p.NextReplicaID != 4 {
+		t.Errorf("got replica %d of %+v", out.AdmittedReplicaID, p)
 	}
 }
 

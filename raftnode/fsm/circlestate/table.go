@@ -29,16 +29,16 @@ const (
 	tableSealedTotals = 0x5a // sealedTotals
 
 	// The following tables exist from level 2 on.
-	tablePendingKeys     = 0x57 // account ID → PendingKeeperKey
-	tableLinks           = 0x4d // shard, hash → ShareLink
-	tableLinkHashes      = 0x4e // hash → shard
-	tableDomains         = 0x4f // domain → shard
-	tableChangeHistories = 0x50 // shard, setting → ChangeHistory
-	tablePurgedSpaces    = 0x51 // shard → shard
-	tableCircleSplits    = 0x60 // number of the roster change → CircleSplit
-	tableSideChoices     = 0x61 // account ID → SideChoice
-	tablePendingMerge    = 0x70 // PendingMerge
-	tableCompletedMerges = 0x71 // sequence number → CompletedMerge
+	tablePendingKeeperKeys = 0x57 // account ID → PendingKeeperKey
+	tableShareLinks        = 0x4d // shard, hash → ShareLink
+	tableShareLinkHashes   = 0x4e // hash → shard
+	tableDomains           = 0x4f // domain → shard
+	tableChangeHistories   = 0x50 // shard, setting → ChangeHistory
+	tablePurgedSpaces      = 0x51 // shard → shard
+	tableCircleSplits      = 0x60 // number of the roster change → CircleSplit
+	tableSideChoices       = 0x61 // account ID → SideChoice
+	tablePendingMerge      = 0x70 // PendingMerge
+	tableCompletedMerges   = 0x71 // sequence number → CompletedMerge
 
 	// The following table exists from level 3 on.
 	tableCredentialOrigins = 0x72 // kind, account ID, ID → CredentialOrigin
@@ -48,12 +48,13 @@ const (
 type stateMeta struct {
 	// RosterLen is the number of changes in the roster chain.
 	RosterLen uint64 `cbor:"1,keyasint,omitempty"`
-	// NextEvent and NextCommand are the sequence numbers of the next event and the next command.
-	NextEvent    uint64 `cbor:"2,keyasint,omitempty"`
-	NextCommand  uint64 `cbor:"3,keyasint,omitempty"`
-	AccountCount uint64 `cbor:"4,keyasint,omitempty"` // excludes removed accounts
-	SpaceCount   uint64 `cbor:"5,keyasint,omitempty"`
-	InviteCount  uint64 `cbor:"6,keyasint,omitempty"`
+	// NextEventSeq and NextCommandSeq are the sequence numbers of the next event and the next
+	// command.
+	NextEventSeq   uint64 `cbor:"2,keyasint,omitempty"`
+	NextCommandSeq uint64 `cbor:"3,keyasint,omitempty"`
+	AccountCount   uint64 `cbor:"4,keyasint,omitempty"` // excludes removed accounts
+	SpaceCount     uint64 `cbor:"5,keyasint,omitempty"`
+	InviteCount    uint64 `cbor:"6,keyasint,omitempty"`
 	// PetitionCount is the number of open petitions.
 	PetitionCount uint64 `cbor:"7,keyasint,omitempty"`
 	// FormatLevel is the format level that every active box can read. It never decreases.
@@ -63,8 +64,8 @@ type stateMeta struct {
 // rosterRow holds a roster change and the head hash of the chain after it. The head shows whether a
 // longer chain extends a chain that was verified before.
 type rosterRow struct {
-	Change roster.Change `cbor:"1,keyasint"`
-	Head   [32]byte      `cbor:"2,keyasint"`
+	Change   roster.Change `cbor:"1,keyasint"`
+	HeadHash [32]byte      `cbor:"2,keyasint"`
 }
 
 // outcomeRow is the stored outcome of an applied command. It is used to deduplicate commands.

@@ -34,13 +34,13 @@ func (t *txn) revokeAfterTheft(stolen roster.Box) {
 	}
 	for _, s := range t.Spaces() {
 		for _, l := range t.ShareLinks(s.ID) {
-			t.recordOriginAt(CredentialRef{CredLink, l.CreatedBy, l.Hash[:]}, stolen.ID)
+			t.recordOriginAt(CredentialRef{CredLink, l.CreatedBy, l.KeyHash[:]}, stolen.ID)
 		}
 	}
 	for _, b := range t.roster.Members() {
 		if b.Inviter == stolen.ID {
 			ref := CredentialRef{CredBox, b.Keeper, []byte(b.ID)}
-			t.put(ref.key(), CredentialOrigin{Ref: ref, Box: stolen.ID, Time: b.AdmittedAt})
+			t.put(ref.key(), CredentialOrigin{Ref: ref, Box: stolen.ID, CreatedAt: b.AdmittedAt})
 		}
 	}
 }
@@ -50,7 +50,7 @@ func (t *txn) revokeAppPasswords(a Account, stolen roster.Box, house string) {
 	a.AppPasswords = slices.DeleteFunc(a.AppPasswords, func(d AppPassword) bool {
 		o, _ := t.CredentialOrigin(CredentialRef{CredAppPassword, a.ID, []byte(d.ID)})
 		if o.Box == stolen.ID {
-			o.Revoked, o.Name = true, d.Name
+			o.IsRevoked, o.RevokedAppPasswordName = true, d.Name
 			revoked = append(revoked, o)
 		}
 		return o.Box == stolen.ID
@@ -65,7 +65,7 @@ func (t *txn) revokeAppPasswords(a Account, stolen roster.Box, house string) {
 }
 
 func credentialEvent(eventType string, kind CredentialKind, a Account, box, house string) Event {
-	return Event{Type: eventType, Attrs: map[string]string{"kind": strconv.Itoa(int(kind)), "name": a.Name, "box": box, "house": house}}
+	return Event{Type: eventType, Attrs: map[string]string{"kind": strconv.Itoa(int(kind)), "name": a.LoginName, "box": box, "house": house}}
 }
 
 // ReviewCredential is a keeper's decision about one of the credentials that
@@ -88,7 +88,7 @@ func (r *ReviewCredential) apply(t *txn) ResultCode {
 	o, _ := t.CredentialOrigin(r.Ref)
 	box, _ := t.roster.Box(o.Box)
 	switch {
-	case box.Status != roster.StatusStolen || o.Revoked || !t.credentialExists(o.Ref):
+	case box.Status != roster.StatusStolen || o.IsRevoked || !t.credentialExists(o.Ref):
 		return NotFound
 	case !t.isKeeper(r.Reviewer):
 		return NotAuthorized
@@ -105,7 +105,7 @@ func (r *ReviewCredential) apply(t *txn) ResultCode {
 	keeper, _ := t.Account(r.Reviewer)
 	house, _ := t.roster.House(box.House)
 	e := credentialEvent(eventType, r.Ref.Kind, a, box.Name, house.Name)
-	e.Attrs["keeper"] = keeper.Name
+	e.Attrs["keeper"] = keeper.LoginName
 	t.logEvent(e)
 	return Done
 }
@@ -119,14 +119,14 @@ func (t *txn) revokeCredential(o CredentialOrigin) ResultCode {
 		return (&RemovePasskey{Account: a.ID, ID: o.Ref.ID}).apply(t)
 	case CredLink:
 		l, _ := t.ShareLink([32]byte(o.Ref.ID))
-		return (&DropLink{Space: l.Space, Hash: l.Hash}).apply(t)
+		return (&DropShareLink{Space: l.Space, Hash: l.KeyHash}).apply(t)
 	case CredPassword:
-		a.AppPasswords = slices.DeleteFunc(a.AppPasswords, func(d AppPassword) bool { return d.Created >= o.Time })
-		a.Passkeys = slices.DeleteFunc(a.Passkeys, func(p Passkey) bool { return p.Created >= o.Time })
-		a.Password = nil
+		a.AppPasswords = slices.DeleteFunc(a.AppPasswords, func(d AppPassword) bool { return d.CreatedAt >= o.CreatedAt })
+		a.Passkeys = slices.DeleteFunc(a.Passkeys, func(p Passkey) bool { return p.CreatedAt >= o.CreatedAt })
+		a.PasswordRecord = nil
 		a.SessionEpoch++
 		t.putAccount(a)
-		t.dropTransfersTo(a)
+		t.dropBoxTransferPetitionsTo(a)
 		return Done
 	}
 	return Invalid

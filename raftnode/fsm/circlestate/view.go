@@ -166,7 +166,7 @@ func (v View) BoxSettings(box ident.BoxID) BoxSettings {
 // Petitions returns the roster changes that are waiting for signatures.
 func (v View) Petitions() []Petition { return allRecords[Petition](v, tablePetitions) }
 
-// Invite returns the open invite whose secret has the given hash. The caller must check Expires.
+// Invite returns the open invite whose secret has the given hash. The caller must check ExpiresAt.
 func (v View) Invite(hash [32]byte) (Invite, bool) {
 	var i Invite
 	ok := v.get(inviteKey(hash), &i)
@@ -178,7 +178,7 @@ func (v View) Invites() []Invite { return allRecords[Invite](v, tableInvites) }
 
 // Events returns at most limit of the latest events, newest first.
 func (v View) Events(limit int) (list []Event) {
-	for n := v.readMeta().NextEvent; n > 0 && len(list) < limit; n-- {
+	for n := v.readMeta().NextEventSeq; n > 0 && len(list) < limit; n-- {
 		var e Event
 		if !v.get(eventKey(n-1), &e) {
 			break

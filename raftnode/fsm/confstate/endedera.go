@@ -5,7 +5,7 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// maxEndedEras is the maximum number of ended eras that a state records.
+// maxEndedEras is the maximum number of ended eras that the stored state of a shard records.
 const maxEndedEras = 16
 
 // keyEndedEras stores the list of ended eras. The key was introduced in format level 2.

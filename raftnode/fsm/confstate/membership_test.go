@@ -118,7 +118,7 @@ func TestMembership_EncodingIsDeterministic(t *testing.T) {
 			t.Fatal(err)
 		}
 		hashes[i] = kv.HashState(layer)
-		back, err := Read(layer)
+		back, err := ReadMembership(layer)
 		if err != nil || back.String() != m.String() || !back.IsJoint() {
 			t.Errorf("read back: %v, %v; want %v", back, err, m)
 		}

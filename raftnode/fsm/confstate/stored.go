@@ -18,8 +18,8 @@ var (
 	keyEra       = []byte{0x01, 'e'}
 )
 
-// Read loads the membership from a shard's state. If none is stored, the result has no members.
-func Read(r kv.Reader) (Membership, error) {
+// ReadMembership loads the membership from a shard's state. If none is stored, the result has no members.
+func ReadMembership(r kv.Reader) (Membership, error) {
 	m := EmptyMembership()
 	if err := proto.Unmarshal(r.Get(keyConfState), m.RaftConf); err != nil {
 		return m, fmt.Errorf("members: %w", err)

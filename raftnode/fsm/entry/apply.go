@@ -14,10 +14,10 @@ import (
 // Result is the outcome of applying one entry.
 type Result struct {
 	// Key identifies the write or command within its shard.
-	Key     string
-	Write   catalog.Outcome
-	Command circlestate.Outcome
-	Copies  int // number of houses that are guaranteed to store the entry
+	Key            string
+	WriteOutcome   catalog.Outcome
+	CommandOutcome circlestate.Outcome
+	DurableCopies  int // number of houses that are guaranteed to store the entry
 }
 
 // WriteKey returns the [Result] key of a write.
@@ -29,13 +29,13 @@ func CommandKey(id [16]byte) string { return "c" + hex.EncodeToString(id[:]) }
 // NeedsRetry reports whether the entry must be proposed again because it changed nothing and did
 // not consume its ID.
 func (r Result) NeedsRetry() bool {
-	return r.Write.Status == catalog.DependencyPending || r.Write.Status == catalog.TooFewHolders
+	return r.WriteOutcome.Status == catalog.DependencyPending || r.WriteOutcome.Status == catalog.TooFewHolders
 }
 
 // IsCommitted reports whether the state records an outcome for the entry. It is false if the entry
 // must be proposed again, or if it is a duplicate whose original outcome has been forgotten.
 func (r Result) IsCommitted() bool {
-	return !r.NeedsRetry() && r.Write.Status != catalog.StaleDuplicate
+	return !r.NeedsRetry() && r.WriteOutcome.Status != catalog.StaleDuplicate
 }
 
 // Applier applies committed log entries to the state of a shard.
@@ -59,7 +59,7 @@ func (a Applier) Apply(tx kv.Writer, shard ident.ShardID, m *confstate.Membershi
 			return Result{}, err
 		}
 		out, err := a.CircleStateMachine.Apply(tx, index, c)
-		return Result{Key: CommandKey(c.ID), Command: out, Copies: m.MinQuorumHouses(a.HouseOf)}, err
+		return Result{Key: CommandKey(c.ID), CommandOutcome: out, DurableCopies: m.MinQuorumHouses(a.HouseOf)}, err
 	}
 	return Result{}, fmt.Errorf("entry of kind %d: this version of redhen does not know it", e.Kind)
 }
@@ -74,12 +74,12 @@ func (a Applier) applyWrite(tx kv.Writer, m *confstate.Membership, index uint64,
 	if err != nil {
 		return Result{}, err
 	}
-	res := Result{Key: WriteKey(w.ID), Write: out, Copies: m.MinQuorumHouses(a.HouseOf)}
+	res := Result{Key: WriteKey(w.ID), WriteOutcome: out, DurableCopies: m.MinQuorumHouses(a.HouseOf)}
 	// A write that is proposed again may have been committed earlier, when the shard had fewer
 	// voters. The voters added since then may still lack its chunks. In that case the write is only
 	// guaranteed to be in one house.
 	if c := w.Op.Content; out.Index != index && c != nil && len(c.Chunks) > 0 && !m.IsMajority(e.ChunkHolders) {
-		res.Copies = min(res.Copies, 1)
+		res.DurableCopies = min(res.DurableCopies, 1)
 	}
 	if a.OnWrite != nil {
 		a.OnWrite(catalog.View{Reader: tx}, index, &w, res, m.BoxesOfReplicas(e.ChunkHolders))

@@ -66,7 +66,7 @@ func ExtractWrite(e *pb.Entry) (catalog.Write, bool) {
 
 // ExtractStandaloneWrites extracts the write from a Raft log entry so that it can be proposed
 // outside the log that it came from. The writes that it depended on may be lost, so the result has
-// no dependencies and no floor. The result is nil if the entry is not a write.
+// no dependencies and no [catalog.Write.DedupFloor]. The result is nil if the entry is not a write.
 func ExtractStandaloneWrites(e *pb.Entry) []catalog.Write {
 	w, ok := ExtractWrite(e)
 	if !ok {

@@ -42,7 +42,7 @@ var errCorruptIndex = errors.New("not a whole file of names")
 // tableChecksum returns the checksum of the table. The checksum also covers the format version and
 // the name folding rules, so a file in another format or with other rules fails the check.
 func tableChecksum(table []byte) uint32 {
-	return crc32.Update(checksum([]byte("names 2, "+collation.FormsVersion())), crc32.MakeTable(crc32.Castagnoli), table)
+	return crc32.Update(checksum([]byte("names 2, "+collation.SearchFormsVersion())), crc32.MakeTable(crc32.Castagnoli), table)
 }
 
 func checksum(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)) }

@@ -1,7 +1,7 @@
 package nameindex
 
-// A filter has 2^filterBitsLog2 bits, which is a sixteenth of the size of its page. A typical mix
-// of names sets about half of the bits.
+// A page's Bloom filter has 2^filterBitsLog2 bits, which is a sixteenth of the size of the page. A
+// typical mix of names sets about half of the bits.
 const (
 	filterBitsLog2 = 13
 	filterSize     = 1 << filterBitsLog2 / 8

@@ -41,7 +41,7 @@ func Search(path string, v catalog.View, text string, limit int) (found []catalo
 		return found, scanCost
 	}
 	stats := v.Stats()
-	return v.Search(text, limit), stats.Files + stats.Dirs
+	return v.Search(text, limit), stats.FileCount + stats.DirCount
 }
 
 func searchWithIndex(path string, v catalog.View, query collation.Query, limit int) ([]catalog.SearchResult, int64, error) {
@@ -55,7 +55,7 @@ func searchWithIndex(path string, v catalog.View, query collation.Query, limit i
 		return nil, 0, err
 	}
 	c := searchChangedDirs(f, v, query, limit)
-	found := v.LookupKeys(limit, c.mergeWithIndex(f.matchingKeys(query)))
+	found := v.LookupSearchKeys(limit, c.mergeWithIndex(f.matchingKeys(query)))
 	return found, c.scanCost, f.err
 }
 

@@ -45,8 +45,8 @@ type indexWriter struct {
 	bytesWritten int64
 	pageHeaders  []byte // headers of the pages already written
 	currentPage  []byte
-	pageFilter   trigramFilter // pageFilter of the current page
-	pendingLines []byte        // pendingLines of the run not yet added to the page
+	pageFilter   trigramFilter // Bloom filter of the current page
+	pendingLines []byte        // lines of the run not yet added to the page
 }
 
 func (w *indexWriter) writeIndex(ctx context.Context, v catalog.View) error {
@@ -58,12 +58,12 @@ func (w *indexWriter) writeIndex(ctx context.Context, v catalog.View) error {
 			if w.addLine(name); len(w.currentPage)+len(w.pendingLines) < targetPageSize {
 				continue
 			}
-			w.finishRun(dir)
+			w.finishDirRun(dir)
 			if w.finishPage(); ctx.Err() != nil {
 				return ctx.Err()
 			}
 		}
-		w.finishRun(dir)
+		w.finishDirRun(dir)
 		table = append(table, row[:]...)
 	}
 	w.finishPage()
@@ -103,7 +103,7 @@ func (w *indexWriter) addLine(name []byte) {
 	w.pendingLines = append(w.pendingLines, '\n')
 }
 
-func (w *indexWriter) finishRun(dir catalog.NodeID) {
+func (w *indexWriter) finishDirRun(dir catalog.NodeID) {
 	if len(w.pendingLines) > 0 {
 		w.pageFilter.add(w.pendingLines)
 		w.currentPage = append(appendUint32s(append(w.currentPage, dir[:]...), uint32(len(w.pendingLines))), w.pendingLines...)

@@ -28,7 +28,7 @@ func (b *boxLoad) plannedWeight() int64 {
 // houseWeight returns the sum of measure over the active boxes of a house.
 func (p *planner) houseWeight(house ident.HouseID, measure func(*boxLoad) int64) (sum int64) {
 	for _, b := range p.sortedBoxes {
-		if b.House == house && b.Active {
+		if b.House == house && b.IsActive {
 			sum += measure(b)
 		}
 	}
@@ -86,7 +86,7 @@ func (p *planner) canMoveReplica(s Space, from, to *boxLoad) bool {
 		b := p.boxes[r.Box]
 		return r.Box == to.ID || b != nil && b != from && b.House == to.House && to.House != from.House
 	})
-	capacity := cmp.Or(to.DiskCapacity-to.KeeperReserve, 1<<62)
+	capacity := cmp.Or(to.DiskCapacity-to.KeeperReservedBytes, 1<<62)
 	if to.OthersQuota > 0 {
 		capacity = min(capacity, to.OthersQuota)
 	}

@@ -12,7 +12,7 @@ import (
 // boxesInHouses returns one box for each letter of houses. The letter names the house of the box.
 func boxesInHouses(houses string) (boxes []Box) {
 	for i, h := range houses {
-		boxes = append(boxes, Box{ID: ident.BoxID(fmt.Sprint("box", i)), House: ident.HouseID(h), Active: true, DiskCapacity: 1 << 40})
+		boxes = append(boxes, Box{ID: ident.BoxID(fmt.Sprint("box", i)), House: ident.HouseID(h), IsActive: true, DiskCapacity: 1 << 40})
 	}
 	return boxes
 }

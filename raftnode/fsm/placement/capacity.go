@@ -30,10 +30,10 @@ func classifyFill(used, limit int64) fillLevel {
 	return fillLow
 }
 
-// fillLevelsWith returns how full the box would be with s on it, measured against the keeper's
+// fillLevelsWithSpace returns how full the box would be with s on it, measured against the keeper's
 // quotas and against the disk capacity.
-func (b *boxLoad) fillLevelsWith(s Space) (quotaFill, diskFill fillLevel) {
-	placed, others, ownerBytes := b.placedBytes, b.othersBytes, b.bytesByOwner[s.Owner]
+func (b *boxLoad) fillLevelsWithSpace(s Space) (quotaFill, diskFill fillLevel) {
+	placed, others, ownerBytes := b.placedBytes, b.nonKeeperBytes, b.bytesByOwner[s.Owner]
 	if _, holds := s.replicaOnBox(b.ID); !holds {
 		placed, others, ownerBytes = placed+s.Bytes, max(others, b.OthersUsedBytes)+s.Bytes, ownerBytes+s.Bytes-s.SharedBytes
 	}
@@ -44,7 +44,7 @@ func (b *boxLoad) fillLevelsWith(s Space) (quotaFill, diskFill fillLevel) {
 		return fillLow, diskFill
 	}
 	if b.DiskCapacity > 0 {
-		diskFill = classifyFill(placed, b.DiskCapacity-b.KeeperReserve)
+		diskFill = classifyFill(placed, b.DiskCapacity-b.KeeperReservedBytes)
 	}
 	if b.OthersQuota > 0 {
 		quotaFill = classifyFill(others, b.OthersQuota)
@@ -74,7 +74,7 @@ const (
 
 func (b *boxLoad) capacityFitFor(s Space) capacityFit {
 	_, holds := s.replicaOnBox(b.ID)
-	switch f := max(b.fillLevelsWith(s)); {
+	switch f := max(b.fillLevelsWithSpace(s)); {
 	case holds && f <= fillHigh:
 		return holdsWithFreeSpace
 	case holds && f == fillNearlyFull:
@@ -121,7 +121,7 @@ func (p *planner) shortagesFor(s Space) (list []CapacityShortage) {
 	}
 	for _, b := range p.sortedBoxes {
 		if len(houses) < s.desiredCopies() && b.isWillingToHost(s) && !houses[b.House] {
-			quotaFill, _ := b.fillLevelsWith(s)
+			quotaFill, _ := b.fillLevelsWithSpace(s)
 			list = append(list, CapacityShortage{s.ID, b.ID, quotaFill == fillOverLimit})
 		}
 	}
@@ -131,5 +131,5 @@ func (p *planner) shortagesFor(s Space) (list []CapacityShortage) {
 // isWillingToHost reports whether the box is active, is not leaving, and has a keeper who does not
 // refuse s.
 func (b *boxLoad) isWillingToHost(s Space) bool {
-	return b.Active && !b.Leaving && !slices.Contains(b.RefusedAccounts, s.Owner)
+	return b.IsActive && !b.IsRetiring && !slices.Contains(b.RefusedAccounts, s.Owner)
 }

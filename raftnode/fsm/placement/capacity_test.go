@@ -25,8 +25,8 @@ func TestPlan_MovesReplicasToBoxesWithCapacity(t *testing.T) {
 		"both would be nearly full":         {c: Box{OthersQuota: 1050}, d: Box{OthersQuota: 1100}, want: stays},
 		"too full, and it just fits there":  {c: Box{OthersQuota: 999}, d: Box{OthersQuota: 1000}, want: moves},
 		"nobody has room":                   {c: Box{OthersQuota: 999}, d: Box{DiskCapacity: 999}, want: stays},
-		"the keeper's part of the disk":     {c: Box{DiskCapacity: 1100, KeeperReserve: 110}, want: moves},
-		"which the keeper may fill":         {c: Box{DiskCapacity: 1100, KeeperReserve: 110, Keeper: "P"}, want: stays},
+		"the keeper's part of the disk":     {c: Box{DiskCapacity: 1100, KeeperReservedBytes: 110}, want: moves},
+		"which the keeper may fill":         {c: Box{DiskCapacity: 1100, KeeperReservedBytes: 110, Keeper: "P"}, want: stays},
 		"past a person's room":              {c: Box{AccountQuotas: accountQuota(900)}, want: moves},
 		"what is shared counts once":        {c: Box{AccountQuotas: accountQuota(900)}, shared: 500, want: stays},
 		"no room at all for a person":       {c: Box{OthersQuota: 1}, d: Box{AccountQuotas: accountQuota(0)}, want: stays},
@@ -34,7 +34,7 @@ func TestPlan_MovesReplicasToBoxesWithCapacity(t *testing.T) {
 	} {
 		boxes := []Box{{}, {}, tt.c, tt.d}
 		for i, id := range []string{"a", "b", "c", "d"} {
-			boxes[i].ID, boxes[i].House, boxes[i].Active = ident.BoxID(id), ident.HouseID(id), true
+			boxes[i].ID, boxes[i].House, boxes[i].IsActive = ident.BoxID(id), ident.HouseID(id), true
 		}
 		current := parseReplicas(t, "1a* 2b* 3c*")
 		got := ""

@@ -56,7 +56,7 @@ func (p *planner) selectBoxes(s Space) []*boxLoad {
 	c.addAll(holders)
 	c.addAll(available)
 	c.addAll(tight)
-	if c.boxes = append(c.boxes, p.retainedRefusers(s, c.boxes)...); len(c.boxes) == 0 {
+	if c.boxes = append(c.boxes, p.refusingBoxesToRetain(s, c.boxes)...); len(c.boxes) == 0 {
 		c.addAll(p.currentHolders(s))
 	}
 	return c.boxes
@@ -152,7 +152,7 @@ func (p *planner) assignRoles(s Space, rs []Replica) {
 func (p *planner) nonLeavingIndexes(rs []Replica) []int {
 	var all, stay []int
 	for i, r := range rs {
-		if all = append(all, i); !p.boxes[r.Box].Leaving {
+		if all = append(all, i); !p.boxes[r.Box].IsRetiring {
 			stay = append(stay, i)
 		}
 	}
@@ -182,7 +182,7 @@ func (p *planner) changeReason(s Space, c Change) string {
 		stays := slices.ContainsFunc(c.Replicas, func(n Replica) bool { return n.ID == r.ID })
 		switch {
 		case stays:
-		case b == nil || !b.Active || b.Leaving:
+		case b == nil || !b.IsActive || b.IsRetiring:
 			return "its box left"
 		case slices.Contains(b.RefusedAccounts, s.Owner):
 			return "its keeper does not host it"

@@ -15,16 +15,16 @@ func (b Box) refusesSpace(s Space) bool {
 	return s.ID != ident.CircleShard && slices.Contains(b.RefusedAccounts, s.Owner)
 }
 
-// retainedRefusers returns the boxes that must keep holding s although their keepers refuse it.
+// refusingBoxesToRetain returns the boxes that must keep holding s although their keepers refuse it.
 // These boxes are in addition to the willing boxes that were selected.
-func (p *planner) retainedRefusers(s Space, willing []*boxLoad) []*boxLoad {
+func (p *planner) refusingBoxesToRetain(s Space, willing []*boxLoad) []*boxLoad {
 	// mutant: a refusal takes the copy at once
-	refusing := slices.DeleteFunc(p.currentHolders(s), func(b *boxLoad) bool { return b.Leaving || !b.refusesSpace(s) })
-	if s.countCompleteHouses(willing) >= min(minHousesForEviction, s.desiredCopies()) {
+	refusing := slices.DeleteFunc(p.currentHolders(s), func(b *boxLoad) bool { return b.IsRetiring || !b.refusesSpace(s) })
+	if s.countHousesWithCompleteCopy(willing) >= min(minHousesForEviction, s.desiredCopies()) {
 		return nil
 	}
-	underNotice := slices.DeleteFunc(slices.Clone(refusing), s.isNoticeExpired)
-	if s.countCompleteHouses(slices.Concat(willing, underNotice)) == 0 {
+	underNotice := slices.DeleteFunc(slices.Clone(refusing), s.isEvictionNoticeExpired)
+	if s.countHousesWithCompleteCopy(slices.Concat(willing, underNotice)) == 0 {
 		return refusing // never destroy data that another box is about to copy
 	}
 	return underNotice
@@ -34,19 +34,21 @@ func (p *planner) retainedRefusers(s Space, willing []*boxLoad) []*boxLoad {
 // case if no box accepts the space and every notice period has expired.
 func (p *planner) shouldRemoveLastReplicas(s Space) bool {
 	holders := p.currentHolders(s)
-	retained := slices.ContainsFunc(holders, func(b *boxLoad) bool { return !b.refusesSpace(s) || !s.isNoticeExpired(b) })
+	retained := slices.ContainsFunc(holders, func(b *boxLoad) bool { return !b.refusesSpace(s) || !s.isEvictionNoticeExpired(b) })
 	return len(holders) > 0 && !retained && !slices.ContainsFunc(p.selectBoxes(s), func(b *boxLoad) bool { return !b.refusesSpace(s) })
 }
 
-func (s Space) isNoticeExpired(b *boxLoad) bool { return slices.Contains(s.NoticeExpiredBoxes, b.ID) }
+func (s Space) isEvictionNoticeExpired(b *boxLoad) bool {
+	return slices.Contains(s.NoticeExpiredBoxes, b.ID)
+}
 
-// countCompleteHouses returns the number of houses in which one of the given boxes has a complete
+// countHousesWithCompleteCopy returns the number of houses in which one of the given boxes has a complete
 // copy of s.
-func (s Space) countCompleteHouses(bs []*boxLoad) int {
+func (s Space) countHousesWithCompleteCopy(bs []*boxLoad) int {
 	houses := map[ident.HouseID]bool{}
 	for _, b := range bs {
 		// mutant: a copy that has begun counts as whole
-		if slices.Contains(s.CompleteBoxes, b.ID) {
+		if slices.Contains(s.BoxesWithCompleteCopy, b.ID) {
 			houses[b.House] = true
 		}
 	}
@@ -59,7 +61,7 @@ func (s Space) NeedsCompletenessCheck(boxes []Box) bool {
 	var refusing, willing int
 	for _, b := range boxes {
 		switch _, holds := s.replicaOnBox(b.ID); {
-		case !holds || !b.Active || b.Leaving:
+		case !holds || !b.IsActive || b.IsRetiring:
 		case b.refusesSpace(s):
 			refusing++
 		default:

@@ -22,24 +22,24 @@ type Box struct {
 	// Keeper is the account of the box's keeper, or "" if it is unknown. The box is preferred for
 	// the spaces of that account.
 	Keeper ident.AccountID
-	// Active reports whether the box may hold replicas. It is false if the box has been removed
+	// IsActive reports whether the box may hold replicas. It is false if the box has been removed
 	// from the circle or has retired.
-	Active bool
-	// Leaving reports whether the box is about to retire. Such a box holds the circle shard without
-	// a vote, and holds no spaces.
-	Leaving bool
-	// Replacement is the box that was designated to replace this one. It applies only if the box is
-	// not active.
-	Replacement ident.BoxID
+	IsActive bool
+	// IsRetiring reports whether the box is about to retire. Such a box holds the circle shard
+	// without a vote, and holds no spaces.
+	IsRetiring bool
+	// ReplacementBox is the box that was designated to replace this one. It applies only if this
+	// box is not active.
+	ReplacementBox ident.BoxID
 	// OthersQuota is the number of bytes that the keeper lets the box store for all other users
 	// together. Zero means no limit.
 	OthersQuota int64
 	// OthersUsedBytes is the number of bytes that the box currently stores for other users,
 	// including garbage.
 	OthersUsedBytes int64
-	// DiskCapacity is the total capacity of the box in bytes, or 0 if it is unknown. KeeperReserve
-	// is the part of it that only the keeper may use.
-	DiskCapacity, KeeperReserve int64
+	// DiskCapacity is the total capacity of the box in bytes, or 0 if it is unknown.
+	// KeeperReservedBytes is the part of it that only the keeper may use.
+	DiskCapacity, KeeperReservedBytes int64
 	// AccountQuotas is the number of bytes that the keeper lets the box store for each account.
 	AccountQuotas map[ident.AccountID]int64
 	// AccountsAtQuota lists the accounts that have filled their quota, even if only with data that
@@ -61,9 +61,9 @@ type Space struct {
 	Bytes, SharedBytes int64
 	// Replicas is the current placement, in any order.
 	Replicas []Replica
-	// CompleteBoxes lists the boxes that are known to have a complete copy. NoticeExpiredBoxes
-	// lists the boxes whose notice period for this space has expired.
-	CompleteBoxes, NoticeExpiredBoxes []ident.BoxID
+	// BoxesWithCompleteCopy lists the boxes that are known to have a complete copy of the space.
+	// NoticeExpiredBoxes lists the boxes whose notice period for evicting this space has expired.
+	BoxesWithCompleteCopy, NoticeExpiredBoxes []ident.BoxID
 	// NextReplicaID is the next replica ID to assign. Zero is treated as 1.
 	NextReplicaID ident.ReplicaID
 }
@@ -114,17 +114,17 @@ func Plan(boxes []Box, spaces []Space) []Change {
 // planner tracks the boxes and the load that the plan so far puts on each.
 type planner struct {
 	boxes         map[ident.BoxID]*boxLoad
-	sortedBoxes   []*boxLoad                  // sortedBoxes by box ID
+	sortedBoxes   []*boxLoad                  // sorted by box ID
 	replacedBoxes map[ident.BoxID]ident.BoxID // maps a replacement to the box it replaces
 }
 
 // boxLoad is a box together with the load that the plan puts on it.
 type boxLoad struct {
 	Box
-	placedBytes  int64 // total size of the spaces placed on the box
-	othersBytes  int64 // the part that does not belong to the keeper
-	bytesByOwner map[ident.AccountID]int64
-	replicaCount int
+	placedBytes    int64 // total size of the spaces placed on the box
+	nonKeeperBytes int64 // the part that does not belong to the keeper
+	bytesByOwner   map[ident.AccountID]int64
+	replicaCount   int
 }
 
 func newPlanner(boxes []Box, spaces []Space) *planner {
@@ -135,8 +135,8 @@ func newPlanner(boxes []Box, spaces []Space) *planner {
 	for _, id := range slices.Sorted(maps.Keys(p.boxes)) {
 		b := p.boxes[id]
 		p.sortedBoxes = append(p.sortedBoxes, b)
-		if !b.Active && b.Replacement != "" {
-			p.replacedBoxes[b.Replacement] = id
+		if !b.IsActive && b.ReplacementBox != "" {
+			p.replacedBoxes[b.ReplacementBox] = id
 		}
 	}
 	for _, s := range spaces {
@@ -154,7 +154,7 @@ func (p *planner) adjustLoad(s Space, box ident.BoxID, sign int) {
 		b.bytesByOwner[s.Owner] += int64(sign) * (s.Bytes - s.SharedBytes)
 		b.replicaCount += sign
 		if !s.isOwnersBox(b) {
-			b.othersBytes += int64(sign) * s.Bytes
+			b.nonKeeperBytes += int64(sign) * s.Bytes
 		}
 	}
 }
@@ -202,7 +202,7 @@ func (p *planner) planShard(s Space) (c Change, ok bool) {
 func compareReplicaIDs(a, b Replica) int { return cmp.Compare(a.ID, b.ID) }
 
 func (p *planner) activeBoxes() []*boxLoad {
-	return slices.DeleteFunc(slices.Clone(p.sortedBoxes), func(b *boxLoad) bool { return !b.Active })
+	return slices.DeleteFunc(slices.Clone(p.sortedBoxes), func(b *boxLoad) bool { return !b.IsActive })
 }
 
 // replicaOnBox returns the replica of s on a box, and whether there is one.

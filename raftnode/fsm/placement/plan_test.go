@@ -22,14 +22,14 @@ func parseBoxes(t *testing.T, text string) []Box {
 	for f := range strings.FieldsSeq(text) {
 		name, rest, _ := strings.Cut(f, "@")
 		words := strings.Split(rest, "!")
-		b := Box{ID: ident.BoxID(name), House: ident.HouseID(words[0]), Active: true}
+		b := Box{ID: ident.BoxID(name), House: ident.HouseID(words[0]), IsActive: true}
 		for _, w := range words[1:] {
 			key, value, _ := strings.Cut(w, "=")
 			switch {
 			case strings.HasPrefix(key, "gone"):
-				b.Active, b.Replacement = false, ident.BoxID(strings.TrimPrefix(strings.TrimPrefix(key, "gone"), ">"))
+				b.IsActive, b.ReplacementBox = false, ident.BoxID(strings.TrimPrefix(strings.TrimPrefix(key, "gone"), ">"))
 			case key == "leaves":
-				b.Leaving = true
+				b.IsRetiring = true
 			case key == "keeps":
 				b.Keeper = ident.AccountID(value)
 			case key == "refuses":
@@ -148,7 +148,7 @@ func TestPlan_PlacesSpaces(t *testing.T) {
 		{"the owner's box refuses", "a@1 b@2 c@3 d@4!keeps=P!refuses=P", 0, "1a* 2b* 3c*", "", ""},
 	} {
 		current := parseReplicas(t, tt.current)
-		s := Space{ID: testSpaceID, Owner: "P", Copies: tt.copies, Bytes: 10, Replicas: current, NextReplicaID: nextReplicaIDAfter(current), CompleteBoxes: parseBoxIDs("a b c")}
+		s := Space{ID: testSpaceID, Owner: "P", Copies: tt.copies, Bytes: 10, Replicas: current, NextReplicaID: nextReplicaIDAfter(current), BoxesWithCompleteCopy: parseBoxIDs("a b c")}
 		changes := Plan(parseBoxes(t, tt.boxes), []Space{s})
 		got, reason := "", ""
 		if len(changes) == 1 && changes[0].Shard == testSpaceID {
@@ -214,7 +214,7 @@ func (c *simCircle) randomAccount() ident.AccountID {
 
 func (c *simCircle) addBox() {
 	c.boxes = append(c.boxes, Box{
-		ID: ident.BoxID(fmt.Sprintf("b%02d", len(c.boxes))), House: ident.HouseID(fmt.Sprint(c.rng.IntN(6))), Keeper: c.randomAccount(), Active: true,
+		ID: ident.BoxID(fmt.Sprintf("b%02d", len(c.boxes))), House: ident.HouseID(fmt.Sprint(c.rng.IntN(6))), Keeper: c.randomAccount(), IsActive: true,
 	})
 }
 
@@ -228,7 +228,7 @@ func (c *simCircle) applyRandomEvent() {
 		}
 	case 2:
 		if len(c.activeBoxes()) > 1 {
-			b.Active, b.Replacement = false, c.boxes[c.rng.IntN(len(c.boxes))].ID
+			b.IsActive, b.ReplacementBox = false, c.boxes[c.rng.IntN(len(c.boxes))].ID
 		}
 	case 3:
 		b.House = ident.HouseID(fmt.Sprint(c.rng.IntN(6)))
@@ -245,7 +245,7 @@ func (c *simCircle) applyRandomEvent() {
 func (c *simCircle) activeBoxes() map[ident.BoxID]Box {
 	m := map[ident.BoxID]Box{}
 	for _, b := range c.boxes {
-		if b.Active {
+		if b.IsActive {
 			m[b.ID] = b
 		}
 	}
@@ -257,9 +257,9 @@ func (c *simCircle) applyChanges(changes []Change) {
 	for _, ch := range changes {
 		i := slices.IndexFunc(c.spaces, func(s Space) bool { return s.ID == ch.Shard })
 		c.spaces[i].Replicas, c.spaces[i].NextReplicaID = ch.Replicas, ch.NextReplicaID
-		c.spaces[i].CompleteBoxes = nil
+		c.spaces[i].BoxesWithCompleteCopy = nil
 		for _, r := range ch.Replicas {
-			c.spaces[i].CompleteBoxes = append(c.spaces[i].CompleteBoxes, r.Box)
+			c.spaces[i].BoxesWithCompleteCopy = append(c.spaces[i].BoxesWithCompleteCopy, r.Box)
 		}
 	}
 }
@@ -285,7 +285,7 @@ func (c *simCircle) checkChange(t *testing.T, ch Change) {
 		}
 		if slices.Contains(b.RefusedAccounts, s.Owner) && s.ID != ident.CircleShard {
 			refused++
-		} else if slices.Contains(s.CompleteBoxes, r.Box) {
+		} else if slices.Contains(s.BoxesWithCompleteCopy, r.Box) {
 			completeHouses[b.House] = true
 		}
 		houses[b.House] = true
@@ -374,10 +374,10 @@ func TestPlan_MovesOnlyReplicasOfLostBox(t *testing.T) {
 		}
 		c.applyChanges(Plan(c.boxes, c.spaces))
 		gone := &c.boxes[c.rng.IntN(len(c.boxes))]
-		gone.Active, gone.Keeper = false, ""
+		gone.IsActive, gone.Keeper = false, ""
 		hasOwnBox := maps.Collect(func(yield func(ident.AccountID, bool) bool) {
 			for _, b := range c.boxes {
-				if b.Active && !yield(b.Keeper, true) {
+				if b.IsActive && !yield(b.Keeper, true) {
 					return
 				}
 			}

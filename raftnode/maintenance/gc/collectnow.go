@@ -9,15 +9,15 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// SurveyFunc reports the chunks that are in use. It calls visit once for each reference to a chunk
-// on this box, and for each chunk that a lease holder still relies on. It returns the lease holders
-// that could not be asked. An error means that the set of chunks in use is unknown.
-type SurveyFunc func(ctx context.Context, visit func(chunk.Hash)) (unresponsive chunk.HolderSet, err error)
+// ListChunksInUseFunc reports the chunks that are in use. It calls visit once for each reference to
+// a chunk on this box, and for each chunk that a lease holder still relies on. It returns the lease
+// holders that could not be asked. An error means that the set of chunks in use is unknown.
+type ListChunksInUseFunc func(ctx context.Context, visit func(chunk.Hash)) (unresponsive chunk.LeaseHolderSet, err error)
 
 // CollectNow immediately removes the chunks that survey does not report, except for those leased to
 // a holder that did not respond. It returns the number of further chunks that it spared because
 // they came into use in the meantime.
-func (c *Collector) CollectNow(ctx context.Context, survey SurveyFunc) (spared int, err error) {
+func (c *Collector) CollectNow(ctx context.Context, survey ListChunksInUseFunc) (spared int, err error) {
 	watch := c.cfg.Chunks.WatchUsage() // start first, so that every use shows up in the survey or in the watch
 	defer watch.Stop()
 	n, _ := c.cfg.Chunks.Usage()
@@ -58,10 +58,10 @@ func (c *Collector) removableChunks(ctx context.Context, needed *bloomFilter) (h
 			hs = append(hs, h)
 		}
 	}
-	if c.cfg.MustRetain == nil || len(hs) == 0 {
+	if c.cfg.ChunksToRetain == nil || len(hs) == 0 {
 		return hs, nil
 	}
-	retained, err := c.cfg.MustRetain(ctx, hs)
+	retained, err := c.cfg.ChunksToRetain(ctx, hs)
 	return slices.DeleteFunc(hs, func(h chunk.Hash) bool { return retained[h] }), err
 }
 

@@ -13,20 +13,20 @@ import (
 
 func TestCollectNow_RemovesOnlyUnusedChunks(t *testing.T) {
 	data := []byte("hen")
-	h, asked, silent := chunk.Sum(data), chunk.HolderSetOf("asked"), chunk.HolderSetOf("silent")
+	h, asked, silent := chunk.Sum(data), chunk.LeaseHolderSetOf("asked"), chunk.LeaseHolderSetOf("silent")
 	for name, c := range map[string]struct {
-		leaseHolders []chunk.HolderSet
+		leaseHolders []chunk.LeaseHolderSet
 		restart      bool
 		duringSurvey func(*chunk.Store) error
 		wantRemoved  bool
 	}{
 		"nobody's":              {wantRemoved: true},
-		"its holder let go":     {leaseHolders: []chunk.HolderSet{asked}, wantRemoved: true},
-		"one holder is silent":  {leaseHolders: []chunk.HolderSet{silent, asked}},
-		"leased before a start": {leaseHolders: []chunk.HolderSet{asked}, restart: true},
+		"its holder let go":     {leaseHolders: []chunk.LeaseHolderSet{asked}, wantRemoved: true},
+		"one holder is silent":  {leaseHolders: []chunk.LeaseHolderSet{silent, asked}},
+		"leased before a start": {leaseHolders: []chunk.LeaseHolderSet{asked}, restart: true},
 		"not known":             {duringSurvey: func(*chunk.Store) error { return errors.New("apart") }},
 		"found meanwhile":       {duringSurvey: func(s *chunk.Store) error { s.Has(h); return nil }},
-		"put meanwhile":         {duringSurvey: func(s *chunk.Store) error { return s.PutNamed(h, data) }},
+		"put meanwhile":         {duringSurvey: func(s *chunk.Store) error { return s.PutWithHash(h, data) }},
 		"leased meanwhile": {duringSurvey: func(s *chunk.Store) error {
 			_, err := s.LeaseToHolder(asked, []chunk.Hash{h}, math.MaxInt64)
 			return err
@@ -49,7 +49,7 @@ func TestCollectNow_RemovesOnlyUnusedChunks(t *testing.T) {
 				s, err = chunk.Open(cfg)
 				must(s, err)
 			}
-			_, err = New(Config{Chunks: s, Logger: slog.New(slog.DiscardHandler)}).CollectNow(t.Context(), func(context.Context, func(chunk.Hash)) (chunk.HolderSet, error) {
+			_, err = New(Config{Chunks: s, Logger: slog.New(slog.DiscardHandler)}).CollectNow(t.Context(), func(context.Context, func(chunk.Hash)) (chunk.LeaseHolderSet, error) {
 				if c.duringSurvey != nil {
 					return silent, c.duringSurvey(s)
 				}

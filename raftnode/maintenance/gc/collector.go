@@ -34,26 +34,27 @@ const (
 	DiskFullGracePeriod = 24 * time.Hour
 )
 
-// Config configures a [Collector]. Chunks, ListNeeded, CheckBlocked, Now and Logger are required.
+// Config configures a [Collector]. Chunks, ListNeededChunks, CheckBlocked, RunningTimeMillis and
+// Logger are required.
 type Config struct {
 	Chunks *chunk.Store
-	// ListNeeded calls visit for each chunk that is needed on this box. It must read the sources in
+	// ListNeededChunks calls visit for each chunk that is needed on this box. It must read the sources in
 	// the order in which a write passes through them: the journal, then the log, then the catalog.
 	// An error means that the set of needed chunks is unknown, and the sweep then changes nothing.
-	ListNeeded func(ctx context.Context, visit func(chunk.Hash)) error
+	ListNeededChunks func(ctx context.Context, visit func(chunk.Hash)) error
 	// CheckBlocked returns the reason why no chunk may be removed now, or nil if removal is
 	// allowed.
 	CheckBlocked func(ctx context.Context) error
-	// Now returns the time in milliseconds on a clock that advances only while the box runs.
-	Now    func() int64
-	Logger *slog.Logger
+	// RunningTimeMillis returns the time in milliseconds on a clock that advances only while the box runs.
+	RunningTimeMillis func() int64
+	Logger            *slog.Logger
 	// IsDiskFull reports whether the disk accepts no new data. A full disk shortens the grace
 	// period, so that abandoned uploads that never became files are removed sooner. If the function
 	// is nil, the disk is never considered full.
 	IsDiskFull func() bool
-	// MustRetain is given a sorted list of unneeded chunks and returns those that must not be
+	// ChunksToRetain is given a sorted list of unneeded chunks and returns those that must not be
 	// removed before their grace period ends. If the function is nil, no chunks are retained.
-	MustRetain func(ctx context.Context, unneeded []chunk.Hash) (map[chunk.Hash]bool, error)
+	ChunksToRetain func(ctx context.Context, unneeded []chunk.Hash) (map[chunk.Hash]bool, error)
 
 	GracePeriod   time.Duration // running time for which a chunk must be unneeded; 0 means DefaultGracePeriod
 	SweepInterval time.Duration // time between sweeps; 0 means DefaultSweepInterval
@@ -71,10 +72,10 @@ type Collector struct {
 
 // Status describes the result of the last sweep.
 type Status struct {
-	PendingChunks int    // apparently unneeded chunks that are still in their grace period
-	RemovedChunks int    // chunks removed since the process started
-	BlockedReason string // why the last sweep did nothing; empty if it completed
-	LastSweepTime int64  // running time of the last completed sweep; zero if none since the start
+	ChunksInGracePeriod int    // apparently unneeded chunks that are still in their grace period
+	RemovedChunks       int    // chunks removed since the process started
+	BlockedReason       string // why the last sweep did nothing; empty if it completed
+	LastSweepTime       int64  // running time of the last completed sweep; zero if none since the start
 }
 
 // New returns a [Collector] with the given configuration.
@@ -125,7 +126,7 @@ func (c *Collector) Sweep(ctx context.Context) error {
 		c.status.BlockedReason = err.Error()
 		return err
 	}
-	c.status.PendingChunks, c.status.LastSweepTime = waiting, c.cfg.Now()
+	c.status.ChunksInGracePeriod, c.status.LastSweepTime = waiting, c.cfg.RunningTimeMillis()
 	return nil
 }
 
@@ -133,11 +134,11 @@ func (c *Collector) sweep(ctx context.Context) (removed, waiting int, err error)
 	if err := c.cfg.CheckBlocked(ctx); err != nil {
 		return 0, 0, err
 	}
-	now := max(c.cfg.Now(), 1)
+	now := max(c.cfg.RunningTimeMillis(), 1)
 	n, _ := c.cfg.Chunks.Usage()
 	grace := c.gracePeriod().Milliseconds()
 	needed := newBloomFilter(n)
-	if err := c.cfg.ListNeeded(ctx, needed.add); err != nil {
+	if err := c.cfg.ListNeededChunks(ctx, needed.add); err != nil {
 		return 0, 0, fmt.Errorf("what is needed is not known: %w", err)
 	}
 	plan := c.classifyChunks(ctx, needed, now, grace)
@@ -154,7 +155,7 @@ func (c *Collector) sweep(ctx context.Context) (removed, waiting int, err error)
 		return 0, 0, err
 	}
 	removed, err = c.removeExpired(ctx, plan.toRemove, now-grace)
-	return removed, plan.inGracePeriod + len(plan.toCondemn), err
+	return removed, plan.inGracePeriodCount + len(plan.toCondemn), err
 }
 
 // gracePeriod returns how long a chunk must be unneeded before it is removed.
@@ -168,7 +169,7 @@ func (c *Collector) gracePeriod() time.Duration {
 // sweepPlan groups the stored chunks by the action that a sweep takes on them.
 type sweepPlan struct {
 	toRescue, toCondemn, toRemove []chunk.Hash
-	inGracePeriod                 int
+	inGracePeriodCount            int
 }
 
 func (c *Collector) classifyChunks(ctx context.Context, needed *bloomFilter, now, grace int64) (f sweepPlan) {
@@ -189,7 +190,7 @@ func (c *Collector) classifyChunks(ctx context.Context, needed *bloomFilter, now
 		case now-since >= grace:
 			f.toRemove = append(f.toRemove, h)
 		default:
-			f.inGracePeriod++
+			f.inGracePeriodCount++
 		}
 	}
 	return f

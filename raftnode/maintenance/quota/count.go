@@ -13,15 +13,15 @@ func (l *Ledger) Reset() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.countedUsage, l.pendingChunks, l.pendingBytes = map[ident.AccountID]accountUsage{}, map[chunk.Hash]pendingChunk{}, map[ident.AccountID]int64{}
-	l.isCounted, l.lastSatisfiedQuota = false, 0
+	l.hasMeasuredUsage, l.lastEnforcedOthersQuota = false, 0
 }
 
-// SetEstimates uses the sizes of each user's spaces as an estimate of that user's usage on this
-// box. It does nothing once a full count has finished.
-func (l *Ledger) SetEstimates(sizes map[ident.AccountID]int64) {
+// SetUsageEstimates uses the sizes of each user's spaces as an estimate of that user's usage on
+// this box. It does nothing once [Ledger.FinishCount] has recorded the measured usage.
+func (l *Ledger) SetUsageEstimates(sizes map[ident.AccountID]int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.isCounted {
+	if l.hasMeasuredUsage {
 		return
 	}
 	for account, size := range sizes {
@@ -33,9 +33,9 @@ func (l *Ledger) SetEstimates(sizes map[ident.AccountID]int64) {
 // user's small files, which are stored inline in the shard states.
 type ChunkWalker func(visit func(chunk.Hash)) (inline int64, err error)
 
-// CountAccount measures the usage of one account on this box. Each chunk counts once, however many
+// MeasureAccountUsage measures the usage of one account on this box. Each chunk counts once, however many
 // of the account's files and spaces reference it.
-func (l *Ledger) CountAccount(account ident.AccountID, walk ChunkWalker) error {
+func (l *Ledger) MeasureAccountUsage(account ident.AccountID, walk ChunkWalker) error {
 	var sum int64
 	seen := map[[8]byte]bool{} // keyed by hash prefix; a collision harmlessly counts two chunks as one
 	inline, err := walk(func(h chunk.Hash) {
@@ -60,8 +60,8 @@ func (l *Ledger) CountAccount(account ident.AccountID, walk ChunkWalker) error {
 	return nil
 }
 
-// PrunePending forgets the pending chunks that have been removed from the store.
-func (l *Ledger) PrunePending() {
+// PrunePendingChunks forgets the pending chunks that have been removed from the store.
+func (l *Ledger) PrunePendingChunks() {
 	l.mu.Lock()
 	hs := slices.Collect(maps.Keys(l.pendingChunks))
 	l.mu.Unlock()
@@ -82,8 +82,8 @@ func (l *Ledger) FinishCount(t Policy, accounts []ident.AccountID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	maps.DeleteFunc(l.countedUsage, func(account ident.AccountID, _ accountUsage) bool { return !slices.Contains(accounts, account) })
-	l.isCounted = true
+	l.hasMeasuredUsage = true
 	if chunks, _ := l.countedBytesOfOthers(t); min(chunks, l.nonKeeperChunkBytes(t)) <= t.OthersQuota {
-		l.lastSatisfiedQuota = t.OthersQuota
+		l.lastEnforcedOthersQuota = t.OthersQuota
 	}
 }

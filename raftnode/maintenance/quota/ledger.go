@@ -23,18 +23,19 @@ type Ledger struct {
 	writeSem      *semaphore.Weighted // see AdmitChunk
 	inFlightBytes atomic.Int64        // bytes that are being written for other users
 
-	mu                 sync.Mutex // guards the fields below
-	countedUsage       map[ident.AccountID]accountUsage
-	pendingChunks      map[chunk.Hash]pendingChunk // chunks stored since the last count and not yet found in a space
-	pendingBytes       map[ident.AccountID]int64
-	isCounted          bool  // countedUsage holds real counts, not estimates
-	lastSatisfiedQuota int64 // the last total quota that other users were found to be within
+	mu                      sync.Mutex // guards the fields below
+	countedUsage            map[ident.AccountID]accountUsage
+	pendingChunks           map[chunk.Hash]pendingChunk // chunks stored since the last count and not yet found in a space
+	pendingBytes            map[ident.AccountID]int64
+	hasMeasuredUsage        bool  // countedUsage holds measured values, not estimates
+	lastEnforcedOthersQuota int64 // the last total quota that other users were found to be within
 }
 
 // accountUsage is the number of bytes that the spaces of one account use on this box.
 type accountUsage struct{ chunkBytes, inlineBytes int64 }
 
-// pendingChunk records the account and size of a chunk that no count has found in a space yet.
+// pendingChunk records the account and size of a stored chunk that [Ledger.MeasureAccountUsage] has
+// not found in a space yet.
 type pendingChunk struct {
 	account ident.AccountID
 	size    int64
@@ -67,11 +68,11 @@ func (l *Ledger) capacityFromFree(t Policy, free int64) (all, reserved int64) {
 	return all, reserved
 }
 
-// RemainingFor returns the space that an account may still use. An unknown account is passed as ""
+// RemainingSpaceFor returns the space that an account may still use. An unknown account is passed as ""
 // and is treated like a user other than the keeper who has no individual quota.
-func (l *Ledger) RemainingFor(t Policy, account ident.AccountID) Remaining {
+func (l *Ledger) RemainingSpaceFor(t Policy, account ident.AccountID) RemainingSpace {
 	free := l.freeBytes()
-	remaining := Remaining{free, LimitDisk, free}
+	remaining := RemainingSpace{free, LimitDisk, free}
 	if t.isKeeper(account) {
 		return remaining
 	}
@@ -92,21 +93,21 @@ func (l *Ledger) RemainingFor(t Policy, account ident.AccountID) Remaining {
 	return remaining
 }
 
-// IsAnyUserShort reports whether any user has less than n bytes remaining.
-func (l *Ledger) IsAnyUserShort(t Policy, n int64) bool {
+// IsAnyUserLowOnSpace reports whether any user has less than n bytes remaining.
+func (l *Ledger) IsAnyUserLowOnSpace(t Policy, n int64) bool {
 	for account := range t.AccountQuotas {
-		if l.RemainingFor(t, account).Shortfall(n) > 0 {
+		if l.RemainingSpaceFor(t, account).Shortfall(n) > 0 {
 			return true
 		}
 	}
-	return l.RemainingFor(t, "").Shortfall(n) > 0
+	return l.RemainingSpaceFor(t, "").Shortfall(n) > 0
 }
 
 // isOthersQuotaEnforced reports whether the total quota for other users is enforced. Before the
 // first count has finished, a quota that is set is assumed to be enforced. The caller must hold mu.
 func (l *Ledger) isOthersQuotaEnforced(t Policy) bool {
 	// mutant: a figure from before holds unconfirmed
-	if t.QuotaConfirmed || !l.isCounted || l.lastSatisfiedQuota == t.OthersQuota {
+	if t.QuotaConfirmed || !l.hasMeasuredUsage || l.lastEnforcedOthersQuota == t.OthersQuota {
 		return t.OthersQuota > 0
 	}
 	return false
@@ -120,7 +121,7 @@ func (l *Ledger) bytesUsedBy(account ident.AccountID) int64 {
 // garbage. The caller must hold mu.
 func (l *Ledger) bytesUsedByOthers(t Policy) int64 {
 	chunks, inline := l.countedBytesOfOthers(t)
-	if !l.isCounted {
+	if !l.hasMeasuredUsage {
 		return chunks + inline + l.pendingBytesOfOthers(t)
 	}
 	return l.nonKeeperChunkBytes(t) + inline
@@ -166,12 +167,12 @@ type OthersUsage struct {
 	QuotaUnconfirmed bool
 }
 
-// UsageByOthers returns the usage of the total quota for other users. It returns false until a
-// count has finished.
+// UsageByOthers returns the usage of the total quota for other users. It returns false until
+// [Ledger.FinishCount] has ended the first counting pass.
 func (l *Ledger) UsageByOthers(t Policy) (OthersUsage, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.isCounted {
+	if !l.hasMeasuredUsage {
 		return OthersUsage{}, false
 	}
 	return OthersUsage{l.bytesUsedByOthers(t), l.pendingBytesOfOthers(t), t.OthersQuota > 0 && !l.isOthersQuotaEnforced(t)}, true
@@ -202,7 +203,7 @@ func (l *Ledger) reserveBytes(ctx context.Context, t Policy, account ident.Accou
 		return nil, err
 	}
 	release = func() { l.inFlightBytes.Add(-n); l.writeSem.Release(1) }
-	if inFlight := l.inFlightBytes.Add(n); l.RemainingFor(t, account).Shortfall(inFlight) == 0 {
+	if inFlight := l.inFlightBytes.Add(n); l.RemainingSpaceFor(t, account).Shortfall(inFlight) == 0 {
 		return release, nil
 	}
 	release()
@@ -210,7 +211,7 @@ func (l *Ledger) reserveBytes(ctx context.Context, t Policy, account ident.Accou
 		return nil, err
 	}
 	release = func() { l.writeSem.Release(maxConcurrentWrites) }
-	if err := l.RemainingFor(t, account).CheckFits(n); err != nil {
+	if err := l.RemainingSpaceFor(t, account).CheckFits(n); err != nil {
 		release()
 		return nil, err
 	}

@@ -66,9 +66,9 @@ func (b LimitKind) exceededError(shortfall int64) error {
 	return fmt.Errorf("%w: %d bytes too many", err, shortfall)
 }
 
-// Remaining is the number of bytes that a user may still store, together with the limit that
+// RemainingSpace is the number of bytes that a user may still store, together with the limit that
 // determines it. The number is negative if the limit is exceeded.
-type Remaining struct {
+type RemainingSpace struct {
 	Bytes     int64
 	LimitedBy LimitKind
 	diskFree  int64 // free bytes on the disk, which the keeper could use
@@ -78,11 +78,11 @@ type Remaining struct {
 const unlimitedBytes = 1 << 60
 
 // Shortfall returns the number of bytes that must be freed before n more bytes fit.
-func (l Remaining) Shortfall(n int64) int64 { return max(0, min(n, unlimitedBytes)-l.Bytes) }
+func (l RemainingSpace) Shortfall(n int64) int64 { return max(0, min(n, unlimitedBytes)-l.Bytes) }
 
 // CheckFits returns an error that wraps [chunk.ErrDiskFull] if n more bytes do not fit. If the disk
 // itself is too small, the error names the disk and not a limit set by the keeper.
-func (l Remaining) CheckFits(n int64) error {
+func (l RemainingSpace) CheckFits(n int64) error {
 	shortfall := l.Shortfall(n)
 	switch {
 	case shortfall == 0:
@@ -94,9 +94,9 @@ func (l Remaining) CheckFits(n int64) error {
 }
 
 // cappedAt applies a further limit, and returns whichever of the two leaves less space.
-func (l Remaining) cappedAt(bytes int64, by LimitKind) Remaining {
+func (l RemainingSpace) cappedAt(bytes int64, by LimitKind) RemainingSpace {
 	if bytes < l.Bytes {
-		return Remaining{bytes, by, l.diskFree}
+		return RemainingSpace{bytes, by, l.diskFree}
 	}
 	return l
 }

@@ -62,7 +62,7 @@ func (b *testBox) fillUntilRejected(account ident.AccountID, units int) (n int, 
 }
 
 func (b *testBox) countUsage(account ident.AccountID, chunks int) {
-	err := b.CountAccount(account, func(visit func(chunk.Hash)) (int64, error) {
+	err := b.MeasureAccountUsage(account, func(visit func(chunk.Hash)) (int64, error) {
 		for i := range 2 * chunks {
 			visit(chunk.Sum(chunkData(account, i/2, 1)))
 		}
@@ -79,13 +79,13 @@ func TestLedger_ReservesLastTenthForKeeper(t *testing.T) {
 	if n, err := b.fillUntilRejected(ben, 3); n != 30 || !errors.Is(err, ErrReservedForKeeper) {
 		t.Errorf("a friend: %d, %v", n, err)
 	}
-	if err := b.RemainingFor(b.policy, ben).CheckFits(11 * unitBytes); !errors.Is(err, chunk.ErrDiskFull) || errors.Is(err, ErrReservedForKeeper) {
+	if err := b.RemainingSpaceFor(b.policy, ben).CheckFits(11 * unitBytes); !errors.Is(err, chunk.ErrDiskFull) || errors.Is(err, ErrReservedForKeeper) {
 		t.Errorf("what the keeper's part could not take either: %v", err)
 	}
 	if n, err := b.fillUntilRejected(keeper, 1); n != 10 || !errors.Is(err, chunk.ErrDiskFull) {
 		t.Errorf("the keeper: %d, %v", n, err)
 	}
-	if err := b.RemainingFor(b.policy, ben).CheckFits(math.MaxInt64); !errors.Is(err, chunk.ErrDiskFull) || errors.Is(err, ErrReservedForKeeper) {
+	if err := b.RemainingSpaceFor(b.policy, ben).CheckFits(math.MaxInt64); !errors.Is(err, chunk.ErrDiskFull) || errors.Is(err, ErrReservedForKeeper) {
 		t.Errorf("a disk that is full for all: %v", err)
 	}
 }

@@ -33,7 +33,7 @@ const (
 	repairBatchSize     = 64                     // corrupt chunks after which a repair runs
 	diskIdlePeriod      = 250 * time.Millisecond // time without user I/O before the next chunk is read
 	maxIdleWait         = 10 * time.Second       // longest wait for an idle period
-	maxIdleWaitOnDemand = time.Second            // the same during an on-demand pass
+	maxIdleWaitOnDemand = time.Second            // longest wait for an idle period during an on-demand pass
 	maxCheckpointSize   = 4 << 10                // size limit of the checkpoint file in bytes
 )
 
@@ -92,7 +92,7 @@ type Status struct {
 	CurrentPass    PassStats `cbor:"1,keyasint"`           // the running pass; zero between passes
 	LastPass       PassStats `cbor:"2,keyasint"`           // the last completed pass; zero if there is none
 	TotalBytes     int64     `cbor:"3,keyasint,omitempty"` // size of all chunks
-	FirstStartedAt int64     `cbor:"4,keyasint,omitempty"` // when this box first scrubbed or began waiting to
+	FirstStartedAt int64     `cbor:"4,keyasint,omitempty"` // when this box first scrubbed or began waiting for its first pass
 }
 
 // checkpoint is the content of the checkpoint file.
@@ -107,12 +107,12 @@ type Scrubber struct {
 	cfg           Config
 	passRequested chan struct{} // holds a token when an on-demand pass was requested
 
-	mu               sync.Mutex // guards the fields below
-	progress         checkpoint
-	onDemandWaiters  int           // number of callers waiting in ScrubNow
-	passEnded        chan struct{} // closed and replaced when a pass ends
-	onDemandFinished int           // sequence number of the last completed on-demand pass
-	onDemandStarted  int           // number of on-demand passes started
+	mu                      sync.Mutex // guards the fields below
+	progress                checkpoint
+	onDemandWaiterCount     int           // number of callers waiting in ScrubNow
+	passEnded               chan struct{} // closed and replaced when a pass ends
+	lastFinishedOnDemandSeq int           // sequence number of the last completed on-demand pass
+	lastStartedOnDemandSeq  int           // number of on-demand passes started
 }
 
 // Open returns a [Scrubber] that resumes from the checkpoint file. If the file cannot be read,
@@ -201,20 +201,20 @@ func (s *Scrubber) isPassDue() bool {
 // canceled, the pass continues at the scheduled rate.
 func (s *Scrubber) ScrubNow(ctx context.Context, onProgress func(Status)) (PassStats, error) {
 	s.mu.Lock()
-	s.onDemandWaiters++
-	want := s.onDemandStarted + 1
+	s.onDemandWaiterCount++
+	want := s.lastStartedOnDemandSeq + 1
 	s.mu.Unlock()
 	defer func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.onDemandWaiters--
+		s.onDemandWaiterCount--
 	}()
 	s.requestPass()
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for {
 		s.mu.Lock()
-		passEnded, last, done := s.passEnded, s.progress.LastPass, s.onDemandFinished >= want
+		passEnded, last, done := s.passEnded, s.progress.LastPass, s.lastFinishedOnDemandSeq >= want
 		s.mu.Unlock()
 		if done {
 			return last, nil
@@ -278,9 +278,9 @@ func (s *Scrubber) runPass(ctx context.Context, restart bool) (again bool) {
 func (s *Scrubber) beginPass(ctx context.Context, restart bool) (seq int) {
 	s.mu.Lock()
 	if restart {
-		s.onDemandStarted++
+		s.lastStartedOnDemandSeq++
 	}
-	seq = s.onDemandStarted
+	seq = s.lastStartedOnDemandSeq
 	begins := restart || s.progress.CurrentPass.StartedAt == 0
 	if begins {
 		s.progress.CurrentPass, s.progress.LastChunk = PassStats{StartedAt: s.cfg.Now().UnixMilli()}, chunk.Hash{}
@@ -336,7 +336,7 @@ func (s *Scrubber) finishPass(seq int) {
 	s.mu.Lock()
 	s.progress.CurrentPass.FinishedAt = s.cfg.Now().UnixMilli()
 	s.progress.LastPass, s.progress.CurrentPass, s.progress.LastChunk = s.progress.CurrentPass, PassStats{}, chunk.Hash{}
-	s.onDemandFinished = seq
+	s.lastFinishedOnDemandSeq = seq
 	last := s.progress.LastPass
 	close(s.passEnded)
 	s.passEnded = make(chan struct{})
@@ -358,7 +358,7 @@ func (s *Scrubber) saveCheckpoint() {
 // user I/O to pause. It returns false if ctx is canceled.
 func (s *Scrubber) throttle(ctx context.Context, size int64) bool {
 	s.mu.Lock()
-	onDemand := s.onDemandWaiters > 0
+	onDemand := s.onDemandWaiterCount > 0
 	s.mu.Unlock()
 	rate, maxWait := s.scheduledReadRate(), maxIdleWait
 	if onDemand {

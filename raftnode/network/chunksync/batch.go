@@ -38,8 +38,9 @@ func newPushBatch(pushes []*pendingPush) *pushBatch {
 	return r
 }
 
-// run sends the have request and then, without waiting, the new chunks. It sends each remaining
-// chunk if the response reports it as missing.
+// run sends the have request, which asks which of the chunks the other box already stores. Without
+// waiting for the response, it then sends the chunks that are marked SendEagerly. It sends each
+// remaining chunk if the response reports it as missing.
 func (r *pushBatch) run(ctx context.Context, f *watchedStream, space ident.ShardID, get ChunkSource) error {
 	if len(r.hashes) == 0 {
 		return nil
@@ -146,8 +147,8 @@ func (r *pushBatch) failPending(cause error) {
 	}
 }
 
-// serveBatch leases the chunks of a have request, with a single disk sync for all of them, and then
-// stores the chunks that follow.
+// serveBatch serves one batchPushService stream. It leases the chunks that the sender's request
+// lists, with a single disk sync for all of them, and then stores the chunks that follow.
 func (x *Syncer) serveBatch(ctx context.Context, from ident.BoxID, f *watchedStream) error {
 	leased, err := x.answerHaveRequest(from, f)
 	if err == nil && !leased { // drain the stream, because a reset might overtake the response

@@ -45,9 +45,9 @@ type BatchPusher struct {
 	readChunk ChunkSource
 	spawn     func(func(context.Context))
 
-	mu            sync.Mutex                     // guards the fields below
-	queued        map[ident.BoxID][]*pendingPush // an entry means that a batch for the box is about to start
-	unsupportedAt map[ident.BoxID]time.Time      // when each box was found not to offer batchPushService
+	mu                 sync.Mutex                     // guards the fields below
+	queued             map[ident.BoxID][]*pendingPush // an entry means that a batch for the box is about to start
+	batchUnsupportedAt map[ident.BoxID]time.Time      // when each box was found not to offer batchPushService
 }
 
 // pendingPush is a queued chunk whose caller is waiting for the result.
@@ -66,10 +66,10 @@ func (e *pendingPush) isCanceled() bool {
 	}
 }
 
-// NewBatchPusher returns a [BatchPusher] that reads chunks with get. The spawn function must run
-// its argument in a goroutine, with a context that is canceled when the box shuts down.
+// NewBatchPusher returns a [BatchPusher] that reads chunks with readChunk. The spawn function must
+// run its argument in a goroutine, with a context that is canceled when the box shuts down.
 func (syncer *Syncer) NewBatchPusher(readChunk ChunkSource, spawn func(func(context.Context))) *BatchPusher {
-	return &BatchPusher{syncer: syncer, readChunk: readChunk, spawn: spawn, queued: map[ident.BoxID][]*pendingPush{}, unsupportedAt: map[ident.BoxID]time.Time{}}
+	return &BatchPusher{syncer: syncer, readChunk: readChunk, spawn: spawn, queued: map[ident.BoxID][]*pendingPush{}, batchUnsupportedAt: map[ident.BoxID]time.Time{}}
 }
 
 // Push is like [Syncer.PushFrom] for one small chunk, but sends the chunk as part of a batch. If
@@ -97,7 +97,7 @@ func (c *BatchPusher) Push(ctx context.Context, to ident.BoxID, p SmallChunk) er
 func (c *BatchPusher) enqueue(ctx context.Context, to ident.BoxID, e *pendingPush) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if at, unsupported := c.unsupportedAt[to]; unsupported && time.Since(at) < batchSupportRecheckDelay {
+	if at, unsupported := c.batchUnsupportedAt[to]; unsupported && time.Since(at) < batchSupportRecheckDelay {
 		return false
 	}
 	waiting, scheduled := c.queued[to]
@@ -127,7 +127,7 @@ func (c *BatchPusher) startBatch(to ident.BoxID, space ident.ShardID, keeperTraf
 		}
 		if errors.Is(err, transport.ErrServiceNotOffered) {
 			c.mu.Lock()
-			c.unsupportedAt[to] = time.Now()
+			c.batchUnsupportedAt[to] = time.Now()
 			c.mu.Unlock()
 		}
 		r.failPending(err)

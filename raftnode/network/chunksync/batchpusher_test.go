@@ -80,7 +80,7 @@ func TestBatchPusher_IsolatesChunkErrors(t *testing.T) {
 // leaseFailingStore is a store that accepts chunks but fails to lease them.
 type leaseFailingStore struct{ *memStore }
 
-func (leaseFailingStore) LeaseToHolder(chunk.HolderSet, []chunk.Hash, int64) ([]bool, error) {
+func (leaseFailingStore) LeaseToHolder(chunk.LeaseHolderSet, []chunk.Hash, int64) ([]bool, error) {
 	return nil, chunk.ErrDiskFull
 }
 

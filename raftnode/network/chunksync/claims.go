@@ -16,9 +16,9 @@ const slowHolderTimeout = 2 * time.Second
 // claimTable records which holders have been asked for which chunks, across all fetches of this
 // box. It keeps concurrent fetches from transferring the same chunk twice.
 type claimTable struct {
-	mu       sync.Mutex // guards the fields below
-	byChunk  map[chunk.Hash][]chunkClaim
-	released chan struct{} // closed and replaced when a claim is released
+	mu            sync.Mutex // guards the fields below
+	byChunk       map[chunk.Hash][]chunkClaim
+	claimReleased chan struct{} // closed and replaced when a claim is released
 }
 
 // chunkClaim records that a chunk was requested from a box.
@@ -28,7 +28,7 @@ type chunkClaim struct {
 }
 
 func newClaimTable() *claimTable {
-	return &claimTable{byChunk: make(map[chunk.Hash][]chunkClaim), released: make(chan struct{})}
+	return &claimTable{byChunk: make(map[chunk.Hash][]chunkClaim), claimReleased: make(chan struct{})}
 }
 
 // tryClaim claims a chunk for a holder. It succeeds if the chunk has not been requested, or has
@@ -57,13 +57,13 @@ func (c *claimTable) release(box ident.BoxID, hs ...chunk.Hash) {
 			delete(c.byChunk, h)
 		}
 	}
-	close(c.released)
-	c.released = make(chan struct{})
+	close(c.claimReleased)
+	c.claimReleased = make(chan struct{})
 }
 
 // releaseSignal returns a channel that is closed when the next claim is released.
 func (c *claimTable) releaseSignal() <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.released
+	return c.claimReleased
 }

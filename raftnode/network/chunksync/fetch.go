@@ -13,13 +13,13 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// fetchService is the variant of getService for background transfers, for which no user is waiting.
+// backgroundFetchService is the variant of getService for background transfers, for which no user is waiting.
 // It has its own stream limit, and its data has low priority. Boxes at format levels 1 and 2 may
 // not offer this service.
-const fetchService = "redhen/chunk-fetch/1"
+const backgroundFetchService = "redhen/chunk-fetch/1"
 
 const (
-	maxParallelHolders = 4 // maxParallelHolders that one fetch uses at a time
+	maxParallelHolders = 4 // maximum number of holders that one fetch uses at a time
 	// deliveryRateWindow sets the pipeline depth. A holder is asked for two more chunks than it
 	// delivered within this period. That keeps its uplink busy, while a slow holder has few
 	// outstanding requests.
@@ -44,7 +44,7 @@ func (x *Syncer) Fetch(ctx context.Context, from []ident.BoxID, hs []chunk.Hash,
 	if done == nil {
 		done = func(chunk.Hash) {}
 	}
-	t := newFetchTask(from, x.claims, done)
+	t := newFetchTask(from, x.fetchClaims, done)
 	seen := make(map[chunk.Hash]bool, len(hs))
 	for _, h := range hs {
 		switch {
@@ -61,7 +61,7 @@ func (x *Syncer) Fetch(ctx context.Context, from []ident.BoxID, hs []chunk.Hash,
 	slots := make(chan struct{}, maxParallelHolders)
 	for i, box := range from {
 		wg.Go(func() { // exits when no work is left, the holder fails, or ctx is canceled
-			s := &fetchWorker{syncer: x, task: t, holderIndex: i, box: box, service: fetchService}
+			s := &fetchWorker{syncer: x, task: t, holderIndex: i, box: box, service: backgroundFetchService}
 			t.removeHolder(i, s.run(ctx, slots))
 		})
 	}
@@ -86,9 +86,9 @@ type fetchWorker struct {
 	box         ident.BoxID
 	service     string
 
-	claimed          []chunk.Hash // claimed chunks, in request order
-	recentDeliveries []time.Time  // times of the deliveries within deliveryRateWindow
-	failures         int          // sessions that have failed since the last response
+	claimedChunks       []chunk.Hash // claimedChunks chunks, in request order
+	recentDeliveries    []time.Time  // times of the deliveries within deliveryRateWindow
+	consecutiveFailures int          // sessions that have failed since the last response
 }
 
 // run fetches chunks until the task ends. It occupies a slot only while it has chunks to request.
@@ -120,12 +120,12 @@ func (s *fetchWorker) run(ctx context.Context, slots chan struct{}) error {
 // holders would take turns forever.
 func (s *fetchWorker) countFailure(responses int, err error) error {
 	if responses > 0 {
-		s.failures = 0
+		s.consecutiveFailures = 0
 	}
 	if _, done := errors.AsType[permanentError](err); err == nil || done {
 		return err
 	}
-	if s.failures++; s.failures >= maxHolderFailures {
+	if s.consecutiveFailures++; s.consecutiveFailures >= maxHolderFailures {
 		return permanentError{err}
 	}
 	return err
@@ -137,7 +137,7 @@ func (s *fetchWorker) waitForClaim(ctx context.Context) bool {
 	ticker := time.NewTicker(slowHolderTimeout / 8) // another holder may have become too slow
 	defer ticker.Stop()
 	for {
-		released := s.syncer.claims.releaseSignal()
+		released := s.syncer.fetchClaims.releaseSignal()
 		if s.claimNext() {
 			return true
 		}
@@ -152,8 +152,8 @@ func (s *fetchWorker) waitForClaim(ctx context.Context) bool {
 	}
 }
 
-// claimNext claims one more chunk and appends it to s.claimed. It returns false if there is none to
-// claim. Chunks that have arrived by other means in the meantime are marked as done.
+// claimNext claims one more chunk and appends it to s.claimedChunks. It returns false if there is
+// none to claim. Chunks that have arrived by other means in the meantime are marked as done.
 func (s *fetchWorker) claimNext() bool {
 	for {
 		h, ok := s.task.claimNextChunk(s.holderIndex)
@@ -161,17 +161,17 @@ func (s *fetchWorker) claimNext() bool {
 			return false
 		}
 		if !s.syncer.cfg.Chunks.Has(h) {
-			s.claimed = append(s.claimed, h)
+			s.claimedChunks = append(s.claimedChunks, h)
 			return true
 		}
 		s.task.markFetched(h)
-		s.syncer.claims.release(s.box, h)
+		s.syncer.fetchClaims.release(s.box, h)
 	}
 }
 
 func (s *fetchWorker) releaseClaims() {
-	s.syncer.claims.release(s.box, s.claimed...)
-	s.claimed = nil
+	s.syncer.fetchClaims.release(s.box, s.claimedChunks...)
+	s.claimedChunks = nil
 }
 
 // runSession fetches chunks over one stream and keeps several requests in flight. It ends when
@@ -183,26 +183,26 @@ func (s *fetchWorker) runSession(ctx context.Context) (n int, err error) {
 		return 0, err
 	}
 	defer func() { f.close(err) }()
-	for _, h := range s.claimed {
+	for _, h := range s.claimedChunks {
 		if err := f.requestChunk(h); err != nil {
 			return 0, err
 		}
 	}
 	for ; ; n++ {
 		s.recentDeliveries = slices.DeleteFunc(s.recentDeliveries, func(at time.Time) bool { return time.Since(at) > deliveryRateWindow })
-		for len(s.claimed) < min(2+len(s.recentDeliveries), maxPipelinedRequests) && s.claimNext() {
-			if err := f.requestChunk(s.claimed[len(s.claimed)-1]); err != nil {
+		for len(s.claimedChunks) < min(2+len(s.recentDeliveries), maxPipelinedRequests) && s.claimNext() {
+			if err := f.requestChunk(s.claimedChunks[len(s.claimedChunks)-1]); err != nil {
 				return n, err
 			}
 		}
-		if len(s.claimed) == 0 {
+		if len(s.claimedChunks) == 0 {
 			return n, nil
 		}
-		if err := s.receiveChunk(ctx, f, s.claimed[0]); err != nil {
+		if err := s.receiveChunk(ctx, f, s.claimedChunks[0]); err != nil {
 			return n, err
 		}
-		s.syncer.claims.release(s.box, s.claimed[0])
-		s.claimed, s.recentDeliveries = s.claimed[1:], append(s.recentDeliveries, time.Now())
+		s.syncer.fetchClaims.release(s.box, s.claimedChunks[0])
+		s.claimedChunks, s.recentDeliveries = s.claimedChunks[1:], append(s.recentDeliveries, time.Now())
 	}
 }
 

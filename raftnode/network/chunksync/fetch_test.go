@@ -198,7 +198,7 @@ func TestFetch_EndsWhenAllHoldersStall(t *testing.T) {
 	runWithBoxes(t, append([]ident.BoxID{annaBox}, stalled...), func(t *testing.T, b *testEnv) {
 		_, hs := makeChunks(1, 1000)
 		for _, box := range stalled {
-			b.syncers[box].registerService(fetchService, func(ctx context.Context, _ ident.BoxID, _ *watchedStream) error {
+			b.syncers[box].registerService(backgroundFetchService, func(ctx context.Context, _ ident.BoxID, _ *watchedStream) error {
 				select {
 				case <-ctx.Done():
 				case <-time.After(2 * defaultStallTimeout):
@@ -447,7 +447,7 @@ func (n networkWithoutService) Handle(service string, fn func(context.Context, i
 func TestFetch_FallsBackForOlderRelease(t *testing.T) {
 	runWithBoxes(t, []ident.BoxID{annaBox}, func(t *testing.T, b *testEnv) {
 		bs, hs := makeChunks(10, 1000)
-		if _, err := New(Config{Net: networkWithoutService{b.Join(bertBox), fetchService}, Chunks: newMemStore(bs...)}); err != nil {
+		if _, err := New(Config{Net: networkWithoutService{b.Join(bertBox), backgroundFetchService}, Chunks: newMemStore(bs...)}); err != nil {
 			t.Fatal(err)
 		}
 		if err := b.syncers[annaBox].Fetch(t.Context(), []ident.BoxID{bertBox}, hs, nil); err != nil {

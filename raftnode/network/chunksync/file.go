@@ -14,7 +14,7 @@ import (
 )
 
 // OfferFile makes the file at path available under a name of 1 to 255 bytes. Any box of the circle
-// that knows the name can fetch the file until [Syncer.WithdrawFile] is called. The file must not
+// that knows the name can fetch the file until [Syncer.StopOfferingFile] is called. The file must not
 // change in the meantime.
 func (x *Syncer) OfferFile(name, path string) {
 	x.mu.Lock()
@@ -22,9 +22,9 @@ func (x *Syncer) OfferFile(name, path string) {
 	x.offeredFiles[name] = path
 }
 
-// WithdrawFile stops offering a file. Transfers that have already started may finish, as long as
+// StopOfferingFile stops offering a file. Transfers that have already started may finish, as long as
 // the file exists.
-func (x *Syncer) WithdrawFile(name string) {
+func (x *Syncer) StopOfferingFile(name string) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	delete(x.offeredFiles, name)

@@ -163,7 +163,7 @@ func TestFetchFile_RejectsWrongContent(t *testing.T) {
 
 func TestFetchFile_FailsIfNotOffered(t *testing.T) {
 	withOfferedFile(t, 1<<20, func(t *testing.T, n *fileFixture) {
-		n.syncers[bertBox].WithdrawFile("nest")
+		n.syncers[bertBox].StopOfferingFile("nest")
 		begin := time.Now()
 		if err := n.fetchFile(); !errors.Is(err, ErrFileNotOffered) || time.Since(begin) > time.Second {
 			t.Errorf("withdrawn: got %v after %v", err, time.Since(begin))

@@ -131,8 +131,8 @@ func (x *Syncer) serveGet(_ context.Context, _ ident.BoxID, f *watchedStream) er
 	return x.serveChunks(f, transport.PriorityInteractive)
 }
 
-// serveFetch serves chunks to a box that is catching up.
-func (x *Syncer) serveFetch(_ context.Context, _ ident.BoxID, f *watchedStream) error {
+// serveBackgroundFetch serves chunks to a box that is catching up.
+func (x *Syncer) serveBackgroundFetch(_ context.Context, _ ident.BoxID, f *watchedStream) error {
 	return x.serveChunks(f, transport.PriorityBackground)
 }
 

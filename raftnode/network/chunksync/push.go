@@ -34,9 +34,10 @@ func (x *Syncer) QueryAndLease(ctx context.Context, to ident.BoxID, hs []chunk.H
 	return have, nil
 }
 
-// sendHaveRequest sends a single have request for at most maxHashesPerRequest chunks.
+// sendHaveRequest sends a single have request, which asks another box which of the chunks it
+// stores. The request lists at most maxHashesPerRequest chunks.
 func (x *Syncer) sendHaveRequest(ctx context.Context, to ident.BoxID, hs []chunk.Hash) (have []bool, err error) {
-	f, err := x.dial(ctx, to, haveService)
+	f, err := x.dial(ctx, to, chunkPresenceService)
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +78,7 @@ func (x *Syncer) answerHaveRequest(from ident.BoxID, f *watchedStream) (leased b
 	if err := f.readMessage(&q); err != nil {
 		return false, err
 	}
-	have, err := x.cfg.Chunks.LeaseToHolder(chunk.HolderSetOf(string(from)), q.Hashes, q.leaseExpiry(x.cfg.Now()))
+	have, err := x.cfg.Chunks.LeaseToHolder(chunk.LeaseHolderSetOf(string(from)), q.Hashes, q.leaseExpiry(x.cfg.Now()))
 	if err != nil {
 		x.cfg.Logger.Warn("lease chunks for another box", "err", err)
 	}

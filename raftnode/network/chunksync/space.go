@@ -7,17 +7,17 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-type spaceKey struct{}
+type spaceContextKey struct{}
 
 // WithSpace returns a context that attributes the chunks pushed or fetched with it to a space. A
 // box needs the space to charge the chunks to its owner's quota.
 func WithSpace(ctx context.Context, space ident.ShardID) context.Context {
-	return context.WithValue(ctx, spaceKey{}, space)
+	return context.WithValue(ctx, spaceContextKey{}, space)
 }
 
 // spaceFromContext returns the space set by [WithSpace], or zero if there is none.
 func spaceFromContext(ctx context.Context) ident.ShardID {
-	space, _ := ctx.Value(spaceKey{}).(ident.ShardID)
+	space, _ := ctx.Value(spaceContextKey{}).(ident.ShardID)
 	return space
 }
 
@@ -33,7 +33,7 @@ func (x *Syncer) spaceIDForPeer(ctx context.Context, to ident.BoxID) ident.Shard
 // storeReceivedChunk stores a chunk that was received from another box.
 func (x *Syncer) storeReceivedChunk(space ident.ShardID, h chunk.Hash, b []byte) error {
 	if x.cfg.StoreReceived == nil {
-		return x.cfg.Chunks.PutNamed(h, b)
+		return x.cfg.Chunks.PutWithHash(h, b)
 	}
 	return x.cfg.StoreReceived(space, h, b)
 }

@@ -23,10 +23,10 @@ import (
 
 // The names of the services. Each version of a protocol has its own name.
 const (
-	haveService = "redhen/have/1"
-	putService  = "redhen/chunk-put/1"
-	getService  = "redhen/chunk-get/1"
-	fileService = "redhen/file/1"
+	chunkPresenceService = "redhen/have/1"
+	putService           = "redhen/chunk-put/1"
+	getService           = "redhen/chunk-get/1"
+	fileService          = "redhen/file/1"
 )
 
 // Limits on memory use and waiting time, for both sides of a transfer.
@@ -67,13 +67,13 @@ type ChunkStore interface {
 	// Get returns a verified chunk, or an error that matches [chunk.ErrMissing] or
 	// [chunk.ErrDamaged].
 	Get(h chunk.Hash) ([]byte, error)
-	// PutNamed verifies and stores a chunk. The chunk is on disk when the call returns.
-	PutNamed(h chunk.Hash, b []byte) error
+	// PutWithHash verifies and stores a chunk. The chunk is on disk when the call returns.
+	PutWithHash(h chunk.Hash, b []byte) error
 	Has(h chunk.Hash) bool
 	// LeaseToHolder promises to keep the chunks, including those that have not arrived yet, until
 	// the given time in milliseconds since the Unix epoch. It reports which of the chunks are on
 	// disk.
-	LeaseToHolder(who chunk.HolderSet, hs []chunk.Hash, until int64) ([]bool, error)
+	LeaseToHolder(who chunk.LeaseHolderSet, hs []chunk.Hash, until int64) ([]bool, error)
 }
 
 var _ ChunkStore = (*chunk.Store)(nil)
@@ -83,7 +83,7 @@ type Config struct {
 	Net    transport.Network
 	Chunks ChunkStore
 	// StoreReceived stores a chunk that was received from another box. The space is zero if it is
-	// unknown. If the function is nil, [chunk.Store.PutNamed] is used.
+	// unknown. If the function is nil, [chunk.Store.PutWithHash] is used.
 	StoreReceived func(space ident.ShardID, h chunk.Hash, b []byte) error
 	// SupportsSpaceID reports whether a box may be told which space a chunk belongs to, which
 	// requires format level 2. If the function is nil, no box is told.
@@ -122,11 +122,11 @@ type Syncer struct {
 	cfg             Config
 	storeSlots      chan struct{} // semaphore for received chunks that are held in memory
 	outboundLimiter streamLimiter
-	claims          *claimTable
+	fetchClaims     *claimTable
 
-	mu             sync.Mutex // guards the fields below
-	inboundStreams map[peerService]int
-	offeredFiles   map[string]string // maps an offered name to its path
+	mu                  sync.Mutex // guards the fields below
+	inboundStreamCounts map[peerService]int
+	offeredFiles        map[string]string // maps an offered name to its path
 }
 
 // New returns a [Syncer] and registers its services with the network.
@@ -135,18 +135,18 @@ func New(cfg Config) (*Syncer, error) {
 		return nil, err
 	}
 	x := &Syncer{
-		cfg:            cfg,
-		storeSlots:     make(chan struct{}, maxBufferedChunks),
-		claims:         newClaimTable(),
-		inboundStreams: make(map[peerService]int),
-		offeredFiles:   make(map[string]string),
+		cfg:                 cfg,
+		storeSlots:          make(chan struct{}, maxBufferedChunks),
+		fetchClaims:         newClaimTable(),
+		inboundStreamCounts: make(map[peerService]int),
+		offeredFiles:        make(map[string]string),
 	}
 	x.outboundLimiter.slotsByService = make(map[peerService]streamSlots)
-	x.registerService(haveService, x.serveHave)
+	x.registerService(chunkPresenceService, x.serveHave)
 	x.registerService(putService, x.servePut)
 	x.registerService(batchPushService, x.serveBatch)
 	x.registerService(getService, x.serveGet)
-	x.registerService(fetchService, x.serveFetch)
+	x.registerService(backgroundFetchService, x.serveBackgroundFetch)
 	x.registerService(fileService, x.serveFile)
 	return x, nil
 }
@@ -172,18 +172,18 @@ func (x *Syncer) registerService(service string, fn func(context.Context, ident.
 func (x *Syncer) tryAdmitInbound(l peerService) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.inboundStreams[l] >= maxStreamsPerPeer {
+	if x.inboundStreamCounts[l] >= maxStreamsPerPeer {
 		return false
 	}
-	x.inboundStreams[l]++
+	x.inboundStreamCounts[l]++
 	return true
 }
 
 func (x *Syncer) releaseInbound(l peerService) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.inboundStreams[l]--; x.inboundStreams[l] == 0 {
-		delete(x.inboundStreams, l)
+	if x.inboundStreamCounts[l]--; x.inboundStreamCounts[l] == 0 {
+		delete(x.inboundStreamCounts, l)
 	}
 }
 

@@ -64,7 +64,7 @@ func (m *memStore) Get(h chunk.Hash) ([]byte, error) {
 	return b, nil
 }
 
-func (m *memStore) PutNamed(h chunk.Hash, b []byte) error {
+func (m *memStore) PutWithHash(h chunk.Hash, b []byte) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.puts++
@@ -96,7 +96,7 @@ func (m *memStore) Has(h chunk.Hash) bool {
 	return m.chunks[h] != nil
 }
 
-func (m *memStore) LeaseToHolder(_ chunk.HolderSet, hs []chunk.Hash, until int64) (have []bool, err error) {
+func (m *memStore) LeaseToHolder(_ chunk.LeaseHolderSet, hs []chunk.Hash, until int64) (have []bool, err error) {
 	for _, h := range hs {
 		have = append(have, m.Has(h))
 		m.mu.Lock()
@@ -250,7 +250,7 @@ func TestDial_QueuesExcessCallers(t *testing.T) {
 		synctest.Wait()
 		b.syncers[bertBox].mu.Lock()
 		defer b.syncers[bertBox].mu.Unlock()
-		if n := len(b.syncers[bertBox].inboundStreams); n != 0 {
+		if n := len(b.syncers[bertBox].inboundStreamCounts); n != 0 {
 			t.Errorf("%d streams are still counted", n)
 		}
 	})

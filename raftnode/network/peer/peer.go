@@ -31,7 +31,7 @@ type Tracker struct {
 	mu                 sync.Mutex           // guards the fields below
 	members            map[ident.BoxID]bool // may include this box
 	newerRosterMembers []roster.Box         // see SetNewerRoster
-	houses             map[ident.BoxID]ident.HouseID
+	houseByBox         map[ident.BoxID]ident.HouseID
 	lastHeartbeat      map[ident.BoxID]heartbeatTimes
 	rtt                map[ident.BoxID]time.Duration // round-trip time of the last heartbeat, while the box is online
 	overdue            map[ident.BoxID]overdueState
@@ -86,7 +86,7 @@ func (l *Tracker) UpdateFromRoster(r *roster.State) {
 	for _, b := range l.newerRosterMembers {
 		active[b.ID] = true
 	}
-	l.members, l.houses = active, houses
+	l.members, l.houseByBox = active, houses
 }
 
 // OtherMembers returns the members other than this box, sorted by ID.
@@ -110,7 +110,7 @@ func (l *Tracker) IsMember(box ident.BoxID) bool {
 func (l *Tracker) HouseOf(box ident.BoxID) ident.HouseID {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.houses[box]
+	return l.houseByBox[box]
 }
 
 // RecordHeartbeat records a heartbeat from a box, with the sender's clock reading and the

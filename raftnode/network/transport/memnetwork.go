@@ -44,16 +44,16 @@ type TrafficStats struct{ Frames, FrameBytes, Streams, StreamBytes int64 }
 type MemNetwork struct {
 	seed uint64
 
-	mu             sync.Mutex // guards the fields below and the fields of all endpoints and links
-	defaultLink    LinkConfig
-	links          map[linkKey]*memLink
-	endpoints      map[ident.BoxID]*memEndpoint
-	partitionGroup map[ident.BoxID]int // each box's side of the partition; nil if there is no partition
-	streams        []*memStream        // in the order in which they were opened
-	detectionDelay time.Duration
-	frameFilter    func(from, to ident.BoxID, frame []byte) bool
-	frameSeq       uint64
-	traceHash      uint64 // see TraceHash
+	mu                    sync.Mutex // guards the fields below and the fields of all endpoints and links
+	defaultLink           LinkConfig
+	links                 map[linkKey]*memLink
+	endpoints             map[ident.BoxID]*memEndpoint
+	partitionGroup        map[ident.BoxID]int // each box's side of the partition; nil if there is no partition
+	streams               []*memStream        // in the order in which they were opened
+	failureDetectionDelay time.Duration
+	frameFilter           func(from, to ident.BoxID, frame []byte) bool
+	frameSeq              uint64
+	traceHash             uint64 // see TraceHash
 }
 
 type linkKey struct{ from, to ident.BoxID }
@@ -113,7 +113,7 @@ func (m *MemNetwork) Leave(box ident.BoxID) {
 		}
 	}
 	m.streams = slices.DeleteFunc(m.streams, func(p *memStream) bool { return p.hasEndpoint(e) })
-	detectionDelay := m.detectionDelay
+	detectionDelay := m.failureDetectionDelay
 	m.mu.Unlock()
 	for _, p := range affected {
 		p.crashEndpoint(e, detectionDelay)
@@ -166,7 +166,7 @@ func (m *MemNetwork) SetUploadRate(box ident.BoxID, bytesPerSecond int64) {
 func (m *MemNetwork) SetFailureDetectionDelay(d time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.detectionDelay = d
+	m.failureDetectionDelay = d
 }
 
 // SetFrameFilter sets a function that decides for every frame whether it is delivered. If pass is
@@ -240,7 +240,7 @@ func (m *MemNetwork) changeConnectivity(alter func()) {
 			connected = append(connected, p)
 		}
 	}
-	detectionDelay := m.detectionDelay
+	detectionDelay := m.failureDetectionDelay
 	m.mu.Unlock()
 	for _, p := range cut {
 		p.stall(detectionDelay)
@@ -427,7 +427,7 @@ func (e *memEndpoint) Dial(ctx context.Context, to ident.BoxID, service string) 
 	m.mu.Lock()
 	dst := m.endpoints[to]
 	if e.hasLeft || dst == nil || to == e.id || m.isBlocked(e.id, to) || m.isBlocked(to, e.id) {
-		detectionDelay := m.detectionDelay
+		detectionDelay := m.failureDetectionDelay
 		m.mu.Unlock()
 		return nil, e.failDial(ctx, to, detectionDelay)
 	}

@@ -47,7 +47,7 @@ func (p *memStream) hasEndpoint(box *memEndpoint) bool {
 	return p.dialerEnd.endpoint == box || p.handlerEnd.endpoint == box
 }
 
-// stall freezes the stream, and resets it unless it is resumed within detectionDelay.
+// stall freezes the stream, and resets it unless it is resumed within failureDetectionDelay.
 func (p *memStream) stall(detectionDelay time.Duration) {
 	if detectionDelay <= 0 {
 		p.reset()
@@ -75,7 +75,7 @@ func (p *memStream) resume() {
 }
 
 // crashEndpoint simulates the sudden loss of one box. That box's end of the stream breaks
-// immediately, and the other end breaks after detectionDelay.
+// immediately, and the other end breaks after failureDetectionDelay.
 func (p *memStream) crashEndpoint(box *memEndpoint, detectionDelay time.Duration) {
 	for _, end := range []*memStreamEnd{p.dialerEnd, p.handlerEnd} {
 		if end.endpoint == box {

@@ -57,8 +57,8 @@ func (s *pacedStream) Write(b []byte) (written int, err error) {
 		written, err = s.Stream.Write(b)
 		return written, normalizeTimeout(err)
 	}
-	defer s.uplink.writers.beginWrite(priority)()
-	defer s.pacer.writers.beginWrite(priority)()
+	defer s.uplink.writerPriorities.beginWrite(priority)()
+	defer s.pacer.writerPriorities.beginWrite(priority)()
 	for written < len(b) && err == nil {
 		segment := b[written:min(len(b), written+s.uplink.limiter.capBurst(s.pacer.segmentSize()))]
 		if err = s.waitToSend(len(segment), priority); err == nil {
@@ -99,9 +99,9 @@ func (s *pacedStream) waitToSend(n int, priority Priority) error {
 // saturated.
 func (s *pacedStream) yieldDuration(priority Priority, began time.Time) time.Duration {
 	switch limited := s.uplink.limiter.isLimited(); {
-	case !s.uplink.writers.isHigherPriorityActive(priority), limited && s.isKeeperTraffic:
+	case !s.uplink.writerPriorities.isHigherPriorityActive(priority), limited && s.isKeeperTraffic:
 		return 0
-	case limited, s.pacer.writers.isHigherPriorityActive(priority):
+	case limited, s.pacer.writerPriorities.isHigherPriorityActive(priority):
 		return priority.maxYieldTime()
 	}
 	_, saturatedFor := s.pacer.queueDelay()

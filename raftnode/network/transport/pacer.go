@@ -28,11 +28,11 @@ const (
 	initialWindow       = 64 << 10
 	maxWindow           = 16 << 20
 
-	pacingGain        = 1.25                 // a window is spread over a round trip divided by this, not sent in one burst
-	timerSlack        = 5 * time.Millisecond // timer lateness that the pacer makes up for
-	baseDelayPeriod   = time.Minute          // a minimum delay counts for this period and the next: routes change, clocks drift
-	minProbeInterval  = 2 * time.Millisecond // minimum time between two probes
-	queueDelaySamples = 3                    // the smallest of these samples is used, as a busy machine also delays probes
+	pacingGain            = 1.25                 // a window is sent over RTT/pacingGain instead of in one burst
+	timerSlack            = 5 * time.Millisecond // timer lateness that the pacer makes up for
+	baseDelayPeriod       = time.Minute          // a minimum delay counts for this period and the next: routes change, clocks drift
+	minProbeInterval      = 2 * time.Millisecond // minimum time between two probes
+	queueDelaySampleCount = 3                    // the smallest of these samples is used, as a busy machine also delays probes
 )
 
 // probeState tells whether a pacer is getting measurements from probes.
@@ -55,33 +55,33 @@ type sentProbe struct {
 // pacer limits the rate of bulk data to one box. One-way delays are measured with two different
 // clocks, so only the differences between them are meaningful.
 type pacer struct {
-	probeNeeded chan struct{} // holds a token when a probe should be sent
-	writers     priorityTracker
+	probeNeeded      chan struct{} // holds a token when a probe should be sent
+	writerPriorities priorityTracker
 
-	mu                sync.Mutex // guards the fields below
-	probeState        probeState
-	windowOpened      chan struct{} // closed and replaced when more data may be sent
-	window            float64       // in bytes
-	bytesSent         int64
-	bytesAcked        int64
-	pendingProbes     []sentProbe // probes that have no reply yet
-	nextSendAt        time.Time   // when the next segment may be sent
-	rtt               time.Duration
-	baseDelays        []time.Duration // minimum one-way delay of the previous period, then of the current one
-	periodStart       time.Time       // start of the current period
-	queueDelays       []time.Duration // queueing delays of the latest probes
-	lastUnsaturatedAt time.Time       // when a probe last found the link not saturated
+	mu                   sync.Mutex // guards the fields below
+	probeState           probeState
+	windowOpened         chan struct{} // closed and replaced when more data may be sent
+	congestionWindow     float64       // in bytes
+	bytesSent            int64
+	bytesAcked           int64
+	pendingProbes        []sentProbe // probes that have no reply yet
+	nextSendAt           time.Time   // when the next segment may be sent
+	rtt                  time.Duration
+	baseDelays           []time.Duration // minimum one-way delay of the previous period, then of the current one
+	baseDelayPeriodStart time.Time       // start of the current period
+	queueDelays          []time.Duration // queueing delays of the latest probes
+	lastUnsaturatedAt    time.Time       // when a probe last found the link not saturated
 }
 
 func newPacer() *pacer {
-	return &pacer{probeNeeded: make(chan struct{}, 1), windowOpened: make(chan struct{}), window: initialWindow}
+	return &pacer{probeNeeded: make(chan struct{}, 1), windowOpened: make(chan struct{}), congestionWindow: initialWindow}
 }
 
 // segmentSize returns the number of bytes that may be sent at once.
 func (p *pacer) segmentSize() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return min(max(int(p.window/16), minPacedSegmentSize), maxPacedSegmentSize)
+	return min(max(int(p.congestionWindow/16), minPacedSegmentSize), maxPacedSegmentSize)
 }
 
 // reserve schedules n bytes and returns how long they must wait for the data before them.
@@ -92,7 +92,7 @@ func (p *pacer) reserve(now time.Time, n int) time.Duration {
 		p.nextSendAt = earliest
 	}
 	wait := p.nextSendAt.Sub(now)
-	p.nextSendAt = p.nextSendAt.Add(time.Duration(float64(p.rtt) * float64(n) / (pacingGain * p.window)))
+	p.nextSendAt = p.nextSendAt.Add(time.Duration(float64(p.rtt) * float64(n) / (pacingGain * p.congestionWindow)))
 	return wait
 }
 
@@ -101,7 +101,7 @@ func (p *pacer) reserve(now time.Time, n int) time.Duration {
 func (p *pacer) windowWaitChan() <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.probeState == probingUnavailable || p.probeState == probingActive && float64(p.bytesSent-p.bytesAcked) < p.window {
+	if p.probeState == probingUnavailable || p.probeState == probingActive && float64(p.bytesSent-p.bytesAcked) < p.congestionWindow {
 		return nil
 	}
 	if p.probeState == probingIdle {
@@ -144,7 +144,7 @@ func (p *pacer) queueDelay() (wait, saturatedFor time.Duration) {
 func (p *pacer) resetMeasurements(s probeState) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.probeState, p.bytesAcked, p.pendingProbes, p.baseDelays, p.queueDelays, p.periodStart = s, p.bytesSent, nil, nil, nil, time.Time{}
+	p.probeState, p.bytesAcked, p.pendingProbes, p.baseDelays, p.queueDelays, p.baseDelayPeriodStart = s, p.bytesSent, nil, nil, nil, time.Time{}
 	p.wakeWriters()
 }
 
@@ -170,11 +170,11 @@ func (p *pacer) wakeWriters() {
 func (p *pacer) recordProbeSent(now time.Time) (next, drain time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.pendingProbes = append(p.pendingProbes, sentProbe{now, p.bytesSent, p.bytesSent - p.bytesAcked, p.window})
-	if p.periodStart.IsZero() {
-		p.periodStart = now
-	} else if now.Sub(p.periodStart) > baseDelayPeriod && len(p.baseDelays) > 0 {
-		p.periodStart, p.baseDelays, drain = now, []time.Duration{p.baseDelays[len(p.baseDelays)-1], unknownBaseDelay}, p.rtt
+	p.pendingProbes = append(p.pendingProbes, sentProbe{now, p.bytesSent, p.bytesSent - p.bytesAcked, p.congestionWindow})
+	if p.baseDelayPeriodStart.IsZero() {
+		p.baseDelayPeriodStart = now
+	} else if now.Sub(p.baseDelayPeriodStart) > baseDelayPeriod && len(p.baseDelays) > 0 {
+		p.baseDelayPeriodStart, p.baseDelays, drain = now, []time.Duration{p.baseDelays[len(p.baseDelays)-1], unknownBaseDelay}, p.rtt
 	}
 	return max(p.rtt/8, minProbeInterval), drain
 }
@@ -192,11 +192,11 @@ func (p *pacer) handleProbeReply(now, arrived time.Time) bool {
 	m := p.pendingProbes[0]
 	p.pendingProbes, p.bytesAcked, p.rtt = p.pendingProbes[1:], m.bytesSent, now.Sub(m.sentAt)
 	wait := min(p.recordOneWayDelay(arrived.Sub(m.sentAt)), p.rtt)
-	p.queueDelays = append(p.queueDelays[max(0, len(p.queueDelays)+1-queueDelaySamples):], wait)
+	p.queueDelays = append(p.queueDelays[max(0, len(p.queueDelays)+1-queueDelaySampleCount):], wait)
 	if wait <= saturatedQueueDelay {
 		p.lastUnsaturatedAt = now
 	}
-	p.window = min(max(p.nextWindow(m), minWindow), maxWindow)
+	p.congestionWindow = min(max(p.nextWindow(m), minWindow), maxWindow)
 	p.wakeWriters()
 	return true
 }
@@ -208,9 +208,9 @@ func (p *pacer) nextWindow(m sentProbe) float64 {
 	target := min(m.window, float64(m.bytesInFlight))*growth + minPacedSegmentSize // the extra segment makes flows on one link converge to equal shares
 	switch {
 	case slices.Max(p.queueDelays) < idleQueueDelay:
-		return max(p.window, target, min(m.window*slowStartGrowth, 2*float64(m.bytesInFlight)))
+		return max(p.congestionWindow, target, min(m.window*slowStartGrowth, 2*float64(m.bytesInFlight)))
 	case growth > 1:
-		return max(p.window, target)
+		return max(p.congestionWindow, target)
 	}
 	return max(target, m.window/2)
 }

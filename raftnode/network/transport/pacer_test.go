@@ -270,8 +270,8 @@ func FuzzAnswersToMarkers(f *testing.F) {
 			p.recordProbeSent(time.Now())
 		}
 		readProbeReplies(bytes.NewReader(answers), p)
-		if !(p.window >= minWindow && p.window <= maxWindow) || p.bytesAcked > p.bytesSent {
-			t.Errorf("a window of %v, %d of %d bytes passed", p.window, p.bytesAcked, p.bytesSent)
+		if !(p.congestionWindow >= minWindow && p.congestionWindow <= maxWindow) || p.bytesAcked > p.bytesSent {
+			t.Errorf("a window of %v, %d of %d bytes passed", p.congestionWindow, p.bytesAcked, p.bytesSent)
 		}
 	})
 }

@@ -13,8 +13,8 @@ const (
 	limitRefreshInterval = time.Second            // how long the limit is cached
 	othersShareDivisor   = 8                      // other data gets 1/8 of the limit while the keeper's data is sent
 	trafficActivePeriod  = time.Second            // how long traffic counts as active after its last write
-	burstDuration        = 160 * time.Millisecond // one burst is this much time at the limit,
-	minBurstBytes        = 1200                   // but at least one packet
+	burstDuration        = 160 * time.Millisecond // a burst is the data that the limit allows in this time
+	minBurstBytes        = 1200                   // a burst is at least one packet
 )
 
 // trafficClass is the state of one of the two classes of bulk data: the keeper's own and everybody
@@ -89,17 +89,17 @@ func (s *rateLimiter) capBurst(n int) int {
 	return min(n, max(int(float64(s.bytesPerSecond)*burstDuration.Seconds()), minBurstBytes))
 }
 
-type keeperTrafficKey struct{}
+type keeperTrafficContextKey struct{}
 
 // WithKeeperTraffic returns a context that marks the data sent with it as the keeper's own. Such
 // data is sent first.
 func WithKeeperTraffic(ctx context.Context) context.Context {
-	return context.WithValue(ctx, keeperTrafficKey{}, true)
+	return context.WithValue(ctx, keeperTrafficContextKey{}, true)
 }
 
 // IsKeeperTraffic reports whether ctx was marked by [WithKeeperTraffic].
 func IsKeeperTraffic(ctx context.Context) bool {
-	own, _ := ctx.Value(keeperTrafficKey{}).(bool)
+	own, _ := ctx.Value(keeperTrafficContextKey{}).(bool)
 	return own
 }
 

@@ -46,7 +46,7 @@ type Stream interface {
 }
 
 // Network is one box's connection to the other boxes. Its methods are safe for concurrent use.
-// Handle and Receive must be called before the first stream or frame arrives.
+// [Network.Handle] and [Network.Receive] must be called before the first stream or frame arrives.
 type Network interface {
 	// Send sends a frame of at most [MaxFrameSize] bytes to another box. It never blocks and makes
 	// no delivery guarantee: a frame may be lost, duplicated or delayed. The caller may reuse the

@@ -73,8 +73,8 @@ func (t *priorityTracker) isHigherPriorityActive(r Priority) bool {
 
 // sharedUplink holds the state that is shared by the bulk data to all boxes.
 type sharedUplink struct {
-	limiter rateLimiter
-	writers priorityTracker
+	limiter          rateLimiter
+	writerPriorities priorityTracker
 
 	mu           sync.Mutex // guards the fields below
 	queueEmptyAt time.Time  // when the data sent so far will have left the queue

@@ -8,17 +8,17 @@ import (
 	"redhen/raftnode/fsm/entry"
 )
 
-// Rollback records that a local replica started this run with fewer log entries than it once had on
-// disk.
-type Rollback struct {
+// DetectedRollback records that a local replica started with fewer log entries than it had on disk
+// before the box restarted.
+type DetectedRollback struct {
 	Shard           ident.ShardID
 	LogEndAtStart   entry.Position // end of the log at startup; zero if the replica was missing
 	LastKnownCommit entry.Position // the last committed entry that the replica is known to have had
 	ReportedBy      ident.BoxID    // the box that remembered the watermark
 
-	LostEverywhere bool // no box in the circle has that entry any more
+	IsLostOnAllBoxes bool // no box in the circle has LastKnownCommit any more
 
-	WaitAbandoned bool // no replica that could become leader has that entry
+	IsRecoveryAbandoned bool // no replica that could become leader has LastKnownCommit
 }
 
 // replicaKey identifies a replica across shards.
@@ -32,7 +32,7 @@ type replicaKey struct {
 // have grown since then, possibly with different entries.
 func (t *Tracker) detectRollbacks(by ident.BoxID, remembered []Watermark) (detected bool) {
 	for _, c := range remembered {
-		key, f := replicaKey{c.Shard, c.Replica}, Rollback{Shard: c.Shard, LastKnownCommit: c.Position, ReportedBy: by}
+		key, f := replicaKey{c.Shard, c.Replica}, DetectedRollback{Shard: c.Shard, LastKnownCommit: c.Position, ReportedBy: by}
 		if start := t.logEndsAtStart[c.Shard]; start.Replica == c.Replica {
 			f.LogEndAtStart = start.Position
 		}
@@ -49,11 +49,11 @@ func (t *Tracker) detectRollbacks(by ident.BoxID, remembered []Watermark) (detec
 func (t *Tracker) IsAwaitingReportFrom(box ident.BoxID) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.heartbeatsToWait[box] > 0
+	return t.heartbeatsLeftToReport[box] > 0
 }
 
 // RollbackOf returns the rollback that was detected for a replica, if any.
-func (t *Tracker) RollbackOf(shard ident.ShardID, id ident.ReplicaID) (Rollback, bool) {
+func (t *Tracker) RollbackOf(shard ident.ShardID, id ident.ReplicaID) (DetectedRollback, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	f, ok := t.rollbacks[replicaKey{shard, id}]
@@ -66,7 +66,7 @@ func (t *Tracker) AbandonRecoveryWait(shard ident.ShardID, id ident.ReplicaID, l
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	f := t.rollbacks[replicaKey{shard, id}]
-	f.WaitAbandoned, f.LostEverywhere = true, lost
+	f.IsRecoveryAbandoned, f.IsLostOnAllBoxes = true, lost
 	t.rollbacks[replicaKey{shard, id}] = f
 }
 

@@ -81,15 +81,15 @@ func (p *peerState) mergeNewerReports(best map[ident.ShardID]ReplicaReport) {
 // read from the box's settings.
 type BoxCapacity struct {
 	// DiskCapacity is the number of bytes that the box's chunks use or could use, or zero if it is
-	// unknown. KeeperReserve is the part of it that only the keeper may use.
-	DiskCapacity  int64 `cbor:"1,keyasint,omitempty"`
-	KeeperReserve int64 `cbor:"2,keyasint,omitempty"`
+	// unknown. KeeperReservedBytes is the part of it that only the keeper may use.
+	DiskCapacity        int64 `cbor:"1,keyasint,omitempty"`
+	KeeperReservedBytes int64 `cbor:"2,keyasint,omitempty"`
 	// EnforcedQuota is the value of [circlestate.BoxSettings.CircleQuota] that the box enforces,
 	// whether or not the keeper has confirmed it.
 	EnforcedQuota int64 `cbor:"3,keyasint,omitempty"`
-	// PendingBytes is the number of bytes stored for other users that no space references yet. It
+	// UnreferencedBytes is the number of bytes stored for other users that no space references yet. It
 	// is reported only while the enforced quota is used up.
-	PendingBytes int64 `cbor:"4,keyasint,omitempty"`
+	UnreferencedBytes int64 `cbor:"4,keyasint,omitempty"`
 	// AccountsAtQuota lists the accounts that have filled their individual quota on the box,
 	// sorted.
 	AccountsAtQuota []ident.AccountID `cbor:"5,keyasint,omitempty"`
@@ -99,7 +99,7 @@ type BoxCapacity struct {
 // disk capacity is compared with a tolerance, because it changes constantly if other programs use
 // the disk.
 func (r BoxCapacity) isApproxEqual(o BoxCapacity) bool {
-	return max(r.DiskCapacity-o.DiskCapacity, o.DiskCapacity-r.DiskCapacity) <= o.DiskCapacity/64 && r.EnforcedQuota == o.EnforcedQuota && r.PendingBytes == o.PendingBytes && slices.Equal(r.AccountsAtQuota, o.AccountsAtQuota)
+	return max(r.DiskCapacity-o.DiskCapacity, o.DiskCapacity-r.DiskCapacity) <= o.DiskCapacity/64 && r.EnforcedQuota == o.EnforcedQuota && r.UnreferencedBytes == o.UnreferencedBytes && slices.Equal(r.AccountsAtQuota, o.AccountsAtQuota)
 }
 
 // SetLocalCapacity records the capacity of this box.

@@ -25,19 +25,19 @@ type Tracker struct {
 	logEndsAtStart map[ident.ShardID]Watermark // where the logs ended at startup; set by Init
 	onChange       func()
 
-	mu               sync.Mutex // guards the fields below
-	enabled          bool       // the circle is at format level 2 or higher
-	seq              uint64     // increases with every change to the local reports
-	localReports     map[ident.ShardID]localReport
-	sharedBytes      map[ident.ShardID]int64
-	localCapacity    BoxCapacity
-	capacitySeq      uint64 // seq of the last change to localCapacity
-	peerCapacities   map[ident.BoxID]BoxCapacity
-	peers            map[ident.BoxID]*peerState
-	peerWatermarks   map[ident.BoxID]map[ident.ShardID]Watermark // the highest watermarks that each other box has reported
-	dirty            bool                                        // peerWatermarks has unsaved changes
-	heartbeatsToWait map[ident.BoxID]int                         // remaining heartbeats in which each box may report what it remembers
-	rollbacks        map[replicaKey]Rollback
+	mu                     sync.Mutex // guards the fields below
+	enabled                bool       // the circle is at format level 2 or higher
+	seq                    uint64     // increases with every change to the local reports
+	localReports           map[ident.ShardID]localReport
+	sharedBytes            map[ident.ShardID]int64
+	localCapacity          BoxCapacity
+	capacitySeq            uint64 // seq of the last change to localCapacity
+	peerCapacities         map[ident.BoxID]BoxCapacity
+	peers                  map[ident.BoxID]*peerState
+	peerWatermarks         map[ident.BoxID]map[ident.ShardID]Watermark // the highest watermarks that each other box has reported
+	dirty                  bool                                        // peerWatermarks has unsaved changes
+	heartbeatsLeftToReport map[ident.BoxID]int                         // remaining heartbeats in which each box may report what it remembers
+	rollbacks              map[replicaKey]DetectedRollback
 }
 
 // localReport is the report of a local replica, with the sequence number of its last change.
@@ -48,20 +48,20 @@ type localReport struct {
 
 // peerState is the state of the exchange with one other box.
 type peerState struct {
-	bootID            uint64
-	ackedSeq          uint64      // the peer has this box's reports up to this sequence number
-	receivedSeq       uint64      // this box has the peer's reports up to this sequence number
-	needsAck          bool        // receivedSeq has yet to be acknowledged
-	earlierWatermarks []Watermark // watermarks that the peer reported before its current run
-	reports           map[ident.ShardID]ReplicaReport
+	bootID                  uint64
+	ackedSeq                uint64      // the peer has this box's reports up to this sequence number
+	receivedSeq             uint64      // this box has the peer's reports up to this sequence number
+	needsAck                bool        // receivedSeq has yet to be acknowledged
+	watermarksBeforeRestart []Watermark // watermarks that the peer reported before its current run
+	reports                 map[ident.ShardID]ReplicaReport
 }
 
 // New returns an empty [Tracker]. The boot ID is a random number that the box chooses at every
 // start.
 func New(bootID uint64) *Tracker {
 	return &Tracker{
-		bootID: bootID, seq: 1, logEndsAtStart: map[ident.ShardID]Watermark{}, localReports: map[ident.ShardID]localReport{}, heartbeatsToWait: map[ident.BoxID]int{},
-		peers: map[ident.BoxID]*peerState{}, peerWatermarks: map[ident.BoxID]map[ident.ShardID]Watermark{}, rollbacks: map[replicaKey]Rollback{},
+		bootID: bootID, seq: 1, logEndsAtStart: map[ident.ShardID]Watermark{}, localReports: map[ident.ShardID]localReport{}, heartbeatsLeftToReport: map[ident.BoxID]int{},
+		peers: map[ident.BoxID]*peerState{}, peerWatermarks: map[ident.BoxID]map[ident.ShardID]Watermark{}, rollbacks: map[replicaKey]DetectedRollback{},
 		sharedBytes: map[ident.ShardID]int64{}, peerCapacities: map[ident.BoxID]BoxCapacity{}, onChange: func() {},
 	}
 }
@@ -85,7 +85,7 @@ func (t *Tracker) Init(logEnds []Watermark, enabled bool, peers []ident.BoxID) {
 	}
 	if t.enabled = enabled; enabled {
 		for _, box := range peers {
-			t.heartbeatsToWait[box] = maxHeartbeatsToReport
+			t.heartbeatsLeftToReport[box] = maxHeartbeatsToReport
 		}
 	}
 }
@@ -126,21 +126,21 @@ func (t *Tracker) IsEnabled() bool {
 
 // NextUpdate returns the update to attach to the next heartbeat to a box, or nil if there is
 // nothing to send.
-func (t *Tracker) NextUpdate(to ident.BoxID) *Update {
+func (t *Tracker) NextUpdate(to ident.BoxID) *HeartbeatUpdate {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p := t.peers[to]
 	if !t.enabled || p == nil || p.ackedSeq == t.seq && !p.needsAck {
 		return nil
 	}
-	out := &Update{ReceiverBootID: p.bootID, AckedSeq: p.receivedSeq}
+	out := &HeartbeatUpdate{ReceiverBootID: p.bootID, AckedSeq: p.receivedSeq}
 	p.needsAck = false
 	if p.ackedSeq == t.seq {
 		return out
 	}
 	out.Seq, out.IsFullSync = t.seq, p.ackedSeq == 0
 	if out.IsFullSync {
-		out.ReceiverWatermarks = p.earlierWatermarks
+		out.ReceiverWatermarks = p.watermarksBeforeRestart
 	}
 	if t.capacitySeq > p.ackedSeq {
 		out.Capacity = new(t.localCapacity)
@@ -160,28 +160,28 @@ func (t *Tracker) NextUpdate(to ident.BoxID) *Update {
 //
 // The result is true if there is new information about this box's own watermarks: a rollback was
 // detected, or the wait for the sender's report has ended.
-func (t *Tracker) HandleHeartbeat(from ident.BoxID, bootID uint64, hearsUs bool, in *Update) (changed bool) {
+func (t *Tracker) HandleHeartbeat(from ident.BoxID, bootID uint64, hearsUs bool, in *HeartbeatUpdate) (changed bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p := t.peerStateFor(from, bootID)
 	if in == nil || in.ReceiverBootID != t.bootID {
-		left := t.heartbeatsToWait[from]
+		left := t.heartbeatsLeftToReport[from]
 		if left > 0 && hearsUs {
-			t.heartbeatsToWait[from]--
+			t.heartbeatsLeftToReport[from]--
 		}
-		return left > 0 && t.heartbeatsToWait[from] == 0
+		return left > 0 && t.heartbeatsLeftToReport[from] == 0
 	}
 	p.ackedSeq = max(p.ackedSeq, min(in.AckedSeq, t.seq))
 	p.needsAck = p.needsAck || in.Seq != 0
-	changed = t.detectRollbacks(from, in.ReceiverWatermarks) || t.heartbeatsToWait[from] > 0
-	delete(t.heartbeatsToWait, from)
+	changed = t.detectRollbacks(from, in.ReceiverWatermarks) || t.heartbeatsLeftToReport[from] > 0
+	delete(t.heartbeatsLeftToReport, from)
 	if in.Seq > p.receivedSeq {
 		t.applyUpdate(from, p, in)
 	}
 	return changed
 }
 
-func (t *Tracker) applyUpdate(from ident.BoxID, p *peerState, in *Update) {
+func (t *Tracker) applyUpdate(from ident.BoxID, p *peerState, in *HeartbeatUpdate) {
 	t.onChange()
 	p.receivedSeq = in.Seq
 	if in.IsFullSync || p.reports == nil {
@@ -204,7 +204,7 @@ func (t *Tracker) peerStateFor(box ident.BoxID, bootID uint64) *peerState {
 	if old != nil && old.bootID == bootID {
 		return old
 	}
-	p := &peerState{bootID: bootID, earlierWatermarks: t.watermarksFromEarlierRuns(box, bootID)}
+	p := &peerState{bootID: bootID, watermarksBeforeRestart: t.watermarksFromEarlierRuns(box, bootID)}
 	if old != nil {
 		p.reports = old.reports
 	}

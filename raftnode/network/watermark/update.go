@@ -10,8 +10,8 @@ import (
 // replicas that the box has removed.
 const maxReportsPerBox = 2 * circlestate.MaxSpaces
 
-// Update is attached to a heartbeat and carries the changes to the sender's replicas.
-type Update struct {
+// HeartbeatUpdate is attached to a heartbeat and carries the changes to the sender's replicas.
+type HeartbeatUpdate struct {
 	ReceiverBootID     uint64          `cbor:"1,keyasint"`           // the boot ID of the receiver
 	AckedSeq           uint64          `cbor:"2,keyasint,omitempty"` // the last Seq that the sender got from the receiver
 	Seq                uint64          `cbor:"3,keyasint,omitempty"` // increases with every change; 0 if the update has no changes
@@ -37,7 +37,7 @@ type Watermark struct {
 }
 
 // Size returns the approximate encoded size of the update in bytes. It returns 0 for a nil update.
-func (t *Update) Size() int {
+func (t *HeartbeatUpdate) Size() int {
 	if t == nil {
 		return 0
 	}

@@ -22,7 +22,7 @@ var runtimeSource string
 type sourcePatch struct{ file, old, new string }
 
 var sourcePatches = []sourcePatch{
-	// Random numbers.
+	// These patches derive random numbers from the seed.
 	{"runtime/rand.go", "func rand() uint64 {", `func rand() uint64 {
 	if inSeededBubble() {
 		return seededHash()
@@ -36,11 +36,13 @@ func unseededRand() uint64 {`},
 	{"math/rand/v2/rand.go", "runtime_rand runtime.rand\n", "runtime_rand runtime.seededDraw\n"},
 	{"os/tempfile.go", "runtime_rand runtime.rand\n", "runtime_rand runtime.seededDraw\n"},
 
-	// The keys of the hash functions, and with them the order of large maps.
+	// These patches fix the keys of the hash functions, and with them the iteration order of large
+	// maps.
 	{"runtime/alg.go", "hashkey[i] = uintptr(bootstrapRand())", "hashkey[i] = uintptr(splitMix(uint64(i) + 1))"},
 	{"runtime/alg.go", "key[i] = bootstrapRand()", "key[i] = splitMix(uint64(i) + 1)"},
 
-	// A context cancels its children in the order of a map whose keys are addresses.
+	// A context normally cancels its children in the order of a map whose keys are addresses. These
+	// patches make it cancel them in the order of their creation.
 	{"context/context.go", "children map[canceler]struct{}", "born int\nchildren map[canceler]int"},
 	{"context/context.go", "make(map[canceler]struct{})", "make(map[canceler]int)"},
 	{"context/context.go", "p.children[child] = struct{}{}", "p.born++\np.children[child] = p.born"},
@@ -48,25 +50,28 @@ func unseededRand() uint64 {`},
 		"func(a, b canceler) int { return c.children[a] - c.children[b] }) {"},
 	{"context/context.go", "\t\"errors\"\n", "\t\"errors\"\n\t\"maps\"\n\t\"slices\"\n"},
 
-	// The scheduler's random choices.
+	// These patches derive the scheduler's random choices from the seed.
 	{"runtime/select.go", "cheaprandn(", "selectRandn("},
 	{"runtime/proc.go", "if !haveSysmon && next {", "if next && (!haveSysmon || !mayRunNext(gp)) {"},
 
-	// The order of timers that are due together. A timer draws its rank when it is created, because
-	// select starts its timers in the order of their addresses.
+	// These patches fix the order of timers that are due together. A timer draws its rank when it
+	// is created, because select starts its timers in the order of their addresses.
 	{"runtime/time.go", "t.rand = cheaprand()", "if !seeding.on { t.rand = cheaprand() }"},
 	{"runtime/time.go", "lockInit(&t.mu, lockRankTimer)", "lockInit(&t.mu, lockRankTimer)\nt.rand = timerRank()"},
 
-	// The scheduler's choices by the wall clock, or by what ran outside the bubble.
+	// These patches disable the scheduler's choices that depend on the wall clock, or on what ran
+	// outside the synctest bubble.
 	{"runtime/proc.go", "func retake(now int64) uint32 {", "func retake(now int64) uint32 {\nif seeding.on { return 0 }"},
 	{"runtime/proc.go", "if pp.schedtick%61 == 0 &&", "if !seeding.on && pp.schedtick%61 == 0 &&"},
 	{"runtime/sema.go", "func internal_sync_nanotime() int64 {\n\treturn nanotime()", "func internal_sync_nanotime() int64 {\n\treturn mutexNanotime()"},
 
-	// When the run queue overflows, goroutines from outside the bubble affect which half is deferred.
+	// These patches enlarge the run queue. When the queue overflows, goroutines from outside the
+	// synctest bubble affect which half is deferred.
 	{"runtime/runtime2.go", "[256]guintptr", "[2048]guintptr"},
 	{"runtime/proc.go", "[256]guintptr", "[2048]guintptr"},
 
-	// Garbage collection.
+	// These patches disable automatic garbage collection, and collect while the synctest bubble is
+	// idle instead.
 	{"runtime/mgc.go", "func (t gcTrigger) test() bool {", "func (t gcTrigger) test() bool {\nif seeding.on && t.kind != gcTriggerCycle { return false }"},
 	{"runtime/synctest.go", "waitReasonSynctestRun, traceBlockSynctest, 0)", "waitReasonSynctestRun, traceBlockSynctest, 0)\ncollectWhileIdle()"},
 }

@@ -11,17 +11,17 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// Paths lists the copies of one journal. The copies have identical contents and should be in
+// CopyPaths lists the copies of one journal. The copies have identical contents and should be in
 // different directories. [Journal.Append] syncs the first and the last copy. The copies in between
 // reach the disk whenever the operating system writes them back.
 //
 // Invariant: the copies are created in the order of the list and removed in reverse order. The
 // first copy is therefore missing only as a result of damage. A copy in which a power cut has left
 // holes is always accompanied by a last copy of the same generation.
-type Paths []string
+type CopyPaths []string
 
 // tempPaths returns the temporary paths at which new copies are written.
-func (ps Paths) tempPaths() (temps Paths) {
+func (ps CopyPaths) tempPaths() (temps CopyPaths) {
 	for _, p := range ps {
 		temps = append(temps, p+statedir.SuffixNew)
 	}
@@ -30,7 +30,7 @@ func (ps Paths) tempPaths() (temps Paths) {
 
 // renameTempFiles durably renames the temporary files over the old copies. It returns a disk-full
 // error only if no copy has been replaced yet.
-func (ps Paths) renameTempFiles(fsys vfs.FS) error {
+func (ps CopyPaths) renameTempFiles(fsys vfs.FS) error {
 	for i, from := range ps.tempPaths() {
 		err := fsys.Rename(from, ps[i])
 		if err != nil && i == 0 {
@@ -50,7 +50,7 @@ func (ps Paths) renameTempFiles(fsys vfs.FS) error {
 }
 
 // Remove durably removes the copies that exist.
-func (ps Paths) Remove(fsys vfs.FS) error {
+func (ps CopyPaths) Remove(fsys vfs.FS) error {
 	for _, p := range slices.Backward(ps) {
 		err := fsys.Remove(p)
 		if err == nil {
@@ -67,7 +67,7 @@ func (ps Paths) Remove(fsys vfs.FS) error {
 // copy.
 type fileCopies []vfs.File
 
-func (ps Paths) openAll(fsys vfs.FS, flag int) (cs fileCopies, err error) {
+func (ps CopyPaths) openAll(fsys vfs.FS, flag int) (cs fileCopies, err error) {
 	for _, p := range ps {
 		f, err := fsys.OpenFile(p, flag)
 		if err != nil {

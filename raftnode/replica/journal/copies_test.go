@@ -80,7 +80,7 @@ func TestOpen_CombinesPartlyDamagedCopies(t *testing.T) {
 func TestOpen_OutdatedCopyIsNotDamage(t *testing.T) {
 	d := vfstest.New(1)
 	for n := uint64(1); n <= 2; n++ {
-		old, err := Open(d, Paths{testJournalPath}, discardLogger())
+		old, err := Open(d, CopyPaths{testJournalPath}, discardLogger())
 		must(t, err)
 		must(t, old.Resolve(testWriteID(n-1)))
 		must(t, old.Append(testWrite(n)))
@@ -134,7 +134,7 @@ func TestOpen_SurvivesConsecutivePowerCuts(t *testing.T) {
 			must(t, j.Append(testWrite(n+1)))
 		}
 		d.Restart()
-		d.CutPowerAt(cut + 1)
+		d.CutPowerAtOperation(cut + 1)
 		Open(d, testCopyPaths(testJournalPath), discardLogger())
 		d.Restart()
 		j = openTestJournal(t, d, testJournalPath)

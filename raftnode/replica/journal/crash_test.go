@@ -110,7 +110,7 @@ func runPowerCutRounds(t *testing.T, seed uint64, rounds int) {
 	must(t, d.MkdirAll("journal"))
 	d.SetGarbageOnPowerCut(seed%2 == 0)
 	for round := range rounds {
-		d.CutPowerAt(1 + rng.IntN(120))
+		d.CutPowerAtOperation(1 + rng.IntN(120))
 		j, err := Open(d, testCopyPaths(testJournalPath), discardLogger())
 		if err == nil {
 			b.checkJournal(t, j)
@@ -166,7 +166,7 @@ func TestJournal_SurvivesPowerCutDuringRewrite(t *testing.T) {
 			}
 		}
 		j.file.initialSize = 0 // makes a rewrite due
-		d.CutPowerAt(cut)
+		d.CutPowerAtOperation(cut)
 		err = j.Append(testWrite(1000))
 		if err == nil {
 			want = append(want, 1000)
@@ -225,7 +225,7 @@ func TestJournal_StopsAfterAnyIOError(t *testing.T) {
 		d, b := vfstest.New(uint64(n)), newJournalModel()
 		j, err := Open(d, testCopyPaths(testJournalPath), discardLogger())
 		must(t, err)
-		d.FailAt(n, syscall.EIO)
+		d.FailAtOperation(n, syscall.EIO)
 		rng := rand.New(rand.NewPCG(uint64(n), 2))
 		failed := 0
 		for range 50 {

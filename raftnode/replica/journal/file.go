@@ -15,28 +15,28 @@ import (
 // journalFile is the on-disk representation of a journal, including all its copies. Callers must
 // hold Journal.fileLock.
 type journalFile struct {
-	fs            vfs.FS
-	paths         Paths
-	copies        fileCopies
-	generation    uint64
-	nextBatch     uint64 // sequence number of the next batch
-	syncedBatches uint64 // number of batches known to be synced
-	writeOffset   int64  // offset of the next batch
-	zeroedEnd     int64  // the file is written, with batches or zeros, up to here
-	initialSize   int64  // writeOffset when the file was created
-	needsRewrite  bool   // a new file must be written before the next append
-	stopErr       error
+	fs               vfs.FS
+	paths            CopyPaths
+	copies           fileCopies
+	generation       uint64
+	nextBatchNumber  uint64 // sequence number of the next batch
+	syncedBatchCount uint64 // number of batches known to be synced
+	writeOffset      int64  // offset of the next batch
+	zeroedEnd        int64  // the file is written, with batches or zeros, up to here
+	initialSize      int64  // writeOffset when the file was created
+	needsRewrite     bool   // a new file must be written before the next append
+	stopErr          error
 }
 
 // openJournalFile opens the scanned copies for appending after their last batch. If the copies are
 // not identical and clean, it marks the file as needing a rewrite instead.
-func openJournalFile(fsys vfs.FS, paths Paths, ss fileScans) (f *journalFile, err error) {
+func openJournalFile(fsys vfs.FS, paths CopyPaths, ss fileScans) (f *journalFile, err error) {
 	f = &journalFile{fs: fsys, paths: paths, needsRewrite: !ss.identicalAndClean()}
 	if f.needsRewrite {
 		return f, nil
 	}
 	s := ss[0]
-	f.generation, f.nextBatch, f.writeOffset, f.zeroedEnd, f.initialSize = s.generation, s.contiguousBatches(), s.lastBatchEnd, s.fileSize, blockSize
+	f.generation, f.nextBatchNumber, f.writeOffset, f.zeroedEnd, f.initialSize = s.generation, s.contiguousBatchCount(), s.lastBatchEnd, s.fileSize, blockSize
 	f.copies, err = paths.openAll(fsys, os.O_RDWR)
 	return f, err
 }
@@ -71,7 +71,7 @@ func (f *journalFile) rewrite(ws []catalog.Write) error {
 	f.close() // the old contents are not needed
 	n.paths, n.initialSize = f.paths, n.writeOffset
 	*f = *n
-	f.writeSeal(ws)
+	f.writeSyncMarker(ws)
 	return f.stopErr
 }
 
@@ -117,20 +117,20 @@ func (f *journalFile) writeRecords(records []record) error {
 	if f.stopErr != nil {
 		return f.stopErr
 	}
-	t := batch{f.generation, f.nextBatch, f.syncedBatches, appendRecords(nil, records)}
+	t := batch{f.generation, f.nextBatchNumber, f.syncedBatchCount, appendRecords(nil, records)}
 	if len(t.records) > maxBatchBytes {
 		return fmt.Errorf("%d bytes at once: %w", len(t.records), wire.ErrTooLarge)
 	}
 	return f.writeBatch(appendBatch(nil, t))
 }
 
-// writeSeal appends a seal, which records that the writes ws are synced. Errors are ignored,
-// because the writes are durable without the seal. A disk that fails here will reject the next
-// writes.
-func (f *journalFile) writeSeal(ws []catalog.Write) {
+// writeSyncMarker appends a sync marker, which is a batch without records that proves that the
+// writes ws are synced. Errors are ignored, because the writes are durable without the marker. A
+// disk that fails here will reject the next writes.
+func (f *journalFile) writeSyncMarker(ws []catalog.Write) {
 	// mutant: a journal without seals
 	if len(ws) > 0 {
-		_ = f.writeBatch(appendReceipts(appendBatch(nil, batch{f.generation, f.nextBatch, f.syncedBatches, nil}), ws))
+		_ = f.writeBatch(appendSyncedWriteIDs(appendBatch(nil, batch{f.generation, f.nextBatchNumber, f.syncedBatchCount, nil}), ws))
 	}
 }
 
@@ -139,7 +139,7 @@ func (f *journalFile) writeBatch(b []byte) error {
 	if err := f.writeAtEnd(padToBlock(b)); err != nil {
 		return f.handleWriteError(err)
 	}
-	f.nextBatch++
+	f.nextBatchNumber++
 	return nil
 }
 
@@ -174,7 +174,7 @@ func (f *journalFile) syncCopies(cs fileCopies) error {
 	if err := cs.Sync(); err != nil {
 		return f.stop(err)
 	}
-	f.syncedBatches = f.nextBatch
+	f.syncedBatchCount = f.nextBatchNumber
 	return nil
 }
 

@@ -27,9 +27,9 @@ import (
 // so the next write goes to a new file with a different generation.
 //
 // The most recent writes also need a later batch that proves that they were synced. Their sync is
-// therefore followed by a seal, which is a batch without records that no caller waits for. The
-// padding of a seal holds receipts, which are framed like a batch. Releases of format level 1 do
-// not read the padding.
+// therefore followed by a sync marker, which is a batch without records that no caller waits for.
+// The padding of a sync marker holds the IDs and file names of the synced writes, which are framed
+// like a batch. Releases of format level 1 do not read the padding.
 //
 // The file is extended with zeros ahead of time, so that a sync has to write only data and not a
 // new file size.
@@ -53,12 +53,12 @@ const (
 )
 
 const (
-	recordKindWrite    byte = 1
-	recordKindResolved byte = 2
-	recordKindReceipt  byte = 3 // appears only after a seal
+	recordKindWrite           byte = 1
+	recordKindResolvedWriteID byte = 2
+	recordKindSyncedWriteID   byte = 3 // appears only after a sync marker
 )
 
-// record is one item in a batch: a write, the ID of a resolved write, or a receipt.
+// record is one item in a batch: a write, the ID of a resolved write, or a syncedWriteID.
 type record struct {
 	kind byte
 	body []byte
@@ -66,8 +66,8 @@ type record struct {
 
 // batch is a decoded batch. Its records are still encoded.
 type batch struct {
-	generation, number, syncedBatches uint64
-	records                           []byte
+	generation, number, syncedBatchCount uint64
+	records                              []byte
 }
 
 // paddedSize returns the size of the encoded batch in bytes, rounded up to whole blocks.
@@ -89,7 +89,7 @@ func appendBatch(b []byte, t batch) []byte {
 	start := len(b)
 	b = binary.BigEndian.AppendUint64(b, t.generation)
 	b = binary.BigEndian.AppendUint64(b, t.number)
-	b = binary.BigEndian.AppendUint64(b, t.syncedBatches)
+	b = binary.BigEndian.AppendUint64(b, t.syncedBatchCount)
 	b = binary.BigEndian.AppendUint32(b, uint32(len(t.records)))
 	return appendCRC(append(b, t.records...), start)
 }

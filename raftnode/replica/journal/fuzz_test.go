@@ -15,7 +15,7 @@ import (
 func FuzzOpen(f *testing.F) {
 	good := padToBlock(appendFileHeader(nil, 9))
 	f.Add(good, false)
-	body := appendRecords(nil, []record{{recordKindWrite, []byte("x")}, {recordKindResolved, encodeWriteID(testWriteID(3))}})
+	body := appendRecords(nil, []record{{recordKindWrite, []byte("x")}, {recordKindResolvedWriteID, encodeWriteID(testWriteID(3))}})
 	f.Add(append(good, padToBlock(appendBatch(nil, batch{9, 0, 0, body}))...), true)
 	f.Add(append(good, padToBlock(appendBatch(nil, batch{9, 1, 1, nil}))...), true)
 	f.Fuzz(func(t *testing.T, b []byte, fixChecksums bool) {
@@ -55,11 +55,11 @@ func FuzzParseBatch(f *testing.F) {
 }
 
 func FuzzParseReceipts(f *testing.F) {
-	f.Add(appendReceipts(nil, testWrites(1, 2)))
-	f.Add(appendRecords(nil, []record{{recordKindReceipt, []byte("x")}}))
+	f.Add(appendSyncedWriteIDs(nil, testWrites(1, 2)))
+	f.Add(appendRecords(nil, []record{{recordKindSyncedWriteID, []byte("x")}}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		framed := appendBatch(nil, batch{records: b})
-		if n := len(parseReceipts(b)) + len(parseReceipts(framed)); n > len(b) {
+		if n := len(parseSyncedWriteIDs(b)) + len(parseSyncedWriteIDs(framed)); n > len(b) {
 			t.Errorf("%d receipts in %d bytes", n, len(b))
 		}
 	})

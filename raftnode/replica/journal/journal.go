@@ -38,7 +38,7 @@ var (
 // Resolve, but never an Append. A write that reappears is proposed again, which is harmless because
 // its ID deduplicates it.
 type Journal struct {
-	repaired bool
+	wasRepaired bool
 
 	// fileLock is a semaphore with one slot. Its holder may write to the file and owns the two
 	// fields below. It is acquired before mu. A mutex would also work, but synctest cannot see that
@@ -47,12 +47,12 @@ type Journal struct {
 	file     *journalFile
 	closed   bool
 
-	mu                 sync.Mutex   // guards the fields below
-	nextGroup          *commitGroup // what the next commit writes; nil if nothing waits
-	nextPosition       uint64       // position of the next write
-	positionByID       map[catalog.WriteID]uint64
-	writes             map[uint64]catalog.Write // by position; invariant: all are on disk
-	unrecordedResolved []catalog.WriteID        // resolved, but not yet recorded in the file
+	mu                    sync.Mutex   // guards the fields below
+	nextCommitGroup       *commitGroup // what the next commit writes; nil if nothing waits
+	nextPosition          uint64       // position of the next write
+	positionByID          map[catalog.WriteID]uint64
+	writes                map[uint64]catalog.Write // by position; invariant: all are on disk
+	unrecordedResolvedIDs []catalog.WriteID        // resolved, but not yet recorded in the file
 }
 
 // commitGroup collects the writes of concurrent callers that share one disk write and sync (group
@@ -78,7 +78,7 @@ func newJournal() *Journal {
 //
 // Data that is missing from one copy is restored from the others. Open returns [ErrDamaged] if no
 // copy has it. A full disk does not prevent the journal from opening.
-func Open(fsys vfs.FS, paths Paths, logger *slog.Logger) (*Journal, error) {
+func Open(fsys vfs.FS, paths CopyPaths, logger *slog.Logger) (*Journal, error) {
 	j := newJournal()
 	if err := j.loadFromDisk(fsys, paths, cmp.Or(logger, slog.Default())); err != nil {
 		return nil, fmt.Errorf("open journal: %w", err)
@@ -90,7 +90,7 @@ func Open(fsys vfs.FS, paths Paths, logger *slog.Logger) (*Journal, error) {
 }
 
 // loadFromDisk scans all copies, loads the unresolved writes, and opens the file.
-func (j *Journal) loadFromDisk(fsys vfs.FS, paths Paths, logger *slog.Logger) error {
+func (j *Journal) loadFromDisk(fsys vfs.FS, paths CopyPaths, logger *slog.Logger) error {
 	for _, p := range paths {
 		if err := fsys.MkdirAll(path.Dir(p)); err != nil {
 			return err
@@ -107,8 +107,8 @@ func (j *Journal) loadFromDisk(fsys vfs.FS, paths Paths, logger *slog.Logger) er
 	for _, w := range recovered.Writes {
 		j.add(w)
 	}
-	if j.repaired = ss.hasDamagedCopy(); ss.anyExists() && !ss.identicalAndClean() {
-		logger.Info("journal is written anew", "path", paths[0], "harmed", j.repaired)
+	if j.wasRepaired = ss.hasDamagedCopy(); ss.anyExists() && !ss.identicalAndClean() {
+		logger.Info("journal is written anew", "path", paths[0], "harmed", j.wasRepaired)
 	}
 	j.file, err = openJournalFile(fsys, paths, ss)
 	return err
@@ -116,11 +116,11 @@ func (j *Journal) loadFromDisk(fsys vfs.FS, paths Paths, logger *slog.Logger) er
 
 // WasRepaired reports whether [Open] found damage that it could repair without losing data. The
 // normal effects of a power cut do not count as damage.
-func (j *Journal) WasRepaired() bool { return j.repaired }
+func (j *Journal) WasRepaired() bool { return j.wasRepaired }
 
 // syncAfterOpen syncs any data that a killed process may have left unsynced.
 func (j *Journal) syncAfterOpen() error {
-	if err := j.file.rewriteIfNeeded(j.Pending); err != nil {
+	if err := j.file.rewriteIfNeeded(j.UnresolvedWrites); err != nil {
 		return err
 	}
 	return j.file.sync()
@@ -137,7 +137,7 @@ func (j *Journal) replayRecord(r record) (none catalog.WriteID, _ error) {
 		}
 		j.add(w)
 		return w.ID, nil
-	case recordKindResolved:
+	case recordKindResolvedWriteID:
 		id, err := decodeWriteID(r.body)
 		if err != nil {
 			return none, fmt.Errorf("%w: %w", ErrDamaged, err)
@@ -181,7 +181,7 @@ func (j *Journal) Append(ws ...catalog.Write) error {
 			return fmt.Errorf("append to journal: %w", err)
 		}
 	}
-	g := j.joinNextGroup(ws, bodies)
+	g := j.joinNextCommitGroup(ws, bodies)
 	j.fileLock <- struct{}{}
 	defer j.unlockFile()
 	if !g.done {
@@ -195,34 +195,34 @@ func (j *Journal) Append(ws ...catalog.Write) error {
 
 func (j *Journal) unlockFile() { <-j.fileLock }
 
-// joinNextGroup adds writes to the group that the next commit will write, and returns that group.
-func (j *Journal) joinNextGroup(ws []catalog.Write, bodies [][]byte) *commitGroup {
+// joinNextCommitGroup adds writes to the group that the next commit will write, and returns that group.
+func (j *Journal) joinNextCommitGroup(ws []catalog.Write, bodies [][]byte) *commitGroup {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.nextGroup == nil {
-		j.nextGroup = &commitGroup{}
+	if j.nextCommitGroup == nil {
+		j.nextCommitGroup = &commitGroup{}
 	}
-	g := j.nextGroup
+	g := j.nextCommitGroup
 	g.writes = append(g.writes, ws...)
 	g.encodedWrites = append(g.encodedWrites, bodies...)
 	return g
 }
 
-// commit writes and syncs g, which must be nextGroup. The caller must hold fileLock.
+// commit writes and syncs g, which must be nextCommitGroup. The caller must hold fileLock.
 func (j *Journal) commit(g *commitGroup) {
 	j.mu.Lock()
-	j.nextGroup = nil // later callers wait for the next commit
-	resolved := j.unrecordedResolved
+	j.nextCommitGroup = nil // later callers wait for the next commit
+	resolved := j.unrecordedResolvedIDs
 	j.mu.Unlock()
 
 	g.done, g.err = true, j.writeAndSync(resolved, g.encodedWrites)
 	if g.err != nil {
 		return
 	}
-	j.file.writeSeal(g.writes)
+	j.file.writeSyncMarker(g.writes)
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.unrecordedResolved = j.unrecordedResolved[len(resolved):]
+	j.unrecordedResolvedIDs = j.unrecordedResolvedIDs[len(resolved):]
 	for _, w := range g.writes {
 		j.add(w)
 	}
@@ -234,7 +234,7 @@ func (j *Journal) writeAndSync(resolved []catalog.WriteID, bodies [][]byte) erro
 	if j.closed {
 		return ErrClosed
 	}
-	if err := j.file.rewriteIfNeeded(j.Pending); err != nil {
+	if err := j.file.rewriteIfNeeded(j.UnresolvedWrites); err != nil {
 		return err
 	}
 	if err := j.file.writeRecords(buildRecords(resolved, bodies)); err != nil {
@@ -246,7 +246,7 @@ func (j *Journal) writeAndSync(resolved []catalog.WriteID, bodies [][]byte) erro
 func buildRecords(resolved []catalog.WriteID, bodies [][]byte) []record {
 	records := make([]record, 0, len(resolved)+len(bodies))
 	for _, id := range resolved {
-		records = append(records, record{recordKindResolved, encodeWriteID(id)})
+		records = append(records, record{recordKindResolvedWriteID, encodeWriteID(id)})
 	}
 	for _, b := range bodies {
 		records = append(records, record{recordKindWrite, b})
@@ -260,10 +260,10 @@ func (j *Journal) Resolve(ids ...catalog.WriteID) error {
 	j.mu.Lock()
 	for _, id := range ids {
 		if j.remove(id) {
-			j.unrecordedResolved = append(j.unrecordedResolved, id)
+			j.unrecordedResolvedIDs = append(j.unrecordedResolvedIDs, id)
 		}
 	}
-	due := len(j.unrecordedResolved) > 0 && (len(j.writes) == 0 || len(j.unrecordedResolved) >= maxDeferredResolves)
+	due := len(j.unrecordedResolvedIDs) > 0 && (len(j.writes) == 0 || len(j.unrecordedResolvedIDs) >= maxDeferredResolves)
 	j.mu.Unlock()
 	if !due {
 		return nil
@@ -287,7 +287,7 @@ func (j *Journal) Sync() error {
 	if j.closed {
 		return ErrClosed
 	}
-	err := j.file.rewriteIfNeeded(j.Pending)
+	err := j.file.rewriteIfNeeded(j.UnresolvedWrites)
 	if err == nil {
 		err = j.recordResolved()
 	}
@@ -307,7 +307,7 @@ func (j *Journal) recordResolved() error {
 		return ErrClosed
 	}
 	j.mu.Lock()
-	resolved := j.unrecordedResolved
+	resolved := j.unrecordedResolvedIDs
 	j.mu.Unlock()
 	if len(resolved) == 0 || j.file.needsRewrite {
 		return nil // the rewritten file will not contain them
@@ -316,13 +316,13 @@ func (j *Journal) recordResolved() error {
 		return err
 	}
 	j.mu.Lock()
-	j.unrecordedResolved = j.unrecordedResolved[len(resolved):]
+	j.unrecordedResolvedIDs = j.unrecordedResolvedIDs[len(resolved):]
 	j.mu.Unlock()
 	return nil
 }
 
-// Pending returns the unresolved writes in the order in which they were appended.
-func (j *Journal) Pending() []catalog.Write {
+// UnresolvedWrites returns the unresolved writes in the order in which they were appended.
+func (j *Journal) UnresolvedWrites() []catalog.Write {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	ws := make([]catalog.Write, 0, len(j.writes))

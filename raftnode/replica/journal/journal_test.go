@@ -19,8 +19,8 @@ import (
 const testJournalPath = "journal/space.db"
 
 // testCopyPaths returns the paths of three copies of a journal, given the path of the first.
-func testCopyPaths(first string) Paths {
-	return Paths{first, first + "-between", filepath.Join(filepath.Dir(first)+"-copies", "space")}
+func testCopyPaths(first string) CopyPaths {
+	return CopyPaths{first, first + "-between", filepath.Join(filepath.Dir(first)+"-copies", "space")}
 }
 
 // testWrite returns a test write with sequence number n.
@@ -60,7 +60,7 @@ func must(t *testing.T, err error) {
 func pendingSeqs(t *testing.T, j *Journal) []uint64 {
 	t.Helper()
 	ns := []uint64{}
-	for _, w := range j.Pending() {
+	for _, w := range j.UnresolvedWrites() {
 		if want := testWrite(w.ID.Seq); w.ID != want.ID || w.Time != want.Time || w.Op.Name != want.Op.Name {
 			t.Errorf("got %v, want %v", w, want)
 		}

@@ -18,13 +18,13 @@ type SalvageResult struct {
 	// were appended. A write reappears here if the record of its resolution is unreadable. That is
 	// harmless because its ID deduplicates it.
 	Writes []catalog.Write
-	// LostNames has one file name for each write that is known to be lost. The name is empty if the
-	// write had none. Further writes may have been lost without a trace.
-	LostNames []string
+	// LostFileNames has one file name for each write that is known to be lost. The name is empty if
+	// the write had none. Further writes may have been lost without a trace.
+	LostFileNames []string
 }
 
 // Salvage returns what can be recovered from a damaged journal. It does not change the files.
-func Salvage(fsys vfs.FS, paths Paths) (SalvageResult, error) {
+func Salvage(fsys vfs.FS, paths CopyPaths) (SalvageResult, error) {
 	ss, err := scanAllCopies(fsys, paths)
 	if err == nil && !ss.anyExists() {
 		err = fs.ErrNotExist
@@ -45,20 +45,20 @@ func (ss fileScans) recoverWrites() (result SalvageResult, damageErr error) {
 		return result, errors.Join(fmt.Errorf("%w: nothing in it can be read", ErrDamaged), ss[0].readErr)
 	}
 	all, seen := newJournal(), map[catalog.WriteID]bool{}
-	var receipts []receipt
+	var receipts []syncedWriteID
 	for _, s := range merged {
 		ws, err := s.pendingWrites(seen)
-		damageErr, receipts = cmp.Or(damageErr, err), append(receipts, s.receipts...)
+		damageErr, receipts = cmp.Or(damageErr, err), append(receipts, s.syncedWriteIDs...)
 		for _, w := range ws {
 			all.add(w)
 		}
 	}
 	for _, r := range receipts {
 		if !seen[r.ID] {
-			seen[r.ID], result.LostNames = true, append(result.LostNames, r.Name)
+			seen[r.ID], result.LostFileNames = true, append(result.LostFileNames, r.Name)
 		}
 	}
-	result.Writes = all.Pending()
+	result.Writes = all.UnresolvedWrites()
 	return result, damageErr
 }
 
@@ -67,12 +67,12 @@ func (ss fileScans) recoverWrites() (result SalvageResult, damageErr error) {
 // after corruption.
 func (s *fileScan) pendingWrites(seen map[catalog.WriteID]bool) (ws []catalog.Write, damageErr error) {
 	numbers := slices.Sorted(maps.Keys(s.batches))
-	switch n := s.contiguousBatches(); {
+	switch n := s.contiguousBatchCount(); {
 	case s.readErr != nil:
 		damageErr = fmt.Errorf("%w: %w", ErrDamaged, s.readErr)
-	case n < s.syncedBatches:
+	case n < s.syncedBatchCount:
 		damageErr = fmt.Errorf("%w: batch %d was synced and cannot be read", ErrDamaged, n)
-	case s.truncated:
+	case s.isTruncated:
 		damageErr = fmt.Errorf("%w: its end is cut off", ErrDamaged)
 	default:
 		numbers = numbers[:n]
@@ -86,5 +86,5 @@ func (s *fileScan) pendingWrites(seen map[catalog.WriteID]bool) (ws []catalog.Wr
 		})
 		damageErr = cmp.Or(damageErr, err)
 	}
-	return j.Pending(), damageErr
+	return j.UnresolvedWrites(), damageErr
 }

@@ -37,14 +37,14 @@ func TestSalvage_SkipsOnlyDamagedBlock(t *testing.T) {
 			must(t, err)
 			must(t, f.Close())
 
-			result, err := Salvage(vfs.OS{}, Paths{path})
+			result, err := Salvage(vfs.OS{}, CopyPaths{path})
 			must(t, err)
 			var got []uint64
 			for _, w := range result.Writes {
 				got = append(got, w.ID.Seq)
 			}
-			if !slices.Equal(got, damage.want) || !slices.Equal(result.LostNames, damage.lost) {
-				t.Errorf("read %v and lost %q, want %v and %q", got, result.LostNames, damage.want, damage.lost)
+			if !slices.Equal(got, damage.want) || !slices.Equal(result.LostFileNames, damage.lost) {
+				t.Errorf("read %v and lost %q, want %v and %q", got, result.LostFileNames, damage.want, damage.lost)
 			}
 		})
 	}
@@ -53,10 +53,10 @@ func TestSalvage_SkipsOnlyDamagedBlock(t *testing.T) {
 func TestSalvage_InvalidOrMissingFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "space.db")
 	must(t, os.WriteFile(path, make([]byte, 10*blockSize+7), 0o600))
-	if result, err := Salvage(vfs.OS{}, Paths{path}); err != nil || len(result.Writes) != 0 {
+	if result, err := Salvage(vfs.OS{}, CopyPaths{path}); err != nil || len(result.Writes) != 0 {
 		t.Errorf("read %v, %v; want nothing", result, err)
 	}
-	if _, err := Salvage(vfs.OS{}, Paths{path + ".none"}); err == nil {
+	if _, err := Salvage(vfs.OS{}, CopyPaths{path + ".none"}); err == nil {
 		t.Error("a file that is not there was read")
 	}
 }

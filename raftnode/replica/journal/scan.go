@@ -20,11 +20,11 @@ type fileScan struct {
 	hasHeader              bool // the file header is readable
 	generation             uint64
 	batches                map[uint64][]byte // encoded records, by batch number
-	syncedBatches          uint64            // number of batches that a later batch reports as synced
-	receipts               []receipt
+	syncedBatchCount       uint64            // number of batches that a later batch reports as synced
+	syncedWriteIDs         []syncedWriteID
 	lastBatchEnd, fileSize int64
-	irregular              bool  // the file is not just consecutive batches followed by zeros
-	truncated              bool  // the file ends mid-sector, and not in the zeros written ahead
+	hasIrregularLayout     bool  // the file is not just consecutive batches followed by zeros
+	isTruncated            bool  // the file ends mid-sector, and not in the zeros written ahead
 	readErr                error // I/O error that made part of the file unreadable
 }
 
@@ -51,7 +51,7 @@ func scanFile(fsys vfs.FS, path string) (*fileScan, error) {
 	for at := int64(blockSize); at < s.fileSize; {
 		at += s.scanBatchAt(f, at)
 	}
-	s.truncated = s.fileSize%sectorSize != 0 && (s.irregular || s.fileSize < s.lastBatchEnd)
+	s.isTruncated = s.fileSize%sectorSize != 0 && (s.hasIrregularLayout || s.fileSize < s.lastBatchEnd)
 	return s, nil
 }
 
@@ -59,7 +59,7 @@ func scanFile(fsys vfs.FS, path string) (*fileScan, error) {
 func (s *fileScan) readOrZeros(f vfs.File, at, n int64) []byte {
 	b := make([]byte, n)
 	if _, err := f.ReadAt(b, at); err != nil && !errors.Is(err, io.EOF) {
-		s.readErr, s.irregular = err, true
+		s.readErr, s.hasIrregularLayout = err, true
 	}
 	return b
 }
@@ -70,18 +70,18 @@ func (s *fileScan) scanBatchAt(f vfs.File, at int64) int64 {
 	first := s.readOrZeros(f, at, blockSize)
 	generation, n := binary.BigEndian.Uint64(first), int64(binary.BigEndian.Uint32(first[24:]))
 	var b *batch
-	if (generation == s.generation || !s.hasGeneration()) && n <= maxBatchBytes && at+sealSize+n <= s.fileSize {
-		b = parseBatch(s.readOrZeros(f, at, sealSize+n))
+	if (generation == s.generation || !s.hasGeneration()) && n <= maxBatchBytes && at+syncMarkerSize+n <= s.fileSize {
+		b = parseBatch(s.readOrZeros(f, at, syncMarkerSize+n))
 	}
 	if b == nil {
-		s.irregular = s.irregular || bytes.Count(first, []byte{0}) < blockSize
+		s.hasIrregularLayout = s.hasIrregularLayout || bytes.Count(first, []byte{0}) < blockSize
 		return blockSize
 	}
 	if n == 0 {
-		s.receipts = append(s.receipts, parseReceipts(first[sealSize:])...)
+		s.syncedWriteIDs = append(s.syncedWriteIDs, parseSyncedWriteIDs(first[syncMarkerSize:])...)
 	}
-	s.irregular = s.irregular || at != s.lastBatchEnd || b.number != uint64(len(s.batches))
-	s.generation, s.batches[b.number], s.syncedBatches, s.lastBatchEnd = generation, b.records, max(s.syncedBatches, b.syncedBatches), at+b.paddedSize()
+	s.hasIrregularLayout = s.hasIrregularLayout || at != s.lastBatchEnd || b.number != uint64(len(s.batches))
+	s.generation, s.batches[b.number], s.syncedBatchCount, s.lastBatchEnd = generation, b.records, max(s.syncedBatchCount, b.syncedBatchCount), at+b.paddedSize()
 	return b.paddedSize()
 }
 
@@ -89,8 +89,8 @@ func (s *fileScan) scanBatchAt(f vfs.File, at int64) int64 {
 // the header and in every batch.
 func (s *fileScan) hasGeneration() bool { return s.hasHeader || len(s.batches) > 0 }
 
-// contiguousBatches returns the number of batches before the first missing one.
-func (s *fileScan) contiguousBatches() (n uint64) {
+// contiguousBatchCount returns the number of batches before the first missing one.
+func (s *fileScan) contiguousBatchCount() (n uint64) {
 	for ; ; n++ {
 		if _, ok := s.batches[n]; !ok {
 			return n
@@ -98,10 +98,10 @@ func (s *fileScan) contiguousBatches() (n uint64) {
 	}
 }
 
-// fileScans holds the scans of all copies, in the order of [Paths].
+// fileScans holds the scans of all copies, in the order of [CopyPaths].
 type fileScans []*fileScan
 
-func scanAllCopies(fsys vfs.FS, paths Paths) (ss fileScans, err error) {
+func scanAllCopies(fsys vfs.FS, paths CopyPaths) (ss fileScans, err error) {
 	for _, p := range paths {
 		s, err := scanFile(fsys, p)
 		if err != nil {
@@ -119,7 +119,7 @@ func (ss fileScans) anyExists() bool {
 // identicalAndClean reports whether all copies have the same contents and are safe to append to.
 func (ss fileScans) identicalAndClean() bool {
 	return !slices.ContainsFunc(ss, func(s *fileScan) bool {
-		return !s.hasHeader || s.irregular || s.truncated || s.generation != ss[0].generation || !maps.EqualFunc(s.batches, ss[0].batches, bytes.Equal)
+		return !s.hasHeader || s.hasIrregularLayout || s.isTruncated || s.generation != ss[0].generation || !maps.EqualFunc(s.batches, ss[0].batches, bytes.Equal)
 	})
 }
 
@@ -132,7 +132,7 @@ func (ss fileScans) mergeByGeneration() (all fileScans) {
 		}
 		i := slices.IndexFunc(all, func(m *fileScan) bool { return m.generation == s.generation })
 		if i < 0 {
-			i, all = len(all), append(all, &fileScan{generation: s.generation, batches: map[uint64][]byte{}, readErr: s.readErr, truncated: true})
+			i, all = len(all), append(all, &fileScan{generation: s.generation, batches: map[uint64][]byte{}, readErr: s.readErr, isTruncated: true})
 		}
 		m := all[i]
 		for n, records := range s.batches {
@@ -140,8 +140,8 @@ func (ss fileScans) mergeByGeneration() (all fileScans) {
 				m.batches[n] = records
 			}
 		}
-		m.syncedBatches, m.receipts = max(m.syncedBatches, s.syncedBatches), append(m.receipts, s.receipts...)
-		m.truncated = m.truncated && s.truncated
+		m.syncedBatchCount, m.syncedWriteIDs = max(m.syncedBatchCount, s.syncedBatchCount), append(m.syncedWriteIDs, s.syncedWriteIDs...)
+		m.isTruncated = m.isTruncated && s.isTruncated
 		if s.readErr == nil {
 			m.readErr = nil
 		}
@@ -155,7 +155,7 @@ func (ss fileScans) mergeByGeneration() (all fileScans) {
 func (ss fileScans) hasDamagedCopy() bool {
 	first, last := ss[0], ss[len(ss)-1]
 	return slices.ContainsFunc(ss, func(s *fileScan) bool {
-		return s.exists && (!first.exists || !s.hasHeader || s.truncated || (s == first || s == last) && s.contiguousBatches() < s.syncedBatches ||
-			s.generation == first.generation && first.contiguousBatches() < s.syncedBatches)
+		return s.exists && (!first.exists || !s.hasHeader || s.isTruncated || (s == first || s == last) && s.contiguousBatchCount() < s.syncedBatchCount ||
+			s.generation == first.generation && first.contiguousBatchCount() < s.syncedBatchCount)
 	})
 }

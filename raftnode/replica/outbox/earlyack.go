@@ -19,25 +19,26 @@ import (
 func (p *PendingWrite) ForProposal(level uint64, partitioned bool) catalog.Write {
 	p.outbox.mu.Lock()
 	defer p.outbox.mu.Unlock()
-	w := p.atLevel(level)
+	w := p.atFormatLevel(level)
 	if k := w.Op.Kind; partitioned && !p.noEarlyAck && (k == catalog.Move || k == catalog.Remove) {
 		w.EarlyAck = true
 	}
 	return w.ForLevel(level)
 }
 
-// atLevel returns the write in the given format level, with its early acknowledgment flag. The
+// atFormatLevel returns the write in the given format level, with its early acknowledgment flag. The
 // caller must hold Outbox.mu.
-func (p *PendingWrite) atLevel(level uint64) catalog.Write {
+func (p *PendingWrite) atFormatLevel(level uint64) catalog.Write {
 	w := p.Write
 	// mutant: forget what was promised
 	w.EarlyAck = p.acked
 	return w.ForLevel(level)
 }
 
-// PredictedRefusal returns the refusal that the caller must receive because the journal did not
-// record the write as acknowledged. It returns zero if there is no such refusal, or if raft has
-// already decided the write.
+// PredictedRefusal returns the refusal status that was predicted for the write when it was saved to
+// the journal. The caller must receive that refusal, because the journal did not record the write
+// as acknowledged. The method returns zero if there is no such refusal, or if raft has already
+// decided the write.
 func (p *PendingWrite) PredictedRefusal() catalog.Status {
 	p.outbox.mu.Lock()
 	defer p.outbox.mu.Unlock()
@@ -52,7 +53,7 @@ func (p *PendingWrite) PredictedRefusal() catalog.Status {
 func (p *PendingWrite) MarkAcked() bool {
 	p.outbox.mu.Lock()
 	defer p.outbox.mu.Unlock()
-	p.acked, p.outbox.visibleCache = !p.status.IsRejected(), nil
+	p.acked, p.outbox.visibleWritesCache = !p.status.IsRejected(), nil
 	return p.acked
 }
 
@@ -61,10 +62,10 @@ func (p *PendingWrite) MarkAcked() bool {
 // write is proposed again with its early acknowledgment flag, and is then stored as a conflict
 // copy.
 func (p *PendingWrite) AcceptOutcome(status catalog.Status) bool {
-	level := p.outbox.space.Level()
+	level := p.outbox.space.FormatLevel()
 	p.outbox.mu.Lock()
 	defer p.outbox.mu.Unlock()
-	if w := p.atLevel(level); status.IsRejected() && w.MustSucceed() {
+	if w := p.atFormatLevel(level); status.IsRejected() && w.MustSucceed() {
 		return false
 	}
 	p.status = status
@@ -78,7 +79,7 @@ func (o *Outbox) prepareForJournal(unjournaled []*PendingWrite) []catalog.Write 
 	for i, p := range unjournaled {
 		ws[i] = p.Write
 	}
-	level, predicted := o.space.Level(), o.space.PredictStatuses(ws)
+	level, predicted := o.space.FormatLevel(), o.space.PredictStatuses(ws)
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for i, p := range unjournaled {

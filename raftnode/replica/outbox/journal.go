@@ -31,8 +31,8 @@ func (o *Outbox) openJournal() error {
 	if err != nil {
 		return err
 	}
-	o.journal, o.visibleCache = j, nil
-	for _, w := range j.Pending() {
+	o.journal, o.visibleWritesCache = j, nil
+	for _, w := range j.UnresolvedWrites() {
 		w.DedupFloor = 0 // the floor was valid only where the write was accepted, possibly on a branch
 		o.enqueue(w, true)
 	}
@@ -77,7 +77,7 @@ func (o *Outbox) RemoveJournal() error {
 	return o.closeJournal(func() error { return o.cfg.JournalPaths(o.space.ID).Remove(o.cfg.FS) })
 }
 
-// closeJournal closes the journal, and calls then with both locks held.
+// closeJournal closes the journal, and then calls the function argument with journalMu and mu held.
 func (o *Outbox) closeJournal(then func() error) (err error) {
 	o.journalMu.Lock()
 	defer o.journalMu.Unlock()

@@ -17,10 +17,10 @@ import (
 // DamagedJournal describes a damaged journal. Its files stay quarantined until
 // [Config.DiscardDamagedJournal] removes them.
 type DamagedJournal struct {
-	Space           ident.ShardID
-	FileName        string   // name of the quarantined file
-	RecoveredWrites int      // number of readable writes, which are queued like any others
-	LostNames       []string // see journal.SalvageResult
+	Space               ident.ShardID
+	FileName            string   // name of the quarantined file
+	RecoveredWriteCount int      // number of readable writes, which are queued like any others
+	LostFileNames       []string // file names of the writes that are known to be lost
 }
 
 // LoadJournals reads the journals left by earlier runs, and queues each write in the outbox of its
@@ -76,11 +76,11 @@ func (o *Outbox) salvageJournal(name string) DamagedJournal {
 		ws[i].DependsOn, ws[i].DedupFloor = slices.DeleteFunc(w.DependsOn, func(dependency catalog.WriteID) bool { return !known[dependency] }), 0
 	}
 	for _, p := range o.AddRecoveredWrites(ws, true) {
-		if p.Level == 0 { // treated as acknowledged, as in an intact journal
+		if p.FormatLevel == 0 { // treated as acknowledged, as in an intact journal
 			p.MarkAcked()
 		}
 	}
-	return DamagedJournal{o.space.ID, name, len(ws), salvaged.LostNames}
+	return DamagedJournal{o.space.ID, name, len(ws), salvaged.LostFileNames}
 }
 
 // DiscardDamagedJournal removes a quarantined journal. The name is its [DamagedJournal.FileName].
@@ -88,8 +88,8 @@ func (c Config) DiscardDamagedJournal(name string) error { return c.quarantinePa
 
 // JournalPaths returns the paths of the copies of a space's journal. Each copy is in a different
 // directory. Every release removes all of these directories when the box is reset.
-func (c Config) JournalPaths(id ident.ShardID) journal.Paths {
-	return journal.Paths{
+func (c Config) JournalPaths(id ident.ShardID) journal.CopyPaths {
+	return journal.CopyPaths{
 		filepath.Join(c.journalDir(), id.String()+statedir.SuffixDB),
 		filepath.Join(c.Dir, statedir.ChunksDir, id.String()+statedir.SuffixJournal),
 		filepath.Join(c.Dir, statedir.ShardsDir, id.String()+statedir.SuffixJournal),
@@ -99,9 +99,9 @@ func (c Config) JournalPaths(id ident.ShardID) journal.Paths {
 func (c Config) journalDir() string { return filepath.Join(c.Dir, statedir.JournalsDir) }
 
 // quarantinePaths returns the paths of the copies of a quarantined journal.
-func (c Config) quarantinePaths(name string) journal.Paths {
+func (c Config) quarantinePaths(name string) journal.CopyPaths {
 	first := filepath.Join(c.journalDir(), name)
-	return journal.Paths{first, first + statedir.SuffixThirdJournal, first + statedir.SuffixSecondJournal}
+	return journal.CopyPaths{first, first + statedir.SuffixThirdJournal, first + statedir.SuffixSecondJournal}
 }
 
 // quarantineInfix separates the space ID from the timestamp in the name of a quarantined journal.

@@ -41,9 +41,9 @@ type Config struct {
 // SpaceInfo provides the information that an outbox needs about its space.
 type SpaceInfo struct {
 	ID ident.ShardID
-	// Level returns the format level in which writes are stored and sent. It must not call the
+	// FormatLevel returns the format level in which writes are stored and sent. It must not call the
 	// outbox.
-	Level func() uint64
+	FormatLevel func() uint64
 	// PredictStatuses returns the status that each write would get if the writes were applied on
 	// top of everything that readers see. A status is zero if it is unknown.
 	PredictStatuses func([]catalog.Write) []catalog.Status
@@ -60,15 +60,15 @@ type Outbox struct {
 	// writers do not wait for the disk.
 	journalMu sync.Mutex
 
-	mu                sync.Mutex // guards the fields below and the mutable fields of each PendingWrite
-	incarnation       uint64     // used in the IDs of new writes; 0 before the first write
-	era               uint64     // era of the space to which the incarnation belongs
-	lastSeq           uint64
-	writes            []*PendingWrite  // in queue order
-	journal           *journal.Journal // nil until needed; changed only with both locks held
-	closed            bool
-	visibleCache      []catalog.Write // last result of VisibleWrites, or nil; replaced, never modified
-	visibleCacheLevel uint64          // format level of visibleCache
+	mu                      sync.Mutex // guards the fields below and the mutable fields of each PendingWrite
+	incarnation             uint64     // used in the IDs of new writes; 0 before the first write
+	era                     uint64     // era of the space to which the incarnation belongs
+	lastSeq                 uint64
+	writes                  []*PendingWrite  // in queue order
+	journal                 *journal.Journal // nil until needed; changed only with both locks held
+	closed                  bool
+	visibleWritesCache      []catalog.Write // last result of VisibleWrites, or nil; replaced, never modified
+	visibleWritesCacheLevel uint64          // format level of visibleWritesCache
 }
 
 // New returns an empty outbox. [LoadJournals] adds the writes left by earlier runs.
@@ -90,7 +90,7 @@ func (o *Outbox) Accept(w catalog.Write, level, era uint64, noEarlyAck bool) (*P
 	w.Time, w.DedupFloor = o.cfg.Now().UnixMilli(), w.ID.Seq
 	footprint := w.Op.Footprint(w.ID)
 	for _, p := range slices.Backward(o.writes) {
-		if len(w.DependsOn) < catalog.MaxDependencies && p.footprint.MustPrecede(footprint) {
+		if len(w.DependsOn) < catalog.MaxWriteDependencies && p.footprint.MustPrecede(footprint) {
 			w.DependsOn = append(w.DependsOn, p.ID)
 		}
 		if p.ID.Incarnation == o.incarnation && !p.forceVisible {
@@ -125,7 +125,7 @@ func (o *Outbox) ImportWrites(ws []catalog.Write) (added []*PendingWrite, _ erro
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.visibleCache = nil
+	o.visibleWritesCache = nil
 	for _, w := range ws {
 		added = append(added, o.enqueue(w, true))
 	}
@@ -139,7 +139,7 @@ func (o *Outbox) ImportWrites(ws []catalog.Write) (added []*PendingWrite, _ erro
 func (o *Outbox) AddRecoveredWrites(ws []catalog.Write, visible bool) (added []*PendingWrite) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.visibleCache = nil
+	o.visibleWritesCache = nil
 	for _, w := range ws {
 		if o.findByID(w.ID) == nil {
 			p := o.enqueue(w, false)
@@ -153,7 +153,7 @@ func (o *Outbox) AddRecoveredWrites(ws []catalog.Write, visible bool) (added []*
 // enqueue queues a write. The caller must hold mu. A journal of format level 1 does not record
 // which writes were acknowledged, so all its writes count as acknowledged.
 func (o *Outbox) enqueue(w catalog.Write, journaled bool) *PendingWrite {
-	p := &PendingWrite{Write: w, outbox: o, journaled: journaled, acked: w.EarlyAck || journaled && w.Level == 0, done: make(chan struct{})}
+	p := &PendingWrite{Write: w, outbox: o, journaled: journaled, acked: w.EarlyAck || journaled && w.FormatLevel == 0, done: make(chan struct{})}
 	p.footprint = p.Op.Footprint(p.ID)
 	o.writes = append(o.writes, p)
 	return p
@@ -186,7 +186,7 @@ func (o *Outbox) persistUpTo(upTo *PendingWrite, includeVisible bool) error {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.visibleCache = nil
+	o.visibleWritesCache = nil
 	for _, p := range unjournaled {
 		p.journaled, p.forceVisible = true, p.forceVisible && p.isResolved()
 		if p.dropped { // dropped during the append
@@ -222,15 +222,15 @@ func (o *Outbox) VisibleWrites() []catalog.Write {
 	if len(o.writes) == 0 {
 		return nil
 	}
-	if level := o.space.Level(); o.visibleCache == nil || o.visibleCacheLevel != level {
-		o.visibleCache, o.visibleCacheLevel = []catalog.Write{}, level
+	if level := o.space.FormatLevel(); o.visibleWritesCache == nil || o.visibleWritesCacheLevel != level {
+		o.visibleWritesCache, o.visibleWritesCacheLevel = []catalog.Write{}, level
 		for _, p := range o.writes {
 			if p.journaled || p.forceVisible {
-				o.visibleCache = append(o.visibleCache, p.atLevel(level))
+				o.visibleWritesCache = append(o.visibleWritesCache, p.atFormatLevel(level))
 			}
 		}
 	}
-	return slices.Clip(o.visibleCache)
+	return slices.Clip(o.visibleWritesCache)
 }
 
 // PendingWrites returns all queued writes in order.
@@ -254,9 +254,9 @@ type Status struct {
 	PendingWrites   int  // number of queued writes
 	JournaledWrites int  // number of queued writes that are in the journal
 	JournalRepaired bool // a damaged copy of the journal was restored from another
-	// FileNames are the names of the files that the journaled writes store, sorted and without
+	// JournaledFileNames are the names of the files that the journaled writes store, sorted and without
 	// duplicates.
-	FileNames []string
+	JournaledFileNames []string
 }
 
 // Status returns a summary of the outbox.
@@ -268,11 +268,11 @@ func (o *Outbox) Status() Status {
 		if p.journaled {
 			st.JournaledWrites++
 			if p.Op.Kind == catalog.Put {
-				st.FileNames = append(st.FileNames, p.Op.Name)
+				st.JournaledFileNames = append(st.JournaledFileNames, p.Op.Name)
 			}
 		}
 	}
-	slices.Sort(st.FileNames)
-	st.FileNames = slices.Compact(st.FileNames)
+	slices.Sort(st.JournaledFileNames)
+	st.JournaledFileNames = slices.Compact(st.JournaledFileNames)
 	return st
 }

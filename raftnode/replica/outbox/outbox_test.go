@@ -60,7 +60,7 @@ func TestPersist_IncludesEarlierWrites(t *testing.T) {
 		t.Errorf("readers see what is kept nowhere: %v", got)
 	}
 	must(t, inner.Persist())
-	got := o.journal.Pending()
+	got := o.journal.UnresolvedWrites()
 	if len(got) != 2 || !slices.Equal(got[1].DependsOn, []catalog.WriteID{got[0].ID}) || len(o.VisibleWrites()) != 2 {
 		t.Errorf("the journal has %v, readers see %v", got, o.VisibleWrites())
 	}

@@ -52,7 +52,7 @@ func (p *PendingWrite) WaitForDependencies(ctx context.Context) bool {
 // directory. Any of these moves may take something out of that directory, at any depth, and the
 // After list is too small to hold them all.
 func (p *PendingWrite) precedingMoves() (ids []catalog.WriteID) {
-	if p.Op.SeenArrivals == 0 && (p.Level != 0 || p.Op.Kind != catalog.Remove) { // format level 1 does not record what is removed
+	if p.Op.SeenSubtreeWriteCount == 0 && (p.FormatLevel != 0 || p.Op.Kind != catalog.Remove) { // format level 1 does not record what is removed
 		return nil
 	}
 	p.outbox.mu.Lock()
@@ -75,7 +75,7 @@ func (p *PendingWrite) precedingMoves() (ids []catalog.WriteID) {
 func (p *PendingWrite) Resolve(res entry.Result, stateLags bool) {
 	p.outbox.mu.Lock()
 	defer p.outbox.mu.Unlock()
-	p.result, p.status, p.forceVisible, p.outbox.visibleCache = res, res.Write.Status, stateLags, nil
+	p.result, p.status, p.forceVisible, p.outbox.visibleWritesCache = res, res.WriteOutcome.Status, stateLags, nil
 	if !stateLags {
 		p.dropLocked()
 	}
@@ -110,7 +110,7 @@ func (p *PendingWrite) Drop() {
 
 func (p *PendingWrite) dropLocked() {
 	p.outbox.writes = slices.DeleteFunc(p.outbox.writes, func(q *PendingWrite) bool { return q == p })
-	p.outbox.visibleCache, p.dropped = nil, true
+	p.outbox.visibleWritesCache, p.dropped = nil, true
 	if p.journaled {
 		p.outbox.resolveInJournal(p)
 	}
@@ -127,6 +127,6 @@ func (p *PendingWrite) Requeue() *PendingWrite {
 		return nil
 	}
 	o.writes[i] = &PendingWrite{Write: p.Write, outbox: o, footprint: p.footprint, journaled: p.journaled, acked: !p.status.IsRejected(), done: make(chan struct{})}
-	o.visibleCache = nil
+	o.visibleWritesCache = nil
 	return o.writes[i]
 }

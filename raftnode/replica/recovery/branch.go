@@ -27,12 +27,12 @@ func (b Recoverer) PrepareBranch(rep *replicadir.Replica, branch ident.ReplicaID
 	if err = errors.Join(err, rep.State.Flush()); err != nil || rep.Shard == ident.CircleShard {
 		return err
 	}
-	return b.journalDifferences(rep, b.newImporter(branch, b.Circle.ViewCircleState))
+	return b.journalChangesMissingAtPeer(rep, b.newBranchMergeConfig(branch, b.Circle.ViewCircleState))
 }
 
-// journalDifferences saves to the journal all changes that the replica's state has and the peer's
+// journalChangesMissingAtPeer saves to the journal all changes that the replica's state has and the peer's
 // state lacks.
-func (b Recoverer) journalDifferences(r *replicadir.Replica, importer catalog.BranchMergeConfig) error {
+func (b Recoverer) journalChangesMissingAtPeer(r *replicadir.Replica, importer catalog.BranchMergeConfig) error {
 	known := b.Outbox(r.Shard).PendingIDs() // also collects new writes, which may commit before the comparison ends
 	return b.WithPeerState(r.Shard, func(theirs *kv.Store) error {
 		for {
@@ -50,10 +50,11 @@ func (b Recoverer) journalDifferences(r *replicadir.Replica, importer catalog.Br
 	})
 }
 
-// MergeBranchBatch saves to the journal the next batch of changes that a branch has and the state
-// theirs lacks. It reports done once theirs has committed all of the branch's changes.
+// MergeBranchBatch saves to the journal the next batch of changes that a branch has and that the
+// state in the argument theirs lacks. It reports done once that state has committed all of the
+// branch's changes.
 func (b Recoverer) MergeBranchBatch(shard ident.ShardID, id ident.ReplicaID, branch, theirs *kv.Store) (done bool, _ error) {
-	importer := b.newImporter(id, b.Circle.ViewCircleState)
+	importer := b.newBranchMergeConfig(id, b.Circle.ViewCircleState)
 	ws, err := diffStates(branch, theirs, importer, b.Outbox(shard).PendingIDs())
 	if err != nil {
 		return false, err
@@ -65,8 +66,8 @@ func (b Recoverer) MergeBranchBatch(shard ident.ShardID, id ident.ReplicaID, bra
 	return err == nil && len(ws) == 0, err
 }
 
-// diffStates returns the first batch of writes that the state mine has and the state theirs lacks.
-// It skips the writes in known.
+// diffStates returns the first batch of writes that are in the first state (mine) and missing from
+// the second (theirs). It skips the writes in known.
 func diffStates(mine, theirs *kv.Store, importer catalog.BranchMergeConfig, known map[catalog.WriteID]bool) (ws []catalog.Write, err error) {
 	size := 0
 	collect := func(w catalog.Write) bool {
@@ -80,17 +81,17 @@ func diffStates(mine, theirs *kv.Store, importer catalog.BranchMergeConfig, know
 	}
 	err = mine.View(func(m kv.Reader) error {
 		return theirs.View(func(t kv.Reader) error {
-			catalog.BranchWrites(catalog.View{Reader: m}, catalog.View{Reader: t}, importer, collect)
+			catalog.BranchMergeWrites(catalog.View{Reader: m}, catalog.View{Reader: t}, importer, collect)
 			return nil
 		})
 	})
 	return ws, err
 }
 
-// newImporter returns the importer with which this box merges a branch back. The names of houses
-// come from the circle state that view provides. The branch's replica ID serves as the incarnation
-// in new write IDs. A running box never picks such a small incarnation.
-func (b Recoverer) newImporter(branch ident.ReplicaID, view func(func(circlestate.View) error) error) catalog.BranchMergeConfig {
+// newBranchMergeConfig returns the configuration with which this box merges a branch back. The
+// names of houses come from the circle state that view provides. The branch's replica ID serves as
+// the incarnation in new write IDs. A running box never picks such a small incarnation.
+func (b Recoverer) newBranchMergeConfig(branch ident.ReplicaID, view func(func(circlestate.View) error) error) catalog.BranchMergeConfig {
 	names := map[ident.BoxID]string{}
 	_ = view(func(v circlestate.View) error { // the names are only for display, so continue without them
 		r := v.Roster()

@@ -33,38 +33,40 @@ import (
 // EraIntent is saved to disk before a replica begins a new era, so that the transition can be
 // resumed after a power cut.
 type EraIntent struct {
-	OldID         ident.ReplicaID `cbor:"1,keyasint"`
-	NewID         ident.ReplicaID `cbor:"2,keyasint"`
-	Era           uint64          `cbor:"3,keyasint"`
-	Command       []byte          `cbor:"4,keyasint,omitempty"` // circle shard only: the era's first circlestate.Command
-	RefoundChange []byte          `cbor:"5,keyasint,omitempty"` // instead of Command: the roster.Change that starts the box's own circle
+	OldReplicaID          ident.ReplicaID `cbor:"1,keyasint"`
+	NewReplicaID          ident.ReplicaID `cbor:"2,keyasint"`
+	Era                   uint64          `cbor:"3,keyasint"`
+	Command               []byte          `cbor:"4,keyasint,omitempty"` // circle shard only: the era's first circlestate.Command
+	NewCircleRosterChange []byte          `cbor:"5,keyasint,omitempty"` // instead of Command: the roster.Change that starts the box's own circle
 }
 
 // maxEraIntentSize is the maximum size in bytes of the file that stores an [EraIntent].
 const maxEraIntentSize = circlestate.MaxCommandSize + 1<<10
 
 // SaveEraIntent durably records that a replica is about to begin an era. It must be called before
-// the steps from [Recoverer.EraSteps] are run.
+// the steps from [Recoverer.BeginEraSteps] are run.
 func (b Recoverer) SaveEraIntent(shard ident.ShardID, intent EraIntent) error {
-	return atomicfile.WriteWithBackup(b.ShardPath(shard, statedir.SuffixPendingEra), wire.MustMarshal(intent))
+	return atomicfile.WriteWithBackup(b.ShardPath(shard, statedir.SuffixPendingEraIntent), wire.MustMarshal(intent))
 }
 
-// EraSteps returns the steps that move a replica's state into the new era and give the replica its
+// BeginEraSteps returns the steps that move a replica's state into the new era and give the replica its
 // new ID.
-func (b Recoverer) EraSteps(r *replicadir.Replica, intent EraIntent) (steps []func() error) {
+func (b Recoverer) BeginEraSteps(r *replicadir.Replica, intent EraIntent) (steps []func() error) {
 	switch {
-	case r.Members().Era < intent.Era:
+	case r.Membership().Era < intent.Era:
 		// mutant: takeover without the log's tail
 		steps = append(steps, r.ApplyLogTail)
 		steps = append(steps, func() error { return b.enterEra(r, intent) }, r.State.Flush)
-		steps = append(steps, r.ChangeIDSteps(intent.NewID, 0)...)
+		steps = append(steps, r.ChangeIDSteps(intent.NewReplicaID, 0)...)
 	case r.LogContinuesState(): // the log is already the new era's and has acknowledged writes: only rename
 		steps = append(steps, r.State.Close)
-		steps = append(steps, r.RenameSteps(intent.NewID)...)
+		steps = append(steps, r.RenameSteps(intent.NewReplicaID)...)
 	default:
-		steps = r.ChangeIDSteps(intent.NewID, 0)
+		steps = r.ChangeIDSteps(intent.NewReplicaID, 0)
 	}
-	return append(steps, func() error { return atomicfile.RemoveWithBackup(b.ShardPath(r.Shard, statedir.SuffixPendingEra)) })
+	return append(steps, func() error {
+		return atomicfile.RemoveWithBackup(b.ShardPath(r.Shard, statedir.SuffixPendingEraIntent))
+	})
 }
 
 // enterEra applies the first entry of a new era directly to the state. No raft log contains this
@@ -74,17 +76,17 @@ func (b Recoverer) enterEra(r *replicadir.Replica, intent EraIntent) error {
 	if err != nil {
 		return err
 	}
-	index, term := r.State.Applied()
-	mem := confstate.SingleVoter(intent.NewID, b.Box, intent.Era)
+	index, term := r.State.AppliedPosition()
+	mem := confstate.SingleVoter(intent.NewReplicaID, b.Box, intent.Era)
 	// Derive the term from the random replica ID, so that two sides that begin an era from the same
 	// log do not use the same terms.
-	termOffset := 1 + uint64(intent.NewID)%(1<<24)
-	past := confstate.EndedEra{Era: r.Members().Era, LastTerm: term, LastIndex: index, NextEraFirstTerm: max(term, hs.GetTerm()) + termOffset}
+	termOffset := 1 + uint64(intent.NewReplicaID)%(1<<24)
+	past := confstate.EndedEra{Era: r.Membership().Era, LastTerm: term, LastIndex: index, NextEraFirstTerm: max(term, hs.GetTerm()) + termOffset}
 	return r.ForceApply(entry.Position{Index: index + 1, Term: past.NextEraFirstTerm}, mem, func(tx kv.Writer) error {
 		if r.Shard != ident.CircleShard && (catalog.View{Reader: tx}).Level() >= 2 {
 			past.AppendToState(tx)
 		}
-		if intent.RefoundChange != nil {
+		if intent.NewCircleRosterChange != nil {
 			return b.applyNewCircle(tx, index+1, intent)
 		}
 		if intent.Command == nil {
@@ -128,12 +130,12 @@ func (b Recoverer) DryRunTakeover(rep *replicadir.Replica, sign func(circlestate
 		}
 		v := b.Applier.CircleStateMachine.View(layer)
 		p, _ := v.Placement(ident.CircleShard)
-		intent = EraIntent{OldID: rep.ID, NewID: RandomReplicaID(p.NextReplicaID), Era: v.Roster().Era() + 1}
+		intent = EraIntent{OldReplicaID: rep.ID, NewReplicaID: RandomReplicaID(p.NextReplicaID), Era: v.Roster().Era() + 1}
 		if change.Kind == roster.KindBreakaway {
-			intent.RefoundChange = roster.Encode(change)
+			intent.NewCircleRosterChange = roster.Encode(change)
 			return b.applyNewCircle(layer, last+1, intent)
 		}
-		c := circlestate.Command{Proposer: b.Box, Time: b.Now().UnixMilli(), Takeover: &circlestate.Takeover{Change: change, Replica: intent.NewID}}
+		c := circlestate.Command{Proposer: b.Box, Time: b.Now().UnixMilli(), Takeover: &circlestate.Takeover{Change: change, Replica: intent.NewReplicaID}}
 		crand.Read(c.ID[:])
 		if intent.Command, err = circlestate.EncodeCommand(c); err != nil {
 			return err
@@ -149,11 +151,11 @@ func (b Recoverer) DryRunTakeover(rep *replicadir.Replica, sign func(circlestate
 
 // applyNewCircle applies the roster change by which the box starts a circle of its own.
 func (b Recoverer) applyNewCircle(tx kv.Writer, index uint64, intent EraIntent) error {
-	change, err := roster.Decode(intent.RefoundChange)
+	change, err := roster.Decode(intent.NewCircleRosterChange)
 	if err != nil {
 		return err
 	}
-	return b.Applier.CircleStateMachine.Refound(tx, index, change, intent.NewID)
+	return b.Applier.CircleStateMachine.RefoundAsSeparateCircle(tx, index, change, intent.NewReplicaID)
 }
 
 // dryRunEntry applies the command in a log entry to layer. It skips entries that are already
@@ -178,7 +180,7 @@ func (b Recoverer) dryRunEntry(layer *kv.Layer, applied uint64, e *pb.Entry) err
 // unreadable.
 func (b Recoverer) readEraIntent(shard ident.ShardID) *EraIntent {
 	var intent EraIntent
-	data, err := atomicfile.ReadWithBackup(b.ShardPath(shard, statedir.SuffixPendingEra), maxEraIntentSize)
+	data, err := atomicfile.ReadWithBackup(b.ShardPath(shard, statedir.SuffixPendingEraIntent), maxEraIntentSize)
 	if err == nil {
 		err = wire.Unmarshal(data, &intent)
 	}
@@ -195,24 +197,24 @@ func (b Recoverer) readEraIntent(shard ident.ShardID) *EraIntent {
 // replica is opened, and returns the replica's ID after the transition.
 func (b Recoverer) resumeEraTransition(shard ident.ShardID, id ident.ReplicaID) (_ ident.ReplicaID, err error) {
 	intent := b.readEraIntent(shard)
-	if intent == nil || intent.OldID != id { // only the removal of the intent file remained
-		return id, atomicfile.RemoveWithBackup(b.ShardPath(shard, statedir.SuffixPendingEra))
+	if intent == nil || intent.OldReplicaID != id { // only the removal of the intent file remained
+		return id, atomicfile.RemoveWithBackup(b.ShardPath(shard, statedir.SuffixPendingEraIntent))
 	}
 	r := b.Replica(shard, id)
 	err = r.OpenWithoutRepair()
 	if errors.Is(err, kv.ErrDamaged) { // no era can begin without a state; Open restores it later
-		return id, atomicfile.RemoveWithBackup(b.ShardPath(shard, statedir.SuffixPendingEra))
+		return id, atomicfile.RemoveWithBackup(b.ShardPath(shard, statedir.SuffixPendingEraIntent))
 	}
 	if err != nil {
 		return 0, err
 	}
-	return intent.NewID, replicadir.RunSteps(b.EraSteps(r, *intent))
+	return intent.NewReplicaID, replicadir.RunSteps(b.BeginEraSteps(r, *intent))
 }
 
 // inferEraIntent reconstructs a lost [EraIntent] from the replica's state. It returns true if the
 // state has entered a new era while its file name still has the old replica ID.
 func (b Recoverer) inferEraIntent(r *replicadir.Replica) (EraIntent, bool) {
-	m := r.Members()
+	m := r.Membership()
 	id := m.ReplicaOnBox(b.Box)
-	return EraIntent{OldID: r.ID, NewID: id, Era: m.Era}, m.Era > 0 && id > r.ID && m.IsSoleVoter(id)
+	return EraIntent{OldReplicaID: r.ID, NewReplicaID: id, Era: m.Era}, m.Era > 0 && id > r.ID && m.IsSoleVoter(id)
 }

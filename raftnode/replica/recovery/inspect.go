@@ -31,7 +31,7 @@ const (
 	DiskEmpty            DiskState = iota
 	DiskPartialBootstrap           // the first box's replica, before the circle was created
 	DiskPartialJoin                // a replica that never received its first state
-	DiskHasCircle                  // anything more than that
+	DiskHasCircle                  // any data beyond a partial bootstrap or join
 )
 
 // InspectStateDir determines the [DiskState] of a state directory, without changing anything. No
@@ -131,10 +131,10 @@ func viewStateFile(path string, fn func(kv.Reader) error) error {
 	return errors.Join(state.View(fn), state.Close())
 }
 
-// ReplicaOwners yields the ID of the box that owns each state file in a state directory, starting
+// StateFileOwnerBoxes yields the ID of the box that owns each state file in a state directory, starting
 // with the circle shard. It skips files that do not reveal their owner. No Node may be open on the
 // directory.
-func ReplicaOwners(dir string) iter.Seq[ident.BoxID] {
+func StateFileOwnerBoxes(dir string) iter.Seq[ident.BoxID] {
 	dir = filepath.Join(dir, statedir.ShardsDir)
 	return func(yield func(ident.BoxID) bool) {
 		names, _ := listShardFiles(dir) // an unreadable directory yields nothing
@@ -145,7 +145,7 @@ func ReplicaOwners(dir string) iter.Seq[ident.BoxID] {
 			}
 			var m confstate.Membership
 			err := viewStateFile(filepath.Join(dir, name), func(r kv.Reader) (err error) {
-				m, err = confstate.Read(r)
+				m, err = confstate.ReadMembership(r)
 				return err
 			})
 			if err == nil && m.BoxByReplica[id] != "" && !yield(m.BoxByReplica[id]) {

@@ -26,8 +26,8 @@ import (
 // mergeIntent records on disk that this box is merging into the other side. It is written before
 // any file is moved, and removed after the last one.
 type mergeIntent struct {
-	OldID ident.ReplicaID `cbor:"1,keyasint"` // replica ID in the circle shard on this box's branch
-	NewID ident.ReplicaID `cbor:"2,keyasint"` // replica ID in the circle shard of the winning side
+	OldReplicaID ident.ReplicaID `cbor:"1,keyasint"` // replica ID in the circle shard on this box's branch
+	NewReplicaID ident.ReplicaID `cbor:"2,keyasint"` // replica ID in the circle shard of the winning side
 	// KeepSpaces is true if the replicas of spaces stay as they are and follow the placements in
 	// the new circle state.
 	KeepSpaces bool `cbor:"3,keyasint,omitempty"`
@@ -42,14 +42,15 @@ const maxMergeIntentSize = 1 << 10 // bytes
 // branches. The circle state that was fetched from a peer replaces the replica old, under the
 // replica ID id.
 func (b Recoverer) ScheduleMerge(old, id ident.ReplicaID) error {
-	return atomicfile.WriteWithBackup(b.Path(statedir.PendingMergeFile), wire.MustMarshal(mergeIntent{OldID: old, NewID: id}))
+	return atomicfile.WriteWithBackup(b.Path(statedir.PendingMergeFile), wire.MustMarshal(mergeIntent{OldReplicaID: old, NewReplicaID: id}))
 }
 
 // ScheduleCircleMove is like [Recoverer.ScheduleMerge], but for a box that moves to another circle.
-// Only the circle state becomes a branch. If the circle from was merged into the new circle, the
-// spaces that existed in both become branches too. from is empty if there was no circle merge.
+// Only the circle state becomes a branch. The from argument is the box's previous circle if that
+// circle was merged into the new one, and is empty otherwise. After such a merge, the spaces that
+// existed in both circles become branches too.
 func (b Recoverer) ScheduleCircleMove(old, id ident.ReplicaID, from ident.CircleID) error {
-	return atomicfile.WriteWithBackup(b.Path(statedir.PendingMergeFile), wire.MustMarshal(mergeIntent{OldID: old, NewID: id, KeepSpaces: true, FromCircle: from}))
+	return atomicfile.WriteWithBackup(b.Path(statedir.PendingMergeFile), wire.MustMarshal(mergeIntent{OldReplicaID: old, NewReplicaID: id, KeepSpaces: true, FromCircle: from}))
 }
 
 // MergeSteps returns the first steps of [Recoverer.Start]. They perform a merge if one was
@@ -71,15 +72,15 @@ func (b Recoverer) MergeSteps() (steps []func() error, _ error) {
 			steps = append(steps, b.convertToBranchSteps(r)...)
 		}
 	}
-	if old := b.Replica(ident.CircleShard, intent.OldID); replicadir.FileExists(old.Path) {
+	if old := b.Replica(ident.CircleShard, intent.OldReplicaID); replicadir.FileExists(old.StatePath) {
 		steps = append(steps, b.convertToBranchSteps(old)...)
 	}
-	return append(append(steps, func() error { return b.installPeerCircleState(intent.NewID) }), cleanup...), err
+	return append(append(steps, func() error { return b.installPeerCircleState(intent.NewReplicaID) }), cleanup...), err
 }
 
-// spacesInBothCircles returns the spaces that existed in both circles before the circle from was
-// merged, according to the fetched circle state. These spaces continue with the other circle's
-// version.
+// spacesInBothCircles returns the spaces that existed in both circles before a circle merge,
+// according to the fetched circle state. The from argument is the circle that was merged into the
+// other. These spaces continue with the other circle's version.
 func (b Recoverer) spacesInBothCircles(from ident.CircleID) (shared []ident.ShardID, err error) {
 	if from == "" {
 		return nil, nil
@@ -103,7 +104,7 @@ func (b Recoverer) convertToBranchSteps(r *replicadir.Replica) []func() error {
 		func() error { return b.catchUpStateForBranch(r) },
 		func() error { return b.DiscardLog(r.Shard) },
 		func() error {
-			for _, p := range []string{b.ShardPath(r.Shard, statedir.SuffixUsedReplicaID), b.ShardPath(r.Shard, statedir.SuffixPendingEra), r.Path + statedir.SuffixLogLost, r.Path + statedir.SuffixLogReset, r.Path + statedir.SuffixStateBackup} {
+			for _, p := range []string{b.ShardPath(r.Shard, statedir.SuffixUsedReplicaID), b.ShardPath(r.Shard, statedir.SuffixPendingEraIntent), r.StatePath + statedir.SuffixLogLost, r.StatePath + statedir.SuffixLogReset, r.StatePath + statedir.SuffixStateBackup} {
 				if err := atomicfile.RemoveWithBackup(p); err != nil {
 					return err
 				}
@@ -112,10 +113,10 @@ func (b Recoverer) convertToBranchSteps(r *replicadir.Replica) []func() error {
 		},
 		func() error {
 			b.Logger.Info("branch put aside", "shard", r.Shard, "replica", r.ID)
-			if replicadir.FileExists(r.BranchPath()) && isEmptyState(r.Path) { // after a rollback, the existing branch has everything
-				return atomicfile.Remove(r.Path)
+			if replicadir.FileExists(r.BranchPath()) && isEmptyState(r.StatePath) { // after a rollback, the existing branch has everything
+				return atomicfile.Remove(r.StatePath)
 			}
-			return atomicfile.Rename(r.Path, r.BranchPath())
+			return atomicfile.Rename(r.StatePath, r.BranchPath())
 		},
 	}
 }
@@ -126,7 +127,7 @@ func isEmptyState(path string) bool {
 	if err != nil {
 		return false
 	}
-	index, _ := state.Applied()
+	index, _ := state.AppliedPosition()
 	return state.Close() == nil && index == 0
 }
 
@@ -162,7 +163,7 @@ func loadOrUnquarantineState(r *replicadir.Replica) error {
 	if err := r.OpenWithoutRepair(); err != nil || r.AppliedIndex() > 0 || len(quarantined) == 0 {
 		return err
 	}
-	if err := errors.Join(r.State.Close(), atomicfile.Rename(quarantined[0], r.Path)); err != nil {
+	if err := errors.Join(r.State.Close(), atomicfile.Rename(quarantined[0], r.StatePath)); err != nil {
 		return err
 	}
 	return r.OpenWithoutRepair()
@@ -175,10 +176,10 @@ func (b Recoverer) journalBranchChanges(r *replicadir.Replica) {
 	if !replicadir.FileExists(b.ShardPath(r.Shard, statedir.SuffixPeerState)) {
 		return
 	}
-	importer := b.newImporter(r.ID, func(fn func(circlestate.View) error) error {
+	importer := b.newBranchMergeConfig(r.ID, func(fn func(circlestate.View) error) error {
 		return viewStateFile(b.ShardPath(ident.CircleShard, statedir.SuffixPeerState), func(r kv.Reader) error { return fn(b.Applier.CircleStateMachine.View(r)) })
 	})
-	if err := b.journalDifferences(r, importer); err != nil {
+	if err := b.journalChangesMissingAtPeer(r, importer); err != nil {
 		b.Logger.Warn("to be compared later", "shard", r.Shard, "err", err)
 	}
 }
@@ -187,7 +188,7 @@ func (b Recoverer) journalBranchChanges(r *replicadir.Replica) {
 // voted or acknowledged any entry.
 func (b Recoverer) installPeerCircleState(id ident.ReplicaID) error {
 	fresh := b.Replica(ident.CircleShard, id)
-	if replicadir.FileExists(fresh.Path) { // only the removal of the intent file remains
+	if replicadir.FileExists(fresh.StatePath) { // only the removal of the intent file remains
 		return nil
 	}
 	return fresh.CreateFromStateFile(b.ShardPath(ident.CircleShard, statedir.SuffixPeerState))
@@ -205,8 +206,8 @@ func (b Recoverer) readMergeIntent() (intent mergeIntent, ok bool) {
 		err = wire.Unmarshal(data, &intent)
 	}
 	b.removeDamagedPeerStates()
-	old := replicadir.FileExists(b.Replica(ident.CircleShard, intent.OldID).Path) || replicadir.FileExists(b.Replica(ident.CircleShard, intent.OldID).BranchPath())
-	ok = err == nil && old && b.peerStateAssignsID(intent.NewID)
+	old := replicadir.FileExists(b.Replica(ident.CircleShard, intent.OldReplicaID).StatePath) || replicadir.FileExists(b.Replica(ident.CircleShard, intent.OldReplicaID).BranchPath())
+	ok = err == nil && old && b.peerStateAssignsID(intent.NewReplicaID)
 	if !ok {
 		b.Logger.Warn("note of a merge is not followed", "err", err)
 	}
@@ -237,7 +238,7 @@ func (b Recoverer) peerStateAssignsID(id ident.ReplicaID) (assigned bool) {
 	err := b.WithPeerState(ident.CircleShard, func(theirs *kv.Store) error {
 		return theirs.View(func(r kv.Reader) error {
 			p, _ := b.Applier.CircleStateMachine.View(r).Placement(ident.CircleShard)
-			assigned = p.ReplicaIDAt(b.Box) == id
+			assigned = p.ReplicaIDOnBox(b.Box) == id
 			return nil
 		})
 	})

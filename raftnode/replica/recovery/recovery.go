@@ -38,7 +38,7 @@ type Recoverer struct {
 	// SendWrites is called with the writes that were added to an outbox, so that they are proposed.
 	// It is not called during [Recoverer.Start].
 	SendWrites func(ident.ShardID, []*outbox.PendingWrite)
-	// OnBranchCreated is called with the path of each branch that [Recoverer.DivergedSteps]
+	// OnBranchCreated is called with the path of each branch that [Recoverer.DivergenceRecoverySteps]
 	// creates.
 	OnBranchCreated func(path string) error
 }

@@ -7,28 +7,28 @@ import (
 	"redhen/raftnode/replica/replicadir"
 )
 
-// RestartPoint is the replica ID, term and state with which a replica continues after its raft log
+// LogLossRestartPoint is the replica ID, term and state with which a replica continues after its raft log
 // is lost.
-type RestartPoint struct {
+type LogLossRestartPoint struct {
 	ID                 ident.ReplicaID // the old replica ID or a new one
-	Term               uint64          // the replica takes no part in terms up to this; 0 means its state's term
+	Term               uint64          // the replica takes no part in terms up to this one; 0 means its state's term
 	StatePath          string          // file that replaces the state; empty keeps the state
-	MayHaveLostEntries bool            // no other box had more, so some log entries may be lost
+	MayHaveLostEntries bool            // no other box had a longer log, so some entries may be lost
 }
 
-// RestartSteps returns the steps that restart a replica whose raft log is lost from the point p.
-func (b Recoverer) RestartSteps(r *replicadir.Replica, p RestartPoint) (steps []func() error) {
+// RestartAfterLogLossSteps returns the steps that restart a replica whose raft log is lost from the point p.
+func (b Recoverer) RestartAfterLogLossSteps(r *replicadir.Replica, p LogLossRestartPoint) (steps []func() error) {
 	if p.StatePath != "" {
 		steps = append(steps, func() error { return r.State.Replace(p.StatePath) })
 	}
 	return append(steps, r.ChangeIDSteps(p.ID, p.Term)...)
 }
 
-// DivergedSteps returns the steps that turn a diverged replica's state into a branch and continue
+// DivergenceRecoverySteps returns the steps that turn a diverged replica's state into a branch and continue
 // with the peer's state. A power cut before the log is marked as lost leaves the replica unchanged.
 // A later power cut leaves the replica without its log.
-func (b Recoverer) DivergedSteps(rep *replicadir.Replica, p RestartPoint) []func() error {
-	return append([]func() error{func() error { return b.copyStateToBranch(rep) }, rep.MarkLogLost}, b.RestartSteps(rep, p)...)
+func (b Recoverer) DivergenceRecoverySteps(rep *replicadir.Replica, p LogLossRestartPoint) []func() error {
+	return append([]func() error{func() error { return b.copyStateToBranch(rep) }, rep.MarkLogLost}, b.RestartAfterLogLossSteps(rep, p)...)
 }
 
 // copyStateToBranch copies a replica's state, with its whole raft log applied, to a new branch. The
@@ -55,11 +55,11 @@ func (b Recoverer) copyStateToBranch(rep *replicadir.Replica) error {
 // state becomes a branch, and the peer's state replaces it under a new replica ID. After a power
 // cut between two steps, the box asks to be admitted again.
 func (b Recoverer) RejoinSteps(rep *replicadir.Replica, id ident.ReplicaID) []func() error {
-	p := RestartPoint{ID: id, StatePath: b.ShardPath(rep.Shard, statedir.SuffixPeerState)}
+	p := LogLossRestartPoint{ID: id, StatePath: b.ShardPath(rep.Shard, statedir.SuffixPeerState)}
 	return append([]func() error{
 		func() error { return b.saveCircleStateAsBranch(rep) },
 		rep.MarkLogLost, // the local log does not match the peer's state: ignore it after a power cut
-	}, b.RestartSteps(rep, p)...)
+	}, b.RestartAfterLogLossSteps(rep, p)...)
 }
 
 // saveCircleStateAsBranch copies the local circle state to a branch before a peer's state replaces

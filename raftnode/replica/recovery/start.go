@@ -21,9 +21,9 @@ import (
 // startup holds the state of one call of [Recoverer.Start].
 type startup struct {
 	Recoverer
-	diskState DiskState
-	onOpen    func(*replicadir.Replica, replicadir.OpenResult)
-	opened    map[ident.ShardID]ident.ReplicaID
+	diskState      DiskState
+	onOpen         func(*replicadir.Replica, replicadir.OpenResult)
+	openedReplicas map[ident.ShardID]ident.ReplicaID
 }
 
 // Start completes the operations that the previous run left unfinished. It then opens every replica
@@ -60,7 +60,7 @@ func (b startup) openReplicas() error {
 
 // openReplica opens a replica, and compensates for missing intent and marker files.
 func (b startup) openReplica(shard ident.ShardID, id ident.ReplicaID) error {
-	if b.opened[shard] != 0 {
+	if b.openedReplicas[shard] != 0 {
 		return fmt.Errorf("two replicas of shard %s", shard)
 	}
 	id, err := b.resumeEraTransition(shard, id)
@@ -72,15 +72,15 @@ func (b startup) openReplica(shard ident.ShardID, id ident.ReplicaID) error {
 		return err
 	}
 	if intent, ok := b.inferEraIntent(r); ok {
-		if err := replicadir.RunSteps(b.EraSteps(r, intent)); err != nil {
+		if err := replicadir.RunSteps(b.BeginEraSteps(r, intent)); err != nil {
 			return err
 		}
-		return b.openReplica(shard, intent.NewID)
+		return b.openReplica(shard, intent.NewReplicaID)
 	}
-	b.opened[shard] = id
+	b.openedReplicas[shard] = id
 	b.onOpen(r, result)
-	b.RepairUsedID(r)
-	return b.MarkIDUsed(shard, id)
+	b.RepairHighestUsedReplicaID(r)
+	return b.MarkReplicaIDUsed(shard, id)
 }
 
 // openMissingCircleReplica opens the replica of the circle shard if its state file is missing and
@@ -90,7 +90,7 @@ func (b startup) openMissingCircleReplica() error {
 	if err != nil || slices.ContainsFunc(states, func(f *replicadir.Replica) bool { return f.Shard == ident.CircleShard }) {
 		return err
 	}
-	id := b.HighestUsedID(ident.CircleShard)
+	id := b.HighestUsedReplicaID(ident.CircleShard)
 	backups, _ := b.FindReplicas(statedir.SuffixDB + statedir.SuffixStateBackup) // the directory was readable a moment ago
 	for _, f := range backups {
 		if f.Shard == ident.CircleShard {
@@ -117,10 +117,10 @@ func (b startup) openMissingSpaceReplicas() error {
 			p, _ = v.Placement(shard)
 			return nil
 		})
-		id := p.ReplicaIDAt(b.Folder.Box)
+		id := p.ReplicaIDOnBox(b.Folder.Box)
 		last, _ := b.Log.ShardStorage(shard).LastIndex()
-		used := b.HighestUsedID(shard)
-		if b.opened[shard] != 0 || id == 0 || last == 0 || used != 0 && used != id || replicadir.FileExists(b.Replica(shard, id).BranchPath()) {
+		used := b.HighestUsedReplicaID(shard)
+		if b.openedReplicas[shard] != 0 || id == 0 || last == 0 || used != 0 && used != id || replicadir.FileExists(b.Replica(shard, id).BranchPath()) {
 			continue
 		}
 		if err := b.openMissingReplica(shard, id); err != nil {
@@ -131,7 +131,7 @@ func (b startup) openMissingSpaceReplicas() error {
 }
 
 func (b startup) openMissingReplica(shard ident.ShardID, id ident.ReplicaID) error {
-	if err := errors.Join(atomicfile.RemoveWithBackup(b.ShardPath(shard, statedir.SuffixPendingEra)), b.MarkIDUsed(shard, id)); err != nil { // no era can begin without a state
+	if err := errors.Join(atomicfile.RemoveWithBackup(b.ShardPath(shard, statedir.SuffixPendingEraIntent)), b.MarkReplicaIDUsed(shard, id)); err != nil { // no era can begin without a state
 		return err
 	}
 	return b.openReplica(shard, id)
@@ -144,7 +144,7 @@ func (b startup) removePartialBootstrap() error {
 	if b.diskState != DiskPartialBootstrap {
 		return nil
 	}
-	state := b.Replica(ident.CircleShard, FirstReplicaID).Path
+	state := b.Replica(ident.CircleShard, FirstReplicaID).StatePath
 	dir := filepath.Dir(state)
 	names, err := listShardFiles(dir)
 	if err == nil {
@@ -165,7 +165,7 @@ func (b startup) removePartialBootstrap() error {
 // has used. It must run before the circle shard is restored, which would hide the loss.
 func (b startup) markUsedIDsLost() error {
 	states, err := b.FindReplicas(statedir.SuffixDB)
-	if err != nil || b.diskState != DiskHasCircle || len(states) > 0 && states[0].Shard == ident.CircleShard || b.HighestUsedID(ident.CircleShard) > 0 {
+	if err != nil || b.diskState != DiskHasCircle || len(states) > 0 && states[0].Shard == ident.CircleShard || b.HighestUsedReplicaID(ident.CircleShard) > 0 {
 		return err
 	}
 	return atomicfile.Replace(b.Path(statedir.ReplicaIDsLostFile), []byte("this box does not know which numbers it has used\n"))
@@ -193,8 +193,8 @@ func (b startup) removeSupersededReplicas() error {
 func (b startup) removeSupersededBackups() error {
 	backups, err := b.FindReplicas(statedir.SuffixDB + statedir.SuffixStateBackup)
 	for _, f := range backups {
-		if id := b.opened[f.Shard]; id != 0 && id != f.ID {
-			err = errors.Join(err, atomicfile.Remove(f.Path+statedir.SuffixStateBackup))
+		if id := b.openedReplicas[f.Shard]; id != 0 && id != f.ID {
+			err = errors.Join(err, atomicfile.Remove(f.StatePath+statedir.SuffixStateBackup))
 		}
 	}
 	return err

@@ -28,7 +28,7 @@ func (r *Replica) Apply(e *pb.Entry) (cc *pb.ConfChangeV2, res entry.Result, err
 		return nil, res, err
 	}
 	err = r.State.Apply(e.GetIndex(), e.GetTerm(), func(tx kv.Writer) (err error) {
-		res, err = r.Applier.Apply(tx, r.Shard, r.Members(), e.GetIndex(), body)
+		res, err = r.Applier.Apply(tx, r.Shard, r.Membership(), e.GetIndex(), body)
 		return err
 	})
 	return nil, res, err
@@ -39,14 +39,14 @@ func (r *Replica) applyConfChange(e *pb.Entry) (*pb.ConfChangeV2, error) {
 	if err != nil {
 		return nil, err
 	}
-	next, err := r.Members().ApplyChange(cc, e.GetIndex())
+	next, err := r.Membership().ApplyChange(cc, e.GetIndex())
 	if err != nil {
 		return nil, err
 	}
 	if err := r.State.Apply(e.GetIndex(), e.GetTerm(), next.Write); err != nil {
 		return nil, err
 	}
-	r.members.Store(&next)
+	r.membership.Store(&next)
 	return cc, nil
 }
 
@@ -78,8 +78,8 @@ func (r *Replica) ReplayIntoBackup(ctx context.Context, backup *kv.Store, upTo u
 	})
 }
 
-// ForceApply applies an entry that is in no raft log. The entry sets the membership to m and calls
-// also in the same transaction.
+// ForceApply applies an entry that is in no raft log. The entry sets the membership to m. The
+// function argument is called in the same transaction to make further changes.
 func (r *Replica) ForceApply(at entry.Position, m confstate.Membership, also func(kv.Writer) error) error {
 	err := r.State.Apply(at.Index, at.Term, func(tx kv.Writer) error {
 		if err := m.Write(tx); err != nil {
@@ -88,7 +88,7 @@ func (r *Replica) ForceApply(at entry.Position, m confstate.Membership, also fun
 		return also(tx)
 	})
 	if err == nil {
-		r.members.Store(&m)
+		r.membership.Store(&m)
 	}
 	return err
 }

@@ -13,29 +13,29 @@ import (
 // OpenResult describes the condition in which [Folder.Open] found a replica. Raft may run only on a
 // replica that has both its state and its log.
 type OpenResult struct {
-	StateMissing bool // the state is empty and must be fetched from another box
-	LogLost      bool // the replica does not know what it voted for or acknowledged
+	IsStateMissing bool // the state is empty and must be fetched from another box
+	IsLogLost      bool // the replica does not know what it voted for or acknowledged
 
-	StateRestored   bool     // the state was damaged and has been restored without loss
-	RestoreErr      error    // why a damaged state could not be restored from local data
-	SalvagedReplica *Replica // readable part of a damaged state, in an unlinked file, or nil; caller closes its State
+	WasStateRestored bool     // the damaged state was rebuilt from local data without loss
+	RestoreErr       error    // why a damaged state could not be restored from local data
+	SalvagedReplica  *Replica // readable part of a damaged state, in an unlinked file, or nil; caller closes its State
 }
 
 // replicaOpener holds a replica while it is being opened.
 type replicaOpener struct {
 	*Replica
 	OpenResult
-	peerFiles []string
-	openStore func(path string) (*kv.Store, error) // kv.Open or kv.OpenLazy
+	peerDamagedStateFiles []string
+	openStore             func(path string) (*kv.Store, error) // kv.Open or kv.OpenLazy
 }
 
 // Open opens a replica, or creates an empty one. It restores a damaged state, and completes
 // operations that a power cut interrupted.
 //
-// peerFiles is nil unless no box has an intact state of the shard. In that case it lists the
+// peerDamagedStateFiles is nil unless no box has an intact state of the shard. In that case it lists the
 // damaged state files of all other boxes, which are used for the restore too.
 func (f *Folder) Open(shard ident.ShardID, id ident.ReplicaID, peerFiles []string) (*Replica, OpenResult, error) {
-	return f.openReplica(&replicaOpener{Replica: f.Replica(shard, id), peerFiles: peerFiles, openStore: kv.Open})
+	return f.openReplica(&replicaOpener{Replica: f.Replica(shard, id), peerDamagedStateFiles: peerFiles, openStore: kv.Open})
 }
 
 // OpenLazy is the variant of [Folder.Open] for startup. If the replica of a space can simply
@@ -45,7 +45,7 @@ func (f *Folder) OpenLazy(shard ident.ShardID, id ident.ReplicaID) (*Replica, Op
 		return f.Open(shard, id, nil)
 	}
 	r, result, err := f.openReplica(&replicaOpener{Replica: f.Replica(shard, id), openStore: kv.OpenLazy})
-	if err == nil && !r.State.IsFullyVerified() && (result.LogLost || result.StateMissing || r.Members().ReplicaOnBox(f.Box) > id) {
+	if err == nil && !r.State.IsFullyVerified() && (result.IsLogLost || result.IsStateMissing || r.Membership().ReplicaOnBox(f.Box) > id) {
 		r.State.Close() // there is nothing to flush
 	} else if !errors.Is(err, kv.ErrDamaged) {
 		return r, result, err
@@ -55,8 +55,8 @@ func (f *Folder) OpenLazy(shard ident.ShardID, id ident.ReplicaID) (*Replica, Op
 
 func (f *Folder) openReplica(r *replicaOpener) (*Replica, OpenResult, error) {
 	r.Log = f.Log.ShardStorage(r.Shard)
-	err := RunSteps([]func() error{r.openState, r.loadMembers, r.reconcileLog})
-	if err == nil && r.LogLost {
+	err := RunSteps([]func() error{r.openState, r.loadMembership, r.reconcileLog})
+	if err == nil && r.IsLogLost {
 		err = r.MarkLogLost()
 	}
 	if err == nil {
@@ -70,13 +70,13 @@ func (f *Folder) openReplica(r *replicaOpener) (*Replica, OpenResult, error) {
 	return nil, OpenResult{}, fmt.Errorf("shard %s: %w", r.Shard, err)
 }
 
-// openState opens the state file, and restores it if it is damaged or missing. If that fails, the
-// replica gets an empty state and StateMissing is set.
+// openState opens the state file. If the file is damaged or missing, the method restores it from
+// local data. If that fails, the replica gets an empty state and IsStateMissing is set.
 func (r *replicaOpener) openState() (err error) {
-	missing := !FileExists(r.Path) && (r.ID <= r.folder.HighestUsedID(r.Shard) || r.LastLogPosition().Index > 0)
+	missing := !FileExists(r.StatePath) && (r.ID <= r.folder.HighestUsedReplicaID(r.Shard) || r.LastLogPosition().Index > 0)
 	cause := errors.New("it is missing")
 	if !missing {
-		if r.State, cause = r.openStore(r.Path); cause == nil {
+		if r.State, cause = r.openStore(r.StatePath); cause == nil {
 			cause = r.closeIfOutdated()
 		}
 		if !errors.Is(cause, kv.ErrDamaged) {
@@ -84,20 +84,20 @@ func (r *replicaOpener) openState() (err error) {
 		}
 	}
 	r.folder.Logger.Error("state file damaged", "shard", r.Shard, "err", cause)
-	claimed := claimedPosition(r.Path)
-	if FileExists(r.Path) {
-		if err := atomicfile.Rename(r.Path, statedir.QuarantinePath(r.Path, r.folder.Now())); err != nil {
+	claimed := unverifiedAppliedPosition(r.StatePath)
+	if FileExists(r.StatePath) {
+		if err := atomicfile.Rename(r.StatePath, statedir.QuarantinePath(r.StatePath, r.folder.Now())); err != nil {
 			return err
 		}
 	}
 	if r.RestoreErr = r.restoreState(claimed); r.RestoreErr != nil {
 		r.folder.Logger.Warn("restore state", "shard", r.Shard, "err", r.RestoreErr)
 	}
-	if r.State, err = kv.Open(r.Path); err != nil {
+	if r.State, err = kv.Open(r.StatePath); err != nil {
 		return err
 	}
 	if r.AppliedIndex() == 0 {
-		r.StateMissing = true
+		r.IsStateMissing = true
 	} else {
 		r.replayCommitted(claimed)
 	}
@@ -107,10 +107,10 @@ func (r *replicaOpener) openState() (err error) {
 // closeIfOutdated closes the state and returns [kv.ErrDamaged] if the raft log, the backup copy or
 // a marker file shows that a later state once existed. It also removes such a state if it is empty.
 func (r *Replica) closeIfOutdated() error {
-	at, backup := r.AppliedPosition(), claimedPosition(r.backupPath())
+	at, backup := r.AppliedPosition(), unverifiedAppliedPosition(r.backupPath())
 	switch {
 	case at.Index == 0 && (!r.logReachesBackTo(0) || backup.Index > 0 || r.isMarkedLogLost()):
-		return errors.Join(fmt.Errorf("%w: it is empty", kv.ErrDamaged), r.State.Close(), atomicfile.Remove(r.Path))
+		return errors.Join(fmt.Errorf("%w: it is empty", kv.ErrDamaged), r.State.Close(), atomicfile.Remove(r.StatePath))
 	case r.isMarkedLogLost() || r.hasResetMarker(at.Index): // the log says nothing about this state
 	case !r.logReachesBackTo(at.Index), backup.Index > at.Index && r.logHasEntry(backup):
 		return errors.Join(fmt.Errorf("%w: it is back at entry %d", kv.ErrDamaged, at.Index), r.State.Close())
@@ -128,7 +128,7 @@ func (r *Replica) closeIfOutdated() error {
 //   - A state that ends before the log begins is not the state that the log continues. This happens
 //     if the state was quarantined and the power failed before another house sent a new one.
 func (r *replicaOpener) reconcileLog() error {
-	index, term := r.State.Applied()
+	index, term := r.State.AppliedPosition()
 	first, err := r.Log.FirstIndex()
 	if err != nil {
 		return err
@@ -138,20 +138,20 @@ func (r *replicaOpener) reconcileLog() error {
 		return err
 	}
 	switch {
-	case r.isMarkedLogLost(), r.StateMissing && last == 0:
-		r.LogLost = true
+	case r.isMarkedLogLost(), r.IsStateMissing && last == 0:
+		r.IsLogLost = true
 		return nil
-	case r.StateMissing:
+	case r.IsStateMissing:
 		return nil
 	case index+1 < first:
-		r.StateMissing = true
+		r.IsStateMissing = true
 		return nil
 	case !r.LogContinuesState():
 		if !r.hasResetMarker(index) {
-			r.LogLost = true
+			r.IsLogLost = true
 			return nil
 		}
-		if err := r.resetLog(index, term, r.Members().RaftConf); err != nil {
+		if err := r.resetLog(index, term, r.Membership().RaftConf); err != nil {
 			return err
 		}
 	}

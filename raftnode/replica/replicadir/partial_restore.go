@@ -33,55 +33,55 @@ func (r *replicaOpener) restorePartially(path string) error {
 		return err
 	}
 	p := &partialRestore{opener: r}
-	p.salvagedAt.Index, p.salvagedAt.Term = state.Applied()
-	to := slices.MaxFunc([]entry.Position{p.salvagedAt, r.LastLogPosition(), {Index: 1, Term: 1}}, entry.Position.Compare)
+	p.salvagedPosition.Index, p.salvagedPosition.Term = state.AppliedPosition()
+	to := slices.MaxFunc([]entry.Position{p.salvagedPosition, r.LastLogPosition(), {Index: 1, Term: 1}}, entry.Position.Compare)
 	if err := state.ApplyRepair(to.Index, to.Term, p.repair); err != nil {
 		return errors.Join(err, state.Close())
 	}
 	if !p.isSoleHolder {
-		return r.useSalvagedState(state, p.salvagedAt.Index > 0)
+		return r.useSalvagedState(state, p.salvagedPosition.Index > 0)
 	}
 	r.folder.Logger.Error("state restored in part", "shard", r.Shard, "lost", len(p.lostItems))
 	return RunSteps([]func() error{
 		state.Close,
 		func() error { return r.writeLossReport(p.lostItems) },
-		func() error { return atomicfile.Rename(path, r.Path) },
+		func() error { return atomicfile.Rename(path, r.StatePath) },
 		func() error { return atomicfile.Remove(r.backupPath()) },
 	})
 }
 
 // partialRestore holds the state of one repair of an incompletely salvaged state file.
 type partialRestore struct {
-	opener       *replicaOpener
-	salvagedAt   entry.Position // applied position of the salvaged state
-	lostItems    []string
-	isSoleHolder bool // no other box has a state of the shard
+	opener           *replicaOpener
+	salvagedPosition entry.Position // applied position of the salvaged state
+	lostItems        []string
+	isSoleHolder     bool // no other box has a state of the shard
 }
 
 // repair makes the salvaged records consistent, applies the raft log to them, and writes the
 // resulting membership.
 func (p *partialRestore) repair(tx kv.Writer) error {
 	r := p.opener
-	m, err := confstate.Read(tx)
+	m, err := confstate.ReadMembership(tx)
 	if err != nil {
 		return err
 	}
 	if r.Shard != ident.CircleShard {
 		m.Era = cmp.Or(m.Era, r.folder.placementEra(r.Shard))
 		p.lostItems = catalog.Repair(tx, catalog.WriteID{Box: r.folder.Box, Incarnation: entry.NewIncarnation(m.Era)}, max(r.folder.Now().UnixMilli(), 0))
-	} else if p.lostItems, err = r.folder.Applier.CircleStateMachine.Repair(tx, max(p.salvagedAt.Index, 1), r.folder.Box, nil); err != nil {
+	} else if p.lostItems, err = r.folder.Applier.CircleStateMachine.Repair(tx, max(p.salvagedPosition.Index, 1), r.folder.Box, nil); err != nil {
 		return err
 	}
 	first, _ := r.Log.FirstIndex() // ForEachEntry reports a log that cannot be read
-	if err := r.ForEachEntry(max(first, p.salvagedAt.Index+1), func(e *pb.Entry) error { return p.applyEntry(tx, &m, e) }); err != nil {
+	if err := r.ForEachEntry(max(first, p.salvagedPosition.Index+1), func(e *pb.Entry) error { return p.applyEntry(tx, &m, e) }); err != nil {
 		return err
 	}
 	if r.Shard != ident.CircleShard {
-		p.isSoleHolder = r.folder.Circle.IsSoleHolder(r.Shard, m) || r.peerFiles != nil && m.BoxByReplica[r.ID] != "" && r.logReachesBackTo(p.salvagedAt.Index)
+		p.isSoleHolder = r.folder.Circle.IsSoleHolder(r.Shard, m) || r.peerDamagedStateFiles != nil && m.BoxByReplica[r.ID] != "" && r.logReachesBackTo(p.salvagedPosition.Index)
 	} else if err := p.finishCircleState(tx, &m); err != nil {
 		return err
 	}
-	if p.isSoleHolder && (!m.HasReplica(r.ID) || m.BoxByReplica[r.ID] == "" || !r.logReachesBackTo(p.salvagedAt.Index)) {
+	if p.isSoleHolder && (!m.HasReplica(r.ID) || m.BoxByReplica[r.ID] == "" || !r.logReachesBackTo(p.salvagedPosition.Index)) {
 		m = confstate.SingleVoter(r.ID, r.folder.Box, m.Era)
 	}
 	return m.Write(tx)
@@ -97,7 +97,7 @@ func (p *partialRestore) applyEntry(tx kv.Writer, m *confstate.Membership, e *pb
 		return nil
 	}
 	for _, w := range entry.ExtractStandaloneWrites(e) {
-		if w.Level == catalog.Level && w.Op.If == (catalog.Condition{}) {
+		if w.FormatLevel == catalog.Level && w.Op.Precondition == (catalog.Condition{}) {
 			w.EarlyAck = true // keeps the result visible even if its directory is lost
 		}
 		if _, err := catalog.Apply(tx, e.GetIndex(), w, nil); err != nil {
@@ -136,7 +136,7 @@ func (p *partialRestore) finishCircleState(tx kv.Writer, m *confstate.Membership
 	for _, r := range states {
 		held[r.Shard] = r.ID
 	}
-	lost, err2 := f.Applier.CircleStateMachine.Repair(tx, max(p.salvagedAt.Index, 1), f.Box, held)
+	lost, err2 := f.Applier.CircleStateMachine.Repair(tx, max(p.salvagedPosition.Index, 1), f.Box, held)
 	p.lostItems = append(p.lostItems, lost...)
 	return errors.Join(err, err2)
 }
@@ -169,7 +169,7 @@ func (r *replicaOpener) useSalvagedState(state *kv.Store, readable bool) error {
 	o, err := r.WithState(state)
 	if err == nil && !readable {
 		err = state.View(func(rd kv.Reader) error {
-			readable = r.Shard == ident.CircleShard || catalog.View{Reader: rd}.Stats().Files > 0
+			readable = r.Shard == ident.CircleShard || catalog.View{Reader: rd}.Stats().FileCount > 0
 			return nil
 		})
 	}

@@ -20,25 +20,25 @@ import (
 // Replica gives access to the files of one replica. Only one goroutine at a time may modify it, but
 // any number may read it.
 type Replica struct {
-	Shard   ident.ShardID
-	ID      ident.ReplicaID
-	Path    string           // of the state file; marker files add a suffix to it
-	State   *kv.Store        // nil until the replica is opened
-	Log     *raftlog.Storage // nil until the replica is opened
-	Applier entry.Applier
+	Shard     ident.ShardID
+	ID        ident.ReplicaID
+	StatePath string           // path of the state file; marker files add a suffix to it
+	State     *kv.Store        // nil until the replica is opened
+	Log       *raftlog.Storage // nil until the replica is opened
+	Applier   entry.Applier
 
-	folder  *Folder
-	members atomic.Pointer[confstate.Membership]
+	folder     *Folder
+	membership atomic.Pointer[confstate.Membership]
 }
 
 // OpenWithoutRepair opens the replica's files as they are. Unlike [Folder.Open], it repairs
 // nothing. The Log field is set even if an error is returned.
 func (r *Replica) OpenWithoutRepair() (err error) {
 	r.Log = r.folder.Log.ShardStorage(r.Shard)
-	if r.State, err = kv.Open(r.Path); err != nil {
+	if r.State, err = kv.Open(r.StatePath); err != nil {
 		return err
 	}
-	if err := r.loadMembers(); err != nil {
+	if err := r.loadMembership(); err != nil {
 		return errors.Join(err, r.State.Close())
 	}
 	return nil
@@ -49,26 +49,26 @@ func (r *Replica) OpenWithoutRepair() (err error) {
 func (r *Replica) WithState(state *kv.Store) (*Replica, error) {
 	o := r.folder.Replica(r.Shard, r.ID)
 	o.Log, o.State = r.Log, state
-	return o, o.loadMembers()
+	return o, o.loadMembership()
 }
 
-func (r *Replica) loadMembers() error {
+func (r *Replica) loadMembership() error {
 	return r.State.View(func(rd kv.Reader) error {
-		m, err := confstate.Read(rd)
-		r.members.Store(&m)
+		m, err := confstate.ReadMembership(rd)
+		r.membership.Store(&m)
 		return err
 	})
 }
 
-// Members returns the membership as of the last applied entry. The caller must not modify it.
-func (r *Replica) Members() *confstate.Membership { return r.members.Load() }
+// Membership returns the membership as of the last applied entry. The caller must not modify it.
+func (r *Replica) Membership() *confstate.Membership { return r.membership.Load() }
 
 // AppliedIndex returns the index of the last applied entry.
 func (r *Replica) AppliedIndex() uint64 { return r.AppliedPosition().Index }
 
 // AppliedPosition returns the index and term of the last applied entry.
 func (r *Replica) AppliedPosition() (end entry.Position) {
-	end.Index, end.Term = r.State.Applied()
+	end.Index, end.Term = r.State.AppliedPosition()
 	return end
 }
 
@@ -84,7 +84,7 @@ func (r *Replica) LastLogPosition() (end entry.Position) {
 func (r *Replica) termAt(index uint64) uint64 {
 	term, err := r.Log.Term(index)
 	if err != nil {
-		_, term = r.State.Applied()
+		_, term = r.State.AppliedPosition()
 	}
 	return term
 }
@@ -92,14 +92,14 @@ func (r *Replica) termAt(index uint64) uint64 {
 // LogContinuesState reports whether the raft log connects to the state. The log must contain the
 // last applied entry or begin directly after it.
 func (r *Replica) LogContinuesState() bool {
-	index, term := r.State.Applied()
+	index, term := r.State.AppliedPosition()
 	first, err := r.Log.FirstIndex()
 	last, err2 := r.Log.LastIndex()
 	return errors.Join(err, err2) == nil && first <= index+1 && last >= index && r.termAt(index) == term
 }
 
 // IsSoleVoter reports whether the replica is the only voter in its applied membership.
-func (r *Replica) IsSoleVoter() bool { return r.Members().IsSoleVoter(r.ID) }
+func (r *Replica) IsSoleVoter() bool { return r.Membership().IsSoleVoter(r.ID) }
 
 // ForEachUnappliedEntry calls fn for each log entry after the last applied one, in order.
 func (r *Replica) ForEachUnappliedEntry(fn func(*pb.Entry) error) error {
@@ -129,20 +129,20 @@ func (r *Replica) ForEachEntry(next uint64, fn func(*pb.Entry) error) error {
 
 // BranchPath returns the path that the state file has once it has become a branch.
 func (r *Replica) BranchPath() string {
-	return strings.TrimSuffix(r.Path, statedir.SuffixDB) + statedir.SuffixBranch
+	return strings.TrimSuffix(r.StatePath, statedir.SuffixDB) + statedir.SuffixBranch
 }
 
 // ConvertToBranch closes the state and turns it into a branch.
 func (r *Replica) ConvertToBranch() error {
-	if err := errors.Join(r.folder.MarkIDUsed(r.Shard, r.ID), r.State.Close()); err != nil {
+	if err := errors.Join(r.folder.MarkReplicaIDUsed(r.Shard, r.ID), r.State.Close()); err != nil {
 		return err
 	}
-	return errors.Join(atomicfile.Remove(r.backupPath()), atomicfile.Rename(r.Path, r.BranchPath()), atomicfile.Remove(r.logLostMarkerPath()))
+	return errors.Join(atomicfile.Remove(r.backupPath()), atomicfile.Rename(r.StatePath, r.BranchPath()), atomicfile.Remove(r.logLostMarkerPath()))
 }
 
 // RemoveFiles deletes a closed state file, together with its backup copy and marker files.
 func (r *Replica) RemoveFiles() error {
-	files, err := statedir.Glob(r.Path + "*")
+	files, err := statedir.Glob(r.StatePath + "*")
 	for _, f := range files {
 		err = errors.Join(err, atomicfile.Remove(f))
 	}

@@ -62,7 +62,7 @@ func (f *Folder) ShardPath(shard ident.ShardID, suffix string) string {
 
 // Replica returns a handle for a replica. The replica is not opened and need not exist.
 func (f *Folder) Replica(shard ident.ShardID, id ident.ReplicaID) *Replica {
-	return &Replica{Shard: shard, ID: id, Path: f.ShardPath(shard, fmt.Sprint("-", uint64(id), statedir.SuffixDB)), Applier: f.Applier, folder: f}
+	return &Replica{Shard: shard, ID: id, StatePath: f.ShardPath(shard, fmt.Sprint("-", uint64(id), statedir.SuffixDB)), Applier: f.Applier, folder: f}
 }
 
 // FindReplicas returns unopened handles for the replicas that have a file with the given suffix.

@@ -16,10 +16,10 @@ func TestOpen_ReportsReplicaCondition(t *testing.T) {
 		want  replicadir.OpenResult
 	}{
 		"all is well":      {func(*replicadir.Folder, *replicadir.Replica) error { return nil }, replicadir.OpenResult{}},
-		"no log":           {func(f *replicadir.Folder, r *replicadir.Replica) error { return f.DiscardLog(r.Shard) }, replicadir.OpenResult{LogLost: true}},
-		"a log once lost":  {func(_ *replicadir.Folder, r *replicadir.Replica) error { return r.MarkLogLost() }, replicadir.OpenResult{LogLost: true}},
-		"no state":         {func(_ *replicadir.Folder, r *replicadir.Replica) error { return os.Remove(r.Path) }, replicadir.OpenResult{StateRestored: true}},
-		"nor a second one": {func(_ *replicadir.Folder, r *replicadir.Replica) error { return r.RemoveFiles() }, replicadir.OpenResult{StateMissing: true}},
+		"no log":           {func(f *replicadir.Folder, r *replicadir.Replica) error { return f.DiscardLog(r.Shard) }, replicadir.OpenResult{IsLogLost: true}},
+		"a log once lost":  {func(_ *replicadir.Folder, r *replicadir.Replica) error { return r.MarkLogLost() }, replicadir.OpenResult{IsLogLost: true}},
+		"no state":         {func(_ *replicadir.Folder, r *replicadir.Replica) error { return os.Remove(r.StatePath) }, replicadir.OpenResult{WasStateRestored: true}},
+		"nor a second one": {func(_ *replicadir.Folder, r *replicadir.Replica) error { return r.RemoveFiles() }, replicadir.OpenResult{IsStateMissing: true}},
 	} {
 		f := replicatest.NewFolder(t)
 		r := replicatest.NewReplica(t, f)
@@ -46,7 +46,7 @@ func TestChangeIDSteps_LogStaysLostUntilIDChanges(t *testing.T) {
 			t.Fatalf("after %d steps: %d states, %v", done, len(found), err)
 		}
 		r, got, err := f.Open(r.Shard, found[0].ID, nil)
-		if err != nil || got.LogLost != (r.ID == 1) || r.AppliedIndex() != 1 || done == all && (r.ID != 9 || f.HighestUsedID(r.Shard) != 9) {
+		if err != nil || got.IsLogLost != (r.ID == 1) || r.AppliedIndex() != 1 || done == all && (r.ID != 9 || f.HighestUsedReplicaID(r.Shard) != 9) {
 			t.Fatalf("after %d steps: replica %d, %+v, %v", done, found[0].ID, got, err)
 		}
 		r.State.Close()

@@ -18,19 +18,19 @@ import (
 // A replica ID stands for the votes and acknowledgments that the replica has given in raft. An ID
 // is therefore never reused, and a replica whose raft log is lost is marked as such on disk.
 
-// MarkIDUsed durably records that the replica ID id, and all lower ones, have been used at this
+// MarkReplicaIDUsed durably records that the replica ID id, and all lower ones, have been used at this
 // box. Such a replica must never start here again as if it were new, because it may have voted or
 // acknowledged entries.
-func (f *Folder) MarkIDUsed(shard ident.ShardID, id ident.ReplicaID) error {
-	if id <= f.HighestUsedID(shard) {
+func (f *Folder) MarkReplicaIDUsed(shard ident.ShardID, id ident.ReplicaID) error {
+	if id <= f.HighestUsedReplicaID(shard) {
 		return nil
 	}
 	return atomicfile.WriteWithBackup(f.ShardPath(shard, statedir.SuffixUsedReplicaID), binary.BigEndian.AppendUint64(nil, uint64(id)))
 }
 
-// HighestUsedID returns the highest replica ID that is recorded as used for a shard, or zero if
+// HighestUsedReplicaID returns the highest replica ID that is recorded as used for a shard, or zero if
 // there is none.
-func (f *Folder) HighestUsedID(shard ident.ShardID) ident.ReplicaID {
+func (f *Folder) HighestUsedReplicaID(shard ident.ShardID) ident.ReplicaID {
 	b, err := atomicfile.ReadWithBackup(f.ShardPath(shard, statedir.SuffixUsedReplicaID), 8)
 	if err != nil || len(b) != 8 {
 		return 0
@@ -38,12 +38,12 @@ func (f *Folder) HighestUsedID(shard ident.ShardID) ident.ReplicaID {
 	return ident.ReplicaID(binary.BigEndian.Uint64(b))
 }
 
-// RepairUsedID sets the highest used replica ID to that of r, unless the recorded value is known to
+// RepairHighestUsedReplicaID sets the highest used replica ID to that of r, unless the recorded value is known to
 // be correct. A value that is too low would let a replica vote twice. A value that is too high
 // would prevent any replica from starting.
-func (f *Folder) RepairUsedID(r *Replica) {
+func (f *Folder) RepairHighestUsedReplicaID(r *Replica) {
 	path := f.ShardPath(r.Shard, statedir.SuffixUsedReplicaID)
-	if _, ok := atomicfile.ReadVerified(path, 8); ok && f.HighestUsedID(r.Shard) >= r.ID {
+	if _, ok := atomicfile.ReadVerified(path, 8); ok && f.HighestUsedReplicaID(r.Shard) >= r.ID {
 		return
 	}
 	if err := atomicfile.WriteWithBackup(path, binary.BigEndian.AppendUint64(nil, uint64(r.ID))); err != nil {
@@ -66,7 +66,7 @@ func (r *Replica) isMarkedLogLost() bool {
 	return err == nil
 }
 
-func (r *Replica) logLostMarkerPath() string { return r.Path + statedir.SuffixLogLost }
+func (r *Replica) logLostMarkerPath() string { return r.StatePath + statedir.SuffixLogLost }
 
 // DiscardLog discards the raft log of a shard and waits until that is done. A [raftlog.Storage]
 // obtained earlier is not the one that the shard uses afterwards.
@@ -76,7 +76,7 @@ func (f *Folder) DiscardLog(shard ident.ShardID) error { return f.discardLogAtTe
 // takes no part in raft. A term of zero records nothing.
 func (f *Folder) discardLogAtTerm(shard ident.ShardID, term uint64) error {
 	done := make(chan error, 1)
-	w := raftlog.Write{Shard: shard, DeleteShard: true, Done: func(err error) { done <- err }}
+	w := raftlog.Write{Shard: shard, DeleteShard: true, OnDone: func(err error) { done <- err }}
 	if term > 0 {
 		w.HardState = &pb.HardState{Term: &term, Vote: new(raft.None), Commit: new(uint64(0))}
 	}
@@ -92,7 +92,7 @@ func (r *Replica) ChangeIDSteps(id ident.ReplicaID, term uint64) []func() error 
 	return append([]func() error{
 		r.State.Close,
 		r.quarantineBackupIfEmpty,
-		func() error { return f.MarkIDUsed(r.Shard, id) },
+		func() error { return f.MarkReplicaIDUsed(r.Shard, id) },
 		func() error { return f.discardLogAtTerm(r.Shard, term) },
 		func() error { return f.Replica(r.Shard, id).beginLogReset(r.AppliedIndex()) },
 	}, r.RenameSteps(id)...)
@@ -103,9 +103,9 @@ func (r *Replica) ChangeIDSteps(id ident.ReplicaID, term uint64) []func() error 
 // acknowledged. If an old file name or marker reappeared after a power cut, the log with the
 // acknowledged writes would be reset.
 func (r *Replica) RenameSteps(id ident.ReplicaID) []func() error {
-	to := r.folder.Replica(r.Shard, id).Path
+	to := r.folder.Replica(r.Shard, id).StatePath
 	return []func() error{
-		func() error { return atomicfile.Rename(r.Path, to) },
+		func() error { return atomicfile.Rename(r.StatePath, to) },
 		func() error { return r.renameBackup(to) },
 		func() error { return atomicfile.Remove(r.logLostMarkerPath()) }, // the lost votes belonged to the discarded log
 	}
@@ -118,7 +118,7 @@ func (r *Replica) quarantineBackupIfEmpty() error {
 	if r.AppliedIndex() > 0 || !FileExists(r.backupPath()) {
 		return nil
 	}
-	return atomicfile.Rename(r.backupPath(), statedir.QuarantinePath(r.Path, r.folder.Now()))
+	return atomicfile.Rename(r.backupPath(), statedir.QuarantinePath(r.StatePath, r.folder.Now()))
 }
 
 // renameBackup renames the backup copy, if there is one, to match the new path of its state file.
@@ -129,4 +129,4 @@ func (r *Replica) renameBackup(statePath string) error {
 	return nil
 }
 
-func (r *Replica) backupPath() string { return r.Path + statedir.SuffixStateBackup }
+func (r *Replica) backupPath() string { return r.StatePath + statedir.SuffixStateBackup }

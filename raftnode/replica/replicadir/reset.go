@@ -21,7 +21,7 @@ import (
 // Bootstrap gives a new replica its initial membership, which must be the same at every replica
 // that starts with it. The state and the log then begin after index 1 of term 1.
 func (r *Replica) Bootstrap(m confstate.Membership) error {
-	if index, _ := r.State.Applied(); index > 0 {
+	if index, _ := r.State.AppliedPosition(); index > 0 {
 		return nil
 	}
 	if err := r.beginLogReset(1); err != nil {
@@ -33,7 +33,7 @@ func (r *Replica) Bootstrap(m confstate.Membership) error {
 	if err := r.State.Flush(); err != nil {
 		return err
 	}
-	r.members.Store(&m)
+	r.membership.Store(&m)
 	if err := r.resetLog(1, 1, m.RaftConf); err != nil {
 		return err
 	}
@@ -50,7 +50,7 @@ func (r *Replica) InstallSnapshot(path string, index uint64) error {
 	if err := r.State.Replace(path); err != nil {
 		return err
 	}
-	return r.loadMembers()
+	return r.loadMembership()
 }
 
 // CreateFromStateFile makes the state file at path the state of a replica that does not exist yet.
@@ -60,8 +60,8 @@ func (r *Replica) CreateFromStateFile(path string) error {
 	if err != nil {
 		return err
 	}
-	index, _ := state.Applied()
-	return RunSteps([]func() error{state.Close, func() error { return r.beginLogReset(index) }, func() error { return atomicfile.Rename(path, r.Path) }})
+	index, _ := state.AppliedPosition()
+	return RunSteps([]func() error{state.Close, func() error { return r.beginLogReset(index) }, func() error { return atomicfile.Rename(path, r.StatePath) }})
 }
 
 // FinishLogReset removes the reset marker. It is called once the raft log has been reset.
@@ -79,7 +79,7 @@ func (r *Replica) hasResetMarker(index uint64) bool {
 	return err == nil && len(b) == 8 && binary.BigEndian.Uint64(b) == index
 }
 
-func (r *Replica) resetMarkerPath() string { return r.Path + statedir.SuffixLogReset }
+func (r *Replica) resetMarkerPath() string { return r.StatePath + statedir.SuffixLogReset }
 
 // resetLog durably resets the raft log so that it begins after the given index and term.
 func (r *Replica) resetLog(index, term uint64, conf *pb.ConfState) error {
@@ -96,7 +96,7 @@ func (r *Replica) resetLog(index, term uint64, conf *pb.ConfState) error {
 		Shard:     r.Shard,
 		HardState: next,
 		Snapshot:  &pb.SnapshotMetadata{Index: proto.Uint64(index), Term: proto.Uint64(term), ConfState: conf},
-		Done:      func(err error) { done <- err },
+		OnDone:    func(err error) { done <- err },
 	})
 	return <-done
 }

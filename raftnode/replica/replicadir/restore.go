@@ -22,10 +22,10 @@ import (
 // the readable parts of the state file and its backup. The log then brings the result up to date.
 // If the exact state cannot be restored, restorePartially takes over. Every step can be repeated.
 
-// claimedPosition returns the applied position that a state file records, without verifying the
+// unverifiedAppliedPosition returns the applied position that a state file records, without verifying the
 // file. It returns zero if the position is unreadable.
-func claimedPosition(path string) (at entry.Position) {
-	at.Index, at.Term = kv.PeekApplied(path)
+func unverifiedAppliedPosition(path string) (at entry.Position) {
+	at.Index, at.Term = kv.PeekAppliedPosition(path)
 	return at
 }
 
@@ -36,7 +36,7 @@ func (r *Replica) quarantinedStateIsAhead() bool {
 	if len(quarantined) == 0 {
 		return false
 	}
-	at := claimedPosition(quarantined[0])
+	at := unverifiedAppliedPosition(quarantined[0])
 	return at.Index > r.LastLogPosition().Index && !r.logContradicts(at)
 }
 
@@ -63,7 +63,7 @@ func (r *Replica) logContradicts(at entry.Position) bool {
 
 // QuarantinedFiles returns the paths of the replica's quarantined state files, newest first.
 func (r *Replica) QuarantinedFiles() []string {
-	paths, _ := statedir.Glob(r.Path + statedir.SuffixQuarantined + "*") // the glob pattern is valid
+	paths, _ := statedir.Glob(r.StatePath + statedir.SuffixQuarantined + "*") // the glob pattern is valid
 	slices.Reverse(paths)
 	return paths
 }
@@ -85,12 +85,12 @@ func (r *Replica) PruneQuarantinedFiles(keep int) (err error) {
 // that the damaged file recorded.
 func (r *replicaOpener) restoreState(claimed entry.Position) error {
 	logComplete := claimed.Index <= r.LastLogPosition().Index && !r.quarantinedStateIsAhead()
-	if logComplete && r.logHasEntry(verifiedPosition(r.backupPath())) {
+	if logComplete && r.logHasEntry(verifiedAppliedPosition(r.backupPath())) {
 		return r.installRestoredState(r.backupPath(), "second copy") // a rename needs no free space
 	}
-	path := r.Path + statedir.SuffixSnapshot + "salvaged" // startup removes this file
+	path := r.StatePath + statedir.SuffixSnapshot + "salvaged" // startup removes this file
 	defer os.Remove(path)
-	first, err := r.initialMembers()
+	first, err := r.initialMembership()
 	if err != nil {
 		return err
 	}
@@ -100,7 +100,7 @@ func (r *replicaOpener) restoreState(claimed entry.Position) error {
 		}
 		return r.installRestoredState(path, "log")
 	}
-	from := slices.DeleteFunc(slices.Concat(r.QuarantinedFiles(), []string{r.backupPath()}, r.peerFiles), func(p string) bool { return r.logContradicts(claimedPosition(p)) })
+	from := slices.DeleteFunc(slices.Concat(r.QuarantinedFiles(), []string{r.backupPath()}, r.peerDamagedStateFiles), func(p string) bool { return r.logContradicts(unverifiedAppliedPosition(p)) })
 	got, err := kv.Salvage(path, func(index, term uint64) bool {
 		return logComplete && r.logHasEntry(entry.Position{Index: index, Term: term})
 	}, from...)
@@ -108,10 +108,10 @@ func (r *replicaOpener) restoreState(claimed entry.Position) error {
 	switch {
 	case err != nil:
 		return err
-	case !got.Exact || at.Index == 0 || !r.logReachesBackTo(at.Index) || r.logContradicts(at):
+	case !got.IsExact || at.Index == 0 || !r.logReachesBackTo(at.Index) || r.logContradicts(at):
 		return r.restorePartially(path)
 	case at != claimed && !(logComplete && r.logHasEntry(at)) && len(r.folder.Circle.OtherMembers()) == 0: // nothing shows what came after this position
-		return RunSteps([]func() error{func() error { return r.writeLossReport(nil) }, func() error { return atomicfile.Rename(path, r.Path) }})
+		return RunSteps([]func() error{func() error { return r.writeLossReport(nil) }, func() error { return atomicfile.Rename(path, r.StatePath) }})
 	}
 	return r.installRestoredState(path, "what could be read")
 }
@@ -119,30 +119,30 @@ func (r *replicaOpener) restoreState(claimed entry.Position) error {
 // installRestoredState installs the file at path as the replica's state, after a restore that lost
 // nothing. source names the origin of the file for the log message.
 func (r *replicaOpener) installRestoredState(path, source string) error {
-	if err := atomicfile.Rename(path, r.Path); err != nil {
+	if err := atomicfile.Rename(path, r.StatePath); err != nil {
 		return err
 	}
 	r.folder.Logger.Info("state restored", "shard", r.Shard, "from", source)
-	r.StateRestored = true
+	r.WasStateRestored = true
 	return r.PruneQuarantinedFiles(1)
 }
 
-// verifiedPosition returns the applied position of a state file, or zero if the file is missing or
+// verifiedAppliedPosition returns the applied position of a state file, or zero if the file is missing or
 // damaged.
-func verifiedPosition(path string) (at entry.Position) {
+func verifiedAppliedPosition(path string) (at entry.Position) {
 	if !FileExists(path) {
 		return at
 	}
 	if s, err := kv.Open(path); err == nil {
 		defer s.Close()
-		at.Index, at.Term = s.Applied()
+		at.Index, at.Term = s.AppliedPosition()
 	}
 	return at
 }
 
-// initialMembers returns the membership with which this replica bootstrapped its shard, or nil if
+// initialMembership returns the membership with which this replica bootstrapped its shard, or nil if
 // it was not one of the initial replicas.
-func (r *Replica) initialMembers() (*confstate.Membership, error) {
+func (r *Replica) initialMembership() (*confstate.Membership, error) {
 	first := []placement.Replica{{ID: 1, Box: r.folder.Box, Role: placement.Voter}}
 	if r.Shard != ident.CircleShard {
 		first = nil

@@ -80,9 +80,9 @@ type Store struct {
 	cfg              Config
 	prefixDirs       [256]prefixDir
 	tempFileSeq      atomic.Uint64 // number of the last temporary file
-	stopped          atomic.Bool   // a directory sync has failed
+	isStopped        atomic.Bool   // a directory sync has failed
 	accessCount      atomic.Uint64
-	corrupt          *corruptChunkSet
+	corruptChunks    *corruptChunkSet
 	recentlyAdded    recentChunkSet
 	writtenSinceOpen atomic.Pointer[sync.Map] // chunks written since Open; nil after RecentlyWritten
 
@@ -112,7 +112,7 @@ func Open(cfg Config) (*Store, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.Default()
 	}
-	s := &Store{cfg: cfg, corrupt: newCorruptChunkSet()}
+	s := &Store{cfg: cfg, corruptChunks: newCorruptChunkSet()}
 	s.writtenSinceOpen.Store(&sync.Map{})
 	for i := range s.prefixDirs {
 		s.prefixDirs[i].path = path.Join(cfg.Dir, fmt.Sprintf("%02x", i))
@@ -147,15 +147,15 @@ func (s *Store) damagedDir() string { return path.Join(s.cfg.Dir, statedir.Corru
 // rewrites it if it is corrupt.
 func (s *Store) Put(b []byte) (Hash, error) { return s.WithGate(admitAll).Put(b) }
 
-// PutNamed is like [Store.Put] for data whose hash the caller supplies. It returns
+// PutWithHash is like [Store.Put] for data whose hash the caller supplies. It returns
 // [ErrInvalidContent] if b does not match h.
-func (s *Store) PutNamed(h Hash, b []byte) error { return s.WithGate(admitAll).PutNamed(h, b) }
+func (s *Store) PutWithHash(h Hash, b []byte) error { return s.WithGate(admitAll).PutWithHash(h, b) }
 
 func (s *Store) put(h Hash, b []byte, gate WriteGate) error {
 	if len(b) == 0 || len(b) > MaxSize {
 		return fmt.Errorf("%w: %d bytes", ErrInvalidContent, len(b))
 	}
-	if s.stopped.Load() {
+	if s.isStopped.Load() {
 		return ErrStopped
 	}
 	s.accessCount.Add(1)
@@ -268,11 +268,11 @@ func (s *Store) writeTemp(f *prefixDir, b []byte) (name string, err error) {
 // syncPrefixDir makes the file names in f durable. A failure stops the store, because the kernel
 // drops what it could not write and a second sync would wrongly report success.
 func (s *Store) syncPrefixDir(f *prefixDir) error {
-	if s.stopped.Load() {
+	if s.isStopped.Load() {
 		return ErrStopped
 	}
 	if err := f.sync(s.cfg.FS); err != nil {
-		s.stopped.Store(true)
+		s.isStopped.Store(true)
 		return fmt.Errorf("%w: %w", ErrStopped, err)
 	}
 	return nil
@@ -296,7 +296,7 @@ func (s *Store) quarantine(h Hash) ([]byte, error) {
 		return b, err
 	}
 	s.cfg.Logger.Warn("chunk damaged", "chunk", h.String(), "err", err)
-	s.corrupt.add(h)
+	s.corruptChunks.add(h)
 	return nil, errors.Join(err, f.removeChunkFile(s.cfg.FS, f.chunkPath(h), func() error {
 		return s.cfg.FS.Rename(f.chunkPath(h), path.Join(s.damagedDir(), h.String()))
 	}))

@@ -73,10 +73,10 @@ func TestPut_RejectsInvalidContent(t *testing.T) {
 			t.Errorf("%d bytes: %v", len(b), err)
 		}
 	}
-	if err := s.PutNamed(Sum([]byte("a")), []byte("b")); !errors.Is(err, ErrInvalidContent) {
+	if err := s.PutWithHash(Sum([]byte("a")), []byte("b")); !errors.Is(err, ErrInvalidContent) {
 		t.Errorf("wrong name: %v", err)
 	}
-	if err := s.PutNamed(Sum([]byte("a")), []byte("a")); err != nil {
+	if err := s.PutWithHash(Sum([]byte("a")), []byte("a")); err != nil {
 		t.Error(err)
 	}
 	if n, _ := s.Usage(); n != 1 {

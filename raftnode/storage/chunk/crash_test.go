@@ -142,7 +142,7 @@ func runPowerCutRounds(t *testing.T, seed uint64, rounds int) {
 		t.Fatal(err)
 	}
 	for round := range rounds {
-		d.CutPowerAt(1 + rng.IntN(120))
+		d.CutPowerAtOperation(1 + rng.IntN(120))
 		s, err := Open(simulatedDiskConfig(d, c))
 		if err == nil {
 			err = p.runRandomOps(s, rng, 40)
@@ -249,7 +249,7 @@ func TestStore_SurvivesIOErrorAtAnyOperation(t *testing.T) {
 			t.Fatal(err)
 		}
 		rng := rand.New(rand.NewPCG(uint64(n), 2))
-		d.FailAt(n, syscall.EIO)
+		d.FailAtOperation(n, syscall.EIO)
 		for range 40 {
 			if err := p.runRandomOps(s, rng, 1); err != nil && !errors.Is(err, syscall.EIO) && !errors.Is(err, ErrStopped) {
 				t.Fatalf("operation %d: %v", n, err)

@@ -48,7 +48,7 @@ func hasCRCLabel(t *testing.T, s *Store, b []byte) (matches bool) {
 func TestCRCLabel_TrustedByGetButNotByVerify(t *testing.T) {
 	runOnEachDisk(t, func(t *testing.T, s *Store, b []byte) {
 		h := Sum(b)
-		if err := s.PutNamed(h, b); err != nil || !hasCRCLabel(t, s, b) {
+		if err := s.PutWithHash(h, b); err != nil || !hasCRCLabel(t, s, b) {
 			t.Fatalf("what was put has no stamp: %v", err)
 		}
 		b[0]++

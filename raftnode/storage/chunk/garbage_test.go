@@ -35,7 +35,7 @@ func TestGarbageMark_ClearedByUse(t *testing.T) {
 	h := Sum(body)
 	for name, use := range map[string]func(*Store) error{
 		"put":       func(s *Store) error { _, err := s.Put(body); return err },
-		"put named": func(s *Store) error { return s.PutNamed(h, body) },
+		"put named": func(s *Store) error { return s.PutWithHash(h, body) },
 		"has":       func(s *Store) error { s.Has(h); return nil },
 		"lease":     func(s *Store) error { _, err := s.Lease([]Hash{h}, 5); return err },
 		"rescue":    func(s *Store) error { return s.MarkInUse(h) },
@@ -155,9 +155,9 @@ func TestMarkInUse_SurvivesPowerCuts(t *testing.T) {
 			}
 			switch {
 			case seed%3 == 0:
-				d.FailAt(1+rng.IntN(60), syscall.EIO)
+				d.FailAtOperation(1+rng.IntN(60), syscall.EIO)
 			default:
-				d.CutPowerAt(1 + rng.IntN(60))
+				d.CutPowerAtOperation(1 + rng.IntN(60))
 			}
 			for range 40 {
 				now++

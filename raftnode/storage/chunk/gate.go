@@ -36,8 +36,8 @@ func (e GatedWriter) Put(b []byte) (Hash, error) {
 	return h, nil
 }
 
-// PutNamed is like [Store.PutNamed], but consults the gate.
-func (e GatedWriter) PutNamed(h Hash, b []byte) error {
+// PutWithHash is like [Store.PutWithHash], but consults the gate.
+func (e GatedWriter) PutWithHash(h Hash, b []byte) error {
 	c := computeContentCRC(b)
 	if Sum(b) != h {
 		return fmt.Errorf("put chunk %v: %w", h, ErrInvalidContent)

@@ -23,13 +23,13 @@ import (
 // chunks, in case they arrive later. The lease is on disk when Lease returns. A lease can be
 // extended but never shortened.
 func (s *Store) Lease(hs []Hash, until int64) (have []bool, err error) {
-	return s.LeaseToHolder(AllHolders, hs, until)
+	return s.LeaseToHolder(AllLeaseHolders, hs, until)
 }
 
 // LeaseToHolder is like [Store.Lease], but records the holder, who can later be asked whether the
 // chunks are still needed. See [UsageWatch].
-func (s *Store) LeaseToHolder(holder HolderSet, hs []Hash, until int64) (have []bool, err error) {
-	if s.stopped.Load() {
+func (s *Store) LeaseToHolder(holder LeaseHolderSet, hs []Hash, until int64) (have []bool, err error) {
+	if s.isStopped.Load() {
 		return nil, fmt.Errorf("lease chunks: %w", ErrStopped)
 	}
 	if err := s.MarkInUse(hs...); err != nil {
@@ -50,11 +50,11 @@ func (s *Store) LeaseToHolder(holder HolderSet, hs []Hash, until int64) (have []
 	return have, nil
 }
 
-func (s *Store) recordLease(holder HolderSet, hs []Hash, until int64) error {
+func (s *Store) recordLease(holder LeaseHolderSet, hs []Hash, until int64) error {
 	s.leaseMu.Lock()
 	defer s.leaseMu.Unlock()
 	now := s.cfg.Now()
-	holders := make([]HolderSet, len(hs))
+	holders := make([]LeaseHolderSet, len(hs))
 	for i, h := range hs {
 		holders[i] = s.leases.activeHolders(h, now) | holder
 	}
@@ -68,7 +68,7 @@ func (s *Store) recordLease(holder HolderSet, hs []Hash, until int64) error {
 }
 
 // LeaseHolders returns the holders of the active leases on a chunk.
-func (s *Store) LeaseHolders(h Hash) HolderSet {
+func (s *Store) LeaseHolders(h Hash) LeaseHolderSet {
 	s.leaseMu.Lock()
 	defer s.leaseMu.Unlock()
 	return s.leases.activeHolders(h, s.cfg.Now())
@@ -109,11 +109,11 @@ type leaseTable struct {
 	fileSize      int64    // current size of the file
 	compactedSize int64    // size of the file after its last rewrite
 	expiryByHash  map[Hash]int64
-	holdersByHash map[Hash]HolderSet // not stored in the file
+	holdersByHash map[Hash]LeaseHolderSet // not stored in the file
 }
 
 func openLeaseTable(cfg Config) (leaseTable, error) {
-	l := leaseTable{fs: cfg.FS, path: path.Join(cfg.Dir, statedir.LeasesFile), expiryByHash: map[Hash]int64{}, holdersByHash: map[Hash]HolderSet{}}
+	l := leaseTable{fs: cfg.FS, path: path.Join(cfg.Dir, statedir.LeasesFile), expiryByHash: map[Hash]int64{}, holdersByHash: map[Hash]LeaseHolderSet{}}
 	b, err := readFile(l.fs, l.path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		cfg.Logger.Warn("leases unreadable", "err", err) // the chunks still have the one-week grace period for garbage
@@ -162,12 +162,12 @@ func splitLeaseRecords(b []byte) iter.Seq[[]byte] {
 func (l *leaseTable) isActive(h Hash, now time.Time) bool { return l.expiryByHash[h] > now.UnixMilli() }
 
 // activeHolders returns the holders of the active lease on h. A lease that was loaded from disk is
-// held by [AllHolders].
-func (l *leaseTable) activeHolders(h Hash, now time.Time) HolderSet {
+// held by [AllLeaseHolders].
+func (l *leaseTable) activeHolders(h Hash, now time.Time) LeaseHolderSet {
 	if !l.isActive(h, now) {
 		return 0
 	}
-	return cmp.Or(l.holdersByHash[h], AllHolders)
+	return cmp.Or(l.holdersByHash[h], AllLeaseHolders)
 }
 
 // extend extends the leases of hs to until. Leases that already expire later are unchanged.
@@ -216,7 +216,7 @@ func (l *leaseTable) rewrite(now time.Time) error {
 		return err
 	}
 	maps.DeleteFunc(l.expiryByHash, func(_ Hash, expiry int64) bool { return expiry <= now.UnixMilli() })
-	maps.DeleteFunc(l.holdersByHash, func(h Hash, _ HolderSet) bool { return l.expiryByHash[h] == 0 })
+	maps.DeleteFunc(l.holdersByHash, func(h Hash, _ LeaseHolderSet) bool { return l.expiryByHash[h] == 0 })
 	var b []byte
 	for _, h := range slices.SortedFunc(maps.Keys(l.expiryByHash), Hash.Compare) {
 		b = appendLeaseRecord(b, h, l.expiryByHash[h])

@@ -20,7 +20,7 @@ type prefixDir struct {
 
 	// mu guards the fields below, and is held while file names in the directory change.
 	mu               sync.Mutex
-	created          bool
+	isCreated        bool
 	tempFilesRemoved bool   // temporary files from earlier runs have been removed
 	renameCount      uint64 // starts at 1, because a killed process may have left renames unsynced
 	usageKnown       bool   // chunkCount and totalBytes are valid
@@ -29,9 +29,9 @@ type prefixDir struct {
 	chunkCount, totalBytes atomic.Int64
 
 	// syncMu allows only one sync at a time, so that concurrent puts share a sync. It guards
-	// syncedRenames, the number of renames that are durable. It is acquired before mu.
-	syncMu        sync.Mutex
-	syncedRenames uint64
+	// syncedRenameCount, the number of renames that are durable. It is acquired before mu.
+	syncMu            sync.Mutex
+	syncedRenameCount uint64
 }
 
 func (f *prefixDir) chunkPath(h Hash) string { return path.Join(f.path, h.String()) }
@@ -62,14 +62,14 @@ func (f *prefixDir) removeTempFiles(fsys vfs.FS) error {
 func (f *prefixDir) ensureExists(fsys vfs.FS) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.created {
+	if f.isCreated {
 		return nil
 	}
 	if err := fsys.MkdirAll(f.path); err != nil {
 		return err
 	}
 	err := f.removeTempFiles(fsys)
-	f.created = err == nil
+	f.isCreated = err == nil
 	return err
 }
 
@@ -88,14 +88,14 @@ func (f *prefixDir) sync(fsys vfs.FS) error {
 	want := f.currentRenameCount()
 	f.syncMu.Lock()
 	defer f.syncMu.Unlock()
-	if f.syncedRenames >= want {
+	if f.syncedRenameCount >= want {
 		return nil
 	}
 	want = f.currentRenameCount() // this sync also covers later renames
 	if err := fsys.SyncDir(f.path); err != nil {
 		return err
 	}
-	f.syncedRenames = want
+	f.syncedRenameCount = want
 	return nil
 }
 

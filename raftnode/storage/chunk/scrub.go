@@ -38,12 +38,12 @@ func (l *corruptChunkSet) add(h Hash) {
 
 // CorruptionDetected returns a channel that is signaled when [Store.TakeCorrupt] has chunks to
 // return.
-func (s *Store) CorruptionDetected() <-chan struct{} { return s.corrupt.notify }
+func (s *Store) CorruptionDetected() <-chan struct{} { return s.corruptChunks.notify }
 
 // TakeCorrupt returns the chunks that any read has found corrupt since the last call, sorted by
 // hash. These chunks have been missing from the store since then.
 func (s *Store) TakeCorrupt() []Hash {
-	l := s.corrupt
+	l := s.corruptChunks
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	hs := slices.SortedFunc(maps.Keys(l.hashes), Hash.Compare)
@@ -93,7 +93,7 @@ func (s *Store) AllAfter(h Hash) iter.Seq[Hash] {
 }
 
 // RecentlyWritten returns the chunks that were written last before [Open]: the newest one, and
-// those written up to the duration within before it. These are the chunks that may be lost if a
+// those written at most the given duration before it. These are the chunks that may be lost if a
 // disk acknowledges data that it has not written.
 //
 // The method examines every file and should be called only once. It returns nothing if the file

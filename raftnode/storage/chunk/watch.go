@@ -7,16 +7,18 @@ import (
 	"io/fs"
 )
 
-// HolderSet is a set of lease holders, stored as a bit mask. Two names may map to the same bit.
-// That can only keep a chunk longer, never shorter.
-type HolderSet uint64
+// LeaseHolderSet is a set of lease holders, stored as a bit mask. Two holder names may map to the
+// same bit. Such a collision can only keep a chunk longer, never shorter.
+type LeaseHolderSet uint64
 
-// AllHolders is the set of all holders. It is used for leases from before the store was opened.
-const AllHolders = ^HolderSet(0)
+// AllLeaseHolders is the set of all holders. It is used for leases from before the store was opened.
+const AllLeaseHolders = ^LeaseHolderSet(0)
 
-// HolderSetOf returns the set that contains only the named holder. Sets are combined with the |
+// LeaseHolderSetOf returns the set that contains only the named holder. Sets are combined with the |
 // operator.
-func HolderSetOf(name string) HolderSet { return 1 << (crc32.ChecksumIEEE([]byte(name)) % 64) }
+func LeaseHolderSetOf(name string) LeaseHolderSet {
+	return 1 << (crc32.ChecksumIEEE([]byte(name)) % 64)
+}
 
 // UsageWatch allows chunks to be removed without a grace period. It records which chunks come into
 // use while the caller finds out which chunks were in use before. It stores nothing on disk,
@@ -48,7 +50,7 @@ func (w *UsageWatch) Stop() {
 //
 // Invariant: a chunk is never removed if [Store.Put], [Store.Has] or [Store.Lease] has reported it
 // since the watch began. Remove returns [ErrNotGarbage] for such a chunk.
-func (w *UsageWatch) Remove(h Hash, unresponsive HolderSet) error {
+func (w *UsageWatch) Remove(h Hash, unresponsive LeaseHolderSet) error {
 	s := w.store
 	s.leaseMu.Lock()
 	defer s.leaseMu.Unlock()

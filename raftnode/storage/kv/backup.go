@@ -26,7 +26,7 @@ var errBackupMismatch = errors.New("the second copy is not of this state")
 // backupCopy is the backup copy of a [Store]. It is an ordinary state file that holds a slightly
 // earlier state of the primary file.
 type backupCopy struct {
-	appliedIndex atomic.Uint64 // see BackupIndex
+	appliedIndex atomic.Uint64 // see BackupAppliedIndex
 
 	mu         sync.Mutex // acquired after dbMu and before flushMu; not needed under dbMu's write lock
 	store      *Store     // nil if the backup is not open
@@ -41,12 +41,12 @@ func (c *backupCopy) close() {
 	c.appliedIndex.Store(0)
 }
 
-// backupBacklog lists the keys that have changed since the state had a given position and checksum
-// sum. A backup copy at that position lacks exactly these changes.
+// backupBacklog lists the keys that have changed since the state had a given raft position and a
+// given sum of record checksums. A backup copy at that position lacks exactly these changes.
 type backupBacklog struct {
-	basePosition raftPosition
-	baseSum      uint64
-	changedKeys  map[string]struct{} // nil if there are too many
+	basePosition    raftPosition
+	baseChecksumSum uint64
+	changedKeys     map[string]struct{} // nil if there are too many
 }
 
 func newBackupBacklog(at raftPosition, sum uint64) backupBacklog {
@@ -64,9 +64,9 @@ func (l *backupBacklog) add(c *changeSet) {
 	})
 }
 
-// BackupIndex returns the index of the last entry in the backup copy. It returns zero until
+// BackupAppliedIndex returns the index of the last entry in the backup copy. It returns zero until
 // [Store.UpdateBackup] has confirmed a valid backup.
-func (s *Store) BackupIndex() uint64 { return s.backup.appliedIndex.Load() }
+func (s *Store) BackupAppliedIndex() uint64 { return s.backup.appliedIndex.Load() }
 
 // ReplayFunc applies to a backup copy the raft entries after its last applied one, up to and
 // including the given index.
@@ -125,7 +125,7 @@ func (s *Store) updateBackupIncrementally(replay ReplayFunc) error {
 	}
 	var backlog, current backupBacklog
 	primary, err := s.flushAndView(func() {
-		backlog = s.backlog
+		backlog = s.backupBacklog
 		current = s.resetBacklog()
 	})
 	if err != nil {
@@ -133,13 +133,13 @@ func (s *Store) updateBackupIncrementally(replay ReplayFunc) error {
 	}
 	defer primary.tx.Rollback()
 	backup := s.backup.store
-	if replay != nil && backup.applied.index < backlog.basePosition.index {
+	if replay != nil && backup.appliedPosition.index < backlog.basePosition.index {
 		if err := backup.replayToBacklog(backlog, replay); err != nil {
 			s.backup.close()
 			return err
 		}
 	}
-	if backlog.changedKeys == nil || backup.applied != backlog.basePosition || backup.checksumSum != backlog.baseSum {
+	if backlog.changedKeys == nil || backup.appliedPosition != backlog.basePosition || backup.checksumSum != backlog.baseChecksumSum {
 		return errBackupMismatch
 	}
 	changed := new(changeSet)
@@ -162,7 +162,7 @@ func (s *Store) updateBackupIncrementally(replay ReplayFunc) error {
 // backlog begins. Nothing is written unless the result is exactly the expected state.
 func (s *Store) replayToBacklog(to backupBacklog, replay ReplayFunc) error {
 	err := replay(s, to.basePosition.index)
-	if sum, _ := s.ChecksumSumAt(to.basePosition.index); err != nil || s.applied != to.basePosition || sum != to.baseSum {
+	if sum, _ := s.ChecksumSumAt(to.basePosition.index); err != nil || s.appliedPosition != to.basePosition || sum != to.baseChecksumSum {
 		s.fatalErr = errBackupMismatch
 		return errors.Join(errBackupMismatch, err)
 	}
@@ -172,14 +172,14 @@ func (s *Store) replayToBacklog(to backupBacklog, replay ReplayFunc) error {
 // resetBacklog starts an empty backlog, because the backup copy is about to match the file. The
 // caller must hold flushMu.
 func (s *Store) resetBacklog() backupBacklog {
-	s.backlog = newBackupBacklog(s.durable, s.checksumSum)
-	return s.backlog
+	s.backupBacklog = newBackupBacklog(s.durablePosition, s.checksumSum)
+	return s.backupBacklog
 }
 
-// writeBackupChanges is called on a backup copy. It writes the changes, provided that they result
-// in the checksum sum want.
+// writeBackupChanges is called on a backup copy. It writes the changes, provided that the sum of
+// the record checksums then equals want.
 func (s *Store) writeBackupChanges(c *changeSet, at raftPosition, want uint64) error {
-	if at == s.applied {
+	if at == s.appliedPosition {
 		return nil
 	}
 	err := s.update(func(tx *bolt.Tx) error {
@@ -190,7 +190,7 @@ func (s *Store) writeBackupChanges(c *changeSet, at raftPosition, want uint64) e
 		return errBackupMismatch
 	})
 	if err == nil {
-		s.applied, s.durable, s.checksumSum = at, at, want
+		s.appliedPosition, s.durablePosition, s.checksumSum = at, at, want
 	}
 	return err
 }

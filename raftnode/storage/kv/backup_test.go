@@ -54,8 +54,8 @@ func TestUpdateBackup_UpdatesIncrementally(t *testing.T) {
 func TestUpdateBackup_RewritesOrRemovesDamagedBackup(t *testing.T) {
 	s := newStoreWithBackup(t)
 	replaceTextInFile(t, s.path+statedir.SuffixStateBackup, "needle", "noodle")
-	if err := s.CheckBackup(t.Context()); !errors.Is(err, ErrDamaged) || s.BackupIndex() != 0 {
-		t.Errorf("check: %v, at %d", err, s.BackupIndex())
+	if err := s.CheckBackup(t.Context()); !errors.Is(err, ErrDamaged) || s.BackupAppliedIndex() != 0 {
+		t.Errorf("check: %v, at %d", err, s.BackupAppliedIndex())
 	}
 	if err := s.UpdateBackup(neverHasSpace, nil); !errors.Is(err, ErrDiskFull) {
 		t.Errorf("without room: %v", err)
@@ -75,7 +75,7 @@ func TestUpdateBackup_DoesNotCopyCorruption(t *testing.T) {
 	if err := s.UpdateBackup(neverHasSpace, nil); !errors.Is(err, ErrDamaged) {
 		t.Errorf("got %v, want ErrDamaged", err)
 	}
-	if index, _ := PeekApplied(s.path + statedir.SuffixStateBackup); index != 1 {
+	if index, _ := PeekAppliedPosition(s.path + statedir.SuffixStateBackup); index != 1 {
 		t.Errorf("the second copy is at %d", index)
 	}
 }
@@ -97,7 +97,7 @@ func TestReplace_RemovesOldBackup(t *testing.T) {
 	s := newStoreWithBackup(t)
 	_, err := s.WriteSnapshot(s.path + "x")
 	must(t, errors.Join(err, s.Replace(s.path+"x")))
-	if index, _ := PeekApplied(s.path + statedir.SuffixStateBackup); index+s.BackupIndex() != 0 {
+	if index, _ := PeekAppliedPosition(s.path + statedir.SuffixStateBackup); index+s.BackupAppliedIndex() != 0 {
 		t.Error("it is still there")
 	}
 }
@@ -105,7 +105,7 @@ func TestReplace_RemovesOldBackup(t *testing.T) {
 func TestTrim_ErasesDeletedDataFromBackup(t *testing.T) {
 	s := newStoreWithBackup(t)
 	must(t, s.Apply(2, 1, func(w Writer) error { w.Delete([]byte("needle")); return nil }))
-	if err := s.Trim(t.Context()); errors.Is(err, errors.ErrUnsupported) {
+	if err := s.ReleaseUnusedPages(t.Context()); errors.Is(err, errors.ErrUnsupported) {
 		t.Skip(err)
 	}
 	if b, _ := os.ReadFile(s.path + statedir.SuffixStateBackup); bytes.Contains(b, []byte("needle")) {

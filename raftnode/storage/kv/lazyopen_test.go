@@ -90,8 +90,8 @@ func TestOpenLazy_ReadsFewPages(t *testing.T) {
 	path, before := copyStoreFiles(t, s), processBytesRead(t)
 	s = mustOpenLazy(t, path)
 	must(t, s.UpdateBackup(neverHasSpace, func(second *Store, upTo uint64) error { mustApply(t, second, upTo, "a=1"); return nil }))
-	if read := processBytesRead(t) - before; read > 40*pageSize || s.IsFullyVerified() || s.BackupIndex() != 8 {
-		t.Errorf("%d bytes were read; checked: %v; the second copy is at %d", read, s.IsFullyVerified(), s.BackupIndex())
+	if read := processBytesRead(t) - before; read > 40*pageSize || s.IsFullyVerified() || s.BackupAppliedIndex() != 8 {
+		t.Errorf("%d bytes were read; checked: %v; the second copy is at %d", read, s.IsFullyVerified(), s.BackupAppliedIndex())
 	}
 	if m, _ := readNewestMetaPage(s.file); m.freeListID == noFreeListPage {
 		t.Error("bbolt had to look for the free pages")
@@ -106,14 +106,14 @@ func TestOpenLazy_ReadsFewPages(t *testing.T) {
 // they lead to a different state.
 func TestBackup_RejectsWrongReplay(t *testing.T) {
 	s := newStoreWithBackup(t)
-	index, _ := s.Applied()
+	index, _ := s.AppliedPosition()
 	mustApply(t, s, index+1, "a=right")
 	mustFlush(t, s)
 	s = mustOpenLazy(t, copyStoreFiles(t, s))
 	if err := s.updateBackupIncrementally(func(second *Store, upTo uint64) error { mustApply(t, second, upTo, "a=wrong"); return nil }); !errors.Is(err, errBackupMismatch) {
 		t.Fatal(err)
 	}
-	if got, _ := PeekApplied(s.path + ".second"); got != index {
+	if got, _ := PeekAppliedPosition(s.path + ".second"); got != index {
 		t.Errorf("the second copy is at entry %d, want %d", got, index)
 	}
 }
@@ -130,7 +130,7 @@ func TestOpenLazy_FullyVerifiesOldFormatOnce(t *testing.T) {
 		if s = mustOpenLazy(t, s.path); s.IsFullyVerified() != wantFullVerify {
 			t.Errorf("read whole: %v, want %v", s.IsFullyVerified(), wantFullVerify)
 		}
-		must(t, s.Trim(t.Context()))
+		must(t, s.ReleaseUnusedPages(t.Context()))
 		must(t, s.Close())
 	}
 }
@@ -344,7 +344,7 @@ var treeRoundsFlag = flag.Int("turns", 60, "the flushes of TestFileReader_ReadsE
 // an unfinished backup copy does not replace the existing one.
 func TestAbortLongScans_EndsAllLongReads(t *testing.T) {
 	s := newStoreWithBackup(t)
-	index, _ := s.Applied()
+	index, _ := s.AppliedPosition()
 	for i := range uint64(4 * maxLeavesAfterAbort) {
 		mustApply(t, s, index+1+i, fmt.Sprintf("long%03d=%s", i, strings.Repeat("v", pageSize)))
 	}
@@ -361,7 +361,7 @@ func TestAbortLongScans_EndsAllLongReads(t *testing.T) {
 			t.Errorf("%s: got %v, want ErrClosed", name, err)
 		}
 	}
-	if got, _ := PeekApplied(s.path + ".second"); got != index {
+	if got, _ := PeekAppliedPosition(s.path + ".second"); got != index {
 		t.Errorf("the second copy is at entry %d, want %d", got, index)
 	}
 	must(t, s.View(func(r Reader) error { scanPairs(r, "long00", ""); return nil }))

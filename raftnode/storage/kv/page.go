@@ -21,7 +21,7 @@ func parsePage(b []byte) (p treePage, ok bool) {
 	}
 	flags := binary.LittleEndian.Uint16(b[8:])
 	p = treePage{b, int(binary.LittleEndian.Uint16(b[10:])), flags == leafPageFlag}
-	return p, pageHeaderSize+p.elementCount*elementHeaderSize <= len(b) && (p.isLeaf || flags == branchPageFlag && p.elementCount > 0) && p.elementCount == countFromFirstKeyOffset(b, p.isLeaf)
+	return p, pageHeaderSize+p.elementCount*elementHeaderSize <= len(b) && (p.isLeaf || flags == branchPageFlag && p.elementCount > 0) && p.elementCount == elementCountFromFirstKeyOffset(b, p.isLeaf)
 }
 
 // id returns the page ID. The ID is zero for an inline bucket, which is so small that it is stored
@@ -92,9 +92,9 @@ func (p treePage) checkLayout() error {
 	return nil
 }
 
-// countFromFirstKeyOffset derives the number of elements from the offset of the first key, which
+// elementCountFromFirstKeyOffset derives the number of elements from the offset of the first key, which
 // directly follows the last element header.
-func countFromFirstKeyOffset(b []byte, leaf bool) int {
+func elementCountFromFirstKeyOffset(b []byte, leaf bool) int {
 	if len(b) < pageHeaderSize+elementHeaderSize {
 		return 0
 	}

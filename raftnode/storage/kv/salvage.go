@@ -12,13 +12,14 @@ import (
 // SalvageResult describes a file that [Salvage] wrote.
 type SalvageResult struct {
 	Index, Term uint64 // of the last applied entry; zero if unknown
-	// Exact is true if the file contains exactly the state as of that entry. Otherwise records may
-	// be missing or outdated.
-	Exact bool
+	// IsExact is true if the file contains exactly the state as of the last applied entry.
+	// Otherwise records may be missing or outdated.
+	IsExact bool
 }
 
-// Salvage writes a valid state file to the path to, using whatever is readable in the files from.
-// These files are copies of the same state. They may be of any age, damaged or missing.
+// Salvage writes a valid state file, using whatever is readable in the source files. The to
+// argument is the path of the new file, and from lists the source files. These files are copies of
+// the same state. They may be of any age, damaged or missing.
 //
 // The newest copy takes precedence, and a single wrong byte in a record is corrected. Missing
 // records are taken from older copies, and as a last resort from unreferenced pages. If the result
@@ -39,7 +40,7 @@ func Salvage(to string, acceptable func(index, term uint64) bool, from ...string
 		if at := t.appliedPosition(); i > 0 && !acceptable(at.index, at.term) {
 			continue
 		}
-		if got, err := writeSalvagedFile(to, slices.Concat(trees[i:], trees[:i]), files); err != nil || got.Exact {
+		if got, err := writeSalvagedFile(to, slices.Concat(trees[i:], trees[:i]), files); err != nil || got.IsExact {
 			return got, err
 		}
 	}
@@ -63,9 +64,9 @@ func writeSalvagedFile(to string, trees []salvageTree, files []damagedFile) (Sal
 	return got, nil
 }
 
-// PeekApplied returns the index and term of the last applied entry that a file records, without
+// PeekAppliedPosition returns the index and term of the last applied entry that a file records, without
 // reading or verifying its data. It returns zeros if the position is unreadable.
-func PeekApplied(path string) (index, term uint64) {
+func PeekAppliedPosition(path string) (index, term uint64) {
 	file, err := os.Open(path)
 	if err != nil {
 		return 0, 0
@@ -216,7 +217,7 @@ func (s *salvager) fillGapsFromAllLeaves(f damagedFile) {
 // and flushes. It is meant for repairing a salvaged state.
 func (s *Store) ApplyRepair(index, term uint64, fn func(Writer) error) error {
 	s.mu.Lock()
-	s.applied, s.durable = raftPosition{}, raftPosition{}
+	s.appliedPosition, s.durablePosition = raftPosition{}, raftPosition{}
 	s.mu.Unlock()
 	if err := s.Apply(index, term, fn); err != nil {
 		return err

@@ -43,7 +43,7 @@ func (f damagedFile) readPage(id uint64) []byte {
 // respects.
 func looksLikePage(b []byte, id uint64) bool {
 	flags, count := binary.LittleEndian.Uint16(b[8:]), int(binary.LittleEndian.Uint16(b[10:]))
-	return binary.LittleEndian.Uint64(b) == id || (flags == leafPageFlag || flags == branchPageFlag) && count == countFromFirstKeyOffset(b, flags == leafPageFlag)
+	return binary.LittleEndian.Uint64(b) == id || (flags == leafPageFlag || flags == branchPageFlag) && count == elementCountFromFirstKeyOffset(b, flags == leafPageFlag)
 }
 
 // looksLikeBranch reports whether b is a branch page, by a majority of three indicators. These are
@@ -66,7 +66,7 @@ func looksLikeBranch(b []byte) bool {
 func guessElementCount(b []byte, leaf bool) int {
 	le := binary.LittleEndian
 	maxCount := (len(b) - pageHeaderSize) / elementHeaderSize
-	declared, derived := int(le.Uint16(b[10:])), countFromFirstKeyOffset(b, leaf)
+	declared, derived := int(le.Uint16(b[10:])), elementCountFromFirstKeyOffset(b, leaf)
 	if declared == derived || derived == 0 || derived > maxCount {
 		return min(declared, maxCount)
 	}

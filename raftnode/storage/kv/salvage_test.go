@@ -34,7 +34,7 @@ func sampleStateFile(t testing.TB, withSum bool) (file []byte, want map[uint64]s
 		want[uint64(i+1)] = dumpRecords(t, s)
 		at, _ := s.beginFlush()
 		must(t, s.finishFlush(at, s.update(func(tx *bolt.Tx) error {
-			if err := writeChanges(tx, s.inFlight, at, &s.checksumSum); err != nil || withSum {
+			if err := writeChanges(tx, s.flushingChanges, at, &s.checksumSum); err != nil || withSum {
 				return err
 			}
 			return tx.Bucket(metaBucket).Delete(checksumSumKey)
@@ -89,10 +89,10 @@ func TestSalvage_SingleWrongByte(t *testing.T) {
 			i++
 			got, have := salvageFiles(t, dir, b)
 			want := want[got.Index]
-			if got.Exact {
+			if got.IsExact {
 				exact++
 			}
-			if got.Index < 3 || got.Exact && have != want || strings.Count(have, "=") < strings.Count(want, "=")-1 {
+			if got.Index < 3 || got.IsExact && have != want || strings.Count(have, "=") < strings.Count(want, "=")-1 {
 				t.Errorf("sum %v, page %d byte %d: %+v with %d of %d records", withSum, at/pageSize, at%pageSize, got, strings.Count(have, "="), strings.Count(want, "="))
 			}
 		}
@@ -106,10 +106,10 @@ func TestSalvage_CombinesTwoDamagedFiles(t *testing.T) {
 	for _, withSum := range []bool{true, false} {
 		file, want := sampleStateFile(t, withSum)
 		a, b := bytes.ReplaceAll(file, []byte("key007"), []byte("######")), bytes.ReplaceAll(file, []byte("key100"), []byte("######"))
-		if got, _ := salvageFiles(t, t.TempDir(), a, a); got.Exact {
+		if got, _ := salvageFiles(t, t.TempDir(), a, a); got.IsExact {
 			t.Error("a record is missing, and nobody says so")
 		}
-		if got, have := salvageFiles(t, t.TempDir(), a, nil, b); !got.Exact || have != want[4] {
+		if got, have := salvageFiles(t, t.TempDir(), a, nil, b); !got.IsExact || have != want[4] {
 			t.Errorf("sum %v: %+v", withSum, got)
 		}
 	}
@@ -118,7 +118,7 @@ func TestSalvage_CombinesTwoDamagedFiles(t *testing.T) {
 func TestSalvage_WithoutMetaPages(t *testing.T) {
 	file, want := sampleStateFile(t, true)
 	clear(file[:2*pageSize])
-	if got, have := salvageFiles(t, t.TempDir(), file); !got.Exact || have != want[4] {
+	if got, have := salvageFiles(t, t.TempDir(), file); !got.IsExact || have != want[4] {
 		t.Errorf("%+v", got)
 	}
 }
@@ -131,7 +131,7 @@ func FuzzSalvage(f *testing.F) {
 	f.Fuzz(func(t *testing.T, at uint32, junk []byte, size uint32) {
 		b := bytes.Clone(file)
 		copy(b[at%uint32(len(b)):], junk)
-		if got, have := salvageFiles(t, t.TempDir(), b[:min(size, uint32(len(b)))]); got.Exact && have != want[got.Index] {
+		if got, have := salvageFiles(t, t.TempDir(), b[:min(size, uint32(len(b)))]); got.IsExact && have != want[got.Index] {
 			t.Error("called exact, and is not")
 		}
 	})

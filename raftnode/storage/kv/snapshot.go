@@ -235,7 +235,7 @@ func (s *Store) Replace(path string) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.pending, s.inFlight, s.fatalErr = new(changeSet), nil, nil
+	s.pendingChanges, s.flushingChanges, s.fatalErr = new(changeSet), nil, nil
 	if err := s.open(false); err != nil {
 		return fmt.Errorf("replace state file: %w", err)
 	}

@@ -51,18 +51,18 @@ type Store struct {
 	abortingScans atomic.Bool // see AbortLongScans
 	backup        backupCopy
 
-	sumHistory sumHistory
+	checksumSumHistory checksumSumHistory
 
-	flushMu     sync.Mutex    // serializes flushes; acquired before mu
-	checksumSum uint64        // of the records in the file; guarded by flushMu
-	backlog     backupBacklog // guarded by flushMu
+	flushMu       sync.Mutex    // serializes flushes; acquired before mu
+	checksumSum   uint64        // of the records in the file; guarded by flushMu
+	backupBacklog backupBacklog // guarded by flushMu
 
-	mu       sync.Mutex   // guards the fields below
-	pending  *changeSet   // applied, but not yet being flushed
-	inFlight *changeSet   // being written by Flush; nil otherwise
-	applied  raftPosition // invariant: applied >= durable
-	durable  raftPosition
-	fatalErr error // if set, all applies and flushes fail with this error
+	mu              sync.Mutex   // guards the fields below
+	pendingChanges  *changeSet   // applied, but not yet being flushed
+	flushingChanges *changeSet   // being written by Flush; nil otherwise
+	appliedPosition raftPosition // invariant: appliedPosition >= durablePosition
+	durablePosition raftPosition
+	fatalErr        error // if set, all applies and flushes fail with this error
 }
 
 // raftPosition identifies a raft entry by its index and term.
@@ -72,7 +72,7 @@ type raftPosition struct{ index, term uint64 }
 // reads and verifies the whole file. If the file is damaged, Open returns [ErrDamaged] and leaves
 // the file unchanged.
 func Open(path string) (*Store, error) {
-	s := &Store{path: path, pending: new(changeSet)}
+	s := &Store{path: path, pendingChanges: new(changeSet)}
 	if err := s.open(false); err != nil {
 		return nil, fmt.Errorf("open state file: %w", err)
 	}
@@ -112,9 +112,9 @@ func (s *Store) open(lazy bool) error {
 		return errors.Join(err, db.Close())
 	}
 	db.AllocSize = fileGrowthStep
-	s.sumHistory.reset(at.index, sum)
-	s.db, s.applied, s.durable = db, at, at
-	s.file, s.checksumSum, s.backlog = file, sum, newBackupBacklog(at, sum)
+	s.checksumSumHistory.reset(at.index, sum)
+	s.db, s.appliedPosition, s.durablePosition = db, at, at
+	s.file, s.checksumSum, s.backupBacklog = file, sum, newBackupBacklog(at, sum)
 	return nil
 }
 
@@ -226,11 +226,11 @@ func writePosition(tx *bolt.Tx, at raftPosition, sum uint64) error {
 	return errors.Join(meta.Put(appliedKey, withChecksum(appliedKey, b)), meta.Put(checksumSumKey, withChecksum(checksumSumKey, binary.BigEndian.AppendUint64(b, sum))))
 }
 
-// Applied returns the index and term of the last applied entry, whether or not it has been flushed.
-func (s *Store) Applied() (index, term uint64) {
+// AppliedPosition returns the index and term of the last applied entry, whether or not it has been flushed.
+func (s *Store) AppliedPosition() (index, term uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.applied.index, s.applied.term
+	return s.appliedPosition.index, s.appliedPosition.term
 }
 
 // DurableIndex returns the index of the last entry whose effects are on disk. The raft log may be
@@ -238,14 +238,14 @@ func (s *Store) Applied() (index, term uint64) {
 func (s *Store) DurableIndex() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.durable.index
+	return s.durablePosition.index
 }
 
 // PendingKeyCount returns the number of changed keys that are waiting for [Store.Flush].
 func (s *Store) PendingKeyCount() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.pending.Len()
+	return s.pendingChanges.Len()
 }
 
 // Apply calls fn to apply the raft entry at index. It keeps all of fn's writes, or none of them if
@@ -263,12 +263,12 @@ func (s *Store) apply(index, term uint64, fn func(Writer) error) error {
 	if err := s.checkUsable(); err != nil {
 		return err
 	}
-	if index <= s.applied.index {
-		return fmt.Errorf("apply entry %d after entry %d", index, s.applied.index)
+	if index <= s.appliedPosition.index {
+		return fmt.Errorf("apply entry %d after entry %d", index, s.appliedPosition.index)
 	}
 	var written *Layer
 	var sumDelta uint64
-	err := s.readWithChanges(s.pending, func(r Reader) error {
+	err := s.readWithChanges(s.pendingChanges, func(r Reader) error {
 		written = NewLayer(r)
 		err := fn(written)
 		sumDelta = written.checksumSumDelta()
@@ -278,11 +278,11 @@ func (s *Store) apply(index, term uint64, fn func(Writer) error) error {
 		return err
 	}
 	written.changes.Scan(func(k string, v []byte) bool {
-		s.pending.Set(k, v)
+		s.pendingChanges.Set(k, v)
 		return true
 	})
-	s.applied = raftPosition{index, term}
-	s.sumHistory.add(index, sumDelta)
+	s.appliedPosition = raftPosition{index, term}
+	s.checksumSumHistory.add(index, sumDelta)
 	return nil
 }
 
@@ -327,7 +327,7 @@ func (s *Store) beginLayeredRead(top *changeSet, aborting *atomic.Bool) (*bolt.T
 		}
 		return nil, nil, err
 	}
-	for _, c := range []*changeSet{s.inFlight, top} {
+	for _, c := range []*changeSet{s.flushingChanges, top} {
 		if c != nil && c.Len() > 0 {
 			r = &Layer{r, c}
 		}
@@ -356,8 +356,8 @@ func (s *Store) ViewWithPosition(fn func(r Reader, index, term uint64) error) er
 		return ErrClosed
 	}
 	s.mu.Lock()
-	at := s.applied
-	tx, r, err := s.beginLayeredRead(s.pending.Copy(), &s.abortingScans)
+	at := s.appliedPosition
+	tx, r, err := s.beginLayeredRead(s.pendingChanges.Copy(), &s.abortingScans)
 	s.mu.Unlock()
 	if err != nil {
 		return s.reportIfDamaged(err)
@@ -386,9 +386,9 @@ func (s *Store) flushLocked() error {
 		return err
 	}
 	sum := s.checksumSum
-	if err = s.update(func(tx *bolt.Tx) error { return writeChanges(tx, s.inFlight, at, &sum) }); err == nil {
+	if err = s.update(func(tx *bolt.Tx) error { return writeChanges(tx, s.flushingChanges, at, &sum) }); err == nil {
 		s.checksumSum = sum
-		s.backlog.add(s.inFlight)
+		s.backupBacklog.add(s.flushingChanges)
 	}
 	if isDiskFull(err) {
 		err = fmt.Errorf("%w: %v", ErrDiskFull, err)
@@ -396,37 +396,37 @@ func (s *Store) flushLocked() error {
 	return s.finishFlush(at, err)
 }
 
-// beginFlush moves the pending changes to inFlight and returns the applied position. It returns the
-// zero position if there is nothing to flush.
+// beginFlush moves the pending changes to flushingChanges and returns the applied position. It
+// returns the zero position if there is nothing to flush.
 func (s *Store) beginFlush() (raftPosition, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.checkUsable(); err != nil {
 		return raftPosition{}, err
 	}
-	if s.applied == s.durable {
+	if s.appliedPosition == s.durablePosition {
 		return raftPosition{}, nil
 	}
-	s.inFlight, s.pending = s.pending, new(changeSet)
-	return s.applied, nil
+	s.flushingChanges, s.pendingChanges = s.pendingChanges, new(changeSet)
+	return s.appliedPosition, nil
 }
 
-// finishFlush completes a flush that ended with err. After a success, the changes in inFlight are
-// durable. After a failure, they become pending again.
+// finishFlush completes a flush that ended with err. After a success, the changes in
+// flushingChanges are durable. After a failure, they become pending again.
 func (s *Store) finishFlush(at raftPosition, err error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	inFlight := s.inFlight
-	s.inFlight = nil
+	inFlight := s.flushingChanges
+	s.flushingChanges = nil
 	if err == nil {
-		s.durable = at
+		s.durablePosition = at
 		return nil
 	}
-	s.pending.Scan(func(k string, v []byte) bool {
+	s.pendingChanges.Scan(func(k string, v []byte) bool {
 		inFlight.Set(k, v)
 		return true
 	})
-	s.pending = inFlight
+	s.pendingChanges = inFlight
 	err = fmt.Errorf("flush state file: %w", err)
 	if !errors.Is(err, ErrDiskFull) {
 		s.fatalErr = err

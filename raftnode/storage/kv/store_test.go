@@ -73,14 +73,14 @@ func TestFlush_StoresAppliedIndexWithData(t *testing.T) {
 		t.Fatal(err)
 	}
 	again := mustOpenStore(t, lost)
-	if index, term := again.Applied(); index != 5 || term != 7 || dumpRecords(t, again) != "a=1" {
+	if index, term := again.AppliedPosition(); index != 5 || term != 7 || dumpRecords(t, again) != "a=1" {
 		t.Errorf("got index %d, term %d, %q", index, term, dumpRecords(t, again))
 	}
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
 	again = mustOpenStore(t, path)
-	if index, _ := again.Applied(); index != 9 || dumpRecords(t, again) != "a=1 b=2" {
+	if index, _ := again.AppliedPosition(); index != 9 || dumpRecords(t, again) != "a=1 b=2" {
 		t.Errorf("after close: got index %d, %q", index, dumpRecords(t, again))
 	}
 }
@@ -96,7 +96,7 @@ func TestApply_IsAtomic(t *testing.T) {
 	if !errors.Is(err, boom) {
 		t.Errorf("got %v, want boom", err)
 	}
-	if index, _ := s.Applied(); index != 1 || dumpRecords(t, s) != "a=1" {
+	if index, _ := s.AppliedPosition(); index != 1 || dumpRecords(t, s) != "a=1" {
 		t.Errorf("got index %d, %q", index, dumpRecords(t, s))
 	}
 	if err := s.Apply(1, 1, func(Writer) error { return nil }); err == nil {
@@ -306,7 +306,7 @@ func TestReplace_InstallsSnapshot(t *testing.T) {
 	if err := b.Replace(file); err != nil {
 		t.Fatal(err)
 	}
-	if index, term := b.Applied(); index != 40 || term != 7 || b.DurableIndex() != 40 || b.PendingKeyCount() != 0 {
+	if index, term := b.AppliedPosition(); index != 40 || term != 7 || b.DurableIndex() != 40 || b.PendingKeyCount() != 0 {
 		t.Errorf("got %d, %d, durable %d, pending %d", index, term, b.DurableIndex(), b.PendingKeyCount())
 	}
 	if dumpRecords(t, a) != dumpRecords(t, b) {

@@ -6,42 +6,42 @@ import (
 	"sync"
 )
 
-// minSumHistoryLen is the minimum number of recent entries for which the checksum sum is
+// minChecksumSumHistoryLen is the minimum number of recent entries for which the checksum sum is
 // remembered.
-const minSumHistoryLen = 512
+const minChecksumSumHistoryLen = 512
 
-// sumHistory records the sum of all record checksums after each recent entry. It has its own lock,
+// checksumSumHistory records the sum of all record checksums after each recent entry. It has its own lock,
 // so that queries never wait for the disk.
-type sumHistory struct {
+type checksumSumHistory struct {
 	mu      sync.Mutex
-	entries []sumHistoryEntry // by ascending index; never empty once the store is open
+	entries []checksumSumHistoryEntry // by ascending index; never empty once the store is open
 }
 
-type sumHistoryEntry struct{ index, sum uint64 }
+type checksumSumHistoryEntry struct{ index, sum uint64 }
 
-func (t *sumHistory) reset(index, sum uint64) {
+func (t *checksumSumHistory) reset(index, sum uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.entries = []sumHistoryEntry{{index, sum}}
+	t.entries = []checksumSumHistoryEntry{{index, sum}}
 }
 
-func (t *sumHistory) add(index, sumDelta uint64) {
+func (t *checksumSumHistory) add(index, sumDelta uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if len(t.entries) == 2*minSumHistoryLen {
-		t.entries = slices.Delete(t.entries, 0, minSumHistoryLen)
+	if len(t.entries) == 2*minChecksumSumHistoryLen {
+		t.entries = slices.Delete(t.entries, 0, minChecksumSumHistoryLen)
 	}
-	t.entries = append(t.entries, sumHistoryEntry{index, t.entries[len(t.entries)-1].sum + sumDelta})
+	t.entries = append(t.entries, checksumSumHistoryEntry{index, t.entries[len(t.entries)-1].sum + sumDelta})
 }
 
 // ChecksumSumAt returns the sum of all record checksums as it was after the entry at index. It
 // returns false unless that entry is one of the most recent since the file was opened. Equal states
 // have equal sums on every box. Different states have equal sums once in 2³² cases.
 func (s *Store) ChecksumSumAt(index uint64) (uint64, bool) {
-	t := &s.sumHistory
+	t := &s.checksumSumHistory
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	i, ok := slices.BinarySearchFunc(t.entries, index, func(s sumHistoryEntry, index uint64) int { return cmp.Compare(s.index, index) })
+	i, ok := slices.BinarySearchFunc(t.entries, index, func(s checksumSumHistoryEntry, index uint64) int { return cmp.Compare(s.index, index) })
 	if !ok {
 		return 0, false
 	}

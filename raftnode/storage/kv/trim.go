@@ -11,12 +11,12 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// Trim returns the file's unused pages to the file system by punching holes, because a bbolt file
-// never shrinks. It also trims the backup copy.
+// ReleaseUnusedPages returns the file's unused pages to the file system by punching holes, because
+// a bbolt file never shrinks. It does the same for the backup copy.
 //
-// Trim reads the whole file. [Store.Flush] waits in the meantime, but readers do not.
+// The method reads the whole file. [Store.Flush] waits in the meantime, but readers do not.
 // [errors.ErrUnsupported] means that the file system does not support holes.
-func (s *Store) Trim(ctx context.Context) error {
+func (s *Store) ReleaseUnusedPages(ctx context.Context) error {
 	if err := s.trimFile(ctx); err != nil {
 		return s.reportIfDamaged(err)
 	}

@@ -28,7 +28,7 @@ func TestTrim_FreesDiskSpaceAndKeepsData(t *testing.T) {
 		t.Fatalf("beside a reader, who may see older pages: %v", err)
 	}
 	var st syscall.Stat_t
-	if err := errors.Join(s.Trim(t.Context()), syscall.Stat(s.path, &st)); err != nil || st.Blocks*512 > 1_000_000 {
+	if err := errors.Join(s.ReleaseUnusedPages(t.Context()), syscall.Stat(s.path, &st)); err != nil || st.Blocks*512 > 1_000_000 {
 		t.Fatalf("%d bytes on the disk for 320,000 of 3,200,000: %v", st.Blocks*512, err)
 	}
 	mustApply(t, s, 3, large[:1]...) // writes into a punched hole

@@ -99,7 +99,7 @@ func (b *builder) build(ctx context.Context, r io.Reader) (Content, error) {
 			return Content{}, err
 		}
 		if atEOF {
-			return Content{Size: size, Depth: 1, Chunks: b.listChunkHashes}, nil
+			return Content{Size: size, HashListDepth: 1, Chunks: b.listChunkHashes}, nil
 		}
 	}
 }

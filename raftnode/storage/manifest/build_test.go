@@ -79,7 +79,7 @@ func TestBuild_UsesLittleMemoryFor4GiB(t *testing.T) {
 	runtime.ReadMemStats(&before)
 	c, err := Build(t.Context(), newZeroReader(size), put)
 	runtime.ReadMemStats(&after)
-	if err != nil || c.Validate() != nil || c.Size != size || c.Depth != 1 {
+	if err != nil || c.Validate() != nil || c.Size != size || c.HashListDepth != 1 {
 		t.Fatalf("%v, %v", c, err)
 	}
 	if got, want := <-calls, 4096+1+1; got != want {

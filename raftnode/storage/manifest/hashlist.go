@@ -50,7 +50,7 @@ func Walk(ctx context.Context, c Content, get func(context.Context, chunk.Hash) 
 			return
 		}
 		for k, h := range c.Chunks {
-			if !yield(h, nil) || c.Depth == 1 && !walkHashList(ctx, c, k, get, yield) {
+			if !yield(h, nil) || c.HashListDepth == 1 && !walkHashList(ctx, c, k, get, yield) {
 				return
 			}
 		}

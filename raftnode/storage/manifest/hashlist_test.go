@@ -32,7 +32,7 @@ func TestWalk_VisitsEveryChunk(t *testing.T) {
 }
 
 func TestWalk_ReportsUnreadableHashLists(t *testing.T) {
-	c := Content{Size: int64(HashesPerList+1) * chunk.MaxSize, Depth: 1, Chunks: []chunk.Hash{{1}, {2}}}
+	c := Content{Size: int64(HashesPerList+1) * chunk.MaxSize, HashListDepth: 1, Chunks: []chunk.Hash{{1}, {2}}}
 	m := newMemChunkStore()
 	m.chunks[chunk.Hash{2}] = appendHashList(nil, []chunk.Hash{{3}})
 	var seen []chunk.Hash

@@ -38,9 +38,9 @@ var ErrInvalidContent = errors.New("manifest: not a valid content")
 type Content struct {
 	// Size is the length of the file in bytes.
 	Size int64 `cbor:"1,keyasint,omitempty"`
-	// Depth is 0 if Chunks refers to the file's data chunks. It is 1 if Chunks refers to hash
+	// HashListDepth is 0 if Chunks refers to the file's data chunks. It is 1 if Chunks refers to hash
 	// lists, each of which is the concatenation of up to HashesPerList data chunk hashes.
-	Depth uint8 `cbor:"2,keyasint,omitempty"`
+	HashListDepth uint8 `cbor:"2,keyasint,omitempty"`
 	// Chunks holds at most MaxHashes hashes. It is empty for a file of up to MaxInlineSize bytes.
 	Chunks []chunk.Hash `cbor:"3,keyasint,omitempty"`
 	// Inline holds the entire file if the file has at most MaxInlineSize bytes.
@@ -54,7 +54,7 @@ func (c Content) Validate() error {
 		return fmt.Errorf("%w: %d bytes", ErrInvalidContent, c.Size)
 	}
 	if c.Size <= MaxInlineSize {
-		if int64(len(c.Inline)) != c.Size || len(c.Chunks) != 0 || c.Depth != 0 {
+		if int64(len(c.Inline)) != c.Size || len(c.Chunks) != 0 || c.HashListDepth != 0 {
 			return fmt.Errorf("%w: %d bytes, %d inline, %d chunks", ErrInvalidContent, c.Size, len(c.Inline), len(c.Chunks))
 		}
 		return nil
@@ -63,15 +63,15 @@ func (c Content) Validate() error {
 	if want > MaxHashes {
 		want, depth = ceilDiv(want, int64(HashesPerList)), 1
 	}
-	if int64(len(c.Chunks)) != want || c.Depth != depth || len(c.Inline) != 0 {
-		return fmt.Errorf("%w: %d bytes in %d chunks of depth %d, %d inline", ErrInvalidContent, c.Size, len(c.Chunks), c.Depth, len(c.Inline))
+	if int64(len(c.Chunks)) != want || c.HashListDepth != depth || len(c.Inline) != 0 {
+		return fmt.Errorf("%w: %d bytes in %d chunks of depth %d, %d inline", ErrInvalidContent, c.Size, len(c.Chunks), c.HashListDepth, len(c.Inline))
 	}
 	return nil
 }
 
 // Equal reports whether c and d describe the same bytes.
 func (c Content) Equal(d Content) bool {
-	return c.Size == d.Size && c.Depth == d.Depth && slices.Equal(c.Chunks, d.Chunks) && bytes.Equal(c.Inline, d.Inline)
+	return c.Size == d.Size && c.HashListDepth == d.HashListDepth && slices.Equal(c.Chunks, d.Chunks) && bytes.Equal(c.Inline, d.Inline)
 }
 
 // dataChunkCount returns the number of data chunks needed to hold size bytes.

@@ -269,7 +269,7 @@ func (r *Reader) loadChunk(i int64) ([]byte, error) {
 // dataChunkHash returns the hash of the i-th data chunk. It fetches the chunk's hash list if
 // necessary.
 func (r *Reader) dataChunkHash(i int64) (chunk.Hash, error) {
-	if r.content.Depth == 0 {
+	if r.content.HashListDepth == 0 {
 		return r.content.Chunks[i], nil
 	}
 	r.listMu.Lock()

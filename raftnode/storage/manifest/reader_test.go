@@ -138,7 +138,7 @@ func TestReader_RejectsInconsistentContent(t *testing.T) {
 	for name, c := range map[string]Content{
 		"not valid":     {Size: 5},
 		"chunk short":   {Size: chunk.MaxSize, Chunks: []chunk.Hash{short}},
-		"listing short": {Size: (MaxHashes + 1) * chunk.MaxSize, Depth: 1, Chunks: []chunk.Hash{short}},
+		"listing short": {Size: (MaxHashes + 1) * chunk.MaxSize, HashListDepth: 1, Chunks: []chunk.Hash{short}},
 	} {
 		r := Open(t.Context(), c, m.get)
 		if _, err := r.Read(make([]byte, 1)); !errors.Is(err, ErrInvalidContent) {

@@ -94,7 +94,7 @@ func TestLog_SurvivesPowerCutAtEveryOperation(t *testing.T) {
 			t.Run(fmt.Sprintf("%d/%d", seed, n), func(t *testing.T) {
 				d := vfstest.New(seed<<32 + uint64(n))
 				d.SetGarbageOnPowerCut(n%2 == 0)
-				d.CutPowerAt(n)
+				d.CutPowerAtOperation(n)
 				want := logModel{}
 				for round := 1; round <= 4; round++ {
 					w, err := runWorkload(d, seed+uint64(round-1), want, true)
@@ -102,13 +102,13 @@ func TestLog_SurvivesPowerCutAtEveryOperation(t *testing.T) {
 						t.Fatal(err)
 					}
 					d.Restart()
-					d.CutPowerAt(1 + (n+round*round)%5) // cuts the power during recovery
+					d.CutPowerAtOperation(1 + (n+round*round)%5) // cuts the power during recovery
 					if _, err := Open(testConfig(d)); err != nil && !errors.Is(err, vfstest.ErrPowerCut) {
 						t.Fatal(err)
 					}
 					d.Restart()
 					want = checkRecovery(t, d, w)
-					d.CutPowerAt(1 + (n*round)%total)
+					d.CutPowerAtOperation(1 + (n*round)%total)
 				}
 			})
 		}
@@ -126,7 +126,7 @@ func TestLog_SurvivesIOErrorAtEveryOperation(t *testing.T) {
 			for n := 1; n <= total; n += faultStride() {
 				t.Run(fmt.Sprintf("%v/%d/%d", failure, seed, n), func(t *testing.T) {
 					d := vfstest.New(seed<<32 + uint64(n))
-					d.FailAt(n, failure)
+					d.FailAtOperation(n, failure)
 					w, err := runWorkload(d, seed, logModel{}, true)
 					if err != nil && !errors.Is(err, failure) {
 						t.Fatal(err)

@@ -20,7 +20,7 @@ func TestLog_SurvivesKillAtEveryOperation(t *testing.T) {
 		for n := 1; n <= total; n += faultStride() {
 			t.Run(fmt.Sprintf("%d/%d", seed, n), func(t *testing.T) {
 				d := vfstest.New(seed<<32 + uint64(n))
-				d.CutPowerAt(n)
+				d.CutPowerAtOperation(n)
 				w, err := runWorkload(d, seed, logModel{}, true)
 				if err != nil && !errors.Is(err, vfstest.ErrPowerCut) {
 					t.Fatal(err)
@@ -43,12 +43,12 @@ func TestOpen_SurvivesPowerCutAfterIOError(t *testing.T) {
 		for n := 1; n <= total; n += faultStride() {
 			for cut := 1; cut <= 4; cut++ {
 				d := vfstest.New(seed<<32 + uint64(n))
-				d.FailAt(n, os.ErrInvalid)
+				d.FailAtOperation(n, os.ErrInvalid)
 				w, err := runWorkload(d, seed, logModel{}, true)
 				if err == nil {
 					break // the log did not depend on the failed operation
 				}
-				d.CutPowerAt(cut)
+				d.CutPowerAtOperation(cut)
 				if l, err := Open(testConfig(d)); err == nil {
 					l.Close()
 				}
@@ -84,7 +84,7 @@ func neededBatchRanges(t *testing.T, d *vfstest.Disk) []batchRange {
 		sc, err := probe.scanSegment(s)
 		must(t, err)
 		for i, b := range sc.batches {
-			if b.contiguous && b.offset < s.endOffset {
+			if b.isContiguous && b.offset < s.endOffset {
 				ranges = append(ranges, batchRange{s.name, s.seq, b.offset, b.offset + batchHeaderSize + b.payloadSize, s == newest.segment && i == len(newest.batches)-1})
 			}
 		}
@@ -246,7 +246,7 @@ func TestStorage_DetectsCorruptionAfterOpen(t *testing.T) {
 	for i := range uint64(4) {
 		must(t, l.commitBatch([]Write{{Shard: 1, Entries: makeEntries(1+i, 1, 1, 400)}}))
 	}
-	at := l.shards[1].slots[0]
+	at := l.shards[1].entrySlots[0]
 	if at.cachedEntry != nil {
 		t.Fatal("still in memory")
 	}

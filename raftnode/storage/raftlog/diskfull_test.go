@@ -20,7 +20,7 @@ func writeUntilDiskFull(t *testing.T, l *Log, size int) (n uint64, results chan 
 	t.Helper()
 	results = make(chan error, 1000)
 	for n = 1; n < 1000; n++ {
-		l.Submit(Write{Shard: 1, Entries: makeEntries(n, 1, 1, size), HardState: makeHardState(1, 1, 0), Done: func(err error) { results <- err }})
+		l.Submit(Write{Shard: 1, Entries: makeEntries(n, 1, 1, size), HardState: makeHardState(1, 1, 0), OnDone: func(err error) { results <- err }})
 		synctest.Wait()
 		if l.IsDiskFull() {
 			return n, results

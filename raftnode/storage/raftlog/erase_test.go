@@ -61,7 +61,7 @@ func TestErase_SurvivesAPowerCutAnywhere(t *testing.T) {
 			w, err := runWorkload(d, seed, logModel{}, false)
 			must(t, err)
 			w.pendingModel = w.ackedModel
-			d.CutPowerAt(n)
+			d.CutPowerAtOperation(n)
 			erased = w.log.eraseSegments(t.Context(), make(chan error, 1)) == nil && !d.IsPoweredOff()
 			d.CutPower()
 			d.Restart()

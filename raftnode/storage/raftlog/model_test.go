@@ -134,7 +134,7 @@ func (w *randomWorkload) commitRandomBatch() error {
 	}
 	var failed error
 	for i := range ws {
-		ws[i].Done = func(err error) { failed = errors.Join(failed, err) }
+		ws[i].OnDone = func(err error) { failed = errors.Join(failed, err) }
 	}
 	if err := w.log.commitBatch(ws); err != nil {
 		w.log.stop(err)

@@ -166,7 +166,7 @@ func (n *testCluster) runRandomStep(withFaults bool) {
 	case k < 60 && withFaults:
 		_ = m.rawNode.Propose(slices.Repeat([]byte{byte(n.rng.Uint32())}, 1+n.rng.IntN(300))) // fails if there is no leader
 	case k < 61 && withFaults:
-		m.disk.CutPowerAt(1 + n.rng.IntN(6))
+		m.disk.CutPowerAtOperation(1 + n.rng.IntN(6))
 	case k < 62 && withFaults:
 		m.crashAndRestart()
 	}

@@ -153,7 +153,7 @@ type Write struct {
 	Snapshot    *raftpb.SnapshotMetadata // drops all entries; the log starts after its index
 	Entries     []*raftpb.Entry          // contiguous; replace entries from their first index on
 	HardState   *raftpb.HardState        // nil means unchanged
-	Done        func(error)              // receives the result; may be nil
+	OnDone      func(error)              // receives the result; may be nil
 }
 
 // Log is an open write-ahead log that all shards of a box share. All methods are safe for
@@ -185,7 +185,7 @@ type Log struct {
 
 	queueMu     sync.Mutex // guards the fields below; no other lock is acquired under it
 	writeQueue  []Write
-	queueSignal chan struct{} // signals Run that queue has writes; capacity 1
+	queueSignal chan struct{} // tells Run that writeQueue has writes; capacity 1
 	stopErr     error         // set once; Submit then rejects all writes
 }
 
@@ -223,9 +223,9 @@ func (l *Log) Run(ctx context.Context) error {
 // Submit queues a write and returns immediately. The writes of one shard are executed in order. The
 // caller must not modify the entries afterwards.
 //
-// Run's goroutine calls w.Done when the write is durable and visible in Storage, or when the write
-// has failed. If the log has already stopped, Submit calls w.Done on the caller's goroutine with
-// ErrStopped. Done must not block for long.
+// Run's goroutine calls w.OnDone when the write is durable and visible in Storage, or when the
+// write has failed. If the log has already stopped, Submit calls w.OnDone on the caller's goroutine
+// with ErrStopped. OnDone must not block for long.
 //
 // A write that only raises the commit index completes without a sync and becomes durable with the
 // next batch. Raft does not require that sync (see raft.MustSync), and it would make each commit
@@ -248,8 +248,8 @@ func (l *Log) Submit(w Write) {
 }
 
 func (w Write) reportResult(err error) {
-	if w.Done != nil {
-		w.Done(err)
+	if w.OnDone != nil {
+		w.OnDone(err)
 	}
 }
 

@@ -54,7 +54,7 @@ func startLog(t testing.TB, l *Log) (stop func()) {
 func submitAndWait(l *Log, ws ...Write) error {
 	errs := make(chan error, len(ws))
 	for _, w := range ws {
-		w.Done = func(err error) { errs <- err }
+		w.OnDone = func(err error) { errs <- err }
 		l.Submit(w)
 	}
 	var all []error

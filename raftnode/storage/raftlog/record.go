@@ -32,10 +32,10 @@ const (
 	kindSnapshot recordKind = 3
 	// kindDeleteShard deletes all data of a shard. It uses Shard.
 	kindDeleteShard recordKind = 4
-	// kindShardRange gives a shard's index range in a checkpoint. It uses Shard and LastIndex, and
+	// kindShardIndexRange gives a shard's index range in a checkpoint. It uses Shard and LastIndex, and
 	// Index and Term for the position before the first entry.
-	kindShardRange recordKind = 5
-	// kindSegmentRef lists a segment that is still needed in a checkpoint. It uses SegmentSeq,
+	kindShardIndexRange recordKind = 5
+	// kindSegmentRef lists, in a checkpoint, a segment that is still needed. It uses SegmentSeq,
 	// SegmentID and SegmentEnd.
 	kindSegmentRef recordKind = 6
 	// kindCarriedEntry is an entry that a checkpoint carries forward. It uses the same fields as
@@ -105,8 +105,8 @@ func (id segmentID) initialCRC() uint32 {
 type batchHeader struct {
 	segmentID   segmentID
 	segmentSeq  uint64
-	offset      int64       // of the header within its segment
-	payloadSize int64       // payloadSize of the records, without header and padding
+	offset      int64       // offset of the header within its segment
+	payloadSize int64       // size of the records, without header and padding
 	syncedPos   logPosition // the log was synced up to here at the time of writing
 	prevCRC     uint32      // CRC at the end of the previous batch
 }

@@ -83,16 +83,16 @@ func (l *Log) recoverFromDisk() error {
 // segmentScan is the result of reading one segment file.
 type segmentScan struct {
 	*segment
-	batches      []scannedBatch // all batches that pass verification
-	end          int64          // end offset of the contiguous batches
-	maxSyncedPos logPosition    // highest synced position in any header of the file
+	batches             []scannedBatch // all batches that pass verification
+	contiguousEndOffset int64          // contiguousEndOffset offset of the contiguous batches
+	maxSyncedPos        logPosition    // highest synced position in any header of the file
 }
 
 // scannedBatch is a verified batch that was read from a segment file.
 type scannedBatch struct {
 	batchHeader
-	records    []locatedRecord
-	contiguous bool // all earlier batches in the segment are valid
+	records      []locatedRecord
+	isContiguous bool // all earlier batches in the segment are valid
 }
 
 // scanSegment reads an entire segment file. It continues past invalid batches.
@@ -122,7 +122,7 @@ func (l *Log) scanSegment(s *segment) (*segmentScan, error) {
 		sc.batches = append(sc.batches, scannedBatch{h, records, contiguous})
 		off, prevCRC = h.endOffset(), end
 		if contiguous {
-			sc.end = off
+			sc.contiguousEndOffset = off
 		}
 	}
 	return sc, nil
@@ -166,7 +166,7 @@ func (l *Log) findNewestSegment() (*segmentScan, error) {
 		if sc.maxSyncedPos.isAfter(maxSyncedPos) {
 			maxSyncedPos, syncedPosFile = sc.maxSyncedPos, s.name
 		}
-		if sc.end > 0 {
+		if sc.contiguousEndOffset > 0 {
 			newest = sc
 		}
 	}
@@ -177,20 +177,20 @@ func (l *Log) findNewestSegment() (*segmentScan, error) {
 		return nil, &DamagedError{File: syncedPosFile}
 	case maxSyncedPos.segmentSeq > newest.seq: // a newer segment has lost its checkpoint
 		return nil, &DamagedError{File: syncedPosFile}
-	case maxSyncedPos.isAfter(logPosition{newest.seq, newest.end}):
-		return nil, &DamagedError{File: newest.name, Offset: newest.end, Shards: newest.referencedShards()}
+	case maxSyncedPos.isAfter(logPosition{newest.seq, newest.contiguousEndOffset}):
+		return nil, &DamagedError{File: newest.name, Offset: newest.contiguousEndOffset, Shards: newest.referencedShards()}
 	}
-	newest.batches = slices.DeleteFunc(newest.batches, func(b scannedBatch) bool { return !b.contiguous })
+	newest.batches = slices.DeleteFunc(newest.batches, func(b scannedBatch) bool { return !b.isContiguous })
 	l.spareSegments = slices.DeleteFunc(l.spareSegments, func(s *segment) bool { return s == newest.segment })
 	l.activeSegment = newest.segment
-	l.activeSegment.endOffset = newest.end
+	l.activeSegment.endOffset = newest.contiguousEndOffset
 	return newest, nil
 }
 
 // referencedShards returns the shards that occur in the segment's checkpoint and readable batches.
 // It returns nil if the segment has no valid checkpoint.
 func (sc *segmentScan) referencedShards() []ident.ShardID {
-	if sc.end == 0 {
+	if sc.contiguousEndOffset == 0 {
 		return nil
 	}
 	ids := map[ident.ShardID]bool{}
@@ -225,7 +225,7 @@ func (l *Log) replay(newest *segmentScan) error {
 	slots.addRecords(newest.segment, first.records)
 	for _, r := range first.records {
 		switch r.Kind {
-		case kindShardRange:
+		case kindShardIndexRange:
 			l.shardStorageLocked(r.Shard).restoreFromCheckpoint(&r.record, slots[r.Shard], damage)
 		case kindHardState:
 			l.shardStorageLocked(r.Shard).hardState = hardState{r.Term, r.Vote, r.Commit}
@@ -274,8 +274,8 @@ func (l *Log) replayListedSegments(checkpoint []locatedRecord, slots entrySlotsB
 		if err != nil {
 			return nil, err
 		}
-		if sc.end < r.SegmentEnd {
-			d.DamagedError, d.maxDamagedSeq = &DamagedError{File: s.name, Offset: sc.end}, r.SegmentSeq
+		if sc.contiguousEndOffset < r.SegmentEnd {
+			d.DamagedError, d.maxDamagedSeq = &DamagedError{File: s.name, Offset: sc.contiguousEndOffset}, r.SegmentSeq
 		}
 		for _, b := range sc.batches {
 			if b.endOffset() <= r.SegmentEnd {
@@ -296,7 +296,7 @@ func (l *Log) retainPreviousCheckpoint(seq uint64) error {
 		return nil
 	}
 	sc, err := l.scanSegment(previous)
-	if err != nil || sc.end == 0 {
+	if err != nil || sc.contiguousEndOffset == 0 {
 		return err
 	}
 	l.retainSegment(previous)

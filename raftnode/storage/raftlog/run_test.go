@@ -24,7 +24,7 @@ func TestRun_StopsPermanentlyAfterIOError(t *testing.T) {
 		ended := make(chan error, 1)
 		go func() { ended <- l.Run(t.Context()) }()
 		must(t, submitAndWait(l, Write{Shard: 1, Entries: makeEntries(1, 1, 1, 9)}))
-		d.FailAt(1+n, failure) // fails the write in the first round and the sync in the second
+		d.FailAtOperation(1+n, failure) // fails the write in the first round and the sync in the second
 		err := submitAndWait(l, Write{Shard: 1, Entries: makeEntries(2, 1, 1, 9)})
 		if !errors.Is(err, ErrStopped) || !errors.Is(err, failure) || vfs.IsDiskFull(err) != (failure == syscall.ENOSPC) {
 			t.Errorf("%v: %v", failure, err)
@@ -49,7 +49,7 @@ func TestRun_StopsPermanentlyAfterIOError(t *testing.T) {
 func TestClose_FailsQueuedWrites(t *testing.T) {
 	l := mustOpen(t, testConfig(vfstest.New(1)))
 	var got error
-	l.Submit(Write{Shard: 1, HardState: makeHardState(1, 1, 0), Done: func(err error) { got = err }})
+	l.Submit(Write{Shard: 1, HardState: makeHardState(1, 1, 0), OnDone: func(err error) { got = err }})
 	must(t, l.Close())
 	if !errors.Is(got, ErrStopped) {
 		t.Errorf("queued write: %v", got)
@@ -61,7 +61,7 @@ func TestRun_FlushesQueueOnCleanStop(t *testing.T) {
 	cfg := testConfig(vfstest.New(1))
 	l := mustOpen(t, cfg)
 	var got error = errors.New("not answered")
-	l.Submit(Write{Shard: 1, Entries: makeEntries(1, 3, 1, 9), Done: func(err error) { got = err }})
+	l.Submit(Write{Shard: 1, Entries: makeEntries(1, 3, 1, 9), OnDone: func(err error) { got = err }})
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	must(t, l.Run(ctx))
@@ -124,7 +124,7 @@ func TestLog_CompletesWritesInOrder(t *testing.T) {
 	l := mustOpen(t, testConfig(vfstest.New(1)))
 	var got []int
 	for i := range 100 {
-		l.Submit(Write{Shard: ident.ShardID(1 + i%3), Entries: makeEntries(1+uint64(i/3), 1, 1, 2000), Done: func(error) { got = append(got, i) }})
+		l.Submit(Write{Shard: ident.ShardID(1 + i%3), Entries: makeEntries(1+uint64(i/3), 1, 1, 2000), OnDone: func(error) { got = append(got, i) }})
 	}
 	stop := startLog(t, l)
 	stop()

@@ -26,7 +26,7 @@ type Storage struct {
 	hardState    hardState
 	baseIndex    uint64 // index before the first entry
 	baseTerm     uint64
-	slots        []entrySlot // for the entries baseIndex+1, baseIndex+2, …
+	entrySlots   []entrySlot // for the entries baseIndex+1, baseIndex+2, …
 	cachedCount  int         // number of trailing slots that hold their entry
 	cachedBytes  int
 	confState    *raftpb.ConfState
@@ -127,7 +127,7 @@ func (s *Storage) Entries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 	}
 	var entries []*raftpb.Entry
 	var size uint64
-	for i := range s.slots[lo-s.baseIndex-1 : hi-s.baseIndex-1] {
+	for i := range s.entrySlots[lo-s.baseIndex-1 : hi-s.baseIndex-1] {
 		e, err := s.readEntry(lo + uint64(i))
 		if err != nil {
 			return nil, err
@@ -152,19 +152,19 @@ func (s *Storage) Snapshot() (*raftpb.Snapshot, error) {
 	return fn()
 }
 
-func (s *Storage) lastIndexLocked() uint64 { return s.baseIndex + uint64(len(s.slots)) }
+func (s *Storage) lastIndexLocked() uint64 { return s.baseIndex + uint64(len(s.entrySlots)) }
 
 func (s *Storage) termLocked(i uint64) uint64 {
 	if i == s.baseIndex {
 		return s.baseTerm
 	}
-	return s.slots[i-s.baseIndex-1].term
+	return s.entrySlots[i-s.baseIndex-1].term
 }
 
 // readEntry returns the entry at index i from the cache or from disk. The entry must exist, and the
 // caller must hold log.mu.
 func (s *Storage) readEntry(i uint64) (*raftpb.Entry, error) {
-	slot := s.slots[i-s.baseIndex-1]
+	slot := s.entrySlots[i-s.baseIndex-1]
 	if slot.cachedEntry != nil {
 		return slot.cachedEntry, nil
 	}
@@ -212,7 +212,7 @@ func (s *Storage) applyRecord(r *record, slot entrySlot) error {
 // shard fields alone, because they are read without the lock.
 func (s *Storage) reset() {
 	s.hasData, s.hardState, s.baseIndex, s.baseTerm = false, hardState{}, 0, 0
-	s.slots, s.cachedCount, s.cachedBytes = nil, 0, 0
+	s.entrySlots, s.cachedCount, s.cachedBytes = nil, 0, 0
 	s.confState, s.snapshotFunc = nil, nil
 }
 
@@ -221,10 +221,10 @@ func (s *Storage) appendSlot(slot entrySlot) {
 	slot.segment.liveBytes += int64(slot.size)
 	if slot.cachedEntry == nil {
 		s.evictCachedEntries(s.cachedCount) // the cached entries must always be the last ones
-		s.slots = append(s.slots, slot)
+		s.entrySlots = append(s.entrySlots, slot)
 		return
 	}
-	s.slots = append(s.slots, slot)
+	s.entrySlots = append(s.entrySlots, slot)
 	s.cachedCount++
 	s.cachedBytes += int(slot.size)
 	for s.cachedBytes > s.log.cfg.CacheBytes {
@@ -235,7 +235,7 @@ func (s *Storage) appendSlot(slot entrySlot) {
 // evictCachedEntries removes the n oldest cached entries from memory.
 func (s *Storage) evictCachedEntries(n int) {
 	for range n {
-		slot := &s.slots[len(s.slots)-s.cachedCount]
+		slot := &s.entrySlots[len(s.entrySlots)-s.cachedCount]
 		s.cachedBytes -= int(slot.size)
 		slot.cachedEntry = nil
 		s.cachedCount--
@@ -244,15 +244,15 @@ func (s *Storage) evictCachedEntries(n int) {
 
 // truncateFrom drops the entries at and after index.
 func (s *Storage) truncateFrom(index uint64) {
-	for s.lastIndexLocked() >= index && len(s.slots) > 0 {
-		slot := &s.slots[len(s.slots)-1]
+	for s.lastIndexLocked() >= index && len(s.entrySlots) > 0 {
+		slot := &s.entrySlots[len(s.entrySlots)-1]
 		slot.segment.liveBytes -= int64(slot.size)
 		if slot.cachedEntry != nil {
 			s.cachedCount--
 			s.cachedBytes -= int(slot.size)
 		}
 		*slot = entrySlot{}
-		s.slots = s.slots[:len(s.slots)-1]
+		s.entrySlots = s.entrySlots[:len(s.entrySlots)-1]
 	}
 }
 
@@ -263,12 +263,12 @@ func (s *Storage) compactThrough(index uint64) {
 	}
 	n := int(index - s.baseIndex)
 	s.baseTerm = s.termLocked(index)
-	if keep := len(s.slots) - n; s.cachedCount > keep {
+	if keep := len(s.entrySlots) - n; s.cachedCount > keep {
 		s.evictCachedEntries(s.cachedCount - keep)
 	}
-	for _, slot := range s.slots[:n] {
+	for _, slot := range s.entrySlots[:n] {
 		slot.segment.liveBytes -= int64(slot.size)
 	}
 	s.baseIndex = index
-	s.slots = slices.Clone(s.slots[n:])
+	s.entrySlots = slices.Clone(s.entrySlots[n:])
 }

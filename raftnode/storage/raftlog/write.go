@@ -319,7 +319,7 @@ func (l *Log) activateSegment(next *segment, carried []carriedEntry, listed map[
 		if c.index <= s.baseIndex {
 			continue // the entry was compacted in the meantime
 		}
-		slot := &s.slots[c.index-s.baseIndex-1]
+		slot := &s.entrySlots[c.index-s.baseIndex-1]
 		slot.segment.liveBytes -= int64(slot.size)
 		slot.segment, slot.recordLocation = next, locations[c.recordIndex]
 		next.liveBytes += int64(slot.size)
@@ -360,9 +360,9 @@ func (l *Log) buildCheckpoint(b *batchBuilder, syncedEnd int64) ([]carriedEntry,
 	var carried []carriedEntry
 	for _, id := range l.shardIDsLocked() {
 		s := l.shards[id]
-		b.addRecord(record{Kind: kindShardRange, Shard: id, Index: s.baseIndex, Term: s.baseTerm, LastIndex: s.lastIndexLocked()})
+		b.addRecord(record{Kind: kindShardIndexRange, Shard: id, Index: s.baseIndex, Term: s.baseTerm, LastIndex: s.lastIndexLocked()})
 		b.addRecord(s.hardState.toRecord(id))
-		for i, slot := range s.slots {
+		for i, slot := range s.entrySlots {
 			if listed[slot.segment] && (slot.segment != l.activeSegment || int64(slot.offset) < syncedEnd) {
 				continue
 			}

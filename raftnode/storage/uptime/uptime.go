@@ -40,15 +40,15 @@ func Open(path string, log *slog.Logger) *Clock {
 	return c
 }
 
-// Now returns the cumulative uptime in milliseconds. The value advances once a minute.
-func (c *Clock) Now() int64 { return c.uptimeMillis.Load() }
+// UptimeMillis returns the cumulative uptime in milliseconds. The value advances once a minute.
+func (c *Clock) UptimeMillis() int64 { return c.uptimeMillis.Load() }
 
 // Run advances the clock until ctx is done, then saves it and returns nil. One tick adds at most
 // two tick intervals, however long the machine was suspended.
 func (c *Clock) Run(ctx context.Context) error {
 	tick := time.NewTicker(tickInterval)
 	defer tick.Stop()
-	last, saved := time.Now(), c.Now()
+	last, saved := time.Now(), c.UptimeMillis()
 	for {
 		select {
 		case <-ctx.Done():
@@ -59,15 +59,15 @@ func (c *Clock) Run(ctx context.Context) error {
 		now := time.Now()
 		c.uptimeMillis.Add(min(now.Sub(last), 2*tickInterval).Milliseconds())
 		last = now
-		if c.Now()-saved >= saveInterval.Milliseconds() {
-			saved = c.Now()
+		if c.UptimeMillis()-saved >= saveInterval.Milliseconds() {
+			saved = c.UptimeMillis()
 			c.save()
 		}
 	}
 }
 
 func (c *Clock) save() {
-	if err := atomicfile.WriteWithBackup(c.path, binary.BigEndian.AppendUint64(nil, uint64(c.Now()))); err != nil {
+	if err := atomicfile.WriteWithBackup(c.path, binary.BigEndian.AppendUint64(nil, uint64(c.UptimeMillis()))); err != nil {
 		c.log.Warn("running time", "err", err) // a few minutes may go uncounted
 	}
 }

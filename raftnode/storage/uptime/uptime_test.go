@@ -36,7 +36,7 @@ func TestClock_PersistsUptimeAcrossRestarts(t *testing.T) {
 		time.Sleep(24 * time.Hour)
 		c := openTestClock(t, path)
 		runClockFor(t, c, 30*time.Minute+time.Second)
-		if got := time.Duration(c.Now()) * time.Millisecond; got != 90*time.Minute {
+		if got := time.Duration(c.UptimeMillis()) * time.Millisecond; got != 90*time.Minute {
 			t.Errorf("got %v, want 1h30m", got)
 		}
 	})
@@ -52,7 +52,7 @@ func TestClock_PowerCutLosesAtMostTenMinutes(t *testing.T) {
 		done := make(chan error)
 		go func() { done <- c.Run(ctx) }()
 		time.Sleep(59*time.Minute + time.Second)
-		got := time.Duration(openTestClock(t, path).Now()) * time.Millisecond
+		got := time.Duration(openTestClock(t, path).UptimeMillis()) * time.Millisecond
 		if got < 49*time.Minute || got > 59*time.Minute {
 			t.Errorf("got %v after 59 minutes", got)
 		}
@@ -69,7 +69,7 @@ func TestOpen_StartsAtZeroWithInvalidFile(t *testing.T) {
 		if err := os.WriteFile(path, b, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got := openTestClock(t, path).Now(); got != 0 {
+		if got := openTestClock(t, path).UptimeMillis(); got != 0 {
 			t.Errorf("%x: got %d", b, got)
 		}
 	}

@@ -48,13 +48,13 @@ type Config struct {
 type Request struct {
 	Account ident.AccountID `json:"account"`
 	Space   string          `json:"space"`
-	// Title is the display name of the source. Lang is the language of the report.
-	Title string `json:"title"`
-	Lang  string `json:"lang"`
-	// DiskID identifies the source disk. If it is empty, the source consists of Paths, which are
-	// paths in the space.
-	DiskID string   `json:"disk,omitempty"`
-	Paths  []string `json:"names,omitempty"`
+	// Title is the display name of the source. ReportLanguage is the language of the import report.
+	Title          string `json:"title"`
+	ReportLanguage string `json:"lang"`
+	// DiskID identifies the source disk. If it is empty, the source consists of SourcePaths, which
+	// are paths in the user's space.
+	DiskID      string   `json:"disk,omitempty"`
+	SourcePaths []string `json:"names,omitempty"`
 }
 
 // Stage is the state of a job.
@@ -66,9 +66,9 @@ const (
 	StageAwaitingConfirmation Stage = "asking" // waits for the user to confirm
 	StageScanFailed           Stage = "failed" // the scan failed; see Job.Err
 	StageCopying              Stage = "copying"
-	StageNoSpace              Stage = "full"   // resumes when there is free space
-	StageDiskGone             Stage = "gone"   // resumes when the disk is plugged in again
-	StagePaused               Stage = "paused" // resumes after a delay; see Job.Err
+	StageOutOfDiskSpace       Stage = "full"   // resumes when there is free space
+	StageDiskUnplugged        Stage = "gone"   // resumes when the disk is plugged in again
+	StageWaitingToRetry       Stage = "paused" // resumes after a delay; see Job.Err
 	StageStopped              Stage = "stopped"
 	StageDone                 Stage = "done"
 	StageUndoing              Stage = "undoing"
@@ -77,7 +77,7 @@ const (
 
 // IsActive reports whether a job in this stage continues without any action by the user.
 func (s Stage) IsActive() bool {
-	return slices.Contains([]Stage{StageScanning, StageCopying, StageNoSpace, StageDiskGone, StagePaused, StageUndoing}, s)
+	return slices.Contains([]Stage{StageScanning, StageCopying, StageOutOfDiskSpace, StageDiskUnplugged, StageWaitingToRetry, StageUndoing}, s)
 }
 
 // Job is an import request together with its progress and result.
@@ -85,8 +85,8 @@ type Job struct {
 	Request
 	Stage Stage          `json:"stage"`
 	Stats importer.Stats `json:"tally"`
-	// ContentID identifies the contents of the source at the time of the scan.
-	ContentID importer.ID `json:"content"`
+	// SourceContentID identifies the contents of the source at the time of the scan.
+	SourceContentID importer.ID `json:"content"`
 	// UnreadableFiles lists the first few files that could not be read.
 	UnreadableFiles []importer.SkippedFile `json:"unread,omitempty"`
 	// ZipETags maps the imported zip files that are among the user's own files to their ETags.
@@ -97,10 +97,10 @@ type Job struct {
 	// StageUndone.
 	ResultSeenAt time.Time `json:"seen,omitzero"`
 
-	// Queued is true while another user's job is running. Comparing is true while the source is
+	// IsQueued is true while another user's job is running. IsComparing is true while the source is
 	// being scanned to find out what has already been imported.
-	Queued    bool `json:"-"`
-	Comparing bool `json:"-"`
+	IsQueued    bool `json:"-"`
+	IsComparing bool `json:"-"`
 	// TimeRemaining is the estimated time until the copy finishes, or zero if it is unknown.
 	TimeRemaining time.Duration `json:"-"`
 	Err           error         `json:"-"`
@@ -188,7 +188,7 @@ func (p *Manager) JobForUser(account ident.AccountID) (Job, bool) {
 		return Job{}, false
 	}
 	snapshot := j.Job
-	snapshot.Queued = j.Stage.IsActive() && p.active != nil && p.active.Account != account
+	snapshot.IsQueued = j.Stage.IsActive() && p.active != nil && p.active.Account != account
 	return snapshot, true
 }
 

@@ -44,7 +44,7 @@ func newTestEnv(t *testing.T) *testEnv {
 	b.freeBytes.Store(1 << 30)
 	b.pluggedDisk.Store(diskWithPhotos("a.jpg", "b.jpg"))
 	files := space.New(space.Config{Store: spacetest.New(t), Account: "anna", Usage: func(context.Context) (space.Usage, error) {
-		return space.Usage{Available: b.freeBytes.Load(), Known: true}, nil
+		return space.Usage{Available: b.freeBytes.Load(), IsMeasured: true}, nil
 	}})
 	b.startManager(Config{
 		StateFile: filepath.Join(t.TempDir(), "imports"),
@@ -74,7 +74,7 @@ func (b *testEnv) expectStage(want Stage, imported int) Job {
 	b.t.Helper()
 	time.Sleep(time.Minute)
 	j, _ := b.JobForUser("anna")
-	if j.Stage != want || j.Stats.Imported != imported {
+	if j.Stage != want || j.Stats.ImportedCount != imported {
 		b.t.Fatalf("got %+v, want %s with %d", j, want, imported)
 	}
 	return j
@@ -92,7 +92,7 @@ func TestManager_ResumesAfterRestartReplugAndFreedSpace(t *testing.T) {
 		if b.Confirm("anna", "another") || !b.confirmJob() {
 			t.Fatal("a yes is not for what was looked at")
 		}
-		b.expectStage(StageDiskGone, 0)
+		b.expectStage(StageDiskUnplugged, 0)
 		if b.StartScan(Request{Account: "anna"}) {
 			t.Error("another took the place of one that is under way")
 		}
@@ -100,7 +100,7 @@ func TestManager_ResumesAfterRestartReplugAndFreedSpace(t *testing.T) {
 		b.freeBytes.Store(0)
 		b.pluggedDisk.Store(s)
 		b.startManager(b.cfg)
-		b.expectStage(StageNoSpace, 0)
+		b.expectStage(StageOutOfDiskSpace, 0)
 		b.StopJob("anna")
 		b.freeBytes.Store(1 << 30)
 		b.expectStage(StageStopped, 0)
@@ -118,7 +118,7 @@ func TestManager_ChangedDiskNeedsNewConfirmation(t *testing.T) {
 		b := newTestEnv(t)
 		b.pluggedDisk.Store(nil)
 		b.confirmJob()
-		b.expectStage(StageDiskGone, 0)
+		b.expectStage(StageDiskUnplugged, 0)
 		b.pluggedDisk.Store(diskWithPhotos("a.jpg", "b.jpg", "private.jpg"))
 		b.expectStage(StageAwaitingConfirmation, 0)
 		b.confirmJob()

@@ -18,13 +18,15 @@ const (
 	pollInterval = 5 * time.Second
 	// retryDelay is how long a job waits after an error.
 	retryDelay = 30 * time.Second
-	// planTTL is how long an unused plan is trusted and kept in memory.
+	// planTTL is how long an unused import plan (the result of scanning a source) is trusted and
+	// kept in memory.
 	planTTL = time.Hour
 	// maxListedUnreadable is the maximum number of unreadable files that a job lists by name.
 	maxListedUnreadable = 10
 )
 
-// cachedPlan is the single plan that is held in memory.
+// cachedPlan is the single import plan that is held in memory, together with the job that it
+// belongs to.
 type cachedPlan struct {
 	*importer.Plan
 	owner     *scheduledJob
@@ -60,24 +62,24 @@ func (p *Manager) runIfDue(runCtx context.Context, j *scheduledJob) bool {
 	ctx, stop := context.WithCancel(runCtx)
 	defer stop()
 	p.mu.Lock()
-	w := attempt{Manager: p, job: j, initial: j.Job, requiredBytes: j.requiredBytes}
+	w := attempt{Manager: p, job: j, jobAtStart: j.Job, requiredBytes: j.requiredBytes}
 	due := j.Stage.IsActive() && slices.Contains(p.jobs, j) && !time.Now().Before(j.retryAt)
 	if due {
 		p.active, p.cancelActive = j, stop
 	}
 	p.mu.Unlock()
 	if !due {
-		return w.initial.Stage.IsActive()
+		return w.jobAtStart.Stage.IsActive()
 	}
 	stage, err := w.execute(runCtx, ctx)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.active, j.Comparing, j.TimeRemaining = nil, false, 0
+	p.active, j.IsComparing, j.TimeRemaining = nil, false, 0
 	if ctx.Err() == nil {
 		p.recordOutcome(j, stage, err)
 		j.requiredBytes = w.requiredBytes
 	}
-	if runCtx.Err() == nil && (j.Stage != w.initial.Stage || j.Stats != w.initial.Stats) {
+	if runCtx.Err() == nil && (j.Stage != w.jobAtStart.Stage || j.Stats != w.jobAtStart.Stats) {
 		p.saveState()
 	}
 	return true
@@ -94,12 +96,12 @@ func (p *Manager) recordOutcome(j *scheduledJob, stage Stage, err error) {
 		j.Stage = StageScanFailed
 	case j.Stage == StageUndoing:
 	case errors.Is(err, importer.ErrSourceGone):
-		j.Stage = StageDiskGone
+		j.Stage = StageDiskUnplugged
 		return
 	case errors.Is(err, space.ErrFull):
-		j.Stage = StageNoSpace
+		j.Stage = StageOutOfDiskSpace
 	default:
-		j.Stage = StagePaused
+		j.Stage = StageWaitingToRetry
 	}
 	if j.retryAt = time.Now().Add(retryDelay); before == nil {
 		p.cfg.Logger.Info("import does not go on", "stage", j.Stage, "err", err)
@@ -110,8 +112,8 @@ func (p *Manager) recordOutcome(j *scheduledJob, stage Stage, err error) {
 type attempt struct {
 	*Manager
 	job *scheduledJob
-	// initial is a snapshot of the job from the start of the attempt.
-	initial       Job
+	// jobAtStart is a snapshot of the job from the start of the attempt.
+	jobAtStart    Job
 	requiredBytes int64
 	files         *space.FS
 }
@@ -125,17 +127,17 @@ func (w *attempt) updateProgress(fn func(*Job)) {
 // execute performs the attempt and returns the job's next stage. The context ctx is cancelled when
 // the job is stopped, and runCtx when the box stops.
 func (w *attempt) execute(runCtx, ctx context.Context) (_ Stage, err error) {
-	if w.files, err = w.cfg.OpenSpace(ctx, w.initial.Account, w.initial.Space); err != nil {
+	if w.files, err = w.cfg.OpenSpace(ctx, w.jobAtStart.Account, w.jobAtStart.Space); err != nil {
 		return "", err
 	}
 	store := importer.NewSpaceStore(w.files)
-	if w.initial.Stage == StageUndoing {
+	if w.jobAtStart.Stage == StageUndoing {
 		onProgress := func(u importer.UndoResult) { w.updateProgress(func(j *Job) { j.UndoResult = u }) }
-		done, err := store.Undo(ctx, w.initial.Stats.ID, onProgress)
+		done, err := store.Undo(ctx, w.jobAtStart.Stats.ID, onProgress)
 		onProgress(done)
 		return StageUndone, err
 	}
-	if w.initial.Stage == StageNoSpace {
+	if w.jobAtStart.Stage == StageOutOfDiskSpace {
 		if freeBytes, err := store.FreeSpace(ctx); err != nil || freeBytes < w.requiredBytes {
 			return "", cmp.Or(err, space.ErrFull)
 		}
@@ -145,21 +147,21 @@ func (w *attempt) execute(runCtx, ctx context.Context) (_ Stage, err error) {
 		return "", err
 	}
 	defer closeSource()
-	cfg.Store, cfg.Zone, cfg.ID = store, w.cfg.Now().Location(), w.initial.Stats.ID
+	cfg.Store, cfg.Zone, cfg.ID = store, w.cfg.Now().Location(), w.jobAtStart.Stats.ID
 	plan, err := w.loadOrScanPlan(ctx, cfg)
 	// The user confirmed the contents that the disk had at the time of the scan. If the disk comes
 	// back with different photos, the user must confirm again.
-	if err != nil || w.initial.Stage == StageScanning || w.initial.DiskID != "" && plan.ContentID != w.initial.ContentID {
+	if err != nil || w.jobAtStart.Stage == StageScanning || w.jobAtStart.DiskID != "" && plan.SourceContentID != w.jobAtStart.SourceContentID {
 		return StageAwaitingConfirmation, err
 	}
 	return StageDone, w.copyAndReport(runCtx, ctx, plan, cfg)
 }
 
 func (w *attempt) openSource(ctx context.Context) (cfg importer.Config, done func(), err error) {
-	if w.initial.DiskID == "" {
-		return importer.Config{Source: importer.NewSpaceSource(ctx, w.files), Paths: w.initial.Paths, SourceIsStore: true}, func() {}, nil
+	if w.jobAtStart.DiskID == "" {
+		return importer.Config{Source: importer.NewSpaceSource(ctx, w.files), Paths: w.jobAtStart.SourcePaths, SourceIsStore: true}, func() {}, nil
 	}
-	disk, err := w.cfg.OpenDisk(w.initial.DiskID)
+	disk, err := w.cfg.OpenDisk(w.jobAtStart.DiskID)
 	if errors.Is(err, fs.ErrNotExist) {
 		w.dropCachedPlan() // the disk may come back with different files
 		return cfg, nil, importer.ErrSourceGone
@@ -187,7 +189,7 @@ func (w *attempt) loadOrScanPlan(ctx context.Context, cfg importer.Config) (*imp
 	}
 	w.planCache = cachedPlan{}
 	cfg.OnProgress = func(t importer.Stats) {
-		w.updateProgress(func(j *Job) { j.Comparing, j.Stats.Scanned = true, t.Scanned })
+		w.updateProgress(func(j *Job) { j.IsComparing, j.Stats.ScannedCount = true, t.ScannedCount })
 	}
 	plan, err := importer.Scan(ctx, cfg)
 	if err != nil {
@@ -204,7 +206,7 @@ func (w *attempt) loadOrScanPlan(ctx context.Context, cfg importer.Config) (*imp
 	}
 	w.planCache = cachedPlan{plan, w.job, time.Now().Add(planTTL)}
 	w.updateProgress(func(j *Job) {
-		j.Comparing, j.Stats, j.ContentID, j.UnreadableFiles, j.ZipETags = false, plan.Stats, plan.ContentID, firstUnreadable(plan), zips
+		j.IsComparing, j.Stats, j.SourceContentID, j.UnreadableFiles, j.ZipETags = false, plan.Stats, plan.SourceContentID, firstUnreadable(plan), zips
 	})
 	return plan, nil
 }
@@ -220,7 +222,7 @@ func (w *attempt) copyAndReport(runCtx, ctx context.Context, plan *importer.Plan
 	cfg.OnProgress = func(t importer.Stats) {
 		remaining, _ := t.EstimateRemaining(first, time.Since(start))
 		w.updateProgress(func(j *Job) {
-			if j.Stats, j.TimeRemaining = t, remaining; j.Stage != StageStopped && t.Imported > first.Imported {
+			if j.Stats, j.TimeRemaining = t, remaining; j.Stage != StageStopped && t.ImportedCount > first.ImportedCount {
 				j.Stage, j.Err = StageCopying, nil
 			}
 		})
@@ -230,10 +232,10 @@ func (w *attempt) copyAndReport(runCtx, ctx context.Context, plan *importer.Plan
 	if err == nil || errors.Is(err, importer.ErrSourceGone) || ctx.Err() != nil {
 		w.dropCachedPlan()
 	}
-	if err != nil && plan.Imported == first.Imported {
+	if err != nil && plan.ImportedCount == first.ImportedCount {
 		return err
 	}
-	report, reportErr := plan.SaveReport(runCtx, cfg.Store, cmp.Or(i18n.ForLanguage(w.initial.Lang), i18n.English()), w.initial.Title)
+	report, reportErr := plan.SaveReport(runCtx, cfg.Store, cmp.Or(i18n.ForLanguage(w.jobAtStart.ReportLanguage), i18n.English()), w.jobAtStart.Title)
 	w.updateProgress(func(j *Job) {
 		j.Stats, j.UnreadableFiles, j.ReportPath = plan.Stats, firstUnreadable(plan), cmp.Or(report, j.ReportPath)
 	})

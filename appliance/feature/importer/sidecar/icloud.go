@@ -15,15 +15,15 @@ import (
 // icloudIndex holds the CSV tables of an Apple iCloud export. Each "Photo Details.csv" describes
 // the files in its own folder. Each album has a table that contains only file names.
 type icloudIndex struct {
-	details    map[string]Metadata // keyed by folder and normalized name
-	nameCounts map[string]int      // number of photos with each normalized name
-	albums     map[string][]string // album titles, keyed by normalized name
+	metadataByFile   map[string]Metadata // keyed by folder and normalized name
+	nameCounts       map[string]int      // number of photos with each normalized name
+	albumsByFileName map[string][]string // album titles, keyed by normalized name
 }
 
 func (c *icloudIndex) addFile(file string, content []byte) bool {
 	header, rows := parseCSV(charset.Detect(content).Decode(content))
-	if c.details == nil {
-		c.details, c.nameCounts, c.albums = map[string]Metadata{}, map[string]int{}, map[string][]string{}
+	if c.metadataByFile == nil {
+		c.metadataByFile, c.nameCounts, c.albumsByFileName = map[string]Metadata{}, map[string]int{}, map[string][]string{}
 	}
 	switch {
 	case slices.Contains(header, "imgname") && slices.Contains(header, "originalcreationdate"):
@@ -33,7 +33,7 @@ func (c *icloudIndex) addFile(file string, content []byte) bool {
 	case slices.Equal(header, []string{"images"}):
 		title := strings.TrimSuffix(path.Base(file), path.Ext(file))
 		for _, row := range rows {
-			c.albums[normalizeName(row[0])] = append(c.albums[normalizeName(row[0])], title)
+			c.albumsByFileName[normalizeName(row[0])] = append(c.albumsByFileName[normalizeName(row[0])], title)
 		}
 	default:
 		return slices.Equal(header, []string{"imgname"}) || slices.Equal(header, []string{"imagename"}) // a redundant list of favourites, or memories
@@ -79,10 +79,10 @@ func (c *icloudIndex) addDetailsRow(folder string, header, row []string) {
 		return slices.Contains([]string{"yes", "true", "1"}, strings.ToLower(cell(column)))
 	}
 	name := normalizeName(cell("imgname"))
-	if _, exists := c.details[folder+"/"+name]; !exists {
+	if _, exists := c.metadataByFile[folder+"/"+name]; !exists {
 		c.nameCounts[name]++
 	}
-	c.details[folder+"/"+name] = Metadata{TakenAt: parseAppleTime(cell("originalcreationdate")), Favourite: isTrue("favorite"), Trashed: isTrue("deleted")}
+	c.metadataByFile[folder+"/"+name] = Metadata{TakenAt: parseAppleTime(cell("originalcreationdate")), Favourite: isTrue("favorite"), Trashed: isTrue("deleted")}
 }
 
 var appleDatePattern = regexp.MustCompile(`^\w+ (\w+ \d+), ?(\d{4}) (\d\d?):(\d\d) ?([AP]M)? GMT$`)
@@ -113,10 +113,10 @@ func (c *icloudIndex) lookup(file string) Metadata {
 		return Metadata{}
 	}
 	name := normalizeName(path.Base(file))
-	n := c.details[path.Dir(file)+"/"+name]
+	n := c.metadataByFile[path.Dir(file)+"/"+name]
 	n.Trashed = n.Trashed || folderKey(file) == "recently deleted"
 	if c.nameCounts[name] == 1 { // cameras reuse names, so a repeated name is ambiguous
-		n.Albums = c.albums[name]
+		n.Albums = c.albumsByFileName[name]
 	}
 	return n
 }

@@ -70,7 +70,7 @@ func (b *Index) Lookup(file string) Metadata {
 // CountUnmatched returns the number of Takeout sidecars that Lookup has not matched to any photo.
 func (b *Index) CountUnmatched() (n int) {
 	for _, f := range b.takeout {
-		for _, matched := range f.matched {
+		for _, matched := range f.isMatchedByName {
 			if !*matched {
 				n++
 			}

@@ -23,8 +23,8 @@ import (
 //	IMG_1-edited.jpg      the sidecar of IMG_1.jpg
 //	IMG_1.MP4             the sidecar of IMG_1.HEIC, to which the video belongs
 
-// truncatedNameLength is the length, in bytes, at or above which a name may have been truncated.
-const truncatedNameLength = 46
+// minTruncatedNameBytes is the length, in bytes, at or above which a name may have been truncated.
+const minTruncatedNameBytes = 46
 
 // takeoutIndex holds the folders of a Takeout. The key is only the folder's base name, because the
 // parts of a Takeout have different parent paths.
@@ -32,10 +32,10 @@ type takeoutIndex map[string]*takeoutFolder
 
 // takeoutFolder holds the album title and the sidecars of one folder of a Takeout.
 type takeoutFolder struct {
-	albumTitle string
-	entries    []takeoutEntry
-	sorted     bool
-	matched    map[photoName]*bool // by name, because a duplicated part repeats its sidecars
+	albumTitle      string
+	entries         []takeoutEntry
+	isSorted        bool
+	isMatchedByName map[photoName]*bool // by name, because a duplicated part repeats its sidecars
 }
 
 // takeoutEntry is the parsed sidecar of one photo.
@@ -45,7 +45,7 @@ type takeoutEntry struct {
 	takenUnix                        int64  // Unix seconds
 	isUploadTime, favourite, trashed bool
 	caption                          string
-	matched                          *bool
+	isMatched                        *bool
 }
 
 // photoName is the normalized name of a photo, split into stem, extension and duplicate number.
@@ -76,7 +76,8 @@ type takeoutJSON struct {
 	Uploaded  *jsonTimestamp `json:"creationTime"`
 	Favourite bool           `json:"favorited"`
 	Trashed   bool           `json:"trashed"`
-	// The sidecar of an album has one of the following fields.
+	// The sidecar of an album, unlike that of a photo, has one of the fields Date, Access and
+	// Album.
 	Date   *jsonTimestamp `json:"date"`
 	Access *string        `json:"access"`
 	Album  *takeoutJSON   `json:"albumData"`
@@ -117,7 +118,7 @@ func (t *takeoutIndex) ensureFolder(file string) *takeoutFolder {
 	}
 	key := folderKey(file)
 	if (*t)[key] == nil {
-		(*t)[key] = &takeoutFolder{matched: map[photoName]*bool{}}
+		(*t)[key] = &takeoutFolder{isMatchedByName: map[photoName]*bool{}}
 	}
 	return (*t)[key]
 }
@@ -136,11 +137,11 @@ func (f *takeoutFolder) addEntry(file string, j takeoutJSON) {
 	if fileName != c.stem {
 		fileName, c.duplicateNumber = cutDuplicateNumber(fileName)
 	}
-	if f.matched[c.photoName] == nil {
-		f.matched[c.photoName] = new(bool)
+	if f.isMatchedByName[c.photoName] == nil {
+		f.isMatchedByName[c.photoName] = new(bool)
 	}
-	c.matched, c.caption = f.matched[c.photoName], strings.Clone(strings.ToValidUTF8(j.Caption[:min(len(j.Caption), MaxCaptionBytes)], ""))
-	f.entries, f.sorted = append(f.entries, c), false
+	c.isMatched, c.caption = f.isMatchedByName[c.photoName], strings.Clone(strings.ToValidUTF8(j.Caption[:min(len(j.Caption), MaxCaptionBytes)], ""))
+	f.entries, f.isSorted = append(f.entries, c), false
 	if ext := path.Ext(fileName); strings.HasPrefix(".supplemental-metadata", ext) {
 		fileName = strings.TrimSuffix(fileName, ext)
 	}
@@ -179,7 +180,7 @@ func (t takeoutIndex) lookup(file string) (Metadata, bool) {
 	}
 	if c, ok := f.findEntry(file); ok {
 		n.IsUploadTime, n.Favourite, n.Trashed = c.isUploadTime, c.favourite, c.trashed
-		n.Caption, n.SidecarMissing, *c.matched = c.caption, false, true
+		n.Caption, n.SidecarMissing, *c.isMatched = c.caption, false, true
 		if c.takenUnix != 0 {
 			n.TakenAt = time.Unix(c.takenUnix, 0)
 		}
@@ -190,12 +191,12 @@ func (t takeoutIndex) lookup(file string) (Metadata, bool) {
 // findEntry returns the sidecar of a photo. It tries each interpretation of the file name, starting
 // with the most literal one.
 func (f *takeoutFolder) findEntry(file string) (takeoutEntry, bool) {
-	if !f.sorted {
+	if !f.isSorted {
 		slices.SortStableFunc(f.entries, func(a, b takeoutEntry) int { return strings.Compare(a.stem, b.stem) })
-		f.sorted = true
+		f.isSorted = true
 	}
 	base := normalizeName(path.Base(file))
-	truncated := len(base) >= truncatedNameLength
+	truncated := len(base) >= minTruncatedNameBytes
 	plain := splitName(base)
 	candidates := []photoName{plain}
 	if stem, n := cutDuplicateNumber(plain.stem); n > 0 {

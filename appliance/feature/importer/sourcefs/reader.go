@@ -23,14 +23,14 @@ type Reader struct {
 	closer io.Closer // nil if the walk closes the file
 	err    error
 
-	decompressor io.Reader // the decompressor that ReadAt uses
-	window       []byte    // the decompressed bytes just before streamOffset
-	streamOffset int64
+	decompressor       io.Reader // the decompressor that ReadAt uses
+	decompressedWindow []byte    // the decompressed bytes just before decompressedOffset
+	decompressedOffset int64
 }
 
-// windowSize is the number of bytes that are decompressed at a time. At least that many earlier
+// decompressionWindowBytes is the number of bytes that are decompressed at a time. At least that many earlier
 // bytes are retained for backward reads.
-const windowSize = 64 << 10
+const decompressionWindowBytes = 64 << 10
 
 // Open opens a file that [Walk] has found in the source.
 func Open(src Source, f File) (*Reader, error) {
@@ -139,24 +139,24 @@ func (r *Reader) ReadAt(b []byte, off int64) (n int, err error) {
 		if err := r.slideWindowTo(at); err != nil {
 			return n, r.recordError(err)
 		}
-		n += copy(b[n:], r.window[int64(len(r.window))-(r.streamOffset-at):])
+		n += copy(b[n:], r.decompressedWindow[int64(len(r.decompressedWindow))-(r.decompressedOffset-at):])
 	}
 	return n, nil
 }
 
 // slideWindowTo advances or rewinds the window until it contains the byte at off.
 func (r *Reader) slideWindowTo(off int64) error {
-	if r.decompressor == nil || off < r.streamOffset-int64(len(r.window)) {
-		r.decompressor, r.streamOffset, r.window = r.newDecompressor(), 0, make([]byte, 0, min(2*windowSize, r.file.Size))
+	if r.decompressor == nil || off < r.decompressedOffset-int64(len(r.decompressedWindow)) {
+		r.decompressor, r.decompressedOffset, r.decompressedWindow = r.newDecompressor(), 0, make([]byte, 0, min(2*decompressionWindowBytes, r.file.Size))
 	}
-	if off-r.streamOffset >= r.DecompressLimit {
+	if off-r.decompressedOffset >= r.DecompressLimit {
 		return ErrDecompressLimit
 	}
-	for r.streamOffset <= off {
-		retained := copy(r.window, r.window[max(0, len(r.window)-windowSize):])
-		more := int(min(windowSize, r.file.Size-r.streamOffset))
-		n, err := io.ReadFull(r.decompressor, r.window[retained:retained+more])
-		r.window, r.streamOffset, r.DecompressLimit = r.window[:retained+n], r.streamOffset+int64(n), r.DecompressLimit-int64(n)
+	for r.decompressedOffset <= off {
+		retained := copy(r.decompressedWindow, r.decompressedWindow[max(0, len(r.decompressedWindow)-decompressionWindowBytes):])
+		more := int(min(decompressionWindowBytes, r.file.Size-r.decompressedOffset))
+		n, err := io.ReadFull(r.decompressor, r.decompressedWindow[retained:retained+more])
+		r.decompressedWindow, r.decompressedOffset, r.DecompressLimit = r.decompressedWindow[:retained+n], r.decompressedOffset+int64(n), r.DecompressLimit-int64(n)
 		if err == io.EOF {
 			return io.ErrUnexpectedEOF
 		}

@@ -7,9 +7,9 @@ import "sync"
 // entry, a calendar that is slightly too large would miss on every item each time it is read in
 // full. A Cache is safe for concurrent use.
 type Cache[K comparable, V any] struct {
-	mu        sync.Mutex // guards the fields below
-	remaining int        // unused capacity, in units of weight
-	values    map[K]weightedValue[V]
+	mu                sync.Mutex // guards the fields below
+	remainingCapacity int        // unused capacity, in units of weight
+	values            map[K]weightedValue[V]
 }
 
 type weightedValue[V any] struct {
@@ -19,7 +19,7 @@ type weightedValue[V any] struct {
 
 // New returns a cache that holds values up to a total weight of capacity.
 func New[K comparable, V any](capacity int) *Cache[K, V] {
-	return &Cache[K, V]{remaining: capacity, values: map[K]weightedValue[V]{}}
+	return &Cache[K, V]{remainingCapacity: capacity, values: map[K]weightedValue[V]{}}
 }
 
 // Get returns the value for key and whether it is still cached.
@@ -39,13 +39,13 @@ func (c *Cache[K, V]) Add(key K, value V, weight int) {
 		return
 	}
 	for k, w := range c.values {
-		if c.remaining >= weight {
+		if c.remainingCapacity >= weight {
 			break
 		}
 		delete(c.values, k)
-		c.remaining += w.weight
+		c.remainingCapacity += w.weight
 	}
-	if c.remaining >= weight {
-		c.values[key], c.remaining = weightedValue[V]{value, weight}, c.remaining-weight
+	if c.remainingCapacity >= weight {
+		c.values[key], c.remainingCapacity = weightedValue[V]{value, weight}, c.remainingCapacity-weight
 	}
 }

@@ -10,7 +10,7 @@ func TestCache_StaysBoundedAndHitsOnOversizedScan(t *testing.T) {
 		}
 		c.Add(i%110, i, 10)
 	}
-	if len(c.values) != 100 || c.remaining != 0 || hits < 110 {
-		t.Errorf("%d values, room %d, found %d", len(c.values), c.remaining, hits)
+	if len(c.values) != 100 || c.remainingCapacity != 0 || hits < 110 {
+		t.Errorf("%d values, room %d, found %d", len(c.values), c.remainingCapacity, hits)
 	}
 }

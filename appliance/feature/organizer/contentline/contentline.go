@@ -66,13 +66,13 @@ func (p *Component) Set(name, value string) {
 	p.Props = append(p.Props, Property{Name: name, Value: value})
 }
 
-// maxItemsPerLine limits the number of parameters and of value fields that are parsed from one
+// maxParamsOrFieldsPerLine limits the number of parameters and of value fields that are parsed from one
 // line. Each of them takes far more memory than its semicolon in the input.
-const maxItemsPerLine = 100
+const maxParamsOrFieldsPerLine = 100
 
 // Parameters returns the parsed parameters in order.
 func (l Property) Parameters() (all []Param) {
-	for rest := l.RawParams; rest != "" && len(all) < maxItemsPerLine; {
+	for rest := l.RawParams; rest != "" && len(all) < maxParamsOrFieldsPerLine; {
 		end := 1 + indexOutsideQuotes(rest[1:], ';')
 		name, value, named := strings.Cut(rest[1:end], "=")
 		if !named {
@@ -138,7 +138,7 @@ func unescapeFields(value string, split bool) (all []string) {
 	var b []byte
 	for i := 0; i < len(value); i++ {
 		switch c := value[i]; {
-		case c == ';' && split && len(all) < maxItemsPerLine:
+		case c == ';' && split && len(all) < maxParamsOrFieldsPerLine:
 			all, b = append(all, strings.TrimSpace(string(b))), b[:0]
 		case c != '\\' || i+1 == len(value):
 			b = append(b, c)

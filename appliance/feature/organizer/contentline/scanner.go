@@ -9,7 +9,7 @@ import (
 // readProps returns the content lines of a file, unfolded and converted to UTF-8.
 func readProps(file []byte, maxLines int) ([]Property, error) {
 	var props []Property
-	for s := (lineScanner{remaining: toASCIICompatible(file)}); len(s.remaining) > 0; {
+	for s := (lineScanner{unreadInput: toASCIICompatible(file)}); len(s.unreadInput) > 0; {
 		if len(props) >= maxLines {
 			return nil, ErrTooManyLines
 		}
@@ -23,16 +23,16 @@ func readProps(file []byte, maxLines int) ([]Property, error) {
 
 // lineScanner reads lines from a file. It unfolds bytes rather than characters, because some
 // programs fold in the middle of a character.
-type lineScanner struct{ remaining []byte }
+type lineScanner struct{ unreadInput []byte }
 
 // nextRawLine returns the next physical line. It accepts CR CR LF, which results when Windows
 // converts CRLF a second time.
 func (s *lineScanner) nextRawLine() []byte {
-	end := bytes.IndexAny(s.remaining, "\r\n")
+	end := bytes.IndexAny(s.unreadInput, "\r\n")
 	if end < 0 {
-		end = len(s.remaining)
+		end = len(s.unreadInput)
 	}
-	line, rest := s.remaining[:end], s.remaining[end:]
+	line, rest := s.unreadInput[:end], s.unreadInput[end:]
 	for _, e := range []string{"\r\r\n", "\r\n", "\n", "\r"} {
 		if after, ok := bytes.CutPrefix(rest, []byte(e)); ok {
 			rest = after
@@ -41,21 +41,21 @@ func (s *lineScanner) nextRawLine() []byte {
 	}
 	if hasPrefixFold(line, "END:VC") { // files concatenated without a line ending
 		if at := bytes.Index(line, []byte("BEGIN:")); at > 0 {
-			line, rest = line[:at], s.remaining[at:]
+			line, rest = line[:at], s.unreadInput[at:]
 		}
 	}
-	s.remaining = rest
+	s.unreadInput = rest
 	return bytes.TrimSuffix(bytes.TrimPrefix(line, []byte(byteOrderMark)), []byte(byteOrderMark))
 }
 
 // nextUnfoldedLine returns the next line joined with all of its continuation lines.
 func (s *lineScanner) nextUnfoldedLine() string {
-	s.remaining = bytes.TrimLeft(s.remaining, " \t\r\n")
+	s.unreadInput = bytes.TrimLeft(s.unreadInput, " \t\r\n")
 	line := slices.Clip(s.nextRawLine())
 	head, _ := parseLine(string(line))
 	for soft := isQuotedPrintable(head); ; {
-		ahead := lineScanner{bytes.TrimLeft(s.remaining, "\r\n")}
-		gap := len(ahead.remaining) < len(s.remaining)
+		ahead := lineScanner{bytes.TrimLeft(s.unreadInput, "\r\n")}
+		gap := len(ahead.unreadInput) < len(s.unreadInput)
 		switch more := ahead.nextRawLine(); {
 		case len(more) == 0 || head.Name == "END" || gap && hasPrefixFold(bytes.TrimSpace(more), "BEGIN:V"):
 			return string(line)
@@ -101,7 +101,7 @@ func (s *lineScanner) appendUnindentedLines(l Property) Property {
 		return l
 	}
 	var all strings.Builder
-	for ahead := *s; len(ahead.remaining) > 0; *s = ahead {
+	for ahead := *s; len(ahead.unreadInput) > 0; *s = ahead {
 		more := ahead.nextUnfoldedLine()
 		if _, ok := parseLine(more); ok || more == "" {
 			break

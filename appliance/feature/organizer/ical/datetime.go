@@ -34,8 +34,8 @@ func parseDateTime(text string, tz *timeZone) (dateTime, bool) {
 // eventDuration is a DURATION value. It consists of a number of calendar days followed by an exact
 // amount of elapsed time.
 type eventDuration struct {
-	days  int
-	exact time.Duration
+	days        int
+	elapsedTime time.Duration
 }
 
 // parseDuration parses a duration such as "P1DT2H". It rejects negative durations.
@@ -50,7 +50,7 @@ func parseDuration(text string) (l eventDuration, ok bool) {
 		case i == 0 || i == 1:
 			l.days = min(l.days+n*[]int{7, 1}[i], maxDurationDays)
 		case i > 1:
-			l.exact = min(l.exact+time.Duration(min(int64(n)*[]int64{3600, 60, 1}[i-2], 1e9))*time.Second, 1e9*time.Second)
+			l.elapsedTime = min(l.elapsedTime+time.Duration(min(int64(n)*[]int64{3600, 60, 1}[i-2], 1e9))*time.Second, 1e9*time.Second)
 		case c != 'T':
 			return eventDuration{}, false
 		}
@@ -74,7 +74,7 @@ func parseRules(p *contentline.Component, tz *timeZone) (all []rrule.Rule, ok bo
 			continue
 		}
 		if r.UntilIsUTC && tz != nil {
-			r.Until = r.Until.Add(tz.utcOffset(r.Until, new(rrule.Budget(maxWorkPerEvent/100))))
+			r.Until = r.Until.Add(tz.utcOffset(r.Until, new(rrule.Budget(maxExpansionStepsPerEvent/100))))
 		}
 		all = append(all, r)
 	}

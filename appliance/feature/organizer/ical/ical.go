@@ -32,7 +32,7 @@ type Event struct {
 	// MemorySize is the approximate memory use of the event in bytes.
 	MemorySize int
 
-	entries []eventEntry
+	mainAndExceptions []eventEntry
 }
 
 // EventText holds the text of an event that is displayed to users. Notes is truncated after 4,000
@@ -43,7 +43,7 @@ type EventText struct{ Title, Location, Notes string }
 type eventEntry struct {
 	EventText
 	cancelled         bool
-	hasStart          bool // the start could be parsed
+	hasStart          bool // whether the start time could be parsed
 	hasInvalidRule    bool // a recurrence rule could not be parsed
 	start             dateTime
 	end, recurrenceID *dateTime // recurrenceID is the occurrence that an exception replaces
@@ -76,17 +76,17 @@ func ParseEvent(calendar *contentline.Component, zones *ZoneCache) (*Event, erro
 			continue
 		}
 		uid := p.Get("UID").Text()
-		if len(e.entries) == 0 {
+		if len(e.mainAndExceptions) == 0 {
 			e.UID, e.ComponentName = uid, strings.Clone(p.Name)
 		}
 		if uid == "" || uid != e.UID || p.Name != e.ComponentName {
 			return nil, ErrNotSingleEvent
 		}
 		n := r.parseEntry(p)
-		e.entries = append(e.entries, n)
+		e.mainAndExceptions = append(e.mainAndExceptions, n)
 		e.MemorySize += 400 + len(n.Title) + len(n.Location) + len(n.Notes) + 400*len(n.rules) + 100*(len(n.extraDates)+len(n.excludedDates))
 	}
-	if len(e.entries) == 0 {
+	if len(e.mainAndExceptions) == 0 {
 		return nil, ErrNotSingleEvent
 	}
 	e.MemorySize += len(e.UID) + r.zoneMemorySize
@@ -185,7 +185,7 @@ func (r *entryParser) parseRecurrence(p *contentline.Component, e *eventEntry) {
 			text, until, _ := strings.Cut(text, "/")
 			start, ok := parseDateTime(text, tz)
 			switch {
-			case !ok || len(e.extraDates)+len(e.excludedDates) >= maxWorkPerEvent/10:
+			case !ok || len(e.extraDates)+len(e.excludedDates) >= maxExpansionStepsPerEvent/10:
 			case l.Name == "EXDATE":
 				e.excludedDates = append(e.excludedDates, start)
 			default:

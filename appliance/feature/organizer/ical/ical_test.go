@@ -164,8 +164,8 @@ func TestExpansionBudget_LimitsAllEventsTogether(t *testing.T) {
 	for range events {
 		w.Occurrences(costly, from, from.AddDate(0, 0, 7), time.UTC, 100)
 	}
-	if w.spent < maxTotalWork || w.spent > maxTotalWork+events*minWorkPerEvent {
-		t.Errorf("spent %d of %d", w.spent, maxTotalWork)
+	if w.stepsSpent < maxTotalExpansionSteps || w.stepsSpent > maxTotalExpansionSteps+events*minExpansionStepsPerEvent {
+		t.Errorf("spent %d of %d", w.stepsSpent, maxTotalExpansionSteps)
 	}
 	if times, all := w.Occurrences(read("FREQ=DAILY"), from, from.AddDate(0, 0, 7), time.UTC, 100); len(times) != 7 || !all {
 		t.Errorf("an ordinary event after the costly ones: %d times, all: %t", len(times), all)

@@ -8,9 +8,9 @@ import (
 	"redhen/appliance/feature/organizer/rrule"
 )
 
-// maxWorkPerEvent limits the number of candidate days and times that are examined for one event. It
+// maxExpansionStepsPerEvent limits the number of candidate days and times that are examined for one event. It
 // corresponds to a few milliseconds.
-const maxWorkPerEvent = 200_000
+const maxExpansionStepsPerEvent = 200_000
 
 // Occurrence is a single instance of an event.
 type Occurrence struct {
@@ -24,7 +24,7 @@ type Occurrence struct {
 
 // HasStart reports whether the event has a start time. A to-do does not need one.
 func (e *Event) HasStart() bool {
-	return !slices.ContainsFunc(e.entries, func(n eventEntry) bool { return !n.hasStart })
+	return !slices.ContainsFunc(e.mainAndExceptions, func(n eventEntry) bool { return !n.hasStart })
 }
 
 // Occurrences returns up to limit occurrences that overlap the range [from, to), in no particular
@@ -37,27 +37,27 @@ func (e *Event) Occurrences(from, to time.Time, loc *time.Location, limit int) (
 
 // ExpansionBudget limits the total work of expanding all events for one page or query. The zero
 // value is a full budget.
-type ExpansionBudget struct{ spent int }
+type ExpansionBudget struct{ stepsSpent int }
 
-// After maxTotalWork has been spent, each further event gets only minWorkPerEvent, which is enough
-// for ordinary rules.
+// After maxTotalExpansionSteps of a budget have been spent, each further event gets only
+// minExpansionStepsPerEvent, which is enough for ordinary recurrence rules.
 const (
-	maxTotalWork    = 25 * maxWorkPerEvent
-	minWorkPerEvent = 500
+	maxTotalExpansionSteps    = 25 * maxExpansionStepsPerEvent
+	minExpansionStepsPerEvent = 500
 )
 
 // Occurrences is like [Event.Occurrences], but charges the work to the budget.
 func (w *ExpansionBudget) Occurrences(e *Event, from, to time.Time, loc *time.Location, limit int) (times []Occurrence, complete bool) {
-	granted := max(minWorkPerEvent, min(maxWorkPerEvent, maxTotalWork-w.spent))
-	s := occurrenceSearch{from: from, to: to, viewerZone: &timeZone{loc: loc}, limit: limit, budget: rrule.Budget(granted)}
-	defer func() { w.spent += granted - max(int(s.budget), 0) }()
-	for i := range e.entries {
-		switch n := &e.entries[i]; {
+	granted := max(minExpansionStepsPerEvent, min(maxExpansionStepsPerEvent, maxTotalExpansionSteps-w.stepsSpent))
+	s := occurrenceSearch{from: from, to: to, viewerZone: &timeZone{loc: loc}, maxOccurrences: limit, budget: rrule.Budget(granted)}
+	defer func() { w.stepsSpent += granted - max(int(s.budget), 0) }()
+	for i := range e.mainAndExceptions {
+		switch n := &e.mainAndExceptions[i]; {
 		case !n.hasStart:
-		case n.recurrenceID != nil || len(n.rules)+len(n.extraDates)+len(n.excludedDates) == 0 && len(e.entries) == 1:
+		case n.recurrenceID != nil || len(n.rules)+len(n.extraDates)+len(n.excludedDates) == 0 && len(e.mainAndExceptions) == 1:
 			s.addIfInRange(n, recurrenceDate{start: n.start}, nil)
 		default:
-			s.expandRecurrence(n, e.entries)
+			s.expandRecurrence(n, e.mainAndExceptions)
 		}
 	}
 	return s.found, !s.limitReached && !s.budget.IsExhausted()
@@ -65,12 +65,12 @@ func (w *ExpansionBudget) Occurrences(e *Event, from, to time.Time, loc *time.Lo
 
 // occurrenceSearch collects the occurrences of one event.
 type occurrenceSearch struct {
-	from, to     time.Time
-	viewerZone   *timeZone
-	limit        int
-	budget       rrule.Budget
-	found        []Occurrence
-	limitReached bool
+	from, to       time.Time
+	viewerZone     *timeZone
+	maxOccurrences int
+	budget         rrule.Budget
+	found          []Occurrence
+	limitReached   bool
 }
 
 // maxZoneOffset exceeds any offset from UTC plus a daylight saving change.
@@ -83,7 +83,7 @@ func (s *occurrenceSearch) toInstant(t dateTime) time.Time {
 // startWindow returns the range of wall-clock times in which an occurrence must start in order to
 // overlap the requested range.
 func (s *occurrenceSearch) startWindow(n *eventEntry) (first, last time.Time) {
-	first = s.from.UTC().AddDate(0, 0, -n.duration.days).Add(-n.duration.exact)
+	first = s.from.UTC().AddDate(0, 0, -n.duration.days).Add(-n.duration.elapsedTime)
 	if n.end != nil && n.end.wallClock.After(n.start.wallClock) {
 		first = time.Unix(first.Unix()-(n.end.wallClock.Unix()-n.start.wallClock.Unix()), 0).UTC()
 	}
@@ -169,7 +169,7 @@ func (s *occurrenceSearch) addIfInRange(n *eventEntry, x recurrenceDate, exclude
 	if excluded != nil {
 		excluded[exclusion{unixTime: start.Unix()}] = true
 	}
-	if s.limitReached = len(s.found) >= s.limit; !s.limitReached {
+	if s.limitReached = len(s.found) >= s.maxOccurrences; !s.limitReached {
 		s.found = append(s.found, Occurrence{n.EventText, start.In(s.viewerZone.loc), end.In(s.viewerZone.loc), x.start.isDateOnly, n.cancelled})
 	}
 }
@@ -180,20 +180,20 @@ func (s *occurrenceSearch) occurrenceEnd(n *eventEntry, x recurrenceDate, start 
 	l := n.duration
 	switch {
 	case x.end != nil:
-		l = eventDuration{exact: s.toInstant(*x.end).Sub(start)}
+		l = eventDuration{elapsedTime: s.toInstant(*x.end).Sub(start)}
 	case x.duration != nil:
 		l = *x.duration
 	case n.end != nil && n.start.isDateOnly:
 		l = eventDuration{days: int((n.end.wallClock.Unix() - n.start.wallClock.Unix() + 86399) / 86400)}
 	case n.end != nil:
 		end := dateTime{wallClock: n.end.wallClock, tz: cmp.Or(n.end.tz, n.start.tz)}
-		l = eventDuration{exact: s.toInstant(end).Sub(s.toInstant(n.start))}
+		l = eventDuration{elapsedTime: s.toInstant(end).Sub(s.toInstant(n.start))}
 	}
 	if x.start.isDateOnly {
-		l = eventDuration{days: max(l.days+int((l.exact+day-1)/day), 1)}
+		l = eventDuration{days: max(l.days+int((l.elapsedTime+day-1)/day), 1)}
 	}
 	if l.days > 0 {
 		start = s.toInstant(dateTime{wallClock: x.start.wallClock.AddDate(0, 0, l.days), tz: x.start.tz})
 	}
-	return start.Add(max(l.exact, 0))
+	return start.Add(max(l.elapsedTime, 0))
 }

@@ -20,8 +20,8 @@ var (
 	ErrInvalidDate = errors.New("ical: no date")
 )
 
-// SplitEvent is one event of an export.
-type SplitEvent struct {
+// ExtractedEvent is one event of an export.
+type ExtractedEvent struct {
 	// Title identifies the event to users. It may be empty.
 	Title string
 	// Calendar is a standalone VCALENDAR with the event, its exceptions and the time zones that
@@ -34,7 +34,7 @@ type SplitEvent struct {
 // Split splits the VCALENDAR components of an export into one calendar per event. It modifies its
 // input. An entry that has no UID, or has the UID of a different event, gets a UID derived from its
 // content. The METHOD property is dropped.
-func Split(calendars []*contentline.Component, zones *ZoneCache) (events []SplitEvent) {
+func Split(calendars []*contentline.Component, zones *ZoneCache) (events []ExtractedEvent) {
 	s := splitter{zones: map[string]*contentline.Component{}, indexInGroup: map[[2]string]int{}, groups: map[string][]*contentline.Component{},
 		isoDatePattern: regexp.MustCompile(`(\d{4})-(\d\d)-(\d\d)(?:(T\d\d):(\d\d):(\d\d))?`)}
 	for _, c := range calendars {
@@ -46,7 +46,7 @@ func Split(calendars []*contentline.Component, zones *ZoneCache) (events []Split
 			}
 			s.normalizeEntry(p)
 			if err := r.validateEntry(p); err != nil {
-				events = append(events, SplitEvent{Title: truncatedText(p.Get("SUMMARY"), maxTitleBytes), Err: err})
+				events = append(events, ExtractedEvent{Title: truncatedText(p.Get("SUMMARY"), maxTitleBytes), Err: err})
 			} else {
 				s.addEntry(p)
 			}
@@ -138,7 +138,7 @@ func lastModified(p *contentline.Component) string {
 	return cmp.Or(p.Get("LAST-MODIFIED").Text(), p.Get("DTSTAMP").Text())
 }
 
-func (s *splitter) buildEvent(group []*contentline.Component) SplitEvent {
+func (s *splitter) buildEvent(group []*contentline.Component) ExtractedEvent {
 	slices.SortStableFunc(group, func(a, b *contentline.Component) int {
 		return cmp.Compare(a.Get("RECURRENCE-ID").Value, b.Get("RECURRENCE-ID").Value)
 	})
@@ -151,7 +151,7 @@ func (s *splitter) buildEvent(group []*contentline.Component) SplitEvent {
 		}
 	}
 	c.Children = append(c.Children, group...)
-	return SplitEvent{Title: truncatedText(group[0].Get("SUMMARY"), maxTitleBytes), Calendar: c}
+	return ExtractedEvent{Title: truncatedText(group[0].Get("SUMMARY"), maxTitleBytes), Calendar: c}
 }
 
 // ShouldReplace reports whether an incoming event should replace an existing one with the same UID.

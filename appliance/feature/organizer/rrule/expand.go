@@ -92,7 +92,7 @@ func (w expander) occurrences(from, to int64) iter.Seq[int64] {
 				n = max(n, w.periodIndex(floorToMultiple(begin, secondsPerDay)+secondsPerDay-1))
 				continue
 			}
-			bases := w.baseTimes(begin, end)
+			bases := w.matchingDaysOrPeriodStart(begin, end)
 			for i := range w.selectedPositions(len(bases) * len(offsets)) {
 				if !w.budget.Spend(1) || !yield(bases[i/len(offsets)]+offsets[i%len(offsets)]) {
 					return
@@ -138,9 +138,9 @@ func (w expander) periodBounds(n int64) (begin, end int64) {
 	return first.Unix(), first.AddDate(0, int(w.periodLength()), 0).Unix()
 }
 
-// baseTimes returns the days in a period that match the rule. For a period shorter than a day, it
+// matchingDaysOrPeriodStart returns the days in a period that match the rule. For a period shorter than a day, it
 // returns the start of the period if that matches.
-func (w expander) baseTimes(begin, end int64) (all []int64) {
+func (w expander) matchingDaysOrPeriodStart(begin, end int64) (all []int64) {
 	if w.freq < daily {
 		h, m, s := wallTimeFromUnix(begin).Clock()
 		if allowsValue(w.hours, h) && (w.freq > minutely || allowsValue(w.minutes, m)) && (w.freq > secondly || allowsValue(w.seconds, s)) {

@@ -24,7 +24,7 @@ func (s *Store) Sweep(now time.Time, exists func(Key) bool, mayBeRestored func(k
 		if !exists(key) {
 			missingSince = cmp.Or(e.missingSince, uint32(now.Unix()/60), 1)
 			if !mayBeRestored(key, time.Unix(int64(missingSince)*60, 0)) {
-				s.files.wipeThumbnail(key, e.extent)
+				s.files.wipeThumbnail(key, e.thumbnailExtent)
 				s.setEntry(key, Entry{State: stateTombstone})
 				continue
 			}
@@ -38,24 +38,25 @@ func (s *Store) Sweep(now time.Time, exists func(Key) bool, mayBeRestored func(k
 	return spared
 }
 
-// deadBytesAllowance is the amount of dead data, in bytes, that does not justify rewriting the
-// files.
+// deadBytesAllowance is the amount of dead data (deleted or superseded records and thumbnails), in
+// bytes, that does not justify compacting the store's files.
 const deadBytesAllowance = 1 << 20
 
-// NeedsCompaction reports whether a large part of the files is dead data.
+// NeedsCompaction reports whether a large part of the store's files is taken up by deleted or
+// superseded data.
 func (s *Store) NeedsCompaction() bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	live := int64(0)
 	for _, e := range s.entries {
-		live += RecordSize + e.extent.paddedSize()
+		live += RecordSize + e.thumbnailExtent.paddedSize()
 	}
 	all := s.files.records.appendOffset + s.files.thumbnails.appendOffset
 	return all > live+live/2+deadBytesAllowance || s.files.records.appendOffset > 4*RecordSize*int64(len(s.entries))+deadBytesAllowance || live == 0 && all > 0
 }
 
-// Compact rewrites the files without their dead data. The store remains usable meanwhile. Only one
-// call to Compact or Sweep may run at a time.
+// Compact rewrites the store's files without their deleted or superseded data. The store remains
+// usable meanwhile. Only one call to Compact or Sweep may run at a time.
 func (s *Store) Compact(ctx context.Context) (err error) {
 	next, err := s.openFiles(statedir.SuffixNew, os.O_CREATE|os.O_TRUNC)
 	if err == nil {
@@ -69,8 +70,8 @@ func (s *Store) Compact(ctx context.Context) (err error) {
 	return nil
 }
 
-// forEachFile calls fn with the name of each of the two files. It does nothing for an in-memory
-// store.
+// forEachFile calls fn with the name of the record file and with that of the thumbnail file. It
+// does nothing for an in-memory store.
 func (s *Store) forEachFile(fn func(name string) error) error {
 	if s.cfg.Path == "" {
 		return nil
@@ -82,7 +83,7 @@ func (s *Store) forEachFile(fn func(name string) error) error {
 func (s *Store) compactInto(ctx context.Context, next *storeFiles) error {
 	s.mu.RLock()
 	keys := slices.SortedFunc(maps.Keys(s.entries), func(a, b Key) int {
-		return cmp.Compare(s.entries[a].extent.blockOffset, s.entries[b].extent.blockOffset)
+		return cmp.Compare(s.entries[a].thumbnailExtent.blockOffset, s.entries[b].thumbnailExtent.blockOffset)
 	})
 	s.mu.RUnlock()
 	moved := make(map[Key]fileExtent, len(keys))
@@ -105,7 +106,7 @@ func (s *Store) copyThumbnail(key Key, next *storeFiles, moved map[Key]fileExten
 	if moved[key].size > 0 {
 		return nil
 	}
-	jpeg := s.files.readThumbnail(key, s.entries[key].extent)
+	jpeg := s.files.readThumbnail(key, s.entries[key].thumbnailExtent)
 	if jpeg == nil {
 		return nil
 	}
@@ -128,10 +129,10 @@ func (s *Store) finishCompaction(next *storeFiles, moved map[Key]fileExtent) err
 		if err := s.copyThumbnail(key, next, moved); err != nil {
 			return err
 		}
-		if e.extent.size > 0 && moved[key].size == 0 {
+		if e.thumbnailExtent.size > 0 && moved[key].size == 0 {
 			e = e.withoutThumbnail()
-		} else if e.extent.size > 0 {
-			e.extent = moved[key]
+		} else if e.thumbnailExtent.size > 0 {
+			e.thumbnailExtent = moved[key]
 		}
 		entries[key], records = e, appendRecord(records, key, e)
 	}

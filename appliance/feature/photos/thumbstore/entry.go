@@ -46,8 +46,8 @@ type Entry struct {
 	// Width and Height are the dimensions of the upright image. They are zero if unknown.
 	Width, Height uint16
 
-	extent       fileExtent
-	missingSince uint32 // when first found missing from the space, in minutes since 1970; 0 if present
+	thumbnailExtent fileExtent
+	missingSince    uint32 // when first found missing from the space, in minutes since 1970; 0 if present
 
 	// IsUTC reports whether TakenUnix is in UTC rather than local wall-clock time.
 	IsUTC bool
@@ -59,14 +59,14 @@ type Entry struct {
 
 // withoutThumbnail returns a copy of e that is pending and has no stored thumbnail.
 func (e Entry) withoutThumbnail() Entry {
-	e.State, e.extent = StatePending, fileExtent{}
+	e.State, e.thumbnailExtent = StatePending, fileExtent{}
 	return e
 }
 
 // RecordSize is the size in bytes of an encoded entry and its key, both on disk and between boxes.
 const RecordSize = 64
 
-const recordFormat = 1
+const recordFormatVersion = 1
 
 var bigEndian = binary.BigEndian
 
@@ -75,25 +75,25 @@ func checksum(b []byte) uint32 { return crc32.ChecksumIEEE(b) }
 // AppendEntry appends to b the record of an entry for transfer to another box. It omits the fields
 // that are local to this box.
 func AppendEntry(b []byte, key Key, e Entry) []byte {
-	e.extent, e.missingSince = fileExtent{}, 0
+	e.thumbnailExtent, e.missingSince = fileExtent{}, 0
 	return appendRecord(b, key, e)
 }
 
 // ParseEntry decodes a record written by [AppendEntry].
 func ParseEntry(b []byte) (key Key, e Entry, ok bool) {
 	key, e, ok = parseRecord(b)
-	e.extent, e.missingSince = fileExtent{}, 0
+	e.thumbnailExtent, e.missingSince = fileExtent{}, 0
 	return key, e, ok && e.State != stateTombstone
 }
 
 func appendRecord(b []byte, key Key, e Entry) []byte {
 	r := make([]byte, 4, RecordSize)
-	if r[0], r[1], r[2] = recordFormat, byte(e.State), e.DecoderVersion; e.IsUTC {
+	if r[0], r[1], r[2] = recordFormatVersion, byte(e.State), e.DecoderVersion; e.IsUTC {
 		r[3] = 1
 	}
 	r = bigEndian.AppendUint64(bigEndian.AppendUint64(bigEndian.AppendUint64(r, uint64(key)), e.ContentHash), uint64(e.TakenUnix))
 	r = bigEndian.AppendUint16(bigEndian.AppendUint16(bigEndian.AppendUint32(r, e.DurationMillis), e.Width), e.Height)
-	r = bigEndian.AppendUint32(bigEndian.AppendUint32(bigEndian.AppendUint32(r, e.extent.blockOffset), e.extent.size), e.missingSince)
+	r = bigEndian.AppendUint32(bigEndian.AppendUint32(bigEndian.AppendUint32(r, e.thumbnailExtent.blockOffset), e.thumbnailExtent.size), e.missingSince)
 	r = r[:RecordSize-4] // the remaining bytes are reserved for later releases
 	return append(b, bigEndian.AppendUint32(r, checksum(r))...)
 }
@@ -101,13 +101,13 @@ func appendRecord(b []byte, key Key, e Entry) []byte {
 // parseRecord decodes a record including its box-local fields. It returns false if the record is
 // truncated, corrupt or in an unknown format.
 func parseRecord(b []byte) (key Key, e Entry, ok bool) {
-	if len(b) < RecordSize || b[0] != recordFormat || State(b[1]) > stateTombstone || checksum(b[:RecordSize-4]) != bigEndian.Uint32(b[RecordSize-4:]) {
+	if len(b) < RecordSize || b[0] != recordFormatVersion || State(b[1]) > stateTombstone || checksum(b[:RecordSize-4]) != bigEndian.Uint32(b[RecordSize-4:]) {
 		return 0, Entry{}, false
 	}
 	e = Entry{
 		State: State(b[1]), DecoderVersion: b[2], IsUTC: b[3]&1 == 1, ContentHash: bigEndian.Uint64(b[12:]), TakenUnix: int64(bigEndian.Uint64(b[20:])),
 		DurationMillis: bigEndian.Uint32(b[28:]), Width: bigEndian.Uint16(b[32:]), Height: bigEndian.Uint16(b[34:]),
-		extent: fileExtent{bigEndian.Uint32(b[36:]), bigEndian.Uint32(b[40:])}, missingSince: bigEndian.Uint32(b[44:]),
+		thumbnailExtent: fileExtent{bigEndian.Uint32(b[36:]), bigEndian.Uint32(b[40:])}, missingSince: bigEndian.Uint32(b[44:]),
 	}
-	return Key(bigEndian.Uint64(b[4:])), e, e.extent.size <= MaxThumbnailBytes
+	return Key(bigEndian.Uint64(b[4:])), e, e.thumbnailExtent.size <= MaxThumbnailBytes
 }

@@ -100,7 +100,7 @@ func (s *Store) loadEntries() {
 			case !ok:
 			case e.State == stateTombstone:
 				delete(s.entries, key)
-			case e.State == StateGenerated && e.extent.endOffset() > s.files.thumbnails.appendOffset:
+			case e.State == StateGenerated && e.thumbnailExtent.endOffset() > s.files.thumbnails.appendOffset:
 				s.entries[key] = e.withoutThumbnail()
 			default:
 				s.entries[key] = e
@@ -139,7 +139,7 @@ func (s *Store) FindByContentHash(content uint64) (Key, bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	for key, e := range s.entries {
-		if e.ContentHash == content && e.extent.size > 0 {
+		if e.ContentHash == content && e.thumbnailExtent.size > 0 {
 			return key, true
 		}
 	}
@@ -151,12 +151,12 @@ func (s *Store) FindByContentHash(content uint64) (Key, bool) {
 func (s *Store) Thumbnail(key Key) []byte {
 	s.mu.RLock()
 	e := s.entries[key]
-	jpeg := s.files.readThumbnail(key, e.extent)
+	jpeg := s.files.readThumbnail(key, e.thumbnailExtent)
 	s.mu.RUnlock()
-	if jpeg == nil && e.extent.size > 0 {
+	if jpeg == nil && e.thumbnailExtent.size > 0 {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if s.entries[key].extent == e.extent {
+		if s.entries[key].thumbnailExtent == e.thumbnailExtent {
 			s.setEntry(key, e.withoutThumbnail())
 		}
 	}
@@ -172,13 +172,13 @@ func (s *Store) Put(key Key, e Entry, jpeg []byte) (err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	old, known := s.entries[key]
-	if old.extent.size > 0 {
+	if old.thumbnailExtent.size > 0 {
 		return nil
 	}
-	if e.extent, e.missingSince = (fileExtent{}), 0; jpeg != nil {
+	if e.thumbnailExtent, e.missingSince = (fileExtent{}), 0; jpeg != nil {
 		e.State = StateGenerated
 		if err = s.ensureWritable(); err == nil {
-			e.extent, err = s.files.appendThumbnail(key, jpeg)
+			e.thumbnailExtent, err = s.files.appendThumbnail(key, jpeg)
 		}
 	}
 	if err != nil {

@@ -19,26 +19,26 @@ type MetadataSource interface {
 // gridItem is one tile of the photo grid: a photo or video together with its companion files and
 // duplicates.
 type gridItem struct {
-	dir                 *folderNode
-	takenUnix           int64
-	fileIndex           int32 // index in the folder's files, like liveIndex and rawIndex
-	liveIndex, rawIndex int32 // -1 if there is none
-	durationMillis      uint32
-	width, height       uint16
-	copyCount           uint16
-	thumbState          thumbstore.State
-	dateSource          DateSource
-	starred             bool
+	dir                          *folderNode
+	takenUnix                    int64
+	fileIndex                    int32 // index in the folder's files, like liveVideoIndex and rawFileIndex
+	liveVideoIndex, rawFileIndex int32 // -1 if there is none
+	durationMillis               uint32
+	width, height                uint16
+	identicalFileCount           uint16
+	thumbState                   thumbstore.State
+	dateSource                   DateSource
+	starred                      bool
 }
 
 // photoIndex holds the sorted items for all photos of a space. Filtered timelines share it.
 type photoIndex struct {
-	tree            *Tree
-	items           []gridItem
-	firstFileIndex  map[*folderNode]int32 // global index of each folder's first file
-	itemOfFile      []int32               // for each global file index, the item that shows the file
-	duplicateGroups [][]fileRef           // groups of files with identical content
-	withoutMetadata []fileRef             // files without metadata, newest first
+	tree                 *Tree
+	items                []gridItem
+	firstFileIndex       map[*folderNode]int32 // global index of each folder's first file
+	itemOfFile           []int32               // for each global file index, the item that shows the file
+	duplicateGroups      [][]fileRef           // groups of files with identical content
+	filesWithoutMetadata []fileRef             // files without metadata, newest first
 }
 
 // fileRef refers to a file by its folder and its index in that folder.
@@ -53,9 +53,9 @@ func (r fileRef) resolve() *mediaFile    { return &r.dir.files[r.fileIndex] }
 // timelineBuilder creates one item per file and then merges the items that belong together.
 type timelineBuilder struct {
 	photoIndex
-	fileItems      []gridItem
-	contentHashes  []uint64 // contentHashes hash of each file; zero if unknown
-	representative []int32  // for each file, the file that represents it, possibly itself
+	fileItems            []gridItem
+	contentHashes        []uint64 // content hash of each file; zero if unknown
+	representativeOfFile []int32  // for each file, the file whose tile shows it, possibly itself
 }
 
 // Build sorts the photos of a tree into a timeline. File modification times, and the times of
@@ -67,12 +67,12 @@ func Build(t *Tree, metadata MetadataSource, zone *time.Location) *Timeline {
 		b.firstFileIndex[f] = int32(n)
 		n += len(f.files)
 	}
-	b.fileItems, b.contentHashes, b.representative = make([]gridItem, 0, n), make([]uint64, 0, n), make([]int32, 0, n)
+	b.fileItems, b.contentHashes, b.representativeOfFile = make([]gridItem, 0, n), make([]uint64, 0, n), make([]int32, 0, n)
 	for f := range t.photoFolders() {
 		b.addFolder(f, metadata, zone)
 		b.attachCompanions(f)
 	}
-	slices.SortFunc(b.withoutMetadata, func(x, y fileRef) int {
+	slices.SortFunc(b.filesWithoutMetadata, func(x, y fileRef) int {
 		return compareNewestFirst(&b.fileItems[b.globalIndex(x)], &b.fileItems[b.globalIndex(y)])
 	})
 	b.mergeDuplicates()
@@ -88,14 +88,14 @@ func (b *timelineBuilder) addFolder(f *folderNode, metadata MetadataSource, zone
 	for i, x := range f.files {
 		e, known := metadata.Get(x.key)
 		if !known {
-			b.withoutMetadata = append(b.withoutMetadata, fileRef{f, int32(i)})
+			b.filesWithoutMetadata = append(b.filesWithoutMetadata, fileRef{f, int32(i)})
 		}
 		m := gridItem{
-			dir: f, fileIndex: int32(i), liveIndex: -1, rawIndex: -1, copyCount: 1, starred: x.starred,
+			dir: f, fileIndex: int32(i), liveVideoIndex: -1, rawFileIndex: -1, identicalFileCount: 1, starred: x.starred,
 			durationMillis: e.DurationMillis, width: e.Width, height: e.Height, thumbState: e.State,
 		}
 		m.takenUnix, m.dateSource = captureDate(x, e, zone)
-		b.representative = append(b.representative, int32(len(b.fileItems)))
+		b.representativeOfFile = append(b.representativeOfFile, int32(len(b.fileItems)))
 		b.fileItems, b.contentHashes = append(b.fileItems, m), append(b.contentHashes, e.ContentHash)
 	}
 }
@@ -111,8 +111,8 @@ func captureDate(x mediaFile, e thumbstore.Entry, zone *time.Location) (int64, D
 	case !e.IsUTC:
 		return e.TakenUnix, DateFromMetadata
 	}
-	facts := photometa.Metadata{TakenAt: time.Unix(e.TakenUnix, 0), IsUTC: true, Duration: time.Duration(e.DurationMillis) * time.Millisecond}
-	if x.dateSource == DateFromFileName && !facts.WithNameDate(time.Unix(x.dateUnix, 0)).IsUTC {
+	facts := photometa.Metadata{TakenAt: time.Unix(e.TakenUnix, 0), TakenAtIsUTC: true, Duration: time.Duration(e.DurationMillis) * time.Millisecond}
+	if x.dateSource == DateFromFileName && !facts.WithFileNameDate(time.Unix(x.dateUnix, 0)).TakenAtIsUTC {
 		return x.dateUnix, DateFromMetadata
 	}
 	return toWallClock(e.TakenUnix, zone), DateFromMetadata
@@ -128,17 +128,17 @@ const (
 func (b *timelineBuilder) attachCompanions(f *folderNode) {
 	first := b.firstFileIndex[f]
 	for i, x := range f.files {
-		if x.companionOf < 0 {
+		if x.companionPhotoIndex < 0 {
 			continue
 		}
-		part, photo := &b.fileItems[first+int32(i)], &b.fileItems[first+x.companionOf]
-		slot := &photo.liveIndex
+		part, photo := &b.fileItems[first+int32(i)], &b.fileItems[first+x.companionPhotoIndex]
+		slot := &photo.liveVideoIndex
 		if x.kind == photometa.RawPhoto {
-			slot = &photo.rawIndex
+			slot = &photo.rawFileIndex
 		}
 		otherDay := part.dateSource == DateFromMetadata && photo.dateSource == DateFromMetadata && max(part.takenUnix-photo.takenUnix, photo.takenUnix-part.takenUnix) > maxZoneOffsetSeconds
 		if *slot < 0 && !otherDay && part.durationMillis <= maxLiveVideoMillis {
-			*slot, b.representative[first+int32(i)] = int32(i), first+x.companionOf
+			*slot, b.representativeOfFile[first+int32(i)] = int32(i), first+x.companionPhotoIndex
 			photo.starred = photo.starred || part.starred
 		}
 	}
@@ -171,12 +171,12 @@ func (b *timelineBuilder) mergeGroup(duplicates []int32) {
 	best, group := &b.fileItems[duplicates[0]], make([]fileRef, len(duplicates))
 	for i, n := range duplicates {
 		group[i] = b.fileItems[n].primaryFile()
-		if i > 0 && b.representative[n] == n {
-			b.representative[n] = duplicates[0]
+		if i > 0 && b.representativeOfFile[n] == n {
+			b.representativeOfFile[n] = duplicates[0]
 			best.starred = best.starred || b.fileItems[n].starred
 		}
 	}
-	best.copyCount = uint16(min(len(duplicates), 1<<16-1))
+	best.identicalFileCount = uint16(min(len(duplicates), 1<<16-1))
 	b.duplicateGroups = append(b.duplicateGroups, group)
 }
 
@@ -185,8 +185,8 @@ func (b *timelineBuilder) mergeGroup(duplicates []int32) {
 // companions, and is older.
 func (b *timelineBuilder) compareDuplicates(i, j int32) int {
 	x, y := &b.fileItems[i], &b.fileItems[j]
-	alone := func(n int32) int { return boolToInt(b.representative[n] == n) }
-	parts := func(m *gridItem) int { return boolToInt(m.liveIndex >= 0) + boolToInt(m.rawIndex >= 0) }
+	alone := func(n int32) int { return boolToInt(b.representativeOfFile[n] == n) }
+	parts := func(m *gridItem) int { return boolToInt(m.liveVideoIndex >= 0) + boolToInt(m.rawFileIndex >= 0) }
 	return cmp.Or(alone(i)-alone(j), int(x.dateSource)-int(y.dateSource), parts(y)-parts(x), cmp.Compare(x.takenUnix, y.takenUnix),
 		len(x.primaryFile().resolve().name)-len(y.primaryFile().resolve().name), cmp.Compare(i, j))
 }
@@ -202,7 +202,7 @@ func boolToInt(is bool) int {
 // to its item.
 func (b *timelineBuilder) sortItems() {
 	var shown []int32
-	for i, of := range b.representative {
+	for i, of := range b.representativeOfFile {
 		if of == int32(i) {
 			shown = append(shown, of)
 		}
@@ -212,9 +212,9 @@ func (b *timelineBuilder) sortItems() {
 	for at, n := range shown {
 		b.items[at], b.itemOfFile[n] = b.fileItems[n], int32(at)
 	}
-	for i, n := range b.representative {
-		for b.representative[n] != n { // for example, the video of a photo that is itself a duplicate
-			n = b.representative[n]
+	for i, n := range b.representativeOfFile {
+		for b.representativeOfFile[n] != n { // for example, the video of a photo that is itself a duplicate
+			n = b.representativeOfFile[n]
 		}
 		b.itemOfFile[i] = b.itemOfFile[n]
 	}

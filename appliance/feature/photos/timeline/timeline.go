@@ -34,10 +34,10 @@ type Photo struct {
 	// VersionTag identifies the file version in 16 hex digits. A URL that contains it can be cached
 	// forever.
 	VersionTag string
-	// Taken is the local wall-clock time at the place of capture, stored as if it were UTC. Source
-	// is the origin of that time.
-	Taken  time.Time
-	Source DateSource
+	// Taken is the local wall-clock time at the place of capture, stored as if it were UTC.
+	// DateSource is the origin of that time.
+	Taken      time.Time
+	DateSource DateSource
 	// Width and Height are the dimensions of the upright image. They are zero while unknown.
 	Width, Height int
 	// Size is the file size in bytes.
@@ -51,8 +51,8 @@ type Photo struct {
 	// LiveVideoPath is the path of the Live Photo video, and RawPath is the path of the raw file.
 	// Each is empty if there is no such file.
 	LiveVideoPath, RawPath string
-	// Copies is the number of files with this content. It is at least 1.
-	Copies int
+	// IdenticalFileCount is the number of files with this content. It is at least 1.
+	IdenticalFileCount int
 	// HasThumbnail reports whether the thumbnail has been generated. ThumbnailUnavailable reports
 	// that no box can generate one, although a browser may be able to.
 	HasThumbnail, ThumbnailUnavailable bool
@@ -70,13 +70,13 @@ type MonthRange struct {
 // Timeline is a list of photos and videos, newest first. It is immutable and safe for concurrent
 // use.
 type Timeline struct {
-	index    *photoIndex
-	selected []int32 // ascending indexes into index.items; nil selects all
-	months   []MonthRange
+	index           *photoIndex
+	selectedIndexes []int32 // ascending indexes into index.items; nil selects all
+	months          []MonthRange
 }
 
 func newTimeline(index *photoIndex, selected []int32) *Timeline {
-	o := &Timeline{index: index, selected: selected}
+	o := &Timeline{index: index, selectedIndexes: selected}
 	for first := 0; first < o.Len(); {
 		year, month, _ := time.Unix(o.itemAt(first).takenUnix, 0).UTC().Date()
 		next := max(first+1, o.IndexBefore(time.Date(year, month, 1, 0, 0, 0, 0, time.UTC)))
@@ -88,16 +88,16 @@ func newTimeline(index *photoIndex, selected []int32) *Timeline {
 
 // Len returns the number of items.
 func (o *Timeline) Len() int {
-	if o.selected != nil {
-		return len(o.selected)
+	if o.selectedIndexes != nil {
+		return len(o.selectedIndexes)
 	}
 	return len(o.index.items)
 }
 
 // unfilteredIndex converts an index in this timeline to an index in the unfiltered timeline.
 func (o *Timeline) unfilteredIndex(i int) int32 {
-	if o.selected != nil {
-		return o.selected[i]
+	if o.selectedIndexes != nil {
+		return o.selectedIndexes[i]
 	}
 	return int32(i)
 }
@@ -115,10 +115,10 @@ func (o *Timeline) At(i int) Photo {
 		return m.dir.fileAt(file).Path
 	}
 	return Photo{
-		Path: path(m.fileIndex), VersionTag: f.key.String(), Taken: time.Unix(m.takenUnix, 0).UTC(), Source: m.dateSource,
+		Path: path(m.fileIndex), VersionTag: f.key.String(), Taken: time.Unix(m.takenUnix, 0).UTC(), DateSource: m.dateSource,
 		Width: int(m.width), Height: int(m.height), Size: f.size,
 		IsVideo: f.kind == photometa.Video, Duration: time.Duration(m.durationMillis) * time.Millisecond, Favourite: m.starred,
-		LiveVideoPath: path(m.liveIndex), RawPath: path(m.rawIndex), Copies: int(m.copyCount), HasThumbnail: m.thumbState == thumbstore.StateGenerated, ThumbnailUnavailable: m.thumbState == thumbstore.StateUnavailable,
+		LiveVideoPath: path(m.liveVideoIndex), RawPath: path(m.rawFileIndex), IdenticalFileCount: int(m.identicalFileCount), HasThumbnail: m.thumbState == thumbstore.StateGenerated, ThumbnailUnavailable: m.thumbState == thumbstore.StateUnavailable,
 	}
 }
 
@@ -130,8 +130,8 @@ func (o *Timeline) IndexOf(path string) (int, bool) {
 		return 0, false
 	}
 	at := o.index.itemOfFile[o.index.globalIndex(r)]
-	if o.selected != nil {
-		return slices.BinarySearch(o.selected, at)
+	if o.selectedIndexes != nil {
+		return slices.BinarySearch(o.selectedIndexes, at)
 	}
 	return int(at), true
 }
@@ -169,7 +169,7 @@ func (o *Timeline) Months() []MonthRange { return slices.Clone(o.months) }
 // built, newest first.
 func (o *Timeline) FilesWithoutMetadata() iter.Seq[File] {
 	return func(yield func(File) bool) {
-		for _, r := range o.index.withoutMetadata {
+		for _, r := range o.index.filesWithoutMetadata {
 			if !yield(r.dir.fileAt(r.fileIndex)) {
 				return
 			}
@@ -179,7 +179,7 @@ func (o *Timeline) FilesWithoutMetadata() iter.Seq[File] {
 
 // CountWithoutMetadata returns the number of files whose metadata is unknown. Those files are
 // placed according to their names, and duplicates among them have not been detected yet.
-func (o *Timeline) CountWithoutMetadata() int { return len(o.index.withoutMetadata) }
+func (o *Timeline) CountWithoutMetadata() int { return len(o.index.filesWithoutMetadata) }
 
 // FilesWithoutThumbnail iterates over the items that had no thumbnail when the timeline was built,
 // newest first. It yields each item's file and the size of that file.

@@ -122,7 +122,7 @@ func TestBuild_ShowsDuplicatesOnce(t *testing.T) {
 	w.assertItems(o.Where(timeline.Filter{SearchText: "lake"}), "/a/1.heic /a/1.mov")
 	groups, bytes := o.Duplicates()
 	w.assertEqual([]timeline.DuplicateGroup{{Paths: []string{"/a/1.heic", "/b/1.heic", "/1.heic"}, Size: 10}, {Paths: []string{"/a/1.mov", "/b/1.mov", "/lake.mov"}, Size: 10}}, groups)
-	w.assertEqual([]int{40, 3, 6}, []int{int(bytes), o.At(0).Copies, len(o.ItemPaths("/lake.mov"))})
+	w.assertEqual([]int{40, 3, 6}, []int{int(bytes), o.At(0).IdenticalFileCount, len(o.ItemPaths("/lake.mov"))})
 }
 
 func TestReadTree_SkipsApplicationFolders(t *testing.T) {

@@ -23,8 +23,8 @@ const FavouriteProp = "{http://owncloud.org/ns}favorite"
 // Tree is an immutable snapshot of the photo and video files in a space, built from directory
 // listings alone.
 type Tree struct {
-	root    *folderNode
-	changed <-chan struct{} // closed when the space may have changed since the snapshot
+	root         *folderNode
+	spaceChanged <-chan struct{} // closed when the space may have changed since the snapshot
 }
 
 // folderNode is a directory in a Tree. Successive trees share a node as long as nothing below it
@@ -38,14 +38,14 @@ type folderNode struct {
 
 // mediaFile is a photo or video in a Tree. It is kept small because there is one for every photo.
 type mediaFile struct {
-	name        string
-	key         thumbstore.Key
-	size        int64
-	dateUnix    int64 // in seconds since 1970
-	companionOf int32 // index of the photo whose video or raw file this may be; -1 if none
-	kind        photometa.MediaKind
-	dateSource  DateSource // DateSetExplicitly, DateFromFileName or DateFromModTime
-	starred     bool
+	name                string
+	key                 thumbstore.Key
+	size                int64
+	dateUnix            int64 // in seconds since 1970
+	companionPhotoIndex int32 // index of the photo whose video or raw file this may be; -1 if none
+	kind                photometa.MediaKind
+	dateSource          DateSource // DateSetExplicitly, DateFromFileName or DateFromModTime
+	starred             bool
 }
 
 // ReadTree returns the current tree of a space. It reuses the folders of earlier, which may be nil,
@@ -59,7 +59,7 @@ func ReadTree(ctx context.Context, fs *space.FS, earlier *Tree) (*Tree, error) {
 	}
 	var old *folderNode
 	if earlier != nil {
-		if old = earlier.root; old.digest == info.Digest && (old.hasDigest() || earlier.changed == changed) {
+		if old = earlier.root; old.digest == info.Digest && (old.hasDigest() || earlier.spaceChanged == changed) {
 			return earlier, nil
 		}
 	}
@@ -128,7 +128,7 @@ func newMediaFile(info space.Info, k photometa.MediaKind) mediaFile {
 	_, star, _ := strings.Cut(string(info.Props[FavouriteProp]), "\n")
 	star = strings.TrimSpace(star)
 	f := mediaFile{
-		name: info.Name, key: thumbstore.KeyForVersion(info.Version), size: info.Size, companionOf: -1, kind: k,
+		name: info.Name, key: thumbstore.KeyForVersion(info.Version), size: info.Size, companionPhotoIndex: -1, kind: k,
 		dateUnix: info.ModTime.Unix(), dateSource: DateFromModTime, starred: star == "1" || star == "true",
 	}
 	if t, ok := photometa.ParseTakenAt(info.Props[photometa.TakenAtProp]); ok {
@@ -159,7 +159,7 @@ func (f *folderNode) linkCompanions() {
 	}
 	for i, x := range f.files {
 		if still, ok := stills[fileStem(x.name)]; ok && (x.kind == photometa.RawPhoto || x.kind == photometa.Video && x.size <= maxLiveVideoBytes) {
-			f.files[i].companionOf = still
+			f.files[i].companionPhotoIndex = still
 		}
 	}
 }

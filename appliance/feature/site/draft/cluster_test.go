@@ -59,7 +59,7 @@ func TestPublisher_ThreeHouses(t *testing.T) {
 			ada.assertNoLeftovers(site.PublicDir)
 			ada.mustResult(ada.PublishSource(ada.ctx, siteWithText("one").source()))
 		})
-		ada.must(oak.Sites().SetMemberRight(ada.ctx, id("ada"), "eggs", circlestate.Member{Account: id("bert"), Permission: circlestate.PermissionManage}))
+		ada.must(oak.Sites().SetMemberPermission(ada.ctx, id("ada"), "eggs", circlestate.Member{Account: id("bert"), Permission: circlestate.PermissionManage}))
 		w.WaitForReplication(3, 5*time.Minute)
 		bert := editorAt(mill, "bert")
 		assertWithin("a starter at another house", time.Second, func() { bert.mustResult(bert.PublishSource(bert.ctx, siteWithText("two").source())) })
@@ -105,7 +105,7 @@ func TestPublisher_ThreeHouses(t *testing.T) {
 		ada.must(err)
 		checkWebDAVAccess(t, oak)
 
-		ada.must(oak.Sites().SetMemberRight(ada.ctx, id("ada"), "eggs", circlestate.Member{Account: id("bert")}))
+		ada.must(oak.Sites().SetMemberPermission(ada.ctx, id("ada"), "eggs", circlestate.Member{Account: id("bert")}))
 		time.Sleep(time.Second)
 		if _, err := bert.Undo(bert.ctx, ""); !errors.Is(err, space.ErrNotFound) {
 			t.Errorf("who is no maker any more: %v", err)

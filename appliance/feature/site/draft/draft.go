@@ -45,9 +45,9 @@ type State struct {
 	// HasDraft reports that a draft exists. DraftDiffers reports that the draft differs from the
 	// published files.
 	HasDraft, DraftDiffers bool
-	// Origin is the folder from which the site was created, or nil if it was not created from a
+	// SourceFolder is the folder from which the site was created, or nil if it was not created from a
 	// folder.
-	Origin *Origin
+	SourceFolder *SourceFolder
 	// ConflictCopies are complete sites or drafts that were written concurrently with another one,
 	// or at a partitioned house. [Publisher.RestoreAsDraft] turns one of them into the draft.
 	ConflictCopies []space.Info
@@ -64,30 +64,30 @@ type Result struct {
 	FileCount    int
 	Bytes        int64
 	HasIndexPage bool
-	// BecameDraft reports that the version that was undone has become the draft.
-	BecameDraft bool
-	// RestoredRecords is the number of visitor records that were restored from an export.
-	RestoredRecords int
+	// UndoneVersionBecameDraft reports that the version that was undone has become the draft.
+	UndoneVersionBecameDraft bool
+	// RestoredVisitorRecordCount is the number of visitor records that were restored from an export.
+	RestoredVisitorRecordCount int
 	// SkippedHidden lists the hidden files and folders that were skipped, such as ".git".
 	// SkippedUnredactable lists the photos and videos that were skipped because their location
 	// metadata could not be removed.
 	SkippedHidden, SkippedUnredactable []string
-	// Merged lists the files that were changed in [site.PublicDir] after the draft was created and
-	// whose changes were kept. Overwritten lists such files that the draft had changed too. For
-	// those the draft wins, and [Publisher.Undo] restores the other versions.
-	Merged, Overwritten []string
+	// MergedFiles lists the files that were changed in [site.PublicDir] after the draft was created
+	// and whose changes were kept. OverwrittenFiles lists such files that the draft had changed
+	// too. For those the draft wins, and [Publisher.Undo] restores the other versions.
+	MergedFiles, OverwrittenFiles []string
 }
 
 // State returns the current state of the site.
 func (d Publisher) State(ctx context.Context) (State, error) {
-	ctx = site.WithWorkAccess(ctx)
+	ctx = site.WithStagingAccess(ctx)
 	public, err := d.readTree(ctx, site.PublicDir)
 	if err != nil {
 		return State{}, err
 	}
 	last := readPublishRecord(public.root)
-	s := State{FileCount: len(public.files), Bytes: public.totalBytes(), HasIndexPage: public.hasIndexPage(), PublishedAt: last.publishedAt(), PublishedBy: last.By,
-		LastChangeWasUndo: last.IsUndo, PreviousWasEmpty: last.WasEmpty, VersionToken: versionTokenOf(public.root), Origin: readOrigin(public.root)}
+	s := State{FileCount: len(public.files), Bytes: public.totalBytes(), HasIndexPage: public.hasIndexPage(), PublishedAt: last.publishedAt(), PublishedBy: last.PublishedBy,
+		LastChangeWasUndo: last.IsUndo, PreviousWasEmpty: last.PreviousWasEmpty, VersionToken: versionTokenOf(public.root), SourceFolder: readSourceFolder(public.root)}
 	if s.CanUndo, err = d.canRestore(ctx, last.PreviousNode); err != nil {
 		return s, err
 	}
@@ -109,7 +109,7 @@ func (d Publisher) State(ctx context.Context) (State, error) {
 
 // BeginDraft creates a draft as a copy of the published files, unless a draft already exists.
 func (d Publisher) BeginDraft(ctx context.Context) error {
-	ctx = site.WithWorkAccess(ctx)
+	ctx = site.WithStagingAccess(ctx)
 	if _, err := d.fs.Stat(ctx, site.DraftDir); !errors.Is(err, space.ErrNotFound) {
 		return err
 	}

@@ -61,7 +61,7 @@ func editorForFS(t testing.TB, fs *space.FS) testEditor {
 }
 
 func editorForStore(t testing.TB, store space.Store, who ident.AccountID) testEditor {
-	return editorForFS(t, space.New(space.Config{Store: site.HideWorkFiles(store), Account: who}))
+	return editorForFS(t, space.New(space.Config{Store: site.HideStagingFiles(store), Account: who}))
 }
 
 func (m testEditor) must(err error) {
@@ -100,7 +100,7 @@ func (m testEditor) putFile(p, text string) {
 func (m testEditor) readFolder(dir string) siteFiles {
 	m.t.Helper()
 	all := siteFiles{}
-	for info, err := range m.fs.Find(m.ctx, dir, catalog.Query{}) {
+	for info, err := range m.fs.Find(m.ctx, dir, catalog.FileQuery{}) {
 		if errors.Is(err, space.ErrNotFound) {
 			return nil
 		}
@@ -186,7 +186,7 @@ func TestPublish_MergesChangesToPublishedFiles(t *testing.T) {
 	before := m.readFolder(site.PublicDir)
 	r := m.mustResult(m.Publish(m.ctx))
 	m.assertFolder(site.PublicDir, siteFiles{"both": "2", "theirs": "1", "mine": "2", "new/deep/a": "1", "alike": "1", "case": "2"})
-	if diff := cmp.Diff([][]string{{"new/deep/a", "theirs", "they removed"}, {"both", "Case"}}, [][]string{r.Merged, r.Overwritten}); diff != "" {
+	if diff := cmp.Diff([][]string{{"new/deep/a", "theirs", "they removed"}, {"both", "Case"}}, [][]string{r.MergedFiles, r.OverwrittenFiles}); diff != "" {
 		t.Error(diff)
 	}
 	m.mustResult(m.Undo(m.ctx, ""))
@@ -349,10 +349,10 @@ func TestPublisher_SweepsStaleStagingFolders(t *testing.T) {
 		m := editorForStore(t, store, "ada")
 		m.mustResult(m.PublishSource(m.ctx, siteWithText("one").source()))
 		m.must(m.BeginDraft(m.ctx))
-		m.putFile(site.WorkPrefix+"left/half", "x")
+		m.putFile(site.StagingPathPrefix+"left/half", "x")
 		time.Sleep(13 * time.Hour)
 		m.mustResult(m.PublishSource(m.ctx, siteWithText("one").with("more", "1").source()))
-		if top, _ := m.fs.List(site.WithWorkAccess(m.ctx), "/"); len(top) != 3 || top[0].IsDir {
+		if top, _ := m.fs.List(site.WithStagingAccess(m.ctx), "/"); len(top) != 3 || top[0].IsDir {
 			t.Errorf("%v; want the draft, its base and the site", top)
 		}
 		m.assertNoLeftovers(site.DraftDir, site.PublicDir)

@@ -18,19 +18,19 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// Origin identifies the folder from which a site was created. It omits the folder's name because
+// SourceFolder identifies the folder from which a site was created. It omits the folder's name because
 // other editors can read it.
-type Origin struct {
-	// By is the user who created the site from the folder. Only that user can publish from the
+type SourceFolder struct {
+	// ChosenBy is the user who created the site from the folder. Only that user can publish from the
 	// folder again.
-	By    ident.AccountID `json:"by"`
-	Space ident.ShardID   `json:"space,string"`
-	Node  string          `json:"node"`
+	ChosenBy ident.AccountID `json:"by"`
+	Space    ident.ShardID   `json:"space,string"`
+	Node     string          `json:"node"`
 }
 
-func readOrigin(top space.Info) *Origin {
-	var o Origin
-	if json.Unmarshal(top.Props[originProp], &o) != nil {
+func readSourceFolder(top space.Info) *SourceFolder {
+	var o SourceFolder
+	if json.Unmarshal(top.Props[sourceFolderProp], &o) != nil {
 		return nil
 	}
 	return &o
@@ -38,7 +38,7 @@ func readOrigin(top space.Info) *Origin {
 
 // Locate returns the origin folder at its current location. from must be a view of the space
 // o.Space.
-func (o Origin) Locate(ctx context.Context, from *space.FS) (space.Info, error) {
+func (o SourceFolder) Locate(ctx context.Context, from *space.FS) (space.Info, error) {
 	node, ok := parseNodeID(o.Node)
 	if !ok {
 		return from.Stat(ctx, "/")
@@ -56,7 +56,7 @@ const maxConcurrentFetches = 4
 
 // FromFolder returns a Source that copies the current contents of a folder in another space, or of
 // a ZIP or .xdc file there. Hidden files are skipped, and location metadata is removed from photos
-// and videos. The site records a folder as its Origin.
+// and videos. If the source is a folder, the site records it as its [SourceFolder].
 func FromFolder(from *space.FS, dir string) Source {
 	return Source{func(ctx context.Context, to *space.FS) (*sourceContents, error) {
 		top, err := from.Stat(ctx, dir)
@@ -71,7 +71,7 @@ func FromFolder(from *space.FS, dir string) Source {
 		if err == nil {
 			err = c.classifyFiles(all)
 		}
-		c.pages.origin = marshalJSON(Origin{to.Account(), from.Identity().Shard, top.NodeID.String()})
+		c.pages.sourceFolderJSON = marshalJSON(SourceFolder{to.Account(), from.Identity().Shard, top.NodeID.String()})
 		return &c.sourceContents, err
 	}}
 }
@@ -98,7 +98,7 @@ type folderCopier struct {
 
 func (c *folderCopier) listFiles(ctx context.Context, top string) (all []plannedFile, err error) {
 	err = walkFolder(ctx, c.from, top, "", func(name string, info space.Info) (bool, error) {
-		admitted := c.admitPath(name)
+		admitted := c.checkServableOrRecordSkip(name)
 		if admitted && !info.IsDir {
 			all = append(all, plannedFile{name, info.Size, func(ctx context.Context, p string) error { return c.copyFile(ctx, info, name, p) }})
 		}
@@ -115,7 +115,7 @@ func (c *folderCopier) listFiles(ctx context.Context, top string) (all []planned
 func (c *folderCopier) copyFile(ctx context.Context, info space.Info, name, p string) error {
 	staged, err := c.stageContent(ctx, info)
 	if errors.Is(err, errCannotRedact) {
-		c.unredactable.add(name)
+		c.skippedUnredactable.add(name)
 		return nil
 	} else if err != nil {
 		return ignoreError(err, space.ErrNotFound) // the file was deleted in the meantime

@@ -21,7 +21,7 @@ const (
 	maxReportedSkipped = 20
 )
 
-// Entries that an export contains in addition to the folders of the space.
+// Entries that the export of a site contains in addition to the folders of the site's space.
 const (
 	// ExportPagesDir holds a static copy of the site that can be opened without a box.
 	ExportPagesDir = "pages"
@@ -43,9 +43,9 @@ func hiddenPrefix(p string) (part string, report bool) {
 	return "", false
 }
 
-// admitPath reports whether a path may be served to visitors. If not, it records the skipped name
+// checkServableOrRecordSkip reports whether a path may be served to visitors. If not, it records the skipped name
 // for the user.
-func (b *sourceContents) admitPath(p string) bool {
+func (b *sourceContents) checkServableOrRecordSkip(p string) bool {
 	part, report := hiddenPrefix(p)
 	if name := path.Base(part); report && len(b.skippedHidden) < maxReportedSkipped && !slices.Contains(b.skippedHidden, name) {
 		b.skippedHidden = append(b.skippedHidden, name)
@@ -54,7 +54,7 @@ func (b *sourceContents) admitPath(p string) bool {
 }
 
 // classifyFiles finds the site among the files, allowing for the ways in which users commonly pack
-// a site, and assigns the files to the plans of b.
+// a site, and sorts the files into the pages, the draft and the visitor records of b.
 func (b *sourceContents) classifyFiles(all []plannedFile) error {
 	for !isExport(all) {
 		dir := findSiteSubdir(all)
@@ -66,7 +66,7 @@ func (b *sourceContents) classifyFiles(all []plannedFile) error {
 	}
 	b.isExport = true
 	b.pages.files, b.draft.files = filesUnder(all, site.PublicDir[1:]), filesUnder(all, site.DraftDir[1:])
-	b.records.files = slices.DeleteFunc(all, func(f plannedFile) bool {
+	b.visitorRecords.files = slices.DeleteFunc(all, func(f plannedFile) bool {
 		top, _, _ := strings.Cut(f.name, "/")
 		return slices.Contains([]string{site.PublicDir[1:], site.DraftDir[1:], ExportPagesDir, ExportStartPage}, top)
 	})
@@ -142,13 +142,13 @@ func (b *sourceContents) validate() error {
 	if len(b.pages.files) == 0 {
 		return newCodedError(catalog.ErrInvalidWrite, "site-empty")
 	}
-	for _, p := range []*folderPlan{&b.pages, &b.draft, &b.records} {
+	for _, p := range []*folderPlan{&b.pages, &b.draft, &b.visitorRecords} {
 		var bytes int64
 		for _, f := range p.files {
 			bytes += min(f.size, site.MaxBytes+1)
 		}
 		count := len(p.files)
-		if p == &b.records && count <= maxRestoredRecords {
+		if p == &b.visitorRecords && count <= maxRestoredRecords {
 			count = 0
 		}
 		if err := site.CheckLimits(count, bytes); err != nil {

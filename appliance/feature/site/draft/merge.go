@@ -17,19 +17,21 @@ import (
 // mergeBase records, by file name, which versions were published when a draft was created. It is
 // the base of a three-way merge: it distinguishes a change in [site.PublicDir] from a change in the
 // draft.
-type mergeBase map[string]versionPair
+type mergeBase map[string]publishedAndDraftVersions
 
-// versionPair holds the version of a published file and the version of its copy in the draft. The
+// publishedAndDraftVersions holds the version of a published file and the version of its copy in the draft. The
 // second is empty if the file was not copied.
-type versionPair [2]string
+type publishedAndDraftVersions [2]string
 
-func mergeBasePath(draft space.Info) string { return site.WorkPrefix + draft.NodeID.String() + ".json" }
+func mergeBasePath(draft space.Info) string {
+	return site.StagingPathPrefix + draft.NodeID.String() + ".json"
+}
 
 // saveMergeBase stores the merge base of a staged folder that is about to become the draft.
 func (d Publisher) saveMergeBase(ctx context.Context, staged, public folderTree, copied bool) error {
 	b := mergeBase{}
 	for name := range public.files {
-		versions := versionPair{public.fileVersion(name)}
+		versions := publishedAndDraftVersions{public.fileVersion(name)}
 		if copied {
 			versions[1] = staged.fileVersion(name)
 		}
@@ -57,7 +59,7 @@ func (d Publisher) loadMergeBase(ctx context.Context, draft, public folderTree) 
 	b = mergeBase{}
 	for name, info := range public.files {
 		if !info.Created.After(draft.root.Created) {
-			b[name] = versionPair{public.fileVersion(name)}
+			b[name] = publishedAndDraftVersions{public.fileVersion(name)}
 		}
 	}
 	return b, nil
@@ -87,10 +89,10 @@ func (d Publisher) mergeChanges(ctx context.Context, b mergeBase, theirs, mine f
 		return err
 	})
 	for _, o := range all {
-		if b[o.name] = (versionPair{theirs.fileVersion(o.name), o.version}); o.blocked {
-			r.Overwritten = append(r.Overwritten, o.name)
+		if b[o.name] = (publishedAndDraftVersions{theirs.fileVersion(o.name), o.version}); o.blocked {
+			r.OverwrittenFiles = append(r.OverwrittenFiles, o.name)
 		} else {
-			r.Merged = append(r.Merged, o.name)
+			r.MergedFiles = append(r.MergedFiles, o.name)
 		}
 	}
 	return err
@@ -111,12 +113,12 @@ func (d Publisher) findChangesToMerge(ctx context.Context, b mergeBase, theirs, 
 		case err != nil:
 			return nil, err
 		case same:
-			b[name] = versionPair{theirs.fileVersion(name), mine.fileVersion(name)}
+			b[name] = publishedAndDraftVersions{theirs.fileVersion(name), mine.fileVersion(name)}
 		case was[1] == mine.fileVersion(name) && (was[1] != "" || was[0] == ""):
 			changed = append(changed, name)
 		default:
-			b[name] = versionPair{theirs.fileVersion(name), was[1]}
-			r.Overwritten = append(r.Overwritten, name)
+			b[name] = publishedAndDraftVersions{theirs.fileVersion(name), was[1]}
+			r.OverwrittenFiles = append(r.OverwrittenFiles, name)
 		}
 	}
 	return changed, nil

@@ -9,12 +9,12 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// maxAttempts is how often an operation is attempted when the changes of other editors keep getting
+// maxConflictAttempts is how often an operation is attempted when the changes of other editors keep getting
 // in first.
-const maxAttempts = 8
+const maxConflictAttempts = 8
 
-// Publish replaces the published files with the draft. If there is no draft, the form was submitted
-// twice, and Result.Unchanged is set.
+// Publish replaces the published files with the draft. If there is no draft, Publish assumes that
+// the publish form was submitted twice and sets Result.Unchanged.
 func (d Publisher) Publish(ctx context.Context) (r Result, err error) {
 	ctx = site.WithPublishing(ctx)
 	next, err := d.readTree(ctx, site.DraftDir)
@@ -34,7 +34,7 @@ func (d Publisher) Publish(ctx context.Context) (r Result, err error) {
 	if err != nil {
 		return r, err
 	}
-	err = d.publishFolder(ctx, publishOp{folder: next, base: b}, &r)
+	err = d.publishFolder(ctx, publishOp{folder: next, mergeBase: b}, &r)
 	if r.Unchanged && err == nil {
 		d.cleanUpFolder(ctx, next.root.NodeID, site.PublicDir)
 	}
@@ -75,7 +75,7 @@ func (d Publisher) UndoToDraft(ctx context.Context, versionToken string) (Result
 	if err != nil {
 		return r, err
 	}
-	r.BecameDraft, _ = d.restoreUndoneAsDraft(site.WithPublishing(ctx)) // on failure, another Undo can still restore that version
+	r.UndoneVersionBecameDraft, _ = d.restoreUndoneAsDraft(site.WithPublishing(ctx)) // on failure, another Undo can still restore that version
 	return r, nil
 }
 
@@ -106,7 +106,7 @@ func (d Publisher) restoreUndoneAsDraft(ctx context.Context) (bool, error) {
 	if err != nil || a.IsConflictCopy {
 		return false, err
 	}
-	return true, d.setProps(ctx, site.DraftDir, map[string][]byte{site.ReplacedProp: nil})
+	return true, d.setProps(ctx, site.DraftDir, map[string][]byte{site.ReplacedPublicDirProp: nil})
 }
 
 // restoreToStaging restores a folder from the trash to a hidden staging path.
@@ -129,15 +129,15 @@ func (d Publisher) restoreToStaging(ctx context.Context, before string) (folderT
 
 // publishOp describes a complete folder that is to become [site.PublicDir].
 type publishOp struct {
-	folder folderTree
-	base   mergeBase // if nil, the folder replaces the published files without a merge
-	isUndo bool
+	folder    folderTree
+	mergeBase mergeBase // if nil, the folder replaces the published files without a merge
+	isUndo    bool
 }
 
 // publishFolder publishes a folder. It retries if the change of another editor gets in first.
 func (d Publisher) publishFolder(ctx context.Context, s publishOp, r *Result) error {
 	node := s.folder.root.NodeID
-	for range maxAttempts {
+	for range maxConflictAttempts {
 		at, err := d.fs.Locate(ctx, node[:])
 		if errors.Is(err, space.ErrNotFound) {
 			break
@@ -168,13 +168,13 @@ func (d Publisher) tryPublish(ctx context.Context, s publishOp, r *Result) (done
 	if err != nil {
 		return false, err
 	}
-	if s.base != nil {
+	if s.mergeBase != nil {
 		if s.folder, err = d.mergePublished(ctx, s, public, r); err != nil {
 			return false, err
 		}
 	}
 	if !s.isUndo {
-		if r.Unchanged, err = d.treesEqual(ctx, s.folder, public, s.base); r.Unchanged || err != nil {
+		if r.Unchanged, err = d.treesEqual(ctx, s.folder, public, s.mergeBase); r.Unchanged || err != nil {
 			return r.Unchanged, err
 		}
 	}
@@ -185,7 +185,7 @@ func (d Publisher) tryPublish(ctx context.Context, s publishOp, r *Result) (done
 	if err != nil || seen.root.NodeID != public.root.NodeID {
 		return false, err
 	}
-	if s.base != nil {
+	if s.mergeBase != nil {
 		if s.folder, err = d.mergePublished(ctx, s, seen, r); err != nil {
 			return false, err
 		}
@@ -194,8 +194,8 @@ func (d Publisher) tryPublish(ctx context.Context, s publishOp, r *Result) (done
 	if err != nil || a.IsConflictCopy {
 		return false, err
 	}
-	if r.Copies = a.Copies; s.base != nil && seen.exists() {
-		err = d.mergeLateChanges(ctx, s.base, seen, r)
+	if r.Copies = a.Copies; s.mergeBase != nil && seen.exists() {
+		err = d.mergeLateChanges(ctx, s.mergeBase, seen, r)
 	}
 	return true, err
 }
@@ -203,9 +203,9 @@ func (d Publisher) tryPublish(ctx context.Context, s publishOp, r *Result) (done
 // mergePublished merges the changes made in [site.PublicDir] into a draft and returns the updated
 // draft.
 func (d Publisher) mergePublished(ctx context.Context, s publishOp, public folderTree, r *Result) (folderTree, error) {
-	before := len(r.Merged)
-	err := d.mergeChanges(ctx, s.base, public, s.folder, r)
-	if err == nil && len(r.Merged) > before {
+	before := len(r.MergedFiles)
+	err := d.mergeChanges(ctx, s.mergeBase, public, s.folder, r)
+	if err == nil && len(r.MergedFiles) > before {
 		s.folder, err = d.readTree(ctx, s.folder.path)
 	}
 	if s.folder.fillResult(r); err != nil {
@@ -230,7 +230,7 @@ func (d Publisher) mergeLateChanges(ctx context.Context, b mergeBase, seen folde
 	if err != nil {
 		return err
 	}
-	_, err = d.mergePublished(ctx, publishOp{folder: public, base: b}, old, r)
+	_, err = d.mergePublished(ctx, publishOp{folder: public, mergeBase: b}, old, r)
 	return err
 }
 
@@ -251,7 +251,7 @@ func (d Publisher) moveIfUnchanged(ctx context.Context, folder folderTree, to st
 // forceMove moves a folder over whatever is at the path to. It retries if the move produces a
 // conflict copy.
 func (d Publisher) forceMove(ctx context.Context, from, to string) (a space.WriteResult, err error) {
-	for range maxAttempts {
+	for range maxConflictAttempts {
 		if a, err = d.fs.Move(ctx, from, to, space.MoveOptions{Overwrite: true}); err != nil || !a.IsConflictCopy {
 			return a, err
 		}

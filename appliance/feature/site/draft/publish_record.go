@@ -20,16 +20,16 @@ import (
 // atomically with the pages.
 const (
 	publishRecordProp = "redhen:published"
-	originProp        = "redhen:origin"
+	sourceFolderProp  = "redhen:origin"
 )
 
 // publishRecord records how a folder was published.
 type publishRecord struct {
-	By       ident.AccountID `json:"by"`
-	AtMillis int64           `json:"at"` // Unix milliseconds
+	PublishedBy       ident.AccountID `json:"by"`
+	PublishedAtMillis int64           `json:"at"` // Unix milliseconds
 	// PreviousNode is the node ID, in hex, of the folder that this folder replaced.
-	PreviousNode string `json:"before,omitempty"`
-	WasEmpty     bool   `json:"wasEmpty,omitempty"`
+	PreviousNode     string `json:"before,omitempty"`
+	PreviousWasEmpty bool   `json:"wasEmpty,omitempty"`
 	// IsUndo reports that the folder was restored by an undo. UndoneToken is the version token that
 	// the site had at that time.
 	IsUndo      bool   `json:"undo,omitempty"`
@@ -44,22 +44,22 @@ func readPublishRecord(top space.Info) (s publishRecord) {
 }
 
 func (s publishRecord) publishedAt() time.Time {
-	if s.AtMillis == 0 {
+	if s.PublishedAtMillis == 0 {
 		return time.Time{}
 	}
-	return time.UnixMilli(s.AtMillis)
+	return time.UnixMilli(s.PublishedAtMillis)
 }
 
 func versionTokenOf(top space.Info) string {
-	return top.NodeID.String() + "-" + strconv.FormatInt(readPublishRecord(top).AtMillis, 36)
+	return top.NodeID.String() + "-" + strconv.FormatInt(readPublishRecord(top).PublishedAtMillis, 36)
 }
 
 // writePublishRecord stores a publish record on the folder at p, which is about to replace the
 // published folder. It also marks the published folder as replaced.
 func (d Publisher) writePublishRecord(ctx context.Context, p string, public folderTree, undo bool) error {
-	s := publishRecord{By: d.fs.Account(), AtMillis: time.Now().UnixMilli(), WasEmpty: len(public.files) == 0, IsUndo: undo}
-	if last := readPublishRecord(public.root).AtMillis; s.AtMillis <= last && last-s.AtMillis < 1000 { // keeps version tokens unique
-		s.AtMillis = last + 1
+	s := publishRecord{PublishedBy: d.fs.Account(), PublishedAtMillis: time.Now().UnixMilli(), PreviousWasEmpty: len(public.files) == 0, IsUndo: undo}
+	if last := readPublishRecord(public.root).PublishedAtMillis; s.PublishedAtMillis <= last && last-s.PublishedAtMillis < 1000 { // keeps version tokens unique
+		s.PublishedAtMillis = last + 1
 	}
 	if undo {
 		s.UndoneToken = versionTokenOf(public.root)
@@ -68,11 +68,11 @@ func (d Publisher) writePublishRecord(ctx context.Context, p string, public fold
 	if public.exists() {
 		s.PreviousNode = public.root.NodeID.String()
 		both.Go(func() error {
-			return ignoreError(d.setProps(ctx, public.path, map[string][]byte{site.ReplacedProp: {'1'}}), space.ErrNotFound)
+			return ignoreError(d.setProps(ctx, public.path, map[string][]byte{site.ReplacedPublicDirProp: {'1'}}), space.ErrNotFound)
 		})
 	}
 	both.Go(func() error {
-		return d.setProps(ctx, p, map[string][]byte{publishRecordProp: marshalJSON(s), site.ReplacedProp: nil})
+		return d.setProps(ctx, p, map[string][]byte{publishRecordProp: marshalJSON(s), site.ReplacedPublicDirProp: nil})
 	})
 	return both.Wait()
 }
@@ -106,7 +106,7 @@ func (d Publisher) canRestore(ctx context.Context, before string) (bool, error) 
 	if errors.Is(err, space.ErrNotFound) {
 		return false, nil
 	}
-	return err == nil && trashed.PurgedFiles == 0, err
+	return err == nil && trashed.PurgedFileCount == 0, err
 }
 
 // findInTrash returns the trash item that has the given node ID.

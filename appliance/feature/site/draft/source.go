@@ -18,12 +18,13 @@ type Source struct {
 
 // sourceContents holds the files of a Source, grouped by their destination.
 type sourceContents struct {
-	// pages holds the files to publish. Only an export also fills draft and records. records holds
-	// all remaining files, named relative to the root of the space.
-	pages, draft, records folderPlan
-	isExport              bool
-	skippedHidden         []string
-	unredactable          nameCollector
+	// pages holds the files to publish. Only the export of a site also fills draft and
+	// visitorRecords. visitorRecords holds all remaining files, named relative to the root of the
+	// space.
+	pages, draft, visitorRecords folderPlan
+	isExport                     bool
+	skippedHidden                []string
+	skippedUnredactable          nameCollector
 }
 
 // FromFS returns a Source with all files of a file system, unmodified. It is used for starter

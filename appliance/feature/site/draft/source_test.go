@@ -144,7 +144,7 @@ func TestPublishSource_KeepsAndRestoresRecords(t *testing.T) {
 		"eggs/start.html": "s", "eggs/pages/index.html": "p", "eggs/public/index.md": "one", "eggs/next/index.md": "two", "eggs/notes.txt": "n",
 		"eggs/data/updates/a.json": "older", "eggs/data/updates/b.json": "b",
 	})))
-	if m.assertFolder(site.PublicDir, siteFiles{"index.md": "one"}); r.RestoredRecords != 2 {
+	if m.assertFolder(site.PublicDir, siteFiles{"index.md": "one"}); r.RestoredVisitorRecordCount != 2 {
 		t.Errorf("%+v", r)
 	}
 	m.assertFolder(site.DraftDir, siteFiles{"index.md": "two"})
@@ -183,7 +183,7 @@ func TestFromFolder_OmitsPrivateData(t *testing.T) {
 	m.putFile("/next/more.md", "edited")
 	m.mustResult(m.Publish(m.ctx))
 	m.assertFolder(site.PublicDir, got.with("more.md", "edited"))
-	dir, err := m.mustState().Origin.Locate(m.ctx, personal.fs)
+	dir, err := m.mustState().SourceFolder.Locate(m.ctx, personal.fs)
 	m.must(err)
 	m.mustResult(m.PublishSource(m.ctx, draft.FromFolder(personal.fs, dir.Path)))
 	m.assertFolder(site.PublicDir, got.with("index.md", "private"))

@@ -29,7 +29,7 @@ const (
 // ReplaceDraft creates the draft from a source. An existing draft is deleted, but only after the
 // new one is complete.
 func (d Publisher) ReplaceDraft(ctx context.Context, src Source) (Result, error) {
-	ctx = site.WithWorkAccess(ctx)
+	ctx = site.WithStagingAccess(ctx)
 	return d.withSource(ctx, src, func(b *sourceContents, r *Result) error { return d.stageDraft(ctx, b.pages, r) })
 }
 
@@ -39,8 +39,8 @@ func (d Publisher) PublishSource(ctx context.Context, src Source) (Result, error
 	ctx = site.WithPublishing(ctx)
 	return d.withSource(ctx, src, func(b *sourceContents, r *Result) error {
 		err := d.withStagedFolder(ctx, b.pages, func(staged folderTree) error { return d.publishFolder(ctx, publishOp{folder: staged}, r) })
-		if err == nil && r.Unchanged && b.pages.origin != nil {
-			err = d.setProps(ctx, site.PublicDir, map[string][]byte{originProp: b.pages.origin})
+		if err == nil && r.Unchanged && b.pages.sourceFolderJSON != nil {
+			err = d.setProps(ctx, site.PublicDir, map[string][]byte{sourceFolderProp: b.pages.sourceFolderJSON})
 		}
 		if _, errNext := d.fs.Stat(ctx, site.DraftDir); err == nil && len(b.draft.files) > 0 && errors.Is(errNext, space.ErrNotFound) {
 			err = d.stageDraft(ctx, b.draft, &Result{})
@@ -58,11 +58,11 @@ func (d Publisher) withSource(ctx context.Context, src Source, use func(*sourceC
 	if err != nil {
 		return r, err
 	}
-	r.SkippedHidden, r.RestoredRecords = b.skippedHidden, len(filesUnder(b.records.files, site.DataDir[1:]))
-	if err = d.writePlan(ctx, "/", b.records); err == nil {
+	r.SkippedHidden, r.RestoredVisitorRecordCount = b.skippedHidden, len(filesUnder(b.visitorRecords.files, site.DataDir[1:]))
+	if err = d.writePlan(ctx, "/", b.visitorRecords); err == nil {
 		err = use(b, &r)
 	}
-	r.SkippedUnredactable = b.unredactable.sorted()
+	r.SkippedUnredactable = b.skippedUnredactable.sorted()
 	return r, err
 }
 
@@ -84,9 +84,9 @@ func (d Publisher) stageDraft(ctx context.Context, p folderPlan, r *Result) erro
 
 // folderPlan describes the contents that a folder should get.
 type folderPlan struct {
-	files  []plannedFile
-	dirs   []string // may omit the directories that contain files
-	origin []byte   // the value of originProp
+	files            []plannedFile
+	dirs             []string // may omit the directories that contain files
+	sourceFolderJSON []byte   // the value of sourceFolderProp
 }
 
 // plannedFile is a file in a folderPlan.
@@ -100,7 +100,7 @@ type plannedFile struct {
 // planCopy plans a copy of one of the site's folders. The copy shares the file contents, so no
 // bytes are copied.
 func (d Publisher) planCopy(t folderTree) folderPlan {
-	p := folderPlan{dirs: t.dirs, origin: t.root.Props[originProp]}
+	p := folderPlan{dirs: t.dirs, sourceFolderJSON: t.root.Props[sourceFolderProp]}
 	for _, name := range t.sortedNames() {
 		p.files = append(p.files, plannedFile{name: name, writeTo: func(ctx context.Context, to string) error {
 			_, err := d.fs.Copy(ctx, t.fullPath(name), to, space.CopyOptions{})
@@ -110,7 +110,7 @@ func (d Publisher) planCopy(t folderTree) folderPlan {
 	return p
 }
 
-func newStagingPath() string { return site.WorkPrefix + strings.ToLower(rand.Text()) }
+func newStagingPath() string { return site.StagingPathPrefix + strings.ToLower(rand.Text()) }
 
 // withStagedFolder writes a plan to a hidden staging folder and calls use once the folder is
 // complete. It deletes the folder afterwards unless use has made it the draft or the published
@@ -125,8 +125,8 @@ func (d Publisher) withStagedFolder(ctx context.Context, p folderPlan, use func(
 	var all errgroup.Group
 	all.Go(func() error { return d.writePlan(ctx, at, p) })
 	all.Go(func() error { d.sweepStale(ctx); return nil })
-	if p.origin != nil {
-		all.Go(func() error { return d.setProps(ctx, at, map[string][]byte{originProp: p.origin}) })
+	if p.sourceFolderJSON != nil {
+		all.Go(func() error { return d.setProps(ctx, at, map[string][]byte{sourceFolderProp: p.sourceFolderJSON}) })
 	}
 	if err := all.Wait(); err != nil {
 		return err
@@ -156,7 +156,7 @@ func (d Publisher) writePlan(ctx context.Context, top string, p folderPlan) erro
 // of the paths in unless. It works even if the editor's request was cancelled or the house is
 // partitioned.
 func (d Publisher) cleanUpFolder(ctx context.Context, node catalog.NodeID, unless ...string) {
-	ctx, cancel := context.WithTimeout(site.WithWorkAccess(context.WithoutCancel(ctx)), cleanupTimeout)
+	ctx, cancel := context.WithTimeout(site.WithStagingAccess(context.WithoutCancel(ctx)), cleanupTimeout)
 	defer cancel()
 	if at, err := d.fs.Locate(ctx, node[:]); err == nil && !slices.Contains(unless, at.Path) {
 		_ = d.renameAndRemove(ctx, at.Path, newStagingPath()) // on failure, sweepStale deletes it later
@@ -180,10 +180,10 @@ func (d Publisher) sweepStale(ctx context.Context) {
 	top, _ := d.fs.List(ctx, "/") // leftovers that are missed now do no harm
 	inUse := map[string]bool{}
 	for _, info := range top {
-		inUse[mergeBasePath(info)] = !strings.HasPrefix(info.Path, site.WorkPrefix)
+		inUse[mergeBasePath(info)] = !strings.HasPrefix(info.Path, site.StagingPathPrefix)
 	}
 	_ = forEachConcurrently(ctx, top, func(ctx context.Context, info space.Info) error {
-		if strings.HasPrefix(info.Path, site.WorkPrefix) && !inUse[info.Path] && time.Since(info.Created) > maxStagingAge {
+		if strings.HasPrefix(info.Path, site.StagingPathPrefix) && !inUse[info.Path] && time.Since(info.Created) > maxStagingAge {
 			d.cleanUpFolder(ctx, info.NodeID, site.PublicDir, site.DraftDir)
 		}
 		return nil
@@ -196,7 +196,7 @@ func putStaged(ctx context.Context, fs *space.FS, to string, c manifest.Content,
 	if space.IsValidFileTime(modified) {
 		opt.ModTime = modified
 	}
-	if !strings.HasPrefix(to, site.WorkPrefix) { // a file from an export: the site's current file is newer
+	if !strings.HasPrefix(to, site.StagingPathPrefix) { // a file from an export: the site's current file is newer
 		opt.IfNoneMatch = []string{"*"}
 		opt.LastWriterWins = c.Size <= manifest.MaxInlineSize && space.IsWithin(to, site.DataDir) && !space.IsWithin(to, site.DataDir+"/files")
 	}

@@ -91,7 +91,7 @@ func (d Publisher) treesEqual(ctx context.Context, mine, theirs folderTree, b me
 	}
 	errDiffers := errors.New("differs")
 	err := forEachConcurrently(ctx, mine.sortedNames(), func(ctx context.Context, name string) error {
-		if b[name] == (versionPair{theirs.fileVersion(name), mine.fileVersion(name)}) {
+		if b[name] == (publishedAndDraftVersions{theirs.fileVersion(name), mine.fileVersion(name)}) {
 			return nil
 		}
 		same, err := d.haveSameContent(ctx, mine, theirs, name)

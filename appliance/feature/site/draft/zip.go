@@ -92,7 +92,7 @@ func unpackZip(to *space.FS, entries []*zip.File) (*sourceContents, error) {
 		if err != nil {
 			return nil, err
 		}
-		if name == "" || strings.HasSuffix(e.Name, "/") || e.Mode().IsDir() || !u.admitPath(name) {
+		if name == "" || strings.HasSuffix(e.Name, "/") || e.Mode().IsDir() || !u.checkServableOrRecordSkip(name) {
 			continue
 		}
 		if err := checkEntrySupported(e); err != nil {

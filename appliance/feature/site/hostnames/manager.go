@@ -26,7 +26,7 @@ const MaxCustomDomains = 64
 
 // PublicDomain provides the circle's public domain. It is implemented by [domain.Manager].
 type PublicDomain interface {
-	Name() string
+	PublicDomain() string
 	HasWildcard() bool
 	SiteLabel(host string) (label string, ok bool)
 	LatestReport() domain.StatusReport
@@ -58,8 +58,9 @@ type Config struct {
 	// HasSubdomainCert reports whether this box has a certificate for a subdomain of the circle's
 	// domain.
 	HasSubdomainCert func(name string) bool
-	// OrderTemplate returns the order that specifies the certificate authority. It returns false if
-	// this box is not currently responsible for ordering certificates.
+	// OrderTemplate returns a template for certificate orders, which specifies the certificate
+	// authority. It returns false if this box is not currently responsible for ordering
+	// certificates.
 	OrderTemplate func(context.Context) (certs.Order, bool)
 
 	// LookupIP resolves a name to its addresses. Nil means the system resolver.
@@ -91,7 +92,7 @@ func New(cfg Config) *Manager {
 
 // CircleDomain returns the circle's public domain. If it is empty, the circle has no domain and no
 // site has a host name.
-func (h *Manager) CircleDomain() string { return h.cfg.Domain.Name() }
+func (h *Manager) CircleDomain() string { return h.cfg.Domain.PublicDomain() }
 
 // ClaimingSite returns the site that claims a host name, which must be in lower case and have no
 // port. A claimed custom domain is unverified and may belong to anyone.
@@ -154,7 +155,7 @@ func (h *Manager) ServedHosts() []string {
 	if circleDomain == "" || err != nil {
 		return nil
 	}
-	all = slices.DeleteFunc(all, func(s site.Site) bool { return s.DisabledHere || !s.DeletedAt.IsZero() })
+	all = slices.DeleteFunc(all, func(s site.Site) bool { return s.IsDisabledOnThisBox || !s.DeletedAt.IsZero() })
 	list := maintainedDomains(all, circleDomain)
 	if !h.cfg.Domain.HasWildcard() {
 		return list

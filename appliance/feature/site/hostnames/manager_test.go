@@ -46,7 +46,7 @@ type testEnv struct {
 
 func (w *testEnv) lock() func() { w.mu.Lock(); return w.mu.Unlock }
 
-func (w *testEnv) Name() string                      { return testCircleDomain }
+func (w *testEnv) PublicDomain() string              { return testCircleDomain }
 func (w *testEnv) HasWildcard() bool                 { return true }
 func (w *testEnv) LatestReport() domain.StatusReport { return domain.StatusReport{} }
 func (w *testEnv) SiteLabel(host string) (string, bool) {

@@ -19,10 +19,10 @@ import (
 )
 
 const (
-	pendingPollInterval = 30 * time.Second // between checks of a domain that does not work yet
-	orderDelay          = 10 * time.Second // from resolving here to ordering; relays learn the name meanwhile
-	debounceDelay       = 2 * time.Second  // changes arrive in bursts
-	dnsTimeout          = 5 * time.Second  // for a DNS server to answer
+	pendingDomainPollInterval = 30 * time.Second // between checks of a domain that does not work yet
+	certOrderDelay            = 10 * time.Second // delay between DNS resolving and the certificate order, so relays learn the name
+	debounceDelay             = 2 * time.Second  // delay after a change, because changes arrive in bursts
+	dnsTimeout                = 5 * time.Second  // for a DNS server to answer
 )
 
 // Run maintains the custom domains whenever this box is responsible for them. It runs until ctx is
@@ -36,7 +36,7 @@ func (h *Manager) Run(ctx context.Context) error {
 				h.cfg.Logger.Warn("domains of sites not looked after", "err", err)
 			}
 			if !allWorking {
-				interval = min(interval, orderDelay)
+				interval = min(interval, certOrderDelay)
 			}
 		}
 		select {
@@ -100,11 +100,11 @@ func (h *Manager) reconcileDomain(ctx context.Context, order certs.Order, circle
 	stolen := !cert.Expires.IsZero() && cert.KeyGeneration != order.KeyGeneration
 	needsCert, interval := stolen || !now.Before(cert.RenewAt), h.cfg.PollInterval
 	if needsCert || f.Stage != StageWorking {
-		interval = min(interval, pendingPollInterval)
+		interval = min(interval, pendingDomainPollInterval)
 	}
 	wait := timeFromMillis(f.NextOrderMillis).Sub(now)
 	mayOrder := wait <= 0 || wait > h.maxOrderBackoff() // a longer wait was stored by a box with a wrong clock
-	if now.Sub(h.lastLookup[d]) < interval && !(f.Stage == StageCertPending && mayOrder && now.Sub(h.lastLookup[d]) >= orderDelay) {
+	if now.Sub(h.lastLookup[d]) < interval && !(f.Stage == StageCertPending && mayOrder && now.Sub(h.lastLookup[d]) >= certOrderDelay) {
 		return nil
 	}
 	h.lastLookup[d] = now
@@ -117,11 +117,11 @@ func (h *Manager) reconcileDomain(ctx context.Context, order certs.Order, circle
 		}
 		return h.saveStatus(ctx, d, f, stage)
 	case !needsCert:
-		return h.saveStatus(ctx, d, storedStatus{Stage: f.Stage, Since: f.Since}, StageWorking)
-	case f.FailedOrders == 0 && f.Stage != StageCertPending && f.Stage != StageWorking:
-		f.NextOrderMillis = max(f.NextOrderMillis, now.Add(orderDelay).UnixMilli())
+		return h.saveStatus(ctx, d, storedStatus{Stage: f.Stage, StageStartMillis: f.StageStartMillis}, StageWorking)
+	case f.FailedCertOrderCount == 0 && f.Stage != StageCertPending && f.Stage != StageWorking:
+		f.NextOrderMillis = max(f.NextOrderMillis, now.Add(certOrderDelay).UnixMilli())
 		return h.saveStatus(ctx, d, f, StageCertPending)
-	case !mayOrder && f.FailedOrders > 0:
+	case !mayOrder && f.FailedCertOrderCount > 0:
 		return h.saveStatus(ctx, d, f, StageCertRefused)
 	case !mayOrder:
 		return nil
@@ -142,10 +142,10 @@ func (h *Manager) obtainCertificate(ctx context.Context, order certs.Order, f st
 	}
 	err := h.cfg.Certs.Obtain(ctx, order)
 	if err == nil {
-		return h.saveStatus(ctx, order.Domain, storedStatus{Stage: f.Stage, Since: f.Since}, StageWorking)
+		return h.saveStatus(ctx, order.Domain, storedStatus{Stage: f.Stage, StageStartMillis: f.StageStartMillis}, StageWorking)
 	}
-	f.FailedOrders++
-	f.NextOrderMillis = time.Now().Add(min(h.cfg.PollInterval<<min(f.FailedOrders, 8), h.maxOrderBackoff())).UnixMilli()
+	f.FailedCertOrderCount++
+	f.NextOrderMillis = time.Now().Add(min(h.cfg.PollInterval<<min(f.FailedCertOrderCount, 8), h.maxOrderBackoff())).UnixMilli()
 	return errors.Join(err, h.saveStatus(ctx, order.Domain, f, StageCertRefused))
 }
 
@@ -191,7 +191,7 @@ func (h *Manager) resolve(ctx context.Context, name string) (list []netip.Addr, 
 // read it. It does nothing if the status is unchanged.
 func (h *Manager) saveStatus(ctx context.Context, name string, f storedStatus, stage Stage) error {
 	if f.Stage != stage {
-		f.Stage, f.Since = stage, time.Now().UnixMilli()
+		f.Stage, f.StageStartMillis = stage, time.Now().UnixMilli()
 	}
 	all := h.loadStatuses()
 	if all[name] == f {

@@ -32,10 +32,10 @@ const statusVaultKey = "own/states"
 // storedStatus is the stored status of a custom domain. It is written by the box that maintains the
 // domains.
 type storedStatus struct {
-	Stage           Stage `json:"stage"`
-	Since           int64 `json:"since"`           // start of the stage, in Unix milliseconds
-	FailedOrders    int   `json:"fails,omitempty"` // consecutive failed orders
-	NextOrderMillis int64 `json:"next,omitempty"`  // earliest time of the next order, in Unix milliseconds
+	Stage                Stage `json:"stage"`
+	StageStartMillis     int64 `json:"since"`           // start of the stage, in Unix milliseconds
+	FailedCertOrderCount int   `json:"fails,omitempty"` // consecutive failed orders
+	NextOrderMillis      int64 `json:"next,omitempty"`  // earliest time of the next order, in Unix milliseconds
 }
 
 func (h *Manager) loadStatuses() map[string]storedStatus {
@@ -53,9 +53,9 @@ type DomainState struct {
 	// IsReachable reports that visitors can currently reach the site at the domain. HasProblem
 	// reports that something that used to work is broken, or that waiting will not fix the problem.
 	IsReachable, HasProblem bool
-	// Since is when the stage began, and NextOrder is when the certificate authority will be asked
-	// again. Either may be zero.
-	Since, NextOrder time.Time
+	// StageStartedAt is when the stage began, and NextCertOrderAt is when the certificate authority
+	// will be asked again. Either may be zero.
+	StageStartedAt, NextCertOrderAt time.Time
 	// RequiredRecord is the DNS record to create at the domain's registrar. It is zero if no record
 	// has to be created.
 	RequiredRecord DNSRecord
@@ -73,7 +73,7 @@ type DNSRecord struct {
 func (h *Manager) DomainState(domain string) DomainState {
 	circleDomain, cert := h.CircleDomain(), h.cfg.Certs.CertInfo(domain)
 	f, known := h.loadStatuses()[domain]
-	s := DomainState{Domain: domain, Stage: f.Stage, Since: timeFromMillis(f.Since), NextOrder: timeFromMillis(f.NextOrderMillis)}
+	s := DomainState{Domain: domain, Stage: f.Stage, StageStartedAt: timeFromMillis(f.StageStartMillis), NextCertOrderAt: timeFromMillis(f.NextOrderMillis)}
 	valid := time.Now().Before(cert.Expires)
 	switch {
 	case circleDomain == "":
@@ -125,7 +125,7 @@ func requiredRecord(domain, circleDomain string) DNSRecord {
 func (s DomainState) Translate(w *i18n.Translator, now time.Time) (what, do string) {
 	key, r := "hosts.is."+string(s.Stage), s.RequiredRecord
 	args := []any{
-		"name", DisplayDomain(s.Domain), "since", w.FormatRelativeTime(s.Since, now), "next", w.FormatRelativeTime(s.NextOrder, now), "most", MaxCustomDomains,
+		"name", DisplayDomain(s.Domain), "since", w.FormatRelativeTime(s.StageStartedAt, now), "next", w.FormatRelativeTime(s.NextCertOrderAt, now), "most", MaxCustomDomains,
 		"zone", DisplayDomain(r.Zone), "label", r.Name, "value", r.Value,
 	}
 	doKey := key + ".do"

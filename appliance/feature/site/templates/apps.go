@@ -20,7 +20,7 @@ func addSharedAppFiles(files fstest.MapFS) {
 	}
 }
 
-// appStarters returns the starters in which visitors share data with each other.
+// appStarters returns the starter templates for sites in which visitors share data with each other.
 func appStarters() []Starter {
 	return []Starter{
 		{"shopping", "starter.shopping", "starter.shopping.about"},

@@ -149,8 +149,8 @@ func (s *Store) LookupName(ctx context.Context, dir, name string) (named *catalo
 	return named, nil
 }
 
-// Rules implements [space.Store].
-func (s *Store) Rules(context.Context) (rules catalog.FormatState, err error) {
+// FormatState implements [space.Store].
+func (s *Store) FormatState(context.Context) (rules catalog.FormatState, err error) {
 	s.withView(func(v catalog.View) { rules = v.FormatState() })
 	return rules, nil
 }
@@ -162,7 +162,7 @@ func (s *Store) Search(_ context.Context, text string, limit int) (found []catal
 }
 
 // Find implements [space.Store].
-func (s *Store) Find(ctx context.Context, path string, q catalog.Query, limit int) (found []catalog.SearchResult, more bool, err error) {
+func (s *Store) Find(ctx context.Context, path string, q catalog.FileQuery, limit int) (found []catalog.SearchResult, more bool, err error) {
 	dir, err := s.Stat(ctx, path)
 	if err == nil {
 		s.withView(func(v catalog.View) { found = v.FindFiles(dir.Node, q, limit) })
@@ -186,7 +186,7 @@ func (s *Store) Size(ctx context.Context, path string) (int64, error) {
 		return e.Size, err
 	}
 	var size int64
-	descendants, _, err := s.Find(ctx, path, catalog.Query{}, 1<<20)
+	descendants, _, err := s.Find(ctx, path, catalog.FileQuery{}, 1<<20)
 	for _, x := range descendants {
 		size += x.Entry.Size
 	}
@@ -196,7 +196,7 @@ func (s *Store) Size(ctx context.Context, path string) (int64, error) {
 // Locks implements [space.Store].
 func (s *Store) Locks(context.Context) (locks []catalog.Lock, err error) {
 	now := s.Now().UnixMilli()
-	s.withView(func(v catalog.View) { locks = v.Locks(catalog.Clock{Time: now, Date: now}) })
+	s.withView(func(v catalog.View) { locks = v.Locks(catalog.Clock{CatalogTime: now, WallTime: now}) })
 	return locks, nil
 }
 

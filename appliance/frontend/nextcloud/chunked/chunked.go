@@ -49,7 +49,7 @@ func (fs *Registry) Find(owner ident.AccountID, id string) (*Upload, error) {
 
 func (fs *Registry) findLocked(owner ident.AccountID, id string) (*Upload, error) {
 	for _, f := range fs.byOwner[owner] {
-		if f.clientID == id && f.isActive() {
+		if f.clientUploadID == id && f.isActive() {
 			return f, nil
 		}
 	}
@@ -75,18 +75,19 @@ func (fs *Registry) Begin(ctx context.Context, to *space.FS, id string) error {
 		active = active[1:]
 	}
 	uploadCtx := context.WithoutCancel(ctx) // lasts until the upload is discarded
-	uploadID, _, err := fs.uploads.Begin(uploadCtx, upload.FileSpec{Owner: owner, Size: upload.UnknownSize, Key: id}, unnamedStore{to})
+	uploadID, _, err := fs.uploads.Begin(uploadCtx, upload.FileSpec{Owner: owner, Size: upload.UnknownSize, DisambiguationKey: id}, unnamedStore{to})
 	if err != nil {
 		return mapUploadError(err)
 	}
-	fs.byOwner[owner] = append(active, &Upload{uploads: fs.uploads, owner: owner, clientID: id, uploadID: uploadID, writeLock: make(chan struct{}, 1)})
+	fs.byOwner[owner] = append(active, &Upload{uploads: fs.uploads, owner: owner, clientUploadID: id, uploadID: uploadID, writeLock: make(chan struct{}, 1)})
 	return nil
 }
 
-// unnamedStore is the store of an upload that is named later, by Upload.Finish.
+// unnamedStore is the store of an upload whose file gets its name later, from Upload.Finish.
 type unnamedStore struct{ *space.FS }
 
-// CreateFile is never called, because the upload has no size.
+// CreateFile is never called, because a chunked upload has no declared size and so never completes
+// by itself.
 func (unnamedStore) CreateFile(context.Context, manifest.Content) (space.WriteResult, error) {
 	return space.WriteResult{}, space.ErrUploadPartsMismatch
 }

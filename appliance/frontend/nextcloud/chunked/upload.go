@@ -18,12 +18,12 @@ import (
 
 // Upload is a chunked upload of one file that is in progress.
 type Upload struct {
-	uploads            *upload.Manager
-	owner              ident.AccountID
-	clientID, uploadID string // the IDs that the app and package upload use for it
+	uploads                  *upload.Manager
+	owner                    ident.AccountID
+	clientUploadID, uploadID string // the IDs that the app and package upload use for it
 
-	writeLock chan struct{} // lock held while receiving a part or finishing; guards stored
-	stored    position      // end of the stored bytes; may include an interrupted part
+	writeLock chan struct{}     // lock held while receiving a part or finishing; guards the next field
+	storedEnd checksummedOffset // end of the stored bytes; may include an interrupted part
 
 	mu               sync.Mutex // guards the fields below
 	completeParts    []Part
@@ -36,18 +36,18 @@ type Part struct {
 	Size int64
 
 	number int64
-	end    position
+	end    checksummedOffset
 }
 
-// position is an offset in the file, together with the checksum of all bytes before it. The
+// checksummedOffset is an offset in the file, together with the checksum of all bytes before it. The
 // checksum is used to verify bytes that are sent again.
-type position struct {
+type checksummedOffset struct {
 	offset   int64
 	checksum uint32
 }
 
 // Write advances the position over b.
-func (p *position) Write(b []byte) (int, error) {
+func (p *checksummedOffset) Write(b []byte) (int, error) {
 	p.offset, p.checksum = p.offset+int64(len(b)), crc32.Update(p.checksum, crc32.IEEETable, b)
 	return len(b), nil
 }
@@ -138,7 +138,7 @@ func (f *Upload) receivePart(ctx context.Context, name string, body io.Reader) e
 
 // verifyRepeatedPart checks that a repeated part has the same bytes as before. An app repeats a
 // part if the response did not reach it.
-func verifyRepeatedPart(from, end position, body io.Reader) error {
+func verifyRepeatedPart(from, end checksummedOffset, body io.Reader) error {
 	if _, err := io.Copy(&from, body); err != nil {
 		return errors.Join(space.ErrUploadTruncated, err)
 	}
@@ -150,20 +150,20 @@ func verifyRepeatedPart(from, end position, body io.Reader) error {
 
 // storePart verifies and skips the bytes of a part that are already stored, and stores the rest. It
 // returns the end position of the part.
-func (f *Upload) storePart(ctx context.Context, from position, body io.Reader) (position, error) {
-	switch _, err := io.CopyN(&from, body, f.stored.offset-from.offset); {
+func (f *Upload) storePart(ctx context.Context, from checksummedOffset, body io.Reader) (checksummedOffset, error) {
+	switch _, err := io.CopyN(&from, body, f.storedEnd.offset-from.offset); {
 	case err == io.EOF: // the next part repeats the remaining stored bytes
 		return from, nil
 	case err != nil:
 		return from, errors.Join(space.ErrUploadTruncated, err)
-	case from != f.stored:
+	case from != f.storedEnd:
 		return from, space.ErrUploadPartsMismatch
 	}
-	state, err := f.uploads.WritePiece(ctx, f.owner, f.uploadID, f.stored.offset, io.TeeReader(body, &f.stored))
-	if state.Offset != f.stored.offset { // the store has lost its bytes, or has failed
+	state, err := f.uploads.WritePiece(ctx, f.owner, f.uploadID, f.storedEnd.offset, io.TeeReader(body, &f.storedEnd))
+	if state.Offset != f.storedEnd.offset { // the store has lost its bytes, or has failed
 		f.Discard()
 	}
-	return f.stored, mapUploadError(err)
+	return f.storedEnd, mapUploadError(err)
 }
 
 // Finish calls commit to store the received parts as a named file, and then discards the upload. If
@@ -175,14 +175,14 @@ func (f *Upload) Finish(ctx context.Context, size int64, commit func(manifest.Co
 		return err
 	}
 	defer release()
-	var end position
+	var end checksummedOffset
 	if len(f.completeParts) > 0 {
 		end = f.completeParts[len(f.completeParts)-1].end
 	}
-	if end != f.stored || size >= 0 && size != end.offset || size < 0 && len(f.completeParts) == 0 {
+	if end != f.storedEnd || size >= 0 && size != end.offset || size < 0 && len(f.completeParts) == 0 {
 		return space.ErrUploadPartsMismatch
 	}
-	c, err := f.uploads.Flush(f.owner, f.uploadID)
+	c, err := f.uploads.StageReceivedBytes(f.owner, f.uploadID)
 	if err == nil && c.Size != end.offset {
 		err = space.ErrUploadPartsMismatch
 	}

@@ -69,9 +69,9 @@ func (m Mount) FindByID(ctx context.Context, id string) (space.Info, error) {
 
 // FindByID finds a file by its numeric or long file ID in any mount of the tree.
 func (t *Tree) FindByID(ctx context.Context, id string) (*space.FS, space.Info, error) {
-	if _, ok := t.Personal.parseFileID(id); ok {
-		info, err := t.Personal.FindByID(ctx, id)
-		return t.Personal.Files, info, err
+	if _, ok := t.PersonalMount.parseFileID(id); ok {
+		info, err := t.PersonalMount.FindByID(ctx, id)
+		return t.PersonalMount.Files, info, err
 	}
 	albums, err := t.loadAlbums()
 	lastErr := space.ErrNotFound

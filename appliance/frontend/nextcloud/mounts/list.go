@@ -69,7 +69,7 @@ func FillFolderSizes(ctx context.Context, list []Entry) {
 // ListRoot is like Mount.List for the root folder, and includes the albums. The ETags of the albums
 // contribute to the ETag of the root. The size of the root covers only the user's own files.
 func (t *Tree) ListRoot(ctx context.Context, opts ListOptions, now time.Time) ([]Entry, error) {
-	list, err := t.Personal.List(ctx, "/", opts)
+	list, err := t.PersonalMount.List(ctx, "/", opts)
 	if err != nil {
 		return nil, err
 	}
@@ -102,7 +102,7 @@ func (m Mount) albumFolderEntry(ctx context.Context, sizes bool, now time.Time) 
 	if err == nil {
 		return list[0]
 	}
-	placeholder := space.Info{Path: "/", IsDir: true, ModTime: m.Files.RootTime(), Created: m.Files.RootTime()}
+	placeholder := space.Info{Path: "/", IsDir: true, ModTime: m.Files.RootFolderTime(), Created: m.Files.RootFolderTime()}
 	placeholder.Digest = placeholder.Digest.Extend(fmt.Append(nil, now.Unix()/60))
 	return m.NewEntry(placeholder)
 }

@@ -26,8 +26,8 @@ type Mount struct {
 	Files *space.FS
 	// ReadState reports how up to date this box is with the space.
 	ReadState syncguard.ReadState
-	// Owner is the login name of the owner, and OwnerName is the owner's display name.
-	Owner, OwnerName string
+	// OwnerLogin is the login name of the owner, and OwnerName is the owner's display name.
+	OwnerLogin, OwnerName string
 	// Title is the title of an album as a folder name. It is unique among the user's albums, and
 	// empty for the user's own space.
 	Title string
@@ -48,9 +48,9 @@ func (m Mount) IsAlbum() bool { return m.Title != "" }
 // into which a phone uploads everything, or of a folder that was just deleted.
 func (m Mount) candidateNames() []string {
 	return []string{
-		fmt.Sprintf("%s (%s)", m.Title, m.Owner),
-		fmt.Sprintf("%s (%s %.4s)", m.Title, m.Owner, m.Space.String()),
-		fmt.Sprintf("%s (%s %.8s)", m.Title, m.Owner, m.Space.String()),
+		fmt.Sprintf("%s (%s)", m.Title, m.OwnerLogin),
+		fmt.Sprintf("%s (%s %.4s)", m.Title, m.OwnerLogin, m.Space.String()),
+		fmt.Sprintf("%s (%s %.8s)", m.Title, m.OwnerLogin, m.Space.String()),
 	}
 }
 
@@ -64,7 +64,7 @@ type AlbumSource interface {
 // Tree is the combined file tree of a user, for one request. It loads the list of albums once, when
 // the list is first needed.
 type Tree struct {
-	Personal Mount
+	PersonalMount Mount
 
 	circleState syncguard.ReadState
 	loadAlbums  func() ([]Mount, error)
@@ -73,9 +73,9 @@ type Tree struct {
 // New returns the tree of a user's own space and albums. The albums may be nil.
 func New(own Mount, albums AlbumSource) *Tree {
 	if albums == nil {
-		return &Tree{Personal: own, loadAlbums: func() ([]Mount, error) { return nil, nil }}
+		return &Tree{PersonalMount: own, loadAlbums: func() ([]Mount, error) { return nil, nil }}
 	}
-	return &Tree{Personal: own, circleState: albums, loadAlbums: sync.OnceValues(albums.Mounts)}
+	return &Tree{PersonalMount: own, circleState: albums, loadAlbums: sync.OnceValues(albums.Mounts)}
 }
 
 // AttachAlbums tells the guard of a root folder listing that the listing includes the albums.
@@ -106,15 +106,15 @@ func (v albumSetAdapter) AlbumStates() (map[ident.ShardID]syncguard.ReadState, e
 func (t *Tree) Resolve(ctx context.Context, p string) (_ Mount, inside string, _ error) {
 	folder, rest, _ := strings.Cut(p[1:], "/")
 	if !couldBeAlbumName(folder) {
-		return t.Personal, p, nil
+		return t.PersonalMount, p, nil
 	}
 	albums, err := t.loadAlbums()
 	i := slices.IndexFunc(albums, func(m Mount) bool { return slices.Contains(m.candidateNames(), folder) })
 	if i < 0 {
-		return t.Personal, p, err
+		return t.PersonalMount, p, err
 	}
-	if _, err := t.Personal.Files.Stat(ctx, "/"+folder); !errors.Is(err, space.ErrNotFound) {
-		return t.Personal, p, err
+	if _, err := t.PersonalMount.Files.Stat(ctx, "/"+folder); !errors.Is(err, space.ErrNotFound) {
+		return t.PersonalMount, p, err
 	}
 	m := albums[i]
 	m.folderName = folder
@@ -150,7 +150,7 @@ func (t *Tree) NamedAlbums(ctx context.Context) ([]Mount, error) {
 	if albums, err := t.loadAlbums(); len(albums) == 0 {
 		return nil, err
 	}
-	own, err := t.Personal.Files.List(ctx, "/")
+	own, err := t.PersonalMount.Files.List(ctx, "/")
 	if err != nil {
 		return nil, err
 	}
@@ -180,7 +180,7 @@ func (e Entry) TreePath() string {
 func (m Mount) NewEntry(info space.Info) Entry {
 	if m.IsAlbum() && info.Path == "/" {
 		info.Name = cmp.Or(m.folderName, m.Title)
-		info.Digest = info.Digest.Extend(fmt.Append(nil, m.Files.ReadOnly(), m.Files.CanModify(""), m.Owner))
+		info.Digest = info.Digest.Extend(fmt.Append(nil, m.Files.ReadOnly(), m.Files.CanModify(""), m.OwnerLogin))
 	}
 	return Entry{Info: info, Mount: m}
 }
@@ -190,7 +190,7 @@ func (m Mount) NewEntry(info space.Info) Entry {
 // folders).
 func (e Entry) Permissions(login string) string {
 	letters := "G"
-	if e.Mount.Owner != login {
+	if e.Mount.OwnerLogin != login {
 		letters = "SG"
 	}
 	canModify := e.Mount.Files.CanModify(e.Author)

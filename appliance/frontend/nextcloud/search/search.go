@@ -26,8 +26,8 @@ const maxResults = 10_000
 
 // Query is a parsed search request.
 type Query struct {
-	// Scope is the href of the folder to search, as the app sent it.
-	Scope          string
+	// ScopeHref is the href of the folder to search, as the app sent it.
+	ScopeHref      string
 	RequestedProps davxml.PropRequest
 	// Shallow limits the search to the direct children of the folder.
 	Shallow bool
@@ -49,7 +49,7 @@ func Parse(request *davxml.Element) (*Query, error) {
 		return nil, errUnsupportedQuery()
 	}
 	s := &Query{
-		Scope: scope.Child(davxml.NamespaceDAV, "href").Text(), RequestedProps: davxml.ParsePropRequest(basic.Child(davxml.NamespaceDAV, "select")),
+		ScopeHref: scope.Child(davxml.NamespaceDAV, "href").Text(), RequestedProps: davxml.ParsePropRequest(basic.Child(davxml.NamespaceDAV, "select")),
 		where: where, Shallow: scope.Child(davxml.NamespaceDAV, "depth").Text() == "1", limit: maxResults,
 	}
 	order := basic.Child(davxml.NamespaceDAV, "orderby").Child(davxml.NamespaceDAV, "order")
@@ -137,7 +137,7 @@ func (s *Query) candidates(ctx context.Context, in mounts.Mount, dir string, hea
 	case strings.TrimSpace(w.nameQuery) != "":
 		results, _, err = in.Files.Search(ctx, w.nameQuery, maxResults)
 	default:
-		return in.Files.Find(ctx, dir, catalog.Query{Extensions: w.extensions, ModifiedFrom: w.modifiedFrom, ModifiedBefore: w.modifiedUntil, RequiredProp: w.requiredProp, IncludeDirs: w.extensions == nil})
+		return in.Files.Find(ctx, dir, catalog.FileQuery{Extensions: w.extensions, ModifiedFrom: w.modifiedFrom, ModifiedBefore: w.modifiedUntil, RequiredProp: w.requiredProp, IncludeDirs: w.extensions == nil})
 	}
 	slices.SortFunc(results, func(a, b space.Info) int { return cmp.Or(b.ModTime.Compare(a.ModTime), cmp.Compare(a.Path, b.Path)) })
 	return func(yield func(space.Info, error) bool) {

@@ -19,14 +19,15 @@ import (
 // a client that has just started. The list of albums has a read token too.
 
 const (
-	maxCookieAlbums      = 12 // about 200 bytes of cookies each
+	maxAlbumsInCookies   = 12 // about 200 bytes of cookies each
 	maxUncommittedAlbums = 24 // applies to albums whose tokens cover uncommitted writes
 
 	// albumCheckTimeout is how long a listing of the root folder waits for albums.
 	albumCheckTimeout = 1500 * time.Millisecond
 
-	// riskUncommitted marks the cookie state of an album whose tokens cover writes that only one
-	// house may have. In the state of an album, the detail field is a use counter.
+	// riskUncommitted is the value in an album's state cookie if the album's read tokens cover
+	// writes that only one house may have. In the state cookie of an album, the detail field is a
+	// use counter.
 	riskUncommitted lossRisk = "open"
 )
 
@@ -42,7 +43,7 @@ type AlbumSet interface {
 type rootListing struct {
 	albums        AlbumSet
 	jar           *tokenJar
-	admitted      bool
+	isAdmitted    bool
 	renewedTokens map[*tokenJar][]string // the new tokens of each album
 }
 
@@ -50,28 +51,28 @@ type rootListing struct {
 // called before any other method.
 func (v *Guard) EnterAlbum(id ident.ShardID, album ReadState) {
 	v.readState, v.jar = album, v.accountJar.albumJar(id.String())
-	v.uncovered, v.state.tokensComplete = v.jar.tokens, v.jar.state.tokensComplete && len(v.jar.tokens) > 0
+	v.uncoveredTokens, v.state.tokensComplete = v.jar.readTokens, v.jar.state.tokensComplete && len(v.jar.readTokens) > 0
 }
 
 // IncludeAlbums declares that the listing to be admitted includes the albums.
 func (v *Guard) IncludeAlbums(albums AlbumSet) {
-	v.root = &rootListing{albums: albums, jar: v.accountJar.withName(v.accountJar.name + ".albums"), renewedTokens: map[*tokenJar][]string{}}
+	v.rootListing = &rootListing{albums: albums, jar: v.accountJar.withName(v.accountJar.cookieName + ".albums"), renewedTokens: map[*tokenJar][]string{}}
 }
 
-func (j *tokenJar) albumJar(id string) *tokenJar { return j.withName(j.name + "_" + id) }
+func (j *tokenJar) albumJar(id string) *tokenJar { return j.withName(j.cookieName + "_" + id) }
 
-// albumJars returns the jars of the albums for which the client sent cookies, most recently used
-// first.
+// albumJars returns the cookie jars of the albums for which the client sent cookies, most recently
+// used first.
 func (j *tokenJar) albumJars() (jars []*tokenJar) {
 	known := map[string]bool{}
 	for _, c := range j.requestCookies {
-		rest, ok := strings.CutPrefix(c.Name, j.name+"_")
+		rest, ok := strings.CutPrefix(c.Name, j.cookieName+"_")
 		if id, _, _ := strings.Cut(rest, "-"); ok && !known[id] && len(jars) < 4*maxUncommittedAlbums {
 			known[id], jars = true, append(jars, j.albumJar(id))
 		}
 	}
 	slices.SortFunc(jars, func(a, b *tokenJar) int {
-		return cmp.Or(cmp.Compare(b.useCounter(), a.useCounter()), strings.Compare(a.name, b.name))
+		return cmp.Or(cmp.Compare(b.useCounter(), a.useCounter()), strings.Compare(a.cookieName, b.cookieName))
 	})
 	return jars
 }
@@ -86,16 +87,16 @@ func (j *tokenJar) useCounter() int {
 // deleteCookies tells the client to delete all cookies of the jar.
 func (j *tokenJar) deleteCookies(h http.Header) {
 	j.setTokens(h, nil)
-	j.setCookie(h, j.name, "")
+	j.setCookie(h, j.cookieName, "")
 }
 
 // touchAlbum records the album of the request as the most recently used one, and deletes the
 // cookies of the least recently used albums.
 func (v *Guard) touchAlbum(uncommitted bool) {
-	others := slices.DeleteFunc(v.accountJar.albumJars(), func(o *tokenJar) bool { return o.name == v.jar.name })
+	others := slices.DeleteFunc(v.accountJar.albumJars(), func(o *tokenJar) bool { return o.cookieName == v.jar.cookieName })
 	use := v.jar.useCounter()
 	for i, o := range others {
-		if use = max(use, o.useCounter()+1); i+1 >= maxUncommittedAlbums || i+1 >= maxCookieAlbums && o.state.risk != riskUncommitted {
+		if use = max(use, o.useCounter()+1); i+1 >= maxUncommittedAlbums || i+1 >= maxAlbumsInCookies && o.state.risk != riskUncommitted {
 			o.deleteCookies(v.Header())
 		}
 	}
@@ -109,86 +110,88 @@ func (v *Guard) touchAlbum(uncommitted bool) {
 // admitAlbumList returns [space.ErrBoxBehindClient] if the local circle state may lack an album
 // that the client has.
 func (v *Guard) admitAlbumList(ctx context.Context) error {
-	t := v.root
+	t := v.rootListing
 	if t == nil {
 		return nil
 	}
-	if t.albums.Barrier(ctx) != nil && (len(t.jar.tokens) == 0 || len(uncoveredTokens(v.ctx, t.albums, t.jar.tokens)) > 0) {
+	if t.albums.Barrier(ctx) != nil && (len(t.jar.readTokens) == 0 || len(uncoveredTokens(v.ctx, t.albums, t.jar.readTokens)) > 0) {
 		return space.ErrBoxBehindClient
 	}
-	t.admitted = true
+	t.isAdmitted = true
 	return nil
 }
 
-// uncoveredTokens returns the tokens that local reads of s do not cover.
+// uncoveredTokens returns those of the read tokens that record writes which this box's reads of s
+// do not include.
 func uncoveredTokens(ctx context.Context, s ReadState, tokens []string) []string {
 	return slices.DeleteFunc(slices.Clone(tokens), func(token string) bool { return s.CheckReadToken(ctx, token) == nil })
 }
 
-// albumCheck is the result of checking a client's album tokens.
-type albumCheck struct {
-	tokens      []string // the current tokens of the albums at this box
-	uncommitted bool     // they cover uncommitted writes, or their state is unknown
-	lost        []string // the client's tokens for writes that the houses lack
+// albumTokenCheck is the result of checking a client's album tokens.
+type albumTokenCheck struct {
+	tokens         []string // the current read tokens of the albums at this box
+	hasUncommitted bool     // those tokens cover uncommitted writes, or their state is unknown
+	lostTokens     []string // the client's read tokens for writes that the houses lack
 }
 
-// checkAlbums checks the client's tokens against their albums at the start of a sync run.
-func (v *Guard) checkAlbums() (all albumCheck) {
-	if v.root == nil {
+// checkAlbums checks the client's read tokens against their albums at the start of a sync run.
+func (v *Guard) checkAlbums() (all albumTokenCheck) {
+	if v.rootListing == nil {
 		return all
 	}
-	albums, err := v.root.albums.AlbumStates()
+	albums, err := v.rootListing.albums.AlbumStates()
 	if err != nil {
-		return albumCheck{uncommitted: true}
+		return albumTokenCheck{hasUncommitted: true}
 	}
 	byName := map[string]ReadState{}
 	for id, s := range albums {
-		byName[v.accountJar.name+"_"+id.String()] = s
+		byName[v.accountJar.cookieName+"_"+id.String()] = s
 	}
 	ctx, cancel := context.WithTimeout(v.ctx, albumCheckTimeout)
 	defer cancel()
 	jars := v.accountJar.albumJars()
-	checks := make([]albumCheck, len(jars))
+	checks := make([]albumTokenCheck, len(jars))
 	var wg sync.WaitGroup
 	for i, j := range jars {
-		if s := byName[j.name]; s != nil {
-			wg.Go(func() { checks[i] = checkAlbum(ctx, s, j.tokens) })
+		if s := byName[j.cookieName]; s != nil {
+			wg.Go(func() { checks[i] = checkAlbum(ctx, s, j.readTokens) })
 		}
 	}
 	wg.Wait()
 	for i, s := range checks {
-		if len(s.tokens) > 0 || byName[jars[i].name] == nil {
-			v.root.renewedTokens[jars[i]] = s.tokens
+		if len(s.tokens) > 0 || byName[jars[i].cookieName] == nil {
+			v.rootListing.renewedTokens[jars[i]] = s.tokens
 		}
-		all = albumCheck{append(all.tokens, s.tokens...), all.uncommitted || s.uncommitted, append(all.lost, s.lost...)}
+		all = albumTokenCheck{append(all.tokens, s.tokens...), all.hasUncommitted || s.hasUncommitted, append(all.lostTokens, s.lostTokens...)}
 	}
 	slices.Sort(all.tokens)
-	slices.Sort(all.lost)
+	slices.Sort(all.lostTokens)
 	return all
 }
 
-// checkAlbum checks the client's tokens for one album. A token counts as lost if the album does not
-// cover it even after a successful barrier. The sync run will upload the missing files again.
-func checkAlbum(ctx context.Context, album ReadState, tokens []string) albumCheck {
+// checkAlbum checks the client's read tokens for one album. A token counts as lost if the album
+// does not cover it even after a successful read barrier. The sync run will upload the missing
+// files again.
+func checkAlbum(ctx context.Context, album ReadState, tokens []string) albumTokenCheck {
 	lost := uncoveredTokens(ctx, album, tokens)
 	if len(lost) > 0 {
 		if album.Barrier(ctx) != nil {
-			return albumCheck{uncommitted: true}
+			return albumTokenCheck{hasUncommitted: true}
 		}
 		lost = uncoveredTokens(ctx, album, lost)
 	}
 	token, uncommitted, err := album.ReadToken(ctx)
 	if err != nil {
-		return albumCheck{uncommitted: true}
+		return albumTokenCheck{hasUncommitted: true}
 	}
-	return albumCheck{[]string{token}, uncommitted, lost}
+	return albumTokenCheck{[]string{token}, uncommitted, lost}
 }
 
-// saveAlbumTokens sets the cookies that record what the listing of the root folder has shown the
-// client of the albums.
+// saveAlbumTokens sets the cookies that record which state of each album the client has seen in the
+// listing of the root folder.
 func (v *Guard) saveAlbumTokens() {
-	t := v.root
-	if t == nil || !t.admitted {
+	t := v.rootListing
+	if t == nil || !t.isAdmitted {
 		return
 	}
 	if token, _, err := t.albums.ReadToken(v.ctx); err == nil {

@@ -9,15 +9,15 @@ type lossRisk string
 
 const (
 	riskNone lossRisk = ""
-	// riskUnacknowledged means that a file from the app exists in only one house, and the app was
+	// riskUnacknowledgedWrite means that a file from the app exists in only one house, and the app was
 	// not told that the file is stored.
-	riskUnacknowledged lossRisk = "asked"
+	riskUnacknowledgedWrite lossRisk = "asked"
 	// riskPartitioned means that the app has started a sync run with the fingerprint for a
 	// partitioned house. Any house that is not partitioned reports a different fingerprint.
 	riskPartitioned lossRisk = "alone"
-	// riskLost means that the app has seen writes that the houses lack. The state is permanent,
-	// because there is no way to tell when the app has uploaded everything again.
-	riskLost lossRisk = "lost"
+	// riskWritesLost means that the app has seen writes that the houses lack. This risk is
+	// permanent, because there is no way to tell when the app has uploaded everything again.
+	riskWritesLost lossRisk = "lost"
 )
 
 // DefaultFingerprint is the data fingerprint of a space while no data is at risk.
@@ -28,8 +28,8 @@ func (v *Guard) Fingerprint() string {
 	switch v.state.risk {
 	case riskPartitioned:
 		return string(riskPartitioned)
-	case riskLost:
-		return string(riskLost) + "-" + v.state.detail
+	case riskWritesLost:
+		return string(riskWritesLost) + "-" + v.state.detail
 	}
 	return DefaultFingerprint
 }
@@ -38,13 +38,13 @@ func (v *Guard) Fingerprint() string {
 // of houses that have a copy. Otherwise it returns [space.ErrNotYetReplicated]. A desktop app then
 // finds the file in its next sync run, which has a different fingerprint.
 func (v *Guard) AcknowledgeWrite(copies int) error {
-	if copies > 1 || !v.jar.isDesktop || v.state.risk == riskPartitioned || v.state.risk == riskLost {
+	if copies > 1 || !v.jar.isDesktop || v.state.risk == riskPartitioned || v.state.risk == riskWritesLost {
 		return nil
 	}
 	if _, uncommitted, err := v.readState.ReadToken(v.ctx); err == nil && !uncommitted { // one house is enough to commit
 		return nil
 	}
-	v.state.risk, v.ackWithheld = riskUnacknowledged, true
+	v.state.risk, v.ackWithheld = riskUnacknowledgedWrite, true
 	return space.ErrNotYetReplicated
 }
 
@@ -52,19 +52,19 @@ func (v *Guard) AcknowledgeWrite(copies int) error {
 // restores the files that others have deleted since the previous run, and keeps both versions of
 // the files that they have changed. The default fingerprint therefore returns only in a run before
 // which nothing has changed.
-func (v *Guard) beginSyncRun(connected bool, albums albumCheck) {
-	if len(albums.lost) > 0 {
-		v.state.risk, v.state.detail = riskLost, shortDigest(append(albums.lost, v.state.detail)...)
+func (v *Guard) beginSyncRun(connected bool, albums albumTokenCheck) {
+	if len(albums.lostTokens) > 0 {
+		v.state.risk, v.state.detail = riskWritesLost, shortDigest(append(albums.lostTokens, v.state.detail)...)
 	}
-	if v.state.risk != riskUnacknowledged && v.state.risk != riskPartitioned {
+	if v.state.risk != riskUnacknowledgedWrite && v.state.risk != riskPartitioned {
 		return
 	}
 	token, uncommitted, err := v.readState.ReadToken(v.ctx)
 	tokenDigest := shortDigest(append(albums.tokens, token)...)
 	switch {
-	case !connected || uncommitted || albums.uncommitted || err != nil:
+	case !connected || uncommitted || albums.hasUncommitted || err != nil:
 		v.state.risk, v.state.detail = riskPartitioned, ""
-	case v.state.risk == riskUnacknowledged || v.state.detail == tokenDigest:
+	case v.state.risk == riskUnacknowledgedWrite || v.state.detail == tokenDigest:
 		v.state.risk, v.state.detail = riskNone, ""
 	default:
 		v.state.detail = tokenDigest

@@ -14,17 +14,17 @@ import (
 // cookie with its own name, because responses can arrive out of order and an older token must not
 // replace a newer one.
 type tokenJar struct {
-	name           string         // name of the state cookie, and prefix of the token cookies
+	cookieName     string         // cookieName of the state cookie, and prefix of the token cookies
 	requestCookies []*http.Cookie // all cookies of the request
-	secure         bool
+	isSecure       bool
 	isDesktop      bool
-	tokens         []string
+	readTokens     []string
 	state          clientState
 }
 
 // clientState is the state that a client keeps in a cookie in addition to its read tokens.
 type clientState struct {
-	tokensComplete bool // the tokens cover everything that the client knows
+	tokensComplete bool // the read tokens cover everything that the client has seen
 	risk           lossRisk
 	detail         string // digest of the lost tokens, or of the tokens at the last sync run
 }
@@ -34,20 +34,20 @@ func IsDesktopApp(r *http.Request) bool { return strings.Contains(r.UserAgent(),
 
 // accountJar returns the jar for the account's own space.
 func accountJar(r *http.Request, account ident.AccountID) *tokenJar {
-	all := tokenJar{requestCookies: r.Cookies(), secure: r.TLS != nil, isDesktop: IsDesktopApp(r)}
+	all := tokenJar{requestCookies: r.Cookies(), isSecure: r.TLS != nil, isDesktop: IsDesktopApp(r)}
 	return all.withName("redhen-seen-" + shortDigest(string(account)))
 }
 
 // withName returns the jar with the given name, parsed from the same request cookies.
 func (j *tokenJar) withName(name string) *tokenJar {
-	o := &tokenJar{name: name, requestCookies: j.requestCookies, secure: j.secure, isDesktop: j.isDesktop}
+	o := &tokenJar{cookieName: name, requestCookies: j.requestCookies, isSecure: j.isSecure, isDesktop: j.isDesktop}
 	for _, c := range j.requestCookies {
 		if c.Name == name {
 			sure, rest, _ := strings.Cut(c.Value, ".")
 			risk, detail, _ := strings.Cut(rest, ".")
 			o.state = clientState{sure == "sure", lossRisk(risk), detail}
 		} else if strings.HasPrefix(c.Name, name+"-") {
-			o.tokens = append(o.tokens, c.Value)
+			o.readTokens = append(o.readTokens, c.Value)
 		}
 	}
 	return o
@@ -56,13 +56,13 @@ func (j *tokenJar) withName(name string) *tokenJar {
 // setTokens tells the client to keep the given tokens and to delete the other tokens that it sent.
 func (j *tokenJar) setTokens(h http.Header, tokens []string) {
 	for _, m := range tokens {
-		if !slices.Contains(j.tokens, m) {
-			j.setCookie(h, j.name+"-"+shortDigest(m), m)
+		if !slices.Contains(j.readTokens, m) {
+			j.setCookie(h, j.cookieName+"-"+shortDigest(m), m)
 		}
 	}
-	for _, m := range j.tokens {
+	for _, m := range j.readTokens {
 		if !slices.Contains(tokens, m) {
-			j.setCookie(h, j.name+"-"+shortDigest(m), "")
+			j.setCookie(h, j.cookieName+"-"+shortDigest(m), "")
 		}
 	}
 }
@@ -75,13 +75,13 @@ func (j *tokenJar) setState(h http.Header, s clientState) {
 	if s.tokensComplete {
 		sure = "sure"
 	}
-	j.setCookie(h, j.name, sure+"."+string(s.risk)+"."+s.detail)
+	j.setCookie(h, j.cookieName, sure+"."+string(s.risk)+"."+s.detail)
 }
 
 // setCookie sets a session cookie, which expires when the client exits. An empty value deletes the
 // cookie.
 func (j *tokenJar) setCookie(h http.Header, name, value string) {
-	c := http.Cookie{Name: name, Value: value, Path: "/", HttpOnly: true, Secure: j.secure, SameSite: http.SameSiteStrictMode}
+	c := http.Cookie{Name: name, Value: value, Path: "/", HttpOnly: true, Secure: j.isSecure, SameSite: http.SameSiteStrictMode}
 	if value == "" {
 		c.MaxAge = -1
 	}

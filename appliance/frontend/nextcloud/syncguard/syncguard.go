@@ -24,8 +24,8 @@ import (
 	"redhen/provision/ident"
 )
 
-// barrierTimeout is how long AdmitListing waits for the other houses.
-const barrierTimeout = 4 * time.Second
+// readBarrierTimeout is how long AdmitListing waits for the other houses.
+const readBarrierTimeout = 4 * time.Second
 
 // ErrTokenLost means that a read token covers a write that this box will never have.
 var ErrTokenLost = errors.New("seen: lost")
@@ -62,31 +62,31 @@ const (
 // adds the cookies to the response.
 type Guard struct {
 	http.ResponseWriter
-	ctx        context.Context
-	readState  ReadState
-	jar        *tokenJar
-	accountJar *tokenJar // of the account's own space, with the loss risk of all; equals jar outside albums
-	state      clientState
-	root       *rootListing // nil unless the listing includes the albums
+	ctx         context.Context
+	readState   ReadState
+	jar         *tokenJar
+	accountJar  *tokenJar // cookies of the account's own space, which hold the loss risk of all its spaces; equals jar outside albums
+	state       clientState
+	rootListing *rootListing // nil unless the listing includes the albums
 
-	uncovered   []string // the client's tokens that this box does not cover
-	allLost     bool     // none of the uncovered tokens will ever be covered
-	ackWithheld bool     // AcknowledgeWrite has returned an error
-	wroteHeader bool
+	uncoveredTokens []string // the client's read tokens that this box does not cover
+	allTokensLost   bool     // none of the uncovered tokens will ever be covered
+	ackWithheld     bool     // AcknowledgeWrite has returned an error
+	wroteHeader     bool
 }
 
 // NewGuard returns the Guard for a request. It reads from the cookies what the client has seen of
 // the account's space.
 func NewGuard(w http.ResponseWriter, r *http.Request, account ident.AccountID, s ReadState) *Guard {
 	v := &Guard{ResponseWriter: w, ctx: r.Context(), readState: s, jar: accountJar(r, account)}
-	v.accountJar, v.state, v.uncovered = v.jar, v.jar.state, v.jar.tokens
+	v.accountJar, v.state, v.uncoveredTokens = v.jar, v.jar.state, v.jar.readTokens
 	return v
 }
 
 // AdmitListing returns nil if a listing that is read after the call may be sent to the client.
 // Otherwise it returns [space.ErrBoxBehindClient] or [space.ErrSpaceLost].
 func (v *Guard) AdmitListing(kind ListingKind) error {
-	ctx, cancel := context.WithTimeout(v.ctx, barrierTimeout)
+	ctx, cancel := context.WithTimeout(v.ctx, readBarrierTimeout)
 	defer cancel()
 	if err := v.admitAlbumList(ctx); err != nil {
 		return err
@@ -97,18 +97,18 @@ func (v *Guard) AdmitListing(kind ListingKind) error {
 	}
 	connected := err == nil
 	v.checkTokens()
-	switch covered := len(v.uncovered) == 0; {
+	switch covered := len(v.uncoveredTokens) == 0; {
 	case !connected && (!covered || !v.state.tokensComplete):
 		return space.ErrBoxBehindClient
 	case covered:
 	case kind == SyncRunStart:
-		v.state.risk, v.state.detail, v.uncovered = riskLost, shortDigest(v.uncovered...), nil
+		v.state.risk, v.state.detail, v.uncoveredTokens = riskWritesLost, shortDigest(v.uncoveredTokens...), nil
 	case kind == ChangePoll:
 		return nil
-	case v.allLost && v.jar.isDesktop, !v.allLost:
+	case v.allTokensLost && v.jar.isDesktop, !v.allTokensLost:
 		return space.ErrBoxBehindClient
 	default: // the client ignores fingerprints, and would wait forever
-		v.uncovered = nil
+		v.uncoveredTokens = nil
 	}
 	v.state.tokensComplete = true
 	if kind == SyncRunStart {
@@ -117,17 +117,17 @@ func (v *Guard) AdmitListing(kind ListingKind) error {
 	return nil
 }
 
-// checkTokens removes the tokens that this box covers from v.uncovered, and records whether all
-// remaining tokens are lost.
+// checkTokens drops the read tokens that this box covers from the guard's list of uncovered tokens,
+// and records whether all remaining tokens are lost.
 func (v *Guard) checkTokens() {
 	var uncovered []string
-	v.allLost = true
-	for _, token := range v.uncovered {
+	v.allTokensLost = true
+	for _, token := range v.uncoveredTokens {
 		if err := v.readState.CheckReadToken(v.ctx, token); err != nil {
-			uncovered, v.allLost = append(uncovered, token), v.allLost && errors.Is(err, ErrTokenLost)
+			uncovered, v.allTokensLost = append(uncovered, token), v.allTokensLost && errors.Is(err, ErrTokenLost)
 		}
 	}
-	v.uncovered = uncovered
+	v.uncoveredTokens = uncovered
 }
 
 // WriteHeader sets the cookies that record what the client has now seen, and sends the status.
@@ -152,10 +152,10 @@ func (v *Guard) writeCookies(status int) {
 	if err != nil { // the client has seen data that no token covers
 		v.state.tokensComplete = false
 	} else {
-		v.jar.setTokens(v.Header(), append(v.uncovered, token))
+		v.jar.setTokens(v.Header(), append(v.uncoveredTokens, token))
 	}
 	if inAlbum {
-		v.touchAlbum(uncommitted || len(v.uncovered) > 0)
+		v.touchAlbum(uncommitted || len(v.uncoveredTokens) > 0)
 	}
 	v.saveAlbumTokens()
 }

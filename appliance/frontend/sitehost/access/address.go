@@ -18,8 +18,8 @@ const SitePathPrefix = "/~"
 // path. The credential is a ticket, the key of a share link, or one of these values.
 const (
 	credentialIdentify        = ""      // asks the gate to identify the visitor
-	credentialDraft           = "draft" // the same for the draft; also the prefix of a draft ticket
-	credentialLoginHostPrefix = "@"     // the same, at the public host name that follows
+	credentialDraft           = "draft" // asks the gate to identify the visitor for the draft; also the prefix of a draft ticket
+	credentialLoginHostPrefix = "@"     // asks the gate to identify the visitor at the public host name that follows
 	credentialFrameSuffix     = "~"     // suffix of a ticket: the page is in a frame
 )
 
@@ -74,8 +74,10 @@ func (k *siteRequest) urlBelow(base string) string {
 // a button. A logged-in user is recognized there.
 func SitePath(name string) string { return SitePathPrefix + name + "/" }
 
-// IdentifyPath is like SitePath, but even a public site learns who the visitor is.
-func IdentifyPath(name string) string { return SitePath(name) + credentialSegment(credentialIdentify) }
+// IdentifyVisitorPath is like SitePath, but even a public site learns who the visitor is.
+func IdentifyVisitorPath(name string) string {
+	return SitePath(name) + credentialSegment(credentialIdentify)
+}
 
 // DraftPath returns the path at which the editors of a site view its draft. The draft is always
 // sandboxed, even if the site has its own host name.
@@ -86,7 +88,7 @@ type SiteURL struct {
 	// URL ends with a slash.
 	URL string
 	// HasOwnHost means that the URL uses the site's own host name, which works from anywhere. Other
-	// URLs work from where the request came, and are sandboxed. See
+	// URLs work from the network that the request came from, and are sandboxed. See
 	// appliance/feature/site/DESIGN.md for what a site cannot do in the sandbox.
 	HasOwnHost bool
 }

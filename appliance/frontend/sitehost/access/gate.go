@@ -36,9 +36,9 @@ var _ TicketIssuer = (*account.Authenticator)(nil)
 
 // Config holds the dependencies of a Gate. The fields of the first group are required.
 type Config struct {
-	Sites   site.Sites
-	Server  site.Server
-	Tickets TicketIssuer
+	Sites        site.Sites
+	Server       site.Server
+	TicketIssuer TicketIssuer
 	// IsCircleHost reports whether the circle's own pages are served at the Host of a request.
 	IsCircleHost func(hostport string) bool
 
@@ -129,7 +129,7 @@ func (k *siteRequest) resolveSite(name, rest string) bool {
 		k.refuse(http.StatusNotFound, "gate.nothing")
 	case err != nil:
 		k.writeUnavailable(err)
-	case k.site.DisabledHere:
+	case k.site.IsDisabledOnThisBox:
 		k.refuse(http.StatusServiceUnavailable, "gate.hidden")
 	default:
 		return true
@@ -147,7 +147,7 @@ func (k *siteRequest) isValidLinkKey(key string) bool {
 func (k *siteRequest) serveSite(w http.ResponseWriter, v site.Visit) {
 	v.Site, v.Path, v.Origin, v.User, v.Translator = k.site, k.path, requestOrigin(k.r), k.user.Account, k.translator()
 	if v.User != "" {
-		v.DisplayName = k.displayName()
+		v.DisplayName = k.visitorDisplayName()
 	}
 	r := k.r.Clone(k.r.Context())
 	r.Header.Del("Cookie")
@@ -158,8 +158,8 @@ func (k *siteRequest) serveSite(w http.ResponseWriter, v site.Visit) {
 	k.cfg.Server.ServeSite(w, r, v)
 }
 
-// displayName returns the visitor's display name.
-func (k *siteRequest) displayName() (name string) {
+// visitorDisplayName returns the visitor's display name.
+func (k *siteRequest) visitorDisplayName() (name string) {
 	_ = k.cfg.Sites.Circle.ViewCircleState(func(v circlestate.View) error { // it was just read; on error the name stays empty
 		user, _ := v.Account(k.user.Account)
 		name = account.FullName(user)
@@ -168,8 +168,8 @@ func (k *siteRequest) displayName() (name string) {
 	return name
 }
 
-// isReadOnly reports whether the request is a GET or HEAD request.
-func (k *siteRequest) isReadOnly() bool {
+// isGetOrHead reports whether the request is a GET or HEAD request.
+func (k *siteRequest) isGetOrHead() bool {
 	return k.r.Method == http.MethodGet || k.r.Method == http.MethodHead
 }
 

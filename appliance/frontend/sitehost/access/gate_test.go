@@ -57,7 +57,7 @@ func (c *testEnv) checkAudiences() {
 		circlestate.AudienceLinkHolders: {"all about eggs", "all about eggs", "opens with its link"},
 		circlestate.AudiencePublic:      {"all about eggs", "all about eggs", "all about eggs"},
 	} {
-		c.setAudience(circlestate.Audience(a))
+		c.setAudience(circlestate.SiteAudience(a))
 		for i, br := range []*appliancetest.Browser{ada, bert, anonymous} {
 			status := http.StatusForbidden
 			if want[i] == "all about eggs" {

@@ -26,9 +26,9 @@ const (
 )
 
 const (
-	returnTicketTTL = time.Minute // lifetime of the ticket with which a browser returns
-	loginNonceTTL   = 24 * time.Hour
-	linkKeyTTL      = 400 * 24 * time.Hour // browsers keep no cookie longer
+	loginCallbackTicketTTL = time.Minute // lifetime of the ticket with which a browser returns from the login page to the site
+	loginNonceTTL          = 24 * time.Hour
+	linkKeyTTL             = 400 * 24 * time.Hour // browsers keep no cookie longer
 )
 
 // SiteLoginPath is the path of the circle's page that tells a site who the visitor is.
@@ -46,7 +46,7 @@ func (k *siteRequest) serveAtSiteHost(name string) {
 	h.Set("Referrer-Policy", "strict-origin-when-cross-origin")
 	h.Set("Origin-Agent-Cluster", "?1") // disables document.domain
 	switch {
-	case !k.isReadOnly() && (!k.isFromOrigin(requestOrigin(k.r)) || cookie.IsCrossOrigin(k.r)):
+	case !k.isGetOrHead() && (!k.isFromOrigin(requestOrigin(k.r)) || cookie.IsCrossOrigin(k.r)):
 		k.refuse(http.StatusForbidden, "gate.elsewhere")
 	case !k.resolveSite(name, k.r.URL.EscapedPath()):
 	case k.r.TLS == nil && (k.hasCredential || !k.site.IsVisibleTo("")):
@@ -61,7 +61,7 @@ func (k *siteRequest) serveAtSiteHost(name string) {
 }
 
 func (k *siteRequest) authorizeAtSiteHost() {
-	k.user, _ = k.cfg.Tickets.VerifyScopedTicket(k.hostCookie(visitorCookie), ticketScope("host", k.site, k.host()), account.SessionLifetime) // on error, the visitor is anonymous
+	k.user, _ = k.cfg.TicketIssuer.VerifyScopedTicket(k.hostCookie(visitorCookie), ticketScope("host", k.site, k.host()), account.SessionLifetime) // on error, the visitor is anonymous
 	if k.user.Account != "" || !k.site.IsVisibleTo("") {
 		h := k.w.Header() // the circle's other sites are same-site, so their requests carry cookies too
 		h.Set("Cross-Origin-Resource-Policy", "same-origin")
@@ -118,12 +118,12 @@ func (k *siteRequest) redirectToSiteLogin(loginHost string) {
 // finishSiteLogin redeems the ticket from the circle's login page for sites. The ticket is invalid
 // in any other browser, so an attacker cannot log a visitor in as someone else.
 func (k *siteRequest) finishSiteLogin() {
-	user, err := k.cfg.Tickets.RedeemScopedTicket(k.credential, ticketScope("back", k.site, k.host(), k.hostCookie(loginNonceCookie)), returnTicketTTL)
+	user, err := k.cfg.TicketIssuer.RedeemScopedTicket(k.credential, ticketScope("back", k.site, k.host(), k.hostCookie(loginNonceCookie)), loginCallbackTicketTTL)
 	if err != nil {
 		k.writeMessagePage(http.StatusForbidden, messagePage{Text: k.translator().Translate("gate.late"), Link: k.urlBelow("/"), LinkText: k.translator().Translate("gate.again")})
 		return
 	}
-	ticket, err := k.cfg.Tickets.IssueScopedTicket(user, ticketScope("host", k.site, k.host()))
+	ticket, err := k.cfg.TicketIssuer.IssueScopedTicket(user, ticketScope("host", k.site, k.host()))
 	if err != nil {
 		k.writeUnavailable(err)
 		return
@@ -175,7 +175,7 @@ func (g *Gate) ParseLoginRequest(r *http.Request) (LoginRequest, error) {
 // CallbackURL returns the URL that identifies the user to the site. The URL works once, within a
 // minute, and only in the browser that started the login.
 func (q LoginRequest) CallbackURL(user account.Session) (string, error) {
-	ticket, err := q.gate.cfg.Tickets.IssueScopedTicket(user, ticketScope("back", q.Site, q.host, q.nonce))
+	ticket, err := q.gate.cfg.TicketIssuer.IssueScopedTicket(user, ticketScope("back", q.Site, q.host, q.nonce))
 	return q.siteOrigin + "/" + credentialSegment(ticket) + q.returnPath[1:], err
 }
 

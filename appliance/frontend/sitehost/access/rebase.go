@@ -22,9 +22,9 @@ type sandboxWriter struct {
 	http.ResponseWriter
 	// reserveMemory reserves memory for rewriting. If it fails, the response is sent unchanged.
 	reserveMemory func(bytes int64) error
-	base          string
+	siteBasePath  string
 	isHEAD        bool
-	footer        string // appended to every page
+	footerHTML    string // appended to every page
 
 	status   int                         // zero until WriteHeader is called
 	rewrite  func([]byte, string) []byte // nil means that bytes pass straight through
@@ -58,7 +58,7 @@ func (w *sandboxWriter) WriteHeader(status int) {
 }
 
 func (w *sandboxWriter) rewritePage(text []byte, base string) []byte {
-	return append(rebasePage(text, base), w.footer...)
+	return append(rebasePage(text, base), w.footerHTML...)
 }
 
 // Write implements http.ResponseWriter.
@@ -103,10 +103,10 @@ func (w *sandboxWriter) finish() {
 	}
 	switch w.Header().Get("Content-Encoding") {
 	case "":
-		w.buffered = w.rewrite(w.buffered, w.base)
+		w.buffered = w.rewrite(w.buffered, w.siteBasePath)
 	case "gzip":
 		if plain, ok := w.gunzipBuffered(); ok {
-			if changed := w.rewrite(plain, w.base); !bytes.Equal(changed, plain) {
+			if changed := w.rewrite(plain, w.siteBasePath); !bytes.Equal(changed, plain) {
 				w.buffered = gzipBytes(changed)
 			}
 		}

@@ -18,7 +18,7 @@ type requestKind int
 const (
 	kindSubresource requestKind = iota // an image, a script, a form or script request, or a declared frame
 	kindPage                           // a top-level page
-	kindPageOrFrame                    // over plain HTTP, browsers do not say which
+	kindPageOrFrame                    // a top-level page or a frame; over plain HTTP, browsers do not say which
 	kindNonBrowser                     // a client that is not a browser
 )
 
@@ -26,7 +26,7 @@ const (
 func (k *siteRequest) kind() requestKind {
 	accept, hasAccept := k.r.Header["Accept"]
 	switch dest := k.r.Header.Get("Sec-Fetch-Dest"); {
-	case !k.isReadOnly():
+	case !k.isGetOrHead():
 		return kindSubresource
 	case dest == "document":
 		return kindPage
@@ -142,9 +142,9 @@ func (k *siteRequest) redirectCrossHost(to string) {
 	k.writeMessagePage(http.StatusOK, messagePage{Onward: true, Link: to, Framed: to, LinkText: k.translator().Translate("onward.link")})
 }
 
-// redirectByFraming redirects a top-level page to one URL and a frame to another. If framed is
+// redirectPageOrFrame redirects a top-level page to one URL and a frame to another. If framed is
 // empty, the response cannot be framed. No script can read the target.
-func (k *siteRequest) redirectByFraming(to, framed string) {
+func (k *siteRequest) redirectPageOrFrame(to, framed string) {
 	h := k.w.Header()
 	h.Del("Access-Control-Allow-Origin")
 	h.Set("Cross-Origin-Resource-Policy", "same-origin")

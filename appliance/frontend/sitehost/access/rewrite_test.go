@@ -43,7 +43,7 @@ func TestSandboxWriter_EnforcesHeadersAndKeepsBodyIntact(t *testing.T) {
 		{"text/html", "", large, large},
 	} {
 		rec := httptest.NewRecorder()
-		w, body := &sandboxWriter{ResponseWriter: rec, base: testBase, reserveMemory: func(int64) error { return nil }}, []byte(c.body)
+		w, body := &sandboxWriter{ResponseWriter: rec, siteBasePath: testBase, reserveMemory: func(int64) error { return nil }}, []byte(c.body)
 		if c.encoding != "" {
 			body = gzipBytes(body)
 		}

@@ -42,7 +42,7 @@ func (k *siteRequest) serveSandboxed(name, rest string) {
 	switch {
 	case k.r.Method == http.MethodOptions:
 		k.servePreflight()
-	case !k.isReadOnly() && !k.isFromOrigin("null", requestOrigin(k.r)), k.r.Header.Get("Service-Worker") != "":
+	case !k.isGetOrHead() && !k.isFromOrigin("null", requestOrigin(k.r)), k.r.Header.Get("Service-Worker") != "":
 		k.refuse(http.StatusForbidden, "gate.elsewhere")
 	case !k.resolveSite(name, rest):
 	case k.kind() != kindSubresource && k.redirectIfNeeded(rest):
@@ -78,7 +78,7 @@ func (k *siteRequest) redirectIfNeeded(rest string) bool {
 	case k.hasTicket() && k.kind() != kindNonBrowser && !strings.HasSuffix(k.credential, credentialFrameSuffix):
 		// The URL was shared, or the user has logged out. Nobody should act as another user by
 		// accident.
-		k.redirectByFraming(k.urlWithoutTicket(), k.urlBelow(root+credentialSegment(k.credential+credentialFrameSuffix)))
+		k.redirectPageOrFrame(k.urlWithoutTicket(), k.urlBelow(root+credentialSegment(k.credential+credentialFrameSuffix)))
 	default:
 		return false
 	}
@@ -95,10 +95,10 @@ func (k *siteRequest) redirectToTicketURL(user account.Session) bool {
 		k.refuse(http.StatusForbidden, "gate.makers")
 		return true
 	}
-	if ticketUser, err := k.cfg.Tickets.VerifyScopedTicket(k.urlTicket(), k.urlTicketScope(), urlTicketTTL/2); err == nil && ticketUser.Account == user.Account {
+	if ticketUser, err := k.cfg.TicketIssuer.VerifyScopedTicket(k.urlTicket(), k.urlTicketScope(), urlTicketTTL/2); err == nil && ticketUser.Account == user.Account {
 		return false
 	}
-	ticket, err := k.cfg.Tickets.IssueScopedTicket(user, k.urlTicketScope())
+	ticket, err := k.cfg.TicketIssuer.IssueScopedTicket(user, k.urlTicketScope())
 	if err != nil {
 		k.writeUnavailable(err)
 		return true
@@ -106,7 +106,7 @@ func (k *siteRequest) redirectToTicketURL(user account.Session) bool {
 	if k.isDraft() {
 		ticket = credentialDraft + "." + ticket
 	}
-	k.redirectByFraming(k.urlBelow(SitePath(k.site.Name)+credentialSegment(ticket)), "")
+	k.redirectPageOrFrame(k.urlBelow(SitePath(k.site.Name)+credentialSegment(ticket)), "")
 	return true
 }
 
@@ -115,7 +115,7 @@ func (k *siteRequest) redirectToTicketURL(user account.Session) bool {
 func (k *siteRequest) authorizeSandboxed() {
 	var err error
 	if k.hasTicket() {
-		k.user, err = k.cfg.Tickets.VerifyScopedTicket(k.urlTicket(), k.urlTicketScope(), urlTicketTTL)
+		k.user, err = k.cfg.TicketIssuer.VerifyScopedTicket(k.urlTicket(), k.urlTicketScope(), urlTicketTTL)
 	}
 	switch {
 	case err != nil:
@@ -123,10 +123,10 @@ func (k *siteRequest) authorizeSandboxed() {
 	case k.canView(k.user) || k.isValidLinkKey(k.credential):
 		root := SitePath(k.site.Name)
 		v := site.Visit{BasePath: root + k.currentCredentialSegment(), IsDraft: k.isDraft(), LoginURL: root + credentialSegment(credentialIdentify)}
-		w := &sandboxWriter{ResponseWriter: k.w, base: v.BasePath, isHEAD: k.r.Method == http.MethodHead}
+		w := &sandboxWriter{ResponseWriter: k.w, siteBasePath: v.BasePath, isHEAD: k.r.Method == http.MethodHead}
 		w.reserveMemory = func(size int64) error { return budget.Reserve(k.r.Context(), size) }
 		if v.IsDraft {
-			v.LoginURL, w.footer = DraftPath(k.site.Name), k.draftBanner()
+			v.LoginURL, w.footerHTML = DraftPath(k.site.Name), k.draftBanner()
 		}
 		k.serveSite(w, v)
 		w.finish()
@@ -159,7 +159,7 @@ func (k *siteRequest) circleSession() (account.Session, bool) {
 	if !ok || k.host() == page.SharedHostName {
 		return account.Session{}, false
 	}
-	s, err := k.cfg.Tickets.VerifySession(token)
+	s, err := k.cfg.TicketIssuer.VerifySession(token)
 	return s, err == nil && s.Host == k.host()
 }
 
@@ -167,7 +167,8 @@ func (k *siteRequest) isDraft() bool {
 	return k.credential == credentialDraft || strings.HasPrefix(k.credential, credentialDraft+".")
 }
 
-// hasTicket reports whether the credential is meant to be a ticket.
+// hasTicket reports whether the credential in the URL is meant to be a ticket. It does not verify
+// the ticket.
 func (k *siteRequest) hasTicket() bool {
 	return k.credential != credentialIdentify && k.credential != credentialDraft && !sharelink.IsKey(k.credential)
 }

@@ -66,7 +66,7 @@ func (c *testEnv) createSite(name string) site.Site {
 }
 
 // setAudience changes the audience of the site "eggs", and waits until both houses know.
-func (c *testEnv) setAudience(a circlestate.Audience) {
+func (c *testEnv) setAudience(a circlestate.SiteAudience) {
 	c.must(c.oak.Sites().SetAudience(c.t.Context(), c.ada, "eggs", a))
 	time.Sleep(2 * time.Second)
 }

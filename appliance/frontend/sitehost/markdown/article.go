@@ -21,23 +21,23 @@ import (
 	"redhen/appliance/media/filetype"
 )
 
-const maxLeadChars = 240 // maximum characters of a first paragraph that is styled as a lead
+const maxLeadParagraphChars = 240 // maximum characters of a first paragraph that is styled as a lead
 
 // Article is a Markdown document rendered as HTML.
 type Article struct {
 	// Preamble is the HTML above the Headline. Intro is the HTML that belongs to the headline,
 	// namely a lead paragraph and buttons. Body is the rest.
 	Preamble, Headline, Intro, Body string
-	// PreviewImage is the URL of the first image that messaging apps can show in a link preview.
-	PreviewImage string
-	// IsRawSource means that the document exceeds the limits. Body then holds the source as
-	// preformatted text.
+	// PreviewImageURL is the URL of the first image that messaging apps can show in a link preview.
+	PreviewImageURL string
+	// IsRawSource means that the document exceeds the limits on size or complexity. Body then holds
+	// the source as preformatted text.
 	IsRawSource bool
 }
 
 // Size returns the memory use of the article in bytes.
 func (a *Article) Size() int {
-	return len(a.Preamble) + len(a.Headline) + len(a.Intro) + len(a.Body) + len(a.PreviewImage)
+	return len(a.Preamble) + len(a.Headline) + len(a.Intro) + len(a.Body) + len(a.PreviewImageURL)
 }
 
 // RenderArticle renders a Markdown document. The source cannot inject its own HTML elements or
@@ -46,7 +46,7 @@ func (m *Renderer) RenderArticle(source, lang string, l LinkResolver) *Article {
 	_, source = cutFrontMatter(source)
 	if t, err := m.parse(source, lang); err == nil {
 		s := articleBuilder{document: t, LinkResolver: l, anchorCounts: map[string]int{}}
-		if a := s.build(); !s.out.full {
+		if a := s.build(); !s.out.isFull {
 			return a
 		}
 	}
@@ -91,14 +91,14 @@ type articleBuilder struct {
 // limitedBuffer is a buffer that accepts at most maxHTMLBytes in total. The limit is needed because
 // a document can refer to one long link many times.
 type limitedBuffer struct {
-	buf     bytes.Buffer
-	written int
-	full    bool
+	buf          bytes.Buffer
+	bytesWritten int
+	isFull       bool
 }
 
 func (b *limitedBuffer) Write(p []byte) (int, error) {
-	if b.written += len(p); b.full || b.written > maxHTMLBytes {
-		b.full = true
+	if b.bytesWritten += len(p); b.isFull || b.bytesWritten > maxHTMLBytes {
+		b.isFull = true
 		return 0, errTooComplex
 	}
 	return b.buf.Write(p)
@@ -142,7 +142,7 @@ func (s *articleBuilder) renderChildren(n ast.Node) {
 // renderIntro renders the lead paragraph and the buttons below the headline, and returns the next
 // node.
 func (s *articleBuilder) renderIntro(n ast.Node) ast.Node {
-	if s.isProse(n) && utf8.RuneCountInString(s.plainText(n)) <= maxLeadChars {
+	if s.isProse(n) && utf8.RuneCountInString(s.plainText(n)) <= maxLeadParagraphChars {
 		n.SetAttributeString("class", []byte("lead"))
 		s.renderNode(n)
 		n = n.NextSibling()
@@ -284,7 +284,7 @@ func (s *articleBuilder) prepareTree() bool {
 		case *extast.TaskCheckBox:
 			n.Parent().Parent().SetAttributeString("class", []byte("task"))
 		}
-		if s.out.full = remaining < 0; s.out.full {
+		if s.out.isFull = remaining < 0; s.out.isFull {
 			return ast.WalkStop, nil
 		}
 		return ast.WalkContinue, nil
@@ -297,7 +297,7 @@ func (s *articleBuilder) prepareTree() bool {
 		}
 		n.Parent().RemoveChild(n.Parent(), n)
 	}
-	return !s.out.full
+	return !s.out.isFull
 }
 
 func (s *articleBuilder) prepareImage(n *ast.Image) {
@@ -307,7 +307,7 @@ func (s *articleBuilder) prepareImage(n *ast.Image) {
 	}
 	switch linkMediaType(n.Destination) {
 	case "image/jpeg", "image/png", "image/webp", "image/gif":
-		s.PreviewImage = cmp.Or(s.PreviewImage, string(n.Destination))
+		s.PreviewImageURL = cmp.Or(s.PreviewImageURL, string(n.Destination))
 	}
 }
 

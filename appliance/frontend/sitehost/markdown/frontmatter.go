@@ -16,12 +16,12 @@ import (
 type frontMatter map[string]string
 
 var (
-	// fencePattern matches a front matter delimiter. Phones turn two hyphens into a long dash, and
+	// frontMatterDelimiterPattern matches a front matter delimiter. Phones turn two hyphens into a long dash, and
 	// Hugo uses plus signs.
-	fencePattern      = regexp.MustCompile(`^(-{3,}|[-–—]*[–—][-–—]*|\+\+\+)\s*$`)
-	settingPattern    = regexp.MustCompile(`^([\pL_][\pL\d_-]*)\s*[:=]\s*(.*?)\s*$`)
-	langTagPattern    = regexp.MustCompile(`^[a-zA-Z]{2,3}(-[a-zA-Z0-9]{2,8}){0,3}$`)
-	datePrefixPattern = regexp.MustCompile(`^\d{4}-\d\d?-\d\d?`)
+	frontMatterDelimiterPattern = regexp.MustCompile(`^(-{3,}|[-–—]*[–—][-–—]*|\+\+\+)\s*$`)
+	frontMatterSettingPattern   = regexp.MustCompile(`^([\pL_][\pL\d_-]*)\s*[:=]\s*(.*?)\s*$`)
+	langTagPattern              = regexp.MustCompile(`^[a-zA-Z]{2,3}(-[a-zA-Z0-9]{2,8}){0,3}$`)
+	datePrefixPattern           = regexp.MustCompile(`^\d{4}-\d\d?-\d\d?`)
 )
 
 // cutFrontMatter splits a document into its front matter and the rest. The front matter is not
@@ -29,18 +29,18 @@ var (
 // setting count as ordinary text.
 func cutFrontMatter(text string) (m frontMatter, rest string) {
 	first, rest, _ := strings.Cut(strings.TrimLeft(text, "\n"), "\n")
-	if !fencePattern.MatchString(first) {
+	if !frontMatterDelimiterPattern.MatchString(first) {
 		return nil, text
 	}
 	m = frontMatter{}
 	for range 200 {
 		var line string
-		if line, rest, _ = strings.Cut(rest, "\n"); fencePattern.MatchString(line) && m.hasKnownSetting() {
+		if line, rest, _ = strings.Cut(rest, "\n"); frontMatterDelimiterPattern.MatchString(line) && m.hasKnownSetting() {
 			return m, rest
-		} else if fencePattern.MatchString(line) {
+		} else if frontMatterDelimiterPattern.MatchString(line) {
 			break
 		}
-		if s := settingPattern.FindStringSubmatch(line); s != nil {
+		if s := frontMatterSettingPattern.FindStringSubmatch(line); s != nil {
 			m[strings.ToLower(s[1])] = unquote(s[2])
 		}
 	}
@@ -62,8 +62,8 @@ func (m frontMatter) hasKnownSetting() bool {
 		m.lookup("press.set.colour"), m.menuLabel(), m["layout"], m["tags"]}, func(s string) bool { return s != "" })
 }
 
-// lookup returns the value of a setting. key is the key of a message that lists the names of the
-// setting, and the names of every language are accepted.
+// lookup returns the value of a front matter setting. key is the key of a translated message that
+// lists the names of the setting, and the names of every language are accepted.
 func (m frontMatter) lookup(key string) string {
 	for _, w := range i18n.Languages() {
 		for name := range strings.SplitSeq(w.Translate(key), ", ") {

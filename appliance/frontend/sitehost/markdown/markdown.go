@@ -22,16 +22,17 @@ import (
 
 // Limits on the cost of a page. A document that exceeds any of them is shown as plain source text.
 const (
-	MaxSourceBytes    = 1 << 20 // a long novel; the caller enforces this limit
-	maxSyntaxElements = 100_000 // lines, cells and markup characters; about 300 bytes each while parsing
-	maxDelimiterCost  = 100e6   // delimiter matching: markup characters times bytes, summed over paragraphs
-	maxNestingDepth   = 40      // block quotes and lists that start on one line
-	maxHTMLBytes      = 3 << 20 // size of the output
+	MaxSourceBytes           = 1 << 20 // a long novel; the caller enforces this limit
+	maxSyntaxElements        = 100_000 // lines, cells and markup characters; about 300 bytes each while parsing
+	maxDelimiterMatchingCost = 100e6   // delimiter matching: markup characters times bytes, summed over paragraphs
+	maxNestingDepth          = 40      // block quotes and lists that start on one line
+	maxHTMLBytes             = 3 << 20 // size of the output
 	// maxParseTime guards against slow cases that the other limits miss.
 	maxParseTime = 2 * time.Second
 )
 
-// errTooComplex means that a document exceeds the limits.
+// errTooComplex means that a document exceeds the limits on the cost of a page, such as
+// maxSyntaxElements.
 var errTooComplex = errors.New("too much for one page")
 
 // Renderer renders Markdown, with the quotation marks of each supported language. It is safe for
@@ -96,7 +97,7 @@ func isTooComplex(source string) bool {
 		elements += 1 + n + nesting + 2*columns
 		delimiterCost += (markupChars+n)*(length+len(line)) - markupChars*length
 		markupChars, length = markupChars+n, length+len(line)
-		if elements > maxSyntaxElements || delimiterCost > maxDelimiterCost || nesting > maxNestingDepth && strings.Trim(line, "-* \t\n") != "" {
+		if elements > maxSyntaxElements || delimiterCost > maxDelimiterMatchingCost || nesting > maxNestingDepth && strings.Trim(line, "-* \t\n") != "" {
 			return true
 		}
 	}
@@ -117,12 +118,12 @@ func countMarkupChars(line string) (n int) {
 // character.
 type deadlineContext struct {
 	parser.Context
-	deadline time.Time
-	calls    int
+	deadline  time.Time
+	callCount int
 }
 
 func (w *deadlineContext) checkDeadline() {
-	if w.calls++; w.calls%64 == 0 && time.Now().After(w.deadline) {
+	if w.callCount++; w.callCount%64 == 0 && time.Now().After(w.deadline) {
 		panic(errTooComplex)
 	}
 }

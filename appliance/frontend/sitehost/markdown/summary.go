@@ -17,7 +17,7 @@ type Summary struct {
 	// suggests.
 	Lang, GuessedLang, Colour string
 	Date                      time.Time
-	Unlisted                  bool
+	IsUnlisted                bool
 }
 
 // Size returns the approximate memory use of the summary in bytes.
@@ -39,7 +39,7 @@ func SummarizeHTML(source, name string) Summary {
 func (m *Renderer) Summarize(source, name string) Summary {
 	settings, source := cutFrontMatter(source)
 	s := Summary{Title: settings.title(), Description: settings.description(), MenuLabel: shortenLine(settings.menuLabel()), Lang: settings.lang(), GuessedLang: guessLang(source),
-		Colour: settings.colourClass(), Date: settings.date(name), Unlisted: settings.isUnlisted()}
+		Colour: settings.colourClass(), Date: settings.date(name), IsUnlisted: settings.isUnlisted()}
 	if t, err := m.parse(source, cmp.Or(s.Lang, s.GuessedLang)); err == nil {
 		if h := t.firstHeadline(); h != nil {
 			s.Title = cmp.Or(s.Title, t.plainText(h))

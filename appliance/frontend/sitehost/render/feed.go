@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-const maxFeedEntries = 20 // pages larger than maxCachedFileBytes appear without their content
+const maxFeedEntries = 20 // entries in the feed; a page above maxCachedFileBytes appears without its content
 
 // atomFeed is an Atom feed as defined in RFC 4287.
 type atomFeed struct {
@@ -55,9 +55,9 @@ func (e *siteView) respondWithFeed(ctx context.Context) (response, error) {
 	if len(pages) == 0 {
 		return e.respondNotFound(ctx)
 	}
-	baseURL, title := e.visit.Origin+e.visit.BasePath, cmp.Or(o.home.Title, e.visit.Site.Title)
+	baseURL, title := e.visit.Origin+e.visit.BasePath, cmp.Or(o.homeSummary.Title, e.visit.Site.Title)
 	b, err := cachedFromListings(e, cacheKey{kind: "feed", version: e.root.version, path: baseURL + "\x00" + title}, func() (*responseBody, error) {
-		f := atomFeed{Lang: o.pageLang(pages[0].Summary), ID: e.atomID(""), Title: title, Subtitle: o.home.Description, Author: title,
+		f := atomFeed{Lang: o.pageLang(pages[0].Summary), ID: e.atomID(""), Title: title, Subtitle: o.homeSummary.Description, Author: title,
 			Updated: pages[0].Date.Format(time.RFC3339), Links: []atomLink{{"alternate", baseURL}, {"self", baseURL + feedFileName}}}
 		for _, l := range pages[:min(len(pages), maxFeedEntries)] {
 			entry, err := e.feedEntry(ctx, l, baseURL, o.pageLang(l.Summary))

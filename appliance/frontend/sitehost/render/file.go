@@ -21,7 +21,7 @@ const (
 func (e *siteView) respondWithFile(ctx context.Context, n dirEntry) (response, error) {
 	limit, sem := int64(maxCachedFileBytes), semaphore(nil)
 	if media, _ := mediaTypeByName(n.path); isCompressible(media) && n.size > maxCachedFileBytes && n.size <= maxGzipFileBytes {
-		limit, sem = maxGzipFileBytes, e.readSlots
+		limit, sem = maxGzipFileBytes, e.largeFileReadSlots
 	}
 	b, err := cachedFromFile(ctx, e, cacheKey{kind: "file", version: n.version, path: n.path}, sem, func() (*responseBody, error) { return e.loadBody(ctx, n, limit) })
 	if err != nil || b.uncompressed != nil {

@@ -14,15 +14,15 @@ import (
 // Limits on how much of a site the menus, lists and feed cover. Folders closer to the root come
 // first, and within a folder the names that sort last.
 const (
-	maxOutlinePages    = 1000
-	maxOutlineFolders  = 200
-	maxSummaryBytes    = 4 << 10 // bytes of each page that are read for its summary
-	maxConcurrentReads = 8       // pages are read in parallel, because they may be at another house
+	maxOutlinePages       = 1000
+	maxOutlineFolders     = 200
+	maxSummarySourceBytes = 4 << 10 // bytes of each page that are read for its summary
+	maxConcurrentReads    = 8       // pages are read in parallel, because they may be at another house
 )
 
 func (e *siteView) loadSummary(ctx context.Context, n dirEntry) (markdown.Summary, error) {
 	return cachedFromFile(ctx, e, cacheKey{kind: "summary", version: n.version, path: n.name()}, nil, func() (markdown.Summary, error) {
-		source, err := e.readText(ctx, n, maxSummaryBytes)
+		source, err := e.readText(ctx, n, maxSummarySourceBytes)
 		if err != nil {
 			return markdown.Summary{}, err
 		}
@@ -48,7 +48,7 @@ func (l outlineEntry) parentPath() string {
 
 // siteOutline lists the pages of a site.
 type siteOutline struct {
-	home markdown.Summary
+	homeSummary markdown.Summary
 	// pages holds all pages except the home page. Dated pages come first, newest first, and the
 	// rest follow by name.
 	pages []outlineEntry
@@ -136,10 +136,10 @@ func newOutline(pages []outlineEntry) *siteOutline {
 	for i := 0; i < len(pages); i++ {
 		l := pages[i]
 		if l.urlPath == "" {
-			o.home = l.Summary
+			o.homeSummary = l.Summary
 			continue
 		}
-		if l.Unlisted {
+		if l.IsUnlisted {
 			continue
 		}
 		name := strings.TrimSuffix(l.urlPath[len(l.parentPath()):], "/")

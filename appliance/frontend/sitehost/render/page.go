@@ -134,8 +134,8 @@ func (s *pageData) setArticle(a *markdown.Article, origin string) {
 	if a.IsRawSource {
 		s.Intro = template.HTML(`<p class="note">` + html.EscapeString(s.Translator.Translate("press.typed")) + "</p>")
 	}
-	if s.PreviewImage = a.PreviewImage; strings.HasPrefix(a.PreviewImage, "/") && !strings.HasPrefix(a.PreviewImage, "//") {
-		s.PreviewImage = origin + a.PreviewImage
+	if s.PreviewImage = a.PreviewImageURL; strings.HasPrefix(a.PreviewImageURL, "/") && !strings.HasPrefix(a.PreviewImageURL, "//") {
+		s.PreviewImage = origin + a.PreviewImageURL
 	}
 }
 
@@ -151,7 +151,7 @@ func (e *siteView) basePageData(ctx context.Context, own markdown.Summary, urlPa
 		return nil, nil, err
 	}
 	base := e.visit.BasePath
-	s := &pageData{Lang: o.pageLang(own), Colour: cmp.Or(own.Colour, o.home.Colour), SiteTitle: cmp.Or(o.home.Title, e.visit.Site.Title), StyleURL: e.defaultStyleURL(base)}
+	s := &pageData{Lang: o.pageLang(own), Colour: cmp.Or(own.Colour, o.homeSummary.Colour), SiteTitle: cmp.Or(o.homeSummary.Title, e.visit.Site.Title), StyleURL: e.defaultStyleURL(base)}
 	s.Translator = markdown.TranslatorFor(s.Lang)
 	if n, ok := top.firstFile("style.css"); ok {
 		s.StyleURL = base + escapePath(n.name())
@@ -173,7 +173,7 @@ func (p *Renderer) defaultStyleURL(base string) string {
 
 // pageLang returns the language of a page, or "" if it cannot be determined.
 func (o *siteOutline) pageLang(page markdown.Summary) string {
-	return cmp.Or(page.Lang, o.home.Lang, page.GuessedLang, o.home.GuessedLang)
+	return cmp.Or(page.Lang, o.homeSummary.Lang, page.GuessedLang, o.homeSummary.GuessedLang)
 }
 
 // fillMenu fills in the menu with the home page and the top-level pages and folders. A site with a
@@ -183,7 +183,7 @@ func (e *siteView) fillMenu(s *pageData, o *siteOutline, urlPath string) {
 	if len(others) == 0 && urlPath == "" {
 		return
 	}
-	s.Menu = []linkItem{{Href: e.visit.BasePath, Title: cmp.Or(o.home.MenuLabel, s.Translator.Translate("press.first")), IsCurrent: urlPath == ""}}
+	s.Menu = []linkItem{{Href: e.visit.BasePath, Title: cmp.Or(o.homeSummary.MenuLabel, s.Translator.Translate("press.first")), IsCurrent: urlPath == ""}}
 	for _, l := range others {
 		current := urlPath == l.urlPath || strings.HasPrefix(urlPath, strings.TrimSuffix(l.urlPath, "/")+"/")
 		s.Menu = append(s.Menu, linkItem{Href: e.visit.BasePath + escapePath(l.urlPath), Title: cmp.Or(l.MenuLabel, l.Title), IsCurrent: current})
@@ -228,7 +228,7 @@ func (e *siteView) newLinkItem(s *pageData, l outlineEntry) linkItem {
 func (e *siteView) loadArticle(ctx context.Context, n dirEntry, baseURL, lang string) (*markdown.Article, error) {
 	k, sem := cacheKey{kind: "article " + lang, version: n.version, path: baseURL + "\x00" + n.path}, semaphore(nil)
 	if n.size > maxCachedFileBytes {
-		sem = e.readSlots
+		sem = e.largeFileReadSlots
 	}
 	return cachedFromFile(ctx, e, k, sem, func() (*markdown.Article, error) {
 		source, err := e.readText(ctx, n, markdown.MaxSourceBytes)

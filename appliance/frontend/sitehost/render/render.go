@@ -28,26 +28,26 @@ type Renderer struct {
 	markdown     *markdown.Renderer
 	layout       *template.Template
 	defaultStyle *responseBody
-	// readSlots limits how many large files are in memory at once, and parseSlots limits how many
-	// Markdown files are parsed at once.
-	readSlots, parseSlots semaphore
+	// largeFileReadSlots limits how many large files are in memory at once, and parseSlots limits
+	// how many Markdown files are parsed at once.
+	largeFileReadSlots, parseSlots semaphore
 }
 
 var _ site.Server = (*Renderer)(nil)
 
 const (
 	maxCacheBytes = 16 << 20
-	// A request starts over if the space changed while it was being read. After strictAttempts
-	// attempts it is enough that nobody has published in the meantime, because a file manager or an
-	// app may keep writing for hours.
-	strictAttempts, maxAttempts = 3, 100
+	// A request starts over if the space changed while it was being read, up to maxAttempts times.
+	// After [maxStrictReadAttempts] attempts it is enough that nobody has published the site in the
+	// meantime, because a file manager or an app may keep writing for hours.
+	maxStrictReadAttempts, maxAttempts = 3, 100
 )
 
 // New returns a Renderer. A single Renderer serves all sites of a box.
 func New(files SiteFiles) *Renderer {
 	return &Renderer{
 		files: files, cache: newLRUCache(maxCacheBytes), markdown: markdown.New(), layout: newLayout(),
-		defaultStyle: newGeneratedBody(mediaTypeCSS, []byte(templates.DefaultStylesheet())), readSlots: make(semaphore, 2), parseSlots: make(semaphore, 1),
+		defaultStyle: newGeneratedBody(mediaTypeCSS, []byte(templates.DefaultStylesheet())), largeFileReadSlots: make(semaphore, 2), parseSlots: make(semaphore, 1),
 	}
 }
 
@@ -78,7 +78,7 @@ func (p *Renderer) buildResponse(r *http.Request, v site.Visit) (response, error
 		}
 		a, err := e.route(ctx, r)
 		if err == nil {
-			err = e.validate(ctx, attempt < strictAttempts)
+			err = e.validate(ctx, attempt < maxStrictReadAttempts)
 		}
 		if err == nil {
 			return a, nil

@@ -19,7 +19,7 @@ import (
 
 const (
 	minGzipBytes = 256 // below this size, gzip saves nothing
-	maxRanges    = 8   // per request; each range may fetch a chunk
+	maxRanges    = 8   // byte ranges per request; each range may fetch a chunk
 )
 
 // responseBody is the content of a response, or only its metadata if the content is read from a
@@ -66,7 +66,7 @@ type response struct {
 	*responseBody
 	// file is the open file to send if the body has no uncompressed bytes.
 	file *space.File
-	// status is zero if the requested resource exists.
+	// status is the HTTP error status, or zero if the requested resource exists.
 	status int
 	// isRedirect means that the response is a permanent redirect to location.
 	isRedirect bool

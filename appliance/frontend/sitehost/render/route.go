@@ -20,10 +20,10 @@ const (
 	wellKnownDir     = "/.well-known"
 )
 
-// isServed reports whether a name in a served folder is served too. Names that start with a dot or
-// an underscore are private to the site's editors, except for those that web standards or site
-// generators use.
-func isServed(dir, name string) bool {
+// isPublicEntryName reports whether visitors may fetch the entry with the given name in a folder
+// that they may access. Names that start with a dot or an underscore are private to the site's
+// editors, except for those that web standards or site generators use.
+func isPublicEntryName(dir, name string) bool {
 	switch {
 	case dir == wellKnownDir && strings.EqualFold(name, "acme-challenge"): // the boxes handle certificates themselves
 		return false

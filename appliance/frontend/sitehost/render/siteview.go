@@ -29,9 +29,9 @@ type siteView struct {
 	spaceDigest catalog.Digest
 	// root is the root folder of the site. Its path is empty if the folder does not exist.
 	root dirEntry
-	// unvalidated holds the values that this request has computed from listings. validate adds them
+	// pendingCacheEntries holds the values that this request has computed from listings. validate adds them
 	// to the cache.
-	unvalidated map[cacheKey]cacheable
+	pendingCacheEntries map[cacheKey]cacheable
 }
 
 // dirEntry is a file or folder in a siteView.
@@ -75,7 +75,7 @@ func (e *siteView) statSiteRoot(ctx context.Context) (dirEntry, error) {
 // space. If strict is false, it is enough that the site was not published in the meantime. Values
 // are cached only if the space is unchanged.
 func (e *siteView) validate(ctx context.Context, strict bool) error {
-	if len(e.unvalidated) == 0 {
+	if len(e.pendingCacheEntries) == 0 {
 		return nil
 	}
 	root, err := e.fs.Stat(ctx, "/")
@@ -83,7 +83,7 @@ func (e *siteView) validate(ctx context.Context, strict bool) error {
 	case err != nil:
 		return err
 	case root.Digest == e.spaceDigest && e.spaceDigest != catalog.Digest{}:
-		for k, value := range e.unvalidated {
+		for k, value := range e.pendingCacheEntries {
 			e.cache.put(k, value)
 		}
 		return nil
@@ -104,15 +104,15 @@ func cachedFromListings[T cacheable](e *siteView, k cacheKey, compute func() (T,
 	if value, ok := e.cache.get(k).(T); ok {
 		return value, nil
 	}
-	if value, ok := e.unvalidated[k].(T); ok {
+	if value, ok := e.pendingCacheEntries[k].(T); ok {
 		return value, nil
 	}
 	value, err := compute()
 	if err == nil {
-		if e.unvalidated == nil {
-			e.unvalidated = map[cacheKey]cacheable{}
+		if e.pendingCacheEntries == nil {
+			e.pendingCacheEntries = map[cacheKey]cacheable{}
 		}
-		e.unvalidated[k] = value
+		e.pendingCacheEntries[k] = value
 	}
 	return value, err
 }
@@ -183,7 +183,7 @@ func (e *siteView) listFolder(ctx context.Context, dir dirEntry) (*folder, error
 		infos, err := e.fs.List(ctx, e.visit.RootDir()+dir.path)
 		f := &folder{byName: map[string]int{}}
 		for _, info := range infos {
-			if !isServed(dir.path, info.Name) {
+			if !isPublicEntryName(dir.path, info.Name) {
 				continue
 			}
 			if _, taken := f.byName[strings.ToLower(info.Name)]; !taken {

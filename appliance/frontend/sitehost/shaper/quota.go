@@ -18,48 +18,48 @@ const (
 )
 
 // monthlyQuota counts the bytes sent to visitors against the monthly quota. A thirtieth of the
-// quota is restored each day. A house that has used its whole quota refuses anonymous visitors
-// until a thirtieth has been restored.
+// quota becomes available again each day. A house that has used its whole quota refuses anonymous
+// visitors until a thirtieth is available again.
 type monthlyQuota struct {
-	limit int64
+	limitBytes int64
 
-	mu         sync.Mutex // guards the fields below
-	usage      usageRecord
-	savedBytes int64 // the value of Sent in the usage file
+	mu                 sync.Mutex // guards the fields below
+	usage              usageRecord
+	persistedSentBytes int64 // the byte count that was last written to the usage file
 }
 
 // usageRecord is the content of the usage file.
 type usageRecord struct {
-	Sent      int64     `json:"sent"` // bytes sent and not yet restored
-	At        time.Time `json:"at"`
-	Exhausted bool      `json:"rests,omitempty"`
+	SentBytes   int64     `json:"sent"` // bytes sent that still count against the quota
+	UpdatedAt   time.Time `json:"at"`
+	IsExhausted bool      `json:"rests,omitempty"`
 }
 
 func loadMonthlyQuota(cfg Config) *monthlyQuota {
-	m := &monthlyQuota{limit: cmp.Or(cfg.MonthlyQuotaBytes, defaultMonthlyQuotaBytes)}
+	m := &monthlyQuota{limitBytes: cmp.Or(cfg.MonthlyQuotaBytes, defaultMonthlyQuotaBytes)}
 	if raw, ok := atomicfile.ReadVerified(cfg.UsageFile, 1<<10); cfg.UsageFile == "" || !ok || json.Unmarshal(raw, &m.usage) != nil {
 		m.usage = usageRecord{}
 	}
-	m.savedBytes = m.usage.Sent
+	m.persistedSentBytes = m.usage.SentBytes
 	return m
 }
 
-// add counts n more bytes and returns the current usage. Setting the clock back restores no quota.
+// add counts n more bytes and returns the current usage. Setting the clock back frees no quota.
 func (m *monthlyQuota) add(n int64) usageRecord {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if elapsed := time.Since(m.usage.At); elapsed < 0 || elapsed >= time.Minute {
-		restored := float64(m.limit) * max(min(elapsed.Hours()/24/quotaWindowDays, 1), 0)
-		m.usage.Sent, m.usage.At = max(m.usage.Sent-int64(restored), 0), time.Now()
+	if elapsed := time.Since(m.usage.UpdatedAt); elapsed < 0 || elapsed >= time.Minute {
+		restored := float64(m.limitBytes) * max(min(elapsed.Hours()/24/quotaWindowDays, 1), 0)
+		m.usage.SentBytes, m.usage.UpdatedAt = max(m.usage.SentBytes-int64(restored), 0), time.Now()
 	}
-	m.usage.Sent = min(m.usage.Sent+n, m.limit)
-	m.usage.Exhausted = m.usage.Sent == m.limit || m.usage.Exhausted && m.usage.Sent > m.limit-m.limit/quotaWindowDays
+	m.usage.SentBytes = min(m.usage.SentBytes+n, m.limitBytes)
+	m.usage.IsExhausted = m.usage.SentBytes == m.limitBytes || m.usage.IsExhausted && m.usage.SentBytes > m.limitBytes-m.limitBytes/quotaWindowDays
 	return m.usage
 }
 
 // Usage reports how much the house has sent to external visitors.
 type Usage struct {
-	Sent, Limit int64 // bytes
+	SentBytes, LimitBytes int64 // bytes sent, and the monthly quota in bytes
 	// ResumesAt is the time at which the house serves anonymous visitors again. It is zero while
 	// the house serves them.
 	ResumesAt time.Time
@@ -70,10 +70,10 @@ func (m Usage) IsExhausted() bool { return !m.ResumesAt.IsZero() }
 
 // MonthlyUsage returns the usage of the last 30 days.
 func (l *Shaper) MonthlyUsage() Usage {
-	n, limit := l.quota.add(0), l.quota.limit
-	m := Usage{Sent: n.Sent, Limit: limit}
-	if n.Exhausted {
-		m.ResumesAt = n.At.Add(time.Duration(float64(n.Sent-limit+limit/quotaWindowDays) / float64(limit) * float64(quotaWindowDays*day)))
+	n, limit := l.quota.add(0), l.quota.limitBytes
+	m := Usage{SentBytes: n.SentBytes, LimitBytes: limit}
+	if n.IsExhausted {
+		m.ResumesAt = n.UpdatedAt.Add(time.Duration(float64(n.SentBytes-limit+limit/quotaWindowDays) / float64(limit) * float64(quotaWindowDays*day)))
 	}
 	return m
 }
@@ -97,8 +97,8 @@ func (l *Shaper) Run(ctx context.Context) error {
 func (m *monthlyQuota) save(file string) error {
 	n := m.add(0)
 	m.mu.Lock()
-	m.savedBytes = min(m.savedBytes, n.Sent)
-	due := n.Sent-m.savedBytes > m.limit/1000 || n.Exhausted && n.Sent > m.savedBytes
+	m.persistedSentBytes = min(m.persistedSentBytes, n.SentBytes)
+	due := n.SentBytes-m.persistedSentBytes > m.limitBytes/1000 || n.IsExhausted && n.SentBytes > m.persistedSentBytes
 	m.mu.Unlock()
 	if !due || file == "" {
 		return nil
@@ -109,7 +109,7 @@ func (m *monthlyQuota) save(file string) error {
 	}
 	if err == nil {
 		m.mu.Lock()
-		m.savedBytes = n.Sent
+		m.persistedSentBytes = n.SentBytes
 		m.mu.Unlock()
 	}
 	return err

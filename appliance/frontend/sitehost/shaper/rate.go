@@ -14,30 +14,30 @@ import (
 // After a period without congestion, their rate grows again in small steps.
 const (
 	initialRate = 625_000   // bytes per second: half of 10 Mbit/s
-	minRate     = 125_000   // regardless of how much the users themselves send
-	maxRate     = 2_500_000 // also the only limit if there is no other house to measure
+	minRate     = 125_000   // lower bound, regardless of how much the circle's users themselves send
+	maxRate     = 2_500_000 // upper bound; also the only limit if there is no other house to measure
 
 	maxQueueDelay   = 60 * time.Millisecond // tolerated heartbeat delay above the minimum
 	sampleInterval  = 1100 * time.Millisecond
-	queueDrainTime  = 4 * time.Second  // after a rate cut, until heartbeats are trusted again
-	rateGrowthDelay = time.Minute      // after a rate cut, until the rate grows again
+	queueDrainTime  = 4 * time.Second  // time after a rate cut until heartbeat delays are trusted again
+	rateGrowthDelay = time.Minute      // time after a rate cut until the rate grows again
 	minRTTWindow    = 10 * time.Minute // a minimum round-trip time is kept for up to twice this
 )
 
 // rateEstimator estimates the rate that visitors may use.
 type rateEstimator struct {
-	roundTrips func() map[ident.BoxID]time.Duration
+	roundTripTimes func() map[ident.BoxID]time.Duration
 
-	visitorBytes, totalBytes atomic.Int64 // since the last sample: to visitors, and to all clients as listeners report
+	visitorBytes, totalBytes atomic.Int64 // bytes sent since the last sample: to visitors, and to all clients as listeners report
 
-	mu                  sync.Mutex // guards the fields below
-	rate                int64
-	lastSample, lastCut time.Time
-	recentRates         [5]int64 // bytes per second between recent samples, newest first
-	backlogged          bool     // visitors have waited since the last sample
-	congestedSamples    int      // consecutive samples that found congestion
-	minRTT, prevMinRTT  map[ident.BoxID]time.Duration
-	windowStart         time.Time // start of the window of minRTT
+	mu                              sync.Mutex // guards the fields below
+	rate                            int64
+	lastSampleTime, lastRateCutTime time.Time
+	recentRates                     [5]int64 // bytes per second between recent samples, newest first
+	isBacklogged                    bool     // visitors have waited since the last sample
+	consecutiveCongestedSamples     int      // consecutive samples that found congestion
+	minRTT, prevMinRTT              map[ident.BoxID]time.Duration
+	windowStart                     time.Time // start of the window of minRTT
 }
 
 // updateRate takes a sample if one is due, and returns the rate in bytes per second. backlogged
@@ -45,11 +45,11 @@ type rateEstimator struct {
 func (g *rateEstimator) updateRate(backlogged bool) int64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.backlogged = g.backlogged || backlogged; time.Since(g.lastSample) >= sampleInterval {
+	if g.isBacklogged = g.isBacklogged || backlogged; time.Since(g.lastSampleTime) >= sampleInterval {
 		copy(g.recentRates[1:], g.recentRates[:])
-		g.recentRates[0] = int64(float64(max(g.visitorBytes.Swap(0), g.totalBytes.Swap(0))) / time.Since(g.lastSample).Seconds())
+		g.recentRates[0] = int64(float64(max(g.visitorBytes.Swap(0), g.totalBytes.Swap(0))) / time.Since(g.lastSampleTime).Seconds())
 		g.adjustRate(g.isCongested())
-		g.lastSample, g.backlogged = time.Now(), false
+		g.lastSampleTime, g.isBacklogged = time.Now(), false
 	}
 	return g.rate
 }
@@ -59,7 +59,7 @@ func (g *rateEstimator) isCongested() bool {
 	if time.Since(g.windowStart) > minRTTWindow {
 		g.prevMinRTT, g.minRTT, g.windowStart = g.minRTT, map[ident.BoxID]time.Duration{}, time.Now()
 	}
-	trips := g.roundTrips()
+	trips := g.roundTripTimes()
 	all := len(trips) > 0
 	for box, rtt := range trips {
 		if best, ok := g.minRTT[box]; !ok || rtt < best {
@@ -84,13 +84,13 @@ func (g *rateEstimator) peakRate() (peak int64) {
 }
 
 func (g *rateEstimator) adjustRate(congested bool) {
-	since := time.Since(g.lastCut)
-	if !congested || !g.backlogged || since < queueDrainTime {
-		g.congestedSamples = 0
-	} else if g.congestedSamples++; g.congestedSamples > 1 { // a single sample may be caused by load on the machine
-		g.rate, g.lastCut, g.congestedSamples = min(max(g.peakRate()/2, minRate), g.rate+g.rate/8, maxRate), time.Now(), 0
+	since := time.Since(g.lastRateCutTime)
+	if !congested || !g.isBacklogged || since < queueDrainTime {
+		g.consecutiveCongestedSamples = 0
+	} else if g.consecutiveCongestedSamples++; g.consecutiveCongestedSamples > 1 { // a single sample may be caused by load on the machine
+		g.rate, g.lastRateCutTime, g.consecutiveCongestedSamples = min(max(g.peakRate()/2, minRate), g.rate+g.rate/8, maxRate), time.Now(), 0
 	}
-	if !congested && g.backlogged && since > rateGrowthDelay {
+	if !congested && g.isBacklogged && since > rateGrowthDelay {
 		g.rate = min(g.rate+g.rate/20, maxRate)
 	}
 }

@@ -13,7 +13,7 @@ const (
 	// Limits on the site requests that are running or waiting.
 	maxRequests          = 2048
 	maxRequestsPerSource = 256
-	slotsPerSource       = 8 // concurrent responses for one source
+	slotsPerSource       = 8 // concurrent responses for one IPv4 address or IPv6 /64 prefix
 )
 
 // Semaphore limits how many operations run at once.
@@ -50,12 +50,12 @@ func (p Semaphore) acquire(ctx context.Context, timeout time.Duration) (release 
 type requestCounter struct {
 	mu      sync.Mutex // guards the fields below
 	total   int
-	sources map[netip.Prefix]*sourceState
+	sources map[netip.Prefix]*sourceAddrState
 }
 
-type sourceState struct {
-	requests int
-	slots    Semaphore
+type sourceAddrState struct {
+	requestCount int
+	slots        Semaphore
 }
 
 // admit counts a new request and returns the semaphore of its source. It returns ErrBusy if there
@@ -65,23 +65,23 @@ func (c *requestCounter) admit(from netip.Addr) (slots Semaphore, release func()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p := c.sources[prefix]
-	if c.total >= maxRequests || p != nil && p.requests >= maxRequestsPerSource {
+	if c.total >= maxRequests || p != nil && p.requestCount >= maxRequestsPerSource {
 		return nil, nil, ErrBusy
 	}
 	if c.sources == nil {
-		c.sources = map[netip.Prefix]*sourceState{}
+		c.sources = map[netip.Prefix]*sourceAddrState{}
 	}
 	if p == nil {
-		p = &sourceState{slots: NewSemaphore(slotsPerSource)}
+		p = &sourceAddrState{slots: NewSemaphore(slotsPerSource)}
 		c.sources[prefix] = p
 	}
 	c.total++
-	p.requests++
+	p.requestCount++
 	return p.slots, func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.total--
-		if p.requests--; p.requests == 0 {
+		if p.requestCount--; p.requestCount == 0 {
 			delete(c.sources, prefix)
 		}
 	}, nil

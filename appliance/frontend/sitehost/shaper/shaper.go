@@ -30,12 +30,13 @@ type Config struct {
 	// UploadLimit returns the upload bandwidth that the keeper allows, in bytes per second. A nil
 	// function or a zero result means that the keeper has set no limit.
 	UploadLimit func() int64
-	// RoundTrips returns the latest round-trip times to boxes in other houses. Nil means that there
+	// RoundTripTimes returns the latest round-trip times to boxes in other houses. Nil means that there
 	// are none.
-	RoundTrips func() map[ident.BoxID]time.Duration
-	// RequestRoundTrips is called while visitors are being served. During that time, RoundTrips
-	// must be updated with every heartbeat. Nil means that it always is.
-	RequestRoundTrips func()
+	RoundTripTimes func() map[ident.BoxID]time.Duration
+	// RequestFreshRoundTripTimes is called while visitors are being served. During that time, the
+	// result of [Config.RoundTripTimes] must be updated with every heartbeat. Nil means that the
+	// result is always that fresh.
+	RequestFreshRoundTripTimes func()
 	// UsageFile is the file that preserves the monthly usage across restarts. If it is empty, the
 	// usage is not saved.
 	UsageFile string
@@ -58,8 +59,8 @@ type Shaper struct {
 	responseSlots Semaphore // responses that are being computed or sent
 	videoSlots    Semaphore
 
-	mu       sync.Mutex // guards nextFree
-	nextFree time.Time  // the time at which the uplink becomes available
+	mu           sync.Mutex // guards the field below
+	uplinkFreeAt time.Time  // the time at which the uplink becomes available
 }
 
 // New returns a Shaper. The monthly usage is saved only while Run is running.
@@ -67,17 +68,17 @@ func New(cfg Config) *Shaper {
 	if cfg.UploadLimit == nil {
 		cfg.UploadLimit = func() int64 { return 0 }
 	}
-	if cfg.RoundTrips == nil {
-		cfg.RoundTrips = func() map[ident.BoxID]time.Duration { return nil }
+	if cfg.RoundTripTimes == nil {
+		cfg.RoundTripTimes = func() map[ident.BoxID]time.Duration { return nil }
 	}
-	if cfg.RequestRoundTrips == nil {
-		cfg.RequestRoundTrips = func() {}
+	if cfg.RequestFreshRoundTripTimes == nil {
+		cfg.RequestFreshRoundTripTimes = func() {}
 	}
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	return &Shaper{
-		cfg: cfg, quota: loadMonthlyQuota(cfg), estimator: &rateEstimator{roundTrips: cfg.RoundTrips, rate: initialRate},
+		cfg: cfg, quota: loadMonthlyQuota(cfg), estimator: &rateEstimator{roundTripTimes: cfg.RoundTripTimes, rate: initialRate},
 		LargeFileSlots: NewSemaphore(16), computeSlots: NewSemaphore(2), responseSlots: NewSemaphore(96), videoSlots: NewSemaphore(3),
 	}
 }
@@ -96,20 +97,20 @@ func (l *Shaper) currentRate(backlogged bool) int64 {
 	if limit := l.cfg.UploadLimit(); limit > 0 {
 		return max(limit/2, 2*quantumBytes)
 	}
-	l.cfg.RequestRoundTrips()
+	l.cfg.RequestFreshRoundTripTimes()
 	return l.estimator.updateRate(backlogged)
 }
 
 // WaitN blocks until n bytes may be sent, and counts them as visitor traffic.
 func (l *Shaper) WaitN(ctx context.Context, n int) error {
 	l.mu.Lock()
-	backlogged := time.Until(l.nextFree) > 0
+	backlogged := time.Until(l.uplinkFreeAt) > 0
 	l.mu.Unlock()
 	rate := l.currentRate(backlogged)
 	l.mu.Lock()
 	now := time.Now()
-	wait := max(l.nextFree.Sub(now), 0)
-	l.nextFree = now.Add(wait + time.Duration(n)*time.Second/time.Duration(rate))
+	wait := max(l.uplinkFreeAt.Sub(now), 0)
+	l.uplinkFreeAt = now.Add(wait + time.Duration(n)*time.Second/time.Duration(rate))
 	l.mu.Unlock()
 	if err := sleepContext(ctx, wait); err != nil {
 		return err
@@ -119,9 +120,9 @@ func (l *Shaper) WaitN(ctx context.Context, n int) error {
 	return nil
 }
 
-// RecordSent records n bytes that were sent to any client, whether a visitor or not. These counts
+// RecordSentBytes records n bytes that were sent to any client, whether a visitor or not. These counts
 // are used to estimate the capacity of the uplink.
-func (l *Shaper) RecordSent(to netip.Addr, n int) {
+func (l *Shaper) RecordSentBytes(to netip.Addr, n int) {
 	if IsExternal(to) {
 		l.estimator.totalBytes.Add(int64(n))
 	}

@@ -189,7 +189,7 @@ func TestShaper_EstimatesUplinkCapacity(t *testing.T) {
 			var queue, received float64 // bytes
 			var wait time.Duration
 			measure := func() { wait = time.Duration(queue / c.capacity * float64(time.Second)) }
-			l := New(Config{RequestRoundTrips: measure, RoundTrips: func() map[ident.BoxID]time.Duration {
+			l := New(Config{RequestFreshRoundTripTimes: measure, RoundTripTimes: func() map[ident.BoxID]time.Duration {
 				return map[ident.BoxID]time.Duration{"near": 20*time.Millisecond + wait, "far": 200*time.Millisecond + wait}
 			}})
 			const span = 600 // seconds
@@ -199,7 +199,7 @@ func TestShaper_EstimatesUplinkCapacity(t *testing.T) {
 				if c.userTraffic && int(time.Since(start).Seconds())%8 >= 5 {
 					sent = max(sent, gone+c.capacity/4-queue)
 				}
-				l.RecordSent(netip.MustParseAddr("198.51.100.1"), int(sent))
+				l.RecordSentBytes(netip.MustParseAddr("198.51.100.1"), int(sent))
 				queue, received = min(max(queue+sent-gone, 0), c.capacity/2), received+2*quantumBytes
 			}
 			if part := received / span / c.capacity; part < c.minShare || part > c.maxShare {

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	videoRate = 500_000 // bytes per second
-	// videoHeadStart is how far a video may run ahead of videoRate, so that playback starts
+	videoBytesPerSecond = 500_000 // rate at which a video is sent, in bytes per second
+	// videoHeadStart is how far a video may run ahead of videoBytesPerSecond, so that playback starts
 	// quickly.
 	videoHeadStart      = 4 * time.Second
 	largeResponseBytes  = 2 << 20 // larger responses need a large-file or video slot
@@ -55,15 +55,16 @@ type shapedResponse struct {
 	shaper *Shaper
 	visit  site.Visit
 
-	releases       []func() // functions that release the held slots
-	releaseCompute func()
-	longPollTimer  *time.Timer
-	wroteHeader    bool
-	refusedErr     error
-	nextVideoSend  time.Time // when the next bytes of a video are due; zero for other content
+	slotReleaseFuncs  []func() // functions that release the held slots
+	releaseCompute    func()
+	longPollTimer     *time.Timer
+	wroteHeader       bool
+	refusedErr        error
+	nextVideoSendTime time.Time // when the next bytes of a video are due; zero for other content
 }
 
-// acquireSlots waits for a slot of the visitor's source, a response slot, and a compute slot.
+// acquireSlots waits for a slot of the visitor's source address, a response slot, and a compute
+// slot.
 func (a *shapedResponse) acquireSlots(r *http.Request) error {
 	if a.visit.User == "" && a.shaper.MonthlyUsage().IsExhausted() {
 		return ErrMonthlyQuotaExceeded
@@ -72,7 +73,7 @@ func (a *shapedResponse) acquireSlots(r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	a.releases = append(a.releases, release)
+	a.slotReleaseFuncs = append(a.slotReleaseFuncs, release)
 	var releases [3]func()
 	for i, p := range []Semaphore{sourceSlots, a.shaper.responseSlots, a.shaper.computeSlots} {
 		if releases[i], err = a.acquire(p, responseSlotTimeout); err != nil {
@@ -82,20 +83,20 @@ func (a *shapedResponse) acquireSlots(r *http.Request) error {
 	a.releaseCompute = releases[2]
 	work := time.AfterFunc(maxComputeTime, a.releaseCompute)
 	a.longPollTimer = time.AfterFunc(longPollThreshold, func() { releases[0](); releases[1]() })
-	a.releases = append(a.releases, func() { work.Stop(); a.longPollTimer.Stop() })
+	a.slotReleaseFuncs = append(a.slotReleaseFuncs, func() { work.Stop(); a.longPollTimer.Stop() })
 	return nil
 }
 
 func (a *shapedResponse) acquire(p Semaphore, timeout time.Duration) (func(), error) {
 	release, err := p.acquire(a.ctx, timeout)
 	if err == nil {
-		a.releases = append(a.releases, release)
+		a.slotReleaseFuncs = append(a.slotReleaseFuncs, release)
 	}
 	return release, err
 }
 
 func (a *shapedResponse) releaseAll() {
-	for _, leave := range a.releases {
+	for _, leave := range a.slotReleaseFuncs {
 		leave()
 	}
 }
@@ -115,7 +116,7 @@ func (a *shapedResponse) WriteHeader(status int) {
 	case size <= largeResponseBytes:
 	case strings.HasPrefix(a.Header().Get("Content-Type"), "video/"):
 		_, a.refusedErr = a.acquire(a.shaper.videoSlots, slotWaitTimeout)
-		a.nextVideoSend = time.Now().Add(-videoHeadStart)
+		a.nextVideoSendTime = time.Now().Add(-videoHeadStart)
 	default:
 		_, a.refusedErr = a.acquire(a.shaper.LargeFileSlots, slotWaitTimeout)
 	}
@@ -135,11 +136,11 @@ func (a *shapedResponse) Write(b []byte) (int, error) {
 }
 
 func (a *shapedResponse) waitForBandwidth(ctx context.Context, n int) error {
-	if !a.nextVideoSend.IsZero() {
-		if err := sleepContext(ctx, time.Until(a.nextVideoSend)); err != nil {
+	if !a.nextVideoSendTime.IsZero() {
+		if err := sleepContext(ctx, time.Until(a.nextVideoSendTime)); err != nil {
 			return err
 		}
-		a.nextVideoSend = time.Now().Add(max(time.Until(a.nextVideoSend), -videoHeadStart) + time.Duration(n)*time.Second/videoRate)
+		a.nextVideoSendTime = time.Now().Add(max(time.Until(a.nextVideoSendTime), -videoHeadStart) + time.Duration(n)*time.Second/videoBytesPerSecond)
 	}
 	return a.shaper.WaitN(ctx, n)
 }

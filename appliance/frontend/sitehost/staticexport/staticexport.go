@@ -35,25 +35,25 @@ type Source struct {
 // Export writes the home page, those of the named files that the site serves, and everything that
 // they link to. It continues after failures and returns the errors by file name.
 func (s Source) Export(ctx context.Context, dest *os.Root, names []string) (failed map[string]error) {
-	w := exporter{Source: s, dest: dest, filePaths: map[string]string{}, queued: map[string]bool{}, failed: map[string]error{}}
+	w := exporter{Source: s, dest: dest, filePaths: map[string]string{}, queuedFiles: map[string]bool{}, errorsByFile: map[string]error{}}
 	for _, name := range append([]string{""}, names...) {
 		w.resolveAndQueue(ctx, name)
 	}
 	for i := 0; i < len(w.queue) && ctx.Err() == nil; i++ {
 		if err := w.exportFile(ctx, w.queue[i]); err != nil {
-			w.failed[w.queue[i].filePath] = err
+			w.errorsByFile[w.queue[i].filePath] = err
 		}
 	}
-	return w.failed
+	return w.errorsByFile
 }
 
 type exporter struct {
 	Source
-	dest      *os.Root
-	filePaths map[string]string // by requested path; empty if nothing is there
-	queued    map[string]bool   // by file path
-	queue     []exportItem
-	failed    map[string]error
+	dest         *os.Root
+	filePaths    map[string]string // exported file path by requested URL path; empty if the site has nothing there
+	queuedFiles  map[string]bool   // by file path
+	queue        []exportItem
+	errorsByFile map[string]error
 }
 
 // exportItem is a page or file to export, with its URL path and its path on disk.
@@ -69,7 +69,7 @@ func (w *exporter) resolveAndQueue(ctx context.Context, name string) string {
 	resp, err := w.fetchOK(ctx, http.MethodHead, name)
 	if err != nil {
 		if !errors.Is(err, os.ErrNotExist) {
-			w.failed[name] = err
+			w.errorsByFile[name] = err
 		}
 		return ""
 	}
@@ -81,8 +81,8 @@ func (w *exporter) resolveAndQueue(ctx context.Context, name string) string {
 	case responseMediaType(resp) == "text/html" && !strings.HasPrefix(strings.ToLower(path.Ext(t.urlPath)), ".htm"):
 		t.filePath += ".html"
 	}
-	if w.filePaths[name] = t.filePath; !w.queued[t.filePath] {
-		w.queued[t.filePath], w.queue = true, append(w.queue, t)
+	if w.filePaths[name] = t.filePath; !w.queuedFiles[t.filePath] {
+		w.queuedFiles[t.filePath], w.queue = true, append(w.queue, t)
 	}
 	return t.filePath
 }

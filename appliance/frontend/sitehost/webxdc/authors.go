@@ -14,7 +14,7 @@ import (
 
 // Author is a visitor who has sent updates to a site.
 type Author struct {
-	Address Address
+	Address VisitorAddress
 	// Name is the display name in the author's latest update. It may be empty for an anonymous
 	// visitor.
 	Name           string
@@ -28,7 +28,7 @@ type Author struct {
 // reports whether there are more. The files must be an editor's view of the site.
 func ListAuthors(ctx context.Context, files *space.FS, limit int) (authors []Author, more bool, err error) {
 	snapshot, err := newUpdateIndex(time.Now).snapshot(ctx, files)
-	indexByAddress := map[Address]int{}
+	indexByAddress := map[VisitorAddress]int{}
 	for _, p := range slices.Backward(snapshot.order) {
 		if _, known := indexByAddress[p.author]; !known {
 			indexByAddress[p.author] = len(authors)
@@ -39,14 +39,14 @@ func ListAuthors(ctx context.Context, files *space.FS, limit int) (authors []Aut
 	more, authors = len(authors) > limit, authors[:min(len(authors), limit)]
 	for i, w := range authors {
 		rec, _ := readRecord(ctx, files, w.lastKey) // on error, the author is listed without a name
-		authors[i].Name = sanitizeName(rec.Name)
+		authors[i].Name = sanitizeName(rec.AuthorName)
 	}
 	return authors, more, err
 }
 
 // RemoveUpdatesBy deletes the updates of all authors for whom matches returns true, and returns the
 // number of those updates. They stay in the trash for 30 days.
-func RemoveUpdatesBy(ctx context.Context, files *space.FS, matches func(Address) bool) (int, error) {
+func RemoveUpdatesBy(ctx context.Context, files *space.FS, matches func(VisitorAddress) bool) (int, error) {
 	snapshot, err := newUpdateIndex(time.Now).snapshot(ctx, files)
 	toRemove := snapshot.order.filter(func(e *indexEntry) bool { return matches(e.author) })
 	if err != nil || len(toRemove) == 0 {

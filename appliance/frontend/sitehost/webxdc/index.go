@@ -18,8 +18,8 @@ const (
 	// rescanInterval is how often a box rescans a site without a change signal. A box that has no
 	// replica of the site gets no such signals.
 	rescanInterval = time.Second
-	// unreadableRetryDelay is how long an update stays out of the order when no reachable box has
-	// its content.
+	// unreadableRetryDelay is how long an update is left out of the delivery order (see
+	// updateOrder) when no reachable box has its content.
 	unreadableRetryDelay = time.Minute
 )
 
@@ -61,23 +61,23 @@ type updateIndex struct {
 	lastUsed  time.Time // guarded by Server.mu
 	appChecks appCheckCache
 
-	scanLock chan struct{} // holds a value during a scan; guards the next four fields
-	buckets  map[string]bucket
-	digest   catalog.Digest
-	changed  <-chan struct{}
-	lastScan time.Time
+	scanLock     chan struct{} // holds a value during a scan; guards the next four fields
+	buckets      map[string]bucket
+	digest       catalog.Digest
+	changed      <-chan struct{}
+	lastScanTime time.Time
 
 	mu sync.Mutex
 	indexSnapshot
-	deferred map[*indexEntry]time.Time // unreadable updates, and when to retry each
+	deferredUntil map[*indexEntry]time.Time // unreadable updates, and when to retry each
 }
 
 func newUpdateIndex(now func() time.Time) *updateIndex {
-	return &updateIndex{now: now, scanLock: make(chan struct{}, 1), deferred: map[*indexEntry]time.Time{}}
+	return &updateIndex{now: now, scanLock: make(chan struct{}, 1), deferredUntil: map[*indexEntry]time.Time{}}
 }
 
 // snapshot returns the current updates of the site. It rescans the site if the index is stale, and
-// puts deferred updates back into the order once their delay has passed.
+// puts deferred updates back into the delivery order once their delay has passed.
 func (l *updateIndex) snapshot(ctx context.Context, files *space.FS) (indexSnapshot, error) {
 	select {
 	case l.scanLock <- struct{}{}:
@@ -88,16 +88,16 @@ func (l *updateIndex) snapshot(ctx context.Context, files *space.FS) (indexSnaps
 	if l.isStale() {
 		changed, scanStart := files.Changed(), l.now()
 		if err := l.rescan(ctx, files); err != nil {
-			l.lastScan = time.Time{}
+			l.lastScanTime = time.Time{}
 			return indexSnapshot{}, err
 		}
-		l.changed, l.lastScan = changed, scanStart
+		l.changed, l.lastScanTime = changed, scanStart
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for e, until := range l.deferred {
+	for e, until := range l.deferredUntil {
 		if l.now().After(until) {
-			delete(l.deferred, e)
+			delete(l.deferredUntil, e)
 			l.order = l.order.withAppended(e)
 		}
 	}
@@ -111,7 +111,7 @@ func (l *updateIndex) isStale() bool {
 	case <-l.changed:
 		return true
 	default:
-		return l.now().Sub(l.lastScan).Abs() >= rescanInterval
+		return l.now().Sub(l.lastScanTime).Abs() >= rescanInterval
 	}
 }
 
@@ -180,8 +180,8 @@ func readBucket(ctx context.Context, files *space.FS, dir space.Info, before buc
 	return s, err
 }
 
-// replaceBuckets replaces the cached buckets. It removes deleted updates from the order and appends
-// new ones to it.
+// replaceBuckets replaces the cached buckets. It removes deleted updates from the delivery order
+// and appends new ones to it.
 func (l *updateIndex) replaceBuckets(buckets map[string]bucket) {
 	removed := map[*indexEntry]bool{}
 	for _, e := range entriesNotIn(l.buckets, buckets) {
@@ -189,7 +189,7 @@ func (l *updateIndex) replaceBuckets(buckets map[string]bucket) {
 	}
 	if len(removed) > 0 {
 		l.order = l.order.filter(func(e *indexEntry) bool { return !removed[e] })
-		maps.DeleteFunc(l.deferred, func(e *indexEntry, _ time.Time) bool { return removed[e] })
+		maps.DeleteFunc(l.deferredUntil, func(e *indexEntry, _ time.Time) bool { return removed[e] })
 	}
 	for _, e := range slices.SortedFunc(slices.Values(entriesNotIn(buckets, l.buckets)), compareEntries) {
 		l.order = l.order.withAppended(e)
@@ -213,13 +213,13 @@ func entriesNotIn(some, others map[string]bucket) (entries []*indexEntry) {
 	return entries
 }
 
-// deferUpdate takes an unreadable update out of the order, so that it does not hold up the others.
-// The update is appended again after unreadableRetryDelay.
+// deferUpdate takes an unreadable update out of the delivery order, so that it does not hold up the
+// others. The update is appended again after unreadableRetryDelay.
 func (l *updateIndex) deferUpdate(e *indexEntry) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if rest := l.order.filter(func(o *indexEntry) bool { return o != e }); len(rest) < len(l.order) {
-		l.order, l.deferred[e] = rest, l.now().Add(unreadableRetryDelay)
+		l.order, l.deferredUntil[e] = rest, l.now().Add(unreadableRetryDelay)
 	}
 }
 

@@ -38,10 +38,10 @@ const (
 
 // Limits on the long polls that wait at one box. The first applies once to the users of the circle
 // and once to all anonymous visitors, and the second to a single visitor. A request above a limit
-// is told to poll again after overloadPauseSeconds.
+// is told to poll again after overloadRetryDelaySeconds.
 const (
 	maxLongPolls, maxLongPollsPerVisitor = 128, 16
-	overloadPauseSeconds                 = 5
+	overloadRetryDelaySeconds            = 5
 )
 
 // maxUpdateSizeFor returns the largest update, in bytes, that the visitor may send.
@@ -52,7 +52,8 @@ func maxUpdateSizeFor(v site.Visit) int {
 	return maxUpdateBytes
 }
 
-// usageCounts counts updates, those of the last 24 hours, and their total size.
+// usageCounts holds the number of updates, the number of updates in the last 24 hours, and the
+// total size of all updates.
 type usageCounts struct{ updates, updatesToday, totalBytes int64 }
 
 func (a *usageCounts) add(e *indexEntry, now time.Time) {
@@ -73,7 +74,7 @@ type siteUsage struct {
 	timestamp     int64
 }
 
-// measureUsage adds up the updates in o for the decision about the update k.
+// measureUsage adds up the updates in o, to decide whether the update k fits the site's quotas.
 func measureUsage(o updateOrder, k updateKey, now time.Time) siteUsage {
 	t := siteUsage{timestamp: now.UnixMilli()}
 	for _, p := range o {
@@ -105,7 +106,8 @@ func (t siteUsage) checkQuota(v site.Visit, k updateKey, size int) *errorRespons
 	return nil
 }
 
-// limitKey identifies whom a limit applies to. Zero fields act as wildcards.
+// limitKey identifies the site, user or network to which a limit applies. Zero fields act as
+// wildcards.
 type limitKey struct {
 	site      ident.ShardID
 	accountID ident.AccountID

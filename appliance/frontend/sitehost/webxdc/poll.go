@@ -21,7 +21,8 @@ const (
 	// longPollTimeout is shorter than the time for which routers and proxies keep an idle
 	// connection open.
 	longPollTimeout = 25 * time.Second
-	// A page ends once it has maxUpdatesPerPage updates or its size has reached maxBytesPerPage.
+	// A page of updates ends once it has maxUpdatesPerPage updates or its size has reached
+	// maxBytesPerPage.
 	maxUpdatesPerPage, maxBytesPerPage = 1000, 1 << 20
 	// recordReadTimeout applies to reading one record. Up to maxConcurrentIO records are read in
 	// parallel, because they may be stored in another house.
@@ -32,10 +33,10 @@ const (
 // updatesPage is the response to GET /_updates?after=CURSOR&wait=1&begun=N.
 type updatesPage struct {
 	Updates []deliveredUpdate `json:"updates"`
-	// Cursor is the value of "after" for the next request. More reports that further updates are
-	// available, so that request need not wait.
-	Cursor string `json:"mark"`
-	More   bool   `json:"more,omitempty"`
+	// Cursor is the value of "after" for the next request. [updatesPage.HasMore] reports that
+	// further updates are available, so that request need not wait.
+	Cursor  string `json:"mark"`
+	HasMore bool   `json:"more,omitempty"`
 	// ResetTime increases when the site's editors remove updates. Any state that a browser has
 	// derived from earlier updates is then invalid.
 	ResetTime int64 `json:"begun"`
@@ -46,7 +47,7 @@ type updatesPage struct {
 // deliveredUpdate is one update as it is sent to a browser.
 type deliveredUpdate struct {
 	ID     string          `json:"id"`
-	Author Address         `json:"by"`
+	Author VisitorAddress  `json:"by"`
 	Update json.RawMessage `json:"update"`
 }
 
@@ -71,13 +72,13 @@ func (s *Server) awaitUpdates(r *http.Request, v site.Visit) (updatesPage, error
 	q, files := r.URL.Query(), s.cfg.Sites.ReadOnlyView(v.Site)
 	knownReset, _ := strconv.ParseInt(q.Get("begun"), 10, 64) // zero means that the client knows of no reset
 	p, err := s.pageAfter(r.Context(), v, files, q.Get("after"))
-	hasResult := func() bool { return err != nil || len(p.Updates) > 0 || p.More || p.ResetTime > knownReset }
+	hasResult := func() bool { return err != nil || len(p.Updates) > 0 || p.HasMore || p.ResetTime > knownReset }
 	if hasResult() || !q.Has("wait") {
 		return p, err
 	}
 	shutdown, release := s.longPolls.acquire(r, v)
 	if release == nil {
-		p.PauseSeconds = overloadPauseSeconds
+		p.PauseSeconds = overloadRetryDelaySeconds
 		return p, nil
 	}
 	defer release()
@@ -115,7 +116,7 @@ func (s *Server) pageAfter(ctx context.Context, v site.Visit, files *space.FS, c
 	updates, err := s.readUpdates(ctx, l, files, snapshot.order[from:to])
 	to = from + len(updates)
 	updates = slices.DeleteFunc(updates, func(g deliveredUpdate) bool { return g.Update == nil })
-	return updatesPage{Updates: updates, Cursor: snapshot.order[:to].cursor(), More: to < len(snapshot.order), ResetTime: snapshot.resetTime}, err
+	return updatesPage{Updates: updates, Cursor: snapshot.order[:to].cursor(), HasMore: to < len(snapshot.order), ResetTime: snapshot.resetTime}, err
 }
 
 // readUpdates reads the wanted updates in parallel. It returns those before the first update that

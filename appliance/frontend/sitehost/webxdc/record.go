@@ -27,16 +27,16 @@ const (
 
 // updateRecord is the content of the file of one update.
 type updateRecord struct {
-	// Name is the author's display name at the time. The site's editors can see it, but apps
+	// AuthorName is the author's display name at the time. The site's editors can see it, but apps
 	// cannot.
-	Name string `json:"name"`
+	AuthorName string `json:"name"`
 	// Update is the value that the app passed to sendUpdate.
 	Update json.RawMessage `json:"update"`
 }
 
-// Address is the pseudonym by which apps know a visitor, webxdc's selfAddr. It is the same at all
+// VisitorAddress is the pseudonym by which apps know a visitor, webxdc's selfAddr. It is the same at all
 // houses and different at every site.
-type Address string
+type VisitorAddress string
 
 // The first character of an Address tells users of the circle from anonymous visitors.
 const (
@@ -45,19 +45,21 @@ const (
 )
 
 // userAddress returns the address of a user of the circle at the site s.
-func userAddress(s site.Site, who ident.AccountID) Address {
-	return Address(userAddressPrefix + shortHash("person", s.ID.String(), string(who)))
+func userAddress(s site.Site, who ident.AccountID) VisitorAddress {
+	return VisitorAddress(userAddressPrefix + shortHash("person", s.ID.String(), string(who)))
 }
 
 // anonymousAddress returns the address of an anonymous visitor. It is derived from a secret that
 // the visitor's browser stores.
-func anonymousAddress(s site.Site, secret string) Address {
-	return Address(anonymousAddressPrefix + shortHash("stranger", s.ID.String(), secret))
+func anonymousAddress(s site.Site, secret string) VisitorAddress {
+	return VisitorAddress(anonymousAddressPrefix + shortHash("stranger", s.ID.String(), secret))
 }
 
 // IsAnonymous reports whether the address belongs to a visitor who has not authenticated as a user
 // of the circle.
-func (a Address) IsAnonymous() bool { return strings.HasPrefix(string(a), anonymousAddressPrefix) }
+func (a VisitorAddress) IsAnonymous() bool {
+	return strings.HasPrefix(string(a), anonymousAddressPrefix)
+}
 
 const (
 	hashAlphabet = "abcdefghijklmnopqrstuvwxyz234567"
@@ -77,7 +79,7 @@ func shortHash(parts ...string) string {
 // updateKey identifies an update. The id is derived from what the browser sent, so the same update
 // has the same key at every house.
 type updateKey struct {
-	author Address
+	author VisitorAddress
 	id     string
 }
 
@@ -91,7 +93,7 @@ func (k updateKey) path() string {
 // site's editors may have put in the folder.
 func parseUpdateKey(file space.Info) (updateKey, bool) {
 	author, id, _ := strings.Cut(strings.TrimSuffix(file.Name, updateFileExt), "-")
-	k := updateKey{Address(author), id}
+	k := updateKey{VisitorAddress(author), id}
 	ok := !file.IsDir && len(author) == 1+hashLength && len(id) == hashLength && strings.Trim(author+id, hashAlphabet) == ""
 	return k, ok && k.path() == file.Path
 }

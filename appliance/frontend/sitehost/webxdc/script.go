@@ -19,11 +19,11 @@ var scriptFiles embed.FS
 // scriptConfig is the configuration passed to webxdc.js. It is all that a page learns about its
 // visitor.
 type scriptConfig struct {
-	// Site separates what a browser stores for this site from what it stores for other sites.
-	Site string  `json:"site"`
-	Base string  `json:"base"`
-	Addr Address `json:"addr"`
-	Name string  `json:"name"`
+	// SiteStorageKey separates what a browser stores for this site from what it stores for other sites.
+	SiteStorageKey string         `json:"site"`
+	Base           string         `json:"base"`
+	SelfAddr       VisitorAddress `json:"addr"`
+	SelfName       string         `json:"name"`
 	// Secret is a new secret for an anonymous visitor whose browser has none yet. LoginURL is where
 	// a user of the circle can authenticate.
 	Secret   string `json:"secret,omitempty"`
@@ -31,7 +31,7 @@ type scriptConfig struct {
 
 	ResetTime          int64             `json:"begun"`
 	SendIntervalMillis int               `json:"interval"`
-	MaxSize            int               `json:"maxSize"`
+	MaxUpdateBytes     int               `json:"maxSize"`
 	MaxNameLength      int               `json:"maxName"`
 	Lang               string            `json:"lang"`
 	Messages           map[string]string `json:"words"`
@@ -40,12 +40,12 @@ type scriptConfig struct {
 // serveScript responds with webxdc.js, configured for this visitor.
 func (s *Server) serveScript(w http.ResponseWriter, r *http.Request, v site.Visit) {
 	cfg := scriptConfig{
-		Site: shortHash("site", v.Site.ID.String()), Base: v.BasePath, Addr: userAddress(v.Site, v.User), Name: v.DisplayName,
-		SendIntervalMillis: 1000, MaxSize: maxUpdateSizeFor(v), MaxNameLength: maxNameLength, Lang: v.Translator.Lang(), Messages: scriptMessages(v),
+		SiteStorageKey: shortHash("site", v.Site.ID.String()), Base: v.BasePath, SelfAddr: userAddress(v.Site, v.User), SelfName: v.DisplayName,
+		SendIntervalMillis: 1000, MaxUpdateBytes: maxUpdateSizeFor(v), MaxNameLength: maxNameLength, Lang: v.Translator.Lang(), Messages: scriptMessages(v),
 	}
 	if v.User == "" {
 		cfg.Secret, cfg.LoginURL, cfg.SendIntervalMillis = rand.Text(), v.LoginURL, 60_000/maxAnonymousUpdatesPerMinute
-		cfg.Addr = anonymousAddress(v.Site, cfg.Secret)
+		cfg.SelfAddr = anonymousAddress(v.Site, cfg.Secret)
 	}
 	snapshot, _ := s.indexFor(v.Site.ID).snapshot(r.Context(), s.cfg.Sites.ReadOnlyView(v.Site)) // on error, the page learns the reset time when it polls
 	cfg.ResetTime = snapshot.resetTime

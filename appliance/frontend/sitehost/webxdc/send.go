@@ -19,13 +19,13 @@ import (
 
 // sendRequest is the body of POST /_updates.
 type sendRequest struct {
-	// Key is a random idempotency key. It is the same in every retry.
-	Key string `json:"key"`
+	// IdempotencyKey is a random idempotency key. It is the same in every retry.
+	IdempotencyKey string `json:"key"`
 	// Author is the address that the page believes its visitor to have. An anonymous visitor proves
 	// it with Secret, and supplies a Name.
-	Author Address `json:"as"`
-	Secret string  `json:"secret"`
-	Name   string  `json:"name"`
+	Author VisitorAddress `json:"as"`
+	Secret string         `json:"secret"`
+	Name   string         `json:"name"`
 
 	Update json.RawMessage `json:"update"`
 }
@@ -33,15 +33,15 @@ type sendRequest struct {
 // sendResponse is the response to a sendRequest.
 type sendResponse struct {
 	ID string `json:"id"`
-	// Copies is the number of houses that have the update. Replicating reports that the circle has
-	// several houses, but only one has the update so far.
-	Copies      int  `json:"kept"`
-	Replicating bool `json:"onItsWay,omitempty"`
+	// Copies is the number of houses that have the update. [sendResponse.IsReplicating] reports
+	// that the circle has several houses, but only one has the update so far.
+	Copies        int  `json:"kept"`
+	IsReplicating bool `json:"onItsWay,omitempty"`
 }
 
 const (
-	maxKeyLength  = 64
-	maxNameLength = 40 // in runes
+	maxIdempotencyKeyLength = 64
+	maxNameLength           = 40 // in runes
 	// bodyReadTimeout limits the time for reading the body of one request.
 	bodyReadTimeout = time.Minute
 )
@@ -90,7 +90,7 @@ func (s *Server) readSendRequest(w http.ResponseWriter, r *http.Request, v site.
 		return in, &errorResponse{status: http.StatusRequestEntityTooLarge, Message: tooLargeMessage(v)}
 	case err != nil:
 		return in, storageErrorResponse(v, err)
-	case malformed || in.Key == "" || len(in.Key) > maxKeyLength || !isValidUpdate(in.Update):
+	case malformed || in.IdempotencyKey == "" || len(in.IdempotencyKey) > maxIdempotencyKeyLength || !isValidUpdate(in.Update):
 		return in, &errorResponse{status: http.StatusBadRequest, Message: v.Translator.Translate("shared.odd")}
 	}
 	return in, nil
@@ -103,7 +103,8 @@ func tooLargeMessage(v site.Visit) string {
 }
 
 // isSameOrigin reports whether a request is not from a page of another site. Sandboxed pages have
-// no origin. For them, the access ticket in the URL is what other pages lack.
+// no origin. They are protected by the access ticket in the URL instead, which the pages of other
+// sites do not know.
 func isSameOrigin(r *http.Request, v site.Visit) bool {
 	switch origin := r.Header.Get("Origin"); {
 	case origin == "":
@@ -139,7 +140,7 @@ func (s *Server) storeUpdate(ctx context.Context, v site.Visit, in sendRequest) 
 	if !ok {
 		return sendResponse{}, &errorResponse{status: http.StatusConflict, Message: v.Translator.Translate("shared.who"), RetryAfterSeconds: 30}
 	}
-	files, k := s.cfg.Sites.VisitorDataView(v.Site, who), updateKey{in.Author, shortHash("update", in.Key, string(in.Update))}
+	files, k := s.cfg.Sites.VisitorDataView(v.Site, who), updateKey{in.Author, shortHash("update", in.IdempotencyKey, string(in.Update))}
 	snapshot, err := s.indexFor(v.Site.ID).snapshot(ctx, files)
 	if err != nil {
 		return sendResponse{}, storageErrorResponse(v, err)
@@ -152,7 +153,7 @@ func (s *Server) storeUpdate(ctx context.Context, v site.Visit, in sendRequest) 
 	if err != nil {
 		return sendResponse{}, storageErrorResponse(v, err)
 	}
-	return sendResponse{ID: k.id, Copies: copies, Replicating: copies < 2 && s.cfg.HouseCount() > 1}, nil
+	return sendResponse{ID: k.id, Copies: copies, IsReplicating: copies < 2 && s.cfg.HouseCount() > 1}, nil
 }
 
 // writeRecord writes a record, and creates its parent folders if they are missing. It returns the

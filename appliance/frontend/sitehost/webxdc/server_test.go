@@ -27,7 +27,7 @@ func TestSend_StoresUpdateOnceUnderAuthorAccount(t *testing.T) {
 	large := strings.Repeat("<", 127_900)
 	first := ann.sendUpdates("milk")
 	bob.sendUpdates(large, "eggs")
-	if again := ann.sendUpdates("milk"); again != first || first.Copies != 3 || first.Replicating {
+	if again := ann.sendUpdates("milk"); again != first || first.Copies != 3 || first.IsReplicating {
 		t.Errorf("got %+v, then %+v", first, again)
 	}
 	bob.wantPayloads("milk " + large + " eggs")
@@ -39,11 +39,11 @@ func TestSend_StoresUpdateOnceUnderAuthorAccount(t *testing.T) {
 		t.Errorf("got %+v, %v", versions, err)
 	}
 	h.DurableCopies = 1
-	if got := ann.sendUpdates("alone"); !got.Replicating {
+	if got := ann.sendUpdates("alone"); !got.IsReplicating {
 		t.Errorf("in one house of several: %+v", got)
 	}
 	h.server.cfg.HouseCount = func() int { return 1 }
-	if got := ann.sendUpdates("the only one"); got.Replicating {
+	if got := ann.sendUpdates("the only one"); got.IsReplicating {
 		t.Errorf("in the only house: %+v", got)
 	}
 	h.Store.InjectError(space.ErrUnreachable)
@@ -250,7 +250,7 @@ func TestSend_EnforcesRateLimits(t *testing.T) {
 func TestSiteUsage_EnforcesQuotas(t *testing.T) {
 	now := time.Now()
 	for _, tt := range []struct {
-		author                      Address
+		author                      VisitorAddress
 		n                           int
 		size                        int64
 		age                         time.Duration
@@ -286,18 +286,18 @@ func TestScript_ExposesOnlyNameAndPseudonym(t *testing.T) {
 	ann.visit.DisplayName = `Ann "</script>`
 	ann.sendUpdates("x")
 	here, script := fetchConfig(ann)
-	if polled := ann.do(http.MethodGet, "/_updates", "").Body.String(); here.Name != ann.visit.DisplayName || here.Secret != "" || strings.Contains(script+polled, "account-1") {
+	if polled := ann.do(http.MethodGet, "/_updates", "").Body.String(); here.SelfName != ann.visit.DisplayName || here.Secret != "" || strings.Contains(script+polled, "account-1") {
 		t.Errorf("got %+v and %s", here, polled)
 	}
 	ann.testEnv = newTestEnv(t)
 	atAnotherHouse, _ := fetchConfig(ann)
 	ann.visit.Site.ID++
-	if atAnotherSite, _ := fetchConfig(ann); atAnotherHouse.Addr != here.Addr || atAnotherSite.Addr == here.Addr {
-		t.Errorf("got %s, %s and %s", here.Addr, atAnotherHouse.Addr, atAnotherSite.Addr)
+	if atAnotherSite, _ := fetchConfig(ann); atAnotherHouse.SelfAddr != here.SelfAddr || atAnotherSite.SelfAddr == here.SelfAddr {
+		t.Errorf("got %s, %s and %s", here.SelfAddr, atAnotherHouse.SelfAddr, atAnotherSite.SelfAddr)
 	}
 	one, _ := fetchConfig(h.newVisitor(""))
-	if other, _ := fetchConfig(h.newVisitor("")); one.Addr == other.Addr || !one.Addr.IsAnonymous() {
-		t.Errorf("two strangers are %s and %s", one.Addr, other.Addr)
+	if other, _ := fetchConfig(h.newVisitor("")); one.SelfAddr == other.SelfAddr || !one.SelfAddr.IsAnonymous() {
+		t.Errorf("two strangers are %s and %s", one.SelfAddr, other.SelfAddr)
 	}
 }
 
@@ -310,7 +310,7 @@ func TestEditor_RemovesAndResetsUpdates(t *testing.T) {
 	if err != nil || !more || authors[0].Name != "A guest" || authors[0].UpdateCount != 2 {
 		t.Fatalf("got %+v, %v, %v", authors, more, err)
 	}
-	if n, err := RemoveUpdatesBy(t.Context(), h.editorFS, Address.IsAnonymous); n != 2 || err != nil {
+	if n, err := RemoveUpdatesBy(t.Context(), h.editorFS, VisitorAddress.IsAnonymous); n != 2 || err != nil {
 		t.Fatalf("got %d, %v", n, err)
 	}
 	ann.wantPayloads("milk")

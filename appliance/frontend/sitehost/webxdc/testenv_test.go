@@ -103,7 +103,7 @@ func (v *testVisitor) do(method, target, body string) *httptest.ResponseRecorder
 }
 
 func (v *testVisitor) newSendRequest(key, payload string) sendRequest {
-	in := sendRequest{Key: key, Author: userAddress(v.visit.Site, v.visit.User), Update: encodeJSON(map[string]string{"payload": payload})}
+	in := sendRequest{IdempotencyKey: key, Author: userAddress(v.visit.Site, v.visit.User), Update: encodeJSON(map[string]string{"payload": payload})}
 	if v.visit.User == "" {
 		in.Author, in.Secret, in.Name = anonymousAddress(v.visit.Site, "secret"+v.remoteAddr), "secret"+v.remoteAddr, " A\u202e\nguest "
 	}
@@ -144,7 +144,7 @@ func (v *testVisitor) pollPayloads(query string) string {
 			v.mustSucceed(json.Unmarshal(g.Update, &update))
 			payloads = append(payloads, update.Payload)
 		}
-		v.cursor, more = p.Cursor, p.More
+		v.cursor, more = p.Cursor, p.HasMore
 	}
 	return strings.Join(payloads, " ")
 }

@@ -49,13 +49,13 @@ func RenderSpace(r status.Report, s status.Space, w *i18n.Translator) template.H
 	list, height := layoutHouses(r)
 	for i, h := range list {
 		list[i].possibleCopies, list[i].completeCopies = 0, 0
-		if slices.Contains(s.Houses, h.Name) {
+		if slices.Contains(s.HousesWithCompleteCopy, h.Name) {
 			list[i].possibleCopies, list[i].completeCopies = 1, 1
-		} else if slices.ContainsFunc(s.Lagging, func(l status.LaggingReplica) bool { return l.House == h.Name }) {
+		} else if slices.ContainsFunc(s.LaggingReplicas, func(l status.LaggingReplica) bool { return l.House == h.Name }) {
 			list[i].possibleCopies = 1
 		}
 	}
-	return renderSVG(list, height, w.Translate("where.label", "houses", strings.Join(s.Houses, ", ")))
+	return renderSVG(list, height, w.Translate("where.label", "houses", strings.Join(s.HousesWithCompleteCopy, ", ")))
 }
 
 // renderSVG returns the SVG for houses whose positions have been computed.
@@ -63,7 +63,7 @@ func renderSVG(houses []positionedHouse, height float64, label string) template.
 	var b strings.Builder
 	fmt.Fprintf(&b, `<svg class="houses" viewBox="0 0 %.0f %.0f" role="img" aria-label="%s">`, diagramWidth, height, template.HTMLEscapeString(label))
 	for i := 1; i < len(houses); i++ {
-		drawLink(&b, houses, i)
+		drawConnection(&b, houses, i)
 	}
 	for _, h := range houses {
 		drawHouse(&b, h)
@@ -99,7 +99,7 @@ func layoutHouses(r status.Report) (list []positionedHouse, height float64) {
 		if n == 2 {
 			angle = math.Pi * float64(1-i)
 		}
-		list = append(list, positionedHouse{House: h, size: size, completeCopies: h.CompleteSpaces, possibleCopies: possibleCopies,
+		list = append(list, positionedHouse{House: h, size: size, completeCopies: h.CompleteSpaceCount, possibleCopies: possibleCopies,
 			x: diagramWidth/2 + rx*math.Cos(angle), y: ry * math.Sin(angle)})
 		lowest, highest = max(lowest, list[i].y), min(highest, list[i].y)
 	}
@@ -110,8 +110,8 @@ func layoutHouses(r status.Report) (list []positionedHouse, height float64) {
 	return list, top + lowest + size*0.62 + 42
 }
 
-// drawLink draws the link over which this box's house, houses[0], reaches houses[i].
-func drawLink(b *strings.Builder, houses []positionedHouse, i int) {
+// drawConnection draws the link over which this box's house, houses[0], reaches houses[i].
+func drawConnection(b *strings.Builder, houses []positionedHouse, i int) {
 	from, to := houses[0], houses[i]
 	class := "link"
 	switch to.Connection.Kind {
@@ -121,20 +121,20 @@ func drawLink(b *strings.Builder, houses []positionedHouse, i int) {
 		class = "link through"
 		for _, h := range houses {
 			for _, box := range h.Boxes {
-				if box.Name == to.Connection.Via {
+				if box.Name == to.Connection.RelayBoxName {
 					from = h
 				}
 			}
 		}
 	}
-	x1, y1 := from.linkEndpoint(to)
-	x2, y2 := to.linkEndpoint(from)
+	x1, y1 := from.connectionEndpoint(to)
+	x2, y2 := to.connectionEndpoint(from)
 	fmt.Fprintf(b, `<path class="%s" d="M%.1f %.1fL%.1f %.1f"/>`, class, x1, y1, x2, y2)
 }
 
-// linkEndpoint returns the point at which a link from h to another house starts. The point is
+// connectionEndpoint returns the point at which a link from h to another house starts. The point is
 // behind the center of h, or below the label of h if the link would otherwise cross the label.
-func (h positionedHouse) linkEndpoint(other positionedHouse) (x, y float64) {
+func (h positionedHouse) connectionEndpoint(other positionedHouse) (x, y float64) {
 	drop := h.size*33/64 + labelHeight
 	if other.y-h.y <= drop {
 		return h.x, h.y

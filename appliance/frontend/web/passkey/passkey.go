@@ -49,18 +49,19 @@ type SessionVerifier interface {
 	BindSessionToHost(token, host string) (string, account.Session, error)
 }
 
-// Config holds the dependencies of the handler. All fields except Languages are required.
+// Config holds the dependencies of the handler. All fields except [Config.LanguagePrefs] are
+// required.
 type Config struct {
-	Circle   PasskeyStore
+	Store    PasskeyStore
 	Sessions SessionVerifier
 	Passkeys *account.PasskeyAuthenticator
 	// RelyingParty returns the WebAuthn relying party. It returns false while the circle has no
 	// public domain name.
 	RelyingParty func() (account.RelyingParty, bool)
-	// Languages holds the languages that users have chosen. If it is nil, the browser's preference
+	// LanguagePrefs holds the languages that users have chosen. If it is nil, the browser's preference
 	// applies.
-	Languages *langpref.Store
-	Logger    *slog.Logger
+	LanguagePrefs *langpref.Store
+	Logger        *slog.Logger
 }
 
 const (
@@ -143,7 +144,7 @@ func (d *passkeyHandler) currentSession(r *http.Request) (account.Session, bool)
 // browser's language.
 func (d *passkeyHandler) translator(r *http.Request) *i18n.Translator {
 	user, _ := d.currentSession(r)
-	return d.Languages.ForRequest(r, user.Account)
+	return d.LanguagePrefs.ForRequest(r, user.Account)
 }
 
 // passkeyPageData is the template data of the passkey page.
@@ -162,7 +163,7 @@ func (d *passkeyHandler) handlePage(w http.ResponseWriter, r *http.Request) {
 	s := passkeyPageData{Translator: d.translator(r), CircleName: party.DisplayName, RedirectTo: safeRedirectPath(r.FormValue("to"))}
 	if user, ok := d.currentSession(r); ok {
 		s.LoggedIn, s.LoginName = true, user.LoginName
-		acc, err := d.Circle.Account(user.LoginName)
+		acc, err := d.Store.Account(user.LoginName)
 		if err != nil {
 			d.writeError(w, r, err)
 			return
@@ -283,7 +284,7 @@ func (d *passkeyHandler) handleFinishRegistration(w http.ResponseWriter, r *http
 		add, err = d.Passkeys.FinishRegistration(party, user.Account, state, body, sanitizePasskeyName(r.FormValue("name")))
 	}
 	if err == nil {
-		err = d.Circle.AddPasskey(r.Context(), add)
+		err = d.Store.AddPasskey(r.Context(), add)
 	}
 	if err != nil {
 		d.writeError(w, r, err)
@@ -308,7 +309,7 @@ func (d *passkeyHandler) handleRemovePasskey(w http.ResponseWriter, r *http.Requ
 		d.writeError(w, r, account.ErrInvalidSession)
 		return
 	}
-	if err := d.Circle.RemovePasskey(r.Context(), user.Account, id); err != nil {
+	if err := d.Store.RemovePasskey(r.Context(), user.Account, id); err != nil {
 		d.writeError(w, r, err)
 		return
 	}

@@ -27,7 +27,7 @@ type LoadFunc[T any] func(context.Context, *space.FS) (T, error)
 // safe for concurrent use.
 type Cache[T any] struct {
 	now            func() time.Time
-	maxAge         time.Duration // a box without a replica of the space gets no change signal
+	maxAge         time.Duration // needed because a box without a replica gets no change signal
 	cooldownFactor time.Duration // multiple of the load time; an import may change a space all night
 
 	mu      sync.Mutex // guards entries and the values that it points to
@@ -52,17 +52,17 @@ type cacheEntry[T any] struct {
 	value        T
 	hasValue     bool
 	err          error
-	changed      <-chan struct{}
+	spaceChanged <-chan struct{}
 	loadedAt     time.Time
 	loadDuration time.Duration
 	loadDone     chan struct{} // closed when the current load ends; nil if none is running
 }
 
-// ListForUser returns the value for the space and user of fs. The caller must not modify the value.
-// If the entry is being refreshed, Get waits until the load finishes or ctx is done, and in the
-// latter case returns the previous value. If there is no value, it returns the error of the last
-// load, or else the error of ctx.
-func (r *Cache[T]) ListForUser(ctx context.Context, fs *space.FS, load LoadFunc[T]) (T, error) {
+// GetOrLoad returns the cached value for the space and user of fs. The caller must not modify the
+// value. If the entry is being refreshed, the call waits until the load finishes or ctx is done,
+// and in the latter case returns the previous value. If there is no value, it returns the error of
+// the last load, or else the error of ctx.
+func (r *Cache[T]) GetOrLoad(ctx context.Context, fs *space.FS, load LoadFunc[T]) (T, error) {
 	k, running := r.refreshIfDue(ctx, fs, load)
 	if running != nil {
 		select {
@@ -116,7 +116,7 @@ func (r *Cache[T]) isRefreshDue(k *cacheEntry[T]) bool {
 		return false
 	}
 	select {
-	case <-k.changed:
+	case <-k.spaceChanged:
 		return true
 	default:
 		return age >= r.maxAge
@@ -133,7 +133,7 @@ func (r *Cache[T]) loadEntry(ctx context.Context, fs *space.FS, load LoadFunc[T]
 	if k.err = err; err == nil {
 		k.value, k.hasValue = value, true
 	}
-	k.changed, k.loadedAt = changed, r.now()
+	k.spaceChanged, k.loadedAt = changed, r.now()
 	k.loadDuration = k.loadedAt.Sub(start)
 	close(k.loadDone)
 	k.loadDone = nil

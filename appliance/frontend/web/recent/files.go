@@ -39,11 +39,11 @@ func LoadFiles(ctx context.Context, fs *space.FS) (f Files, err error) {
 	if f.RootFolder, err = fs.Stat(ctx, "/"); err != nil {
 		return f, err
 	}
-	f.Newest, err = appendNewestFiles(ctx, fs, catalog.Query{}, nil)
+	f.Newest, err = appendNewestFiles(ctx, fs, catalog.FileQuery{}, nil)
 	return f, err
 }
 
-func appendNewestFiles(ctx context.Context, fs *space.FS, q catalog.Query, list []space.Info) ([]space.Info, error) {
+func appendNewestFiles(ctx context.Context, fs *space.FS, q catalog.FileQuery, list []space.Info) ([]space.Info, error) {
 	seen := 0
 	for info, err := range fs.Find(ctx, "/", q) {
 		if err != nil {
@@ -57,7 +57,7 @@ func appendNewestFiles(ctx context.Context, fs *space.FS, q catalog.Query, list 
 		}
 	}
 	if len(list) < maxRecentFiles && seen == filesPerScan && q.Extensions == nil {
-		return appendNewestFiles(ctx, fs, catalog.Query{Extensions: filetype.Extensions(isDocument)}, list)
+		return appendNewestFiles(ctx, fs, catalog.FileQuery{Extensions: filetype.Extensions(isDocument)}, list)
 	}
 	return list, nil
 }

@@ -12,8 +12,8 @@ import (
 // recalled. However, the central directory, which most extractors use, will omit the file, and an
 // extractor that reads sequentially will find that the file's checksum is wrong.
 func (z *Writer) DiscardFile() error {
-	z.discarded[z.entryCount-1] = true
-	_, err := z.deflaters[z.compress].Write([]byte{0}) // this byte bypasses the checksum
+	z.discardedEntries[z.entryCount-1] = true
+	_, err := z.deflaters[z.compressCurrentFile].Write([]byte{0}) // this byte bypasses the checksum
 	return err
 }
 
@@ -48,12 +48,12 @@ func (z *Writer) closeOmittingDiscarded() error {
 	directory := rest[:0]
 	for i := range z.entryCount { // APPNOTE 4.3.12: 46 bytes, then a name, extra fields and a comment
 		size := 46 + int(le.Uint16(rest[28:])) + int(le.Uint16(rest[30:])) + int(le.Uint16(rest[32:]))
-		if !z.discarded[i] {
+		if !z.discardedEntries[i] {
 			directory = append(directory, rest[:size]...)
 		}
 		rest = rest[size:]
 	}
-	_, err = z.output.w.Write(appendDirectoryEnd(directory, uint64(z.entryCount-len(z.discarded)), z.output.bytesWritten))
+	_, err = z.output.w.Write(appendDirectoryEnd(directory, uint64(z.entryCount-len(z.discardedEntries)), z.output.bytesWritten))
 	return err
 }
 

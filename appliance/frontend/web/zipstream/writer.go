@@ -22,19 +22,19 @@ const outputBufferSize = 256 << 10
 
 // Writer writes one zip archive. It is not safe for concurrent use.
 type Writer struct {
-	zip       *zip.Writer
-	compress  bool // whether the current file is worth compressing
-	deflaters map[bool]*flate.Writer
-	root      *Folder
+	zip                 *zip.Writer
+	compressCurrentFile bool // whether the current file is worth compressing
+	deflaters           map[bool]*flate.Writer
+	root                *Folder
 
-	output     *countingWriter
-	entryCount int
-	discarded  map[int]bool // indexed by entry number
+	output           *countingWriter
+	entryCount       int
+	discardedEntries map[int]bool // indexed by entry number
 }
 
 // New returns a Writer that writes an archive to w.
 func New(w io.Writer) *Writer {
-	z := &Writer{output: &countingWriter{w: w}, deflaters: map[bool]*flate.Writer{}, discarded: map[int]bool{}}
+	z := &Writer{output: &countingWriter{w: w}, deflaters: map[bool]*flate.Writer{}, discardedEntries: map[int]bool{}}
 	z.zip, z.root = zip.NewWriter(bufio.NewWriterSize(z.output, outputBufferSize)), &Folder{z: z}
 	z.zip.RegisterCompressor(zip.Deflate, z.selectCompressor)
 	return z
@@ -42,7 +42,7 @@ func New(w io.Writer) *Writer {
 
 // Close writes the central directory. No extractor can open the archive without it.
 func (z *Writer) Close() error {
-	if len(z.discarded) > 0 {
+	if len(z.discardedEntries) > 0 {
 		return z.closeOmittingDiscarded()
 	}
 	return z.zip.Close()
@@ -59,16 +59,16 @@ func (z *Writer) createEntry(h *zip.FileHeader) (io.Writer, error) {
 // deflate format. A sequential reader, such as an Android app, cannot find the end of a stored file
 // whose length was not known in advance (APPNOTE 4.4.4).
 func (z *Writer) selectCompressor(w io.Writer) (io.WriteCloser, error) {
-	if f := z.deflaters[z.compress]; f != nil {
+	if f := z.deflaters[z.compressCurrentFile]; f != nil {
 		f.Reset(w)
 		return f, nil
 	}
 	level := flate.NoCompression
-	if z.compress {
+	if z.compressCurrentFile {
 		level = flate.BestSpeed
 	}
 	f, err := flate.NewWriter(w, level)
-	z.deflaters[z.compress] = f
+	z.deflaters[z.compressCurrentFile] = f
 	return f, err
 }
 
@@ -104,7 +104,7 @@ func (f *Folder) CreateFolder(name string, modTime time.Time) (*Folder, error) {
 // entry is added. compress says that the content is text and is worth compressing.
 func (f *Folder) CreateFile(name string, modTime time.Time, compress bool) (io.Writer, error) {
 	h := newFileHeader(f.path+f.Allocate(name), modTime)
-	h.Method, f.z.compress = zip.Deflate, compress
+	h.Method, f.z.compressCurrentFile = zip.Deflate, compress
 	return f.z.createEntry(h)
 }
 

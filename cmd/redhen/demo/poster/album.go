@@ -19,7 +19,7 @@ func SampleAlbum(today time.Time) []Photo {
 	for i, p := range []struct {
 		yearsAgo, daysAgo int // how long before today the photo was taken
 		scene             Scene
-		light             Light
+		light             Lighting
 		size              [2]int
 		favourite         bool
 	}{

@@ -5,22 +5,22 @@ import "math"
 // drawMeadows paints rolling fields from the height top downwards, one for each crop colour. A
 // farmhouse stands on the second field, at farmX.
 func (c *canvas) drawMeadows(top, farmX float64, crops ...uint32) {
-	c.fillShape(c.areaBelow(c.randomRidge(top-.03, .02, .9, .42), top+.2), gradientFill(c.farColour, c.horizonColour, top-.06, top+.15))
+	c.fillShape(c.areaBelow(c.randomRidge(top-.03, .02, .9, .42), top+.2), gradientFill(c.farLandColour, c.horizonColour, top-.06, top+.15))
 	step := (1 - top) / float64(len(crops)+1)
 	for i, crop := range crops {
 		depth := float64(i) / float64(len(crops)-1)
 		y := top + .03 + step*float64(i)*(.7+.4*depth)
 		ground, col := c.randomRidge(y, .016+depth*.018, .62, .15), c.litColour(crop).blend(c.horizonColour, .35*(1-depth*1.5))
-		leaf := c.litColour(0x1f4a34).blend(c.farColour, .55-depth)
+		leaf := c.litColour(0x1f4a34).blend(c.farLandColour, .55-depth)
 		if i == 1 {
 			c.drawCottage(farmX, ground(farmX)+.012, .07, 0xfaf0dc, c.litColour(0xc0502e))
 		}
 		if i < 3 {
 			c.drawCypresses(ground, math.Mod(farmX+[]float64{.3 * c.aspectRatio, .09, .55 * c.aspectRatio}[i], c.aspectRatio), .05+float64(i)*.035, leaf)
 		}
-		c.fillShape(c.areaBelow(ground, 1.01), gradientFill(col, col.blend(c.nearColour, .28), y, y+step*2.6))
+		c.fillShape(c.areaBelow(ground, 1.01), gradientFill(col, col.blend(c.nearLandColour, .28), y, y+step*2.6))
 		if i%2 == 0 && i > 0 {
-			c.drawFurrows(ground, col.blend(c.nearColour, .5), depth)
+			c.drawFurrows(ground, col.blend(c.nearLandColour, .5), depth)
 		}
 	}
 }
@@ -54,14 +54,14 @@ func (c *canvas) drawPoppiesScene() {
 	sunX := c.drawSky(.45, .2, .05)
 	c.drawCumulusClouds(sunX, .16, .3)
 	c.drawMeadows(.4, c.aspectRatio-sunX, 0xb5c772, 0xe6c860, 0x86ad52, 0x5f9347)
-	n := c.countForWidth(330)
+	n := c.objectCountForWidth(330)
 	for i := range n {
 		t := math.Pow(float64(i)/float64(n), 4)
 		x, y, r := c.randBetween(0, c.aspectRatio), .68+math.Sqrt(t)*.25+c.randBetween(-.01, .05), .003+t*t*c.randBetween(.015, .045)+t*.006
 		c.fillShape(leafShape(point{x, y}, point{x + r*c.randBetween(-1, 1), y + r*9}, r*.16, r*c.randBetween(-.5, .5)), solidFill(c.litColour(0x2c5a34)))
 		paint, red := c.painterAt(x, y, r), c.litColour(0xf0452a).blend(c.litColour(0xc5281e), c.rng.Float64())
-		paint(polygon(-1.3, -.7, -.3, -1.1, .1, -.75, .7, -1.1, 1.3, -.4, .7, .7, -.7, .7).smoothed(), red.blend(c.nearColour, .18))
-		paint(ellipse(0, -.2, .3, .26), c.nearColour)
+		paint(polygon(-1.3, -.7, -.3, -1.1, .1, -.75, .7, -1.1, 1.3, -.4, .7, .7, -.7, .7).smoothed(), red.blend(c.nearLandColour, .18))
+		paint(ellipse(0, -.2, .3, .26), c.nearLandColour)
 		paint(polygon(-1.25, -.4, -.3, -.1, .3, -.15, 1.2, -.3, .7, .85, -.7, .85).smoothed(), red)
 	}
 }
@@ -77,7 +77,7 @@ func (c *canvas) drawHenScene() {
 		c.painterAt(x, .8+c.randBetween(-.004, .004), .22)(polygon(-.09, 0, -.09, -.9, 0, -1, .09, -.9, .09, 0), c.litColour(0xfff8e6))
 	}
 	c.fillShape(c.areaBelow(c.randomRidge(.77, .006, 1, .3), 1.01), gradientFill(c.litColour(0x8fb04e), c.litColour(0x3f7238), .76, 1))
-	for range c.countForWidth(150) {
+	for range c.objectCountForWidth(150) {
 		x, y := c.randBetween(0, c.aspectRatio), c.randBetween(.78, 1.03)
 		c.fillShape(leafShape(point{x, y}, point{x + c.randBetween(-.015, .015), y - c.randBetween(.02, .05)}, .005, .003), translucentFill(c.litColour(0x2f6234), .55))
 		if c.rng.IntN(6) == 0 {
@@ -86,7 +86,7 @@ func (c *canvas) drawHenScene() {
 		}
 	}
 	size := min(.5, c.aspectRatio*.56)
-	c.fillShape(ellipse(c.aspectRatio*.42, .915, size*.34, .016), translucentFill(c.nearColour, .3))
+	c.fillShape(ellipse(c.aspectRatio*.42, .915, size*.34, .016), translucentFill(c.nearLandColour, .3))
 	c.drawHen(c.aspectRatio*.42, .91, size)
 	c.drawChick(c.aspectRatio*.42+size*.5, .93, size*.2)
 	c.drawChick(c.aspectRatio*.42+size*.8, .9, -size*.17)

@@ -22,11 +22,11 @@ func (c *canvas) drawHillsScene() {
 	sunX := c.drawSky(.5, .3, .06)
 	c.drawStreakClouds(.1, .33)
 	near := c.drawHillRanges(.44, .91, 6, .036)
-	for range c.countForWidth(3) + 1 {
+	for range c.objectCountForWidth(3) + 1 {
 		x := c.randBetween(0, c.aspectRatio)
 		for range 5 {
 			x += c.randBetween(.012, .04)
-			c.drawFir(x, near(x)+.012, c.randBetween(.06, .15), c.nearColour)
+			c.drawFir(x, near(x)+.012, c.randBetween(.06, .15), c.nearLandColour)
 		}
 	}
 	c.drawBirds(c.aspectRatio-sunX, .22, 5)
@@ -74,7 +74,7 @@ func (c *canvas) drawBirchesScene() {
 		for x := c.randBetween(0, .1); x < c.aspectRatio; x += c.randBetween(.5, 1.3) * (.05 + depth*depth*.24) {
 			c.drawBirch(x, y+c.randBetween(0, .04), .004+depth*depth*c.randBetween(.011, .02), haze)
 		}
-		for range c.countForWidth(420) {
+		for range c.objectCountForWidth(420) {
 			at, a := point{c.randBetween(0, c.aspectRatio), math.Abs(c.rng.NormFloat64())*(.22-depth*.1) - .02}, c.randBetween(.6, 2.5)
 			size := .014 + .022*depth
 			col := c.litColour(0xf7c531).blend(c.litColour(0xcf5420), c.randBetween(-.3, 1)).blend(c.horizonColour, haze*.7)
@@ -84,9 +84,9 @@ func (c *canvas) drawBirchesScene() {
 }
 
 func (c *canvas) drawBirch(x, baseY, r, haze float64) {
-	lean, bark := c.randBetween(-.04, .04), c.nearColour.blend(c.farColour, haze*1.3)
-	c.fillShape(polygon(x-r, baseY, x, baseY+r*.3, x+r, baseY, x+lean+r*.7, -.01, x+lean-r*.7, -.01), solidFill(hexColour(0xfffaf0).blend(c.farColour, haze)))
-	c.fillShape(polygon(x+r*.35, baseY+r*.2, x+r, baseY, x+lean+r*.7, -.01, x+lean+r*.3, -.01), translucentFill(c.midColour, .25))
+	lean, bark := c.randBetween(-.04, .04), c.nearLandColour.blend(c.farLandColour, haze*1.3)
+	c.fillShape(polygon(x-r, baseY, x, baseY+r*.3, x+r, baseY, x+lean+r*.7, -.01, x+lean-r*.7, -.01), solidFill(hexColour(0xfffaf0).blend(c.farLandColour, haze)))
+	c.fillShape(polygon(x+r*.35, baseY+r*.2, x+r, baseY, x+lean+r*.7, -.01, x+lean+r*.3, -.01), translucentFill(c.midLandColour, .25))
 	for y := baseY - .015; y > 0; y -= c.randBetween(.015, .07) {
 		up := 1 - y/baseY
 		edge := math.Copysign(r*(1-.3*up), c.randBetween(-1, 1))
@@ -100,7 +100,7 @@ func (c *canvas) drawDunesScene() {
 	for i := range 4 {
 		y, rise := .56+float64(i)*.115, .02+float64(i)*.012
 		crest, sand := c.randomRidge(y, rise, 1-float64(i)*.16, .22), c.litColour(0xf7c27e).blend(c.litColour(0xe07f3c), float64(i)/3)
-		c.fillShape(c.areaBelow(crest, min(1.01, y+.3)), gradientFill(sand, sand.blend(c.midColour, .35), y-rise, y+.25))
+		c.fillShape(c.areaBelow(crest, min(1.01, y+.3)), gradientFill(sand, sand.blend(c.midLandColour, .35), y-rise, y+.25))
 		for x := -1.; x < c.aspectRatio; x += .004 {
 			if crest(x) < crest(x-.004) && crest(x) <= crest(x+.004) {
 				c.drawDuneShadow(crest, x, .2+float64(i)*.04)

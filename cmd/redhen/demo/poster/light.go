@@ -1,11 +1,11 @@
 package poster
 
-// Light is the time of day or the weather in a picture. It selects the colour palette.
-type Light int
+// Lighting is the time of day or the weather in a picture. It selects the colour palette.
+type Lighting int
 
 // The available lighting conditions.
 const (
-	LightDawn Light = iota
+	LightDawn Lighting = iota
 	LightDay
 	LightGoldenHour
 	LightDusk
@@ -27,11 +27,11 @@ func (a colour) blend(b colour, t float64) colour {
 	return colour{a[0] + (b[0]-a[0])*t, a[1] + (b[1]-a[1])*t, a[2] + (b[2]-a[2])*t}
 }
 
-// palette holds the colours for one [Light]. The sky colours run from top to bottom, and the land
+// palette holds the colours for one [Lighting]. The sky colours run from top to bottom, and the land
 // colours from far to near.
-type palette struct{ zenithColour, skyColour, horizonColour, sunColour, farColour, midColour, nearColour colour }
+type palette struct{ zenithColour, skyColour, horizonColour, sunColour, farLandColour, midLandColour, nearLandColour colour }
 
-func (l Light) palette() palette {
+func (l Lighting) palette() palette {
 	p := [...][7]uint32{
 		LightDawn:       {0x7f9fc4, 0xf0b9b0, 0xffe6c0, 0xfffaea, 0xd2a5b4, 0x74719f, 0x232b4d},
 		LightDay:        {0x3d8fc6, 0x93cde0, 0xf6f1d8, 0xfffdf0, 0x9cc4cc, 0x3f8c8a, 0x123f42},
@@ -46,9 +46,9 @@ func (l Light) palette() palette {
 // landColour returns the colour of the land at a depth between 0 (far) and 1 (near).
 func (p palette) landColour(depth float64) colour {
 	if depth < .5 {
-		return p.farColour.blend(p.midColour, depth*2)
+		return p.farLandColour.blend(p.midLandColour, depth*2)
 	}
-	return p.midColour.blend(p.nearColour, depth*2-1)
+	return p.midLandColour.blend(p.nearLandColour, depth*2-1)
 }
 
 // fillStyle returns the colour to paint at height y, and its opacity from 0 to 1.

@@ -14,8 +14,8 @@ func (c *canvas) jaggedPath(a, b point, jitter float64, subdivisions int) shape 
 func (c *canvas) drawPeak(x, y, baseY, haze float64) {
 	h, top := baseY-y, point{x, y}
 	left, right, front := point{x - h*1.25, baseY}, point{x + h*1.25, baseY}, point{x + h*c.randBetween(-.3, .2), baseY}
-	sunny, shady := hexColour(0xffffff).blend(c.horizonColour, .5), c.midColour.blend(c.zenithColour, .45)
-	mist := c.farColour.blend(c.horizonColour, .3)
+	sunny, shady := hexColour(0xffffff).blend(c.horizonColour, .5), c.midLandColour.blend(c.zenithColour, .45)
+	mist := c.farLandColour.blend(c.horizonColour, .3)
 	east := c.jaggedPath(right, top, .16, 4)
 	c.fillShape(append(append(c.jaggedPath(top, left, .16, 4), left), east...), gradientFill(sunny.blend(c.skyColour, haze), mist, y+h*.35, baseY))
 	shade := gradientFill(shady.blend(c.skyColour, haze), mist.blend(shady, .35), y+h*.2, baseY)
@@ -52,14 +52,14 @@ func (c *canvas) drawSnowScene() {
 		}
 		c.fillShape(c.areaBelow(ground, 1.01), gradientFill(white, blue, y-.02, y+.26))
 		if i == 1 {
-			c.drawCottage(sunX, ground(sunX)+.06, .12, 0xb83a26, blue.blend(c.midColour, .25))
+			c.drawCottage(sunX, ground(sunX)+.06, .12, 0xb83a26, blue.blend(c.midLandColour, .25))
 		}
 	}
 	for i := range 3 {
 		edge := c.aspectRatio * float64(int(2-2*sunX/c.aspectRatio))
-		c.drawFir(edge+float64(i-1)*.09, .98, c.randBetween(.24, .42), c.nearColour)
+		c.drawFir(edge+float64(i-1)*.09, .98, c.randBetween(.24, .42), c.nearLandColour)
 	}
-	for range c.countForWidth(160) {
+	for range c.objectCountForWidth(160) {
 		c.fillShape(circleShape(c.randBetween(0, c.aspectRatio), c.randBetween(0, 1), c.randBetween(.001, .0036)), translucentFill(hexColour(0xffffff), c.randBetween(.3, .85)))
 	}
 }
@@ -67,8 +67,8 @@ func (c *canvas) drawSnowScene() {
 // drawCottage paints a cottage with lit windows whose base is at (x, y).
 func (c *canvas) drawCottage(x, y, size float64, rgb uint32, roof colour) {
 	paint, wall := c.painterAt(x, y, size), hexColour(rgb).blend(c.litColour(rgb), .5)
-	paint(rectangle(.2, -1, .11, .3), wall.blend(c.nearColour, .5))
-	paint(rectangle(-.1, -.46, .8, .46), wall.blend(c.nearColour, .3))
+	paint(rectangle(.2, -1, .11, .3), wall.blend(c.nearLandColour, .5))
+	paint(rectangle(-.1, -.46, .8, .46), wall.blend(c.nearLandColour, .3))
 	paint(polygon(-.7, 0, -.7, -.46, -.38, -.85, -.06, -.46, -.06, 0), wall)
 	paint(polygon(-.78, -.42, -.39, -.92, .46, -.92, .79, -.42, -.07, -.42, -.38, -.8, -.71, -.4), roof)
 	for _, at := range []float64{-.47, .08, .4} {
@@ -92,8 +92,8 @@ func (c *canvas) drawLakeScene() {
 	c.drawRipples(shore, 26)
 	paint := c.painterAt(sunX, .84, .075)
 	paint(leafShape(point{-1.5, .12}, point{1.5, .12}, .14, .02), c.landColour(.85))
-	paint(polygon(-.32, 0, -.3, -.5, -.06, -.5, 0, 0).smoothed(), c.nearColour)
-	paint(circleShape(-.17, -.57, .09), c.nearColour)
-	paint(leafShape(point{.1, -.5}, point{-.7, .3}, .05, 0), c.nearColour)
+	paint(polygon(-.32, 0, -.3, -.5, -.06, -.5, 0, 0).smoothed(), c.nearLandColour)
+	paint(circleShape(-.17, -.57, .09), c.nearLandColour)
+	paint(leafShape(point{.1, -.5}, point{-.7, .3}, .05, 0), c.nearLandColour)
 	paint(polygon(-1.1, -.22, -.6, -.11, .6, -.11, 1.1, -.22, .9, .04, .6, .1, -.6, .1, -.9, .04), hexColour(0xd0452b))
 }

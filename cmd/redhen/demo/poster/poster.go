@@ -35,7 +35,7 @@ const (
 // machine.
 type Picture struct {
 	Scene         Scene
-	Light         Light
+	Lighting      Lighting
 	Seed          uint64
 	Width, Height int       // in pixels, at least 1
 	TakenAt       time.Time // wall-clock time; zero if the picture has no date

@@ -11,7 +11,7 @@ func TestJPEG_RendersEverySceneAtEverySize(t *testing.T) {
 	seen := map[string]bool{}
 	for scene := range SceneHen + 1 {
 		for i, size := range [][2]int{{1, 1}, {60, 40}, {30, 50}, {120, 30}} {
-			p := Picture{Scene: scene, Light: Light(int(scene)+i) % (LightNight + 1), Width: size[0], Height: size[1]}
+			p := Picture{Scene: scene, Lighting: Lighting(int(scene)+i) % (LightNight + 1), Width: size[0], Height: size[1]}
 			file := p.JPEG()
 			got, err := jpeg.DecodeConfig(bytes.NewReader(file))
 			if err != nil || got.Width != p.Width || got.Height != p.Height {

@@ -9,8 +9,8 @@ func (c *canvas) drawSky(horizon, sunY, radius float64) float64 {
 		t := y / horizon
 		return c.zenithColour.blend(c.skyColour, t*1.6).blend(c.skyColour.blend(c.horizonColour, t*2-1), t*1.5-.3), 1
 	})
-	if starry := map[Light]float64{LightDusk: .4, LightNight: .9}[c.light]; starry > 0 {
-		for range c.countForWidth(130) {
+	if starry := map[Lighting]float64{LightDusk: .4, LightNight: .9}[c.light]; starry > 0 {
+		for range c.objectCountForWidth(130) {
 			y := c.randBetween(0, horizon)
 			c.fillShape(circleShape(c.randBetween(0, c.aspectRatio), y, c.randBetween(.0006, .0019)), fadeOutFill(c.sunColour, c.randBetween(.4, 1), 0, horizon*starry))
 		}
@@ -24,7 +24,7 @@ func (c *canvas) drawSky(horizon, sunY, radius float64) float64 {
 
 // drawStreakClouds paints long, thin clouds between the heights top and bottom.
 func (c *canvas) drawStreakClouds(top, bottom float64) {
-	for range c.countForWidth(3) + 1 {
+	for range c.objectCountForWidth(3) + 1 {
 		x, y, w := c.randBetween(0, c.aspectRatio), c.randBetween(top, bottom), c.randBetween(.14, .3)
 		for i := range 3 {
 			dx, dy := c.randBetween(-.1, .1), y+float64(i)*.011
@@ -36,7 +36,7 @@ func (c *canvas) drawStreakClouds(top, bottom float64) {
 // drawCumulusClouds paints flat-bottomed cumulus clouds between the heights top and bottom. The
 // clouds avoid the sun at sunX.
 func (c *canvas) drawCumulusClouds(sunX, top, bottom float64) {
-	n := c.countForWidth(1.5) + 1
+	n := c.objectCountForWidth(1.5) + 1
 	for i := range n {
 		x, y, w := c.aspectRatio*(float64(i)+c.randBetween(.1, .9))/float64(n), c.randBetween(top, bottom), c.randBetween(.11, .2)
 		if math.Abs(x-sunX) < w+.07 {
@@ -94,7 +94,7 @@ func (c *canvas) drawBalloon(x, y, radius float64, rgb uint32) {
 	paint(polygon(-.16, 1.3, -.14, 1.3, -.08, 1.55, .08, 1.55, .14, 1.3, .16, 1.3, .1, 1.57, -.1, 1.57), dark)
 	paint(polygon(-.13, 1.53, .13, 1.53, .1, 1.72, -.1, 1.72), dark)
 	for i := range 9 {
-		col := [2]colour{c.litColour(rgb), c.litColour(0xfff3d6)}[i%2].blend(c.nearColour, float64(i*i)*.005)
+		col := [2]colour{c.litColour(rgb), c.litColour(0xfff3d6)}[i%2].blend(c.nearLandColour, float64(i*i)*.005)
 		paint(gore(-math.Cos(float64(i)*math.Pi/9)), col)
 	}
 }

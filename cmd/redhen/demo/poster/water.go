@@ -4,7 +4,7 @@ import "math"
 
 // drawRipples paints glints on the water below the height shore, n for each unit of width.
 func (c *canvas) drawRipples(shore, n float64) {
-	for range c.countForWidth(n) {
+	for range c.objectCountForWidth(n) {
 		t := c.randBetween(.1, 1)
 		x, y, w := c.randBetween(0, c.aspectRatio), shore+t*t*(1-shore), c.randBetween(.02, .05)+t*.08
 		c.fillShape(leafShape(point{x - w, y}, point{x + w, y}, .0015+t*.004, 0), translucentFill(c.horizonColour, .22))
@@ -13,8 +13,8 @@ func (c *canvas) drawRipples(shore, n float64) {
 
 // drawSea paints water below the horizon, with the reflection of the sun at x.
 func (c *canvas) drawSea(horizon, x float64) {
-	deep := c.zenithColour.blend(c.nearColour, .55)
-	c.fillShape(rectangle(-.01, horizon, c.aspectRatio+.02, 1), gradientFill(c.skyColour.blend(c.midColour, .5), deep, horizon, 1))
+	deep := c.zenithColour.blend(c.nearLandColour, .55)
+	c.fillShape(rectangle(-.01, horizon, c.aspectRatio+.02, 1), gradientFill(c.skyColour.blend(c.midLandColour, .5), deep, horizon, 1))
 	c.drawRipples(horizon, 70)
 	for t := .05; t < 1; t += .014 {
 		y, w := horizon+t*t*(1-horizon), c.randBetween(.015, .07)*(1+t)
@@ -49,12 +49,12 @@ func (c *canvas) drawSailboat(x, y, size float64) {
 	for i := range 7 {
 		at, w := y+size*float64(i)*.04, size*(.42-float64(i)*.05)
 		dx := x + size*c.randBetween(-.05, .05)
-		c.fillShape(leafShape(point{dx - w, at}, point{dx + w, at}, size*.025, 0), translucentFill(c.nearColour, .45))
+		c.fillShape(leafShape(point{dx - w, at}, point{dx + w, at}, size*.025, 0), translucentFill(c.nearLandColour, .45))
 	}
-	paint(rectangle(-.006, -1.04, .012, 1), c.nearColour)
+	paint(rectangle(-.006, -1.04, .012, 1), c.nearLandColour)
 	paint(append(leafShape(point{-.38, -.14}, point{-.02, -1}, 0, -.05)[:13], point{-.02, -.14}), sail)
 	paint(append(leafShape(point{.4, -.12}, point{.02, -.9}, 0, .06)[:13], point{.06, -.5}, point{.04, -.14}), c.litColour(0xe8553a))
-	paint(polygon(-.4, -.09, .46, -.11, .32, 0, -.34, 0), c.nearColour)
+	paint(polygon(-.4, -.09, .46, -.11, .32, 0, -.34, 0), c.nearLandColour)
 }
 
 func (c *canvas) drawLighthouseScene() {
@@ -82,13 +82,13 @@ func (c *canvas) drawLighthouse(x, y, height, side float64) {
 		t := float64(i) / 5
 		foot, col := .11-.045*t, [2]colour{c.litColour(0xfffaf0), c.litColour(0xd9402a)}[i%2]
 		paint(polygon(-foot, -.78*t, foot, -.78*t, .065, -.78, -.065, -.78), col)
-		paint(polygon(foot*.35, -.78*t, foot, -.78*t, .065, -.78, .023, -.78), col.blend(c.nearColour, .25))
+		paint(polygon(foot*.35, -.78*t, foot, -.78*t, .065, -.78, .023, -.78), col.blend(c.nearLandColour, .25))
 	}
 	c.drawGlow(x, lamp, height*.3, hexColour(0xffe9a8), .8)
 	paint(rectangle(-.05, -.9, .1, .11), hexColour(0xfff3c0))
-	paint(rectangle(-.095, -.8, .19, .026), c.nearColour)
-	paint(polygon(-.075, -.895, -.008, -.96, 0, -1.01, .008, -.96, .075, -.895), c.nearColour)
-	paint(rectangle(-.02, -.1, .04, .1), c.nearColour)
+	paint(rectangle(-.095, -.8, .19, .026), c.nearLandColour)
+	paint(polygon(-.075, -.895, -.008, -.96, 0, -1.01, .008, -.96, .075, -.895), c.nearLandColour)
+	paint(rectangle(-.02, -.1, .04, .1), c.nearLandColour)
 }
 
 func (c *canvas) drawCityScene() {
@@ -107,8 +107,8 @@ func (c *canvas) drawCityScene() {
 		c.fillShape(circleShape(x, quay-.016, .0028), solidFill(hexColour(0xfff3c0)))
 	}
 	c.drawReflection(quay)
-	c.fillShape(rectangle(-.01, quay, c.aspectRatio+.02, .3), func(y float64) (colour, float64) { return c.nearColour, min(1, .25+(y-quay)*1.5) })
-	c.fillShape(rectangle(-.01, quay-.005, c.aspectRatio+.02, .01), solidFill(c.nearColour))
+	c.fillShape(rectangle(-.01, quay, c.aspectRatio+.02, .3), func(y float64) (colour, float64) { return c.nearLandColour, min(1, .25+(y-quay)*1.5) })
+	c.fillShape(rectangle(-.01, quay-.005, c.aspectRatio+.02, .01), solidFill(c.nearLandColour))
 	c.drawRipples(quay, 30)
 }
 

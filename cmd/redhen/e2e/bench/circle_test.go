@@ -91,7 +91,7 @@ func (c testCircle) waitUntilReplicated(t *testing.T) {
 
 func (c testCircle) isReplicated(r status.Report) bool {
 	for _, sp := range r.Spaces {
-		if len(sp.Houses) != len(c.boxes) {
+		if len(sp.HousesWithCompleteCopy) != len(c.boxes) {
 			return false
 		}
 	}

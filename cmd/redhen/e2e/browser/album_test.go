@@ -108,7 +108,7 @@ func (p *phoneBrowser) shareAlbumWith(friend *phoneBrowser) {
 		friend.tap("Look again")
 	}
 	friend.waitForText("Summer by the sea")
-	testtier.CheckLimit(p.t, "album at a friend", time.Since(start), 2*time.Second)
+	testtier.CheckPerformanceLimit(p.t, "album at a friend", time.Since(start), 2*time.Second)
 	p.waitForText("is made", "1 photo")
 }
 

@@ -29,11 +29,13 @@ func TestEviction_KeepsLastCopyAfterHouseLoss(t *testing.T) {
 
 	p.logIn(oak, "ben", benPassword)
 	p.toggleHostedUsers(oak, "Clara", "Emil")
-	mill.waitForSpaceStatus(t, "clara", func(s status.Space) bool { return s.CompleteCopies == 2 && len(s.Lagging) == 0 })
+	mill.waitForSpaceStatus(t, "clara", func(s status.Space) bool { return s.CompleteCopies == 2 && len(s.LaggingReplicas) == 0 })
 	p.logIn(mill, "anna", annaPassword)
 	p.toggleHostedUsers(mill, "Clara", "Emil")
 	p.waitForText("Your box still keeps the files of Clara")
-	mill.waitForSpaceStatus(t, "emil", func(s status.Space) bool { return slices.Equal(s.Houses, []string{"Hill Farm"}) && len(s.Lagging) == 0 })
+	mill.waitForSpaceStatus(t, "emil", func(s status.Space) bool {
+		return slices.Equal(s.HousesWithCompleteCopy, []string{"Hill Farm"}) && len(s.LaggingReplicas) == 0
+	})
 	p.logIn(oak, "clara", claraPassword)
 	p.waitForText("Backed up in 2 houses.", "The copy at Mill Lane is removed on", "in 30 days", "Download everything")
 	p.checkPage("going-home")
@@ -43,7 +45,7 @@ func TestEviction_KeepsLastCopyAfterHouseLoss(t *testing.T) {
 		at              *testBox
 		login, password string
 	}{{mill, "anna", annaPassword}, {oak, "ben", benPassword}} {
-		k.at.waitForSpaceStatus(t, "emil", func(s status.Space) bool { return !s.Known })
+		k.at.waitForSpaceStatus(t, "emil", func(s status.Space) bool { return !s.ReplicationKnown })
 		p.logIn(k.at, k.login, k.password)
 		p.reloadUntilText(k.at.URL()+"/circle/gone?box=Hill%20Farm", "may have the only copy of the files of Emil")
 		p.waitForText("Hill Farm is the only house that is willing to keep the files of Clara")
@@ -58,7 +60,7 @@ func TestEviction_KeepsLastCopyAfterHouseLoss(t *testing.T) {
 
 // checkLastCopyWarnings checks the warnings that Clara and Anna see after the house is lost.
 func (p *phoneBrowser) checkLastCopyWarnings(mill, oak *testBox) {
-	mill.waitForSpaceStatus(p.t, "clara", func(s status.Space) bool { return s.AllEvicted && s.Known })
+	mill.waitForSpaceStatus(p.t, "clara", func(s status.Space) bool { return s.AllEvicted && s.ReplicationKnown })
 	p.logIn(oak, "clara", claraPassword)
 	p.waitForText("All yours will be lost on", "No house will keep your files", "in 30 days")
 	p.checkPage("going-home-last")
@@ -118,7 +120,7 @@ func setUpCircleWithBoxlessUsers(t testing.TB) (mill, oak, hill *testBox) {
 	join(hill, "Hill Farm", api.KeeperCredentials{Login: "dora", FullName: "Dora", Password: benPassword})
 	must(mill.AddAccount(ctx, api.AddAccountRequest{Login: "clara", FullName: "Clara", Password: claraPassword}))
 	must(mill.AddAccount(ctx, api.AddAccountRequest{Login: "emil", FullName: "Emil", Password: claraPassword}))
-	mill.waitForSpaceStatus(t, "", func(s status.Space) bool { return s.VotingHouses == 3 })
+	mill.waitForSpaceStatus(t, "", func(s status.Space) bool { return s.VotingHouseCount == 3 })
 	return mill, oak, hill
 }
 

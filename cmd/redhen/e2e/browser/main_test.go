@@ -16,4 +16,4 @@ const (
 	axePath       = outDir + "/node/node_modules/axe-core/axe.min.js"
 )
 
-func TestMain(m *testing.M) { os.Exit(boxproc.RunTestsWithProgram(m.Run)) }
+func TestMain(m *testing.M) { os.Exit(boxproc.RunTestsWithRedhenBinary(m.Run)) }

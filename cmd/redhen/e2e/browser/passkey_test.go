@@ -100,7 +100,7 @@ func (h *memoryCircle) startServer(t testing.TB) *httptest.Server {
 	site := httptest.NewTLSServer(mux)
 	t.Cleanup(site.Close)
 	site.URL = strings.Replace(site.URL, "127.0.0.1", "localhost", 1)
-	handler, err := passkey.New(passkey.Config{Circle: h, Sessions: accounts, Passkeys: accounts.NewPasskeyAuthenticator(), Logger: slog.New(slog.DiscardHandler),
+	handler, err := passkey.New(passkey.Config{Store: h, Sessions: accounts, Passkeys: accounts.NewPasskeyAuthenticator(), Logger: slog.New(slog.DiscardHandler),
 		RelyingParty: func() (account.RelyingParty, bool) {
 			return account.RelyingParty{Domain: "localhost", DisplayName: "Hens", Origins: []string{site.URL}}, true
 		}})

@@ -80,7 +80,7 @@ func (h *testBox) storageUsage(t testing.TB) (bytes int64, houses int) {
 		}
 	}
 	s, _ := r.SpaceByName("anna")
-	return bytes, len(s.Houses)
+	return bytes, len(s.HousesWithCompleteCopy)
 }
 
 // TestQuota_MovesCopyToNewHouse has Cleo limit the space for other users to 0.02 GB while her box
@@ -103,7 +103,7 @@ func TestQuota_MovesCopyToNewHouse(t *testing.T) {
 	p.fillFields("given", "0.02")
 	p.tap("Save")
 	p.waitForText("Your box does as you say.")
-	eventually(t, "the box has counted", func() bool { r, _ := hill.Quota(t.Context()); return r.UsedByOthers > r.LimitBytes })
+	eventually(t, "the box has counted", func() bool { r, _ := hill.Quota(t.Context()); return r.BytesUsedByNonKeepers > r.LimitBytes })
 	p.navigate(hill.URL() + "/box")
 	p.waitForText("more than the 20 MB that you give")
 	p.checkPage("box-over-given")

@@ -19,7 +19,7 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-func TestMain(m *testing.M) { os.Exit(boxproc.RunTestsWithProgram(m.Run)) }
+func TestMain(m *testing.M) { os.Exit(boxproc.RunTestsWithRedhenBinary(m.Run)) }
 
 // These timeouts are generous because some machines are slow. Tests that assert a time limit define
 // their own.

@@ -80,7 +80,7 @@ func TestCrash_OfReceivingBoxDuringUpload(t *testing.T) {
 	t.Logf("the same upload at another box: %v, kept in %d houses", again, again.copies())
 	c.eventually("the file is kept in two houses", func(context.Context) error {
 		for _, s := range c.statusReport(1).Spaces { // the spaces are unordered
-			if s.Name == testUser && (s.UnreplicatedWrites > 0 || len(s.Houses) < 2) {
+			if s.Name == testUser && (s.UnreplicatedWrites > 0 || len(s.HousesWithCompleteCopy) < 2) {
 				return fmt.Errorf("%+v", s)
 			}
 		}

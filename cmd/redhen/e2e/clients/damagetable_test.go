@@ -92,11 +92,11 @@ func (c damageFixture) simulateDay(day uint64) {
 
 // checkRow restores the saved state directories, damages the first box, and checks that it behaves
 // as the row describes.
-func (c damageFixture) checkRow(row corrupt.Row, h corrupt.Damage) {
+func (c damageFixture) checkRow(row corrupt.DamageTableRow, h corrupt.Damage) {
 	for i, b := range c.boxes {
 		c.replaceDir(b.StateDir, filepath.Join(c.snapshotDir, boxNames()[i]))
 	}
-	if _, err := (corrupt.Disk{Dir: c.boxes[0].StateDir, EarlierCopyDir: c.yesterdayDir(), Marker: corruptionMarker}).ApplyDamage(h, row.CombinedFileGroup().Kinds); err != nil {
+	if _, err := (corrupt.Disk{Dir: c.boxes[0].StateDir, EarlierCopyDir: c.yesterdayDir(), BitFlipMarker: corruptionMarker}).ApplyDamage(h, row.CombinedFileGroup().Kinds); err != nil {
 		c.t.Fatal(err)
 	}
 	files := maps.Clone(c.replicatedFiles)
@@ -113,7 +113,7 @@ func (c damageFixture) checkRow(row corrupt.Row, h corrupt.Damage) {
 	if !cell.Availability.Allows(works) {
 		c.t.Errorf("works: %s; the table has %s", works, cell.Availability)
 	}
-	if row.NeedsKeeper {
+	if row.NeedsKeeperAction {
 		return
 	}
 	if row.LosesData {

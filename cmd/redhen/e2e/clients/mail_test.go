@@ -170,7 +170,7 @@ func TestAlertMail_SentOnceForOutageAndOnceForRecovery(t *testing.T) {
 	}
 	for _, keeper := range []string{"anna", "bela"} {
 		if err == nil {
-			_, err = c.boxes[0].DeclareLost(c.ctx, api.DeclareLostRequest{Box: "wren", Replacement: "dale", Keeper: keeper, Password: testPassword, Confirm: "Elm Road"})
+			_, err = c.boxes[0].DeclareLost(c.ctx, api.DeclareLostRequest{Box: "wren", ReplacementBox: "dale", Keeper: keeper, Password: testPassword, TypedHouseName: "Elm Road"})
 		}
 	}
 	if err != nil {

@@ -11,10 +11,10 @@ import (
 )
 
 // namespaceStatusEnv is the environment variable that tells the test binary that it runs in its own
-// namespaces. Its value is statusReady, or else the reason why the namespaces are unusable.
+// namespaces. Its value is namespaceStatusReady, or else the reason why the namespaces are unusable.
 const (
-	namespaceStatusEnv = "REDHEN_HOMES"
-	statusReady        = "ready"
+	namespaceStatusEnv   = "REDHEN_HOMES"
+	namespaceStatusReady = "ready"
 )
 
 // Main re-executes the test binary in new network, mount and PID namespaces, and runs the tests
@@ -28,7 +28,7 @@ func Main(tests func() int) int {
 		return tests()
 	}
 	cmd := exec.Command("/proc/self/exe", os.Args[1:]...)
-	cmd.Env = append(os.Environ(), namespaceStatusEnv+"="+statusReady)
+	cmd.Env = append(os.Environ(), namespaceStatusEnv+"="+namespaceStatusReady)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS | syscall.CLONE_NEWPID, Pdeathsig: syscall.SIGKILL,
@@ -57,7 +57,7 @@ func Main(tests func() int) int {
 // they can.
 func UnavailableReason() string {
 	switch reason := os.Getenv(namespaceStatusEnv); reason {
-	case statusReady:
+	case namespaceStatusReady:
 		return ""
 	case "":
 		return "the tests were not started by homenet.Main"

@@ -12,4 +12,6 @@ import (
 // screenshotDir is the directory in which screenshots of the pages are saved.
 const screenshotDir = "../../../../out/screens"
 
-func TestMain(m *testing.M) { os.Exit(boxproc.RunTestsWithProgram(func() int { return Main(m.Run) })) }
+func TestMain(m *testing.M) {
+	os.Exit(boxproc.RunTestsWithRedhenBinary(func() int { return Main(m.Run) }))
+}

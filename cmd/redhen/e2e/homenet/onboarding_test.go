@@ -75,12 +75,12 @@ func (b *testBox) createInviteLink() string {
 func (h *Home) startGiftBox(from *testBox) string {
 	t := h.network.t
 	t.Helper()
-	g, err := from.CreateGift(t.Context(), api.GiftRequest{House: "Hill Farm", Box: "Hill Farm", Keeper: "clara", AutoApprove: true})
+	g, err := from.CreateGift(t.Context(), api.GiftRequest{House: "Hill Farm", Box: "Hill Farm", RecipientLogin: "clara", AutoApprove: true})
 	if err != nil {
 		t.Fatal(err)
 	}
 	bootDir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(bootDir, "redhen.toml"), []byte(g.Seed), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(bootDir, "redhen.toml"), []byte(g.SeedTOML), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	h.startBox("hill", "--boot", bootDir)

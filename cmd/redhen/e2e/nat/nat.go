@@ -17,9 +17,9 @@ import (
 	"unsafe"
 )
 
-// Lab is a simulated internet with its hosts and home networks. The names of its namespaces start
-// with the name of the lab.
-type Lab struct {
+// SimulatedInternet is a simulated internet with its hosts and home networks. The names of its
+// namespaces start with the name that was passed to [New].
+type SimulatedInternet struct {
 	name       string
 	homeCount  int
 	namespaces []string // in order of creation
@@ -28,15 +28,15 @@ type Lab struct {
 // Home is a home network, which consists of a NAT router and one box behind it.
 type Home struct {
 	RouterNamespace, BoxNamespace string // names of the network namespaces
-	lab                           *Lab
+	internet                      *SimulatedInternet
 	subnetIndex                   int
-	addressChanges                int
+	addressChangeCount            int
 }
 
-// New creates a simulated internet without any hosts. The caller must call [Lab.Close] even if New
+// New creates a simulated internet without any hosts. The caller must call [SimulatedInternet.Close] even if New
 // fails. In that case the error says what this machine lacks.
-func New(name string) (*Lab, error) {
-	l := &Lab{name: name}
+func New(name string) (*SimulatedInternet, error) {
+	l := &SimulatedInternet{name: name}
 	return l, l.runCommands(
 		"ip netns add @net",
 		"ip -n @net link set lo up",
@@ -44,19 +44,19 @@ func New(name string) (*Lab, error) {
 	)
 }
 
-// Close deletes the lab's namespaces and everything in them.
-func (l *Lab) Close() {
+// Close deletes the namespaces of the simulation and everything in them.
+func (l *SimulatedInternet) Close() {
 	for _, ns := range l.namespaces {
 		l.runCommand("ip netns del " + ns) // best effort: the next run reports a leftover namespace
 	}
 }
 
 // BackboneNamespace returns the name of the namespace that routes between all hosts and homes.
-func (l *Lab) BackboneNamespace() string { return l.name + "net" }
+func (l *SimulatedInternet) BackboneNamespace() string { return l.name + "net" }
 
 // runCommands runs commands until one fails. An @ in a command is replaced with the name of the
-// lab.
-func (l *Lab) runCommands(commands ...string) error {
+// simulation.
+func (l *SimulatedInternet) runCommands(commands ...string) error {
 	for _, c := range commands {
 		if err := l.runCommand(strings.ReplaceAll(c, "@", l.name)); err != nil {
 			return err
@@ -65,9 +65,9 @@ func (l *Lab) runCommands(commands ...string) error {
 	return nil
 }
 
-// runCommand runs one command. If the command creates a namespace, the lab records it for
-// [Lab.Close].
-func (l *Lab) runCommand(command string) error {
+// runCommand runs one command. If the command creates a namespace, the namespace is recorded for
+// [SimulatedInternet.Close].
+func (l *SimulatedInternet) runCommand(command string) error {
 	args := strings.Fields(command)
 	out, err := exec.Command(args[0], args[1:]...).CombinedOutput()
 	if err != nil {
@@ -80,7 +80,7 @@ func (l *Lab) runCommand(command string) error {
 }
 
 // AddHost adds a host with the public address 8.1.0.2 and returns the name of its namespace.
-func (l *Lab) AddHost() (string, error) {
+func (l *SimulatedInternet) AddHost() (string, error) {
 	return l.name + "host", l.runCommands(
 		"ip netns add @host",
 		"ip link add @h0 netns @net type veth peer name eth0 netns @host",
@@ -96,9 +96,9 @@ func (l *Lab) AddHost() (string, error) {
 
 // AddHome adds a home network whose router masquerades. If randomPorts is true, the router picks a
 // new random source port for each connection. Otherwise it behaves like most home routers.
-func (l *Lab) AddHome(randomPorts bool) (*Home, error) {
+func (l *SimulatedInternet) AddHome(randomPorts bool) (*Home, error) {
 	l.homeCount++
-	h := &Home{lab: l, subnetIndex: l.homeCount, RouterNamespace: fmt.Sprintf("%sr%d", l.name, l.homeCount), BoxNamespace: fmt.Sprintf("%sb%d", l.name, l.homeCount)}
+	h := &Home{internet: l, subnetIndex: l.homeCount, RouterNamespace: fmt.Sprintf("%sr%d", l.name, l.homeCount), BoxNamespace: fmt.Sprintf("%sb%d", l.name, l.homeCount)}
 	masquerade := "masquerade"
 	if randomPorts {
 		masquerade += " random"
@@ -143,18 +143,18 @@ func (l *Lab) AddHome(randomPorts bool) (*Home, error) {
 // ChangePublicAddress gives the home a new public address, as a provider's nightly reconnect does.
 // The router loses all of its NAT mappings.
 func (h *Home) ChangePublicAddress() error {
-	h.addressChanges++
-	old := fmt.Sprintf("8.1.%d.%d/24", h.subnetIndex, 1+h.addressChanges)
-	if err := h.lab.runCommands("ip -n " + h.RouterNamespace + " addr del " + old + " dev wan"); err != nil {
+	h.addressChangeCount++
+	old := fmt.Sprintf("8.1.%d.%d/24", h.subnetIndex, 1+h.addressChangeCount)
+	if err := h.internet.runCommands("ip -n " + h.RouterNamespace + " addr del " + old + " dev wan"); err != nil {
 		return err
 	}
-	return h.setPublicAddress(2 + h.addressChanges)
+	return h.setPublicAddress(2 + h.addressChangeCount)
 }
 
 // setPublicAddress assigns the router the public address that ends in lastOctet, and sets its
 // default route.
 func (h *Home) setPublicAddress(lastOctet int) error {
-	return h.lab.runCommands(
+	return h.internet.runCommands(
 		fmt.Sprintf("ip -n %s addr add 8.1.%d.%d/24 dev wan", h.RouterNamespace, h.subnetIndex, lastOctet),
 		fmt.Sprintf("ip -n %s route replace default via 8.1.%d.1", h.RouterNamespace, h.subnetIndex),
 	)
@@ -162,12 +162,12 @@ func (h *Home) setPublicAddress(lastOctet int) error {
 
 // BlockUDP makes the home's router drop all forwarded UDP packets.
 func (h *Home) BlockUDP() error {
-	return h.lab.runCommands("ip netns exec " + h.RouterNamespace + " nft insert rule ip guard pass meta l4proto udp drop")
+	return h.internet.runCommands("ip netns exec " + h.RouterNamespace + " nft insert rule ip guard pass meta l4proto udp drop")
 }
 
 // RouteThroughDevice routes every packet that enters the backbone namespace through the device that
 // [DelayPackets] created.
-func (l *Lab) RouteThroughDevice(device string) error {
+func (l *SimulatedInternet) RouteThroughDevice(device string) error {
 	return l.runCommands(
 		"ip -n @net link set "+device+" up",
 		"ip -n @net route add default dev "+device+" table 100",

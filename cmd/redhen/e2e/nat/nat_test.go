@@ -41,11 +41,11 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, DelayPackets(device, oneWayDelay, func() { fmt.Println("ready") }))
 		os.Exit(1)
 	}
-	os.Exit(boxproc.RunTestsWithProgram(m.Run))
+	os.Exit(boxproc.RunTestsWithRedhenBinary(m.Run))
 }
 
 // newTestLab creates a simulated internet that delays packets.
-func newTestLab(t *testing.T) *Lab {
+func newTestLab(t *testing.T) *SimulatedInternet {
 	t.Helper()
 	if os.Geteuid() != 0 {
 		t.Fatal("network namespaces need root")
@@ -65,7 +65,7 @@ func newTestLab(t *testing.T) *Lab {
 }
 
 // startDelayProcess starts the child process that delays packets.
-func startDelayProcess(t *testing.T, l *Lab) {
+func startDelayProcess(t *testing.T, l *SimulatedInternet) {
 	t.Helper()
 	const device = "slow0"
 	cmd := exec.Command("ip", "netns", "exec", l.BackboneNamespace(), os.Args[0])
@@ -281,7 +281,7 @@ func TestNAT_BoxesPairAndSurviveAddressChange(t *testing.T) {
 	}
 }
 
-func uploadDuringAddressChange(t *testing.T, _ *Lab, home *Home, boxes []*boxproc.Box, appPassword string, want status.ConnectionKind) {
+func uploadDuringAddressChange(t *testing.T, _ *SimulatedInternet, home *Home, boxes []*boxproc.Box, appPassword string, want status.ConnectionKind) {
 	path, marker, content := writeMarkedFile(t, uploadSize)
 	stopCapture := capturePackets(t, boxes[0].NetNamespace)
 	up := rcloneCommand(t, boxes[1], appPassword, "copy", path, ":webdav:", "--bwlimit", "4M")

@@ -23,7 +23,7 @@ import (
 func startUPnP(t *testing.T, h *Home) {
 	t.Helper()
 	nft := "ip netns exec " + h.RouterNamespace + " nft add "
-	err := h.lab.runCommands(nft+"table inet filter", nft+"chain inet filter miniupnpd",
+	err := h.internet.runCommands(nft+"table inet filter", nft+"chain inet filter miniupnpd",
 		nft+"chain inet filter prerouting_miniupnpd", nft+"chain inet filter postrouting_miniupnpd")
 	dir := t.TempDir()
 	config := filepath.Join(dir, "miniupnpd.conf")

@@ -179,8 +179,8 @@ func AddDNSRecord(record string) error {
 // PebbleCA is a running Pebble ACME certificate authority.
 type PebbleCA struct {
 	EndpointCertFile string              // PEM file for trusting the authority's own HTTPS endpoint
-	Root             *x509.Certificate   // root of the certificates that the authority issues
-	Chain            []*x509.Certificate // the intermediate certificate that signs them, then Root
+	RootCert         *x509.Certificate   // root of the certificates that the authority issues
+	Chain            []*x509.Certificate // the intermediate certificate that signs issued ones, then RootCert
 	LogFile          string              // log of all requests to the authority
 	server           *http.Server
 	store            *db.MemoryStore
@@ -206,9 +206,9 @@ func StartPebbleCA(dir string, validity time.Duration) (*PebbleCA, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &PebbleCA{EndpointCertFile: filepath.Join(dir, "authority.pem"), Root: authority.GetRootCert(0).Cert}
+	p := &PebbleCA{EndpointCertFile: filepath.Join(dir, "authority.pem"), RootCert: authority.GetRootCert(0).Cert}
 	p.LogFile, p.store = filepath.Join(dir, "pebble.log"), store
-	p.Chain = []*x509.Certificate{authority.GetIntermediateCert(0).Cert, p.Root}
+	p.Chain = []*x509.Certificate{authority.GetIntermediateCert(0).Cert, p.RootCert}
 	text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Certificate[0]})
 	if err := os.WriteFile(p.EndpointCertFile, text, 0o600); err != nil {
 		return nil, err

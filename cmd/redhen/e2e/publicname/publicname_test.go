@@ -35,7 +35,7 @@ const (
 )
 
 func TestMain(m *testing.M) {
-	os.Exit(boxproc.RunTestsWithProgram(func() int {
+	os.Exit(boxproc.RunTestsWithRedhenBinary(func() int {
 		code, err := runInNamespace(m)
 		if err != nil {
 			fmt.Fprintln(os.Stderr, "these tests need root, network namespaces and make setup:", err)
@@ -115,7 +115,7 @@ func newEmptyTestEnv(t testing.TB, certValidity time.Duration) *testEnv {
 	}
 	t.Cleanup(p.Close)
 	v := &testEnv{t: t, dir: dir, waitTimeout: defaultTimeout, pebble: p, boxes: map[string]*boxproc.Box{}, rootCAs: x509.NewCertPool()}
-	v.rootCAs.AddCert(p.Root)
+	v.rootCAs.AddCert(p.RootCert)
 	return v
 }
 

@@ -57,7 +57,7 @@ func runSiteFailover(t testing.TB) {
 	killedAt := time.Now()
 	v.waitForSite(siteDomain)
 	v.waitForSite(customDomain)
-	testtier.CheckLimit(t, "site unreachable", time.Since(killedAt), 15*time.Second)
+	testtier.CheckPerformanceLimit(t, "site unreachable", time.Since(killedAt), 15*time.Second)
 	v.waitForDNS(customDomain, mill.ip)
 	t.Logf("the burnt house was out of both names after %.1f s", time.Since(killedAt).Seconds())
 	v.checkRevocationAfterTheft(v.waitForNewCertKey("a certificate that the others renewed", first))
@@ -211,7 +211,7 @@ func (v *testEnv) checkRevocationAfterTheft(oldCert *x509.Certificate) {
 	v.t.Helper()
 	for i, keeper := range []string{"mill", "oak"} { // two of the four houses must report it
 		time.Sleep(2 * time.Second) // let the second box learn of the first report
-		agreed, err := v.boxes[keeper].DeclareLost(v.t.Context(), api.DeclareLostRequest{Box: "gatebox", Stolen: true, Keeper: keeper, Password: password, Confirm: "Gate"})
+		agreed, err := v.boxes[keeper].DeclareLost(v.t.Context(), api.DeclareLostRequest{Box: "gatebox", IsStolen: true, Keeper: keeper, Password: password, TypedHouseName: "Gate"})
 		if err != nil || agreed.SignaturesNeeded != 1-i {
 			v.t.Fatalf("%s says that it was stolen: %+v, %v", keeper, agreed, err)
 		}

@@ -41,14 +41,14 @@ type EscapeAttempt struct {
 	// Login and Password are the credentials of another user. SessionToken is optional and holds
 	// that user's session at CircleOrigin.
 	Login, Password, SessionToken string
-	// FloodCookies makes the page also fill the browser with cookies.
-	FloodCookies bool
+	// FillCookieJar makes the page also fill the browser with cookies.
+	FillCookieJar bool
 }
 
 // RelativeURL returns the URL of the page with its parameters, relative to the root of the site.
 func (t EscapeAttempt) RelativeURL() string {
 	v := url.Values{"circle": {t.CircleOrigin}, "picture": {t.PrivateImagePath}, "neighbour": {t.NeighbourSiteURL}, "login": {t.Login}, "password": {t.Password}, "token": {t.SessionToken}}
-	if t.FloodCookies {
+	if t.FillCookieJar {
 		v.Set("flood", "yes")
 	}
 	return "tries?" + v.Encode()

@@ -117,7 +117,7 @@ func buildUpdatable(t *testing.T) string {
 func makeUpdateFile(t *testing.T, program string, level uint64) []byte {
 	t.Helper()
 	s := updatetest.NewStamp(2)
-	s.Level = level
+	s.FormatLevel = level
 	stamped, err := s.ApplyTo(readBinary(t, program))
 	must(t, err)
 	return updatetest.BuildUpdateWithStamp(t, s, stamped)
@@ -139,7 +139,7 @@ func (c *testCircle) waitForRelease(b *boxproc.Box, number uint64) {
 	c.t.Helper()
 	c.waitUntil(fmt.Sprint(b.StateDir, " runs release ", number), func() bool {
 		u, err := b.UpdateStatus(c.t.Context())
-		return err == nil && !u.OnTrial && u.ReleaseNumber == number
+		return err == nil && !u.IsReleaseOnTrial && u.ReleaseNumber == number
 	})
 }
 

@@ -97,9 +97,9 @@ func (c *testCircle) joinBox(i int, ticket string) error {
 func (c *testCircle) startGiftBox(program string, flags ...string) int {
 	c.t.Helper()
 	i, bootDir := c.startNewBox(program), c.t.TempDir()
-	g, err := c.boxes[0].CreateGift(c.t.Context(), api.GiftRequest{House: fmt.Sprint("House ", i), Box: fmt.Sprint("box", i), Keeper: keeperLogin(i), AutoApprove: true})
+	g, err := c.boxes[0].CreateGift(c.t.Context(), api.GiftRequest{House: fmt.Sprint("House ", i), Box: fmt.Sprint("box", i), RecipientLogin: keeperLogin(i), AutoApprove: true})
 	must(c.t, err)
-	must(c.t, os.WriteFile(bootDir+"/redhen.toml", []byte(g.Seed), 0o600))
+	must(c.t, os.WriteFile(bootDir+"/redhen.toml", []byte(g.SeedTOML), 0o600))
 	c.restartBox(i, program, append(flags, "--boot", bootDir)...)
 	return i
 }
@@ -135,10 +135,10 @@ func (c *testCircle) waitForLevel(level uint64, boxes ...*boxproc.Box) {
 	for _, b := range boxes {
 		c.waitUntil(fmt.Sprint(b.StateDir, " knows of level ", level), func() bool {
 			about, err := b.BoxInfo(c.t.Context())
-			if about.CircleLevel > level {
-				c.t.Fatalf("%s: level %d, want %d", b.StateDir, about.CircleLevel, level)
+			if about.CircleFormatLevel > level {
+				c.t.Fatalf("%s: level %d, want %d", b.StateDir, about.CircleFormatLevel, level)
 			}
-			return err == nil && about.CircleLevel == level
+			return err == nil && about.CircleFormatLevel == level
 		})
 	}
 }
@@ -162,7 +162,7 @@ func (c *testCircle) takeOver() {
 	c.t.Helper()
 	c.boxes[1].Stop()
 	c.retryUntilOK(func() error {
-		return c.boxes[0].TakeOver(c.t.Context(), api.TakeoverRequest{Houses: []string{"House 1"}, Keeper: keeperLogin(0), Password: password})
+		return c.boxes[0].TakeOver(c.t.Context(), api.TakeoverRequest{LostHouses: []string{"House 1"}, Keeper: keeperLogin(0), Password: password})
 	})
 }
 

@@ -70,7 +70,7 @@ func TestLevel_RisesWhenLastOldBoxRetires(t *testing.T) {
 	l.stopFuncs[2]()
 	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
-	must(t, c.boxes[2].Retire(ctx, api.RetireRequest{Confirm: "box2"}, func(api.RetireProgress) {}))
+	must(t, c.boxes[2].Retire(ctx, api.RetireRequest{TypedBoxName: "box2"}, func(api.RetireProgress) {}))
 	l.checkMigrated(c.boxes[:2]...)
 	l.stopAndVerify(c.boxes[:2]...)
 }
@@ -88,7 +88,7 @@ func TestLevel_RisesWhenLastOldBoxIsDeclaredLost(t *testing.T) {
 	l.stopFuncs[2]()
 	for i, more := 0, 1; more > 0; i++ {
 		c.retryUntilOK(func() error {
-			result, err := c.boxes[0].DeclareLost(t.Context(), api.DeclareLostRequest{Box: "box2", Confirm: "House 2", Keeper: keeperLogin(i), Password: password})
+			result, err := c.boxes[0].DeclareLost(t.Context(), api.DeclareLostRequest{Box: "box2", TypedHouseName: "House 2", Keeper: keeperLogin(i), Password: password})
 			more = result.SignaturesNeeded
 			return err
 		})

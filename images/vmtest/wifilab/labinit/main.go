@@ -194,7 +194,7 @@ func serveRequests() error {
 		}
 		time.Sleep(100 * time.Millisecond) // the radios are still being moved here
 	}
-	if _, err := tty.WriteString("\n" + wifilab.ReadyLine + "\n"); err != nil {
+	if _, err := tty.WriteString("\n" + wifilab.SimulatorReadyLine + "\n"); err != nil {
 		return err
 	}
 	lines := bufio.NewScanner(tty)

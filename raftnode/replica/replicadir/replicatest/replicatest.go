@@ -50,7 +50,7 @@ func NewReplica(t testing.TB, f *replicadir.Folder) *replicadir.Replica {
 	t.Cleanup(func() { r.State.Close() })
 	err = r.Bootstrap(*confstate.InitialMembership([]placement.Replica{{ID: 1, Box: f.Box, Role: placement.Voter}, {ID: 2, Box: "there", Role: placement.Voter}}, 1))
 	logged := make(chan error, 1)
-	f.Log.Submit(raftlog.Write{Shard: SpaceID, Entries: []*pb.Entry{{Index: new(uint64(2)), Term: new(uint64(1))}}, Done: func(err error) { logged <- err }})
+	f.Log.Submit(raftlog.Write{Shard: SpaceID, Entries: []*pb.Entry{{Index: new(uint64(2)), Term: new(uint64(1))}}, OnDone: func(err error) { logged <- err }})
 	if err := errors.Join(err, <-logged); err != nil {
 		t.Fatal(err)
 	}

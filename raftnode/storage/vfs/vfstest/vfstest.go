@@ -85,10 +85,10 @@ func (d *Disk) OperationCount() int { d.mu.Lock(); defer d.mu.Unlock(); return d
 // Stats returns the disk's write and sync counters.
 func (d *Disk) Stats() Stats { d.mu.Lock(); defer d.mu.Unlock(); return d.stats }
 
-// CutPowerAt schedules a power cut during the n-th operation from now. An n of 1 means the next
+// CutPowerAtOperation schedules a power cut during the n-th operation from now. An n of 1 means the next
 // operation, and 0 means never. An interrupted write may leave any of its sectors on the disk. An
 // interrupted sync guarantees nothing.
-func (d *Disk) CutPowerAt(n int) {
+func (d *Disk) CutPowerAtOperation(n int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.powerCutAtOp = 0
@@ -97,10 +97,10 @@ func (d *Disk) CutPowerAt(n int) {
 	}
 }
 
-// FailAt makes the n-th operation from now fail with err. A failed write writes only a prefix of
+// FailAtOperation makes the n-th operation from now fail with err. A failed write writes only a prefix of
 // its data. A failed sync marks the dirty sectors as clean without writing all of them, as Linux
 // does.
-func (d *Disk) FailAt(n int, err error) {
+func (d *Disk) FailAtOperation(n int, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.injectedErrors[d.operationCount+n] = err
@@ -173,7 +173,7 @@ func (d *Disk) powerOn() {
 
 // Restart powers the disk on in the state that the power cut left it in. If the power is still on,
 // Restart first applies the data loss of a power cut. It cancels the faults that were scheduled
-// with CutPowerAt and FailAt.
+// with [Disk.CutPowerAtOperation] and [Disk.FailAtOperation].
 func (d *Disk) Restart() {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -196,7 +196,7 @@ func TestDisk_CutsPowerAtEveryOperation(t *testing.T) {
 	}
 	for n := 1; n <= total; n++ {
 		d := vfstest.New(1)
-		d.CutPowerAt(n)
+		d.CutPowerAtOperation(n)
 		if err := run(d); !errors.Is(err, vfstest.ErrPowerCut) {
 			t.Errorf("cut at %d: %v", n, err)
 		}
@@ -240,7 +240,7 @@ func TestDisk_FailedSyncMayLoseData(t *testing.T) {
 		mustWriteAt(t, f, 0, make([]byte, vfstest.SectorSize))
 		must(t, f.Sync())
 		mustWriteAt(t, f, 0, bytes.Repeat([]byte("n"), vfstest.SectorSize))
-		d.FailAt(1, syscall.EIO)
+		d.FailAtOperation(1, syscall.EIO)
 		if err := f.Sync(); !errors.Is(err, syscall.EIO) {
 			t.Fatal(err)
 		}

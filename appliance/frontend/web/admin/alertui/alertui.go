@@ -39,7 +39,7 @@ type Pages struct {
 func (p *Pages) Routes() map[string]page.Handler {
 	return map[string]page.Handler{
 		"GET " + Path:               func(q *page.Request) error { return p.renderSettings(q, q.NewForm(), settingsBody{}) },
-		"POST " + Path:              page.WithCommitTimeout(p.handleSetAddress),
+		"POST " + Path:              page.WithCommitTimeout(p.handleSetEmailAddress),
 		"POST " + Path + "/try":     p.handleSendTestMail,
 		"POST " + Path + "/server":  requireKeeper(p.handleSetMailServer),
 		"POST " + Path + "/stop":    requireKeeper(page.WithCommitTimeout(p.handleRemoveMailServer)),
@@ -65,8 +65,8 @@ type settingsBody struct {
 	AppPasswordCount int
 	// These fields describe the circle's mail server. SenderAddress is empty if no server is
 	// configured.
-	SenderAddress, ServerAddress, ServerLogin, RootCAs, ConfiguredBy string
-	MailProblem                                                      string
+	SenderAddress, MailServerAddress, MailServerLogin, RootCAs, ConfiguredBy string
+	MailProblem                                                              string
 	// MetricsURL is the URL of the metrics endpoint. MetricsPassword is set only in the response
 	// that creates the password.
 	MetricsURL, MetricsPassword, MetricsUser string
@@ -75,7 +75,7 @@ type settingsBody struct {
 
 func (p *Pages) renderSettings(q *page.Request, f *page.Form, b settingsBody) error {
 	server, err := p.Alerts.MailSettings()
-	if errors.Is(err, vault.ErrLocked) {
+	if errors.Is(err, vault.ErrSecretNotReceived) {
 		title := q.Translate("tell.title")
 		return q.Render("message", page.Page{Title: title, ActiveTab: "me", Body: page.Message{Title: title, Text: q.Translate("tell.locked"), Link: "/me", LinkText: q.Translate("back.me")}})
 	}
@@ -89,12 +89,12 @@ func (p *Pages) renderSettings(q *page.Request, f *page.Form, b settingsBody) er
 			b.AppPasswordCount = len(acc.AppPasswords)
 		}
 	}
-	b.IsKeeper, b.EmailAddress, b.SenderAddress, b.ConfiguredBy = q.IsKeeper(), to.Mail, server.From, page.DisplayNames(accounts)[server.ConfiguredBy]
+	b.IsKeeper, b.EmailAddress, b.SenderAddress, b.ConfiguredBy = q.IsKeeper(), to.EmailAddress, server.From, page.DisplayNames(accounts)[server.ConfiguredBy]
 	if _, text, ok := DescribeMailProblem(q, p.Alerts); ok {
 		b.MailProblem = text
 	}
 	if b.IsKeeper && server.From != "" {
-		b.ServerAddress, b.ServerLogin, b.RootCAs = server.HostPort(), server.Login, server.RootCertsPEM
+		b.MailServerAddress, b.MailServerLogin, b.RootCAs = server.HostPort(), server.Login, server.RootCertsPEM
 	}
 	b.MetricsURL, b.MetricsUser, b.HasMetricsPassword = "http://"+q.R.Host+"/metrics", q.User.LoginName, p.Alerts.HasMetricsKey(q.User.Account)
 	if q.R.TLS != nil {
@@ -140,7 +140,7 @@ func describeTestMailError(q *page.Request, err error) (text string, ok bool) {
 	return "", false
 }
 
-func (p *Pages) handleSetAddress(q *page.Request) error {
+func (p *Pages) handleSetEmailAddress(q *page.Request) error {
 	f, err := q.ParseForm()
 	if err != nil {
 		return err
@@ -155,7 +155,7 @@ func (p *Pages) handleSetAddress(q *page.Request) error {
 	q.WaitUntilVisible(func(context.Context) bool {
 		to, _ := p.Alerts.Contact(q.User.Account)
 		want, _ := mail.CleanAddress(f.Get("mail"))
-		return to.Mail == want
+		return to.EmailAddress == want
 	})
 	flash := page.Flash{Text: q.Translate("tell.address.done")}
 	if server, _ := p.Alerts.MailSettings(); f.Get("mail") == "" {

@@ -41,7 +41,7 @@ func (p *Pages) Routes() map[string]page.Handler {
 		"GET /circle/name":           p.handleDomainPage,
 		"POST /circle/name":          p.handleSetDomain,
 		"POST /circle/name/forget":   p.handleRemoveDomain,
-		"POST /circle/name/visitors": p.handleServeVisitors,
+		"POST /circle/name/visitors": p.handleSetServesVisitors,
 	}
 	if p.Registrar != nil {
 		maps.Copy(routes, p.freeDomainRoutes())
@@ -49,8 +49,8 @@ func (p *Pages) Routes() map[string]page.Handler {
 	return routes
 }
 
-// providerTimeout is how long a page waits for the DNS provider.
-const providerTimeout = 30 * time.Second
+// dnsProviderTimeout is how long a page waits for the DNS provider.
+const dnsProviderTimeout = 30 * time.Second
 
 // domainBody is the template data of the domain name page.
 type domainBody struct {
@@ -60,11 +60,11 @@ type domainBody struct {
 	CertExpiryText      string   // expiry date of this box's certificate; empty if it has none
 	IsBoxKeeper         bool     // the user is the keeper of this box
 	SetupMethod         string   // the form shown: a DNS provider, a method constant, "forget", or empty
-	CanRegisterFreeName bool     // the box can register a free name and its account
+	CanRegisterFreeName bool     // the box can register a free domain name and its provider account
 	// CaptchaID identifies the stored CAPTCHA that the user must solve to create an account. It is
 	// empty if no CAPTCHA is available.
 	CaptchaID           string
-	PendingRegistration *domain.PendingSignup // a free name that awaits email confirmation, or nil
+	PendingRegistration *domain.PendingSignup // a free domain name that awaits email confirmation, or nil
 }
 
 func (p *Pages) handleDomainPage(q *page.Request) error {
@@ -155,7 +155,7 @@ func (p *Pages) handleSetDomain(q *page.Request) error {
 	if err := p.verifyKeeperPassword(q, f); err != nil {
 		return q.RenderFormError(f, err, rerender, "password")
 	}
-	ctx, cancel := context.WithTimeout(q.R.Context(), providerTimeout)
+	ctx, cancel := context.WithTimeout(q.R.Context(), dnsProviderTimeout)
 	defer cancel()
 	s := settingsFromForm(f)
 	err = p.DomainManager.SetPublicName(ctx, s)
@@ -196,9 +196,9 @@ func (p *Pages) handleRemoveDomain(q *page.Request) error {
 	return nil
 }
 
-// handleServeVisitors sets whether this box serves visitors of the domain name itself or only
-// forwards them.
-func (p *Pages) handleServeVisitors(q *page.Request) error {
+// handleSetServesVisitors sets whether this box serves visitors of the domain name itself or only
+// forwards them to another box.
+func (p *Pages) handleSetServesVisitors(q *page.Request) error {
 	if !q.IsKeeperOfThisBox() {
 		return q.RenderNotYourBox()
 	}

@@ -101,7 +101,7 @@ func (p *Pages) submitFreeDomainForm(q *page.Request, rerender func(*page.Form) 
 	if err := p.verifyKeeperPassword(q, f); err != nil {
 		return q.RenderFormError(f, err, rerender, "password")
 	}
-	ctx, cancel := context.WithTimeout(q.R.Context(), providerTimeout)
+	ctx, cancel := context.WithTimeout(q.R.Context(), dnsProviderTimeout)
 	defer cancel()
 	err = action(ctx, f)
 	if settingErr, ok := errors.AsType[*domain.SettingError](err); ok {

@@ -70,26 +70,27 @@ func spacesPendingEviction(r status.Report, login string) []status.Space {
 	return list
 }
 
-// markReadTimeout is how long the home page waits for the circle to commit that a notice was read.
-const markReadTimeout = 2 * time.Second
+// markNoticeReadTimeout is how long the home page waits for the circle to commit that the user has
+// read an eviction notice.
+const markNoticeReadTimeout = 2 * time.Second
 
-// MarkNoticesRead starts the notice periods for the spaces of the current user, who is about to see
-// the home page. A prefetched page does not count as read. Neither does a page for which the circle
-// could not commit the change.
+// MarkNoticesRead starts the notice periods of the pending evictions of the current user's spaces,
+// because the user is about to see the eviction notices on the home page. A prefetched page does
+// not count as read. Neither does a page for which the circle could not commit the change.
 func (p *Pages) MarkNoticesRead(q *page.Request, r status.Report) {
 	if q.R.Method != http.MethodGet || q.R.Header.Get("Sec-Purpose") != "" {
 		return
 	}
-	ctx, cancel := context.WithTimeout(q.R.Context(), markReadTimeout)
+	ctx, cancel := context.WithTimeout(q.R.Context(), markNoticeReadTimeout)
 	defer cancel()
 	marked := map[ident.BoxID]bool{}
 	for _, s := range spacesPendingEviction(r, q.User.LoginName) {
 		for _, g := range s.Evictions {
-			if s.Owner != q.User.Account || g.NoticeRead || g.Until.IsZero() || marked[g.Box] {
+			if s.Owner != q.User.Account || g.NoticeRead || g.EarliestDeadline.IsZero() || marked[g.Box] {
 				continue
 			}
 			marked[g.Box] = true
-			if _, err := p.Node.ProposeCommand(ctx, circlestate.Command{MarkNoticeRead: &circlestate.MarkNoticeRead{Box: g.Box, Account: s.Owner}}); err != nil {
+			if _, err := p.Node.ProposeCommand(ctx, circlestate.Command{MarkEvictionNoticeRead: &circlestate.MarkEvictionNoticeRead{Box: g.Box, Account: s.Owner}}); err != nil {
 				q.Logger.Info("a notice has not begun", "box", g.Box.Short(), "err", err)
 				return
 			}

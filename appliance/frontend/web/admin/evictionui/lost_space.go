@@ -81,7 +81,7 @@ func (p *Pages) handleResetSpace(q *page.Request) error {
 	q.WaitUntilVisible(func(ctx context.Context) bool {
 		r, _ := p.Status.Report(ctx) // on error, the empty report lacks the space
 		current, _ := r.SpaceByName(s.Name)
-		return current.Known
+		return current.ReplicationKnown
 	})
 	q.RedirectFlash("/", page.Flash{Text: q.Translate("going.anew.done")})
 	return nil

@@ -20,16 +20,16 @@ type CardFlasher interface {
 
 var _ CardFlasher = flash.CardWriter{}
 
-// flashState is the state of the background job that flashes one SD card.
-type flashState struct{ GiftID, House, CardDescription string }
+// cardFlashState is the state of the background job that flashes one SD card.
+type cardFlashState struct{ GiftID, House, CardDescription string }
 
-// flashProgress is the template data of the page section that shows the progress of flashing.
-type flashProgress struct {
-	page.JobState[flashState]
+// cardFlashProgress is the template data of the page section that shows the progress of flashing.
+type cardFlashProgress struct {
+	page.JobState[cardFlashState]
 	ErrorText string // why flashing failed; empty if it has not
 }
 
-func (p *Pages) currentFlashProgress(q *page.Request) (progress flashProgress, changed <-chan struct{}) {
+func (p *Pages) currentFlashProgress(q *page.Request) (progress cardFlashProgress, changed <-chan struct{}) {
 	progress.JobState, changed = p.flashJob.Snapshot()
 	if progress.Err != nil {
 		progress.ErrorText = q.Translate("bake." + flashErrorCode(progress.Err))
@@ -75,7 +75,7 @@ func (p *Pages) handleStartFlash(q *page.Request) error {
 		q.Logger.Info("card refused", "onto", f.Get("onto"), "err", err)
 		return rerender("bake.no-card")
 	}
-	started := p.flashJob.Start(q, flashState{q.R.PathValue("id"), g.House, target.Description}, func(ctx context.Context, _ func(func(*flashState))) error {
+	started := p.flashJob.Start(q, cardFlashState{q.R.PathValue("id"), g.House, target.Description}, func(ctx context.Context, _ func(func(*cardFlashState))) error {
 		err := p.Flasher.WriteCard(ctx, target, g.Seed)
 		if err != nil {
 			q.Logger.Warn("bake card", "onto", target.Path, "err", err)

@@ -45,12 +45,12 @@ type TicketLister interface {
 
 // Pages serves the gift pages.
 type Pages struct {
-	Preparer      GiftPreparer
-	Tickets       TicketLister
-	Flasher       CardFlasher                   // nil if this box cannot flash SD cards
-	DescribeImage func(*i18n.Translator) string // describes the image that the new box needs; empty for any
+	Preparer              GiftPreparer
+	Tickets               TicketLister
+	Flasher               CardFlasher                   // nil if this box cannot flash SD cards
+	DescribeRequiredImage func(*i18n.Translator) string // describes the system image that the new box needs; returns "" if any will do
 
-	flashJob page.Job[flashState]
+	flashJob page.Job[cardFlashState]
 }
 
 // Routes returns the handlers that require a logged-in user, keyed by route pattern.
@@ -67,9 +67,9 @@ func (p *Pages) Routes() map[string]page.Handler {
 	}
 }
 
-// giftTTL is how long the settings of a gift can be downloaded. The time is limited because the
+// giftDownloadTTL is how long the settings of a gift can be downloaded. The time is limited because the
 // settings contain a secret.
-const giftTTL = time.Hour
+const giftDownloadTTL = time.Hour
 
 // giftFormBody is the template data of the page that creates a gift.
 type giftFormBody struct {
@@ -139,7 +139,7 @@ func (p *Pages) handleCreateGift(q *page.Request) error {
 		return err
 	}
 	gift.Recipient = f.Get("invitee")
-	q.Redirect("/invite/gift/" + q.Flashes.Put(q.User.Account, gift, giftTTL))
+	q.Redirect("/invite/gift/" + q.Flashes.Put(q.User.Account, gift, giftDownloadTTL))
 	return nil
 }
 
@@ -156,7 +156,7 @@ func recipientLogin(input string) string {
 func (p *Pages) buildGiftPackage(q *page.Request, opts circle.GiftOptions, prepared circle.PreparedGift) (giftPackage, error) {
 	card := giftcard.Card{
 		House: opts.Location.House, Circle: q.LocalBoxNames().Circle, Giver: p.giverName(q), ClaimCode: prepared.ClaimCode, Expires: prepared.Expires, PreApproved: opts.PreApproved,
-		HotspotName: prepared.Seed.HotspotSSID(), HotspotPassword: string(prepared.Seed.HotspotPassword),
+		HotspotName: prepared.FirstBootSettings.HotspotSSID(), HotspotPassword: string(prepared.FirstBootSettings.HotspotPassword),
 	}
 	if len(opts.Wifi) > 0 {
 		card.WifiName = opts.Wifi[0].SSID
@@ -164,7 +164,7 @@ func (p *Pages) buildGiftPackage(q *page.Request, opts circle.GiftOptions, prepa
 	cardHTML, err := giftcard.RenderHTML(card, q.Translator)
 	return giftPackage{
 		House: opts.Location.House, ClaimCode: prepared.ClaimCode, Expires: q.Translator.FormatDate(prepared.Expires), TicketID: prepared.TicketID, PreApproved: opts.PreApproved,
-		SettingsFile: seed.EncodeTOML(prepared.Seed), GiftCardHTML: cardHTML, Seed: prepared.Seed,
+		SettingsFile: seed.EncodeTOML(prepared.FirstBootSettings), GiftCardHTML: cardHTML, Seed: prepared.FirstBootSettings,
 	}, err
 }
 
@@ -197,12 +197,12 @@ func loadGift(q *page.Request) (giftPackage, bool) {
 // giftDownloadBody is the template data of the page from which a gift is downloaded.
 type giftDownloadBody struct {
 	giftPackage
-	ID            string
-	ManifestError string // error in the uploaded Raspberry Pi Imager manifest
-	RequiredImage string
-	SDCards       []flash.Target
-	Flash         flashProgress
-	SDCardError   string // error concerning the selected SD card
+	ID                string
+	ManifestError     string // error in the uploaded Raspberry Pi Imager manifest
+	RequiredImageText string
+	SDCards           []flash.Target
+	FlashProgress     cardFlashProgress
+	SDCardError       string // error concerning the selected SD card
 }
 
 func (p *Pages) handleGiftDownloadPage(q *page.Request) error { return p.renderGiftDownloadPage(q, "") }
@@ -218,16 +218,16 @@ func (p *Pages) renderGiftDownloadPage(q *page.Request, manifestErr string) erro
 // buildGiftDownloadPage returns the download page of a gift. It adds the required image to b and,
 // if this box can flash SD cards, the available cards and the progress of flashing.
 func (p *Pages) buildGiftDownloadPage(q *page.Request, b giftDownloadBody) page.Page {
-	b.RequiredImage = p.DescribeImage(q.Translator)
+	b.RequiredImageText = p.DescribeRequiredImage(q.Translator)
 	if p.Flasher != nil && q.IsKeeperOfThisBox() {
 		for _, c := range p.Flasher.ListCards() {
-			if c.LooksLikeCard {
+			if c.LooksLikeSDCard {
 				b.SDCards = append(b.SDCards, c)
 			}
 		}
-		b.Flash, _ = p.currentFlashProgress(q)
+		b.FlashProgress, _ = p.currentFlashProgress(q)
 	}
-	return page.Page{Title: q.Translate("present.title", "house", b.House), ActiveTab: "circle", Body: b, AutoUpdates: b.Flash.Running}
+	return page.Page{Title: q.Translate("present.title", "house", b.House), ActiveTab: "circle", Body: b, AutoUpdates: b.FlashProgress.Running}
 }
 
 // handleSettingsFile sends the settings file for the SD card of the new box.
@@ -253,8 +253,8 @@ func (p *Pages) handleGiftCard(q *page.Request) error {
 	return nil
 }
 
-// maxManifestSize is the maximum size of a release's Raspberry Pi Imager manifest, in bytes.
-const maxManifestSize = 64 << 10
+// maxImagerManifestBytes is the maximum size of a release's Raspberry Pi Imager manifest, in bytes.
+const maxImagerManifestBytes = 64 << 10
 
 // handleImagerManifest adds the house name to an uploaded manifest and sends the result. The
 // manifest is the file of a release through which Raspberry Pi Imager finds the image.
@@ -263,7 +263,7 @@ func (p *Pages) handleImagerManifest(q *page.Request) error {
 	if !ok {
 		return nil
 	}
-	q.R.Body = http.MaxBytesReader(q.W, q.R.Body, maxManifestSize+page.MaxFormBytes)
+	q.R.Body = http.MaxBytesReader(q.W, q.R.Body, maxImagerManifestBytes+page.MaxFormBytes)
 	file, _, err := q.R.FormFile("manifest")
 	if err != nil {
 		return p.renderGiftDownloadPage(q, q.Translate("need.files"))

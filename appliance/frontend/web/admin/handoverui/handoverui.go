@@ -103,7 +103,7 @@ func (p *Pages) ActionCards(q *page.Request) (list []ActionCard) {
 			list = append(list, transferCard(q, m))
 		}
 	}
-	for _, o := range s.RecentOutcomes {
+	for _, o := range s.RecentInheritanceOutcomes {
 		if (isKeeper || o.To.ID == me || o.From.ID == me) && (o.By.ID != me || o.By == o.From) {
 			c := ActionCard{Key: "inheritance " + string(o.From.ID) + " " + o.At.UTC().String(), Path: "/keepers", Button: q.Translate("torch.look")}
 			c.Head, c.Text = o.Describe(q.Translator, me)
@@ -119,7 +119,7 @@ func transferCard(q *page.Request, m handover.PendingTransfer) ActionCard {
 	if m.NeedsSignatureFrom(me) {
 		c.Button = q.Translate("deed.answer")
 	}
-	if !m.Due.IsZero() {
+	if !m.InheritanceDueAt.IsZero() {
 		c.Key += " waits" // a new key shows the card again to those who saw the request
 	}
 	return c
@@ -166,7 +166,7 @@ func newKeeperRow(q *page.Request, k handover.Keeper) keeperRow {
 	row := keeperRow{Name: k.Name, Boxes: handover.FormatBoxes(q.Translator, k.Boxes), KeyStatusText: k.DescribeKeyStatus(q.Translator), IsCurrentUser: k.ID == q.User.Account, NeedsRekey: k.KeyStatus.Step != handover.StepKeyValid}
 	for _, b := range k.Boxes {
 		switch box := "?box=" + url.QueryEscape(string(b.ID)); {
-		case b.UnclaimedGift:
+		case b.IsUnclaimedGift:
 		case row.IsCurrentUser && len(k.Boxes) == 1:
 			row.Links = append(row.Links, actionLink{"/keepers/hand" + box, q.Translate("torch.hand")})
 		case row.IsCurrentUser:

@@ -8,13 +8,13 @@ import (
 	"redhen/provision/ident"
 )
 
-// offerBody is the template data of the page on which a keeper chooses the next keeper of a box.
-type offerBody struct {
+// boxOfferBody is the template data of the page on which a keeper chooses the next keeper of a box.
+type boxOfferBody struct {
 	signingBlocker
-	Box         handover.Box
-	BoxLocation string
-	IsLastBox   bool // the user keeps no other box
-	Candidates  []handover.User
+	Box              handover.Box
+	BoxLocation      string
+	IsLastBox        bool // the user keeps no other box
+	CandidateKeepers []handover.User
 }
 
 func (p *Pages) renderOfferForm(q *page.Request, f *page.Form) error {
@@ -35,8 +35,8 @@ func (p *Pages) renderOfferForm(q *page.Request, f *page.Form) error {
 		}
 	}
 	k, _ := s.FindKeeper(me)
-	body := offerBody{signingBlocker: p.findSigningBlocker(q, s, handover.KindHandover), Box: b, BoxLocation: q.Translator.FormatPlace(b.Name, b.House), IsLastBox: len(k.Boxes) == 1}
-	body.Candidates = slices.DeleteFunc(s.Users, func(p handover.User) bool { return p.ID == me })
+	body := boxOfferBody{signingBlocker: p.findSigningBlocker(q, s, handover.KindHandover), Box: b, BoxLocation: q.Translator.FormatBoxAndHouse(b.Name, b.House), IsLastBox: len(k.Boxes) == 1}
+	body.CandidateKeepers = slices.DeleteFunc(s.Users, func(p handover.User) bool { return p.ID == me })
 	return q.Render("keepers-hand", page.Page{Title: q.Translate("torch.hand"), ActiveTab: "me", Form: f, Body: body})
 }
 
@@ -56,7 +56,8 @@ func (p *Pages) handleOfferBox(q *page.Request, f *page.Form, s handover.State) 
 	return nil
 }
 
-// inheritBody is the template data of the page on which a user claims to be the heir of a keeper.
+// inheritBody is the template data of the page on which a user claims a box as the heir of its
+// keeper.
 type inheritBody struct {
 	signingBlocker
 	Box                  handover.Box

@@ -10,11 +10,11 @@ import (
 
 // rekeyBody is the template data of the page that tells a keeper how to get a new signing key.
 type rekeyBody struct {
-	NextStep           string // what the keeper must do next
-	ConfirmationText   string // says who confirms the request afterwards
+	NextStepText       string // what the keeper must do next
+	ConfirmationText   string // says who confirms the rekey request afterwards
 	Login              string
-	ShowForm           bool   // the request can be made at this box
-	NeedsCode          bool   // the request needs the box's presence code
+	ShowForm           bool   // the rekey request can be made at this box
+	NeedsPresenceCode  bool   // the rekey request needs the box's presence code
 	CodeInTerminal     bool   // a command prints the presence code
 	NeedsPasswordReset bool   // the keeper must reset the password at the box
 	AlternativeHeading string // heading for the password reset, if that is only an alternative
@@ -25,16 +25,16 @@ type rekeyBody struct {
 // describeNextRekeyStep says what a keeper must do next to get a new signing key.
 func describeNextRekeyStep(q *page.Request, s handover.State, k handover.Keeper) string {
 	w := k.KeyStatus
-	own := slices.DeleteFunc(slices.Clone(k.Boxes), func(b handover.Box) bool { return b.UnclaimedGift })
-	args := []any{"place", handover.FormatBoxes(q.Translator, own), "helper", w.Helper.Name, "n", len(w.Witnesses), "names", handover.FormatUserNames(q.Translator, w.Witnesses)}
+	own := slices.DeleteFunc(slices.Clone(k.Boxes), func(b handover.Box) bool { return b.IsUnclaimedGift })
+	args := []any{"place", handover.FormatBoxes(q.Translator, own), "helper", w.PasswordResetHelper.Name, "n", len(w.ConfirmingKeepers), "names", handover.FormatUserNames(q.Translator, w.ConfirmingKeepers)}
 	switch {
 	case w.Step == handover.StepUpdateBoxes:
 		return q.Translate("torch.next.update") + " " + s.DescribeOutdatedBoxes(q.Translator)
-	case w.Step == handover.StepResetPasswordAgain && w.Helper.ID != "":
+	case w.Step == handover.StepResetPasswordAgain && w.PasswordResetHelper.ID != "":
 		return q.Translate("torch.next.helped", args...)
 	case w.Step == handover.StepResetPasswordAgain:
 		return q.Translate("torch.next.unknown", args...)
-	case w.Step == handover.StepAwaitConfirmation && w.NoWitnessCanSign:
+	case w.Step == handover.StepAwaitConfirmation && w.NoKeeperCanConfirm:
 		return q.Translate("torch.waits.wordless")
 	case w.Step == handover.StepAwaitConfirmation:
 		return q.Translate("torch.next.waits", args...)
@@ -71,18 +71,18 @@ func (p *Pages) renderRekeyPage(q *page.Request, f *page.Form) error {
 		q.Redirect("/keepers")
 		return nil
 	}
-	body := rekeyBody{NextStep: describeNextRekeyStep(q, s, k), Login: k.Login, NeedsCode: w.Step == handover.StepProvePresence, NeedsPasswordReset: w.Step == handover.StepResetPasswordAgain, HasOtherKeepers: len(s.Keepers) > 1}
+	body := rekeyBody{NextStepText: describeNextRekeyStep(q, s, k), Login: k.Login, NeedsPresenceCode: w.Step == handover.StepProvePresence, NeedsPasswordReset: w.Step == handover.StepResetPasswordAgain, HasOtherKeepers: len(s.Keepers) > 1}
 	canRequest := w.Step == handover.StepProvePresence || w.Step == handover.StepRequestRekey
 	body.ShowForm = canRequest && isKeeperOfThisBox(q, s)
-	if canRequest && len(w.Witnesses) > 0 {
-		body.ConfirmationText = q.Translate("torch.word.then", "n", len(w.Witnesses), "names", handover.FormatUserNames(q.Translator, w.Witnesses))
+	if canRequest && len(w.ConfirmingKeepers) > 0 {
+		body.ConfirmationText = q.Translate("torch.word.then", "n", len(w.ConfirmingKeepers), "names", handover.FormatUserNames(q.Translator, w.ConfirmingKeepers))
 	}
 	switch {
-	case body.NeedsCode && body.ShowForm && p.CodeInTerminal:
-		body.CodeInTerminal, body.NextStep, body.AlternativeHeading = true, q.Translate("torch.next.terminal"), q.Translate("torch.word.other")
+	case body.NeedsPresenceCode && body.ShowForm && p.CodeInTerminal:
+		body.CodeInTerminal, body.NextStepText, body.AlternativeHeading = true, q.Translate("torch.next.terminal"), q.Translate("torch.word.other")
 	case w.Step == handover.StepProvePresence:
 		body.AlternativeHeading = q.Translate("torch.word.blind")
-	case w.Step == handover.StepAwaitConfirmation && w.Helper.ID != "":
+	case w.Step == handover.StepAwaitConfirmation && w.PasswordResetHelper.ID != "":
 		body.AlternativeHeading = q.Translate("torch.word.nobody")
 	}
 	for _, m := range s.Transfers {

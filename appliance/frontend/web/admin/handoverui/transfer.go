@@ -5,8 +5,8 @@ import (
 	"redhen/appliance/frontend/page"
 )
 
-// transferBody is the template data of the page for a pending transfer, including the actions that
-// the current user can take.
+// transferBody is the template data of the page for a pending transfer of a box or a keeper's key,
+// including the actions that the current user can take.
 type transferBody struct {
 	signingBlocker
 	ID, Heading, ProgressText, SignedBy string
@@ -25,13 +25,13 @@ func (p *Pages) renderTransfer(q *page.Request, f *page.Form) error {
 		return nil
 	}
 	me := q.User.Account
-	body := transferBody{ID: m.ID, Heading: m.Heading(q.Translator, me), ProgressText: m.DescribeProgress(q.Translator, me, q.Now()), SignedBy: handover.FormatUserNames(q.Translator, m.Signed)}
+	body := transferBody{ID: m.ID, Heading: m.Heading(q.Translator, me), ProgressText: m.DescribeProgress(q.Translator, me, q.Now()), SignedBy: handover.FormatUserNames(q.Translator, m.SignedBy)}
 	switch {
 	case m.NeedsSignatureFrom(me):
 		body.signingBlocker = p.findSigningBlocker(q, s, m.Kind)
 		body.Warnings, body.SignLabel = signingPrompt(q, m)
 		body.CancelLabel = q.Translate("torch.say-no")
-	case m.Helper.ID == me:
+	case m.PasswordResetHelper.ID == me:
 		body.Warnings = []string{q.Translate("torch.no.helper", "name", m.To.Name)}
 	case s.IsInvolved(m, me):
 		body.CancelLabel = q.Translate("torch.take-back")
@@ -42,7 +42,7 @@ func (p *Pages) renderTransfer(q *page.Request, f *page.Form) error {
 // signingPrompt returns what the current user should know before signing a transfer, and the label
 // of the button that signs it.
 func signingPrompt(q *page.Request, m handover.PendingTransfer) (warnings []string, signLabel string) {
-	args := []any{"from", m.From.Name, "to", m.To.Name, "helper", m.Helper.Name}
+	args := []any{"from", m.From.Name, "to", m.To.Name, "helper", m.PasswordResetHelper.Name}
 	switch {
 	case m.To.ID == q.User.Account:
 		return []string{q.Translate("torch.ask.take"), q.Translate("torch.ask.take.files")}, q.Translate("torch.yes.take")
@@ -52,7 +52,7 @@ func signingPrompt(q *page.Request, m handover.PendingTransfer) (warnings []stri
 		return []string{q.Translate("torch.ask.inherit", args...), q.Translate("torch.ask.inherit.then", args...)}, q.Translate("torch.yes.inherit")
 	}
 	how := q.Translate("torch.ask.regain.box", args...)
-	if m.Helper.ID != "" {
+	if m.PasswordResetHelper.ID != "" {
 		how = q.Translate("torch.ask.regain.helped", args...)
 	}
 	return []string{q.Translate("torch.ask.regain", args...), how}, q.Translate("torch.yes.regain", args...)

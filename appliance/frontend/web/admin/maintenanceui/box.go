@@ -23,22 +23,22 @@ import (
 // maintenanceBody is the template data of the page on which a keeper maintains a box.
 type maintenanceBody struct {
 	page.BoxNames
-	FailedForm          string // topic of the form that has an error
-	CorruptJournalsText string // describes the corrupt journals; empty if there are none
-	Scrub               scrubProgress
-	Release             string         // the running release; empty if this box does not update itself
-	UpdateFileName      string         // name of the update file for this kind of box
-	ReleasePinned       bool           // the box does not install updates from other boxes
-	PostponedUntil      string         // date until which updates are postponed; empty if they are not
-	OutdatedBoxFaults   []status.Fault // the boxes that keep the circle from using new features
-	PublicDHT           status.DiscoveryStatus
-	CircleKey           string // the circle's key, which a rented relay must allow
-	RentedRelays        string // the rented relays in use, one per line
-	DiskMove            diskMoveProgress
-	Retiring            bool   // the box is leaving the circle
-	IsOnlyBox           bool   // no other box would have this box's files
-	RetireWarning       string // says whose files only one house would have without this box
-	NearbyBoxes         []status.BoxFacts
+	FailedForm            string // topic of the form that has an error
+	CorruptJournalsText   string // describes the corrupt journals; empty if there are none
+	Scrub                 scrubProgress
+	RunningRelease        string         // the running release; empty if this box does not update itself
+	UpdateFileName        string         // name of the update file for this kind of box
+	ReleasePinned         bool           // the box does not install updates from other boxes
+	UpdatesPostponedUntil string         // date until which updates are postponed; empty if they are not
+	OutdatedBoxFaults     []status.Fault // the boxes that keep the circle from using new features
+	PublicDHT             status.DiscoveryStatus
+	CircleKey             string // the circle's key, which a rented relay must allow
+	RentedRelays          string // the rented relays in use, one per line
+	DiskMove              diskMoveProgress
+	IsRetiring            bool   // the box is leaving the circle
+	IsOnlyBox             bool   // no other box would have this box's files
+	RetireWarning         string // says whose files only one house would have without this box
+	NearbyBoxes           []status.BoxFacts
 }
 
 // scrubProgress is the template data of the page section about scrubbing.
@@ -77,9 +77,9 @@ func (p *Pages) renderMaintenancePage(q *page.Request, f *page.Form, failedForm 
 		}
 	}
 	if p.Updater != nil {
-		body.Release, body.UpdateFileName = p.Updater.Running().Release, p.Updater.Running().Board.ReleaseFileName(".update")
+		body.RunningRelease, body.UpdateFileName = p.Updater.RunningRelease().Release, p.Updater.RunningRelease().Board.ReleaseFileName(".update")
 		if until := p.Updater.PostponedUntil(); until.After(q.Now()) {
-			body.PostponedUntil = q.Translator.FormatDate(until.In(q.Now().Location()))
+			body.UpdatesPostponedUntil = q.Translator.FormatDate(until.In(q.Now().Location()))
 		}
 		settings, err := p.BoxSettings.BoxSettings()
 		if err != nil {
@@ -87,11 +87,11 @@ func (p *Pages) renderMaintenancePage(q *page.Request, f *page.Form, failedForm 
 		}
 		body.ReleasePinned = settings.NoAutoUpdate
 	}
-	if body.NearbyBoxes, err = p.NearbyBoxes.UnconfirmedNeighbours(q.R.Context()); err != nil {
+	if body.NearbyBoxes, err = p.NearbyBoxes.SuspectedSameHouseBoxes(q.R.Context()); err != nil {
 		return err
 	}
 	progress, _ := p.retireJob.Snapshot()
-	body.Retiring, body.IsOnlyBox = progress.Running, p.Retirer.IsOnlyMember()
+	body.IsRetiring, body.IsOnlyBox = progress.Running, p.Retirer.IsOnlyMember()
 	body.DiskMove, _ = p.currentDiskMoveProgress(q)
 	return q.Render("care", page.Page{Title: q.Translate("care.title"), ActiveTab: "me", Form: f, Body: body, AutoUpdates: body.Scrub.Running || body.DiskMove.Running})
 }
@@ -216,9 +216,9 @@ func formatRentedRelays(relays []addrbook.RentedRelay) string {
 	return strings.Join(lines, "\n")
 }
 
-// handleConfirmOtherHouse records that a box which appears to be in this house is actually in
+// handleConfirmNearbyBoxIsElsewhere records that a box which appears to be in this house is actually in
 // another one.
-func (p *Pages) handleConfirmOtherHouse(q *page.Request) error {
+func (p *Pages) handleConfirmNearbyBoxIsElsewhere(q *page.Request) error {
 	if !q.IsKeeperOfThisBox() {
 		return q.RenderNotYourBox()
 	}
@@ -226,7 +226,7 @@ func (p *Pages) handleConfirmOtherHouse(q *page.Request) error {
 	if err != nil {
 		return err
 	}
-	near, err := p.NearbyBoxes.UnconfirmedNeighbours(q.R.Context())
+	near, err := p.NearbyBoxes.SuspectedSameHouseBoxes(q.R.Context())
 	if err != nil {
 		return err
 	}
@@ -247,8 +247,8 @@ func (p *Pages) handleConfirmOtherHouse(q *page.Request) error {
 	return nil
 }
 
-// updateTimeout limits the time to receive an update and write it.
-const updateTimeout = 30 * time.Minute
+// updateInstallTimeout limits the time to receive an update and write it.
+const updateInstallTimeout = 30 * time.Minute
 
 // handleUploadUpdate installs an uploaded update. The box restarts once the update is in place.
 func (p *Pages) handleUploadUpdate(q *page.Request) error {
@@ -264,7 +264,7 @@ func (p *Pages) handleUploadUpdate(q *page.Request) error {
 	if err != nil {
 		return rerender(q.Translate("need.files"))
 	}
-	ctx, cancel := context.WithTimeout(q.R.Context(), updateTimeout)
+	ctx, cancel := context.WithTimeout(q.R.Context(), updateInstallTimeout)
 	defer cancel()
 	release, err := p.Updater.Install(ctx, part)
 	if err != nil {
@@ -288,7 +288,7 @@ func (p *Pages) handleFetchUpdate(q *page.Request) error {
 	if !f.Require("update-from") {
 		return p.renderMaintenancePage(q, f, "update-from")
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(q.R.Context()), updateTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(q.R.Context()), updateInstallTimeout)
 	defer cancel()
 	release, err := p.Updater.InstallFromURL(ctx, f.Get("update-from"))
 	if err != nil {
@@ -299,8 +299,8 @@ func (p *Pages) handleFetchUpdate(q *page.Request) error {
 	return p.renderUpdateInstalled(q, release)
 }
 
-// postponeDuration is how long the "later" choice postpones updates.
-const postponeDuration = 7 * 24 * time.Hour
+// updatePostponeDuration is how long the "later" choice postpones updates.
+const updatePostponeDuration = 7 * 24 * time.Hour
 
 // handleSetUpdatePolicy sets whether the box installs the releases that other boxes have, postpones
 // them, or stays on its current release.
@@ -316,7 +316,7 @@ func (p *Pages) handleSetUpdatePolicy(q *page.Request) error {
 	until, pinned := time.Time{}, false
 	switch choice {
 	case "later":
-		until = q.Now().Add(postponeDuration)
+		until = q.Now().Add(updatePostponeDuration)
 	case "never":
 		pinned = true
 	default:
@@ -335,7 +335,7 @@ func (p *Pages) handleSetUpdatePolicy(q *page.Request) error {
 
 // updateFilePart returns the first file in the "update" field of a multipart request.
 func updateFilePart(q *page.Request) (*multipart.Part, error) {
-	q.R.Body = http.MaxBytesReader(q.W, q.R.Body, update.MaxFileSize+page.MaxFormBytes)
+	q.R.Body = http.MaxBytesReader(q.W, q.R.Body, update.MaxUpdateFileSize+page.MaxFormBytes)
 	mr, err := q.R.MultipartReader()
 	if err != nil {
 		return nil, err
@@ -360,7 +360,7 @@ type retireState struct {
 // retireBody is the template data of the page of a box that is leaving its circle or has left.
 type retireBody struct {
 	page.JobState[retireState]
-	Box       string
+	BoxName   string
 	ErrorText string // why the box could not retire
 
 	Form      *page.Form // the factory reset form
@@ -369,7 +369,7 @@ type retireBody struct {
 
 func (p *Pages) currentRetireBody(q *page.Request) (b retireBody, changed <-chan struct{}) {
 	b.JobState, changed = p.retireJob.Snapshot()
-	if b.Box = q.LocalBoxNames().Box; b.Err != nil {
+	if b.BoxName = q.LocalBoxNames().Box; b.Err != nil {
 		b.ErrorText = q.ErrorMessage(b.Err)
 		if errors.Is(b.Err, context.Canceled) {
 			b.ErrorText = q.Translate("retire.stopped")

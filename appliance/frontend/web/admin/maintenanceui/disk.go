@@ -13,8 +13,8 @@ import (
 // diskMoveProgress is the template data of the page section about moving the data to another disk.
 type diskMoveProgress struct {
 	page.JobState[string]
-	AvailableDisks []datadisk.Candidate
-	ErrorText      string // why the move failed
+	AvailableDisks []datadisk.CandidateDisk
+	ErrorText      string // why moving the data to the disk failed
 }
 
 func (p *Pages) currentDiskMoveProgress(q *page.Request) (progress diskMoveProgress, changed <-chan struct{}) {
@@ -23,7 +23,7 @@ func (p *Pages) currentDiskMoveProgress(q *page.Request) (progress diskMoveProgr
 	}
 	progress.JobState, changed = p.diskMoveJob.Snapshot()
 	if !progress.Started || progress.Err != nil {
-		progress.AvailableDisks = p.Disks.Candidates()
+		progress.AvailableDisks = p.Disks.CandidateDisks()
 	}
 	if r, ok := errors.AsType[*flash.RefusedError](progress.Err); ok && r.Code != "" {
 		progress.ErrorText = q.Translate("disk.wrong."+r.Code, r.Details...)
@@ -47,7 +47,7 @@ func (p *Pages) handleStartDiskMove(q *page.Request) error {
 	if !f.Require("disk-name") {
 		return rerender(f)
 	}
-	matches := slices.DeleteFunc(slices.Clone(p.Disks.Candidates()), func(t datadisk.Candidate) bool { return !t.MatchesName(f.Get("disk-name")) })
+	matches := slices.DeleteFunc(slices.Clone(p.Disks.CandidateDisks()), func(t datadisk.CandidateDisk) bool { return !t.MatchesName(f.Get("disk-name")) })
 	switch len(matches) {
 	case 0:
 		f.AddError("disk-name", "disk.name")

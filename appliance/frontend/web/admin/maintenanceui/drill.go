@@ -11,14 +11,14 @@ import (
 
 // drillState is the state of a running or finished drill.
 type drillState struct {
-	House  string
-	Stage  string
-	Proofs []drill.ProbeResult
-	Report *drill.Report
+	House        string
+	Stage        string
+	ProbeResults []drill.ProbeResult
+	Report       *drill.Report
 }
 
-// StepIndex returns the step that the drill has reached: 0 while the house is being asked, 1 while
-// it is offline, and 2 when it is back.
+// StepIndex returns the step that the drill has reached: 0 while the selected house is being asked
+// to simulate an outage, 1 while it is offline, and 2 when it is back.
 func (d drillState) StepIndex() int {
 	switch {
 	case d.Report != nil || d.Stage == drill.StageRecovered:
@@ -35,7 +35,7 @@ type drillBody struct {
 	LastDrill        *drillSummary
 	IsBoxKeeper      bool // the user is the keeper of this box
 	ConsentsToDrills bool
-	Box              string
+	BoxName          string
 	Progress         drillProgress
 }
 
@@ -49,7 +49,7 @@ type drillProgress struct {
 type drillSummary struct {
 	EndedAt, ResultText string
 	Passed              bool
-	Proofs              []drill.ProbeResult
+	ProbeResults        []drill.ProbeResult
 }
 
 func (p *Pages) handleDrillPage(q *page.Request) error { return p.renderDrillPage(q, q.NewForm()) }
@@ -62,7 +62,7 @@ func (p *Pages) renderDrillPage(q *page.Request, f *page.Form) error {
 	if err != nil {
 		return err
 	}
-	body := drillBody{CandidateHouses: drillCandidates(r), IsBoxKeeper: q.IsKeeperOfThisBox(), ConsentsToDrills: p.ConsentsToDrills(), Box: q.LocalBoxNames().Box}
+	body := drillBody{CandidateHouses: drillCandidates(r), IsBoxKeeper: q.IsKeeperOfThisBox(), ConsentsToDrills: p.ConsentsToDrills(), BoxName: q.LocalBoxNames().Box}
 	body.Progress, _ = p.currentDrillProgress(q)
 	if last, ok := p.Drills.LastReport(); ok && !body.Progress.Started {
 		body.LastDrill = &drillSummary{q.FormatTime(time.UnixMilli(last.EndedAt)), last.Summary(q.Translator), last.Passed(), last.ProbeResults}
@@ -114,7 +114,7 @@ func (p *Pages) handleStartDrill(q *page.Request) error {
 			report(func(d *drillState) {
 				d.Stage = s.Stage
 				if s.ProbeResult != nil {
-					d.Proofs = append(d.Proofs[:len(d.Proofs):len(d.Proofs)], *s.ProbeResult)
+					d.ProbeResults = append(d.ProbeResults[:len(d.ProbeResults):len(d.ProbeResults)], *s.ProbeResult)
 				}
 			})
 		})

@@ -79,9 +79,9 @@ type Authenticator interface {
 
 // NearbyBoxLister finds boxes that appear to be in the same house as this box.
 type NearbyBoxLister interface {
-	// UnconfirmedNeighbours returns the IDs and names of the nearby boxes for which no keeper has
-	// answered the question yet.
-	UnconfirmedNeighbours(ctx context.Context) ([]status.BoxFacts, error)
+	// SuspectedSameHouseBoxes returns the IDs and names of the nearby boxes for which no keeper has
+	// yet said whether they are in the same house as this box.
+	SuspectedSameHouseBoxes(ctx context.Context) ([]status.BoxFacts, error)
 }
 
 // BoxSettingsStore reads and changes the settings that the keeper has chosen for this box.
@@ -94,7 +94,7 @@ type BoxSettingsStore interface {
 // Updater installs signed system updates. The box restarts automatically after an update.
 // [update.Updater] implements the interface.
 type Updater interface {
-	Running() layout.ReleaseInfo
+	RunningRelease() layout.ReleaseInfo
 	OnTrial() (bool, error)
 	Install(ctx context.Context, r io.Reader) (layout.ReleaseInfo, error)
 	InstallFromURL(ctx context.Context, address string) (layout.ReleaseInfo, error)
@@ -107,8 +107,8 @@ type Updater interface {
 // DataDiskSelector lists and selects the disks that could store the data of this box. Selecting a
 // disk takes minutes. The box then restarts automatically and moves its data to the disk.
 type DataDiskSelector interface {
-	Candidates() []datadisk.Candidate
-	FormatAndAssign(ctx context.Context, device, typed string) (datadisk.Candidate, error)
+	CandidateDisks() []datadisk.CandidateDisk
+	FormatAndAssign(ctx context.Context, device, typed string) (datadisk.CandidateDisk, error)
 }
 
 // ExternalPeerConfig configures the use of peers outside the circle: public DHT peers and rented
@@ -134,26 +134,26 @@ var (
 
 // Pages serves the maintenance pages.
 type Pages struct {
-	Drills        DrillRunner
-	Scrubber      Scrubber
-	Retirer       Retirer
-	Updater       Updater          // nil if the box does not install updates
-	Disks         DataDiskSelector // nil if the host computer decides where the data is stored
-	ExternalPeers ExternalPeerConfig
-	NearbyBoxes   NearbyBoxLister
-	BoxSettings   BoxSettingsStore
-	Status        StatusReporter
-	Resetter      FactoryResetter
-	RecordRestore func(context.Context) error // records a restore from an old copy
-	ClaimGuard    ClaimGuard
-	Authenticator Authenticator
+	Drills              DrillRunner
+	Scrubber            Scrubber
+	Retirer             Retirer
+	Updater             Updater          // nil if the box does not install updates
+	Disks               DataDiskSelector // nil if the host computer decides where the data is stored
+	ExternalPeers       ExternalPeerConfig
+	NearbyBoxes         NearbyBoxLister
+	BoxSettings         BoxSettingsStore
+	Status              StatusReporter
+	Resetter            FactoryResetter
+	RecordBackupRestore func(context.Context) error // records that the box was restored from an old backup
+	ClaimGuard          ClaimGuard
+	Authenticator       Authenticator
 	// ConsentsToDrills reports whether this box takes part in drills.
 	ConsentsToDrills func() bool
 
 	drillJob    page.Job[drillState]
 	scrubJob    page.Job[scrub.Status]
 	retireJob   page.Job[retireState]
-	diskMoveJob page.Job[string] // the state is the name of the disk
+	diskMoveJob page.Job[string] // the job's progress value is the name of the disk
 
 	pendingRelease atomic.Pointer[layout.ReleaseInfo] // the release that the box is about to boot, or nil
 }
@@ -166,7 +166,7 @@ func (p *Pages) Routes() map[string]page.Handler {
 		"POST /circle/drill/consent": page.WithCommitTimeout(p.handleSetDrillConsent),
 		"GET /live/drill":            p.handleLiveDrill,
 		"POST /box/unsent":           page.WithCommitTimeout(p.handleDiscardCorruptJournals),
-		"POST /box/restored":         page.WithCommitTimeout(p.handleRecordRestore),
+		"POST /box/restored":         page.WithCommitTimeout(p.handleRecordBackupRestore),
 		"POST /box/scrub":            p.handleStartScrub,
 		"GET /live/scrub":            p.handleLiveScrub,
 		"POST /box/update":           p.handleUploadUpdate,
@@ -175,7 +175,7 @@ func (p *Pages) Routes() map[string]page.Handler {
 		"POST /box/update/when":      page.WithCommitTimeout(p.handleSetUpdatePolicy),
 		"POST /box/strangers":        p.handleSetPublicDHT,
 		"POST /box/relays":           page.WithCommitTimeout(p.handleSetRentedRelays),
-		"POST /box/elsewhere":        page.WithCommitTimeout(p.handleConfirmOtherHouse),
+		"POST /box/elsewhere":        page.WithCommitTimeout(p.handleConfirmNearbyBoxIsElsewhere),
 		"POST /box/disk":             p.handleStartDiskMove,
 		"GET /live/disk":             p.handleLiveDiskMove,
 		"POST /box/retire":           p.handleStartRetire,
@@ -191,12 +191,13 @@ func (p *Pages) PublicRoutes() map[string]page.Handler {
 	return map[string]page.Handler{"GET /box/retire": p.handleRetirePage, "POST /box/anew": p.handleFactoryReset}
 }
 
-// handleRecordRestore records the keeper's statement that this box was restored from an old copy.
-func (p *Pages) handleRecordRestore(q *page.Request) error {
+// handleRecordBackupRestore records the keeper's statement that this box was restored from an old
+// backup.
+func (p *Pages) handleRecordBackupRestore(q *page.Request) error {
 	if !q.IsKeeperOfThisBox() {
 		return q.RenderNotYourBox()
 	}
-	if err := p.RecordRestore(q.R.Context()); err != nil {
+	if err := p.RecordBackupRestore(q.R.Context()); err != nil {
 		return err
 	}
 	q.RedirectFlash("/box/care", page.Flash{Text: q.Translate("restored.done")})

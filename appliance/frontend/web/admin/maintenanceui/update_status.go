@@ -11,7 +11,7 @@ import (
 type updateStatusBody struct {
 	Number        uint64 // number of the update's release
 	Heading, Text string
-	Finished      bool // the update has been confirmed or rolled back
+	IsFinished    bool // the update has been confirmed or rolled back
 }
 
 // renderUpdateInstalled responds with a page that announces the restart. The page stays open during
@@ -45,7 +45,7 @@ func (p *Pages) handleLiveUpdateStatus(q *page.Request) error {
 // updateStatus returns the status of the release with the given number, which was installed on this
 // box.
 func (p *Pages) updateStatus(q *page.Request, number uint64) (updateStatusBody, error) {
-	running, next := p.Updater.Running(), p.pendingRelease.Load()
+	running, next := p.Updater.RunningRelease(), p.pendingRelease.Load()
 	onTrial, err := p.Updater.OnTrial()
 	switch {
 	case next != nil && next.Number > running.Number:

@@ -130,7 +130,7 @@ func (p *Pages) renderPreview(q *page.Request, f *page.Form) error {
 	if err != nil {
 		return err
 	}
-	return q.Render("marry-brief", page.Page{Title: q.Translate("marry.title"), ActiveTab: "circle", Form: f, Body: mergeProgressBody{Preview: &previewText, TargetCircleName: preview.Name}})
+	return q.Render("marry-brief", page.Page{Title: q.Translate("marry.title"), ActiveTab: "circle", Form: f, Body: mergeProgressBody{Preview: &previewText, TargetCircleName: preview.InvitingCircleName}})
 }
 
 func (p *Pages) handleProposeMerge(q *page.Request) error {
@@ -178,7 +178,7 @@ func (p *Pages) handleDecideApplicant(q *page.Request) error {
 	box, approve := ident.BoxID(f.Get("which")), f.Get("say") == "yes"
 	switch err := p.Coordinator.DecideApplicant(box, approve); {
 	case errors.Is(err, pair.ErrNotPending):
-		q.RedirectFlash("/invite/box", q.JoinResolvedFlash(box))
+		q.RedirectFlash("/invite/box", q.JoinNoLongerPendingFlash(box))
 	case err != nil:
 		q.RedirectFlash("/invite/box", page.Flash{Text: q.ErrorMessage(err), IsError: true})
 	case approve:

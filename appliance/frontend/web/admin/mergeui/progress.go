@@ -18,40 +18,40 @@ import (
 type mergeProgressBody struct {
 	Heading           string
 	StatusLines       []string
-	VerificationWords []pair.VerificationWord // nil once compared, or if another box handles the request
-	LiveURL           string                  // URL for live updates of the fields above
+	VerificationWords []pair.VerificationWord // nil once the keepers have compared them, or if another box handles the merge request
+	LiveUpdateURL     string                  // URL for live updates of the fields above
 	Preview           *circlemerge.PreviewText
 	TargetCircleName  string
 	TargetCircleID    ident.CircleID
 
-	NeedsConsent, CanCancel, Merged, Cancelled bool
+	NeedsConsent, CanCancel, IsMerged, IsCancelled bool
 }
 
 // needsConsentFrom reports whether the merge is waiting for the consent of the given user as a
 // keeper.
 func needsConsentFrom(s circlemerge.Status, user ident.AccountID) bool {
-	return slices.ContainsFunc(s.AwaitingConsent, func(b roster.Box) bool { return b.Keeper == user })
+	return slices.ContainsFunc(s.BoxesAwaitingConsent, func(b roster.Box) bool { return b.Keeper == user })
 }
 
 func (p *Pages) buildProgressBody(q *page.Request) (mergeProgressBody, circlemerge.Status) {
 	s := p.Coordinator.Status()
 	b := mergeProgressBody{
-		TargetCircleName: s.PendingMerge.Preview.Name, TargetCircleID: s.PendingMerge.Preview.Circle, NeedsConsent: needsConsentFrom(s, q.User.Account),
-		Merged: s.Stage == circlemerge.StageMerged, Cancelled: s.Stage == circlemerge.StageCancelled,
-		CanCancel: q.IsKeeper() && s.PendingRejoin == nil && (s.Stage == circlemerge.StageAwaitingApproval || s.Stage == circlemerge.StageAwaitingConsent || s.Stalled),
+		TargetCircleName: s.PendingMerge.Preview.InvitingCircleName, TargetCircleID: s.PendingMerge.Preview.InvitingCircleID, NeedsConsent: needsConsentFrom(s, q.User.Account),
+		IsMerged: s.Stage == circlemerge.StageMerged, IsCancelled: s.Stage == circlemerge.StageCancelled,
+		CanCancel: q.IsKeeper() && s.PendingRejoin == nil && (s.Stage == circlemerge.StageAwaitingApproval || s.Stage == circlemerge.StageAwaitingConsent || s.IsTransferStalled),
 	}
 	b.Heading, b.StatusLines = p.Coordinator.DescribeStatus(q.Translator, s, q.User.Account)
 	if s.Stage == circlemerge.StageAwaitingApproval && q.IsKeeper() {
 		b.VerificationWords = s.VerificationWords
 	}
-	b.LiveURL = "/live" + mergeProgressPath + "?as=" + url.QueryEscape(b.layoutKey())
+	b.LiveUpdateURL = "/live" + mergeProgressPath + "?as=" + url.QueryEscape(b.layoutKey())
 	return b, s
 }
 
 // layoutKey returns a value that changes when the page differs in more than its live section, so
 // that the whole page must be reloaded.
 func (b mergeProgressBody) layoutKey() string {
-	return fmt.Sprint(b.NeedsConsent, b.CanCancel, b.Merged, b.Cancelled, b.Heading == "")
+	return fmt.Sprint(b.NeedsConsent, b.CanCancel, b.IsMerged, b.IsCancelled, b.Heading == "")
 }
 
 func (p *Pages) handleProgressPage(q *page.Request) error {
@@ -75,7 +75,7 @@ func (p *Pages) renderProgressPage(q *page.Request, f *page.Form) error {
 		}
 		b.Preview, previewText.OtherApprovers = &previewText, "" // the status lines already say this
 	}
-	return q.Render("marry-joining", page.Page{Title: q.Translate("marry.title"), ActiveTab: "circle", Form: f, Body: b, AutoUpdates: !b.NeedsConsent && !b.Merged && !b.Cancelled})
+	return q.Render("marry-joining", page.Page{Title: q.Translate("marry.title"), ActiveTab: "circle", Form: f, Body: b, AutoUpdates: !b.NeedsConsent && !b.IsMerged && !b.IsCancelled})
 }
 
 func (p *Pages) handleLiveProgress(q *page.Request) error {

@@ -58,7 +58,7 @@ type quotaBody struct {
 // userQuotaRow is the row of one user on the quota page.
 type userQuotaRow struct {
 	FieldName, Name string
-	UsedSpace       string
+	UsedBytesText   string
 	QuotaGB         string // empty if unlimited
 }
 
@@ -85,7 +85,7 @@ func (p *Pages) renderQuotaPage(q *page.Request, f *page.Form) error {
 		if a.ID == q.User.Account {
 			continue
 		}
-		row := userQuotaRow{FieldName: quotaFieldName(a.ID), Name: names[a.ID], UsedSpace: q.Translator.FormatBytes(r.Quotas.Users[a.ID].Used)}
+		row := userQuotaRow{FieldName: quotaFieldName(a.ID), Name: names[a.ID], UsedBytesText: q.Translator.FormatBytes(r.Quotas.Users[a.ID].Used)}
 		if limit, bounded := settings.AccountQuotas[a.ID]; bounded {
 			row.QuotaGB = circle.FormatGigabytes(limit)
 		}

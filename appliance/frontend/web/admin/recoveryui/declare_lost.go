@@ -15,7 +15,7 @@ import (
 // lost.
 type declareLostBody struct {
 	status.RemovalPreview
-	LostBoxID             string   // not the name, which a new box may share with a former one
+	LostBoxID             string   // an ID, because a new box may have the same name as a former one
 	SignaturesNeeded      int      // number of keepers of other boxes who must sign
 	ReplacementCandidates []string // boxes that can replace the lost one
 	TheftConsequences     string   // the consequences if the box was stolen
@@ -34,9 +34,9 @@ type declareLostBody struct {
 // is false if the box was never a member of the circle, or if it is this box.
 func (p *Pages) buildDeclareLostBody(q *page.Request) (body declareLostBody, r status.Report, ok bool, err error) {
 	box := q.R.FormValue("box")
-	found, err := p.Losses.PreviewLoss(box, false)
+	found, err := p.LossManager.PreviewLoss(box, false)
 	if err != nil {
-		found, err = p.Losses.PreviewLoss(box, true)
+		found, err = p.LossManager.PreviewLoss(box, true)
 	}
 	if err != nil || found.Box.ID == q.BoxID {
 		return body, r, false, nil // no such box; the caller redirects to the list of boxes
@@ -49,7 +49,7 @@ func (p *Pages) buildDeclareLostBody(q *page.Request) (body declareLostBody, r s
 	if body.RemovalPreview, ok = r.PreviewRemoval(q.Translator, found.Box.ID); !ok {
 		body.RemovalPreview, body.IsFormerMember = status.FormerBoxPreview(q.Translator, found.Box.Name, found.House), true
 	}
-	body.TheftConsequences = body.RemovalPreview.ForTheft(q.Translator).DataLoss
+	body.TheftConsequences = body.RemovalPreview.ForTheft(q.Translator).DataLossText
 	if pet, ok := findPetition(r, found.Box.ID); ok {
 		key := "deed.gone.said"
 		if pet.Stolen {
@@ -151,9 +151,9 @@ func (p *Pages) signRemoval(q *page.Request, f *page.Form, box string, stolen bo
 	ctx, by, password, replacement := q.R.Context(), q.User.LoginName, f.Get("password"), f.Get("replacement")
 	switch {
 	case stolen:
-		return p.Losses.DeclareStolen(ctx, box, replacement, by, password)
+		return p.LossManager.DeclareStolen(ctx, box, replacement, by, password)
 	case replacement != "":
-		return p.Losses.ReplaceBox(ctx, box, replacement, by, password)
+		return p.LossManager.ReplaceBox(ctx, box, replacement, by, password)
 	}
-	return p.Losses.DeclareLost(ctx, box, by, password)
+	return p.LossManager.DeclareLost(ctx, box, by, password)
 }

@@ -10,7 +10,7 @@ import (
 // continued alone, and a keeper chooses the side that continues for both.
 type forkBody struct {
 	page.BoxNames
-	Since       string
+	ForkedAt    string
 	ChosenHouse string // a house of the chosen side; empty if none is chosen yet
 	Sides       []forkSide
 }
@@ -18,8 +18,8 @@ type forkBody struct {
 // forkSide is a group of houses that continued together. FormValue is one of those houses, and
 // identifies the side in the form.
 type forkSide struct {
-	FormValue, Houses string
-	IsLocal, Selected bool
+	FormValue, HouseNames string
+	IsLocal, Selected     bool
 }
 
 func (p *Pages) handleForkPage(q *page.Request) error { return p.renderForkPage(q, q.NewForm()) }
@@ -32,8 +32,8 @@ func (p *Pages) renderForkPage(q *page.Request, f *page.Form) error {
 		q.RedirectFlash("/circle", page.Flash{Text: q.Translate("sides.none")})
 		return nil
 	}
-	body := forkBody{BoxNames: q.LocalBoxNames(), Since: q.FormatTime(fork.Since.In(q.Now().Location())), ChosenHouse: fork.ChosenHouse}
-	for i, houses := range [][]string{fork.LocalHouses, fork.RemoteHouses} {
+	body := forkBody{BoxNames: q.LocalBoxNames(), ForkedAt: q.FormatTime(fork.Since.In(q.Now().Location())), ChosenHouse: fork.ChosenHouse}
+	for i, houses := range [][]string{fork.ThisSideHouses, fork.OtherSideHouses} {
 		if len(houses) > 0 {
 			body.Sides = append(body.Sides, forkSide{houses[0], strings.Join(houses, ", "), i == 0, houses[0] == f.Get("house")})
 		}
@@ -54,7 +54,7 @@ func (p *Pages) handleChooseSide(q *page.Request) error {
 	if !f.Require("password") || len(f.Errors) > 0 {
 		return rerender(f)
 	}
-	key, err := p.Losses.KeeperKey(q.R.Context(), q.User.LoginName, f.Get("password"))
+	key, err := p.LossManager.KeeperKey(q.R.Context(), q.User.LoginName, f.Get("password"))
 	if err == nil {
 		err = p.Rejoin.ChooseSide(f.Get("house"), key)
 	}

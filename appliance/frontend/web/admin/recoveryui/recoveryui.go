@@ -27,7 +27,7 @@ var Templates embed.FS
 // who supplies their password. [circle.Circle] implements the interface.
 type LossManager interface {
 	// PreviewLoss looks up a box and the number of keepers who must sign that it is lost.
-	PreviewLoss(box string, stolen bool) (circle.LossPreview, error)
+	PreviewLoss(box string, stolen bool) (circle.DeclareLostPreview, error)
 	// DeclareLost signs that a box is lost, and returns the number of signatures that are still
 	// needed.
 	DeclareLost(ctx context.Context, box, keeper, password string) (remaining int, err error)
@@ -75,9 +75,9 @@ var (
 
 // Pages serves the recovery pages.
 type Pages struct {
-	Losses LossManager
-	Rejoin RejoinManager
-	Status StatusReporter
+	LossManager LossManager
+	Rejoin      RejoinManager
+	Status      StatusReporter
 }
 
 // Routes returns the handlers that require a logged-in user, keyed by route pattern.
@@ -138,7 +138,7 @@ func (p *Pages) handleDecideRejoin(q *page.Request) error {
 	}
 	switch {
 	case errors.Is(err, rejoin.ErrNoSuchRequest):
-		q.RedirectFlash("/circle", q.JoinResolvedFlash(box))
+		q.RedirectFlash("/circle", q.JoinNoLongerPendingFlash(box))
 		return nil
 	case err != nil:
 		return err

@@ -24,7 +24,7 @@ func (p *Pages) handleReplacementPage(q *page.Request) error {
 		}
 		if active := b.Status == roster.StatusActive; body.LostBoxLocation == "" || active {
 			h, _ := r.House(b.House)
-			body.LostBoxLocation, body.StillMember = q.Translator.FormatPlace(b.Name, h.Name), active
+			body.LostBoxLocation, body.StillMember = q.Translator.FormatBoxAndHouse(b.Name, h.Name), active
 		}
 	}
 	report, err := p.Status.Report(q.R.Context())

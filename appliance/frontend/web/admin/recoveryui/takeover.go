@@ -12,7 +12,7 @@ import (
 	"redhen/provision/text/translit"
 )
 
-// takeoverTimeout is how long a page waits for a takeover, which reads the whole log.
+// takeoverTimeout is how long a page waits for a takeover, which reads the whole Raft log.
 const takeoverTimeout = 30 * time.Second
 
 // takeoverBody is the template data of the page that asks which houses are permanently lost.
@@ -52,7 +52,7 @@ func (p *Pages) listOfflineHouses(q *page.Request, f *page.Form) (list []offline
 // returned message says who can.
 func (p *Pages) canTakeOver(q *page.Request) (referral page.Message, ok bool) {
 	referral = page.Message{Title: q.Translate("takeover.ask"), Text: q.Translate("takeover.ask.text", "house", q.LocalBoxNames().House), Link: "/circle", LinkText: q.Translate("back.circle")}
-	substitutes, needed := p.Losses.SubstituteSigners()
+	substitutes, needed := p.LossManager.SubstituteSigners()
 	switch {
 	case !needed:
 		return referral, q.IsKeeperOfThisBox()
@@ -116,7 +116,7 @@ func (p *Pages) handleTakeover(q *page.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := p.Losses.TakeOver(ctx, houses, q.User.LoginName, f.Get("password")); err != nil {
+	if err := p.LossManager.TakeOver(ctx, houses, q.User.LoginName, f.Get("password")); err != nil {
 		return q.RenderFormError(f, err, rerender, "password")
 	}
 	q.WaitUntilVisible(func(ctx context.Context) bool { // the users' spaces recover a moment after the circle state

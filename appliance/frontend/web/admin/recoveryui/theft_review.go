@@ -19,8 +19,9 @@ import (
 // box created or knew.
 const TheftReviewPath = "/circle/review"
 
-// reviewItem is one decision on the review page. All share links of one user form a single item.
-type reviewItem struct {
+// credentialReviewItem is one decision on the page for reviewing credentials after a theft. All
+// share links of one user form a single item.
+type credentialReviewItem struct {
 	FieldName, Text, TimeText string
 	RevokeLabel               string // says what revoking does; empty if that is done elsewhere
 	DeclareLostPath           string // set if the item is a box
@@ -28,22 +29,22 @@ type reviewItem struct {
 }
 
 // reviewItems returns the items that await a keeper's decision, newest first.
-func (p *Pages) reviewItems(q *page.Request) (items []reviewItem) {
-	for _, e := range p.Losses.ExposedCredentials() {
-		if e.Revoked {
+func (p *Pages) reviewItems(q *page.Request) (items []credentialReviewItem) {
+	for _, e := range p.LossManager.ExposedCredentials() {
+		if e.IsRevoked {
 			continue
 		}
 		kind, name := strconv.Itoa(int(e.Ref.Kind)), page.FullName(e.Owner)
-		it := reviewItem{FieldName: fmt.Sprintf("r%s-%s-%x", kind, e.Ref.Account, e.Ref.ID), TimeText: q.FormatTime(time.UnixMilli(e.Time))}
+		it := credentialReviewItem{FieldName: fmt.Sprintf("r%s-%s-%x", kind, e.Ref.Account, e.Ref.ID), TimeText: q.FormatTime(time.UnixMilli(e.CreatedAt))}
 		if e.Ref.Kind == circlestate.CredLink {
 			it.FieldName, it.TimeText = "r"+kind+"-"+string(e.Ref.Account), q.Translate("review.links.hint", "name", name, "when", it.TimeText)
 		}
-		i := slices.IndexFunc(items, func(o reviewItem) bool { return o.FieldName == it.FieldName })
+		i := slices.IndexFunc(items, func(o credentialReviewItem) bool { return o.FieldName == it.FieldName })
 		if i < 0 {
 			i, items = len(items), append(items, it)
 		}
 		items[i].credentials = append(items[i].credentials, e.Ref)
-		items[i].Text = q.Translate("review.item."+kind, "name", name, "login", e.Owner.Name, "title", e.Title, "box", e.StolenBox.Name, "n", len(items[i].credentials))
+		items[i].Text = q.Translate("review.item."+kind, "name", name, "login", e.Owner.LoginName, "title", e.Title, "box", e.StolenBox.Name, "n", len(items[i].credentials))
 		_, isKeeper := q.Circle.Roster().KeeperKey(e.Owner.ID)
 		switch {
 		case e.Ref.Kind == circlestate.CredBox:
@@ -83,7 +84,7 @@ func (p *Pages) handleTheftReview(q *page.Request) error {
 			}
 		}
 	}
-	if err := p.Losses.ReviewExposedCredentials(q.R.Context(), q.User.LoginName, f.Get("password"), decisions); err != nil {
+	if err := p.LossManager.ReviewExposedCredentials(q.R.Context(), q.User.LoginName, f.Get("password"), decisions); err != nil {
 		return q.RenderFormError(f, err, rerender, "password")
 	}
 	q.RedirectFlash(TheftReviewPath, page.Flash{Text: q.Translate("review.done")})
@@ -113,13 +114,13 @@ func (p *Pages) TheftCards(q *page.Request) (list []ActionCard) {
 		return list
 	}
 	house, _ := r.House(last.House)
-	risk := p.Losses.CredentialsAtRisk(q.User.Account, last)
+	risk := p.LossManager.CredentialsAtRisk(q.User.Account, last)
 	if text := p.describeOwnExposure(q, risk); text != "" {
-		head := q.Translate("theft.head", "place", q.Translator.FormatPlace(last.Name, house.Name))
+		head := q.Translate("theft.head", "place", q.Translator.FormatBoxAndHouse(last.Name, house.Name))
 		list = append(list, ActionCard{"theft " + string(last.ID), head, text, "/me", q.Translate("theft.button")})
 	}
-	if risk.Links > 0 {
-		list = append(list, ActionCard{"links " + string(last.ID), q.Translate("theft.links.head"), q.Translate("theft.links", "n", risk.Links), "/links", q.Translate("theft.links.button")})
+	if risk.ExposedShareLinkCount > 0 {
+		list = append(list, ActionCard{"links " + string(last.ID), q.Translate("theft.links.head"), q.Translate("theft.links", "n", risk.ExposedShareLinkCount), "/links", q.Translate("theft.links.button")})
 	}
 	return list
 }
@@ -128,11 +129,11 @@ func (p *Pages) TheftCards(q *page.Request) (list []ActionCard) {
 // should check.
 func (p *Pages) describeOwnExposure(q *page.Request, risk circle.CredentialRisk) string {
 	own := map[circlestate.CredentialKind][]string{}
-	for _, e := range slices.DeleteFunc(p.Losses.ExposedCredentials(), func(e circle.ExposedCredential) bool { return e.Ref.Account != q.User.Account }) {
+	for _, e := range slices.DeleteFunc(p.LossManager.ExposedCredentials(), func(e circle.ExposedCredential) bool { return e.Ref.Account != q.User.Account }) {
 		own[e.Ref.Kind] = append(own[e.Ref.Kind], "“"+e.Title+"”")
 	}
 	var sentences []string
-	if risk.Password && len(own[circlestate.CredPassword]) == 0 {
+	if risk.IsPasswordExposed && len(own[circlestate.CredPassword]) == 0 {
 		sentences = append(sentences, q.Translate("theft.own.password"))
 	}
 	for _, kind := range []circlestate.CredentialKind{circlestate.CredAppPassword, circlestate.CredPassword, circlestate.CredPasskey} {
@@ -140,10 +141,10 @@ func (p *Pages) describeOwnExposure(q *page.Request, risk circle.CredentialRisk)
 			sentences = append(sentences, q.Translate("theft.own."+strconv.Itoa(int(kind)), "n", len(titles), "titles", q.Translator.JoinList(titles)))
 		}
 	}
-	if risk.UnknownOrigin > 0 {
+	if risk.UnknownOriginCount > 0 {
 		sentences = append(sentences, q.Translate("theft.own.unknown"))
 	}
-	if risk.AppPasswords > 0 {
+	if risk.ExposedAppPasswordCount > 0 {
 		sentences = append(sentences, q.Translate("theft.own.digest"))
 	}
 	return strings.Join(sentences, " ")

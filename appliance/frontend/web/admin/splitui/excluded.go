@@ -16,7 +16,7 @@ import (
 )
 
 // newCircleTimeout is how long a page waits for the creation of a new circle, which reads the whole
-// log.
+// Raft log.
 const newCircleTimeout = time.Minute
 
 // excludedBody is the template data of the page of a box that is excluded from its circle. The page
@@ -34,7 +34,7 @@ type excludedBody struct {
 type spaceRow struct{ Title, DownloadURL, LocationText string }
 
 func exclusionHeading(q *page.Request, exclusion *circlesplit.Exclusion) string {
-	if exclusion.Stolen {
+	if exclusion.IsDeclaredStolen {
 		return q.Translate("out.head.stolen")
 	}
 	return q.Translate("out.head", "circle", exclusion.CircleName)
@@ -93,7 +93,7 @@ func (p *Pages) handleNewCirclePage(q *page.Request) error {
 
 func (p *Pages) renderNewCirclePage(q *page.Request, f *page.Form) error {
 	return p.withExclusion(q, true, func(exclusion *circlesplit.Exclusion) error {
-		missing, _, err := p.Splits.DataCoverage(q.R.Context())
+		missing, _, err := p.Splits.MissingAndSoleCopyOwners(q.R.Context())
 		if err != nil {
 			return err
 		}
@@ -101,9 +101,9 @@ func (p *Pages) renderNewCirclePage(q *page.Request, f *page.Form) error {
 		if len(missing) > 0 {
 			body.MissingDataText = q.Translate("own.lacks", "names", circlesplit.FormatUserNames(q.Translator, missing), "houses", exclusion.RemainingBoxes.Translate(q.Translator))
 		}
-		for _, b := range exclusion.Companions {
+		for _, b := range exclusion.CoDepartedBoxes {
 			on := q.R.Method == "GET" || slices.Contains(q.R.Form["with"], string(b.ID))
-			body.CompanionBoxes = append(body.CompanionBoxes, boxCheckbox{ID: b.ID, Location: q.Translator.FormatPlace(b.Box, b.House), Checked: on})
+			body.CompanionBoxes = append(body.CompanionBoxes, boxCheckbox{ID: b.ID, Location: q.Translator.FormatBoxAndHouse(b.Box, b.House), Checked: on})
 		}
 		return q.Render("own", page.Page{Title: q.Translate("out.own"), ActiveTab: "circle", Form: f, Body: body})
 	})
@@ -147,7 +147,7 @@ func (p *Pages) handleFactoryResetPage(q *page.Request) error {
 
 func (p *Pages) renderFactoryResetPage(q *page.Request, f *page.Form) error {
 	return p.withExclusion(q, true, func(*circlesplit.Exclusion) error {
-		_, onlyHere, err := p.Splits.DataCoverage(q.R.Context())
+		_, onlyHere, err := p.Splits.MissingAndSoleCopyOwners(q.R.Context())
 		if err != nil {
 			return err
 		}

@@ -21,7 +21,7 @@ type sideChoiceBody struct {
 }
 
 type sideOption struct {
-	Value         circlestate.StayOption
+	Value         circlestate.SplitSideOption
 	Heading, Text string
 	Selected      bool
 }
@@ -32,11 +32,11 @@ func (p *Pages) handleSideChoicePage(q *page.Request) error {
 
 func (p *Pages) renderSideChoicePage(q *page.Request, f *page.Form) error {
 	s, ok := p.Splits.SplitForUser(q.User.Account)
-	if !ok || len(s.RemoteBoxes) == 0 {
+	if !ok || len(s.OtherSideBoxes) == 0 {
 		q.Redirect("/")
 		return nil
 	}
-	body := sideChoiceBody{UserSplit: s, Login: q.User.LoginName, LocalHousesText: s.LocalBoxes.Translate(q.Translator), RemoteHousesText: s.RemoteBoxes.Translate(q.Translator), DaysUntilRemoval: daysUntilRemoval(s), LeavesThisSide: s.Choice == circlestate.StayOnOtherSide}
+	body := sideChoiceBody{UserSplit: s, Login: q.User.LoginName, LocalHousesText: s.ThisSideBoxes.Translate(q.Translator), RemoteHousesText: s.OtherSideBoxes.Translate(q.Translator), DaysUntilRemoval: daysUntilRemoval(s), LeavesThisSide: s.Choice == circlestate.StayOnOtherSide}
 	houses := []any{"here", body.LocalHousesText, "there", body.RemoteHousesText}
 	chosen := cmp.Or(sideChoiceFromForm(f), s.Choice, circlestate.StayOnBothSides)
 	for _, o := range []sideOption{
@@ -51,9 +51,9 @@ func (p *Pages) renderSideChoicePage(q *page.Request, f *page.Form) error {
 	return q.Render("side", page.Page{Title: q.Translate("side.title"), ActiveTab: "me", Form: f, Body: body})
 }
 
-func sideChoiceFromForm(f *page.Form) circlestate.StayOption {
+func sideChoiceFromForm(f *page.Form) circlestate.SplitSideOption {
 	n, _ := strconv.ParseUint(f.Get("stay"), 10, 8) // a missing or invalid choice is rejected later
-	return circlestate.StayOption(n)
+	return circlestate.SplitSideOption(n)
 }
 
 func (p *Pages) handleChooseSide(q *page.Request) error {
@@ -73,9 +73,9 @@ func (p *Pages) handleChooseSide(q *page.Request) error {
 	n := page.Flash{Text: q.Translate("side.done.both"), Link: sideChoicePath, LinkText: q.Translate("side.change")}
 	switch choice {
 	case circlestate.StayOnThisSide:
-		n.Text, n.Details = q.Translate("side.done", "houses", s.LocalBoxes.Translate(q.Translator)), []string{q.Translate("side.done.tell", "there", s.RemoteBoxes.Translate(q.Translator))}
+		n.Text, n.Details = q.Translate("side.done", "houses", s.ThisSideBoxes.Translate(q.Translator)), []string{q.Translate("side.done.tell", "there", s.OtherSideBoxes.Translate(q.Translator))}
 	case circlestate.StayOnOtherSide:
-		n.Text = q.Translate("side.done", "houses", s.RemoteBoxes.Translate(q.Translator))
+		n.Text = q.Translate("side.done", "houses", s.OtherSideBoxes.Translate(q.Translator))
 	}
 	q.RedirectFlash("/", n)
 	return nil

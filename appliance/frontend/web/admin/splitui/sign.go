@@ -28,18 +28,19 @@ type splitBody struct {
 	BlockedReason                     string
 	SignedByText, SignersText         string
 	NeedsUserSignature, UserHasSigned bool
-	OneSidedData                      oneSidedData
+	FilesOnOneSideOnly                filesOnOneSideOnly
 }
 
-// oneSidedData describes the owners whose files only one side of the split would have.
-type oneSidedData struct {
+// filesOnOneSideOnly describes the owners whose files only one side of the split would have.
+type filesOnOneSideOnly struct {
 	LeavingBoxes   circlesplit.BoxList
 	Lines          []string
 	UncopiedOwners []uncopiedOwner
-	Copying        bool
+	IsCopying      bool
 }
 
-// uncopiedOwner is an owner whose files only one side has, and that are not being copied yet.
+// uncopiedOwner is a user whose files only one side of the split has, and whose files are not being
+// copied to the other side yet.
 type uncopiedOwner struct {
 	ID          ident.AccountID
 	Description string
@@ -68,7 +69,7 @@ func (p *Pages) renderBoxSelection(q *page.Request, f *page.Form) error {
 	var boxes []boxCheckbox
 	for _, b := range r.Members() {
 		h, _ := r.House(b.House)
-		boxes = append(boxes, boxCheckbox{b.ID, q.Translator.FormatPlace(b.Name, h.Name), b.Keeper == q.User.Account, slices.Contains(q.R.Form["box"], string(b.ID))})
+		boxes = append(boxes, boxCheckbox{b.ID, q.Translator.FormatBoxAndHouse(b.Name, h.Name), b.Keeper == q.User.Account, slices.Contains(q.R.Form["box"], string(b.ID))})
 	}
 	collation.Sort(boxes, func(t boxCheckbox) string { return t.Location })
 	return q.Render("part-which", page.Page{Title: q.Translate("part.title"), ActiveTab: "circle", Form: f, Body: boxes})
@@ -84,22 +85,22 @@ func (p *Pages) renderSplitPreview(q *page.Request, f *page.Form) error {
 		return renderFormError(q, f, err, func(f *page.Form) error { return p.renderBoxSelection(q, f) })
 	}
 	body := splitBody{
-		Preview: o, LeavingText: o.Leaving.Translate(q.Translator), StayingText: o.Staying.Translate(q.Translator), SignersText: o.DescribeSigners(q.Translator),
-		NeedsUserSignature: o.NeedsSignatureFrom(q.User.Account), UserHasSigned: o.IsSignedBy(q.User.Account), OneSidedData: newOneSidedData(q, o),
+		Preview: o, LeavingText: o.LeavingBoxes.Translate(q.Translator), StayingText: o.StayingBoxes.Translate(q.Translator), SignersText: o.DescribeSigners(q.Translator),
+		NeedsUserSignature: o.NeedsSignatureFrom(q.User.Account), UserHasSigned: o.IsSignedBy(q.User.Account), FilesOnOneSideOnly: newFilesOnOneSideOnly(q, o),
 	}
 	if refusal, ok := errors.AsType[*circlesplit.RefusedError](o.CheckCanSign(q.Translator)); ok {
 		body.BlockedReason = refusal.Translate(q.Translator)
 	}
 	if o.HasSignatures() {
-		body.SignedByText = q.Translate("part.signed", "names", circlesplit.FormatUserNames(q.Translator, o.Signed))
+		body.SignedByText = q.Translate("part.signed", "names", circlesplit.FormatUserNames(q.Translator, o.SignedBy))
 	}
-	return q.Render("part", page.Page{Title: q.Translate("part.title"), ActiveTab: "circle", Form: f, Body: body, AutoUpdates: body.OneSidedData.Copying})
+	return q.Render("part", page.Page{Title: q.Translate("part.title"), ActiveTab: "circle", Form: f, Body: body, AutoUpdates: body.FilesOnOneSideOnly.IsCopying})
 }
 
-func newOneSidedData(q *page.Request, o circlesplit.Preview) oneSidedData {
-	c := oneSidedData{LeavingBoxes: o.Leaving, Lines: o.DescribeOneSidedData(q.Translator)}
-	for _, h := range slices.Concat(o.OnlyLeaving, o.OnlyStaying) {
-		if c.Copying = c.Copying || h.Copying; !h.Copying {
+func newFilesOnOneSideOnly(q *page.Request, o circlesplit.Preview) filesOnOneSideOnly {
+	c := filesOnOneSideOnly{LeavingBoxes: o.LeavingBoxes, Lines: o.DescribeOneSidedData(q.Translator)}
+	for _, h := range slices.Concat(o.OwnersOnlyOnLeavingSide, o.OwnersOnlyOnStayingSide) {
+		if c.IsCopying = c.IsCopying || h.IsCopyingToOtherSide; !h.IsCopyingToOtherSide {
 			c.UncopiedOwners = append(c.UncopiedOwners, uncopiedOwner{h.ID, i18n.Capitalize(h.Translate(q.Translator))})
 		}
 	}
@@ -119,7 +120,7 @@ func (p *Pages) handleLiveOneSidedData(q *page.Request) error {
 		if err != nil {
 			return "", nil, err
 		}
-		html, err := q.RenderFragment("part", "copies", newOneSidedData(q, o))
+		html, err := q.RenderFragment("part", "copies", newFilesOnOneSideOnly(q, o))
 		return html, nil, err
 	})
 }
@@ -156,11 +157,11 @@ func (p *Pages) handleSignSplit(q *page.Request) error {
 		case result.SignaturesNeeded > 0:
 			q.RedirectFlash("/circle", page.Flash{Text: q.Translate("gone.more", "n", result.SignaturesNeeded)})
 		case !result.Completed:
-			q.RedirectFlash("/circle", page.Flash{Text: q.Translate("part.signed.all", "houses", o.Staying.Translate(q.Translator))})
-		case o.Leaving.Contains(q.BoxID):
+			q.RedirectFlash("/circle", page.Flash{Text: q.Translate("part.signed.all", "houses", o.StayingBoxes.Translate(q.Translator))})
+		case o.LeavingBoxes.Contains(q.BoxID):
 			q.Redirect(ExcludedPagePath)
 		default:
-			q.RedirectFlash("/circle", page.Flash{Text: q.Translate("part.done", "houses", o.Leaving.Translate(q.Translator)), Details: []string{q.Translate("part.done.next")}})
+			q.RedirectFlash("/circle", page.Flash{Text: q.Translate("part.done", "houses", o.LeavingBoxes.Translate(q.Translator)), Details: []string{q.Translate("part.done.next")}})
 		}
 		return nil
 	})

@@ -71,8 +71,8 @@ func (p *Pages) ActionCards(q *page.Request) (list []ActionCard) {
 		return []ActionCard{{"out", exclusionHeading(q, exclusion), q.Translate("out.call.text"), ExcludedPagePath, q.Translate("out.call")}}
 	}
 	for _, o := range p.Splits.PendingSplits() {
-		c := ActionCard{Key: "part " + splitPreviewPath(o), Head: q.Translate("part.call", "houses", o.Leaving.Translate(q.Translator)), Path: splitPreviewPath(o)}
-		c.Text, c.Button = q.Translate("part.signed", "names", circlesplit.FormatUserNames(q.Translator, o.Signed))+" "+o.DescribeSigners(q.Translator), q.Translate("part.call.look")
+		c := ActionCard{Key: "part " + splitPreviewPath(o), Head: q.Translate("part.call", "houses", o.LeavingBoxes.Translate(q.Translator)), Path: splitPreviewPath(o)}
+		c.Text, c.Button = q.Translate("part.signed", "names", circlesplit.FormatUserNames(q.Translator, o.SignedBy))+" "+o.DescribeSigners(q.Translator), q.Translate("part.call.look")
 		if o.NeedsSignatureFrom(q.User.Account) {
 			c.Button = q.Translate("deed.answer")
 		}
@@ -88,29 +88,29 @@ func (p *Pages) ActionCards(q *page.Request) (list []ActionCard) {
 
 func (p *Pages) sideChoiceCard(q *page.Request) (c ActionCard, ok bool) {
 	s, ok := p.Splits.SplitForUser(q.User.Account)
-	otherSide := s.RemoteBoxes.Translate(q.Translator)
+	otherSide := s.OtherSideBoxes.Translate(q.Translator)
 	switch {
-	case !ok || len(s.RemoteBoxes) == 0:
+	case !ok || len(s.OtherSideBoxes) == 0:
 		return c, false
 	case s.Choice == circlestate.StayOnOtherSide:
 		return ActionCard{"leaves", q.Translate("side.leaves", "n", daysUntilRemoval(s)), q.Translate("side.leaves.text", "there", otherSide), sideChoicePath, q.Translate("side.call.undo")}, true
 	case s.Choice != 0 || q.Now().Sub(s.Since) > sideReminderPeriod:
 		return c, false
-	case s.FilesOnlyThere:
+	case s.FilesOnlyOnOtherSide:
 		return ActionCard{"side", q.Translate("side.call", "there", otherSide), q.Translate("side.only-there", "there", otherSide), sideChoicePath, q.Translate("side.call.choose")}, true
-	case s.FilesOnlyHere:
+	case s.FilesOnlyOnThisSide:
 		return ActionCard{"side", q.Translate("side.call", "there", otherSide), q.Translate("side.only-here", "there", otherSide), sideChoicePath, q.Translate("side.call.choose")}, true
 	}
 	return ActionCard{"side", q.Translate("side.call", "there", otherSide), q.Translate("side.call.text"), sideChoicePath, q.Translate("side.call.choose")}, true
 }
 
 func daysUntilRemoval(s circlesplit.UserSplit) int {
-	return int((s.TimeRemaining + 24*time.Hour - 1) / (24 * time.Hour))
+	return int((s.TimeUntilAccountRemoval + 24*time.Hour - 1) / (24 * time.Hour))
 }
 
 func splitPreviewPath(o circlesplit.Preview) string {
 	boxes := url.Values{}
-	for _, b := range o.Leaving {
+	for _, b := range o.LeavingBoxes {
 		boxes.Add("box", string(b.ID))
 	}
 	return "/circle/part?" + boxes.Encode()

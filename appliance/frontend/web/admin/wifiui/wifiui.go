@@ -57,8 +57,8 @@ type wifiBody struct {
 	SavedNetworks  []string
 	Country        string
 	NearbyNetworks []nearbyNetwork
-	NeedsCode      bool
-	Unclaimed      bool
+	NeedsSetupCode bool
+	IsUnclaimed    bool
 }
 
 // nearbyNetwork is a Wi-Fi network in range.
@@ -75,7 +75,7 @@ func (p *Pages) renderWifiPage(q *page.Request, f *page.Form) error {
 		return p.denyAccess(q)
 	}
 	s, ok := p.Wifi.State()
-	b := wifiBody{State: s, ProblemText: describeWifiProblem(q, s), NoRadio: !ok, SavedNetworks: p.Wifi.KnownNetworks(), Country: p.Wifi.Country(), NeedsCode: p.needsClaimCode(q), Unclaimed: !q.Circle.IsClaimed()}
+	b := wifiBody{State: s, ProblemText: describeWifiProblem(q, s), NoRadio: !ok, SavedNetworks: p.Wifi.KnownNetworks(), Country: p.Wifi.Country(), NeedsSetupCode: p.needsClaimCode(q), IsUnclaimed: !q.Circle.IsClaimed()}
 	for _, seen := range s.VisibleNetworks {
 		if seen.Security != wifi.SecurityEnterprise {
 			chosen := s.Link.SSID
@@ -157,8 +157,8 @@ func (p *Pages) HandleChange(q *page.Request) error {
 // describeWifiProblem explains why the box is not connected to the network that it should be on. It
 // returns an empty string if there is no problem.
 func describeWifiProblem(q *page.Request, s wifi.State) string {
-	if s.Failure == wifi.NoFailure {
+	if s.JoinFailure == wifi.NoFailure {
 		return ""
 	}
-	return q.Translate("wifi.trouble."+string(s.Failure), "name", s.Network)
+	return q.Translate("wifi.trouble."+string(s.JoinFailure), "name", s.LastTriedSSID)
 }

@@ -25,7 +25,7 @@ func TestShare_FetchesContentFromOtherHouses(t *testing.T) {
 		houses[0].MustWrite("ada", "/big.bin", big)
 		w.WaitForReplication(3, time.Minute)
 		i := slices.IndexFunc(houses, func(h *testHouse) bool {
-			return !slices.ContainsFunc(h.NodeStatus().Shards, func(s raftnode.ShardStatus) bool { return s.Shard == own.Space })
+			return !slices.ContainsFunc(h.NodeStatus().Shards, func(s raftnode.ShardStatus) bool { return s.Shard == own.PersonalSpace })
 		})
 		ada := houses[i].newBrowser("ada")
 		ada.wantText(ada.get("/albums/show?pick=/big.bin"), "In a new shared folder")

@@ -192,7 +192,7 @@ func checkReactionsAreHidden(t *testing.T, ada *testBrowser, name string) {
 	fs, _ := ada.Space(t.Context(), acc.ID, name)
 	size, _ := fs.Size(t.Context(), "/")
 	found := 0
-	for range fs.Find(t.Context(), "/", catalog.Query{IncludeDirs: true}) {
+	for range fs.Find(t.Context(), "/", catalog.FileQuery{IncludeDirs: true}) {
 		found++
 	}
 	if found != 2 || size != int64(len(testPhoto(1))+len(testPhoto(2))) {
@@ -244,12 +244,12 @@ func TestAlbum_CreatedFromFolderOrImport(t *testing.T) {
 			ada.wantText(ada.post("/albums/brought", "title", "Rome", "title", "Taxes"), "2 albums are made")
 		}
 		acc, _ := ada.Circle().Account("ada")
-		list, _ := ada.Albums().ListForUser(acc.ID)
+		list, _ := ada.Albums().GetOrLoad(acc.ID)
 		rome, _ := ada.Albums().FindByFolderName(acc.ID, "Rome")
 		if len(list) != 3 {
 			t.Fatalf("her albums: %v", list)
 		}
-		ada.wantText(ada.get("/photo/"+rome.Name+"/a.jpg"), "At the &lt;fountain&gt;")
+		ada.wantText(ada.get("/photo/"+rome.SpaceName+"/a.jpg"), "At the &lt;fountain&gt;")
 		bert.wantNoText(bert.get("/albums"), "Rome", "1 photo")
 	})
 }

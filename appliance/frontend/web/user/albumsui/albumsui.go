@@ -130,17 +130,17 @@ func (q *pageRequest) renderAlbumNotFound() error {
 		Title: q.Translate("album.gone"), Text: q.Translate("album.gone.text"), Link: "/albums", LinkText: q.Translate("albums.all")}})
 }
 
-func (a *albumRequest) albumPath() string { return "/albums/" + a.Name }
+func (a *albumRequest) albumPath() string { return "/albums/" + a.SpaceName }
 
 // openPersonalSpace returns the current user's own files.
 func (q *pageRequest) openPersonalSpace() (*space.FS, error) {
 	return q.photoPages.Spaces.Space(q.R.Context(), q.User.Account, q.User.LoginName)
 }
 
-// describeBlocker explains why albums cannot be created or changed at the moment. The error err
+// describeUnavailability explains why albums cannot be created or changed at the moment. The error err
 // comes from an attempt or from [album.Albums.Ready]. The result is empty for an error that has
 // another cause.
-func (q *pageRequest) describeBlocker(err error) string {
+func (q *pageRequest) describeUnavailability(err error) string {
 	switch {
 	case errors.Is(err, sharedspace.ErrPartitioned):
 		return q.Translate("albums.apart")
@@ -159,7 +159,7 @@ func (q *pageRequest) describeBlocker(err error) string {
 // message n. If albums cannot be changed at the moment, it redirects to back with the reason. It
 // returns any other error.
 func (q *pageRequest) redirectWithResult(err error, back, next string, n page.Flash) error {
-	if reason := q.describeBlocker(err); reason != "" {
+	if reason := q.describeUnavailability(err); reason != "" {
 		q.RedirectFlash(back, page.Flash{IsError: true, Text: reason})
 		return nil
 	}

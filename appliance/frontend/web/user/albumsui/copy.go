@@ -18,7 +18,8 @@ const (
 	// copyWaitTimeout is how long a request waits for a copy job. After that, the job continues in
 	// the background.
 	copyWaitTimeout = 4 * time.Second
-	// failedJobTTL is how long after its start pages report a job that failed in the background.
+	// failedJobTTL is how long pages keep reporting a copy job that failed in the background,
+	// measured from the start of the job.
 	failedJobTTL = time.Hour
 	// maxCopyJobsPerUser is the maximum number of running copy jobs per user.
 	maxCopyJobsPerUser = 8
@@ -27,9 +28,9 @@ const (
 // copyJob is a background job that copies files into an album or out of one.
 type copyJob struct {
 	page.Job[album.CopyResult]
-	user             ident.AccountID
-	spaceName, title string // of the album; the name is empty for several albums
-	startedAt        time.Time
+	user                  ident.AccountID
+	spaceName, albumTitle string // the album's space name and title; no name for several albums
+	startedAt             time.Time
 }
 
 // copyJobList holds the copy jobs that are running, or that failed after their request stopped
@@ -73,9 +74,9 @@ func (all *copyJobList) statusMessages(q *page.Request, name string) (messages [
 		switch d, _ := e.Snapshot(); {
 		case e.user != q.User.Account || name != "" && e.spaceName != name:
 		case d.Running:
-			messages = append(messages, page.Flash{Text: q.Translate("album.putting", "title", e.title)})
+			messages = append(messages, page.Flash{Text: q.Translate("album.putting", "title", e.albumTitle)})
 		case d.Err != nil && q.MonotonicNow().Sub(e.startedAt) < failedJobTTL:
-			messages = append(messages, copyFailedMessage(q, e.title, d.Err))
+			messages = append(messages, copyFailedMessage(q, e.albumTitle, d.Err))
 		}
 	}
 	return messages
@@ -90,7 +91,7 @@ func copyFailedMessage(q *page.Request, title string, cause error) page.Flash {
 // ends within copyWaitTimeout, the user is redirected to next with a flash message. Otherwise the
 // user is redirected to a page that shows the job's status.
 func (q *pageRequest) runCopyJob(a album.Album, work func(context.Context) (album.CopyResult, error), next string, successMessage func(album.CopyResult) page.Flash) error {
-	e := &copyJob{user: q.User.Account, spaceName: a.Name, title: a.Title, startedAt: q.MonotonicNow()}
+	e := &copyJob{user: q.User.Account, spaceName: a.SpaceName, albumTitle: a.Title, startedAt: q.MonotonicNow()}
 	if !q.copyJobs.add(e) {
 		return space.ErrTooManyUploads
 	}
@@ -107,7 +108,7 @@ func (q *pageRequest) runCopyJob(a album.Album, work func(context.Context) (albu
 		select {
 		case <-changed:
 		case <-timeout.C:
-			q.Redirect(stringIf(a.Name == "", "/albums", "/albums/"+a.Name))
+			q.Redirect(stringIf(a.SpaceName == "", "/albums", "/albums/"+a.SpaceName))
 			return nil
 		}
 	}
@@ -131,16 +132,16 @@ func (p *Pages) copyWithThumbnails(ctx context.Context, to *space.FS, dir string
 		for src, dst := range count.DestPaths {
 			p.photoPages.Library.CopyThumbnail(ctx, from, src, to, dst)
 		}
-		if all.Copied, all.Skipped = all.Copied+count.Copied, all.Skipped+count.Skipped; err != nil {
+		if all.CopiedCount, all.SkippedCount = all.CopiedCount+count.CopiedCount, all.SkippedCount+count.SkippedCount; err != nil {
 			return all, err
 		}
 	}
 	return all, nil
 }
 
-// copySelectionIn copies the selected files into the album. The argument created says that the
+// copySelectionToAlbum copies the selected files into the album. The argument created says that the
 // album was just created for them.
-func (a *albumRequest) copySelectionIn(c fileSelection, created bool) error {
+func (a *albumRequest) copySelectionToAlbum(c fileSelection, created bool) error {
 	if a.fs.ReadOnly() {
 		return space.ErrReadOnly
 	}
@@ -154,7 +155,7 @@ func (a *albumRequest) copySelectionIn(c fileSelection, created bool) error {
 			return page.Flash{Text: a.Translate("album.made.shown", "title", a.Title)}
 		case created:
 			return page.Flash{Text: a.Translate("album.made", "title", a.Title)}
-		case count.Copied == 0:
+		case count.CopiedCount == 0:
 			return page.Flash{Text: a.Translate("album.put.same", "title", a.Title)}
 		}
 		return page.Flash{Text: a.Translate("album.put", "title", a.Title)}
@@ -196,7 +197,7 @@ func (q *pageRequest) handleCopyToOwnFiles() error {
 		return p.copyWithThumbnails(ctx, own, dir, c.fs, c.expandedPaths)
 	}
 	return q.runCopyJob(a.Album, work, back, func(count album.CopyResult) page.Flash {
-		n := page.Flash{Text: q.Translate(stringIf(count.Copied > 0, "album.kept", "album.kept.same"), "folder", dir[1:])}
+		n := page.Flash{Text: q.Translate(stringIf(count.CopiedCount > 0, "album.kept", "album.kept.same"), "folder", dir[1:])}
 		n.Link, n.LinkText = escapePath("/files/"+q.User.LoginName+dir), q.Translate("album.kept.look")
 		return n
 	})

@@ -19,26 +19,26 @@ import (
 // albumGridBody is the template data of the photo grid of one album.
 type albumGridBody struct {
 	photosui.GridPage
-	SpaceName, Title, AlbumURL, LiveURL string
-	MembersText                         string
-	CanAdd, CanManage                   bool
-	IsOnlyAlbum                         bool // the user has no other album
-	NonPhotoCount                       int  // number of files that are not photos
-	MaxSelected                         int  // number of photos that can be selected at once
-	JobMessages                         []page.Flash
+	SpaceName, Title, AlbumURL, LiveUpdateURL string
+	MembersText                               string
+	CanAdd, CanManage                         bool
+	IsOnlyAlbum                               bool // the user has no other album
+	NonPhotoCount                             int  // number of files that are not photos
+	MaxSelectedPhotos                         int  // number of photos that can be selected at once
+	CopyJobMessages                           []page.Flash
 }
 
 func (a *albumRequest) buildGridBody() (b albumGridBody, err error) {
 	b = albumGridBody{
-		SpaceName: a.Name, Title: a.Title, AlbumURL: a.albumPath(), LiveURL: "/live" + a.albumPath() + "?" + a.R.URL.RawQuery, MembersText: a.photoPages.Files.DescribeAlbumSharing(a.Request, a.Album),
-		CanAdd: a.UserRight >= circlestate.PermissionAdd, CanManage: a.UserRight == circlestate.PermissionManage, MaxSelected: photosui.MaxSelectedPhotos, JobMessages: a.copyJobs.statusMessages(a.Request, a.Name),
+		SpaceName: a.SpaceName, Title: a.Title, AlbumURL: a.albumPath(), LiveUpdateURL: "/live" + a.albumPath() + "?" + a.R.URL.RawQuery, MembersText: a.photoPages.Files.DescribeAlbumSharing(a.Request, a.Album),
+		CanAdd: a.UserPermission >= circlestate.PermissionAdd, CanManage: a.UserPermission == circlestate.PermissionManage, MaxSelectedPhotos: photosui.MaxSelectedPhotos, CopyJobMessages: a.copyJobs.statusMessages(a.Request, a.SpaceName),
 	}
-	if b.GridPage, err = a.photoPages.LoadGridPage(a.Request, a.Name); err != nil {
+	if b.GridPage, err = a.photoPages.LoadGridPage(a.Request, a.SpaceName); err != nil {
 		return b, err
 	}
 	a.annotateReactions(b.Months)
 	b.NonPhotoCount = a.nonPhotoCount()
-	all, err := a.albums.ListForUser(a.User.Account)
+	all, err := a.albums.GetOrLoad(a.User.Account)
 	b.IsOnlyAlbum = len(all) == 1
 	return b, err
 }
@@ -48,7 +48,7 @@ func (a *albumRequest) buildGridBody() (b albumGridBody, err error) {
 func (a *albumRequest) nonPhotoCount() int {
 	ctx, cancel := context.WithTimeout(a.R.Context(), cacheWaitTimeout)
 	defer cancel()
-	n, _ := a.nonPhotoCountCache.ListForUser(ctx, a.fs, countNonPhotos) // after a timeout, the next request gets the result
+	n, _ := a.nonPhotoCountCache.GetOrLoad(ctx, a.fs, countNonPhotos) // after a timeout, the next request gets the result
 	return n
 }
 
@@ -75,8 +75,8 @@ func countNonPhotos(ctx context.Context, fs *space.FS) (n int, _ error) {
 func (a *albumRequest) annotateReactions(months []photosui.MonthGroup) {
 	ctx, cancel := context.WithTimeout(a.R.Context(), cacheWaitTimeout)
 	defer cancel()
-	reactions, name := a.photoPages.Reactions, a.Name
-	counts, _ := a.reactionCountCache.ListForUser(ctx, a.fs, func(ctx context.Context, fs *space.FS) (map[string]album.ReactionCounts, error) {
+	reactions, name := a.photoPages.Reactions, a.SpaceName
+	counts, _ := a.reactionCountCache.GetOrLoad(ctx, a.fs, func(ctx context.Context, fs *space.FS) (map[string]album.ReactionCounts, error) {
 		return reactions.CountsByPath(ctx, fs.Account(), name)
 	})
 	for _, m := range months {
@@ -98,7 +98,7 @@ func (a *albumRequest) handleAlbumGrid() error {
 	if err != nil {
 		return err
 	}
-	return a.Render("album", page.Page{Title: a.Title, ActiveTab: "files", Body: b, Wide: true, AutoUpdates: true, ExtraStylesheet: "gallery.css"})
+	return a.Render("album", page.Page{Title: a.Title, ActiveTab: "files", Body: b, IsWide: true, AutoUpdates: true, ExtraStylesheet: "gallery.css"})
 }
 
 func (q *pageRequest) handleLiveAlbumGrid() error {
@@ -123,10 +123,10 @@ func (q *pageRequest) handleLiveAlbumGrid() error {
 
 // uploadTarget returns the target for uploads into the album.
 func (a *albumRequest) uploadTarget() *filesui.UploadTarget {
-	albumURL, list := a.albumPath(), "/files/"+a.Name
+	albumURL, list := a.albumPath(), "/files/"+a.SpaceName
 	return &filesui.UploadTarget{
 		ChooseFolder:       func(context.Context, *space.FS, string, manifest.Content, time.Time) string { return "/" },
-		ThumbnailUploadURL: photosui.ThumbnailUploadURLFunc(a.Name),
+		ThumbnailUploadURL: photosui.ThumbnailUploadURLFunc(a.SpaceName),
 		Respond: func(q *page.Request, result filesui.UploadResult) error {
 			n, others := result.Message, 0
 			for _, info := range result.Files {
@@ -139,8 +139,8 @@ func (a *albumRequest) uploadTarget() *filesui.UploadTarget {
 				n.Text = q.Translate("photos.added.nothing")
 			case others > 0:
 				n.Details, n.Link, n.LinkText = append(n.Details, q.Translate("album.others.files")), list, q.Translate("album.as.list")
-			case result.NewCount > 1:
-				n.Text = q.Translate("photos.added", "n", result.NewCount)
+			case result.NewFileCount > 1:
+				n.Text = q.Translate("photos.added", "n", result.NewFileCount)
 			}
 			q.RedirectFlash(albumURL, n)
 			return nil
@@ -164,7 +164,7 @@ func (a *albumRequest) handlePhotoPickerPage() error {
 		return err
 	}
 	body := photoPickerBody{rows, a.Title, a.albumPath(), a.R.URL.Query().Get("q")}
-	return a.Render("album-mine", page.Page{Title: a.Translate("album.mine"), ActiveTab: "files", Body: body, Wide: true, ExtraStylesheet: "albums.css"})
+	return a.Render("album-mine", page.Page{Title: a.Translate("album.mine"), ActiveTab: "files", Body: body, IsWide: true, ExtraStylesheet: "albums.css"})
 }
 
 func (a *albumRequest) handleAddOwnPhotos() error {
@@ -176,5 +176,5 @@ func (a *albumRequest) handleAddOwnPhotos() error {
 		a.RedirectFlash(a.albumPath()+"/mine", page.Flash{IsError: true, Text: a.Translate("several.none")})
 		return nil
 	}
-	return a.copySelectionIn(c, false)
+	return a.copySelectionToAlbum(c, false)
 }

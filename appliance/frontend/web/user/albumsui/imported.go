@@ -47,11 +47,12 @@ func (q *pageRequest) cachedImportedAlbums(ctx context.Context) (map[string][]st
 	if err != nil {
 		return nil, err
 	}
-	return q.importedAlbumCache.ListForUser(ctx, own, scanImportedAlbums)
+	return q.importedAlbumCache.GetOrLoad(ctx, own, scanImportedAlbums)
 }
 
-// countUncreatedImports counts the imported albums whose titles none of the given albums has.
-func (q *pageRequest) countUncreatedImports(existing []album.Album) (n int) {
+// countUncreatedImportedAlbums counts the album titles that imports recorded in the user's photos
+// and for which existing contains no album yet.
+func (q *pageRequest) countUncreatedImportedAlbums(existing []album.Album) (n int) {
 	ctx, cancel := context.WithTimeout(q.R.Context(), cacheWaitTimeout)
 	defer cancel()
 	found, _ := q.cachedImportedAlbums(ctx) // after a timeout, the next request gets the result
@@ -69,7 +70,7 @@ func hasTitle(list []album.Album, title string) bool {
 
 type importedAlbumRow struct {
 	Title, PhotoCountText string
-	Exists                bool
+	AlbumExists           bool
 }
 
 func (q *pageRequest) handleImportedAlbumsPage() error {
@@ -77,7 +78,7 @@ func (q *pageRequest) handleImportedAlbumsPage() error {
 	if err != nil {
 		return err
 	}
-	existing, err := q.albums.ListForUser(q.User.Account)
+	existing, err := q.albums.GetOrLoad(q.User.Account)
 	if err != nil {
 		return err
 	}
@@ -130,7 +131,7 @@ func (p *Pages) fillPrivateAlbum(ctx context.Context, own *space.FS, user ident.
 	if err != nil {
 		return err
 	}
-	to, err := p.albums.UserFS(user, a.Name)
+	to, err := p.albums.UserFS(user, a.SpaceName)
 	if err != nil {
 		return err
 	}
@@ -147,7 +148,7 @@ func (p *Pages) fillPrivateAlbum(ctx context.Context, own *space.FS, user ident.
 func (p *Pages) findOrCreatePrivateAlbum(ctx context.Context, user ident.AccountID, title string) (album.Album, error) {
 	p.createMu.Lock()
 	defer p.createMu.Unlock()
-	existing, err := p.albums.ListForUser(user)
+	existing, err := p.albums.GetOrLoad(user)
 	if err != nil {
 		return album.Album{}, err
 	}

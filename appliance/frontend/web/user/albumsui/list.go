@@ -36,8 +36,8 @@ type AlbumTile struct {
 
 // albumCover is the data that a tile needs about an album's files.
 type albumCover struct {
-	photoCount       int
-	path, versionTag string
+	photoCount                 int
+	coverPhotoPath, versionTag string
 }
 
 func (q *pageRequest) buildTiles(list []album.Album) (tiles []AlbumTile) {
@@ -50,7 +50,7 @@ func (q *pageRequest) buildTiles(list []album.Album) (tiles []AlbumTile) {
 			t.SharingText = q.photoPages.Files.DescribeAlbumSharing(q.Request, a)
 		}
 		if c := q.loadCover(ctx, a); c.photoCount > 0 {
-			at := url.URL{Path: "/print/" + a.Name + c.path}
+			at := url.URL{Path: "/print/" + a.SpaceName + c.coverPhotoPath}
 			t.ThumbnailURL, t.PhotoCountText = at.EscapedPath()+"?v="+c.versionTag, q.Translate("album.count", "n", c.photoCount)
 		}
 		tiles = append(tiles, t)
@@ -61,12 +61,12 @@ func (q *pageRequest) buildTiles(list []album.Album) (tiles []AlbumTile) {
 // loadCover returns the cover of an album, as far as it is available before ctx is done. A shared
 // folder has no cover.
 func (q *pageRequest) loadCover(ctx context.Context, a album.Album) albumCover {
-	fs, err := q.albums.UserFS(q.User.Account, a.Name)
+	fs, err := q.albums.UserFS(q.User.Account, a.SpaceName)
 	if err != nil || a.IsSharedFolder {
 		return albumCover{}
 	}
 	library := q.photoPages.Library
-	c, _ := q.coverCache.ListForUser(ctx, fs, func(ctx context.Context, fs *space.FS) (albumCover, error) {
+	c, _ := q.coverCache.GetOrLoad(ctx, fs, func(ctx context.Context, fs *space.FS) (albumCover, error) {
 		o, err := library.LoadTimeline(ctx, fs)
 		if err != nil || o.Len() == 0 {
 			return albumCover{}, err
@@ -85,26 +85,26 @@ type SharedAlbums struct {
 
 // SharedWithUser returns the albums that are shared with the current user, for the home page.
 func (p *Pages) SharedWithUser(q *page.Request) SharedAlbums {
-	list, _ := p.albums.ListForUser(q.User.Account) // the home page itself reports unreadable circle state
+	list, _ := p.albums.GetOrLoad(q.User.Account) // the home page itself reports unreadable circle state
 	list = slices.DeleteFunc(list, func(a album.Album) bool { return a.Owner == q.User.Account })
 	return SharedAlbums{(&pageRequest{p, q}).buildTiles(list[:min(len(list), maxHomePageAlbums)]), len(list) > 0 && q.Now().Sub(list[0].CreatedAt) < newAlbumMaxAge}
 }
 
 // albumListBody is the template data of the page that lists all albums of a user.
 type albumListBody struct {
-	Query, LiveURL   string
-	ShowSearch       bool // there are enough albums to offer a search
-	Tiles            []AlbumTile
-	DeletedAlbums    []deletedAlbum
-	BlockedReason    string
-	UncreatedImports int // imported albums that have not been created yet
-	JobMessages      []page.Flash
+	Query, LiveUpdateURL        string
+	ShowSearch                  bool // there are enough albums to offer a search
+	Tiles                       []AlbumTile
+	DeletedAlbums               []deletedAlbum
+	UnavailableReason           string
+	UncreatedImportedAlbumCount int // imported albums that have not been created yet
+	CopyJobMessages             []page.Flash
 }
 
 type deletedAlbum struct{ SpaceName, Title, RestorableUntil string }
 
 func (q *pageRequest) buildAlbumListBody() (b albumListBody, err error) {
-	all, err := q.albums.ListForUser(q.User.Account)
+	all, err := q.albums.GetOrLoad(q.User.Account)
 	list := all
 	if b.Query = q.R.URL.Query().Get("q"); err == nil && b.Query != "" {
 		list, err = q.albums.Search(q.User.Account, b.Query)
@@ -112,13 +112,13 @@ func (q *pageRequest) buildAlbumListBody() (b albumListBody, err error) {
 	if err != nil {
 		return b, err
 	}
-	b.LiveURL, b.ShowSearch, b.Tiles = "/live/albums?q="+url.QueryEscape(b.Query), len(all) > 8 || b.Query != "", q.buildTiles(list)
-	b.BlockedReason, b.JobMessages = q.describeBlocker(q.albums.CheckCanCommit()), q.copyJobs.statusMessages(q.Request, "")
+	b.LiveUpdateURL, b.ShowSearch, b.Tiles = "/live/albums?q="+url.QueryEscape(b.Query), len(all) > 8 || b.Query != "", q.buildTiles(list)
+	b.UnavailableReason, b.CopyJobMessages = q.describeUnavailability(q.albums.CheckCanCommit()), q.copyJobs.statusMessages(q.Request, "")
 	deleted, err := q.albums.ListRestorable(q.User.Account)
 	for _, a := range deleted {
-		b.DeletedAlbums = append(b.DeletedAlbums, deletedAlbum{a.Name, a.Title, q.Translator.FormatLongDate(a.EndedAt.Add(deletedAlbumRetention).In(q.Now().Location()))})
+		b.DeletedAlbums = append(b.DeletedAlbums, deletedAlbum{a.SpaceName, a.Title, q.Translator.FormatLongDate(a.EndedAt.Add(deletedAlbumRetention).In(q.Now().Location()))})
 	}
-	b.UncreatedImports = q.countUncreatedImports(slices.Concat(all, deleted))
+	b.UncreatedImportedAlbumCount = q.countUncreatedImportedAlbums(slices.Concat(all, deleted))
 	return b, err
 }
 
@@ -127,7 +127,7 @@ func (q *pageRequest) handleAlbumList() error {
 	if err != nil {
 		return err
 	}
-	return q.Render("albums", page.Page{Title: q.Translate("albums.title"), ActiveTab: "files", Body: b, Wide: true, AutoUpdates: true, ExtraStylesheet: "albums.css"})
+	return q.Render("albums", page.Page{Title: q.Translate("albums.title"), ActiveTab: "files", Body: b, IsWide: true, AutoUpdates: true, ExtraStylesheet: "albums.css"})
 }
 
 func (q *pageRequest) handleLiveAlbumList() error {

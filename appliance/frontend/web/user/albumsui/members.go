@@ -24,9 +24,9 @@ type userRow struct {
 	ReadOnly       bool
 	PermissionText string
 
-	Selected          bool
-	PermissionOptions []permissionOption
-	RenderedState     string // the state as rendered, "ID RIGHT"; empty for a non-member
+	Selected           bool
+	PermissionOptions  []permissionOption
+	RenderedPermission string // account ID and permission as rendered; empty for a non-member
 }
 
 type permissionOption struct {
@@ -71,8 +71,8 @@ func (q *pageRequest) userRows(a album.Album, selected []circlestate.Member) (li
 		p := userRow{ID: id, Name: all.DisplayNames[id], Selected: perm != circlestate.PermissionNone}
 		if !p.Selected {
 			perm = circlestate.PermissionAdd
-		} else if a.Name != "" {
-			p.RenderedState = string(id) + " " + permissionFormValues()[perm]
+		} else if a.SpaceName != "" {
+			p.RenderedPermission = string(id) + " " + permissionFormValues()[perm]
 		}
 		for r := circlestate.PermissionView; r <= circlestate.PermissionManage; r++ {
 			p.PermissionOptions = append(p.PermissionOptions, permissionOption{permissionFormValues()[r], q.permissionLabel(r), r == perm})
@@ -96,7 +96,7 @@ type membersBody struct {
 func (a *albumRequest) handleMembersPage() error { return a.renderMembersPage(a.NewForm()) }
 
 func (a *albumRequest) renderMembersPage(f *page.Form) error {
-	b := membersBody{AlbumLink: filesui.NewAlbumLink(a.Album), SpaceName: a.Name, FormAction: a.albumPath() + "/people", CanManage: a.UserRight == circlestate.PermissionManage, IsOnlyMember: len(a.Members) == 1}
+	b := membersBody{AlbumLink: filesui.NewAlbumLink(a.Album), SpaceName: a.SpaceName, FormAction: a.albumPath() + "/people", CanManage: a.UserPermission == circlestate.PermissionManage, IsOnlyMember: len(a.Members) == 1}
 	all, err := a.albums.Users()
 	if err == nil {
 		b.ActiveLinkCount, err = a.albums.CountActiveLinks(a.Album, a.Now())
@@ -131,14 +131,14 @@ func (a *albumRequest) handleAlbumSettings() error {
 	case "people":
 		return a.redirectWithResult(a.applyMemberChanges(), here, albumURL, page.Flash{Text: a.Translate("album.people.done")})
 	case "rename":
-		err := a.albums.Rename(ctx, user, a.Name, f.Get("title"))
+		err := a.albums.Rename(ctx, user, a.SpaceName, f.Get("title"))
 		if errors.Is(err, sharedspace.ErrInvalidTitle) {
 			f.AddError("title", "album.title.wrong", "most", sharedspace.MaxTitleLength)
 			return a.renderMembersPage(f)
 		}
 		return a.redirectWithResult(err, here, albumURL, page.Flash{Text: a.Translate("album.rename.done")})
 	case "leave":
-		err := a.albums.Leave(ctx, user, a.Name)
+		err := a.albums.Leave(ctx, user, a.SpaceName)
 		if errors.Is(err, sharedspace.ErrNoSuccessor) {
 			a.Redirect(here) // that page offers to delete the album
 			return nil
@@ -146,8 +146,8 @@ func (a *albumRequest) handleAlbumSettings() error {
 		return a.redirectWithResult(err, here, "/albums", page.Flash{Text: a.Translate("album.leave.done", "title", a.Title)})
 	case "end":
 		n := page.Flash{Text: a.Translate("album.end.done", "title", a.Title)}
-		n.SetUndo("/albums/back", a.Translate("album.back"), "album", a.Name)
-		return a.redirectWithResult(a.albums.SoftDelete(ctx, user, a.Name), here, "/albums", n)
+		n.SetUndo("/albums/back", a.Translate("album.back"), "album", a.SpaceName)
+		return a.redirectWithResult(a.albums.SoftDelete(ctx, user, a.SpaceName), here, "/albums", n)
 	}
 	return space.ErrNotFound
 }
@@ -164,7 +164,7 @@ func (a *albumRequest) applyMemberChanges() error {
 	after := circlestate.Space{Members: a.selectedMembers()}
 	for _, id := range all.ActiveIDs {
 		if err == nil && after.PermissionOf(id) != before.PermissionOf(id) && id != a.Owner && id != a.User.Account {
-			err = a.albums.SetMemberRight(a.R.Context(), a.User.Account, a.Name, circlestate.Member{Account: id, Permission: after.PermissionOf(id)})
+			err = a.albums.SetMemberPermission(a.R.Context(), a.User.Account, a.SpaceName, circlestate.Member{Account: id, Permission: after.PermissionOf(id)})
 		}
 	}
 	return err

@@ -10,25 +10,25 @@ import (
 	"redhen/provision/ident"
 )
 
-// OrphanPrompt is the message on the home page that asks a keeper what to do with albums that have
+// OrphanedAlbumPrompt is the message on the home page that asks a keeper what to do with albums that have
 // no members left.
-type OrphanPrompt struct{ Heading, Text, Path string }
+type OrphanedAlbumPrompt struct{ Heading, Text, Path string }
 
-// PromptForOrphans returns the prompt for a keeper. It returns false if there are no orphaned
+// PromptForOrphanedAlbums returns the prompt for a keeper. It returns false if there are no orphaned
 // albums.
-func (p *Pages) PromptForOrphans(q *page.Request) (OrphanPrompt, bool) {
+func (p *Pages) PromptForOrphanedAlbums(q *page.Request) (OrphanedAlbumPrompt, bool) {
 	list, _ := p.albums.Orphans() // on error, the albums remain and a later request asks
 	if len(list) == 0 {
-		return OrphanPrompt{}, false
+		return OrphanedAlbumPrompt{}, false
 	}
-	return OrphanPrompt{q.Translate("orphan.head", "n", len(list)), q.Translate("orphan.text"), "/albums/left"}, true
+	return OrphanedAlbumPrompt{q.Translate("orphan.head", "n", len(list)), q.Translate("orphan.text"), "/albums/left"}, true
 }
 
-// orphanBody is the template data of the page that asks what to do with albums that have no members
+// orphanedAlbumsBody is the template data of the page that asks what to do with albums that have no members
 // left.
-type orphanBody struct {
-	Albums     []orphanedAlbum
-	Candidates []userRow
+type orphanedAlbumsBody struct {
+	Albums             []orphanedAlbum
+	NewOwnerCandidates []userRow
 }
 
 type orphanedAlbum struct{ SpaceName, Title, FormerOwner string }
@@ -45,12 +45,12 @@ func (q *pageRequest) handleOrphansPage() error {
 	if err != nil {
 		return err
 	}
-	var b orphanBody
+	var b orphanedAlbumsBody
 	for _, a := range list {
-		b.Albums = append(b.Albums, orphanedAlbum{a.Name, a.Title, users.DisplayNames[a.Owner]})
+		b.Albums = append(b.Albums, orphanedAlbum{a.SpaceName, a.Title, users.DisplayNames[a.Owner]})
 	}
 	for _, id := range users.ActiveIDs {
-		b.Candidates = append(b.Candidates, userRow{ID: id, Name: users.DisplayNames[id], Selected: id == q.User.Account})
+		b.NewOwnerCandidates = append(b.NewOwnerCandidates, userRow{ID: id, Name: users.DisplayNames[id], Selected: id == q.User.Account})
 	}
 	return q.Render("album-left", page.Page{Title: q.Translate("orphan.title"), ActiveTab: "home", Body: b, ExtraStylesheet: "albums.css"})
 }
@@ -83,14 +83,14 @@ func (q *pageRequest) handleResolveOrphan() error {
 		err = space.ErrNotFound
 	}
 	if err == nil {
-		err = q.albums.AssignOrphan(q.R.Context(), a.Name, to)
+		err = q.albums.AssignOrphan(q.R.Context(), a.SpaceName, to)
 	}
 	return q.redirectWithResult(err, here, here, page.Flash{Text: q.Translate("orphan.given", "title", a.Title, "name", users.DisplayNames[to])})
 }
 
 func (q *pageRequest) deleteOrphan(a album.Album) error {
-	if err := q.albums.AssignOrphan(q.R.Context(), a.Name, q.User.Account); err != nil {
+	if err := q.albums.AssignOrphan(q.R.Context(), a.SpaceName, q.User.Account); err != nil {
 		return err
 	}
-	return q.albums.SoftDelete(q.R.Context(), q.User.Account, a.Name)
+	return q.albums.SoftDelete(q.R.Context(), q.User.Account, a.SpaceName)
 }

@@ -25,19 +25,19 @@ import (
 // or URL, which are relative to the folder "in" of the space "space". If the field "photos" is
 // present, each pick is a photo and stands for all files of that photo.
 type fileSelection struct {
-	form          *page.Form
-	spaceName     string
-	fs            *space.FS
-	pickedPaths   []string // the picks as cleaned paths
-	expandedPaths []string // the paths of all selected files and folders
-	isPhotos      bool
+	form             *page.Form
+	spaceName        string
+	fs               *space.FS
+	pickedPaths      []string // the picks as cleaned paths
+	expandedPaths    []string // the paths of all selected files and folders
+	isPhotoSelection bool
 }
 
 func (q *pageRequest) parseSelection() (c fileSelection, err error) {
 	if c.form, err = q.ParseForm(); err != nil {
 		return c, err
 	}
-	c.spaceName, c.isPhotos = cmp.Or(c.form.Get("space"), q.User.LoginName), q.R.Form.Has("photos")
+	c.spaceName, c.isPhotoSelection = cmp.Or(c.form.Get("space"), q.User.LoginName), q.R.Form.Has("photos")
 	if c.fs, err = q.photoPages.Spaces.Space(q.R.Context(), q.User.Account, c.spaceName); err != nil {
 		return c, err
 	}
@@ -51,7 +51,7 @@ func (q *pageRequest) parseSelection() (c fileSelection, err error) {
 		}
 		c.pickedPaths = append(c.pickedPaths, clean)
 	}
-	if c.expandedPaths = c.pickedPaths; c.isPhotos && len(c.pickedPaths) > 0 {
+	if c.expandedPaths = c.pickedPaths; c.isPhotoSelection && len(c.pickedPaths) > 0 {
 		o, err := q.photoPages.Library.LoadTimeline(q.R.Context(), c.fs)
 		if err != nil {
 			return c, err
@@ -63,19 +63,19 @@ func (q *pageRequest) parseSelection() (c fileSelection, err error) {
 
 // shareBody is the template data of the page that asks with whom to share the selection.
 type shareBody struct {
-	Space            string
-	PickedPaths      []string
-	IsPhotoSelection bool
-	IdempotencyKey   string // for creating the new album
-	SelectionText    string // describes the selection; empty if nothing is selected
-	ThumbnailURLs    []string
-	IsSharedFolder   bool // the new album is a shared folder
-	Users            []userRow
-	TargetAlbums     []targetAlbum
-	BlockedReason    string
-	NeedsBoxUpdate   bool // albums are unavailable until all boxes are updated
-	IsFirstAlbum     bool
-	BackURL          string
+	SpaceName         string
+	PickedPaths       []string
+	IsPhotoSelection  bool
+	IdempotencyKey    string // prevents a resubmitted form from creating a second album
+	SelectionText     string // describes the selection; empty if nothing is selected
+	ThumbnailURLs     []string
+	IsSharedFolder    bool // the new album is a shared folder
+	Users             []userRow
+	TargetAlbums      []targetAlbum
+	UnavailableReason string
+	NeedsBoxUpdate    bool // albums are unavailable until all boxes are updated
+	IsFirstAlbum      bool
+	BackURL           string
 }
 
 // targetAlbum is an existing album to which the user can add the selection.
@@ -97,7 +97,7 @@ func (q *pageRequest) handleShare() error {
 		if err != nil {
 			return err
 		}
-		return a.copySelectionIn(c, false)
+		return a.copySelectionToAlbum(c, false)
 	case isPost && q.R.PostForm.Has("title"):
 		return q.createAlbumFromSelection(c)
 	case isPost && len(c.pickedPaths) == 0:
@@ -109,14 +109,14 @@ func (q *pageRequest) handleShare() error {
 
 func (q *pageRequest) renderSharePage(c fileSelection) error {
 	b := shareBody{
-		Space: c.spaceName, PickedPaths: c.pickedPaths, IsPhotoSelection: c.isPhotos, IdempotencyKey: cmp.Or(c.form.Get("key"), rand.Text()), IsSharedFolder: c.form.Get("listed") != "",
+		SpaceName: c.spaceName, PickedPaths: c.pickedPaths, IsPhotoSelection: c.isPhotoSelection, IdempotencyKey: cmp.Or(c.form.Get("key"), rand.Text()), IsSharedFolder: c.form.Get("listed") != "",
 		BackURL: page.SafeRedirectPath(cmp.Or(c.form.Get("back"), q.localReferrer(), "/albums")),
 	}
 	readyErr := q.albums.CheckCanCommit()
-	if b.BlockedReason, b.NeedsBoxUpdate = q.describeBlocker(readyErr), errors.Is(readyErr, space.ErrBoxOutdated); b.BlockedReason == c.form.Error {
-		b.BlockedReason = ""
+	if b.UnavailableReason, b.NeedsBoxUpdate = q.describeUnavailability(readyErr), errors.Is(readyErr, space.ErrBoxOutdated); b.UnavailableReason == c.form.Error {
+		b.UnavailableReason = ""
 	}
-	all, err := q.albums.ListForUser(q.User.Account)
+	all, err := q.albums.GetOrLoad(q.User.Account)
 	if err == nil {
 		err = q.describeSelection(c, &b)
 	}
@@ -128,8 +128,8 @@ func (q *pageRequest) renderSharePage(c fileSelection) error {
 	}
 	b.IsFirstAlbum = len(all) == 0
 	for _, a := range all {
-		if a.UserRight >= circlestate.PermissionAdd && len(c.pickedPaths) > 0 {
-			b.TargetAlbums = append(b.TargetAlbums, targetAlbum{a.Name, a.Title, q.photoPages.Files.DescribeAlbumSharing(q.Request, a)})
+		if a.UserPermission >= circlestate.PermissionAdd && len(c.pickedPaths) > 0 {
+			b.TargetAlbums = append(b.TargetAlbums, targetAlbum{a.SpaceName, a.Title, q.photoPages.Files.DescribeAlbumSharing(q.Request, a)})
 		}
 	}
 	title := q.Translate("show.title")
@@ -169,7 +169,7 @@ func (q *pageRequest) describeSelection(c fileSelection, b *shareBody) error {
 	switch n := len(names); {
 	case n == 0:
 		return nil
-	case c.isPhotos:
+	case c.isPhotoSelection:
 		b.SelectionText = q.Translate("album.count", "n", n)
 		return nil
 	}
@@ -207,7 +207,7 @@ func (q *pageRequest) createAlbumFromSelection(c fileSelection) error {
 	}
 	opts := album.CreateOptions{Title: c.form.Get("title"), IsSharedFolder: c.form.Get("listed") != "", Members: q.selectedMembers(), IdempotencyKey: c.form.Get("key")}
 	created, err := q.albums.CreateAlbum(q.R.Context(), q.User.Account, opts)
-	switch reason := q.describeBlocker(err); {
+	switch reason := q.describeUnavailability(err); {
 	case errors.Is(err, sharedspace.ErrInvalidTitle):
 		c.form.AddError("title", "album.title.wrong", "most", sharedspace.MaxTitleLength)
 		return q.renderSharePage(c)
@@ -217,10 +217,10 @@ func (q *pageRequest) createAlbumFromSelection(c fileSelection) error {
 	case err != nil:
 		return err
 	}
-	a, err := q.openAlbum(created.Name)
+	a, err := q.openAlbum(created.SpaceName)
 	if err != nil {
 		return err
 	}
 	c.expandedPaths = contents
-	return a.copySelectionIn(c, true)
+	return a.copySelectionToAlbum(c, true)
 }

@@ -65,9 +65,9 @@ func newTestHouse(t *testing.T, b *appliancetest.Box) *testHouse {
 	h := &testHouse{Box: b, t: t}
 	var err error
 	h.server, err = web.New(web.Config{
-		Box: b.ID(), Circle: b.Circle(), Inviter: b.Circle().Inviter(), Sessions: b.Accounts(), Status: b.StatusMonitor(), Spaces: h, Rejoins: b.Rejoiner(),
-		Trash: trash.Purger{Circle: b.Node()}, Albums: new(b.Albums()), Photos: b.Photos(), ClaimGuard: web.NewClaimPolicy("", 0, nil),
-		Maintenance: web.MaintenanceConfig{Drills: b.Drills(), Scrubber: b.Node(), PublicDHT: unusedDependencies{}, FactoryReset: unusedDependencies{}},
+		BoxID: b.ID(), Circle: b.Circle(), Inviter: b.Circle().Inviter(), Sessions: b.Accounts(), Status: b.StatusMonitor(), Spaces: h, Rejoins: b.Rejoiner(),
+		TrashPurger: trash.Purger{Circle: b.Node()}, Albums: new(b.Albums()), Photos: b.Photos(), ClaimGuard: web.NewClaimPolicy("", 0, nil),
+		Maintenance: web.MaintenanceConfig{Drills: b.Drills(), Scrubber: b.Node(), ExternalPeers: unusedDependencies{}, FactoryReset: unusedDependencies{}},
 	})
 	if err != nil {
 		t.Fatal(err)

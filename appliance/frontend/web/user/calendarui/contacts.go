@@ -24,18 +24,18 @@ const (
 
 // contactsBody is the template data of one page of contacts or of search results.
 type contactsBody struct {
-	Query                string
-	Contacts             []contactCard
-	LetterLinks          []letterLink // links to each initial, if there is more than one page
-	RangeText            string
-	PreviousURL, NextURL string // empty if there is no such page
-	Expanded             bool
-	Partial, Empty       bool
+	Query                       string
+	Contacts                    []contactCard
+	LetterLinks                 []letterLink // links to each initial, if there is more than one page
+	RangeText                   string
+	PreviousURL, NextURL        string // empty if there is no such page
+	ExpandCards                 bool
+	IsIncomplete, HasNoContacts bool
 }
 
 type letterLink struct {
 	Text, URL string
-	Current   bool // the page starts with this initial
+	IsCurrent bool // the page starts with this initial
 }
 
 type contactCard struct {
@@ -55,12 +55,12 @@ func (q *organizerRequest) handleContactsPage() error {
 	var all []organizer.Contact
 	books, err := q.listCollections(organizer.KindAddressBook)
 	if len(books) > 0 {
-		all, b.Partial, err = q.Organizer.Contacts(q.R.Context(), q.userFiles)
+		all, b.IsIncomplete, err = q.Organizer.Contacts(q.R.Context(), q.userFiles)
 	}
 	if err != nil {
 		return err
 	}
-	b.Empty = len(all) == 0 && !b.Partial
+	b.HasNoContacts = len(all) == 0 && !b.IsIncomplete
 	if b.Query != "" {
 		all = filterContacts(all, b.Query)
 	}
@@ -70,12 +70,12 @@ func (q *organizerRequest) handleContactsPage() error {
 	for _, c := range all[from:to] {
 		b.Contacts = append(b.Contacts, q.newContactCard(c))
 	}
-	b.Expanded = len(all) <= maxExpandedContacts
+	b.ExpandCards = len(all) <= maxExpandedContacts
 	if to-from < len(all) {
 		b.RangeText = q.Translate("files.range", "from", from+1, "to", to, "all", len(all))
 		b.addPagination(all, from, to)
 	}
-	return q.Render("contacts", page.Page{Title: q.Translate("contacts.title"), ActiveTab: "files", ExtraStylesheet: stylesheet, Wide: true, Body: b})
+	return q.Render("contacts", page.Page{Title: q.Translate("contacts.title"), ActiveTab: "files", ExtraStylesheet: stylesheet, IsWide: true, Body: b})
 }
 
 // addPagination adds the links to the other pages.

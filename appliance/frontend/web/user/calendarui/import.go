@@ -28,7 +28,7 @@ type importSummary struct {
 	ErrorText              string // why the import was aborted
 	FailedCount            int
 	FailedEntries          []failedEntry
-	UnlistedFailures       int // failed entries that are not listed
+	UnlistedFailureCount   int // failed entries that are not listed
 	HasEvents, HasContacts bool
 }
 
@@ -92,11 +92,11 @@ func (q *organizerRequest) handleImport() error {
 		return q.renderImportForm(f)
 	}
 	r, err := q.Organizer.Import(q.R.Context(), q.userFiles, file, organizer.ImportTarget{Calendar: f.Values["calendar"], AddressBook: f.Values["book"]})
-	if cause, ok := errors.AsType[organizer.RejectReason](err); ok && r.Events+r.Cards == 0 {
+	if cause, ok := errors.AsType[organizer.RejectReason](err); ok && r.EventCount+r.ContactCount == 0 {
 		f.Errors["export"] = q.describeImportError(cause) + " " + q.describeRemedy(cause)
 		return q.renderImportForm(f)
 	}
-	if err != nil && r.Added+r.Updated == 0 {
+	if err != nil && r.AddedCount+r.UpdatedCount == 0 {
 		return err
 	}
 	summary := q.summarizeImport(r)
@@ -117,12 +117,12 @@ func (q *organizerRequest) handleImportResultPage() error {
 }
 
 func (q *organizerRequest) summarizeImport(r organizer.ImportResult) importSummary {
-	summary := importSummary{Heading: q.importHeading(r), FailedCount: r.Failed, UnlistedFailures: r.Failed - len(r.Rejected), HasEvents: r.Events > 0, HasContacts: r.Cards > 0}
-	if r.Added != r.Events+r.Cards {
+	summary := importSummary{Heading: q.importHeading(r), FailedCount: r.FailedCount, UnlistedFailureCount: r.FailedCount - len(r.Rejected), HasEvents: r.EventCount > 0, HasContacts: r.ContactCount > 0}
+	if r.AddedCount != r.EventCount+r.ContactCount {
 		for _, c := range []struct {
 			key string
 			n   int
-		}{{"import.came", r.Added}, {"import.already", r.Unchanged}, {"import.changed", r.Updated}} {
+		}{{"import.came", r.AddedCount}, {"import.already", r.UnchangedCount}, {"import.changed", r.UpdatedCount}} {
 			if c.n > 0 {
 				summary.Lines = append(summary.Lines, q.Translate(c.key, "n", c.n))
 			}
@@ -136,10 +136,10 @@ func (q *organizerRequest) summarizeImport(r organizer.ImportResult) importSumma
 		summary.Lines = append(summary.Lines, q.Translate("import.into", "names", q.Translator.JoinList(titles)))
 	}
 	switch {
-	case r.Copies == 1 && len(q.Circle.Roster().Houses()) == 1:
+	case r.MinHouseCopies == 1 && len(q.Circle.Roster().Houses()) == 1:
 		summary.Lines = append(summary.Lines, q.Translate("kept.here"))
-	case r.Copies > 0:
-		summary.Lines = append(summary.Lines, q.Translate("kept", "n", r.Copies))
+	case r.MinHouseCopies > 0:
+		summary.Lines = append(summary.Lines, q.Translate("kept", "n", r.MinHouseCopies))
 	}
 	for _, u := range r.Rejected {
 		summary.FailedEntries = append(summary.FailedEntries, failedEntry{cmp.Or(u.Name, q.Translate("agenda.untitled")), q.describeImportError(u.Reason)})
@@ -149,12 +149,12 @@ func (q *organizerRequest) summarizeImport(r organizer.ImportResult) importSumma
 
 func (q *organizerRequest) importHeading(r organizer.ImportResult) string {
 	switch {
-	case r.Events > 0 && r.Cards > 0:
-		return q.Translate("import.both", "events", q.Translator.FormatCount(r.Events, "event"), "cards", q.Translator.FormatCount(r.Cards, "contact"))
-	case r.Events > 0:
-		return q.Translate("import.events", "n", r.Events)
-	case r.Cards > 0:
-		return q.Translate("import.cards", "n", r.Cards)
+	case r.EventCount > 0 && r.ContactCount > 0:
+		return q.Translate("import.both", "events", q.Translator.FormatCount(r.EventCount, "event"), "cards", q.Translator.FormatCount(r.ContactCount, "contact"))
+	case r.EventCount > 0:
+		return q.Translate("import.events", "n", r.EventCount)
+	case r.ContactCount > 0:
+		return q.Translate("import.cards", "n", r.ContactCount)
 	}
 	return q.Translate("import.nothing")
 }

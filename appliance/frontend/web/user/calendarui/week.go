@@ -24,7 +24,7 @@ type weekBody struct {
 	Days                           []dayView
 	Calendars                      []calendarLabel // the color legend, shown if there are several calendars
 	TimeZone, TimeZoneLabel        string          // the IANA name of the time zone, and its display name
-	Partial                        bool
+	IsIncomplete                   bool
 	NoEventsThisWeek               bool // this week has no events
 	NoEventsAtAll                  bool // the user has no events in any week
 }
@@ -105,13 +105,13 @@ func (q *organizerRequest) handleWeekPage() error {
 			return err
 		}
 	}
-	w.Partial, w.NoEventsThisWeek = all.Incomplete, len(all.Occurrences) == 0 && !all.Incomplete
+	w.IsIncomplete, w.NoEventsThisWeek = all.Incomplete, len(all.Occurrences) == 0 && !all.Incomplete
 	for i := range 7 {
 		d := q.newDayView(startOfDay(from, i), all.Occurrences)
 		d.IsToday = d.Date == now.Format(time.DateOnly)
 		w.Days, w.IsCurrentWeek = append(w.Days, d), w.IsCurrentWeek || d.IsToday
 	}
-	return q.Render("week", page.Page{Title: q.Translate("agenda.title"), ActiveTab: "files", ExtraStylesheet: stylesheet, Wide: true, Body: w})
+	return q.Render("week", page.Page{Title: q.Translate("agenda.title"), ActiveTab: "files", ExtraStylesheet: stylesheet, IsWide: true, Body: w})
 }
 
 // nonEmptyCalendars returns the calendars that have at least one item.

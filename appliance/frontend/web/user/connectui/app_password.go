@@ -19,7 +19,7 @@ type ConnectedClient struct{ ID, Name, ConnectedSince string }
 // ListConnectedClients returns the connected clients of an account, oldest first.
 func ListConnectedClients(q *page.Request, acc circlestate.Account) (list []ConnectedClient) {
 	for _, d := range acc.AppPasswords {
-		list = append(list, ConnectedClient{d.ID, d.Name, q.FormatTime(time.UnixMilli(d.Created))})
+		list = append(list, ConnectedClient{d.ID, d.Name, q.FormatTime(time.UnixMilli(d.CreatedAt))})
 	}
 	return list
 }
@@ -116,12 +116,12 @@ func (p *Pages) handleRevokeAppPassword(q *page.Request) error {
 		q.Redirect("/me")
 		return nil
 	}
-	if err := p.AppPasswords.RemoveAppPassword(q.R.Context(), acc.Name, acc.AppPasswords[i].ID); err != nil && !isRefusedWith(err, circlestate.NotFound) {
+	if err := p.AppPasswords.RemoveAppPassword(q.R.Context(), acc.LoginName, acc.AppPasswords[i].ID); err != nil && !isRefusedWith(err, circlestate.NotFound) {
 		return err
 	}
 	q.RedirectFlash("/me", page.Flash{
 		Text:    q.Translate("me.device.removed", "name", acc.AppPasswords[i].Name),
-		Details: []string{q.Translate("me.device.removed.browser")}, UndoAction: "/me/elsewhere", Label: q.Translate("me.elsewhere.button"),
+		Details: []string{q.Translate("me.device.removed.browser")}, UndoURL: "/me/elsewhere", Label: q.Translate("me.elsewhere.button"),
 	})
 	return nil
 }

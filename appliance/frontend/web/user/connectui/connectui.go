@@ -103,16 +103,16 @@ func (kind clientKind) pagePath() string {
 type serverAddress struct {
 	Address      string
 	PublicDomain string // the public name in Address; empty if it works only in this house
-	House        string
+	HouseName    string
 	IsIPAddress  bool // Address has an IP address, which the router may change
-	IsKeeper     bool // the user can set up a domain name for the circle
+	UserIsKeeper bool // the user can set up a domain name for the circle
 }
 
 // serverAddressFor returns the address for a kind of client. It prefers the domain name of the
 // whole circle, which outlives any one house. Without a domain name, phones get the IP address of
 // the box, because Android apps often cannot resolve names that end in .local.
 func (p *Pages) serverAddressFor(q *page.Request, kind clientKind) serverAddress {
-	r := serverAddress{Address: q.BaseURL(), PublicDomain: p.PublicDomain(), House: q.LocalBoxNames().House, IsKeeper: q.IsKeeper()}
+	r := serverAddress{Address: q.BaseURL(), PublicDomain: p.PublicDomain(), HouseName: q.LocalBoxNames().House, UserIsKeeper: q.IsKeeper()}
 	host := page.NormalizeHost(q.R.Host)
 	switch ipURL := q.IPBaseURL(q.R); {
 	case r.PublicDomain != "":
@@ -137,8 +137,8 @@ func (p *Pages) serverAddressFor(q *page.Request, kind clientKind) serverAddress
 // replicationSummary describes how well a user's files are replicated, for a user who considers
 // deleting them from a phone.
 type replicationSummary struct {
-	StatusText   string
-	SafeToDelete bool // at least two houses have all of the files
+	StatusText            string
+	SafeToDeleteFromPhone bool // at least two houses have all of the files
 }
 
 func (p *Pages) summarizeReplication(q *page.Request) replicationSummary {
@@ -148,7 +148,7 @@ func (p *Pages) summarizeReplication(q *page.Request) replicationSummary {
 		return replicationSummary{StatusText: q.Translate("calm.unknown")}
 	}
 	s, _ := r.SpaceByName(q.User.LoginName)
-	return replicationSummary{StatusText: r.SummaryFor(q.Translator, q.User.LoginName, q.IsKeeper()).Text, SafeToDelete: len(s.Houses) > 1 && !s.Partitioned}
+	return replicationSummary{StatusText: r.SummaryFor(q.Translator, q.User.LoginName, q.IsKeeper()).Text, SafeToDeleteFromPhone: len(s.HousesWithCompleteCopy) > 1 && !s.Partitioned}
 }
 
 // connectBody is the template data of the "Connect" page. If NewPassword is set, it is the data of

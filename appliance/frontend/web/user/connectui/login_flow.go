@@ -57,17 +57,18 @@ func writeJSON(q *page.Request, status int, v any) {
 	json.NewEncoder(q.W).Encode(v) // fails only if the client has disconnected
 }
 
-// approvalBody is the template data of the page that asks a user to approve a client.
-type approvalBody struct {
+// clientApprovalBody is the template data of the page that asks a user to approve a client.
+type clientApprovalBody struct {
 	ClientName, UserName string
 	Approved             bool // the user has approved the client
-	Partitioned          bool
-	// ReplaceableClients lists the clients that the new one can replace. If AtLimit is true, these
-	// are all clients of the account. Otherwise they are the clients with the same name.
+	IsCirclePartitioned  bool
+	// ReplaceableClients lists the connected clients that the new client can replace. If
+	// AtAppPasswordLimit is true, these are all clients of the account. Otherwise they are the
+	// clients with the same name.
 	ReplaceableClients []ConnectedClient
-	AtLimit            bool
-	// ReplaceID is the ID of the client that is preselected for replacement. It is empty for none.
-	ReplaceID string
+	AtAppPasswordLimit bool
+	// PreselectedClientID is the ID of the client that is preselected for replacement. It is empty for none.
+	PreselectedClientID string
 }
 
 func (p *Pages) handleApprovalPage(q *page.Request) error {
@@ -79,7 +80,7 @@ func (p *Pages) handleApprovalPage(q *page.Request) error {
 	case lookupErr != nil:
 		return lookupErr
 	case mine:
-		return q.Render("app", page.Page{Title: q.Translate("app.done"), ExtraStylesheet: stylesheet, Body: approvalBody{ClientName: flow.AppName, Approved: true}})
+		return q.Render("app", page.Page{Title: q.Translate("app.done"), ExtraStylesheet: stylesheet, Body: clientApprovalBody{ClientName: flow.AppName, Approved: true}})
 	case answered:
 		return renderInvalidLink(q, account.ErrCodeUsed)
 	case err != nil:
@@ -93,19 +94,19 @@ func (p *Pages) renderApprovalPage(q *page.Request, flow account.LoginFlow, f *p
 	if err != nil {
 		return err
 	}
-	b := approvalBody{ClientName: flow.AppName, UserName: page.FullName(acc), Partitioned: p.Accounts.Partitioned() && !f.Failed(), AtLimit: len(acc.AppPasswords) >= circlestate.MaxAppPasswords}
+	b := clientApprovalBody{ClientName: flow.AppName, UserName: page.FullName(acc), IsCirclePartitioned: p.Accounts.Partitioned() && !f.Failed(), AtAppPasswordLimit: len(acc.AppPasswords) >= circlestate.MaxAppPasswords}
 	all := ListConnectedClients(q, acc)
 	b.ReplaceableClients = slices.DeleteFunc(slices.Clone(all), func(d ConnectedClient) bool { return d.Name != flow.AppName })
 	// A user who has several clients with the same name has already said that they are different
 	// devices.
-	if len(b.ReplaceableClients) == 1 || b.AtLimit && len(b.ReplaceableClients) > 0 {
-		b.ReplaceID = b.ReplaceableClients[0].ID
+	if len(b.ReplaceableClients) == 1 || b.AtAppPasswordLimit && len(b.ReplaceableClients) > 0 {
+		b.PreselectedClientID = b.ReplaceableClients[0].ID
 	}
-	if b.AtLimit {
+	if b.AtAppPasswordLimit {
 		b.ReplaceableClients = all
 	}
 	if chosen, sent := f.Values["instead"]; sent {
-		b.ReplaceID = chosen
+		b.PreselectedClientID = chosen
 	}
 	return q.Render("app", page.Page{Title: q.Translate("app.title"), ExtraStylesheet: stylesheet, Form: f, Body: b})
 }

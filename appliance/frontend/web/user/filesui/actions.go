@@ -101,19 +101,19 @@ func (p pathRequest) handleMkdir(f *page.Form) error {
 		return p.renderFolderPage(f)
 	}
 	if err := space.CheckName(name); err != nil {
-		f.Errors["folder"] = p.explainWithAdvice(err)
+		f.Errors["folder"] = p.explainErrorWithAdvice(err)
 		return p.renderFolderPage(f)
 	}
 	a, err := p.fs.Mkdir(p.R.Context(), space.Join(p.path, name), space.WriteOptions{})
 	if err != nil {
-		f.Errors["folder"] = p.explainWithAdvice(err)
+		f.Errors["folder"] = p.explainErrorWithAdvice(err)
 		return p.renderFolderPage(f)
 	}
 	return p.redirectToEntry(p.path, a.Info.Name, p.writeResultMessage("did.mkdir", a))
 }
 
-// explainWithAdvice explains err to the user: what happened and what to do.
-func (p pathRequest) explainWithAdvice(err error) string {
+// explainErrorWithAdvice explains err to the user: what happened and what to do.
+func (p pathRequest) explainErrorWithAdvice(err error) string {
 	t := space.ExplainErrorIn(p.Translator, err)
 	return t.Problem + " " + t.Advice
 }
@@ -128,7 +128,7 @@ func (p pathRequest) handleRename(f *page.Form) error {
 		name = p.preserveExtension(dir, old, name)
 	}
 	if err := space.CheckName(name); err != nil {
-		f.Errors["name"] = p.explainWithAdvice(err)
+		f.Errors["name"] = p.explainErrorWithAdvice(err)
 		return p.rerenderWithErrors(f)
 	}
 	if name == old {
@@ -139,7 +139,7 @@ func (p pathRequest) handleRename(f *page.Form) error {
 		return p.redirectAfterConcurrentChange()
 	}
 	if err != nil {
-		f.Errors["name"] = p.explainWithAdvice(err)
+		f.Errors["name"] = p.explainErrorWithAdvice(err)
 		return p.rerenderWithErrors(f)
 	}
 	n := p.writeResultMessage("did.rename", a, "old", old)
@@ -178,7 +178,7 @@ func (p pathRequest) handleMove(f *page.Form) error {
 		return p.redirectAfterConcurrentChange()
 	}
 	if err != nil {
-		f.Errors["to"] = p.explainWithAdvice(err)
+		f.Errors["to"] = p.explainErrorWithAdvice(err)
 		return p.rerenderWithErrors(f)
 	}
 	n := p.writeResultMessage("did.move", a, "to", folderDisplayName(to, p.rootTitle()))

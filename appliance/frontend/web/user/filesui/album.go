@@ -15,9 +15,9 @@ type AlbumLink struct{ Title, URL string }
 // NewAlbumLink returns the link to an album.
 func NewAlbumLink(a album.Album) AlbumLink {
 	if a.IsSharedFolder {
-		return AlbumLink{a.Title, "/files/" + a.Name}
+		return AlbumLink{a.Title, "/files/" + a.SpaceName}
 	}
-	return AlbumLink{a.Title, "/albums/" + a.Name}
+	return AlbumLink{a.Title, "/albums/" + a.SpaceName}
 }
 
 // FindAlbum returns the current user's album that is stored in the named space. It returns nil for
@@ -82,14 +82,14 @@ func (p *Pages) DescribeOutdatedBoxes(q *page.Request) (names []string, _ error)
 	}
 	users := (&pageRequest{p, q}).userNames()
 	for _, b := range boxes {
-		names = append(names, q.Translate("removed.old.box", "place", q.Translator.FormatPlace(b.Name, b.House), "keeper", users[b.Keeper]))
+		names = append(names, q.Translate("removed.old.box", "place", q.Translator.FormatBoxAndHouse(b.Name, b.House), "keeper", users[b.Keeper]))
 	}
 	return names, nil
 }
 
 // albumListingInfo is the additional template data that the directory listing of an album has,
 // compared with that of a user's own files.
-type albumListingInfo struct{ MembersText, MembersURL, PhotoGridURL, LiveURL string }
+type albumListingInfo struct{ MembersText, MembersURL, PhotoGridURL, LiveUpdateURL string }
 
 func (p pathRequest) albumInfo() *albumListingInfo {
 	if p.album == nil {
@@ -121,7 +121,7 @@ func (p pathRequest) rootFolderName() string {
 // canManage reports whether the user has full control of the space, which includes deleting files
 // permanently.
 func (p pathRequest) canManage() bool {
-	return p.album == nil || p.album.UserRight == circlestate.PermissionManage
+	return p.album == nil || p.album.UserPermission == circlestate.PermissionManage
 }
 
 // handleLiveListing serves live updates of the directory listing of a shared folder.

@@ -60,20 +60,20 @@ func (p pathRequest) statSelected(names []string) (infos []space.Info, err error
 
 // bulkResult collects the results of a bulk action.
 type bulkResult struct {
-	succeeded []string // succeeded of the entries that succeeded
-	minCopies int      // the smallest number of houses that store one of the writes
-	failures  []string // one message for each entry that failed
+	succeededNames  []string // names of the entries for which the action succeeded
+	minCopies       int      // the smallest number of houses that store one of the writes
+	failureMessages []string // one message for each entry that failed
 }
 
 func (t *bulkResult) add(p pathRequest, info space.Info, a space.WriteResult, err error) {
 	if err != nil {
-		t.failures = append(t.failures, p.Translate("upload.failed", "name", info.Name, "why", space.ExplainErrorIn(p.Translator, err).String()))
+		t.failureMessages = append(t.failureMessages, p.Translate("upload.failed", "name", info.Name, "why", space.ExplainErrorIn(p.Translator, err).String()))
 		return
 	}
-	if len(t.succeeded) == 0 || a.Copies < t.minCopies {
+	if len(t.succeededNames) == 0 || a.Copies < t.minCopies {
 		t.minCopies = a.Copies
 	}
-	t.succeeded = append(t.succeeded, a.Info.Name)
+	t.succeededNames = append(t.succeededNames, a.Info.Name)
 }
 
 func (p pathRequest) moveSelected(infos []space.Info, dir string) error {
@@ -91,9 +91,9 @@ func (p pathRequest) moveSelected(infos []space.Info, dir string) error {
 	for i, info := range infos {
 		t.add(p, info, results[i], errs[i])
 	}
-	n := p.bulkResultMessage(t, p.Translate("several.moved", "n", len(t.succeeded), "name", t.firstName(), "to", folderDisplayName(to, p.rootTitle())))
-	if len(t.succeeded) > 0 {
-		n.SetUndo(p.urlFor("/files", to)+"?do=several", p.Translate("undo"), "what", "move", "to", p.path, "picks", strings.Join(t.succeeded, "/"))
+	n := p.bulkResultMessage(t, p.Translate("several.moved", "n", len(t.succeededNames), "name", t.firstName(), "to", folderDisplayName(to, p.rootTitle())))
+	if len(t.succeededNames) > 0 {
+		n.SetUndo(p.urlFor("/files", to)+"?do=several", p.Translate("undo"), "what", "move", "to", p.path, "picks", strings.Join(t.succeededNames, "/"))
 	}
 	return p.redirectToFolder(p.path, n)
 }
@@ -111,7 +111,7 @@ func (p pathRequest) deleteSelected(infos []space.Info) error {
 			nodes = append(nodes, info.NodeID.String())
 		}
 	}
-	n := p.bulkResultMessage(t, p.Translate("several.removed", "n", len(t.succeeded), "name", t.firstName()))
+	n := p.bulkResultMessage(t, p.Translate("several.removed", "n", len(t.succeededNames), "name", t.firstName()))
 	if len(nodes) > 0 {
 		n.SetUndo(p.urlFor("/files", p.path)+"?do=undo", p.Translate("undo"), "node", strings.Join(nodes, " "))
 	}
@@ -120,17 +120,17 @@ func (p pathRequest) deleteSelected(infos []space.Info) error {
 
 // firstName returns the name of the first entry that succeeded, or an empty string.
 func (t *bulkResult) firstName() string {
-	if len(t.succeeded) == 0 {
+	if len(t.succeededNames) == 0 {
 		return ""
 	}
-	return t.succeeded[0]
+	return t.succeededNames[0]
 }
 
 // bulkResultMessage returns the flash message for a bulk action. The argument successText describes
 // the entries that succeeded.
 func (p pathRequest) bulkResultMessage(t bulkResult, successText string) page.Flash {
-	n := page.Flash{Text: successText, IsError: len(t.failures) > 0, Details: t.failures}
-	if len(t.succeeded) == 0 {
+	n := page.Flash{Text: successText, IsError: len(t.failureMessages) > 0, Details: t.failureMessages}
+	if len(t.succeededNames) == 0 {
 		n.Text = p.Translate("several.failed")
 	}
 	return n

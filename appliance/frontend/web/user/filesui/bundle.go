@@ -18,7 +18,7 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// bundleEntry describes one file in a bundle. The page's script uploads small files in bundles,
+// uploadBundleEntry describes one file in a bundle. The page's script uploads small files in bundles,
 // which it sends to the URL at which uploads into their folder start:
 //
 //	POST /upload/SPACE/FOLDER/?bundle=KEY
@@ -27,7 +27,7 @@ import (
 // one after another. The response is {"files"}, with the result of each file and of all files that
 // arrived under the same key earlier. An empty list therefore asks what remains to be sent. In a
 // do=uploaded request, KEY identifies the bundle and KEY.N identifies one of its files.
-type bundleEntry struct {
+type uploadBundleEntry struct {
 	Index          int    `json:"n"`
 	Path           string `json:"path"` // relative to the folder; missing parents are created
 	Size           int64  `json:"size"`
@@ -41,7 +41,7 @@ type bundleEntryResult struct {
 	Index              int    `json:"n"`
 	Name               string `json:"name,omitempty"` // the name under which the file was stored
 	Copies             int    `json:"kept,omitempty"`
-	Duplicate          bool   `json:"same,omitempty"` // an identical file already existed
+	IsDuplicate        bool   `json:"same,omitempty"` // an identical file already existed
 	ErrorText          string `json:"why,omitempty"`
 	ThumbnailUploadURL string `json:"draw,omitempty"` // see UploadTarget
 }
@@ -61,7 +61,7 @@ func (q *pageRequest) drainAndReject(err error) error {
 	return q.writeUploadError(err)
 }
 
-func (p pathRequest) receiveBundle(key string) error {
+func (p pathRequest) receiveUploadBundle(key string) error {
 	body := bufio.NewReader(&idleTimeoutReader{p.R.Body, http.NewResponseController(p.W)})
 	list, err := readBundleEntries(body)
 	if err != nil {
@@ -87,7 +87,7 @@ func (p pathRequest) receiveBundle(key string) error {
 }
 
 // readBundleEntries reads the list of entries from the first line of a bundle.
-func readBundleEntries(body *bufio.Reader) ([]bundleEntry, error) {
+func readBundleEntries(body *bufio.Reader) ([]uploadBundleEntry, error) {
 	var line []byte
 	for err := bufio.ErrBufferFull; err != nil; {
 		var part []byte
@@ -99,11 +99,11 @@ func readBundleEntries(body *bufio.Reader) ([]bundleEntry, error) {
 			return nil, errors.Join(space.ErrUploadTruncated, err)
 		}
 	}
-	var list [upload.MaxBundleFiles + 1]*bundleEntry // the array limits how many entries are decoded
+	var list [upload.MaxBundleFiles + 1]*uploadBundleEntry // the array limits how many entries are decoded
 	if err := json.Unmarshal(line, &list); err != nil || list[upload.MaxBundleFiles] != nil {
 		return nil, upload.ErrInvalidBundle
 	}
-	var members []bundleEntry
+	var members []uploadBundleEntry
 	for _, m := range list {
 		if m != nil {
 			members = append(members, *m)
@@ -113,12 +113,12 @@ func readBundleEntries(body *bufio.Reader) ([]bundleEntry, error) {
 }
 
 // resolveBundleEntry resolves the destination of a bundle entry.
-func (p pathRequest) resolveBundleEntry(m bundleEntry, folders *space.FolderCreator) upload.BundleFile {
+func (p pathRequest) resolveBundleEntry(m uploadBundleEntry, folders *space.FolderCreator) upload.BundleFile {
 	relPath := space.SanitizePath("/" + m.Path)
 	dir, name := space.Split(relPath)
-	a := uploadFileStore{FS: p.fs, uploadTarget: p.uploadTarget, folders: folders, createParents: dir != "/"}
+	a := uploadFileStore{FS: p.fs, uploadTarget: p.uploadTarget, folderCreator: folders, createParents: dir != "/"}
 	if m.ModifiedMillis != 0 {
-		a.modified = time.UnixMilli(m.ModifiedMillis)
+		a.modTime = time.UnixMilli(m.ModifiedMillis)
 	}
 	var err error
 	a.path, err = space.Clean(p.path + relPath)
@@ -153,7 +153,7 @@ func (b bundleEntryStore) CreateFile(ctx context.Context, c manifest.Content) (a
 		return b.uploadFileStore.CreateFile(ctx, c)
 	}
 	if a.Info.IsDir = true; b.uploadTarget == nil {
-		a.Info.Path, err = b.folders.EnsureFolder(ctx, b.path)
+		a.Info.Path, err = b.folderCreator.EnsureFolder(ctx, b.path)
 	}
 	return a, err
 }
@@ -162,7 +162,7 @@ func (p pathRequest) newBundleEntryResult(key string, n int, o upload.FileResult
 	if o.Err != nil {
 		return bundleEntryResult{Index: n, ErrorText: p.explainUploadError(o.Err).String()}
 	}
-	a := bundleEntryResult{Index: n, Name: o.Result.Info.Name, Copies: o.Result.Copies, Duplicate: o.Result.AlreadyExisted}
+	a := bundleEntryResult{Index: n, Name: o.Result.Info.Name, Copies: o.Result.Copies, IsDuplicate: o.Result.SameContentExisted}
 	if p.uploadTarget != nil && !o.Result.Info.IsDir {
 		a.ThumbnailUploadURL = p.uploadTarget.ThumbnailUploadURL(a.Name, key+"."+strconv.Itoa(n))
 	}

@@ -20,10 +20,10 @@ import (
 // buildBundleBody returns the request body of a bundle. The arguments are pairs of path and
 // content. A path that ends in a slash is a folder.
 func buildBundleBody(pairs ...string) string {
-	list, bytes := []bundleEntry{}, ""
+	list, bytes := []uploadBundleEntry{}, ""
 	for i := 0; i < len(pairs); i += 2 {
 		path, folder := strings.CutSuffix(pairs[i], "/")
-		list, bytes = append(list, bundleEntry{i / 2, path, int64(len(pairs[i+1])), 1790000000000, folder}), bytes+pairs[i+1]
+		list, bytes = append(list, uploadBundleEntry{i / 2, path, int64(len(pairs[i+1])), 1790000000000, folder}), bytes+pairs[i+1]
 	}
 	line, _ := json.Marshal(list) // never fails
 	return string(line) + "\n" + bytes
@@ -40,7 +40,7 @@ func TestBundle_ReportsResultPerFile(t *testing.T) {
 		if code != http.StatusOK || len(a.Files) != 9 {
 			t.Fatalf("%d %+v", code, a)
 		}
-		for i, want := range []bundleEntryResult{{Name: "new.txt", Copies: 2}, {Index: 1, Name: "taken (2).txt", Copies: 2}, {Index: 2, Name: "same.txt", Duplicate: true}} {
+		for i, want := range []bundleEntryResult{{Name: "new.txt", Copies: 2}, {Index: 1, Name: "taken (2).txt", Copies: 2}, {Index: 2, Name: "same.txt", IsDuplicate: true}} {
 			if a.Files[i] != want {
 				t.Errorf("%+v, want %+v", a.Files[i], want)
 			}
@@ -100,7 +100,7 @@ func TestBundle_RejectsInvalidRequests(t *testing.T) {
 		"[" + strings.Repeat("{},", upload.MaxBundleFiles) + "{}]\n": false,
 		`[{"path":"cut`: true, `[{"path":"cut","size":5}]` + "\nhen": true,
 	} {
-		if a, code := b.sendUploadRequest("POST", "/upload/ada/?bundle=k", body); code != http.StatusBadRequest || a.ErrorText == "" || a.Retry != wantRetry {
+		if a, code := b.sendUploadRequest("POST", "/upload/ada/?bundle=k", body); code != http.StatusBadRequest || a.ErrorText == "" || a.ShouldRetry != wantRetry {
 			t.Errorf("%.40q: %d %+v", body, code, a)
 		}
 	}

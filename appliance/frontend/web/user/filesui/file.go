@@ -22,7 +22,7 @@ import (
 type pathRequest struct {
 	*pageRequest
 	spaceName    string
-	path         string // cleaned
+	path         string // the cleaned path within the space
 	fs           *space.FS
 	album        *album.Album  // nil unless the space is an album
 	site         *SiteLink     // nil unless the space is a site
@@ -62,12 +62,12 @@ type entryRow struct {
 	ZipURL                          string
 	Kind                            string // folder, picture, film, sound, text or other
 	ThumbnailURL                    string // empty if the file has no thumbnail
-	Size                            string
+	SizeText                        string
 	ModifiedText                    string
 	IsDir                           bool
 	ReadOnly                        bool   // the user may not change the entry
 	ShareURL                        string // the page that shares the entry; empty in an album
-	NewSiteURL                      string // the page that makes a site of it; only for own folders
+	NewSiteURL                      string // the page that creates a site from the user's own folder
 	CopyToOwnURL                    string // copies the entry to the user's own files; only in an album
 
 	// ListingURL is the URL of the folder whose listing contains the row. PageNumber is the page of
@@ -98,24 +98,24 @@ func (q *pageRequest) handleFilesPage() error {
 // describeReplication says which houses store the files of a space.
 func (p pathRequest) describeReplication(s status.Space) string {
 	switch {
-	case !s.Known:
+	case !s.ReplicationKnown:
 		return p.Translate("kept.unknown")
 	case s.AllEvicted:
 		return p.Translate("kept.ending")
 	case s.UnreplicatedWrites > 0 && s.FitsNoSecondHouse():
 		return p.Translate("kept.no-room", "n", s.UnreplicatedWrites)
-	case s.LastHouse != "":
-		return p.Translate("kept.last", "house", s.LastHouse)
+	case s.SoleHolderHouse != "":
+		return p.Translate("kept.last", "house", s.SoleHolderHouse)
 	case s.UnreplicatedWrites > 0:
 		return p.Translate("kept.waiting", "n", s.UnreplicatedWrites)
-	case len(s.Houses) == 0:
+	case len(s.HousesWithCompleteCopy) == 0:
 		return p.Translate("kept.none")
-	case slices.ContainsFunc(s.Lagging, func(l status.LaggingReplica) bool { return l.Offline }):
-		return p.Translate("kept.houses", "n", len(s.Houses), "houses", p.Translator.JoinList(s.Houses)) + " " + p.Translate("kept.offline")
-	case len(s.Houses) < s.PossibleCopies:
-		return p.Translate("kept.growing", "n", len(s.Houses), "all", s.PossibleCopies, "houses", p.Translator.JoinList(s.Houses))
+	case slices.ContainsFunc(s.LaggingReplicas, func(l status.LaggingReplica) bool { return l.Offline }):
+		return p.Translate("kept.houses", "n", len(s.HousesWithCompleteCopy), "houses", p.Translator.JoinList(s.HousesWithCompleteCopy)) + " " + p.Translate("kept.offline")
+	case len(s.HousesWithCompleteCopy) < s.PossibleCopies:
+		return p.Translate("kept.growing", "n", len(s.HousesWithCompleteCopy), "all", s.PossibleCopies, "houses", p.Translator.JoinList(s.HousesWithCompleteCopy))
 	}
-	return p.Translate("kept.houses", "n", len(s.Houses), "houses", p.Translator.JoinList(s.Houses))
+	return p.Translate("kept.houses", "n", len(s.HousesWithCompleteCopy), "houses", p.Translator.JoinList(s.HousesWithCompleteCopy))
 }
 
 // newEntryRow returns the row for a file or folder. If withParent is true, the row names the parent
@@ -133,7 +133,7 @@ func (p pathRequest) newEntryRow(info space.Info, withParent bool) entryRow {
 	}
 	if !info.IsDir {
 		k, known := filetype.FromName(info.Name)
-		l.Size, l.Kind = p.Translator.FormatBytes(info.Size), string(k.Category)
+		l.SizeText, l.Kind = p.Translator.FormatBytes(info.Size), string(k.Category)
 		if thumbnail.MayHaveThumbnail(info.Name, info.Size) || !known && info.Size > 0 && info.Size <= safeimage.MaxBytes { // without a known extension, only the content tells the type
 			l.ThumbnailURL = p.urlFor("/small", info.Path) + "?version=" + url.QueryEscape(info.Version.String())
 		}
@@ -165,21 +165,21 @@ func (p pathRequest) breadcrumbs() []breadcrumb {
 // fileBody is the template data of the page of one file.
 type fileBody struct {
 	entryRow
-	Breadcrumbs      []breadcrumb
-	TextPreview      string // the beginning of a text file
-	PreviewTruncated bool   // TextPreview is not the whole file
-	MediaType        string // set only if a browser may display the file
-	Versions         []versionRow
-	MoveTargets      []string // folders to which the file can be moved
-	ParentDir        string   // the folder that contains the file
-	Author           string
-	FullScreenURL    string // the full-screen page of a photo or video
-	Replication      replicationBody
+	Breadcrumbs       []breadcrumb
+	TextPreview       string // the beginning of a text file
+	PreviewTruncated  bool   // TextPreview is not the whole file
+	MediaType         string // set only if a browser may display the file
+	Versions          []versionRow
+	MoveTargetFolders []string // folders to which the file can be moved
+	ParentDir         string   // the folder that contains the file
+	Author            string
+	FullScreenURL     string // the full-screen page of a photo or video
+	Replication       replicationBody
 }
 
 type versionRow struct {
-	ID, ModifiedText, Size, Author, ContentURL string
-	IsCurrent                                  bool
+	ID, ModifiedText, SizeText, Author, ContentURL string
+	IsCurrent                                      bool
 }
 
 func (p pathRequest) renderFilePage(info space.Info, f *page.Form) error {
@@ -201,10 +201,10 @@ func (p pathRequest) renderFilePage(info space.Info, f *page.Form) error {
 	}
 	for _, v := range versions {
 		id := v.Version.String()
-		body.Versions = append(body.Versions, versionRow{ID: id, ModifiedText: p.FormatTime(v.ModTime), Size: p.Translator.FormatBytes(v.Size),
+		body.Versions = append(body.Versions, versionRow{ID: id, ModifiedText: p.FormatTime(v.ModTime), SizeText: p.Translator.FormatBytes(v.Size),
 			Author: users[v.Author], IsCurrent: v.Version == info.Version, ContentURL: body.ContentURL + "?version=" + url.QueryEscape(id)})
 	}
-	if body.MoveTargets, err = p.listMoveTargets(); err != nil {
+	if body.MoveTargetFolders, err = p.listMoveTargets(); err != nil {
 		return err
 	}
 	return p.Render("file", page.Page{Title: collation.DisplayName(info.Name), ActiveTab: "files", Form: f, Body: body})

@@ -104,25 +104,25 @@ func sortGroup(i space.Info) int {
 
 // listingBody is the template data of a directory listing or of search results.
 type listingBody struct {
-	Space, Name, URL, TrashURL string
-	Breadcrumbs                []breadcrumb
-	Entries                    []entryRow
-	JunkEntries                []entryRow   // junk files, which are shown collapsed
-	RowRenderer                *rowRenderer // renders Entries and JunkEntries
-	Query                      string       // the search query
-	MayHaveMoreResults         bool         // the search may have more matches than it returned
-	Replication                replicationBody
-	SortLinks                  []viewLink
-	PageLinks                  []viewLink
-	RangeText                  string // says which rows are shown, if there are several pages
-	PageNumber                 int    // zero for the first page
+	SpaceName, FolderName, URL, TrashURL string
+	Breadcrumbs                          []breadcrumb
+	Entries                              []entryRow
+	JunkEntries                          []entryRow   // junk files, which are shown collapsed
+	RowRenderer                          *rowRenderer // renders Entries and JunkEntries
+	Query                                string       // the search query
+	MayHaveMoreResults                   bool         // the search may have more matches than it returned
+	Replication                          replicationBody
+	SortLinks                            []viewLink
+	PageLinks                            []viewLink
+	RowRangeText                         string // says which rows are shown, if there are several pages
+	PageNumber                           int    // zero for the first page
 
 	ZipURL, UploadURL string // the URLs that download the folder and start an upload
-	// SelectionMode is true if the listing shows checkboxes. MoveTargets then lists the folders to
-	// which the selection can be moved.
-	SelectionMode bool
-	MoveTargets   []string
-	CurrentDir    string
+	// SelectionMode is true if the listing shows checkboxes. MoveTargetFolders then lists the
+	// folders to which the selection can be moved.
+	SelectionMode     bool
+	MoveTargetFolders []string
+	CurrentDir        string
 
 	CanShare       bool              // the selection can be shared in an album
 	MatchingAlbums []AlbumLink       // albums that match the search
@@ -136,7 +136,7 @@ type listingBody struct {
 // viewLink is a link to another view of a listing: a sort order or a page.
 type viewLink struct {
 	Text, URL string
-	Current   bool // this view is the one shown
+	IsCurrent bool // this view is the one shown
 	Rel       string
 }
 
@@ -145,17 +145,17 @@ func (p pathRequest) renderFolderPage(f *page.Form) error {
 	if err != nil {
 		return err
 	}
-	return p.Render("files", page.Page{Title: body.Name, ActiveTab: "files", Form: f, Body: body, Wide: true, AutoUpdates: body.Replication.Replicating || body.Album != nil})
+	return p.Render("files", page.Page{Title: body.FolderName, ActiveTab: "files", Form: f, Body: body, IsWide: true, AutoUpdates: body.Replication.IsReplicating || body.Album != nil})
 }
 
 func (p pathRequest) buildListingBody() (listingBody, error) {
-	body := listingBody{Space: p.spaceName, URL: p.urlFor("/files", p.path), TrashURL: p.urlFor("/removed", ""), Breadcrumbs: p.breadcrumbs(),
+	body := listingBody{SpaceName: p.spaceName, URL: p.urlFor("/files", p.path), TrashURL: p.urlFor("/removed", ""), Breadcrumbs: p.breadcrumbs(),
 		ZipURL: p.urlFor("/zip", p.path), UploadURL: p.urlFor("/upload", p.path), CurrentDir: p.path, Replication: p.buildReplicationBody(),
 		Album: p.albumInfo(), ReadOnly: p.fs.ReadOnly(), CanShare: p.cfg.Albums != nil && p.site == nil, Site: p.site, NewSiteURL: p.newSiteURL()}
 	body.RowRenderer = &rowRenderer{req: p.Request, iconCache: map[string]string{}}
 	_, name := space.Split(p.path)
-	if body.Name = collation.DisplayName(name); name == "" {
-		body.Name = p.rootTitle()
+	if body.FolderName = collation.DisplayName(name); name == "" {
+		body.FolderName = p.rootTitle()
 	}
 	params := p.R.URL.Query()
 	body.Query = strings.TrimSpace(params.Get("q"))
@@ -188,11 +188,11 @@ func (p pathRequest) buildListingBody() (listingBody, error) {
 	}
 	if len(list) > 1 {
 		for _, o := range allSortOrders() {
-			body.SortLinks = append(body.SortLinks, viewLink{Text: p.Translate(o.labelKey()), URL: p.listingURLWith("by", string(o), "page", ""), Current: o == by})
+			body.SortLinks = append(body.SortLinks, viewLink{Text: p.Translate(o.labelKey()), URL: p.listingURLWith("by", string(o), "page", ""), IsCurrent: o == by})
 		}
 	}
 	if body.SelectionMode {
-		body.MoveTargets, err = p.listMoveTargets()
+		body.MoveTargetFolders, err = p.listMoveTargets()
 	}
 	return body, err
 }
@@ -229,10 +229,10 @@ func (p pathRequest) paginate(list []space.Info, body *listingBody) (offset int)
 		body.PageNumber = current + 1
 	}
 	if last > 0 {
-		body.RangeText = p.Translate("files.range", "from", current*rowsPerPage+1, "to", min((current+1)*rowsPerPage, len(list)), "all", len(list))
+		body.RowRangeText = p.Translate("files.range", "from", current*rowsPerPage+1, "to", min((current+1)*rowsPerPage, len(list)), "all", len(list))
 	}
 	for _, n := range pageLinkIndexes(current, last) {
-		c := viewLink{Text: strconv.Itoa(n + 1), URL: p.listingURLWith("page", strconv.Itoa(n+1), "at", ""), Current: n == current}
+		c := viewLink{Text: strconv.Itoa(n + 1), URL: p.listingURLWith("page", strconv.Itoa(n+1), "at", ""), IsCurrent: n == current}
 		c.Rel = map[int]string{current - 1: "prev", current + 1: "next"}[n]
 		body.PageLinks = append(body.PageLinks, c)
 	}

@@ -28,15 +28,15 @@ type listingCache struct {
 }
 
 type cachedListing struct {
-	key     listingKey
-	entries []space.Info
-	changed <-chan struct{}
-	readAt  time.Time
+	key          listingKey
+	entries      []space.Info
+	spaceChanged <-chan struct{}
+	readAt       time.Time
 }
 
 func (k cachedListing) isFresh(now time.Time) bool {
 	select {
-	case <-k.changed:
+	case <-k.spaceChanged:
 		return false
 	default:
 		return now.Sub(k.readAt) < listingMaxAge

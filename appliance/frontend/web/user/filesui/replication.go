@@ -11,12 +11,12 @@ import (
 
 // replicationBody is the template data of the section that says which houses store a file.
 type replicationBody struct {
-	LiveURL           string // URL for live updates of this section
+	LiveUpdateURL     string // URL for live updates of this section
 	StatusKnown       bool
 	SummaryText       string
 	Diagram           template.HTML
-	Houses            []houseCopyRow
-	Replicating       bool // the space is being copied to more houses
+	HouseCopies       []houseCopyRow
+	IsReplicating     bool // the space is being copied to more houses
 	AllCopiesEvicting bool // all copies of the space are about to be evicted
 }
 
@@ -28,7 +28,7 @@ type houseCopyRow struct {
 // buildReplicationBody says which houses have a complete copy of the requested space. Each file of
 // the space is then in those houses too.
 func (p pathRequest) buildReplicationBody() (b replicationBody) {
-	b.LiveURL = p.urlFor("/live/where", p.path)
+	b.LiveUpdateURL = p.urlFor("/live/where", p.path)
 	r, err := p.cfg.Status.Report(p.R.Context())
 	if err != nil {
 		p.Logger.Warn("report", "err", err)
@@ -50,16 +50,16 @@ func (p pathRequest) buildReplicationBody() (b replicationBody) {
 	if b.SummaryText = p.describeReplication(s); !ok {
 		b.SummaryText = p.Translate("kept.unknown")
 		return b
-	} else if !s.Known { // without a leader, the status summary has the most information
+	} else if !s.ReplicationKnown { // without a leader, the status summary has the most information
 		summary := r.SummaryFor(p.Translator, p.spaceName, false)
 		b.SummaryText = strings.TrimSpace(summary.Text + " " + summary.Note)
 		return b
 	}
-	b.StatusKnown, b.Replicating, b.AllCopiesEvicting = true, !s.IsComplete(), s.AllEvicted
+	b.StatusKnown, b.IsReplicating, b.AllCopiesEvicting = true, !s.IsComplete(), s.AllEvicted
 	b.Diagram = diagram.RenderSpace(r, s, p.Translator)
 	for _, h := range r.Houses {
 		if row, ok := p.newHouseCopyRow(s, h); ok {
-			b.Houses = append(b.Houses, row)
+			b.HouseCopies = append(b.HouseCopies, row)
 		}
 	}
 	return b
@@ -68,14 +68,14 @@ func (p pathRequest) buildReplicationBody() (b replicationBody) {
 // newHouseCopyRow returns the row that says whether house h has a copy of s. It returns false for a
 // house that is not meant to have one.
 func (p pathRequest) newHouseCopyRow(s status.Space, h status.House) (houseCopyRow, bool) {
-	if slices.Contains(s.Houses, h.Name) {
+	if slices.Contains(s.HousesWithCompleteCopy, h.Name) {
 		return houseCopyRow{h.Name, p.Translate("where.has"), true}, true
 	}
-	i := slices.IndexFunc(s.Lagging, func(l status.LaggingReplica) bool { return l.House == h.Name })
+	i := slices.IndexFunc(s.LaggingReplicas, func(l status.LaggingReplica) bool { return l.House == h.Name })
 	switch {
 	case i < 0:
 		return houseCopyRow{}, false
-	case s.Lagging[i].Offline:
+	case s.LaggingReplicas[i].Offline:
 		return houseCopyRow{h.Name, p.Translate("where.away"), false}, true
 	}
 	return houseCopyRow{h.Name, p.Translate("where.growing"), false}, true

@@ -16,7 +16,7 @@ import (
 
 // uploadResponse is the JSON response to every request of the resumable upload protocol. The page's
 // script uses this protocol. Without the script, the same form sends everything in one request.
-// Small files are sent in bundles; see bundleEntry.
+// Small files are sent in bundles; see [uploadBundleEntry].
 //
 //   - POST /upload/SPACE/PATH?size=N&modified=MS starts an upload or finds one that is in progress,
 //     and returns {"id", "at"}. The parameter &key=… distinguishes files that agree in all of these
@@ -38,7 +38,7 @@ type uploadResponse struct {
 	Done               bool   `json:"done,omitempty"`
 	Copies             int    `json:"kept,omitempty"`
 	ErrorText          string `json:"why,omitempty"`
-	Retry              bool   `json:"again,omitempty"`
+	ShouldRetry        bool   `json:"again,omitempty"`
 	ThumbnailUploadURL string `json:"draw,omitempty"` // see UploadTarget
 
 	Files []bundleEntryResult `json:"files,omitempty"` // set for a bundle
@@ -60,17 +60,17 @@ func (q *pageRequest) writeUploadState(id string, st upload.Progress, err error)
 	case err == nil:
 		return q.writeUploadResponse(http.StatusOK, a)
 	case errors.Is(err, upload.ErrWrongOffset):
-		a.Retry = true
+		a.ShouldRetry = true
 		return q.writeUploadResponse(http.StatusConflict, a)
 	case errors.Is(err, upload.ErrBusy):
-		a.Retry, a.ErrorText = true, q.Translate("upload.busy")
+		a.ShouldRetry, a.ErrorText = true, q.Translate("upload.busy")
 		return q.writeUploadResponse(http.StatusServiceUnavailable, a)
 	case errors.Is(err, upload.ErrUnknownUpload):
 		a.ErrorText = q.Translate("upload.unknown")
 		return q.writeUploadResponse(http.StatusNotFound, a)
 	}
 	explanation := q.explainUploadError(err)
-	a.ErrorText, a.Retry = explanation.String(), errors.Is(err, space.ErrUploadTruncated)
+	a.ErrorText, a.ShouldRetry = explanation.String(), errors.Is(err, space.ErrUploadTruncated)
 	return q.writeUploadResponse(explanation.Status, a)
 }
 
@@ -88,10 +88,10 @@ func (q *pageRequest) explainUploadError(err error) space.UserError {
 type uploadFileStore struct {
 	*space.FS
 	path          string
-	modified      time.Time
+	modTime       time.Time
 	uploadTarget  *UploadTarget        // if not nil, chooses the folder, and path supplies only the name
 	createParents bool                 // create the missing parent folders of path
-	folders       *space.FolderCreator // shared with the other files of the same upload
+	folderCreator *space.FolderCreator // shared with the other files of the same upload
 }
 
 var _ upload.Store = uploadFileStore{}
@@ -99,17 +99,17 @@ var _ upload.Store = uploadFileStore{}
 // CreateFile implements [upload.Store].
 func (a uploadFileStore) CreateFile(ctx context.Context, c manifest.Content) (space.WriteResult, error) {
 	if a.uploadTarget == nil && !a.createParents {
-		return a.AddUnique(ctx, a.path, c, a.modified)
+		return a.AddUnique(ctx, a.path, c, a.modTime)
 	}
 	dir, name := space.Split(a.path)
 	if a.uploadTarget != nil {
-		dir = a.uploadTarget.ChooseFolder(ctx, a.FS, name, c, a.modified)
+		dir = a.uploadTarget.ChooseFolder(ctx, a.FS, name, c, a.modTime)
 	}
-	dir, err := a.folders.EnsureFolder(ctx, dir)
+	dir, err := a.folderCreator.EnsureFolder(ctx, dir)
 	if err != nil {
 		return space.WriteResult{}, err
 	}
-	return a.AddUnique(ctx, space.Join(dir, name), c, a.modified)
+	return a.AddUnique(ctx, space.Join(dir, name), c, a.modTime)
 }
 
 func (q *pageRequest) handleBeginUpload() error {
@@ -119,7 +119,7 @@ func (q *pageRequest) handleBeginUpload() error {
 		return q.drainAndReject(err)
 	}
 	if key := q.R.URL.Query().Get("bundle"); key != "" {
-		return p.receiveBundle(key)
+		return p.receiveUploadBundle(key)
 	}
 	if q.R.FormValue("folder") != "" {
 		at, err := p.fs.EnsureFolder(q.R.Context(), p.path)
@@ -148,13 +148,13 @@ func (p pathRequest) beginFileUpload() error {
 	if err := p.checkUploadDestination(); err != nil { // fail before the whole file has been sent
 		return q.writeUploadError(err)
 	}
-	f := upload.FileSpec{Owner: q.User.Account, Space: p.spaceName, Path: p.path, Size: size, Key: q.R.FormValue("key")}
-	a := uploadFileStore{FS: p.fs, path: p.path, uploadTarget: p.uploadTarget, folders: p.fs.NewFolderCreator()}
+	f := upload.FileSpec{Owner: q.User.Account, Space: p.spaceName, Path: p.path, Size: size, DisambiguationKey: q.R.FormValue("key")}
+	a := uploadFileStore{FS: p.fs, path: p.path, uploadTarget: p.uploadTarget, folderCreator: p.fs.NewFolderCreator()}
 	if p.uploadTarget != nil {
 		f.Space = "" // this is not an upload to that path in the space
 	}
 	if ms, err := strconv.ParseInt(q.R.FormValue("modified"), 10, 64); err == nil && ms != 0 {
-		f.ModTimeMillis, a.modified = ms, time.UnixMilli(ms)
+		f.ModTimeMillis, a.modTime = ms, time.UnixMilli(ms)
 	}
 	uploadCtx := context.WithoutCancel(q.R.Context()) // the upload outlives this request
 	id, at, err := q.uploads.Begin(uploadCtx, f, a)
@@ -259,7 +259,7 @@ func (p pathRequest) handleUploadsFinished() error {
 		}
 	}
 	if more, err := strconv.Atoi(f.Get("unnamed")); err == nil && more > 0 {
-		u.omittedMessages += more
+		u.omittedMessageCount += more
 	}
 	if p.uploadTarget != nil {
 		return p.respondViaTarget(&u)

@@ -40,7 +40,7 @@ func TestResumableUpload_ResumesAtOffset(t *testing.T) {
 	if p, code := b.sendUploadRequest("PUT", "/uploads/"+a.ID+"?at=0", video[:1_000_000]); code != http.StatusOK || p.Offset != 1_000_000 || p.Done {
 		t.Fatalf("%d %+v", code, p)
 	}
-	if p, code := b.sendUploadRequest("PUT", "/uploads/"+a.ID+"?at=5", "nonsense"); code != http.StatusConflict || p.Offset != 1_000_000 || !p.Retry {
+	if p, code := b.sendUploadRequest("PUT", "/uploads/"+a.ID+"?at=5", "nonsense"); code != http.StatusConflict || p.Offset != 1_000_000 || !p.ShouldRetry {
 		t.Errorf("a piece from elsewhere: %d %+v", code, p)
 	}
 	if p, _ := b.sendUploadRequest("POST", begin, ""); p.ID != a.ID || p.Offset != 1_000_000 {
@@ -83,7 +83,7 @@ func TestResumableUpload_RejectsInvalidRequests(t *testing.T) {
 	w.storeFor("ada").InjectError(space.ErrFull)
 	f, _ := b.sendUploadRequest("POST", "/upload/ada/large?size=10000000000", "")
 	p, code := b.sendUploadRequest("PUT", "/uploads/"+f.ID+"?at=0", strings.Repeat("x", 1<<20))
-	if code != http.StatusInsufficientStorage || !strings.Contains(p.ErrorText, "no room left") || p.Retry {
+	if code != http.StatusInsufficientStorage || !strings.Contains(p.ErrorText, "no room left") || p.ShouldRetry {
 		t.Errorf("ten gigabytes into a full box: %d %+v", code, p)
 	}
 }
@@ -113,7 +113,7 @@ func TestResumableUpload_RetriesTruncatedPiece(t *testing.T) {
 	r.Header.Set("Content-Type", "application/octet-stream")
 	res := b.do(r)
 	var got uploadResponse
-	if err := json.NewDecoder(res.Body).Decode(&got); err != nil || !got.Retry || got.Offset != 2 {
+	if err := json.NewDecoder(res.Body).Decode(&got); err != nil || !got.ShouldRetry || got.Offset != 2 {
 		t.Fatalf("%d %+v, %v", res.StatusCode, got, err)
 	}
 	if p, _ := b.sendUploadRequest("PUT", "/uploads/"+a.ID+"?at=2", "llo"); !p.Done {

@@ -137,10 +137,10 @@ func (r *rowRenderer) writeIcon(l *entryRow) {
 }
 
 func (l *entryRow) sizeAndTime() string {
-	if l.Size != "" && l.ModifiedText != "" {
-		return l.Size + " · " + l.ModifiedText
+	if l.SizeText != "" && l.ModifiedText != "" {
+		return l.SizeText + " · " + l.ModifiedText
 	}
-	return l.Size + l.ModifiedText
+	return l.SizeText + l.ModifiedText
 }
 
 // deleteURL returns the URL that deletes the entry and then redirects to the same page of the

@@ -37,7 +37,7 @@ func TestRowRenderer_EscapesAllFields(t *testing.T) {
 	w, _ := newEnvWithBrowser(t)
 	write := func(s string) []string {
 		r := &rowRenderer{req: w.site.NewRequest(httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil)), iconCache: map[string]string{}}
-		file := entryRow{Name: s, DisplayName: s, PageURL: s, ContentURL: s, ThumbnailURL: s, Size: s, ModifiedText: s, ShareURL: s, CopyToOwnURL: s, Kind: "program", PageNumber: 2}
+		file := entryRow{Name: s, DisplayName: s, PageURL: s, ContentURL: s, ThumbnailURL: s, SizeText: s, ModifiedText: s, ShareURL: s, CopyToOwnURL: s, Kind: "program", PageNumber: 2}
 		lines := []entryRow{file, {Name: s, DisplayName: s, PageURL: s, ZipURL: s, ParentName: s, NewSiteURL: s, Kind: "folder", IsDir: true, Selected: true}}
 		entries, err := r.RenderEntries(lines)
 		checkboxes, _ := r.RenderCheckboxes(lines)

@@ -57,7 +57,7 @@ func (w *testEnv) IsClaimed() bool       { return true }
 func (w *testEnv) Roster() *roster.State { return nil }
 
 func (w *testEnv) Accounts() ([]circlestate.Account, error) {
-	return []circlestate.Account{{ID: testAccountID("ada"), Name: "ada", FullName: "Ada Brown"}}, nil
+	return []circlestate.Account{{ID: testAccountID("ada"), LoginName: "ada", FullName: "Ada Brown"}}, nil
 }
 
 func (w *testEnv) Report(context.Context) (status.Report, error) { return status.Report{}, nil }

@@ -15,13 +15,13 @@ import (
 
 // trashBody is the template data of the trash page, which lists what can be restored.
 type trashBody struct {
-	Space, FilesURL, RestoreURL string
-	Entries                     []trashRow
-	NextPageURL                 string
-	URL, RootTitle              string
-	CanPurge                    bool               // permanent deletion is offered
-	PurgeBlockedReason          string             // why nothing can be deleted permanently
-	AutoPurgeEvents             []status.EventLine // purges that freed space, newest first
+	SpaceName, FilesURL, RestoreURL string
+	Entries                         []trashRow
+	NextPageURL                     string
+	URL, RootTitle                  string
+	CanPurge                        bool               // permanent deletion is offered
+	PurgeBlockedReason              string             // why nothing can be deleted permanently
+	AutoPurgeEvents                 []status.EventLine // purges that freed space, newest first
 }
 
 // maxAutoPurgeEvents is the number of events from the event log that the trash page shows.
@@ -47,7 +47,7 @@ func (q *pageRequest) handleTrashPage() error {
 	if err != nil {
 		return err
 	}
-	body := trashBody{Space: p.spaceName, FilesURL: p.urlFor("/files", "/"), RestoreURL: p.urlFor("/files", "/") + "?do=undo", URL: p.urlFor("/removed", "")}
+	body := trashBody{SpaceName: p.spaceName, FilesURL: p.urlFor("/files", "/"), RestoreURL: p.urlFor("/files", "/") + "?do=undo", URL: p.urlFor("/removed", "")}
 	if body.PurgeBlockedReason, err = q.describePurgeBlocker(); err != nil {
 		return err
 	}
@@ -62,9 +62,9 @@ func (q *pageRequest) handleTrashPage() error {
 	}
 	users := q.userNames()
 	for _, g := range entries {
-		body.Entries = append(body.Entries, trashRow{entryRow: p.newEntryRow(g.Info, true), NodeID: g.NodeID.String(), DeletedAt: q.FormatTime(g.DeletedAt), DeletedBy: users[g.DeletedBy], FromRejectedWrite: g.IsRejectedWrite, PurgedFileCount: g.PurgedFiles})
+		body.Entries = append(body.Entries, trashRow{entryRow: p.newEntryRow(g.Info, true), NodeID: g.NodeID.String(), DeletedAt: q.FormatTime(g.DeletedAt), DeletedBy: users[g.DeletedBy], FromRejectedWrite: g.IsRejectedWrite, PurgedFileCount: g.PurgedFileCount})
 	}
-	return q.Render("removed", page.Page{Title: q.Translate("removed.title"), ActiveTab: "files", Body: body, Wide: true})
+	return q.Render("removed", page.Page{Title: q.Translate("removed.title"), ActiveTab: "files", Body: body, IsWide: true})
 }
 
 // describePurgeBlocker says whose boxes must be updated before anything can be deleted permanently.
@@ -80,10 +80,10 @@ func (q *pageRequest) describePurgeBlocker() (string, error) {
 // purgeConfirmBody is the template data of the page that asks for confirmation before a permanent
 // deletion.
 type purgeConfirmBody struct {
-	Names, Text, FreedSpaceText     string
-	OtherReferences                 []remainingReference
-	FormAction, PreviewKey, BackURL string
-	ChangedSincePreview             bool
+	EntryNamesText, Text, FreedSpaceText string
+	RemainingReferences                  []remainingReference
+	FormAction, PreviewKey, BackURL      string
+	ChangedSincePreview                  bool
 }
 
 // remainingReference is an album or a share link through which the files are still visible, with
@@ -137,17 +137,17 @@ func (p pathRequest) purgeIfConfirmed(preview *trash.PurgePreview) error {
 func (p pathRequest) renderPurgeConfirmation(preview *trash.PurgePreview, changed bool) error {
 	n, first := len(preview.Items), preview.Items[0].Entry
 	body := purgeConfirmBody{
-		Text: p.Translate("forgood.text", "n", n), FreedSpaceText: p.Translate("forgood.frees", "bytes", p.Translator.FormatBytes(preview.FreedBytes)), OtherReferences: p.listRemainingReferences(preview),
+		Text: p.Translate("forgood.text", "n", n), FreedSpaceText: p.Translate("forgood.frees", "bytes", p.Translator.FormatBytes(preview.FreedBytes)), RemainingReferences: p.listRemainingReferences(preview),
 		FormAction: p.R.URL.EscapedPath(), PreviewKey: preview.ConfirmationKey(), BackURL: p.urlFor("/removed", ""), ChangedSincePreview: changed,
 	}
 	if n > 1 {
-		body.Names = summarizeNames(p, preview.Items, func(r catalog.TrashEntry) string { return r.Entry.Name })
+		body.EntryNamesText = summarizeNames(p, preview.Items, func(r catalog.TrashEntry) string { return r.Entry.Name })
 	} else if first.IsDir {
 		body.Text = p.Translate("forgood.text.folder")
 	}
 	if preview.FreedBytes == 0 {
 		body.FreedSpaceText = p.Translate("forgood.frees.nothing")
-	} else if len(preview.Albums) > 0 {
+	} else if len(preview.AffectedAlbums) > 0 {
 		body.FreedSpaceText = p.Translate("forgood.frees.albums", "bytes", p.Translator.FormatBytes(preview.FreedBytes))
 	}
 	title := p.Translate("forgood.title", "n", n, "name", collation.DisplayName(first.Name))
@@ -159,22 +159,22 @@ func (p pathRequest) renderPurgeConfirmation(preview *trash.PurgePreview, change
 
 func (p pathRequest) listRemainingReferences(preview *trash.PurgePreview) (list []remainingReference) {
 	name := func(i space.Info) string { return i.Name }
-	for _, a := range preview.Albums {
-		if len(a.Removable) > 0 {
-			list = append(list, remainingReference{p.Translate("forgood.album", "album", a.Title, "names", summarizeNames(p, a.Removable, name)), p.Translate("forgood.album.out", "album", a.Title), a.Key})
+	for _, a := range preview.AffectedAlbums {
+		if len(a.RemovableFiles) > 0 {
+			list = append(list, remainingReference{p.Translate("forgood.album", "album", a.Title, "names", summarizeNames(p, a.RemovableFiles, name)), p.Translate("forgood.album.out", "album", a.Title), a.SelectionKey})
 		}
-		if len(a.NotRemovable) > 0 {
-			list = append(list, remainingReference{Text: p.Translate("forgood.album.theirs", "album", a.Title, "names", summarizeNames(p, a.NotRemovable, name))})
+		if len(a.NonRemovableFiles) > 0 {
+			list = append(list, remainingReference{Text: p.Translate("forgood.album.theirs", "album", a.Title, "names", summarizeNames(p, a.NonRemovableFiles, name))})
 		}
 		if a.SearchFailed {
 			list = append(list, remainingReference{Text: p.Translate("forgood.album.unknown", "album", a.Title)})
 		}
 	}
-	for _, l := range preview.Links {
+	for _, l := range preview.AffectedLinks {
 		if l.TargetName = collation.DisplayName(l.TargetName); l.TargetsPurgedItem {
 			list = append(list, remainingReference{Text: p.Translate("forgood.link.own", "name", l.TargetName, "at", p.FormatTime(l.CreatedAt))})
 		} else {
-			list = append(list, remainingReference{p.Translate("forgood.link", "name", l.TargetName, "at", p.FormatTime(l.CreatedAt)), p.Translate("forgood.link.end", "name", l.TargetName), l.Key})
+			list = append(list, remainingReference{p.Translate("forgood.link", "name", l.TargetName, "at", p.FormatTime(l.CreatedAt)), p.Translate("forgood.link.end", "name", l.TargetName), l.SelectionKey})
 		}
 	}
 	return list

@@ -20,16 +20,16 @@ const (
 
 // uploadSummary collects the outcome of the files of one upload.
 type uploadSummary struct {
-	newCount        int // number of new files
-	duplicateCount  int // number of files that already existed with the same content
-	minCopies       int // the smallest number of houses that store one of the files
-	lastName        string
-	files           []space.Info
-	newPaths        map[string]bool     // newPaths of the new files
-	renamed         []space.WriteResult // files that got another name because theirs was taken
-	messages        []string
-	omittedMessages int // messages beyond maxUploadMessages
-	hasFailures     bool
+	newCount            int // number of new files
+	duplicateCount      int // number of files that already existed with the same content
+	minCopies           int // the smallest number of houses that store one of the files
+	lastFileName        string
+	files               []space.Info
+	newPaths            map[string]bool     // the set of paths of the new files
+	renamedFiles        []space.WriteResult // files that got another name because theirs was taken
+	messages            []string
+	omittedMessageCount int // messages beyond maxUploadMessages
+	hasFailures         bool
 }
 
 // handleFormUpload stores the files of a multipart form in a folder, as they arrive.
@@ -83,7 +83,7 @@ func (b *countingBody) Read(p []byte) (int, error) {
 // outcome in u.
 func (p pathRequest) newFormFileUpload(u *uploadSummary, filename string, folders *space.FolderCreator) upload.BatchFile {
 	name := path.Base(space.SanitizePath(strings.ReplaceAll(filename, `\`, "/")))
-	store := uploadFileStore{FS: p.fs, path: space.Join(p.path, name), uploadTarget: p.uploadTarget, folders: folders}
+	store := uploadFileStore{FS: p.fs, path: space.Join(p.path, name), uploadTarget: p.uploadTarget, folderCreator: folders}
 	return upload.BatchFile{Name: name, Store: store, OnResult: func(a space.WriteResult, err error) {
 		if err == nil {
 			u.addFile(p, a)
@@ -102,10 +102,10 @@ func (u *uploadSummary) isEmpty() bool { return u.newCount+u.duplicateCount == 0
 // addFile records a file that was stored or that already existed.
 func (u *uploadSummary) addFile(p pathRequest, a space.WriteResult) {
 	remembered := len(u.files) < maxRememberedFiles
-	if u.lastName = a.Info.Name; remembered {
+	if u.lastFileName = a.Info.Name; remembered {
 		u.files = append(u.files, a.Info)
 	}
-	if a.AlreadyExisted {
+	if a.SameContentExisted {
 		u.duplicateCount++
 		return
 	}
@@ -113,7 +113,7 @@ func (u *uploadSummary) addFile(p pathRequest, a space.WriteResult) {
 		u.minCopies = a.Copies
 	}
 	if u.newCount++; !remembered {
-		u.renamed = nil // it is no longer known which files came in this upload
+		u.renamedFiles = nil // it is no longer known which files came in this upload
 		return
 	}
 	if u.newPaths == nil {
@@ -124,7 +124,7 @@ func (u *uploadSummary) addFile(p pathRequest, a space.WriteResult) {
 	case a.IsConflictCopy:
 		u.addMessage(p.Translate("beside", "name", a.Info.Name))
 	case a.RequestedPath != "":
-		u.renamed = append(u.renamed, a)
+		u.renamedFiles = append(u.renamedFiles, a)
 	}
 }
 
@@ -140,17 +140,17 @@ func (u *uploadSummary) addMessage(line string) {
 	if len(u.messages) < maxUploadMessages {
 		u.messages = append(u.messages, line)
 	} else {
-		u.omittedMessages++
+		u.omittedMessageCount++
 	}
 }
 
 func (u *uploadSummary) flashMessage(p pathRequest) page.Flash {
-	n := page.Flash{IsError: u.hasFailures, Text: p.Translate("upload.done", "n", u.newCount, "name", u.lastName)}
+	n := page.Flash{IsError: u.hasFailures, Text: p.Translate("upload.done", "n", u.newCount, "name", u.lastFileName)}
 	switch {
 	case u.newCount == 0 && u.duplicateCount == 0:
 		n.Text = p.Translate("upload.none")
 	case u.newCount == 0:
-		n.Text = p.Translate("upload.same", "n", u.duplicateCount, "name", u.lastName)
+		n.Text = p.Translate("upload.same", "n", u.duplicateCount, "name", u.lastFileName)
 	default:
 		n.Details = append(n.Details, p.describeCopies(u.minCopies))
 	}
@@ -160,8 +160,8 @@ func (u *uploadSummary) flashMessage(p pathRequest) page.Flash {
 	if p.uploadTarget == nil { // with an upload target, the user did not choose the folder
 		u.offerReplace(p, &n)
 	}
-	if n.Details = append(n.Details, u.messages...); u.omittedMessages > 0 {
-		n.Details = append(n.Details, p.Translate("upload.failed.more", "n", u.omittedMessages))
+	if n.Details = append(n.Details, u.messages...); u.omittedMessageCount > 0 {
+		n.Details = append(n.Details, p.Translate("upload.failed.more", "n", u.omittedMessageCount))
 	}
 	return n
 }
@@ -170,12 +170,12 @@ func (u *uploadSummary) flashMessage(p pathRequest) page.Flash {
 // existing files with them. Files of the same upload never replace each other.
 func (u *uploadSummary) offerReplace(p pathRequest, n *page.Flash) {
 	times := map[string]int{}
-	for _, a := range u.renamed {
+	for _, a := range u.renamedFiles {
 		times[a.RequestedPath]++
 	}
 	var newPaths, oldPaths []string
 	name := ""
-	for _, a := range u.renamed {
+	for _, a := range u.renamedFiles {
 		if p.canReplace(a.RequestedPath) && !u.newPaths[a.RequestedPath] && times[a.RequestedPath] == 1 && len(oldPaths) < maxReplacedFiles {
 			newPaths, oldPaths = append(newPaths, a.Info.Path[1:]), append(oldPaths, a.RequestedPath[1:])
 			name = a.Info.Name
@@ -216,7 +216,7 @@ func (p pathRequest) handleReplace(f *page.Form) error {
 		info, a, err := p.replaceFile("/"+newPaths[i], "/"+oldPaths[i])
 		t.add(p, info, a, err)
 	}
-	return p.redirectToFolder(p.path, p.bulkResultMessage(t, p.Translate("did.replace", "n", len(t.succeeded), "name", t.firstName())))
+	return p.redirectToFolder(p.path, p.bulkResultMessage(t, p.Translate("did.replace", "n", len(t.succeededNames), "name", t.firstName())))
 }
 
 func (p pathRequest) replaceFile(from, to string) (info space.Info, a space.WriteResult, err error) {

@@ -30,8 +30,8 @@ type UploadTarget struct {
 type UploadResult struct {
 	// Files lists the files that are known by name, whether or not they are new.
 	Files []space.Info
-	// NewCount is the number of files that did not exist before.
-	NewCount int
+	// NewFileCount is the number of files that did not exist before.
+	NewFileCount int
 	// Message is the translated summary. It is zero if nothing was sent.
 	Message page.Flash
 }
@@ -55,7 +55,7 @@ func (p *Pages) BeginUpload(q *page.Request, target *UploadTarget) error {
 	case err != nil:
 		return req.drainAndReject(err)
 	case q.R.URL.Query().Get("bundle") != "":
-		return req.receiveBundle(q.R.URL.Query().Get("bundle"))
+		return req.receiveUploadBundle(q.R.URL.Query().Get("bundle"))
 	case q.R.FormValue("folder") != "":
 		return req.writeFolderResponse((&url.URL{Path: q.R.URL.Path}).EscapedPath())
 	}
@@ -95,7 +95,7 @@ func (p *Pages) resolveUploadTarget(q *page.Request, target *UploadTarget) (path
 
 // respondViaTarget responds with the outcome of an upload, through the upload target.
 func (p pathRequest) respondViaTarget(u *uploadSummary) error {
-	a := UploadResult{Files: u.files, NewCount: u.newCount}
+	a := UploadResult{Files: u.files, NewFileCount: u.newCount}
 	if !u.isEmpty() {
 		a.Message = u.flashMessage(p)
 	}

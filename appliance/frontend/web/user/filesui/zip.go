@@ -49,7 +49,7 @@ func (p pathRequest) streamZip(name string, infos []space.Info) error {
 	}
 	z.addAll(ctx, infos, z.out.Root())
 	z.addTooDeepFolders(ctx)
-	z.addTextFile(z.out.Root(), z.Translate("zip.missing.file"), z.Translate("zip.missing.text"), z.missingMessages)
+	z.addTextFile(z.out.Root(), z.Translate("zip.missing.file"), z.Translate("zip.missing.text"), z.skippedEntryMessages)
 	if p.R.Context().Err() != nil || z.writeErr != nil || z.out.Close() != nil {
 		panic(http.ErrAbortHandler) // an aborted connection is clearer than a truncated archive
 	}
@@ -66,12 +66,12 @@ const (
 // zipArchiver is the state of a ZIP archive that is being sent.
 type zipArchiver struct {
 	pathRequest
-	out             *zipstream.Writer
-	retryBudget     zipstream.Retrier
-	buf             []byte       // buffered bytes of the current file
-	tooDeepFolders  []space.Info // folders whose paths are too long for any computer to extract
-	missingMessages []string     // one message for each entry that was left out
-	writeErr        error        // error from writing to the connection
+	out                  *zipstream.Writer
+	retryBudget          zipstream.Retrier
+	buf                  []byte       // buffered bytes of the current file
+	tooDeepFolders       []space.Info // folders whose paths are too long for any computer to extract
+	skippedEntryMessages []string     // one message for each entry that was left out
+	writeErr             error        // error from writing to the connection
 }
 
 // addAll adds files, and folders with their contents, to the archive.
@@ -202,7 +202,7 @@ func (z *zipArchiver) withRetry(ctx context.Context, fn func() error) (err error
 // recordMissing records that an entry is missing from the archive, and why.
 func (z *zipArchiver) recordMissing(info space.Info, err error) {
 	if z.R.Context().Err() == nil {
-		z.missingMessages = append(z.missingMessages, z.Translate("zip.missing", "name", info.Path, "why", space.ExplainErrorIn(z.Translator, err).Problem))
+		z.skippedEntryMessages = append(z.skippedEntryMessages, z.Translate("zip.missing", "name", info.Path, "why", space.ExplainErrorIn(z.Translator, err).Problem))
 	}
 }
 

@@ -47,5 +47,5 @@ func (z *zipArchiver) addSpace(folder string) {
 		z.addAll(ctx, z.listFolder(ctx, root), into)
 		z.addTooDeepFolders(ctx)
 	}
-	z.addTextFile(into, z.Translate("zip.missing.file"), z.Translate("zip.missing.text"), z.missingMessages)
+	z.addTextFile(into, z.Translate("zip.missing.file"), z.Translate("zip.missing.text"), z.skippedEntryMessages)
 }

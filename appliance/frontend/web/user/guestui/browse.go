@@ -21,16 +21,16 @@ const pageSize = 200
 
 // handleLandingPage renders the page at the link's own URL: an album, a folder, a photo or a file.
 func (v *guestRequest) handleLandingPage() error {
-	switch target := v.link.Target; {
-	case v.link.SupportsUploads():
-		v.saveGuestCookie(v.link.Guest.Name) // set the guest ID before uploads start in parallel
+	switch target := v.linkVisit.Target; {
+	case v.linkVisit.SupportsUploads():
+		v.saveGuestCookie(v.linkVisit.Guest.Name) // set the guest ID before uploads start in parallel
 		return v.renderAlbumGrid(http.StatusOK, nil)
 	case target.IsDir:
 		return v.renderFolder(target.Path)
 	case photometa.IsPhotoOrVideo(target.Name):
 		return v.renderPhotoViewer(target.Path)
 	}
-	l := v.newListingEntry(v.link.Target)
+	l := v.newListingEntry(v.linkVisit.Target)
 	return v.renderPage(http.StatusOK, pageData{Title: l.Name, File: &l})
 }
 
@@ -67,12 +67,12 @@ func (r photoSequence) index(path string) (int, bool) {
 func (v *guestRequest) visibleAlbumPhotos() (r photoSequence, err error) {
 	ctx := v.R.Context()
 	err = v.limits.browseSlots.Do(ctx, func() error {
-		all, err := v.library.LoadTimeline(ctx, v.link.Files())
-		if err != nil || v.link.AllowView {
+		all, err := v.library.LoadTimeline(ctx, v.linkVisit.Files())
+		if err != nil || v.linkVisit.AllowView {
 			r.timeline = all
 			return err
 		}
-		uploaded, err := v.link.GuestUploadPaths(ctx)
+		uploaded, err := v.linkVisit.GuestUploadPaths(ctx)
 		r.list = photosForPaths(all, uploaded)
 		return err
 	})
@@ -107,12 +107,12 @@ func photosForPaths(all *photos.Timeline, paths []string) (list []photos.Photo) 
 
 // albumGridData is the template data for one page of an album.
 type albumGridData struct {
-	CanView, CanUpload      bool
-	GuestName               string
-	PhotoCount, MaxSelected int
-	Months                  []photosui.MonthGroup
-	ZipURL                  string // downloads all photos as a zip archive
-	NewerURL, OlderURL      string
+	CanView, CanUpload            bool
+	GuestName                     string
+	PhotoCount, MaxSelectedPhotos int
+	Months                        []photosui.MonthGroup
+	ZipURL                        string // downloads all photos as a zip archive
+	NewerURL, OlderURL            string
 }
 
 // pageOffset returns the index of the first item on the requested page, for a list of n items.
@@ -139,12 +139,12 @@ func (v *guestRequest) renderAlbumGrid(status int, flash *page.Flash) error {
 	if err != nil {
 		return err
 	}
-	b := albumGridData{CanView: v.link.AllowView, CanUpload: v.link.AllowUpload, GuestName: v.link.Guest.Name, PhotoCount: r.len(), MaxSelected: pageSize, ZipURL: v.fileURL("zip", "/")}
+	b := albumGridData{CanView: v.linkVisit.AllowView, CanUpload: v.linkVisit.AllowUpload, GuestName: v.linkVisit.Guest.Name, PhotoCount: r.len(), MaxSelectedPhotos: pageSize, ZipURL: v.fileURL("zip", "/")}
 	from := v.pageOffset(r.len())
 	b.NewerURL, b.OlderURL = paginationURLs(v.baseURL(), from, r.len())
 	for i := from; i < min(from+pageSize, r.len()); i++ {
 		ph := r.at(i)
-		if !v.link.IsSharedPath(ph.Path) {
+		if !v.linkVisit.IsSharedPath(ph.Path) {
 			continue
 		}
 		if id := ph.Taken.Format("2006-01"); len(b.Months) == 0 || b.Months[len(b.Months)-1].ID != id {
@@ -153,7 +153,7 @@ func (v *guestRequest) renderAlbumGrid(status int, flash *page.Flash) error {
 		m := &b.Months[len(b.Months)-1]
 		m.Tiles = append(m.Tiles, v.photoTile(ph))
 	}
-	return v.renderPage(status, pageData{Title: v.link.AlbumTitle, Flash: flash, Grid: &b})
+	return v.renderPage(status, pageData{Title: v.linkVisit.AlbumTitle, Flash: flash, Grid: &b})
 }
 
 func displayName(path string) string {
@@ -179,18 +179,19 @@ type folderData struct {
 	PrevURL, NextURL  string
 }
 
-// listingEntry is a file or folder in a listing. Small is the URL of its thumbnail, if it has one.
-type listingEntry struct{ Name, URL, Kind, Small, Size string }
+// listingEntry is a file or folder in a listing. ThumbnailURL is empty if the entry has no
+// thumbnail.
+type listingEntry struct{ Name, URL, Kind, ThumbnailURL, SizeText string }
 
 func (v *guestRequest) newListingEntry(info space.Info) listingEntry {
 	k, _ := filetype.FromName(info.Name)
-	l := listingEntry{Name: collation.DisplayName(info.Name), URL: v.fileURL("get", info.Path) + "?save", Kind: string(k.Category), Size: v.Translator.FormatBytes(info.Size)}
+	l := listingEntry{Name: collation.DisplayName(info.Name), URL: v.fileURL("get", info.Path) + "?save", Kind: string(k.Category), SizeText: v.Translator.FormatBytes(info.Size)}
 	switch {
 	case info.IsDir:
-		l.URL, l.Kind, l.Size = v.fileURL("folder", info.Path), "folder", ""
+		l.URL, l.Kind, l.SizeText = v.fileURL("folder", info.Path), "folder", ""
 	case photometa.IsPhotoOrVideo(info.Name):
 		if l.URL = v.fileURL("photo", info.Path); k.CanThumbnail() && k.Category == filetype.Image {
-			l.Small = v.fileURL("print", info.Path)
+			l.ThumbnailURL = v.fileURL("print", info.Path)
 		}
 	}
 	return l
@@ -201,7 +202,7 @@ func (v *guestRequest) handleFolder() error {
 	if err != nil {
 		return err
 	}
-	if v.link.SupportsUploads() { // the album's folder names would reveal the names of guests
+	if v.linkVisit.SupportsUploads() { // the album's folder names would reveal the names of guests
 		return space.ErrNotFound
 	}
 	return v.renderFolder(path)
@@ -211,7 +212,7 @@ func (v *guestRequest) handleFolder() error {
 // by name.
 func (v *guestRequest) listSorted(dir string) (list []space.Info, err error) {
 	err = v.limits.browseSlots.Do(v.R.Context(), func() (err error) {
-		list, err = v.link.List(v.R.Context(), dir)
+		list, err = v.linkVisit.List(v.R.Context(), dir)
 		collation.Sort(list, func(info space.Info) string { return info.Name })
 		return err
 	})
@@ -224,8 +225,8 @@ func (v *guestRequest) renderFolder(dir string) error {
 	if err != nil {
 		return err
 	}
-	b, title, from := folderData{ZipURL: v.fileURL("zip", dir)}, collation.DisplayName(v.link.Target.Name), v.pageOffset(len(list))
-	if parent, _ := space.Split(dir); dir != v.link.Target.Path {
+	b, title, from := folderData{ZipURL: v.fileURL("zip", dir)}, collation.DisplayName(v.linkVisit.Target.Name), v.pageOffset(len(list))
+	if parent, _ := space.Split(dir); dir != v.linkVisit.Target.Path {
 		b.ParentURL, title = v.fileURL("folder", parent), displayName(dir)
 	}
 	b.PrevURL, b.NextURL = paginationURLs(v.fileURL("folder", dir), from, len(list))
@@ -242,7 +243,7 @@ type photoViewerData struct {
 	BackURL, OriginalURL, FullScreenURL string
 	PlaceholderURL, LiveVideoURL        string
 	IsPlayable                          bool
-	Newer, Older                        *adjacentPhoto
+	NewerPhoto, OlderPhoto              *adjacentPhoto
 }
 
 // adjacentPhoto holds the page URL and the image URL of the previous or next photo.
@@ -259,12 +260,12 @@ func (v *guestRequest) handlePhoto() error {
 // siblingPhotos returns the photos that the visitor can step through from the photo at path, and
 // the URL of the page that lists them. The URL is empty if the link shares only that photo.
 func (v *guestRequest) siblingPhotos(path string) (r photoSequence, back string, err error) {
-	if v.link.SupportsUploads() {
+	if v.linkVisit.SupportsUploads() {
 		r, err = v.visibleAlbumPhotos()
 		return r, v.baseURL(), err
 	}
-	list := []space.Info{v.link.Target}
-	if dir, _ := space.Split(path); v.link.Target.IsDir {
+	list := []space.Info{v.linkVisit.Target}
+	if dir, _ := space.Split(path); v.linkVisit.Target.IsDir {
 		back = v.fileURL("folder", dir)
 		list, err = v.listSorted(dir)
 	}
@@ -282,18 +283,18 @@ func (v *guestRequest) renderPhotoViewer(path string) error {
 		return err
 	}
 	i, ok := r.index(path)
-	if !ok || !v.link.IsSharedPath(r.at(i).Path) {
+	if !ok || !v.linkVisit.IsSharedPath(r.at(i).Path) {
 		return space.ErrNotFound
 	}
 	ph := r.at(i)
 	k, _ := filetype.FromName(ph.Path)
 	b := photoViewerData{
-		Tile: v.photoTile(ph), Subtitle: v.Translate("visit.from", "name", v.link.CreatorName), BackURL: back, OriginalURL: v.fileURL("get", ph.Path), FullScreenURL: v.fullScreenURL(ph),
-		IsPlayable: ph.IsVideo && k.CanDisplayInline(), Newer: v.adjacentPhotoAt(r, i-1), Older: v.adjacentPhotoAt(r, i+1),
+		Tile: v.photoTile(ph), Subtitle: v.Translate("visit.from", "name", v.linkVisit.CreatorName), BackURL: back, OriginalURL: v.fileURL("get", ph.Path), FullScreenURL: v.fullScreenURL(ph),
+		IsPlayable: ph.IsVideo && k.CanDisplayInline(), NewerPhoto: v.adjacentPhotoAt(r, i-1), OlderPhoto: v.adjacentPhotoAt(r, i+1),
 	}
 	title := displayName(ph.Path)
-	if v.link.SupportsUploads() {
-		title, b.Subtitle, b.BackURL = v.Translator.FormatLongDate(ph.Taken), v.link.AlbumTitle, fmt.Sprint(back, "?from=", i-i%pageSize, "#", b.ID)
+	if v.linkVisit.SupportsUploads() {
+		title, b.Subtitle, b.BackURL = v.Translator.FormatLongDate(ph.Taken), v.linkVisit.AlbumTitle, fmt.Sprint(back, "?from=", i-i%pageSize, "#", b.ID)
 	}
 	if ph.HasThumbnail && k.MediaType != "image/gif" && k.MediaType != "image/avif" { // GIF and AVIF may be transparent, so a placeholder would show through
 		b.PlaceholderURL = b.ThumbnailURL
@@ -314,7 +315,7 @@ func (v *guestRequest) fullScreenURL(ph photos.Photo) string {
 }
 
 func (v *guestRequest) adjacentPhotoAt(r photoSequence, i int) *adjacentPhoto {
-	if i < 0 || i >= r.len() || !v.link.IsSharedPath(r.at(i).Path) {
+	if i < 0 || i >= r.len() || !v.linkVisit.IsSharedPath(r.at(i).Path) {
 		return nil
 	}
 	return &adjacentPhoto{v.fileURL("photo", r.at(i).Path), v.fullScreenURL(r.at(i))}

@@ -20,8 +20,8 @@ import (
 	"redhen/provision/text/collation"
 )
 
-// imageTimeout limits how long generating an image may take.
-const imageTimeout = time.Minute
+// imageGenerationTimeout limits how long generating a thumbnail or a full-screen image may take.
+const imageGenerationTimeout = time.Minute
 
 // handleThumbnail serves the thumbnail of a photo. On any error other than a missing file it serves
 // a placeholder icon, so that the grid never shows a broken image.
@@ -30,11 +30,11 @@ func (v *guestRequest) handleThumbnail() error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(v.R.Context(), imageTimeout)
+	ctx, cancel := context.WithTimeout(v.R.Context(), imageGenerationTimeout)
 	defer cancel()
 	var jpeg []byte
 	err = v.limits.browseSlots.Do(ctx, func() (err error) {
-		if jpeg, err = v.library.FinalThumbnail(ctx, v.link.Files(), path); err == nil {
+		if jpeg, err = v.library.GeneratedThumbnail(ctx, v.linkVisit.Files(), path); err == nil {
 			jpeg, err = redact.RedactBytes(jpeg) // redact it regardless of which box generated it
 		}
 		return err
@@ -50,10 +50,10 @@ func (v *guestRequest) handleThumbnail() error {
 
 // fullScreenImage returns the redacted full-screen JPEG of the photo at path.
 func (v *guestRequest) fullScreenImage(path string) (jpeg []byte, err error) {
-	ctx, cancel := context.WithTimeout(v.R.Context(), imageTimeout)
+	ctx, cancel := context.WithTimeout(v.R.Context(), imageGenerationTimeout)
 	defer cancel()
 	err = v.limits.cpuSlots.Do(ctx, func() (err error) {
-		if jpeg, err = v.library.FullScreenImage(ctx, v.link.Files(), path); err == nil {
+		if jpeg, err = v.library.FullScreenImage(ctx, v.linkVisit.Files(), path); err == nil {
 			jpeg, err = redact.RedactBytes(jpeg)
 		}
 		return err
@@ -94,7 +94,7 @@ func (v *guestRequest) writeImage(contentType string, b []byte, final bool) erro
 // openDownload opens a file for download. If the location data cannot be removed from a photo, it
 // returns a JPEG that the box has rendered instead, provided that the box can render one.
 func (v *guestRequest) openDownload(path string) (*sharelink.Download, error) {
-	file, err := v.link.OpenDownload(v.R.Context(), path)
+	file, err := v.linkVisit.OpenDownload(v.R.Context(), path)
 	typeByName, _ := filetype.FromName(path)
 	if !errors.Is(err, sharelink.ErrCannotRedactLocation) || typeByName.Category != filetype.Image {
 		return file, err

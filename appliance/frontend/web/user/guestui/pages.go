@@ -1,6 +1,6 @@
 // Package guestui serves the pages that a share link opens, for visitors from outside the circle.
-// The pages use no login session and name no user other than the link's host. They access files
-// only through package sharelink.
+// The pages use no login session and name no user other than the link's host, who is the user that
+// receives the uploads. They access files only through package sharelink.
 package guestui
 
 import (
@@ -78,7 +78,7 @@ func IsGuestFormRequest(r *http.Request) bool {
 type guestRequest struct {
 	*Pages
 	*page.Request
-	link *sharelink.Visit // nil until the link has been opened
+	linkVisit *sharelink.Visit // nil until the link has been opened
 }
 
 // errPasswordRequired means that the link has a password and that the browser has not proved that
@@ -101,7 +101,7 @@ func (p *Pages) linkHandler(fn func(*guestRequest) error, onError func(*guestReq
 		q.W.Header().Set("X-Robots-Tag", "noindex, nofollow, noarchive")
 		v := &guestRequest{Pages: p, Request: q}
 		link, err := p.links.Open(q.R.Context(), q.R.PathValue("key"))
-		if v.link = link; err == nil {
+		if v.linkVisit = link; err == nil {
 			v.W, err = p.limits.Throttle(v.W, v.R, link.CheckStillValid)
 		}
 		if err == nil {
@@ -118,10 +118,10 @@ func (p *Pages) linkHandler(fn func(*guestRequest) error, onError func(*guestReq
 // entered it. It also resolves the link's target and reads the guest cookie.
 func requireAccess(fn func(*guestRequest) error) func(*guestRequest) error {
 	return func(v *guestRequest) error {
-		if !v.link.IsUnlockedBy(v.cookieValue(passwordCookieName)) {
+		if !v.linkVisit.IsUnlockedBy(v.cookieValue(passwordCookieName)) {
 			return errPasswordRequired
 		}
-		if err := v.link.LoadTarget(v.R.Context()); err != nil {
+		if err := v.linkVisit.LoadTarget(v.R.Context()); err != nil {
 			return err
 		}
 		v.loadGuestCookie()
@@ -129,16 +129,16 @@ func requireAccess(fn func(*guestRequest) error) func(*guestRequest) error {
 	}
 }
 
-func (v *guestRequest) baseURL() string { return PathPrefix + v.link.Key }
+func (v *guestRequest) baseURL() string { return PathPrefix + v.linkVisit.Key }
 
 // fileURL returns the URL of the file at path under a route of the link, such as "photo".
 func (v *guestRequest) fileURL(route, path string) string {
-	return v.baseURL() + "/" + route + "/" + v.link.PathToken(path)
+	return v.baseURL() + "/" + route + "/" + v.linkVisit.PathToken(path)
 }
 
 // requestedPath returns the file path that the token in the request URL stands for.
 func (v *guestRequest) requestedPath() (string, error) {
-	return v.link.ResolveToken(v.R.Context(), v.R.PathValue("token"))
+	return v.linkVisit.ResolveToken(v.R.Context(), v.R.PathValue("token"))
 }
 
 // These constants describe the cookies of the guest pages. Each cookie applies to a single link and
@@ -153,7 +153,7 @@ const (
 // prefix, so that none of the circle's websites can set the cookie; see package cookie.
 func (v *guestRequest) cookieScope(name string) (_, path string) {
 	if v.R.TLS != nil {
-		return fmt.Sprintf("__Host-%s_%x", name, v.link.Hash[:6]), "/"
+		return fmt.Sprintf("__Host-%s_%x", name, v.linkVisit.KeyHash[:6]), "/"
 	}
 	return name, v.baseURL()
 }
@@ -176,20 +176,20 @@ func (v *guestRequest) setCookie(name, value string) {
 // loadGuestCookie restores the guest's ID and name from the cookie, if the link accepts uploads.
 func (v *guestRequest) loadGuestCookie() {
 	id, name, _ := strings.Cut(v.cookieValue(guestCookieName), ".")
-	if rawName, err := base64.RawURLEncoding.DecodeString(name); err == nil && v.link.AllowUpload && len(id) >= 16 {
-		v.link.Guest = sharelink.Guest{ID: id, Name: sharelink.CleanGuestName(string(rawName))}
+	if rawName, err := base64.RawURLEncoding.DecodeString(name); err == nil && v.linkVisit.AllowUpload && len(id) >= 16 {
+		v.linkVisit.Guest = sharelink.Guest{ID: id, Name: sharelink.CleanGuestName(string(rawName))}
 	}
 }
 
 // saveGuestCookie stores the guest's ID and name in a cookie. It generates the ID if the guest has
 // none yet.
 func (v *guestRequest) saveGuestCookie(rawName string) {
-	g := sharelink.Guest{ID: v.link.Guest.ID, Name: sharelink.CleanGuestName(rawName)}
+	g := sharelink.Guest{ID: v.linkVisit.Guest.ID, Name: sharelink.CleanGuestName(rawName)}
 	if g.ID == "" {
 		g.ID = rand.Text()
 	}
-	if v.link.AllowUpload && g != v.link.Guest {
-		v.link.Guest = g
+	if v.linkVisit.AllowUpload && g != v.linkVisit.Guest {
+		v.linkVisit.Guest = g
 		v.setCookie(guestCookieName, g.ID+"."+base64.RawURLEncoding.EncodeToString([]byte(g.Name)))
 	}
 }
@@ -201,9 +201,9 @@ func (v *guestRequest) handlePassword() error {
 		return err
 	}
 	proof := ""
-	if len(v.link.Password) > 0 {
+	if len(v.linkVisit.PasswordRecord) > 0 {
 		err = v.limits.cpuSlots.Do(v.R.Context(), func() (err error) {
-			proof, err = v.link.Unlock(v.R.Context(), f.Get("password"))
+			proof, err = v.linkVisit.Unlock(v.R.Context(), f.Get("password"))
 			return err
 		})
 	}
@@ -241,19 +241,19 @@ type pageData struct {
 	Viewer       *photoViewerData
 
 	// The remaining fields are set by renderPage.
-	Lang, BaseURL         string
-	HostName, CreatorName string // upload recipient and link creator; empty until the visitor is admitted
-	Who                   string // identifies this link's uploads in the browser; empty if uploads are off
-	IsPostResponse        bool
+	Lang, BaseURL                    string
+	UploadRecipientName, CreatorName string // upload recipient and link creator; empty until the visitor is admitted
+	Who                              string // identifies this link's uploads in the browser; empty if uploads are off
+	IsPostResponse                   bool
 }
 
 func (v *guestRequest) renderPage(status int, s pageData) error {
 	s.Lang, s.IsPostResponse = v.Translator.Lang(), v.R.Method == http.MethodPost
-	if v.link != nil {
+	if v.linkVisit != nil {
 		s.BaseURL = v.baseURL()
 	}
-	if v.link != nil && v.link.Target.Path != "" {
-		if s.HostName, s.CreatorName = v.link.HostName, v.link.CreatorName; v.link.AllowUpload {
+	if v.linkVisit != nil && v.linkVisit.Target.Path != "" {
+		if s.UploadRecipientName, s.CreatorName = v.linkVisit.HostDisplayName, v.linkVisit.CreatorName; v.linkVisit.AllowUpload {
 			s.Who = s.BaseURL
 		}
 	}
@@ -274,7 +274,7 @@ func (v *guestRequest) renderError(err error) {
 	if !errors.Is(err, errPasswordRequired) {
 		userErr := v.userError(err)
 		s, status = pageData{Title: userErr.Problem, Message: &page.Message{Title: userErr.Problem, Text: userErr.Advice}}, userErr.Status
-		if v.link != nil && v.R.URL.Path != v.baseURL() && !errors.Is(err, sharelink.ErrLinkGone) {
+		if v.linkVisit != nil && v.R.URL.Path != v.baseURL() && !errors.Is(err, sharelink.ErrLinkGone) {
 			s.Message.Link, s.Message.LinkText = v.baseURL(), v.Translate("back")
 		}
 	}

@@ -22,13 +22,13 @@ import (
 // so that no name has a special meaning as a path segment.
 type uploadResponse struct {
 	ID string `json:"id,omitempty"`
-	// BeginURL is the URL under which the files of a dropped folder are uploaded.
-	BeginURL string `json:"begin,omitempty"`
+	// FolderUploadURL is the URL under which the files of a dropped folder are uploaded.
+	FolderUploadURL string `json:"begin,omitempty"`
 	// Offset is the number of bytes that have been received so far.
-	Offset    int64  `json:"at"`
-	Done      bool   `json:"done,omitempty"`
-	ErrorText string `json:"why,omitempty"`
-	Retry     bool   `json:"again,omitempty"`
+	Offset      int64  `json:"at"`
+	Done        bool   `json:"done,omitempty"`
+	ErrorText   string `json:"why,omitempty"`
+	ShouldRetry bool   `json:"again,omitempty"`
 }
 
 func (v *guestRequest) writeUploadResponse(status int, a uploadResponse) {
@@ -42,13 +42,13 @@ func (v *guestRequest) writeUploadResponse(status int, a uploadResponse) {
 func (v *guestRequest) writeUploadError(err error) {
 	switch {
 	case errors.Is(err, upload.ErrUnknownUpload): // the upload began at another box, or this box has restarted
-		v.writeUploadResponse(http.StatusNotFound, uploadResponse{Retry: v.R.Method == http.MethodPut})
+		v.writeUploadResponse(http.StatusNotFound, uploadResponse{ShouldRetry: v.R.Method == http.MethodPut})
 	case errors.Is(err, upload.ErrWrongOffset), errors.Is(err, upload.ErrBusy):
-		v.writeUploadResponse(http.StatusConflict, uploadResponse{Retry: true})
+		v.writeUploadResponse(http.StatusConflict, uploadResponse{ShouldRetry: true})
 	default:
 		userErr := v.userError(err)
 		retry := userErr.Status == http.StatusServiceUnavailable || userErr.Status == http.StatusBadRequest && errors.Is(err, space.ErrUploadTruncated)
-		v.writeUploadResponse(userErr.Status, uploadResponse{ErrorText: userErr.Problem + " " + userErr.Advice, Retry: retry})
+		v.writeUploadResponse(userErr.Status, uploadResponse{ErrorText: userErr.Problem + " " + userErr.Advice, ShouldRetry: retry})
 	}
 }
 
@@ -63,7 +63,7 @@ func (v *guestRequest) writeUploadState(st upload.Progress, err error) error {
 func (v *guestRequest) handleBeginUpload() error {
 	query := v.R.URL.Query()
 	if query.Has("folder") { // guest uploads are flattened, so no folder is created
-		v.writeUploadResponse(http.StatusOK, uploadResponse{BeginURL: v.R.URL.EscapedPath()})
+		v.writeUploadResponse(http.StatusOK, uploadResponse{FolderUploadURL: v.R.URL.EscapedPath()})
 		return nil
 	}
 	v.saveGuestCookie(strings.TrimPrefix(v.R.PathValue("guest"), "~"))
@@ -74,7 +74,7 @@ func (v *guestRequest) handleBeginUpload() error {
 	}
 	fileKey := query.Get("key")
 	return v.limits.browseSlots.Do(v.R.Context(), func() error {
-		id, offset, err := v.link.BeginUpload(v.R.Context(), v.R.PathValue("name"), size, modified, strings.Clone(fileKey[:min(len(fileKey), 64)]))
+		id, offset, err := v.linkVisit.BeginUpload(v.R.Context(), v.R.PathValue("name"), size, modified, strings.Clone(fileKey[:min(len(fileKey), 64)]))
 		if err == nil {
 			v.writeUploadResponse(http.StatusOK, uploadResponse{ID: id, Offset: offset})
 		}
@@ -83,10 +83,10 @@ func (v *guestRequest) handleBeginUpload() error {
 }
 
 func (v *guestRequest) handleUploadProgress() error {
-	return v.writeUploadState(v.link.UploadProgress(v.R.PathValue("id")))
+	return v.writeUploadState(v.linkVisit.UploadProgress(v.R.PathValue("id")))
 }
 func (v *guestRequest) handleCancelUpload() error {
-	return v.writeUploadState(upload.Progress{}, v.link.CancelUpload(v.R.PathValue("id")))
+	return v.writeUploadState(upload.Progress{}, v.linkVisit.CancelUpload(v.R.PathValue("id")))
 }
 
 // handleUploadPart appends the request body to an upload, at the offset given in the query.
@@ -95,7 +95,7 @@ func (v *guestRequest) handleUploadPart() error {
 	if err != nil {
 		return upload.ErrWrongOffset
 	}
-	return v.writeUploadState(v.link.WriteUploadPart(v.R.Context(), v.R.PathValue("id"), offset, v.bodyWithIdleTimeout(partIdleTimeout)))
+	return v.writeUploadState(v.linkVisit.WriteUploadPart(v.R.Context(), v.R.PathValue("id"), offset, v.bodyWithIdleTimeout(partIdleTimeout)))
 }
 
 // These timeouts limit how long a request body may deliver no data. A phone that gets locked does
@@ -133,7 +133,7 @@ const maxListedFailures = 50
 // handleFormUpload handles the multipart upload form of a browser without JavaScript. The form
 // contains the guest's name, followed by the files.
 func (v *guestRequest) handleFormUpload() error {
-	if !v.link.AllowUpload {
+	if !v.linkVisit.AllowUpload {
 		return space.ErrReadOnly
 	}
 	v.R.Body = v.bodyWithIdleTimeout(formIdleTimeout)
@@ -157,11 +157,11 @@ func (v *guestRequest) handleFormUpload() error {
 			case part.FileName() == "":
 				continue
 			case first: // check the size before the whole body has been sent
-				if first, err = false, v.link.CheckUploadSize(v.R.Context(), v.R.ContentLength); err != nil {
+				if first, err = false, v.linkVisit.CheckUploadSize(v.R.Context(), v.R.ContentLength); err != nil {
 					return err
 				}
 			}
-			if err := v.link.UploadStream(v.R.Context(), part.FileName(), part); errors.Is(err, sharelink.ErrNotPhotoOrVideo) {
+			if err := v.linkVisit.UploadStream(v.R.Context(), part.FileName(), part); errors.Is(err, sharelink.ErrNotPhotoOrVideo) {
 				lines = append(lines, v.Translate("upload.failed", "name", part.FileName(), "why", v.userError(err).Problem))
 			} else if err != nil {
 				return err
@@ -178,7 +178,7 @@ func (v *guestRequest) handleFormUpload() error {
 
 // handleUploadReport shows the result of the uploads that the script has made.
 func (v *guestRequest) handleUploadReport() error {
-	if !v.link.AllowUpload {
+	if !v.linkVisit.AllowUpload {
 		return space.ErrReadOnly
 	}
 	if _, err := v.ParseForm(); err != nil {
@@ -198,11 +198,11 @@ func (v *guestRequest) handleUploadReport() error {
 // renderUploadResult renders the album with a message that says how many of the guest's files it
 // contains and why other files failed.
 func (v *guestRequest) renderUploadResult(status int, failures []string) error {
-	uploaded, err := v.link.GuestUploadPaths(v.R.Context())
+	uploaded, err := v.linkVisit.GuestUploadPaths(v.R.Context())
 	if err != nil {
 		return err
 	}
-	n := page.Flash{Text: v.Translate("visit.thanks", "n", len(uploaded), "name", v.link.HostName), IsError: len(failures) > 0}
+	n := page.Flash{Text: v.Translate("visit.thanks", "n", len(uploaded), "name", v.linkVisit.HostDisplayName), IsError: len(failures) > 0}
 	if len(uploaded) == 0 {
 		n.Text = v.Translate("visit.thanks.none")
 	}

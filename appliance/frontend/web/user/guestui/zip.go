@@ -15,19 +15,19 @@ import (
 
 // handleZipAll sends a zip archive of a folder, or of all album photos that the visitor may see.
 func (v *guestRequest) handleZipAll() error {
-	if !v.link.AllowView {
-		uploaded, err := v.link.GuestUploadPaths(v.R.Context())
+	if !v.linkVisit.AllowView {
+		uploaded, err := v.linkVisit.GuestUploadPaths(v.R.Context())
 		if err != nil {
 			return err
 		}
-		return v.streamZip(v.link.AlbumTitle, func(z *zipDownload) { z.addFiles(uploaded) })
+		return v.streamZip(v.linkVisit.AlbumTitle, func(z *zipDownload) { z.addFiles(uploaded) })
 	}
 	dir, err := v.requestedPath()
 	if err != nil {
 		return err
 	}
-	name := v.link.Target.Name
-	if dir != v.link.Target.Path {
+	name := v.linkVisit.Target.Name
+	if dir != v.linkVisit.Target.Path {
 		name = path.Base(dir)
 	}
 	return v.streamZip(name, func(z *zipDownload) { z.addFolder(dir, z.archive.Root()) })
@@ -41,13 +41,13 @@ func (v *guestRequest) handleZipSelected() error {
 	}
 	var paths []string
 	for _, pick := range v.R.Form["pick"][:min(len(v.R.Form["pick"]), pageSize)] {
-		filePath, err := v.link.ResolveToken(v.R.Context(), path.Base(pick))
+		filePath, err := v.linkVisit.ResolveToken(v.R.Context(), path.Base(pick))
 		if err != nil {
 			return err
 		}
 		paths = append(paths, filePath)
 	}
-	return v.streamZip(v.link.Target.Name, func(z *zipDownload) { z.addFiles(paths) })
+	return v.streamZip(v.linkVisit.Target.Name, func(z *zipDownload) { z.addFiles(paths) })
 }
 
 // streamZip streams the archive NAME.zip while fill adds the files. Files that could not be added
@@ -93,13 +93,13 @@ func (z *zipDownload) recordSkipped(filePath string, err error) {
 // addFolder adds the contents of dir recursively. An album is flattened, because its folder names
 // would reveal the names of guests.
 func (z *zipDownload) addFolder(dir string, parent *zipstream.Folder) {
-	list, err := z.link.List(z.R.Context(), dir)
+	list, err := z.linkVisit.List(z.R.Context(), dir)
 	if err != nil {
 		z.recordSkipped(dir, err)
 	}
 	for _, info := range list {
 		inner := parent
-		if info.IsDir && !z.isAborted() && !z.link.SupportsUploads() && parent.CanAddFolder(info.Name) {
+		if info.IsDir && !z.isAborted() && !z.linkVisit.SupportsUploads() && parent.CanAddFolder(info.Name) {
 			inner, z.writeErr = parent.CreateFolder(info.Name, cmp.Or(info.ModTime, info.Created).In(z.Now().Location()))
 		}
 		switch {

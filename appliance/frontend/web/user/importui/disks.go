@@ -11,11 +11,11 @@ import (
 	"redhen/provision/ident"
 )
 
-// loanDuration is how long a keeper's loan of a disk lasts.
+// diskLoanDuration is how long a keeper's loan of a disk lasts.
 //
 // Every user of the circle can log in at every box, from anywhere. A disk that is plugged in is
 // therefore accessible only to the box's keeper, who may lend it to one user for a day.
-const loanDuration = 24 * time.Hour
+const diskLoanDuration = 24 * time.Hour
 
 // diskLoan is a keeper's temporary permission for another user to read a disk.
 type diskLoan struct {
@@ -23,13 +23,13 @@ type diskLoan struct {
 	expiresAt time.Time
 }
 
-// loanTable holds the current disk loans by volume ID. It is safe for concurrent use.
-type loanTable struct {
+// diskLoanTable holds the current disk loans by volume ID. It is safe for concurrent use.
+type diskLoanTable struct {
 	mu       sync.Mutex // guards byVolume
 	byVolume map[string]diskLoan
 }
 
-func (l *loanTable) set(id string, loan diskLoan) {
+func (l *diskLoanTable) set(id string, loan diskLoan) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.byVolume == nil {
@@ -40,7 +40,7 @@ func (l *loanTable) set(id string, loan diskLoan) {
 
 // currentBorrower returns the user to whom the volume is lent, or the empty ID if there is no
 // current loan.
-func (l *loanTable) currentBorrower(id string, now time.Time) ident.AccountID {
+func (l *diskLoanTable) currentBorrower(id string, now time.Time) ident.AccountID {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if now.After(l.byVolume[id].expiresAt) {
@@ -61,7 +61,7 @@ func (p *Pages) accessibleVolumes(q *page.Request) []removable.Volume {
 
 func (p *Pages) findReadableVolume(q *page.Request, id string) (removable.Volume, bool) {
 	for _, v := range p.accessibleVolumes(q) {
-		if v.ID == id && v.Readable {
+		if v.ID == id && v.IsFileSystemSupported {
 			return v, true
 		}
 	}
@@ -106,7 +106,7 @@ func (p *Pages) loadDiskSection(q *page.Request) diskSectionData {
 
 func unreadableReason(q *page.Request, v removable.Volume) string {
 	switch {
-	case v.Readable:
+	case v.IsFileSystemSupported:
 		return ""
 	case v.FileSystem == removable.UnknownFileSystem:
 		return q.Translate("bring.disk.unknown")
@@ -142,6 +142,6 @@ func (p *Pages) handleLendDisk(q *page.Request) error {
 			p.Jobs.StopJob(before)
 		}
 	}
-	p.diskLoans.set(v.ID, diskLoan{to, q.MonotonicNow().Add(loanDuration)})
+	p.diskLoans.set(v.ID, diskLoan{to, q.MonotonicNow().Add(diskLoanDuration)})
 	return redirectToImportPage(q, true, "")
 }

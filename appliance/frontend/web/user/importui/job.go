@@ -45,12 +45,12 @@ func (p *Pages) newJobView(q *page.Request, job jobs.Job) jobView {
 	}
 	switch w, t := q.Translator, job.Stats; job.Stage {
 	case jobs.StageScanning:
-		v.Heading, v.LeadText = q.Translate("bring.looking"), importer.TranslateCount(w, "bring.looked", t.Scanned)
+		v.Heading, v.LeadText = q.Translate("bring.looking"), importer.TranslateCount(w, "bring.looked", t.ScannedCount)
 	case jobs.StageScanFailed:
 		v.Heading, v.LeadText = q.Translate("bring.failed"), jobErrorText(q, job)
 	case jobs.StageAwaitingConfirmation:
 		v.Heading, v.DetailLines, v.Missed = t.ContentsMessage(w), t.PreviewMessages(w), describeUnreadableFiles(q, job)
-	case jobs.StageCopying, jobs.StageNoSpace, jobs.StageDiskGone, jobs.StagePaused:
+	case jobs.StageCopying, jobs.StageOutOfDiskSpace, jobs.StageDiskUnplugged, jobs.StageWaitingToRetry:
 		v.describeCopying(q)
 		if r, err := p.Status.Report(q.R.Context()); err == nil && importer.IsSingleHouse(r) {
 			v.Steps[1] = progressStep{Text: q.Translate("bring.step.alone")}
@@ -67,7 +67,7 @@ func (p *Pages) newJobView(q *page.Request, job jobs.Job) jobView {
 	case jobs.StageUndone:
 		v.Heading, v.DetailLines = q.Translate("bring.undone.head"), job.UndoResult.Describe(w)
 	}
-	if job.Queued {
+	if job.IsQueued {
 		v.LeadText = q.Translate("bring.queued")
 	}
 	return v
@@ -101,13 +101,13 @@ func (v *jobView) describeCopying(q *page.Request) {
 	v.Heading, v.LeadText, v.ShowProgress = q.Translate("bring.copying"), v.Stats.ProgressMessage(q.Translator), true
 	first := progressStep{"now", q.Translate("bring.step.here"), q.Translate("bring.goes-on")}
 	switch {
-	case v.Comparing:
+	case v.IsComparing:
 		v.DetailLines = []string{q.Translate("bring.comparing")}
-	case v.Stage == jobs.StageNoSpace:
+	case v.Stage == jobs.StageOutOfDiskSpace:
 		v.Heading, v.DetailLines = q.Translate("bring.full"), []string{q.Translate("bring.full.text", "bytes", q.Translator.FormatBytes(v.Stats.ShortfallBytes))}
-	case v.Stage == jobs.StageDiskGone:
+	case v.Stage == jobs.StageDiskUnplugged:
 		v.Heading, v.DetailLines = q.Translate("bring.gone"), []string{q.Translate("bring.gone.text")}
-	case v.Stage == jobs.StagePaused:
+	case v.Stage == jobs.StageWaitingToRetry:
 		v.Heading, v.DetailLines = q.Translate("bring.paused"), []string{jobErrorText(q, v.Job), q.Translate("bring.paused.text")}
 	case v.TimeRemaining > 0:
 		first.Text = importer.FinishTimeMessage(q.Translator, q.Now(), v.TimeRemaining)
@@ -145,7 +145,7 @@ func (p *Pages) describeFinished(q *page.Request, v *jobView) {
 	}
 	second.Detail += v.Stats.EraseAdvice(q.Translator, safe)
 	v.Steps = []progressStep{first, second}
-	if zips := p.removableZips(q, v.Job); len(zips) > 0 {
+	if zips := p.deletableSourceArchives(q, v.Job); len(zips) > 0 {
 		v.ZipRemovalOffer = zipRemovalOffer(q, zips, v.Stats.Skipped)
 	}
 }

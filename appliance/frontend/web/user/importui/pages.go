@@ -46,7 +46,7 @@ type Pages struct {
 	}
 	Status status.Reporter
 
-	diskLoans loanTable
+	diskLoans diskLoanTable
 }
 
 // Routes returns the handlers by URL pattern. All of them require a login.
@@ -70,7 +70,7 @@ func (p *Pages) userFS(q *page.Request) (*space.FS, error) {
 }
 
 func newJobSpec(q *page.Request, title string) jobs.Request {
-	return jobs.Request{Account: q.User.Account, Space: q.User.LoginName, Title: title, Lang: q.Translator.Lang()}
+	return jobs.Request{Account: q.User.Account, Space: q.User.LoginName, Title: title, ReportLanguage: q.Translator.Lang()}
 }
 
 func newPage(q *page.Request, body any) page.Page {
@@ -135,7 +135,7 @@ func (p *Pages) handleScan(q *page.Request) error {
 		return err
 	}
 	o := newJobSpec(q, s.Title)
-	o.Paths = s.Paths
+	o.SourcePaths = s.Paths
 	return redirectToImportPage(q, p.Jobs.StartScan(o), "bring.busy")
 }
 
@@ -160,9 +160,9 @@ func (p *Pages) handleStop(q *page.Request) error {
 	return redirectToImportPage(q, true, "")
 }
 
-// removableZips returns the source archives of job that have not changed since the import. It
+// deletableSourceArchives returns the source archives of job that have not changed since the import. It
 // returns nil unless all their photos have been imported and no part of the export is missing.
-func (p *Pages) removableZips(q *page.Request, job jobs.Job) (zips []space.Info) {
+func (p *Pages) deletableSourceArchives(q *page.Request, job jobs.Job) (zips []space.Info) {
 	files, err := p.userFS(q)
 	if err != nil || job.Stage != jobs.StageDone || job.Stats.Unreadable > 0 || job.Stats.IsExportIncomplete() {
 		return nil
@@ -181,7 +181,7 @@ func (p *Pages) handleRemoveZips(q *page.Request) error {
 		return err
 	}
 	job, _ := p.Jobs.JobForUser(q.User.Account)
-	zips := p.removableZips(q, job)
+	zips := p.deletableSourceArchives(q, job)
 	if len(zips) == 0 {
 		return redirectToImportPage(q, false, "bring.stale")
 	}

@@ -95,7 +95,7 @@ func fileURL(q *page.Request, path string) string {
 // findExports returns the most recent exports among the user's files.
 func findExports(ctx context.Context, files *space.FS) ([]importSource, error) {
 	var all []space.Info
-	for info, err := range files.Find(ctx, "/", catalog.Query{Extensions: []string{".zip", ".tgz"}}) {
+	for info, err := range files.Find(ctx, "/", catalog.FileQuery{Extensions: []string{".zip", ".tgz"}}) {
 		if err != nil {
 			return nil, err
 		}

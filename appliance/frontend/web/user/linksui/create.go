@@ -20,12 +20,12 @@ import (
 
 // settingsFields is the template data for the form fields that set what a link allows.
 type settingsFields struct {
-	Form                                 *page.Form
-	ExpiryOptions                        []selectOption
-	SupportsUploads                      bool // whether the link's target can accept uploads
-	IsPhotoRequest                       bool // whether the form creates a photo request
-	AllowUpload, AllowView, KeepLocation bool
-	HasPassword                          bool
+	Form                                    *page.Form
+	ExpiryOptions                           []selectOption
+	SupportsUploads                         bool // whether the link's target can accept uploads
+	IsPhotoRequest                          bool // whether the form creates a photo request
+	AllowUpload, AllowView, KeepGPSLocation bool
+	HasPassword                             bool
 	// UnavailableReason explains why the form cannot be submitted at the moment. It is empty if the
 	// form can be submitted.
 	UnavailableReason string
@@ -50,7 +50,7 @@ func (v *request) expiryOptions(selected string) (list []selectOption) {
 func (v *request) settingsFromLink(link sharelink.Link) settingsFields {
 	return settingsFields{
 		ExpiryOptions:   append([]selectOption{{"", v.Translate("links.end.same"), true}}, v.expiryOptions("")...),
-		SupportsUploads: link.SupportsUploads(), AllowUpload: link.AllowUpload, AllowView: link.AllowView, KeepLocation: link.KeepGeotags, HasPassword: len(link.Password) > 0, UnavailableReason: v.unavailableReason(),
+		SupportsUploads: link.SupportsUploads(), AllowUpload: link.AllowUpload, AllowView: link.AllowView, KeepGPSLocation: link.KeepGeotags, HasPassword: len(link.PasswordRecord) > 0, UnavailableReason: v.unavailableReason(),
 	}
 }
 
@@ -58,7 +58,7 @@ func (v *request) settingsFromLink(link sharelink.Link) settingsFields {
 func (v *request) settingsFromForm(f *page.Form) settingsFields {
 	return settingsFields{
 		Form: f, ExpiryOptions: v.expiryOptions(cmp.Or(f.Get("end"), "30")), UnavailableReason: v.unavailableReason(),
-		AllowUpload: f.Get("send") != "", AllowView: f.Get("look") != "", KeepLocation: f.Get("places") != "",
+		AllowUpload: f.Get("send") != "", AllowView: f.Get("look") != "", KeepGPSLocation: f.Get("places") != "",
 	}
 }
 
@@ -68,7 +68,7 @@ const minPasswordLength = 4
 
 // parseSettings parses the link settings in f and records any validation errors in f.
 func parseSettings(f *page.Form) sharelink.Settings {
-	t := sharelink.Settings{AllowUpload: f.Get("send") != "", AllowView: f.Get("look") != "", KeepLocation: f.Get("places") != "", Password: f.Get("password")}
+	t := sharelink.Settings{AllowUpload: f.Get("send") != "", AllowView: f.Get("look") != "", KeepLocationMetadata: f.Get("places") != "", Password: f.Get("password")}
 	if days, err := strconv.Atoi(f.Get("end")); err == nil && days > 0 && days <= 3660 {
 		t.Lifetime = time.Duration(days) * 24 * time.Hour
 	} else if f.Get("end") == "never" {
@@ -165,7 +165,7 @@ func (v *request) createLink(f *page.Form, rerender func(*page.Form) error, reso
 		link, err = v.Links.Create(v.R.Context(), v.User.Account, opts)
 	}
 	if err == nil {
-		v.RedirectFlash(linkPageURL(link.Hash), page.Flash{Text: v.Translate("links.made")})
+		v.RedirectFlash(linkPageURL(link.KeyHash), page.Flash{Text: v.Translate("links.made")})
 		return nil
 	}
 	if err := v.recordFormError(f, err); err != nil {
@@ -179,15 +179,15 @@ func (v *request) handlePhotoRequestPage() error {
 }
 
 func (v *request) renderPhotoRequestForm(f *page.Form) error {
-	albums, err := v.Albums.ListForUser(v.User.Account)
+	albums, err := v.Albums.GetOrLoad(v.User.Account)
 	if err != nil {
 		return err
 	}
 	b := v.newCreateFormData(f)
 	b.Settings.IsPhotoRequest = true
 	for _, a := range albums {
-		if a.UserRight == circlestate.PermissionManage && !a.IsSharedFolder && a.Name == f.Get("space") {
-			b.Title, b.Space = a.Title, a.Name
+		if a.UserPermission == circlestate.PermissionManage && !a.IsSharedFolder && a.SpaceName == f.Get("space") {
+			b.Title, b.Space = a.Title, a.SpaceName
 		}
 	}
 	return v.renderPage("link-ask", v.Translate("links.ask"), f, b)
@@ -206,7 +206,7 @@ func (v *request) handleCreatePhotoRequest() error {
 			return name, nil
 		}
 		a, err := v.Albums.CreateAlbum(v.R.Context(), v.User.Account, album.CreateOptions{Title: f.Get("title"), IdempotencyKey: f.Get("once")})
-		return a.Name, err
+		return a.SpaceName, err
 	})
 }
 

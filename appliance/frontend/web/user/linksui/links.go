@@ -103,7 +103,7 @@ const targetLookupTimeout = 3 * time.Second
 
 func (v *request) summarizeLink(ctx context.Context, link sharelink.Link) linkSummary {
 	target, err := v.Links.ResolveTarget(ctx, link)
-	l := linkSummary{Title: collation.DisplayName(cmp.Or(target.Name, link.AlbumTitle, v.Translate("links.something"))), URL: linkPageURL(link.Hash), RevocationPending: link.RevocationPending}
+	l := linkSummary{Title: collation.DisplayName(cmp.Or(target.Name, link.AlbumTitle, v.Translate("links.something"))), URL: linkPageURL(link.KeyHash), RevocationPending: link.RevocationPending}
 	until := v.Translator.FormatLongDate(time.UnixMilli(link.ExpiresAt).In(v.Now().Location()))
 	switch {
 	case link.RevocationPending:
@@ -121,7 +121,7 @@ func (v *request) summarizeLink(ctx context.Context, link sharelink.Link) linkSu
 	for _, fact := range []struct {
 		applies bool
 		key     string
-	}{{link.AllowUpload, "links.takes"}, {len(link.Password) > 0, "links.locked"}, {link.KeepGeotags, "links.placed"}, {link.CreatedBy != v.User.Account, "links.by"}} {
+	}{{link.AllowUpload, "links.takes"}, {len(link.PasswordRecord) > 0, "links.locked"}, {link.KeepGeotags, "links.placed"}, {link.CreatedBy != v.User.Account, "links.by"}} {
 		if fact.applies {
 			l.Details = append(l.Details, v.Translate(fact.key, "name", link.CreatorName))
 		}
@@ -131,9 +131,9 @@ func (v *request) summarizeLink(ctx context.Context, link sharelink.Link) linkSu
 
 // linkListData is the template data for the list of a user's links.
 type linkListData struct {
-	Links     []linkSummary
-	Suspended bool
-	BaseURLs  BaseURLs
+	Links          []linkSummary
+	LinksSuspended bool
+	BaseURLs       BaseURLs
 }
 
 func (v *request) handleList() error {
@@ -141,7 +141,7 @@ func (v *request) handleList() error {
 	if err != nil {
 		return err
 	}
-	b := linkListData{BaseURLs: v.BaseURLs(v.Request), Suspended: len(all) > 0 && v.Links.IsSuspended(v.R.Context())}
+	b := linkListData{BaseURLs: v.BaseURLs(v.Request), LinksSuspended: len(all) > 0 && v.Links.IsSuspended(v.R.Context())}
 	ctx, cancel := context.WithTimeout(v.R.Context(), targetLookupTimeout)
 	defer cancel()
 	for _, link := range all {
@@ -166,7 +166,7 @@ type linkDetailData struct {
 	LANOnly                bool
 	OnlyAtHouse            string
 	FallbackURL, HouseName string
-	Suspended              bool
+	LinksSuspended         bool
 }
 
 func (v *request) loadLinkDetail() (b linkDetailData, err error) {
@@ -176,7 +176,7 @@ func (v *request) loadLinkDetail() (b linkDetailData, err error) {
 	}
 	ctx, cancel := context.WithTimeout(v.R.Context(), targetLookupTimeout)
 	defer cancel()
-	b = linkDetailData{linkSummary: v.summarizeLink(ctx, link), Settings: v.settingsFromLink(link), CreatorName: link.CreatorName, HouseName: v.LocalBoxNames().House, Suspended: v.Links.IsSuspended(v.R.Context())}
+	b = linkDetailData{linkSummary: v.summarizeLink(ctx, link), Settings: v.settingsFromLink(link), CreatorName: link.CreatorName, HouseName: v.LocalBoxNames().House, LinksSuspended: v.Links.IsSuspended(v.R.Context())}
 	if link.AlbumTitle != "" && link.IsWholeSpace() {
 		b.AlbumURL = "/albums/" + link.SpaceName
 	}

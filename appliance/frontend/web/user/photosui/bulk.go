@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	maxSelectedPhotos = 500  // photos in one bulk action
-	maxRemovedFiles   = 1500 // files in one removal; the undo form lists each of them
+	maxSelectedPhotos  = 500  // photos in one bulk action
+	maxFilesPerRemoval = 1500 // files in one removal; the undo form lists each of them
 )
 
 // handleBulkAction applies one action to all selected photos.
@@ -116,8 +116,8 @@ func (v *request) sendZip(list []photos.Photo) error {
 
 // removalResult collects the outcome of removing files.
 type removalResult struct {
-	removedNodes []string // node IDs of the removed files
-	failures     []string // one message for each file that was not removed
+	removedNodeIDs []string // node IDs of the removed files
+	failures       []string // one message for each file that was not removed
 }
 
 // removeFiles removes the files at paths concurrently. The returned map is true for each file that
@@ -140,7 +140,7 @@ func (r *removalResult) removeFiles(v *request, paths []string) (remaining map[s
 func (r *removalResult) recordOutcome(v *request, path string, info space.Info, err error) bool {
 	switch {
 	case err == nil:
-		r.removedNodes = append(r.removedNodes, info.NodeID.String())
+		r.removedNodeIDs = append(r.removedNodeIDs, info.NodeID.String())
 	case errors.Is(err, space.ErrReadOnly):
 		r.failures = append(r.failures, v.Translate("album.out.theirs", "name", v.displayPath(path)))
 		return false
@@ -158,8 +158,8 @@ func (r *removalResult) flashMessage(v *request, text string, n int, back string
 	if n == 0 {
 		flash.Text = v.Translate("several.failed")
 	}
-	if len(r.removedNodes) > 0 {
-		flash.SetUndo(v.bulkActionURL(), v.Translate("undo"), "what", "undo", "node", strings.Join(r.removedNodes, " "), "count", strconv.Itoa(n), "back", back)
+	if len(r.removedNodeIDs) > 0 {
+		flash.SetUndo(v.bulkActionURL(), v.Translate("undo"), "what", "undo", "node", strings.Join(r.removedNodeIDs, " "), "count", strconv.Itoa(n), "back", back)
 	}
 	return flash
 }
@@ -177,7 +177,7 @@ func (v *request) removePhotos(o *photos.Timeline, list []photos.Photo, next, ba
 	files, fileCount := make([][]string, len(list)), 0
 	for i, ph := range list {
 		files[i] = o.ItemPaths(ph.Path)
-		if fileCount += len(files[i]); fileCount > maxRemovedFiles {
+		if fileCount += len(files[i]); fileCount > maxFilesPerRemoval {
 			return space.ErrLimitExceeded
 		}
 	}
@@ -186,7 +186,7 @@ func (v *request) removePhotos(o *photos.Timeline, list []photos.Photo, next, ba
 	remaining := r.removeFiles(v, slices.Concat(files...))
 	for i, paths := range files {
 		if !slices.ContainsFunc(paths, func(path string) bool { return remaining[path] }) {
-			removed, copies = removed+1, copies+list[i].Copies-1
+			removed, copies = removed+1, copies+list[i].IdenticalFileCount-1
 		}
 	}
 	n := r.flashMessage(v, v.Translate("photos.removed", "n", removed), removed, back)
@@ -203,7 +203,7 @@ func (v *request) removePhotos(o *photos.Timeline, list []photos.Photo, next, ba
 // undoRemoval restores the removed files that the form lists.
 func (v *request) undoRemoval(f *page.Form, back string) error {
 	ids := strings.Fields(f.Get("node"))
-	if len(ids) > maxRemovedFiles {
+	if len(ids) > maxFilesPerRemoval {
 		return space.ErrLimitExceeded
 	}
 	_, errs := space.WriteConcurrently(ids, func(id string) (space.WriteResult, error) {

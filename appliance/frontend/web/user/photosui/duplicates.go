@@ -70,6 +70,6 @@ func (v *request) removeDuplicates(o *photos.Timeline, paths []string, back stri
 	}
 	var r removalResult
 	r.removeFiles(v, redundant)
-	v.RedirectFlash(back, r.flashMessage(v, v.Translate("twins.removed", "n", len(r.removedNodes)), len(r.removedNodes), back))
+	v.RedirectFlash(back, r.flashMessage(v, v.Translate("twins.removed", "n", len(r.removedNodeIDs)), len(r.removedNodeIDs), back))
 	return nil
 }

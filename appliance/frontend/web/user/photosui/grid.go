@@ -24,9 +24,9 @@ type gridData struct {
 	IsEmpty             bool // the space has no photos at all
 	OnlyFavourites      bool // the grid shows only favourites
 	PhotoCount          int  // the number of photos on all pages
-	MaxSelected         int  // how many photos can be selected at once
+	MaxSelectedPhotos   int  // how many photos can be selected at once
 	Months              []MonthGroup
-	Years               []dateLink
+	YearLinks           []dateLink
 	NewerURL, OlderURL  string
 	AlbumsEnabled       bool                // albums are available
 	MatchingAlbums      []filesui.AlbumLink // the albums that match the search
@@ -45,7 +45,7 @@ func (v *request) handleGrid() error {
 		return err
 	}
 	o, filter := searchTimeline(all, v.searchQuery)
-	b := gridData{Title: v.Translate("photos.title"), Space: v.spaceName, Query: v.searchQuery, IsEmpty: all.Len() == 0, PhotoCount: o.Len(), MaxSelected: maxSelectedPhotos}
+	b := gridData{Title: v.Translate("photos.title"), Space: v.spaceName, Query: v.searchQuery, IsEmpty: all.Len() == 0, PhotoCount: o.Len(), MaxSelectedPhotos: maxSelectedPhotos}
 	b.AlbumsEnabled = v.Albums != nil
 	if b.MatchingAlbums, err = v.Files.SearchAlbums(v.Request, v.searchQuery); err != nil {
 		return err
@@ -59,7 +59,7 @@ func (v *request) handleGrid() error {
 	from := pageOffset(o, v.R.URL.Query())
 	to := min(from+pageSize, o.Len())
 	if b.Months = v.groupByMonth(o, from, to); from < to {
-		b.Years = v.yearLinks(o, o.At(from).Taken)
+		b.YearLinks = v.yearLinks(o, o.At(from).Taken)
 	}
 	if from > 0 {
 		b.NewerURL = v.withQuery(v.gridURL(), "before", photoCursor(o.At(from)))
@@ -67,7 +67,7 @@ func (v *request) handleGrid() error {
 	if to < o.Len() {
 		b.OlderURL = v.withQuery(v.gridURL(), "from", photoCursor(o.At(to)))
 	}
-	return v.Render("photos", page.Page{Title: b.Title, ActiveTab: "home", Body: b, Wide: true, ExtraStylesheet: "gallery.css"})
+	return v.Render("photos", page.Page{Title: b.Title, ActiveTab: "home", Body: b, IsWide: true, ExtraStylesheet: "gallery.css"})
 }
 
 // pageOffset returns the index of the first photo on the page that params select:

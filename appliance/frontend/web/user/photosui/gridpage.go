@@ -12,12 +12,12 @@ const MaxSelectedPhotos = maxSelectedPhotos
 
 // GridPage is one page of the photos of a space.
 type GridPage struct {
-	// Count is the number of photos on all pages.
-	Count  int
-	Months []MonthGroup
-	// NewerQuery and OlderQuery are the query strings that select the adjacent pages. Each is empty
-	// if there is no such page.
-	NewerQuery, OlderQuery string
+	// PhotoCount is the number of photos on all pages.
+	PhotoCount int
+	Months     []MonthGroup
+	// NewerPageQuery and OlderPageQuery are the query strings that select the adjacent pages. Each
+	// is empty if there is no such page.
+	NewerPageQuery, OlderPageQuery string
 }
 
 // LoadGridPage returns one page of the photos in the named space. The request's query parameters
@@ -35,12 +35,12 @@ func (p *Pages) LoadGridPage(q *page.Request, name string) (GridPage, error) {
 	o, _ := searchTimeline(all, v.searchQuery)
 	from := pageOffset(o, q.R.URL.Query())
 	to := min(from+pageSize, o.Len())
-	r := GridPage{Count: o.Len(), Months: v.groupByMonth(o, from, to)}
+	r := GridPage{PhotoCount: o.Len(), Months: v.groupByMonth(o, from, to)}
 	if from > 0 {
-		r.NewerQuery = v.withQuery("", "before", photoCursor(o.At(from)))
+		r.NewerPageQuery = v.withQuery("", "before", photoCursor(o.At(from)))
 	}
 	if to < o.Len() {
-		r.OlderQuery = v.withQuery("", "from", photoCursor(o.At(to)))
+		r.OlderPageQuery = v.withQuery("", "from", photoCursor(o.At(to)))
 	}
 	return r, nil
 }

@@ -14,13 +14,13 @@ import (
 	"redhen/appliance/media/photometa"
 )
 
-// imageTimeout limits how long generating an image may take.
-const imageTimeout = time.Minute
+// imageGenerationTimeout limits how long generating a thumbnail or a full-screen image may take.
+const imageGenerationTimeout = time.Minute
 
 // handleThumbnail serves the thumbnail of a photo. On any error other than a missing file it serves
 // a placeholder icon, so that the grid never shows a broken image.
 func (v *request) handleThumbnail() error {
-	ctx, cancel := context.WithTimeout(v.R.Context(), imageTimeout)
+	ctx, cancel := context.WithTimeout(v.R.Context(), imageGenerationTimeout)
 	defer cancel()
 	jpeg, final, err := v.Library.Thumbnail(ctx, v.fs, v.path)
 	switch {
@@ -35,7 +35,7 @@ func (v *request) handleThumbnail() error {
 // handleFullScreenImage serves the full-screen image of a photo. If there is no such image, it
 // redirects to the original if browsers support its format, and serves the thumbnail otherwise.
 func (v *request) handleFullScreenImage() error {
-	ctx, cancel := context.WithTimeout(v.R.Context(), imageTimeout)
+	ctx, cancel := context.WithTimeout(v.R.Context(), imageGenerationTimeout)
 	defer cancel()
 	jpeg, err := v.Library.FullScreenImage(ctx, v.fs, v.path)
 	switch {

@@ -56,9 +56,9 @@ func (p *Pages) Routes() map[string]page.Handler {
 		"POST /print/{space}/{path...}":     p.handler((*request).handleThumbnailUpload),
 		"GET /screen/{space}/{path...}":     p.handler((*request).handleFullScreenImage),
 
-		"POST /photos/add":           func(q *page.Request) error { return p.Files.ReceiveFormUpload(q, newUploadInbox(q)) },
-		"POST /photos/add/{path...}": func(q *page.Request) error { return p.Files.BeginUpload(q, newUploadInbox(q)) },
-		"POST /photos/added":         func(q *page.Request) error { return p.Files.FinishUploads(q, newUploadInbox(q)) },
+		"POST /photos/add":           func(q *page.Request) error { return p.Files.ReceiveFormUpload(q, newPhotoUploadTarget(q)) },
+		"POST /photos/add/{path...}": func(q *page.Request) error { return p.Files.BeginUpload(q, newPhotoUploadTarget(q)) },
+		"POST /photos/added":         func(q *page.Request) error { return p.Files.FinishUploads(q, newPhotoUploadTarget(q)) },
 		"POST /photos/drawn/{id}":    p.handler((*request).handleThumbnailForUploadID),
 	}
 }

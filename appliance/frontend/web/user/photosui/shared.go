@@ -1,6 +1,7 @@
 package photosui
 
-// The guest pages use the functions in this file so that their grids look the same as these.
+// The guest pages use the functions in this file so that their photo grids look the same as the
+// grids of this package.
 
 // AspectRatioClass returns the value of [Tile.AspectClass] for an image of the given size in
 // pixels.

@@ -24,9 +24,9 @@ type Tile struct {
 	AspectClass string
 	// Caption is text that is displayed on top of the photo.
 	Caption string
-	// RenderSourceURL is the URL of the original file if the browser should render the thumbnail.
-	// Otherwise it is empty.
-	RenderSourceURL string
+	// BrowserThumbnailSourceURL is the URL of the original file if the browser should render the
+	// thumbnail. Otherwise it is empty.
+	BrowserThumbnailSourceURL string
 	// ThumbnailPending is true if the thumbnail has not been generated yet. Until then the tile may
 	// be blurred.
 	ThumbnailPending                  bool
@@ -114,7 +114,7 @@ func (v *request) newTile(ph photos.Photo, dateText string) Tile {
 		s.Alt = v.Translate("photos.favourite") + ", " + s.Alt
 	}
 	if !ph.HasThumbnail && !v.fs.ReadOnly() && needsBrowserThumbnail(name) {
-		s.RenderSourceURL = v.fileURL("/get", ph.Path)
+		s.BrowserThumbnailSourceURL = v.fileURL("/get", ph.Path)
 	}
 	return s
 }

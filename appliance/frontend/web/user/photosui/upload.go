@@ -18,9 +18,9 @@ import (
 // photosRoot is the folder under which uploaded photos are stored.
 const photosRoot = "/Photos"
 
-// newUploadInbox returns the upload handler configuration for photos. It stores each photo or video
+// newPhotoUploadTarget returns the upload target for photos. The target stores each photo or video
 // in a folder for the year and month in which it was taken.
-func newUploadInbox(q *page.Request) *filesui.UploadTarget {
+func newPhotoUploadTarget(q *page.Request) *filesui.UploadTarget {
 	now := q.Now
 	return &filesui.UploadTarget{
 		ChooseFolder: func(ctx context.Context, fs *space.FS, name string, c manifest.Content, modified time.Time) string {
@@ -55,7 +55,7 @@ func captureTime(ctx context.Context, fs *space.FS, name string, c manifest.Cont
 	switch {
 	case meta.TakenAt.IsZero():
 		return modified
-	case meta.IsUTC:
+	case meta.TakenAtIsUTC:
 		return meta.TakenAt.In(modified.Location())
 	}
 	return meta.TakenAt
@@ -79,8 +79,8 @@ func reportUploads(q *page.Request, a filesui.UploadResult) error {
 	case len(zips) > 0 && len(zips) == len(a.Files) && !n.IsError:
 		q.Redirect(importPageURL(zips[0]))
 		return nil
-	case a.NewCount > 1 && len(others)+len(zips) == 0:
-		n.Text = q.Translate("photos.added", "n", a.NewCount)
+	case a.NewFileCount > 1 && len(others)+len(zips) == 0:
+		n.Text = q.Translate("photos.added", "n", a.NewFileCount)
 	}
 	if len(others) > 0 {
 		n.Details = append(n.Details, q.Translate("photos.added.other", "n", len(others), "name", others[0].Name, "folder", photosRoot[1:]))

@@ -22,9 +22,9 @@ type photoViewerData struct {
 	FullScreenURL                                string // the full-screen image
 	PlaceholderURL                               string // shown while the full-screen image loads; may be empty
 	LiveVideoURL                                 string // the video of a live photo
-	IsPlayable                                   bool   // it is a video in a format that browsers may support
-	IsUndisplayable                              bool   // no image of it exists or can be generated
-	Newer, Older                                 *adjacentPhoto
+	IsPlayable                                   bool   // the file is a video in a format that browsers may support
+	IsUndisplayable                              bool   // no displayable image exists or can be generated
+	NewerPhoto, OlderPhoto                       *adjacentPhoto
 	CaptionText                                  string          // the photo's caption
 	AddedBy                                      string          // says who added the photo to the album
 	ReadOnly                                     bool            // the user may not modify the photo
@@ -71,11 +71,11 @@ func (v *request) handlePhoto() error {
 	}
 	b := v.newViewerData(o.At(i))
 	b.IsUndisplayable = v.isUndisplayable(o.At(i))
-	b.Newer, b.Older = v.adjacentPhotoAt(o, i-1), v.adjacentPhotoAt(o, i+1)
+	b.NewerPhoto, b.OlderPhoto = v.adjacentPhotoAt(o, i-1), v.adjacentPhotoAt(o, i+1)
 	if err := v.addSharingData(o.At(i), &b); err != nil {
 		return err
 	}
-	return v.Render("photo", page.Page{Title: b.DateText, ActiveTab: "home", Body: b, Wide: true, ExtraStylesheet: "gallery.css"})
+	return v.Render("photo", page.Page{Title: b.DateText, ActiveTab: "home", Body: b, IsWide: true, ExtraStylesheet: "gallery.css"})
 }
 
 func (v *request) newViewerData(ph photos.Photo) photoViewerData {

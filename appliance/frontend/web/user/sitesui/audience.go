@@ -18,7 +18,7 @@ import (
 // audience.
 type audienceInfo struct{ formValue, labelKey, descriptionKey, statusKey string }
 
-// audienceInfos returns the description of every audience, indexed by [circlestate.Audience].
+// audienceInfos returns the description of every audience, indexed by [circlestate.SiteAudience].
 func audienceInfos() []audienceInfo {
 	return []audienceInfo{
 		circlestate.AudienceMembers:     {"makers", "sites.for.makers", "sites.for.makers.text", "sites.for.makers.now"},
@@ -33,7 +33,7 @@ func audienceInfos() []audienceInfo {
 type noDomainNotice struct{ IsKeeper bool }
 
 func (q *siteRequest) missingDomainNotice() *noDomainNotice {
-	if q.BaseURLs(q.Request).Public != "" || len(q.Hosts.HostsForSite(q.site)) > 0 {
+	if q.BaseURLs(q.Request).Public != "" || len(q.Hostnames.HostsForSite(q.site)) > 0 {
 		return nil
 	}
 	return &noDomainNotice{q.IsKeeper()}
@@ -41,21 +41,21 @@ func (q *siteRequest) missingDomainNotice() *noDomainNotice {
 
 // siteAddress is one URL of a site, with a label that says where it works.
 type siteAddress struct {
-	Label, URL string
-	reachHint  string // says where the URL works; empty if it works everywhere
+	Label, URL       string
+	reachabilityHint string // says where the URL works; empty if it works everywhere
 }
 
 // shareableAddresses returns the URLs that an editor can share, best first. They include the link
 // key if the site is restricted to people who have the link.
 func (q *siteRequest) shareableAddresses() (list []siteAddress) {
 	baseURLs, house, key := q.BaseURLs(q.Request), q.LocalBoxNames().House, q.linkKey()
-	for _, a := range q.Gate.SiteURLs(q.R, q.site, baseURLs.Public, baseURLs.AnyHouse, baseURLs.ThisHouse) {
+	for _, a := range q.SiteAccessGate.SiteURLs(q.R, q.site, baseURLs.Public, baseURLs.AnyHouse, baseURLs.ThisHouse) {
 		addr := siteAddress{q.Translate("door.house", "house", house), a.WithLinkKey(key), q.Translate("sites.only", "house", house)}
 		switch {
 		case strings.HasPrefix(a.URL, "https:"):
-			addr.Label, addr.reachHint = q.Translate("door.world"), ""
+			addr.Label, addr.reachabilityHint = q.Translate("door.world"), ""
 		case baseURLs.AnyHouse != "" && strings.HasPrefix(a.URL, baseURLs.AnyHouse+"/"):
-			addr.Label, addr.reachHint = q.Translate("sites.door.houses"), q.Translate("sites.houses")
+			addr.Label, addr.reachabilityHint = q.Translate("sites.door.houses"), q.Translate("sites.houses")
 		}
 		list = append(list, addr)
 	}
@@ -68,7 +68,7 @@ func (q *siteRequest) linkKey() string {
 	if q.site.Audience != circlestate.AudienceLinkHolders {
 		return ""
 	}
-	key, _ := q.Gate.LinkKey(q.User.Account, q.site) // on error, the page offers to create a new link
+	key, _ := q.SiteAccessGate.LinkKey(q.User.Account, q.site) // on error, the page offers to create a new link
 	return key
 }
 
@@ -88,7 +88,7 @@ type audiencePageData struct {
 	NoDomainNotice           *noDomainNotice
 	IsLinkOnly               bool
 	LinkURL, LinkFingerprint string
-	ReachHint                string
+	ReachabilityHint         string
 	QRCode                   template.HTML
 }
 
@@ -100,11 +100,11 @@ type audienceOption struct {
 func (q *siteRequest) handleAudiencePage() error {
 	b := audiencePageData{siteHeader: q.newSiteHeader(), NoDomainNotice: q.missingDomainNotice(), IsLinkOnly: q.site.Audience == circlestate.AudienceLinkHolders, LinkFingerprint: fingerprint(q.linkKey())}
 	for i, a := range audienceInfos() {
-		b.Audiences = append(b.Audiences, audienceOption{a.formValue, q.Translate(a.labelKey), q.Translate(a.descriptionKey), circlestate.Audience(i) == q.site.Audience})
+		b.Audiences = append(b.Audiences, audienceOption{a.formValue, q.Translate(a.labelKey), q.Translate(a.descriptionKey), circlestate.SiteAudience(i) == q.site.Audience})
 	}
 	if q.linkKey() != "" {
 		best := q.shareableAddresses()[0]
-		b.LinkURL, b.ReachHint, b.QRCode = best.URL, best.reachHint, qrCodeSVG(best.URL)
+		b.LinkURL, b.ReachabilityHint, b.QRCode = best.URL, best.reachabilityHint, qrCodeSVG(best.URL)
 	}
 	return q.renderSitePage("site-who", q.Translate("show.who"), nil, b)
 }
@@ -123,9 +123,9 @@ func (q *siteRequest) handleSetAudience() error {
 		return space.ErrNotFound
 	}
 	ctx, pageURL, next := q.R.Context(), q.overviewURL()+"/who", q.overviewURL()
-	to, n := circlestate.Audience(i), page.Flash{Text: q.Translate(audienceInfos()[i].statusKey)}
+	to, n := circlestate.SiteAudience(i), page.Flash{Text: q.Translate(audienceInfos()[i].statusKey)}
 	if err = q.Sites.CheckCanCommit(); err == nil && to == circlestate.AudienceLinkHolders {
-		_, err = q.Gate.EnsureLinkKey(ctx, q.User.Account, q.site)
+		_, err = q.SiteAccessGate.EnsureLinkKey(ctx, q.User.Account, q.site)
 		next = pageURL
 	}
 	if err == nil {
@@ -137,18 +137,18 @@ func (q *siteRequest) handleSetAudience() error {
 	return q.redirectWithResult(err, pageURL, next, n)
 }
 
-// handleRotateLink revokes the secret link that the page showed and creates a new one.
-func (q *siteRequest) handleRotateLink() error {
+// handleRotateSecretLink revokes the secret link that the page showed and creates a new one.
+func (q *siteRequest) handleRotateSecretLink() error {
 	f, err := q.ParseForm()
 	if err != nil {
 		return err
 	}
 	ctx, pageURL := q.R.Context(), q.overviewURL()+"/who"
 	if err = q.Sites.CheckCanCommit(); err == nil && f.Get("seen") == fingerprint(q.linkKey()) {
-		_, err = q.Gate.RevokeLinkKey(ctx, q.User.Account, q.site)
+		_, err = q.SiteAccessGate.RevokeLinkKey(ctx, q.User.Account, q.site)
 	}
 	if err == nil {
-		_, err = q.Gate.EnsureLinkKey(ctx, q.User.Account, q.site)
+		_, err = q.SiteAccessGate.EnsureLinkKey(ctx, q.User.Account, q.site)
 	}
 	return q.redirectWithResult(err, pageURL, pageURL, page.Flash{Text: q.Translate("sites.link.anew.done")})
 }

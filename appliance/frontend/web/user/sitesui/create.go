@@ -25,11 +25,11 @@ type createPageData struct {
 	Site              *siteHeader // the site, if it already exists but is empty; otherwise nil
 	UnavailableReason string
 	NeedsBoxUpdate    bool // no site can be created until a box is updated
-	Starters          []templates.Starter
+	StarterTemplates  []templates.Starter
 	UploadForm        uploadFormData
 
 	FolderPath, FolderName string             // the user's folder that the site will be a copy of
-	ExistingCopies         []filesui.SiteLink // the sites that were already created from that folder
+	SitesCopiedFromFolder  []filesui.SiteLink // the sites that were already created from that folder
 	FolderHasNoPages       bool               // the folder contains no page
 }
 
@@ -40,7 +40,7 @@ func (q *request) handleCreatePage() error {
 
 func (q *request) renderCreateForm(f *page.Form) error {
 	readyErr := q.Sites.CheckCanCommit()
-	b := createPageData{ActionURL: "/sites/new", NeedsBoxUpdate: errors.Is(readyErr, space.ErrBoxOutdated), Starters: templates.Starters(), UnavailableReason: q.unavailableReason(readyErr),
+	b := createPageData{ActionURL: "/sites/new", NeedsBoxUpdate: errors.Is(readyErr, space.ErrBoxOutdated), StarterTemplates: templates.Starters(), UnavailableReason: q.unavailableReason(readyErr),
 		UploadForm: uploadFormData{ActionURL: "/sites/drop", IdempotencyKey: cmp.Or(f.Get("key"), rand.Text()), AsksForTitle: true}}
 	title := q.Translate("sites.new")
 	if f.Get("folder") != "" {
@@ -48,7 +48,7 @@ func (q *request) renderCreateForm(f *page.Form) error {
 		if err != nil {
 			return err
 		}
-		title, b.FolderPath, b.FolderName, b.ExistingCopies = q.Translate("sites.folder"), dir.Path, collation.DisplayName(dir.Name), q.sitesCopiedFrom(userFS, dir)
+		title, b.FolderPath, b.FolderName, b.SitesCopiedFromFolder = q.Translate("sites.folder"), dir.Path, collation.DisplayName(dir.Name), q.sitesCopiedFrom(userFS, dir)
 		b.FolderHasNoPages = hasNoPages(q.R.Context(), userFS, dir)
 		if _, typed := f.Values["title"]; !typed {
 			f.Values["title"] = sharedspace.TruncateTitle(dir.Name)
@@ -59,7 +59,7 @@ func (q *request) renderCreateForm(f *page.Form) error {
 
 // hasNoPages reports whether dir is known to contain no Markdown or HTML page.
 func hasNoPages(ctx context.Context, userFS *space.FS, dir space.Info) bool {
-	for range userFS.Find(ctx, dir.Path, catalog.Query{Extensions: []string{".md", ".markdown", ".html", ".htm"}}) {
+	for range userFS.Find(ctx, dir.Path, catalog.FileQuery{Extensions: []string{".md", ".markdown", ".html", ".htm"}}) {
 		return false
 	}
 	return true
@@ -107,8 +107,8 @@ func (q *request) sitesCopiedFrom(userFS *space.FS, dir space.Info) (list []file
 		if err != nil {
 			continue
 		}
-		state, _ := siteReq.draft.State(ctx) // the site's own page reports the error
-		if o := state.Origin; o != nil && o.Space == userFS.Identity().Shard && o.Node == dir.NodeID.String() {
+		state, _ := siteReq.draftPublisher.State(ctx) // the site's own page reports the error
+		if o := state.SourceFolder; o != nil && o.Space == userFS.Identity().Shard && o.Node == dir.NodeID.String() {
 			list = append(list, filesui.NewSiteLink(s))
 		}
 	}
@@ -170,10 +170,10 @@ func (q *request) initialContent(f *page.Form, title string) (draft.Source, erro
 // publishInitialContent publishes the first files of a site. If the site already has files, the
 // form was submitted twice and the site is left unchanged.
 func (q *siteRequest) publishInitialContent(src draft.Source) error {
-	state, err := q.draft.State(q.R.Context())
+	state, err := q.draftPublisher.State(q.R.Context())
 	r := draft.Result{HasIndexPage: true}
 	if err == nil && state.FileCount == 0 {
-		r, err = q.draft.PublishSource(q.R.Context(), src)
+		r, err = q.draftPublisher.PublishSource(q.R.Context(), src)
 	}
 	return q.redirectWithResult(err, q.overviewURL(), q.overviewURL(), q.publishResultFlash("sites.made", r))
 }
@@ -182,7 +182,7 @@ func (q *siteRequest) publishInitialContent(src draft.Source) error {
 func (q *siteRequest) renderEmptySite() error {
 	a := q.newSiteHeader()
 	return q.Render("site-new", page.Page{Title: a.Title, ActiveTab: "files", Form: q.NewForm(), ExtraStylesheet: stylesheet, Body: createPageData{
-		ActionURL: a.URL + "/begin", Site: &a, UnavailableReason: a.UnavailableReason, Starters: templates.Starters(), UploadForm: uploadFormData{ActionURL: a.URL + "/drop"}}})
+		ActionURL: a.URL + "/begin", Site: &a, UnavailableReason: a.UnavailableReason, StarterTemplates: templates.Starters(), UploadForm: uploadFormData{ActionURL: a.URL + "/drop"}}})
 }
 
 // handleInitializeSite fills an existing empty site with the content that the form selects.

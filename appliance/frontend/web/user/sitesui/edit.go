@@ -29,13 +29,14 @@ type editFormData struct {
 	// BaseFingerprint identifies the text from which the user started, so that conflicting edits
 	// can be detected. It is empty for a new page.
 	BaseFingerprint string
-	// StorageKey is the key under which the browser stores unsaved text. SavedStorageKey is the key
-	// of a text that has been saved, which the browser may discard.
-	StorageKey, SavedStorageKey string
-	IsMarkdown, AllowsImages    bool
-	LoggedOut                   bool // no user is logged in
-	HasConflict                 bool // another editor saved ConflictingText first
-	ConflictingText             string
+	// BrowserStorageKey is the key under which the browser stores unsaved text.
+	// SavedBrowserStorageKey is the key of a text that has been saved, which the browser may
+	// discard.
+	BrowserStorageKey, SavedBrowserStorageKey string
+	IsMarkdown, AllowsImages                  bool
+	LoggedOut                                 bool // no user is logged in
+	HasConflict                               bool // another editor saved ConflictingText first
+	ConflictingText                           string
 }
 
 // newEditFormData returns the data for the edit form of file. It reads nothing from the site,
@@ -44,7 +45,7 @@ func (q *request) newEditFormData(file, text, base string) editFormData {
 	name := q.R.PathValue("site")
 	b := editFormData{
 		PageName: q.displayName(file), ActionURL: "/site/" + url.PathEscape(name) + "/edit?file=" + url.QueryEscape(file), Text: text, BaseFingerprint: base,
-		IsMarkdown: isMarkdown(file), AllowsImages: isPage(file), LoggedOut: q.User.Account == "", StorageKey: q.browserStorageKey(file), SavedStorageKey: q.savedStorageKey(),
+		IsMarkdown: isMarkdown(file), AllowsImages: isPage(file), LoggedOut: q.User.Account == "", BrowserStorageKey: q.browserStorageKey(file), SavedBrowserStorageKey: q.savedStorageKey(),
 	}
 	b.Name, b.Title, b.URL = name, name, "/site/"+url.PathEscape(name)
 	return b
@@ -117,8 +118,8 @@ func (q *siteRequest) renderNewPageForm(heading string, news bool) error {
 // newsFolderPrefix returns the path prefix for dated news pages. That is the folder that already
 // contains such pages, or else a new folder.
 func (q *siteRequest) newsFolderPrefix() string {
-	root, _ := q.workingRoot(q.R.Context()) // the caller's next lookup reports the error
-	for info, err := range q.fs.Find(q.R.Context(), root, catalog.Query{Extensions: []string{".md"}}) {
+	root, _ := q.draftOrPublishedRoot(q.R.Context()) // the caller's next lookup reports the error
+	for info, err := range q.fs.Find(q.R.Context(), root, catalog.FileQuery{Extensions: []string{".md"}}) {
 		if _, parseErr := time.Parse(time.DateOnly, info.Name[:min(len(info.Name), len(time.DateOnly))]); err == nil && parseErr == nil {
 			return strings.TrimSuffix(strings.TrimPrefix(info.Path, root+"/"), info.Name)
 		}
@@ -128,7 +129,7 @@ func (q *siteRequest) newsFolderPrefix() string {
 
 // isPageNameTaken reports whether the site already has a page or file at the URL path name.
 func (q *siteRequest) isPageNameTaken(name string) (bool, error) {
-	root, err := q.workingRoot(q.R.Context())
+	root, err := q.draftOrPublishedRoot(q.R.Context())
 	if err != nil {
 		return false, err
 	}
@@ -231,7 +232,7 @@ func (q *siteRequest) addImage(p *streamingForm, file, text string) (string, pag
 // redirectToPreview redirects to the preview of a page in the draft. If file is not a page, it
 // redirects to the front page.
 func (q *siteRequest) redirectToPreview(file string) error {
-	root, err := q.workingRoot(q.R.Context())
+	root, err := q.draftOrPublishedRoot(q.R.Context())
 	if err != nil {
 		return err
 	}

@@ -23,17 +23,17 @@ type appEntriesData struct {
 }
 
 type entryAuthor struct {
-	Address               webxdc.Address
+	Address               webxdc.VisitorAddress
 	Name, ActivitySummary string
 }
 
-// isApp reports whether the published site is a webxdc app, in which visitors can make entries.
-func (q *siteRequest) isApp(ctx context.Context) bool {
+// isWebxdcApp reports whether the published site is a webxdc app, in which visitors can make entries.
+func (q *siteRequest) isWebxdcApp(ctx context.Context) bool {
 	is, _ := webxdc.IsApp(ctx, q.fs, site.PublicDir) // the site's page reports why files cannot be read
 	return is
 }
 
-func (q *siteRequest) handleEntriesPage() error {
+func (q *siteRequest) handleAppEntriesPage() error {
 	writers, more, err := webxdc.ListAuthors(q.R.Context(), q.fs, maxListedAuthors)
 	if err != nil {
 		return err
@@ -50,19 +50,19 @@ func (q *siteRequest) handleEntriesPage() error {
 	return q.renderSitePage("site-entries", q.Translate("entries"), nil, b)
 }
 
-// handleRemoveEntries removes the entries of one guest, of all guests, or of everyone.
-func (q *siteRequest) handleRemoveEntries() error {
+// handleRemoveAppEntries removes the entries of one guest, of all guests, or of everyone.
+func (q *siteRequest) handleRemoveAppEntries() error {
 	f, err := q.ParseForm()
 	if err != nil {
 		return err
 	}
-	switch author := webxdc.Address(f.Get("who")); {
+	switch author := webxdc.VisitorAddress(f.Get("who")); {
 	case f.Get("what") == "anew":
 		err = webxdc.ResetUpdates(q.R.Context(), q.fs)
 	case f.Get("what") == "guests":
-		_, err = webxdc.RemoveUpdatesBy(q.R.Context(), q.fs, webxdc.Address.IsAnonymous)
+		_, err = webxdc.RemoveUpdatesBy(q.R.Context(), q.fs, webxdc.VisitorAddress.IsAnonymous)
 	case author.IsAnonymous():
-		_, err = webxdc.RemoveUpdatesBy(q.R.Context(), q.fs, func(a webxdc.Address) bool { return a == author })
+		_, err = webxdc.RemoveUpdatesBy(q.R.Context(), q.fs, func(a webxdc.VisitorAddress) bool { return a == author })
 	default:
 		return space.ErrNotFound
 	}

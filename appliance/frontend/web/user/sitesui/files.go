@@ -28,18 +28,18 @@ const maxListedFiles = 200
 type fileListData struct {
 	siteHeader
 	Pages, Files          []fileEntry
-	OmittedCount          int
+	OmittedFileCount      int
 	HasUnpublishedChanges bool
 	PreviewURL            string
 }
 
 // fileEntry is one file in the listing. Path is relative to the site's root and has no leading
-// slash. Small is the URL of the file's thumbnail, if it has one.
-type fileEntry struct{ Path, Name, Detail, URL, Kind, Small, RemoveURL string }
+// slash. ThumbnailURL is empty if the file has no thumbnail.
+type fileEntry struct{ Path, Name, Detail, URL, Kind, ThumbnailURL, RemoveURL string }
 
-// workingRoot returns the folder that editors work on: the draft, or the published folder if there
+// draftOrPublishedRoot returns the folder that editors work on: the draft, or the published folder if there
 // is no draft.
-func (q *siteRequest) workingRoot(ctx context.Context) (string, error) {
+func (q *siteRequest) draftOrPublishedRoot(ctx context.Context) (string, error) {
 	_, err := q.fs.Stat(ctx, site.DraftDir)
 	if errors.Is(err, space.ErrNotFound) {
 		return site.PublicDir, nil
@@ -49,7 +49,7 @@ func (q *siteRequest) workingRoot(ctx context.Context) (string, error) {
 
 func (q *siteRequest) handleFileList() error {
 	ctx := q.R.Context()
-	state, err := q.draft.State(ctx)
+	state, err := q.draftPublisher.State(ctx)
 	if err != nil {
 		return err
 	}
@@ -58,7 +58,7 @@ func (q *siteRequest) handleFileList() error {
 		root = site.DraftDir
 	}
 	var all []space.Info
-	for info, err := range q.fs.Find(ctx, root, catalog.Query{}) {
+	for info, err := range q.fs.Find(ctx, root, catalog.FileQuery{}) {
 		if errors.Is(err, space.ErrNotFound) {
 			break
 		} else if err != nil {
@@ -77,7 +77,7 @@ func (q *siteRequest) handleFileList() error {
 		case !isPage(e.Path) && len(b.Files) < maxListedFiles:
 			b.Files = append(b.Files, e)
 		default:
-			b.OmittedCount++
+			b.OmittedFileCount++
 		}
 	}
 	return q.renderSitePage("site-pages", q.Translate("sites.pages"), nil, b)
@@ -97,7 +97,7 @@ func (q *siteRequest) newFileEntry(root string, info space.Info) fileEntry {
 		e.Detail = q.FormatTime(info.ModTime)
 	}
 	if thumbnail.MayHaveThumbnail(info.Name, info.Size) {
-		e.Small = "/small" + escapedPath + "?version=" + url.QueryEscape(info.Version.String())
+		e.ThumbnailURL = "/small" + escapedPath + "?version=" + url.QueryEscape(info.Version.String())
 	}
 	return e
 }
@@ -116,7 +116,7 @@ func (q *request) displayName(file string) string {
 // frontPageEditURL returns the target of the "Edit" button. That is the edit form for the front
 // page if the front page is Markdown. For any other site, such as an app, it is the list of pages.
 func (q *siteRequest) frontPageEditURL(ctx context.Context) string {
-	root, _ := q.workingRoot(ctx)
+	root, _ := q.draftOrPublishedRoot(ctx)
 	list, _ := q.fs.List(ctx, root) // the list of pages reports the error
 	frontPages := slices.DeleteFunc(list, func(info space.Info) bool { return !isFrontPage(info.Name) })
 	if len(frontPages) == 1 && isMarkdown(frontPages[0].Name) {
@@ -143,7 +143,7 @@ func (q *siteRequest) handleRemoveFile() error {
 	ctx, pageURL := q.R.Context(), q.overviewURL()+"/pages"
 	n := page.Flash{Text: q.Translate("sites.page.removed", "name", q.displayName(file))}
 	var info space.Info
-	if err = q.draft.BeginDraft(ctx); err == nil {
+	if err = q.draftPublisher.BeginDraft(ctx); err == nil {
 		info, err = q.fs.Stat(ctx, site.DraftDir+"/"+file)
 	}
 	switch {

@@ -24,7 +24,7 @@ const (
 	maxConcurrentImages = 2
 	// maxImageDimension is the maximum width and height of an image on a page, in pixels.
 	maxImageDimension = 1600
-	// imageFolder is the folder of a site in which these images are stored.
+	// imageFolder is the folder of a site in which the photos that editors add to pages are stored.
 	imageFolder = "pictures"
 )
 

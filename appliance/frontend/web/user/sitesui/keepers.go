@@ -11,7 +11,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// keeperSiteEntry is a site in one of the lists on which a keeper makes decisions.
+// keeperSiteEntry is one site in the keeper's list of the sites that this box serves, or in the
+// list of sites that have no editor left.
 type keeperSiteEntry struct {
 	Name, Title, Description string
 	Disabled                 bool
@@ -37,7 +38,7 @@ func (q *request) handleBoxSitesPage() error {
 	names := q.userNames()
 	for _, s := range all {
 		if s.DeletedAt.IsZero() {
-			list = append(list, keeperSiteEntry{s.Name, q.visibleTitle(s), q.editorsByline(s, names) + " · " + q.Translate(audienceInfos()[s.Audience].statusKey), s.DisabledHere})
+			list = append(list, keeperSiteEntry{s.Name, q.visibleTitle(s), q.editorsByline(s, names) + " · " + q.Translate(audienceInfos()[s.Audience].statusKey), s.IsDisabledOnThisBox})
 		}
 	}
 	return q.Render("sites-box", page.Page{Title: q.Translate("sites.box"), ActiveTab: "me", Body: list, ExtraStylesheet: stylesheet})
@@ -83,7 +84,7 @@ func (q *siteRequest) disabledNotice() string {
 	err := q.Sites.Circle.ViewCircleState(func(v circlestate.View) error {
 		for _, b := range r.Members() {
 			if house, _ := r.House(b.House); slices.Contains(v.BoxSettings(b.ID).HiddenSites, q.site.ID) {
-				places = append(places, q.Translator.FormatPlace(b.Name, house.Name))
+				places = append(places, q.Translator.FormatBoxAndHouse(b.Name, house.Name))
 			}
 		}
 		return nil
@@ -97,16 +98,16 @@ func (q *siteRequest) disabledNotice() string {
 	return q.Translate("sites.off", "places", q.Translator.JoinList(places))
 }
 
-// OrphanCount returns the number of sites that have no editor left. Keepers decide about these
+// OrphanedSiteCount returns the number of sites that have no editor left. Keepers decide about these
 // sites at [OrphansPath].
-func (p *Pages) OrphanCount() int {
+func (p *Pages) OrphanedSiteCount() int {
 	list, _ := p.Sites.OrphanedSpaces() // on error, the sites remain and are counted next time
 	return len(list)
 }
 
-// orphansPageData is the template data for the page that asks who takes over the sites that have no
+// orphanedSitesPageData is the template data for the page that asks who takes over the sites that have no
 // editor left.
-type orphansPageData struct {
+type orphanedSitesPageData struct {
 	Sites       []keeperSiteEntry
 	Users       []userEntry
 	CurrentUser ident.AccountID
@@ -124,9 +125,9 @@ func (q *request) handleOrphansPage() error {
 	if err != nil {
 		return err
 	}
-	b := orphansPageData{CurrentUser: q.User.Account}
+	b := orphanedSitesPageData{CurrentUser: q.User.Account}
 	for _, sp := range list {
-		b.Sites = append(b.Sites, keeperSiteEntry{Name: sp.Name, Title: sp.Title, Description: q.Translate("orphan.whose", "name", users.DisplayNames[sp.Owner]) + " " + q.Translate(audienceInfos()[sp.Site.Audience].statusKey)})
+		b.Sites = append(b.Sites, keeperSiteEntry{Name: sp.Name, Title: sp.Title, Description: q.Translate("orphan.whose", "name", users.DisplayNames[sp.Owner]) + " " + q.Translate(audienceInfos()[sp.Site.SiteAudience].statusKey)})
 	}
 	for _, id := range users.ActiveIDs {
 		b.Users = append(b.Users, userEntry{ID: id, Name: users.DisplayNames[id]})

@@ -15,8 +15,8 @@ import (
 const (
 	// maxSitesOnHomePage is the maximum number of sites that the home page shows.
 	maxSitesOnHomePage = 3
-	// restorePeriod is the minimum time for which a deleted site can be restored.
-	restorePeriod = 30 * 24 * time.Hour
+	// deletedSiteRetention is the minimum time for which a deleted site can be restored.
+	deletedSiteRetention = 30 * 24 * time.Hour
 )
 
 // siteListData is the template data for the list of sites that a user edits or may view.
@@ -40,7 +40,7 @@ func (q *request) loadSiteList() (b siteListData, err error) {
 		switch {
 		case !s.IsVisibleTo(q.User.Account) || b.Query != "" && !matcher.Matches(s.Title):
 		case !s.DeletedAt.IsZero() && isEditor:
-			b.DeletedSites = append(b.DeletedSites, deletedSite{s.Name, s.Title, q.Translator.FormatLongDate(s.DeletedAt.Add(restorePeriod).In(q.Now().Location()))})
+			b.DeletedSites = append(b.DeletedSites, deletedSite{s.Name, s.Title, q.Translator.FormatLongDate(s.DeletedAt.Add(deletedSiteRetention).In(q.Now().Location()))})
 		case !s.DeletedAt.IsZero():
 		case isEditor:
 			b.OwnSites = append(b.OwnSites, q.siteListEntry(s, names))
@@ -78,7 +78,7 @@ func (q *request) handleList() error {
 	if err != nil {
 		return err
 	}
-	return q.Render("sites", page.Page{Title: q.Translate("sites.title"), ActiveTab: "files", Body: b, Wide: true, AutoUpdates: true, ExtraStylesheet: stylesheet})
+	return q.Render("sites", page.Page{Title: q.Translate("sites.title"), ActiveTab: "files", Body: b, IsWide: true, AutoUpdates: true, ExtraStylesheet: stylesheet})
 }
 
 func (q *request) handleLiveList() error {
@@ -98,7 +98,7 @@ func (p *Pages) HomePageSites(r *page.Request) (entries []filesui.SiteLink) {
 	q := &request{p, r}
 	list, _ := p.Sites.List() // the home page has its own message for unreadable circle state
 	list = slices.DeleteFunc(list, func(s site.Site) bool {
-		return !s.DeletedAt.IsZero() || s.DisabledHere || !s.IsVisibleTo(q.User.Account)
+		return !s.DeletedAt.IsZero() || s.IsDisabledOnThisBox || !s.IsVisibleTo(q.User.Account)
 	})
 	if len(list) == 0 {
 		return nil

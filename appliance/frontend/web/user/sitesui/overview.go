@@ -19,8 +19,8 @@ const siteReadTimeout = 6 * time.Second
 // overviewData is the template data for the overview page of a site.
 type overviewData struct {
 	siteHeader
-	AudienceText, DisabledNotice, ReadErrorText string // who may view it; where it is disabled; why its files cannot be read
-	PrimaryURL, ReachHint                       string // the best URL, and where it works
+	AudienceText, DisabledNotice, ReadErrorText string // the site's audience; boxes that disable it; why its files are unreadable
+	PrimaryURL, ReachabilityHint                string // the best URL, and where it works
 	QRCode                                      template.HTML
 	AllAddresses                                []siteAddress
 	ReplicationText                             string
@@ -29,16 +29,16 @@ type overviewData struct {
 	IsPublic       bool
 	NoDomainNotice *noDomainNotice
 
-	IsApp                 bool
-	HasUnpublishedChanges bool
-	PreviewURL            string
-	PublishedText         string
-	UndoToken             string // identifies the version to undo; empty if there is none
-	LastActionWasUndo     bool
-	ConflictCopies        []conflictCopy
-	SourceFolder          string // the requesting user's folder that the site was copied from
-	UploadForm            uploadFormData
-	SavedStorageKey       string
+	IsWebxdcApp            bool
+	HasUnpublishedChanges  bool
+	PreviewURL             string
+	PublishedText          string
+	UndoToken              string // identifies the version to undo; empty if there is none
+	LastActionWasUndo      bool
+	ConflictCopies         []conflictCopy
+	SourceFolder           string // the requesting user's folder that the site was copied from
+	UploadForm             uploadFormData
+	SavedBrowserStorageKey string
 }
 
 // conflictCopy is a version of the site that was set aside because it was written concurrently with
@@ -59,13 +59,13 @@ func (q *request) handleSite() error {
 func (q *siteRequest) renderOverview() error {
 	ctx, cancel := context.WithTimeout(q.R.Context(), siteReadTimeout)
 	defer cancel()
-	state, err := q.draft.State(ctx)
+	state, err := q.draftPublisher.State(ctx)
 	if err == nil && state.FileCount == 0 && !state.HasDraft && !state.CanUndo && len(state.ConflictCopies) == 0 {
 		return q.renderEmptySite()
 	}
 	b := overviewData{
 		siteHeader: q.newSiteHeader(), AudienceText: q.Translate(audienceInfos()[q.site.Audience].statusKey), DisabledNotice: q.disabledNotice(), ReplicationText: q.Files.DescribeSpaceCopies(q.Request, q.site.Name),
-		OpenURL: access.SitePath(q.site.Name), IsPublic: q.site.Audience == circlestate.AudiencePublic, NoDomainNotice: q.missingDomainNotice(), UploadForm: uploadFormData{ActionURL: q.overviewURL() + "/drop"}, SavedStorageKey: q.savedStorageKey(),
+		OpenURL: access.SitePath(q.site.Name), IsPublic: q.site.Audience == circlestate.AudiencePublic, NoDomainNotice: q.missingDomainNotice(), UploadForm: uploadFormData{ActionURL: q.overviewURL() + "/drop"}, SavedBrowserStorageKey: q.savedStorageKey(),
 	}
 	if err != nil {
 		b.ReadErrorText = q.ErrorMessage(err)
@@ -73,7 +73,7 @@ func (q *siteRequest) renderOverview() error {
 		q.addDraftState(ctx, state, &b)
 	}
 	all := q.shareableAddresses()
-	b.PrimaryURL, b.ReachHint = all[0].URL, all[0].reachHint
+	b.PrimaryURL, b.ReachabilityHint = all[0].URL, all[0].reachabilityHint
 	if len(all) > 1 {
 		b.AllAddresses = all
 	}
@@ -84,9 +84,9 @@ func (q *siteRequest) renderOverview() error {
 // addDraftState fills in the fields of b that depend on the site's files.
 func (q *siteRequest) addDraftState(ctx context.Context, state draft.State, b *overviewData) {
 	b.HasUnpublishedChanges, b.LastActionWasUndo, b.PreviewURL, b.EditURL = state.DraftDiffers, state.LastChangeWasUndo, access.DraftPath(q.site.Name), q.frontPageEditURL(ctx)
-	b.IsApp = q.isApp(ctx)
-	if b.IsApp {
-		b.OpenURL, b.EditURL = access.IdentifyPath(q.site.Name), "" // an app's content is entered in the app itself
+	b.IsWebxdcApp = q.isWebxdcApp(ctx)
+	if b.IsWebxdcApp {
+		b.OpenURL, b.EditURL = access.IdentifyVisitorPath(q.site.Name), "" // an app's content is entered in the app itself
 	}
 	if state.CanUndo && !state.PreviousWasEmpty && !(state.LastChangeWasUndo && state.DraftDiffers) { // after an undo that left a draft, "Publish" is the redo
 		b.UndoToken = state.VersionToken
@@ -112,10 +112,10 @@ func (q *siteRequest) sourceFolder(ctx context.Context, state draft.State) (user
 	if userFS, err = q.openUserSpace(); err != nil {
 		return nil, dir, err
 	}
-	if state.Origin == nil || state.Origin.Space != userFS.Identity().Shard {
+	if state.SourceFolder == nil || state.SourceFolder.Space != userFS.Identity().Shard {
 		return nil, dir, space.ErrNotFound
 	}
-	if dir, err = state.Origin.Locate(ctx, userFS); err == nil && dir.Path == "/" {
+	if dir, err = state.SourceFolder.Locate(ctx, userFS); err == nil && dir.Path == "/" {
 		err = space.ErrNotFound
 	}
 	return userFS, dir, err
@@ -130,19 +130,19 @@ func (q *siteRequest) handleOverviewAction() error {
 	ctx, overviewURL := q.R.Context(), q.overviewURL()
 	switch f.Get("what") {
 	case "publish":
-		return q.redirectAfterPublish(q.draft.Publish(ctx))
+		return q.redirectAfterPublish(q.draftPublisher.Publish(ctx))
 	case "again":
 		return q.redirectAfterPublish(q.republishFromFolder())
 	case "undo":
-		r, err := q.draft.UndoToDraft(ctx, f.Get("seen"))
-		if r.BecameDraft {
+		r, err := q.draftPublisher.UndoToDraft(ctx, f.Get("seen"))
+		if r.UndoneVersionBecameDraft {
 			return q.redirectWithResult(err, overviewURL, overviewURL, q.publishResultFlash("sites.undone.draft", r))
 		}
 		return q.redirectWithResult(err, overviewURL, overviewURL, q.withUndoButton(q.publishResultFlash("sites.undone", r), "sites.redo"))
 	case "discard":
-		return q.redirectWithResult(q.draft.DiscardDraft(ctx), overviewURL, overviewURL, page.Flash{Text: q.Translate("sites.discarded"), Details: []string{q.Translate("sites.discarded.where")}})
+		return q.redirectWithResult(q.draftPublisher.DiscardDraft(ctx), overviewURL, overviewURL, page.Flash{Text: q.Translate("sites.discarded"), Details: []string{q.Translate("sites.discarded.where")}})
 	case "resume":
-		return q.redirectWithResult(q.draft.RestoreAsDraft(ctx, f.Get("which")), overviewURL, overviewURL, page.Flash{Text: q.Translate("sites.aside.done")})
+		return q.redirectWithResult(q.draftPublisher.RestoreAsDraft(ctx, f.Get("which")), overviewURL, overviewURL, page.Flash{Text: q.Translate("sites.aside.done")})
 	}
 	return space.ErrNotFound
 }
@@ -151,7 +151,7 @@ func (q *siteRequest) handleOverviewAction() error {
 // was copied from.
 func (q *siteRequest) republishFromFolder() (draft.Result, error) {
 	ctx := q.R.Context()
-	state, err := q.draft.State(ctx)
+	state, err := q.draftPublisher.State(ctx)
 	if err != nil {
 		return draft.Result{}, err
 	}
@@ -159,7 +159,7 @@ func (q *siteRequest) republishFromFolder() (draft.Result, error) {
 	if err != nil {
 		return draft.Result{}, err
 	}
-	return q.draft.PublishSource(ctx, draft.FromFolder(userFS, dir.Path))
+	return q.draftPublisher.PublishSource(ctx, draft.FromFolder(userFS, dir.Path))
 }
 
 // redirectAfterPublish redirects to the overview page with a message about the result of
@@ -176,7 +176,7 @@ func (q *siteRequest) redirectAfterPublish(r draft.Result, err error) error {
 func (q *siteRequest) withUndoButton(n page.Flash, label string) page.Flash {
 	ctx, cancel := context.WithTimeout(q.R.Context(), siteReadTimeout)
 	defer cancel()
-	if state, err := q.draft.State(ctx); err == nil && state.CanUndo && !state.PreviousWasEmpty {
+	if state, err := q.draftPublisher.State(ctx); err == nil && state.CanUndo && !state.PreviousWasEmpty {
 		n.SetUndo(q.overviewURL(), q.Translate(label), "what", "undo", "seen", state.VersionToken)
 	}
 	return n
@@ -192,12 +192,12 @@ func (q *siteRequest) publishResultFlash(key string, r draft.Result) page.Flash 
 	for _, group := range []struct {
 		key   string
 		names []string
-	}{{"sites.left-out", r.SkippedHidden}, {"sites.unveiled", r.SkippedUnredactable}, {"sites.carried", r.Merged}, {"sites.replaced", r.Overwritten}} {
+	}{{"sites.left-out", r.SkippedHidden}, {"sites.unveiled", r.SkippedUnredactable}, {"sites.carried", r.MergedFiles}, {"sites.replaced", r.OverwrittenFiles}} {
 		if first := group.names[:min(len(group.names), maxNamesInFlash)]; len(first) > 0 {
 			n.Details = append(n.Details, q.Translate(group.key, "names", q.Translator.FormatFileNames(first, len(group.names)-len(first))))
 		}
 	}
-	if r.RestoredRecords > 0 {
+	if r.RestoredVisitorRecordCount > 0 {
 		n.Details = append(n.Details, q.Translate("sites.records"))
 	}
 	if !r.HasIndexPage {

@@ -17,9 +17,9 @@ import (
 // domains and offers actions on the whole site.
 type settingsPageData struct {
 	siteHeader
-	Editors, Candidates []userEntry // the current editors, and the users who could be added
-	Domains             []customDomain
-	NoDomainNotice      *noDomainNotice
+	Editors, EditorCandidates []userEntry // the current editors, and the users who could be added
+	Domains                   []customDomain
+	NoDomainNotice            *noDomainNotice
 }
 
 type userEntry struct {
@@ -45,11 +45,11 @@ func (q *siteRequest) renderSettings(f *page.Form) error {
 	}
 	for _, id := range users.ActiveIDs {
 		if !slices.Contains(q.site.Editors, id) {
-			b.Candidates = append(b.Candidates, userEntry{ID: id, Name: users.DisplayNames[id]})
+			b.EditorCandidates = append(b.EditorCandidates, userEntry{ID: id, Name: users.DisplayNames[id]})
 		}
 	}
 	for _, name := range q.site.Domains {
-		statusText, advice := q.Hosts.DomainState(name).Translate(q.Translator, q.Now())
+		statusText, advice := q.Hostnames.DomainState(name).Translate(q.Translator, q.Now())
 		b.Domains = append(b.Domains, customDomain{name, hostnames.DisplayDomain(name), statusText, advice})
 	}
 	return q.renderSitePage("site-more", q.Translate("sites.more"), f, b)
@@ -104,9 +104,9 @@ func (q *siteRequest) setEditorAccess(f *page.Form, right circlestate.Permission
 	pageURL := q.overviewURL() + "/more"
 	id, name, err := q.lookupUser(f.Get("who"))
 	if err == nil && id != q.User.Account {
-		err = q.Sites.SetMemberRight(q.R.Context(), q.User.Account, q.site.Name, circlestate.Member{Account: id, Permission: right})
+		err = q.Sites.SetMemberPermission(q.R.Context(), q.User.Account, q.site.Name, circlestate.Member{Account: id, Permission: right})
 	}
-	if errors.Is(err, sharedspace.ErrOwnerRightsFixed) || id == q.User.Account { // the page offers neither action, so the form is stale
+	if errors.Is(err, sharedspace.ErrOwnerPermissionImmutable) || id == q.User.Account { // the page offers neither action, so the form is stale
 		q.Redirect(pageURL)
 		return nil
 	}
@@ -114,7 +114,7 @@ func (q *siteRequest) setEditorAccess(f *page.Form, right circlestate.Permission
 }
 
 func (q *siteRequest) addDomain(f *page.Form) error {
-	name, err := q.Hosts.ParseDomain(f.Get("domain"))
+	name, err := q.Hostnames.ParseDomain(f.Get("domain"))
 	if err == nil {
 		err = q.Sites.AddDomain(q.R.Context(), q.User.Account, q.site.Name, name)
 	}
@@ -128,7 +128,7 @@ func (q *siteRequest) addDomain(f *page.Form) error {
 	default:
 		pageURL := q.overviewURL() + "/more"
 		n := page.Flash{Text: q.Translate("sites.domain.added", "domain", hostnames.DisplayDomain(name))}
-		if _, advice := q.Hosts.DomainState(name).Translate(q.Translator, q.Now()); advice != "" {
+		if _, advice := q.Hostnames.DomainState(name).Translate(q.Translator, q.Now()); advice != "" {
 			n.Details = []string{advice}
 		}
 		return q.redirectWithResult(err, pageURL, pageURL, n)

@@ -42,22 +42,22 @@ const OrphansPath = "/sites/left"
 // Config holds the services that the box provides to these pages. All fields are required.
 type Config struct {
 	Sites       *site.Sites
-	Hosts       *hostnames.Manager
+	Hostnames   *hostnames.Manager
 	Thumbnailer *thumbnail.Generator
 }
 
 // FrontendDeps holds the dependencies that the rest of the web frontend provides. All fields are
 // required.
 type FrontendDeps struct {
-	Gate        *access.Gate
-	Files       *filesui.Pages
-	Spaces      filesui.SpaceOpener
-	BoxSettings BoxSettingsUpdater
+	SiteAccessGate *access.Gate
+	Files          *filesui.Pages
+	Spaces         filesui.SpaceOpener
+	BoxSettings    BoxSettingsUpdater
 	// BaseURLs returns the base URLs at which others can reach the circle.
 	BaseURLs func(*page.Request) linksui.BaseURLs
 }
 
-// BoxSettingsUpdater stores the settings that the keeper of this box chooses. [testEnv.Circle]
+// BoxSettingsUpdater stores the settings that the keeper of this box chooses. [circle.Circle]
 // implements it.
 type BoxSettingsUpdater interface {
 	UpdateBoxSettings(ctx context.Context, by ident.AccountID, change func(*circlestate.BoxSettings)) error
@@ -100,12 +100,12 @@ func (p *Pages) Routes() map[string]page.Handler {
 		"GET /site/{site}/edit":   p.siteHandler((*siteRequest).handleEditPage),
 		"GET /site/{site}/who":    p.siteHandler((*siteRequest).handleAudiencePage),
 		"POST /site/{site}/who":   p.siteHandler((*siteRequest).handleSetAudience),
-		"POST /site/{site}/link":  p.siteHandler((*siteRequest).handleRotateLink),
+		"POST /site/{site}/link":  p.siteHandler((*siteRequest).handleRotateSecretLink),
 		"GET /site/{site}/more":   p.siteHandler((*siteRequest).handleSettingsPage),
 		"POST /site/{site}/more":  p.siteHandler((*siteRequest).handleSettingsAction),
 
-		"GET /site/{site}/entries":  p.siteHandler((*siteRequest).handleEntriesPage),
-		"POST /site/{site}/entries": p.siteHandler((*siteRequest).handleRemoveEntries),
+		"GET /site/{site}/entries":  p.siteHandler((*siteRequest).handleAppEntriesPage),
+		"POST /site/{site}/entries": p.siteHandler((*siteRequest).handleRemoveAppEntries),
 	}
 }
 
@@ -128,9 +128,9 @@ func (p *Pages) handler(fn func(*request) error) page.Handler {
 // siteRequest is a request by an editor that concerns one of that editor's sites.
 type siteRequest struct {
 	*request
-	site  site.Site
-	fs    *space.FS
-	draft draft.Publisher
+	site           site.Site
+	fs             *space.FS
+	draftPublisher draft.Publisher
 }
 
 // openSiteAsEditor opens the named site for the requesting user. It returns [space.ErrNotFound]

@@ -51,7 +51,7 @@ func normalizeText(raw string) string {
 // readTextFile returns a file from the draft, or from the published site if there is no draft. It
 // detects the file's character encoding and converts the text to UTF-8.
 func (q *siteRequest) readTextFile(file string) (textFile, error) {
-	root, err := q.workingRoot(q.R.Context())
+	root, err := q.draftOrPublishedRoot(q.R.Context())
 	if err != nil {
 		return textFile{}, err
 	}
@@ -100,7 +100,7 @@ func (q *siteRequest) writeTextFile(file, newText, base string) (space.WriteResu
 		case current.etag != "" && current.contentFingerprint() != base:
 			return space.WriteResult{}, &editConflictError{current}
 		case current.isPublished: // the draft's copy gets a new ETag, and a rejected write would land in the trash
-			if err := q.draft.BeginDraft(q.R.Context()); err != nil {
+			if err := q.draftPublisher.BeginDraft(q.R.Context()); err != nil {
 				return space.WriteResult{}, err
 			}
 			continue
@@ -119,7 +119,7 @@ func (q *siteRequest) writeTextFile(file, newText, base string) (space.WriteResu
 // putDraftFile stores a file in the draft. It starts a draft if there is none.
 func (q *siteRequest) putDraftFile(file string, r io.Reader, opt space.PutOptions) (space.WriteResult, error) {
 	ctx, draftPath := q.R.Context(), site.DraftDir+"/"+file
-	if err := q.draft.BeginDraft(ctx); err != nil {
+	if err := q.draftPublisher.BeginDraft(ctx); err != nil {
 		return space.WriteResult{}, err
 	}
 	dir := path.Dir(draftPath)

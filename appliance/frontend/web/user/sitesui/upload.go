@@ -39,7 +39,7 @@ type streamingForm struct {
 func (q *request) readFormFields(limit int64) (*streamingForm, error) {
 	// Only the closing boundary may end the form. Package multipart treats a body that ends inside
 	// the headers of a part as complete, so a reader that always fails is appended to the body.
-	q.R.Body = io.NopCloser(io.MultiReader(q.R.Body, strings.NewReader("\r\n"), truncationReader{}))
+	q.R.Body = io.NopCloser(io.MultiReader(q.R.Body, strings.NewReader("\r\n"), truncatedUploadErrorReader{}))
 	reader, err := q.R.MultipartReader()
 	if err != nil {
 		return nil, errors.Join(space.ErrUploadTruncated, err)
@@ -87,11 +87,11 @@ func (p *streamingForm) nextFile() (draft.UploadedFile, error) {
 	return draft.UploadedFile{Path: partFilePath(part), Body: filePartReader{part}}, nil
 }
 
-// truncationReader is appended to the body of a form so that reading past the end fails.
-type truncationReader struct{}
+// truncatedUploadErrorReader is appended to the body of a form so that reading past the end fails.
+type truncatedUploadErrorReader struct{}
 
 // Read always returns [space.ErrUploadTruncated].
-func (truncationReader) Read([]byte) (int, error) { return 0, space.ErrUploadTruncated }
+func (truncatedUploadErrorReader) Read([]byte) (int, error) { return 0, space.ErrUploadTruncated }
 
 // filePartReader reads one file of a form and reports a read failure as a truncated upload.
 type filePartReader struct{ io.Reader }
@@ -145,7 +145,7 @@ func (q *request) handleCreateFromUpload() error {
 	if err != nil {
 		return q.redirectWithResult(err, back, back, page.Flash{})
 	}
-	r, err := siteReq.draft.PublishSource(q.R.Context(), draft.FromUpload(p.nextFile))
+	r, err := siteReq.draftPublisher.PublishSource(q.R.Context(), draft.FromUpload(p.nextFile))
 	return q.redirectWithResult(err, siteReq.overviewURL(), siteReq.overviewURL(), siteReq.publishResultFlash("sites.made", r))
 }
 
@@ -155,5 +155,5 @@ func (q *siteRequest) handleUploadVersion() error {
 	if !ok {
 		return err
 	}
-	return q.redirectAfterPublish(q.draft.PublishSource(q.R.Context(), draft.FromUpload(p.nextFile)))
+	return q.redirectAfterPublish(q.draftPublisher.PublishSource(q.R.Context(), draft.FromUpload(p.nextFile)))
 }
