@@ -256,5 +256,5 @@ func redirectUncached(w http.ResponseWriter, r *http.Request, to string) {
 // mayHaveKeeper reports whether the box has a keeper, or might have one because its circle state is
 // unavailable.
 func (a *Appliance) mayHaveKeeper() bool {
-	return a.circle == nil || a.circle.IsClaimed() || a.circle.IsStateMissing()
+	return a.circle == nil || a.circle.WasEverClaimed()
 }

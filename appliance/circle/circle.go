@@ -177,6 +177,10 @@ func (c *Circle) Create(ctx context.Context, name string, place BoxLocation, kee
 // IsStateMissing reports whether this box belongs to a circle but cannot read the circle state.
 func (c *Circle) IsStateMissing() bool { return c.wasMember.Load() && !c.IsClaimed() }
 
+// WasEverClaimed reports whether this box belongs to a circle, whether or not it can read the
+// circle state. Asking IsClaimed and then IsStateMissing would miss a state that appears in between.
+func (c *Circle) WasEverClaimed() bool { return c.wasMember.Load() || c.IsClaimed() }
+
 // hasEverJoined reports whether this box is or was in a circle, and therefore may neither create
 // nor join one.
 func (c *Circle) hasEverJoined() bool {
