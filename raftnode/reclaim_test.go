@@ -232,7 +232,9 @@ func TestReclaim_CollectsGarbageBeforeTrash(t *testing.T) {
 	withFreeSpaceFixture(t, "a", func(w freeSpaceFixture) {
 		w.writeAndDelete("old", randomBytes(1, smallFileSize))
 		_, err := w.ownerBox.Node.Space(w.space).Upload(w.ctx, io.MultiReader(bytes.NewReader(randomBytes(2, smallFileSize)), iotest.ErrReader(io.ErrUnexpectedEOF)))
-		w.must(err)
+		if !errors.Is(err, io.ErrUnexpectedEOF) {
+			w.Fatalf("an upload that broke off: %v", err)
+		}
 		w.fillAllDisks()
 		w.checkWriteFits(randomBytes(3, smallFileSize), smallFileSize)
 		w.checkTrash("old")
