@@ -10,7 +10,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/iotest"
 	"time"
 
 	"redhen/provision/ident"
@@ -231,10 +230,8 @@ func TestReclaim_ForUploadOfUnknownLength(t *testing.T) {
 func TestReclaim_CollectsGarbageBeforeTrash(t *testing.T) {
 	withFreeSpaceFixture(t, "a", func(w freeSpaceFixture) {
 		w.writeAndDelete("old", randomBytes(1, smallFileSize))
-		_, err := w.ownerBox.Node.Space(w.space).Upload(w.ctx, io.MultiReader(bytes.NewReader(randomBytes(2, smallFileSize)), iotest.ErrReader(io.ErrUnexpectedEOF)))
-		if !errors.Is(err, io.ErrUnexpectedEOF) {
-			w.Fatalf("an upload that broke off: %v", err)
-		}
+		_, err := w.ownerBox.Chunks.Put(randomBytes(2, smallFileSize)) // no file refers to it
+		w.must(err)
 		w.fillAllDisks()
 		w.checkWriteFits(randomBytes(3, smallFileSize), smallFileSize)
 		w.checkTrash("old")
