@@ -43,8 +43,9 @@ type backupAttempt struct {
 }
 
 // isBackupDue reports whether the backup copy should be written now. The circle state is backed up
-// after every flush. Its log may not record that the last entry is committed, and while the other
-// boxes are offline nothing else would say so.
+// after every flush. The reason is that its raft log may not record that the last entry is
+// committed. A box that restored an older backup could then not apply that entry again while the
+// other boxes are offline.
 func (r *replica) isBackupDue() bool {
 	durable, backup, last := r.State.DurableIndex(), r.State.BackupAppliedIndex(), r.lastBackup.Load()
 	switch {

@@ -80,8 +80,8 @@ type fileGenerator struct {
 	currentDir catalog.NodeID
 }
 
-// collectContents collects the chunked contents in the state, so that the generated files can reuse
-// them.
+// collectContents collects the content of every file in the catalog that is stored as chunks, so
+// that the generated files can refer to chunks that exist.
 func (f *fileGenerator) collectContents(r kv.Reader) error {
 	for c := range (catalog.View{Reader: r}).RetainedContents() {
 		if len(c.Chunks) > 0 {

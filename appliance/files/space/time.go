@@ -34,8 +34,9 @@ func (i Info) ClientCreationTime() time.Time {
 	return i.Created
 }
 
-// timeProps returns the properties that store the modification and creation times in o where the
-// catalog cannot represent them.
+// timeProps returns properties for the times that a catalog entry cannot hold: the creation time,
+// and a modification time before 1970. stored is the modification time that is written to the
+// entry.
 func (o PutOptions) timeProps(stored int64) map[string][]byte {
 	props := map[string][]byte{}
 	if isBeforeEpoch(o.ModTime) {

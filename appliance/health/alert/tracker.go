@@ -55,9 +55,9 @@ func (w *alertTracker) observe(alerts []status.Alert, now time.Time) {
 	maps.DeleteFunc(w.episodes, func(_ string, s alertEpisode) bool { return now.Sub(s.lastSeen) >= w.resolveDelay })
 }
 
-// isDue reports whether an alert has lasted long enough to be sent. A box that restarted during an
-// outage trusts the recorded date since which a house has been offline, but only after it has
-// observed the outage for severeFaultDelay itself.
+// isDue reports whether an alert has lasted long enough to be sent. date is the current date. A
+// restart does not reset the wait for an offline house: that alert is also due if the recorded
+// start of the outage is old enough, and this box has observed the outage for severeFaultDelay.
 func (w *alertTracker) isDue(a status.Alert, date time.Time) bool {
 	s, ok := w.episodes[a.Key]
 	switch lasted := w.lastObservedAt.Sub(s.firstSeen); {
