@@ -43,18 +43,28 @@ func (b electionCandidate) isBetterThan(o electionCandidate) bool {
 // that a majority of the voters remains. Each attempt lasts attemptTime.
 func (l *raftLoop) replaceOverdueLeader(box ident.BoxID, attemptTime time.Duration) {
 	for _, g := range l.groups {
-		if g.leaderBox() != box || g.isSuspended() || !g.membership.IsIncomingOrOutgoingVoter(g.id) || !g.membership.IsMajority(g.membership.FilterReplicasByBox(l.heartbeats.isResponsive)) {
-			continue
+		if g.leaderBox() == box && g.mayVote() && g.membership.IsMajority(g.membership.FilterReplicasByBox(l.heartbeats.isResponsive)) {
+			g.log.Info("leader is overdue", "shard", g.shard, "box", box.Short())
+			g.startFastElection(attemptTime)
 		}
-		g.log.Info("leader is overdue", "shard", g.shard, "box", box.Short())
-		g.wake()
-		_ = g.rawNode.ForgetLeader() // otherwise Raft would reject other candidates; never fails on a follower
-		g.fastElection = fastElection{ticksLeft: raftElectionTicks, retryTicks: int(attemptTime/l.cfg.TickInterval) + 1}
-		if !g.localReplica.isBehindWatermark() {
-			g.fastElection.bestCandidate = electionCandidate{g.id, g.localReplica.LastLogPosition()}
-		}
-		g.campaignIfBest()
 	}
+}
+
+// mayVote reports whether the local replica is a voter that takes part in Raft.
+func (g *raftGroup) mayVote() bool {
+	return !g.isSuspended() && g.membership.IsIncomingOrOutgoingVoter(g.id)
+}
+
+// startFastElection makes a voter forget its leader and ask for votes. It asks again after each
+// attemptTime.
+func (g *raftGroup) startFastElection(attemptTime time.Duration) {
+	g.wake()
+	_ = g.rawNode.ForgetLeader() // otherwise Raft would reject other candidates; never fails on a follower
+	g.fastElection = fastElection{ticksLeft: raftElectionTicks, retryTicks: int(attemptTime/g.cfg.TickInterval) + 1}
+	if !g.localReplica.isBehindWatermark() {
+		g.fastElection.bestCandidate = electionCandidate{g.id, g.localReplica.LastLogPosition()}
+	}
+	g.campaignIfBest()
 }
 
 // campaignIfBest asks for votes, unless a better candidate has already done so.

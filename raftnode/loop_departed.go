@@ -55,6 +55,9 @@ func (l *raftLoop) setDeparted(out departedBoxes) {
 		if now, left := out[box]; left && (now != before[box] || g.asleep) {
 			g.wake()
 			_ = g.rawNode.ForgetLeader() // fails only on a leader
+			if g.mayVote() {
+				g.startFastElection(heartbeatInterval)
+			}
 			g.markDirty()
 		}
 	}

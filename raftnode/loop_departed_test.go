@@ -37,7 +37,7 @@ func TestStolenLeader_IsReplaced(t *testing.T) {
 		if err := c.Box("b").CommitCommand(ctx, circlestate.Command{LogEvent: &circlestate.Event{Type: "after-the-theft"}}); err != nil {
 			t.Fatal(err)
 		}
-		if took := time.Since(began); took > 10*time.Second {
+		if took := time.Since(began); took > 2*time.Second { // Raft's own timers need 4 s or more
 			t.Errorf("the next decision took %v", took)
 		}
 	})

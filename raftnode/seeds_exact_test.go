@@ -12,7 +12,7 @@ import (
 // of randomness, such as a map whose keys are pointers, would make replays useless.
 func TestSeed_DeterminesTheRun(t *testing.T) {
 	trace := func(seed uint64) (trace uint64) {
-		seeded.Run(t, seed, func(t *testing.T) { trace = runTwoHousesScenario(t, seed).c.Mesh.Trace() })
+		seeded.Run(t, seed, func(t *testing.T) { trace = runTwoHousesScenario(t, seed).c.Network.TraceHash() })
 		return trace
 	}
 	first, other, again := trace(1), trace(2), trace(1)

@@ -52,7 +52,7 @@ func (f spaceSourceFile) Stat() (fs.FileInfo, error) { return spaceFileInfo{f.In
 
 type spaceSourceDir struct{ info space.Info }
 
-func (f spaceSourceDir) Stat() (fs.FileInfo, error) { return spaceFileInfo{f.info}, nil }
+func (f spaceSourceDir) Stat() (fs.FileInfo, error) { return spaceFileInfo(f), nil }
 func (spaceSourceDir) Read([]byte) (int, error)     { return 0, space.ErrIsDirectory }
 func (spaceSourceDir) Close() error                 { return nil }
 

@@ -278,7 +278,7 @@ func (q *requestState) activeLockXML(l space.Lock) string {
 	if l.Recursive {
 		depth = "infinity"
 	}
-	remainingSeconds := max(0, l.Expires.Sub(q.handler.cfg.Now()).Round(time.Second)/time.Second)
+	remainingSeconds := int64(max(0, l.Expires.Sub(q.handler.cfg.Now()).Round(time.Second)/time.Second))
 	return fmt.Sprintf(`<D:activelock xmlns:D="DAV:"><D:locktype><D:write/></D:locktype><D:lockscope><D:exclusive/></D:lockscope>`+
 		`<D:depth>%s</D:depth><D:owner>%s</D:owner><D:timeout>Second-%d</D:timeout>`+
 		`<D:locktoken><D:href>%s</D:href></D:locktoken><D:lockroot><D:href>%s</D:href></D:lockroot></D:activelock>`,
