@@ -2,17 +2,18 @@ package appliance
 
 import (
 	"net/http"
-	"net/netip"
 	"slices"
 	"strings"
+
+	"net"
+	"strconv"
 
 	"redhen/appliance/account"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/dav"
+	"redhen/appliance/frontend/web/passkey"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
-	"redhen/provision/p2p/lan"
-	"redhen/provision/p2p/netaddr"
 )
 
 // ACCESS.md lists what each kind of credential may do. A test checks that list against all routes.
@@ -53,8 +54,8 @@ func (a *Appliance) registerKeeperRoutes(mux *http.ServeMux) {
 		_, key, _ := r.BasicAuth()
 		return a.alerter.IsValidMetricsKey(key) || read(w, r)
 	}, status.MetricsHandler(a.statusMonitor)))
-	if a.updater != nil {
-		mux.Handle("/update", a.updater.UploadHandler(change))
+	if a.releases.Updater != nil {
+		mux.Handle("/update", a.releases.Updater.UploadHandler(change))
 	}
 }
 
@@ -72,7 +73,7 @@ func (a *Appliance) keeperAuthCheck(required keeperAccessLevel) func(http.Respon
 			dav.WriteAuthError(w, i18n.ForRequest(r), err, "update.who")
 			return false
 		}
-		if me, ok := a.circle.Roster().Box(a.key.BoxID()); !ok || me.Keeper != who {
+		if me, ok := a.circle.Roster().Box(a.self.Key.BoxID()); !ok || me.Keeper != who {
 			http.Error(w, i18n.ForRequest(r).Translate("update.keeper"), http.StatusForbidden)
 			return false
 		}
@@ -102,26 +103,36 @@ func guardKeeperRoute(allowed func(http.ResponseWriter, *http.Request) bool, nex
 	}))
 }
 
-// isPlaintextFromInternet reports whether a request came from the internet without encryption.
-// Computers on the home network may have public IPv6 addresses, and do not count as the internet.
-func isPlaintextFromInternet(r *http.Request) bool {
-	from, _ := netip.ParseAddrPort(r.RemoteAddr)
-	addr := from.Addr().Unmap()
-	return r.TLS == nil && netaddr.IsPublic(addr) && !lan.CurrentInterfaces().IsHomeAddr(addr)
-}
-
-// rejectInternetPlaintext refuses requests that come from the internet without encryption, except
-// for /healthz.
-func rejectInternetPlaintext(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		// mutant: serve plain HTTP to the internet
-		if isPlaintextFromInternet(r) && r.URL.Path != "/healthz" {
-			writePlainError(w, r, http.StatusForbidden, "refuse.plain-http")
-			return
-		}
-		next.ServeHTTP(w, r)
-	})
-}
-
 // PageRoutes returns the sorted route patterns of the web UI.
 func (a *Appliance) PageRoutes() []string { return a.webServer.Routes() }
+
+// webPortsToForward returns the TCP ports that the router should forward for visitors while the
+// circle has a public name.
+func (a *Appliance) webPortsToForward() (ports []int) {
+	if a.cfg.HTTPSAddr == "" {
+		return nil
+	}
+	for _, at := range []string{a.cfg.HTTPSAddr, a.cfg.HTTPAddr} {
+		_, port, err := net.SplitHostPort(at)
+		if n, parseErr := strconv.Atoi(port); err == nil && parseErr == nil && (n == 443 || n == 80) {
+			ports = append(ports, n)
+		}
+	}
+	return ports
+}
+
+// passkeyConfig returns the configuration for passkey logins at the public name.
+func (a *Appliance) passkeyConfig() passkey.Config {
+	return passkey.Config{
+		Store: a.circle, Sessions: a.accounts, Passkeys: a.accounts.NewPasskeyAuthenticator(), LanguagePrefs: a.languagePrefs, Logger: a.log,
+		RelyingParty: func() (p account.RelyingParty, ok bool) {
+			for i, name := range a.gateway.Domain.HostNames() {
+				if i == 0 {
+					p.Domain, p.DisplayName, ok = name, a.circle.Roster().Name(), true
+				}
+				p.Origins = append(p.Origins, "https://"+name)
+			}
+			return p, ok
+		},
+	}
+}

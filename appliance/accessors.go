@@ -7,7 +7,10 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/circle/drill"
 	"redhen/appliance/circle/rejoin"
+	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/site"
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/gateway"
 	"redhen/appliance/health/status"
 	"redhen/appliance/system/firstboot"
 	"redhen/provision/ident"
@@ -46,5 +49,14 @@ func (a *Appliance) StatusMonitor() *status.Monitor { return a.statusMonitor }
 // Space returns an account's view of the named space. It returns [space.ErrNotFound] if the account
 // has no access to a space of that name.
 func (a *Appliance) Space(ctx context.Context, account ident.AccountID, name string) (*space.FS, error) {
-	return a.spaceProvider().Space(ctx, account, name)
+	return a.spaces.Space(ctx, account, name)
 }
+
+// Gateway returns the component that makes the box reachable under the circle's public name.
+func (a *Appliance) Gateway() *gateway.Gateway { return a.gateway }
+
+// Albums returns the albums and shared folders of the circle.
+func (a *Appliance) Albums() album.Albums { return a.spaces.Albums() }
+
+// Sites returns the websites of the circle.
+func (a *Appliance) Sites() site.Sites { return a.spaces.Sites() }

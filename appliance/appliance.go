@@ -25,8 +25,6 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"net"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"runtime/debug"
@@ -37,7 +35,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"redhen/appliance/account"
-	"redhen/appliance/account/langpref"
 	"redhen/appliance/account/revocation"
 	"redhen/appliance/circle"
 	"redhen/appliance/circle/circlemerge"
@@ -46,24 +43,17 @@ import (
 	"redhen/appliance/circle/handover"
 	"redhen/appliance/circle/rejoin"
 	"redhen/appliance/circle/staleroster"
-	"redhen/appliance/feature/importer/jobs"
-	"redhen/appliance/feature/sharelink"
-	"redhen/appliance/files/budget"
-	"redhen/appliance/frontend/api"
-	"redhen/appliance/frontend/nextcloud"
-	"redhen/appliance/frontend/sitehost/access"
-	"redhen/appliance/frontend/web"
-	"redhen/appliance/health/alert"
-	"redhen/appliance/health/degraded"
+	"redhen/appliance/feature/spaceprovider"
+	"redhen/appliance/frontend/gateway"
 	"redhen/appliance/health/status"
 	"redhen/appliance/system/firstboot"
+	"redhen/appliance/system/identity"
+	"redhen/appliance/system/release"
+	"redhen/appliance/system/reset"
 	"redhen/appliance/system/restore"
-	"redhen/appliance/system/update"
-	"redhen/images/layout"
+	"redhen/appliance/system/wifisetup"
 	"redhen/provision/ident"
-	"redhen/provision/ident/keyfile"
 	"redhen/provision/p2p"
-	"redhen/provision/p2p/addrbook"
 	"redhen/provision/p2p/lan"
 	"redhen/provision/roster"
 	"redhen/provision/seed"
@@ -77,91 +67,17 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// DefaultP2PPort is the default port for traffic between boxes.
-const DefaultP2PPort = 4717
-
-// Config configures a box. Dir is required. The zero value of any other field selects its default.
-type Config struct {
-	Dir       string // state directory; the box stores all its data below it
-	HTTPAddr  string // "host:port" of the web UI; "" disables it
-	HTTPSAddr string // "host:port" for visitors from the internet; "" disables it
-	// HTTPSOptional lets the box start even if it cannot listen on HTTPSAddr.
-	HTTPSOptional bool
-	P2PPort       int          // TCP and UDP port for other boxes; 0 means any free port
-	P2PListenIP   netip.Addr   // the only IP address to listen on for other boxes; zero means all
-	BootDir       string       // mount point of the boot SD card's FAT partition; "" if there is none
-	EnableLAN     bool         // use mDNS for peers and names, and ask the router to forward a port
-	Logger        *slog.Logger // nil disables logging
-
-	RentedRelays []addrbook.RentedRelay // relays outside any circle through which this circle can be reached
-
-	PromoteAfter       time.Duration // passed to the Raft node; see [raftnode.Config]
-	EvictionNoticeHour time.Duration // passed to the Raft node; see [raftnode.Config]
-
-	RetryDelay time.Duration // initial retry delay of a degraded box, growing to six times that; 0 means 5s
-
-	CertCheckInterval time.Duration // time between certificate checks; 0 means 10 minutes
-
-	AlertHour time.Duration // passed to the alerter; see [alert.Config]
-
-	Wifi               *WifiConfig    // nil if the machine has no Wi-Fi or other software manages it
-	Panel              Panel          // screen and status light; the caller must close them
-	Update             *update.Config // where the box installs releases; nil disables updates
-	Clock              *Clock         // for a machine without a real-time clock; nil otherwise
-	UpdateCanaryPeriod time.Duration  // how long a release must run well on a peer first; 0 means [update.DefaultCanaryPeriod]
-
-	UpdatePollInterval time.Duration // time between checks of the peers' releases; 0 means 10 minutes
-
-	InheritanceDelay time.Duration    // running time before an heir inherits a box; 0 means 30 days
-	PasswordHashCost account.HashCost // hash cost of new passwords; zero suits a small board
-
-	// The following fields let tests replace what the machine normally provides.
-	MachineFS         fs.FS                                               // /sys and /proc, rooted at /; nil means the real file system
-	FreeSpace         func() (int64, error)                               // bytes available for chunks; nil measures the disk of Dir
-	OverrideP2PConfig func(p2p.Config) p2p.Config                         // moves peer traffic to another network; nil means the real one
-	ListenSocket      func(dir string) (net.Listener, error)              // opens the local API socket; nil means [api.Listen]
-	ListenHTTP        func(network, address string) (net.Listener, error) // opens the listener of the web UI; nil means net.Listen
-	SendMail          alert.SendFunc                                      // nil means [mail.Send]
-}
-
-// validate checks the required fields and fills in the defaults.
-func (c *Config) validate() error {
-	if c.Dir == "" {
-		return errors.New("a box needs a state directory")
-	}
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
-	if c.FreeSpace == nil {
-		c.FreeSpace = freeSpaceFunc(c.Dir)
-	}
-	if c.MachineFS == nil {
-		c.MachineFS = os.DirFS("/")
-	}
-	if c.RetryDelay == 0 {
-		c.RetryDelay = 5 * time.Second
-	}
-	if c.ListenHTTP == nil {
-		c.ListenHTTP = net.Listen
-	}
-	if c.ListenSocket == nil {
-		c.ListenSocket = api.Listen
-	}
-	return nil
-}
-
 // Appliance is the running software of a box.
 type Appliance struct {
-	cfg               Config
-	log               *slog.Logger
-	id                ident.BoxID // derived from key, unless the box is keyless
-	key               ident.Key
-	unlockStateDir    func()
-	raftLog           *raftlog.Log
-	chunks            *chunk.Store
-	host              *p2p.Host
-	peerTransport     *transport.P2PNetwork
-	node              *raftnode.Node
+	*machine
+	storage
+
+	self          *identity.Identity
+	host          *p2p.Host
+	peerTransport *transport.P2PNetwork
+	node          *raftnode.Node
+	spaces        spaceprovider.Provider
+
 	accounts          *account.Authenticator
 	revocations       *revocation.Store
 	circle            *circle.Circle
@@ -172,42 +88,20 @@ type Appliance struct {
 	mergeCoordinator  *circlemerge.Coordinator
 	splitManager      *circlesplit.Manager
 	statusMonitor     *status.Monitor
-	alerter           *alert.Notifier
-	importJobs        *jobs.Manager      // nil if HTTP is disabled
-	shareLinks        *sharelink.Manager // nil if HTTP is disabled
 	drills            *drill.Runner
-	firstBoot         *firstboot.Setup    // applies the settings on the SD card
-	wifiControl       *wifiController     // nil if the box does not manage Wi-Fi
-	socketListener    net.Listener        // serves the local API to clients on this machine
-	httpListener      net.Listener        // serves users; nil if HTTP is disabled
-	webServer         *web.Server         // nil if HTTP is disabled
-	siteGate          *access.Gate        // nil if HTTP is disabled
-	nextcloudHandler  *nextcloud.Frontend // only served if HTTP is enabled
-	frontendServices  sharedServices      // used by both the web UI and the Nextcloud frontend
-	languagePrefs     *langpref.Store     // each user's preferred language
-	publicAccess      publicAccess        // access from the internet under the circle's public name
-	updater           *update.Updater     // nil if updates are disabled
-	hasPublicName     atomic.Bool         // remote access is set up, so the router may forward the web ports
-	wasReleaseOnTrial atomic.Bool         // last known trial state; see isReleaseOnTrial
-	dataDisks         *dataDiskManager    // nil unless the box runs from an SD card
+	releases          *release.Manager
+	gateway           *gateway.Gateway // access from the internet under the circle's public name
+	hasPublicName     atomic.Bool      // remote access is set up, so the router may forward the web ports
 
-	claimCode  string // proves ownership of an unclaimed box or a gift, or after a forgotten password
-	hasDisplay bool   // a display is known to be connected to the screen output
+	frontends
+}
 
-	dataFoundAtStart recovery.DiskState // what data of a circle was on the disk at startup
-	keyFiles         keyfile.FilePair   // the key files as found at startup
-	wasKeyRepaired   bool
-	isKeyless        bool                            // the key is lost, so the box only serves its files for reading
-	identity         atomic.Pointer[identityRecord]  // never nil
-	fallbackReason   atomic.Pointer[degraded.Reason] // set only on a fallback server, which has no storage, peers or circle
-
-	memoryBudget *budget.Budget // shared by all requests
-
-	releaseTooOld bool // the release is too old for the circle, so the box only waits for an update
-
+// storage holds the state directory and what runs below the Raft node.
+type storage struct {
+	unlockStateDir     func()
 	repairedStateFiles []string // corrupt state files that were repaired at startup
-
-	factoryResetSignal chan struct{} // tells Run that a factory reset was ordered; has capacity 1
+	raftLog            *raftlog.Log
+	chunks             *chunk.Store
 
 	hostStarted          bool            // host.Run has been started
 	nodeDependencyGroup  *errgroup.Group // runs the Raft log, host and transport, on which the node depends
@@ -223,16 +117,10 @@ func Open(cfg Config) (*Appliance, error) {
 	return openAppliance(cfg, func() {})
 }
 
-func newAppliance(cfg Config) *Appliance {
-	a := &Appliance{cfg: cfg, log: cfg.Logger, unlockStateDir: func() {}, stopNodeDependencies: func() {}, factoryResetSignal: make(chan struct{}, 1), memoryBudget: budget.New()}
-	a.identity.Store(&identityRecord{})
-	return a
-}
-
 // openAppliance implements Open. It calls releasePort when only the HTTP listener remains to be
 // opened, so that a fallback server can release that port.
 func openAppliance(cfg Config, releasePort func()) (_ *Appliance, err error) {
-	a := newAppliance(cfg)
+	a := &Appliance{machine: newMachine(cfg), storage: storage{unlockStateDir: func() {}, stopNodeDependencies: func() {}}}
 	defer func() {
 		if p := recover(); p != nil { // data on the disk may cause a panic, and then does so at every start
 			a.log.Error("start panics", "stack", string(debug.Stack()))
@@ -242,13 +130,13 @@ func openAppliance(cfg Config, releasePort func()) (_ *Appliance, err error) {
 			a.close()
 		}
 	}()
-	for _, step := range []func() error{a.openStateDir, a.openStorage, a.openIdentity, a.openNetworkAndNode, a.openUpdater, a.openCircleServices, a.openPublicAccess, a.openMergeCoordinator, a.checkFormatLevelAtStartup, a.openFrontends} {
+	for _, step := range []func() error{a.openStateDir, a.openStorage, a.openIdentity, a.openNetworkAndNode, a.openCircle, a.openGateway, a.openCircleServices, a.openFrontends} {
 		if err := step(); err != nil {
 			return nil, err
 		}
 	}
 	releasePort()
-	if isArchivingResetPending(cfg.Dir) { // the reset was requested through the fallback server in the meantime
+	if reset.IsArchivePending(cfg.Dir) { // the reset was requested through the fallback server in the meantime
 		return nil, raftnode.ErrRestartRequired
 	}
 	if err := a.openHTTPListener(); err != nil {
@@ -266,10 +154,7 @@ func (a *Appliance) openStateDir() error {
 	}
 	a.unlockStateDir = unlock
 	a.repairStateFiles()
-	if err := finishPendingReset(a.cfg.Dir, a.log); err != nil {
-		return err
-	}
-	return finishPendingArchivingReset(a.cfg.Dir, a.log)
+	return reset.FinishPending(a.cfg.Dir, a.log)
 }
 
 func (a *Appliance) openStorage() (err error) {
@@ -280,6 +165,11 @@ func (a *Appliance) openStorage() (err error) {
 	a.chunks, err = chunk.Open(chunk.Config{
 		Dir: filepath.Join(a.cfg.Dir, statedir.ChunksDir), Logger: a.log, FreeSpace: a.cfg.FreeSpace, MinFreeBytes: status.DiskReserveBytes,
 	})
+	return err
+}
+
+func (a *Appliance) openIdentity() (err error) {
+	a.self, err = identity.Open(a.cfg.Dir, a.raftLog, a.chunks, &a.record, a.log)
 	return err
 }
 
@@ -320,12 +210,12 @@ func freeSpaceFunc(dir string) func() (int64, error) {
 // depends: the Raft log, the host and the transport.
 func (a *Appliance) openNetworkAndNode() (err error) {
 	hostConfig := p2p.Config{
-		Key: a.key, Port: a.cfg.P2PPort, ListenIP: a.cfg.P2PListenIP, AddrBookDir: a.cfg.Dir,
+		Key: a.self.Key, Port: a.cfg.P2PPort, ListenIP: a.cfg.P2PListenIP, AddrBookDir: a.cfg.Dir,
 		MDNS: a.cfg.EnableLAN, EnablePortMapping: a.cfg.EnableLAN, ExtraTCPPorts: a.webPortsToForward(), WantsExtraTCPPorts: a.hasPublicName.Load, Logger: a.log,
 		DHTFallback: a.cfg.EnableLAN && isPublicDHTEnabled(a.cfg.Dir),
 	}
-	if a.isKeyless {
-		hostConfig = p2p.Config{Key: a.key, Port: a.cfg.P2PPort, ListenIP: a.cfg.P2PListenIP, Logger: a.log}
+	if a.self.IsKeyless {
+		hostConfig = p2p.Config{Key: a.self.Key, Port: a.cfg.P2PPort, ListenIP: a.cfg.P2PListenIP, Logger: a.log}
 	}
 	if a.cfg.OverrideP2PConfig != nil {
 		hostConfig = a.cfg.OverrideP2PConfig(hostConfig)
@@ -341,13 +231,14 @@ func (a *Appliance) openNetworkAndNode() (err error) {
 	a.nodeDependencyGroup = &errgroup.Group{}
 	a.nodeDependencyGroup.Go(func() error { return a.raftLog.Run(ctx) })
 	a.node, err = raftnode.Open(raftnode.Config{
-		Box: a.id, Dir: a.cfg.Dir, RaftLog: a.raftLog, Chunks: a.chunks, Net: a.peerTransport,
-		Logger: a.log, SecondVoterDelay: a.cfg.PromoteAfter, FallbackPeers: a.knownBoxes(), SalvageLog: a.salvageRaftLog, CircleTracesOnDisk: a.dataFoundAtStart,
+		Box: a.self.ID, Dir: a.cfg.Dir, RaftLog: a.raftLog, Chunks: a.chunks, Net: a.peerTransport,
+		Logger: a.log, SecondVoterDelay: a.cfg.PromoteAfter, FallbackPeers: a.self.KnownBoxes(), SalvageLog: a.salvageRaftLog, CircleTracesOnDisk: a.self.DataFound,
 		KeeperDiskReserveDivisor: keeperReserveDivisor, EvictionNoticeHourLength: a.cfg.EvictionNoticeHour,
 	})
 	if err != nil {
 		return err
 	}
+	a.spaces = spaceprovider.New(a.node, a.self.ID, a.chunks)
 	a.peerTransport.SetUploadLimit(a.uploadBandwidthLimit)
 	a.hostStarted = true
 	a.nodeDependencyGroup.Go(func() error { return a.host.Run(ctx) })
@@ -359,52 +250,64 @@ func (a *Appliance) openNetworkAndNode() (err error) {
 // per second. Zero means unlimited.
 func (a *Appliance) uploadBandwidthLimit(time.Time) (limit int64) {
 	_ = a.node.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no limit
-		limit = v.BoxSettings(a.id).UploadLimitAt(a.localTime())
+		limit = v.BoxSettings(a.self.ID).UploadLimitAt(a.localTime())
 		return nil
 	})
 	return limit
 }
 
-// openCircleServices opens the accounts and the components that administer and monitor the circle.
-func (a *Appliance) openCircleServices() (err error) {
+// openCircle opens the accounts and the component through which the circle is administered.
+func (a *Appliance) openCircle() (err error) {
+	a.releases = release.New(release.Config{Update: a.cfg.Update, Dir: a.cfg.Dir, CanaryPeriod: a.cfg.UpdateCanaryPeriod, PollInterval: a.cfg.UpdatePollInterval, Logger: a.log})
 	hasher := account.NewHasher(a.cfg.PasswordHashCost)
-	a.revocations = revocation.Open(revocation.Config{Box: a.id, RaftNode: a.node, File: filepath.Join(a.cfg.Dir, statedir.RevokedSessionsFile), Logger: a.log})
+	a.revocations = revocation.Open(revocation.Config{Box: a.self.ID, RaftNode: a.node, File: filepath.Join(a.cfg.Dir, statedir.RevokedSessionsFile), Logger: a.log})
 	a.accounts, err = account.New(account.Config{
-		Key: a.key, CircleState: a.node, Hasher: hasher, Revocations: a.revocations, KnownLoginAddrsFile: filepath.Join(a.cfg.Dir, statedir.LoginAddressHashesFile),
+		Key: a.self.Key, CircleState: a.node, Hasher: hasher, Revocations: a.revocations, KnownLoginAddrsFile: filepath.Join(a.cfg.Dir, statedir.LoginAddressHashesFile),
 		OnUserActivity: a.recordUserActivity, CircleTime: a.node.AgreedTime, Logger: a.log,
 	})
 	if err != nil {
 		return err
 	}
 	a.circle, err = circle.New(circle.Config{
-		Key: a.key, Dir: a.cfg.Dir, RaftNode: a.node, Host: a.host,
-		Accounts: a.accounts, Hasher: hasher, Logger: a.log, NodeStatus: a.node.Status, ReleaseHooks: a.releaseHooks(),
-		WasMember: a.dataFoundAtStart == recovery.DiskHasCircle, FallbackMembers: a.identity.Load().members(), Now: a.node.AgreedTime,
+		Key: a.self.Key, Dir: a.cfg.Dir, RaftNode: a.node, Host: a.host,
+		Accounts: a.accounts, Hasher: hasher, Logger: a.log, NodeStatus: a.node.Status, ReleaseHooks: a.releases.Hooks(),
+		WasMember: a.self.DataFound == recovery.DiskHasCircle, FallbackMembers: a.record.Get().Members(), Now: a.node.AgreedTime,
 	})
-	if err != nil {
-		return err
-	}
+	return err
+}
+
+func (a *Appliance) openGateway() (err error) {
+	a.gateway, err = gateway.Open(gateway.Config{
+		Key: a.self.Key, Box: a.self.ID, Dir: a.cfg.Dir, HTTPSAddr: a.cfg.HTTPSAddr, HTTPSOptional: a.cfg.HTTPSOptional, CertCheckInterval: a.cfg.CertCheckInterval,
+		Node: a.node, Host: a.host, Circle: a.circle, Sites: a.Sites(), OnPublicName: a.hasPublicName.Store, Logger: a.log,
+		UploadLimit: func() int64 { return a.uploadBandwidthLimit(time.Time{}) },
+	})
+	return err
+}
+
+// openCircleServices opens the components that maintain and monitor the circle.
+func (a *Appliance) openCircleServices() (err error) {
 	a.openHandover()
-	a.openFirstBoot()
-	if !a.isKeyless {
+	a.openFirstBoot(firstboot.Config{CircleOperations: a.circle, OwnRosterEntry: a.ownRosterEntry, CircleChanged: a.node.CircleChanged, NetworkProblem: a.networkProblem}, a.circle.WasEverClaimed)
+	if !a.self.IsKeyless {
 		a.applyRelays()
 	}
-	a.rejoiner = rejoin.New(rejoin.Config{Key: a.key, Dir: a.cfg.Dir, Host: a.host, RaftNode: a.node, SetPendingRoster: a.circle.SetPendingRoster, Admit: a.circle.Admit, SupportedFormatLevel: a.guaranteedFormatLevel, Logger: a.log})
+	a.rejoiner = rejoin.New(rejoin.Config{Key: a.self.Key, Dir: a.cfg.Dir, Host: a.host, RaftNode: a.node, SetPendingRoster: a.circle.SetPendingRoster, Admit: a.circle.Admit, SupportedFormatLevel: a.releases.GuaranteedFormatLevel, Logger: a.log})
 	a.openRestoreDetector()
 	a.staleRosterSyncer = staleroster.New(staleroster.Config{Host: a.host, Node: a.node, SetPendingRoster: a.circle.SetPendingRoster, Logger: a.log})
 	a.statusMonitor, err = status.New(status.Config{
-		Box: a.id, RaftNode: a.node, LocalStatus: a.node.Status, FreeBytes: a.node.FreeBytesByBox, Quotas: a.node, LostFiles: a.node.BrokenFiles, PeerLinks: a.host.Links, Logger: a.log,
+		Box: a.self.ID, RaftNode: a.node, LocalStatus: a.node.Status, FreeBytes: a.node.FreeBytesByBox, Quotas: a.node, LostFiles: a.node.BrokenFiles, PeerLinks: a.host.Links, Logger: a.log,
 		DHTStatus: a.host.DHTFallbackStatus, Relays: a.host.ActiveRentedRelays,
 		AnyBoxInternetReachable: a.host.HasPublicEntryPoint, Reachability: a.host.Reachability, PeerReachability: a.host.ReachabilityOf,
 		Disk:                 func() (status.DiskSpace, error) { return status.ReadDiskSpace(a.cfg.Dir) },
 		Hardware:             func() status.Hardware { return status.ReadHardware(a.cfg.MachineFS, canonicalPath(a.cfg.Dir)) },
-		Wifi:                 a.wifiStatus,
+		Wifi:                 a.wifi.Status,
 		Now:                  a.localTime,
 		RejoinState:          a.rejoinStatus,
 		Departure:            a.exclusionStatus,
-		SecretsExposed:       a.isSecretRotationDue,
+		SecretsExposed:       a.gateway.IsSecretRotationDue,
 		Tickets:              a.circle.Inviter().Tickets,
-		PublicName:           a.publicNameStatus,
+		PublicName:           a.gateway.PublicNameStatus,
 		NodeActivity:         a.node.Activity,
 		LANBoxes:             func() []ident.BoxID { return lanPeersOnOtherMachines(a.host.Links(), lan.CurrentInterfaces()) },
 		CardSettingsProblems: a.sdCardProblems,
@@ -416,10 +319,23 @@ func (a *Appliance) openCircleServices() (err error) {
 	}
 	a.splitManager = a.newSplitManager()
 	a.drills = drill.New(drill.Config{
-		Box: a.id, Dir: a.cfg.Dir, Network: a.host, RaftNode: a.node, Accounts: a.accounts,
-		OpenSpace: a.spaceProvider().Space, StatusReporter: a.statusMonitor, Now: a.node.AgreedTime, Logger: a.log,
+		Box: a.self.ID, Dir: a.cfg.Dir, Network: a.host, RaftNode: a.node, Accounts: a.accounts,
+		OpenSpace: a.spaces.Space, StatusReporter: a.statusMonitor, Now: a.node.AgreedTime, Logger: a.log,
 	})
-	return nil
+	a.openMergeCoordinator()
+	a.releases.Connect(release.Box{
+		Node: a.node, Host: a.host, Circle: a.circle, Rejoiner: a.rejoiner, Status: a.statusMonitor, CheckServing: a.checkServing,
+		Identity: func() release.Identity {
+			b := a.BoxInfo()
+			return release.Identity{ID: b.ID, Name: b.Name, House: b.House, IsClaimed: b.IsClaimed, IsDegraded: !b.DegradedReason.IsZero()}
+		},
+	})
+	return a.releases.CheckAtStartup()
+}
+
+// networkProblem returns the local problem that stops this box from reaching any peer, if any.
+func (a *Appliance) networkProblem() firstboot.NetworkProblem {
+	return wifisetup.Diagnose(a.wifi, a.cfg.MachineFS, a.host.IsOffline(), a.cfg.OverrideP2PConfig != nil)
 }
 
 // openRestoreDetector opens the detector for restores from a backup. A keeper can report a restore
@@ -434,49 +350,7 @@ func (a *Appliance) openRestoreDetector() {
 			a.log.Warn("card says that the box was restored", "err", err)
 		}
 	}
-	a.restoreDetector = restore.Open(restore.Config{Box: a.id, StateDir: a.cfg.Dir, RaftNode: a.node, Logger: a.log})
-}
-
-// openFirstBoot loads the settings from the SD card, and creates the Wi-Fi controller if the box
-// manages Wi-Fi.
-func (a *Appliance) openFirstBoot() {
-	cfg := firstboot.Config{
-		ImportedSettingsStore: seed.FileStore(filepath.Join(a.cfg.Dir, statedir.SeedConfigFile)), CircleOperations: a.circle,
-		OwnRosterEntry: a.ownRosterEntry, CircleChanged: a.circleStateChanged, BootFaults: a.bootFaults(), NetworkProblem: a.networkProblem, Logger: a.log,
-	}
-	if a.cfg.BootDir != "" {
-		cfg.BootPartition = seed.DirVolume(a.cfg.BootDir)
-	}
-	a.firstBoot = firstboot.Open(cfg)
-	if a.cfg.Wifi != nil {
-		a.wifiControl = &wifiController{Appliance: a, startTime: time.Now()}
-	}
-}
-
-// circleStateChanged returns a channel that is closed at the next change of the circle state. It returns
-// nil on a fallback server.
-func (a *Appliance) circleStateChanged() <-chan struct{} {
-	if a.node == nil {
-		return nil
-	}
-	return a.node.CircleChanged()
-}
-
-// currentRoster returns the roster of the circle, or nil if the roster is not known.
-func (a *Appliance) currentRoster() *roster.State {
-	if a.circle == nil {
-		return nil
-	}
-	return a.circle.Roster()
-}
-
-// bootFaults returns the faults that the system detected while booting.
-func (a *Appliance) bootFaults() []layout.BootFault {
-	found, err := layout.ReadFaults(a.cfg.MachineFS)
-	if err != nil {
-		a.log.Warn("what the start found is not known", "err", err)
-	}
-	return found
+	a.restoreDetector = restore.Open(restore.Config{Box: a.self.ID, StateDir: a.cfg.Dir, RaftNode: a.node, Logger: a.log})
 }
 
 // sdCardProblems returns the problems with the SD card, for the status report.
@@ -499,86 +373,18 @@ func canonicalPath(dir string) string {
 	return dir
 }
 
-// localTime returns the current time in the time zone that the SD card's settings name. Use it only
-// for dates. A time that is converted to a zone has no monotonic reading, so differences between
-// such times jump when the clock is set.
-func (a *Appliance) localTime() time.Time {
-	if zone, err := time.LoadLocation(a.firstBoot.ImportedSettings().TimeZone); err == nil && a.firstBoot.ImportedSettings().TimeZone != "" {
-		return time.Now().In(zone)
-	}
-	return time.Now()
-}
-
 // ownRosterEntry returns the roster entry of this box, or the zero value if the box is in no
 // circle.
 func (a *Appliance) ownRosterEntry() roster.Box {
-	me, _ := a.circle.Roster().Box(a.id)
+	me, _ := a.circle.Roster().Box(a.self.ID)
 	return me
-}
-
-// Run runs the box until ctx is done. It then closes the frontends, transfers leadership to other
-// houses, and shuts everything down safely. If the box stops on its own, Run returns the reason.
-func (a *Appliance) Run(ctx context.Context) error {
-	defer a.close()
-	if a.releaseTooOld {
-		return a.runUpdateOnly(ctx)
-	}
-	if a.isKeyless {
-		return a.runKeyless(ctx)
-	}
-	group, ctx := errgroup.WithContext(ctx)
-	nodeCtx, stopNode := context.WithCancel(context.WithoutCancel(ctx)) // requests in progress still need the node
-	group.Go(func() error { return wrapServiceError("node", a.node.Run(nodeCtx)) })
-	group.Go(func() error { return wrapServiceError("members", a.circle.SyncHostMembers(nodeCtx)) })
-	group.Go(func() error { return wrapServiceError("retirement", a.circle.ResumeRetire(ctx)) })
-	group.Go(func() error { return wrapServiceError("card", a.runFirstBoot(nodeCtx)) })
-	group.Go(func() error { return wrapServiceError("card", a.handleSDCardResetRequest(ctx)) })
-	group.Go(func() error { return wrapServiceError("name plate", a.maintainIdentityRecord(ctx)) })
-	group.Go(func() error { return wrapServiceError("key", a.reportKeyRepair(ctx)) })
-	group.Go(func() error { return wrapServiceError("wifi", a.runWifi(nodeCtx)) })
-	group.Go(func() error { return wrapServiceError("stick", a.importWifiFromUSB(nodeCtx)) })
-	group.Go(func() error { return wrapServiceError("panel", a.runPanel(ctx)) })
-	group.Go(func() error { return wrapServiceError("log-outs", a.revocations.Run(nodeCtx)) })
-	group.Go(func() error { return wrapServiceError("keepers", a.handover.Run(nodeCtx)) })
-	group.Go(func() error { return wrapServiceError("home", a.rejoiner.Run(nodeCtx)) })
-	group.Go(func() error { return wrapServiceError("partings", a.splitManager.Run(ctx)) })
-	group.Go(func() error { return wrapServiceError("restores", a.restoreDetector.Run(ctx)) })
-	group.Go(func() error { return wrapServiceError("reminder", a.staleRosterSyncer.Run(nodeCtx)) })
-	group.Go(func() error { return wrapServiceError("marriage", a.mergeCoordinator.Run(ctx)) })
-	group.Go(func() error { return wrapServiceError("diary", a.statusMonitor.Run(ctx)) })
-	group.Go(func() error { return wrapServiceError("alarm", a.alerter.Run(ctx)) })
-	group.Go(func() error { return wrapServiceError("photos", a.frontendServices.photos.Run(ctx)) })
-	group.Go(func() error { return wrapServiceError("hang", a.reportPreviousHang(ctx)) })
-	group.Go(func() error { return wrapServiceError("names", a.runMDNSResponder(ctx)) })
-	group.Go(func() error { return wrapServiceError("update", a.runUpdater(ctx)) })
-	group.Go(func() error { return wrapServiceError("level", a.watchFormatLevel(nodeCtx)) })
-	group.Go(func() error { return wrapServiceError("updates of friends", a.fetchUpdatesFromPeers(ctx)) })
-	group.Go(func() error { return wrapServiceError("clock", a.runClockSync(ctx)) })
-	group.Go(func() error { return wrapServiceError("tickets", a.circle.Inviter().Run(ctx)) })
-	group.Go(func() error {
-		defer stopNode()
-		return wrapServiceError("doors", a.serveFrontends(ctx))
-	})
-	group.Go(func() error { return wrapServiceError("public name", a.runPublicAccess(ctx)) })
-	group.Go(func() error { return wrapServiceError("old life", a.waitForReset(ctx)) })
-	a.log.Info("box runs", "box", a.id, "port", a.host.Port())
-	return group.Wait()
-}
-
-// wrapServiceError prefixes a non-nil error with the name of the service that returned it.
-func wrapServiceError(name string, err error) error {
-	if err != nil {
-		return fmt.Errorf("%s: %w", name, err)
-	}
-	return nil
 }
 
 // close releases what Open acquired, in reverse order.
 func (a *Appliance) close() {
-	for _, l := range []net.Listener{a.socketListener, a.httpListener, a.publicAccess.httpsListener} {
-		if l != nil {
-			l.Close() // already closed if it was serving
-		}
+	a.closeListeners()
+	if a.gateway != nil {
+		a.gateway.Close()
 	}
 	a.stopNodeDependencies()
 	if a.host != nil && !a.hostStarted {
@@ -601,14 +407,6 @@ func (a *Appliance) close() {
 		}
 	}
 	a.unlockStateDir()
-}
-
-// Addr returns the address of the web UI, or "" if HTTP is disabled.
-func (a *Appliance) Addr() string {
-	if a.httpListener == nil {
-		return ""
-	}
-	return a.httpListener.Addr().String()
 }
 
 // rejoinStatus tells the status monitor whether this box was removed from the circle, which removed

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/system/clocksync"
 	"redhen/images/layout"
 )
 
@@ -12,11 +13,11 @@ import (
 // does not change.
 func TestClockSync_SetsSlowClockFromPeer(t *testing.T) {
 	var set, ahead atomic.Pointer[time.Time]
-	behind := &Clock{
+	behind := &clocksync.Clock{
 		Now: func() time.Time { return time.Now().Add(-7 * 24 * time.Hour) },
 		Set: func(to time.Time) error { set.Store(&to); return nil }, PollInterval: 50 * time.Millisecond,
 	}
-	right := &Clock{Set: func(to time.Time) error { ahead.Store(&to); return nil }, PollInterval: 50 * time.Millisecond}
+	right := &clocksync.Clock{Set: func(to time.Time) error { ahead.Store(&to); return nil }, PollInterval: 50 * time.Millisecond}
 	hen := startBoxFromSlot(t, t.TempDir(), newBootPartition(t), layout.SlotA, 10, func(c *Config) { c.Clock = right })
 	hen.createCircle(t)
 	oak := startBoxFromSlot(t, t.TempDir(), newBootPartition(t), layout.SlotA, 10, func(c *Config) { c.Clock = behind })

@@ -8,9 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/gateway"
 	"redhen/appliance/frontend/web"
 	"redhen/appliance/health/degraded"
 	"redhen/provision/ident"
@@ -23,23 +22,20 @@ import (
 // DegradedReason returns the reason why the box cannot operate normally, or the zero value if it
 // can.
 func (a *Appliance) DegradedReason() degraded.Reason {
-	if why := a.fallbackReason.Load(); why != nil {
-		return *why
-	}
 	switch lacks := a.circle.IsStateMissing(); {
-	case a.isKeyless && lacks:
+	case a.self.IsKeyless && lacks:
 		return degraded.Reason{Code: degraded.CodeNoBoxKeyOrCircleState}
-	case a.isKeyless && len(a.circle.Roster().Members()) == 1:
+	case a.self.IsKeyless && len(a.circle.Roster().Members()) == 1:
 		return degraded.Reason{Code: degraded.CodeNoBoxKeySoleBox}
-	case a.isKeyless:
+	case a.self.IsKeyless:
 		return degraded.Reason{Code: degraded.CodeNoBoxKey}
 	case !lacks:
 		return degraded.Reason{}
 	}
-	switch known := a.knownBoxes(); {
+	switch known := a.self.KnownBoxes(); {
 	case len(known) == 0:
 		return degraded.Reason{Code: degraded.CodeNoCircleStatePeersUnknown}
-	case slices.Equal(known, []ident.BoxID{a.id}):
+	case slices.Equal(known, []ident.BoxID{a.self.ID}):
 		return degraded.Reason{Code: degraded.CodeNoCircleStateSoleBox}
 	}
 	return degraded.Reason{Code: degraded.CodeNoCircleState}
@@ -79,7 +75,7 @@ const logReplayGracePeriod = 2 * time.Second
 func (a *Appliance) gateWhenDegraded(open http.Handler, whenDegraded func(degraded.Reason) http.Handler) http.Handler {
 	replayDeadline := time.Now().Add(logReplayGracePeriod)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if a.node != nil && time.Now().Before(replayDeadline) {
+		if time.Now().Before(replayDeadline) {
 			ctx, cancel := context.WithDeadline(r.Context(), replayDeadline)
 			a.waitForCircleState(ctx)
 			cancel()
@@ -101,31 +97,40 @@ func (a *Appliance) gateLocalAPI(open http.Handler) http.Handler {
 // gateNetworkHandler puts the gate for degraded mode in front of the frontends for users and their
 // clients.
 func (a *Appliance) gateNetworkHandler(open http.Handler) http.Handler {
-	pages := sync.OnceValues(a.newDegradedPages) // most boxes never need these pages
+	explain := a.degradedPages()
 	return a.gateWhenDegraded(open, func(why degraded.Reason) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			// mutant: take writes without a key
-			switch degradedPages, err := pages(); {
-			case a.node != nil && r.URL.Path == "/healthz":
+			switch {
+			case r.URL.Path == "/healthz":
 				a.handleHealthz(w, r)
 			case why.CanReadFiles() && isReadOrLoginRequest(r):
 				open.ServeHTTP(w, r)
-			case err != nil:
-				a.log.Error("pages", "err", err)
-				http.Error(w, why.FullText(nil), http.StatusServiceUnavailable)
 			default:
-				rejectInternetPlaintext(degradedPages.Handler(why)).ServeHTTP(w, r)
+				explain(w, r, why)
 			}
 		})
 	})
 }
 
-func (a *Appliance) newDegradedPages() (*web.DegradedServer, error) {
-	cfg := web.DegradedConfig{BoxName: a.identity.Load().Name, BootsFromSDCard: a.cfg.BootDir != "", Logger: a.log}
-	if a.wifiControl != nil {
-		cfg.Wifi = a.wifiControl
+// degradedPages returns a function that answers a request with the pages of a degraded box.
+func (m *machine) degradedPages() func(http.ResponseWriter, *http.Request, degraded.Reason) {
+	server := sync.OnceValues(func() (*web.DegradedServer, error) { // most boxes never need these pages
+		cfg := web.DegradedConfig{BoxName: m.record.Get().Name, BootsFromSDCard: m.cfg.BootDir != "", Logger: m.log}
+		if m.wifi != nil {
+			cfg.Wifi = m.wifi
+		}
+		return web.NewDegradedServer(cfg)
+	})
+	return func(w http.ResponseWriter, r *http.Request, why degraded.Reason) {
+		pages, err := server()
+		if err != nil {
+			m.log.Error("cannot load the pages of a degraded box", "err", err)
+			http.Error(w, why.FullText(nil), http.StatusServiceUnavailable)
+			return
+		}
+		gateway.RejectInternetPlaintext(pages.Handler(why)).ServeHTTP(w, r)
 	}
-	return web.NewDegradedServer(cfg)
 }
 
 // isReadOrLoginRequest reports whether a request is one that users need in order to log in, log out
@@ -141,35 +146,10 @@ func isReadOrLoginRequest(r *http.Request) bool {
 	return r.Method == http.MethodPost && (top == "login" || top == "logout")
 }
 
-// runKeyless runs only the services that are needed to read files. The box has no key, so it does
-// not connect to its peers.
-func (a *Appliance) runKeyless(ctx context.Context) error {
-	group, ctx := errgroup.WithContext(ctx)
-	nodeCtx, stopNode := context.WithCancel(context.WithoutCancel(ctx))
-	group.Go(func() error { return wrapServiceError("node", a.node.Run(nodeCtx)) })
-	group.Go(func() error {
-		defer stopNode()
-		return wrapServiceError("doors", a.serveFrontends(ctx))
-	})
-	group.Go(func() error { return wrapServiceError("key", a.waitForKeyFileChange(ctx)) })
-	group.Go(func() error { return wrapServiceError("old life", a.waitForReset(ctx)) })
-	a.startDegradedModeServices(ctx, group)
-	return group.Wait()
-}
-
-// startDegradedModeServices starts the services that let a keeper find a degraded box and repair it.
-func (a *Appliance) startDegradedModeServices(ctx context.Context, group *errgroup.Group) {
-	group.Go(func() error { return wrapServiceError("wifi", a.runWifi(ctx)) })
-	group.Go(func() error { return wrapServiceError("stick", a.importWifiFromUSB(ctx)) })
-	group.Go(func() error { return wrapServiceError("panel", a.runPanel(ctx)) })
-	group.Go(func() error { return wrapServiceError("names", a.runMDNSResponder(ctx)) })
-	group.Go(func() error { return wrapServiceError("card", a.handleSDCardResetRequest(ctx)) })
-}
-
 // waitForKeyFileChange returns [raftnode.ErrRestartRequired] when someone has replaced the key
 // file, or nil when ctx is done.
 func (a *Appliance) waitForKeyFileChange(ctx context.Context) error {
-	for !a.keyFiles.HasChanged() {
+	for !a.self.KeyFiles.HasChanged() {
 		select {
 		case <-ctx.Done():
 			return nil

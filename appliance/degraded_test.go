@@ -25,8 +25,11 @@ import (
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/degraded"
 	"redhen/appliance/i18n"
+	"redhen/appliance/system/firstboot"
 	"redhen/appliance/system/update"
+	"redhen/appliance/system/wifisetup"
 	"redhen/board/panel"
+	"redhen/board/wifi"
 	"redhen/board/wifi/hotspot"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/localname"
@@ -47,10 +50,10 @@ func newUsedStateDir(t *testing.T) (dir string, id ident.BoxID) {
 	if status, _, text := b.doRequest(t, "PUT", "/dav/anna/letter.txt", testPassword, strings.NewReader(letterContent)); status != 201 {
 		t.Fatal(status, text)
 	}
-	waitUntil(t, "a plate", func() bool { return b.identity.Load().Box != "" })
+	waitUntil(t, "a plate", func() bool { return b.record.Get().Box != "" })
 	b.stop(t)
 	removeFiles(t, dir, statedir.ControlSocket)
-	return dir, b.id
+	return dir, b.self.ID
 }
 
 func must(t *testing.T, err error) {
@@ -131,18 +134,20 @@ func TestDegraded_WithoutCircleState(t *testing.T) {
 	card := t.TempDir()
 	withCard := func(c *Config) { c.BootDir = card }
 	must(t, os.WriteFile(filepath.Join(card, "redhen-reset.txt"), nil, 0o600))
-	b := startBox(t, dir, withFastRetry, withCard)
+	b := startBox(t, dir, withFastRetry, withCard, func(c *Config) {
+		c.Wifi = &wifisetup.Hardware{OpenRadio: func() (wifi.Radio, string, error) { return nil, "", os.ErrNotExist }}
+	})
 	assertDegraded(t, dir, b.Addr(), degraded.CodeNoCircleStateSoleBox)
 	if s, light := b.currentPanel(t.Context()); light != panel.LEDError || s.ClaimCode.Value != "" || s.Title != "Mill Lane, hen" || !strings.Contains(s.StatusText, "lost its records") {
 		t.Errorf("screen: %q, %q, code %q, light %v", s.Title, s.StatusText, s.ClaimCode.Value, light)
 	}
-	if !slices.Contains(b.advertisedMDNSLabels(), "hen") || (&wifiController{Appliance: b.Appliance, startTime: time.Now()}).hotspotPassword() == "" {
+	if !slices.Contains(b.advertisedMDNSLabels(), "hen") || b.wifi.HotspotPassword() == "" {
 		t.Errorf("it answers to %q, or its own Wi-Fi is open", b.advertisedMDNSLabels())
 	}
 	if b.node.CollectGarbage(t.Context()) == nil {
 		t.Error("it takes the bytes of the files for garbage")
 	}
-	if !b.firstBoot.ImportedSettings().PasswordReset.Requested || b.checkHealthAfterUpdate(t.Context()) == nil {
+	if !b.firstBoot.ImportedSettings().PasswordReset.Requested || b.releases.CheckHealth(t.Context()) == nil {
 		t.Error("the card's wish is forgotten, or a release on trial would stay")
 	}
 	b.stop(t)
@@ -366,12 +371,12 @@ func TestCreateCircle_CanRetryAfterInterruption(t *testing.T) {
 // keeper has.
 func TestDegraded_AcceptsWifiSettingsOnHotspot(t *testing.T) {
 	cfg := testConfig(t.TempDir())
-	cfg.Wifi = &WifiConfig{}
+	cfg.Wifi = &wifisetup.Hardware{}
 	must(t, cfg.validate())
-	a := newAppliance(cfg)
-	a.fallbackReason.Store(&degraded.Reason{Code: degraded.CodeStartFailed})
-	a.openFirstBoot()
-	handler := a.wifiControl.withCaptivePortal(a.gateNetworkHandler(nil), a.mayHaveKeeper)
+	a := &fallbackServer{machine: newMachine(cfg)}
+	a.reason.Store(&degraded.Reason{Code: degraded.CodeStartFailed})
+	a.openFirstBoot(firstboot.Config{}, assumeKeeper)
+	handler := a.networkHandler()
 	for at, want := range map[string]int{"192.168.1.5": 503, hotspot.BoxIP: 200} {
 		for _, method := range []string{"GET", "POST"} {
 			ctx := context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.ParseIP(at), Port: 80})
@@ -384,7 +389,7 @@ func TestDegraded_AcceptsWifiSettingsOnHotspot(t *testing.T) {
 			}
 		}
 	}
-	if got := a.wifiControl.KnownNetworks(); !slices.Equal(got, []string{hotspot.BoxIP}) {
+	if got := a.wifi.KnownNetworks(); !slices.Equal(got, []string{hotspot.BoxIP}) {
 		t.Errorf("it joins %q", got)
 	}
 }
@@ -394,7 +399,7 @@ func TestPanel_ShowsReleaseTooOld(t *testing.T) {
 	cfg.Panel.Light, cfg.Update = fakeLight{d}, &update.Config{InstallTarget: onTrialSystem{}}
 	a, err := Open(cfg)
 	must(t, err)
-	a.releaseTooOld = true
+	a.releases.IsTooOld = true
 	var wg sync.WaitGroup
 	wg.Go(func() { a.Run(t.Context()) })
 	t.Cleanup(wg.Wait)

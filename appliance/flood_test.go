@@ -37,7 +37,7 @@ func floodListener(t *testing.T, addr string) {
 func TestEventLog_RecordsRelayFloodOnce(t *testing.T) {
 	b := startBox(t, t.TempDir())
 	b.createCircle(t)
-	if err := b.SetPublicName(t.Context(), domain.Settings{Domain: "hens.test", Provider: domain.ProviderManual, ACMEDirectoryURL: "https://127.0.0.1:1/dir"}); err != nil {
+	if err := b.gateway.SetPublicName(t.Context(), domain.Settings{Domain: "hens.test", Provider: domain.ProviderManual, ACMEDirectoryURL: "https://127.0.0.1:1/dir"}); err != nil {
 		t.Fatal(err)
 	}
 	r, err := relay.Open(relay.Config{
@@ -64,10 +64,10 @@ func TestEventLog_RecordsRelayFloodOnce(t *testing.T) {
 	b.waitForEvent(t, want)
 	openStream := func(ctx context.Context, _ ident.BoxID, _ string) (p2p.Stream, error) { // simulates a relay that has restarted and reports again
 		near, far := net.Pipe()
-		go b.handleRelayFloodReport(ctx, name, pipeStream{far}) // ends when the stream does
+		go b.gateway.HandleRelayFloodReport(ctx, name, pipeStream{far}) // ends when the stream does
 		return pipeStream{near}, nil
 	}
-	if err := ingress.SendFloodReport(t.Context(), openStream, b.id, ingress.FloodReport{RefusedCount: 500}); err != nil {
+	if err := ingress.SendFloodReport(t.Context(), openStream, b.self.ID, ingress.FloodReport{RefusedCount: 500}); err != nil {
 		t.Error(err)
 	}
 	lines, err := b.statusMonitor.EventLog(nil, 10)

@@ -7,6 +7,7 @@ import (
 	"net"
 	"testing"
 
+	"redhen/appliance/system/release"
 	"redhen/appliance/system/update"
 	"redhen/images/layout"
 	"redhen/images/update/slot"
@@ -21,17 +22,18 @@ func TestFormatLevel_NotAdvertisedWhileOnTrial(t *testing.T) {
 	}
 	simulateTrialBoot(t, card)
 	b, loader := startBoxFromSlot(t, t.TempDir(), newBootPartition(t), layout.SlotA, 10), slot.NewUEFILoader(card, layout.SlotB)
-	a := &Appliance{circle: b.circle, updater: update.New(update.Config{InstallTarget: update.SDCardInstallTarget{Loader: loader}})}
+	m := release.New(release.Config{Update: &update.Config{InstallTarget: update.SDCardInstallTarget{Loader: loader}}, Dir: t.TempDir(), Logger: b.log})
+	m.Connect(release.Box{Circle: b.circle, Host: b.host})
 	cancelledCtx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := a.waitForConfirmedFormatLevel(cancelledCtx); !errors.Is(err, context.Canceled) || a.guaranteedFormatLevel() != 1 {
-		t.Errorf("on trial: level %d, %v", a.guaranteedFormatLevel(), err)
+	if _, err := m.Hooks().SupportedFormatLevel(cancelledCtx); !errors.Is(err, context.Canceled) || m.GuaranteedFormatLevel() != 1 {
+		t.Errorf("on trial: level %d, %v", m.GuaranteedFormatLevel(), err)
 	}
 	if err := loader.Confirm(); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := a.waitForConfirmedFormatLevel(cancelledCtx); got != layout.FormatLevel || a.guaranteedFormatLevel() != layout.FormatLevel {
-		t.Errorf("confirmed: levels %d and %d, %v", got, a.guaranteedFormatLevel(), err)
+	if got, err := m.Hooks().SupportedFormatLevel(cancelledCtx); got != layout.FormatLevel || m.GuaranteedFormatLevel() != layout.FormatLevel {
+		t.Errorf("confirmed: levels %d and %d, %v", got, m.GuaranteedFormatLevel(), err)
 	}
 	b.stop(t)
 }
@@ -39,10 +41,10 @@ func TestFormatLevel_NotAdvertisedWhileOnTrial(t *testing.T) {
 // A box can join like any other if it was started without its boot loader, or if its SD card has
 // lost the boot loader's files.
 func TestFormatLevel_AdvertisedWhenSlotsUnreadable(t *testing.T) {
-	a := &Appliance{updater: update.New(update.Config{InstallTarget: unreadableSlotsSystem{}})}
+	m := release.New(release.Config{Update: &update.Config{InstallTarget: unreadableSlotsSystem{}}, Dir: t.TempDir()})
 	cancelledCtx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if got, err := a.waitForConfirmedFormatLevel(cancelledCtx); got != layout.FormatLevel {
+	if got, err := m.Hooks().SupportedFormatLevel(cancelledCtx); got != layout.FormatLevel {
 		t.Errorf("level %d, %v", got, err)
 	}
 }
@@ -61,17 +63,17 @@ func (p pipeStream) Reset() error      { return p.Close() }
 func TestGift_DoesNotRefetchFailedRelease(t *testing.T) {
 	dir, card := t.TempDir(), newBootPartition(t)
 	giver := startBoxFromSlot(t, dir, card, layout.SlotA, 10)
-	if _, err := giver.updater.Install(t.Context(), bytes.NewReader(buildUpdateFile(t, 11))); err != nil {
+	if _, err := giver.releases.Updater.Install(t.Context(), bytes.NewReader(buildUpdateFile(t, 11))); err != nil {
 		t.Fatal(err)
 	}
 	giver.waitForRestart(t)
 	simulateTrialBoot(t, card)
 	giver = startBoxFromSlot(t, dir, card, layout.SlotB, 11)
-	waitUntil(t, "the giver hands it on", func() bool { _, ok := giver.updater.CurrentReleaseOffer(); return ok })
+	waitUntil(t, "the giver hands it on", func() bool { _, ok := giver.releases.Updater.CurrentReleaseOffer(); return ok })
 	fetchRelease := func(b *testBox) error {
 		here, there := net.Pipe()
-		go giver.releaseHooks().SendRelease(pipeStream{there}) // ends when the pipe does
-		return b.releaseHooks().ReceiveRelease(t.Context(), pipeStream{here})
+		go giver.releases.Hooks().SendRelease(pipeStream{there}) // ends when the pipe does
+		return b.releases.Hooks().ReceiveRelease(t.Context(), pipeStream{here})
 	}
 	dir, card = t.TempDir(), newBootPartition(t)
 	gift := startBoxFromSlot(t, dir, card, layout.SlotA, 10)

@@ -4,15 +4,12 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/subtle"
-	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
 	"net/http"
-	"net/netip"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -20,16 +17,20 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/account/cookie"
 	"redhen/appliance/account/langpref"
+	"redhen/appliance/feature/importer/jobs"
+	"redhen/appliance/feature/sharelink"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/dav"
-	"redhen/appliance/frontend/drain"
+	"redhen/appliance/frontend/nextcloud"
+	"redhen/appliance/frontend/sitehost/access"
 	"redhen/appliance/frontend/web"
 	"redhen/appliance/frontend/web/passkey"
 	"redhen/appliance/frontend/web/user/sitesui"
+	"redhen/appliance/health/alert"
 	"redhen/appliance/i18n"
-	"redhen/appliance/public/ingress"
 	"redhen/appliance/system/firstboot"
 	"redhen/board/panel"
+	"redhen/images/disk/datadisk"
 	"redhen/images/layout"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/lan"
@@ -49,15 +50,34 @@ const (
 	codelessClaimDuration = 15 * time.Minute
 )
 
+// frontends holds the HTTP frontends and the services that only they use.
+type frontends struct {
+	claimCode        string          // proves ownership of an unclaimed box or a gift, or after a forgotten password
+	languagePrefs    *langpref.Store // each user's preferred language
+	alerter          *alert.Notifier
+	dataDisks        *dataDiskManager    // nil unless the box runs from an SD card
+	frontendServices sharedServices      // used by both the web UI and the Nextcloud frontend
+	nextcloudHandler *nextcloud.Frontend // only served if HTTP is enabled
+
+	// The remaining fields are nil if HTTP is disabled.
+	webServer  *web.Server
+	siteGate   *access.Gate
+	importJobs *jobs.Manager
+	shareLinks *sharelink.Manager
+}
+
 // openFrontends opens the local API socket and creates the HTTP frontends. No request is answered
 // before serveFrontends runs.
 func (a *Appliance) openFrontends() (err error) {
 	a.claimCode = newClaimCode()
+	if _, ok := a.cfg.Update.SDCardInstallTarget(); ok {
+		a.dataDisks = &dataDiskManager{Manager: &datadisk.Manager{RootFS: a.cfg.MachineFS, CardDataDir: layout.DataDir, StateDir: a.cfg.Dir}, updater: a.releases.Updater}
+	}
 	a.hasDisplay = a.cfg.Panel.Screen != nil && panel.IsDisplayConnected(a.cfg.MachineFS)
 	if a.socketListener, err = a.cfg.ListenSocket(a.cfg.Dir); err != nil {
 		return fmt.Errorf("open %s: %w", api.SocketName, err)
 	}
-	a.languagePrefs = langpref.New(a.spaceProvider(), time.Now)
+	a.languagePrefs = langpref.New(a.spaces, time.Now)
 	a.alerter = a.newAlerter()
 	a.openSharedServices()
 	a.nextcloudHandler = a.newNextcloudHandler()
@@ -66,13 +86,13 @@ func (a *Appliance) openFrontends() (err error) {
 	}
 	cfg := web.Config{
 		Organizer: a.frontendServices.organizer, Photos: a.frontendServices.photos, Thumbnails: a.frontendServices.thumbnails, Uploads: a.frontendServices.uploads,
-		BoxID: a.id, Circle: a.circle, Inviter: a.circle.Inviter(), Sessions: a.accounts, Status: a.statusMonitor, EvictionNode: a.node,
-		Spaces: a.spaceProvider(), TrashPurger: a.trash(), Albums: new(a.Albums()), LanguagePrefs: a.languagePrefs, ClaimGuard: web.NewClaimPolicy("", a.codelessClaimWindow(), nil).WithAltCode(a.isValidClaimCode),
+		BoxID: a.self.ID, Circle: a.circle, Inviter: a.circle.Inviter(), Sessions: a.accounts, Status: a.statusMonitor, EvictionNode: a.node,
+		Spaces: a.spaces, TrashPurger: a.spaces.Trash(a.localTime), Albums: new(a.Albums()), LanguagePrefs: a.languagePrefs, ClaimGuard: web.NewClaimPolicy("", a.codelessClaimWindow(), nil).WithAltCode(a.isValidClaimCode),
 		SetupCodeGuard: web.NewClaimPolicy("", 0, nil).WithAltCode(a.isValidClaimCode), FirstBoot: a.firstBoot, HostNames: a.allowedHostNames, Now: a.localTime, MonotonicNow: time.Now, Logger: a.log,
-		NearbyBoxes: func() []ident.BoxID { return lanPeers(a.host.Links(), lan.CurrentInterfaces()) }, Rejoins: a.rejoiner, Maintenance: a.maintenanceConfig(), DomainManager: a, RequiredImageText: a.requiredReleaseHint, Alerts: a.alerter,
+		NearbyBoxes: func() []ident.BoxID { return lanPeers(a.host.Links(), lan.CurrentInterfaces()) }, Rejoins: a.rejoiner, Maintenance: a.maintenanceConfig(), DomainManager: a.gateway, RequiredImageText: a.releases.RequiredReleaseHint, Alerts: a.alerter,
 		CircleSplits: a.splitManager, Handover: a.handover,
 	}
-	if a.isKeyless {
+	if a.self.IsKeyless {
 		cfg.ReadOnlyReason = a.DegradedReason
 	} else {
 		cfg.PhotoImport = a.openImporter()
@@ -83,16 +103,16 @@ func (a *Appliance) openFrontends() (err error) {
 	if a.dataDisks != nil {
 		cfg.DiskAdopter = a.dataDisks
 	}
-	if a.wifiControl != nil {
-		cfg.Wifi = a.wifiControl
+	if a.wifi != nil {
+		cfg.Wifi = a.wifi
 	}
 	if a.cfg.EnableLAN {
-		cfg.FreeDomainRegistrar = a.publicAccess.domain
+		cfg.FreeDomainRegistrar = a.gateway.Domain
 		cfg.UnclaimedBoxes = (&unclaimedBoxFinder{queryMDNS: localname.Lookup, now: time.Now}).list
 	}
 	a.siteGate = a.newSiteGate()
 	cfg.SiteAccess = a.siteGate
-	cfg.Sites = sitesui.Config{Sites: new(a.Sites()), Hostnames: a.SiteHostnames(), Thumbnailer: a.frontendServices.thumbnails}
+	cfg.Sites = sitesui.Config{Sites: new(a.Sites()), Hostnames: a.gateway.SiteHosts, Thumbnailer: a.frontendServices.thumbnails}
 	a.webServer, err = web.New(cfg)
 	if err != nil {
 		return fmt.Errorf("open the pages: %w", err)
@@ -104,8 +124,8 @@ func (a *Appliance) openFrontends() (err error) {
 // offers.
 func (a *Appliance) maintenanceConfig() web.MaintenanceConfig {
 	c := web.MaintenanceConfig{Drills: a.drills, Scrubber: a.node, ExternalPeers: a, FactoryReset: a, RecordBackupRestore: a.restoreDetector.MarkRestored}
-	if a.updater != nil {
-		c.Updates = a.updater
+	if a.releases.Updater != nil {
+		c.Updates = a.releases.Updater
 	}
 	if a.dataDisks != nil {
 		c.Disks = a.dataDisks
@@ -125,22 +145,6 @@ func (a *Appliance) isValidClaimCode(code string) bool {
 	return subtle.ConstantTimeCompare([]byte(code), []byte(a.claimCode)) == 1
 }
 
-// codelessClaimWindow returns how long after startup an unclaimed box can be claimed without its
-// claim code.
-//
-// The code stops a neighbour from claiming the box before its intended keeper does. The box
-// therefore requires the code whenever the keeper is known to have it, on paper or on a display.
-// The box must not require a code that appears only on a screen that nobody can see, because
-// someone with just a box, a router and a phone could then never claim it. A screen therefore
-// counts only if a display is known to be connected (see [panel.IsDisplayConnected]). Where that
-// cannot be determined, the window applies, and it reopens each time the box is plugged in.
-func (a *Appliance) codelessClaimWindow() time.Duration {
-	if a.firstBoot.IsGift() || a.hasDisplay {
-		return 0
-	}
-	return codelessClaimDuration
-}
-
 // newClaimCode generates the random code that someone outside the local network needs to claim a
 // new box.
 func newClaimCode() string {
@@ -158,8 +162,8 @@ func (a *Appliance) serveFrontends(ctx context.Context) error {
 	}
 	serve(a.socketListener, a.gateLocalAPI(a.localAPIHandler()))
 	if a.httpListener != nil {
-		serve(a.httpListener, a.wifiControl.withCaptivePortal(a.newNetworkHandler(ctx), a.mayHaveKeeper))
-		tlsListener, handler := tls.NewListener(a.publicAccess.localListener, a.publicAccess.certs.TLSConfig()), a.newNetworkHandler(ctx)
+		serve(a.httpListener, a.withCaptivePortal(a.newNetworkHandler(ctx), a.circle.WasEverClaimed))
+		tlsListener, handler := a.gateway.TLSListener(), a.newNetworkHandler(ctx)
 		group.Go(func() error { return a.serveWithHeaderLimit(ctx, tlsListener, handler, cookie.MaxHeaderBytes) })
 		group.Go(func() error { return a.webServer.Run(ctx) })
 	}
@@ -170,56 +174,6 @@ func (a *Appliance) serveFrontends(ctx context.Context) error {
 		group.Go(func() error { return a.importJobs.Run(ctx) })
 	}
 	return group.Wait()
-}
-
-// serveListener serves h on l until ctx is done, and then shuts the server down gracefully.
-func (a *Appliance) serveListener(ctx context.Context, l net.Listener, h http.Handler) error {
-	return a.serveWithHeaderLimit(ctx, l, h, maxHeaderBytes)
-}
-
-// serveWithHeaderLimit is like serveListener, but limits the request headers to the given number of
-// bytes.
-func (a *Appliance) serveWithHeaderLimit(ctx context.Context, l net.Listener, h http.Handler, headerLimit int) error {
-	requestCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	defer cancel() // cancels requests that outlast shutdownGracePeriod
-	srv := &http.Server{
-		Handler:           drain.Handler(a.memoryBudget.Handler(h)),
-		ReadHeaderTimeout: readHeaderTimeout,
-		IdleTimeout:       httpIdleTimeout,
-		MaxHeaderBytes:    headerLimit,
-		BaseContext:       func(net.Listener) context.Context { return requestCtx },
-		ConnContext:       withRemoteAddr,
-		ErrorLog:          slog.NewLogLogger(a.log.Handler(), slog.LevelDebug),
-	}
-	failed := make(chan error, 1)
-	go func() { failed <- srv.Serve(l) }() // returns after Shutdown or Close
-	select {
-	case err := <-failed:
-		return fmt.Errorf("serve %s: %w", l.Addr(), err)
-	case <-ctx.Done():
-	}
-	shutdownCtx, cancelShutdown := context.WithTimeout(requestCtx, shutdownGracePeriod)
-	defer cancelShutdown()
-	if err := srv.Shutdown(shutdownCtx); err != nil {
-		cancel()
-		srv.Close() // its only error is that the listener is already closed
-	}
-	if err := <-failed; !errors.Is(err, http.ErrServerClosed) {
-		return fmt.Errorf("serve %s: %w", l.Addr(), err)
-	}
-	return nil
-}
-
-// withRemoteAddr records in the context where a connection comes from, for throttling password
-// guesses.
-func withRemoteAddr(ctx context.Context, c net.Conn) context.Context {
-	if ingress.IsForwarded(c) {
-		ctx = account.WithForwarded(ctx)
-	}
-	if from, err := netip.ParseAddrPort(c.RemoteAddr().String()); err == nil {
-		return account.WithSourceAddr(ctx, from.Addr().Unmap())
-	}
-	return ctx
 }
 
 // cancelRequestsOnDone wraps h so that its requests are also cancelled when ctx is done.
@@ -238,7 +192,7 @@ func (a *Appliance) newNetworkHandler(ctx context.Context) http.Handler {
 	mux := http.NewServeMux()
 	davHandler := dav.NewHandler(dav.Config{
 		Auth:   dav.NewPasswordAuthenticator(a.accounts, account.DigestRealm, nil),
-		Spaces: a.spaceProvider(), Albums: a.Albums(), Sites: a.Sites(), LanguagePrefs: a.languagePrefs, Logger: a.log,
+		Spaces: a.spaces, Albums: a.Albums(), Sites: a.Sites(), LanguagePrefs: a.languagePrefs, Logger: a.log,
 	})
 	mux.Handle("/dav", davHandler)
 	mux.Handle("/dav/", davHandler)
@@ -252,7 +206,8 @@ func (a *Appliance) newNetworkHandler(ctx context.Context) http.Handler {
 	mux.HandleFunc("GET /healthz", a.handleHealthz)
 	mux.Handle("/live/", cancelRequestsOnDone(ctx, a.webServer)) // these long-lived requests would delay shutdown
 	mux.Handle("/", a.webServer)
-	return a.gateNetworkHandler(a.delayUntilLogApplied(ctx, a.newHostRouter(a.withSiteIsolation(a.nextcloudHandler.Middleware(routeDAVDiscovery(davHandler, mux))))))
+	handler := a.withSiteIsolation(a.nextcloudHandler.Middleware(routeDAVDiscovery(davHandler, mux)))
+	return a.gateNetworkHandler(a.delayUntilLogApplied(ctx, a.gateway.RouteByHost(handler, http.HandlerFunc(a.webServer.ServeComingSoon))))
 }
 
 // routeDAVDiscovery sends OPTIONS and PROPFIND requests to the WebDAV handler, whatever their path.
@@ -309,12 +264,12 @@ func (a *Appliance) localAPIHandler() http.Handler { return api.NewHandler(a.api
 func (a *Appliance) apiConfig() api.Config {
 	cfg := api.Config{
 		MarkRestoredFromBackup: func(ctx context.Context) error { return a.restoreDetector.MarkRestored(ctx) },
-		SetPublicDHT:           a.SetPublicDHTEnabled, CircleMergeCoordinator: a.mergeCoordinator, Domain: a, CircleSplitManager: a.splitManager, Handover: a.handover,
-		BoxInfo: a.BoxInfo, Circle: a.circle, Rejoin: a.rejoiner, Status: a.statusMonitor, Spaces: a.spaceProvider(), Maintenance: a.node, Drills: a.drills, Logger: a.log,
-		Sites: a.Sites(), SDCardWriter: a.sdCardWriter(), VersionHint: a.requiredReleaseHint, LanguagePrefs: a.languagePrefs,
+		SetPublicDHT:           a.SetPublicDHTEnabled, CircleMergeCoordinator: a.mergeCoordinator, Domain: a.gateway, CircleSplitManager: a.splitManager, Handover: a.handover,
+		BoxInfo: a.BoxInfo, Circle: a.circle, Rejoin: a.rejoiner, Status: a.statusMonitor, Spaces: a.spaces, Maintenance: a.node, Drills: a.drills, Logger: a.log,
+		Sites: a.Sites(), SDCardWriter: a.sdCardWriter(), VersionHint: a.releases.RequiredReleaseHint, LanguagePrefs: a.languagePrefs,
 	}
-	if a.updater != nil {
-		cfg.Updates = a.updater
+	if a.releases.Updater != nil {
+		cfg.Updates = a.releases.Updater
 	}
 	if a.dataDisks != nil {
 		cfg.DataDisks = a.dataDisks
@@ -324,10 +279,7 @@ func (a *Appliance) apiConfig() api.Config {
 
 // BoxInfo returns the identity, addresses and setup state of this box.
 func (a *Appliance) BoxInfo() api.BoxInfo {
-	b := api.BoxInfo{ID: a.id, WebAddress: a.Addr(), MaxFormatLevel: layout.FormatLevel, DegradedReason: a.DegradedReason()}
-	if a.host != nil {
-		b.PeerPort, b.Addresses = a.host.Port(), a.host.Addrs()
-	}
+	b := api.BoxInfo{ID: a.self.ID, WebAddress: a.Addr(), PeerPort: a.host.Port(), Addresses: a.host.Addrs(), MaxFormatLevel: layout.FormatLevel, DegradedReason: a.DegradedReason()}
 	if !b.DegradedReason.IsZero() {
 		return b
 	}
@@ -348,4 +300,31 @@ func (a *Appliance) BoxInfo() api.BoxInfo {
 	}
 	b.IsClaimed, b.Circle, b.Name, b.House = r.IsActive(b.ID) || me.Status.IsLockedOut(), r.Name(), me.Name, h.Name
 	return b
+}
+
+// errWebUINotServing means that the box's own web UI did not answer a health check.
+var errWebUINotServing = errors.New("the pages do not answer")
+
+// checkServing returns an error if the box is degraded or its web UI does not answer /healthz. It
+// uses the IP address, because not every Linux system resolves the name localhost.
+func (a *Appliance) checkServing(ctx context.Context) error {
+	if why := a.DegradedReason(); !why.IsZero() {
+		return fmt.Errorf("the box is stuck: %s", why.Code)
+	}
+	if a.httpListener == nil {
+		return nil
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+a.Addr()+"/healthz", nil)
+	if err != nil {
+		return err
+	}
+	resp, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(req) // bypasses any proxy that the machine has configured
+	if err != nil {
+		return errWebUINotServing
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		return errWebUINotServing
+	}
+	return nil
 }

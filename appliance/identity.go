@@ -2,116 +2,88 @@ package appliance
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"time"
 
-	"redhen/appliance/circle"
 	"redhen/appliance/health/status"
-	"redhen/provision/ident"
-	"redhen/provision/ident/keyfile"
-	"redhen/provision/p2p"
-	"redhen/provision/p2p/addrbook"
-	"redhen/provision/statedir"
-	"redhen/raftnode/replica/recovery"
+	"redhen/appliance/system/identity"
+	"redhen/images/layout"
+	"redhen/provision/p2p/localname"
+	"redhen/provision/roster"
 )
 
-// openIdentity determines which box this is and whether it has been in a circle. The box counts as
-// new only if nothing on its disk indicates otherwise.
-func (a *Appliance) openIdentity() (err error) {
-	if a.dataFoundAtStart, err = recovery.InspectStateDir(a.cfg.Dir, a.raftLog, a.chunks); err != nil {
-		return err
+// identityRefreshInterval is the longest time between two updates of the identity record.
+const identityRefreshInterval = time.Hour
+
+// maintainIdentityRecord keeps the stored identity record up to date until ctx is done.
+func (a *Appliance) maintainIdentityRecord(ctx context.Context) error {
+	for {
+		changed := a.node.CircleChanged()
+		if r := a.circle.Roster(); r != nil {
+			if err := a.record.Write(a.cfg.Dir, a.self.Key, a.buildIdentityRecord(ctx, r)); err != nil {
+				a.log.Warn("name plate", "err", err) // the disk may be full; the record is needed only after a failure
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-changed:
+		case <-time.After(identityRefreshInterval): // a change of language does not trigger the change signal
+		}
 	}
-	if _, err := os.Lstat(filepath.Join(a.cfg.Dir, statedir.MembersFile)); err == nil && a.dataFoundAtStart != recovery.DiskPartialJoin {
-		a.dataFoundAtStart = recovery.DiskHasCircle
-	}
-	a.keyFiles = keyfile.Read(a.cfg.Dir)
-	// mutant: make a new key beside old data
-	if a.dataFoundAtStart == recovery.DiskEmpty || a.dataFoundAtStart == recovery.DiskPartialBootstrap {
-		err = a.initNewBoxKey()
-	} else {
-		err = a.loadExistingKey()
-	}
-	if p := readIdentityRecord(a.cfg.Dir); err == nil && p.Box == a.id {
-		a.identity.Store(&p)
-		a.dataFoundAtStart = recovery.DiskHasCircle
-	}
-	return err
 }
 
-// initNewBoxKey loads or generates the key of a box that has no circle data, and saves the key.
-func (a *Appliance) initNewBoxKey() (err error) {
-	if a.key, err = a.keyFiles.LoadOrGenerate(); err != nil {
-		return err
+func (a *Appliance) buildIdentityRecord(ctx context.Context, r *roster.State) identity.Record {
+	me, _ := r.Box(a.self.ID)
+	house, _ := r.House(me.House)
+	p := identity.Record{Box: a.self.ID, Name: identity.DisplayName(house.Name, me.Name), MDNSLabels: localname.LabelsFor(r).BoxLabels(a.self.ID)}
+	if a.cfg.Panel.Screen != nil {
+		p.ScreenLanguage = a.screenTranslator(ctx).Lang()
 	}
-	a.id = a.key.BoxID()
-	return a.keyFiles.Store(a.key)
-}
-
-// loadExistingKey selects the key that matches the circle data on the disk, and repairs the key
-// files. If the key is lost, the box enters keyless mode.
-func (a *Appliance) loadExistingKey() (err error) {
-	a.key, err = a.keyFiles.Recover(recovery.StateFileOwnerBoxes(a.cfg.Dir), a.knownBoxes(), addrbook.ReadBoxIDs(a.cfg.Dir))
-	if errors.Is(err, keyfile.ErrKeyLost) {
-		return a.enterKeylessMode(err)
+	for _, b := range r.Members() {
+		p.CircleMembers = append(p.CircleMembers, b.ID)
 	}
-	if err != nil {
-		return err
-	}
-	a.id = a.key.BoxID()
-	if a.wasKeyRepaired = !a.keyFiles.IsPrimaryIntact(a.key); a.wasKeyRepaired {
-		a.log.Warn("box key was damaged, and is found again")
-	}
-	if err := a.keyFiles.Store(a.key); err != nil {
-		a.log.Warn("box key is not kept twice", "err", err) // the next start will find the key in the same way
-	}
-	return nil
-}
-
-// enterKeylessMode lets a box that has lost its key serve the files that it holds, under its old
-// ID. The box generates a temporary key to sign the sessions of this run. That key is never stored,
-// and no other box sees it.
-func (a *Appliance) enterKeylessMode(lostErr error) (err error) {
-	for owner := range recovery.StateFileOwnerBoxes(a.cfg.Dir) {
-		a.log.Error("box only shows its files", "err", lostErr)
-		a.id, a.isKeyless = owner, true
-		a.key, err = ident.NewKey(nil)
-		return err
-	}
-	return lostErr
-}
-
-// lastKnownMembers returns the members of the circle as they were last saved, for use when this
-// box's circle state is corrupt.
-func (a *Appliance) lastKnownMembers() []p2p.Member {
-	if members, _ := circle.LoadSavedMembers(a.cfg.Dir); len(members) > 0 { // a corrupt list counts as empty
-		return members
-	}
-	return a.identity.Load().members()
-}
-
-func (a *Appliance) knownBoxes() (boxes []ident.BoxID) {
-	for _, m := range a.lastKnownMembers() {
-		boxes = append(boxes, m.Box)
-	}
-	return boxes
+	return p
 }
 
 // reportKeyRepair records in the event log that the box key was repaired at startup, if it was. It
 // retries until the event is recorded or ctx is done.
 func (a *Appliance) reportKeyRepair(ctx context.Context) error {
-	key := fmt.Sprintf("%s %d", a.id, time.Now().UnixMilli())
-	for a.wasKeyRepaired {
+	key := fmt.Sprintf("%s %d", a.self.ID, time.Now().UnixMilli())
+	for a.self.WasKeyRepaired {
 		if info := a.BoxInfo(); info.IsClaimed && a.statusMonitor.LogEvent(ctx, status.KeyRepairEvent(key, info.Name, info.House)) == nil {
 			break
 		}
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(eventLogRetryDelay):
+		case <-time.After(status.EventRetryDelay):
 		}
 	}
 	return nil
+}
+
+// reportPreviousHang records in the event log that the previous redhen process hung and was
+// terminated, if that happened. It retries until the event is recorded or ctx is done.
+func (a *Appliance) reportPreviousHang(ctx context.Context) error {
+	at, hung := layout.ReadHangMarker(a.cfg.MachineFS)
+	if !hung || !a.waitForCircleState(ctx) || a.node.WaitApplied(ctx) != nil {
+		return nil
+	}
+	a.log.Warn("redhen did not answer any more and was started again", "at", at)
+	for {
+		info := a.BoxInfo()
+		if !info.IsClaimed {
+			return nil // an unclaimed box has no event log
+		}
+		key := fmt.Sprintf("%s %d", info.ID, at.Unix())
+		if a.statusMonitor.LogEvent(ctx, status.HangEvent(key, info.Name, info.House)) == nil {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(status.EventRetryDelay):
+		}
+	}
 }

@@ -53,7 +53,7 @@ func invalidValues(b *testBox) []string {
 	return []string{
 		"", "0", "-1", "9223372036854775807", "\x00\xff", strings.Repeat("9", 300),
 		strings.Repeat("ab", 8), strings.Repeat("ab", 32), catalog.NodeID{}.String(), catalog.NodeID{7}.String(),
-		catalog.WriteID{Box: b.key.BoxID(), Incarnation: 1, Seq: 1 << 63}.String(),
+		catalog.WriteID{Box: b.self.Key.BoxID(), Incarnation: 1, Seq: 1 << 63}.String(),
 		"12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5",
 	}
 }

@@ -8,7 +8,10 @@ import (
 	"sync"
 	"time"
 
+	"redhen/provision/ident"
+	"redhen/provision/p2p/lan"
 	"redhen/provision/p2p/localname"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // allowedHostNames returns the host names, besides IP addresses, under which the web UI may be
@@ -22,7 +25,7 @@ func (a *Appliance) allowedHostNames() (names []string) {
 	if host, err := os.Hostname(); err == nil {
 		names = append(names, host, host+".local")
 	}
-	names = append(names, a.publicAccess.domain.HostNames()...)
+	names = append(names, a.gateway.Domain.HostNames()...)
 	return append(names, labels[min(1, len(labels)):]...)
 }
 
@@ -38,16 +41,17 @@ func (a *Appliance) localHostNames() (names []string) {
 }
 
 // runMDNSResponder answers mDNS queries for redhen.local and for the box's own names until ctx is
-// done. It returns at once if local networking or HTTP is disabled.
-func (a *Appliance) runMDNSResponder(ctx context.Context) error {
-	if !a.cfg.EnableLAN || a.httpListener == nil {
+// done. It asks for the labels again after each change of the circle state. It returns at once if
+// local networking or HTTP is disabled.
+func (m *machine) runMDNSResponder(ctx context.Context, labels func() []string, circleChanged func() <-chan struct{}) error {
+	if !m.cfg.EnableLAN || m.httpListener == nil {
 		return nil
 	}
-	names := localname.NewResponder(a.log, localname.AnyBoxLabel)
+	names := localname.NewResponder(m.log, localname.AnyBoxLabel)
 	go func() { // ends when ctx is done
 		for {
-			changed := a.circleStateChanged()
-			names.SetNames(a.advertisedMDNSLabels()...)
+			changed := circleChanged()
+			names.SetNames(labels()...)
 			select {
 			case <-ctx.Done():
 				return
@@ -60,12 +64,12 @@ func (a *Appliance) runMDNSResponder(ctx context.Context) error {
 
 // advertisedMDNSLabels returns the labels for which this box answers mDNS queries.
 func (a *Appliance) advertisedMDNSLabels() []string {
-	if !a.mayHaveKeeper() {
+	if !a.circle.WasEverClaimed() {
 		return []string{localname.AnyBoxLabel, localname.UnclaimedBoxLabel}
 	}
 	labels := a.ownMDNSLabels()
 	if len(labels) == 0 {
-		labels = a.identity.Load().MDNSLabels
+		labels = a.record.Get().MDNSLabels
 	}
 	return append(slices.Clone(labels), localname.AnyBoxLabel)
 }
@@ -97,4 +101,28 @@ func (f *unclaimedBoxFinder) list(ctx context.Context) []netip.Addr {
 		f.lastQueryTime = now
 	}
 	return f.cachedAddrs
+}
+
+// ownMDNSLabels returns the mDNS labels that resolve to this box. A circle merge renames a box
+// whose names are already taken in the other circle. The old labels keep working, because browsers
+// and apps have saved them, unless the box that owns them is on the same local network.
+func (a *Appliance) ownMDNSLabels() []string {
+	all := localname.LabelsFor(a.circle.Roster())
+	labels := slices.Clone(all.BoxLabels(a.self.ID))
+	var formerLabels []string
+	_ = a.node.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no former names
+		for _, m := range v.CompletedMerges() {
+			if i := slices.IndexFunc(m.OldBoxNames, func(f circlestate.JoiningBoxPlan) bool { return f.Box == a.self.ID }); i >= 0 {
+				formerLabels = append(formerLabels, localname.DNSLabel(m.OldBoxNames[i].House), localname.DNSLabel(m.OldBoxNames[i].Name))
+			}
+		}
+		return nil
+	})
+	for _, label := range formerLabels {
+		ownsLabel := func(box ident.BoxID) bool { return slices.Contains(all.BoxLabels(box), label) }
+		if label != "" && !slices.Contains(labels, label) && !slices.ContainsFunc(lanPeers(a.host.Links(), lan.CurrentInterfaces()), ownsLabel) {
+			labels = append(labels, label)
+		}
+	}
+	return labels
 }

@@ -30,7 +30,7 @@ func (a *Appliance) openImporter() importui.Config {
 		open = func(id string) (jobs.Disk, error) { return removableDisks.Open(id) }
 	}
 	a.importJobs = jobs.Open(jobs.Config{
-		StateFile: filepath.Join(a.cfg.Dir, statedir.PhotoImportJobsFile), OpenSpace: a.spaceProvider().Space, OpenDisk: open, Now: a.localTime, Logger: a.log,
+		StateFile: filepath.Join(a.cfg.Dir, statedir.PhotoImportJobsFile), OpenSpace: a.spaces.Space, OpenDisk: open, Now: a.localTime, Logger: a.log,
 	})
 	pages.Jobs = a.importJobs
 	return pages

@@ -3,17 +3,18 @@ package appliance
 import (
 	"path/filepath"
 
+	"redhen/provision/atomicfile"
 	"redhen/provision/statedir"
 )
 
 func isPublicDHTEnabled(dir string) bool {
-	return readBoolSetting(filepath.Join(dir, statedir.PublicDHTSwitchFile))
+	return atomicfile.ReadSwitch(filepath.Join(dir, statedir.PublicDHTSwitchFile))
 }
 
 // SetPublicDHTEnabled enables or disables the use of the public DHT for finding peers, and stores
 // the setting.
 func (a *Appliance) SetPublicDHTEnabled(on bool) error {
-	if err := writeBoolSetting(filepath.Join(a.cfg.Dir, statedir.PublicDHTSwitchFile), on); err != nil {
+	if err := atomicfile.WriteSwitch(filepath.Join(a.cfg.Dir, statedir.PublicDHTSwitchFile), on); err != nil {
 		return err
 	}
 	a.host.SetDHTFallback(on)

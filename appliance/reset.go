@@ -3,16 +3,13 @@ package appliance
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io/fs"
-	"log/slog"
-	"os"
-	"path/filepath"
+
+	"time"
 
 	"redhen/appliance/circle"
-	"redhen/provision/atomicfile"
+	"redhen/appliance/health/degraded"
+	"redhen/appliance/system/reset"
 	"redhen/provision/seed"
-	"redhen/provision/statedir"
 	"redhen/raftnode"
 )
 
@@ -28,90 +25,75 @@ func (a *Appliance) FactoryReset() error {
 	if !a.circle.HasRetired() && !a.circle.IsExcluded() && !a.circle.IsOnlyMember() {
 		return circle.ErrInCircle
 	}
-	if err := atomicfile.Replace(filepath.Join(a.cfg.Dir, statedir.PendingResetFile), resetMarker(a.id)); err != nil {
-		return fmt.Errorf("begin anew: %w", err)
+	if err := reset.Request(a.cfg.Dir, a.self.ID); err != nil {
+		return err
 	}
 	a.signalReset()
 	return nil
 }
 
 // signalReset makes Run return so that the box can be reset.
-func (a *Appliance) signalReset() {
-	a.log.Info("box begins anew")
+func (m *machine) signalReset() {
+	m.log.Info("box begins anew")
 	select {
-	case a.factoryResetSignal <- struct{}{}:
+	case m.factoryResetSignal <- struct{}{}:
 	default: // a reset has already been signalled
 	}
 }
 
 // waitForReset returns [raftnode.ErrRestartRequired] when a reset is requested, or nil when ctx is
 // done.
-func (a *Appliance) waitForReset(ctx context.Context) error {
+func (m *machine) waitForReset(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 		return nil
-	case <-a.factoryResetSignal:
+	case <-m.factoryResetSignal:
 		return raftnode.ErrRestartRequired
 	}
 }
 
-// finishPendingReset deletes the circle data if a reset is pending. It also completes a reset that
-// a power cut interrupted. No file in the state directory may be open.
-func finishPendingReset(dir string, log *slog.Logger) error {
-	markerPath := filepath.Join(dir, statedir.PendingResetFile)
-	if _, err := os.Stat(markerPath); errors.Is(err, fs.ErrNotExist) {
-		return nil
-	} else if err != nil {
-		return fmt.Errorf("begin anew: %w", err)
+// A keeper can manually reset a degraded box that does not recover. Nobody can log in to such a
+// box, so the request comes from a file on the SD card or through the local socket. Nobody can see
+// what data the box still holds either, so the data is archived rather than deleted.
+
+// errResetNotNeeded means that the box has no problem that a reset would fix.
+var errResetNotNeeded = errors.New("the box need not begin anew")
+
+// ArchiveAndReset orders a degraded box to move everything that it has from its circle into an
+// archive directory. Run then returns [raftnode.ErrRestartRequired], and the next start brings up
+// an unclaimed box.
+func (a *Appliance) ArchiveAndReset() error { return a.archiveAndReset(a.DegradedReason()) }
+
+// archiveAndReset orders an archiving reset, provided that it would fix what degrades the box.
+func (m *machine) archiveAndReset(reason degraded.Reason) error {
+	if !reason.IsFixedByReset() {
+		return errResetNotNeeded
 	}
-	if !isResetMarkerValid(dir) {
-		log.Warn("note to begin anew is not for this box", "err", atomicfile.Remove(markerPath))
-		return nil
+	if err := reset.RequestArchive(m.cfg.Dir); err != nil {
+		return err
 	}
-	for _, name := range circleFileNames(dir) {
-		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
-			return fmt.Errorf("begin anew: %w", err)
-		}
-	}
-	if err := clearCircleSettings(seed.FileStore(filepath.Join(dir, statedir.SeedConfigFile))); err != nil {
-		return fmt.Errorf("begin anew: %w", err)
-	}
-	err := atomicfile.SyncDir(dir) // the deletions must be durable before the marker is removed
-	if err == nil {
-		err = atomicfile.Remove(markerPath)
-	}
-	if err != nil {
-		return fmt.Errorf("begin anew: %w", err)
-	}
-	log.Info("nothing of the old circle is left")
+	m.signalReset()
 	return nil
 }
 
-// circleFileNames returns the names of the entries in the state directory that the box has from its
-// circle. The key files come first.
-func circleFileNames(dir string) (names []string) {
-	for _, pattern := range statedir.ScopeCircle.TopLevelPatterns() {
-		found, _ := fs.Glob(os.DirFS(dir), pattern) // fails only for a malformed pattern
-		names = append(names, found...)
-		if _, err := os.Lstat(filepath.Join(dir, pattern+statedir.SuffixNew)); err == nil {
-			names = append(names, pattern+statedir.SuffixNew) // a backup copy would restore its state file
-		}
+// handleSDCardResetRequest resets the box if a flag file on the SD card requests a reset and the box
+// is still degraded after a short delay. The file is always removed, and is removed first, so that
+// it cannot trigger a reset on some later day.
+func (m *machine) handleSDCardResetRequest(ctx context.Context, reason func() degraded.Reason) error {
+	if m.cfg.BootDir == "" {
+		return nil
 	}
-	return names
-}
-
-// clearCircleSettings reduces the settings taken from the SD card to those that belong to the
-// machine.
-func clearCircleSettings(data seed.Store) error {
-	current, err := seed.Load(data)
-	if retained := machineSettings(current); err != nil || !retained.Equal(current) {
-		return seed.Save(data, retained)
+	select {
+	case <-ctx.Done():
+		return nil
+	case <-time.After(2 * m.cfg.RetryDelay):
+	}
+	requested, err := seed.ConsumeBoxResetFlag(seed.DirVolume(m.cfg.BootDir))
+	if requested && err == nil {
+		err = m.archiveAndReset(reason())
+	}
+	if requested && err != nil {
+		m.log.Warn("card asks to begin anew, which is not done", "err", err)
 	}
 	return nil
-}
-
-// machineSettings returns the settings that describe the machine rather than the circle. They
-// survive a reset.
-func machineSettings(s seed.Seed) seed.Seed {
-	return seed.Seed{TimeZone: s.TimeZone, Country: s.Country, Wifi: s.Wifi, HotspotPassword: s.HotspotPassword}
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/system/reset"
 	"redhen/provision/statedir"
 )
 
@@ -44,29 +45,13 @@ func TestResetMarker_DoesNotEraseAnotherBox(t *testing.T) {
 	t.Parallel()
 	dir, id := newUsedStateDir(t)
 	removeFiles(t, dir, statedir.KeyFile, statedir.BackupKeyFile)
-	for i, marker := range [][]byte{nil, resetMarker("another"), resetMarker(id)} {
-		must(t, os.WriteFile(filepath.Join(dir, statedir.PendingResetFile), marker, 0o600))
-		must(t, finishPendingReset(dir, slog.New(slog.DiscardHandler)))
+	const text = ": everything of the old circle is removed\n"
+	for i, marker := range []string{"", "another" + text, string(id) + text} {
+		must(t, os.WriteFile(filepath.Join(dir, statedir.PendingResetFile), []byte(marker), 0o600))
+		must(t, reset.FinishPending(dir, slog.New(slog.DiscardHandler)))
 		if _, err := os.Stat(filepath.Join(dir, statedir.ChunksDir)); (err != nil) != (i == 2) {
 			t.Errorf("its files after %q: %v", marker, err)
 		}
-	}
-}
-
-func TestFinishPendingArchive_IgnoresRegularFile(t *testing.T) {
-	dir := t.TempDir()
-	must(t, errors.Join(os.WriteFile(filepath.Join(dir, archiveStagingDir), nil, 0o600), os.Mkdir(filepath.Join(dir, statedir.ChunksDir), 0o700)))
-	must(t, finishPendingArchivingReset(dir, slog.New(slog.DiscardHandler)))
-}
-
-func TestFinishPendingReset_DoesNotGlobDirectoryName(t *testing.T) {
-	top := t.TempDir()
-	dir := filepath.Join(top, "box[1]")
-	own, other := filepath.Join(dir, statedir.ChunksDir), filepath.Join(top, "box1", statedir.ChunksDir)
-	must(t, errors.Join(os.MkdirAll(own, 0o700), os.MkdirAll(other, 0o700), os.WriteFile(filepath.Join(dir, statedir.PendingResetFile), []byte(resetMarkerText), 0o600)))
-	must(t, finishPendingReset(dir, slog.New(slog.DiscardHandler)))
-	if left, _ := filepath.Glob(top + "/*/" + statedir.ChunksDir); len(left) != 1 || left[0] != other {
-		t.Errorf("left: %q, want %s", left, other)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/system/reset"
 	"redhen/provision/atomicfile"
 	"redhen/provision/seed"
 	"redhen/provision/statedir"
@@ -50,7 +51,7 @@ func TestFinishPendingReset_DeletesOnlyCircleData(t *testing.T) {
 	dir := t.TempDir()
 	b := startBox(t, dir)
 	b.createCircle(t)
-	if err := errors.Join(b.SetPublicDHTEnabled(false), b.SetServeVisitors(false), os.MkdirAll(filepath.Join(dir, "update"), 0o700)); err != nil {
+	if err := errors.Join(b.SetPublicDHTEnabled(false), b.gateway.SetServeVisitors(false), os.MkdirAll(filepath.Join(dir, "update"), 0o700)); err != nil {
 		t.Fatal(err)
 	}
 	b.stop(t)
@@ -58,11 +59,11 @@ func TestFinishPendingReset_DeletesOnlyCircleData(t *testing.T) {
 	retained := seed.Seed{TimeZone: "Europe/Berlin", Country: "DE", HotspotPassword: "hens-at-home", Wifi: []seed.Wifi{{SSID: "Nest", Passphrase: "three brown hens"}}}
 	original := retained
 	original.CircleName, original.HouseName, original.KeeperLogin, original.PasswordReset.Requested = "Hens", "Mill Lane", "anna", true
-	if err := errors.Join(seed.Save(data, original), atomicfile.Replace(filepath.Join(dir, statedir.PendingResetFile), []byte(resetMarkerText)), os.RemoveAll(filepath.Join(dir, "shards"))); err != nil {
+	if err := errors.Join(seed.Save(data, original), atomicfile.Replace(filepath.Join(dir, statedir.PendingResetFile), []byte("everything of the old circle is removed\n")), os.RemoveAll(filepath.Join(dir, "shards"))); err != nil {
 		t.Fatal(err)
 	}
 	for range 2 { // the second call has nothing to do
-		if err := finishPendingReset(dir, slog.New(slog.DiscardHandler)); err != nil {
+		if err := reset.FinishPending(dir, slog.New(slog.DiscardHandler)); err != nil {
 			t.Fatal(err)
 		}
 	}

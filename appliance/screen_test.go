@@ -6,16 +6,14 @@ import (
 	"image"
 	"image/png"
 	"io/fs"
-	"net/netip"
 	"os"
 	"strings"
 	"testing"
 	"testing/fstest"
 	"time"
 
-	"redhen/appliance/frontend/api"
-	"redhen/appliance/health/status"
-	"redhen/appliance/system/firstboot"
+	"redhen/appliance/frontend/screen"
+	"redhen/appliance/system/wifisetup"
 	"redhen/board/boardtest"
 	"redhen/board/panel"
 	"redhen/board/wifi"
@@ -62,7 +60,7 @@ func decodeQR(t *testing.T, img *image.RGBA) string {
 func TestScreen_ShowsURLThenBoxName(t *testing.T) {
 	d := &fakeDisplay{make(chan *image.RGBA, 100), make(chan panel.LEDState, 100)}
 	cfg := testConfig(t.TempDir())
-	cfg.Panel = Panel{Screen: d, Light: fakeLight{d}}
+	cfg.Panel = screen.Panel{Screen: d, Light: fakeLight{d}}
 	cfg.MachineFS = pcMachineFS(true)
 	a, err := Open(cfg)
 	if err != nil {
@@ -121,12 +119,12 @@ func TestClaim_RequiresCodeOnlyWithDisplay(t *testing.T) {
 	} {
 		b := startBox(t, t.TempDir(), func(cfg *Config) {
 			cfg.Panel.Screen, cfg.MachineFS = &fakeDisplay{make(chan *image.RGBA, 100), nil}, c.machine
-			cfg.Wifi = &WifiConfig{OpenRadio: func() (wifi.Radio, string, error) { return nil, "", os.ErrNotExist }}
+			cfg.Wifi = &wifisetup.Hardware{OpenRadio: func() (wifi.Radio, string, error) { return nil, "", os.ErrNotExist }}
 		})
 		if _, _, text := b.doRequest(t, "GET", "/claim", "", nil); strings.Contains(text, "Code of the box") != c.requiresCode {
 			t.Errorf("%s: asks for the code: %t", name, !c.requiresCode)
 		}
-		if locked := b.wifiControl.hotspotPassword() != ""; locked != c.requiresCode {
+		if locked := b.wifi.HotspotPassword() != ""; locked != c.requiresCode {
 			t.Errorf("%s: its network is locked: %t", name, locked)
 		}
 	}
@@ -154,49 +152,7 @@ func TestScreen_QRCodeReadableAtAllSizes(t *testing.T) {
 	}
 }
 
-func TestPanelSummary_MatchesBoxState(t *testing.T) {
-	claimed := api.BoxInfo{IsClaimed: true}
-	doing := func(d firstboot.Stage) api.BoxInfo {
-		return api.BoxInfo{FirstBoot: api.FirstBootStatus{Phase: d, Message: "so it is."}}
-	}
-	for _, c := range []struct {
-		box   api.BoxInfo
-		safe  status.Verdict
-		light panel.LEDState
-		text  string
-	}{
-		{api.BoxInfo{ClaimCode: "1"}, "", panel.LEDActionNeeded, "This box belongs to nobody yet. Open its page to begin."},
-		{api.BoxInfo{ClaimCode: "1", FirstBoot: api.FirstBootStatus{SDCardProblems: []string{"redhen.toml: broken"}}}, "", panel.LEDActionNeeded, "Something on its card cannot be used: redhen.toml: broken. This box belongs to nobody yet. Open its page to begin."},
-		{doing(firstboot.StageSearchingForGiver), "", panel.LEDBusy, "so it is."},
-		{doing(firstboot.StageAwaitingApproval), "", panel.LEDActionNeeded, "so it is."},
-		{doing(firstboot.StageFailedPermanently), "", panel.LEDActionNeeded, "so it is."},
-		{api.BoxInfo{IsClaimed: true, IsGift: true}, status.VerdictSafe, panel.LEDActionNeeded, "This box is a present for you. Open its page, type your code, and choose a password. Your code is on the paper that came with the box."},
-		{claimed, status.VerdictSafe, panel.LEDAllSafe, "sentence"},
-		{claimed, status.VerdictNotYetSafe, panel.LEDBusy, "sentence"},
-		{claimed, status.VerdictUnsafe, panel.LEDError, "sentence"},
-	} {
-		text, light := panelSummary(nil, c.box, status.Report{SafetyVerdict: c.safe, SummaryText: "sentence"})
-		if light != c.light || text != c.text {
-			t.Errorf("%+v: light %d, %q", c.box, light, text)
-		}
-	}
-}
-
-func TestLANWebURL_PrefersLocalAddress(t *testing.T) {
-	for _, c := range []struct{ listenAddr, addrs, want string }{
-		{"[::]:80", "127.0.0.1:1 8.8.8.8:1 [2001:db8::1]:1 192.168.1.41:1", "http://192.168.1.41/"},
-		{"0.0.0.0:8080", "10.0.0.7:1", "http://10.0.0.7:8080/"},
-		{"[::]:80", "[2001:db8::1]:1", "http://[2001:db8::1]/"},
-		{"192.168.1.5:80", "10.0.0.7:1", "http://192.168.1.5/"},
-		{"[::]:80", "127.0.0.1:1", ""},
-		{"", "10.0.0.7:1", ""},
-	} {
-		var addrs []netip.AddrPort
-		for a := range strings.FieldsSeq(c.addrs) {
-			addrs = append(addrs, netip.MustParseAddrPort(a))
-		}
-		if got := lanWebURL(c.listenAddr, addrs); got != c.want {
-			t.Errorf("%s with %s: %q, want %q", c.listenAddr, c.addrs, got, c.want)
-		}
-	}
+// currentPanel returns what the screen and the status light show.
+func (a *Appliance) currentPanel(ctx context.Context) (panel.ScreenContent, panel.LEDState) {
+	return a.presenter(a.screenState, nil).Content(ctx)
 }

@@ -4,16 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net"
-	"sync"
-	"syscall"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/gateway"
 	"redhen/appliance/health/degraded"
+	"redhen/appliance/system/crashlog"
+	"redhen/appliance/system/release"
 	"redhen/appliance/system/update"
 	"redhen/provision/ident/keyfile"
 	"redhen/provision/statedir"
@@ -31,7 +29,7 @@ import (
 //   - An update needs a restart. The error is [update.ErrRestartRequired].
 //   - The caller has to fix the problem, such as a bad port or address, or [statedir.ErrInUse].
 //   - Any error stops a release on trial, so that the box rolls back to the previous release.
-//   - The release is too old for the circle. Serve returns ErrReleaseTooOld when ctx is done, or at
+//   - The release is too old for the circle. Serve returns release.ErrTooOld when ctx is done, or at
 //     once if HTTP is disabled.
 func Serve(ctx context.Context, cfg Config, started func(api.BoxInfo) error) error {
 	if err := cfg.validate(); err != nil {
@@ -39,7 +37,7 @@ func Serve(ctx context.Context, cfg Config, started func(api.BoxInfo) error) err
 	}
 	s := &supervisor{cfg: cfg, onStarted: started, stopFallback: func() {}}
 	defer func() { s.stopFallback() }()
-	if reason, crashedTwice := crashFileIn(cfg.Dir).read(); crashedTwice && !s.isReleaseOnTrial() {
+	if reason, crashedTwice := crashlog.In(cfg.Dir).Read(); crashedTwice && !s.isReleaseOnTrial() {
 		s.retryDelay = maxBackoffFactor * cfg.RetryDelay // long enough to read the message, and for handleSDCardResetRequest
 		if err := s.waitInFallback(ctx, degraded.Reason{Code: degraded.CodeStoppedUnexpectedly, Detail: reason}); err != nil {
 			return err
@@ -48,7 +46,7 @@ func Serve(ctx context.Context, cfg Config, started func(api.BoxInfo) error) err
 	for ctx.Err() == nil {
 		code, err := s.runOnce(ctx)
 		switch {
-		case errors.Is(err, raftnode.ErrRestartRequired), code == degraded.CodeStoppedUnexpectedly && errors.Is(err, ErrReleaseTooOld):
+		case errors.Is(err, raftnode.ErrRestartRequired), code == degraded.CodeStoppedUnexpectedly && errors.Is(err, release.ErrTooOld):
 			continue
 		case err == nil || ctx.Err() != nil || s.isFatal(err):
 			return err
@@ -56,7 +54,7 @@ func Serve(ctx context.Context, cfg Config, started func(api.BoxInfo) error) err
 		if err := s.waitInFallback(ctx, degradedReasonFor(err, code)); err != nil {
 			return err
 		}
-		if ctx.Err() != nil && errors.Is(err, ErrReleaseTooOld) {
+		if ctx.Err() != nil && errors.Is(err, release.ErrTooOld) {
 			return err
 		}
 	}
@@ -67,9 +65,9 @@ func Serve(ctx context.Context, cfg Config, started func(api.BoxInfo) error) err
 type supervisor struct {
 	cfg            Config
 	onStarted      func(api.BoxInfo) error
-	fallbackServer *Appliance    // nil while no fallback server runs
-	stopFallback   func()        // stops the fallback server
-	retryDelay     time.Duration // the delay before the latest attempt to start the box
+	fallbackServer *fallbackServer // nil while no fallback server runs
+	stopFallback   func()          // stops the fallback server
+	retryDelay     time.Duration   // the delay before the latest attempt to start the box
 }
 
 // permanentError marks an error that a retry cannot fix. The caller that started the box has to fix
@@ -91,23 +89,23 @@ const (
 // runOnce opens the box and runs it. The returned code says whether opening or running ended the
 // attempt.
 func (s *supervisor) runOnce(ctx context.Context) (degraded.Code, error) {
-	crash := crashFileIn(s.cfg.Dir)
+	crash := crashlog.In(s.cfg.Dir)
 	if !s.isReleaseOnTrial() { // otherwise a crash would be blamed on the previous release
-		crash.startRecording()
+		crash.StartRecording()
 	}
 	a, err := openAppliance(s.cfg, s.stopFallback)
 	if err != nil {
-		crash.stopRecording()
+		crash.StopRecording()
 		return degraded.CodeStartFailed, err
 	}
-	defer time.AfterFunc(earlyCrashWindow, crash.stopRecording).Stop()
-	if err := s.notifyStarted(a); err != nil {
+	defer time.AfterFunc(earlyCrashWindow, crash.StopRecording).Stop()
+	if err := s.notifyStarted(a.BoxInfo()); err != nil {
 		a.close()
 		return degraded.CodeStartFailed, err
 	}
 	startTime := time.Now()
 	err = a.Run(ctx)
-	crash.stopRecording() // not deferred, because a panic would run it too
+	crash.StopRecording() // not deferred, because a panic would run it too
 	if time.Since(startTime) > stableRunDuration {
 		s.retryDelay = 0
 	}
@@ -116,11 +114,11 @@ func (s *supervisor) runOnce(ctx context.Context) (degraded.Code, error) {
 
 // notifyStarted calls the started callback. If the configured HTTP port is 0, it also pins the port
 // that was chosen, so that the web UI keeps the reported address across restarts.
-func (s *supervisor) notifyStarted(a *Appliance) error {
+func (s *supervisor) notifyStarted(box api.BoxInfo) error {
 	if _, port, _ := net.SplitHostPort(s.cfg.HTTPAddr); port == "0" {
-		s.cfg.HTTPAddr = a.Addr()
+		s.cfg.HTTPAddr = box.WebAddress
 	}
-	if err := s.onStarted(a.BoxInfo()); err != nil {
+	if err := s.onStarted(box); err != nil {
 		return permanentError{err}
 	}
 	return nil
@@ -129,10 +127,10 @@ func (s *supervisor) notifyStarted(a *Appliance) error {
 // isFatal reports whether Serve must return err instead of retrying.
 func (s *supervisor) isFatal(err error) bool {
 	_, permanent := errors.AsType[permanentError](err)
-	if permanent || errors.Is(err, statedir.ErrInUse) || errors.Is(err, ErrPublicListener) || errors.Is(err, update.ErrRestartRequired) {
+	if permanent || errors.Is(err, statedir.ErrInUse) || errors.Is(err, gateway.ErrListen) || errors.Is(err, update.ErrRestartRequired) {
 		return true
 	}
-	return s.isReleaseOnTrial() || s.cfg.Update == nil && errors.Is(err, ErrReleaseTooOld) && s.cfg.HTTPAddr == ""
+	return s.isReleaseOnTrial() || s.cfg.Update == nil && errors.Is(err, release.ErrTooOld) && s.cfg.HTTPAddr == ""
 }
 
 func (s *supervisor) isReleaseOnTrial() bool {
@@ -145,7 +143,7 @@ func (s *supervisor) isReleaseOnTrial() bool {
 
 func degradedReasonFor(err error, code degraded.Code) degraded.Reason {
 	switch {
-	case errors.Is(err, ErrReleaseTooOld):
+	case errors.Is(err, release.ErrTooOld):
 		code = degraded.CodeSoftwareTooOld
 	case errors.Is(err, keyfile.ErrKeyLost):
 		code = degraded.CodeNoBoxKeyOrCircleState
@@ -181,62 +179,12 @@ func (s *supervisor) waitInFallback(ctx context.Context, reason degraded.Reason)
 			return err
 		}
 	}
-	s.fallbackServer.fallbackReason.Store(&reason)
+	s.fallbackServer.reason.Store(&reason)
 	s.retryDelay = min(cmp.Or(2*s.retryDelay, s.cfg.RetryDelay), maxBackoffFactor*s.cfg.RetryDelay)
 	select {
 	case <-ctx.Done():
 	case <-s.fallbackServer.factoryResetSignal:
 	case <-time.After(s.retryDelay):
-	}
-	return nil
-}
-
-// startFallback starts a fallback server, which is an Appliance that runs only its frontends, Wi-Fi
-// and panel. If the server has no local API socket, command-line clients read the reason for the
-// failure from a separate listener.
-func (s *supervisor) startFallback(ctx context.Context, reason degraded.Reason, locked bool, socket net.Listener) error {
-	a, p := newAppliance(s.cfg), readIdentityRecord(s.cfg.Dir)
-	a.fallbackReason.Store(&reason)
-	a.identity.Store(&p)
-	a.socketListener = socket
-	ctx, cancel := context.WithCancel(ctx)
-	var group errgroup.Group // a service that fails does not stop the others
-	s.fallbackServer, s.stopFallback = a, sync.OnceFunc(func() {
-		cancel()
-		if err := group.Wait(); err != nil {
-			a.log.Warn("stand-in", "err", err)
-		}
-		a.close()
-		s.fallbackServer = nil
-	})
-	if notice, err := api.ListenDegradedReasonSocket(a.cfg.Dir); err == nil {
-		group.Go(func() error { api.ServeDegradedReason(ctx, notice, a.DegradedReason); return nil })
-	} else if !locked && errors.Is(err, syscall.EADDRINUSE) {
-		return statedir.ErrInUse
-	}
-	if err := a.openHTTPListener(); err != nil {
-		return err
-	}
-	a.openFirstBoot()
-	if a.httpListener != nil {
-		group.Go(func() error {
-			return a.serveListener(ctx, a.httpListener, a.wifiControl.withCaptivePortal(a.gateNetworkHandler(nil), a.mayHaveKeeper))
-		})
-	}
-	if socket != nil {
-		group.Go(func() error { return a.serveListener(ctx, socket, a.gateLocalAPI(nil)) })
-	}
-	a.startDegradedModeServices(ctx, &group)
-	return s.notifyStarted(a)
-}
-
-// openHTTPListener opens the listener of the web UI, unless HTTP is disabled.
-func (a *Appliance) openHTTPListener() (err error) {
-	if a.cfg.HTTPAddr == "" {
-		return nil
-	}
-	if a.httpListener, err = a.cfg.ListenHTTP("tcp", a.cfg.HTTPAddr); err != nil {
-		return permanentError{fmt.Errorf("open the pages: %w", err)}
 	}
 	return nil
 }

@@ -14,10 +14,10 @@ import (
 func (a *Appliance) newShareLinkConfig() web.ShareLinkConfig {
 	return web.ShareLinkConfig{
 		Links: sharelink.New(sharelink.Config{
-			Node: a.node, Spaces: a.spaceProvider(), Secrets: a.publicAccess.vault, Hasher: account.NewHasher(account.HashCost{}),
+			Node: a.node, Spaces: a.spaces, Secrets: a.gateway.Vault, Hasher: account.NewHasher(account.HashCost{}),
 			KnownPastTime: a.host.TimeLowerBound, RevocationsFile: filepath.Join(a.cfg.Dir, statedir.RevokedLinksFile), Logger: a.log,
 		}),
-		Shaper: a.publicAccess.bandwidthShaper,
+		Shaper: a.gateway.Shaper,
 	}
 }
 

@@ -10,8 +10,8 @@ import (
 // newSiteGate creates the access control gate in front of the hosted sites.
 func (a *Appliance) newSiteGate() *access.Gate {
 	return access.New(access.Config{
-		Sites: a.Sites(), Server: a.publicAccess.bandwidthShaper.WrapSiteServer(a.newSiteServer()), TicketIssuer: a.accounts, ShareLinks: a.shareLinks, LanguagePrefs: a.languagePrefs, Logger: a.log,
-		IsCircleHost: func(host string) bool { return a.webServer.IsOwnHost(host) }, CircleHosts: a.publicAccess.domain.HostNames, SiteForHost: a.publicAccess.siteHosts.SiteNameForHost, SiteHosts: a.publicAccess.siteHosts.HostsForSite,
+		Sites: a.Sites(), Server: a.gateway.Shaper.WrapSiteServer(a.newSiteServer()), TicketIssuer: a.accounts, ShareLinks: a.shareLinks, LanguagePrefs: a.languagePrefs, Logger: a.log,
+		IsCircleHost: func(host string) bool { return a.webServer.IsOwnHost(host) }, CircleHosts: a.gateway.Domain.HostNames, SiteForHost: a.gateway.SiteHosts.SiteNameForHost, SiteHosts: a.gateway.SiteHosts.HostsForSite,
 	})
 }
 

@@ -10,7 +10,7 @@ import (
 
 func (a *Appliance) newSplitManager() *circlesplit.Manager {
 	return circlesplit.New(circlesplit.Config{
-		Key: a.key, RaftNode: a.node, Host: a.host, Circle: a.circle, StatusReporter: a.statusMonitor, SupportedFormatLevel: a.guaranteedFormatLevel, Now: a.node.AgreedTime, Logger: a.log,
+		Key: a.self.Key, RaftNode: a.node, Host: a.host, Circle: a.circle, StatusReporter: a.statusMonitor, SupportedFormatLevel: a.releases.GuaranteedFormatLevel, Now: a.node.AgreedTime, Logger: a.log,
 	})
 }
 
@@ -20,7 +20,7 @@ func (a *Appliance) SplitManager() *circlesplit.Manager { return a.splitManager 
 // exclusionStatus tells the status monitor whether this box has split from the circle or was
 // reported stolen. It returns nil otherwise.
 func (a *Appliance) exclusionStatus() *status.Departure {
-	self, _ := a.circle.LatestRoster().Box(a.id)
+	self, _ := a.circle.LatestRoster().Box(a.self.ID)
 	if !self.Status.IsLockedOut() {
 		return nil
 	}

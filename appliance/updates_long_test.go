@@ -43,7 +43,7 @@ func TestUpdate_UploadedByKeeper(t *testing.T) {
 	simulateTrialBoot(t, card)
 	b = startBoxFromSlot(t, dir, card, layout.SlotB, 11)
 	b.waitForEvent(t, "Hen at Mill Lane was updated to release 0.2.")
-	if trial, err := b.updater.OnTrial(); err != nil || trial {
+	if trial, err := b.releases.Updater.OnTrial(); err != nil || trial {
 		t.Errorf("the new slot is on trial %t, %v", trial, err)
 	}
 	b.stop(t)
@@ -56,7 +56,7 @@ func TestUpdate_InstalledBoxFetchesFromCardBox(t *testing.T) {
 	dir, card := t.TempDir(), newBootPartition(t)
 	hen := startBoxFromSlot(t, dir, card, layout.SlotA, 10)
 	file := updatetest.BuildUpdate(t, 11, updatetest.StampedExecutable(t, 11, []byte("redhen")))
-	if _, err := hen.updater.Install(t.Context(), bytes.NewReader(file)); err != nil {
+	if _, err := hen.releases.Updater.Install(t.Context(), bytes.NewReader(file)); err != nil {
 		t.Fatal(err)
 	}
 	hen.waitForRestart(t)
@@ -71,17 +71,17 @@ func TestUpdate_InstalledBoxFetchesFromCardBox(t *testing.T) {
 	if c := oak.maintenanceConfig(); c.Updates == nil || c.Disks != nil || c.CardWriter != nil {
 		t.Errorf("its keeper is offered %+v", c)
 	}
-	if err := oak.updater.Postpone(time.Now().Add(time.Hour)); err != nil {
+	if err := oak.releases.Updater.Postpone(time.Now().Add(time.Hour)); err != nil {
 		t.Fatal(err)
 	}
 	oak.joinPreapproved(t, hen)
 	waitUntil(t, "the friend knows where the first is", func() bool { return len(oak.host.AddrsOf(hen.host.Self())) > 0 })
-	if err := oak.updater.Postpone(time.Time{}); err != nil {
+	if err := oak.releases.Updater.Postpone(time.Time{}); err != nil {
 		t.Fatal(err)
 	}
 	oak.waitForRestart(t)
 	oak = startBoxFromSlot(t, oak.cfg.Dir, "", "", 11, installed)
-	waitUntil(t, "it hands the release on", func() bool { o, _ := oak.updater.CurrentReleaseOffer(); return o.Size == int64(len(file)) })
+	waitUntil(t, "it hands the release on", func() bool { o, _ := oak.releases.Updater.CurrentReleaseOffer(); return o.Size == int64(len(file)) })
 	if _, err := selfupdate.ReadStamp(filepath.Join(oak.cfg.Dir, "programs", "redhen-11")); err != nil {
 		t.Error(err)
 	}

@@ -18,6 +18,7 @@ import (
 
 	"redhen/appliance/circle"
 	"redhen/appliance/health/status"
+	"redhen/appliance/system/release"
 	"redhen/appliance/system/update"
 	"redhen/board/boardtest"
 	"redhen/images/layout"
@@ -144,12 +145,12 @@ func TestUpdate_RollbackRecordedInEventLog(t *testing.T) {
 // that it reached before the update is not.
 func TestCheckHealth_RequiresPreviousPeer(t *testing.T) {
 	b := startBoxFromSlot(t, t.TempDir(), newBootPartition(t), layout.SlotA, 10)
-	if err := b.checkHealthAfterUpdate(t.Context()); err != nil {
+	if err := b.releases.CheckHealth(t.Context()); err != nil {
 		t.Errorf("a fresh box: %v", err)
 	}
 	b.createCircle(t)
 	deadline := time.Now().Add(testTimeout)
-	for err := b.checkHealthAfterUpdate(t.Context()); err != nil; err = b.checkHealthAfterUpdate(t.Context()) {
+	for err := b.releases.CheckHealth(t.Context()); err != nil; err = b.releases.CheckHealth(t.Context()) {
 		if time.Now().After(deadline) {
 			t.Fatalf("a circle of one: %v", err)
 		}
@@ -158,7 +159,7 @@ func TestCheckHealth_RequiresPreviousPeer(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(b.cfg.Dir, statedir.InstalledUpdateFile), []byte(`{"release":"0.2","number":11,"links":["12D3KooWfriend"]}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := b.checkHealthAfterUpdate(t.Context()); !errors.Is(err, errPeersUnreachable) {
+	if err := b.releases.CheckHealth(t.Context()); !errors.Is(err, release.ErrPeersUnreachable) {
 		t.Errorf("without its friend: %v, want errAlone", err)
 	}
 	b.stop(t)
@@ -244,29 +245,31 @@ func TestUpdate_SpreadsToPeer(t *testing.T) {
 	oakDir, oakCard := t.TempDir(), newBootPartition(t)
 	oak := startBoxFromSlot(t, oakDir, oakCard, layout.SlotA, 10, withFastUpdates)
 	oak.joinPreapproved(t, hen)
-	waitUntil(t, "the boxes are linked", func() bool { return len(hen.reachablePeers()) == 1 && len(oak.reachablePeers()) == 1 })
+	waitUntil(t, "the boxes are linked", func() bool { return len(hen.releases.ReachablePeers()) == 1 && len(oak.releases.ReachablePeers()) == 1 })
 	// In this test a box gets a new port at each restart, so it must know the other box's address.
 	waitUntil(t, "the first knows where the friend is", func() bool { return len(hen.host.AddrsOf(oak.host.Self())) > 0 })
 
-	if err := oak.circle.SetUpdateLock(t.Context(), time.Now().Add(updateLockTTL)); err != nil {
+	if err := oak.circle.SetUpdateLock(t.Context(), time.Now().Add(time.Hour)); err != nil {
 		t.Fatal(err)
 	}
-	waitUntil(t, "the first knows", func() bool { return errors.Is(hen.setUpdateLock(t.Context(), true), circle.ErrOtherBoxUpdating) })
+	waitUntil(t, "the first knows", func() bool {
+		return errors.Is(hen.releases.SetUpdateLock(t.Context(), true), circle.ErrOtherBoxUpdating)
+	})
 	if status, _, text := hen.doRequest(t, "PUT", "/update", testPassword, bytes.NewReader(buildUpdateFile(t, 11))); status != 422 || !strings.Contains(text, "never are two at once") {
 		t.Fatalf("while another is being updated: %d %s", status, text)
 	}
-	if err := oak.setUpdateLock(t.Context(), false); err != nil {
+	if err := oak.releases.SetUpdateLock(t.Context(), false); err != nil {
 		t.Fatal(err)
 	}
-	waitUntil(t, "the first knows that the turn is free", func() bool { return hen.setUpdateLock(t.Context(), true) == nil })
+	waitUntil(t, "the first knows that the turn is free", func() bool { return hen.releases.SetUpdateLock(t.Context(), true) == nil })
 	if status, _, text := hen.doRequest(t, "PUT", "/update", testPassword, bytes.NewReader(buildUpdateFile(t, 11))); status != 200 {
 		t.Fatalf("the keeper of the first: %d %s", status, text)
 	}
 	hen.waitForRestart(t)
 	simulateTrialBoot(t, card)
 	hen = startBoxFromSlot(t, dir, card, layout.SlotB, 11, withFastUpdates)
-	waitUntil(t, "the first hands it on", func() bool { _, ok := hen.updater.CurrentReleaseOffer(); return ok })
-	first, _ := hen.updater.CurrentReleaseOffer()
+	waitUntil(t, "the first hands it on", func() bool { _, ok := hen.releases.Updater.CurrentReleaseOffer(); return ok })
+	first, _ := hen.releases.Updater.CurrentReleaseOffer()
 	oak.waitForRestart(t)
 	if age := time.Since(time.UnixMilli(first.HealthySince)); age < 2*time.Second {
 		t.Errorf("the friend took it after %v", age)
@@ -274,8 +277,8 @@ func TestUpdate_SpreadsToPeer(t *testing.T) {
 	simulateTrialBoot(t, oakCard)
 	oak = startBoxFromSlot(t, oakDir, oakCard, layout.SlotB, 11, withFastUpdates)
 	oak.waitForEvent(t, "Oak at Oak Street was updated to release 0.2.")
-	waitUntil(t, "the friend hands it on", func() bool { _, ok := oak.updater.CurrentReleaseOffer(); return ok })
-	if second, _ := oak.updater.CurrentReleaseOffer(); second.HealthySince != first.HealthySince {
+	waitUntil(t, "the friend hands it on", func() bool { _, ok := oak.releases.Updater.CurrentReleaseOffer(); return ok })
+	if second, _ := oak.releases.Updater.CurrentReleaseOffer(); second.HealthySince != first.HealthySince {
 		t.Errorf("the friend counts from %d, the first from %d", second.HealthySince, first.HealthySince)
 	}
 	waitUntil(t, "the turn is given back", func() bool { w, err := oak.circle.BoxSettings(); return err == nil && w.UpdatingUntil == 0 })
@@ -289,7 +292,7 @@ func TestUpdate_OnlyOneBoxAtATime(t *testing.T) {
 	hen, oak := startBoxFromSlot(t, t.TempDir(), newBootPartition(t), layout.SlotA, 10), startBoxFromSlot(t, t.TempDir(), newBootPartition(t), layout.SlotA, 10)
 	hen.createCircle(t)
 	oak.joinPreapproved(t, hen)
-	if err := hen.setUpdateLock(t.Context(), true); err != nil {
+	if err := hen.releases.SetUpdateLock(t.Context(), true); err != nil {
 		t.Fatal(err)
 	}
 	waitUntil(t, "the other knows", func() (knows bool) {
@@ -300,7 +303,7 @@ func TestUpdate_OnlyOneBoxAtATime(t *testing.T) {
 		return err == nil && knows
 	})
 	hen.stop(t)
-	_, err := oak.updater.Install(t.Context(), bytes.NewReader(buildUpdateFile(t, 11)))
+	_, err := oak.releases.Updater.Install(t.Context(), bytes.NewReader(buildUpdateFile(t, 11)))
 	if message := update.DescribeError(nil, err); !strings.Contains(message, "never are two at once") {
 		t.Errorf("while the other restarts: %q, %v", message, err)
 	}

@@ -18,7 +18,11 @@ import (
 
 	"redhen/appliance"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/gateway"
+	"redhen/appliance/frontend/screen"
 	"redhen/appliance/health/degraded"
+	"redhen/appliance/system/clocksync"
+	"redhen/appliance/system/release"
 	"redhen/appliance/system/update"
 	"redhen/board"
 	"redhen/board/clock"
@@ -144,7 +148,7 @@ func (a *app) runBox(ctx context.Context, f runFlags) error {
 			return a.runSupervisor(ctx, cfg.Update.RunningRelease.Number, cfg.Logger)
 		}
 	} else if cfg.Update = a.slotUpdateConfig(); cfg.Update != nil && !board.Read(os.DirFS("/")).Clock.KeepsTimeWhileOff(time.Now()) {
-		cfg.Clock = &appliance.Clock{Set: clock.Set}
+		cfg.Clock = &clocksync.Clock{Set: clock.Set}
 	}
 	if f.manageWifi {
 		cfg.Wifi = newWifiConfig(cfg.Logger)
@@ -177,7 +181,7 @@ func (a *app) serve(ctx context.Context, cfg appliance.Config, f runFlags) error
 }
 
 // openScreenAndLED takes over this machine's screen and activity LED. The returned function releases them.
-func openScreenAndLED(log *slog.Logger) (p appliance.Panel, release func()) {
+func openScreenAndLED(log *slog.Logger) (p screen.Panel, release func()) {
 	led := panel.FindActivityLED(panel.WritableDir("/sys/class/leds"))
 	frame, err := panel.OpenFramebuffer()
 	switch {
@@ -253,13 +257,13 @@ func explainStartError(err error, f runFlags) error {
 		return &api.Error{Code: code, Message: fmt.Sprintf(format, args...)}
 	}
 	switch {
-	case errors.Is(err, appliance.ErrReleaseTooOld):
+	case errors.Is(err, release.ErrTooOld):
 		return api.DegradedError(degraded.Reason{Code: degraded.CodeSoftwareTooOld})
 	case errors.Is(err, statedir.ErrInUse):
 		return newError("in-use", "A box runs on this state directory already. Nothing was changed. Use that one, or name another directory with --state.")
 	case errors.Is(err, p2p.ErrPortInUse):
 		return newError("port-taken", "Another program uses the port %d. Nothing was changed. End it, or choose another port with --p2p.", f.p2pPort)
-	case errors.Is(err, appliance.ErrPublicListener):
+	case errors.Is(err, gateway.ErrListen):
 		return newError("port-taken", "The door for visitors at %s cannot be opened: another program uses it, or the system does not allow it. Nothing was changed. End it, or choose another place with --https.", f.httpsAddr)
 	case errors.Is(err, syscall.EADDRINUSE):
 		return newError("port-taken", "Another program uses %s, where the pages should be. Nothing was changed. End it, or choose another place with --http.", f.httpAddr)

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"os"
 
-	"redhen/appliance"
+	"redhen/appliance/system/wifisetup"
 	"redhen/board/usbwatch"
 	"redhen/board/wifi"
 	"redhen/board/wifi/hotspot"
@@ -21,8 +21,8 @@ const (
 )
 
 // newWifiConfig returns the Wi-Fi support that is available on this machine.
-func newWifiConfig(log *slog.Logger) *appliance.WifiConfig {
-	w := &appliance.WifiConfig{OpenRadio: func() (wifi.Radio, string, error) {
+func newWifiConfig(log *slog.Logger) *wifisetup.Hardware {
+	w := &wifisetup.Hardware{OpenRadio: func() (wifi.Radio, string, error) {
 		return wifi.OpenRadio(wifi.SupplicantConfig{Program: supplicantPath, Dir: wifiRuntimeDir}, log)
 	}}
 	w.WatchUSBSticks = func(ctx context.Context, onMount func(string)) error {

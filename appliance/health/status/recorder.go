@@ -186,3 +186,7 @@ func newestEvent(eventLog []circlestate.Event, house string, codes ...string) *c
 	}
 	return nil
 }
+
+// EventRetryDelay is the delay between attempts to write an event while the circle state cannot be
+// written.
+const EventRetryDelay = 10 * time.Second

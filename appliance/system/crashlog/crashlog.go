@@ -1,4 +1,5 @@
-package appliance
+// Package crashlog lets a box find out that it crashes soon after every start, and why.
+package crashlog
 
 import (
 	"io"
@@ -10,22 +11,23 @@ import (
 	"redhen/provision/statedir"
 )
 
-// crashFile is the path of the file to which the Go runtime writes the cause of a crash shortly
+// File is the path of the file to which the Go runtime writes the cause of a crash shortly
 // after the box starts. A process cannot recover from a panic in an arbitrary goroutine, so the
 // next process reports the crash. A kill or a power cut writes nothing. All methods are best
 // effort: a disk error here never stops the box.
-type crashFile string
+type File string
 
-func crashFileIn(dir string) crashFile {
-	return crashFile(filepath.Join(dir, statedir.CrashReportFile))
+// In returns the crash file of a state directory.
+func In(dir string) File {
+	return File(filepath.Join(dir, statedir.CrashReportFile))
 }
 
 // previousCrashHeader is the first line of the crash file of a run that follows a crash.
 const previousCrashHeader = "the run before this one crashed\n"
 
-// read returns the first line of the last run's crash output, and whether the run before that one
+// Read returns the first line of the last run's crash output, and whether the run before that one
 // also crashed.
-func (n crashFile) read() (cause string, crashedTwice bool) {
+func (n File) Read() (cause string, crashedTwice bool) {
 	f, err := os.Open(string(n))
 	if err != nil {
 		return "", false
@@ -37,9 +39,9 @@ func (n crashFile) read() (cause string, crashedTwice bool) {
 	return cause, before && cause != ""
 }
 
-// startRecording truncates the file and directs the crash output of this run to it.
-func (n crashFile) startRecording() {
-	last, _ := n.read()
+// StartRecording truncates the file and directs the crash output of this run to it.
+func (n File) StartRecording() {
+	last, _ := n.Read()
 	f, err := os.OpenFile(string(n), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
 		return
@@ -51,9 +53,9 @@ func (n crashFile) startRecording() {
 	debug.SetCrashOutput(f, debug.CrashOptions{})
 }
 
-// stopRecording stops recording and removes the file, which shows that this run did not crash
+// StopRecording stops recording and removes the file, which shows that this run did not crash
 // early.
-func (n crashFile) stopRecording() {
+func (n File) StopRecording() {
 	debug.SetCrashOutput(nil, debug.CrashOptions{})
 	os.Remove(string(n))
 }

@@ -1,4 +1,4 @@
-package appliance
+package gateway
 
 import (
 	"context"
@@ -50,49 +50,49 @@ func (f *connectionFloodReportLimiter) forgetReport(relay ident.BoxID) {
 
 // logLocalConnectionFlood records in the event log that a flood of connections has hit this box's public
 // listener.
-func (a *Appliance) logLocalConnectionFlood(f ingress.FloodReport) {
-	a.log.Warn("visitors turned away", "number", f.RefusedCount)
+func (g *Gateway) logLocalConnectionFlood(f ingress.FloodReport) {
+	g.cfg.Logger.Warn("visitors turned away", "number", f.RefusedCount)
 	ctx, done := context.WithTimeout(context.Background(), time.Minute)
 	defer done()
-	me := a.ownRosterEntry()
-	house, _ := a.circle.Roster().House(me.House)
-	if err := a.recordConnectionFloodEvent(ctx, "visitors-flood", f, "box", me.Name, "house", house.Name); err != nil {
-		a.log.Warn("diary", "err", err)
+	me, _ := g.cfg.Circle.Roster().Box(g.cfg.Box)
+	house, _ := g.cfg.Circle.Roster().House(me.House)
+	if err := g.recordConnectionFloodEvent(ctx, "visitors-flood", f, "box", me.Name, "house", house.Name); err != nil {
+		g.cfg.Logger.Warn("diary", "err", err)
 	}
 }
 
-// handleRelayFloodReport receives a relay's report of a connection flood and records it in the
+// HandleRelayFloodReport receives a relay's report of a connection flood and records it in the
 // event log, unless a report from that relay was recorded recently.
-func (a *Appliance) handleRelayFloodReport(ctx context.Context, from ident.BoxID, s p2p.Stream) {
-	held := a.host.ActiveRentedRelays()
+func (g *Gateway) HandleRelayFloodReport(ctx context.Context, from ident.BoxID, s p2p.Stream) {
+	held := g.cfg.Host.ActiveRentedRelays()
 	i := slices.IndexFunc(held, func(r addrbook.RentedRelay) bool { return r.Box == from })
 	if i < 0 {
 		s.Reset()
 		return
 	}
 	err := ingress.HandleFloodReport(ctx, s, func(ctx context.Context, f ingress.FloodReport) error {
-		if !a.publicAccess.floodLimiter.allowReport(from, time.Now()) {
+		if !g.floodLimiter.allowReport(from, time.Now()) {
 			return nil
 		}
-		err := a.recordConnectionFloodEvent(ctx, "relay-flood", f, "at", held[i].Addr.String())
+		err := g.recordConnectionFloodEvent(ctx, "relay-flood", f, "at", held[i].Addr.String())
 		if err != nil {
-			a.publicAccess.floodLimiter.forgetReport(from)
+			g.floodLimiter.forgetReport(from)
 		}
 		return err
 	})
 	if err != nil {
-		a.log.Info("flood at a relay not noted", "relay", from.Short(), "err", err)
+		g.cfg.Logger.Info("flood at a relay not noted", "relay", from.Short(), "err", err)
 	}
 }
 
 // recordConnectionFloodEvent appends a flood event to the event log. The attrs are alternating keys and
 // values.
-func (a *Appliance) recordConnectionFloodEvent(ctx context.Context, kind string, f ingress.FloodReport, attrs ...string) error {
+func (g *Gateway) recordConnectionFloodEvent(ctx context.Context, kind string, f ingress.FloodReport, attrs ...string) error {
 	e := &circlestate.Event{Type: kind, Attrs: map[string]string{"n": strconv.Itoa(f.RefusedCount)}}
 	for pair := range slices.Chunk(attrs, 2) {
 		e.Attrs[pair[0]] = pair[1]
 	}
-	out, err := a.node.ProposeCommand(ctx, circlestate.Command{LogEvent: e})
+	out, err := g.cfg.Node.ProposeCommand(ctx, circlestate.Command{LogEvent: e})
 	if err == nil && out.Code != circlestate.Done {
 		err = errors.New("the circle refused: " + string(out.Code))
 	}

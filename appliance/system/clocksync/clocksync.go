@@ -1,10 +1,13 @@
-package appliance
+// Package clocksync sets the clock of a box that has no real-time clock from the clocks of its peers.
+package clocksync
 
 import (
 	"context"
+	"log/slog"
 	"time"
 
 	"redhen/board/clock"
+	"redhen/raftnode"
 )
 
 // Clock gives access to the system clock of a machine that does not keep time while it is off. Set
@@ -15,13 +18,9 @@ type Clock struct {
 	PollInterval time.Duration    // time between checks of the peers' clocks; 0 means one minute
 }
 
-// runClockSync sets the clock of a box without a real-time clock from the clocks of its peers,
+// Run sets the clock of a box without a real-time clock from the clocks of its peers,
 // until ctx is done. The peers know the time even when internet time servers are unreachable.
-func (a *Appliance) runClockSync(ctx context.Context) error {
-	if a.cfg.Clock == nil {
-		return nil
-	}
-	c := *a.cfg.Clock
+func (c Clock) Run(ctx context.Context, node *raftnode.Node, isClaimed func() bool, log *slog.Logger) error {
 	if c.Now == nil {
 		c.Now = time.Now
 	}
@@ -31,10 +30,10 @@ func (a *Appliance) runClockSync(ctx context.Context) error {
 	f := &clock.PeerSyncer{Now: c.Now, Set: c.Set}
 	f.Sync(nil) // records a first reading and does not set the clock
 	for {
-		changed, wait := a.node.CircleChanged(), c.PollInterval
-		hasPeerClock, err := a.syncClockOnce(f)
+		changed, wait := node.CircleChanged(), c.PollInterval
+		hasPeerClock, err := syncOnce(f, node, isClaimed(), log)
 		if err != nil && ctx.Err() == nil {
-			a.log.Debug("clocks of friends", "err", err)
+			log.Debug("clocks of friends", "err", err)
 		}
 		if hasPeerClock {
 			changed = nil // once a peer's clock is known, polling is enough
@@ -54,16 +53,16 @@ func (a *Appliance) runClockSync(ctx context.Context) error {
 // clock.
 const initialClockPollInterval = 5 * time.Second
 
-// syncClockOnce sets the clock if it is behind the clocks of the peers. It reports whether any
+// syncOnce sets the clock if it is behind the clocks of the peers. It reports whether any
 // peer's clock is known.
-func (a *Appliance) syncClockOnce(f *clock.PeerSyncer) (hasPeerClock bool, err error) {
-	if !a.circle.IsClaimed() {
+func syncOnce(f *clock.PeerSyncer, node *raftnode.Node, isClaimed bool, log *slog.Logger) (hasPeerClock bool, err error) {
+	if !isClaimed {
 		return false, nil
 	}
-	peerClocks := a.node.PeerClocks()
+	peerClocks := node.PeerClocks()
 	if behind, err := f.Sync(peerClocks); !behind || err != nil {
 		return len(peerClocks) > 0, err
 	}
-	a.log.Info("clock set by friends", "to", f.Now().UTC(), "friends", len(peerClocks))
+	log.Info("clock set by friends", "to", f.Now().UTC(), "friends", len(peerClocks))
 	return true, nil
 }

@@ -1,6 +1,7 @@
-package appliance
+package wifisetup
 
 import (
+	"io/fs"
 	"net"
 	"net/netip"
 
@@ -18,15 +19,16 @@ type connectivity struct {
 	WifiState         wifi.State
 }
 
-// networkProblem returns the local problem that stops this box from reaching any peer, or the zero
-// value if there is none. While there is such a problem, no other box is to blame.
-func (a *Appliance) networkProblem() firstboot.NetworkProblem {
-	w := connectivity{InternetReachable: !a.host.IsOffline(), HasNetworkCable: wifi.HasEthernetLink(a.cfg.MachineFS)}
-	if a.wifiControl != nil {
-		w.WifiState, w.HasWifiRadio = a.wifiControl.State()
+// Diagnose returns the local problem that stops this box from reaching any peer, or the zero
+// value if there is none. While there is such a problem, no other box is to blame. The controller
+// may be nil. A simulated network does not depend on the interfaces of the machine.
+func Diagnose(c *Controller, machine fs.FS, isOffline, isSimulated bool) firstboot.NetworkProblem {
+	w := connectivity{InternetReachable: !isOffline, HasNetworkCable: wifi.HasEthernetLink(machine)}
+	if c != nil {
+		w.WifiState, w.HasWifiRadio = c.State()
 	}
-	if a.cfg.OverrideP2PConfig != nil {
-		w.HasAddress = true // a simulated network does not depend on this machine's interfaces
+	if isSimulated {
+		w.HasAddress = true
 	} else if interfaces, err := net.Interfaces(); err == nil {
 		for _, i := range interfaces {
 			w.HasAddress = w.HasAddress || hasAssignedAddress(i)

@@ -1,4 +1,4 @@
-package appliance
+package gateway
 
 import (
 	"context"
@@ -20,71 +20,66 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// SiteHostnames returns the component that manages the host names of the circle's sites.
-func (a *Appliance) SiteHostnames() *hostnames.Manager { return a.publicAccess.siteHosts }
-
-func (a *Appliance) newSiteHostnames() *hostnames.Manager {
-	p := &a.publicAccess
+func (g *Gateway) newSiteHostnames() *hostnames.Manager {
 	return hostnames.New(hostnames.Config{
-		Domain: p.domain, Sites: a.Sites(), Certs: p.certs.CustomDomains(), Vault: p.vault, HasSubdomainCert: p.certs.HasValidCert, OrderTemplate: a.customDomainCertOrder,
-		PollInterval: a.cfg.CertCheckInterval, Logger: a.log,
+		Domain: g.Domain, Sites: g.cfg.Sites, Certs: g.Certs.CustomDomains(), Vault: g.Vault, HasSubdomainCert: g.Certs.HasValidCert, OrderTemplate: g.customDomainCertOrder,
+		PollInterval: g.cfg.CertCheckInterval, Logger: g.cfg.Logger,
 	})
 }
 
 // supportsSites reports whether the circle's format level allows sites. At that level no box
 // accepts a session cookie that a site could have set.
-func (a *Appliance) supportsSites() bool { return a.node.Level() >= sharedspace.MinFormatLevel }
+func (g *Gateway) supportsSites() bool { return g.cfg.Node.Level() >= sharedspace.MinFormatLevel }
 
 // customDomainCertOrder returns the certificate order for the custom domains of sites. The second
 // result is true only on the leader of the circle state. After a theft, the keys of these
 // certificates change once the circle's secret has been rotated.
-func (a *Appliance) customDomainCertOrder(ctx context.Context) (certs.Order, bool) {
-	s, ok, err := a.publicAccess.domain.Settings()
-	if err != nil || !ok || !a.supportsSites() {
+func (g *Gateway) customDomainCertOrder(ctx context.Context) (certs.Order, bool) {
+	s, ok, err := g.Domain.Settings()
+	if err != nil || !ok || !g.supportsSites() {
 		return certs.Order{}, false
 	}
-	era, err := a.publicAccess.vault.Get(lastSecretRotationVaultKey)
-	leads, _ := a.isCircleLeader(ctx)
+	era, err := g.Vault.Get(lastSecretRotationVaultKey)
+	leads, _ := g.isCircleLeader(ctx)
 	order := certs.Order{Domain: s.Domain, DirectoryURL: s.ACMEDirectoryURL, RootCAs: s.RootCAs, Email: s.Email, KeyGeneration: string(era)}
 	return order, leads && (err == nil || errors.Is(err, fs.ErrNotExist))
 }
 
 // servesSiteName is the part of servesPublicName that handles the host name of a site, or an
 // unassigned subdomain of the circle's public name.
-func (a *Appliance) servesSiteName(name string, acme bool) bool {
-	p := &a.publicAccess
-	_, claimed := p.siteHosts.ClaimingSite(name)
+func (g *Gateway) servesSiteName(name string, acme bool) bool {
+	_, claimed := g.SiteHosts.ClaimingSite(name)
 	if acme {
-		return claimed && p.certs.CustomDomains().HasChallenge(name)
+		return claimed && g.Certs.CustomDomains().HasChallenge(name)
 	}
-	_, below := p.domain.SiteLabel(name)
-	return (claimed || below) && isServingVisitors(a.cfg.Dir) && p.siteHosts.HasCertificate(name)
+	_, below := g.Domain.SiteLabel(name)
+	return (claimed || below) && isServingVisitors(g.cfg.Dir) && g.SiteHosts.HasCertificate(name)
 }
 
 // declinesSite reports whether the visitors of a site should be sent to another house. That is so
 // if the site is hidden on this box or the monthly traffic allowance is used up, because this box
 // would only show them an explanation.
-func (a *Appliance) declinesSite(name string) bool {
-	s, ok := a.publicAccess.siteHosts.ClaimingSite(name)
-	return ok && (s.IsDisabledOnThisBox || a.publicAccess.bandwidthShaper.MonthlyUsage().IsExhausted())
+func (g *Gateway) declinesSite(name string) bool {
+	s, ok := g.SiteHosts.ClaimingSite(name)
+	return ok && (s.IsDisabledOnThisBox || g.Shaper.MonthlyUsage().IsExhausted())
 }
 
 // routeSiteName returns the boxes that serve a host name which does not belong to the web UI. The
 // reachable boxes start with this box.
-func (a *Appliance) routeSiteName(name string, reachable []ident.BoxID) ingress.Route {
-	s, ok := a.publicAccess.siteHosts.ClaimingSite(name)
+func (g *Gateway) routeSiteName(name string, reachable []ident.BoxID) ingress.Route {
+	s, ok := g.SiteHosts.ClaimingSite(name)
 	if !ok {
-		_, below := a.publicAccess.domain.SiteLabel(name)
+		_, below := g.Domain.SiteLabel(name)
 		return ingress.Route{IsKnownHost: below, Boxes: reachable, IsSite: true}
 	}
-	holders, hiders := a.siteHoldersAndHiders(s, reachable)
-	return buildSiteRoute(reachable, holders, hiders, a.declinesSite(name))
+	holders, hiders := g.siteHoldersAndHiders(s, reachable)
+	return buildSiteRoute(reachable, holders, hiders, g.declinesSite(name))
 }
 
 // siteHoldersAndHiders returns those of the given boxes that hold a replica of the site, and those
 // whose keepers have hidden the site.
-func (a *Appliance) siteHoldersAndHiders(s site.Site, boxes []ident.BoxID) (holders, hiders []ident.BoxID) {
-	_ = a.node.ViewCircleState(func(v circlestate.View) error { // on error, all boxes rank equally
+func (g *Gateway) siteHoldersAndHiders(s site.Site, boxes []ident.BoxID) (holders, hiders []ident.BoxID) {
+	_ = g.cfg.Node.ViewCircleState(func(v circlestate.View) error { // on error, all boxes rank equally
 		p, _ := v.Placement(s.ID)
 		for _, b := range boxes {
 			if slices.ContainsFunc(p.Replicas, func(r placement.Replica) bool { return r.Box == b }) {
@@ -123,19 +118,19 @@ func buildSiteRoute(reachable, holders, hiders []ident.BoxID, declinesSite bool)
 // meterForwardedBytes counts the bytes that this box forwards from another house to a client,
 // because they also use this house's uplink. For site visitors on the internet it also waits for
 // the rate limit.
-func (a *Appliance) meterForwardedBytes(ctx context.Context, to netip.Addr, n int, isSiteVisitor bool) error {
-	if a.publicAccess.bandwidthShaper.RecordSentBytes(to, n); !isSiteVisitor || !shaper.IsExternal(to) {
+func (g *Gateway) meterForwardedBytes(ctx context.Context, to netip.Addr, n int, isSiteVisitor bool) error {
+	if g.Shaper.RecordSentBytes(to, n); !isSiteVisitor || !shaper.IsExternal(to) {
 		return nil
 	}
-	return a.publicAccess.bandwidthShaper.WaitN(ctx, n)
+	return g.Shaper.WaitN(ctx, n)
 }
 
 // remoteHouseRTTs returns the latest round-trip times to boxes in other houses, which are measured
 // over this house's uplink.
-func (a *Appliance) remoteHouseRTTs() map[ident.BoxID]time.Duration {
-	r, rtts := a.circle.Roster(), map[ident.BoxID]time.Duration{}
-	self, _ := r.Box(a.id)
-	for _, l := range a.host.Links() {
+func (g *Gateway) remoteHouseRTTs() map[ident.BoxID]time.Duration {
+	r, rtts := g.cfg.Circle.Roster(), map[ident.BoxID]time.Duration{}
+	self, _ := r.Box(g.cfg.Box)
+	for _, l := range g.cfg.Host.Links() {
 		if b, _ := r.Box(l.Box); l.State != p2p.LinkDown && l.LastRTT > 0 && b.House != self.House {
 			rtts[l.Box] = l.LastRTT
 		}
@@ -147,20 +142,20 @@ func (a *Appliance) remoteHouseRTTs() map[ident.BoxID]time.Duration {
 // traffic allowance for visitors.
 func trafficExhaustedVaultKey(box ident.BoxID) string { return "own/rests/" + string(box) }
 
-func (a *Appliance) isTrafficExhausted(box ident.BoxID) bool {
-	_, _, err := a.publicAccess.vault.Stat(trafficExhaustedVaultKey(box))
+func (g *Gateway) isTrafficExhausted(box ident.BoxID) bool {
+	_, _, err := g.Vault.Stat(trafficExhaustedVaultKey(box))
 	return err == nil
 }
 
 // publishTrafficExhausted records in the vault whether this box has used up its traffic allowance.
 // The box that maintains the DNS records uses the entry to decide whether the names of sites should
 // point to this box.
-func (a *Appliance) publishTrafficExhausted(ctx context.Context) error {
-	switch spent := a.publicAccess.bandwidthShaper.MonthlyUsage().IsExhausted(); {
-	case spent == a.isTrafficExhausted(a.id) || !a.publicAccess.domain.HasWildcard():
+func (g *Gateway) publishTrafficExhausted(ctx context.Context) error {
+	switch spent := g.Shaper.MonthlyUsage().IsExhausted(); {
+	case spent == g.isTrafficExhausted(g.cfg.Box) || !g.Domain.HasWildcard():
 		return nil
 	case spent:
-		return a.publicAccess.vault.Put(ctx, trafficExhaustedVaultKey(a.id), []byte("yes"))
+		return g.Vault.Put(ctx, trafficExhaustedVaultKey(g.cfg.Box), []byte("yes"))
 	}
-	return a.publicAccess.vault.Delete(ctx, trafficExhaustedVaultKey(a.id))
+	return g.Vault.Delete(ctx, trafficExhaustedVaultKey(g.cfg.Box))
 }

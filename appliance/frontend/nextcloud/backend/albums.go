@@ -1,33 +1,36 @@
-package appliance
+package backend
 
 import (
 	"context"
 	"fmt"
 
+	"redhen/appliance/feature/spaceprovider"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/nextcloud/mounts"
 	"redhen/appliance/frontend/page"
 	"redhen/provision/ident"
+	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// nextcloudAlbums provides a user's albums to the Nextcloud frontend.
-type nextcloudAlbums struct {
-	a    *Appliance
-	user ident.AccountID
+// userAlbums provides a user's albums to the Nextcloud frontend.
+type userAlbums struct {
+	node   *raftnode.Node
+	spaces spaceprovider.Provider
+	user   ident.AccountID
 }
 
-var _ mounts.AlbumSource = nextcloudAlbums{}
+var _ mounts.AlbumSource = userAlbums{}
 
 // Mounts returns all albums of the user. It reads only the circle state and does not query the
 // albums' spaces.
-func (p nextcloudAlbums) Mounts() (list []mounts.Mount, _ error) {
-	albums := p.a.Albums()
+func (p userAlbums) Mounts() (list []mounts.Mount, _ error) {
+	albums := p.spaces.Albums()
 	all, err := albums.GetOrLoad(p.user)
 	if err != nil {
 		return nil, err
 	}
-	err = p.a.node.ViewCircleState(func(v circlestate.View) error {
+	err = p.node.ViewCircleState(func(v circlestate.View) error {
 		for _, a := range all {
 			sp, ok := v.Space(a.ID)
 			if !ok {
@@ -35,7 +38,7 @@ func (p nextcloudAlbums) Mounts() (list []mounts.Mount, _ error) {
 			}
 			owner, _ := v.Account(a.Owner)
 			list = append(list, mounts.Mount{
-				Space: a.ID, Files: albums.RestrictedFS(sp, p.user, a.UserPermission), ReadState: readTokenAdapter{p.a.node.Space(a.ID)},
+				Space: a.ID, Files: albums.RestrictedFS(sp, p.user, a.UserPermission), ReadState: readTokenAdapter{p.node.Space(a.ID)},
 				OwnerLogin: owner.LoginName, OwnerName: page.FullName(owner), Title: a.FolderName,
 			})
 		}
@@ -46,17 +49,17 @@ func (p nextcloudAlbums) Mounts() (list []mounts.Mount, _ error) {
 
 // Barrier waits until this box's circle state reflects all committed changes. On a partitioned box
 // it fails at once rather than wait for houses that are known to be offline.
-func (p nextcloudAlbums) Barrier(ctx context.Context) error {
-	if p.a.node.Partitioned() {
+func (p userAlbums) Barrier(ctx context.Context) error {
+	if p.node.Partitioned() {
 		return space.ErrBoxBehindClient
 	}
-	return p.a.node.Barrier(ctx)
+	return p.node.Barrier(ctx)
 }
 
 // ReadToken returns a token that consists of the circle's era and the latest version of any space
 // to which the user has access.
-func (p nextcloudAlbums) ReadToken(context.Context) (token string, uncommitted bool, err error) {
-	err = p.a.node.ViewCircleState(func(v circlestate.View) error {
+func (p userAlbums) ReadToken(context.Context) (token string, uncommitted bool, err error) {
+	err = p.node.ViewCircleState(func(v circlestate.View) error {
 		token = fmt.Sprint(v.Roster().Era(), ".", latestSpaceVersion(v.SpacesOf(p.user)))
 		return nil
 	})
@@ -65,8 +68,8 @@ func (p nextcloudAlbums) ReadToken(context.Context) (token string, uncommitted b
 
 // CheckReadToken returns nil if this box's circle state is in the token's era and has caught up
 // with the token.
-func (p nextcloudAlbums) CheckReadToken(_ context.Context, token string) error {
-	return p.a.node.ViewCircleState(func(v circlestate.View) error {
+func (p userAlbums) CheckReadToken(_ context.Context, token string) error {
+	return p.node.ViewCircleState(func(v circlestate.View) error {
 		var era, last uint64
 		if _, err := fmt.Sscanf(token, "%d.%d", &era, &last); err != nil || era != v.Roster().Era() || last > latestSpaceVersion(v.Spaces()) {
 			return space.ErrBoxBehindClient

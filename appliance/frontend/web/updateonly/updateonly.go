@@ -1,67 +1,39 @@
-package appliance
+// Package updateonly serves the web pages of a box whose release is too old for its circle. Such a
+// box cannot read the circle's data, so the pages only explain that and accept an update file.
+package updateonly
 
 import (
-	"context"
 	"fmt"
 	"html"
 	"io"
+	"log/slog"
 	"net/http"
 
-	"golang.org/x/sync/errgroup"
-
-	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n"
 	"redhen/appliance/system/update"
 )
 
-// checkFormatLevelAtStartup fails if the release is too old for the circle and the box cannot be updated.
-// If the box can be updated, it starts in a mode in which it only waits for an update.
-func (a *Appliance) checkFormatLevelAtStartup() error {
-	err := a.checkFormatLevel()
-	if err != nil && a.updater != nil {
-		a.log.Warn("box waits for an update", "err", err)
-		a.releaseTooOld = true
-		return nil
+// pages holds what the handlers of the update form need.
+type pages struct {
+	updater *update.Updater
+	log     *slog.Logger
+}
+
+// NewHandler returns the web pages of a box that is waiting for an update. The function checkKeeper
+// reports whether a request comes from the keeper, and writes the error response if it does not.
+func NewHandler(updater *update.Updater, checkKeeper func(http.ResponseWriter, *http.Request) bool, log *slog.Logger) http.Handler {
+	mux, p := http.NewServeMux(), pages{updater, log}
+	forKeeper := func(next http.HandlerFunc) http.Handler {
+		return http.NewCrossOriginProtection().Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if checkKeeper(w, r) {
+				next(w, r)
+			}
+		}))
 	}
-	return err
-}
-
-// needsUpdateToParticipate reports whether the circle continues without this box until the box is
-// updated.
-func (a *Appliance) needsUpdateToParticipate() bool {
-	o := a.rejoiner.Removal()
-	return a.releaseTooOld || o != nil && o.IsReleaseTooOld
-}
-
-// runUpdateOnly runs only the services that are needed to receive a release from a peer or from the
-// keeper. The node does not run, because it would misread the stored data.
-func (a *Appliance) runUpdateOnly(ctx context.Context) error {
-	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error { return wrapServiceError("members", a.circle.SyncHostMembers(ctx)) })
-	group.Go(func() error { return wrapServiceError("wifi", a.runWifi(ctx)) })
-	group.Go(func() error { return wrapServiceError("panel", a.runPanel(ctx)) })
-	group.Go(func() error { return wrapServiceError("names", a.runMDNSResponder(ctx)) })
-	group.Go(func() error { return wrapServiceError("update", a.updater.Run(ctx)) })
-	group.Go(func() error { return wrapServiceError("updates of friends", a.fetchUpdatesFromPeers(ctx)) })
-	group.Go(func() error {
-		return wrapServiceError("doors", a.serveListener(ctx, a.socketListener, api.UpdateOnlyHandler(a.localAPIHandler())))
-	})
-	if a.httpListener != nil {
-		handler := a.wifiControl.withCaptivePortal(a.updateOnlyHandler(), a.mayHaveKeeper)
-		group.Go(func() error {
-			return wrapServiceError("doors", a.serveListener(ctx, a.httpListener, rejectInternetPlaintext(handler)))
-		})
-	}
-	return group.Wait()
-}
-
-// updateOnlyHandler returns the web pages of a box that is waiting for an update.
-func (a *Appliance) updateOnlyHandler() http.Handler {
-	mux, checkKeeper := http.NewServeMux(), a.keeperAuthCheck(keeperWriteAccess)
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok\n") })
-	mux.Handle("PUT /update", a.updater.UploadHandler(checkKeeper))
-	mux.Handle("GET /update", guardKeeperRoute(checkKeeper, http.HandlerFunc(a.handleUpdateForm)))
-	mux.Handle("POST /update", guardKeeperRoute(checkKeeper, http.HandlerFunc(a.handleUpdateUpload)))
+	mux.Handle("PUT /update", p.updater.UploadHandler(checkKeeper))
+	mux.Handle("GET /update", forKeeper(p.handleUpdateForm))
+	mux.Handle("POST /update", forKeeper(p.handleUpdateUpload))
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		tr := i18n.ForRequest(r)
 		link := "<p><a href=/update>" + html.EscapeString(tr.Translate("old.link")) + "</a>"
@@ -70,18 +42,18 @@ func (a *Appliance) updateOnlyHandler() http.Handler {
 	return mux
 }
 
-func (a *Appliance) handleUpdateForm(w http.ResponseWriter, r *http.Request) {
+func (p pages) handleUpdateForm(w http.ResponseWriter, r *http.Request) {
 	tr := i18n.ForRequest(r)
-	file := a.updater.RunningRelease().Board.ReleaseFileName(".update")
+	file := p.updater.RunningRelease().Board.ReleaseFileName(".update")
 	writeMinimalPage(w, tr, http.StatusOK, tr.Translate("update.title"), tr.Translate("update.file", "file", file), updateFormHTML(tr))
 }
 
-func (a *Appliance) handleUpdateUpload(w http.ResponseWriter, r *http.Request) {
+func (p pages) handleUpdateUpload(w http.ResponseWriter, r *http.Request) {
 	tr := i18n.ForRequest(r)
 	r.Body = http.MaxBytesReader(w, r.Body, update.MaxUpdateFileSize)
-	installed, err := a.updater.Install(r.Context(), firstFormPart(r))
+	installed, err := p.updater.Install(r.Context(), firstFormPart(r))
 	if err != nil {
-		a.log.Warn("update refused", "err", err)
+		p.log.Warn("update refused", "err", err)
 		io.Copy(io.Discard, r.Body) // a browser does not read the response until it has sent the whole body
 		writeMinimalPage(w, tr, http.StatusUnprocessableEntity, tr.Translate("update.title"), update.DescribeError(tr, err), updateFormHTML(tr))
 		return

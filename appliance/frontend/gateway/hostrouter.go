@@ -1,12 +1,15 @@
-package appliance
+package gateway
 
 import (
 	"net/http"
+	"net/netip"
 	"slices"
 	"strings"
 
 	"redhen/appliance/i18n"
 	"redhen/appliance/public/ingress"
+	"redhen/provision/p2p/lan"
+	"redhen/provision/p2p/netaddr"
 )
 
 // hostRouter inspects the host name of a request before the web UI does. It redirects to HTTPS any
@@ -31,14 +34,16 @@ const (
 	hostSiteServedElsewhere                   // a site's name whose visitors should go to another house
 )
 
-func (a *Appliance) newHostRouter(next http.Handler) *hostRouter {
-	return &hostRouter{publicNames: a.publicAccess.domain.HostNames, hasCert: a.publicAccess.certs.HasValidCert, classifySite: a.classifySiteHost, next: next, notReadyHandler: http.HandlerFunc(a.webServer.ServeComingSoon)}
+// RouteByHost returns a handler that redirects or refuses requests that must not use plain HTTP, and
+// passes the others to next. It uses notReady while a public name has no certificate yet.
+func (g *Gateway) RouteByHost(next, notReady http.Handler) http.Handler {
+	return &hostRouter{publicNames: g.Domain.HostNames, hasCert: g.Certs.HasValidCert, classifySite: g.classifySiteHost, next: next, notReadyHandler: notReady}
 }
 
-func (a *Appliance) classifySiteHost(host string) siteHostStatus {
-	h := a.publicAccess.siteHosts
+func (g *Gateway) classifySiteHost(host string) siteHostStatus {
+	h := g.SiteHosts
 	if _, ok := h.ClaimingSite(host); !ok {
-		if _, below := a.publicAccess.domain.SiteLabel(host); below {
+		if _, below := g.Domain.SiteLabel(host); below {
 			return hostUnassignedSubdomain
 		}
 		return hostNotSite
@@ -48,7 +53,7 @@ func (a *Appliance) classifySiteHost(host string) siteHostStatus {
 		return hostUnverifiedCustomDomain
 	case !h.HasCertificate(host):
 		return hostAwaitingCert
-	case a.declinesSite(host):
+	case g.declinesSite(host):
 		return hostSiteServedElsewhere
 	}
 	return hostSiteReady
@@ -73,7 +78,7 @@ func (d *hostRouter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case site == hostAwaitingCert || site == hostUnverifiedCustomDomain && fromInternet:
 		writePlainError(w, r, http.StatusServiceUnavailable, "hosts.soon")
 	case len(names) == 0:
-		rejectInternetPlaintext(d.next).ServeHTTP(w, r)
+		RejectInternetPlaintext(d.next).ServeHTTP(w, r)
 	default:
 		d.servePlaintext(w, r, names, fromInternet)
 	}
@@ -90,7 +95,7 @@ func (d *hostRouter) servePlaintext(w http.ResponseWriter, r *http.Request, name
 	host := ingress.RequestHost(r)
 	if !slices.Contains(names, host) {
 		if !fromInternet || !d.hasCert(names[0]) {
-			rejectInternetPlaintext(d.next).ServeHTTP(w, r)
+			RejectInternetPlaintext(d.next).ServeHTTP(w, r)
 			return
 		}
 		host = names[0]
@@ -117,4 +122,25 @@ func (d *hostRouter) serveEncrypted(w http.ResponseWriter, r *http.Request, host
 	}
 	w.Header().Set("Strict-Transport-Security", "max-age=2592000")
 	d.next.ServeHTTP(w, r)
+}
+
+// isPlaintextFromInternet reports whether a request came from the internet without encryption.
+// Computers on the home network may have public IPv6 addresses, and do not count as the internet.
+func isPlaintextFromInternet(r *http.Request) bool {
+	from, _ := netip.ParseAddrPort(r.RemoteAddr)
+	addr := from.Addr().Unmap()
+	return r.TLS == nil && netaddr.IsPublic(addr) && !lan.CurrentInterfaces().IsHomeAddr(addr)
+}
+
+// RejectInternetPlaintext refuses requests that come from the internet without encryption, except
+// for /healthz.
+func RejectInternetPlaintext(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// mutant: serve plain HTTP to the internet
+		if isPlaintextFromInternet(r) && r.URL.Path != "/healthz" {
+			writePlainError(w, r, http.StatusForbidden, "refuse.plain-http")
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
 }

@@ -1,4 +1,4 @@
-package appliance
+package gateway
 
 import (
 	"crypto/tls"

@@ -1,0 +1,94 @@
+package appliance
+
+import (
+	"errors"
+	"io/fs"
+	"log/slog"
+	"net"
+	"net/netip"
+	"os"
+	"time"
+
+	"redhen/appliance/account"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/screen"
+	"redhen/appliance/health/alert"
+	"redhen/appliance/system/clocksync"
+	"redhen/appliance/system/update"
+	"redhen/appliance/system/wifisetup"
+	"redhen/provision/p2p"
+	"redhen/provision/p2p/addrbook"
+)
+
+// DefaultP2PPort is the default port for traffic between boxes.
+const DefaultP2PPort = 4717
+
+// Config configures a box. Dir is required. The zero value of any other field selects its default.
+type Config struct {
+	Dir       string // state directory; the box stores all its data below it
+	HTTPAddr  string // "host:port" of the web UI; "" disables it
+	HTTPSAddr string // "host:port" for visitors from the internet; "" disables it
+	// HTTPSOptional lets the box start even if it cannot listen on HTTPSAddr.
+	HTTPSOptional bool
+	P2PPort       int          // TCP and UDP port for other boxes; 0 means any free port
+	P2PListenIP   netip.Addr   // the only IP address to listen on for other boxes; zero means all
+	BootDir       string       // mount point of the boot SD card's FAT partition; "" if there is none
+	EnableLAN     bool         // use mDNS for peers and names, and ask the router to forward a port
+	Logger        *slog.Logger // nil disables logging
+
+	RentedRelays []addrbook.RentedRelay // relays outside any circle through which this circle can be reached
+
+	PromoteAfter       time.Duration // passed to the Raft node; see [raftnode.Config]
+	EvictionNoticeHour time.Duration // passed to the Raft node; see [raftnode.Config]
+
+	RetryDelay time.Duration // initial retry delay of a degraded box, growing to six times that; 0 means 5s
+
+	CertCheckInterval time.Duration // time between certificate checks; 0 means 10 minutes
+
+	AlertHour time.Duration // passed to the alerter; see [alert.Config]
+
+	Wifi               *wifisetup.Hardware // nil if the machine has no Wi-Fi or other software manages it
+	Panel              screen.Panel        // screen and status light; the caller must close them
+	Update             *update.Config      // where the box installs releases; nil disables updates
+	Clock              *clocksync.Clock    // for a machine without a real-time clock; nil otherwise
+	UpdateCanaryPeriod time.Duration       // how long a release must run well on a peer first; 0 means [update.DefaultCanaryPeriod]
+
+	UpdatePollInterval time.Duration // time between checks of the peers' releases; 0 means 10 minutes
+
+	InheritanceDelay time.Duration    // running time before an heir inherits a box; 0 means 30 days
+	PasswordHashCost account.HashCost // hash cost of new passwords; zero suits a small board
+
+	// The following fields let tests replace what the machine normally provides.
+	MachineFS         fs.FS                                               // /sys and /proc, rooted at /; nil means the real file system
+	FreeSpace         func() (int64, error)                               // bytes available for chunks; nil measures the disk of Dir
+	OverrideP2PConfig func(p2p.Config) p2p.Config                         // moves peer traffic to another network; nil means the real one
+	ListenSocket      func(dir string) (net.Listener, error)              // opens the local API socket; nil means [api.Listen]
+	ListenHTTP        func(network, address string) (net.Listener, error) // opens the listener of the web UI; nil means net.Listen
+	SendMail          alert.SendFunc                                      // nil means [mail.Send]
+}
+
+// validate checks the required fields and fills in the defaults.
+func (c *Config) validate() error {
+	if c.Dir == "" {
+		return errors.New("a box needs a state directory")
+	}
+	if c.Logger == nil {
+		c.Logger = slog.New(slog.DiscardHandler)
+	}
+	if c.FreeSpace == nil {
+		c.FreeSpace = freeSpaceFunc(c.Dir)
+	}
+	if c.MachineFS == nil {
+		c.MachineFS = os.DirFS("/")
+	}
+	if c.RetryDelay == 0 {
+		c.RetryDelay = 5 * time.Second
+	}
+	if c.ListenHTTP == nil {
+		c.ListenHTTP = net.Listen
+	}
+	if c.ListenSocket == nil {
+		c.ListenSocket = api.Listen
+	}
+	return nil
+}

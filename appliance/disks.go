@@ -1,0 +1,58 @@
+package appliance
+
+import (
+	"context"
+
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/system/update"
+	"redhen/images/disk/datadisk"
+	"redhen/images/disk/flash"
+)
+
+// sdCardWriter returns the writer that makes SD cards for other boxes from the running slot. It
+// returns nil if the box does not run from an SD card.
+func (a *Appliance) sdCardWriter() api.SDCardWriter {
+	card, ok := a.cfg.Update.SDCardInstallTarget()
+	if !ok {
+		return nil
+	}
+	running := card.RunningSlot()
+	return flash.CardWriter{RootFS: a.cfg.MachineFS, System: flash.NewRunningSystem(a.cfg.Update.RunningRelease, running, card.BootDir, card.RootDevice(running), a.cfg.Dir)}
+}
+
+// dataDiskManager lets the box store its data on an external disk. The data moves to the disk
+// during the next boot, while redhen is not running.
+type dataDiskManager struct {
+	*datadisk.Manager
+	updater *update.Updater
+}
+
+var _ api.DataDiskManager = (*dataDiskManager)(nil)
+
+// FormatAndAssign implements [api.DataDiskManager]. It refuses while a release is on trial, because
+// the restart might cause that release to be rolled back.
+func (d *dataDiskManager) FormatAndAssign(ctx context.Context, device, confirmation string) (datadisk.CandidateDisk, error) {
+	return d.applyAndRestart(func() (datadisk.CandidateDisk, error) { return d.Manager.FormatAndAssign(ctx, device, confirmation) })
+}
+
+// AdoptDisk implements [web.DiskAdopter].
+func (d *dataDiskManager) AdoptDisk(device string) (datadisk.CandidateDisk, error) {
+	return d.applyAndRestart(func() (datadisk.CandidateDisk, error) { return d.Manager.AdoptDisk(device) })
+}
+
+// applyAndRestart calls apply and requests a restart if it succeeds. It refuses while a release is
+// on trial.
+func (d *dataDiskManager) applyAndRestart(apply func() (datadisk.CandidateDisk, error)) (datadisk.CandidateDisk, error) {
+	trial, err := d.updater.OnTrial()
+	if err != nil {
+		return datadisk.CandidateDisk{}, err
+	}
+	if trial {
+		return datadisk.CandidateDisk{}, &flash.RefusedError{Code: string(datadisk.CodeReleaseOnTrial), Message: "The release that this box runs has yet to prove itself. Nothing was changed. Try it again in some minutes."}
+	}
+	t, err := apply()
+	if err == nil {
+		d.updater.RequestRestart()
+	}
+	return t, err
+}

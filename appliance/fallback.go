@@ -1,0 +1,116 @@
+package appliance
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/http"
+	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"syscall"
+
+	"golang.org/x/sync/errgroup"
+
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/screen"
+	"redhen/appliance/health/degraded"
+	"redhen/appliance/system/firstboot"
+	"redhen/appliance/system/identity"
+	"redhen/images/layout"
+	"redhen/provision/p2p/localname"
+	"redhen/provision/statedir"
+)
+
+// fallbackServer stands in for a box that cannot start. It has no storage, peers or circle. It shows
+// the reason on the frontends, the screen and the status light, and lets a keeper set up Wi-Fi or
+// order a reset.
+type fallbackServer struct {
+	*machine
+	reason atomic.Pointer[degraded.Reason] // never nil
+}
+
+// startFallback starts a fallback server. If the server has no local API socket, command-line clients
+// read the reason for the failure from a separate listener.
+func (s *supervisor) startFallback(ctx context.Context, reason degraded.Reason, locked bool, socket net.Listener) error {
+	f := &fallbackServer{machine: newMachine(s.cfg)}
+	f.reason.Store(&reason)
+	f.record.Set(identity.ReadRecord(s.cfg.Dir))
+	f.socketListener = socket
+	ctx, cancel := context.WithCancel(ctx)
+	var group errgroup.Group // a service that fails does not stop the others
+	s.fallbackServer, s.stopFallback = f, sync.OnceFunc(func() {
+		cancel()
+		if err := group.Wait(); err != nil {
+			f.log.Warn("a service of the fallback server failed", "err", err)
+		}
+		f.closeListeners()
+		s.fallbackServer = nil
+	})
+	if notice, err := api.ListenDegradedReasonSocket(f.cfg.Dir); err == nil {
+		group.Go(func() error { api.ServeDegradedReason(ctx, notice, f.DegradedReason); return nil })
+	} else if !locked && errors.Is(err, syscall.EADDRINUSE) {
+		return statedir.ErrInUse
+	}
+	if err := f.openHTTPListener(); err != nil {
+		return err
+	}
+	f.openFirstBoot(firstboot.Config{CircleChanged: neverChanges}, assumeKeeper)
+	startServices(ctx, ctx, &group, f.services())
+	return s.notifyStarted(f.BoxInfo())
+}
+
+// neverChanges is the change signal of a circle state that is not available.
+func neverChanges() <-chan struct{} { return nil }
+
+// assumeKeeper treats the box as claimed. Without the circle state, nobody can tell that it is not.
+func assumeKeeper() bool { return true }
+
+// services returns the services that let a keeper find the box and repair it.
+func (f *fallbackServer) services() []service {
+	labels := func() []string { return append(slices.Clone(f.record.Get().MDNSLabels), localname.AnyBoxLabel) }
+	list := []service{
+		{name: "Wi-Fi", run: f.wifi.Run},
+		{name: "Wi-Fi settings from USB", run: f.wifi.ImportFromUSB},
+		{name: "screen", run: f.presenter(f.screenState, neverChanges).Run},
+		{name: "mDNS", run: func(ctx context.Context) error { return f.runMDNSResponder(ctx, labels, neverChanges) }},
+		{name: "reset by SD card", run: func(ctx context.Context) error { return f.handleSDCardResetRequest(ctx, f.DegradedReason) }},
+	}
+	if f.httpListener != nil {
+		list = append(list, f.httpService(f.httpListener, f.networkHandler()))
+	}
+	if f.socketListener != nil {
+		local := api.DegradedAPI{BoxInfo: f.BoxInfo, Reset: func() error { return f.archiveAndReset(f.DegradedReason()) }, Logger: f.log}
+		list = append(list, f.httpService(f.socketListener, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			local.Handler(f.DegradedReason()).ServeHTTP(w, r)
+		})))
+	}
+	return list
+}
+
+// networkHandler answers every request from the network with the pages of a degraded box.
+func (f *fallbackServer) networkHandler() http.Handler {
+	explain := f.degradedPages()
+	return f.withCaptivePortal(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { explain(w, r, f.DegradedReason()) }), assumeKeeper)
+}
+
+// DegradedReason returns the reason why the box could not start.
+func (f *fallbackServer) DegradedReason() degraded.Reason { return *f.reason.Load() }
+
+// BoxInfo returns the little that is known about the box.
+func (f *fallbackServer) BoxInfo() api.BoxInfo {
+	return api.BoxInfo{WebAddress: f.Addr(), MaxFormatLevel: layout.FormatLevel, DegradedReason: f.DegradedReason()}
+}
+
+// screenState lists the addresses of the machine's interfaces, because there is no p2p host to ask.
+func (f *fallbackServer) screenState(context.Context) screen.State {
+	state := screen.State{Box: f.BoxInfo(), Translator: f.lastScreenTranslator(), LastKnownName: f.record.Get().Name}
+	all, _ := net.InterfaceAddrs() // on error the screen shows no address
+	for _, addr := range all {
+		if p, err := netip.ParsePrefix(addr.String()); err == nil && p.Addr().IsGlobalUnicast() {
+			state.Addrs = append(state.Addrs, netip.AddrPortFrom(p.Addr(), 0))
+		}
+	}
+	return state
+}

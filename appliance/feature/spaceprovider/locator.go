@@ -1,0 +1,59 @@
+package spaceprovider
+
+import (
+	"slices"
+
+	"redhen/appliance/feature/photos"
+	"redhen/appliance/files/space"
+	"redhen/provision/ident"
+	"redhen/raftnode"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// spaceLocator tells the photo library which boxes hold which spaces.
+type spaceLocator struct {
+	*raftnode.Node
+	box ident.BoxID
+}
+
+// LocalSpaces returns the spaces of which this box has a replica. It omits sites, because their
+// images are not users' photos.
+func (p spaceLocator) LocalSpaces() (held []ident.ShardID, _ error) {
+	err := p.ViewCircleState(func(v circlestate.View) error {
+		for _, sp := range v.Spaces() {
+			if sp.Site == nil && slices.Contains(replicaHolders(v, sp.ID), p.box) {
+				held = append(held, sp.ID)
+			}
+		}
+		return nil
+	})
+	return held, err
+}
+
+// Holders returns the boxes that have a replica of a space, or nil while the circle state is
+// unavailable.
+func (p spaceLocator) Holders(id ident.ShardID) (boxes []ident.BoxID) {
+	_ = p.ViewCircleState(func(v circlestate.View) error {
+		boxes = replicaHolders(v, id)
+		return nil
+	})
+	return boxes
+}
+
+func replicaHolders(v circlestate.View, id ident.ShardID) (boxes []ident.BoxID) {
+	placement, _ := v.Placement(id)
+	for _, r := range placement.Replicas {
+		if !slices.Contains(boxes, r.Box) {
+			boxes = append(boxes, r.Box)
+		}
+	}
+	return boxes
+}
+
+// ReadOnlyView returns a read-only view of a space.
+func (p spaceLocator) ReadOnlyView(id ident.ShardID) *space.FS {
+	return space.New(space.Config{Store: raftSpaceStore{Space: p.Space(id), node: p.Node}, ReadOnly: true})
+}
+
+// Locator returns the component that tells the photo library where the spaces are stored.
+func (s Provider) Locator() photos.SpaceLocator { return spaceLocator{s.raftNode, s.box} }

@@ -1,0 +1,216 @@
+// Package spaceprovider opens the spaces of a circle for the frontends. It looks a space up in the
+// circle state, applies the account's rights and the rules for albums and sites, and connects the
+// resulting [space.FS] to the Raft node.
+package spaceprovider
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/site"
+	"redhen/appliance/files/space"
+	"redhen/appliance/files/trash"
+	"redhen/provision/ident"
+	"redhen/raftnode"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/manifest"
+)
+
+// Provider gives the frontends access to spaces. An account sees its own space and the albums
+// to which it has access.
+type Provider struct {
+	raftNode *raftnode.Node
+	box      ident.BoxID
+	chunks   *chunk.Store
+}
+
+// New returns the provider for the box with the given ID, whose chunks are in the given store.
+func New(node *raftnode.Node, box ident.BoxID, chunks *chunk.Store) Provider {
+	return Provider{node, box, chunks}
+}
+
+// Albums returns the albums and shared folders of the circle.
+func (s Provider) Albums() album.Albums { return album.New(s.raftNode, s.fullAccessConfig) }
+
+// Sites returns the websites of the circle.
+func (s Provider) Sites() site.Sites {
+	return site.New(site.Config{Circle: s.raftNode, Box: s.box, UnrestrictedView: s.fullAccessConfig})
+}
+
+// Trash returns the component that permanently deletes files from the trash of any space.
+func (s Provider) Trash(now func() time.Time) trash.Purger {
+	open := func(sp circlestate.Space) trash.Store {
+		underlying := raftSpaceStore{Space: s.raftNode.Space(sp.ID), node: s.raftNode}
+		if sp.Name == circlestate.AlbumName(sp.ID) {
+			return sharedSpaceTrashStore{album.HideReactions(underlying), underlying}
+		}
+		if sp.Site != nil {
+			return sharedSpaceTrashStore{site.HideStagingFiles(underlying), underlying}
+		}
+		return underlying
+	}
+	return trash.Purger{Circle: s.raftNode, OpenStore: open, Now: now}
+}
+
+// sharedSpaceTrashStore presents the files of an album or a site to the trash. It estimates the
+// reclaimable space from the whole underlying space.
+type sharedSpaceTrashStore struct {
+	space.Store
+	underlying raftSpaceStore
+}
+
+// EstimatePurge returns the contents that purging the nodes would delete, and the number of bytes
+// that this would free.
+func (w sharedSpaceTrashStore) EstimatePurge(ctx context.Context, nodes []catalog.NodeID) ([]manifest.Fingerprint, int64, error) {
+	return w.underlying.EstimatePurge(ctx, nodes)
+}
+
+// SpaceNames returns the name of the space that holds an account's own files. Album spaces have
+// random names, and are listed by [Provider.Albums] instead.
+func (s Provider) SpaceNames(_ context.Context, account ident.AccountID) (names []string, err error) {
+	err = s.raftNode.ViewCircleState(func(v circlestate.View) error {
+		acc, _ := v.Account(account)
+		if sp, ok := v.Space(acc.PersonalSpace); ok {
+			names = append(names, sp.Name)
+		}
+		return nil
+	})
+	return names, err
+}
+
+// Space returns an account's view of the named space. It returns [space.ErrNotFound] if the account
+// has no access to a space of that name.
+func (s Provider) Space(_ context.Context, account ident.AccountID, name string) (*space.FS, error) {
+	return s.openView(spaceByNameForUser(account, name), func(sp circlestate.Space) (ident.AccountID, circlestate.Permission) {
+		return account, sp.PermissionOf(account)
+	})
+}
+
+// As is like Space, but finds the space by its ID. It is for callers that act on behalf of an
+// account, as the guests of a share link do.
+func (s Provider) As(account ident.AccountID, id ident.ShardID) (*space.FS, error) {
+	return s.openView(spaceByID(id), func(sp circlestate.Space) (ident.AccountID, circlestate.Permission) {
+		return account, sp.PermissionOf(account)
+	})
+}
+
+// ReadOnlySpace returns a read-only view of a space that belongs to no account.
+func (s Provider) ReadOnlySpace(id ident.ShardID) (*space.FS, error) {
+	return s.openView(spaceByID(id), func(circlestate.Space) (ident.AccountID, circlestate.Permission) {
+		return "", circlestate.PermissionView
+	})
+}
+
+// spaceLookup finds a space in the circle state.
+type spaceLookup func(circlestate.View) (circlestate.Space, bool)
+
+func spaceByName(name string) spaceLookup {
+	return func(v circlestate.View) (circlestate.Space, bool) { return v.SpaceByName(name) }
+}
+
+func spaceByID(id ident.ShardID) spaceLookup {
+	return func(v circlestate.View) (circlestate.Space, bool) { return v.Space(id) }
+}
+
+// openView returns a view of the space that find selects, for the account and with the right that
+// accessFor returns. It returns [space.ErrNotFound] if the space does not exist or was deleted, or
+// if the account has no right in it.
+func (s Provider) openView(find spaceLookup, accessFor func(circlestate.Space) (ident.AccountID, circlestate.Permission)) (fs *space.FS, err error) {
+	err = s.raftNode.ViewCircleState(func(v circlestate.View) error {
+		sp, ok := find(v)
+		who, right := accessFor(sp)
+		switch {
+		case !ok || right == circlestate.PermissionNone || sp.DeletedAt != 0:
+			return space.ErrNotFound
+		case v.IsAlbum(sp):
+			fs = s.Albums().RestrictedFS(sp, who, right)
+		case sp.Site != nil && right < circlestate.PermissionManage: // visitors reach a site through the site gate
+			return space.ErrNotFound
+		case sp.Site != nil:
+			fs = s.Sites().GuardedView(sp, who)
+		default:
+			cfg := s.fullAccessConfig(sp, who)
+			cfg.ReadOnly = right < circlestate.PermissionManage
+			fs = space.New(cfg)
+		}
+		return nil
+	})
+	return fs, err
+}
+
+// fullAccessConfig returns the configuration of a view of everything in a space, with full rights.
+func (s Provider) fullAccessConfig(sp circlestate.Space, who ident.AccountID) space.Config {
+	files := s.raftNode.Space(sp.ID)
+	st := localContentStore{raftSpaceStore{files, s.raftNode, who}, s}
+	return space.Config{Store: st, CheckFreeSpace: st.checkFreeSpace, Account: who, RootFolderTime: time.UnixMilli(sp.CreatedAt), Usage: s.usageFunc(files)}
+}
+
+// usageFunc returns a function that reports the used and available bytes of a space.
+func (s Provider) usageFunc(files *raftnode.Space) func(context.Context) (space.Usage, error) {
+	return func(ctx context.Context) (space.Usage, error) {
+		stats, err := files.Stats(ctx)
+		if err != nil {
+			return space.Usage{}, TranslateNodeError(err)
+		}
+		return space.Usage{Used: stats.Bytes, Available: files.FreeBytes(ctx), IsMeasured: true}, nil
+	}
+}
+
+// AllSpaces returns all spaces of the circle, sorted by name.
+func (s Provider) AllSpaces() (list []circlestate.Space, err error) {
+	err = s.raftNode.ViewCircleState(func(v circlestate.View) error {
+		list = v.Spaces()
+		return nil
+	})
+	slices.SortFunc(list, func(a, b circlestate.Space) int { return strings.Compare(a.Name, b.Name) })
+	return list, err
+}
+
+// OwnerView returns the owner's view of the named space.
+func (s Provider) OwnerView(name string) (*space.FS, error) {
+	return s.openView(spaceByName(name), func(sp circlestate.Space) (ident.AccountID, circlestate.Permission) {
+		return sp.Owner, circlestate.PermissionManage
+	})
+}
+
+// localContentStore is a [raftSpaceStore] that also knows which file contents are stored on this
+// box.
+type localContentStore struct {
+	raftSpaceStore
+	provider Provider
+}
+
+var _ space.LocalContentChecker = localContentStore{}
+
+// HasContentLocally reports whether this box has a replica of the space and every chunk of c.
+// Without a replica, the chunks on this box may be garbage that is about to be collected.
+func (s localContentStore) HasContentLocally(ctx context.Context, c manifest.Content) bool {
+	if !slices.Contains(spaceLocator{Node: s.provider.raftNode}.Holders(s.Shard()), s.provider.box) {
+		return false
+	}
+	getLocal := func(_ context.Context, h chunk.Hash) ([]byte, error) { return s.provider.chunks.Get(h) }
+	for h, err := range manifest.Walk(ctx, c, getLocal) {
+		if err != nil || !s.provider.chunks.Has(h) {
+			return false
+		}
+	}
+	return true
+}
+
+// spaceByNameForUser is like spaceByName, but also resolves the user's login name from before a
+// circle merge to the user's own space. The user's clients may still use that name.
+func spaceByNameForUser(who ident.AccountID, name string) spaceLookup {
+	return func(v circlestate.View) (circlestate.Space, bool) {
+		sp, ok := v.SpaceByName(name)
+		if sp.PermissionOf(who) == circlestate.PermissionNone && v.HadLoginName(who, name) {
+			acc, _ := v.Account(who)
+			return v.Space(acc.PersonalSpace)
+		}
+		return sp, ok
+	}
+}

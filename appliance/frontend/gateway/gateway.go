@@ -1,0 +1,241 @@
+// Package gateway makes a box reachable from the internet under the circle's public name. It
+// combines the DNS records, the certificates and the TLS proxy of the packages below
+// appliance/public, decides which box serves a host name, and keeps passwords off plain HTTP.
+package gateway
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"redhen/appliance/account/vault"
+	"redhen/appliance/circle"
+	"redhen/appliance/feature/site"
+	"redhen/appliance/feature/site/hostnames"
+	"redhen/appliance/frontend/sitehost/shaper"
+	"redhen/appliance/public/certs"
+	"redhen/appliance/public/domain"
+	"redhen/appliance/public/ingress"
+	"redhen/provision/atomicfile"
+	"redhen/provision/ident"
+	"redhen/provision/p2p"
+	"redhen/provision/p2p/relayauth"
+	"redhen/provision/statedir"
+	"redhen/raftnode"
+)
+
+// Config configures a [Gateway]. All fields but HTTPSAddr, HTTPSOptional and CertCheckInterval are
+// required.
+type Config struct {
+	Key ident.Key
+	Box ident.BoxID // differs from the ID of Key on a box that has lost its key
+	Dir string      // state directory
+
+	HTTPSAddr         string        // "host:port" of the public listener; "" disables it
+	HTTPSOptional     bool          // continue without a public listener if HTTPSAddr is not available
+	CertCheckInterval time.Duration // time between certificate checks; 0 means 10 minutes
+
+	Node   *raftnode.Node
+	Host   *p2p.Host
+	Circle *circle.Circle
+	Sites  site.Sites
+
+	UploadLimit  func() int64     // bytes per second that the keeper allows; 0 means unlimited
+	OnPublicName func(isSet bool) // told regularly whether the circle has a public name
+	Logger       *slog.Logger
+}
+
+// Gateway makes one box reachable under the circle's public name.
+type Gateway struct {
+	Vault     *vault.Vault // the circle's shared secrets, such as certificates and the DNS token
+	Domain    *domain.Manager
+	Certs     *certs.Manager
+	SiteHosts *hostnames.Manager
+	Shaper    *shaper.Shaper // limits the bandwidth for visitors of share links and sites
+
+	cfg           Config
+	localListener *ingress.Listener // accepts the visitor connections that this box serves
+	proxy         *ingress.Proxy    // routes visitors to a box; nil if this box has no public listener
+	httpsListener net.Listener      // the listener of proxy
+	floodLimiter  connectionFloodReportLimiter
+}
+
+// ErrListen means that the HTTPS listener for visitors could not be opened.
+var ErrListen = errors.New("open the public door")
+
+// Open opens the public HTTPS listener and the components behind it.
+func Open(cfg Config) (*Gateway, error) {
+	g := &Gateway{cfg: cfg}
+	if err := g.open(); err != nil {
+		g.Close()
+		return nil, err
+	}
+	return g, nil
+}
+
+func (g *Gateway) open() (err error) {
+	if g.Vault, err = vault.New(vault.Config{Key: g.cfg.Key, RaftNode: g.cfg.Node, Logger: g.cfg.Logger}); err != nil {
+		return err
+	}
+	if g.Certs, err = certs.New(certs.Config{Vault: g.Vault, RenewCheckInterval: g.cfg.CertCheckInterval, Logger: g.cfg.Logger}); err != nil {
+		return err
+	}
+	g.Domain, err = domain.New(domain.Config{
+		Self: g.cfg.Key.BoxID(), Vault: g.Vault, Roster: g.cfg.Circle.LatestRoster, IsLeader: g.isCircleLeader, PeerLinks: g.cfg.Host.Links,
+		BoxAddrs: g.cfg.Host.AddrsOf, OpenStream: g.cfg.Host.Open, ProbeListener: ingress.Probe, Relays: g.cfg.Host.ActiveRentedRelays, Logger: g.cfg.Logger,
+		SignupFile: filepath.Join(g.cfg.Dir, statedir.RequestedDomainFile), SitesEnabled: g.supportsSites, IsSiteName: func(name string) bool { return g.SiteHosts.WasNameUsed(name) }, IsVisitorTrafficUsedUp: g.isTrafficExhausted,
+	})
+	if err != nil {
+		return err
+	}
+	g.SiteHosts = g.newSiteHostnames()
+	g.Shaper = shaper.New(shaper.Config{
+		UploadLimit: g.cfg.UploadLimit, RoundTripTimes: g.remoteHouseRTTs, RequestFreshRoundTripTimes: g.cfg.Host.ForceHeartbeats, UsageFile: filepath.Join(g.cfg.Dir, statedir.VisitorTrafficFile), Logger: g.cfg.Logger,
+	})
+	g.localListener = ingress.NewListener(g.servesPublicName)
+	g.localListener.AcceptsOnlyFromLocalProxy, g.localListener.OnBytesSent = g.declinesSite, g.Shaper.RecordSentBytes
+	g.cfg.Host.SetVisitorHostnames(g.relayedHostNames)
+	g.cfg.Host.Handle(ingress.ForwardProtocol, p2p.AllowRentedRelays, g.localListener.HandleStream)
+	g.cfg.Host.Handle(ingress.ConnectionFloodProtocol, p2p.AllowRentedRelays, g.HandleRelayFloodReport)
+	g.cfg.Host.Handle(domain.ProbeProtocol, p2p.AllowMembers, g.Domain.HandleProbeRequest)
+	if g.cfg.HTTPSAddr == "" {
+		return nil
+	}
+	g.httpsListener, err = net.Listen("tcp", g.cfg.HTTPSAddr)
+	switch {
+	case err != nil && g.cfg.HTTPSOptional:
+		g.cfg.Logger.Info("no door for visitors", "err", err)
+		return nil
+	case err != nil:
+		return fmt.Errorf("%w: %w", ErrListen, err)
+	}
+	g.proxy, err = ingress.NewProxy(ingress.Config{
+		BoxKey: g.cfg.Key, Route: g.routePublicName, OpenStream: g.cfg.Host.Open, LocalListener: g.localListener, Throttle: g.meterForwardedBytes, OnConnectionFlood: g.logLocalConnectionFlood, Logger: g.cfg.Logger,
+	})
+	return err
+}
+
+// isCircleLeader reports whether this box leads the shard of the circle state, and whether that
+// shard has a leader at all.
+func (g *Gateway) isCircleLeader(ctx context.Context) (isLeader, hasLeader bool) {
+	leader := g.CircleLeader(ctx)
+	return leader == g.cfg.Box, leader != ""
+}
+
+// servesPublicName reports whether this box currently serves a public name. The acme flag marks a
+// connection for an ACME challenge.
+func (g *Gateway) servesPublicName(name string, acme bool) bool {
+	if _, known := g.Domain.BoxesForHost(name); !known {
+		return g.servesSiteName(name, acme)
+	}
+	return acme || isServingVisitors(g.cfg.Dir) && g.Certs.HasValidCert(name)
+}
+
+// relayedHostNames returns the host names for which relays may forward visitors to this box.
+func (g *Gateway) relayedHostNames() []string {
+	if !isServingVisitors(g.cfg.Dir) {
+		return nil
+	}
+	names := append(g.Domain.HostNames(), g.SiteHosts.ServedHosts()...)
+	return names[:min(len(names), relayauth.MaxHostnames)]
+}
+
+// routePublicName returns the boxes that serve a host name, in order of preference: the boxes of
+// the house that the name refers to, then this box, then the others, nearest first.
+func (g *Gateway) routePublicName(name string) ingress.Route {
+	reachable := g.boxesByProximity()
+	first, known := g.Domain.BoxesForHost(name)
+	if !known {
+		return g.routeSiteName(name, reachable)
+	}
+	house := slices.DeleteFunc(slices.Clone(first), func(b ident.BoxID) bool { return !slices.Contains(reachable, b) })
+	others := slices.DeleteFunc(reachable, func(b ident.BoxID) bool { return slices.Contains(house, b) })
+	return ingress.Route{IsKnownHost: true, Boxes: append(house, others...), NumPreferredBoxes: len(house)}
+}
+
+// boxesByProximity returns this box followed by the reachable boxes, nearest first.
+func (g *Gateway) boxesByProximity() []ident.BoxID {
+	links := g.cfg.Host.Links()
+	slices.SortStableFunc(links, func(x, y p2p.Link) int {
+		return cmp.Or(cmp.Compare(y.State, x.State), cmp.Compare(x.RTT, y.RTT))
+	})
+	boxes := []ident.BoxID{g.cfg.Key.BoxID()}
+	for _, l := range links {
+		if l.State != p2p.LinkDown {
+			boxes = append(boxes, l.Box)
+		}
+	}
+	return boxes
+}
+
+// Run maintains the public name and serves visitors until ctx is done.
+func (g *Gateway) Run(ctx context.Context) error {
+	defer g.Certs.Close()
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error { return g.Vault.Run(ctx) })
+	group.Go(func() error { return g.Domain.Run(ctx) })
+	group.Go(func() error { return g.Certs.Run(ctx) })
+	group.Go(func() error { return g.SiteHosts.Run(ctx) })
+	group.Go(func() error { return g.Shaper.Run(ctx) })
+	group.Go(func() error { return g.maintainPublicName(ctx) })
+	if g.proxy != nil {
+		group.Go(func() error { return g.proxy.Serve(ctx, g.httpsListener) })
+	}
+	return group.Wait()
+}
+
+// isServingVisitors reports whether this box serves visitors of the public name, as stored by
+// [Gateway.SetServeVisitors].
+func isServingVisitors(dir string) bool {
+	return atomicfile.ReadSwitch(filepath.Join(dir, statedir.ServeVisitorsSwitchFile))
+}
+
+// SetServeVisitors sets whether this box serves visitors of the public name. When the setting is
+// off, the box only forwards visitors to other houses.
+func (g *Gateway) SetServeVisitors(on bool) error {
+	return atomicfile.WriteSwitch(filepath.Join(g.cfg.Dir, statedir.ServeVisitorsSwitchFile), on)
+}
+
+var _ vault.RaftNode = (*raftnode.Node)(nil)
+
+// CircleLeader returns the box that leads the shard of the circle state, or "" if there is no
+// leader.
+func (g *Gateway) CircleLeader(ctx context.Context) ident.BoxID {
+	st, _ := g.cfg.Node.Status(ctx) // if the node does not respond, no leader is known
+	for _, s := range st.Shards {
+		if s.Shard == ident.CircleShard && !s.Partitioned {
+			return s.Leader
+		}
+	}
+	return ""
+}
+
+// TLSListener returns a listener for the visitor connections that this box serves itself, whether
+// they arrived here or were forwarded by another box or a relay.
+func (g *Gateway) TLSListener() net.Listener {
+	return tls.NewListener(g.localListener, g.Certs.TLSConfig())
+}
+
+// Close releases the public port. It may be called after Run has returned, or without Run.
+func (g *Gateway) Close() {
+	if g.httpsListener != nil {
+		g.httpsListener.Close() // already closed if it was serving
+	}
+}
+
+// Addr returns the address of the public listener, or "" if the box has none.
+func (g *Gateway) Addr() string {
+	if g.httpsListener == nil {
+		return ""
+	}
+	return g.httpsListener.Addr().String()
+}

@@ -1,0 +1,168 @@
+package gateway
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"strconv"
+	"time"
+
+	"redhen/appliance/account/vault"
+	"redhen/appliance/circle"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/status"
+	"redhen/appliance/public/certs"
+	"redhen/appliance/public/domain"
+)
+
+// maintainPublicName requests certificates for the configured public name, and rotates the secrets
+// that a stolen box knows. It also publishes whether this box has used up its traffic allowance. It
+// runs until ctx is done.
+func (g *Gateway) maintainPublicName(ctx context.Context) error {
+	for {
+		changed := g.cfg.Node.CircleChanged()
+		if err := g.requestCertificates(ctx); err != nil {
+			g.cfg.Logger.Warn("certificates", "err", err)
+		}
+		if err := g.rotateSecretsAfterTheft(ctx); err != nil && ctx.Err() == nil {
+			g.cfg.Logger.Warn("secrets that a box outside knows are not changed yet", "err", err)
+		}
+		if err := g.publishTrafficExhausted(ctx); err != nil && ctx.Err() == nil {
+			g.cfg.Logger.Warn("the circle is not told whether this house rests", "err", err)
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-changed:
+		case <-time.After(time.Minute):
+		}
+	}
+}
+
+func (g *Gateway) requestCertificates(ctx context.Context) error {
+	s, ok, err := g.Domain.Settings()
+	if err == nil {
+		g.cfg.OnPublicName(ok)
+	}
+	switch {
+	case errors.Is(err, vault.ErrSecretNotReceived):
+		return nil // the key to the vault will come from another box
+	case err != nil:
+		return err
+	case !ok:
+		return g.Certs.SetOrder(ctx, certs.Order{})
+	}
+	settingsJSON, err := json.Marshal(s)
+	if err != nil {
+		return err
+	}
+	return g.Certs.SetOrder(ctx, certs.Order{
+		Domain: s.Domain, DNSProvider: domain.NewProvider(s).ChallengeProvider(), DirectoryURL: s.ACMEDirectoryURL, RootCAs: s.RootCAs,
+		Email: s.Email, Resolvers: s.Resolvers, SettingsFingerprint: string(settingsJSON),
+	})
+}
+
+// lastSecretRotationVaultKey names the vault entry that stores the roster revision of the last theft after
+// which the secrets were rotated.
+const lastSecretRotationVaultKey = "domain/rotated"
+
+// rotateSecretsAfterTheft rotates the circle's secret and the keys of its certificates once after a
+// box was stolen or has split from the circle. Only the leader does this. Only a user can change
+// the DNS provider's token, so the status report asks for that.
+func (g *Gateway) rotateSecretsAfterTheft(ctx context.Context) error {
+	theftRev := g.cfg.Circle.Roster().LastLockoutRev() // a roster revision, so no clock is involved
+	if theftRev == 0 {
+		return nil
+	}
+	if isLeader, hasLeader := g.isCircleLeader(ctx); !isLeader || !hasLeader {
+		return nil
+	}
+	if done, err := g.secretsRotatedSince(theftRev); done || err != nil {
+		return err
+	}
+	g.cfg.Logger.Info("secrets that a stolen box knows are changed")
+	if err := errors.Join(g.Vault.Rotate(ctx), g.Certs.RotateKeys(ctx)); err != nil {
+		return err
+	}
+	return g.Vault.Put(ctx, lastSecretRotationVaultKey, strconv.AppendUint(nil, theftRev, 10))
+}
+
+// secretsRotatedSince reports whether the secrets were rotated at or after the given roster
+// revision.
+func (g *Gateway) secretsRotatedSince(rev uint64) (bool, error) {
+	raw, err := g.Vault.Get(lastSecretRotationVaultKey)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return false, err
+	}
+	done, err := strconv.ParseUint(string(raw), 10, 64)
+	return err == nil && done >= rev, nil
+}
+
+// IsSecretRotationDue reports whether a rotation by rotateSecretsAfterTheft is due and is not known to
+// have happened.
+func (g *Gateway) IsSecretRotationDue() bool {
+	theftRev := g.cfg.Circle.Roster().LastLockoutRev()
+	if theftRev == 0 {
+		return false
+	}
+	done, _ := g.secretsRotatedSince(theftRev) // on a read error the rotation counts as not done
+	return !done
+}
+
+// PublicNameStatus describes the public name for the status monitor. It returns nil if there is no
+// public name.
+func (g *Gateway) PublicNameStatus() *status.PublicName {
+	s, ok, err := g.Domain.Settings()
+	if err != nil || !ok {
+		return nil
+	}
+	n := &status.PublicName{Domain: s.Domain, Provider: s.ProviderName(), ConfiguredAt: time.UnixMilli(s.CredentialsSetAt)}
+	if r := g.Domain.LatestReport(); r.ProblemSince != 0 {
+		n.Problem, n.ProblemSince = string(r.Problem), time.UnixMilli(r.ProblemSince)
+	}
+	cert := g.Certs.Status(s.Domain)
+	n.CertExpiry, n.RenewalOverdue = cert.ExpiresAt, cert.RenewalOverdue
+	return n
+}
+
+// PublicName returns the settings and the state of the public name, without any secrets.
+func (g *Gateway) PublicName() (n api.DomainStatus, err error) {
+	s, ok, err := g.Domain.Settings()
+	if err != nil || !ok {
+		return n, err
+	}
+	n = api.DomainStatus{
+		Domain: s.Domain, DNSProvider: s.Provider, DNSZone: s.Zone, DNSServer: s.NameServer, TSIGKeyName: s.TSIGKeyName, ACMEContactEmail: s.Email, CertAuthority: s.ACMEDirectoryURL,
+		HostNames: g.Domain.PrimaryHostNames(), ServesVisitors: isServingVisitors(g.cfg.Dir), HasPublicListener: g.proxy != nil,
+		ProblemCode: string(g.Domain.LatestReport().Problem),
+	}
+	cert := g.Certs.Status(s.Domain)
+	n.CertExpiry = cert.ExpiresAt
+	if cert.LastErr != nil {
+		n.CertError = cert.LastErr.Error()
+	}
+	return n, nil
+}
+
+// SetPublicName sets the circle's public name and has the DNS provider point it to the circle.
+func (g *Gateway) SetPublicName(ctx context.Context, s domain.Settings) error {
+	if !g.cfg.Circle.IsClaimed() {
+		return circle.ErrNoCircle
+	}
+	return g.Domain.SetSettings(ctx, s)
+}
+
+// RemovePublicName removes the circle's public name.
+func (g *Gateway) RemovePublicName(ctx context.Context) error {
+	return g.Domain.ClearSettings(ctx)
+}
+
+// PublicURL returns the URL at which the web UI is reachable from the internet. It returns "" if
+// the circle has no public name or this box has no certificate for the name.
+func (g *Gateway) PublicURL() string {
+	if names := g.Domain.HostNames(); len(names) > 0 && g.Certs.HasValidCert(names[0]) {
+		return "https://" + names[0]
+	}
+	return ""
+}

@@ -1,0 +1,80 @@
+// Package backend connects the Nextcloud frontend to a running box. It authenticates users, and gives
+// the frontend their files, their albums and the read tokens that protect sync clients.
+package backend
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"redhen/appliance/account"
+	"redhen/appliance/feature/spaceprovider"
+	"redhen/appliance/frontend/nextcloud"
+	"redhen/appliance/frontend/page"
+	"redhen/provision/ident"
+	"redhen/raftnode"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// Authenticator authenticates the users of the Nextcloud frontend by password.
+type Authenticator struct {
+	Accounts *account.Authenticator
+	Node     *raftnode.Node
+	Spaces   spaceprovider.Provider
+	// RestoreToken identifies the last restore of a box from a backup. It returns "" if there was none.
+	RestoreToken func(context.Context) string
+}
+
+// Authenticate returns the user to whom the name and password belong. An app discards a password
+// that the server rejects as wrong. A partitioned box may not have received a new app password yet,
+// so it reports the partition instead.
+func (u Authenticator) Authenticate(ctx context.Context, name, password string) (nextcloud.User, error) {
+	id, err := u.Accounts.CheckPassword(ctx, name, password)
+	if errors.Is(err, account.ErrWrongCredentials) && account.IsAppPassword(password) && u.Node.Partitioned() {
+		err = raftnode.ErrPartitioned
+	}
+	if err != nil {
+		return nextcloud.User{}, err
+	}
+	var acc circlestate.Account
+	var formerLogin string
+	if err := u.Node.ViewCircleState(func(v circlestate.View) error {
+		if acc, _ = v.Account(id); v.HadLoginName(id, account.NormalizeLoginName(name)) {
+			formerLogin = account.NormalizeLoginName(name)
+		}
+		return v.Err()
+	}); err != nil {
+		return nextcloud.User{}, err
+	}
+	files, err := u.Spaces.Space(ctx, id, acc.LoginName)
+	return nextcloud.User{
+		ID: id, Login: acc.LoginName, FormerLogin: formerLogin, FullName: page.FullName(acc), Space: acc.PersonalSpace, Files: files, ReadState: readTokenAdapter{u.Node.Space(acc.PersonalSpace)},
+		Albums:              userAlbums{u.Node, u.Spaces, id},
+		DataLossFingerprint: func() string { return u.historyFingerprint(ctx, id) },
+	}, err
+}
+
+// historyFingerprint returns a string that identifies the eras of a user's files and albums, and
+// the last restore from a backup. An era begins when a space continues without most of its voters,
+// and so perhaps without their last writes.
+func (u Authenticator) historyFingerprint(ctx context.Context, who ident.AccountID) (text string) {
+	var resets, eras uint64
+	_ = u.Node.ViewCircleState(func(v circlestate.View) error { // without the circle state no directory listing is served
+		for _, s := range v.SpacesOf(who) {
+			if p, _ := v.Placement(s.ID); s.Site == nil { // apps do not see sites
+				resets, eras = resets+p.LastResetEra, eras+uint64(p.EraFirstReplica)
+			}
+		}
+		return nil
+	})
+	if resets != 0 {
+		text += fmt.Sprint("-anew", resets)
+	}
+	if eras != 0 {
+		text += fmt.Sprintf("-era%x", eras)
+	}
+	if token := u.RestoreToken(ctx); token != "" {
+		text += "-restored" + token
+	}
+	return text
+}

@@ -1,0 +1,184 @@
+package appliance
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/netip"
+	"path/filepath"
+	"time"
+
+	"redhen/appliance/account"
+	"redhen/appliance/files/budget"
+	"redhen/appliance/frontend/drain"
+	"redhen/appliance/frontend/web/admin/wifiui"
+	"redhen/appliance/public/ingress"
+	"redhen/appliance/system/firstboot"
+	"redhen/appliance/system/identity"
+	"redhen/appliance/system/wifisetup"
+	"redhen/images/layout"
+	"redhen/provision/seed"
+	"redhen/provision/statedir"
+)
+
+// machine holds the parts of a box that work without its storage, its key and its circle: the
+// listeners, the settings from the SD card and the Wi-Fi. [Appliance] and [fallbackServer] are built
+// on it.
+type machine struct {
+	cfg                Config
+	log                *slog.Logger
+	socketListener     net.Listener          // serves the local API to clients on this machine
+	httpListener       net.Listener          // serves users; nil if HTTP is disabled
+	firstBoot          *firstboot.Setup      // applies the settings on the SD card
+	wifi               *wifisetup.Controller // nil if the box does not manage Wi-Fi
+	record             identity.RecordFile   // the names of the box, as last saved
+	hasDisplay         bool                  // a display is known to be connected to the screen output
+	memoryBudget       *budget.Budget        // shared by all requests
+	factoryResetSignal chan struct{}         // receives a value when a reset is ordered; has capacity 1
+}
+
+func newMachine(cfg Config) *machine {
+	return &machine{cfg: cfg, log: cfg.Logger, factoryResetSignal: make(chan struct{}, 1), memoryBudget: budget.New()}
+}
+
+// openFirstBoot completes cfg and loads the settings from the SD card. It also creates the Wi-Fi
+// controller if the box manages Wi-Fi.
+func (m *machine) openFirstBoot(cfg firstboot.Config, mayHaveKeeper func() bool) {
+	cfg.ImportedSettingsStore = seed.FileStore(filepath.Join(m.cfg.Dir, statedir.SeedConfigFile))
+	cfg.BootFaults, cfg.Logger = m.bootFaults(), m.log
+	if m.cfg.BootDir != "" {
+		cfg.BootPartition = seed.DirVolume(m.cfg.BootDir)
+	}
+	m.firstBoot = firstboot.Open(cfg)
+	if m.cfg.Wifi != nil {
+		m.wifi = wifisetup.New(wifisetup.Config{
+			Hardware: *m.cfg.Wifi, MachineFS: m.cfg.MachineFS, FirstBoot: m.firstBoot,
+			MayHaveKeeper: mayHaveKeeper, CodelessClaimWindow: m.codelessClaimWindow, Logger: m.log,
+		})
+	}
+}
+
+// bootFaults returns the faults that the system detected while booting.
+func (m *machine) bootFaults() []layout.BootFault {
+	found, err := layout.ReadFaults(m.cfg.MachineFS)
+	if err != nil {
+		m.log.Warn("what the start found is not known", "err", err)
+	}
+	return found
+}
+
+// localTime returns the current time in the time zone that the SD card's settings name. Use it only
+// for dates. A time that is converted to a zone has no monotonic reading, so differences between
+// such times jump when the clock is set.
+func (m *machine) localTime() time.Time {
+	if zone, err := time.LoadLocation(m.firstBoot.ImportedSettings().TimeZone); err == nil && m.firstBoot.ImportedSettings().TimeZone != "" {
+		return time.Now().In(zone)
+	}
+	return time.Now()
+}
+
+// Addr returns the address of the web UI, or "" if HTTP is disabled.
+func (m *machine) Addr() string {
+	if m.httpListener == nil {
+		return ""
+	}
+	return m.httpListener.Addr().String()
+}
+
+// openHTTPListener opens the listener of the web UI, unless HTTP is disabled.
+func (m *machine) openHTTPListener() (err error) {
+	if m.cfg.HTTPAddr == "" {
+		return nil
+	}
+	if m.httpListener, err = m.cfg.ListenHTTP("tcp", m.cfg.HTTPAddr); err != nil {
+		return permanentError{fmt.Errorf("open the pages: %w", err)}
+	}
+	return nil
+}
+
+// codelessClaimWindow returns how long after startup an unclaimed box can be claimed without its
+// claim code.
+//
+// The code stops a neighbour from claiming the box before its intended keeper does. The box
+// therefore requires the code whenever the keeper is known to have it, on paper or on a display.
+// The box must not require a code that appears only on a screen that nobody can see, because
+// someone with just a box, a router and a phone could then never claim it. A screen therefore
+// counts only if a display is known to be connected (see [panel.IsDisplayConnected]). Where that
+// cannot be determined, the window applies, and it reopens each time the box is plugged in.
+func (m *machine) codelessClaimWindow() time.Duration {
+	if m.firstBoot.IsGift() || m.hasDisplay {
+		return 0
+	}
+	return codelessClaimDuration
+}
+
+// serveListener serves h on l until ctx is done, and then shuts the server down gracefully.
+func (m *machine) serveListener(ctx context.Context, l net.Listener, h http.Handler) error {
+	return m.serveWithHeaderLimit(ctx, l, h, maxHeaderBytes)
+}
+
+// serveWithHeaderLimit is like serveListener, but limits the request headers to the given number of
+// bytes.
+func (m *machine) serveWithHeaderLimit(ctx context.Context, l net.Listener, h http.Handler, headerLimit int) error {
+	requestCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel() // cancels requests that outlast shutdownGracePeriod
+	srv := &http.Server{
+		Handler:           drain.Handler(m.memoryBudget.Handler(h)),
+		ReadHeaderTimeout: readHeaderTimeout,
+		IdleTimeout:       httpIdleTimeout,
+		MaxHeaderBytes:    headerLimit,
+		BaseContext:       func(net.Listener) context.Context { return requestCtx },
+		ConnContext:       withRemoteAddr,
+		ErrorLog:          slog.NewLogLogger(m.log.Handler(), slog.LevelDebug),
+	}
+	failed := make(chan error, 1)
+	go func() { failed <- srv.Serve(l) }() // returns after Shutdown or Close
+	select {
+	case err := <-failed:
+		return fmt.Errorf("serve %s: %w", l.Addr(), err)
+	case <-ctx.Done():
+	}
+	shutdownCtx, cancelShutdown := context.WithTimeout(requestCtx, shutdownGracePeriod)
+	defer cancelShutdown()
+	if err := srv.Shutdown(shutdownCtx); err != nil {
+		cancel()
+		srv.Close() // its only error is that the listener is already closed
+	}
+	if err := <-failed; !errors.Is(err, http.ErrServerClosed) {
+		return fmt.Errorf("serve %s: %w", l.Addr(), err)
+	}
+	return nil
+}
+
+// withRemoteAddr records in the context where a connection comes from, for throttling password
+// guesses.
+func withRemoteAddr(ctx context.Context, c net.Conn) context.Context {
+	if ingress.IsForwarded(c) {
+		ctx = account.WithForwarded(ctx)
+	}
+	if from, err := netip.ParseAddrPort(c.RemoteAddr().String()); err == nil {
+		return account.WithSourceAddr(ctx, from.Addr().Unmap())
+	}
+	return ctx
+}
+
+// withCaptivePortal puts the captive portal of the setup hotspot in front of next, if the box manages
+// Wi-Fi.
+func (m *machine) withCaptivePortal(next http.Handler, mayHaveKeeper func() bool) http.Handler {
+	if m.wifi == nil {
+		return next
+	}
+	return wifiui.CaptivePortal(next, m.wifi.IsHotspotRequest, mayHaveKeeper)
+}
+
+// closeListeners releases the ports of the web UI and the local API.
+func (m *machine) closeListeners() {
+	for _, l := range []net.Listener{m.socketListener, m.httpListener} {
+		if l != nil {
+			l.Close() // already closed if it was serving
+		}
+	}
+}

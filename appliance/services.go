@@ -1,0 +1,141 @@
+package appliance
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/gateway"
+	"redhen/appliance/frontend/web/updateonly"
+)
+
+// service is a long-running part of a box. An error from run stops the box.
+type service struct {
+	name  string // prefixes the error
+	run   func(context.Context) error
+	modes runMode // the modes in which the service runs, besides normal operation
+
+	// outlivesRequests keeps the service running during shutdown until the frontends have finished
+	// the requests in progress, which may need it.
+	outlivesRequests bool
+}
+
+// runMode is a set of the restricted modes in which a box can run.
+type runMode int
+
+const (
+	// modeKeyless is the mode of a box that has lost its key. The box does not connect to its peers,
+	// and only serves its files for reading.
+	modeKeyless runMode = 1 << iota
+	// modeUpdateOnly is the mode of a box whose release is too old for its circle. The Raft node does
+	// not run, because it would misread the stored data.
+	modeUpdateOnly
+)
+
+// services lists the services of a box, apart from its frontends.
+func (a *Appliance) services() []service {
+	const always = modeKeyless | modeUpdateOnly
+	list := []service{
+		{name: "Raft node", run: a.node.Run, modes: modeKeyless, outlivesRequests: true},
+		{name: "peer list", run: a.circle.SyncHostMembers, modes: modeUpdateOnly, outlivesRequests: true},
+		{name: "first boot", run: a.runFirstBoot, outlivesRequests: true},
+		{name: "Wi-Fi", run: a.wifi.Run, modes: always, outlivesRequests: true},
+		{name: "Wi-Fi settings from USB", run: a.wifi.ImportFromUSB, modes: modeKeyless, outlivesRequests: true},
+		{name: "session revocation", run: a.revocations.Run, outlivesRequests: true},
+		{name: "handover", run: a.handover.Run, outlivesRequests: true},
+		{name: "rejoin", run: a.rejoiner.Run, outlivesRequests: true},
+		{name: "roster sync", run: a.staleRosterSyncer.Run, outlivesRequests: true},
+		{name: "format level", run: a.releases.WatchFormatLevel, outlivesRequests: true},
+		{name: "retirement", run: a.circle.ResumeRetire},
+		{name: "invitations", run: a.circle.Inviter().Run},
+		{name: "circle split", run: a.splitManager.Run},
+		{name: "circle merge", run: a.mergeCoordinator.Run},
+		{name: "restore detection", run: a.restoreDetector.Run},
+		{name: "status", run: a.statusMonitor.Run},
+		{name: "alerts", run: a.alerter.Run},
+		{name: "photos", run: a.frontendServices.photos.Run},
+		{name: "public name", run: a.gateway.Run},
+		{name: "update", run: a.releases.Run, modes: modeUpdateOnly},
+		{name: "updates from peers", run: a.releases.FetchFromPeers, modes: modeUpdateOnly},
+		{name: "identity record", run: a.maintainIdentityRecord},
+		{name: "key repair report", run: a.reportKeyRepair},
+		{name: "hang report", run: a.reportPreviousHang},
+		{name: "screen", run: a.presenter(a.screenState, a.node.CircleChanged).Run, modes: always},
+		{name: "reset", run: a.waitForReset, modes: modeKeyless},
+		{name: "reset by SD card", modes: modeKeyless, run: func(ctx context.Context) error {
+			return a.handleSDCardResetRequest(ctx, a.DegradedReason)
+		}},
+		{name: "mDNS", modes: always, run: func(ctx context.Context) error {
+			return a.runMDNSResponder(ctx, a.advertisedMDNSLabels, a.node.CircleChanged)
+		}},
+	}
+	if a.cfg.Clock != nil {
+		list = append(list, service{name: "clock", run: func(ctx context.Context) error { return a.cfg.Clock.Run(ctx, a.node, a.circle.IsClaimed, a.log) }})
+	}
+	return list
+}
+
+// servicesIn returns the services that run in a restricted mode.
+func (a *Appliance) servicesIn(mode runMode) []service {
+	return slices.DeleteFunc(a.services(), func(s service) bool { return s.modes&mode == 0 })
+}
+
+// Run runs the box until ctx is done. It then closes the frontends, transfers leadership to other
+// houses, and shuts everything down safely. If the box stops on its own, Run returns the reason.
+func (a *Appliance) Run(ctx context.Context) error {
+	defer a.close()
+	group, ctx := errgroup.WithContext(ctx)
+	requestsCtx, requestsDone := context.WithCancel(context.WithoutCancel(ctx))
+	defer requestsDone()
+	frontends := service{name: "frontends", run: func(ctx context.Context) error {
+		defer requestsDone()
+		return a.serveFrontends(ctx)
+	}}
+	switch {
+	case a.releases.IsTooOld:
+		startServices(ctx, ctx, group, append(a.servicesIn(modeUpdateOnly), a.updateOnlyFrontends()...))
+	case a.self.IsKeyless:
+		startServices(ctx, requestsCtx, group, append(a.servicesIn(modeKeyless), frontends, service{name: "key file", run: a.waitForKeyFileChange}))
+	default:
+		startServices(ctx, requestsCtx, group, append(a.services(), frontends))
+		a.log.Info("box runs", "box", a.self.ID, "port", a.host.Port())
+	}
+	return group.Wait()
+}
+
+// updateOnlyFrontends returns the frontends of a box that waits for an update.
+func (a *Appliance) updateOnlyFrontends() []service {
+	list := []service{a.httpService(a.socketListener, api.UpdateOnlyHandler(a.localAPIHandler()))}
+	if a.httpListener != nil {
+		pages := updateonly.NewHandler(a.releases.Updater, a.keeperAuthCheck(keeperWriteAccess), a.log)
+		list = append(list, a.httpService(a.httpListener, gateway.RejectInternetPlaintext(a.withCaptivePortal(pages, a.circle.WasEverClaimed))))
+	}
+	return list
+}
+
+// httpService returns a service that serves h on l.
+func (m *machine) httpService(l net.Listener, h http.Handler) service {
+	return service{name: "frontends", run: func(ctx context.Context) error { return m.serveListener(ctx, l, h) }}
+}
+
+// startServices starts each service in group. A service that outlives requests runs until requestsCtx
+// is done, and any other until ctx is done.
+func startServices(ctx, requestsCtx context.Context, group *errgroup.Group, list []service) {
+	for _, s := range list {
+		until := ctx
+		if s.outlivesRequests {
+			until = requestsCtx
+		}
+		group.Go(func() error {
+			if err := s.run(until); err != nil {
+				return fmt.Errorf("%s: %w", s.name, err)
+			}
+			return nil
+		})
+	}
+}

@@ -1,0 +1,118 @@
+// Package identity determines at startup which box a state directory belongs to. It finds or repairs
+// the box key, and keeps a signed record of the box's names for the time when the circle state cannot
+// be read.
+package identity
+
+import (
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+
+	"redhen/appliance/circle"
+	"redhen/provision/ident"
+	"redhen/provision/ident/keyfile"
+	"redhen/provision/p2p"
+	"redhen/provision/p2p/addrbook"
+	"redhen/provision/statedir"
+	"redhen/raftnode/replica/recovery"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/raftlog"
+)
+
+// Identity is the result of [Open].
+type Identity struct {
+	ID             ident.BoxID // derived from Key, unless the box is keyless
+	Key            ident.Key
+	KeyFiles       keyfile.FilePair   // the key files as found at startup
+	DataFound      recovery.DiskState // what data of a circle was on the disk at startup
+	WasKeyRepaired bool               // the primary key file was corrupt and has been restored
+	IsKeyless      bool               // the key is lost, so the box only serves its files for reading
+
+	dir    string
+	record *RecordFile
+	log    *slog.Logger
+}
+
+// Open determines which box this is and whether it has been in a circle. The box counts as
+// new only if nothing on its disk indicates otherwise. Open loads record if it belongs to this box.
+func Open(dir string, raftLog *raftlog.Log, chunks *chunk.Store, record *RecordFile, log *slog.Logger) (_ *Identity, err error) {
+	self := &Identity{dir: dir, record: record, log: log}
+	if self.DataFound, err = recovery.InspectStateDir(self.dir, raftLog, chunks); err != nil {
+		return nil, err
+	}
+	if _, err := os.Lstat(filepath.Join(self.dir, statedir.MembersFile)); err == nil && self.DataFound != recovery.DiskPartialJoin {
+		self.DataFound = recovery.DiskHasCircle
+	}
+	self.KeyFiles = keyfile.Read(self.dir)
+	// mutant: make a new key beside old data
+	if self.DataFound == recovery.DiskEmpty || self.DataFound == recovery.DiskPartialBootstrap {
+		err = self.initNewBoxKey()
+	} else {
+		err = self.loadExistingKey()
+	}
+	if p := ReadRecord(self.dir); err == nil && p.Box == self.ID {
+		record.Set(p)
+		self.DataFound = recovery.DiskHasCircle
+	}
+	return self, err
+}
+
+// initNewBoxKey loads or generates the key of a box that has no circle data, and saves the key.
+func (self *Identity) initNewBoxKey() (err error) {
+	if self.Key, err = self.KeyFiles.LoadOrGenerate(); err != nil {
+		return err
+	}
+	self.ID = self.Key.BoxID()
+	return self.KeyFiles.Store(self.Key)
+}
+
+// loadExistingKey selects the key that matches the circle data on the disk, and repairs the key
+// files. If the key is lost, the box enters keyless mode.
+func (self *Identity) loadExistingKey() (err error) {
+	self.Key, err = self.KeyFiles.Recover(recovery.StateFileOwnerBoxes(self.dir), self.KnownBoxes(), addrbook.ReadBoxIDs(self.dir))
+	if errors.Is(err, keyfile.ErrKeyLost) {
+		return self.enterKeylessMode(err)
+	}
+	if err != nil {
+		return err
+	}
+	self.ID = self.Key.BoxID()
+	if self.WasKeyRepaired = !self.KeyFiles.IsPrimaryIntact(self.Key); self.WasKeyRepaired {
+		self.log.Warn("box key was damaged, and is found again")
+	}
+	if err := self.KeyFiles.Store(self.Key); err != nil {
+		self.log.Warn("box key is not kept twice", "err", err) // the next start will find the key in the same way
+	}
+	return nil
+}
+
+// enterKeylessMode lets a box that has lost its key serve the files that it holds, under its old
+// ID. The box generates a temporary key to sign the sessions of this run. That key is never stored,
+// and no other box sees it.
+func (self *Identity) enterKeylessMode(lostErr error) (err error) {
+	for owner := range recovery.StateFileOwnerBoxes(self.dir) {
+		self.log.Error("box only shows its files", "err", lostErr)
+		self.ID, self.IsKeyless = owner, true
+		self.Key, err = ident.NewKey(nil)
+		return err
+	}
+	return lostErr
+}
+
+// lastKnownMembers returns the members of the circle as they were last saved, for use when this
+// box's circle state is corrupt.
+func (self *Identity) lastKnownMembers() []p2p.Member {
+	if members, _ := circle.LoadSavedMembers(self.dir); len(members) > 0 { // a corrupt list counts as empty
+		return members
+	}
+	return self.record.Get().Members()
+}
+
+// KnownBoxes returns the IDs of the circle's members as they were last saved.
+func (self *Identity) KnownBoxes() (boxes []ident.BoxID) {
+	for _, m := range self.lastKnownMembers() {
+		boxes = append(boxes, m.Box)
+	}
+	return boxes
+}

@@ -1,0 +1,150 @@
+package release
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"redhen/appliance/circle"
+	"redhen/appliance/i18n"
+	"redhen/images/layout"
+)
+
+// ErrTooOld means that the circle uses formats that this release cannot read. The box does
+// not run, and its data is left untouched.
+var ErrTooOld = errors.New("this redhen is older than what its circle keeps")
+
+// checkFormatLevel returns ErrTooOld if the circle has agreed on a higher format level than
+// this release supports.
+func (m *Manager) checkFormatLevel() error {
+	agreed, _, err := m.box.Circle.FormatLevels()
+	switch {
+	case err != nil: // a corrupt circle state is restored from the peers
+		m.cfg.Logger.Warn("formats of the circle are not known", "err", err)
+	case agreed > layout.FormatLevel:
+		return fmt.Errorf("level %d, the circle has %d: %w", layout.FormatLevel, agreed, ErrTooOld)
+	}
+	return nil
+}
+
+// formatLevelReportRetryDelay is the delay between attempts to report this box's format level to the
+// circle.
+const formatLevelReportRetryDelay = 10 * time.Second
+
+// WatchFormatLevel reports to the circle which format level this release reads. It waits until the
+// release is confirmed, because a release on trial may be rolled back. It returns ErrTooOld,
+// which stops the box, if the circle moves to a higher level.
+func (m *Manager) WatchFormatLevel(ctx context.Context) error {
+	for {
+		changed, retry := m.box.Node.CircleChanged(), (<-chan time.Time)(nil)
+		if err := m.checkFormatLevel(); errors.Is(err, ErrTooOld) {
+			return err
+		}
+		if done, err := m.reportFormatLevel(ctx); !done {
+			retry = time.After(formatLevelReportRetryDelay)
+			if err != nil {
+				m.cfg.Logger.Debug("formats not told", "err", err)
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-changed:
+		case <-retry:
+		}
+	}
+}
+
+// reportFormatLevel reports this release's format level to the circle if necessary. It returns true
+// if nothing is left to report for now.
+func (m *Manager) reportFormatLevel(ctx context.Context) (bool, error) {
+	_, reported, err := m.box.Circle.FormatLevels()
+	if err != nil || reported == layout.FormatLevel || !m.box.Circle.IsClaimed() {
+		return err == nil, err
+	}
+	if m.isReleaseOnTrial() {
+		return false, nil
+	}
+	if err := m.box.Circle.ReportFormatLevel(ctx, layout.FormatLevel); err != nil {
+		return false, err
+	}
+	m.cfg.Logger.Info("formats told", "level", uint64(layout.FormatLevel))
+	return true, nil
+}
+
+// isReleaseOnTrial reports whether the running release may still be rolled back to the previous
+// one. If the boot slots cannot be read, it returns the last known answer, initially false. A box
+// that has no release to roll back to must still be able to join a circle.
+func (m *Manager) isReleaseOnTrial() bool {
+	if m.Updater == nil {
+		return false
+	}
+	if trial, err := m.Updater.OnTrial(); err == nil {
+		m.wasReleaseOnTrial.Store(trial)
+	}
+	return m.wasReleaseOnTrial.Load()
+}
+
+// GuaranteedFormatLevel returns the format level that this box can read even if a release on trial
+// is rolled back.
+func (m *Manager) GuaranteedFormatLevel() uint64 {
+	if !m.isReleaseOnTrial() {
+		return layout.FormatLevel
+	}
+	_, reported, _ := m.box.Circle.FormatLevels() // zero if unknown
+	return min(max(reported, 1), layout.FormatLevel)
+}
+
+// waitForConfirmedFormatLevel waits until the running release is confirmed and returns its format level.
+// On a box that is in no circle, a release is confirmed as soon as its web UI responds.
+func (m *Manager) waitForConfirmedFormatLevel(ctx context.Context) (uint64, error) {
+	for m.isReleaseOnTrial() {
+		select {
+		case <-ctx.Done():
+			return 0, fmt.Errorf("release on trial: %w", ctx.Err())
+		case <-time.After(time.Second):
+		}
+	}
+	return layout.FormatLevel, nil
+}
+
+// Hooks describes the running release to the code that joins circles and invites boxes.
+func (m *Manager) Hooks() circle.ReleaseHooks {
+	p := circle.ReleaseHooks{SupportedFormatLevel: m.waitForConfirmedFormatLevel}
+	if m.Updater != nil {
+		p.ReceiveRelease, p.SendRelease = m.Updater.InstallFromStream, m.Updater.ServeRelease
+	}
+	return p
+}
+
+// RequiredReleaseHint returns the sentence in an invitation that says which release a new box
+// needs. It returns "" if any release will do.
+func (m *Manager) RequiredReleaseHint(tr *i18n.Translator) string {
+	switch {
+	case m.box.Node.Level() == 1:
+		return ""
+	case m.Updater == nil:
+		return tr.Translate("ticket.image.newest")
+	}
+	return tr.Translate("ticket.image", "release", m.Updater.RunningRelease().Release)
+}
+
+// CheckAtStartup fails if the release is too old for the circle and the box cannot be updated.
+// If the box can be updated, it starts in a mode in which it only waits for an update.
+func (m *Manager) CheckAtStartup() error {
+	err := m.checkFormatLevel()
+	if err != nil && m.Updater != nil {
+		m.cfg.Logger.Warn("box waits for an update", "err", err)
+		m.IsTooOld = true
+		return nil
+	}
+	return err
+}
+
+// needsUpdateToParticipate reports whether the circle continues without this box until the box is
+// updated.
+func (m *Manager) needsUpdateToParticipate() bool {
+	o := m.box.Rejoiner.Removal()
+	return m.IsTooOld || o != nil && o.IsReleaseTooOld
+}

@@ -1,0 +1,145 @@
+package release
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"redhen/appliance/health/status"
+	"redhen/provision/atomicfile"
+	"redhen/provision/ident"
+	"redhen/provision/statedir"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// updateAttempt describes the most recently installed update. It is stored in the file
+// [statedir.InstalledUpdateFile].
+type updateAttempt struct {
+	Release        string        `json:"release"`
+	ReleaseNumber  uint64        `json:"number"`
+	At             time.Time     `json:"at,omitzero"`
+	ReachablePeers []ident.BoxID `json:"links,omitempty"` // the peers that were reachable before the update
+}
+
+// saveUpdateAttempt stores which release is about to be tried, and which peers are reachable.
+func (m *Manager) saveUpdateAttempt(release string, number uint64) error {
+	t := updateAttempt{Release: release, ReleaseNumber: number, At: time.Now(), ReachablePeers: m.ReachablePeers()}
+	b, err := json.Marshal(t)
+	if err != nil {
+		return fmt.Errorf("remember update: %w", err)
+	}
+	m.attemptFileMu.Lock()
+	defer m.attemptFileMu.Unlock()
+	return atomicfile.WriteWithBackup(filepath.Join(m.cfg.Dir, statedir.InstalledUpdateFile), b)
+}
+
+// loadUpdateAttempt returns the last update attempt. It returns false if there is none, which is
+// also the case once the outcome is in the event log.
+func (m *Manager) loadUpdateAttempt() (t updateAttempt, ok bool) {
+	b, err := atomicfile.ReadWithBackup(filepath.Join(m.cfg.Dir, statedir.InstalledUpdateFile), 64<<10)
+	if err == nil {
+		err = json.Unmarshal(b, &t)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		m.cfg.Logger.Warn("last update is not known", "err", err)
+	}
+	return t, err == nil
+}
+
+// reportUpdateOutcome records the outcome of the last update in the event log. It retries until the
+// circle state can be written or ctx is done.
+func (m *Manager) reportUpdateOutcome(ctx context.Context) {
+	if m.lastAttempt == nil {
+		return
+	}
+	for !m.tryReportUpdateOutcome(ctx, *m.lastAttempt) {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(status.EventRetryDelay):
+		}
+	}
+	m.attemptFileMu.Lock()
+	defer m.attemptFileMu.Unlock()
+	if t, ok := m.loadUpdateAttempt(); ok && t.At.Equal(m.lastAttempt.At) { // otherwise the next update has been installed meanwhile
+		atomicfile.RemoveWithBackup(filepath.Join(m.cfg.Dir, statedir.InstalledUpdateFile)) // if the file remains, the report is repeated, which is harmless
+	}
+}
+
+// tryReportUpdateOutcome makes one attempt to release the update lock and record the outcome of t.
+// It returns true if no further attempt is needed.
+func (m *Manager) tryReportUpdateOutcome(ctx context.Context, t updateAttempt) bool {
+	trial, err := m.Updater.OnTrial()
+	info := m.box.Identity()
+	if err != nil || trial || !info.IsClaimed {
+		return err == nil && !trial && !info.IsDegraded // an unclaimed box has no event log
+	}
+	settings, err := m.box.Circle.BoxSettings()
+	event := m.updateOutcomeEvent(t, info, err == nil && settings.NoAutoUpdate) // do this first, so that a failed release is not fetched again meanwhile
+	if err == nil && settings.UpdatingUntil != 0 && m.box.Circle.SetUpdateLock(ctx, time.Time{}) != nil {
+		return false
+	}
+	return m.box.Status.LogEvent(ctx, event) == nil
+}
+
+// updateOutcomeEvent returns the event that describes the outcome of an update. A release that
+// failed is tried again after a delay, unless the box is pinned to the running release.
+func (m *Manager) updateOutcomeEvent(t updateAttempt, info Identity, pinned bool) circlestate.Event {
+	key := fmt.Sprintf("%s %d", info.ID, t.ReleaseNumber)
+	if m.Updater.RunningRelease().Number == t.ReleaseNumber {
+		return status.UpdateEvent(key, info.Name, info.House, t.Release)
+	}
+	retryDelay, err := m.Updater.RecordReleaseFailure(t.ReleaseNumber, t.At)
+	if err != nil {
+		m.cfg.Logger.Warn("release that did not do well", "err", err)
+	}
+	if pinned {
+		retryDelay = 0
+	}
+	return status.UpdateRollbackEvent(fmt.Sprintf("%s %d", key, t.At.UnixMilli()), info.Name, info.House, t.Release, retryDelay)
+}
+
+// The reasons why a box is not yet healthy after an update.
+var (
+	errNotCaughtUp      = errors.New("this box has not caught up")
+	ErrPeersUnreachable = errors.New("no friend is in reach who was before the update")
+)
+
+// CheckHealth returns an error if the box does not yet work as well as it did before an update. A
+// healthy box serves its web UI and has caught up with the reachable replicas. If it reached peers
+// before the update, it must reach at least one of them again. One is enough, because others may
+// have been switched off in the meantime.
+func (m *Manager) CheckHealth(ctx context.Context) error {
+	if m.IsTooOld {
+		return ErrTooOld
+	}
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	if err := m.box.CheckServing(ctx); err != nil {
+		return err
+	}
+	if !m.box.Circle.IsClaimed() {
+		return nil
+	}
+	if t, ok := m.loadUpdateAttempt(); ok && len(t.ReachablePeers) > 0 {
+		up := m.ReachablePeers()
+		if !slices.ContainsFunc(t.ReachablePeers, func(b ident.BoxID) bool { return slices.Contains(up, b) }) {
+			return ErrPeersUnreachable
+		}
+	}
+	r, err := m.box.Status.Report(ctx)
+	if err != nil {
+		return err
+	}
+	for _, s := range r.Spaces {
+		if slices.ContainsFunc(s.LaggingReplicas, func(l status.LaggingReplica) bool { return l.Box == r.Box && l.EntriesBehind > 0 }) {
+			return errNotCaughtUp
+		}
+	}
+	return nil
+}

@@ -1,0 +1,181 @@
+// Package release keeps the software of a box in step with its circle. It lets one box update at a
+// time, fetches releases from peers, and judges whether the box is healthy after an update. It also
+// tells the circle which format level, the version of the stored and sent data, the box can read.
+//
+// Package update does the installation itself.
+package release
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	"sync"
+
+	"redhen/appliance/circle"
+	"redhen/appliance/circle/rejoin"
+	"redhen/appliance/health/status"
+	"redhen/appliance/system/update"
+	"redhen/images/layout"
+	"redhen/provision/ident"
+	"redhen/provision/p2p"
+	"redhen/provision/statedir"
+	"redhen/raftnode"
+)
+
+// Config configures a [Manager].
+type Config struct {
+	Update       *update.Config // where the box installs releases; nil disables updates
+	Dir          string         // state directory
+	CanaryPeriod time.Duration  // how long a release must run well on a peer first; 0 means [update.DefaultCanaryPeriod]
+	PollInterval time.Duration  // time between checks of the peers' releases; 0 means 10 minutes
+	Logger       *slog.Logger
+}
+
+// Box holds the components of the box that a [Manager] uses. All fields are required.
+type Box struct {
+	Node     *raftnode.Node
+	Host     *p2p.Host
+	Circle   *circle.Circle
+	Rejoiner *rejoin.Manager
+	Status   *status.Monitor
+	Identity func() Identity
+	// CheckServing returns an error if the box is degraded or its web UI does not respond.
+	CheckServing func(context.Context) error
+}
+
+// Identity names the box in the event log, and says whether it can write to that log.
+type Identity struct {
+	ID                    ident.BoxID
+	Name, House           string
+	IsClaimed, IsDegraded bool
+}
+
+// Manager keeps the release of one box in step with its circle.
+type Manager struct {
+	// Updater installs releases. It is nil if updates are disabled.
+	Updater *update.Updater
+	// IsTooOld is set by [Manager.CheckAtStartup] if the box must wait for an update.
+	IsTooOld bool
+
+	cfg               Config
+	box               Box
+	wasReleaseOnTrial atomic.Bool    // last known trial state; see isReleaseOnTrial
+	lastAttempt       *updateAttempt // the update that preceded this start, if its outcome is not in the event log
+	attemptFileMu     sync.Mutex     // serializes the writing and the removal of the attempt file
+}
+
+// New returns a manager. The components in [Box] are created with the manager's [Manager.Hooks], so
+// they are given to [Manager.Connect] afterwards, before anything runs.
+func New(config Config) *Manager {
+	m := &Manager{cfg: config}
+	if m.cfg.Update == nil {
+		return m
+	}
+	cfg := *m.cfg.Update
+	cfg.CheckHealth, cfg.Logger, cfg.OnInstalled = m.CheckHealth, m.cfg.Logger, m.saveUpdateAttempt
+	cfg.StoreDir, cfg.SetUpdateLease = filepath.Join(m.cfg.Dir, statedir.UpdatesDir), m.SetUpdateLock
+	cfg.CircleFormatLevel = func() uint64 {
+		agreed, _, err := m.box.Circle.FormatLevels()
+		if err != nil {
+			m.cfg.Logger.Warn("formats of the circle", "err", err)
+			return layout.FormatLevel // the running release is assumed not to be too old
+		}
+		return agreed
+	}
+	m.Updater = update.New(cfg)
+	return m
+}
+
+// Connect gives the manager the components of the box, and starts to offer releases to peers.
+func (m *Manager) Connect(box Box) {
+	if m.box = box; m.Updater == nil {
+		return
+	}
+	m.box.Host.Handle(update.Protocol, p2p.AllowDeparted, m.Updater.HandleStream) // a removed box may need a release in order to rejoin
+	t, ok := m.loadUpdateAttempt()
+	if !ok {
+		return
+	}
+	m.lastAttempt = &t
+	if t.ReleaseNumber != m.cfg.Update.RunningRelease.Number { // record the rollback even if the event log never gets it
+		if _, err := m.Updater.RecordReleaseFailure(t.ReleaseNumber, t.At); err != nil {
+			m.cfg.Logger.Warn("release that did not do well", "err", err)
+		}
+	}
+}
+
+// updateLockTTL is how long an update may take before another box may start one.
+const updateLockTTL = 30 * time.Minute
+
+// SetUpdateLock acquires or releases the circle-wide lock that lets only one box update at a time.
+// If the circle is unreachable, no other box can acquire the lock either. This box then proceeds
+// unless it knows that another box holds the lock, so that an isolated box can still be updated.
+func (m *Manager) SetUpdateLock(ctx context.Context, acquire bool) error {
+	if !m.box.Circle.IsClaimed() || m.needsUpdateToParticipate() {
+		return nil
+	}
+	var until time.Time
+	if acquire {
+		until = time.Now().Add(updateLockTTL)
+	}
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	err := m.box.Circle.SetUpdateLock(ctx, until)
+	if errors.Is(err, circle.ErrOtherBoxUpdating) {
+		return err
+	}
+	if err != nil {
+		m.cfg.Logger.Warn("turn to update", "take", acquire, "err", err)
+	}
+	return nil
+}
+
+// FetchFromPeers installs releases that have run well on other boxes, until ctx is done.
+func (m *Manager) FetchFromPeers(ctx context.Context) error {
+	if m.Updater == nil {
+		return nil
+	}
+	return m.Updater.RunAutoUpdate(ctx, update.AutoUpdateConfig{
+		OnlinePeers: m.ReachablePeers, CanaryPeriod: m.cfg.CanaryPeriod, PollInterval: m.cfg.PollInterval, IsUpdateRequired: m.needsUpdateToParticipate,
+		OpenStream: func(ctx context.Context, box ident.BoxID) (p2p.Stream, error) {
+			return m.box.Host.Open(ctx, box, update.Protocol)
+		},
+		RequiresManualApproval: func() bool {
+			settings, err := m.box.Circle.BoxSettings()
+			return err != nil && !m.IsTooOld || settings.NoAutoUpdate
+		},
+	})
+}
+
+// Run confirms the running release and records the outcome of the last update in the event
+// log. It returns [update.ErrRestartRequired] when a new release has been installed.
+func (m *Manager) Run(ctx context.Context) error {
+	if m.Updater == nil {
+		return nil
+	}
+	if m.IsTooOld { // the event log cannot be written
+		return m.Updater.Run(ctx)
+	}
+	reportCtx, cancel := context.WithCancel(ctx)
+	reportDone := make(chan struct{})
+	go func() { // ends when reportCtx is done
+		defer close(reportDone)
+		m.reportUpdateOutcome(reportCtx)
+	}()
+	defer func() { cancel(); <-reportDone }()
+	return m.Updater.Run(ctx)
+}
+
+// ReachablePeers returns the peers to which this box is connected.
+func (m *Manager) ReachablePeers() (boxes []ident.BoxID) {
+	for _, l := range m.box.Host.Links() {
+		if l.State != p2p.LinkDown {
+			boxes = append(boxes, l.Box)
+		}
+	}
+	return boxes
+}

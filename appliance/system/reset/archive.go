@@ -1,0 +1,70 @@
+package reset
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"redhen/provision/atomicfile"
+	"redhen/provision/seed"
+	"redhen/provision/statedir"
+)
+
+// RequestArchive orders that all circle data in the state directory be moved into an archive
+// directory instead of being deleted.
+func RequestArchive(dir string) error {
+	if err := errors.Join(os.MkdirAll(filepath.Join(dir, archiveStagingDir), 0o700), atomicfile.SyncDir(dir)); err != nil {
+		return fmt.Errorf("set aside: %w", err)
+	}
+	return nil
+}
+
+// archiveStagingDir is the directory in which the circle data is collected while it is being
+// archived. Its existence means that an archiving reset is pending.
+const archiveStagingDir = statedir.PreResetDirPrefix + "next"
+
+// IsArchivePending reports whether a request of [RequestArchive] has yet to be carried out.
+func IsArchivePending(dir string) bool {
+	info, err := os.Stat(filepath.Join(dir, archiveStagingDir))
+	return err == nil && info.IsDir()
+}
+
+// finishPendingArchivingReset carries out a pending archiving reset, or completes one that a power cut
+// interrupted. No file in the state directory may be open.
+func finishPendingArchivingReset(dir string, log *slog.Logger) error {
+	if !IsArchivePending(dir) {
+		return nil
+	}
+	to := filepath.Join(dir, archiveStagingDir)
+	for _, name := range circleFileNames(dir) {
+		if strings.HasPrefix(name, statedir.PreResetDirPrefix) {
+			continue
+		}
+		if err := os.Rename(filepath.Join(dir, name), uniquePath(filepath.Join(to, name))); err != nil {
+			return fmt.Errorf("set aside: %w", err)
+		}
+	}
+	archiveDir := uniquePath(filepath.Join(dir, statedir.PreResetDirPrefix+time.Now().UTC().Format(time.DateOnly)))
+	err := errors.Join(atomicfile.SyncDir(to), atomicfile.SyncDir(dir), clearCircleSettings(seed.FileStore(filepath.Join(dir, statedir.SeedConfigFile))))
+	if err == nil {
+		err = atomicfile.Rename(to, archiveDir)
+	}
+	if err != nil {
+		return fmt.Errorf("set aside: %w", err)
+	}
+	log.Info("all of the old circle is set aside", "kept", archiveDir)
+	return nil
+}
+
+// uniquePath returns path, with a numeric suffix if a file of that name already exists.
+func uniquePath(path string) string {
+	for candidate, n := path, 2; ; candidate, n = fmt.Sprintf("%s-%d", path, n), n+1 {
+		if _, err := os.Lstat(candidate); err != nil {
+			return candidate
+		}
+	}
+}

@@ -1,0 +1,129 @@
+// Package reset returns the state directory of a box to what it was after the first start. A request
+// only leaves a marker. The next start deletes or archives the data, so that no file is open and a
+// power cut cannot leave the work half done.
+package reset
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+
+	"redhen/provision/atomicfile"
+	"redhen/provision/ident"
+	"redhen/provision/ident/keyfile"
+	"redhen/provision/seed"
+	"redhen/provision/statedir"
+	"redhen/raftnode/replica/recovery"
+)
+
+// Request orders the deletion of all circle data of the box whose state directory is dir.
+func Request(dir string, box ident.BoxID) error {
+	if err := atomicfile.Replace(filepath.Join(dir, statedir.PendingResetFile), resetMarker(box)); err != nil {
+		return fmt.Errorf("begin anew: %w", err)
+	}
+	return nil
+}
+
+// FinishPending carries out the resets that were requested for a state directory. No file in the
+// directory may be open.
+func FinishPending(dir string, log *slog.Logger) error {
+	if err := finishPendingReset(dir, log); err != nil {
+		return err
+	}
+	return finishPendingArchivingReset(dir, log)
+}
+
+// finishPendingReset deletes the circle data if a reset is pending. It also completes a reset that
+// a power cut interrupted. No file in the state directory may be open.
+func finishPendingReset(dir string, log *slog.Logger) error {
+	markerPath := filepath.Join(dir, statedir.PendingResetFile)
+	if _, err := os.Stat(markerPath); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return fmt.Errorf("begin anew: %w", err)
+	}
+	if !isResetMarkerValid(dir) {
+		log.Warn("note to begin anew is not for this box", "err", atomicfile.Remove(markerPath))
+		return nil
+	}
+	for _, name := range circleFileNames(dir) {
+		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
+			return fmt.Errorf("begin anew: %w", err)
+		}
+	}
+	if err := clearCircleSettings(seed.FileStore(filepath.Join(dir, statedir.SeedConfigFile))); err != nil {
+		return fmt.Errorf("begin anew: %w", err)
+	}
+	err := atomicfile.SyncDir(dir) // the deletions must be durable before the marker is removed
+	if err == nil {
+		err = atomicfile.Remove(markerPath)
+	}
+	if err != nil {
+		return fmt.Errorf("begin anew: %w", err)
+	}
+	log.Info("nothing of the old circle is left")
+	return nil
+}
+
+// circleFileNames returns the names of the entries in the state directory that the box has from its
+// circle. The key files come first.
+func circleFileNames(dir string) (names []string) {
+	for _, pattern := range statedir.ScopeCircle.TopLevelPatterns() {
+		found, _ := fs.Glob(os.DirFS(dir), pattern) // fails only for a malformed pattern
+		names = append(names, found...)
+		if _, err := os.Lstat(filepath.Join(dir, pattern+statedir.SuffixNew)); err == nil {
+			names = append(names, pattern+statedir.SuffixNew) // a backup copy would restore its state file
+		}
+	}
+	return names
+}
+
+// clearCircleSettings reduces the settings taken from the SD card to those that belong to the
+// machine.
+func clearCircleSettings(data seed.Store) error {
+	current, err := seed.Load(data)
+	if retained := machineSettings(current); err != nil || !retained.Equal(current) {
+		return seed.Save(data, retained)
+	}
+	return nil
+}
+
+// machineSettings returns the settings that describe the machine rather than the circle. They
+// survive a reset.
+func machineSettings(s seed.Seed) seed.Seed {
+	return seed.Seed{TimeZone: s.TimeZone, Country: s.Country, Wifi: s.Wifi, HotspotPassword: s.HotspotPassword}
+}
+
+// resetMarkerText is the text of the reset marker file. A release of format level 1 writes only
+// this text, without a box ID.
+const resetMarkerText = "everything of the old circle is removed\n"
+
+func resetMarker(box ident.BoxID) []byte { return []byte(string(box) + ": " + resetMarkerText) }
+
+// isResetMarkerValid reports whether the reset marker is meant for the box in dir. A marker that is
+// corrupt, or has reappeared from before an earlier reset, must not delete anything.
+//
+// A reset deletes the key files first. If there are none, the deletion has therefore begun, unless
+// a replica's state shows that the data belongs to another box that has lost its keys.
+func isResetMarkerValid(dir string) bool {
+	marker, _ := atomicfile.Read(filepath.Join(dir, statedir.PendingResetFile), 1<<10) // an unreadable marker names no box
+	deletionStarted := true
+	for _, name := range []string{statedir.KeyFile, statedir.BackupKeyFile} {
+		b, err := atomicfile.Read(filepath.Join(dir, name), 4<<10)
+		deletionStarted = deletionStarted && errors.Is(err, fs.ErrNotExist)
+		if key, err := keyfile.Decode(b); err == nil && bytes.Equal(marker, resetMarker(key.BoxID())) {
+			return true
+		}
+	}
+	if nameless := string(marker) == resetMarkerText; nameless || !deletionStarted {
+		return nameless
+	}
+	for owner := range recovery.StateFileOwnerBoxes(dir) {
+		return bytes.Equal(marker, resetMarker(owner))
+	}
+	return bytes.HasSuffix(marker, []byte(resetMarkerText))
+}

@@ -1,0 +1,203 @@
+// Package wifisetup gets a box onto a network. It joins the Wi-Fi networks that the SD card, a USB
+// stick or a user has named, opens a setup hotspot if that fails, and diagnoses why a box has no
+// internet connection.
+package wifisetup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/netip"
+	"sync/atomic"
+	"time"
+
+	"redhen/appliance/health/status"
+	"redhen/appliance/system/firstboot"
+	"redhen/board/wifi"
+	"redhen/board/wifi/hotspot"
+	"redhen/provision/seed"
+)
+
+// radioPollInterval is how often a box looks for its Wi-Fi radio, whose driver may load late.
+const radioPollInterval = 10 * time.Second
+
+// Hardware gives access to the Wi-Fi facilities of a machine. OpenRadio is required.
+type Hardware struct {
+	// OpenRadio opens the Wi-Fi radio. It returns fs.ErrNotExist while there is none.
+	OpenRadio func() (r wifi.Radio, iface string, err error)
+	// NewDHCPClient returns a function that obtains and renews an IP address on an interface. If it
+	// is nil, other software does that.
+	NewDHCPClient func(iface string) func(context.Context) error
+	// WatchUSBSticks calls onMount with the directory of each USB stick that is plugged in, until
+	// ctx is done. If it is nil, USB sticks are ignored.
+	WatchUSBSticks func(ctx context.Context, onMount func(dir string)) error
+	// NewHotspot creates the setup hotspot, a network that the box opens itself. If it is nil, the
+	// box opens no hotspot.
+	NewHotspot func(cfg hotspot.Config) wifi.Hotspot
+}
+
+// Config configures a [Controller]. All fields are required.
+type Config struct {
+	Hardware  Hardware
+	MachineFS fs.FS            // /sys and /proc, rooted at /
+	FirstBoot *firstboot.Setup // stores the known networks and the hotspot's password
+	// MayHaveKeeper reports whether the box has been claimed, or may have been.
+	MayHaveKeeper func() bool
+	// CodelessClaimWindow returns how long after startup the box can be claimed without a code.
+	CodelessClaimWindow func() time.Duration
+	Logger              *slog.Logger
+}
+
+// Controller manages the Wi-Fi of a box for the web UI, the screen and the status report. A nil
+// Controller stands for a box that does not manage Wi-Fi, and supports Run, ImportFromUSB and Status.
+type Controller struct {
+	cfg         Config
+	connManager atomic.Pointer[wifi.Manager] // nil if there is no radio
+	startTime   time.Time
+}
+
+// New returns a controller. It uses the radio only once Run is called.
+func New(cfg Config) *Controller { return &Controller{cfg: cfg, startTime: time.Now()} }
+
+// Run keeps the radio connected to a known network until ctx is done.
+func (c *Controller) Run(ctx context.Context) error {
+	if c == nil {
+		return nil
+	}
+	for logged := false; ; logged = true {
+		radio, iface, err := c.cfg.Hardware.OpenRadio()
+		if err == nil {
+			k := wifi.New(c.managerConfig(radio, iface))
+			c.connManager.Store(k)
+			return k.Run(ctx)
+		}
+		if !logged && !errors.Is(err, fs.ErrNotExist) {
+			c.cfg.Logger.Warn("no radio", "err", err)
+		}
+		t := time.NewTimer(radioPollInterval)
+		select {
+		case <-ctx.Done():
+			t.Stop()
+			return nil
+		case <-t.C:
+		}
+	}
+}
+
+func (c *Controller) managerConfig(radio wifi.Radio, iface string) wifi.Config {
+	cfg := wifi.Config{
+		Radio: radio, KnownNetworks: func() []wifi.Network { return configuredNetworks(c.cfg.FirstBoot.ImportedSettings()) }, KnownNetworksChanged: c.cfg.FirstBoot.Changed,
+		Country: c.Country, HasEthernetLink: func() bool { return wifi.HasEthernetLink(c.cfg.MachineFS) }, Logger: c.cfg.Logger,
+	}
+	if c.cfg.Hardware.NewDHCPClient != nil {
+		cfg.RunDHCP = c.cfg.Hardware.NewDHCPClient(iface)
+	}
+	if c.cfg.Hardware.NewHotspot != nil {
+		c.cfg.FirstBoot.HotspotPassword() // generates the password, from which the SSID is derived
+		cfg.Hotspot = c.cfg.Hardware.NewHotspot(hotspot.Config{
+			Iface: iface, SSID: c.cfg.FirstBoot.ImportedSettings().HotspotSSID(), Password: c.HotspotPassword, Country: c.Country, Logger: c.cfg.Logger,
+		})
+	}
+	return cfg
+}
+
+// Country returns the country that was set for the radio, or
+// else the country of the first configured network that has one.
+func (c *Controller) Country() string {
+	s := c.cfg.FirstBoot.ImportedSettings()
+	country := s.Country
+	for _, w := range s.Wifi {
+		country = cmp.Or(country, w.Country)
+	}
+	return country
+}
+
+// SetCountry stores the country code that a user typed. It names the field if the code is invalid.
+func (c *Controller) SetCountry(typed string) (invalid seed.WifiField) {
+	country, invalid := seed.ParseCountry(typed)
+	if invalid == "" {
+		c.cfg.FirstBoot.SetCountry(country)
+	}
+	return invalid
+}
+
+// HotspotPassword returns the password of the setup hotspot. The hotspot of an unclaimed box is
+// open for as long as the box can be claimed without a code, because nobody is known to have the
+// password either.
+func (c *Controller) HotspotPassword() string {
+	if !c.cfg.MayHaveKeeper() && time.Since(c.startTime) < c.cfg.CodelessClaimWindow() {
+		return ""
+	}
+	return c.cfg.FirstBoot.HotspotPassword()
+}
+
+// ImportFromUSB imports the Wi-Fi networks from each USB stick that is plugged in.
+func (c *Controller) ImportFromUSB(ctx context.Context) error {
+	if c == nil || c.cfg.Hardware.WatchUSBSticks == nil {
+		return nil
+	}
+	return c.cfg.Hardware.WatchUSBSticks(ctx, func(dir string) { c.cfg.FirstBoot.ImportUSBStick(seed.DirVolume(dir)) })
+}
+
+// configuredNetworks converts the networks in the settings to the type that package wifi uses.
+func configuredNetworks(s seed.Seed) (list []wifi.Network) {
+	for _, w := range s.Wifi {
+		list = append(list, wifi.Network{SSID: w.SSID, Passphrase: string(w.Passphrase), PMK: string(w.PMK), Hidden: w.Hidden, Country: w.Country})
+	}
+	return list
+}
+
+// Status returns the Wi-Fi state for the status report. It returns the zero value if a cable is
+// connected, because Wi-Fi is then not needed.
+func (c *Controller) Status() status.Wifi {
+	if c == nil || wifi.HasEthernetLink(c.cfg.MachineFS) {
+		return status.Wifi{}
+	}
+	s, _ := c.State()
+	return status.Wifi{Network: s.Link.SSID, SignalStrength: s.Link.SignalStrength, JoinError: string(s.JoinFailure), FailedNetwork: s.LastTriedSSID}
+}
+
+// State returns the state of the connection, or false if the box has no radio.
+func (c *Controller) State() (wifi.State, bool) {
+	k := c.connManager.Load()
+	if k == nil {
+		return wifi.State{}, false
+	}
+	return k.State(), true
+}
+
+// KnownNetworks returns the names of the networks that the box may join.
+func (c *Controller) KnownNetworks() (names []string) {
+	for _, w := range c.cfg.FirstBoot.ImportedSettings().Wifi {
+		names = append(names, w.SSID)
+	}
+	return names
+}
+
+// JoinNetwork adds a network to the known ones. It names the invalid field, if there is one.
+func (c *Controller) JoinNetwork(ssid, password string, hidden bool) (invalid seed.WifiField) {
+	w, invalid := seed.NewWifi(ssid, password, "")
+	if invalid != "" {
+		return invalid
+	}
+	w.Hidden = hidden
+	c.cfg.FirstBoot.AddWifi(w)
+	return ""
+}
+
+// ForgetNetwork removes a network from the known ones.
+func (c *Controller) ForgetNetwork(ssid string) { c.cfg.FirstBoot.ForgetWifi(ssid) }
+
+// IsHotspotRequest reports whether a request arrived through the setup hotspot.
+func (c *Controller) IsHotspotRequest(r *http.Request) bool {
+	local, _ := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
+	if local == nil {
+		return false
+	}
+	at, err := netip.ParseAddrPort(local.String())
+	return err == nil && at.Addr().Unmap() == netip.MustParseAddr(hotspot.BoxIP)
+}

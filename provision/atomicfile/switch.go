@@ -1,0 +1,19 @@
+package atomicfile
+
+import (
+	"errors"
+	"io/fs"
+	"strings"
+)
+
+// ReadSwitch reads a boolean setting that is on until a keeper changes it. An unreadable file means
+// off, because someone has changed the setting and corruption must not count as consent.
+func ReadSwitch(path string) bool {
+	b, err := ReadWithBackup(path, 16)
+	return errors.Is(err, fs.ErrNotExist) || strings.TrimSpace(string(b)) == "on"
+}
+
+// WriteSwitch stores a setting for [ReadSwitch].
+func WriteSwitch(path string, on bool) error {
+	return WriteWithBackup(path, []byte(map[bool]string{true: "on\n", false: "off\n"}[on]))
+}
