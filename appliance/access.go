@@ -39,7 +39,7 @@ func (a *Appliance) registerKeeperRoutes(mux *http.ServeMux) {
 	monitoring := a.apiConfig()
 	monitoring.BoxInfo = func() api.BoxInfo {
 		b := a.BoxInfo()
-		b.ClaimCode = "" // the claim code would allow a reset of the keeper's password
+		b.ClaimCode = "" // hidden from app passwords: with this code, the keeper's password can be reset
 		return b
 	}
 	withoutCode := api.NewHandler(monitoring)
@@ -67,7 +67,7 @@ func (a *Appliance) keeperAuthCheck(required keeperAccessLevel) func(http.Respon
 	return func(w http.ResponseWriter, r *http.Request) bool {
 		who, err := auth.Authenticate(w.Header(), r)
 		if err != nil {
-			if required == keeperWriteAccess { // Digest works only with app passwords, and clients prefer it to Basic
+			if required == keeperWriteAccess { // do not offer Digest: clients prefer it to Basic, but it works only with app passwords, which are refused here
 				w.Header()["Www-Authenticate"] = slices.DeleteFunc(w.Header()["Www-Authenticate"], func(c string) bool { return strings.HasPrefix(c, "Digest") })
 			}
 			dav.WriteAuthError(w, i18n.ForRequest(r), err, "update.who")

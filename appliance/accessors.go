@@ -34,7 +34,8 @@ func (a *Appliance) Accounts() *account.Authenticator { return a.accounts }
 // Rejoiner returns the component through which boxes that were removed from the circle rejoin it.
 func (a *Appliance) Rejoiner() *rejoin.Manager { return a.rejoiner }
 
-// Drills returns the component that runs the circle's fire drills.
+// Drills returns the component that runs the circle's fire drills, which are tests in which one
+// house pretends to be lost.
 func (a *Appliance) Drills() *drill.Runner { return a.drills }
 
 // Node returns the Raft node, which runs this box's replicas.

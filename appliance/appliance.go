@@ -81,7 +81,7 @@ type Appliance struct {
 	accounts          *account.Authenticator
 	revocations       *revocation.Store
 	circle            *circle.Circle
-	handover          *handover.Manager // nil on a keyless box
+	handover          *handover.Manager // transfers the box to a new keeper; nil if the box has lost its key
 	rejoiner          *rejoin.Manager
 	staleRosterSyncer *staleroster.Syncer
 	restoreDetector   *restore.Detector
@@ -117,8 +117,9 @@ func Open(cfg Config) (*Appliance, error) {
 	return openAppliance(cfg, func() {})
 }
 
-// openAppliance implements Open. It calls releasePort when only the HTTP listener remains to be
-// opened, so that a fallback server can release that port.
+// openAppliance implements Open. It calls releasePort just before it opens the HTTP listener. Until
+// then, the fallback server, which explains to users why the box is not running, can keep using the
+// HTTP port.
 func openAppliance(cfg Config, releasePort func()) (_ *Appliance, err error) {
 	a := &Appliance{machine: newMachine(cfg), storage: storage{unlockStateDir: func() {}, stopNodeDependencies: func() {}}}
 	defer func() {
@@ -136,7 +137,7 @@ func openAppliance(cfg Config, releasePort func()) (_ *Appliance, err error) {
 		}
 	}
 	releasePort()
-	if reset.IsArchivePending(cfg.Dir) { // the reset was requested through the fallback server in the meantime
+	if reset.IsArchivePending(cfg.Dir) { // the keeper requested a reset through the fallback server while the box was opening
 		return nil, raftnode.ErrRestartRequired
 	}
 	if err := a.openHTTPListener(); err != nil {
@@ -173,8 +174,9 @@ func (a *Appliance) openIdentity() (err error) {
 	return err
 }
 
-// openRaftLog opens the Raft log. If the log is corrupt, openRaftLog quarantines it and opens an
-// empty one. The node then rejoins its shards under new replica IDs.
+// openRaftLog opens the Raft log in dir. If the log is corrupt, openRaftLog renames its directory
+// to quarantine it and opens an empty log. The Raft node then rejoins its Raft groups under new
+// replica IDs.
 func openRaftLog(dir string, log *slog.Logger) (*raftlog.Log, error) {
 	cfg := raftlog.Config{Dir: dir, Logger: log, FreeSpace: freeSpaceFunc(filepath.Dir(dir))}
 	l, err := raftlog.Open(cfg)
@@ -338,8 +340,9 @@ func (a *Appliance) networkProblem() firstboot.NetworkProblem {
 	return wifisetup.Diagnose(a.wifi, a.cfg.MachineFS, a.host.IsOffline(), a.cfg.OverrideP2PConfig != nil)
 }
 
-// openRestoreDetector opens the detector for restores from a backup. A keeper can report a restore
-// with a flag file on the SD card. That file is read here, before any sync client gets a response.
+// openRestoreDetector opens the component that detects whether this box's data was restored from a
+// backup. A keeper can also report a restore by putting a flag file on the SD card. That file is
+// read here, so that the restore is known before any sync client gets a response.
 func (a *Appliance) openRestoreDetector() {
 	if a.cfg.BootDir != "" {
 		reported, err := seed.ConsumeRestoredFlag(seed.DirVolume(a.cfg.BootDir))

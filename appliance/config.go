@@ -38,14 +38,14 @@ type Config struct {
 
 	RentedRelays []addrbook.RentedRelay // relays outside any circle through which this circle can be reached
 
-	PromoteAfter       time.Duration // passed to the Raft node; see [raftnode.Config]
-	EvictionNoticeHour time.Duration // passed to the Raft node; see [raftnode.Config]
+	PromoteAfter       time.Duration // how long a box must stay in contact to become the second Raft voter; see [raftnode.Config]
+	EvictionNoticeHour time.Duration // uptime that counts as one hour of an eviction notice period; see [raftnode.Config]
 
 	RetryDelay time.Duration // initial retry delay of a degraded box, growing to six times that; 0 means 5s
 
 	CertCheckInterval time.Duration // time between certificate checks; 0 means 10 minutes
 
-	AlertHour time.Duration // passed to the alerter; see [alert.Config]
+	AlertHour time.Duration // base unit of all delays before alerts are sent; see [alert.Config]
 
 	Wifi               *wifisetup.Hardware // nil if the machine has no Wi-Fi or other software manages it
 	Panel              screen.Panel        // screen and status light; the caller must close them
@@ -55,7 +55,7 @@ type Config struct {
 
 	UpdatePollInterval time.Duration // time between checks of the peers' releases; 0 means 10 minutes
 
-	InheritanceDelay time.Duration    // running time before an heir inherits a box; 0 means 30 days
+	InheritanceDelay time.Duration    // how long this box must run before it passes to its keeper's heir; 0 means 30 days
 	PasswordHashCost account.HashCost // hash cost of new passwords; zero suits a small board
 
 	// The following fields let tests replace what the machine normally provides.

@@ -6,19 +6,22 @@ import (
 	"redhen/appliance/account/cookie"
 )
 
-// withSiteIsolation puts the access gate of the hosted sites in front of the circle's own
-// frontends. It also protects those frontends from the sites, which could otherwise plant cookies
-// or embed responses.
+// withSiteIsolation wraps next, the box's own frontends, with the handler that controls access to
+// the websites that the circle hosts. It also protects the frontends from those websites, which
+// could otherwise set cookies for the frontends or embed their responses.
 func (a *Appliance) withSiteIsolation(next http.Handler) http.Handler {
 	cookies := cookie.Filter{IsOwnHost: a.webServer.IsOwnHost, CircleFormatLevel: a.node.Level, TrustsPlainToken: a.acceptsLegacyCookie}
 	return cookies.Middleware(a.siteGate.Middleware(denyEmbedding(next)))
 }
 
-// acceptsLegacyCookie reports whether a session token in the plain, unprefixed cookie is still
-// accepted after the format level has risen. This keeps users logged in whose browser contacted no
-// box between the update and the rise of the level, as happens in a circle of one box. The
-// exception is safe because nobody can have planted a cookie before the circle's first site exists,
-// and because such tokens expire within a month.
+// acceptsLegacyCookie reports whether to accept a session token from the cookie without the __Host-
+// prefix, although the circle has moved to a format level (the data format version of all its
+// boxes) that requires the prefix. A browser that contacted no box between the software update and
+// that move still has only the old cookie, as happens in a circle of one box, and its user would
+// otherwise be logged out.
+//
+// The exception is safe because it applies only while the circle hosts no website that could have
+// injected the cookie, and because such tokens expire within a month.
 func (a *Appliance) acceptsLegacyCookie(token string) bool {
 	if !a.accounts.IsFormatLevelOneToken(token) {
 		return false
@@ -28,9 +31,9 @@ func (a *Appliance) acceptsLegacyCookie(token string) bool {
 }
 
 // denyEmbedding sets headers that stop browsers from giving a response to a page of another origin,
-// whether as an image, a script or a frame. The headers also cover responses that a browser gets
-// with a remembered password, and plain HTTP, where browsers do not say which site made the
-// request.
+// whether as an image, a script or a frame. The headers also protect the response if the browser
+// authenticates with a remembered password instead of a cookie, or uses plain HTTP, where it does
+// not tell the server which site made the request.
 func denyEmbedding(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/healthz" { // start pages request this path from another origin

@@ -16,8 +16,9 @@ import (
 	"redhen/raftnode"
 )
 
-// A box that has lost its key or its circle state still runs, so that it can recover or serve its
-// files for reading. A gate in front of each frontend tells clients what is missing.
+// A box that has lost its key or its copy of the replicated circle state still runs in degraded
+// mode, so that it can recover or serve its files for reading. Middleware in front of each frontend
+// tells clients what is missing.
 
 // DegradedReason returns the reason why the box cannot operate normally, or the zero value if it
 // can.
@@ -89,13 +90,15 @@ func (a *Appliance) gateWhenDegraded(open http.Handler, whenDegraded func(degrad
 	})
 }
 
-// gateLocalAPI puts the gate for degraded mode in front of the local API.
+// gateLocalAPI wraps open, the normal handler of the local API, so that the restricted
+// [api.DegradedAPI] answers instead while the box is degraded (see DegradedReason).
 func (a *Appliance) gateLocalAPI(open http.Handler) http.Handler {
 	return a.gateWhenDegraded(open, api.DegradedAPI{BoxInfo: a.BoxInfo, Reset: a.ArchiveAndReset, FullAPI: open, Logger: a.log}.Handler)
 }
 
-// gateNetworkHandler puts the gate for degraded mode in front of the frontends for users and their
-// clients.
+// gateNetworkHandler wraps open, the normal handler for users and their clients. While the box is
+// degraded (see DegradedReason), requests get a response that explains the problem. Health checks
+// still work, and so do logins and reads if the box can read its files.
 func (a *Appliance) gateNetworkHandler(open http.Handler) http.Handler {
 	explain := a.degradedPages()
 	return a.gateWhenDegraded(open, func(why degraded.Reason) http.Handler {

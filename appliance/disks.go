@@ -9,8 +9,8 @@ import (
 	"redhen/images/disk/flash"
 )
 
-// sdCardWriter returns the writer that makes SD cards for other boxes from the running slot. It
-// returns nil if the box does not run from an SD card.
+// sdCardWriter returns the writer that makes SD cards for other boxes by copying the system image
+// from which this box has booted. It returns nil if the box does not run from an SD card.
 func (a *Appliance) sdCardWriter() api.SDCardWriter {
 	card, ok := a.cfg.Update.SDCardInstallTarget()
 	if !ok {
@@ -29,8 +29,9 @@ type dataDiskManager struct {
 
 var _ api.DataDiskManager = (*dataDiskManager)(nil)
 
-// FormatAndAssign implements [api.DataDiskManager]. It refuses while a release is on trial, because
-// the restart might cause that release to be rolled back.
+// FormatAndAssign implements [api.DataDiskManager]. It restarts the box, and therefore refuses
+// while a newly installed release is not yet confirmed, because the restart might roll that release
+// back.
 func (d *dataDiskManager) FormatAndAssign(ctx context.Context, device, confirmation string) (datadisk.CandidateDisk, error) {
 	return d.applyAndRestart(func() (datadisk.CandidateDisk, error) { return d.Manager.FormatAndAssign(ctx, device, confirmation) })
 }
@@ -40,8 +41,8 @@ func (d *dataDiskManager) AdoptDisk(device string) (datadisk.CandidateDisk, erro
 	return d.applyAndRestart(func() (datadisk.CandidateDisk, error) { return d.Manager.AdoptDisk(device) })
 }
 
-// applyAndRestart calls apply and requests a restart if it succeeds. It refuses while a release is
-// on trial.
+// applyAndRestart calls apply and requests a restart if it succeeds. It refuses while a newly
+// installed release is not yet confirmed, because the restart might roll that release back.
 func (d *dataDiskManager) applyAndRestart(apply func() (datadisk.CandidateDisk, error)) (datadisk.CandidateDisk, error) {
 	trial, err := d.updater.OnTrial()
 	if err != nil {

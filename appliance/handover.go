@@ -21,8 +21,8 @@ func (a *Appliance) openHandover() {
 	})
 }
 
-// recordUserActivity tells the handover manager that a user has authenticated in person, which
-// shows that the user is alive.
+// recordUserActivity tells the handover manager that a user has authenticated in person. That shows
+// that the user is alive, and so cancels any request to inherit their box.
 func (a *Appliance) recordUserActivity(id ident.AccountID) {
 	if a.handover != nil {
 		a.handover.RecordSignOfLife(id)

@@ -45,14 +45,15 @@ const (
 	maxHeaderBytes      = 64 << 10
 	shutdownGracePeriod = 5 * time.Second // how long requests in progress may run after a stop
 
-	// codelessClaimDuration is how long after startup an unclaimed box can be claimed from its own
-	// network without the claim code. It applies only if nobody is known to have the code.
+	// codelessClaimDuration is how long after startup someone on the local network can become the
+	// keeper of a new box without entering its claim code, the code that proves ownership. It
+	// applies only if nobody is known to have the code.
 	codelessClaimDuration = 15 * time.Minute
 )
 
 // frontends holds the HTTP frontends and the services that only they use.
 type frontends struct {
-	claimCode        string          // proves ownership of an unclaimed box or a gift, or after a forgotten password
+	claimCode        string          // code that a user enters to prove ownership of the box, to become its keeper or reset a forgotten password
 	languagePrefs    *langpref.Store // each user's preferred language
 	alerter          *alert.Notifier
 	dataDisks        *dataDiskManager    // nil unless the box runs from an SD card
@@ -136,8 +137,9 @@ func (a *Appliance) maintenanceConfig() web.MaintenanceConfig {
 	return c
 }
 
-// isValidClaimCode reports whether code proves ownership of the box. A gift accepts only the code
-// on its printed card. Any other box accepts the code that it displays.
+// isValidClaimCode reports whether code proves ownership of the box. A gift (a box that a keeper
+// has prepared for a friend) accepts only the code that was printed for it. Any other box accepts
+// the code that it displays.
 func (a *Appliance) isValidClaimCode(code string) bool {
 	if a.firstBoot.IsGift() {
 		return a.firstBoot.MatchesClaimCode(code)
@@ -145,8 +147,8 @@ func (a *Appliance) isValidClaimCode(code string) bool {
 	return subtle.ConstantTimeCompare([]byte(code), []byte(a.claimCode)) == 1
 }
 
-// newClaimCode generates the random code that someone outside the local network needs to claim a
-// new box.
+// newClaimCode generates the random eight-digit code that someone outside the local network must
+// enter to become the keeper of a new box.
 func newClaimCode() string {
 	var b [8]byte
 	rand.Read(b[:]) // never fails (crypto/rand, Go 1.24)
@@ -285,7 +287,7 @@ func (a *Appliance) BoxInfo() api.BoxInfo {
 	}
 	b.ClaimCode, b.HasPrintedClaimCode, b.FirstBoot = a.claimCode, a.firstBoot.HasClaimCode(), api.NewFirstBootStatus(i18n.English(), a.firstBoot.State())
 	if a.firstBoot.IsGift() {
-		b.ClaimCode = "" // a gift does not accept this code
+		b.ClaimCode = "" // a box prepared as a gift accepts only its printed code, not this one
 	}
 	b.CircleFormatLevel, _, _ = a.circle.FormatLevels() // zero if unknown
 	r := a.circle.Roster()

@@ -28,7 +28,7 @@ func (a *Appliance) maintainIdentityRecord(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-changed:
-		case <-time.After(identityRefreshInterval): // a change of language does not trigger the change signal
+		case <-time.After(identityRefreshInterval): // a change of the keeper's language does not close the changed channel, so poll for it
 		}
 	}
 }

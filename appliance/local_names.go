@@ -103,9 +103,10 @@ func (f *unclaimedBoxFinder) list(ctx context.Context) []netip.Addr {
 	return f.cachedAddrs
 }
 
-// ownMDNSLabels returns the mDNS labels that resolve to this box. A circle merge renames a box
-// whose names are already taken in the other circle. The old labels keep working, because browsers
-// and apps have saved them, unless the box that owns them is on the same local network.
+// ownMDNSLabels returns the mDNS labels that resolve to this box. When two circles merge, a box is
+// renamed if its names are already taken in the other circle. Such a box keeps answering to its old
+// labels, because browsers and apps have saved them. It gives up an old label only if the box that
+// currently owns the label is on the same local network.
 func (a *Appliance) ownMDNSLabels() []string {
 	all := localname.LabelsFor(a.circle.Roster())
 	labels := slices.Clone(all.BoxLabels(a.self.ID))

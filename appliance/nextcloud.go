@@ -28,7 +28,7 @@ func (a *Appliance) openSharedServices() {
 	a.frontendServices = sharedServices{uploads: upload.NewManager(nil), thumbnails: thumbnail.New(thumbnail.Config{}), organizer: organizer.New()}
 	a.frontendServices.organizer.TempDir = a.cfg.Dir
 	a.frontendServices.organizer.OnConflict = func(ctx context.Context, who ident.AccountID, title string) {
-		if a.node.Partitioned() { // the conflict copy itself informs the user
+		if a.node.Partitioned() { // skip the event log while the circle is unreachable; the conflict copy of the file informs the user
 			return
 		}
 		event := circlestate.FileEvent{Kind: circlestate.EditConflict, Owner: who, FileNames: []string{strings.ReplaceAll(title, "/", "-")}}

@@ -36,9 +36,9 @@ func (a *Appliance) openImporter() importui.Config {
 	return pages
 }
 
-// isExcludedFromImport reports whether a disk must not be imported from, because it is in use or
-// holds the data of a box. The chunks on such a disk are other users' photos. The temporary mount
-// that searches every new USB stick for settings does not count as use.
+// isExcludedFromImport reports whether photos must not be imported from disk d, because it is in
+// use or is the data disk of a box, which contains other users' photos. The box briefly mounts
+// every new USB stick to look for settings, and that mount does not count as use.
 func (a *Appliance) isExcludedFromImport(d disk.Disk) bool {
 	mountPoint, used := flash.FindDiskUse(a.cfg.MachineFS, d)
 	return used && mountPoint != usbwatch.MountDir || slices.ContainsFunc(d.Partitions, func(p disk.Partition) bool { return p.Label == layout.DataPartitionLabel })

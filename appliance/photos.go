@@ -11,8 +11,8 @@ import (
 // files.
 const minFreeSpaceForThumbnails = 128 << 20
 
-// newPhotoLibrary returns the photo library of the box. On a keyless box the library neither stores
-// thumbnails nor shares them with peers.
+// newPhotoLibrary returns the photo library of the box. If the box has lost its key, the library
+// neither stores thumbnails nor shares them with peers.
 func (a *Appliance) newPhotoLibrary() *photos.Library {
 	cfg := photos.Config{Generator: a.frontendServices.thumbnails, Now: a.localTime, Logger: a.log}
 	if !a.self.IsKeyless {

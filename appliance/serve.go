@@ -38,7 +38,7 @@ func Serve(ctx context.Context, cfg Config, started func(api.BoxInfo) error) err
 	s := &supervisor{cfg: cfg, onStarted: started, stopFallback: func() {}}
 	defer func() { s.stopFallback() }()
 	if reason, crashedTwice := crashlog.In(cfg.Dir).Read(); crashedTwice && !s.isReleaseOnTrial() {
-		s.retryDelay = maxBackoffFactor * cfg.RetryDelay // long enough to read the message, and for handleSDCardResetRequest
+		s.retryDelay = maxBackoffFactor * cfg.RetryDelay // long enough for a user to read the error, and for handleSDCardResetRequest to act
 		if err := s.waitInFallback(ctx, degraded.Reason{Code: degraded.CodeStoppedUnexpectedly, Detail: reason}); err != nil {
 			return err
 		}
@@ -79,18 +79,19 @@ func (e permanentError) Unwrap() error { return e.error }
 const (
 	// stableRunDuration is how long a box must have run for its failure to reset the retry backoff.
 	stableRunDuration = 10 * time.Minute
-	// earlyCrashWindow is the time after startup during which a crash counts toward a crash loop. A
-	// box that runs longer than this is more useful than its fallback server.
+	// earlyCrashWindow is the time after startup during which a crash counts toward a crash loop.
+	// After a crash loop, Serve runs a fallback server that only reports the error. A box that runs
+	// longer than this between crashes is more useful than that server.
 	earlyCrashWindow = time.Minute
 	// maxBackoffFactor is the longest retry delay, as a multiple of the initial delay.
 	maxBackoffFactor = 6
 )
 
-// runOnce opens the box and runs it. The returned code says whether opening or running ended the
-// attempt.
+// runOnce opens the box and runs it until it stops. The returned code is [degraded.CodeStartFailed]
+// if the box could not be opened, and otherwise [degraded.CodeStoppedUnexpectedly].
 func (s *supervisor) runOnce(ctx context.Context) (degraded.Code, error) {
 	crash := crashlog.In(s.cfg.Dir)
-	if !s.isReleaseOnTrial() { // otherwise a crash would be blamed on the previous release
+	if !s.isReleaseOnTrial() { // a new release that crashes is rolled back, and the previous one would take the recorded crash for its own
 		crash.StartRecording()
 	}
 	a, err := openAppliance(s.cfg, s.stopFallback)
@@ -105,7 +106,7 @@ func (s *supervisor) runOnce(ctx context.Context) (degraded.Code, error) {
 	}
 	startTime := time.Now()
 	err = a.Run(ctx)
-	crash.StopRecording() // not deferred, because a panic would run it too
+	crash.StopRecording() // not deferred, because a panic would then stop the recording before the crash is written
 	if time.Since(startTime) > stableRunDuration {
 		s.retryDelay = 0
 	}
@@ -138,7 +139,7 @@ func (s *supervisor) isReleaseOnTrial() bool {
 		return false
 	}
 	trial, err := s.cfg.Update.InstallTarget.OnTrial()
-	return trial && err == nil // after an error the release is not confirmed either, and times out
+	return trial && err == nil // if the trial state is unreadable, the release cannot be confirmed either, so its trial times out
 }
 
 func degradedReasonFor(err error, code degraded.Code) degraded.Reason {
@@ -151,8 +152,9 @@ func degradedReasonFor(err error, code degraded.Code) degraded.Reason {
 	return degraded.FromError(err, code)
 }
 
-// waitInFallback makes the fallback server show the reason, and returns when the next attempt is
-// due. The fallback server keeps running during that attempt.
+// waitInFallback runs the fallback server, a minimal server that tells users the reason why the box
+// is not running. It returns when the next attempt to start the box is due. The fallback server
+// keeps running during that attempt.
 func (s *supervisor) waitInFallback(ctx context.Context, reason degraded.Reason) error {
 	unlock, err := statedir.AcquireLock(s.cfg.Dir)
 	if errors.Is(err, statedir.ErrInUse) {
@@ -161,14 +163,14 @@ func (s *supervisor) waitInFallback(ctx context.Context, reason degraded.Reason)
 	if err == nil {
 		defer unlock()
 	}
-	locked := err == nil // only the holder of the lock may take over the socket
+	locked := err == nil // only the process that has locked the state directory may open the local API socket
 	var socket net.Listener
 	if locked && (s.fallbackServer == nil || s.fallbackServer.socketListener == nil) {
 		if socket, err = s.cfg.ListenSocket(s.cfg.Dir); err == nil {
-			s.stopFallback() // make way for a fallback server that accepts commands
+			s.stopFallback() // stop any fallback server that has no socket, so that one with the new socket replaces it
 		}
 	}
-	if err != nil && reason.IsFixedByReset() { // a reset would fix neither lock nor socket, and its command could not arrive
+	if err != nil && reason.IsFixedByReset() { // do not advise a reset: it would not fix the lock or socket, and the reset command needs the socket
 		reason = degraded.FromError(err, degraded.CodeStateDirUnusable)
 	}
 	if s.fallbackServer == nil || s.fallbackServer.DegradedReason() != reason {

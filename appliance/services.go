@@ -85,8 +85,9 @@ func (a *Appliance) servicesIn(mode runMode) []service {
 	return slices.DeleteFunc(a.services(), func(s service) bool { return s.modes&mode == 0 })
 }
 
-// Run runs the box until ctx is done. It then closes the frontends, transfers leadership to other
-// houses, and shuts everything down safely. If the box stops on its own, Run returns the reason.
+// Run runs the box until ctx is done. It then closes the frontends, transfers Raft leadership to
+// boxes in other houses, and shuts everything down safely. If the box stops on its own, Run returns
+// the reason.
 func (a *Appliance) Run(ctx context.Context) error {
 	defer a.close()
 	group, ctx := errgroup.WithContext(ctx)

@@ -15,7 +15,8 @@ func (a *Appliance) newSiteGate() *access.Gate {
 	})
 }
 
-// newSiteServer returns the server for the site requests that the gate has admitted.
+// newSiteServer returns the server for requests to hosted websites that have passed the access
+// check.
 func (a *Appliance) newSiteServer() site.Server {
 	houses := func() int { return len(a.circle.Roster().Houses()) }
 	return webxdc.New(webxdc.Config{Sites: a.Sites(), HouseCount: houses, Thumbnails: a.frontendServices.thumbnails, Now: a.localTime}, render.New(a.Sites()))

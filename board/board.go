@@ -89,9 +89,9 @@ type Battery struct {
 	ChargingMicrovolts int64 // charging voltage; 0 if the battery is not being charged
 }
 
-// KeepsTimeWhileOff reports whether the RTC keeps running while the box is off. now is the system
-// time. If the RTC is behind now, it was found to be wrong at boot. Its battery is then flat, as in
-// many old PCs.
+// KeepsTimeWhileOff reports whether the real-time clock (RTC) keeps running while the box is off.
+// The parameter now is the system time. An RTC that is more than a minute behind it is assumed to
+// have stopped while the box was off because its battery is flat, as in many old PCs.
 func (c Clock) KeepsTimeWhileOff(now time.Time) bool {
 	const maxLag = time.Minute
 	stopped := !c.RTCTime.IsZero() && now.Sub(c.RTCTime) > maxLag

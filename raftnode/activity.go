@@ -12,15 +12,15 @@ import (
 const maxIdlePollInterval = time.Minute
 
 // activitySignal lets the background loops sleep while nothing happens on the box. It is raised
-// when a replica applies an entry or changes its phase, the circle state is reconciled, a chunk is
-// stored, a branch is opened, or watermarks or capacities change. Its methods are safe for
-// concurrent use.
+// when a replica applies a Raft entry or changes its lifecycle phase, the box acts on a change of
+// the circle state, a chunk is stored, a diverged state is opened for merging, or a box reports a
+// new commit position or storage capacity. Its methods are safe for concurrent use.
 type activitySignal struct {
-	tickOrigin  time.Time    // all intervals count from here, so that the loops wake the box together
+	tickOrigin  time.Time    // all poll intervals count from this time, so that the background loops wake together
 	wakeupCount atomic.Int64 // total number of wake-ups so far
 
 	mu     sync.Mutex    // guards raised; no other lock is acquired while it is held
-	raised chan struct{} // nil while no goroutine has asked for it
+	raised chan struct{} // closed by the next raise; nil until a goroutine calls next
 }
 
 func (s *activitySignal) raise() {
@@ -32,8 +32,8 @@ func (s *activitySignal) raise() {
 	}
 }
 
-// next returns a channel that is closed at the next raise. A caller that gets the channel before a
-// check misses no activity during that check.
+// next returns a channel that is closed by the next call of raise. A caller that obtains the
+// channel before it checks for work cannot miss activity that happens during the check.
 func (s *activitySignal) next() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -54,8 +54,9 @@ func (s *activitySignal) poll(ctx context.Context, interval time.Duration, check
 	}
 }
 
-// wait waits for activity, unless that channel is nil, and then for the next tick. The channel
-// immediate ends both waits. It returns false if ctx has ended.
+// wait blocks until the activity channel fires or [maxIdlePollInterval] ticks, and after activity
+// also until the next tick of interval. If activity is nil, it waits only for that tick. It returns
+// early if the immediate channel fires, and returns false if ctx has ended.
 func (s *activitySignal) wait(ctx context.Context, interval time.Duration, activity, immediate <-chan struct{}) bool {
 	tick := s.nextTick(interval)
 	if activity != nil {

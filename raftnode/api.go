@@ -21,8 +21,9 @@ import (
 
 // Circle state and membership.
 
-// Bootstrap creates a new circle that consists of this box, by committing the founding command. It
-// sets the command's ID, By and Time. It fails if the box is already in a circle.
+// Bootstrap creates a new circle that consists only of this box, by committing found as the
+// circle's first command. It fills in the command's ID, proposer and time. It fails if the box is
+// already in a circle.
 func (n *Node) Bootstrap(ctx context.Context, found circlestate.CreateCircle) error {
 	first := confstate.SingleVoter(recovery.FirstReplicaID, n.cfg.Box, 0)
 	if err := n.lifecycle.createAndWait(ctx, ident.CircleShard, recovery.FirstReplicaID, &first); err != nil && !n.isBootstrapIncomplete() {
@@ -35,8 +36,9 @@ func (n *Node) Bootstrap(ctx context.Context, found circlestate.CreateCircle) er
 	return err
 }
 
-// isBootstrapIncomplete reports whether the founder's replica is running here but the circle has
-// not been created yet. That happens if an earlier caller of [Node.Bootstrap] went away.
+// isBootstrapIncomplete reports whether [Node.Bootstrap] has started the first replica of the
+// circle shard on this box, but has not committed the command that creates the circle. That happens
+// if an earlier caller of Bootstrap gave up in between.
 func (n *Node) isBootstrapIncomplete() (incomplete bool) {
 	rep := n.replicas.get(ident.CircleShard)
 	if n.cfg.CircleTracesOnDisk == recovery.DiskHasCircle || rep == nil || rep.ID != recovery.FirstReplicaID || !rep.IsSoleVoter() {
@@ -63,10 +65,10 @@ func (n *Node) ViewCircleState(fn func(circlestate.View) error) error {
 	return n.circle.ViewCircleState(fn)
 }
 
-// WaitApplied waits until the local circle state has applied every entry that is in its log at the
-// time of the call. After a power cut, the state is a few seconds behind the log, and it catches up
-// once the log is known to be committed. Until then, an account that was created earlier may be
-// unknown.
+// WaitApplied waits until the local circle state has applied every entry that is in its Raft log at
+// the time of the call. After a power cut, the state is a few seconds behind the log, and it
+// catches up only once the remaining entries are known to be committed. A read before then may, for
+// example, miss an account that was created before the power cut.
 //
 // WaitApplied returns the error of ctx if ctx ends first, for example when only the other boxes
 // know what is committed. It returns immediately on a box that is in no circle.
@@ -87,17 +89,19 @@ func (n *Node) CircleChanged() <-chan struct{} {
 	return n.circle.CircleChanged()
 }
 
-// Level returns the format level that the circle has agreed on, as far as this box knows.
+// Level returns the circle's format level as far as this box knows. The format level is the version
+// of the storage and wire formats that all boxes of the circle can read.
 func (n *Node) Level() uint64 {
 	return n.circle.Level()
 }
 
-// ProposeCommand proposes a command to the circle shard and waits for its outcome. It sets the
-// command's ID, By and Time if they are zero. When it returns, the outcome is in the local state.
+// ProposeCommand proposes a command to the circle shard and waits for its outcome. It fills in the
+// command's ID, proposer and time if they are zero. When it returns, the outcome is in the local
+// state.
 //
 // It returns [ErrOutdatedBox], without proposing the command, if the command needs a higher format
-// level than the circle has. If ctx has no deadline, it returns [ErrPartitioned] or
-// [ErrCommitTimeout] after 30 seconds.
+// level (data format version) than the circle has agreed on. If ctx has no deadline, it returns
+// [ErrPartitioned] or [ErrCommitTimeout] after 30 seconds.
 func (n *Node) ProposeCommand(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error) {
 	return n.proposer.ProposeCommand(ctx, c)
 }
@@ -125,11 +129,12 @@ func (n *Node) Space(id ident.ShardID) *Space {
 	return n.spaces.Space(id)
 }
 
-// UserQuotas returns the storage quota of each user. The result is empty below format level 2.
+// UserQuotas returns the storage quota of each user. The result is empty until the circle has
+// upgraded its data formats to level 2.
 func (n *Node) UserQuotas() map[ident.AccountID]UserQuota { return n.quotas.UserQuotas() }
 
 // CapacityShortfalls returns the boxes that would get a copy of a space if they had enough free
-// space. The result is empty below format level 2.
+// disk space. The result is empty until the circle has upgraded its data formats to level 2.
 func (n *Node) CapacityShortfalls() []placement.CapacityShortage {
 	return n.planner.CapacityShortfalls()
 }
@@ -157,26 +162,27 @@ func (n *Node) CircleStatus(ctx context.Context) ([]Status, error) {
 
 // Partitioned reports whether this box is cut off from the circle. That is the case if, as far as
 // the box can know, no majority of the circle's houses has been reachable for [partitionTimeout].
-// It is also the case if the membership no longer includes the local replica: a readmitted box
-// hears the other boxes, but does not learn of its new replica ID. Finally, a box whose Raft log is
-// lost counts as partitioned.
+// It is also the case if the Raft membership of the circle shard does not include the local
+// replica. A box that was removed and admitted again is in that situation: it receives heartbeats,
+// but does not learn the new replica ID under which it could take part. Finally, a box whose Raft
+// log is lost counts as partitioned.
 func (n *Node) Partitioned() bool {
 	return n.circle.Partitioned()
 }
 
 // HasQuorumWithout reports whether this box has recently heard from a majority of the circle's
-// houses, counting itself but not the given box. The excluded box is the one that is asking, and it
-// may have continued on its own. Unlike [Node.Partitioned], this method does not count boxes that
-// have not been heard yet but still might be.
+// houses, counting itself but not the given box. That box is the one that wants the answer, and it
+// is excluded because it may have continued the circle on its own. Unlike [Node.Partitioned], this
+// method counts only boxes from which a heartbeat has really arrived.
 func (n *Node) HasQuorumWithout(box ident.BoxID) bool {
 	rep := n.replicas.get(ident.CircleShard)
 	return rep != nil && rep.failure() == nil && rep.Membership().IsMajority(rep.onlineMembersExcept(box))
 }
 
-// DiskRollbacks returns, sorted by shard, the committed entries that the local disk has lost, as
-// far as the other boxes have reported since startup. A replica stays in the list after it has
-// caught up. It leaves the list when it gets a new replica ID, because no promises were made under
-// that ID.
+// DiskRollbacks returns, sorted by shard, the local replicas whose disk has lost committed entries,
+// as far as the other boxes have reported since startup. A replica stays in the list after it has
+// caught up. It leaves the list when it gets a new replica ID, because it has acknowledged nothing
+// under that ID that it could have lost.
 func (n *Node) DiskRollbacks() (list []watermark.DetectedRollback) {
 	for shard, rep := range n.replicas.all() {
 		if f, ok := n.watermarks.RollbackOf(shard, rep.ID); ok {
@@ -203,8 +209,9 @@ func (n *Node) BrokenFiles() map[ident.ShardID][]string {
 	return all
 }
 
-// QuarantinedJournals returns the corrupt journals that are quarantined on this box. Garbage
-// collection removes nothing while there is one.
+// QuarantinedJournals returns the corrupt journals (files of uncommitted writes) that this box has
+// set aside. Garbage collection removes nothing while there is one, because the chunks that such a
+// journal needs are unknown.
 func (n *Node) QuarantinedJournals() []QuarantinedJournal {
 	return n.health.QuarantinedJournals()
 }
@@ -226,65 +233,70 @@ func (n *Node) StateHash(shard ident.ShardID) (index uint64, hash [32]byte, err 
 // Recovery after a loss.
 
 // TakeOver continues the circle from this box after so many boxes were lost that nothing can be
-// committed any more. The function sign receives the circle state as it will be just before the
-// takeover, and returns the roster's takeover change. When TakeOver returns, this box is the only
-// voter until other boxes are admitted. The spaces recover automatically.
+// committed any more. The callback sign receives the circle state as it will be just before the
+// takeover. It must return the signed roster change that declares the boxes in lost to be lost.
+// When TakeOver returns, this box is the only Raft voter until other boxes are admitted. The spaces
+// recover automatically.
 func (n *Node) TakeOver(ctx context.Context, lost []ident.BoxID, sign func(circlestate.View) (roster.Change, error)) error {
 	return n.eras.TakeOver(ctx, lost, sign)
 }
 
-// Rejoin rejoins the circle shard after the other boxes have continued without this box. The box
-// takes the replica ID that they assigned to it, and adopts their circle state. Its own circle
-// state may contain changes that no other box has seen, so that state becomes a branch
-// (branches.go) and is kept until all of it is merged back. The spaces follow automatically: data
-// that only this box has goes into the journals, and from there to the other boxes.
+// Rejoin returns this box to the circle after the other boxes have continued without it. The box
+// takes the replica ID id that they assigned to it in the circle shard, and adopts the circle state
+// of the given boxes. Its own circle state may contain changes that no other box has seen, so that
+// state is set aside as a branch (branches.go) until all those changes have been merged back. The
+// spaces follow automatically: data that only this box has is queued as new writes and sent to the
+// other boxes.
 //
 // If Rejoin returns [ErrSoleVoter] or any other error, nothing was changed.
 func (n *Node) Rejoin(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
 	return n.eras.Rejoin(ctx, id, boxes)
 }
 
-// MergeInto abandons this box's branch of the circle for the branch of the given boxes, which have
-// admitted it to the circle shard with the given replica ID. When MergeInto returns, [Node.Run]
-// ends with [ErrRestartRequired], and the next startup completes the merge. Nothing is changed
-// before then.
+// MergeInto is used when two groups of boxes have continued the same circle separately. It abandons
+// this box's history of the circle for that of the given boxes, which have admitted it to the
+// circle shard with the replica ID id. When MergeInto returns, [Node.Run] ends with
+// [ErrRestartRequired], and the next startup completes the merge. Nothing is changed before then.
 func (n *Node) MergeInto(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
 	return n.eras.MergeInto(ctx, id, boxes)
 }
 
-// Refound turns a box that is no longer in its circle into a circle of its own, with all local
-// data. The function sign receives the circle state as it will be just before the change, and
-// returns the roster's refounding change. When Refound returns, this box is the only voter until
-// the boxes that leave with it have joined (see [Node.MoveToCircle]). The spaces recover
-// automatically.
+// Refound turns a box that has left its circle into a circle of its own, with all local data. The
+// callback sign receives the circle state as it will be just before the change, and must return the
+// signed roster change that creates the new circle. When Refound returns, this box is the only Raft
+// voter until the boxes that leave with it have joined (see [Node.MoveToCircle]). The spaces
+// recover automatically.
 func (n *Node) Refound(ctx context.Context, sign func(circlestate.View) (roster.Change, error)) error {
 	return n.eras.Refound(ctx, sign)
 }
 
-// MoveToCircle moves this box to another circle, whose boxes have given it a replica ID in their
-// circle shard. The box keeps its spaces, which then follow the placements of the new circle. Its
-// old circle state becomes a branch. When MoveToCircle returns, [Node.Run] ends with
-// [ErrRestartRequired], and the next startup completes the move. Nothing is changed before then.
+// MoveToCircle moves this box to another circle, whose boxes have given it the replica ID id in
+// their circle shard. The box keeps its spaces, and the new circle decides which boxes hold them.
+// The old circle state is set aside, so that what only it contains can be merged into the new one.
+// When MoveToCircle returns, [Node.Run] ends with [ErrRestartRequired], and the next startup
+// completes the move. Nothing is changed before then.
 func (n *Node) MoveToCircle(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
 	return n.eras.MoveToCircle(ctx, id, boxes)
 }
 
-// ResetLostSpace restarts a lost space as an empty one. If a box later brings a copy of the space,
-// that copy is merged back. The errors [ErrSpaceNotLost], [ErrNoEligibleBox] and [ErrOutdatedBox]
-// mean that nothing was changed.
+// ResetLostSpace recreates, without files, a space of which no box in the circle has a copy. If a
+// box that still has a copy returns later, that copy is merged into the space. The errors
+// [ErrSpaceNotLost], [ErrNoEligibleBox] and [ErrOutdatedBox] mean that nothing was changed.
 func (n *Node) ResetLostSpace(ctx context.Context, space ident.ShardID) error {
 	return n.planner.ResetLostSpace(ctx, space)
 }
 
-// AllowPeersFrom lets this box communicate with the members of a roster that extends its own, until
-// its own roster includes them. Passing nil cancels that.
+// AllowPeersFrom lets this box communicate with the members of ahead, a newer version of the
+// circle's roster (its list of boxes), until the local roster includes them too. Passing nil
+// cancels that.
 func (n *Node) AllowPeersFrom(ahead *roster.State) {
 	n.peers.SetNewerRoster(ahead)
 	n.hooks.onCircleChanged()
 }
 
-// DiscardQuarantinedJournals deletes the quarantined journals. Their readable writes are already in
-// intact journals or resolved. The unreadable writes are lost with the files.
+// DiscardQuarantinedJournals deletes the corrupt journals (files of uncommitted writes) that this
+// box has set aside. The writes that could be read from them are already in intact journals, or
+// have been committed or rejected. The unreadable writes are lost with the files.
 func (n *Node) DiscardQuarantinedJournals() error {
 	for _, d := range n.health.QuarantinedJournals() {
 		if err := n.recovery.JournalOwnWrites(d.Space); err != nil {
@@ -301,7 +313,7 @@ func (n *Node) DiscardQuarantinedJournals() error {
 
 // Scrub verifies all stored data immediately, starting from the beginning, and returns the result.
 // If onProgress is not nil, it is called every second. If ctx ends, the scrub continues at its slow
-// background pace. States whose flush was deferred are written in the meantime.
+// background pace. Scrub also makes every replica flush its state to disk.
 func (n *Node) Scrub(ctx context.Context, onProgress func(scrub.Status)) (scrub.PassStats, error) {
 	n.loop.loopQueue.put(n.loop.flushAllNow)
 	return n.maintenance.scrubber.ScrubNow(ctx, onProgress)

@@ -23,8 +23,10 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// branchMerger merges back the data that only a branch has. It compares the branch with the state
-// of the other boxes, and proposes the difference as writes and commands until they have all of it.
+// branchMerger merges branches back into their shards. A branch is a replica state that was set
+// aside because the other boxes continued with a different history. The merger compares the branch
+// with the state of the other boxes, and proposes the difference as writes and commands until they
+// have all of it.
 type branchMerger struct {
 	*nodeCore
 	proposer      *entryProposer
@@ -38,17 +40,18 @@ type branchMerger struct {
 
 const branchMergeInterval = 2 * time.Second
 
-// branch is a replica state whose history was not continued, and which has not been merged back
-// yet.
+// branch is a replica state that was set aside because the shard continued with a different
+// history. It is kept until the data that only it contains has been merged back into the shard.
 type branch struct {
 	shard     ident.ShardID
 	id        ident.ReplicaID
 	path      string
 	state     *kv.Store
-	nextFetch time.Time // when to fetch a state for comparison, if this box has no replica
+	nextFetch time.Time // earliest time to fetch another box's state to compare with, if this box has no replica
 }
 
-// openAll opens the branches on disk and registers the quarantined ones.
+// openAll opens the branch files on disk, which hold diverged replica states that await merging. It
+// reports those that were quarantined as corrupt to the health tracker.
 func (bs *branchMerger) openAll() error {
 	shards := bs.replicaDir.Dir
 	quarantined, err := statedir.Glob(filepath.Join(shards, "*"+statedir.SuffixBranch+statedir.SuffixQuarantined+"*"))
@@ -67,8 +70,9 @@ func (bs *branchMerger) openAll() error {
 	return nil
 }
 
-// open opens a branch and queues it for merging. A corrupt branch is quarantined like a corrupt
-// journal, because it may contain data that no other box has.
+// open opens the branch (a diverged replica state) at path and queues it for merging back into its
+// shard. A corrupt file is quarantined instead of deleted, because it may contain data that no
+// other box has.
 func (bs *branchMerger) open(path string) error {
 	shard, id, ok := replicadir.ParseStateFileName(strings.TrimSuffix(filepath.Base(path), statedir.SuffixBranch) + statedir.SuffixDB)
 	if !ok || slices.ContainsFunc(bs.all(), func(b *branch) bool { return b.path == path }) {
@@ -96,7 +100,8 @@ func (bs *branchMerger) open(path string) error {
 	return nil
 }
 
-// recordQuarantined records a quarantined branch in the health tracker.
+// recordQuarantined tells the health tracker that the diverged replica state at path was set aside
+// as corrupt.
 func (bs *branchMerger) recordQuarantined(path string) {
 	name, _, _ := strings.Cut(filepath.Base(path), statedir.SuffixBranch)
 	if shard, _, ok := replicadir.ParseStateFileName(name + statedir.SuffixDB); ok {
@@ -104,15 +109,17 @@ func (bs *branchMerger) recordQuarantined(path string) {
 	}
 }
 
-// all returns the branches that have not been merged back yet.
+// all returns the branches (diverged replica states) whose data has not been merged back into their
+// shards yet.
 func (bs *branchMerger) all() []*branch {
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
 	return append([]*branch(nil), bs.pending...)
 }
 
-// run merges the branches back until ctx ends. After each round it calls afterRound, during which
-// no branch writes to a journal. afterRound reports whether it has work left.
+// run periodically merges the data of the branches (diverged replica states) back into their
+// shards, until ctx ends. It calls afterRound after each pass over the branches, so no merge writes
+// to a journal while afterRound runs. afterRound reports whether it has work left.
 func (bs *branchMerger) run(ctx context.Context, afterRound func(context.Context) bool) {
 	bs.activity.poll(ctx, branchMergeInterval, func() bool {
 		for _, b := range bs.all() {
@@ -130,11 +137,12 @@ func (bs *branchMerger) run(ctx context.Context, afterRound func(context.Context
 	})
 }
 
-// mergeStep performs one step of merging a branch back. The branch is done when nothing is left to
-// merge and none of its writes is waiting to be committed.
+// mergeStep performs one step of merging the data of the diverged state b back into its shard. The
+// result done is true when nothing is left to merge and none of the resulting writes is waiting to
+// be committed.
 func (bs *branchMerger) mergeStep(ctx context.Context, b *branch) (done bool, err error) {
 	rep := bs.replicas.get(b.shard)
-	if rep != nil && (rep.hasDiverged() || rep.currentPhase() == phaseEnding) { // the replica's state may be this very branch
+	if rep != nil && (rep.hasDiverged() || rep.currentPhase() == phaseEnding) { // the replica's state may be b itself, so comparing the two would show no difference
 		return false, errDiverged
 	}
 	if b.shard == ident.CircleShard {
@@ -152,7 +160,7 @@ func (bs *branchMerger) mergeStep(ctx context.Context, b *branch) (done bool, er
 	case bs.now().Before(b.nextFetch) || len(bs.spaces.Space(b.shard).outbox.PendingIDs()) > 0:
 		return false, nil
 	}
-	b.nextFetch = bs.now().Add(snapshotMaxAge) // an earlier request would get the same snapshot again
+	b.nextFetch = bs.now().Add(snapshotMaxAge) // until then, the other boxes would serve the same snapshot again
 	if err := bs.stateTransfer.fetchPeerState(ctx, b.shard, bs.circle.holders(b.shard), 0); err != nil {
 		return false, err
 	}
@@ -163,8 +171,9 @@ func (bs *branchMerger) mergeStep(ctx context.Context, b *branch) (done bool, er
 	return done, err
 }
 
-// restartLostSpace restarts a lost space of which this box has a branch. The space starts empty,
-// and the next steps fill it from the branch. An empty branch is done, and the space stays lost.
+// restartLostSpace recreates a space that the circle has declared lost, and of which this box still
+// has the set-aside state b. The space starts empty, and the next calls of mergeStep fill it from
+// b. If b is empty, the result done is true and the space stays lost.
 func (bs *branchMerger) restartLostSpace(ctx context.Context, b *branch) (done bool, err error) {
 	if index, _ := b.state.AppliedPosition(); index == 0 {
 		return true, nil
@@ -176,7 +185,7 @@ func (bs *branchMerger) restartLostSpace(ctx context.Context, b *branch) (done b
 		return nil
 	})
 	if err != nil || loss == nil || slices.Contains(loss.RefusingBoxes, bs.cfg.Box) {
-		return false, cmp.Or(err, ErrSpaceLost) // the loss is not committed yet, or this box's keeper chose it
+		return false, cmp.Or(err, ErrSpaceLost) // the loss is not recorded yet, or this box's keeper refused to store the space
 	}
 	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()
@@ -185,7 +194,8 @@ func (bs *branchMerger) restartLostSpace(ctx context.Context, b *branch) (done b
 	return false, err
 }
 
-// mergeCircleState merges back the users and spaces that only a branch of the circle state has.
+// mergeCircleState proposes the users and spaces that exist only in b, a diverged copy of the
+// circle state, to the current circle. It reports whether nothing was left to merge.
 func (bs *branchMerger) mergeCircleState(ctx context.Context, b *branch) (bool, error) {
 	if bs.circle.Partitioned() {
 		return false, ErrPartitioned
@@ -210,8 +220,9 @@ func (bs *branchMerger) mergeCircleState(ctx context.Context, b *branch) (bool, 
 	return len(cs) == 0, nil
 }
 
-// mergeCommand proposes one command from a branch to the circle. If the command is rejected, the
-// next round tries again with the circle state as it is by then.
+// mergeCommand proposes a command that carries a record from a diverged copy of the circle state
+// over to the current one. If the command is rejected, the next merge pass computes it again from
+// the circle state as it is by then.
 func (bs *branchMerger) mergeCommand(ctx context.Context, c circlestate.Command) error {
 	for _, s := range []*circlestate.SpaceSpec{c.CreateSpace, newSpaceOf(c.PutAccount)} {
 		if s == nil {
@@ -242,7 +253,8 @@ func newSpaceOf(p *circlestate.PutAccount) *circlestate.SpaceSpec {
 	return p.Space
 }
 
-// removeMerged closes and deletes a branch that has been merged back.
+// removeMerged closes and deletes the diverged state b after all its data has been merged back into
+// the shard.
 func (bs *branchMerger) removeMerged(b *branch) {
 	bs.mu.Lock()
 	for i, o := range bs.pending {
@@ -259,14 +271,15 @@ func (bs *branchMerger) removeMerged(b *branch) {
 	bs.log.Info("branch is home", "shard", b.shard)
 }
 
-// visitNeededChunks calls visit for each chunk that a branch needs.
+// visitNeededChunks calls visit for each chunk that is referred to by a branch, that is, by a
+// diverged replica state that awaits merging.
 func (bs *branchMerger) visitNeededChunks(ctx context.Context, visit func(chunk.Hash)) error {
 	for _, b := range bs.all() {
 		if b.shard == ident.CircleShard {
 			continue
 		}
 		err := bs.contents.walkStateChunks(ctx, b.state, visit)
-		merged := errors.Is(err, kv.ErrClosed) && !slices.Contains(bs.all(), b) // a shutdown also aborts the walk
+		merged := errors.Is(err, kv.ErrClosed) && !slices.Contains(bs.all(), b) // ErrClosed can also mean a shutdown, so check that b was really merged and removed
 		if err != nil && !merged {
 			return err
 		}

@@ -15,39 +15,41 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// These constants decide when a push switches to another box. The sender cannot tell whether the
-// target or its own uplink is slow, so it compares the target with the best time that any box has
-// achieved. Switching costs only the chunks that are partly sent.
+// These constants decide when a push of chunks switches to another target box. The sender cannot
+// tell whether the target or its own uplink is slow. It therefore times each sample of
+// speedSampleBytes, and compares that with the best time that any box has achieved. Switching
+// wastes only the chunks that are partly sent.
 const (
 	speedSampleBytes     = 8 << 20
-	slowTargetFactor     = 4               // a box is slow if a sample takes this many times the fastest one
-	minSlowSampleTime    = 3 * time.Second // a slow sample must also take longer than this, which exceeds an SD card stall
+	slowTargetFactor     = 4               // a box is slow if it needs this many times the best time to store speedSampleBytes
+	minSlowSampleTime    = 3 * time.Second // a box never counts as slow within this time, which exceeds an SD card stall
 	slowTargetBackoff    = time.Minute
-	targetAffinityPeriod = 5 * time.Second // the next file goes to the same box, whose flow control windows are open
+	targetAffinityPeriod = 5 * time.Second // within this time, the next file goes to the same box, whose flow control windows are open
 	targetCheckInterval  = 250 * time.Millisecond
 )
 
 // errTargetSlow means that a push was canceled because another box is likely to be faster.
 var errTargetSlow = errors.New("the box is slow or silent")
 
-// chunkPusher pushes large contents to other boxes for all spaces, and tracks how fast each box
-// stores them.
+// chunkPusher sends the chunks of large files to other boxes for all spaces, and tracks how fast
+// each box stores them.
 type chunkPusher struct {
 	*nodeCore
 
 	mu                sync.Mutex // guards the fields below and every pushTarget
 	targets           map[ident.BoxID]*pushTarget
-	fastestSampleTime time.Duration // best sample time since a box was last found slow; zero if no sample is complete
+	fastestSampleTime time.Duration // best time to store speedSampleBytes since a box was last found slow; zero if unknown
 }
 
-// pushTarget holds the transfer statistics of a box that receives large contents.
+// pushTarget holds the transfer statistics of a box to which this box pushes the chunks of large
+// files.
 type pushTarget struct {
-	inFlight               map[chunk.Hash]chan struct{} // chunks of short pushes; each channel is closed when its push ends
+	inFlight               map[chunk.Hash]chan struct{} // chunks that small pushes are sending; each channel is closed when its push ends
 	activePushCount        int
 	lastPushEnd            time.Time // when the last push ended
-	speedSampleStart       time.Time // when the current sample began
-	speedSampleStoredBytes int64     // bytes that the box has stored in the current sample
-	avoidUntil             time.Time // the box is avoided until this time
+	speedSampleStart       time.Time // when the current speed measurement began
+	speedSampleStoredBytes int64     // bytes that the box has stored since speedSampleStart
+	avoidUntil             time.Time // the box was slow, so other boxes are preferred until this time
 }
 
 // pushRoute says where some chunks of a space are sent, and where they are read from.
@@ -59,9 +61,10 @@ type pushRoute struct {
 	source             chunksync.ChunkSource
 }
 
-// push is like [chunksync.Syncer.PushFrom], with two additions. The fetchers are told to fetch each
-// chunk as soon as it has arrived at the target. The push ends with [errTargetSlow] if one of the
-// alternative boxes is a better target.
+// push sends the chunks hs to t.target like [chunksync.Syncer.PushFrom], with two additions. The
+// boxes in t.fetchers are told to fetch each chunk as soon as it has arrived at the target. The
+// push ends with [errTargetSlow] if the target is slow or unreachable and one of
+// t.alternativeTargets is not.
 func (c *chunkPusher) push(ctx context.Context, t pushRoute, hs []chunk.Hash) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -74,7 +77,7 @@ func (c *chunkPusher) push(ctx context.Context, t pushRoute, hs []chunk.Hash) er
 		sendHint(h)
 	}))
 	pushes.Go(func() error { return c.chunkSync.PushFrom(pushCtx, t.target, own, t.source) })
-	pushes.Go(func() error { // chunks of another push are not sent twice, but the box must confirm them to this push
+	pushes.Go(func() error { // wait for concurrent pushes of the same chunks, then have the box confirm that it has them
 		for _, ended := range waits {
 			select {
 			case <-ended:
@@ -91,9 +94,9 @@ func (c *chunkPusher) push(ctx context.Context, t pushRoute, hs []chunk.Hash) er
 	return err
 }
 
-// beginPush registers a push until done is called. It splits the chunks into those that this push
-// must send and those that short pushes already have in flight. The returned channels are closed
-// when those other pushes end.
+// beginPush registers a push of the chunks hs to box, until done is called. It splits hs into own,
+// which this push must send, and others, which small concurrent pushes are already sending. The
+// channels in waits are closed when those concurrent pushes end.
 func (c *chunkPusher) beginPush(box ident.BoxID, hs []chunk.Hash) (own, others []chunk.Hash, waits []chan struct{}, done func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -109,7 +112,7 @@ func (c *chunkPusher) beginPush(box ident.BoxID, hs []chunk.Hash) (own, others [
 		}
 	}
 	var registered []chunk.Hash
-	if len(hs) <= prePushBatchSize { // no push should have to wait for a large one, such as a video
+	if len(hs) <= prePushBatchSize { // only small pushes register their chunks, so that no push waits for a large one
 		registered = own
 	}
 	for _, h := range registered {
@@ -154,7 +157,8 @@ func (c *chunkPusher) cancelIfSlow(ctx context.Context, t pushRoute, cancel cont
 	}
 }
 
-// isResponsive reports whether a box is online, is not overdue, and has not been slow recently.
+// isResponsive reports whether a box is online, is not late with its heartbeats, and has not
+// recently been slow to store chunks.
 func (c *chunkPusher) isResponsive(box ident.BoxID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -165,8 +169,9 @@ func (c *chunkPusher) isResponsive(box ident.BoxID) bool {
 	return !time.Now().Before(to.avoidUntil) && c.peers.IsOnline(box) && !c.peers.IsOverdue(box)
 }
 
-// rankTargets orders boxes by preference: responsive boxes that are in use, then the other
-// responsive boxes, then the rest.
+// rankTargets orders boxes by their suitability for receiving chunks. First come the responsive
+// boxes that are receiving a push or have just received one, then the other responsive boxes, then
+// those that are slow or unreachable.
 func (c *chunkPusher) rankTargets(boxes []ident.BoxID) []ident.BoxID {
 	var inUse, responsive, rest []ident.BoxID
 	for _, box := range boxes {

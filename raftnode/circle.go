@@ -94,20 +94,22 @@ func (c *circleReader) placement(shard ident.ShardID) (p circlestate.Placement, 
 	return p, ok
 }
 
-// placedEra returns the era of a shard according to the local circle state.
+// placedEra returns the era number that the local circle state records for a shard. The number
+// increases whenever the shard is restarted from a surviving replica after losing most of its
+// voters.
 func (c *circleReader) placedEra(shard ident.ShardID) uint64 {
 	p, _ := c.placement(shard)
 	return p.Era
 }
 
-// isPlacedHere reports whether the placement assigns a replica of the shard to this box.
+// isPlacedHere reports whether the circle state assigns a replica of the shard to this box.
 func (c *circleReader) isPlacedHere(shard ident.ShardID) bool {
 	p, _ := c.placement(shard)
 	return p.ReplicaIDOnBox(c.cfg.Box) != 0
 }
 
-// holders returns the other boxes that hold a replica of the shard according to the placement,
-// sorted.
+// holders returns, sorted, the other boxes to which the circle state assigns a replica of the
+// shard.
 func (c *circleReader) holders(shard ident.ShardID) []ident.BoxID {
 	var boxes []ident.BoxID
 	p, _ := c.placement(shard)
@@ -142,8 +144,9 @@ func (c *circleReader) hasDeparted(box ident.BoxID) (out bool) {
 	return out
 }
 
-// fetchSources returns the boxes to fetch from: first the given ones, which are known to have the
-// data, and then all holders of the shard.
+// fetchSources returns the boxes from which to fetch data of a shard, in order of preference. The
+// boxes in first, which are known to have the data, are followed by all other boxes that are
+// assigned a replica of the shard.
 func (c *circleReader) fetchSources(shard ident.ShardID, first []ident.BoxID) []ident.BoxID {
 	var from []ident.BoxID
 	for _, b := range append(slices.Clone(first), c.holders(shard)...) {
@@ -154,8 +157,9 @@ func (c *circleReader) fetchSources(shard ident.ShardID, first []ident.BoxID) []
 	return from
 }
 
-// IsSoleHolder reports whether it is certain that no other box of the circle holds a space, either
-// by the placement or by the membership m.
+// IsSoleHolder reports whether it is certain that this box is the only one in the circle with a
+// replica of the shard. It checks both the replicas that the circle state assigns and the Raft
+// membership m.
 func (c *circleReader) IsSoleHolder(shard ident.ShardID, m confstate.Membership) (alone bool) {
 	if rep := c.replicas.get(ident.CircleShard); rep == nil || rep.salvagedState != nil {
 		return false
@@ -169,9 +173,9 @@ func (c *circleReader) IsSoleHolder(shard ident.ShardID, m confstate.Membership)
 	return alone && err == nil
 }
 
-// mayFetchState reports whether a box may fetch a shard's state, either to hold a replica or to
-// compare the state with a branch that it is merging back. Such a box may read the shard from here
-// anyway.
+// mayFetchState reports whether a box may download the state of rep's shard. A box needs the state
+// to start its own replica, or to compare it with a diverged state that it is merging back. Every
+// box of the circle or of the shard may do so, because it may read the shard from this box anyway.
 func (c *circleReader) mayFetchState(rep *replica, box ident.BoxID) bool {
 	return rep.Shard == ident.CircleShard || slices.Contains(c.allOtherBoxes(), box) || rep.Membership().ReplicaOnBox(box) != 0
 }
@@ -202,7 +206,7 @@ func (c *circleReader) isSpacePurged(shard ident.ShardID) (removed bool) {
 // ownerOf returns the owner of a space. For the circle shard it returns the keeper of this box. The
 // result is empty if there is no owner.
 func (c *circleReader) ownerOf(ctx context.Context, shard ident.ShardID) (owner ident.AccountID, err error) {
-	ctx, cancel := context.WithTimeout(ctx, proposeTimeout) // the replica that WaitApplied waits for may be replaced
+	ctx, cancel := context.WithTimeout(ctx, proposeTimeout) // WaitApplied could block forever if the replica that it watches is replaced
 	defer cancel()
 	if err := c.WaitApplied(ctx); err != nil {
 		return "", err
@@ -218,8 +222,8 @@ func (c *circleReader) ownerOf(ctx context.Context, shard ident.ShardID) (owner 
 	return owner, err
 }
 
-// isKeeperSpace reports whether a space belongs to the keeper of this box. Such a space has
-// priority.
+// isKeeperSpace reports whether a space belongs to the keeper of this box. Transfers of such a
+// space's chunks get priority.
 func (c *circleReader) isKeeperSpace(id ident.ShardID) (own bool) {
 	_ = c.ViewCircleState(func(v circlestate.View) error { // without a circle state, the owner is unknown
 		box, _ := v.Roster().Box(c.cfg.Box)

@@ -12,8 +12,8 @@ import (
 	"redhen/raftnode/network/peer"
 )
 
-// ErrOutdatedBox is returned if a request needs a format level that some box of the circle cannot
-// read yet. Nothing was changed.
+// ErrOutdatedBox is returned if a request needs a newer data format version (format level) than
+// some box of the circle can read. Nothing was changed.
 var ErrOutdatedBox = errors.New("a box of the circle must be updated first")
 
 // Level implements [Node.Level].
@@ -21,24 +21,25 @@ func (c *circleReader) Level() uint64 {
 	return c.readLevel(circlestate.View.StoredLevel)
 }
 
-// boxLevel returns the format level that a box has announced that it can read. Use it only for data
-// that is sent and never stored: until the circle has agreed on a level, the box may still be
-// downgraded.
+// boxLevel returns the highest format level (data format version) that a box has announced that it
+// can read. Use it only for data that is sent and never stored: until the whole circle has agreed
+// on a level, the box may still be downgraded and could then not read what it stored.
 func (c *circleReader) boxLevel(box ident.BoxID) uint64 {
 	return c.readLevel(func(v circlestate.View) uint64 { return max(v.StoredLevel(), v.BoxSettings(box).SupportedLevel) })
 }
 
 func (c *circleReader) readLevel(read func(circlestate.View) uint64) (level uint64) {
-	_ = c.ViewCircleState(func(v circlestate.View) error { // level 1 is always a safe default
+	_ = c.ViewCircleState(func(v circlestate.View) error { // on error, the result is format level 1, which every box can read
 		level = read(v)
 		return nil
 	})
 	return max(level, 1)
 }
 
-// level returns the format level at which writes to the space are stored and sent, which is the
-// circle's level. A local state that has been upgraded also implies that level, and may do so
-// before the circle state does.
+// level returns the format level (data format version) in which writes to the space are stored and
+// sent, which is the level that the circle has agreed on. If the local replica of the space has
+// already been upgraded, the circle must have agreed on the new level, even if the local circle
+// state does not show that yet.
 func (s *Space) level() uint64 {
 	if rep := s.replicas.get(s.id); rep != nil && rep.level() == catalog.Level {
 		return catalog.Level
@@ -46,7 +47,8 @@ func (s *Space) level() uint64 {
 	return min(s.circle.Level(), catalog.Level)
 }
 
-// canCallLevel2 reports whether a box offers the services of format level 2 and may be reachable.
+// canCallLevel2 reports whether a box may be reachable and runs a release that offers the RPC
+// services introduced with format level 2.
 func (c *circleReader) canCallLevel2(box ident.BoxID) bool {
 	return c.peers.MayBeOnline(box) && c.boxLevel(box) >= 2
 }
@@ -56,8 +58,8 @@ func (c *circleReader) boxesSupporting(boxes []ident.BoxID, kind readKind) []ide
 	return slices.DeleteFunc(boxes, func(box ident.BoxID) bool { return kind > readStats && c.boxLevel(box) < 2 })
 }
 
-// callList calls a service that returns a list. It fails unless the box offers the services of
-// format level 2 and may be reachable.
+// callList calls an RPC service on box that returns a list. It fails without calling if the box is
+// known to be offline, or does not support format level 2, which introduced these services.
 func callList[T any](ctx context.Context, c *circleReader, box ident.BoxID, service string, request any) ([]T, error) {
 	if !c.canCallLevel2(box) {
 		return nil, fmt.Errorf("call %s at %s: %w", service, box.Short(), ErrPartitioned)

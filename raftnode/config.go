@@ -33,17 +33,17 @@ type Config struct {
 	// SalvageLog returns the readable entries of a corrupt Raft log that was quarantined; see
 	// [raftlog.Salvage]. If it is nil, there are no such entries.
 	SalvageLog               func() (raftlog.EntriesByShard, error)
-	Now                      func() time.Time // must include a monotonic reading, by which catalogs age; default time.Now
+	Now                      func() time.Time // default time.Now; needs a monotonic reading, which drives the clocks of the file catalogs
 	TickInterval             time.Duration    // Raft tick; default 250 ms
-	SecondVoterDelay         time.Duration    // uninterrupted contact before going from one voter to two; default 10 minutes
-	RetainedLogEntries       uint64           // entries kept before the durable state for lagging boxes; default 512
-	CompactionThreshold      uint64           // additional entries that trigger compaction of a shard's log; default 2048
+	SecondVoterDelay         time.Duration    // how long a box must stay online before it becomes a shard's second voter; default 10 minutes
+	RetainedLogEntries       uint64           // log entries that compaction keeps so that lagging boxes can catch up; default 512
+	CompactionThreshold      uint64           // log entries beyond RetainedLogEntries that trigger compaction; default 2048
 	ScrubInterval            time.Duration    // how often all data is verified; default 30 days
 	GCInterval               time.Duration    // how often garbage is collected; default 6 hours
-	GCGracePeriod            time.Duration    // uptime for which a chunk must be unreferenced; default 7 days
-	EndedSpaceRetention      time.Duration    // uptime after which an ended space is deleted permanently; default 30 days
+	GCGracePeriod            time.Duration    // uptime for which a chunk must be unreferenced before it is removed; default 7 days
+	EndedSpaceRetention      time.Duration    // uptime for which a deleted space is kept before it is purged; default 30 days
 	KeeperDiskReserveDivisor int64            // 1/n of the disk is reserved for the keeper; 0 reserves nothing
-	EvictionNoticeHourLength time.Duration    // uptime that counts as one hour of a notice period; default one hour
+	EvictionNoticeHourLength time.Duration    // uptime that counts as one hour of the notice period before an eviction; default one hour
 	NameIndexThreshold       int64            // names that a search must scan before the space gets a name index; default 30,000
 }
 

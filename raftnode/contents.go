@@ -28,8 +28,8 @@ func (cs *contentStore) hasAllChunks(hs []chunk.Hash) bool {
 	return true
 }
 
-// hasContent reports whether all chunks of a content are stored locally. It may read an index chunk
-// from another box to find out.
+// hasContent reports whether all chunks of a file's content are stored locally. To find out, it may
+// read an index chunk, which lists the other chunks, from another box.
 func (cs *contentStore) hasContent(c *manifest.Content) bool {
 	var hs []chunk.Hash
 	err := cs.walkChunks(cs.lifetimeCtx, c, func(h chunk.Hash) { hs = append(hs, h) })
@@ -47,8 +47,8 @@ func (cs *contentStore) isFullyLocal(ctx context.Context, c manifest.Content) bo
 	return true
 }
 
-// lacksFreeSpaceFor reports whether a content is not fully stored here and there is no free space
-// for more of it.
+// lacksFreeSpaceFor reports whether some chunks of the file content c are missing on this box, and
+// the storage available to the given space has no room for another chunk.
 func (cs *contentStore) lacksFreeSpaceFor(space ident.ShardID, c manifest.Content) bool {
 	return cs.quotas.remaining(space).Shortfall(min(c.Size, chunk.MaxSize)) > 0 && !(cs.hasAllChunks(c.Chunks) && cs.hasContent(&c))
 }
@@ -82,9 +82,10 @@ func (cs *contentStore) walkChunks(ctx context.Context, c *manifest.Content, vis
 	return ctx.Err()
 }
 
-// walkStateChunks calls visit for each chunk that the catalog in state refers to.
+// walkStateChunks calls visit for each chunk that is referred to by the file catalog in state, the
+// database of a space's replica.
 func (cs *contentStore) walkStateChunks(ctx context.Context, state *kv.Store, visit func(chunk.Hash)) error {
-	var indexed []manifest.Content // walked afterwards, to keep the read transaction short
+	var indexed []manifest.Content // contents with index chunks; walked afterwards, to keep the read transaction short
 	err := state.View(func(rd kv.Reader) error {
 		for c := range (catalog.View{Reader: rd}).RetainedContents() {
 			if ctx.Err() != nil {

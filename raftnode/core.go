@@ -58,21 +58,21 @@ type nodeCore struct {
 type eventHooks struct {
 	// The following hooks are called on the Raft loop.
 	onHeartbeat      func()
-	reconcile        func()                                                           // a replica started or ended: apply the placements now
+	reconcile        func()                                                           // starts and ends local replicas to match the circle state, immediately
 	onStateCorrupt   func(*replica)                                                   // the replica's state is corrupt
 	onLogLost        func(*raftGroup)                                                 // the log ends before an entry that the replica acknowledged
 	onNeedsRepair    func(*replica)                                                   // the replica was opened without a state or without a log
 	onDiverged       func(g *raftGroup, from ident.BoxID, term, atLeast uint64)       // the state differs from the leader's
-	onReplicaIDClash func(ident.ShardID, circlestate.Placement, confstate.Membership) // placement and membership give one replica ID to two boxes
+	onReplicaIDClash func(ident.ShardID, circlestate.Placement, confstate.Membership) // the circle state and Raft's membership give one replica ID to different boxes
 
 	// The following hooks may be called from any goroutine.
 	onCircleChanged     func() // schedules a call of reconcile
 	onApplied           func(*replica, entry.Result)
-	onLevelUpgraded     func(ident.ShardID, catalog.View)    // a space has finished its upgrade to format level 2
-	onWritesDropped     func(ident.ShardID, []catalog.Write) // Raft is removing these writes from the log
+	onLevelUpgraded     func(ident.ShardID, catalog.View)    // a space has finished converting its data to format level 2
+	onWritesDropped     func(ident.ShardID, []catalog.Write) // Raft is truncating the local log, which drops these writes
 	onSlowSearch        func(ident.ShardID)
 	requestReclaim      func()
-	isFreeSpaceReserved func() bool // reports whether the free space was just reclaimed for a write
+	isFreeSpaceReserved func() bool // reports whether disk space was just freed for a write, so fetches should not use it
 }
 
 func newNodeCore(cfg Config) (b *nodeCore, err error) {

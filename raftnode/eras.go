@@ -7,9 +7,10 @@ import (
 	"redhen/raftnode/replica/replicadir"
 )
 
-// eraManager handles shards whose history has split. It begins a new era when most voters are lost,
-// and makes replicas on the side that does not continue give way. It decides when to act, and
-// package recovery implements the steps.
+// eraManager handles shards whose history has split. When most voters of a shard are lost, it
+// restarts the shard from a surviving replica, which begins a new era. It makes the replicas of an
+// abandoned history adopt the continued one. The manager decides when to act, and package recovery
+// implements the steps.
 type eraManager struct {
 	*nodeCore
 	loop          *raftLoop
@@ -20,9 +21,9 @@ type eraManager struct {
 	lifecycle     *replicaLifecycle
 }
 
-// beginEra starts a new era from the group's replica. It runs on the Raft loop, and onDone is
-// called there too. If a step fails, the box stops, and the next startup resumes from the era's
-// state file.
+// beginEra restarts a shard from the local replica of g, without the voters that were lost, which
+// begins a new era. It runs on the Raft loop, and onDone is called there too. It first saves era to
+// a file. If a later step fails, the box stops, and the next startup resumes from that file.
 func (e *eraManager) beginEra(g *raftGroup, era recovery.EraIntent, onDone func(error)) {
 	if err := e.recovery.SaveEraIntent(g.shard, era); err != nil {
 		onDone(fmt.Errorf("note of an era: %w", err))

@@ -10,27 +10,30 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// A space may continue in a new era while a replica of the old era also keeps running, because it
-// was the only voter and was merely cut off. When its box learns of the new era, no other box may
-// know its last commits. Its state therefore becomes a branch (branches.go). The data that only the
-// branch has goes into the journal first, so that local readers never miss it.
+// The other boxes may restart a space without a voter that they consider lost, which begins a new
+// era. That voter may keep committing in the old era, if it was the only voter and was merely cut
+// off. When its box learns of the new era, no other box may know its last commits. Its state is
+// therefore set aside as a branch (branches.go) to be merged back. The data that only the branch
+// has is first queued as pending writes in the journal, so that local readers never miss it.
 
-// predatesEra reports whether the local state belongs to an earlier era than the given one. A
-// replica that is waiting for its first state belongs to no era.
+// predatesEra reports whether the local state belongs to an earlier era than the given one. A shard
+// begins a new era when it is restarted after losing most of its voters. The result is false for a
+// replica that has not received a state yet.
 func (r *replica) predatesEra(era uint64) bool {
 	m := r.Membership()
 	return len(m.BoxByReplica) > 0 && m.Era < era
 }
 
-// leaveOldEra turns the local replica into a branch as soon as a state of the new era has been
-// fetched for comparison. It runs on the Raft loop.
+// leaveOldEra ends a local replica whose shard the other boxes have restarted without it, in a new
+// era. It first fetches their state for comparison, and then sets the local state aside as a branch
+// to be merged back. It runs on the Raft loop.
 func (e *eraManager) leaveOldEra(g *raftGroup) {
 	if g.memberStatus == statusBecomingBranch || g.memberStatus == statusDiverged {
 		return
 	}
 	transition(&g.memberStatus, statusBecomingBranch)
 	e.spawn(func(context.Context) {
-		replicaCtx := g.localReplica.replicaCtx // a replica that replaces this one decides for itself
+		replicaCtx := g.localReplica.replicaCtx // stop retrying when this replica ends; its successor makes its own check
 		for e.fetchNewerEraState(replicaCtx, g.localReplica) != nil {
 			if !sleepCtx(replicaCtx, slowRetryDelay) {
 				return
@@ -40,12 +43,13 @@ func (e *eraManager) leaveOldEra(g *raftGroup) {
 	})
 }
 
-// leaveOldEraWithoutLog is like leaveOldEra for a replica whose log is lost, which no box of its
-// own era can readmit any more. Its state holds all that remains of its commits. It serves readers
-// until a state of the new era has arrived.
+// leaveOldEraWithoutLog is like leaveOldEra for a replica whose Raft log is lost. Such a replica
+// needs other replicas to readmit it, but those have restarted the shard in a new era. Its state
+// holds all that remains of its commits, and serves readers until a state of the new era has been
+// fetched.
 func (e *eraManager) leaveOldEraWithoutLog(ctx context.Context, rep *replica) error {
 	if !rep.predatesEra(e.circle.placedEra(rep.Shard)) {
-		return errors.New("the circle's news is not here yet") // the local circle state would start the replica again
+		return errors.New("the circle's news is not here yet") // the outdated local circle state would start the same replica again
 	}
 	if err := e.fetchNewerEraState(ctx, rep); err != nil {
 		return err
@@ -54,8 +58,9 @@ func (e *eraManager) leaveOldEraWithoutLog(ctx context.Context, rep *replica) er
 	return nil
 }
 
-// fetchNewerEraState downloads a copy of the shard's state that belongs to a later era than the
-// local replica.
+// fetchNewerEraState downloads the shard's state from another box. It fails unless that state
+// belongs to a later era than the local replica, that is, unless the shard has since been restarted
+// with new voters.
 func (e *eraManager) fetchNewerEraState(ctx context.Context, rep *replica) error {
 	err := e.stateTransfer.fetchPeerState(ctx, rep.Shard, e.circle.holders(rep.Shard), 0)
 	if err == nil {
@@ -75,15 +80,17 @@ func (e *eraManager) fetchNewerEraState(ctx context.Context, rep *replica) error
 	return err
 }
 
-// endAsBranch ends the replica and turns its state into a branch. Until the last step, it changes
-// nothing on disk that the next startup would not redo. It runs on the Raft loop.
+// endAsBranch ends the replica and sets its state aside as a branch, whose data is later merged
+// back into the shard. A crash before the last step is harmless, because the next startup would
+// redo all earlier changes on disk. It runs on the Raft loop.
 func (e *eraManager) endAsBranch(rep *replica) {
 	e.lifecycle.endReplica(rep, endReplicaOptions{disposition: dispositionBranch, finalFileSteps: func() error { return e.recovery.PrepareBranch(rep.Replica, rep.ID) }})
 }
 
-// compareAndLeave handles a replica that lost its placement while no other box was leading it. It
-// removes the replica if the other boxes have everything that it has, and turns it into a branch
-// otherwise. It runs on the Raft loop.
+// compareAndLeave handles a replica that the circle state stopped assigning to this box while no
+// other box was the shard's leader. Such a replica may have entries that nobody else has, so the
+// method compares it with another box's state. It removes the replica if that state has everything,
+// and otherwise sets the local state aside as a branch to be merged back. It runs on the Raft loop.
 func (e *eraManager) compareAndLeave(g *raftGroup) {
 	transition(&g.memberStatus, statusBecomingBranch)
 	rep := g.localReplica

@@ -9,14 +9,16 @@ import (
 	"redhen/raftnode/replica/replicadir"
 )
 
-// A replica whose state has diverged from the leader's turns that state into a branch (branches.go)
-// and continues with the leader's state. It keeps its replica ID so that nothing needs to be
-// committed, because all other replicas may have diverged too. It continues in a later term, in
-// which none of its earlier messages count. It does not matter which side leads, because each side
-// merges back what it has.
+// A replica whose state has diverged from the leader's sets that state aside as a branch
+// (branches.go) and continues with the leader's state. It keeps its replica ID, because a new ID
+// would have to be committed, which may be impossible if all other replicas have diverged too. It
+// continues in a later Raft term, so that its earlier messages are ignored. It does not matter
+// which of the two histories the leader has, because the data of the other one is merged back from
+// the branch.
 
-// handleDivergence suspends a diverged group until it has fetched, from the given box, a state that
-// has applied at least minIndex.
+// handleDivergence handles a local replica whose state has diverged from that of the box from. It
+// suspends the Raft group, fetches a state that has applied at least minIndex from that box, and
+// restarts the replica with it in a Raft term above term.
 func (e *eraManager) handleDivergence(g *raftGroup, from ident.BoxID, term, minIndex uint64) {
 	if g.memberStatus != statusPlaced && g.memberStatus != statusUnplaced {
 		return
@@ -28,7 +30,7 @@ func (e *eraManager) handleDivergence(g *raftGroup, from ident.BoxID, term, minI
 	p := recovery.LogLossRestartPoint{ID: g.id, Term: unusedFutureTerm(max(term, g.rawNode.BasicStatus().GetTerm())), StatePath: e.replicaDir.ShardPath(g.shard, statedir.SuffixPeerState)}
 	e.spawn(func(context.Context) {
 		var err error
-		for range 3 { // retry, because a watermark is reported only once
+		for range 3 { // retry here, because a peer reports a rollback of the local disk only once
 			if _, err = e.stateTransfer.fetchToFile(rep.replicaCtx, from, stateRequest{Shard: rep.Shard, MinIndex: minIndex}, p.StatePath); err == nil {
 				break
 			}
@@ -40,7 +42,7 @@ func (e *eraManager) handleDivergence(g *raftGroup, from ident.BoxID, term, minI
 			case e.loop.groupOf(rep) == nil:
 			case err == nil:
 				e.adoptPeerState(rep, p)
-			default: // the divergence will be detected again, or the leader has changed
+			default: // resume; the divergence will be detected again unless the leader has changed
 				transition(&g.memberStatus, statusPlaced)
 				g.wake()
 				e.hooks.onCircleChanged()
@@ -49,7 +51,8 @@ func (e *eraManager) handleDivergence(g *raftGroup, from ident.BoxID, term, minI
 	})
 }
 
-// adoptPeerState replaces the local state with the fetched one. It runs on the Raft loop.
+// adoptPeerState restarts a diverged replica with the state that was fetched from another box to
+// p.StatePath. It runs on the Raft loop.
 func (e *eraManager) adoptPeerState(rep *replica, p recovery.LogLossRestartPoint) {
 	e.lifecycle.endReplica(rep, endReplicaOptions{finalFileSteps: func() error {
 		err := replicadir.RunSteps(e.recovery.DivergenceRecoverySteps(rep.Replica, p))

@@ -7,11 +7,11 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// circleMergeInfo is what the other circle's state records about the circle merge through which
-// this box joins it. It is the zero value if there was no circle merge.
+// circleMergeInfo describes a merge of this box's circle into another circle, as the other circle's
+// state records it. It is the zero value if this box joins the other circle without such a merge.
 type circleMergeInfo struct {
 	fromCircle ident.CircleID
-	holders    map[ident.ShardID][]ident.BoxID // for each space that both circles had, its holders in the other circle
+	holders    map[ident.ShardID][]ident.BoxID // for each space that both circles had, the other circle's boxes that store it
 }
 
 func (e *eraManager) circleMergeInfoFrom(theirs circlestate.View) (merge circleMergeInfo) {
@@ -32,9 +32,10 @@ func (e *eraManager) circleMergeInfoFrom(theirs circlestate.View) (merge circleM
 	return merge
 }
 
-// fetchCommonSpaces downloads the other circle's states of the spaces that both circles had. They
-// are compared with the local states, so that local readers miss none of their own data. A state
-// that is not available now is compared later.
+// fetchCommonSpaces prepares a merge of two circles by downloading the other circle's states of the
+// spaces that both circles had. Comparing them with the local states finds the data that only this
+// box has, which must stay visible to local readers. A state that cannot be downloaded yet is
+// compared later.
 func (e *eraManager) fetchCommonSpaces(ctx context.Context, merge circleMergeInfo) {
 	for shard, at := range merge.holders {
 		if e.replicas.get(shard) == nil {
@@ -47,14 +48,15 @@ func (e *eraManager) fetchCommonSpaces(ctx context.Context, merge circleMergeInf
 }
 
 // isMemberPresent reports whether a box is in the circle and still has the replica that the group's
-// membership lists for it. A group that has committed nothing since a circle split lists replicas
-// that became branches when their boxes came back.
+// Raft membership lists for it. The membership can be outdated if the circle split and merged again
+// and the group has committed nothing since. It then lists replicas that their boxes gave up when
+// they returned.
 func (g *raftGroup) isMemberPresent(box ident.BoxID) bool {
 	if !g.peers.IsMember(box) || g.replacedVoters[g.membership.ReplicaOnBox(box)] {
 		return false
 	}
 	var minLiveID ident.ReplicaID
-	_ = g.circle.ViewCircleState(func(v circlestate.View) error { // without a circle, no box came back
+	_ = g.circle.ViewCircleState(func(v circlestate.View) error { // on error, minLiveID stays zero, so every replica ID counts as live
 		minLiveID = v.ReplicaIDFloor(g.shard, box)
 		return nil
 	})

@@ -32,7 +32,7 @@ func (e *eraManager) checkRejoin(id ident.ReplicaID) (already bool, err error) {
 	switch {
 	case rep == nil:
 		return false, ErrNoCircle
-	case rep.ID == id: // its log was lost, and it obtained this ID by itself
+	case rep.ID == id: // a replica that lost its log may already have obtained this ID by itself
 		return true, nil
 	case id <= e.replicaDir.HighestUsedReplicaID(rep.Shard):
 		return false, fmt.Errorf("replica %d: that number was used here", id)

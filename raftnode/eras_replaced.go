@@ -6,14 +6,15 @@ import (
 	"redhen/provision/ident"
 )
 
-// A box that was removed from the circle can return before a space has begun a new era without it.
-// The circle then places it under a new replica ID, while the space's membership still lists the
-// old one. If the box has the old replica, that replica goes on voting. If it does not, because it
-// never started the replica or turned it into a branch in a merge, the voter is lost although its
-// box is in the circle.
+// A box that was removed from the circle can return before a space has been restarted without it.
+// The circle state then assigns the box a new replica ID, while the space's Raft membership still
+// lists the old one. If the box has the old replica, that replica goes on voting. The box may lack
+// it, because it never started that replica or set its state aside in a merge. In that case the
+// voter is lost although its box is in the circle.
 
-// findReplacedVoters asks the boxes of a leaderless group's voters whether they hold a newer
-// replica instead. It asks only those that are placed under another ID. It runs on the Raft loop.
+// findReplacedVoters looks for voters of a leaderless group that have ceased to exist because their
+// box holds a newer replica instead, and records them in g.replacedVoters. It asks only the boxes
+// to which the circle state assigns a higher replica ID than the voter's. It runs on the Raft loop.
 func (e *eraManager) findReplacedVoters(g *raftGroup) {
 	p := e.loop.placements.current(e.circle)[g.shard]
 	for id, box := range g.membership.BoxByReplica {
@@ -27,7 +28,7 @@ func (e *eraManager) findReplacedVoters(g *raftGroup) {
 			e.loopQueue.put(func() {
 				// mutant: wait for a voter that was replaced
 				if g.replacedVoters[id] = replaced; !replaced {
-					delete(g.replacedVoters, id) // the next heartbeat asks again
+					delete(g.replacedVoters, id) // without an entry, findReplacedVoters asks the box again at the next heartbeat
 				}
 			})
 		})

@@ -15,7 +15,8 @@ import (
 	"redhen/raftnode/replica/recovery"
 )
 
-// Reasons for refusing a takeover. Nothing was changed.
+// Errors with which [Node.TakeOver] refuses to continue the circle without the boxes that are said
+// to be lost. Nothing was changed.
 var (
 	// ErrBoxStillOnline means that a box that should be declared lost is still online.
 	ErrBoxStillOnline = errors.New("that box can be heard")
@@ -23,9 +24,9 @@ var (
 	ErrQuorumRemains = errors.New("enough boxes are left")
 )
 
-// SurvivorError means that another surviving box prevents the takeover. Either that box is
-// unreachable, or (if IsAhead is set) it has more data than this box and must start the takeover
-// itself.
+// SurvivorError means that another surviving box prevents [Node.TakeOver] from continuing the
+// circle from this box. Either that box is unreachable, or (if IsAhead is set) it has more data
+// than this box, so TakeOver must be called there.
 type SurvivorError struct {
 	Box     ident.BoxID
 	IsAhead bool
@@ -44,8 +45,9 @@ func (e *eraManager) TakeOver(ctx context.Context, lost []ident.BoxID, sign func
 	return e.beginCircleEra(ctx, func() (*raftGroup, error) { return e.checkTakeover(ctx, lost) }, sign)
 }
 
-// beginCircleEra begins a new era of the circle shard with the roster change that sign returns. It
-// first calls check, which returns the shard's group if the era may begin.
+// beginCircleEra restarts the circle shard with this box as its only voter, which begins a new era,
+// and applies the roster change that sign returns. It first calls check, which returns the shard's
+// Raft group, or an error if the restart is not allowed.
 func (e *eraManager) beginCircleEra(ctx context.Context, check func() (*raftGroup, error), sign func(circlestate.View) (roster.Change, error)) error {
 	for {
 		g, err := check()
@@ -92,8 +94,9 @@ func (e *eraManager) checkTakeover(ctx context.Context, lost []ident.BoxID) (*ra
 	return v.g, e.checkLongestLog(ctx, v.g.localReplica, v.others, false)
 }
 
-// noGroupError returns the error for a box whose circle state awaits repair. If another box is
-// online, the error directs the keeper to that box.
+// noGroupError returns the error for a [Node.TakeOver] on a box whose own circle state awaits
+// repair. If a box that is not in lost is online, the error tells the keeper to continue the circle
+// from that box instead.
 func (e *eraManager) noGroupError(lost []ident.BoxID) error {
 	for _, box := range e.peers.OtherMembers() {
 		if e.loop.heartbeats.isOnline(box) && !slices.Contains(lost, box) {
@@ -141,8 +144,9 @@ func (e *eraManager) checkLongestLog(ctx context.Context, rep *replica, others [
 	return nil
 }
 
-// survivorsCanElect reports whether this box and the other survivors form a majority without the
-// replicas that cannot vote.
+// survivorsCanElect reports whether this box and the boxes in others can still elect a leader. It
+// does not count replicas that cannot vote, for example because their disk has lost committed
+// entries.
 func (e *eraManager) survivorsCanElect(ctx context.Context, rep *replica, others []ident.BoxID) bool {
 	canVote := map[ident.BoxID]bool{e.cfg.Box: !rep.isBehindWatermark()}
 	for _, box := range others {
@@ -153,10 +157,10 @@ func (e *eraManager) survivorsCanElect(ctx context.Context, rep *replica, others
 	return !rep.isPartitioned() || m.IsMajority(m.FilterReplicasByBox(func(b ident.BoxID) bool { return canVote[b] }))
 }
 
-// proposeErasForSpaces proposes a new era, starting from this box, for each local space that
-// qualifies. A space qualifies if it lost most of its voters to boxes that left the circle, or if
-// the circle considers it lost. This box must have the longest of the remaining logs. The method
-// runs on the Raft loop.
+// proposeErasForSpaces finds the local spaces that cannot continue, and proposes to restart each of
+// them from this box's replica, which begins a new era. That applies to a space that lost most of
+// its voters because their boxes left the circle, and to a space that the circle considers lost.
+// This box must have the longest of the remaining logs. The method runs on the Raft loop.
 func (e *eraManager) proposeErasForSpaces() {
 	for shard, g := range e.loop.groups {
 		if shard != ident.CircleShard && g.isLeaderless() {
@@ -176,7 +180,7 @@ func (e *eraManager) proposeErasForSpaces() {
 			e.loopQueue.put(func() {
 				if g.memberStatus == statusProposingEra {
 					transition(&g.memberStatus, statusPlaced)
-					e.hooks.onCircleChanged() // rechecks whether the replica really is placed
+					e.hooks.onCircleChanged() // rechecks whether the circle state still assigns the replica to this box
 				}
 			})
 		})
@@ -190,9 +194,9 @@ func (g *raftGroup) isLeaderless() bool {
 }
 
 // forgetStaleLeader makes a learner forget its leader once most voters have left the circle. A
-// learner is not told when its leader steps down, and it may have the longest log, which all other
-// replicas are waiting for. If the leader is still active, the learner hears from it again
-// immediately.
+// learner is not told when its leader steps down, so it would not propose to restart the shard. If
+// it has the longest log, all other replicas would wait for it to do so. If the leader is still
+// active, the learner hears from it again immediately.
 func (g *raftGroup) forgetStaleLeader() {
 	if g.shard == ident.CircleShard || g.leaderID == 0 || g.membership.IsIncomingOrOutgoingVoter(g.id) || !g.hasLostQuorum() {
 		return
@@ -220,7 +224,7 @@ func (g *raftGroup) voterBoxes() []ident.BoxID {
 	for _, id := range ids {
 		box := g.boxOf(id)
 		if g.replacedVoters[id] {
-			box = "" // see [circlestate.BeginEra]
+			box = "" // an empty ID tells [circlestate.BeginEra] that this voter is gone
 		}
 		boxes = append(boxes, box)
 	}

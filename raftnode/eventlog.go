@@ -25,8 +25,10 @@ type eventLogger struct {
 // maxLossEvents is the maximum number of events that list the files lost from a state.
 const maxLossEvents = 20
 
-// checkLossReport handles the loss report, if there is one, of a replica that is starting. It adds
-// the report to the quarantined journals and writes it to the event log exactly once.
+// checkLossReport checks whether a starting replica has a loss report, a file that lists what was
+// lost when a corrupt state could be restored only in part. If so, it records the report among the
+// quarantined files in the health tracker, and writes the loss to the circle's event log exactly
+// once.
 func (dy *eventLogger) checkLossReport(rep *replica) {
 	if !replicadir.FileExists(dy.replicaDir.ShardPath(rep.Shard, statedir.SuffixLossReport)) {
 		return
@@ -64,9 +66,10 @@ func (dy *eventLogger) reportLoss(ctx context.Context, shard ident.ShardID, when
 	return err
 }
 
-// reportUnsentWrites writes an event that gives the owner the names of the files lost from a
-// corrupt journal. The keeper is only shown their number. Writing the event needs the other boxes,
-// which may be offline across many restarts, so every attempt uses the same command ID.
+// reportUnsentWrites writes an event that tells the owner of a space which files were lost from the
+// corrupt journal d before they reached another box. The keeper of this box is shown only their
+// number. Writing the event needs the other boxes, which may be offline across many restarts. Every
+// attempt therefore uses the same command ID, so that the event is logged only once.
 func (dy *eventLogger) reportUnsentWrites(ctx context.Context, d QuarantinedJournal) error {
 	event := circlestate.FileEvent{Kind: circlestate.UnreplicatedWriteLost, FileNames: slices.Compact(slices.Sorted(slices.Values(d.LostFileNames)))}
 	if event.FileNames = slices.DeleteFunc(event.FileNames, func(name string) bool { return name == "" }); len(event.FileNames) == 0 {
@@ -79,9 +82,9 @@ func (dy *eventLogger) reportUnsentWrites(ctx context.Context, d QuarantinedJour
 	return err
 }
 
-// reportLevelUpgrade is called when a space has converted all its names to format level 2. It
-// writes an event that tells the owner which names got a number appended. Every replica proposes
-// that event, with the same command ID.
+// reportLevelUpgrade is called when a space has converted all its file names to format level 2. It
+// writes an event that tells the owner which names got a number appended in that conversion. Every
+// replica proposes the event with the same command ID, so it is logged only once.
 func (dy *eventLogger) reportLevelUpgrade(shard ident.ShardID, v catalog.View) {
 	dy.log.Info("space has switched", "shard", shard)
 	var event circlestate.RenumberedFilesEvent

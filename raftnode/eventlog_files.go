@@ -64,7 +64,7 @@ func (dy *eventLogger) run(ctx context.Context) {
 			began = time.Now()
 		}
 		for t, names := range dy.pendingFileEvents.drain() {
-			if t.outcome != circlestate.TrashPurgedEarly { // a file may have been saved many times
+			if t.outcome != circlestate.TrashPurgedEarly { // list each name once, since a file may have been saved many times
 				slices.Sort(names)
 				names = slices.Compact(names)
 			}

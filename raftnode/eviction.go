@@ -9,33 +9,35 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// evictionManager handles copies that a keeper refuses to host, and spaces that have no copy. The
-// refusing box counts the hours of its eviction notice periods (this file). The placement planner
-// asks which boxes have a complete copy of a space, and which have anything at all
-// (eviction_plan.go).
+// evictionManager handles evictions, in which a keeper refuses to host a user's spaces and the box
+// deletes its copies after a notice period. It also detects spaces of which no copy is left. The
+// refusing box counts the hours of its notice periods (this file). The placement planner asks which
+// boxes have a complete copy of a space, and which have anything at all (eviction_plan.go).
 type evictionManager struct {
 	*nodeCore
 	proposer *entryProposer
 	reporter *statusReporter
 
-	// The following fields are owned by the planner.
-	lastStatusQuery      time.Time             // when the other boxes were last asked
-	stateSeenAtRosterLen map[ident.ShardID]int // roster length at which some box was last seen to have a state of the space
+	// Only the placement planner's goroutine accesses the following fields.
+	lastStatusQuery      time.Time             // when the other boxes were last asked for their status
+	stateSeenAtRosterLen map[ident.ShardID]int // per space, the number of roster changes when a box was last seen to have its data
 }
 
-// evictionNoticeTickInterval is the step by which the notice period before an eviction advances.
+// evictionNoticeTickInterval is the step by which a notice period advances. That period must pass
+// before a box deletes the copies of a user whom its keeper refuses to host.
 const evictionNoticeTickInterval = 2 * time.Second
 
-// evictionNoticeProgress is the elapsed part of one eviction notice period that has not been
-// reported to the circle yet.
+// evictionNoticeProgress is the elapsed part of one user's eviction notice period (the wait before
+// this box deletes that user's copies) that has not been reported to the circle yet.
 type evictionNoticeProgress struct {
 	version uint64
 	elapsed time.Duration
 }
 
-// runNoticeTimers advances this box's eviction notice periods until ctx ends. It counts ticks and
-// reads no clock. Time during which the box is stopped or partitioned is not counted, which makes
-// the notice period longer.
+// runNoticeTimers advances, until ctx ends, the notice periods that must pass before this box
+// deletes the copies of users whom its keeper refuses to host. It counts ticks and reads no clock.
+// Time during which the box is stopped or partitioned is not counted, which makes the notice period
+// longer.
 func (ns *evictionManager) runNoticeTimers(ctx context.Context) {
 	progress := map[ident.AccountID]evictionNoticeProgress{}
 	ns.activity.poll(ctx, evictionNoticeTickInterval, func() bool {
@@ -49,7 +51,7 @@ func (ns *evictionManager) runNoticeTimers(ctx context.Context) {
 
 func (ns *evictionManager) advanceNotices(ctx context.Context, progress map[ident.AccountID]evictionNoticeProgress) {
 	var current, recorded map[ident.AccountID]circlestate.EvictionNotice
-	_ = ns.circle.ViewCircleState(func(v circlestate.View) error { // without a circle, no user is refused
+	_ = ns.circle.ViewCircleState(func(v circlestate.View) error { // on error, the maps stay empty and no notice period advances
 		current, recorded = v.EvictionNotices(ns.cfg.Box), v.BoxSettings(ns.cfg.Box).EvictionNotices
 		return nil
 	})
@@ -57,7 +59,7 @@ func (ns *evictionManager) advanceNotices(ctx context.Context, progress map[iden
 	for who, n := range current {
 		r, known := progress[who]
 		switch {
-		case !known: // the next tick may already be due
+		case !known: // start one tick below zero, because the next tick may already be due
 			r = evictionNoticeProgress{n.Version, -evictionNoticeTickInterval}
 		case len(n.CoveredReplicas) > 0 && !n.IsExpired():
 			r.elapsed += evictionNoticeTickInterval
@@ -65,15 +67,15 @@ func (ns *evictionManager) advanceNotices(ctx context.Context, progress map[iden
 		// mutant: a notice by the clock on the wall
 		hours := min(int64(max(r.elapsed, 0)/ns.cfg.EvictionNoticeHourLength), circlestate.NoticePeriodHours)
 		if hours > 0 || !n.IsRecorded(recorded[who]) {
-			r.elapsed = min(r.elapsed, r.elapsed%ns.cfg.EvictionNoticeHourLength) // reset whatever the result, because the command may take effect without a reply
+			r.elapsed = min(r.elapsed, r.elapsed%ns.cfg.EvictionNoticeHourLength) // deduct the hours even if the proposal fails, since it may commit without a reply
 			ns.proposeOnce(ctx, circlestate.Command{AdvanceEvictionNotice: &circlestate.AdvanceEvictionNotice{Account: who, IfVersion: n.Version, Hours: hours}})
 		}
 		progress[who] = r
 	}
 }
 
-// proposeOnce proposes a command once and reports whether it succeeded. Whatever is left undone is
-// found again at a later check.
+// proposeOnce proposes a command without retrying, and reports whether it succeeded. The callers
+// run periodically, so they propose a failed command again if it is still needed.
 func (ns *evictionManager) proposeOnce(ctx context.Context, c circlestate.Command) (done bool) {
 	ctx, cancel := context.WithTimeout(ctx, commitAttemptTimeout)
 	defer cancel()

@@ -17,18 +17,19 @@ const evictionQueryInterval = 4 * time.Second
 // possiblyLostSpace is a space of which possibly no box has any data.
 type possiblyLostSpace struct {
 	circlestate.MarkSpaceLost
-	holders         []ident.BoxID         // boxes that are placed for the space and are in the circle
-	circlePlacement circlestate.Placement // placement of the circle shard, which every member holds
+	holders         []ident.BoxID         // boxes in the circle that are assigned a replica of the space
+	circlePlacement circlestate.Placement // the replica assignment of the circle shard, which lists every box of the circle
 	rosterLen       int
 }
 
-// annotateSpaces adds to the spaces what the planner needs for evictions: the notice periods that
-// have expired, and the boxes that have a complete copy of a refused space. It omits lost spaces,
-// because there is nothing to copy from, and reports newly lost ones to the circle. askAgain is
-// true if the boxes must be queried again.
+// annotateSpaces adds to the spaces what the placement planner needs in order to remove copies that
+// a keeper refuses to host: the boxes whose notice period has expired, and the boxes that have a
+// complete copy of such a space. It omits lost spaces, because there is nothing to copy from, and
+// reports newly lost ones to the circle. askAgain is true if the result depends on the status of
+// other boxes, which must then be queried again.
 func (ns *evictionManager) annotateSpaces(ctx context.Context, boxes []placement.Box, spaces []placement.Space) (_ []placement.Space, askAgain bool) {
 	var suspects []possiblyLostSpace
-	_ = ns.circle.ViewCircleState(func(v circlestate.View) error { // the planner has just read the circle state
+	_ = ns.circle.ViewCircleState(func(v circlestate.View) error { // an error is unlikely, because the planner has just read the circle state
 		suspects = ns.findPossiblyLostSpaces(v, boxes)
 		spaces = slices.DeleteFunc(spaces, func(s placement.Space) bool { return v.IsSpaceLost(s.ID) })
 		markExpiredNotices(v, boxes, spaces)
@@ -52,9 +53,10 @@ func (ns *evictionManager) annotateSpaces(ctx context.Context, boxes []placement
 	return spaces, true
 }
 
-// markExpiredNotices records in each space the boxes at which its notice period has expired. It
-// records none while a holder has yet to commit the current version of its own notice. That holder
-// may need the copy that would be removed in order to know that its notice period need not restart.
+// markExpiredNotices sets NoticeExpiredBoxes in each space to the boxes that refuse to host it and
+// whose eviction notice period has expired. It leaves the list empty while another refusing box has
+// yet to commit the current form of its own notice. If a copy were removed before then, that box
+// could lose the information that its notice period need not restart.
 func markExpiredNotices(v circlestate.View, boxes []placement.Box, spaces []placement.Space) {
 	unrecorded := map[int]bool{}
 	for _, b := range boxes {
@@ -74,15 +76,16 @@ func markExpiredNotices(v circlestate.View, boxes []placement.Box, spaces []plac
 	}
 }
 
-// boxesWithCompleteCopy returns the boxes whose placed replicas have every entry and every chunk,
-// according to the leader.
+// boxesWithCompleteCopy returns the boxes that are assigned a replica of s and have every entry and
+// every chunk of it, according to the status that the space's leader reported in answers.
 func boxesWithCompleteCopy(answers []Status, s placement.Space) (complete []ident.BoxID) {
 	for _, st := range answers {
 		lead := st.shardStatus(s.ID)
 		for _, m := range lead.Members {
 			placed := slices.ContainsFunc(s.Replicas, func(r placement.Replica) bool {
-				// With fewer than three voters, an old voter permanently stands in for a new one
-				// that is placed at its box (see demoteOldReplica).
+				// If a box is assigned a new replica but still holds an old voter, the old voter
+				// counts in its place. With fewer than three voters, it is never replaced (see
+				// demoteOldReplica).
 				return r.Box == m.Box && (r.ID == m.Replica || m.IsVoter && r.Role == placement.Voter)
 			})
 			if lead.IsLeader && !lead.Partitioned && placed && m.Online && m.IsComplete() {
@@ -101,9 +104,10 @@ func (st Status) shardStatus(id ident.ShardID) (sh ShardStatus) {
 	return sh
 }
 
-// findPossiblyLostSpaces returns the spaces whose only state may have left with a box. That box may be back by now:
-// if it merged after a takeover, its replicas have become branches. A space is not in doubt while its
-// first replica is placed, because that replica has a state or creates one.
+// findPossiblyLostSpaces returns the spaces whose only copy may have been on a box that left the
+// circle. That box may have returned, but if the circle had continued without it, the box has given
+// up its replicas. A space is skipped while the replica that started it is still assigned to a box
+// in the circle, because that replica has a state or creates one.
 func (ns *evictionManager) findPossiblyLostSpaces(v circlestate.View, boxes []placement.Box) (list []possiblyLostSpace) {
 	r := v.Roster()
 	if v.Level() < 2 || r.Era() == 0 && !slices.ContainsFunc(boxes, func(b placement.Box) bool { return !b.IsActive }) {
@@ -125,8 +129,8 @@ func (ns *evictionManager) findPossiblyLostSpaces(v circlestate.View, boxes []pl
 	return list
 }
 
-// declareLostIfNoState declares a space lost if all its holders have answered and no box has a
-// state of it.
+// declareLostIfNoState declares a space lost if the answers show that no box has any data of it,
+// and every box that is assigned a replica has answered.
 func (ns *evictionManager) declareLostIfNoState(ctx context.Context, d possiblyLostSpace, answers []Status) {
 	silent := func(box ident.BoxID) bool {
 		return !slices.ContainsFunc(answers, func(st Status) bool { return st.Box == box })
@@ -134,15 +138,16 @@ func (ns *evictionManager) declareLostIfNoState(ctx context.Context, d possiblyL
 	mayExist := slices.ContainsFunc(d.holders, silent)
 	for _, st := range answers {
 		sh := st.shardStatus(d.Space)
-		// An empty replica never forgets its last leader. That leader counts only if its box is
-		// in the circle and has not answered for itself.
+		// A replica without data still names the last leader that it knew. That leader may have the
+		// data, but only if its box is in the circle and is missing from the answers.
 		mayExist = mayExist || d.circlePlacement.ReplicaIDOnBox(sh.Leader) != 0 && silent(sh.Leader)
 		if sh.AppliedIndex == 0 && sh.FailureReason == "" {
 			continue
 		}
 		mayExist = true
-		// A box that has not taken its place in the circle yet is about to turn its replicas into
-		// branches, so the space must be checked again.
+		// Remember that the data exists only if the box already uses its assigned replica of the
+		// circle shard. Otherwise the box is still rejoining and is about to give up its replicas,
+		// so the space must be checked again.
 		if slices.Contains(d.holders, st.Box) && st.shardStatus(ident.CircleShard).Replica == d.circlePlacement.ReplicaIDOnBox(st.Box) {
 			ns.stateSeenAtRosterLen[d.Space] = d.rosterLen
 		}
@@ -152,8 +157,10 @@ func (ns *evictionManager) declareLostIfNoState(ctx context.Context, d possiblyL
 	}
 }
 
-// evictLastCopies removes the last copies of a space whose notice periods have expired and which
-// none of the boxes will take.
+// evictLastCopies declares the space id lost, which removes its last copies. It is called when the
+// keepers of all boxes with a copy refuse to host the space, their notice periods have expired, and
+// no other box will take it. The parameter version is the expected version of the space's
+// placement.
 func (ns *evictionManager) evictLastCopies(ctx context.Context, boxes []placement.Box, spaces []placement.Space, id ident.ShardID, version uint64) {
 	s := spaces[slices.IndexFunc(spaces, func(s placement.Space) bool { return s.ID == id })]
 	lose := circlestate.MarkSpaceLost{Space: s.ID, IfVersion: version, IsEviction: true}

@@ -22,18 +22,19 @@ type gcRoots struct {
 	spaces   *spaceRegistry
 	branches *branchMerger
 
-	surveyIncomplete atomic.Bool                       // the last GC survey got no answer from a box that could have given one
+	surveyIncomplete atomic.Bool                       // the last search for needed chunks lacked answers from other boxes, so a retry may free more
 	clearedReplicas  map[ident.ShardID]ident.ReplicaID // removed replicas of which no chunk is left; see unconfirmedChunks
 }
 
 // visitNeededChunks calls visit for each chunk that something on this box needs, once per use. An
 // error means that the set is unknown.
 //
-// The order of the checks is essential. A content moves from an upload to a pending write, then to
-// a log, then to a catalog, and a branch moves into journals. Reading in the same order therefore
-// misses no content that moves in the meantime. Package gc checks leases itself. A chunk that
-// becomes needed later is rescued by whoever finds it in the store. Anything else that must keep
-// chunks alive belongs in this method.
+// The order of the checks is essential. The reference to a file's chunks moves from an upload to a
+// pending write, then to a Raft log, then to a catalog. References in a diverged state that is
+// being merged back move to pending writes. Reading in the same order therefore misses no reference
+// that moves in the meantime. Package gc itself checks leases, which protect chunks that nothing
+// refers to yet. If a chunk becomes needed later, the code that finds it in the store protects it
+// from removal. Anything else that must keep chunks alive belongs in this method.
 func (rs *gcRoots) visitNeededChunks(ctx context.Context, visit func(chunk.Hash)) error {
 	if replicadir.FileExists(rs.replicaDir.Path(statedir.ReplicaIDsLostFile)) || rs.cfg.CircleTracesOnDisk == recovery.DiskHasCircle && rs.replicas.get(ident.CircleShard) == nil {
 		return ErrNoCircle // it is not even known which spaces the box should hold
@@ -62,8 +63,8 @@ func (rs *gcRoots) visitNeededChunks(ctx context.Context, visit func(chunk.Hash)
 	return nil
 }
 
-// visitPendingWriteChunks visits the chunks of this box's unresolved writes, whether or not they
-// are in the journal.
+// visitPendingWriteChunks calls visit for the chunks of the writes that this box has accepted and
+// whose outcome is not known yet, whether or not they are in the on-disk journal.
 func (rs *gcRoots) visitPendingWriteChunks(ctx context.Context, visit func(chunk.Hash)) error {
 	for _, s := range rs.spaces.all() {
 		for _, p := range s.outbox.PendingWrites() {
@@ -101,8 +102,10 @@ func (r *replica) visitLogChunks(ctx context.Context, visit func(chunk.Hash)) er
 	}
 }
 
-// visitCatalogChunks visits the chunks of files, of their older versions and of the trash. It
-// verifies the state first, because only the checksum over all records shows that none is missing.
+// visitCatalogChunks calls visit for the chunks of the replica's files, of their older versions and
+// of the trash. It verifies the replica's state first, because only the checksum over all records
+// shows that no record is missing. A missing record would let garbage collection remove chunks that
+// are needed.
 func (r *replica) visitCatalogChunks(ctx context.Context, visit func(chunk.Hash)) error {
 	if !r.State.IsFullyVerified() {
 		if err := r.State.Check(ctx); err != nil {

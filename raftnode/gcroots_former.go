@@ -11,27 +11,28 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// serviceListChunks is the RPC service, from format level 2 on, through which a holder lists the
-// chunks of a space and says which of them it stores.
+// serviceListChunks is the RPC service through which a box with a replica of a space lists the
+// chunks of that space and says which of them it stores. It is available from format level 2 on.
 const serviceListChunks = "redhen/keeps/1"
 
 // chunkListing is one row of the list that [serviceListChunks] returns.
 type chunkListing struct {
 	Chunk  chunk.Hash `cbor:"1,keyasint"`
-	Stored bool       `cbor:"2,keyasint,omitempty"` // on the disk of a box that is willing to keep it and is in the placement
+	Stored bool       `cbor:"2,keyasint,omitempty"` // the box has the chunk, is assigned a replica of the space, and intends to keep it
 }
 
-// minConfirmingHouses is how many houses must store a chunk of a copy that this box no longer
-// holds, for the chunk to be removed before its one-week grace period ends.
+// minConfirmingHouses applies to the chunks of a space whose replica this box has given up. At
+// least this many houses must confirm that they store such a chunk before this box removes it ahead
+// of the one-week grace period of garbage collection.
 const minConfirmingHouses = 2
 
 // unconfirmedChunks returns those of the locally unneeded chunks that must stay anyway. They belong
 // to a space that this box used to hold, and too few houses currently confirm that they store them.
 // The caller must hold diskReclaimer.gcLock.
 //
-// Invariant: only a box that holds the space confirms, and such a box clears none of the space's
-// chunks. Two boxes that have both dropped the space therefore never rely on each other's
-// confirmation.
+// Invariant: only a box that still holds the space confirms a chunk, and such a box removes none of
+// the space's chunks. Two boxes that have both dropped the space can therefore never each delete a
+// chunk because the other has it.
 func (rs *gcRoots) unconfirmedChunks(ctx context.Context, unneeded []chunk.Hash) (map[chunk.Hash]bool, error) {
 	stay := map[chunk.Hash]bool{}
 	for shard, replicaID := range rs.formerSpaces() {
@@ -46,7 +47,7 @@ func (rs *gcRoots) unconfirmedChunks(ctx context.Context, unneeded []chunk.Hash)
 			// mutant: a copy that was given up goes unconfirmed
 			if len(storing) < minConfirmingHouses {
 				stay[h] = true
-				rs.surveyIncomplete.Store(rs.surveyIncomplete.Load() || len(rs.circle.holders(shard)) >= minConfirmingHouses) // the holders may still fetch it
+				rs.surveyIncomplete.Store(rs.surveyIncomplete.Load() || len(rs.circle.holders(shard)) >= minConfirmingHouses) // a retry may succeed, because the boxes with a replica may still fetch the chunk
 			}
 		}
 	}
@@ -57,7 +58,7 @@ func (rs *gcRoots) unconfirmedChunks(ctx context.Context, unneeded []chunk.Hash)
 // replica ID that it had here.
 func (rs *gcRoots) formerSpaces() map[ident.ShardID]ident.ReplicaID {
 	var spaces []circlestate.Space
-	_ = rs.circle.ViewCircleState(func(v circlestate.View) error { // the survey has just read the circle state
+	_ = rs.circle.ViewCircleState(func(v circlestate.View) error { // an error is unlikely, because the caller has just read the circle state
 		spaces = v.Spaces()
 		return nil
 	})
@@ -142,8 +143,9 @@ func (rs *gcRoots) serveListChunks(ctx context.Context, _ ident.BoxID, shard ide
 	return list, nil
 }
 
-// isWillingHolder reports whether the placement has a copy of the space on this box and the keeper
-// does not object to it.
+// isWillingHolder reports whether the circle state assigns a replica of the space to this box and
+// the box intends to keep it: the box is not retiring, and its keeper does not refuse to host the
+// space's owner.
 func (rs *gcRoots) isWillingHolder(shard ident.ShardID) (willing bool) {
 	_ = rs.circle.ViewCircleState(func(v circlestate.View) error { // without a circle, the box keeps nothing
 		s, _ := v.Space(shard)

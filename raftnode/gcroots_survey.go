@@ -17,17 +17,20 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// serviceInFlightChunks is the RPC service, from format level 2 on, through which a box lists the
-// chunks of its writes in flight. Of all the chunks that it has leased, it relies only on these.
+// serviceInFlightChunks is the RPC service through which a box lists the chunks of its uncommitted
+// writes. The box may have asked other boxes to keep (lease) more chunks, but it still needs only
+// these. The service is available from format level 2 on.
 const serviceInFlightChunks = "redhen/relied/1"
 
 // gcSurveyTimeout is how long the garbage collector's survey of needed chunks waits for the local
 // replicas. It is long enough for an election.
 const gcSurveyTimeout = 10 * time.Second
 
-// survey implements [gc.ListChunksInUseFunc]. It follows the path of a content, which may start on another
-// box. A content that was in flight there and no longer is was committed before that box answered.
-// It is therefore in the local catalog after the barrier.
+// survey implements [gc.ListChunksInUseFunc]. It calls visit for the chunks in use, and returns the
+// boxes that did not answer. It first lists the chunks of uncommitted writes, on this box and on
+// the others, then waits for a read barrier, and then reads the local catalogs. That order misses
+// nothing: a write that another box has stopped listing was committed before that box answered, so
+// it is in the local catalog after the barrier.
 func (rs *gcRoots) survey(ctx context.Context, visit func(chunk.Hash)) (silent chunk.LeaseHolderSet, err error) {
 	if err := rs.visitInFlightChunks(ctx, visit); err != nil {
 		return 0, err
@@ -43,15 +46,15 @@ func (rs *gcRoots) survey(ctx context.Context, visit func(chunk.Hash)) (silent c
 	if err := rs.visitNeededChunks(ctx, visit); err != nil {
 		return 0, err
 	}
-	if err := rs.syncResolvedWrites(reps); err != nil { // not fatal: a disk that accepts no writes at all needs the space more
+	if err := rs.syncResolvedWrites(reps); err != nil { // not fatal: a disk too full for this write needs garbage collection most
 		rs.log.Warn("settled writes may come back", "err", err)
 	}
 	return silent, rs.checkReplicaSetComplete(ctx, reps)
 }
 
-// syncResolvedWrites makes the journals and states record on disk which writes are resolved.
-// Otherwise a power cut could bring back a write that would wait forever for chunks that have been
-// removed.
+// syncResolvedWrites makes the journals and replica states record on disk which writes have been
+// committed or rejected. Otherwise a power cut could make such a write pending again, and it would
+// wait forever for chunks that garbage collection has removed.
 func (rs *gcRoots) syncResolvedWrites(reps map[ident.ShardID]*replica) (err error) {
 	for _, s := range rs.spaces.all() {
 		err = errors.Join(err, s.outbox.Sync())
@@ -62,7 +65,8 @@ func (rs *gcRoots) syncResolvedWrites(reps map[ident.ShardID]*replica) (err erro
 	return err
 }
 
-// visitInFlightChunks calls visit for the chunks that are on their way into a catalog.
+// visitInFlightChunks calls visit for the chunks of this box's uploads, pending writes and
+// unapplied log entries, which no file catalog refers to yet.
 func (rs *gcRoots) visitInFlightChunks(ctx context.Context, visit func(chunk.Hash)) error {
 	rs.spaces.uploads.forEachChunk(true, visit)
 	if err := rs.visitPendingWriteChunks(ctx, visit); err != nil {
@@ -99,8 +103,9 @@ func (rs *gcRoots) waitUntilUpToDate(ctx context.Context, reps map[ident.ShardID
 	return all.Wait()
 }
 
-// waitForPurgeSteps waits for the steps that release deleted folders and older versions, for as
-// long as such steps keep being applied.
+// waitForPurgeSteps waits until the replica has no permanent deletion pending. Deleted folders and
+// older file versions are released in steps, one log entry each. The method fails if no entry is
+// applied for gcSurveyTimeout.
 func (r *replica) waitForPurgeSteps(ctx context.Context) error {
 	for {
 		applied, left := r.AppliedIndex(), false

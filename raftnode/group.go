@@ -35,10 +35,11 @@ type raftGroup struct {
 	fastElection    fastElection
 
 	memberStatus         membershipStatus
-	compareBeforeRemoval bool // lost its placement while no other box led it; compare its state before removal
-	revivesLostSpace     bool // the circle considers the space lost, so this replica proposes an era
+	compareBeforeRemoval bool // the replica was unassigned without a remote leader, so it may have data that others lack
+	revivesLostSpace     bool // the circle considers the space lost, so this replica proposes to restart it
 
-	// replacedVoters is true for a voter whose box holds a newer replica, and false while that box is being asked.
+	// replacedVoters is true for a voter that has ceased to exist because its box holds a newer
+	// replica of the shard. It is false while that box is being asked.
 	replacedVoters map[ident.ReplicaID]bool
 
 	eagerCampaignTicks int // ticks during which a new shard's first replica campaigns without waiting
@@ -56,9 +57,9 @@ type raftGroup struct {
 	snapshotFetch     snapshotFetch // valid while a snapshot is being fetched
 	snapshotsInFlight map[ident.ReplicaID]time.Time
 
-	chunkProgress      map[ident.ReplicaID]chunkProgress   // used on the leader
-	stateComparisons   map[ident.ReplicaID]stateComparison // used on the leader
-	deferredVotes      map[ident.BoxID]*pb.Message         // election messages that wait for their sender's watermarks
+	chunkProgress      map[ident.ReplicaID]chunkProgress   // on the leader: how far each replica has stored the chunks of the log
+	stateComparisons   map[ident.ReplicaID]stateComparison // on the leader: whether each replica's state checksum matched the leader's
+	deferredVotes      map[ident.BoxID]*pb.Message         // election messages held until their sender reports whether this box's disk lost entries
 	writeStreak        writeStreak
 	pendingReads       map[string]func(index uint64)
 	lastLeaderTransfer time.Time
@@ -111,7 +112,7 @@ func (l *raftLoop) newGroup(rep *replica) (*raftGroup, error) {
 	if g.lastIndex, err = rep.Log.LastIndex(); err != nil {
 		return nil, err
 	}
-	g.confChangeIndex = g.lastIndex // the existing log was not scanned for membership changes
+	g.confChangeIndex = g.lastIndex // assume that the last entry is a membership change, since the log was not scanned
 	return g, nil
 }
 
@@ -186,7 +187,8 @@ func (g *raftGroup) tick() {
 	if g.eagerCampaignTicks > 0 && g.leaderID == 0 {
 		g.eagerCampaignTicks--
 		if g.eagerCampaignTicks%raftHeartbeatTicks == 0 {
-			// Raft itself checks whether this replica can win.
+			// The error can be ignored, because Raft itself checks whether this replica may
+			// campaign.
 			_ = g.rawNode.Campaign()
 		}
 	}
@@ -248,17 +250,17 @@ func (g *raftGroup) validateMessage(from ident.BoxID, m *pb.Message) error {
 		return nil
 	}
 	if len(g.senderBoxes) >= confstate.MaxReplicas {
-		clear(g.senderBoxes) // these replicas have long since become members or left
+		clear(g.senderBoxes) // bounds the map; the old senders have long since become members or left
 	}
 	g.senderBoxes[id] = from
 	return nil
 }
 
 // stepRemote passes a validated message from another box to Raft. Raft panics on a message that
-// cannot be true, and that must stop only this shard. There are two exceptions. If the local log is
-// unreadable, the whole box stops and finds the corruption at its next startup. If the log ends
-// before an index that the leader knows this replica has acknowledged, the replica loses its
-// replica ID.
+// contradicts its own state. The method recovers from the panic and stops only this shard, with two
+// exceptions. If the local log is unreadable, the whole box stops and finds the corruption at its
+// next startup. If the log ends before an index that the leader knows this replica has
+// acknowledged, the log is treated as lost, and the replica needs a new replica ID.
 func (g *raftGroup) stepRemote(from ident.BoxID, m *pb.Message) {
 	defer func() {
 		r := recover()
@@ -287,7 +289,7 @@ func (g *raftGroup) stepLocal(m *pb.Message) {
 // processReady carries out the work that Raft has ready.
 func (g *raftGroup) processReady() {
 	g.hasPendingWork = false
-	if g.localReplica.failure() != nil || g.loop.groups[g.shard] != g { // the replica has ended, and the log may belong to another one by now
+	if g.localReplica.failure() != nil || g.loop.groups[g.shard] != g { // the replica has ended, and its successor may already be using the log
 		return
 	}
 	for g.rawNode.HasReady() {
@@ -336,8 +338,8 @@ func (g *raftGroup) setLeader(id ident.ReplicaID) {
 	g.localReplica.notifyChanged()
 }
 
-// handleAppend makes a log write of Raft durable, in order. The responses attached to it are sent
-// afterwards.
+// handleAppend handles a MsgStorageAppend from Raft by writing it durably to the log, after all
+// earlier ones. The responses attached to the message are sent once the write is on disk.
 func (g *raftGroup) handleAppend(m *pb.Message) {
 	g.reproposeDroppedWrites(m)
 	g.trackAppended(m.GetEntries())
@@ -352,8 +354,9 @@ func (g *raftGroup) handleAppend(m *pb.Message) {
 	}
 }
 
-// onSnapshotInstalled continues after a snapshot's state is in place. The order is: first the state
-// file, then the log record, then Raft's response.
+// onSnapshotInstalled continues with Raft's storage message m after the state file of its snapshot
+// has been installed, or has failed to install with err. The order is: first the state file, then
+// the snapshot record in the log, then the response to Raft.
 func (g *raftGroup) onSnapshotInstalled(m *pb.Message, err error) {
 	if g.loop.groups[g.shard] != g {
 		return
@@ -457,9 +460,10 @@ func (g *raftGroup) onApplied(changes []*pb.ConfChangeV2, index uint64, response
 	g.deliverResponses(responses)
 }
 
-// isIdle reports whether the leader may put the group to sleep: every online replica has all
-// entries, and those replicas form a quorum. A box that comes back online wakes the group again. A
-// leader without a quorum must stay awake, so that it notices and steps down.
+// isIdle reports whether the leader may put the group to sleep, which stops its Raft ticks and
+// heartbeats. That requires that every online replica has all entries, and that those replicas form
+// a quorum. A box that comes back online wakes the group again. A leader without a quorum must stay
+// awake, so that it notices the loss and steps down.
 func (g *raftGroup) isIdle() bool {
 	st := g.rawNode.Status()
 	last, err := g.localReplica.Log.LastIndex()
@@ -480,8 +484,8 @@ func (g *raftGroup) isIdle() bool {
 	return !g.membership.IsJoint() && g.membership.IsMajority(live)
 }
 
-// sleepIfIdle puts the group to sleep if this replica leads it and it is idle, and notifies the
-// other replicas.
+// sleepIfIdle stops the group's Raft ticks if this replica leads it and it is idle, and tells the
+// other replicas to stop theirs too.
 func (g *raftGroup) sleepIfIdle() {
 	if g.asleep || !g.isLeader() || g.idleTicks < idleTicksBeforeSleep || !g.isIdle() {
 		return
@@ -497,13 +501,14 @@ func (g *raftGroup) sleepIfIdle() {
 	g.log.Debug("shard sleeps", "shard", g.shard, "term", g.term, "index", last)
 }
 
-// handleSleep obeys a leader's sleep message if the local replica agrees with every value in it.
+// handleSleep stops the group's Raft ticks at the leader's request, provided that the local replica
+// has the same leader, term and last index as s, and has applied every entry.
 func (g *raftGroup) handleSleep(s sleepMessage) {
 	last, err := g.localReplica.Log.LastIndex()
 	st := g.rawNode.BasicStatus()
 	if err != nil || s.To != g.id || s.Leader != g.leaderID || s.Term != st.GetTerm() ||
 		s.Index != last || st.GetCommit() != last || st.Applied != last || g.snapshotPhase == snapshotInstalling {
-		return // stay awake; the digest in the next heartbeats informs the leader
+		return // stay awake; the leader's next SleepingShardsHash will mismatch, which wakes it too
 	}
 	g.asleep = true
 }

@@ -21,13 +21,13 @@ import (
 // checksums of their states. A replica that differs from the leader has diverged
 // (eras_diverged.go).
 
-// isConsistent compares a message with the local log and state, and reports whether it may be
-// passed to Raft.
+// isConsistent checks a Raft message for signs that the sender's log has diverged from the local
+// log or state, and reports whether the message may be passed to Raft.
 func (g *raftGroup) isConsistent(from ident.BoxID, m *pb.Message) bool {
 	st := g.rawNode.BasicStatus()
 	// mutant: believe whoever has committed more
 	if m.GetTerm() < st.GetTerm() || g.snapshotPhase == snapshotInstalling {
-		return true // Raft ignores an old term, and a snapshot was already compared
+		return true // Raft ignores an old term, and a snapshot being installed was already checked
 	}
 	switch m.GetType() {
 	case pb.MsgAppResp:
@@ -38,18 +38,19 @@ func (g *raftGroup) isConsistent(from ident.BoxID, m *pb.Message) bool {
 			g.hooks.onDiverged(g, from, m.GetTerm(), m.GetCommit())
 			return false
 		}
-		return index == 0 || index > st.GetCommit() // otherwise the message is sent again once that index is applied
+		return index == 0 || index > st.GetCommit() // drop a conflict with a committed entry; it is resent and handled once that is applied
 	}
 	return true
 }
 
-// checkAppendResponse rejects a follower's claim to have more of the log than its leader. The first
-// entry of the next leader reveals which replica differs.
+// checkAppendResponse returns false if a follower acknowledges more entries than this leader has,
+// which means that one of the two has diverged. From format level 2 on, it also forces a new
+// election, because the first entry of the next leader reveals which replica differs.
 func (g *raftGroup) checkAppendResponse(m *pb.Message) bool {
 	if !g.isLeader() || m.GetTerm() != g.term || m.GetReject() || m.GetIndex() <= g.lastIndex {
 		return true
 	}
-	if g.watermarks.IsEnabled() { // a box at format level 1 would make the same claim to every leader
+	if g.watermarks.IsEnabled() { // only from format level 2: an older follower would force one election after another
 		g.loop.jumpToUnusedFutureTerm(g.localReplica, vouchRequest{Replica: ident.ReplicaID(m.GetFrom())})
 	}
 	return false
@@ -92,8 +93,9 @@ func (r *replica) hasConflictingTerm(p entry.Position) bool {
 	return err == nil && logged != p.Term && r.LogContinuesState()
 }
 
-// entryFingerprint identifies an entry by a checksum of its data. Raft's term and index are not
-// enough, because both sides of a split count their terms up from the same value.
+// entryFingerprint identifies an entry by its position and a checksum of its data. Raft's term and
+// index are not enough: if two groups of boxes continue a shard separately, both count up from the
+// same values and can give different entries the same term and index.
 type entryFingerprint struct {
 	Position entry.Position `cbor:"1,keyasint"`
 	Checksum uint32         `cbor:"2,keyasint"` // CRC-32; zero for a leader's first entry, which is empty
@@ -122,8 +124,9 @@ func (r *replica) hasConflictingData(w entryFingerprint) bool {
 	return ok && local.Position == w.Position && local != w
 }
 
-// attachFingerprint adds to an append message the fingerprint of the last non-empty entry before
-// the entries of the message. It does so only for a replica that has not been compared yet.
+// attachFingerprint adds to an append message the checksum of the last non-empty entry that
+// precedes the message's entries, so that the receiver can detect a diverged log. It does so only
+// if the receiver's state has not yet been found equal to the leader's.
 func (g *raftGroup) attachFingerprint(m *pb.Message) {
 	if m.GetType() != pb.MsgApp || g.isStateVerified(ident.ReplicaID(m.GetTo())) {
 		return
@@ -184,8 +187,9 @@ func (g *raftGroup) compareChecksum(id ident.ReplicaID, reported stateChecksum) 
 	}
 }
 
-// isStateVerified reports whether a replica's state was found to equal this leader's. Below format
-// level 2 states cannot be compared, and the result is always true.
+// isStateVerified reports whether a replica's state was found to equal this leader's. Boxes
+// exchange state checksums only from format level 2 on, so the result is always true in a circle at
+// a lower level.
 func (g *raftGroup) isStateVerified(id ident.ReplicaID) bool {
 	// mutant: complete without comparing
 	return id == g.id || g.stateComparisons[id].equal || !g.watermarks.IsEnabled()
@@ -198,9 +202,10 @@ func (g *raftGroup) needsComparison(id ident.ReplicaID) bool {
 	return g.watermarks.IsEnabled() && (!l.equal || l.reported.Index != g.localReplica.AppliedIndex())
 }
 
-// expectedChecksum returns the checksum that a replica should have reported, or the zero value if
-// it did. If most voters reported the same checksum as that replica, the local state is the wrong
-// one, and leadership is transferred to them.
+// expectedChecksum returns the leader's state checksum for the index at which replica id reported a
+// different one, or the zero value if there was no mismatch. If most voters reported the same
+// checksum as that replica, the leader's own state is the wrong one. The method then transfers
+// leadership to one of them and returns the zero value.
 func (g *raftGroup) expectedChecksum(id ident.ReplicaID) stateChecksum {
 	l := g.stateComparisons[id]
 	if l.equal || l.reported.Index == 0 {
@@ -213,8 +218,9 @@ func (g *raftGroup) expectedChecksum(id ident.ReplicaID) stateChecksum {
 	return g.checksumAt(l.reported.Index)
 }
 
-// handleExpectedChecksum handles the checksum that a box expected of this replica. If that box is
-// the leader and the checksum differs, the replica has diverged.
+// handleExpectedChecksum handles a box's claim that this replica's state should have the checksum
+// v. If that box is the leader and the local checksum at the same index differs, the replica has
+// diverged.
 func (g *raftGroup) handleExpectedChecksum(from ident.BoxID, v stateChecksum) {
 	if own := g.checksumAt(v.Index); own.Index != 0 && own != v && from == g.leaderBox() {
 		g.hooks.onDiverged(g, from, g.term, v.Index)
@@ -233,7 +239,7 @@ func (g *raftGroup) reproposeDroppedWrites(m *pb.Message) {
 		from = entries[0].GetIndex()
 	}
 	var ws []catalog.Write
-	_ = g.localReplica.ForEachEntry(from, func(e *pb.Entry) error { // the author of an unreadable write may still have it
+	_ = g.localReplica.ForEachEntry(from, func(e *pb.Entry) error { // ignore read errors; the box that made an unreadable write may still have it
 		if w, ok := entry.ExtractWrite(e); ok && w.Op.Kind != catalog.Cleanup {
 			ws = append(ws, w)
 		}

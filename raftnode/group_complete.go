@@ -52,7 +52,7 @@ func (l *raftLoop) reportProgressToLeader(rep *replica) {
 func (g *raftGroup) sendChunkProgress(to ident.BoxID, withChecksum bool) {
 	t := progressReport{Shard: g.shard, From: g.id, ReceivingSnapshot: g.snapshotPhase != snapshotNone, Applied: g.localReplica.AppliedIndex()}
 	if g.localReplica.failure() == nil {
-		t.CompleteTo = g.localReplica.missingChunks.completeTo(t.Applied) // Applied was read first, because a later entry may need more chunks
+		t.CompleteTo = g.localReplica.missingChunks.completeTo(t.Applied) // read Applied first, so that CompleteTo cannot cover an entry whose chunks are not queued yet
 	}
 	if withChecksum {
 		t.Checksum = g.checksumAt(t.Applied)
@@ -60,9 +60,10 @@ func (g *raftGroup) sendChunkProgress(to ident.BoxID, withChecksum bool) {
 	g.loop.enqueueMessage(to, func(f *frame) { f.ProgressReports = append(f.ProgressReports, t) }, 32)
 }
 
-// handleChunkProgress records a replica's progress report. The report also shows whether a snapshot has
-// arrived or its message was never received. Raft by itself would wait forever if the snapshot
-// message or the response to it was lost.
+// handleChunkProgress records, on the leader, a replica's report of its applied index and stored
+// chunks. If a snapshot is being sent to that replica, the report also shows whether the transfer
+// has finished or never started, and the method then makes Raft stop waiting for it. Raft by itself
+// would wait forever if the snapshot message or the response to it was lost.
 func (g *raftGroup) handleChunkProgress(t progressReport) {
 	g.chunkProgress[t.From] = chunkProgress{min(t.CompleteTo, t.Applied), t.Applied}
 	g.compareChecksum(t.From, t.Checksum)
@@ -76,8 +77,8 @@ func (g *raftGroup) handleChunkProgress(t progressReport) {
 	}
 }
 
-// forgetChunkProgress discards what is known about the replicas of a box that has restarted. The box
-// must report its progress again.
+// forgetChunkProgress discards what the local leaders know about the stored chunks and state
+// checksums of a box that has restarted. The box must report them again.
 func (l *raftLoop) forgetChunkProgress(box ident.BoxID) {
 	for _, g := range l.groups {
 		delete(g.chunkProgress, g.membership.ReplicaOnBox(box))

@@ -11,18 +11,18 @@ import (
 	"redhen/raftnode/fsm/entry"
 )
 
-// Raft's own election timers are long, and they do not run in a sleeping group. A voter whose
-// leader's box is overdue does not wait for them. It forgets the leader and starts a PreVote, which
-// has no effect while the other voters still hear the leader. If they do not, they all campaign at
-// the same moment and would split the vote. Each voter therefore answers only the best candidate
-// that it knows of. Raft alone decides who may win. If this fast election does not produce a leader
-// soon, Raft's timers do.
+// Raft's own election timers are long, and they do not run in an idle group that has stopped
+// ticking. A voter therefore starts a fast election as soon as the heartbeats of its leader's box
+// are overdue. It forgets the leader and starts a PreVote, which has no effect while the other
+// voters still hear the leader. If they do not, they all campaign at the same moment and would
+// split the vote. Each voter therefore answers only the best candidate that it knows of. Raft alone
+// decides who may win. If the fast election does not produce a leader soon, Raft's timers do.
 
 // fastElection is an election that does not wait for Raft's timers. The zero value means that none
 // is in progress.
 type fastElection struct {
 	ticksLeft       int               // ticks until the fast election is abandoned
-	retryTicks      int               // ticks per attempt
+	retryTicks      int               // ticks between two campaigns of the fast election
 	ticksUntilRetry int               // ticks until the next attempt
 	bestCandidate   electionCandidate // best candidate so far; zero if there is none that could win
 }
@@ -39,8 +39,9 @@ func (b electionCandidate) isBetterThan(o electionCandidate) bool {
 	return b.id != 0 && (o.id == 0 || cmp.Or(b.logEnd.Compare(o.logEnd), cmp.Compare(o.id, b.id)) > 0)
 }
 
-// replaceOverdueLeader starts a fast election in each group that the overdue box leads, provided
-// that a majority of the voters remains. Each attempt lasts attemptTime.
+// replaceOverdueLeader is called for a box whose heartbeats are overdue. In each group that the box
+// leads, it starts an election without waiting for Raft's timers, provided that a majority of the
+// voters is responsive. The campaign is repeated after each attemptTime.
 func (l *raftLoop) replaceOverdueLeader(box ident.BoxID, attemptTime time.Duration) {
 	for _, g := range l.groups {
 		if g.leaderBox() == box && g.mayVote() && g.membership.IsMajority(g.membership.FilterReplicasByBox(l.heartbeats.isResponsive)) {
@@ -84,8 +85,9 @@ func (g *raftGroup) tickFastElection() {
 	}
 }
 
-// wouldSplitVote reports whether a message would help a replica other than the best candidate to
-// campaign.
+// wouldSplitVote reports whether a PreVote message should be dropped during a fast election,
+// because it would help a replica other than the best known candidate and could split the vote. It
+// also updates that candidate.
 func (g *raftGroup) wouldSplitVote(m *pb.Message) bool {
 	h := &g.fastElection
 	if h.ticksLeft == 0 {
@@ -100,7 +102,7 @@ func (g *raftGroup) wouldSplitVote(m *pb.Message) bool {
 			h.bestCandidate = sender
 			return false
 		}
-		if g.rawNode.BasicStatus().RaftState == raft.StatePreCandidate { // the sender may still have had a leader when this replica first asked
+		if g.rawNode.BasicStatus().RaftState == raft.StatePreCandidate { // ask again: the sender may have rejected the first request while it still had a leader
 			g.campaignIfBest()
 			g.markDirty()
 		}

@@ -9,14 +9,18 @@ import (
 	"redhen/raftnode/fsm/entry"
 )
 
-// Only a SetBoxSettings command raises the circle's format level, and at level 1 the state machine must
-// behave exactly as it does on old boxes. Everything else is therefore the leader's job. Only the
-// leader can know the state that an entry will be applied to, so only it can resubmit settings
-// without undoing a change. All code in this file runs on the Raft loop.
+// The format level is the version of the data formats that all boxes of the circle can read. Only a
+// SetBoxSettings command raises it, and at level 1 the state machine must behave exactly as it does
+// on boxes with an old release. Any other logic for raising the level must therefore run outside
+// the state machine, on the leader. The leader resubmits a box's settings to trigger the raise.
+// Only the leader knows the state that its next entry will be applied to, so only it can do that
+// without undoing a concurrent change. All code in this file runs on the Raft loop.
 
 var errBoxLevelsUnconfirmed = errors.New("what the boxes read is not settled")
 
-// raiseLevelIfReady raises the format level once the last outdated box has left the circle.
+// raiseLevelIfReady raises the circle's format level (data format version) once the last box that
+// cannot read the new level has left the circle. It does so by resubmitting this box's settings,
+// and only on the leader of the circle shard.
 func (l *raftLoop) raiseLevelIfReady() {
 	g := l.groups[ident.CircleShard]
 	if g == nil || !g.isLeader() || !g.isFullyApplied() {
@@ -37,9 +41,9 @@ func (l *raftLoop) raiseLevelIfReady() {
 	}
 }
 
-// checkCommandLevel keeps a command that some box could not read out of the log, whatever level its
-// proposer assumed. A command that may raise the level is refused until it is certain which level
-// each box reads.
+// checkCommandLevel returns an error for a command that needs a higher format level (data format
+// version) than the circle has, because some box could not read it from the log. It also refuses a
+// command that may raise the level, until it is certain which level each box supports.
 func (g *raftGroup) checkCommandLevel(body []byte) error {
 	c, err := circlestate.DecodeCommand(body)
 	switch level := g.circle.Level(); {
@@ -62,8 +66,9 @@ func (g *raftGroup) isFullyApplied() bool {
 	return g.localReplica.failure() == nil && g.localReplica.AppliedIndex() >= g.lastIndex
 }
 
-// confirmBoxLevels reports whether no box is still recorded with the level that it read before it
-// was readmitted. If one is, the method proposes to clear that record.
+// confirmBoxLevels reports whether the supported format level (data format version) on record for
+// each box can be trusted. A record from before a box was readmitted to the circle may be outdated.
+// If there is such a record, the method proposes to clear it and returns false.
 func (g *raftGroup) confirmBoxLevels() bool {
 	var resets []circlestate.Command
 	err := g.circle.ViewCircleState(func(v circlestate.View) error {
@@ -82,7 +87,7 @@ func (g *raftGroup) confirmBoxLevels() bool {
 // proposeSettings proposes a SetBoxSettings command without waiting for it. If the command is lost, it is
 // proposed again at a later heartbeat.
 func (g *raftGroup) proposeSettings(c circlestate.Command) {
-	c.Time = max(g.now().UnixMilli(), c.SetBoxSettings.Settings.UpdatingUntil) // so that it is never rejected, whichever clock set Updating
+	c.Time = max(g.now().UnixMilli(), c.SetBoxSettings.Settings.UpdatingUntil) // never before UpdatingUntil, so that clock skew cannot get the command rejected
 	b, err := circlestate.EncodeCommand(c)
 	if err == nil {
 		g.wake()

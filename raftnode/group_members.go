@@ -13,8 +13,9 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// reconcileMemberships moves the membership of each shard that this box leads towards its
-// placement. It runs on the Raft loop.
+// reconcileMemberships changes the Raft membership of each shard that this box leads by one step
+// towards its placement, the set of replicas that the circle state assigns to it. It runs on the
+// Raft loop.
 func (l *raftLoop) reconcileMemberships() {
 	wanted := l.placements.current(l.circle)
 	for shard, g := range l.groups {
@@ -86,10 +87,10 @@ func (g *raftGroup) changeVoters(want []placement.Replica) bool {
 	promotable := slices.DeleteFunc(slices.Clone(arriving), func(id ident.ReplicaID) bool { return !g.isPromotable(id) })
 	switch {
 	case len(current) == 1 && len(promotable) == 1 && !g.hasStableContact(promotable[0]):
-		return false // two voters are both needed; one of three may be offline, so going to three does not wait
+		return false // with two voters, either one being offline stops the shard, so the second must be stable
 	case len(promotable) == len(arriving):
 	case len(promotable) > 0 && len(leaving) == 0 && len(current) < len(target):
-		promotable = promotable[:1] // one of several; the others follow later
+		promotable = promotable[:1] // promote one learner at a time; later calls promote the others
 	default:
 		return false
 	}
@@ -97,7 +98,7 @@ func (g *raftGroup) changeVoters(want []placement.Replica) bool {
 		return false
 	}
 	if len(leaving) == len(current) {
-		return g.proposeVoterSwap(promotable, nil, want) // no remaining voter could lead, so promote the new ones first
+		return g.proposeVoterSwap(promotable, nil, want) // all current voters leave, so promote the new ones first to have a leader afterwards
 	}
 	if slices.Contains(leaving, g.id) {
 		return g.transferLeadership(target)
@@ -123,8 +124,10 @@ func (g *raftGroup) targetVoters(want []placement.Replica) (target, held []ident
 	return target, held
 }
 
-// demoteOldReplica takes the vote from an old replica whose box is to hold a new one, provided that
-// two voters remain that have everything.
+// demoteOldReplica removes the first voter in held, which lists old replicas whose boxes are
+// assigned a new replica of the shard. It does so only if at least two voters remain and they have
+// all acknowledged data. It reports whether it proposed the change or transferred leadership in
+// preparation for it.
 func (g *raftGroup) demoteOldReplica(held, current []ident.ReplicaID, want []placement.Replica) bool {
 	if len(held) == 0 || len(current) < 3 {
 		return false

@@ -2,11 +2,12 @@ package raftnode
 
 import "redhen/provision/ident"
 
-// queryMembership asks the other holders whether the membership still includes the local replica,
-// for every shard whose placement no longer does. Without this query, a replica that was removed
-// while offline, or that never learned that its removal was committed, would stay forever. It would
-// answer from a stale state and wait for a leader that does not know it. The method also retries
-// the replicas that could not be created from the placements.
+// queryMembership handles each local replica that the circle state has stopped assigning to this
+// box. It asks the shard's other boxes whether the Raft membership still includes that replica.
+// Without this query, a replica that was removed while offline, or that never learned that its
+// removal was committed, would stay forever. It would answer from a stale state and wait for a
+// leader that does not know it. The method also retries the creation of assigned replicas that
+// failed earlier.
 func (l *raftLoop) queryMembership() {
 	if len(l.failedReplicaCreations) > 0 {
 		l.hooks.reconcile()
@@ -47,7 +48,7 @@ func (g *raftGroup) isRemovedMember(from ident.BoxID, q membershipQuery) bool {
 	return g.localReplica.failure() == nil && len(g.membership.BoxByReplica) > 0 && (g.localReplica.AppliedIndex() >= q.Applied || q.TrustLeader && g.isLeader()) && g.membership.BoxByReplica[q.From] != from
 }
 
-// setPlaced records whether the placement lists the local replica.
+// setPlaced records whether the circle state assigns the local replica to this box.
 func (g *raftGroup) setPlaced(isPlaced bool) {
 	switch {
 	case isPlaced && (g.memberStatus == statusUnplaced || g.memberStatus == statusRemoved):

@@ -131,7 +131,7 @@ func (g *raftGroup) fetchSnapshot(from ident.BoxID, m *pb.Message) {
 		return
 	}
 	if m.GetSnapshot().GetMetadata().GetIndex() <= g.localReplica.AppliedIndex() {
-		g.stepRemote(from, m) // Raft responds with the index that it has
+		g.stepRemote(from, m) // the snapshot is not needed; Raft responds with the index that it already has
 		return
 	}
 	ctx, cancel := context.WithCancel(g.lifetimeCtx)

@@ -9,16 +9,18 @@ import (
 	"redhen/raftnode/fsm/entry"
 )
 
-// voterRemovalWriteHold briefly delays writes whose chunks are on too few of the future voters. That lets a
-// voter leave although users keep writing.
+// voterRemovalWriteHold is a short period before voters are removed, during which the leader delays
+// writes whose chunks are not on a majority of the remaining voters. Without it, continuous writes
+// could keep those voters from ever having all chunks, and the removal could never happen.
 type voterRemovalWriteHold struct {
 	futureVoters    []ident.ReplicaID // the replicas that remain voters after the membership change
-	startIndex      uint64            // last index when the hold began; entries up to it were not checked
+	startIndex      uint64            // last log index when the hold began; shouldDelayWrite did not check entries up to it
 	startedAt       time.Time
-	hasDelayedWrite bool // a write was delayed, so the next ones pass for a while
+	hasDelayedWrite bool // a write was delayed, so the next hold must wait for writeHoldCooldown
 }
 
-// cooldown returns how long after its start the hold may be started again.
+// cooldown returns the minimum time from the start of this period of delaying writes to the start
+// of the next one.
 func (b voterRemovalWriteHold) cooldown() time.Duration {
 	if b.hasDelayedWrite {
 		return writeHoldDuration + writeHoldCooldown
@@ -26,7 +28,8 @@ func (b voterRemovalWriteHold) cooldown() time.Duration {
 	return writeHoldDuration
 }
 
-// shouldDelayWrite reports whether a write whose chunks are at the given holders must wait.
+// shouldDelayWrite reports whether a write must wait because voters are about to be removed, and
+// holders, the replicas that store the write's chunks, are not a majority of the remaining voters.
 func (g *raftGroup) shouldDelayWrite(holders []ident.ReplicaID) bool {
 	if len(holders) == 0 || !g.isHoldingWrites(g.writeHold.futureVoters) || confstate.IsMajorityOf(g.writeHold.futureVoters, holders) {
 		return false
@@ -39,11 +42,13 @@ func (g *raftGroup) isHoldingWrites(target []ident.ReplicaID) bool {
 	return len(target) > 0 && slices.Equal(g.writeHold.futureVoters, target) && g.now().Sub(g.writeHold.startedAt) < writeHoldDuration
 }
 
-// canShrinkTo reports whether the voters that are not in target may leave. A majority of target
-// must be online and have every chunk that was acknowledged. It is called at every heartbeat.
+// canShrinkTo reports whether the voters that are not in target may be removed. A majority of
+// target must be online and have the chunks of every acknowledged write. It is called at every
+// heartbeat.
 //
-// A chunk is acknowledged by an entry whose holders were a majority of the voters at that time. The
-// remaining voters may include only one of those holders, while the others still lack the chunk.
+// The check is needed because a write is acknowledged once a majority of the voters at that time
+// store its chunks. Only one of those voters may remain in target, while the others in target still
+// lack the chunks.
 func (g *raftGroup) canShrinkTo(target []ident.ReplicaID) bool {
 	if !confstate.IsMajorityOf(target, g.onlineReplicas(target)) {
 		return false
@@ -66,10 +71,10 @@ func (g *raftGroup) onlineReplicas(ids []ident.ReplicaID) []ident.ReplicaID {
 	return slices.DeleteFunc(slices.Clone(ids), func(id ident.ReplicaID) bool { return !g.loop.heartbeats.isOnline(g.boxOf(id)) })
 }
 
-// majorityHasAllChunks reports whether, for every entry, a majority of target has the chunks. A
-// replica has them if it has reported so, or if the entry lists it as a holder. Entries after the
-// start of the write hold need no check if they are not in the log yet, because the hold has
-// checked them.
+// majorityHasAllChunks reports whether, for every log entry, a majority of the replicas in target
+// has the entry's chunks. A replica has them if it has reported so, or if the entry lists it in
+// ChunkHolders. Entries that were proposed after g.writeHold began and are not in the log yet need
+// no check, because shouldDelayWrite has checked them.
 func (g *raftGroup) majorityHasAllChunks(target []ident.ReplicaID) bool {
 	last, err := g.localReplica.Log.LastIndex()
 	if err != nil || last < g.writeHold.startIndex {

@@ -7,13 +7,15 @@ import (
 	"redhen/raftnode/fsm/entry"
 )
 
-// A replica is behind if its log ends before its commit watermark (see package watermark). Such a
+// A replica's commit watermark is the last committed entry that other boxes remember it had on disk
+// (see package watermark). If its log ends before that entry, its disk has lost data. Such a
 // replica does not campaign, and it votes only for a log that reaches the watermark. This preserves
 // Raft's guarantee that every leader's log has the entries that were committed with this replica's
 // acknowledgement.
 
-// unreachedWatermark returns the commit watermark that the local log has yet to reach. It returns
-// false if there is none.
+// unreachedWatermark returns the position of the last committed entry that other boxes remember
+// this replica having, if the local disk has lost that entry and the log has not caught up yet.
+// Otherwise it returns false.
 func (r *replica) unreachedWatermark() (entry.Position, bool) {
 	f, ok := r.watermarks.RollbackOf(r.Shard, r.ID)
 	return f.LastKnownCommit, ok && !f.IsRecoveryAbandoned && !r.LastLogPosition().IsAtLeast(f.LastKnownCommit)
@@ -24,8 +26,10 @@ func (r *replica) isBehindWatermark() bool {
 	return behind
 }
 
-// admitElectionMessage reports whether a message may be passed to Raft now. An election message is
-// deferred until its sender has reported its watermarks.
+// admitElectionMessage reports whether a message may be passed to Raft. An election message is
+// deferred until its sender has reported which committed entries it remembers this box having,
+// because the local disk may have lost some. A replica that has lost entries neither campaigns nor
+// votes for a candidate that lacks them.
 func (g *raftGroup) admitElectionMessage(from ident.BoxID, m *pb.Message) bool {
 	switch m.GetType() {
 	case pb.MsgPreVote, pb.MsgVote, pb.MsgPreVoteResp, pb.MsgVoteResp, pb.MsgTimeoutNow:
@@ -48,8 +52,9 @@ func (g *raftGroup) awaitsRollbackCheck(to ident.BoxID) bool {
 	return g.membership.IsSoleVoter(g.id) && g.watermarks.IsAwaitingReportFrom(to)
 }
 
-// onWatermarksReported is called when a box has reported the watermarks that it remembers for this
-// box, or is known not to report any. It runs on the Raft loop.
+// onWatermarksReported resumes the election messages that waited for the box from. It is called
+// when that box has reported which committed entries it remembers this box having (the watermarks),
+// or is known not to report any. It runs on the Raft loop.
 func (l *raftLoop) onWatermarksReported(from ident.BoxID) {
 	for _, g := range l.groups {
 		g.checkSoleVoterRollback(from)
@@ -60,18 +65,19 @@ func (l *raftLoop) onWatermarksReported(from ident.BoxID) {
 	}
 }
 
-// checkSoleVoterRollback makes a sole voter give way to a box that remembers a later entry of it. A
-// sole voter resumes immediately at startup, but it may only appear to be the sole voter because
-// its disk was rolled back.
+// checkSoleVoterRollback makes a sole voter adopt the state of the box from, if that box remembers
+// a committed entry that the local disk has lost. A sole voter resumes immediately at startup, but
+// it may only appear to be the sole voter because its disk was rolled back.
 func (g *raftGroup) checkSoleVoterRollback(from ident.BoxID) {
 	if f, ok := g.watermarks.RollbackOf(g.shard, g.id); ok && f.ReportedBy == from && g.membership.IsSoleVoter(g.id) {
 		g.hooks.onDiverged(g, from, f.LastKnownCommit.Term, f.LastKnownCommit.Index)
 	}
 }
 
-// handleOtherReplicaID handles a message that is addressed to another replica ID. That ID may have
-// been this box's own before its disk was rolled back. A space learns of that from the circle
-// state. For the circle shard itself, it means that the log of that replica is lost.
+// handleOtherReplicaID handles a Raft message that is addressed to a different replica ID than the
+// local one. This box may have had that ID before its disk was rolled back. The replica of a space
+// learns its correct ID from the circle state, but the circle shard cannot. If another box confirms
+// the rollback, the method therefore treats the circle shard's log as lost.
 func (g *raftGroup) handleOtherReplicaID(id ident.ReplicaID) {
 	if g.shard != ident.CircleShard || id < g.id || g.localReplica.timeWithoutLeader() < 2*partitionTimeout && !g.membership.IsSoleVoter(g.id) {
 		return

@@ -18,21 +18,23 @@ type healthTracker struct {
 	mu          sync.Mutex // guards the fields below
 	shardErrors map[ident.ShardID]error
 	repairs     map[ident.ShardID]repairCounts
-	branchEnds  map[ident.ShardID]entry.Position // furthest end of any branch, including those already merged back
+	branchEnds  map[ident.ShardID]entry.Position // per shard, the highest log position of any diverged state that was set aside for merging
 	quarantined []QuarantinedJournal
 }
 
-// ErrJournalCorrupt means that a journal was corrupt, so data of the space that only this box had
-// may be lost. The file is kept under another name until someone discards it.
+// ErrJournalCorrupt means that a journal, the file that stores a space's uncommitted writes, was
+// corrupt. Data that only this box had may be lost. The file is kept under another name until
+// someone discards it.
 var ErrJournalCorrupt = errors.New("the journal was damaged")
 
-// QuarantinedJournal describes a corrupt journal, or a corrupt branch that was not merged back yet.
-// The file is kept until [Node.DiscardQuarantinedJournals] is called.
+// QuarantinedJournal describes a corrupt file that may have held data that no other box has. It is
+// a journal of uncommitted writes, or a diverged replica state (a branch) that was not merged back
+// yet. The file is kept until [Node.DiscardQuarantinedJournals] is called.
 type QuarantinedJournal struct {
 	Space               ident.ShardID
 	File                string   // the file's base name
 	RecoveredWriteCount int      // number of readable writes; they are proposed like any others
-	LostFileNames       []string // see [journal.SalvageResult]
+	LostFileNames       []string // files whose writes could not be recovered; see [journal.SalvageResult]
 
 	inShardsDir bool
 }
@@ -93,8 +95,8 @@ func (h *healthTracker) removeQuarantined(d QuarantinedJournal) {
 
 func (d QuarantinedJournal) isSameFile(o QuarantinedJournal) bool { return d.File == o.File }
 
-// recordBranchEnd records where a branch ends, if that is further than any earlier branch of the
-// shard.
+// recordBranchEnd records the last applied log position of a branch (a diverged state that was set
+// aside for merging), unless an earlier branch of the shard had a higher one.
 func (h *healthTracker) recordBranchEnd(shard ident.ShardID, end entry.Position) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -22,8 +22,8 @@ type replicaLifecycle struct {
 	branches *branchMerger
 }
 
-// createAndWait creates a local replica and waits until it has started. The initial membership
-// first is non-nil if the replica is one of those that create the shard.
+// createAndWait creates a local replica and waits until it has started. The parameter first is the
+// initial Raft membership if the replica creates the shard, and nil if it joins an existing one.
 func (lc *replicaLifecycle) createAndWait(ctx context.Context, shard ident.ShardID, id ident.ReplicaID, first *confstate.Membership) error {
 	return callOnAndAwait(ctx, lc.loopQueue, func(done func(error)) { done(lc.create(shard, id, first)) })
 }
@@ -39,7 +39,7 @@ func (lc *replicaLifecycle) create(shard ident.ShardID, id ident.ReplicaID, firs
 	if id <= lc.replicaDir.HighestUsedReplicaID(shard) {
 		return lc.recreate(shard, id)
 	}
-	if err := lc.replicaDir.DiscardLog(shard); err != nil { // leftovers of a replica that was removed earlier
+	if err := lc.replicaDir.DiscardLog(shard); err != nil { // discard log entries left over from a replica that was removed earlier
 		return err
 	}
 	if err := atomicfile.Remove(lc.replicaDir.Replica(shard, id).StatePath + statedir.SuffixStateBackup); err != nil {
@@ -61,9 +61,10 @@ func (lc *replicaLifecycle) create(shard ident.ShardID, id ident.ReplicaID, firs
 	return lc.addAndStart(rep)
 }
 
-// recreate is like create for a replica ID that this box has used before. At least the replica's
-// state is gone. If its log remains, it still has its votes, and continues under the same ID with a
-// restored or fetched state. Without its log, it never votes under that ID again.
+// recreate is like create for a replica ID that this box has used before, whose state file is gone.
+// If the Raft log remains, the replica still knows how it voted, and continues under the same ID
+// with a restored or fetched state. Without the log, it could vote twice in one term, so it never
+// votes under that ID again.
 func (lc *replicaLifecycle) recreate(shard ident.ShardID, id ident.ReplicaID) error {
 	rep, err := lc.open(shard, id)
 	if err != nil {
@@ -78,7 +79,9 @@ func (lc *replicaLifecycle) recreate(shard ident.ShardID, id ident.ReplicaID) er
 	return lc.addAndStart(rep)
 }
 
-// open opens a replica, using the files that its predecessor collected for a pooled restore.
+// open opens the files of a replica. If the previous replica of the shard has collected files from
+// which to restore its corrupt state (pooledRestoreFiles), the method uses them and then deletes
+// them.
 func (lc *replicaLifecycle) open(shard ident.ShardID, id ident.ReplicaID) (*replica, error) {
 	var pooled []string
 	if before := lc.replicas.get(shard); before != nil {
@@ -168,7 +171,7 @@ func (lc *replicaLifecycle) start(rep *replica) error {
 // reopen reopens a replica whose state or log was found to be corrupt, or which may be restorable
 // by now. It runs on the Raft loop.
 func (lc *replicaLifecycle) reopen(rep *replica) {
-	if rep.currentPhase() != phaseNoLog { // a replica without a log waits for a replica ID, whatever else is wrong
+	if rep.currentPhase() != phaseNoLog { // a replica whose log is lost must wait for a new replica ID, so reopening cannot help
 		lc.endReplica(rep, endReplicaOptions{})
 	}
 }
@@ -185,8 +188,9 @@ func (lc *replicaLifecycle) handleLostLog(g *raftGroup) {
 	lc.reopen(rep)
 }
 
-// removeFormerMember ends a replica that is no longer a member of its shard. This box's own writes
-// are in the journal, which is kept.
+// removeFormerMember ends and deletes a replica that has been removed from its shard's Raft
+// membership. The writes that this box accepted itself are not lost, because they are saved in the
+// journal file, which is kept.
 func (lc *replicaLifecycle) removeFormerMember(g *raftGroup) {
 	if err := lc.replicaDir.MarkReplicaIDUsed(g.shard, g.id); err != nil {
 		lc.health.setError(g.shard, err)

@@ -13,34 +13,37 @@ import (
 	"redhen/raftnode/storage/raftlog"
 )
 
-// A replica always ends the same way, whatever the reason. Its group is removed. The work that the
-// group handed to the log and to the applier is completed. The applier runs the final steps. Then
-// either the files are reopened as a new replica, or the box no longer holds the shard.
+// A replica always ends the same way, whatever the reason. Its Raft group is removed. The pending
+// log writes complete, and the applier (the goroutine that applies entries to the state) finishes
+// its queue. The applier then runs endReplicaOptions.finalFileSteps. Finally, either the files are
+// reopened as a new replica, or the box stops holding the shard.
 
 // fileDisposition says what happens to the files of a replica that ends.
 type fileDisposition int
 
 const (
 	dispositionReopen fileDisposition = iota // the files become those of the next replica
-	dispositionBranch                        // the state becomes a branch
-	dispositionDelete                        // the files are deleted; no steps run, and the next replica may start at once
+	dispositionBranch                        // the state is set aside, so that its data can be merged back into the shard
+	dispositionDelete                        // the files are deleted without finalFileSteps, and the next replica may start at once
 )
 
 // endReplicaOptions says how a replica ends. The zero value reopens the replica unchanged.
 type endReplicaOptions struct {
 	disposition    fileDisposition
 	finalFileSteps func() error    // final steps on the replica's files; may be nil
-	newID          ident.ReplicaID // the replica ID that the steps give the files; zero keeps the ID
+	newID          ident.ReplicaID // the replica ID that the files have after finalFileSteps; zero keeps the ID
 	onDone         func(error)     // called with the result on the Raft loop; may be nil
 
-	// If a step fails, the replica is reopened after a delay, and whatever ended it ends it again.
+	// If finalFileSteps fails, the replica is reopened after retryDelay. The condition that ended
+	// it is then detected again, which repeats the attempt.
 	retryDelay  time.Duration // zero means slowRetryDelay
-	stopOnError bool          // stop the box instead; the next startup resumes the steps
+	stopOnError bool          // if finalFileSteps fails, stop the box; the next startup resumes the steps
 }
 
 var errReplicaNotActive = errors.New("the replica never began, or is ending already")
 
-// errNotRepaired wraps the error of a step that will be retried. The disk may be full, for example.
+// errNotRepaired wraps an error that occurred while a replica's files were being changed or
+// reopened, for example because the disk is full. The operation will be retried.
 var errNotRepaired = errors.New("not healed yet")
 
 // endReplica ends a replica as described by e. It runs on the Raft loop.
@@ -67,7 +70,8 @@ func (lc *replicaLifecycle) endReplica(rep *replica, e endReplicaOptions) {
 	}})
 }
 
-// runFinalSteps is the part of ending a replica that runs on the applier.
+// runFinalSteps runs e.finalFileSteps for a replica that is ending, and then reopens the files or
+// sets the state aside, as e specifies. It runs on the replica's applier goroutine.
 func (lc *replicaLifecycle) runFinalSteps(rep *replica, e endReplicaOptions) {
 	var err error
 	if e.finalFileSteps != nil {
@@ -86,7 +90,7 @@ func (lc *replicaLifecycle) runFinalSteps(rep *replica, e endReplicaOptions) {
 		if replicadir.FileExists(rep.StatePath) {
 			next = rep.ID
 		}
-		if sleepCtx(rep.replicaCtx, cmp.Or(e.retryDelay, slowRetryDelay)) { // reads continue meanwhile, unless a step has closed the state
+		if sleepCtx(rep.replicaCtx, cmp.Or(e.retryDelay, slowRetryDelay)) { // the old replica serves reads during the delay, unless its state is already closed
 			lc.openSuccessor(rep, next, func(error) {})
 		}
 	case e.disposition == dispositionBranch:
@@ -96,8 +100,10 @@ func (lc *replicaLifecycle) runFinalSteps(rep *replica, e endReplicaOptions) {
 	}
 }
 
-// openSuccessor opens the successor of rep, retrying as often as needed, and has the Raft loop swap
-// it in. This is the applier's last job, because restoring a state may take minutes.
+// openSuccessor closes the state of rep and opens its files as a new replica with the given ID,
+// retrying as often as needed. It then has the Raft loop swap the new replica in. It runs as the
+// last job of rep's applier goroutine, because restoring a state may take minutes, which must not
+// block the Raft loop.
 func (lc *replicaLifecycle) openSuccessor(rep *replica, id ident.ReplicaID, onDone func(error)) {
 	if err := rep.State.Close(); err != nil {
 		lc.log.Warn("close state", "shard", rep.Shard, "err", err)
@@ -132,12 +138,12 @@ func (lc *replicaLifecycle) replace(rep, fresh *replica) error {
 		lc.health.clearErrorIfIs(rep.Shard, resolved)
 	}
 	rep.notifyChanged()
-	lc.hooks.reconcile() // placement changes for the shard were not applied in the meantime
+	lc.hooks.reconcile() // apply the changes of replica assignments that were skipped during the replacement
 	return nil
 }
 
-// convertToBranch turns the replica's state into a branch. If that fails, the box stops. It runs on
-// the Raft loop.
+// convertToBranch sets the replica's state aside as a branch, whose data is later merged back into
+// the shard, and releases the replica. If that fails, the box stops. It runs on the Raft loop.
 func (lc *replicaLifecycle) convertToBranch(rep *replica) error {
 	if err := rep.ConvertToBranch(); err != nil {
 		lc.loop.stopWith(fmt.Errorf("make a branch of shard %s: %w", rep.Shard, err))
@@ -163,7 +169,8 @@ func (lc *replicaLifecycle) remove(rep *replica) {
 	})
 }
 
-// release forgets a replica and its log, and leaves the cleanup to its applier.
+// release removes a replica from this box's set and deletes its Raft log. It queues cleanup to run
+// on the replica's applier goroutine.
 func (lc *replicaLifecycle) release(rep *replica, cleanup func()) {
 	lc.replicas.remove(rep.Shard)
 	lc.cfg.RaftLog.DeleteShard(rep.Shard)

@@ -17,7 +17,7 @@ type raftLoop struct {
 	groups                 map[ident.ShardID]*raftGroup
 	dirtyGroups            []*raftGroup           // groups with pending work
 	failedReplicaCreations map[ident.ShardID]bool // shards whose replica could not be created, perhaps because the disk was full
-	outgoingFrames         map[ident.BoxID]*frame // sent at the end of this iteration
+	outgoingFrames         map[ident.BoxID]*frame // messages for each box, sent at the end of the current loop iteration
 	outgoingFrameBytes     map[ident.BoxID]int
 	heartbeats             *heartbeatTracker
 	logWatchdog            logWatchdog

@@ -14,14 +14,14 @@ type departedBoxes map[ident.BoxID]departedBox
 
 // departedBox describes one box that has left the circle.
 type departedBox struct {
-	withholdCircleState bool // gets no circle state entries, because it is too old to read them or is shut out
+	withholdCircleState bool // send it no circle shard entries: its release cannot read them, or it is locked out
 	stolen              bool // everything that it sends is ignored
 }
 
 func departedBoxesOf(v circlestate.View) departedBoxes {
 	out := departedBoxes{}
 	for _, b := range v.Roster().Boxes() {
-		if b.Status != roster.StatusActive { // a retiring box is waiting to learn that its retirement was committed
+		if b.Status != roster.StatusActive { // a retired box still gets entries, so that it learns that its retirement was committed
 			tooOld := b.Status != roster.StatusRetired && max(v.BoxSettings(b.ID).SupportedLevel, 1) < v.Level()
 			out[b.ID] = departedBox{withholdCircleState: b.Status.IsLockedOut() || tooOld, stolen: b.Status == roster.StatusStolen}
 		}
@@ -29,9 +29,10 @@ func departedBoxesOf(v circlestate.View) departedBoxes {
 	return out
 }
 
-// shouldWithhold reports whether a Raft message must not be sent to a box. A box that has left must
-// not receive files any more. It would also stop at a circle state entry of a newer format level,
-// and then no longer serve its own users.
+// shouldWithhold reports whether a Raft message must not be sent to a box because that box has left
+// the circle. Such a box gets no messages for spaces, since it must not receive files any more. It
+// gets no entries of the circle shard if it is locked out or its release is too old. An entry in a
+// newer format would stop its replica, and the box could then not serve its own users.
 func (o departedBoxes) shouldWithhold(box ident.BoxID, shard ident.ShardID, m *pb.Message) bool {
 	b, out := o[box]
 	if shard != ident.CircleShard {
@@ -40,9 +41,9 @@ func (o departedBoxes) shouldWithhold(box ident.BoxID, shard ident.ShardID, m *p
 	return b.withholdCircleState && (m.GetType() == pb.MsgApp || m.GetType() == pb.MsgSnap)
 }
 
-// setDeparted records the departed boxes, and replaces the leader of every shard whose leader has
-// just left the circle. Heartbeats of that box are no longer watched, so a sleeping shard would
-// never notice that it is gone.
+// setDeparted records the boxes that have left the circle, and starts an election in every shard
+// whose leader is among them. Heartbeats of such a box are not watched, so an idle shard that has
+// stopped ticking would never notice that its leader is gone.
 func (l *raftLoop) setDeparted(out departedBoxes) {
 	before := l.departed
 	l.departed = out

@@ -47,7 +47,8 @@ type sleepMessage struct {
 	Index  uint64          `cbor:"5,keyasint"` // the last index, which is also committed
 }
 
-// wakeRequest asks the leader's box to wake a shard.
+// wakeRequest asks the leader's box to resume the Raft ticks of a shard that stopped them while
+// idle.
 type wakeRequest struct {
 	Shard ident.ShardID `cbor:"1,keyasint"`
 }
@@ -64,7 +65,7 @@ type progressRequest struct {
 	Shard ident.ShardID   `cbor:"1,keyasint"`
 	To    ident.ReplicaID `cbor:"2,keyasint"`
 
-	// The following fields are sent from format level 2 on.
+	// The following fields are sent only once the circle has upgraded to format level 2.
 	WantChecksum     bool          `cbor:"3,keyasint,omitempty"` // also report the checksum of the state
 	ExpectedChecksum stateChecksum `cbor:"4,keyasint,omitzero"`  // the leader's checksum, if the replica reported a different one
 }
@@ -86,13 +87,14 @@ type progressReport struct {
 	Checksum          stateChecksum   `cbor:"6,keyasint,omitzero"`  // set if it was requested
 }
 
-// membershipQuery is sent by a replica that the placement no longer lists. It asks whether the
-// replica is still a member of its shard. Raft itself never notifies a removed replica.
+// membershipQuery is sent by a replica that the circle state has stopped assigning to its box. It
+// asks whether the replica is still in the shard's Raft membership. Raft itself never notifies a
+// removed replica.
 type membershipQuery struct {
 	Shard       ident.ShardID   `cbor:"1,keyasint"`
 	From        ident.ReplicaID `cbor:"2,keyasint"`
 	Applied     uint64          `cbor:"3,keyasint,omitempty"`
-	TrustLeader bool            `cbor:"4,keyasint,omitempty"` // from level 2: the leader's answer suffices, whatever it has applied
+	TrustLeader bool            `cbor:"4,keyasint,omitempty"` // from format level 2: the leader may answer even if it has applied less than Applied
 }
 
 // replicaRemovalNotice answers a [membershipQuery]: a committed membership does not include the replica.
@@ -104,13 +106,14 @@ type replicaRemovalNotice struct {
 // heartbeat shows that a box is alive. One is sent per pair of boxes and interval.
 type heartbeat struct {
 	BootID             uint64 `cbor:"1,keyasint"`           // random, new at every startup
-	SleepingShardsHash uint64 `cbor:"2,keyasint"`           // hash of the sleeping shards that the sender leads, with their terms
+	SleepingShardsHash uint64 `cbor:"2,keyasint"`           // hash of the IDs and terms of the idle (non-ticking) shards that the sender leads
 	SentAt             int64  `cbor:"3,keyasint"`           // the sender's clock in nanoseconds; the receiver echoes it
 	EchoedSentAt       int64  `cbor:"4,keyasint,omitempty"` // SentAt of the last heartbeat from the receiver
 	EchoDelay          int64  `cbor:"5,keyasint,omitempty"` // nanoseconds from the arrival of that heartbeat to this one
 
-	// Watermarks is sent only in a circle at format level 2. A box at level 1 would reject the
-	// whole frame.
+	// Watermarks reports the last committed entry of each replica, by which boxes detect a disk
+	// that has lost data. It is sent only in a circle at format level 2, because a box at level 1
+	// would reject the whole frame for the unknown field.
 	Watermarks *watermark.HeartbeatUpdate `cbor:"6,keyasint,omitempty"`
 }
 

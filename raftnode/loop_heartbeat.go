@@ -24,7 +24,7 @@ type peerHeartbeatState struct {
 	frameTiming
 	heartbeatCodec
 	lastHeartbeat time.Time // time of the last heartbeat; zero before the first one and after the box went offline
-	lastSeen      time.Time // last heartbeat; never reset
+	lastSeen      time.Time // time of the last heartbeat; unlike lastHeartbeat, it is kept when the box goes offline
 	onlineSince   time.Time // first heartbeat of the current uninterrupted run
 	bootID        uint64
 	pendingEcho   int64 // SentAt of the peer's last heartbeat, to be echoed
@@ -77,7 +77,7 @@ func (b *heartbeatTracker) sendTo(to ident.BoxID, p *peerHeartbeatState, hb *hea
 	}
 	b.loop.enqueueMessage(to, func(f *frame) { f.Heartbeat = hb }, 64+hb.Watermarks.Size())
 	if p.shouldSendKeepalive() {
-		b.loop.sendFrame(to) // heartbeat first: a new boot ID resets what the peer knows this box can read
+		b.loop.sendFrame(to) // heartbeat first: a new boot ID would make the peer forget the keepalive's effect
 		b.sendKeepalive(to)
 	}
 }
@@ -89,8 +89,9 @@ func (b *heartbeatTracker) handleShortHeartbeat(from ident.BoxID, short []byte) 
 	}
 }
 
-// detectOfflineBoxes wakes the shards shared with boxes that have gone offline. That includes boxes
-// that have left the circle and are no longer sent heartbeats.
+// detectOfflineBoxes finds the boxes that have gone offline, and resumes the Raft ticks of the idle
+// shards that they affect. That includes boxes that have left the circle, to which this box sends
+// no heartbeats.
 func (b *heartbeatTracker) detectOfflineBoxes() {
 	for _, box := range slices.Sorted(maps.Keys(b.peerStates)) {
 		if p := b.peerStates[box]; !p.lastHeartbeat.IsZero() && !b.isOnline(box) {
@@ -103,8 +104,9 @@ func (b *heartbeatTracker) detectOfflineBoxes() {
 	b.loop.wakeLeaderlessShards()
 }
 
-// wakeLeaderlessShards asks the other boxes to wake the shards that are awake here and have no
-// known leader. The leader may be asleep, and a learner never starts an election.
+// wakeLeaderlessShards sends a wake request to the other boxes of each shard that is ticking on
+// this box but has no known leader. The leader may have stopped ticking while idle, and a learner
+// cannot reach it by starting an election.
 func (l *raftLoop) wakeLeaderlessShards() {
 	for shard, g := range l.groups {
 		if g.asleep || g.leaderID != 0 || g.localReplica.failure() != nil || g.localReplica.timeWithoutLeader() < offlineTimeout {
@@ -127,9 +129,9 @@ func (b *heartbeatTracker) stateOf(box ident.BoxID) *peerHeartbeatState {
 	return p
 }
 
-// handleHeartbeat processes a heartbeat. It wakes the shards shared with the sender if that box is
-// new, back online or restarted, or if the two boxes disagree about the sleeping shards that it
-// leads.
+// handleHeartbeat processes a heartbeat. It resumes the Raft ticks of the idle shards shared with
+// the sender if that box is new, back online or restarted. It does the same if the two boxes
+// disagree about which of the shards that the sender leads are idle.
 func (b *heartbeatTracker) handleHeartbeat(from ident.BoxID, hb heartbeat) {
 	p, now := b.stateOf(from), b.now()
 	fresh := p.lastHeartbeat.IsZero() || p.bootID != hb.BootID
@@ -159,9 +161,10 @@ func (b *heartbeatTracker) handleHeartbeat(from ident.BoxID, hb heartbeat) {
 	b.peers.RecordHeartbeat(from, time.Unix(0, hb.SentAt), p.rtt)
 }
 
-// sleepingShardsHash hashes the IDs and terms of the sleeping shards that leader leads and other has a
-// replica of. A replica that has stopped does not count as sleeping, so that the others elect a new
-// leader. Both boxes compute the digest from their own view, and a mismatch wakes the shards.
+// sleepingShardsHash hashes the IDs and terms of the sleeping shards (idle ones that have stopped
+// ticking) that the box leader leads and the box other has a replica of. Both boxes compute the
+// hash from their own view, and a mismatch wakes the shards. A replica that has failed does not
+// count as sleeping, so that the others wake up and elect a new leader.
 func (l *raftLoop) sleepingShardsHash(leader, other ident.BoxID) uint64 {
 	var shards []ident.ShardID
 	for shard, g := range l.groups {
@@ -180,9 +183,9 @@ func (l *raftLoop) sleepingShardsHash(leader, other ident.BoxID) uint64 {
 	return h.Sum64()
 }
 
-// wakeShardsSharedWith wakes the shards that this box shares with another box. If that box went offline, it
-// wakes only the shards that one of the two leads, because a leader must notice that it has lost
-// its quorum.
+// wakeShardsSharedWith resumes the Raft ticks of the idle shards that this box shares with another
+// box. If that box went offline, it wakes only the shards that one of the two leads: a follower
+// must notice that its leader is gone, and a leader that it has lost its quorum.
 func (l *raftLoop) wakeShardsSharedWith(box ident.BoxID, wentOffline bool) {
 	for _, g := range l.groups {
 		if g.leaderBox() == box || g.membership.ReplicaOnBox(box) != 0 && (!wentOffline || g.isLeader()) {

@@ -14,17 +14,17 @@ const (
 	shortHeartbeatTimeShift = 18                                  // times are sent in units of 2^18 ns, about a quarter of a millisecond
 	shortHeartbeatWrap      = 1 << (16 + shortHeartbeatTimeShift) // times wrap around after 17 s
 	shortHeartbeatTimeUnit  = int64(1) << shortHeartbeatTimeShift // in nanoseconds
-	fullHeartbeatEvery      = 30                                  // one heartbeat in this many is sent in full, whatever its content
-	maxHeartbeatReorder     = int64(offlineTimeout)               // a heartbeat may be overtaken by one sent this much later
+	fullHeartbeatEvery      = 30                                  // every 30th heartbeat is sent in full, even if the short form would do
+	maxHeartbeatReorder     = int64(offlineTimeout)               // maximum delay by which the network may reorder two heartbeats, in nanoseconds
 )
 
 // heartbeatCodec is one box's record of the heartbeats that it has exchanged with another box. It
 // is used to encode and decode short heartbeats.
 type heartbeatCodec struct {
-	peerSupportsShortHeartbeats bool      // the peer sent a keepalive since it started, so it reads short heartbeats and statusRequest.ShardsHash
+	peerSupportsShortHeartbeats bool      // set by a keepalive since the peer started; it then also reads statusRequest.ShardsHash
 	sentCount                   int       // heartbeats sent since the peer came online
 	lastSent                    heartbeat // the last heartbeat sent
-	contentChangedAt            int64     // SentAt of the first heartbeat with the current content
+	contentChangedAt            int64     // SentAt of the first heartbeat sent after SleepingShardsHash changed or the clock jumped
 	lastEchoed                  int64     // SentAt of the last heartbeat that the peer has confirmed
 	lastReceived                heartbeat // the last heartbeat received from the peer
 }
@@ -52,11 +52,13 @@ func (b *heartbeatCodec) encodeShort(next heartbeat) []byte {
 	return out
 }
 
-// shouldSendKeepalive reports whether a keepalive should follow the heartbeat that was recorded
-// last.
+// shouldSendKeepalive reports whether the heartbeat just passed to encodeShort is one of the
+// periodic full ones. A keepalive (an empty frame) follows each of those, to tell the peer that
+// this box reads short heartbeats.
 func (b *heartbeatCodec) shouldSendKeepalive() bool { return b.sentCount%fullHeartbeatEvery == 1 }
 
-// recordReceived records a heartbeat from the peer. fresh is true for the first one after a gap.
+// recordReceived records a heartbeat from the peer. The parameter fresh is true if it is the first
+// one since the peer came online or restarted.
 func (b *heartbeatCodec) recordReceived(in heartbeat, fresh bool) {
 	if in.BootID != b.lastReceived.BootID {
 		b.peerSupportsShortHeartbeats, b.lastEchoed = false, 0

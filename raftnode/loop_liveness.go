@@ -10,7 +10,8 @@ import (
 // Every frame shows that its sender is alive. A box that sends none for a little longer than the
 // heartbeat interval is overdue. That happens long before it counts as offline. No box waits for an
 // overdue box, and the shards that it leads get another leader (group_election.go). Time is counted
-// in ticks here, so that a box that was itself frozen does not blame the others.
+// in ticks here, so that a box that was itself paused does not consider all the others overdue when
+// it resumes.
 
 // frameTiming records how punctually a box's frames have arrived recently.
 type frameTiming struct {
@@ -37,7 +38,8 @@ func (b *heartbeatTracker) recordFrame(from ident.BoxID) {
 	}
 }
 
-// detectOverdueBoxes detects the boxes that are overdue.
+// detectOverdueBoxes runs at every tick. It marks the boxes whose next frame is later than allowed
+// as overdue, and starts elections in the shards that they lead.
 func (b *heartbeatTracker) detectOverdueBoxes() {
 	b.interruptions.tick()
 	for box, p := range b.peerStates {
@@ -62,8 +64,9 @@ func (b *heartbeatTracker) isResponsive(box ident.BoxID) bool {
 	return box == b.cfg.Box || b.isOnline(box) && !b.peerStates[box].overdue
 }
 
-// sendKeepalive sends an empty frame. Every release accepts one, and releases that read short
-// heartbeats also send them. It may be called from any goroutine.
+// sendKeepalive sends an empty frame, which shows that this box is alive. Every release accepts
+// one, but only releases that can read short heartbeats send them, so it also announces that
+// ability. It may be called from any goroutine.
 func (b *nodeCore) sendKeepalive(to ident.BoxID) { b.cfg.Net.Send(to, encodeFrame(&frame{})) }
 
 // keepaliveSender sends keepalives while the Raft loop is late with its heartbeats, for example
@@ -119,7 +122,8 @@ func (w *logWatchdog) writeFinished(now time.Time) {
 	w.pendingWrites, w.lastProgress = w.pendingWrites-1, now
 }
 
-// isHung reports whether the wait is longer than an ordinary SD card stall.
+// isHung reports whether a Raft log write is pending and none has completed for logHangTimeout,
+// which is longer than an ordinary SD card stall.
 func (w *logWatchdog) isHung(now time.Time) bool {
 	return w.pendingWrites > 0 && now.Sub(w.lastProgress) > logHangTimeout
 }

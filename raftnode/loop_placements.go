@@ -7,8 +7,9 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// placementCache caches all placements, decoded once for each version of the circle state. It is
-// owned by the Raft loop.
+// placementCache caches the placement of every shard, which says which boxes should hold its
+// replicas. The placements are decoded once for each version of the circle state. Only the Raft
+// loop accesses the cache.
 type placementCache struct {
 	rep     *replica
 	applied uint64 // the circle state had applied at least this index

@@ -50,8 +50,10 @@ var (
 	errMembershipChanging = errors.New("the shard's members are being changed")
 )
 
-// stampWrite returns an encoded write in the form in which this leader logs it. It adds the
-// catalog's time, and clears the write's DedupFloor field if that value belongs to another era.
+// stampWrite returns an encoded write in the form in which this leader logs it. It sets LeaderTime
+// from the space's own clock. It also clears DedupFloor if the write was created in another era,
+// that is, if the shard has since been restarted after losing its voters, because the value is
+// valid only within its era.
 func (g *raftGroup) stampWrite(body []byte) ([]byte, error) {
 	w, err := catalog.DecodeWrite(body)
 	if err != nil {
@@ -76,7 +78,7 @@ func (g *raftGroup) hasPendingConfChange() bool {
 // trackAppended updates the index of the last entry and of the last membership change in the log.
 func (g *raftGroup) trackAppended(entries []*pb.Entry) {
 	for i, e := range entries {
-		if i == 0 && e.GetIndex() <= g.confChangeIndex { // the change was overwritten
+		if i == 0 && e.GetIndex() <= g.confChangeIndex { // Raft is overwriting the log from here on, including that membership change
 			g.confChangeIndex = e.GetIndex() - 1
 		}
 		if t := e.GetType(); t == pb.EntryConfChange || t == pb.EntryConfChangeV2 {

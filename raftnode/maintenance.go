@@ -60,8 +60,9 @@ func (u *maintenanceRunner) start() {
 	}
 }
 
-// verifyDeferredStates verifies, one at a time, the states that startup did not read in full. It
-// waits first, so that users get the disk.
+// verifyDeferredStates verifies, one at a time, the replica states that startup did not read in
+// full. It first waits for startupVerifyDelay, so that it does not compete with users for the disk
+// right after startup.
 func verifyDeferredStates(ctx context.Context, reps []*replica) {
 	if len(reps) == 0 || !sleepCtx(ctx, startupVerifyDelay) {
 		return
@@ -95,8 +96,8 @@ func (u *maintenanceRunner) chunkUsage(ctx context.Context) (chunks int, bytes i
 }
 
 // verifyRecentChunks verifies the most recently written chunks, once after startup. After a power
-// cut, a disk may lack data that it had acknowledged, and such a chunk counts as a copy until it is
-// read.
+// cut, a disk may lack data that it had acknowledged. Without this check, the box would count as
+// having a copy of such a chunk until something reads it.
 func (u *maintenanceRunner) verifyRecentChunks(ctx context.Context) error {
 	bad := 0
 	// mutant: trust what a disk confirmed

@@ -18,14 +18,14 @@ const (
 	// deleted data, and eraseInterval is the time between two such rounds.
 	firstEraseDelay = time.Hour
 	eraseInterval   = 8 * time.Hour
-	// maxLogEntryAge is how long an entry may stay in the log. Deleted files and old versions
-	// expire after that time.
+	// maxLogEntryAge is how long an entry, which may contain the data of a small file, can stay in
+	// the Raft log. It equals the time after which deleted files and old versions expire.
 	maxLogEntryAge = 30 * 24 * time.Hour
 )
 
 // runEraser overwrites permanently deleted data within a day.
 func (u *maintenanceRunner) runEraser(ctx context.Context) {
-	due := true // a round may have been interrupted before this startup
+	due := true // always erase in the first round, in case a shutdown interrupted the previous one
 	for wait := firstEraseDelay; sleepCtx(ctx, wait); wait = eraseInterval {
 		for shard, rep := range u.replicas.all() {
 			if shard != ident.CircleShard && rep.currentPhase() == phaseRunning && rep.discardPurgedData(ctx) {

@@ -14,13 +14,13 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// ErrStateCorruptNoPeer is what a box at format level 1 reports for a state file that is corrupt on
-// disk while no other house that has it is reachable. That box uses the file as far as possible,
-// and fetches it again when such a house is back.
+// ErrStateCorruptNoPeer is reported by boxes that use the older data formats (format level 1) if a
+// replica's state file is corrupt on disk and no other house with a copy is reachable. Such a box
+// uses the file as far as possible, and fetches it again when one of those houses is back.
 var ErrStateCorruptNoPeer = errors.New("the state file has rotted, and no other house has it now")
 
 const (
-	chunkRepairTimeout = time.Minute     // how long a corrupt chunk is fetched before it counts as missing
+	chunkRepairTimeout = time.Minute     // how long to try to fetch a corrupt chunk again before it counts as missing
 	chunkRepairDelay   = 2 * time.Second // lets the reader that found the corruption fetch the chunk first
 )
 
@@ -102,9 +102,9 @@ func (u *maintenanceRunner) repairChunks(ctx context.Context, corrupt []chunk.Ha
 	return unrepaired
 }
 
-// filterNeeded returns those of the given chunks that the local state needs. If an index chunk is
-// itself lost, the chunks that it lists are hidden. They are found once it is back (see
-// [missingChunks]).
+// filterNeeded returns those of the corrupt chunks that the replica's state refers to. If an index
+// chunk, which lists other chunks, is itself lost, the method cannot see the chunks that it lists.
+// They are found once the index chunk has been fetched again (see [missingChunks]).
 func (r *replica) filterNeeded(ctx context.Context, corrupt []chunk.Hash) (needed []chunk.Hash) {
 	wanted := map[chunk.Hash]bool{}
 	for _, h := range corrupt {
@@ -146,8 +146,9 @@ func (r *replica) forEachNeededChunk(ctx context.Context, visit func(chunk.Hash)
 	}
 }
 
-// verifyStates verifies this box's state files, and checks that the chunks that they refer to are
-// stored locally. It runs at the start of a scrub.
+// verifyStates verifies the state file of each replica on this box, and checks that the chunks that
+// the files refer to are stored locally. It returns the number of files read and the number that
+// failed. It runs at the start of a scrub.
 func (u *maintenanceRunner) verifyStates(ctx context.Context) (read, bad int) {
 	reps := u.replicas.all()
 	for _, shard := range slices.Sorted(maps.Keys(reps)) {
@@ -167,9 +168,9 @@ func (u *maintenanceRunner) verifyStates(ctx context.Context) (read, bad int) {
 	return read, bad
 }
 
-// verifyState verifies the state file and its backup copy. A replica with a corrupt state is
-// reopened (see [replicadir.Folder.Open]). If both files are intact, the quarantined ones are no
-// longer needed and are deleted.
+// verifyState verifies the replica's state file and its backup copy. A replica with a corrupt state
+// is reopened (see [replicadir.Folder.Open]). If both files are intact, the method deletes the
+// corrupt copies that were quarantined earlier, which are then not needed for recovery.
 func (r *replica) verifyState(ctx context.Context) error {
 	err := r.State.Check(ctx)
 	// mutant: never check the second copy

@@ -15,39 +15,42 @@ import (
 )
 
 // missingChunks tracks and fetches the chunks that one replica should have but lacks. The set is
-// computed, not stored: at startup, after a snapshot, and from every applied entry. A replica that
-// lacks any chunk does not count as a copy and is not promoted.
+// not stored on disk. It is computed at startup, after a snapshot, and from every applied entry. A
+// replica that lacks any chunk does not count as a complete copy of its space, and is not promoted
+// from learner to voter.
 type missingChunks struct {
 	rep             *replica
 	wake            chan struct{}
 	brokenFileCache brokenFileCache
 
 	mu             sync.Mutex
-	isScanComplete bool   // every content in the state has been checked
+	isScanComplete bool   // every file in the replica's state has been checked for missing chunks
 	scanGeneration uint64 // incremented when the state must be scanned again
 	queue          []missingContent
 	fetching       []missingContent // taken from the queue and being fetched
 	lastPrune      time.Time        // when prune last read the state
 }
 
-// missingContent is one content that may lack chunks, with the boxes that had them when it was
-// proposed.
+// missingContent is the content of one file whose chunks may be missing locally, with the boxes
+// that had those chunks when the write was proposed.
 type missingContent struct {
 	content      manifest.Content
 	holders      []ident.BoxID
-	entryIndex   uint64 // entryIndex of its entry; zero if it was found by scanning the state
+	entryIndex   uint64 // index of the log entry that wrote it; zero if it was found by scanning the state
 	failedBefore bool   // the first attempt to fetch it failed
 }
 
-// missingPruneInterval is how often the whole state is read to check whether unavailable contents
-// are still needed.
+// missingPruneInterval is how often a replica's whole state is read to check whether it still
+// refers to the file contents that could not be fetched.
 const missingPruneInterval = 5 * time.Minute
 
 func newMissingChunks(rep *replica) *missingChunks {
 	return &missingChunks{rep: rep, wake: make(chan struct{}, 1)}
 }
 
-// enqueue queues the content that the entry at index refers to, if it may lack chunks.
+// enqueue queues the file content c for fetching, if some of its chunks may be missing locally. The
+// parameter index is that of the log entry that refers to c, and holders are boxes known to have
+// the chunks.
 func (m *missingChunks) enqueue(index uint64, c *manifest.Content, holders []ident.BoxID) {
 	if c == nil || len(c.Chunks) == 0 || m.rep.contents.hasAllChunks(c.Chunks) && c.HashListDepth == 0 {
 		return
@@ -86,8 +89,9 @@ func (m *missingChunks) mayHaveMissing() bool {
 	return !m.isScanComplete || len(m.queue)+len(m.fetching) > 0
 }
 
-// completeTo returns the index up to which every entry's chunks are stored locally, at most
-// applied. It returns zero while a content is missing whose entry is unknown.
+// completeTo returns the log index, at most applied, up to which the chunks of every entry are
+// stored locally. It returns zero if the state has not been scanned yet, or if the scan found
+// missing chunks, because their log index is unknown.
 func (m *missingChunks) completeTo(applied uint64) uint64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -124,15 +128,17 @@ func (m *missingChunks) run(ctx context.Context) {
 	}
 }
 
-// schedulePrune makes prune read the state at its next opportunity.
+// schedulePrune makes the next call of prune check whether the contents that could not be fetched
+// are still needed, without waiting for missingPruneInterval.
 func (m *missingChunks) schedulePrune() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.lastPrune = time.Time{}
 }
 
-// prune drops the contents that could not be fetched and that the state no longer refers to. It is
-// possible that no box has them any more.
+// prune removes from the fetch queue the file contents that could not be fetched and that the
+// replica's state has stopped referring to. No box may have them any more, so they could otherwise
+// stay in the queue forever.
 func (m *missingChunks) prune() {
 	unreferenced := map[manifest.Fingerprint]bool{}
 	applied := m.rep.AppliedIndex()
@@ -236,9 +242,9 @@ func (m *missingChunks) fetchAll(ctx context.Context) bool {
 	return len(left) == 0
 }
 
-// prefetchGroup fetches the first few contents in one request, so that the uplinks of all holders
-// stay busy between contents. It returns how many contents it covered, which is at least one. It is
-// best effort.
+// prefetchGroup fetches the chunks of the first few file contents in queue with one request, so
+// that the uplinks of all source boxes stay busy between files. It returns how many queue elements
+// it covered, which is at least one. It ignores errors.
 func (m *missingChunks) prefetchGroup(ctx context.Context, queue []missingContent) (n int) {
 	var hs []chunk.Hash
 	var holders []ident.BoxID
@@ -257,7 +263,7 @@ func (m *missingChunks) fetchContent(ctx context.Context, o missingContent) erro
 	if o.failedBefore && r.hooks.isFreeSpaceReserved() {
 		return chunk.ErrDiskFull
 	}
-	if o.failedBefore && r.contents.lacksFreeSpaceFor(r.Shard, o.content) { // otherwise the same data would be downloaded again and again
+	if o.failedBefore && r.contents.lacksFreeSpaceFor(r.Shard, o.content) { // without room to store the chunks, every retry would download them in vain
 		return chunk.ErrDiskFull
 	}
 	from := r.circle.fetchSources(m.rep.Shard, o.holders)

@@ -30,7 +30,9 @@ type brokenFileCache struct {
 // scan took.
 const brokenScanPauseFactor = 20
 
-// brokenFiles returns the paths of the files whose contents could not be fetched.
+// brokenFiles returns the paths of the files whose contents could not be fetched. The parameter
+// alone says that this box is the only one in its circle. If it is false, the result has only the
+// files that were already reported while the box was alone.
 func (m *missingChunks) brokenFiles(alone bool) []string {
 	b := &m.brokenFileCache
 	b.mu.Lock()
@@ -68,8 +70,8 @@ func (m *missingChunks) unavailableContents() map[manifest.Fingerprint]bool {
 	return fingerprints
 }
 
-// rescanForBrokenFiles triggers a search for broken files after a chunk has vanished without a
-// trace.
+// rescanForBrokenFiles is called when a chunk turns out to be absent from the disk. It has the
+// space's state scanned for files with missing chunks, unless a scan or a fetch is already pending.
 func (s *Space) rescanForBrokenFiles() {
 	if rep := s.localReplica(); rep != nil && !rep.missingChunks.mayHaveMissing() {
 		rep.missingChunks.markIncomplete()

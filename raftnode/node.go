@@ -185,7 +185,7 @@ func (n *Node) Run(ctx context.Context) error {
 	defer n.abortStateScans()
 	defer n.cancelLifetime()
 	reps := n.replicas.all()
-	n.spaces.resumePendingWrites() // before a repaired replica adds writes, which it sends itself
+	n.spaces.resumePendingWrites() // first, so that writes which a repaired replica adds and sends are not sent twice
 	for _, rep := range reps {
 		if err := n.lifecycle.start(rep); err != nil {
 			return err

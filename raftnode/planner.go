@@ -12,8 +12,9 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// placementPlanner decides where replicas should be, while this box leads the circle shard. Package
-// placement has the rules.
+// placementPlanner decides which boxes should hold the replicas of each shard. It is active only
+// while this box leads the circle shard, the Raft group that stores the circle's configuration.
+// Package placement has the rules.
 type placementPlanner struct {
 	*nodeCore
 	proposer    *entryProposer
@@ -21,9 +22,9 @@ type placementPlanner struct {
 	rebalancing rebalanceSchedule
 }
 
-// run plans while this box leads the circle shard. It plans at every change of the circle state,
-// except for the change that rejected its own plan. It also plans every few seconds while there is
-// activity or unfinished work.
+// run recomputes the replica placements while this box leads the circle shard. It does so at every
+// change of the circle state, except for the change that rejected its own proposal. It also does so
+// every few seconds while the box is active or an earlier plan is unfinished.
 func (pl *placementPlanner) run(ctx context.Context) {
 	var activity <-chan struct{}
 	for circleChanged := pl.circle.CircleChanged(); pl.activity.wait(ctx, placementPlanInterval, activity, circleChanged); {
@@ -38,8 +39,9 @@ func (pl *placementPlanner) run(ctx context.Context) {
 	}
 }
 
-// planIfLeader plans once, if this box is the leader. pending is true if the plan waits for
-// something that sends no notification, such as what other boxes hold.
+// planIfLeader computes the replica placements once, if this box leads the circle shard. pending is
+// true if the caller must plan again later, because the plan depends on something that changes
+// without a notification, such as which data other boxes hold.
 func (pl *placementPlanner) planIfLeader(ctx context.Context) (pending bool, err error) {
 	if rep := pl.replicas.get(ident.CircleShard); rep == nil || !rep.isLeader() {
 		return false, nil // a new leader applies an entry, which triggers planning
@@ -54,7 +56,8 @@ func (pl *placementPlanner) planIfLeader(ctx context.Context) (pending bool, err
 	return pending || splitPending, err
 }
 
-// plan computes the placements and proposes the changes. It runs on the leader of the circle shard.
+// plan computes which boxes should hold each shard and proposes the changes. It runs on the leader
+// of the circle shard. pending is true if the caller should plan again soon.
 func (pl *placementPlanner) plan(ctx context.Context) (pending bool, _ error) {
 	var boxes []placement.Box
 	var spaces []placement.Space
@@ -95,10 +98,10 @@ func (pl *placementPlanner) plan(ctx context.Context) (pending bool, _ error) {
 	return pending || len(changes) > 0, refused
 }
 
-// reassignClashingIDs makes the circle assign new IDs to those replicas of a placement whose IDs
-// the membership has at other boxes. That happens if two sides of a split circle both assigned the
-// ID, and the shard continued with the side that gave way. Only the shard's leader can detect it,
-// and it calls this method again at every heartbeat.
+// reassignClashingIDs proposes new IDs for those replicas in the placement p whose IDs the shard's
+// Raft membership m assigns to other boxes. Such a clash arises if both sides of a split circle
+// assigned the same ID, and the shard kept the history of the side whose circle state was given up.
+// Only the shard's leader can detect a clash, and it calls this method again at every heartbeat.
 func (pl *placementPlanner) reassignClashingIDs(shard ident.ShardID, p circlestate.Placement, m confstate.Membership) {
 	set := circlestate.SetPlacement{Shard: shard, IfVersion: p.Version, Replicas: slices.Clone(p.Replicas), NextReplicaID: p.NextReplicaID}
 	for id := range m.BoxByReplica {
@@ -135,8 +138,8 @@ func (pl *placementPlanner) InitialReplicas(space ident.ShardID, owner ident.Acc
 	return first, err
 }
 
-// excludeOfflineBoxes keeps a new space from starting on an offline box while another box is
-// online. A later plan adds the offline box.
+// excludeOfflineBoxes marks the offline boxes as inactive, so that a new space does not start on an
+// offline box while another box is online. The planner can add a replica on the offline box later.
 func (pl *placementPlanner) excludeOfflineBoxes(boxes []placement.Box) {
 	for i := range boxes {
 		if !pl.peers.IsOnline(boxes[i].ID) {

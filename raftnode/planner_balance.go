@@ -58,7 +58,9 @@ func (pl *placementPlanner) rebalance(ctx context.Context, boxes []placement.Box
 	return []placement.Change{move}
 }
 
-// canRebalance reports whether sizes are known, and no split, merge or removal is being decided.
+// canRebalance reports whether the planner may move replicas to even out the load. That requires
+// format level 2, from which on boxes report the sizes of spaces, and that no split, circle merge
+// or removal of a box is being decided.
 func (pl *placementPlanner) canRebalance() (may bool) {
 	_ = pl.circle.ViewCircleState(func(v circlestate.View) error { // the planner has just read the circle state
 		e, _ := v.PendingMerge()
@@ -68,7 +70,8 @@ func (pl *placementPlanner) canRebalance() (may bool) {
 	return may
 }
 
-// matchesPlacement reports whether the leader of a shard has exactly the placed replicas, all complete.
+// matchesPlacement reports whether the leader of space s, according to the box statuses in answers,
+// has exactly the replicas that the placement assigns, each of them online and with all data.
 func matchesPlacement(answers []Status, s placement.Space) bool {
 	fits := func(m MemberStatus) bool {
 		return m.Online && m.IsComplete() && slices.ContainsFunc(s.Replicas, func(r placement.Replica) bool {

@@ -10,11 +10,12 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// In a circle split, the leaving boxes are shut out immediately, so the remaining boxes must
-// already be able to commit without them. A split that has all its signatures waits for that. The
-// plan takes the leaving boxes' votes in the circle shard, and the leader commits the roster change
-// once the membership has followed. The leaving boxes keep their copies of spaces, which continue
-// on both sides.
+// When a circle splits, the leaving boxes lose access as soon as the split is committed, so the
+// remaining boxes must already be able to commit without them. A split that has all its signatures
+// therefore waits. The planner first takes away the leaving boxes' votes in the circle shard, and
+// the leader commits the change to the roster (the list of the circle's boxes) once the Raft
+// membership reflects that. The leaving boxes keep their copies of spaces, which continue in both
+// circles.
 
 // demoteSplittingBoxes returns a plan in which the boxes that are about to split off have no vote
 // in the circle shard.
@@ -32,7 +33,8 @@ func demoteSplittingBoxes(v circlestate.View, boxes []placement.Box, spaces []pl
 	return append(placement.Plan(boxes, circle), rest...)
 }
 
-// isShutOutBy reports whether a roster change shuts the box out.
+// isShutOutBy reports whether a change to the roster (the list of the circle's boxes) removes the
+// box, either as stolen or in a split of the circle.
 func isShutOutBy(change roster.Change, box ident.BoxID) bool {
 	if theft, err := change.RemoveBody(); err == nil {
 		return theft.Box == box
@@ -41,8 +43,9 @@ func isShutOutBy(change roster.Change, box ident.BoxID) bool {
 	return slices.ContainsFunc(body.Boxes, func(l roster.BoxRevision) bool { return l.Box == box })
 }
 
-// commitPendingSplit commits the first pending split, if the remaining boxes that are online form a
-// majority without the leaving ones.
+// commitPendingSplit commits the first signed split of the circle, if the remaining boxes that are
+// online form a majority without the leaving ones. pending is true if a split was waiting, in which
+// case the caller should check again later.
 func (pl *placementPlanner) commitPendingSplit(ctx context.Context) (pending bool, _ error) {
 	var splits []roster.Change
 	err := pl.circle.ViewCircleState(func(v circlestate.View) error {

@@ -13,9 +13,9 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// servicePrefetchHint is the RPC service through which a writer's box announces where a chunk has
-// arrived before its file name is committed. Boxes at format levels 1 and 2 may not offer it. They
-// fetch the chunk after the commit.
+// servicePrefetchHint is the RPC service through which the box that receives an upload tells other
+// boxes where they can fetch a chunk, before the write of the file is committed. Boxes at format
+// levels 1 and 2 may not offer the service. They fetch the chunk after the commit.
 const servicePrefetchHint = "redhen/hint/1"
 
 const (
@@ -32,8 +32,8 @@ type prefetchHint struct {
 	Chunk     chunk.Hash    `cbor:"3,keyasint"`
 }
 
-// hintSender returns a function that tells the fetchers of a route about one chunk that has arrived
-// at the target.
+// hintSender returns a function to call for each chunk that has arrived at the box t.target. The
+// function tells the boxes in t.fetchers that they can fetch the chunk from there.
 func (c *chunkPusher) hintSender(t pushRoute) func(chunk.Hash) {
 	unsupported := make([]atomic.Bool, len(t.fetchers))
 	return func(h chunk.Hash) {
@@ -52,10 +52,12 @@ func (c *chunkPusher) hintSender(t pushRoute) func(chunk.Hash) {
 	}
 }
 
-// chunkPrefetcher fetches the chunks of a large write from the second house while they are arriving
-// there, so that the writer's uplink carries them only once. It is best effort, and nothing relies
-// on it. The chunks count against their space's quota, have no lease, and are garbage unless their
-// file name is committed. Chunks that are still absent then become missing chunks of the replica.
+// chunkPrefetcher fetches the chunks of a large upload from the house to which the uploading box
+// sends them, while the upload is still running. The uploading box's uplink thus carries each chunk
+// only once. Prefetching is best effort, and nothing relies on it. Prefetched chunks count against
+// their space's quota. No lease protects them, so they are garbage collected unless the write of
+// their file is committed. After that commit, the replica fetches any absent chunks as it does
+// other missing chunks.
 type chunkPrefetcher struct {
 	*nodeCore
 	wake chan struct{}
@@ -64,7 +66,8 @@ type chunkPrefetcher struct {
 	hints []prefetchHint
 }
 
-// serve queues a hint, provided that it refers to another box and that both boxes hold the space.
+// serve queues a prefetch hint, provided that the hint names another box as the source of the
+// chunk, and that both that box and this one have a replica of the space.
 func (p *chunkPrefetcher) serve(_ context.Context, _ ident.BoxID, h prefetchHint) (struct{}, error) {
 	rep := p.replicas.get(h.Space)
 	if rep == nil || h.Space == ident.CircleShard || h.SourceBox == p.cfg.Box || rep.Membership().ReplicaOnBox(h.SourceBox) == 0 {

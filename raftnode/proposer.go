@@ -36,8 +36,8 @@ const servicePropose = "redhen/settle/1"
 // was sent, it may still take effect.
 var ErrPartitioned = errors.New("not enough houses are in reach")
 
-// ErrCommitTimeout means that the timeout was too short for a box that needs no other house to
-// commit. The request may still take effect.
+// ErrCommitTimeout means that a commit timed out although this box needs no other house to commit,
+// so the cause is not an unreachable house. The request may still take effect.
 var ErrCommitTimeout = errors.New("this box took too long")
 
 // waiterKey identifies an entry that a caller is waiting for. A box numbers the writes of each
@@ -47,7 +47,8 @@ type waiterKey struct {
 	key   string
 }
 
-// onApplied delivers an entry's result to those who wait for it. It runs on the applier.
+// onApplied delivers the result of a log entry to the callers that wait for it. It runs on the
+// goroutine that applies the replica's committed entries.
 func (s *entryProposer) onApplied(r *replica, res entry.Result) {
 	key := waiterKey{r.Shard, res.Key}
 	s.mu.Lock()
@@ -82,7 +83,8 @@ func (s *entryProposer) registerWaiter(key waiterKey) (<-chan entry.Result, func
 }
 
 // proposeAndWait gets an entry committed, on whichever box leads the shard, and retries until ctx
-// ends. When it returns, the result is in the local state, unless the local replica lags.
+// ends. key identifies the entry among the results of applied entries. When proposeAndWait returns,
+// the local replica has applied the entry, unless that replica lags.
 func (s *entryProposer) proposeAndWait(ctx context.Context, shard ident.ShardID, key string, e entry.Entry) (entry.Result, error) {
 	localResult, cancel := s.registerWaiter(waiterKey{shard, key})
 	defer cancel()
@@ -237,8 +239,8 @@ func (s *entryProposer) serve(ctx context.Context, from ident.BoxID, call propos
 	}
 }
 
-// validateProposal rejects an entry that would stop every replica if it were in the log, and an
-// entry that another box must submit.
+// validateProposal rejects a proposed entry that would stop every replica if it were in the log. It
+// also rejects a command whose proposer is not the sending box, from.
 func validateProposal(from ident.BoxID, call proposeRequest) error {
 	circle := call.Shard == ident.CircleShard
 	switch {
@@ -247,7 +249,7 @@ func validateProposal(from ident.BoxID, call proposeRequest) error {
 		if err != nil {
 			return err
 		}
-		if call.Key != entry.WriteKey(w.ID) { // the write itself may be another box's, from a branch that is being merged back
+		if call.Key != entry.WriteKey(w.ID) { // w may be another box's write, recovered from a diverged replica, so its box is not checked
 			return errors.New("a write under another name")
 		}
 	case call.Entry.Kind == entry.KindCommand && circle:

@@ -47,8 +47,10 @@ func (s *entryProposer) commitCommand(ctx context.Context, c circlestate.Command
 	return res.CommandOutcome, nil
 }
 
-// admitBox proposes an Admit command. It omits the joining box's format level while the circle
-// cannot read that field, and proposes once more if the circle's level rose in the meantime.
+// admitBox proposes an AdmitBox command. While the circle is at format level 1, whose boxes cannot
+// decode the field, it omits the format level that the joining box supports. If the circle's level
+// rises in the meantime, the command is rejected as coming from an outdated box, and admitBox
+// proposes it once more with the field.
 func (s *entryProposer) admitBox(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error) {
 	first, admit := c, *c.AdmitBox
 	if s.circle.Level() < 2 {

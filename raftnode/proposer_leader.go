@@ -9,13 +9,13 @@ import (
 	"redhen/raftnode/replica/recovery"
 )
 
-// findLeader returns the box that leads a shard, as far as this box knows. It asks the local
-// replica, then uses the answer to the last call, and otherwise picks some box that holds a
-// replica. It does not rely on a local replica that has stopped or has long had no leader, because
-// that replica may be the only one affected.
+// findLeader returns the box that leads a shard, as far as this box knows. It first asks the local
+// replica, then uses the leader named in the reply to the last forwarded proposal, and otherwise
+// picks some box that holds a replica. It does not rely on a local replica that has stopped or has
+// long had no leader, because the other replicas may still have one.
 func (s *entryProposer) findLeader(ctx context.Context, shard ident.ShardID) (ident.BoxID, error) {
 	if rep := s.replicas.get(shard); rep != nil {
-		if rep.hasDiverged() { // local readers would not see what is committed
+		if rep.hasDiverged() { // readers of the diverged local replica would not see the committed entry
 			return "", ErrPartitioned
 		}
 		if err := rep.failure(); err == nil && rep.timeWithoutLeader() < partitionTimeout {
@@ -27,7 +27,7 @@ func (s *entryProposer) findLeader(ctx context.Context, shard ident.ShardID) (id
 	}
 	holders := s.circle.holders(shard)
 	if len(holders) == 0 && s.cfg.CircleTracesOnDisk == recovery.DiskHasCircle {
-		holders = s.circle.boxesToAsk(shard) // the placements may be what this box has lost
+		holders = s.circle.boxesToAsk(shard) // this box may have lost its record of which boxes hold the shard
 	}
 	if len(holders) == 0 {
 		if rep := s.replicas.get(shard); rep != nil && rep.failure() == nil {
@@ -41,11 +41,13 @@ func (s *entryProposer) findLeader(ctx context.Context, shard ident.ShardID) (id
 	return holders[s.leaderGuessCounter.Add(1)%uint64(len(holders))], nil
 }
 
-// errLeaderChanged means that waiting for a reply is pointless, and another box should be asked.
+// errLeaderChanged means that a shard's leader changed or stopped responding during a proposal.
+// Waiting for its reply is then pointless, and the caller should ask another box.
 var errLeaderChanged = errors.New("the shard has lost its leader")
 
 // watchLeader returns a channel that is closed when the local replica learns of a leader change.
-// Without a local replica, the channel is closed when the box that was asked becomes overdue.
+// Without a local replica, the channel is closed when the heartbeat of the box asked, to which a
+// proposal was sent, is overdue.
 func (s *entryProposer) watchLeader(shard ident.ShardID, asked ident.BoxID) <-chan struct{} {
 	if rep := s.replicas.get(shard); rep != nil && rep.failure() == nil {
 		return rep.leaderChanges()

@@ -11,15 +11,15 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// quotaEnforcer enforces the keeper's quotas on this box, whatever the placements say. Every chunk
-// is stored through it.
+// quotaEnforcer enforces the storage quotas that the keeper has set on this box, even for spaces
+// that the circle has assigned to the box. Every chunk is stored through it.
 type quotaEnforcer struct {
 	*nodeCore
 	ledger *quota.Ledger
 }
 
-// exactUsageCountTimeout is how long a chunk that the estimated usage would reject waits for the exact
-// count.
+// exactUsageCountTimeout is how long storing a chunk waits for the exact count of disk usage, if
+// the chunk would exceed a quota according to the estimate that is used until then.
 const exactUsageCountTimeout = 10 * time.Second
 
 // policyAndOwnerOf returns the keeper's quota settings and the owner of a space. Without a circle state, no
@@ -39,8 +39,8 @@ func (rs *quotaEnforcer) policyAndOwnerOf(space ident.ShardID) (t quota.Policy, 
 	return t, owner
 }
 
-// remaining returns the free space that remains for a space on this box. For space zero, it returns
-// that for users without a quota of their own.
+// remaining returns how much more data the given space may store on this box. If space is zero, it
+// returns the amount for users without a quota of their own.
 func (rs *quotaEnforcer) remaining(space ident.ShardID) quota.RemainingSpace {
 	return rs.ledger.RemainingSpaceFor(rs.policyAndOwnerOf(space))
 }
@@ -51,8 +51,8 @@ func (rs *quotaEnforcer) isAnyUserShortOfSpace(n int64) bool {
 	return rs.ledger.IsAnyUserLowOnSpace(t, n)
 }
 
-// chunkWriter returns the quota-checked way to store the chunks of a space. A space of zero means
-// that a box at format level 1 did not name the space.
+// chunkWriter returns a writer that stores the chunks of a space, subject to the quotas. space is
+// zero for chunks from a box at format level 1, which does not say which space they belong to.
 func (rs *quotaEnforcer) chunkWriter(space ident.ShardID) chunk.GatedWriter {
 	return rs.cfg.Chunks.WithGate(func(h chunk.Hash, n int64) (func(bool), error) {
 		for began := time.Now(); ; {
@@ -66,7 +66,8 @@ func (rs *quotaEnforcer) chunkWriter(space ident.ShardID) chunk.GatedWriter {
 	})
 }
 
-// withActivitySignal wraps done so that storing a chunk triggers a check of the free space.
+// withActivitySignal wraps done, the callback that ends the storing of a chunk, so that it also
+// wakes the background tasks that check the free disk space.
 func (rs *quotaEnforcer) withActivitySignal(done func(bool)) func(bool) {
 	if done == nil {
 		return nil
@@ -109,7 +110,7 @@ func (rs *quotaEnforcer) addToStatus(st *Status) {
 // set.
 type QuotaStatus struct {
 	BytesUsedByOthers int64 `cbor:"1,keyasint,omitempty"` // bytes that do not belong to the keeper
-	IsNotYetEnforced  bool  `cbor:"2,keyasint,omitempty"` // usage exceeded the quota before it became binding, so it is not enforced yet
+	IsNotYetEnforced  bool  `cbor:"2,keyasint,omitempty"` // the usage is above the quota, which is not enforced because the keeper has not confirmed it
 }
 
 // stripQuotaFields removes the quota fields from a status, because a box at format level 1 cannot

@@ -18,7 +18,8 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// usageCountPauseFactor is the pause after counting, as a multiple of the time that counting took.
+// usageCountPauseFactor is the pause between two counts of the users' disk usage, as a multiple of
+// the time that the last count took.
 const usageCountPauseFactor = 20
 
 // ownerReplicas is the local replicas of one user's spaces. The user's personal space is first.
@@ -32,7 +33,8 @@ func (h ownerReplicas) version() (text string) {
 	return text
 }
 
-// usageCache remembers what was counted last, so that only changes are counted again.
+// usageCache remembers for which versions of the replicas each user's disk usage was last counted,
+// so that it is counted again only after a change.
 type usageCache struct {
 	chunkVersions     map[ident.AccountID]string // results of ownerReplicas.version
 	sharedVersions    map[ident.AccountID]string
@@ -59,8 +61,9 @@ func (rs *quotaEnforcer) replicasByOwner() map[ident.AccountID]ownerReplicas {
 	return all
 }
 
-// estimateUsage makes the ledger use the sizes of the spaces until the exact count is done.
-// Counting a large disk takes minutes.
+// estimateUsage gives the quota ledger, which tracks each user's disk usage, the sizes of the
+// users' spaces as an estimate. The ledger uses the estimate until the exact count is done, which
+// takes minutes on a large disk.
 func (rs *quotaEnforcer) estimateUsage() {
 	sizes := map[ident.AccountID]int64{}
 	for who, h := range rs.replicasByOwner() {
@@ -72,9 +75,9 @@ func (rs *quotaEnforcer) estimateUsage() {
 	rs.ledger.SetUsageEstimates(sizes)
 }
 
-// runUsageCounter keeps the ledger up to date, along with the capacity that this box reports to the
-// planner. If space is short after the keeper changed a quota or a copy left, it triggers the
-// removal of garbage.
+// runUsageCounter keeps the quota ledger (each user's disk usage) up to date, along with the
+// capacity that this box reports for replica placement. If free space is short after the keeper
+// changed a quota or a replica left this box, it triggers garbage collection.
 func (rm *diskReclaimer) runUsageCounter(ctx context.Context) {
 	select {
 	case <-ctx.Done():
@@ -98,7 +101,8 @@ func (rm *diskReclaimer) runUsageCounter(ctx context.Context) {
 	}
 }
 
-// updateLedger brings the ledger up to date, if the keeper's quota settings need a ledger.
+// updateLedger recounts each user's disk usage in the quota ledger. If the keeper's quota settings
+// t need no accounting, it resets the ledger instead.
 func (rm *diskReclaimer) updateLedger(ctx context.Context, t quota.Policy) {
 	if rm.ledgerLock.Acquire(ctx, 1) != nil {
 		return
@@ -129,11 +133,11 @@ func (rm *diskReclaimer) updateLedger(ctx context.Context, t quota.Policy) {
 	}
 }
 
-// countUserUsage counts the usage of one user. It keeps the previous figure if a state cannot be
-// read.
+// countUserUsage counts the disk usage of the user who, whose local replicas are h. It keeps the
+// previous figure if the state of one of the replicas cannot be read.
 func (rm *diskReclaimer) countUserUsage(ctx context.Context, who ident.AccountID, h ownerReplicas) {
 	version := h.version()
-	if slices.ContainsFunc(h, func(rep *replica) bool { return rep.missingChunks.mayHaveMissing() }) { // chunks arrive without any change to a state
+	if slices.ContainsFunc(h, func(rep *replica) bool { return rep.missingChunks.mayHaveMissing() }) { // fetching missing chunks raises the usage without changing version
 		_, bytes := rm.cfg.Chunks.CachedUsage()
 		version += fmt.Sprint(bytes)
 	}
@@ -155,8 +159,9 @@ func (rm *diskReclaimer) countUserUsage(ctx context.Context, who ident.AccountID
 	}
 }
 
-// visitLocalChunks calls visit for each chunk of the state, as far as the local index chunks list
-// them. It returns the total size of the state's inline files.
+// visitLocalChunks calls visit for each chunk that the replica's files refer to. It skips chunks
+// that are listed only in an index chunk that this box lacks. It returns the total size of the
+// small files that are stored inline, without chunks.
 func (r *replica) visitLocalChunks(ctx context.Context, visit func(chunk.Hash)) (inline int64, err error) {
 	var chunked []manifest.Content // walked afterwards, to keep the read transaction short
 	err = r.forEachContent(ctx, func(c manifest.Content) {
@@ -185,8 +190,9 @@ func (r *replica) forEachContent(ctx context.Context, visit func(manifest.Conten
 	})
 }
 
-// countSharedBytes records for each space how many of its bytes are files that an earlier space of
-// the same owner also has.
+// countSharedBytes records for each space how many of its bytes are in files that another space of
+// the same owner also has. Each such file is attributed to the first of the owner's spaces that has
+// it, and counts as shared in the others.
 func (rm *diskReclaimer) countSharedBytes(ctx context.Context) {
 	if !rm.watermarks.IsEnabled() {
 		return

@@ -19,8 +19,9 @@ type UserQuota struct {
 	// UsedBytes includes files, older versions and the trash. A file that is in several of the
 	// user's spaces counts once.
 	UsedBytes int64
-	// LimitBytes is the amount that two houses each give the user, or the amount of one house if
-	// only one is asked to hold a copy. It applies only if HasLimit is set.
+	// LimitBytes is the second-highest of the quotas that the houses give the user, because two
+	// houses must store the data. It is the highest one if only one house is asked to hold a copy.
+	// It applies only if HasLimit is set.
 	LimitBytes int64
 	HasLimit   bool
 	// LimitingKeepers lists the keepers who could raise the limit.
@@ -112,7 +113,7 @@ func usersWithQuota(v circlestate.View) map[ident.AccountID]bool {
 // wraps [chunk.ErrDiskFull].
 type QuotaExceededError struct {
 	UsedBytes, LimitBytes int64
-	AuthorIsOwner         bool     // the author is the owner
+	AuthorIsOwner         bool     // the author of the write owns the space
 	LimitingKeepers       []string // names of the keepers who could raise the limit
 }
 
@@ -168,9 +169,9 @@ func (s *Space) checkQuota(author ident.AccountID, size int64) error {
 	return nil
 }
 
-// checkQuotaForCopy is like checkQuota for a content that someone other than the owner copies from
-// another space by reference, without uploading it. A content that the owner copies in this way is
-// already counted.
+// checkQuotaForCopy is like checkQuota for file content that someone other than the owner of this
+// space copies into it from another space by reference, without uploading it. Content that the
+// owner copies in this way is not checked, because it already counts against the owner's quota.
 func (s *Space) checkQuotaForCopy(author ident.AccountID, c *manifest.Content) error {
 	if c == nil || len(c.Chunks) == 0 || s.uploads.isAwaitingWrite(*c) {
 		return nil
@@ -181,8 +182,8 @@ func (s *Space) checkQuotaForCopy(author ident.AccountID, c *manifest.Content) e
 	return nil
 }
 
-// isAwaitingWrite reports whether a content has been uploaded and is waiting for the write that
-// names it.
+// isAwaitingWrite reports whether the file content c has been uploaded and is still waiting for the
+// write that stores it under a file name.
 func (u *uploadRegistry) isAwaitingWrite(c manifest.Content) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -225,8 +226,9 @@ func (u *upload) reserveQuota(size int64) error {
 	return nil
 }
 
-// askPeersBelowFreeBytes is the local free space below which other houses are asked for theirs.
-// Some clients do not attempt an upload that appears not to fit.
+// askPeersBelowFreeBytes is the local free space below which [Space.FreeBytes] also asks other
+// houses for their free space. Reporting only the local figure would stop some clients from
+// attempting an upload that the other houses could store.
 const askPeersBelowFreeBytes = 16 << 20
 
 // FreeBytes returns how many more bytes the space can store, on this box or else in other houses.

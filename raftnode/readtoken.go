@@ -43,8 +43,8 @@ func ParseReadToken(s string) (ReadToken, error) {
 	return m, nil
 }
 
-// HasUncommittedWrites reports whether the token lists writes that were uncommitted when it was
-// created, or stands for such writes that it cannot list.
+// HasUncommittedWrites reports whether the token covers writes that were uncommitted when it was
+// created. That includes the case in which the token could not list those writes individually.
 func (m ReadToken) HasUncommittedWrites() bool {
 	e, _ := decodeReadToken([]byte(m.packed))
 	return len(e.uncommittedWrites) > 0 || e.outboxBootID != 0
@@ -56,30 +56,33 @@ type decodedReadToken struct {
 	space             ident.ShardID
 	position          historyPosition
 	uncommittedWrites []writeRange // sorted; no two ranges touch
-	outboxBootID      uint64       // if nonzero, also covers all that the outbox of the box with this boot ID showed; or unverifiableBootID
+	outboxBootID      uint64       // if nonzero, the token also covers all pending writes shown by the box with this boot ID; may be unverifiableBootID
 }
 
 // unverifiableBootID is the value of outboxBootID for a read token that covers more than any box
 // can verify.
 const unverifiableBootID = math.MaxUint64
 
-// historyPosition is the position of a state in the history of its space.
+// historyPosition identifies a point in the history of a space. It is a Raft log position together
+// with its era, a number that increases whenever the space continues without a majority of its
+// voters.
 type historyPosition struct {
 	era          uint64
-	eraFirstTerm uint64 // the era's first term, which tells apart two eras with one number; zero if the state lacks it
+	eraFirstTerm uint64 // first Raft term of the era, to tell apart two eras with the same number; zero if unknown
 	entry.Position
 	lastWrite lastWriteRef
 }
 
-// lastWriteRef identifies the last write that a state carried out. A rolled-back disk may repeat a
-// term and index, but is very unlikely to repeat this write as well.
+// lastWriteRef identifies the last write that a replica applied successfully. After a disk has lost
+// data, the same Raft term and index may be reused for another entry, but that entry is very
+// unlikely to be the same write.
 type lastWriteRef struct {
 	writer     writerID
 	seq, index uint64
 }
 
-// writerID identifies an incarnation of a box. The box is represented by a prefix of the hash of
-// its ID.
+// writerID identifies the origin of a write: a box and its incarnation, a number that changes
+// whenever the box restarts. The box is represented by a prefix of the hash of its ID.
 type writerID struct {
 	boxIDHashPrefix uint32
 	incarnation     uint64
@@ -141,7 +144,8 @@ func (e decodedReadToken) isEmpty() bool {
 	return e.position.Index == 0 && len(e.uncommittedWrites) == 0 && e.outboxBootID == 0
 }
 
-// union returns the scope that covers both e and o, which must belong to the same history.
+// union returns a token that covers everything that e or o covers. Both must come from the same
+// history of the space, not from replicas that have diverged.
 func (e decodedReadToken) union(o decodedReadToken) decodedReadToken {
 	if o.position.Index > 0 && cmp.Or(cmp.Compare(o.position.era, e.position.era), cmp.Compare(o.position.Index, e.position.Index)) >= 0 {
 		e.position = o.position
@@ -153,8 +157,10 @@ func (e decodedReadToken) union(o decodedReadToken) decodedReadToken {
 	return e
 }
 
-// unionAcrossHistories is like union for two scopes that may belong to different histories. No
-// single position can stand for two eras, so in that case the result is unverifiable.
+// unionAcrossHistories is like union for two tokens that may come from diverged histories of a
+// space. A token has only one log position, which cannot cover two eras (periods of history
+// separated by the loss of most voters). If the eras differ, the result is therefore marked as
+// unverifiable.
 func (e decodedReadToken) unionAcrossHistories(o decodedReadToken) decodedReadToken {
 	if e.position.Index > 0 && o.position.Index > 0 && !e.position.isSameEra(o.position) {
 		o.outboxBootID = unverifiableBootID
@@ -166,8 +172,8 @@ func (p historyPosition) isSameEra(o historyPosition) bool {
 	return p.era == o.era && p.eraFirstTerm == o.eraFirstTerm
 }
 
-// toReadToken encodes the scope as a token. If the scope does not fit, the token is marked as
-// unverifiable.
+// toReadToken encodes e as a [ReadToken]. If the encoding would exceed maxReadTokenBytes, the token
+// omits the uncommitted writes and is marked as unverifiable.
 func (e decodedReadToken) toReadToken() ReadToken {
 	if !e.fitsInToken() {
 		e.uncommittedWrites, e.outboxBootID = nil, unverifiableBootID
@@ -180,9 +186,9 @@ func (e decodedReadToken) fitsInToken() bool { return len(e.encode()) <= maxRead
 // readTokenFormat is the first byte of an encoded token.
 const readTokenFormat = 1
 
-// encode returns the format byte followed by varints: those of the history position, and then those
-// of each range. A range starts either with its distance from the previous range, or with a zero
-// and its writer.
+// encode returns the binary form of the token: the format byte, the history position as varints,
+// and then each range of uncommitted writes as varints. A range starts with its distance from the
+// previous range if both have the same writer, and otherwise with a zero and its writer.
 func (e decodedReadToken) encode() []byte {
 	b, p := []byte{readTokenFormat}, e.position
 	put := func(numbers ...uint64) {
@@ -201,7 +207,8 @@ func (e decodedReadToken) encode() []byte {
 	return b
 }
 
-// decodeReadToken decodes the output of encode. It rejects any other encoding of the same scope.
+// decodeReadToken decodes the output of [decodedReadToken.encode]. It rejects any other encoding of
+// the same token, so that equal tokens have equal bytes.
 func decodeReadToken(packed []byte) (e decodedReadToken, ok bool) {
 	if len(packed) == 0 {
 		return e, false

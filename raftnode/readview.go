@@ -10,8 +10,8 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// readView is what a replica shows a reader at one moment. It is valid only during the read
-// transaction on the state.
+// readView is what a replica shows a reader at one moment: its stored state with the pending writes
+// applied on top. It is valid only during the read transaction on that state.
 type readView struct {
 	catalog.View // the state with the pending writes applied on top
 	pendingLayers
@@ -22,12 +22,12 @@ type readView struct {
 	pendingDigest catalog.Digest // digest of the pending writes, for readers on this box
 }
 
-// pendingLayers holds the writes that readers see on top of a state, in the order in which they are
-// applied.
+// pendingLayers holds the writes that a replica has not applied yet but that its readers already
+// see, in the order in which they are applied on top of the replica's state.
 type pendingLayers struct {
 	logTail      []catalog.Write // unapplied writes at the end of the log
 	logTailEnd   entry.Position  // position up to which the log is visible; zero if unknown
-	outboxWrites []catalog.Write // writes in outboxes
+	outboxWrites []catalog.Write // writes that a box has accepted and whose result is not known yet
 }
 
 func (l pendingLayers) writes() []catalog.Write {
@@ -37,8 +37,8 @@ func (l pendingLayers) writes() []catalog.Write {
 	return slices.Concat(l.logTail, l.outboxWrites)
 }
 
-// position returns the history position of the state. Its last write may be one that was applied
-// after the view was taken.
+// position returns the position of the view's state in the history of the space. The lastWrite
+// field of the result may name a write that was applied after the view was taken.
 func (v readView) position() historyPosition {
 	p := historyPosition{era: v.rep.Membership().Era, Position: v.statePos}
 	if past := confstate.ReadEndedEras(v.state.Reader); len(past) > 0 {
@@ -50,8 +50,9 @@ func (v readView) position() historyPosition {
 	return p
 }
 
-// toDecodedToken returns a decoded read token that covers everything that the view shows. If that
-// does not fit in a token, the boot ID stands for the writes in the outbox.
+// toDecodedToken returns a decoded read token that covers everything that the view shows. If the
+// list of uncommitted writes does not fit in a token, the token omits this box's pending writes and
+// instead has the box's boot ID, which stands for all of them.
 func (v readView) toDecodedToken() decodedReadToken {
 	e := decodedReadToken{space: v.rep.Shard, position: v.position(), uncommittedWrites: v.uncommitted}
 	if !e.fitsInToken() {
@@ -60,7 +61,8 @@ func (v readView) toDecodedToken() decodedReadToken {
 	return e
 }
 
-// uncommittedRanges returns those of the writes that are visible in the view but not in the state.
+// uncommittedRanges returns, as ranges, those writes in ws that readers of the view see although
+// the replica's stored state does not show them.
 func (v readView) uncommittedRanges(ws []catalog.Write) []writeRange {
 	var ids []catalog.WriteID
 	for _, w := range ws {
@@ -72,9 +74,10 @@ func (v readView) uncommittedRanges(ws []catalog.Write) []writeRange {
 	return rangesOf(ids)
 }
 
-// checkCovers returns nil if the view shows everything in the scope, and [ErrBehindToken] or
-// [ErrTokenLost] otherwise. If missing writes are the only reason for ErrBehindToken, it also
-// returns the ranges that contain them. The function has checks a single write.
+// checkCovers returns nil if the view shows everything that the read token e covers, and
+// [ErrBehindToken] or [ErrTokenLost] otherwise. If missing writes are the only reason for
+// ErrBehindToken, lacking lists the ranges that contain them. The callback has reports whether a
+// view contains a single write.
 func (v readView) checkCovers(e decodedReadToken, has func(catalog.View, catalog.WriteID) bool) (lacking []writeRange, _ error) {
 	if e.outboxBootID != 0 && e.outboxBootID != v.rep.bootID {
 		return nil, ErrTokenLost
@@ -108,22 +111,24 @@ func (v readView) hasRange(s writeRange, has func(catalog.View, catalog.WriteID)
 	return has(v.View, id)
 }
 
-// checkStillCovers is like checkCovers for a scope that was shown or guaranteed here a moment ago.
-// A write counts whatever its outcome was.
+// checkStillCovers is like checkCovers for a read token whose data this box showed, or promised to
+// show, a moment ago. A committed write counts as present even if it was rejected.
 func (v readView) checkStillCovers(e decodedReadToken) error {
 	_, err := v.checkCovers(e, catalog.View.IsCommitted)
 	return err
 }
 
-// hasRegressed reports whether the view lacks something that this box has shown. Data from a
-// history that was not continued does not count as lacking, because what only a branch has is put
-// in the outbox before its replica ends.
+// hasRegressed reports whether the view lacks data that this box has shown before, as recorded in
+// the read token e. Data from a diverged history that was abandoned does not count as lacking,
+// because the box queues the writes that only that history has for resubmission before it ends the
+// diverged replica.
 func (v readView) hasRegressed(e decodedReadToken) bool {
 	return !e.isEmpty() && (v.rep.isSalvagedState() || errors.Is(v.checkStillCovers(e), ErrBehindToken))
 }
 
-// writeIDOf returns the full ID of a write. The ID has no box if no write of that box has an
-// outcome in this view.
+// writeIDOf returns the full ID of the write with sequence number seq from the writer by, which has
+// only a hash of its box's ID. The result has no box if this view has no outcome for any write of
+// that box.
 func (v readView) writeIDOf(by writerID, seq uint64) catalog.WriteID {
 	for _, box := range v.WriterBoxes() {
 		if boxIDHashPrefixOf(box) == by.boxIDHashPrefix {
@@ -133,7 +138,9 @@ func (v readView) writeIDOf(by writerID, seq uint64) catalog.WriteID {
 	return catalog.WriteID{Seq: seq}
 }
 
-// checkPosition returns nil if the visible history passes through the position p.
+// checkPosition returns nil if the history that the view shows includes the position p of a read
+// token. It returns [ErrBehindToken] if the replica may still reach p, and [ErrTokenLost] if it
+// never will.
 func (v readView) checkPosition(p historyPosition) (err error) {
 	switch local := v.position(); {
 	case p.Index == 0:
@@ -153,8 +160,9 @@ func (v readView) checkPosition(p historyPosition) (err error) {
 	return v.checkLastWrite(p.lastWrite)
 }
 
-// checkEarlierEra checks a position from an earlier era against the point at which that era ended
-// for this state.
+// checkEarlierEra checks a read token's position p from an earlier era (a period of the space's
+// history that ended with the loss of most voters). It returns [ErrTokenLost] unless p is at or
+// before the last entry of that era that this replica's history kept.
 func (v readView) checkEarlierEra(p historyPosition) error {
 	var eraFirstTerm uint64
 	for _, past := range confstate.ReadEndedEras(v.state.Reader) {
@@ -167,7 +175,9 @@ func (v readView) checkEarlierEra(p historyPosition) error {
 	return ErrTokenLost
 }
 
-// checkEntry checks a committed entry from the state's own era.
+// checkEntry returns nil if the view includes the committed log entry at p, and [ErrBehindToken] or
+// [ErrTokenLost] otherwise. The entry must be from the replica's current era, so that its term and
+// index are comparable with the local ones.
 func (v readView) checkEntry(p entry.Position) error {
 	term := v.rep.termInLog(p.Index)
 	switch {
@@ -176,7 +186,7 @@ func (v readView) checkEntry(p entry.Position) error {
 	case p.Index < v.statePos.Index:
 	case p.Index <= v.logTailEnd.Index && term == p.Term && v.rep.termInLog(v.logTailEnd.Index) == v.logTailEnd.Term:
 		return nil
-	case p.Term < v.statePos.Term: // a later leader has committed less
+	case p.Term < v.statePos.Term: // the state is in a later term but at a lower index, so the entry will never arrive
 		return ErrTokenLost
 	default:
 		return ErrBehindToken
@@ -187,8 +197,9 @@ func (v readView) checkEntry(p entry.Position) error {
 	return nil
 }
 
-// checkLastWrite returns nil if the write has the same index in the local history, as far as the
-// state remembers.
+// checkLastWrite returns nil if the write w, which a read token names as its last one, has the same
+// log index in this replica's history. If the replica has forgotten the write's outcome, it is
+// enough that the write is committed.
 func (v readView) checkLastWrite(w lastWriteRef) error {
 	// mutant: a mark is a term and an index
 	if w.index == 0 {
@@ -214,13 +225,15 @@ func (r *replica) termInLog(index uint64) uint64 {
 	return term
 }
 
-// isSalvagedState reports whether r is a salvaged state, which may have gaps anywhere.
+// isSalvagedState reports whether r is a stand-in that was assembled from the readable parts of a
+// corrupt state file. Any of its records may be missing.
 func (r *replica) isSalvagedState() bool {
 	held := r.replicas.get(r.Shard)
 	return held != nil && held.salvagedState == r
 }
 
-// loadLastWrite initializes lastWriteRef from a state that was just opened or installed.
+// loadLastWrite initializes r.lastWrite from the replica's state, after that state was opened or
+// replaced by a snapshot.
 func (r *replica) loadLastWrite(rd kv.Reader) {
 	id, index := catalog.View{Reader: rd}.LastSuccessfulWrite()
 	r.lastWrite.Store(&lastWriteRef{writerIDOf(id), id.Seq, index})

@@ -28,7 +28,7 @@ type diskReclaimer struct {
 	gcRoots     *gcRoots
 	maintenance *maintenanceRunner
 
-	gcLock             *semaphore.Weighted // held while garbage is removed; acquired after the two below
+	gcLock             *semaphore.Weighted // held while garbage is removed; acquired after localReclaimLock and remoteReclaimLock
 	localReclaimLock   *semaphore.Weighted // held while space is reclaimed on this box
 	remoteReclaimLock  *semaphore.Weighted // held while space is reclaimed on other boxes; guards recentFailures
 	ledgerLock         *semaphore.Weighted // held while the quota ledger is updated; guards usage.chunkVersions and usage.removedChunkCount
@@ -48,8 +48,9 @@ func newDiskReclaimer(b *nodeCore, d *eventLogger, s *spaceRegistry, r *gcRoots,
 	}
 }
 
-// serviceReclaim is the RPC service, from format level 2 on, through which a box removes its
-// garbage to make space for a content. The reply lists what else would have to be purged.
+// serviceReclaim is the RPC service, from format level 2 on, that asks a box to collect its garbage
+// to make room for a file's content. The reply lists the items in the trash that would have to be
+// purged in addition.
 const serviceReclaim = "redhen/room/1"
 
 const (
@@ -88,8 +89,8 @@ type reclaimGoal struct {
 	immediateBytes, totalBytes int64
 }
 
-// planReclaim removes garbage, and returns the items in a user's trash that must be purged in
-// addition.
+// planReclaim collects garbage to free the disk space in want. If that is not enough, it returns
+// the items in author's trash that must be purged in addition.
 func (rm *diskReclaimer) planReclaim(ctx context.Context, author ident.AccountID, want reclaimGoal) (items []purgeCandidate, err error) {
 	if err := rm.clearGarbageFor(ctx, want.space, want.immediateBytes); err != nil {
 		return nil, err
@@ -120,7 +121,8 @@ func (rm *diskReclaimer) reclaimLocal(ctx context.Context, author ident.AccountI
 	return true, rm.clearGarbageFor(ctx, want.space, want.immediateBytes)
 }
 
-// diskFullError returns the error for a full disk on which no space could be reclaimed.
+// diskFullError combines full, the original disk-full error, with why, the reason why no space
+// could be reclaimed.
 func (rm *diskReclaimer) diskFullError(full, why error) error {
 	return fmt.Errorf("%w: %w", full, rm.explainFailure(why))
 }
@@ -160,8 +162,8 @@ type reclaimRequest struct {
 	Space   ident.ShardID    `cbor:"3,keyasint"`
 }
 
-// reclaimOnVoters frees space for a write on as many voters as a majority needs. It picks those on
-// which the fewest items must be purged.
+// reclaimOnVoters frees disk space for the content of w on enough other voters that a majority can
+// store it. It picks the voters on which the fewest items must be purged from the author's trash.
 func (s *Space) reclaimOnVoters(ctx context.Context, w catalog.Write) {
 	r, size := s.reclaimer, w.Op.Content.Size
 	if r.remoteReclaimLock.Acquire(ctx, 1) != nil {
@@ -209,8 +211,8 @@ type reclaimOffer struct {
 	trashItemsToPurge []purgeCandidate
 }
 
-// collectOffers collects the offers of the boxes, sorted so that the one with the fewest items is
-// first.
+// collectOffers asks each box which items must be purged from the trash to make room there. It
+// returns the answers sorted so that the one with the fewest items is first.
 func (rm *diskReclaimer) collectOffers(ctx context.Context, boxes []ident.BoxID, call reclaimRequest) []reclaimOffer {
 	ctx, cancel := context.WithTimeout(ctx, reclaimTimeout)
 	defer cancel()

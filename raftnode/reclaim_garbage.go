@@ -37,15 +37,15 @@ func (rm *diskReclaimer) clearGarbageWhile(ctx context.Context, needsSpace func(
 		if rm.updateLedger(ctx, t); needsSpace() {
 			rm.trimStates(ctx)
 		}
-		if spared == 0 { // otherwise, chunks that were in use may have been released by now
+		if spared == 0 { // if chunks were spared because they were in use, another pass may free them
 			break
 		}
 	}
 	return nil
 }
 
-// trimStates releases the disk space of small files that no longer exist. Their contents were
-// stored inside the state files.
+// trimStates shrinks the replicas' state files. Small files are stored inside those files, so this
+// releases the disk space of small files that were deleted.
 func (rm *diskReclaimer) trimStates(ctx context.Context) {
 	for shard, rep := range rm.replicas.all() {
 		if shard == ident.CircleShard || rep.isTrimmed.Swap(true) {
@@ -64,7 +64,8 @@ func (rm *diskReclaimer) trimStates(ctx context.Context) {
 	}
 }
 
-// onPurged is called when something was deleted permanently.
+// onPurged is called when files of the replica were deleted permanently. It schedules the release
+// of their disk space.
 func (r *replica) onPurged() {
 	r.isTrimmed.Store(false)
 	r.missingChunks.schedulePrune()
@@ -79,8 +80,9 @@ func (rm *diskReclaimer) requestReclaim() {
 	}
 }
 
-// runGarbageClearing serves requestReclaim. It retries with growing delays while no garbage may be
-// removed or a box does not answer. It runs for at most half of the time.
+// runGarbageClearing collects garbage whenever requestReclaim asks for it. It retries with growing
+// delays while garbage collection is blocked or another box does not report which chunks it uses.
+// After each pass it pauses for as long as the pass took.
 func (rm *diskReclaimer) runGarbageClearing(ctx context.Context) {
 	var again <-chan time.Time
 	for wait := time.Second; ; {

@@ -32,7 +32,7 @@ func (rm *diskReclaimer) choosePurgeCandidates(ctx context.Context, author ident
 		return nil, ErrOutdatedBox
 	}
 	if t, owner := rm.quotas.policyAndOwnerOf(want.space); author != owner && rm.quotas.ledger.RemainingSpaceFor(t, owner).LimitedBy.IsQuota() {
-		return nil, errTrashTooSmall // the author's trash may not count against that quota
+		return nil, errTrashTooSmall // the limit is the space owner's quota, which purging the author's trash may not relieve
 	}
 	if err := rm.gcLock.Acquire(ctx, 1); err != nil { // the free space must not grow in the meantime
 		return nil, err
@@ -51,7 +51,8 @@ func (rm *diskReclaimer) choosePurgeCandidates(ctx context.Context, author ident
 	return nil, nil
 }
 
-// chooseAmong returns the first of the items that together free enough space.
+// chooseAmong returns the earliest of the given trash items whose purging together frees the disk
+// space in want.
 func (rm *diskReclaimer) chooseAmong(ctx context.Context, items []purgeCandidate, want reclaimGoal) (chosen []purgeCandidate, err error) {
 	var estimator gc.ReclaimEstimator
 	reps := rm.replicas.all()
@@ -114,8 +115,8 @@ func (rm *diskReclaimer) oldestTrashItems(author ident.AccountID, limit int) (it
 	return items[:min(limit, len(items))], err
 }
 
-// dataUnder returns the data that would be released by purging a node, and calls visit for each of
-// its contents.
+// dataUnder returns the chunks and inline bytes that purging a file or directory would release. It
+// calls visit for each file content that would be deleted.
 func (r *replica) dataUnder(ctx context.Context, node catalog.NodeID, visit func(manifest.Content)) (t gc.DeletionCandidate, err error) {
 	var chunked []manifest.Content // walked afterwards, to keep the read transaction short
 	err = r.State.View(func(rd kv.Reader) error {

@@ -25,11 +25,11 @@ type replicaReconciler struct {
 	eras        *eraManager
 
 	reconcileQueued atomic.Bool            // a reconciliation is already queued
-	cleanedUpSpaces map[ident.ShardID]bool // purged spaces of which nothing is left here; owned by cleanUpPurgedSpaces
+	cleanedUpSpaces map[ident.ShardID]bool // permanently deleted spaces of which nothing is left here; owned by cleanUpPurgedSpaces
 }
 
-// scheduleReconcile queues a reconciliation. Any number of calls before it runs result in a single
-// one.
+// scheduleReconcile queues a call of reconcileAll, which starts and ends local replicas to match
+// the circle state. Any number of calls before it runs result in a single one.
 func (sw *replicaReconciler) scheduleReconcile() {
 	if sw.reconcileQueued.Swap(true) {
 		return
@@ -49,7 +49,7 @@ func (sw *replicaReconciler) reconcileAll() {
 		sw.peers.UpdateFromRoster(v.Roster())
 		sw.loop.setDeparted(departedBoxesOf(v))
 		if self, _ := v.Roster().Box(sw.cfg.Box); self.Status.IsLockedOut() {
-			return nil // a box that is shut out keeps all its data, whatever the others plan
+			return nil // a box that was removed from the circle keeps all its data, whatever the placements say
 		}
 		for shard, p := range v.Placements() {
 			placements[shard] = p
@@ -69,7 +69,7 @@ func (sw *replicaReconciler) reconcileAll() {
 		return
 	}
 	if sw.replicas.get(ident.CircleShard).salvagedState != nil {
-		clear(placements) // a partly salvaged circle state must not start or end any replica
+		clear(placements) // a circle state recovered from a corrupt file may have gaps, so it must not start or end replicas
 	}
 	for shard, p := range placements {
 		sw.reconcileShard(shard, p, first[shard])
@@ -77,8 +77,9 @@ func (sw *replicaReconciler) reconcileAll() {
 	sw.circle.notifyChanged()
 }
 
-// reconcileShard starts the replica that this box should hold, and ends one that neither the
-// placement nor the shard's membership lists any more.
+// reconcileShard starts the local replica that the placement p assigns to this box, and ends one
+// that neither the placement nor the shard's Raft membership lists any more. first lists the
+// replicas with which the space was created.
 func (sw *replicaReconciler) reconcileShard(shard ident.ShardID, p circlestate.Placement, first []placement.Replica) {
 	if p.LossRecord != nil {
 		sw.reconcileLostSpace(shard, p.LossRecord)
@@ -98,7 +99,7 @@ func (sw *replicaReconciler) reconcileShard(shard ident.ShardID, p circlestate.P
 		g.revivesLostSpace = false
 	}
 	if g != nil && mine != nil && mine.ID == p.EraFirstReplica && g.id != mine.ID && p.Era > g.membership.Era {
-		if shard != ident.CircleShard { // the circle shard begins its era before the circle state can record that
+		if shard != ident.CircleShard { // the circle shard restarts its Raft group before its own state can record the new era
 			sw.eras.beginEra(g, recovery.EraIntent{OldReplicaID: g.id, NewReplicaID: mine.ID, Era: p.Era}, func(error) {})
 		}
 		return
@@ -107,7 +108,8 @@ func (sw *replicaReconciler) reconcileShard(shard ident.ShardID, p circlestate.P
 		sw.eras.leaveOldEra(g)
 		return
 	}
-	// A circle state that has never heard of the local replica ID is older than the replica.
+	// If the circle state has not assigned the local replica's ID yet, that state is out of date,
+	// and its placement is no reason to remove the replica.
 	newer := g != nil && g.id >= p.NextReplicaID
 	if g != nil {
 		g.setPlaced(newer || mine != nil && mine.ID == g.id || shard == ident.CircleShard)
@@ -119,7 +121,7 @@ func (sw *replicaReconciler) reconcileShard(shard ident.ShardID, p circlestate.P
 		}
 	}
 	if mine != nil && mine.ID == p.EraFirstReplica && mine.ID > sw.replicaDir.HighestUsedReplicaID(shard) && replicadir.FileExists(sw.replicaDir.Replica(shard, mine.ID).BranchPath()) {
-		return // a merge was interrupted, and this is the losing side's circle state; an empty replica would outlive it
+		return // this circle state is being given up in an interrupted merge; an empty replica created for it would be left behind
 	}
 	if g == nil && mine != nil && shard != ident.CircleShard {
 		err := sw.lifecycle.create(shard, mine.ID, sw.initialMembership(shard, p, first, mine.ID))
@@ -132,8 +134,9 @@ func (sw *replicaReconciler) reconcileShard(shard ident.ShardID, p circlestate.P
 	}
 }
 
-// markPlacedIDsUsed marks the replica IDs in the placements as used, if the box has lost its own
-// record of them. It runs on the Raft loop.
+// markPlacedIDsUsed marks the replica IDs that the placements assign to this box as used, if the
+// box has lost its own record of used IDs. Otherwise a replica could start afresh under an ID with
+// which it has already voted. It runs on the Raft loop.
 func (sw *replicaReconciler) markPlacedIDsUsed(placements map[ident.ShardID]circlestate.Placement) error {
 	if !replicadir.FileExists(sw.replicaDir.Path(statedir.ReplicaIDsLostFile)) || len(placements) == 0 {
 		return nil
@@ -149,7 +152,7 @@ func (sw *replicaReconciler) markPlacedIDsUsed(placements map[ident.ShardID]circ
 	}
 	rep := sw.replicas.get(ident.CircleShard)
 	if last, err := rep.Log.LastIndex(); err != nil || rep.AppliedIndex() < last || rep.salvagedState != nil || rep.currentPhase() == phaseEnding {
-		return err // the rest of the log, or the next state, may list more IDs
+		return err // unapplied entries, or the state that replaces this one, may assign more IDs
 	}
 	return atomicfile.Remove(sw.replicaDir.Path(statedir.ReplicaIDsLostFile))
 }

@@ -13,15 +13,15 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// A space that a user has ended is deleted permanently after [Config.EndedSpaceRetention]. Every
-// box then discards what it has of that space. Its chunks become garbage, unless another space
-// refers to them.
+// A space that a user has soft-deleted is deleted permanently after [Config.EndedSpaceRetention].
+// Every box then discards what it has of that space. Its chunks become garbage, unless another
+// space refers to them.
 
 const endedSpaceCheckInterval = time.Minute
 
-// endedSpaceRecord is a state file that records since when this box has known that a space was
-// ended. It uses the box's own uptime, so that a wrong clock cannot shorten the period in which
-// users can undo the deletion.
+// endedSpaceRecord is the content of a file that records since when this box has known that a space
+// is soft-deleted. It uses the box's own uptime, so that a wrong clock cannot shorten the period in
+// which users can undo the deletion.
 type endedSpaceRecord struct {
 	Version      uint64 `cbor:"1,keyasint"` // version of the space
 	UptimeMillis int64  `cbor:"2,keyasint"` // uptime in milliseconds
@@ -29,8 +29,9 @@ type endedSpaceRecord struct {
 
 const maxEndedSpaceRecordBytes = 64
 
-// watchEndedSpaces counts the retention period of ended spaces. It runs on every box, because any
-// of them may be the leader when the period expires.
+// watchEndedSpaces times the retention period of soft-deleted spaces, and has them deleted
+// permanently when it expires. It runs on every box, because any of them may be the leader at that
+// time.
 func (sw *replicaReconciler) watchEndedSpaces(ctx context.Context) {
 	tick := time.NewTicker(endedSpaceCheckInterval)
 	defer tick.Stop()
@@ -68,8 +69,9 @@ func (sw *replicaReconciler) purgeIfDue(ctx context.Context, s circlestate.Space
 	return err // the command is rejected if a user has just restored the space
 }
 
-// cleanUpPurgedSpaces takes one cleanup step for each space that was deleted permanently. No branch
-// may write to a journal in the meantime.
+// cleanUpPurgedSpaces takes one step toward removing the local replica, journal and files of each
+// permanently deleted space. again is true if more steps are needed. It must not run while the
+// writes of a diverged replica are being merged back, because that merge writes to the journals.
 func (sw *replicaReconciler) cleanUpPurgedSpaces(ctx context.Context) (again bool) {
 	var purged []ident.ShardID
 	_ = sw.circle.ViewCircleState(func(v circlestate.View) error { // without a circle, there are no spaces
@@ -87,7 +89,7 @@ func (sw *replicaReconciler) cleanUpPurgedSpaces(ctx context.Context) (again boo
 
 func (sw *replicaReconciler) cleanUpSpace(ctx context.Context, shard ident.ShardID) (done bool) {
 	held, err := callOn(ctx, sw.loopQueue, func() (bool, error) { return sw.removeReplica(shard), nil })
-	if err != nil || held || len(sw.spaces.Space(shard).outbox.PendingIDs()) > 0 { // each pending write ends the next time that it is proposed
+	if err != nil || held || len(sw.spaces.Space(shard).outbox.PendingIDs()) > 0 { // pending writes to a deleted space fail at their next attempt
 		return false
 	}
 	err = errors.Join(sw.spaces.Space(shard).removeJournal(), sw.removeShardFiles(shard))
@@ -95,8 +97,9 @@ func (sw *replicaReconciler) cleanUpSpace(ctx context.Context, shard ident.Shard
 	return err == nil
 }
 
-// removeReplica ends the replica of a permanently deleted space, and reports whether there was one.
-// A replica that is changing its ID or era is left for the next round. It runs on the Raft loop.
+// removeReplica ends the local replica of a permanently deleted space, and reports whether there
+// was one. A replica that is in the middle of restarting under a new ID or era is left for a later
+// call. It runs on the Raft loop.
 func (sw *replicaReconciler) removeReplica(shard ident.ShardID) (held bool) {
 	delete(sw.loop.failedReplicaCreations, shard)
 	rep := sw.replicas.get(shard)
@@ -106,7 +109,8 @@ func (sw *replicaReconciler) removeReplica(shard ident.ShardID) (held bool) {
 	return rep != nil
 }
 
-// removeJournal deletes a journal that has no pending writes.
+// removeJournal deletes the space's journal, the file that stores this box's pending writes. No
+// write may be pending.
 func (s *Space) removeJournal() error {
 	s.mu.Lock()
 	s.recentWrites, s.seenIndex = nil, 0

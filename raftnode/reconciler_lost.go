@@ -13,10 +13,10 @@ import (
 	"redhen/raftnode/replica/recovery"
 )
 
-// A space is lost when its boxes are gone, or when the notice period for its last copy has expired.
-// It continues in a new era, either from a replica that comes back, or empty if its owner decides
-// so. A replica that comes back after that belongs to an earlier era, and is merged back as a
-// branch (eras_branch.go).
+// A space is lost when the boxes that held it are gone, or when its last copy was evicted after the
+// keeper's notice period. The space can restart with a new Raft membership (a new era), either from
+// a replica that comes back, or empty if its owner decides so. A replica that comes back after the
+// restart has a diverged history, and its changes are merged into the space (eras_branch.go).
 
 var (
 	// ErrSpaceLost means that no box of the circle has a copy of a space.
@@ -27,7 +27,8 @@ var (
 	ErrNoEligibleBox = errors.New("no box may hold the space")
 )
 
-// isSpaceLost reports whether no box of the circle is placed to hold a space.
+// isSpaceLost reports whether the circle has recorded a space as lost, which means that no box is
+// assigned a replica of it.
 func (c *circleReader) isSpaceLost(shard ident.ShardID) (lost bool) {
 	_ = c.ViewCircleState(func(v circlestate.View) error { // without a circle, nothing is known
 		lost = v.IsSpaceLost(shard)
@@ -45,9 +46,10 @@ func (s *Space) errIfLost() error {
 	return nil
 }
 
-// reconcileLostSpace handles the local replica of a lost space. It ends the replica if it is empty
-// or its notice period has expired. Otherwise it lets the space continue from that replica. It runs
-// on the Raft loop.
+// reconcileLostSpace handles the local replica of a space that the circle has recorded as having no
+// copies. It ends the replica if the replica is empty, or if this box has evicted the space and the
+// notice period has expired. Otherwise it marks the replica as the one from which the space is to
+// be revived. It runs on the Raft loop.
 func (sw *replicaReconciler) reconcileLostSpace(shard ident.ShardID, loss *circlestate.LostSpace) {
 	sw.resetSeenIndex(shard)
 	rep, g := sw.replicas.get(shard), sw.loop.groups[shard]
@@ -67,7 +69,8 @@ func (sw *replicaReconciler) reconcileLostSpace(shard ident.ShardID, loss *circl
 	}
 }
 
-// resetSeenIndex stops local readers from waiting for an index of a history that has ended.
+// resetSeenIndex forgets which log index and writes of a lost space this box has shown to readers.
+// Reads would otherwise wait for an index that the restarted space may never reach.
 func (sw *replicaReconciler) resetSeenIndex(shard ident.ShardID) {
 	if s := sw.spaces.all()[shard]; s != nil {
 		s.mu.Lock()

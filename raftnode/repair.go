@@ -72,8 +72,9 @@ func (h *replicaRepairer) recoverState(ctx context.Context, rep *replica) {
 // restoreRetryDelay is the minimum time between two attempts to restore a state from local files.
 const restoreRetryDelay = time.Minute
 
-// canRetryRestore reports whether another attempt to restore the state locally could succeed,
-// because there is free space again or the other houses are gone permanently.
+// canRetryRestore reports whether another attempt to rebuild the replica's corrupt state from local
+// files is worthwhile, either because there is free disk space again or because the other houses
+// that held the shard are gone permanently.
 func (r *replica) canRetryRestore() bool {
 	if r.restoreErr != nil {
 		return !errors.Is(r.restoreErr, circlestate.ErrNoRoster) && r.cfg.Chunks.SpaceDeficit(0) == 0
@@ -81,7 +82,8 @@ func (r *replica) canRetryRestore() bool {
 	return r.Shard != ident.CircleShard && r.circle.IsSoleHolder(r.Shard, *cmp.Or(r.salvagedState, r).Membership())
 }
 
-// fetchState downloads a copy of the state that is recent enough to be continued by the local log.
+// fetchState downloads another box's copy of the replica's state to path, and returns its applied
+// index. The copy must be recent enough that the local Raft log has all entries that follow it.
 func (h *replicaRepairer) fetchState(ctx context.Context, rep *replica, path string) (uint64, error) {
 	first, err := rep.Log.FirstIndex()
 	if err != nil {
@@ -89,7 +91,7 @@ func (h *replicaRepairer) fetchState(ctx context.Context, rep *replica, path str
 	}
 	last := errors.New("no other house holds it")
 	for _, box := range h.peers.SortByRTT(h.circle.boxesToAsk(rep.Shard)) {
-		if h.circle.hasDeparted(box) { // a placement lists a departed box for a while, but its state is of another history
+		if h.circle.hasDeparted(box) { // a box that left the circle stays in the placement for a while, but its state has diverged
 			continue
 		}
 		index, err := h.stateTransfer.fetchToFile(ctx, box, stateRequest{Shard: rep.Shard, MinIndex: first - 1}, path)

@@ -15,13 +15,14 @@ import (
 	"redhen/raftnode/replica/replicadir"
 )
 
-// A replica whose log is lost does not know what it promised: whom it voted for, and which entries
-// it acknowledged. If the other replicas can commit without it, it gets a new replica ID. If they
-// cannot, it is one of at most two voters, and then its promises can be reconstructed
-// (repair_vouch.go).
+// A replica whose Raft log is lost does not know what it promised: whom it voted for, and which
+// entries it acknowledged. Taking part under its old ID could break those promises. If the other
+// replicas can commit without it, it gets a new replica ID. If they cannot, it is one of at most
+// two voters, and then its promises can be reconstructed (repair_vouch.go).
 
-// recoverFromLostLog finds a replica ID and term with which a replica can continue after its log
-// was lost. It first moves this box's own writes that only the log knew about into the journal.
+// recoverFromLostLog finds a replica ID and term with which a replica can continue after its Raft
+// log was lost, and restarts it. It first saves this box's own unresolved writes in the journal
+// (the file of pending writes), so that they do not vanish with the log.
 func (h *replicaRepairer) recoverFromLostLog(ctx context.Context, rep *replica) {
 	for ctx.Err() == nil {
 		err := h.recovery.JournalOwnWrites(rep.Shard)
@@ -49,9 +50,10 @@ func (h *replicaRepairer) recoverFromLostLog(ctx context.Context, rep *replica) 
 	}
 }
 
-// raiseReadFloor asks another box for everything that is committed by now. Local readers may have
-// seen more than the remaining state contains, so the replica must not serve reads until it has
-// caught up that far.
+// raiseReadFloor makes a read on another box in order to learn the shard's current commit index,
+// and records that index as the minimum for local reads. Local readers may have seen more than the
+// replica's state contains after the loss of its log, so the replica must not serve reads until it
+// has caught up that far.
 func (h *replicaRepairer) raiseReadFloor(ctx context.Context, shard ident.ShardID) error {
 	if shard == ident.CircleShard {
 		return nil
@@ -94,9 +96,10 @@ var (
 	errNotMember = errors.New("the others do not count this box")
 )
 
-// requestNewReplicaID makes the circle assign a new replica ID to this box's replica. A state from
-// an old era gets no ID in a later era, because it may have data that no other box has and would be
-// mistaken for their state. In that case, the replica of the circle shard waits until it is
+// requestNewReplicaID makes the circle assign a new replica ID to this box's replica, whose Raft
+// log is lost. The replica gets no ID if the shard has meanwhile restarted without it (in a later
+// era). Its state may then have data that no other box has, and under a new ID it would be mistaken
+// for a copy of their state. In that case, a replica of the circle shard waits until the box is
 // readmitted (see [Node.Rejoin]).
 func (h *replicaRepairer) requestNewReplicaID(ctx context.Context, rep *replica) (ident.ReplicaID, error) {
 	p, err := h.stateTransfer.requestPlacement(ctx, rep.Shard)
@@ -113,7 +116,7 @@ func (h *replicaRepairer) requestNewReplicaID(ctx context.Context, rep *replica)
 		switch {
 		case r.Box != h.cfg.Box:
 		case r.ID != rep.ID:
-			return r.ID, nil // committed by an earlier attempt; if the disk lost that, the watermark reveals it (group_watermark.go)
+			return r.ID, nil // assigned by an earlier attempt; if it was used and the disk lost that, its recorded commit position reveals it (group_watermark.go)
 		default:
 			p.Replicas[i].ID = next
 		}

@@ -16,17 +16,18 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// If no holder of a shard has an intact state, each would wait for the others forever. However, the
-// state is identical on all holders, and different disks rarely corrupt the same record. Among the
-// holders that still have their logs, the one with the longest log therefore fetches all remaining
-// files and restores the state from them together. Its log has every committed entry, and the other
-// holders then fetch the result.
+// If every box that holds a shard has a corrupt state file, each would wait forever for a copy from
+// the others. However, the state is identical on all of them, and different disks rarely corrupt
+// the same record. Among the boxes that still have their Raft logs, the one with the longest log
+// therefore fetches the damaged files and backups of all boxes, and restores the state from them
+// together. Its log has every committed entry. The other boxes then fetch the result.
 
-// maxRemnantFiles is the maximum number of files that one box contributes.
+// maxRemnantFiles is the maximum number of files that one box contributes when a corrupt state is
+// restored from the damaged files and backups of all boxes.
 const maxRemnantFiles = 4
 
-// pooledRestoreDelay returns the delay before each attempt at a pooled restore. The delay is long
-// if the last attempt failed.
+// pooledRestoreDelay returns the delay before each attempt to restore a corrupt state from the
+// damaged files of all boxes that hold the shard. The delay is long if the last attempt failed.
 func (r *replica) pooledRestoreDelay() time.Duration {
 	if r.triedPooledRestore {
 		return time.Hour
@@ -34,9 +35,10 @@ func (r *replica) pooledRestoreDelay() time.Duration {
 	return restoreRetryDelay
 }
 
-// tryPooledRestore reopens a replica that has no state, using the remaining files of the other
-// holders. It does so only if all of them report that they are waiting too, and this replica is the
-// one that goes first. It reports whether it did.
+// tryPooledRestore fetches the damaged state files and backups of the other boxes that hold the
+// shard, and reopens rep, whose own state is corrupt, to restore it from them. It does so only if
+// all those boxes report that they have no usable state either, and rep has the longest Raft log
+// (ties go to the lowest box ID). It reports whether it did.
 func (h *replicaRepairer) tryPooledRestore(ctx context.Context, rep *replica) bool {
 	boxes, active := slices.AppendSeq(h.circle.boxesToAsk(rep.Shard), maps.Values(cmp.Or(rep.salvagedState, rep).Membership().BoxByReplica)), h.peers.OtherMembers()
 	slices.Sort(boxes)
@@ -70,8 +72,9 @@ func (h *replicaRepairer) tryPooledRestore(ctx context.Context, rep *replica) bo
 	return true
 }
 
-// offerRemnants offers the files of a replica that is waiting for a state or for a new position in
-// the group. The log end in the reply is zero unless this replica could go first.
+// offerRemnants offers the state file, backup and quarantined files of a replica that awaits
+// repair, so that another box can restore the state from them. The box with the longest Raft log
+// does the restoring, so the reply includes the end of the local log, unless that log is lost.
 func (r *replica) offerRemnants() stateReply {
 	phase := r.currentPhase()
 	if !phase.needsRepair() {
@@ -82,7 +85,7 @@ func (r *replica) offerRemnants() stateReply {
 		reply.LogEnd = r.LastLogPosition()
 	}
 	paths := append([]string{r.StatePath + statedir.SuffixStateBackup}, r.QuarantinedFiles()...)
-	if r.AppliedIndex() > 0 { // an empty state would claim that no record is missing
+	if r.AppliedIndex() > 0 { // an empty state file would look like a complete one that has no records
 		paths = slices.Insert(paths, 0, r.StatePath)
 	}
 	for _, path := range paths[:min(len(paths), maxRemnantFiles)] {

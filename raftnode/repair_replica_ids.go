@@ -11,10 +11,10 @@ import (
 	"redhen/raftnode/replica/recovery"
 )
 
-// A box that was in a circle, and has lost its states together with the accompanying state files,
-// does not know which replica IDs it has used. The other boxes tell it under which IDs they list
-// it, and it treats all of those as used. None of these replicas then starts as if it had never
-// voted (see recreate).
+// A box that was in a circle, and has lost its replicas together with its bookkeeping files, does
+// not know which replica IDs it has used. The other boxes tell it under which IDs they list it, and
+// it treats all of those as used. That keeps these replicas from starting as if they had never
+// voted, which could make them vote twice in one Raft term (see recreate).
 
 // recoverCircleShard keeps asking the other boxes until a box that was in a circle has a replica of
 // the circle shard again.
@@ -52,9 +52,10 @@ func (h *replicaRepairer) recreateCircleReplica(ctx context.Context) error {
 	return h.lifecycle.createAndWait(ctx, ident.CircleShard, id, nil)
 }
 
-// copyPeerCircleState gives the circle state of another box to a replica that has no log either.
-// The replica may have to wait for all other boxes before it votes again, but one is enough for the
-// box to know its users.
+// copyPeerCircleState copies the circle state from one of the boxes in from to the local replica
+// id, if that replica has no Raft log either. The replica may have to wait for all other boxes
+// before it votes again, but a copy from one box is enough for this box to know its users in the
+// meantime.
 func (h *replicaRepairer) copyPeerCircleState(ctx context.Context, id ident.ReplicaID, from []ident.BoxID) error {
 	if len(from) == 0 {
 		return ErrPartitioned

@@ -7,9 +7,10 @@ import (
 	"redhen/raftnode/fsm/entry"
 )
 
-// A corrupt log is quarantined, and part of it may still be readable. If one box was the only
-// voter, the readable entries were committed, so they are applied up to the first gap. Writes that
-// no other box may know about are proposed again, as if they came from the journal.
+// A corrupt Raft log is quarantined, and part of it may still be readable. If this box was the only
+// voter, the readable entries were committed, so they are applied up to the first gap. The
+// remaining writes, which no other box may know about, are added to the journal of pending writes
+// and proposed again.
 
 // salvageLog recovers the readable entries of the corrupt log. It does so once in the lifetime of a
 // replica.
@@ -28,8 +29,9 @@ func (h *replicaRepairer) salvageLog(rep *replica) error {
 	return nil
 }
 
-// applySalvagedEntries applies the readable entries that follow the state, for as long as this
-// replica was the only voter. It returns the writes after the first gap.
+// applySalvagedEntries applies the readable entries of a corrupt Raft log that follow the replica's
+// applied index, up to the first gap and for as long as this replica was the only voter. It returns
+// the writes of the entries that it did not apply.
 func (h *replicaRepairer) applySalvagedEntries(rep *replica) (rest []catalog.Write, err error) {
 	all, err := h.cfg.SalvageLog()
 	if err != nil {

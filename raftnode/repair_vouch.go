@@ -20,22 +20,25 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// With two voters, both were needed for every decision. The voter that still has its log therefore
-// knows everything that the other one, whose log is lost, can have promised: every committed entry
-// is in its log, and no leader was elected without its vote. It vouches for the other voter. It
-// moves to a later term, in which no earlier response counts, and hands over its state with its
-// whole log applied. The other voter continues from there under its old replica ID.
+// In a Raft group with two voters, every decision needs both. If one loses its log, the other
+// therefore knows everything that the first can have promised: every committed entry is in its log,
+// and no leader was elected without its vote. The intact voter can thus vouch for the other, that
+// is, give it a safe point from which to continue. It moves to a later term, in which no earlier
+// response counts, and hands over its state with its whole log applied. The other voter continues
+// from there under its old replica ID.
 //
 // If there was only one voter, or a membership change was in progress, no single box can know that
-// much. Then all boxes must answer, and the one with the longest log vouches. That may be the
-// replica itself, which then continues with what it has.
+// much. Then all boxes must answer, and the one with the longest log vouches. That may be the box
+// that lost its log, which then continues with what it has.
 
-// serviceVouch is the RPC service through which a box whose log is lost asks what it may continue
-// with.
+// serviceVouch is the RPC service through which a box whose Raft log is lost asks another box with
+// which term and state its replica can safely continue.
 const serviceVouch = "redhen/vouch/1"
 
-// vouchRequest is sent by the box of a replica whose log is lost. WantVouch asks the receiver to
-// vouch. It is set for the box that has the longest log according to all answers.
+// vouchRequest is sent by the box of a replica whose Raft log is lost. Without WantVouch, it asks
+// only whether the shard can commit without that replica. WantVouch also asks the receiver for a
+// term and a state from which the replica can safely continue. It is set for the box that has the
+// longest log according to all answers.
 type vouchRequest struct {
 	Shard     ident.ShardID   `cbor:"1,keyasint"`
 	Replica   ident.ReplicaID `cbor:"2,keyasint"`
@@ -44,8 +47,9 @@ type vouchRequest struct {
 	Era       uint64          `cbor:"5,keyasint,omitempty"` // the era of the asking replica
 }
 
-// vouchReply describes the shard's quorum without the asking replica. If Vouched is set, it also
-// says what that replica continues with.
+// vouchReply answers a [vouchRequest]. It says whether the shard has a quorum without the asking
+// replica, whose Raft log is lost. If Vouched is set, it also has the term and state with which
+// that replica can continue.
 type vouchReply struct {
 	Verdict quorumVerdict  `cbor:"1,keyasint"`
 	LogEnd  entry.Position `cbor:"2,keyasint"` // end of the responder's log, or of its state if its log is lost too
@@ -68,8 +72,8 @@ const (
 	verdictResponderMayLag  quorumVerdict = 5 // something may have been committed without the responder's replica
 )
 
-// errOthersHaveQuorum means that the other replicas can commit, and will give the replica a new
-// replica ID.
+// errOthersHaveQuorum means that a shard can commit without the replica whose Raft log is lost, so
+// that this replica must ask for a new replica ID.
 var errOthersHaveQuorum = errors.New("the others decide without it")
 
 // vouchReplies collects the replies that a box whose log is lost gets from the other boxes.
@@ -118,8 +122,8 @@ func (h *replicaRepairer) findResumePoint(ctx context.Context, rep *replica) (re
 	return h.chooseFromAllReplies(ctx, rep, all)
 }
 
-// chooseFromAllReplies picks the resume point when all boxes have answered and none could decide
-// alone.
+// chooseFromAllReplies picks the term and state with which rep continues after losing its Raft log.
+// It is used when all boxes have answered, and no single answer was enough to decide.
 func (h *replicaRepairer) chooseFromAllReplies(ctx context.Context, rep *replica, all vouchReplies) (recovery.LogLossRestartPoint, error) {
 	mine := rep.AppliedPosition()
 	ahead := all.best.LogEnd.Compare(mine)
@@ -141,7 +145,9 @@ func (h *replicaRepairer) requestVouch(ctx context.Context, box ident.BoxID, q v
 	return r, err
 }
 
-// resumeFromBox asks a box to vouch for the replica, and fetches the state to continue with.
+// resumeFromBox asks a box for a term and a state with which rep can safely continue after losing
+// its Raft log. It fetches that state if it is newer than the local one. term is the highest term
+// that any box reported, or zero.
 func (h *replicaRepairer) resumeFromBox(ctx context.Context, rep *replica, box ident.BoxID, term uint64) (recovery.LogLossRestartPoint, error) {
 	r, err := h.requestVouch(ctx, box, vouchRequest{Shard: rep.Shard, Replica: rep.ID, WantVouch: true, Term: term, Era: rep.Membership().Era})
 	if err == nil && !r.Vouched {
@@ -175,8 +181,8 @@ func (h *replicaRepairer) serveVouch(ctx context.Context, from ident.BoxID, q vo
 	return r, err
 }
 
-// assessQuorum determines whether the shard can commit without a replica of another box. It runs on
-// the applier.
+// assessQuorum determines whether the shard can commit without the replica that q names, whose box
+// from has lost its Raft log. It runs on the goroutine that applies committed entries.
 func (r *replica) assessQuorum(from ident.BoxID, q vouchRequest) vouchReply {
 	reply := vouchReply{Verdict: verdictUnknown, LogEnd: r.LastLogPosition()}
 	if v := r.publishedRaftStatus.Load(); v != nil {
@@ -190,7 +196,7 @@ func (r *replica) assessQuorum(from ident.BoxID, q vouchRequest) vouchReply {
 	known := len(current.BoxByReplica) == 0 || slices.ContainsFunc(all, func(m confstate.Membership) bool { return m.HasReplica(q.Replica) })
 	switch others := !slices.ContainsFunc(all, func(m confstate.Membership) bool { return !m.HasQuorumWithout(q.Replica) }); {
 	case current.HasReplica(q.Replica) && current.BoxByReplica[q.Replica] != from: // the box is asking about another box's replica
-	case !known && q.Era > current.Era: // the local replica belongs to an era that has ended
+	case !known && q.Era > current.Era: // the shard has restarted in a later era that the local replica has missed
 		return vouchReply{}
 	case others && current.IsVoter(r.ID) && !r.isPartitioned():
 		reply.Verdict = verdictOthersHaveQuorum
@@ -219,7 +225,9 @@ func (r *replica) memberships() ([]confstate.Membership, error) {
 	return all, err
 }
 
-// vouch moves the local group to a later term, and offers the state with the whole log applied.
+// vouch prepares a safe restart for another box's replica whose Raft log is lost. It moves the
+// local Raft group to a later term, so that no earlier response of that replica counts, and offers
+// a copy of the state with the whole local log applied. It returns r with both filled in.
 func (h *replicaRepairer) vouch(ctx context.Context, rep *replica, from ident.BoxID, q vouchRequest, r vouchReply) vouchReply {
 	r.Term, _ = callOn(ctx, h.loopQueue, func() (uint64, error) { return h.loop.jumpToUnusedFutureTerm(rep, q), nil })
 	if r.Term == 0 {
@@ -233,10 +241,11 @@ func (h *replicaRepairer) vouch(ctx context.Context, rep *replica, from ident.Bo
 	return r
 }
 
-// jumpToUnusedFutureTerm moves the group to a term that the replica with the lost log has never heard
-// of, and returns that term. It returns zero if the group is gone. It runs on the Raft loop. Any
-// message with a later term invalidates what was said in earlier terms, and the message used here
-// has no other effect.
+// jumpToUnusedFutureTerm moves the local Raft group to a term that the replica in q, whose log is
+// lost, has never heard of. That invalidates the votes and acknowledgements that the replica has
+// forgotten. Raft adopts the term of any message with a later term, so the method feeds it a
+// message that has no other effect. It returns the new term, or zero if the group is gone. It runs
+// on the Raft loop.
 func (l *raftLoop) jumpToUnusedFutureTerm(rep *replica, q vouchRequest) uint64 {
 	g := l.groupOf(rep)
 	if g == nil || rep.failure() != nil {
@@ -250,9 +259,10 @@ func (l *raftLoop) jumpToUnusedFutureTerm(rep *replica, q vouchRequest) uint64 {
 	return term
 }
 
-// snapshotAtLogEnd offers a copy of the state with the whole log applied, whether committed or not.
-// That is safe because no other replica could have committed anything different. It runs on the
-// applier.
+// snapshotAtLogEnd offers a copy of the state with the whole Raft log applied, whether committed or
+// not, for a replica whose log is lost. Including uncommitted entries is safe here, because no
+// other replica could have committed anything different. It runs on the goroutine that applies
+// committed entries.
 func (r *replica) snapshotAtLogEnd() (*localSnapshot, error) {
 	path := r.StatePath + statedir.SuffixSnapshot + "end"
 	if _, err := r.State.WriteSnapshot(path); err != nil {

@@ -38,11 +38,11 @@ type replica struct {
 	cancelReplicaCtx    context.CancelFunc
 
 	// The following fields are set when the replica is opened.
-	salvagedState      *replica // serves local users while the state is corrupt; may be nil
-	restoreErr         error    // why the local remains of the state could not be used
-	triedPooledRestore bool     // a restore with the other holders' files was attempted (repair_pool.go)
+	salvagedState      *replica // readable parts of a corrupt state, which serve local users until the repair; may be nil
+	restoreErr         error    // why the corrupt state could not be restored from local files
+	triedPooledRestore bool     // a restore from the damaged files of all boxes was attempted (repair_pool.go)
 
-	pooledRestoreFiles []string // other holders' files for the successor; set on the loop as this replica ends
+	pooledRestoreFiles []string // other boxes' files from which the reopened replica restores its state; set on the Raft loop
 
 	lastBackup             atomic.Pointer[backupAttempt]
 	salvagedLogWritesCache struct { // cached result of salvagedLogWrites
@@ -67,7 +67,7 @@ type replica struct {
 	phase              replicaPhase
 	failErr            error          // why this replica stopped; nil while it works
 	changeCh           chan struct{}  // closed and replaced at every change
-	snapshot           *localSnapshot // the last snapshot made here, while it is fresh
+	snapshot           *localSnapshot // the last snapshot made here, while it is recent enough to reuse
 	logEndSnapshot     *localSnapshot // snapshot with the whole log applied, for a replica whose log is lost
 	snapshotInProgress bool           // a snapshot is being made
 }
@@ -88,8 +88,8 @@ type publishedStatus struct {
 	leaderChanged <-chan struct{} // closed when the leader changes
 }
 
-// loadCatalogInfo reads the format level, the time and the last write from a state that was just
-// opened or installed.
+// loadCatalogInfo caches the format level, the catalog time and the last write from the replica's
+// state, after that state was opened or replaced by a snapshot.
 func (r *replica) loadCatalogInfo() {
 	_ = r.State.View(func(rd kv.Reader) error { // corruption stops the replica through its own callback
 		r.catalogInfo.update(catalog.View{Reader: rd}, r.now())
@@ -105,7 +105,7 @@ func (r *replica) onWriteApplied(v catalog.View, index uint64, w *catalog.Write,
 	if res.IsCommitted() && !res.WriteOutcome.Status.IsRejected() && res.WriteOutcome.Index == index {
 		r.lastWrite.Store(&lastWriteRef{writerIDOf(w.ID), w.ID.Seq, index})
 	}
-	if res.IsCommitted() { // the content of a rejected write is kept too
+	if res.IsCommitted() { // a rejected write's content goes to the trash, so its chunks are needed too
 		r.missingChunks.enqueue(index, w.Op.Content, holders)
 	}
 	if r.catalogInfo.update(v, r.now()) {
@@ -117,8 +117,9 @@ func (r *replica) onWriteApplied(v catalog.View, index uint64, w *catalog.Write,
 	}
 }
 
-// runApplier is the applier. It executes queued work until the replica ends, and then the work that
-// is left, which closes and removes the replica's files.
+// runApplier is the goroutine that applies the replica's committed entries. It executes the work in
+// applyQueue until the replica ends. It then executes the work that is still queued, which closes
+// and removes the replica's files.
 func (r *replica) runApplier(nodeCtx context.Context) {
 	for {
 		select {
@@ -249,9 +250,10 @@ func (r *replica) scheduleFlush() {
 	})
 }
 
-// canDeferFlush reports whether a flush can be deferred to reduce SD card wear. A flush writes much
-// the same pages for one entry as for hundreds. Applied entries are in the log, so the flushed
-// state is needed only if the log gets corrupted, and then only if no other house has the entries.
+// canDeferFlush reports whether writing the replica's state to disk can be deferred to reduce SD
+// card wear. A flush writes much the same pages for one entry as for hundreds. Deferring is safe
+// because the applied entries are in the Raft log. They would be lost only if that log got
+// corrupted and no other house had them.
 func (r *replica) canDeferFlush() bool {
 	return time.Since(r.lastFlush) < maxFlushDeferral && r.Shard != ident.CircleShard && !r.IsSoleVoter() && !r.isPartitioned() &&
 		r.AppliedIndex() < r.State.DurableIndex()+r.cfg.CompactionThreshold

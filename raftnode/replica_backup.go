@@ -10,14 +10,14 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// Every state has a backup copy next to it (see [kv.Store.UpdateBackup]). Together with the log
-// entries that follow it, the backup copy is equivalent to the state.
+// Every replica's state file has a backup copy next to it (see [kv.Store.UpdateBackup]). A corrupt
+// state can be rebuilt from the backup copy and the Raft log entries that follow it.
 
 const (
 	backupCheckInterval = time.Second
 	minBackupInterval   = 30 * time.Second // minimum time between backups of a space, unless log compaction waits for one
 	backupRetryDelay    = 10 * time.Minute // delay after a backup could not be written
-	smallBackupBytes    = 1 << 20          // a backup up to this size may use the disk space that is withheld from files
+	smallBackupBytes    = 1 << 20          // a backup up to this size may use the disk reserve, which user files may not use
 )
 
 // runStateBackups keeps the backup copies up to date, one at a time.
@@ -63,7 +63,7 @@ func (r *replica) writeBackup() {
 	err := r.State.UpdateBackup(
 		func(bytes int64) bool { return bytes <= smallBackupBytes || r.cfg.Chunks.SpaceDeficit(bytes) == 0 },
 		func(backup *kv.Store, upTo uint64) error { return r.ReplayIntoBackup(r.replicaCtx, backup, upTo) })
-	if errors.Is(err, kv.ErrClosed) { // the existing backup copy still needs the log
+	if errors.Is(err, kv.ErrClosed) { // not recorded as a failure, which would let compaction drop entries that the old backup needs
 		return
 	}
 	if err != nil {
@@ -72,8 +72,9 @@ func (r *replica) writeBackup() {
 	r.lastBackup.Store(&backupAttempt{time.Now(), err != nil})
 }
 
-// backupLogIndex returns the index after which the backup copy needs the log. A backup copy that
-// cannot be written needs no log.
+// backupLogIndex returns the index up to which the Raft log may be compacted without dropping
+// entries that a restore from the state's backup copy would need. If the last attempt to write the
+// backup copy failed, there is no limit.
 func (r *replica) backupLogIndex() uint64 {
 	if last := r.lastBackup.Load(); last != nil && last.failed {
 		return math.MaxUint64

@@ -7,9 +7,10 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// catalogInfo caches what a replica of a space knows about its catalog without reading it: the
-// format level and the catalog's time. That time advances with the box's running time, whatever the
-// wall clock shows.
+// catalogInfo caches facts about a space's catalog (its file tree), so that they are available
+// without a read transaction: the format level, and the catalog time, the replicated clock by which
+// locks and trash expire. Between writes, the cached time advances with the box's running time,
+// whatever the wall clock shows.
 type catalogInfo struct {
 	mu          sync.Mutex // guards the fields below
 	formatState catalog.FormatState
@@ -17,12 +18,12 @@ type catalogInfo struct {
 	baseTime    int64     // the catalog's time at the moment baseAt
 	baseAt      time.Time // zero before the first update
 	firstUpdate time.Time // time of the first update
-	nextTidyAt  int64     // catalog time of the next Tidy, if wantsTidy is set
+	nextTidyAt  int64     // catalog time at which the next Cleanup write is due, if wantsTidy is set
 	wantsTidy   bool
 }
 
-// update updates the cache from a state that has changed. It reports whether the change completed
-// the upgrade to format level 2.
+// update refreshes the cache from the catalog v after that has changed. wall is the current time.
+// update reports whether the change completed the upgrade to format level 2.
 func (k *catalogInfo) update(v catalog.View, wall time.Time) (upgraded bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -35,11 +36,12 @@ func (k *catalogInfo) update(v catalog.View, wall time.Time) (upgraded bool) {
 	return k.formatState.IsFullyUpgraded() && !before.IsFullyUpgraded()
 }
 
-// setClock continues the catalog's time from the time of a write. The caller must hold k.mu.
+// setClock updates this box's estimate of the catalog time (the space's replicated clock) from c,
+// the clock reading of the latest write. wall is the current time. The caller must hold k.mu.
 func (k *catalogInfo) setClock(c catalog.Clock, wall time.Time) {
 	var estimated int64
 	if k.lastClock.CatalogTime != 0 {
-		elapsed := wall.Sub(k.baseAt).Truncate(time.Millisecond) // the remainder counts next time
+		elapsed := wall.Sub(k.baseAt).Truncate(time.Millisecond) // the fraction of a millisecond is carried over to the next call
 		estimated, k.baseAt = k.baseTime+elapsed.Milliseconds(), k.baseAt.Add(elapsed)
 	} else {
 		k.baseAt, k.firstUpdate = wall, wall
@@ -69,7 +71,8 @@ func (r *replica) level() uint64 {
 	return max(r.catalogInfo.formatState.Level, 1)
 }
 
-// needsTidy reports whether the catalog is waiting for a Tidy operation.
+// needsTidy reports whether the space is due for a Cleanup write, which continues a format upgrade
+// or purges expired data.
 func (r *replica) needsTidy() bool {
 	k, now := &r.catalogInfo, r.catalogClock().CatalogTime
 	k.mu.Lock()

@@ -19,8 +19,9 @@ func (r *replica) reachableMembers() []ident.ReplicaID {
 	return r.Membership().FilterReplicasByBox(r.peers.MayBeOnline)
 }
 
-// onlineMembersExcept returns the replicas whose boxes have really sent a heartbeat recently,
-// except for that of the excluded box.
+// onlineMembersExcept returns the replicas whose boxes have sent a heartbeat recently, except for
+// the one on the excluded box. Unlike reachableMembers, it does not count boxes that have not been
+// heard since startup.
 func (r *replica) onlineMembersExcept(excluded ident.BoxID) []ident.ReplicaID {
 	return r.Membership().FilterReplicasByBox(func(box ident.BoxID) bool { return box != excluded && r.peers.IsOnline(box) })
 }
@@ -40,7 +41,8 @@ func (r *replica) isLeader() bool {
 	return v != nil && v.isLeader
 }
 
-// wakeGroup wakes the replica's group if it is asleep, so that it finds a leader.
+// wakeGroup wakes the replica's Raft group if it has stopped its timers for being idle, so that it
+// finds a leader.
 func (r *replica) wakeGroup() {
 	r.loopQueue.put(func() {
 		if g := r.loop.groupOf(r); g != nil && g.asleep {
@@ -56,7 +58,8 @@ func (r *replica) isRemovedFromMembership() bool {
 	return len(m.BoxByReplica) > 0 && !m.HasReplica(r.ID)
 }
 
-// hasDiverged reports whether the local state has diverged and is about to become a branch.
+// hasDiverged reports whether the replica's state was found to differ from the leader's. Such a
+// state is about to be set aside, so that the changes that only it has can be merged back.
 func (r *replica) hasDiverged() bool {
 	v := r.publishedRaftStatus.Load()
 	return v != nil && v.diverged

@@ -6,9 +6,9 @@ import (
 	"slices"
 )
 
-// A replica is always in exactly one phase. While it has a group, that group has one membership
-// status and one snapshot phase, in any combination. Only the function transition changes these
-// values, and it checks every step against the tables in this file.
+// A replica is always in exactly one replicaPhase. While it has a Raft group, that group has one
+// membershipStatus and one snapshotPhase, in any combination. Only the function transition changes
+// these values, and it checks every step against the Next method of the value's type.
 
 // replicaPhase is the stage of a replica's lifecycle. A replica that is repaired, or gets a new
 // replica ID, ends and is opened again.
@@ -44,11 +44,11 @@ type membershipStatus string
 
 const (
 	statusPlaced         membershipStatus = ""         // the replica belongs to the shard
-	statusProposingEra   membershipStatus = "offering" // most voters left the circle, so it proposes a new era (eras_takeover.go)
+	statusProposingEra   membershipStatus = "offering" // most voters left the circle, so it proposes to restart the shard without them (eras_takeover.go)
 	statusUnplaced       membershipStatus = "unplaced" // the placement no longer lists it (group_placement.go)
-	statusRemoved        membershipStatus = "gone"     // another replica reported that the membership does not list it either
-	statusDiverged       membershipStatus = "parted"   // its state differs from the leader's; suspended until it has that one (eras_diverged.go)
-	statusBecomingBranch membershipStatus = "outgoing" // the shard continues without it, and it becomes a branch (eras_branch.go)
+	statusRemoved        membershipStatus = "gone"     // not in the placement, and another replica reported that it is not in the Raft membership
+	statusDiverged       membershipStatus = "parted"   // its state differs from the leader's; suspended until it has the leader's state (eras_diverged.go)
+	statusBecomingBranch membershipStatus = "outgoing" // the shard continues without it; its state is set aside to be merged back (eras_branch.go)
 )
 
 // Next returns the statuses that can directly follow s.
@@ -81,8 +81,8 @@ func (i snapshotPhase) Next() []snapshotPhase {
 	}[i]
 }
 
-// transition changes *current to the given value. It panics if the table does not allow that
-// transition.
+// transition changes *current to the value to. It panics if the Next method of the current value
+// does not list that value.
 func transition[S interface {
 	~string
 	Next() []S

@@ -95,8 +95,9 @@ func (g *raftGroup) status() ShardStatus {
 	return st
 }
 
-// addSpaceStatus adds the information that the Raft loop does not have and must not wait for. A
-// [Space] may be locked while its journal is being opened.
+// addSpaceStatus adds to shards the status of pending writes, repairs and errors. It must run
+// outside the Raft loop, which must not block, because a [Space] may be locked while its journal is
+// being opened.
 func (rp *statusReporter) addSpaceStatus(shards map[ident.ShardID]ShardStatus) {
 	for shard, rep := range rp.replicas.all() {
 		if _, ok := shards[shard]; !ok { // the replica is being repaired
@@ -129,8 +130,8 @@ func (rp *statusReporter) addSpaceStatus(shards map[ident.ShardID]ShardStatus) {
 	}
 }
 
-// addRollbackStatus adds the effects of disks that lost acknowledged writes. It does nothing below
-// format level 2.
+// addRollbackStatus records in shards which replicas are affected by a disk that lost acknowledged
+// writes. It does nothing below format level 2.
 func (rp *statusReporter) addRollbackStatus(shards map[ident.ShardID]ShardStatus) {
 	if !rp.watermarks.IsEnabled() {
 		return

@@ -15,7 +15,7 @@ import (
 
 // statusRequest requests a [Status].
 type statusRequest struct {
-	ShardsHash uint64 `cbor:"1,keyasint,omitempty"` // hash of the shards that the box reported last; sent only to boxes that send keepalives
+	ShardsHash uint64 `cbor:"1,keyasint,omitempty"` // hash of the shard statuses in the receiver's last reply; sent only if it supports short heartbeats
 }
 
 // statusReply answers a [statusRequest].
@@ -53,7 +53,7 @@ func hashShardStatuses(shards []ShardStatus) uint64 {
 	return h.Sum64()
 }
 
-// fetchStatus asks another box for its status. It gives up when that box becomes overdue.
+// fetchStatus asks another box for its status. It gives up when that box's heartbeat is overdue.
 func (rp *statusReporter) fetchStatus(ctx context.Context, box ident.BoxID) (Status, error) {
 	ctx, cancel := rp.peers.WithCancelOnOverdue(ctx, box)
 	defer cancel()

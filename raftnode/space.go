@@ -18,8 +18,9 @@ import (
 // ErrSpaceNotFound is returned if the circle has no such space.
 var ErrSpaceNotFound = errors.New("no such space")
 
-// Space gives users access to one space through this box. It reads from the nearest replica and
-// sends every write along the same path. Its methods are safe for concurrent use.
+// Space gives users access to one space through this box. It reads from the nearest replica. Writes
+// take the same path through the Raft leader, whether or not this box has a replica. Its methods
+// are safe for concurrent use.
 type Space struct {
 	*nodeCore
 	loop      *raftLoop
@@ -36,12 +37,12 @@ type Space struct {
 	dirSizes         dirSizeCache
 	readTokens       readTokenTracker
 	lastBarrier      barrierRecord
-	finalFormatState atomic.Pointer[catalog.FormatState] // cached once they are final
+	finalFormatState atomic.Pointer[catalog.FormatState] // cached once the space is fully upgraded, after which it does not change
 
 	mu           sync.Mutex // guards the fields below
 	changeCh     chan struct{}
-	seenIndex    uint64          // index that local readers have seen while there was no local replica
-	recentWrites []catalog.Write // the last writes resolved while there was no local replica
+	seenIndex    uint64          // highest log index that other boxes showed to local readers while there was no local replica
+	recentWrites []catalog.Write // the last writes that completed while there was no local replica
 }
 
 // Changed returns a channel that is closed at the next change of the space that this box sees.

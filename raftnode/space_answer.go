@@ -12,8 +12,10 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// readLocal answers a read from a local replica. While that replica is at format level 1, directory
-// digests are derived from its position. The term distinguishes two branches of one era.
+// readLocal answers a read from a local replica. At format level 1, the catalog stores no directory
+// digests (hashes by which clients detect changes), so readLocal derives them from the replica's
+// log position. It includes the Raft term, so that two diverged histories with the same era and
+// index get different digests.
 func (s *Space) readLocal(rep *replica, q readRequest) (r readReply, err error) {
 	isLevel1, now := rep.level() < 2, rep.catalogClock()
 	var position []byte
@@ -118,23 +120,25 @@ func (ss *spaceRegistry) serveRead(ctx context.Context, from ident.BoxID, q read
 	default:
 		r, err = s.readForPeer(rep, from, q)
 	}
-	if err != nil { // the absence of a name also counts as shown
+	if err != nil { // the token is kept, because an error such as "not found" also shows the reader something
 		r = readReply{ErrorCode: replyCodeOf(err), ShownToken: r.ShownToken, CoversShownToken: r.CoversShownToken}
 	}
 	r.AppliedIndex, r.Partitioned = applied, q.ShownToken != nil && rep.isPartitioned()
 	return r.truncateToFrame(), nil
 }
 
-// waitForRequestedIndex waits until the local state has what readers on the asking box have seen,
-// and returns the index that is then guaranteed. A box that has just started does not know what its
-// readers saw. For such a box the state must be fully up to date, or as up to date as is possible.
+// waitForRequestedIndex waits until the local replica has applied q.MinIndex, the log index that
+// readers on the asking box have already seen. It returns the index that the reply is then
+// guaranteed to reflect, or zero if there is no guarantee. A box that has just started does not
+// know what its readers saw, and sends no index. For such a box, the replica first catches up with
+// the leader if it can.
 func (s *Space) waitForRequestedIndex(ctx context.Context, rep *replica, q readRequest) (applied uint64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, readRetryTimeout/2)
 	defer cancel()
 	switch {
 	case q.AllowStale:
 		return 0, nil
-	case q.MinIndex > rep.LastLogPosition().Index && s.loop.barrier(ctx, s.id) == nil: // nothing newer was committed, except on a branch
+	case q.MinIndex > rep.LastLogPosition().Index && s.loop.barrier(ctx, s.id) == nil: // the replica is up to date, so the requested index is from a diverged history
 		return rep.AppliedIndex(), nil
 	case q.MinIndex > 0 && rep.waitForIndex(ctx, q.MinIndex) != nil:
 		return 0, errReplicaBehind
@@ -147,8 +151,9 @@ func (s *Space) waitForRequestedIndex(ctx context.Context, rep *replica, q readR
 	return rep.AppliedIndex(), nil
 }
 
-// readForPeer answers another box as a replica of its own would, with the writes that it has
-// accepted applied on top.
+// readForPeer answers a read from the box from, which has no usable replica. It applies that box's
+// pending writes on top of the local state, so that the box gets the same answer as from a replica
+// of its own.
 func (s *Space) readForPeer(rep *replica, from ident.BoxID, q readRequest) (r readReply, err error) {
 	if q.Kind == readSearch {
 		q.Limit = min(q.Limit, maxSearchResults)

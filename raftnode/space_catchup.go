@@ -8,20 +8,22 @@ import (
 )
 
 const (
-	// catchUpTimeout is longer than it takes to elect a leader, or to find that there is none.
+	// catchUpTimeout limits how long [Space.CatchUp] waits. It is longer than it takes to elect a
+	// leader, or to find that there is none.
 	catchUpTimeout = 6 * time.Second
 	// catchUpBackoff is how long CatchUp fails immediately after it has timed out.
 	catchUpBackoff = 10 * time.Second
 )
 
-// interruptionCounter counts the events after which this box may lack committed writes: the box was
-// frozen, or another box went offline or came back.
+// interruptionCounter counts the events after which this box may lack committed writes: its process
+// was stalled, or another box went offline or came back.
 type interruptionCounter struct {
 	count    atomic.Uint64
 	lastTick atomic.Pointer[time.Time]
 }
 
-// tick is called by the Raft loop, which notices only afterwards that it was frozen.
+// tick is called by the Raft loop on every tick. If the previous tick was too long ago, the box was
+// stalled in between, and tick counts an interruption.
 func (i *interruptionCounter) tick() {
 	if i.isFrozen() {
 		i.count.Add(1)
@@ -34,7 +36,8 @@ func (i *interruptionCounter) isFrozen() bool {
 	return last == nil || time.Since(*last) > heartbeatInterval+heartbeatGracePeriod
 }
 
-// barrierRecord remembers the last barrier of a space.
+// barrierRecord remembers the result of the last read barrier ([Space.Barrier]) that
+// [Space.CatchUp] ran, so that CatchUp need not run one on every call.
 type barrierRecord struct {
 	mu                sync.Mutex // guards the fields below
 	succeeded         bool
@@ -46,15 +49,16 @@ type barrierRecord struct {
 // CatchUp waits until local reads show what the other houses have acknowledged. It returns
 // [ErrPartitioned] if that cannot be known within a few seconds. Reads still work in that case.
 //
-// Unlike [Space.Barrier], it asks no other box while nothing is in doubt. It is therefore not
-// linearizable: a write that is still on its way to this box can be missed. It does ask after a
-// startup, a freeze, and a change in which boxes are online. With forRead, it also asks while the
-// local log has entries that are not known to be committed.
+// Unlike [Space.Barrier], it contacts other boxes only if this box may have missed writes: after
+// startup, after its process was stalled, and after a change in which boxes are online. With
+// forRead, it also contacts them while the local log has entries that are not known to be
+// committed. It is therefore not linearizable: a write that is still on its way to this box can be
+// missed.
 func (s *Space) CatchUp(ctx context.Context, forRead bool) error {
 	if s.Partitioned() {
 		return ErrPartitioned
 	}
-	frozen := s.interruptions.isFrozen() // read first: the loop counts a freeze before it records the tick
+	frozen := s.interruptions.isFrozen() // read before count, because tick counts a stall before isFrozen stops reporting it
 	rep, count := s.localReplica(), s.interruptions.count.Load()
 	c := &s.lastBarrier
 	c.mu.Lock()
@@ -79,7 +83,8 @@ func (s *Space) CatchUp(ctx context.Context, forRead bool) error {
 	return err
 }
 
-// hasUnappliedEntries reports whether a follower has entries that its leader may have acknowledged.
+// hasUnappliedEntries reports whether rep is a follower with log entries that it has not applied.
+// The leader may already have acknowledged those entries to a client.
 func (s *Space) hasUnappliedEntries(ctx context.Context, rep *replica) bool {
 	if rep == nil {
 		return false

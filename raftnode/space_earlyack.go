@@ -13,23 +13,26 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// A write may be acknowledged before it is committed (see package outbox). The code in this file
-// honours such an acknowledgement, and notifies the author if the write did not take effect as
-// intended.
+// A box may acknowledge a write to its client before the write is committed (see package outbox).
+// The code in this file makes sure that the content of such a write stays visible even if the write
+// is then rejected, and notifies the author if the write did not take effect as intended.
 
-// acceptOutcome reports whether an outcome is the final result of a write.
+// acceptOutcome reports whether out is the final result of the write p. A rejection is not final if
+// the write was acknowledged to its client after it was proposed. Such a write must be proposed
+// again.
 func (s *Space) acceptOutcome(p *outbox.PendingWrite, out catalog.Outcome) bool {
 	if out.Status.IsRejected() && s.level() < 2 && isBindingAck(p) { // the circle's level may have risen while this box was offline
 		ctx, cancel := context.WithTimeout(s.lifetimeCtx, commitAttemptTimeout)
 		defer cancel()
-		_ = s.loop.barrier(ctx, ident.CircleShard) // if this fails, see restoreIfRejected
+		_ = s.loop.barrier(ctx, ident.CircleShard) // if this fails, restoreIfRejected still recovers the content
 	}
 	return p.AcceptOutcome(out.Status)
 }
 
-// restoreIfRejected honours an early acknowledgement at format level 1, which rejects a Put even if
-// it was acknowledged. It restores the content, and replaces the rejection in res with the result
-// of the restore. It returns false while the restore has no outcome yet.
+// restoreIfRejected handles a Put that was acknowledged to its client before the commit and then
+// rejected, as can happen at format level 1. It restores the file's content from the trash, and
+// replaces the rejection in res with the result of the restore. It returns false while the restore
+// has no outcome yet.
 func (s *Space) restoreIfRejected(ctx context.Context, p *outbox.PendingWrite, res *entry.Result) bool {
 	// mutant: no promises at level 1
 	if !res.WriteOutcome.Status.IsRejected() || res.WriteOutcome.Node == catalog.Root || !isBindingAck(p) {
@@ -64,7 +67,7 @@ func (s *Space) reportUnexpectedOutcome(p *outbox.PendingWrite, out catalog.Outc
 func (s *Space) pathOf(dir catalog.NodeID, name string) string {
 	var folders string
 	if rep := s.localReplica(); rep != nil {
-		_ = viewWithWrites(rep, nil, func(v catalog.View) error { // the name alone is enough
+		_ = viewWithWrites(rep, nil, func(v catalog.View) error { // on error, the name is returned without its folders
 			folders, _ = v.Path(dir)
 			return nil
 		})
@@ -83,7 +86,8 @@ func (s *Space) seenArrivals(rep *replica, op catalog.Op) (seen uint64) {
 	return seen
 }
 
-// isBindingAck reports whether a write was acknowledged before its commit and creates something.
+// isBindingAck reports whether a write creates a file or directory and was acknowledged to its
+// client before its commit. Such a write must take effect despite any conflict.
 func isBindingAck(p *outbox.PendingWrite) bool {
 	w := p.ForProposal(catalog.Level, false)
 	return w.MustSucceed()

@@ -23,8 +23,9 @@ type purgeEstimateRequest struct {
 	Nodes []catalog.NodeID `cbor:"2,keyasint"`
 }
 
-// purgeEstimateRow is one row of the reply: either a content, or a number of bytes that would be
-// freed.
+// purgeEstimateRow is one row of the reply to a [purgeEstimateRequest]. It holds either the
+// fingerprint of a file content that the purge would delete, or a number of bytes that it would
+// free.
 type purgeEstimateRow struct {
 	Content    *manifest.Fingerprint `cbor:"1,keyasint,omitempty"`
 	FreedBytes int64                 `cbor:"2,keyasint,omitempty"`

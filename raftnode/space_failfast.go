@@ -19,7 +19,7 @@ func WithFailFast(ctx context.Context) context.Context {
 
 func isFailFast(ctx context.Context) bool { return ctx.Value(failFastKey{}) != nil }
 
-// fetchChunk gets a chunk from the other holders of the space.
+// fetchChunk gets a chunk from the other boxes that have a replica of the space.
 func (s *Space) fetchChunk(ctx context.Context, h chunk.Hash) ([]byte, error) {
 	if isFailFast(ctx) {
 		return s.chunkSync.TryGet(ctx, s.onlineSources(), h)
@@ -27,9 +27,9 @@ func (s *Space) fetchChunk(ctx context.Context, h chunk.Hash) ([]byte, error) {
 	return s.chunkSync.Get(ctx, s.circle.fetchSources(s.id, nil), h)
 }
 
-// shouldFailFast reports whether a fail-fast read has no box to ask, because all other holders are
-// offline. It returns false if there are no other holders, because the local replica may be about
-// to start.
+// shouldFailFast reports whether ctx is from [WithFailFast] and the read has no box to ask, because
+// there is no usable local replica and all other boxes with a replica are offline. It returns false
+// if no other box has a replica, because the local one may be about to start.
 func (s *Space) shouldFailFast(ctx context.Context) bool {
 	return isFailFast(ctx) && s.localReplica() == nil && len(s.circle.fetchSources(s.id, nil)) > 0 && len(s.onlineSources()) == 0
 }

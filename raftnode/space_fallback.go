@@ -8,11 +8,14 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// A replica that is waiting for other houses to repair it still serves local users while those
-// houses are offline. It uses its state if the log is lost, and a salvaged state if the state is
-// lost. The users' writes go to the journal. Other boxes get no data from such a fallback replica.
+// A damaged replica that is waiting for other houses to repair it still serves local users while
+// those houses are offline. It is then called a fallback replica. If its Raft log is lost, it reads
+// from its intact state. If its state file is corrupt, it reads from the records that could be
+// recovered. The users' writes wait in the journal on disk. Other boxes get no data from a fallback
+// replica.
 
-// readableState returns the state that answers reads for a replica of the circle shard.
+// readableState returns the store that answers reads for a replica of the circle shard: the records
+// recovered from the state file while that file is corrupt, and otherwise the normal state.
 func (r *replica) readableState() *kv.Store {
 	if r.salvagedState != nil {
 		return r.salvagedState.State
@@ -33,11 +36,13 @@ func (s *Space) fallbackReplica() *replica {
 	return nil
 }
 
-// isFallback reports whether fallbackReplica may return this replica.
+// isFallback reports whether this replica may be missing data, because its Raft log is lost or it
+// was recovered from a corrupt state file. Only fallbackReplica returns such a replica.
 func (r *replica) isFallback() bool { return r.isLogLost() || r.isSalvagedState() }
 
-// fallbackIfIsolated returns the fallback replica while the circle has other boxes but none that
-// holds the space is reachable. Otherwise it returns nil.
+// fallbackIfIsolated returns the damaged local replica that can answer reads as a last resort (see
+// fallbackReplica), if the circle has other boxes but none that holds the space is reachable.
+// Otherwise it returns nil.
 func (s *Space) fallbackIfIsolated() *replica {
 	rep := s.fallbackReplica()
 	if rep == nil || s.peers.HasNoPeers() || slices.ContainsFunc(s.circle.holders(s.id), s.peers.MayBeOnline) {
@@ -46,7 +51,9 @@ func (s *Space) fallbackIfIsolated() *replica {
 	return rep
 }
 
-// servingReplica returns the replica that answers local users: the local replica or its fallback.
+// servingReplica returns the replica that answers local users: the healthy local replica, or a
+// damaged one while no other box with a replica is reachable. It returns nil if reads must go to
+// another box.
 func (s *Space) servingReplica() *replica {
 	if rep := s.localReplica(); rep != nil {
 		return rep
@@ -54,8 +61,8 @@ func (s *Space) servingReplica() *replica {
 	return s.fallbackIfIsolated()
 }
 
-// salvagedLogWrites returns the writes beyond the state that are still readable in a lost log. The
-// slice has no spare capacity.
+// salvagedLogWrites returns the writes that are still readable in the corrupt Raft log and that the
+// replica has not applied. The slice has no spare capacity, so callers may append to it.
 func (r *replica) salvagedLogWrites() []catalog.Write {
 	r.salvagedLogWritesCache.Do(func() {
 		if r.cfg.SalvageLog == nil {

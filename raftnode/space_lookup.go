@@ -82,9 +82,10 @@ func (s *Space) FormatState(ctx context.Context) (catalog.FormatState, error) {
 	return r.FormatState, err
 }
 
-// setDigests gives the directories in a reply digests that are derived from a single digest for the
-// whole space. This is how format level 1 works: clients list more than they need to, but never
-// miss a change.
+// setDigests gives each directory in a reply a digest (a hash by which clients detect changes) that
+// is derived from spaceDigest. Format level 1 has no per-directory digests, so any change in the
+// space changes all of them. Clients then list more directories than they need to, but never miss a
+// change.
 func (r readReply) setDigests(spaceDigest catalog.Digest) {
 	for i, e := range r.Entries {
 		if e.IsDir {
@@ -93,8 +94,9 @@ func (r readReply) setDigests(spaceDigest catalog.Digest) {
 	}
 }
 
-// fillRandomDigests fills in random digests in a reply from another box. At format level 1, that
-// box does not report the position of its state.
+// fillRandomDigests gives random digests to the directories in a reply from another box that have
+// none, so that clients treat them as changed. A box at format level 1 sends neither digests nor
+// the log position from which they could be derived.
 func (r readReply) fillRandomDigests() {
 	if slices.ContainsFunc(r.Entries, func(e catalog.Entry) bool { return e.IsDir && e.Digest == catalog.Digest{} }) {
 		var random catalog.Digest

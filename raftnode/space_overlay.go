@@ -26,8 +26,9 @@ type writeOverlay struct {
 	dependenciesMet bool            // every write found the writes that it depends on
 }
 
-// applyTo applies the pending layers of a read view. It reuses the cached result as far as
-// possible, so that while the other houses are offline, one more write costs only one more step.
+// applyTo applies the pending writes of v on top of its state, so that readers of v see them. It
+// reuses the cached result as far as possible. While the other houses are offline and writes pile
+// up, each new write is thus applied without applying the earlier ones again.
 func (c *writeOverlay) applyTo(v *readView) error {
 	r, ws := v.state.Reader, v.writes()
 	if len(ws) == 0 {
@@ -83,7 +84,8 @@ func (s *Space) withView(rep *replica, fn func(catalog.View) error) error {
 	return s.withReadView(rep, func(v readView) error { return fn(v.View) })
 }
 
-// withReadView is like withView, but also tells fn what the view consists of.
+// withReadView is like withView, but passes fn a [readView], which also has the log position of the
+// state and the pending writes that are applied on top of it.
 func (s *Space) withReadView(rep *replica, fn func(readView) error) error {
 	pending := s.pendingLayersOf(rep)
 	return rep.State.ViewWithPosition(func(r kv.Reader, index, term uint64) error {
@@ -95,15 +97,17 @@ func (s *Space) withReadView(rep *replica, fn func(readView) error) error {
 	})
 }
 
-// newReadView returns the read view of a state, to which the layers have not been applied yet.
+// newReadView returns a read view of the state r, which is at the given log index and term. The
+// pending writes in l have not been applied to the view yet.
 func (l pendingLayers) newReadView(rep *replica, r kv.Reader, index, term uint64) readView {
 	state := catalog.View{Reader: r}
 	return readView{View: state, pendingLayers: l, rep: rep, state: state, statePos: entry.Position{Term: term, Index: index}}
 }
 
-// pendingLayersOf returns what local readers see on top of a replica's state. That is this box's
-// outbox and, while the space is partitioned, the whole log as well. Part of that log was committed
-// and reported as durable in two houses, but only an offline box knows which part.
+// pendingLayersOf returns the writes that local readers see on top of a replica's state. Those are
+// this box's own pending writes and, while the space has no quorum, all unapplied writes in the
+// Raft log. Some of the latter may have been committed and reported to a client as durable in two
+// houses. Only an offline box knows which, so all of them are shown.
 func (s *Space) pendingLayersOf(rep *replica) pendingLayers {
 	l := pendingLayers{outboxWrites: s.outbox.VisibleWrites()}
 	switch {
@@ -129,9 +133,9 @@ func viewWithWrites(rep *replica, ws []catalog.Write, fn func(catalog.View) erro
 	})
 }
 
-// applyToLayer applies writes to a layer. After a restart, a write may depend on one that comes
-// later in the list. Such a write is retried after that one. The result is the number of writes
-// whose dependencies were not found.
+// applyToLayer applies the writes ws to a layer, as if they followed the given log index. After a
+// restart, a write may depend on one that comes later in ws, and is then retried after that one.
+// unresolved is the number of writes whose dependencies were not found.
 func applyToLayer(layer *kv.Layer, index uint64, ws []catalog.Write) (unresolved int, err error) {
 	for progress := true; progress && len(ws) > 0; {
 		var again []catalog.Write
@@ -151,11 +155,12 @@ func applyToLayer(layer *kv.Layer, index uint64, ws []catalog.Write) (unresolved
 	return len(ws), nil
 }
 
-// stillVisibleTail returns the last result of unappliedLogWrites until the local state has an
-// outcome for all of it. A user who has seen a file must not lose sight of it while the other boxes
-// come back and the connection perhaps fails again.
+// stillVisibleTail returns the unapplied writes of the Raft log that readers were last shown (see
+// unappliedLogWrites), and the end of that log. It keeps returning them until it is decided for all
+// of them whether they are committed. Otherwise, a file that a user saw during an outage could
+// vanish while the other boxes come back and the connection perhaps fails again.
 //
-// The last entry has an outcome once the state has applied that index or an entry of a later term.
+// The last entry is decided once the replica has applied that index or an entry of a later term.
 // The leader of that term either had the entry in its log, or never will.
 func (r *replica) stillVisibleTail() ([]catalog.Write, entry.Position) {
 	r.unappliedLogWritesCache.Lock()
@@ -182,7 +187,7 @@ func (r *replica) unappliedLogWrites() ([]catalog.Write, entry.Position) {
 			return nil, entry.Position{}
 		}
 		for i := range ws {
-			ws[i].DedupFloor = 0 // a floor would hide this box's outbox writes, which are applied later
+			ws[i].DedupFloor = 0 // otherwise this box's pending writes, which are applied next, could be skipped as duplicates
 		}
 		r.unappliedLogWritesCache.cancelReplicaCtx, r.unappliedLogWritesCache.applied, r.unappliedLogWritesCache.writes = end, applied, slices.Clip(ws)
 	}

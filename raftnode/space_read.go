@@ -50,7 +50,7 @@ const (
 	readFormatState readKind = 11
 	readLocate      readKind = 12
 	readCheckToken  readKind = 13 // see Space.CheckReadToken
-	readOutboxQuery readKind = 14 // whether the outbox has an uncommitted write of RequiredToken; needs no replica
+	readOutboxQuery readKind = 14 // asks whether a write in RequiredToken is still pending on the receiver; needs no replica
 )
 
 // readRequest is one query about a space.
@@ -69,9 +69,9 @@ type readRequest struct {
 	RequesterWallTime int64             `cbor:"10,keyasint,omitempty"` // the asker's wall clock, in which lock expiry times are reported
 	NodeIDPrefix      []byte            `cbor:"11,keyasint,omitempty"` // prefix of a node ID
 	RequiredToken     []byte            `cbor:"12,keyasint,omitempty"` // an encoded read token that the reply must cover
-	ShownToken        []byte            `cbor:"13,keyasint,omitempty"` // read token for what other boxes have shown; requests ShownToken, CoversShownToken and Partitioned
+	ShownToken        []byte            `cbor:"13,keyasint,omitempty"` // read token for what the asker was shown so far; if set, the reply has ShownToken, CoversShownToken and Partitioned
 
-	needsBarrier bool // not sent; only a reply from after a barrier is accepted
+	needsBarrier bool // not sent; accept only a reply from a replica that has first caught up with the leader
 }
 
 // readReply answers a [readRequest]. An ErrorCode of codeNotFound means that the path does not
@@ -88,7 +88,7 @@ type readReply struct {
 	AppliedIndex     uint64                 `cbor:"9,keyasint,omitempty"` // index of the answering state; zero if it may be behind what the asker saw
 	FormatState      catalog.FormatState    `cbor:"10,keyasint,omitzero"`
 	ShownToken       []byte                 `cbor:"11,keyasint,omitempty"` // an encoded read token for the view that the reply was read from
-	CoversShownToken bool                   `cbor:"12,keyasint,omitempty"` // that view covers the request's ShownToken
+	CoversShownToken bool                   `cbor:"12,keyasint,omitempty"` // the data that the reply was read from includes all that the request's ShownToken covers
 	Partitioned      bool                   `cbor:"13,keyasint,omitempty"` // the answering box is partitioned
 }
 
@@ -220,15 +220,15 @@ func (s *Space) readWithRetry(ctx context.Context, q readRequest) (readReply, er
 	}
 }
 
-// readStale is the last resort when no replica has everything that local readers have seen, for
-// example during a leader election. An answer from the available state, with this box's last writes
-// on top, is better than none.
+// readStale is the last resort after a read has failed with err because no replica has everything
+// that local readers have seen, for example during a leader election. It answers from whatever
+// state is available, with this box's last writes on top, because that is better than no answer.
 func (s *Space) readStale(ctx context.Context, q readRequest, err error) (readReply, error) {
 	if rep := s.fallbackReplica(); rep != nil && !errors.Is(err, errReplicaBehind) {
 		return s.readLocal(rep, q)
 	}
 	if rep := s.replicas.get(s.id); rep != nil && rep.failure() != nil && !errors.Is(err, ErrPartitioned) && (rep.isLogLost() || errors.Is(rep.failure(), ErrStateCorrupt) || errors.Is(rep.failure(), kv.ErrDamaged)) {
-		return readReply{}, ErrStateCorrupt // no other house is to blame
+		return readReply{}, ErrStateCorrupt // the cause is the damaged local replica, not an unreachable house
 	}
 	if !errors.Is(err, errReplicaBehind) || ctx.Err() != nil {
 		return readReply{}, err
@@ -244,7 +244,8 @@ func (s *Space) readOnce(ctx context.Context, q readRequest) (readReply, error) 
 	return s.readRemote(ctx, q)
 }
 
-// readRemote gets a holder to answer as a local replica would.
+// readRemote sends a read to the other boxes that have a replica of the space. The request includes
+// this box's pending writes, so that the answer is the one that a local replica would give.
 func (s *Space) readRemote(ctx context.Context, q readRequest) (readReply, error) {
 	if err := s.errIfLost(); err != nil {
 		return readReply{}, err
@@ -264,7 +265,7 @@ func (s *Space) readRemote(ctx context.Context, q readRequest) (readReply, error
 	seen := q.MinIndex
 	// mutant: a holder that lags passes the barrier
 	if q.needsBarrier {
-		q.MinIndex = 0 // see waitForRequestedIndex
+		q.MinIndex = 0 // makes the other box catch up with the leader first; see waitForRequestedIndex
 	}
 	r, err := s.hedgedRead(ctx, q, s.rankHolders(holders))
 	if err != nil {
@@ -278,8 +279,9 @@ func (s *Space) readRemote(ctx context.Context, q readRequest) (readReply, error
 	return r, replyCodeErrors()[r.ErrorCode]
 }
 
-// rankHolders returns the holders in the order in which they are asked. Reachable holders that
-// report what they show come first. Within each group, the nearest is first.
+// rankHolders sorts the boxes that have a replica into the order in which a read asks them.
+// Reachable boxes at format level 2 come first, because they return a read token with each reply.
+// Within each group, the nearest is first.
 func (s *Space) rankHolders(holders []ident.BoxID) []ident.BoxID {
 	var first, rest []ident.BoxID
 	for _, box := range s.peers.SortByRTT(holders) {
@@ -355,7 +357,8 @@ func (s *Space) readFromBox(ctx context.Context, q readRequest, box ident.BoxID)
 }
 
 // readRequirements returns what another box needs in order to show what local readers have seen:
-// the minimum index, and this box's own writes.
+// the minimum log index, and this box's pending writes in encoded form. If recent is set, the
+// writes also include the last completed ones, which a lagging replica may lack.
 func (s *Space) readRequirements(recent bool) (index uint64, own [][]byte) {
 	ws := s.outbox.VisibleWrites()
 	if recent {
@@ -376,12 +379,13 @@ func (s *Space) readRequirements(recent bool) (index uint64, own [][]byte) {
 	return s.seenIndex, own
 }
 
-// recordSeenIndex records how much of another box's state local readers have seen. The next box
-// that answers must have at least as much.
+// recordSeenIndex records index, the log index from which another box answered a read, so that the
+// next box that answers must have applied at least as much. asked is the minimum index that was
+// recorded when the request was made.
 func (s *Space) recordSeenIndex(asked, index uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if index > 0 && s.seenIndex == asked { // index may be lower than requested, if the requested one was seen on a branch
+	if index > 0 && s.seenIndex == asked { // index may be lower than asked, if asked is from a diverged history
 		s.seenIndex = index
 	}
 	s.seenIndex = max(s.seenIndex, index)

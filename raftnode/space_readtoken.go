@@ -25,28 +25,30 @@ var (
 	ErrTokenLost = errors.New("what was shown cannot be vouched for")
 )
 
-// readTokenTracker is what a space remembers so that ReadToken and CheckReadToken keep their
-// guarantees when its reads go back in time. That can happen when a leader removes entries from the
-// log, a state is restored, or another box answers.
+// readTokenTracker remembers what recent reads of a space have shown, so that [Space.ReadToken] and
+// [Space.CheckReadToken] keep their guarantees even if a later read would show older data. That can
+// happen when a new leader removes entries from the log, a replica is restored from a backup, or a
+// different box answers.
 type readTokenTracker struct {
 	lastRemoteBarrier atomic.Pointer[time.Time] // time of the last barrier on another box
 
 	mu                sync.Mutex       // guards the fields below
-	guaranteed        readTokenWindow  // by CheckReadToken or a barrier on another box; no read may show less
+	guaranteed        readTokenWindow  // data promised by CheckReadToken or by a barrier on another box; no read may show less
 	guaranteeCount    uint64           // number of additions to guaranteed
 	verifiedSource    viewSource       // a source that is known to show all of guaranteed
-	shownLocally      readTokenWindow  // shown by the local replicas, not including the outbox
+	shownLocally      readTokenWindow  // data shown by local replicas, not including this box's pending writes
 	lastRecordedView  viewKey          // the view that was last added to shownLocally
-	shownRemotely     readTokenWindow  // shown by other boxes
+	shownRemotely     readTokenWindow  // data shown by other boxes
 	lastRemoteToken   decodedReadToken // shown by the last other box that answered
 	remoteUpdateCount uint64           // number of additions to shownRemotely
-	resolvedWrites    []writeRange     // resolved without a local replica, and not yet in any reply of another box
+	resolvedWrites    []writeRange     // writes that completed without a local replica and that no other box's reply has shown yet
 	holderPartitioned bool             // the last other box that answered reported that it is partitioned
 	holderAnsweredAt  time.Time        // when that box answered
 }
 
-// viewSource is a replica together with the end of its log that is visible. A later view from the
-// same source has everything that an earlier one had.
+// viewSource identifies where the data of a read view comes from: a replica, and the position up to
+// which its unapplied log entries are visible. A later view from the same source has everything
+// that an earlier one had.
 type viewSource struct {
 	rep        *replica
 	logTailEnd entry.Position
@@ -54,7 +56,8 @@ type viewSource struct {
 
 func (v readView) source() viewSource { return viewSource{v.rep, v.logTailEnd} }
 
-// viewKey distinguishes read views, to the extent that shownLocally records them.
+// viewKey identifies a read view, so that readTokenTracker.recordView can skip a view that it has
+// just recorded.
 type viewKey struct {
 	viewSource
 	statePos    entry.Position
@@ -78,7 +81,7 @@ func (m *readTokenWindow) expire(now time.Time) {
 	}
 }
 
-// add adds a scope. Like the method all, it combines scopes with join.
+// add adds the token e to the window. join is the function that combines two tokens into one.
 func (m *readTokenWindow) add(now time.Time, e decodedReadToken, join func(a, b decodedReadToken) decodedReadToken) {
 	m.expire(now)
 	m.newer, m.newerUsed = join(m.newer, e), true
@@ -93,8 +96,9 @@ func (m *readTokenWindow) all(now time.Time, join func(a, b decodedReadToken) de
 // that local reads have returned. It asks no other box. It also covers, for at least 15 seconds,
 // data that reads no longer show, such as an entry that a new leader dropped.
 //
-// A box running release 68d5f35 does not report what it shows. After such a box has answered a read
-// for this box, the token is lost from the start.
+// A box running release 68d5f35 does not report which data it has shown. After such a box has
+// answered a read for this box, the token cannot be verified, and [Space.CheckReadToken] returns
+// [ErrTokenLost] for it.
 func (s *Space) ReadToken(ctx context.Context) (ReadToken, error) {
 	if err := ctx.Err(); err != nil {
 		return ReadToken{}, err
@@ -106,14 +110,15 @@ func (s *Space) ReadToken(ctx context.Context) (ReadToken, error) {
 		}
 	}
 	var ids []catalog.WriteID
-	for _, w := range s.outbox.VisibleWrites() { // read first: a write that leaves the outbox is in tokens.resolvedWrites by then
+	for _, w := range s.outbox.VisibleWrites() { // read before recentlyShown, which includes any write that completes in between
 		ids = append(ids, w.ID)
 	}
 	local, remote := s.readTokens.recentlyShown(s.now(), true)
 	return decodedReadToken{space: s.id, uncommittedWrites: rangesOf(ids)}.union(local).unionAcrossHistories(remote).toReadToken(), nil
 }
 
-// shownToken returns what a view shows, plus whatever was shown recently and is not in the view.
+// shownToken returns a read token that covers what the view v shows, plus whatever this box showed
+// to readers recently and v lacks.
 func (s *Space) shownToken(v readView) decodedReadToken {
 	e := v.toDecodedToken()
 	local, remote := s.readTokens.recentlyShown(s.now(), false)
@@ -126,8 +131,10 @@ func (s *Space) shownToken(v readView) decodedReadToken {
 	return e
 }
 
-// recentlyShown returns what the local replicas have shown recently, and what other boxes have
-// shown or were sent. While other boxes answer the reads, their last reply does not expire.
+// recentlyShown returns two read tokens: local covers what local replicas have shown recently, and
+// remote covers what other boxes have shown or were sent as writes. readsAreRemote means that other
+// boxes currently answer the reads. In that case, remote also covers their last reply, however old
+// it is.
 func (m *readTokenTracker) recentlyShown(now time.Time, readsAreRemote bool) (local, remote decodedReadToken) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -170,8 +177,9 @@ func (s *Space) CheckReadToken(ctx context.Context, m ReadToken) error {
 	})
 }
 
-// checkWithBarrier returns the result of covers for a replica. If the replica is behind and nothing
-// more will arrive, it returns [ErrTokenLost].
+// checkWithBarrier returns the result of covers, which checks a read token against the replica rep.
+// If rep lacks some of the data, checkWithBarrier lets it catch up with the leader and checks
+// again. It returns [ErrTokenLost] if the data is still missing and can no longer arrive.
 func (s *Space) checkWithBarrier(ctx context.Context, rep *replica, covers func() (lacking []writeRange, _ error)) error {
 	ctx, cancel := context.WithTimeout(ctx, tokenCheckTimeout)
 	defer cancel()
@@ -192,9 +200,9 @@ func (s *Space) checkWithBarrier(ctx context.Context, rep *replica, covers func(
 	return err
 }
 
-// mayBePending reports whether one of the writes may still be waiting in an outbox, either here or
-// on the box that accepted it. A box that has left the circle does not count. Neither does a box
-// that is online but too old to be asked.
+// mayBePending reports whether one of the writes in ranges may still be waiting to be committed,
+// either here or on the box that accepted it. A box that has left the circle does not count.
+// Neither does a box that is online but whose software is too old to answer the question.
 func (s *Space) mayBePending(ctx context.Context, ranges []writeRange) bool {
 	return s.outboxHasAny(ranges) || slices.ContainsFunc(s.peers.OtherMembers(), func(box ident.BoxID) bool {
 		tag := boxIDHashPrefixOf(box)
@@ -215,7 +223,8 @@ func (s *Space) outboxHasAny(ranges []writeRange) bool {
 	return slices.ContainsFunc(s.outbox.PendingWrites(), func(p *outbox.PendingWrite) bool { return rangesContain(ranges, p.ID) })
 }
 
-// guarantee requires later reads to show the scope e, which the source by currently does.
+// guarantee records that later reads must show everything that the read token e covers. by is a
+// source of read views that currently does so.
 func (m *readTokenTracker) guarantee(now time.Time, e decodedReadToken, by viewSource) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -226,7 +235,8 @@ func (m *readTokenTracker) guarantee(now time.Time, e decodedReadToken, by viewS
 }
 
 // admitView is called for each view from which a local read is answered. It returns false if the
-// view shows less than was guaranteed.
+// view lacks data that an earlier token check or barrier promised to readers. The read must then
+// fail.
 func (m *readTokenTracker) admitView(now time.Time, v readView) bool {
 	m.mu.Lock()
 	required, guaranteeCount, known := m.guaranteed.all(now, decodedReadToken.union), m.guaranteeCount, m.verifiedSource == v.source()
@@ -244,7 +254,8 @@ func (m *readTokenTracker) admitView(now time.Time, v readView) bool {
 	return true
 }
 
-// recordView remembers a view of a local replica.
+// recordView remembers what the view v of a local replica shows, so that later read tokens cover
+// that data even if the replica loses it.
 func (m *readTokenTracker) recordView(now time.Time, v readView) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

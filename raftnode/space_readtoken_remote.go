@@ -12,9 +12,10 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// This file implements read tokens and barriers on a box that has no replica, and therefore asks
-// the holders. Holders at format level 2 report with each reply what it showed. They never send a
-// reply that shows less than the asking box has guaranteed.
+// This file implements read tokens and read barriers on a box that has no replica of a space, and
+// therefore reads from the boxes that have one. From format level 2 on, those boxes return with
+// each reply a read token for the data that they showed. They never send a reply that shows less
+// than the asking box has promised to its readers.
 
 // Barrier waits until subsequent local reads show everything that was committed at the time of the
 // call, which makes them linearizable. It needs a quorum (Raft's ReadIndex), and retries until ctx
@@ -36,8 +37,9 @@ func (s *Space) Barrier(ctx context.Context) error {
 	}
 }
 
-// remoteBarrier makes one attempt at a barrier on another box. It fails if a fallback replica would
-// answer the subsequent reads.
+// remoteBarrier makes one attempt at [Space.Barrier] through another box that has a replica. It
+// fails if a damaged local replica would answer the subsequent reads, because that replica may lack
+// committed writes.
 func (s *Space) remoteBarrier(ctx context.Context) error {
 	// mutant: a makeshift passes a barrier
 	if s.fallbackIfIsolated() != nil {
@@ -52,16 +54,17 @@ func (s *Space) remoteBarrier(ctx context.Context) error {
 	return err
 }
 
-// allowsFallback reports whether a fallback replica may answer reads. It may not do so shortly
-// after a barrier on another box.
+// allowsFallback reports whether a damaged local replica may answer reads as a last resort. It may
+// not do so shortly after a [Space.Barrier] through another box, because it may lack writes that
+// the barrier promised to show.
 func (m *readTokenTracker) allowsFallback(now time.Time) bool {
 	passed := m.lastRemoteBarrier.Load()
 	return passed == nil || now.Sub(*passed) >= tokenRetention
 }
 
-// Partitioned reports whether this box already knows that [Space.Barrier] would fail now. Without a
-// local replica, it relies on which boxes are online, and on what the last holder that it asked
-// reported.
+// Partitioned reports whether this box already knows that [Space.Barrier] would fail now for lack
+// of a quorum. Without a local replica, it relies on which boxes are online, and on what the box
+// that answered its last read reported.
 func (s *Space) Partitioned() bool {
 	if rep := s.localReplica(); rep != nil {
 		return rep.isPartitioned()
@@ -91,7 +94,8 @@ func (s *Space) reachesMostVoters() bool {
 	return margin > 0
 }
 
-// checkTokenRemotely implements [Space.CheckReadToken] by asking a holder.
+// checkTokenRemotely implements [Space.CheckReadToken] by asking another box that has a replica of
+// the space.
 func (s *Space) checkTokenRemotely(ctx context.Context, e decodedReadToken) error {
 	if s.shouldFailFast(ctx) {
 		return ErrBehindToken
@@ -109,8 +113,9 @@ func (s *Space) checkTokenRemotely(ctx context.Context, e decodedReadToken) erro
 	return fmt.Errorf("%w: %w", ErrBehindToken, err)
 }
 
-// prepareRequest returns q with the token information for holders at format level 2. It also
-// returns the number of remote updates so far.
+// prepareRequest adds two read tokens to q, for boxes at format level 2: one for the data that the
+// reply must include, and one for what other boxes have shown so far. The caller passes updateCount
+// to recordReply, which uses it to detect concurrent replies.
 func (m *readTokenTracker) prepareRequest(now time.Time, q readRequest) (_ readRequest, updateCount uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -125,9 +130,10 @@ func (m *readTokenTracker) prepareRequest(now time.Time, q readRequest) (_ readR
 
 func (m ReadToken) bytes() []byte { return []byte(m.packed) }
 
-// recordReply remembers what another box has shown. That replaces everything remembered earlier,
-// provided that the box reports covering it and no other reply has arrived since the request was
-// made.
+// recordReply remembers the read token in another box's reply r. That token replaces those
+// remembered earlier, provided that the box reports covering them and no other reply has arrived
+// since prepareRequest returned updateCount. hasWritten means that the reply reflects the writes
+// that this box had completed before the request.
 func (m *readTokenTracker) recordReply(now time.Time, r readReply, updateCount uint64, hasWritten bool) {
 	shown, ok := decodeReadToken(r.ShownToken)
 	if !ok {
@@ -146,8 +152,9 @@ func (m *readTokenTracker) recordReply(now time.Time, r readReply, updateCount u
 	m.remoteUpdateCount++
 }
 
-// recordResolvedWrite remembers a write that leaves the outbox while there is no local replica.
-// Space.seenIndex already includes its index.
+// recordResolvedWrite remembers a write that has completed while there is no local replica, so that
+// later read tokens cover it. The caller has already raised Space.seenIndex to the write's log
+// index.
 func (m *readTokenTracker) recordResolvedWrite(now time.Time, id catalog.WriteID, out catalog.Outcome) {
 	if out.Status.IsRejected() {
 		return
@@ -160,14 +167,16 @@ func (m *readTokenTracker) recordResolvedWrite(now time.Time, id catalog.WriteID
 	m.remoteUpdateCount++
 }
 
-// recordHolderStatus remembers whether a holder reported that it is partitioned.
+// recordHolderStatus remembers whether the box that has just answered a read reported that the
+// space has no quorum.
 func (m *readTokenTracker) recordHolderStatus(now time.Time, partitioned bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.holderPartitioned, m.holderAnsweredAt = partitioned, now
 }
 
-// addTokenToReply adds to a reply what the view showed, if the other box asked for that.
+// addTokenToReply adds to the reply r a read token for the data that the view shows, if the request
+// q asked for one.
 func (v readView) addTokenToReply(q readRequest, r *readReply) {
 	if q.ShownToken == nil {
 		return
@@ -197,8 +206,8 @@ func (s *Space) checkTokenForPeer(ctx context.Context, rep *replica, from ident.
 	return r, err
 }
 
-// serveOutboxQuery tells another box, with codeBehind, that one of the given writes is in the local
-// outbox.
+// serveOutboxQuery answers another box that asks whether any write in q.RequiredToken is still
+// pending on this box. The reply has the error code codeBehind if one is.
 func (ss *spaceRegistry) serveOutboxQuery(q readRequest) readReply {
 	e, _ := decodeReadToken(q.RequiredToken)
 	if s := ss.all()[q.Shard]; s != nil && s.outboxHasAny(e.uncommittedWrites) {

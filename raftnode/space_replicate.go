@@ -15,10 +15,10 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// replicateChunks stores all chunks of a content on a majority of the voters, and returns the
-// replicas that have them. A content without chunks needs no holders. A large content goes only to
-// as many voters as needed, the nearest ones, because a house's uplink is slow. The other replicas
-// fetch it from those voters while it arrives.
+// replicateChunks stores all chunks of a file's content on a majority of the voters, and returns
+// the replicas that have them. It does nothing for inline content, which has no chunks. Large
+// content goes only to as many voters as needed, the nearest ones, because a house's uplink is
+// slow. The other replicas fetch it from those voters while it arrives.
 func (s *Space) replicateChunks(ctx context.Context, c *manifest.Content) ([]ident.ReplicaID, error) {
 	if c == nil || len(c.Chunks) == 0 {
 		return nil, nil
@@ -45,7 +45,7 @@ func (s *Space) replicateChunks(ctx context.Context, c *manifest.Content) ([]ide
 	if err == nil {
 		return holders, nil
 	}
-	if len(holders) > 0 && !s.contents.lacksFreeSpaceFor(s.id, *c) { // in the next attempt, this box may be the holder that is needed
+	if len(holders) > 0 && !s.contents.lacksFreeSpaceFor(s.id, *c) { // fetch the chunks, so that this box can complete the majority in the next attempt
 		_ = s.contents.fetchMissing(ctx, s.id, s.circle.fetchSources(s.id, m.BoxesOfReplicas(holders)), hs)
 	}
 	if !isLocal && err == ErrPartitioned { // there was no other box to ask
@@ -54,12 +54,12 @@ func (s *Space) replicateChunks(ctx context.Context, c *manifest.Content) ([]ide
 	return nil, err
 }
 
-// pushFunc sends some chunks to a box. The alternatives are the voters that are not being sent the
-// chunks.
+// pushFunc sends the chunks of one file to the box to. alternatives lists the voters that are not
+// being sent the chunks and could receive them instead.
 type pushFunc func(ctx context.Context, to ident.BoxID, alternatives []ident.BoxID) error
 
-// smallContentPush returns the pushFunc for a small content, which shares its round trips with
-// other contents.
+// smallContentPush returns the pushFunc for a small file, whose chunk is sent in a batch with those
+// of other small files to save round trips.
 func (s *Space) smallContentPush(c manifest.Content) pushFunc {
 	p := chunksync.SmallChunk{Hash: c.Chunks[0], Size: c.Size, SendEagerly: s.cfg.Chunks.TakeRecentlyAdded(c.Chunks[0])}
 	return func(ctx context.Context, to ident.BoxID, _ []ident.BoxID) error {
@@ -81,8 +81,9 @@ func (s *Space) largeContentPush(m confstate.Membership, hs []chunk.Hash, get ch
 	}
 }
 
-// pushToMajority pushes to voters until they form a majority together with holders. It pushes
-// either to all voters at once or to as few as possible. It returns the replicas that then hold the
+// pushToMajority calls push for other voters until the replicas that have the chunks form a
+// majority. holders lists the replicas that have them already. If all is set, it pushes to all
+// voters at once, and otherwise to as few as possible. It returns the replicas that then have the
 // chunks, even after an error.
 func (s *Space) pushToMajority(ctx context.Context, m confstate.Membership, holders []ident.ReplicaID, all bool, push pushFunc) ([]ident.ReplicaID, error) {
 	ctx, cancel := context.WithCancel(chunksync.WithSpace(ctx, s.id))

@@ -11,8 +11,9 @@ import (
 // maxCachedDirSizes is the maximum number of directories per space whose size is cached.
 const maxCachedDirSizes = 1 << 16
 
-// dirSizeCache caches the total size of the files below each directory. The catalog does not store
-// these sizes, because a directory created at format level 1 would start at zero.
+// dirSizeCache caches the total size of the files below each directory. The catalog does not
+// maintain these totals, because a directory created at format level 1 has none, so its total would
+// wrongly start at zero.
 type dirSizeCache struct {
 	mu    sync.Mutex
 	byDir map[catalog.NodeID]dirSize
@@ -54,7 +55,7 @@ func (s *Space) treeSize(ctx context.Context, dirPath string, e catalog.Entry) (
 		}
 		more = len(list) == maxListRows
 	}
-	if now, err := s.Stat(ctx, dirPath); err == nil && now.Digest == e.Digest { // otherwise the sum mixes several states
+	if now, err := s.Stat(ctx, dirPath); err == nil && now.Digest == e.Digest { // if the directory changed during the listing, the sum may be inconsistent
 		s.dirSizes.put(e, bytes)
 	}
 	return bytes, nil

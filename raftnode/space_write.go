@@ -24,16 +24,17 @@ var ErrNotEnoughHouses = errors.New("needs one more house")
 var ErrShuttingDown = outbox.ErrClosed
 
 // Write applies op to the space. It returns when the write is committed and visible locally. If
-// that takes longer than [earlyAckTimeout], or the space is partitioned, it returns once the write
-// is in the local journal.
+// that takes longer than [earlyAckTimeout], or the space has no quorum, it returns once the write
+// is stored in the local journal, from which it is committed later.
 //
 // copies is the number of houses that have the write on disk. A value of 1 means that the write is
 // stored here and is still being replicated. If minCopies is 2 or more, Write returns
 // [ErrNotEnoughHouses] instead of an acknowledgement from one house.
 //
 // A completely full disk accepts nothing ([chunk.ErrDiskFull]). Write returns [ErrOutdatedBox] for
-// a kind of operation that the circle cannot read yet. Content that was forwarded past a full disk
-// is not stored here, so its write is either committed or fails with [ErrCommitTimeout].
+// a kind of operation that some box of the circle cannot read yet. If the content did not fit on
+// the local disk and was uploaded to other boxes instead, this box cannot acknowledge the write
+// alone, so the write is either committed or fails with [ErrCommitTimeout].
 func (s *Space) Write(ctx context.Context, author ident.AccountID, op catalog.Op, minCopies int) (out catalog.Outcome, copies int, err error) {
 	if s.cfg.RaftLog.IsDiskFull() {
 		return out, 0, fmt.Errorf("write: %w", chunk.ErrDiskFull)
@@ -58,9 +59,10 @@ func (s *Space) Write(ctx context.Context, author ident.AccountID, op catalog.Op
 	return s.awaitResult(ctx, p, minCopies, forwarded)
 }
 
-// awaitResult waits for a write to be resolved, and journals it locally if that takes too long. A
-// write whose content was forwarded past this box cannot be stored here, so for such a write it is
-// worth waiting for an election.
+// awaitResult waits for the outcome of a write. If that takes too long or the space has no quorum,
+// it stores the write in the local journal and acknowledges it as stored in one house. forwarded
+// means that the content did not fit on this box and is stored only on others. Such a write cannot
+// be acknowledged locally, so awaitResult keeps waiting even while the space has no leader.
 func (s *Space) awaitResult(ctx context.Context, p *outbox.PendingWrite, minCopies int, forwarded bool) (catalog.Outcome, int, error) {
 	timeout := time.NewTimer(earlyAckTimeout)
 	defer timeout.Stop()
@@ -107,8 +109,9 @@ func (s *Space) awaitResult(ctx context.Context, p *outbox.PendingWrite, minCopi
 	return out, 1, nil
 }
 
-// tentativeOutcome returns the outcome as far as this house alone can know it: the effect of the
-// write on the local state. It is not an acknowledgement until the journal has recorded one.
+// tentativeOutcome returns the outcome that the uncommitted write p has on the local state, or out
+// if that is unknown. The caller must not report it to the client as a success until the journal
+// has recorded the acknowledgement.
 func (s *Space) tentativeOutcome(p *outbox.PendingWrite, out catalog.Outcome) catalog.Outcome {
 	if rep := s.servingReplica(); rep != nil {
 		_ = s.withView(rep, func(v catalog.View) error { // the write is stored, whether or not the state is readable now
@@ -124,8 +127,9 @@ func (s *Space) tentativeOutcome(p *outbox.PendingWrite, out catalog.Outcome) ca
 	return out
 }
 
-// acceptWrite adds an operation to the outbox, which fixes its place in the order of this box's
-// writes.
+// acceptWrite adds an operation to the outbox, the queue of this box's pending writes, which fixes
+// its place in the order of those writes. needsCommit means that the write must not be acknowledged
+// before it is committed.
 func (s *Space) acceptWrite(author ident.AccountID, op catalog.Op, needsCommit bool) (*outbox.PendingWrite, error) {
 	level, now := s.level(), int64(0)
 	if op.Kind.MinLevel() > level {
@@ -138,19 +142,19 @@ func (s *Space) acceptWrite(author ident.AccountID, op catalog.Op, needsCommit b
 	return s.outbox.Accept(w, level, s.currentEra(), needsCommit)
 }
 
-// startSending starts sending the given outbox writes, each in its own goroutine.
+// startSending starts sending the given pending writes to the leader, each in its own goroutine.
 func (s *Space) startSending(ps ...*outbox.PendingWrite) {
 	for _, p := range ps {
 		s.spawn(func(nodeCtx context.Context) { s.sendUntilResolved(nodeCtx, p) })
 	}
 }
 
-// sendUntilResolved sends one write to the other boxes until it is resolved or the Node stops. The
-// writes that it depends on are resolved first. If the state still does not know them after a long
-// time, it never will: the disks that had them were lost, or lost acknowledged data. The write then
-// drops its dependencies.
+// sendUntilResolved proposes the write p repeatedly until it has a final outcome or the Node stops.
+// It first waits for the outcomes of the writes that p depends on. If the space still does not know
+// those writes after a long time, it never will: the disks that had them were lost, or lost
+// acknowledged data. p is then proposed without its dependencies.
 func (s *Space) sendUntilResolved(nodeCtx context.Context, p *outbox.PendingWrite) {
-	began := time.Now() // taken before the wait, or each write of a chain would wait its own minute
+	began := time.Now() // taken before waiting, so that the timeouts of a chain of dependent writes do not add up
 	if !p.WaitForDependencies(nodeCtx) {
 		return
 	}
@@ -182,12 +186,13 @@ func (s *Space) sendUntilResolved(nodeCtx context.Context, p *outbox.PendingWrit
 	}
 }
 
-// proposeWrite sends a write once: first its chunks, then the write itself.
+// proposeWrite makes one attempt to commit a write: it replicates the write's chunks, and then
+// proposes the write itself.
 //
-// A power cut may bring back a write that an earlier run saw resolved, and whose chunks have since
-// been collected as garbage. Such a write is proposed without its chunks, so that the state, which
-// remembers it, can report that. A state that does not remember the write ignores it without the
-// chunks.
+// After a power cut, the journal may contain a write that had already completed, and whose chunks
+// have since been garbage collected. Such a write is proposed without its chunks. If the space
+// remembers the write, it reports the original outcome. Otherwise it does not apply the write,
+// because no replica has the chunks.
 func (s *Space) proposeWrite(ctx context.Context, w catalog.Write) (entry.Result, error) {
 	if s.circle.isSpacePurged(s.id) {
 		return entry.Result{WriteOutcome: catalog.Outcome{Status: catalog.NotFound}}, nil
@@ -208,8 +213,8 @@ func (s *Space) proposeWrite(ctx context.Context, w catalog.Write) (entry.Result
 	return s.proposer.proposeAndWait(ctx, s.id, entry.WriteKey(w.ID), entry.Entry{Kind: entry.KindWrite, Body: body, ChunkHolders: holders})
 }
 
-// finishWrite forgets a write whose outcome Raft has committed. The local log, or a majority of the
-// other boxes, stores it durably.
+// finishWrite delivers the result of a committed write to its waiters and removes the write from
+// the pending ones. The local Raft log, or a majority of the other boxes, stores it durably.
 //
 // Invariant: before any caller gets an answer, the write is in the local state, the local log or
 // the journal. A crash therefore cannot hide it from readers on this box.
@@ -222,7 +227,7 @@ func (s *Space) finishWrite(nodeCtx context.Context, p *outbox.PendingWrite, res
 			s.log.Warn("journal", "shard", s.id, "err", err)
 		}
 	}
-	if rep == nil { // do this first, so that a reader who misses the write in the outbox finds it here
+	if rep == nil { // record the write before Resolve removes it from the pending writes, so that readers never miss it
 		s.mu.Lock()
 		s.seenIndex = max(s.seenIndex, res.WriteOutcome.Index)
 		s.recentWrites = append(s.recentWrites[max(0, len(s.recentWrites)-maxRecentWrites+1):], p.Write)
@@ -235,7 +240,7 @@ func (s *Space) finishWrite(nodeCtx context.Context, p *outbox.PendingWrite, res
 	case !lags || !s.waitForLocalApply(nodeCtx, res.WriteOutcome.Index):
 	case s.currentEra() != era || s.localStateLacks(p.ID): // the boxes that committed it may have been lost before this box got it
 		sleepCtx(nodeCtx, minRetryDelay)
-		if again := p.Requeue(); again != nil { // its ID makes it take effect only once wherever it is already known
+		if again := p.Requeue(); again != nil { // proposing again is safe, because writes are deduplicated by ID
 			s.startSending(again)
 		}
 	default:
@@ -273,8 +278,8 @@ func (s *Space) uncommittedBytes() (bytes int64) {
 	return bytes
 }
 
-// waitForLocalApply waits until the local state has applied an index, in this replica or in its
-// successor. It also stops waiting after a long time, or when there is no local replica any more,
+// waitForLocalApply waits until the local replica, or one that replaces it, has applied the given
+// log index. It also stops waiting after a long time, or when there is no local replica any more,
 // in which case readers ask other boxes. It returns false if the Node stops first.
 func (s *Space) waitForLocalApply(nodeCtx context.Context, index uint64) bool {
 	for nodeCtx.Err() == nil {
@@ -287,7 +292,7 @@ func (s *Space) waitForLocalApply(nodeCtx context.Context, index uint64) bool {
 		}
 		waitCtx, cancel := context.WithTimeout(nodeCtx, proposeTimeout)
 		err := rep.waitForIndex(waitCtx, index)
-		if cancel(); err == nil || errors.Is(waitCtx.Err(), context.DeadlineExceeded) && s.localReplica() == rep { // the index may belong to a branch
+		if cancel(); err == nil || errors.Is(waitCtx.Err(), context.DeadlineExceeded) && s.localReplica() == rep { // an index from a diverged history may never be reached
 			return true
 		}
 		if s.replicas.get(s.id) != rep {
@@ -298,8 +303,9 @@ func (s *Space) waitForLocalApply(nodeCtx context.Context, index uint64) bool {
 	return false
 }
 
-// currentEra returns the era of the local state. Without a local state, it returns the era in the
-// circle state.
+// currentEra returns the space's era, a number that increases whenever the space continues without
+// a majority of its voters. It takes the era from the local replica, or from the circle state if
+// there is no such replica.
 func (s *Space) currentEra() uint64 {
 	if rep := s.replicas.get(s.id); rep != nil && rep.AppliedIndex() > 0 {
 		return rep.Membership().Era
@@ -307,8 +313,8 @@ func (s *Space) currentEra() uint64 {
 	return s.circle.placedEra(s.id)
 }
 
-// proposeRecoveredWrites proposes writes that no local caller has seen or is waiting for, provided
-// that their content is stored locally.
+// proposeRecoveredWrites proposes recovered writes that no local caller has seen or is waiting for.
+// It skips those whose file content is not stored locally.
 func (s *Space) proposeRecoveredWrites(ws []catalog.Write) {
 	ws = slices.DeleteFunc(ws, func(w catalog.Write) bool { return !s.contents.hasContent(w.Op.Content) })
 	s.startSending(s.outbox.AddRecoveredWrites(ws, false)...)

@@ -11,9 +11,9 @@ import (
 	"redhen/raftnode/replica/outbox"
 )
 
-// spaceRegistry holds every [Space] that has been requested on this box. It is the only component
-// that needs a higher-level one: an upload may need space to be reclaimed, and reclaiming space
-// writes to spaces.
+// spaceRegistry holds every [Space] that has been requested on this box. Unlike the Node's other
+// components, it is part of a dependency cycle, with diskReclaimer: an upload may need disk space
+// to be reclaimed, and reclaiming writes to spaces to purge their trash.
 type spaceRegistry struct {
 	*nodeCore
 	loop      *raftLoop
@@ -65,7 +65,8 @@ func (ss *spaceRegistry) all() map[ident.ShardID]*Space {
 	return maps.Clone(ss.byID)
 }
 
-// openJournals loads the journals on disk.
+// openJournals loads the journals, the files in which this box stores each space's pending writes,
+// and reports those that are corrupt.
 func (ss *spaceRegistry) openJournals() error {
 	quarantined, err := outbox.LoadJournals(ss.outboxConfig, ss.recovery.Outbox)
 	for _, j := range quarantined {
@@ -76,10 +77,11 @@ func (ss *spaceRegistry) openJournals() error {
 	return err
 }
 
-// adoptLogTails adopts this box's own writes from the ends of its logs, whether or not they were
-// applied before the box went down. A client may have been told that such a write is durable. Only
-// Raft knows how much of its log is committed, and it has yet to find a leader. The writes are
-// proposed again like those in a journal, and their IDs make that harmless.
+// adoptLogTails runs at startup. It makes this box's own writes at the ends of its Raft logs
+// pending again, whether or not they were applied before the box went down. A client may have been
+// told that such a write is durable, so it must stay visible, but Raft cannot tell which entries
+// are committed until it has found a leader. The writes are proposed again, which is harmless
+// because writes are deduplicated by ID.
 func (ss *spaceRegistry) adoptLogTails() error {
 	for shard, rep := range ss.replicas.all() {
 		if shard == ident.CircleShard || rep.failure() != nil {
@@ -95,7 +97,8 @@ func (ss *spaceRegistry) adoptLogTails() error {
 	return nil
 }
 
-// resumePendingWrites starts sending the writes that earlier runs accepted.
+// resumePendingWrites starts sending the pending writes that this box accepted before its last
+// restart.
 func (ss *spaceRegistry) resumePendingWrites() {
 	for _, s := range ss.all() {
 		for _, p := range s.outbox.PendingWrites() {

@@ -14,7 +14,7 @@ import (
 
 const (
 	nameIndexMinFreeBytes   = 64 << 20 // free disk space required to write a name index
-	nameIndexBytesPerSecond = 1000     // write budget of one space's index: 86 MB on a day of searching and writing
+	nameIndexBytesPerSecond = 1000     // limits the average rate at which one space's index is rewritten, to 86 MB per day
 )
 
 // queryOrSearch is like [queryCatalog], but also answers searches, using the name index. A search
@@ -71,8 +71,8 @@ func (ss *spaceRegistry) writeNameIndex(shard ident.ShardID) (written int64) {
 	return written
 }
 
-// removeNameIndex deletes the name index of a replica that ends without a successor. It must be
-// called after the state is closed, when no index is being written.
+// removeNameIndex deletes the file name search index of a replica that is being removed and not
+// replaced. It must be called after the replica's state is closed, when no index is being written.
 func (r *replica) removeNameIndex() error {
 	return atomicfile.Remove(r.replicaDir.ShardPath(r.Shard, statedir.SuffixNameIndex))
 }

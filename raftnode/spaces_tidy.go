@@ -10,10 +10,10 @@ import (
 	"redhen/raftnode/fsm/entry"
 )
 
-// runCatalogTidy performs the catalog housekeeping that no user write triggers, in the spaces that
-// this box leads: upgrading to the circle's format level, converting names, advancing the catalog's
-// time, and purging. The spaces take turns, one step each, and users' writes are interleaved with
-// the steps.
+// runCatalogTidy proposes Cleanup writes in the spaces that this box leads, for the housekeeping
+// that no user write triggers: upgrading to the circle's format level, converting the keys of file
+// names, advancing the space's replicated clock, and purging expired data. The spaces take turns,
+// one write each, and users' writes are interleaved with them.
 func (ss *spaceRegistry) runCatalogTidy(ctx context.Context) {
 	last := map[ident.ShardID]catalog.WriteID{}
 	ss.activity.poll(ctx, catalogTidyInterval, func() bool {
@@ -23,8 +23,8 @@ func (ss *spaceRegistry) runCatalogTidy(ctx context.Context) {
 	})
 }
 
-// hasPendingTidy reports whether a space that this box leads is waiting for a step that cannot be
-// taken now.
+// hasPendingTidy reports whether a space that this box leads still needs a Cleanup write, so that
+// the caller must try again later.
 func (ss *spaceRegistry) hasPendingTidy() bool {
 	for shard, rep := range ss.replicas.all() {
 		if shard != ident.CircleShard && rep.isLeader() && rep.needsTidy() {
@@ -34,7 +34,8 @@ func (ss *spaceRegistry) hasPendingTidy() bool {
 	return false
 }
 
-// tidyAll takes one step in each space that needs one, and reports whether it took any.
+// tidyAll proposes one Cleanup write in each space that this box leads and that needs one, and
+// reports whether any was committed. last holds the ID of the previous Cleanup write of each space.
 func (ss *spaceRegistry) tidyAll(ctx context.Context, last map[ident.ShardID]catalog.WriteID) (stepped bool) {
 	reps := ss.replicas.all()
 	delete(reps, ident.CircleShard)
@@ -50,7 +51,7 @@ func (ss *spaceRegistry) tidyAll(ctx context.Context, last map[ident.ShardID]cat
 		last[shard] = id
 		if err := ss.proposeTidy(ctx, shard, id); err != nil {
 			ss.log.Debug("tidy", "shard", shard, "err", err)
-			delete(last, shard) // use a new incarnation, so that no floor passes an uncommitted write
+			delete(last, shard) // start a new ID sequence, or the next write's DedupFloor would declare this one committed
 		} else {
 			stepped = true
 		}
@@ -58,8 +59,8 @@ func (ss *spaceRegistry) tidyAll(ctx context.Context, last map[ident.ShardID]cat
 	return stepped && ctx.Err() == nil
 }
 
-// proposeTidy commits one housekeeping step. The step is not journaled, because the next leader
-// sees what remains to be done.
+// proposeTidy commits one Cleanup write with the given ID. Unlike a user's write, it is not saved
+// for a retry after a crash, because the next leader sees what remains to be done.
 func (ss *spaceRegistry) proposeTidy(ctx context.Context, shard ident.ShardID, id catalog.WriteID) error {
 	w := catalog.Write{ID: id, DedupFloor: id.Seq, Time: max(ss.now().UnixMilli(), 0), Op: catalog.Op{Kind: catalog.Cleanup}}
 	body, err := catalog.EncodeWrite(w.ForLevel(catalog.Level))

@@ -13,8 +13,8 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// stateTransfer serves the local states to other boxes and fetches theirs. A fetched state is
-// compared with the local one, or replaces it.
+// stateTransfer serves copies of the local replicas' state files to other boxes, and fetches
+// theirs. A fetched state is compared with the local one, or replaces it.
 type stateTransfer struct {
 	*nodeCore
 }
@@ -45,7 +45,7 @@ type stateReply struct {
 	Placement circlestate.Placement `cbor:"4,keyasint"`
 	LogEnd    entry.Position        `cbor:"5,keyasint"`
 	Remnants  []snapshotRef         `cbor:"6,keyasint,omitempty"`
-	BranchEnd entry.Position        `cbor:"7,keyasint,omitzero"` // with WantLogEnd, from level 2: where a current or former branch on that box ends
+	BranchEnd entry.Position        `cbor:"7,keyasint,omitzero"` // with WantLogEnd, from format level 2: last position of a diverged state that the box has or had
 }
 
 func (c *stateTransfer) serve(ctx context.Context, from ident.BoxID, q stateRequest) (r stateReply, _ error) {
@@ -73,9 +73,9 @@ func (c *stateTransfer) serve(ctx context.Context, from ident.BoxID, q stateRequ
 	return r, nil
 }
 
-// offerState offers a copy of the state that has applied at least the given index. It reuses the
-// last copy while that is fresh, because another box may be in the middle of fetching it. It runs
-// on the applier.
+// offerState offers another box a snapshot of the replica's state that has applied at least
+// minIndex. It reuses the last snapshot until that is snapshotMaxAge old, because another box may
+// be in the middle of fetching it. It runs on the goroutine that applies committed entries.
 func (r *replica) offerState(minIndex uint64) stateReply {
 	fresh := func() (stateReply, bool) {
 		r.mu.Lock()
@@ -94,8 +94,9 @@ func (r *replica) offerState(minIndex uint64) stateReply {
 	return reply
 }
 
-// requestLogEnd asks a box where its log of a shard ends. The reply is not marked as available
-// while that log is lost or behind its commit watermark.
+// requestLogEnd asks a box where its Raft log of a shard ends. Available is false in the reply
+// while that log is lost, or ends before an entry that the replica is known to have committed
+// earlier.
 func (c *stateTransfer) requestLogEnd(ctx context.Context, box ident.BoxID, shard ident.ShardID) (r stateReply, err error) {
 	ctx, cancel := context.WithTimeout(ctx, commitAttemptTimeout)
 	defer cancel()
@@ -123,7 +124,7 @@ func (c *stateTransfer) requestPlacement(ctx context.Context, shard ident.ShardI
 }
 
 // fetchPeerState downloads a copy of a shard's state from one of the boxes. For the circle shard, a
-// nonzero wantID requires a state that places this box with that replica ID.
+// nonzero wantID accepts only a state that assigns that replica ID to this box.
 func (c *stateTransfer) fetchPeerState(ctx context.Context, shard ident.ShardID, boxes []ident.BoxID, wantID ident.ReplicaID) error {
 	last := errors.New("nobody has it")
 	for _, box := range c.peers.SortByRTT(boxes) {
@@ -172,9 +173,10 @@ func (c *stateTransfer) fetchToFile(ctx context.Context, box ident.BoxID, q stat
 	return r.Index, c.chunkSync.FetchFile(ctx, box, r.Snapshot.Name, path, r.Snapshot.Size, r.Snapshot.Hash)
 }
 
-// fetchForMerge downloads the states of the side that continues after a merge. It fetches their
-// circle state, which must include this box, and for comparison the states of the spaces that both
-// sides have. A space that is not available now is compared later.
+// fetchForMerge prepares this box for joining the circle of the given boxes, whose history
+// continues after a merge. It downloads their circle state, which must list this box with the
+// replica ID id. It also downloads their states of the spaces that both sides have, for comparison
+// with the local ones. A space that is not available now is compared later.
 func (c *stateTransfer) fetchForMerge(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
 	if err := c.fetchPeerState(ctx, ident.CircleShard, boxes, id); err != nil {
 		return err

@@ -39,18 +39,18 @@ type ShardStatus struct {
 	Partitioned       bool            `cbor:"8,keyasint,omitempty"`
 	HasMissingChunks  bool            `cbor:"9,keyasint,omitempty"`  // chunks are missing locally
 	PendingWrites     int             `cbor:"10,keyasint,omitempty"` // writes accepted here that are not resolved yet
-	JournaledWrites   int             `cbor:"11,keyasint,omitempty"` // those of PendingWrites that were acknowledged as stored here
+	JournaledWrites   int             `cbor:"11,keyasint,omitempty"` // those of PendingWrites that were acknowledged to the client as stored on this box only
 	Members           []MemberStatus  `cbor:"12,keyasint,omitempty"`
 	FailureReason     string          `cbor:"13,keyasint,omitempty"` // why the local replica stopped
 	HousekeepingError string          `cbor:"14,keyasint,omitempty"` // the current error in the shard's housekeeping
-	Repairs           int             `cbor:"15,keyasint,omitempty"` // repairs since startup: chunks, plus the next two counts
+	Repairs           int             `cbor:"15,keyasint,omitempty"` // repairs since startup: repaired chunks, StateRepairs and LogRepairs
 
-	// These are included in Repairs. StateRepairs counts state files that were fetched again, and
-	// LogRepairs counts lost logs that cost the replica its ID.
+	// StateRepairs counts corrupt state files that were fetched again from another box. LogRepairs
+	// counts lost Raft logs that cost the replica its ID. Both are included in Repairs.
 	StateRepairs int `cbor:"16,keyasint,omitempty"`
 	LogRepairs   int `cbor:"17,keyasint,omitempty"`
 
-	SalvagedLogs    int    `cbor:"18,keyasint,omitempty"` // those of LogRepairs where no other box had the log's content, so some may be lost
+	SalvagedLogs    int    `cbor:"18,keyasint,omitempty"` // those of LogRepairs in which no other box had the log's entries, so some writes may be lost
 	QuarantinedFile string `cbor:"19,keyasint,omitempty"` // file name of a corrupt journal that is quarantined
 
 	// The following two fields are known only on the box itself.
@@ -58,7 +58,7 @@ type ShardStatus struct {
 	UnsentFileNames []string `cbor:"-"` // see [outbox.Status.JournaledFileNames]
 
 	DiskRollback        RollbackStatus  `cbor:"30,keyasint,omitzero"`  // sent from format level 2 on
-	ReachedStorageLimit quota.LimitKind `cbor:"31,keyasint,omitempty"` // the limit that leaves no space here for another chunk; from level 2 on
+	ReachedStorageLimit quota.LimitKind `cbor:"31,keyasint,omitempty"` // the storage limit that leaves no room here for another chunk; sent from format level 2 on
 }
 
 // MemberStatus describes one replica of a shard. Only the leader knows how much data the replica
@@ -70,7 +70,7 @@ type MemberStatus struct {
 	Online           bool            `cbor:"4,keyasint,omitempty"`
 	EntriesBehind    uint64          `cbor:"5,keyasint,omitempty"` // number of entries that the replica lacks
 	HasMissingChunks bool            `cbor:"6,keyasint,omitempty"`
-	ProgressKnown    bool            `cbor:"7,keyasint,omitempty"` // EntriesBehind and HasMissingChunks are known here, and the state was compared
+	ProgressKnown    bool            `cbor:"7,keyasint,omitempty"` // EntriesBehind and HasMissingChunks are valid, and the leader has verified the replica's state
 }
 
 // IsComplete reports whether the member has every entry and every chunk.

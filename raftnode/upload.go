@@ -19,12 +19,12 @@ import (
 )
 
 const (
-	// reclaimStepBytes is how many bytes are reclaimed ahead for an upload of known length.
-	// Reclaiming proceeds in steps because the upload may be aborted, or its next chunks may
-	// already be stored.
+	// reclaimStepBytes is how much disk space is reclaimed at a time for an upload of known length.
+	// Reclaiming everything at once could purge too much, because the upload may be aborted, or its
+	// next chunks may already be stored.
 	reclaimStepBytes = 64 << 20
-	// abandonedUploadTimeout is how long an uploaded content waits for its Write after its caller
-	// has gone.
+	// abandonedUploadTimeout is how long the chunks of a finished upload are kept for a
+	// [Space.Write] after the upload's context has ended.
 	abandonedUploadTimeout = time.Minute
 )
 
@@ -71,7 +71,8 @@ func (s *Space) UploadFor(ctx context.Context, author ident.AccountID, r io.Read
 	return c, nil
 }
 
-// upload is an upload that is running, or whose content is waiting for the write that names it.
+// upload is an upload that is running, or that has finished and is waiting for the [Space.Write]
+// that stores its content under a file name.
 type upload struct {
 	space        *Space
 	author       ident.AccountID
@@ -134,21 +135,21 @@ func (u *upload) putChunk(ctx context.Context, b []byte) (h chunk.Hash, err erro
 			}
 		}
 		u.storedBytes.Add(int64(len(b)))
-		if len(b) == chunk.MaxSize && u.receivedBytes.Load() != u.expectedSize { // otherwise the upload is complete, and the chunk is sent with its write
+		if len(b) == chunk.MaxSize && u.receivedBytes.Load() != u.expectedSize { // the last chunk is not sent ahead, because the write that follows sends it
 			u.prePusher.add(h)
 		}
 		return nil
 	}, func() bool {
 		h = chunk.Sum(b)
-		u.space.uploads.pinChunk(u, h) // pin first: the other boxes keep only what this box reports as in flight
+		u.space.uploads.pinChunk(u, h) // pin before sending, or the other boxes could collect the chunk as garbage
 		return u.forwarder.forward(ctx, h, b, max(int64(len(b)), u.expectedSize-u.storedBytes.Load()))
 	})
 	return h, err
 }
 
-// finishForwarded completes an upload of which some chunks were forwarded past this box, by sending
-// the remaining chunks to a majority as well. If that is no longer possible, all chunks must be
-// stored locally.
+// finishForwarded completes an upload of which some chunks did not fit on this box and were sent to
+// other boxes instead. It sends the remaining chunks to a majority as well. If that is no longer
+// possible, it fetches the forwarded chunks back and stores them locally.
 func (u *upload) finishForwarded(ctx context.Context, c manifest.Content) error {
 	s := u.space
 	u.prePusher.abort()
@@ -171,8 +172,9 @@ func (u *upload) finishForwarded(ctx context.Context, c manifest.Content) error 
 	return nil
 }
 
-// storeWithReclaim stores n bytes by calling store. If the disk is full and elsewhere cannot pass
-// them to other houses, it reclaims space and tries again.
+// storeWithReclaim stores n bytes by calling store. If the disk is full, it calls elsewhere, which
+// reports whether other houses take the bytes instead. If they do not, it reclaims local disk space
+// and tries again.
 func (u *upload) storeWithReclaim(ctx context.Context, n int64, store func() error, elsewhere func() bool) error {
 	if err := u.chunkStoreSemaphore.Acquire(ctx, 1); err != nil {
 		return err
@@ -203,9 +205,10 @@ func (u *upload) storeWithReclaim(ctx context.Context, n int64, store func() err
 	return u.reclaimErr
 }
 
-// nextReclaimGoal returns how much space to reclaim when n bytes do not fit. The steps grow by an
-// eighth, because each one costs a scan of everything that the box stores. The chunks that were
-// forwarded past this box must fit too.
+// nextReclaimGoal returns how much disk space to reclaim when n bytes of the upload do not fit.
+// Each round asks for at least an eighth of all that was asked for before, because every round
+// costs a scan of everything that the box stores. The total includes the chunks that were sent to
+// other boxes for lack of space, because they must be stored here too.
 func (u *upload) nextReclaimGoal(n int64) reclaimGoal {
 	want := reclaimGoal{space: u.space.id, immediateBytes: max(n, u.reclaimRequestedBytes/8), totalBytes: n + u.forwarder.forwardedBytes()}
 	if rest := u.expectedSize - u.storedBytes.Load(); rest >= n {
@@ -215,7 +218,8 @@ func (u *upload) nextReclaimGoal(n int64) reclaimGoal {
 	return want
 }
 
-// uploadRegistry tracks the chunks that only an upload refers to so far.
+// uploadRegistry tracks the uploads on this box, so that garbage collection spares their chunks, to
+// which no file refers yet.
 type uploadRegistry struct {
 	mu     sync.Mutex
 	active map[*upload]bool
@@ -239,7 +243,9 @@ func (u *uploadRegistry) unregister(up *upload) {
 	delete(u.active, up)
 }
 
-// holdUntilWritten keeps a finished upload pinned until a write names its content, or none will.
+// holdUntilWritten protects the chunks of a finished upload from garbage collection until a write
+// refers to its content c. The protection also ends after maxWait, or abandonedUploadTimeout after
+// ctx has ended.
 func (u *uploadRegistry) holdUntilWritten(ctx context.Context, up *upload, c manifest.Content, maxWait time.Duration) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -248,8 +254,8 @@ func (u *uploadRegistry) holdUntilWritten(ctx context.Context, up *upload, c man
 	up.content, up.body, up.stopTimers = &c, nil, func() { stop(); timer.Stop() }
 }
 
-// wasForwarded reports whether c is a waiting content of which some chunks are stored only on other
-// boxes.
+// wasForwarded reports whether c is the content of a finished upload that is waiting for its write,
+// and of which some chunks are stored only on other boxes.
 func (u *uploadRegistry) wasForwarded(c *manifest.Content) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -261,7 +267,8 @@ func (u *uploadRegistry) wasForwarded(c *manifest.Content) bool {
 	return false
 }
 
-// markWritten ends the wait of a content, because a write now refers to it.
+// markWritten unregisters the finished upload with content c, because a write refers to that
+// content and protects its chunks from garbage collection.
 func (u *uploadRegistry) markWritten(c *manifest.Content) {
 	u.mu.Lock()
 	defer u.mu.Unlock()

@@ -23,16 +23,17 @@ const (
 	// assumedLevel1FreeBytes is the free space that a box at format level 1 is assumed to have.
 	// Such a box only reports when it is full.
 	assumedLevel1FreeBytes = 1 << 30
-	// Small files are stored in the log and the state, so on a full box they use up the disk's
-	// reserve. They may use smallFileReserveBytes of it, or smallFileGraceBytes if something else
-	// has taken that share. Each file counts as smallFileOverhead bytes more than its size.
+	// Small files are stored inline in the Raft log and the state file, so on a full box they use
+	// up the disk space that is kept in reserve. They may use smallFileReserveBytes of the reserve,
+	// or smallFileGraceBytes if other data has already used that much of it. Each file counts as
+	// smallFileOverhead bytes more than its size.
 	smallFileReserveBytes = 32 << 20
 	smallFileGraceBytes   = 1 << 20
 	smallFileOverhead     = 1 << 10
 )
 
-// freeSpaceRequest asks for the free space available to a space. Without a space, it asks for that
-// of the disk.
+// freeSpaceRequest asks a box how many more bytes it can store for the given Space. If Space is
+// zero, it asks for the free bytes on the disk.
 type freeSpaceRequest struct {
 	Space     ident.ShardID `cbor:"1,keyasint,omitempty"`
 	WantBytes int64         `cbor:"2,keyasint,omitempty"`
@@ -82,8 +83,8 @@ func (s *Space) isVoterMajority(boxes []ident.BoxID) bool {
 	return len(ids) > 0 && m.IsMajority(ids)
 }
 
-// voterFreeSpace returns the free space of the other reachable voters. It returns nil if they are
-// not a majority.
+// voterFreeSpace returns the free bytes of the other reachable voters, or nil if those are not a
+// majority. A voter that has fewer than want bytes free collects its garbage first.
 func (s *Space) voterFreeSpace(ctx context.Context, want int64) map[ident.BoxID]int64 {
 	boxes := slices.DeleteFunc(s.otherVoterBoxes(s.membership()), func(box ident.BoxID) bool { return !s.peers.MayBeOnline(box) })
 	if !s.isVoterMajority(boxes) {
@@ -141,8 +142,9 @@ func (s *Space) CheckFits(ctx context.Context, author ident.AccountID, size int6
 	return nil
 }
 
-// hasContentOfSize reports whether the space has a content of exactly that size. Uploading the same
-// bytes again needs no additional space.
+// hasContentOfSize reports whether the space has a file or file version of exactly that size. If
+// so, an upload of that size may be the same bytes again, which would need no additional disk
+// space.
 func (s *Space) hasContentOfSize(size int64) (has bool) {
 	rep := s.localReplica()
 	return rep != nil && rep.State.View(func(r kv.Reader) error {
@@ -177,8 +179,9 @@ type chunkForwarder struct {
 	chunks  []chunk.Hash
 }
 
-// forward sends a chunk to the other boxes, and reports whether enough of them have it on disk.
-// rest is the number of bytes that still need space.
+// forward sends the chunk b with hash h to the other boxes, and reports whether enough of them have
+// it on disk. rest is the number of bytes of the upload that remain to be stored. The first call
+// picks boxes that have that much free.
 func (p *chunkForwarder) forward(ctx context.Context, h chunk.Hash, b []byte, rest int64) bool {
 	p.initOnce.Do(func() { p.targets = p.space.forwardingTargets(ctx, rest) })
 	if ctx = chunksync.WithSpace(ctx, p.space.id); p.space.circle.isKeeperSpace(p.space.id) {
@@ -210,7 +213,8 @@ func (p *chunkForwarder) forwardedBytes() int64 {
 	return int64(len(p.chunks)) * chunk.MaxSize
 }
 
-// dropTarget continues without the given box.
+// dropTarget stops forwarding chunks to the given box. If the remaining targets are not a majority
+// of the voters, forwarding stops altogether.
 func (p *chunkForwarder) dropTarget(box ident.BoxID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -7,8 +7,8 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// prePushBatchSize is the number of chunks in one push. That many may still be sent for a content
-// that is never written.
+// prePushBatchSize is the number of chunks that a [prePusher] sends in one batch. Up to that many
+// may still be sent after an upload has ended, even if its content is never written to a file.
 const prePushBatchSize = 32
 
 // prePusher sends the chunks of an upload to a majority while the upload is still running, so that

@@ -12,21 +12,25 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// watermarkUpdater keeps the sizes and commit watermarks in package watermark up to date. It also
-// monitors replicas that are behind their watermark.
+// watermarkUpdater keeps the sizes and commit watermarks of the local replicas up to date in
+// package watermark. A commit watermark is the last committed log position that a replica had on
+// disk. The updater also monitors replicas that are behind their watermark because their disk lost
+// data.
 type watermarkUpdater struct {
 	*nodeCore
 	stateTransfer *stateTransfer
 }
 
-// run refreshes the local watermarks until ctx ends. That requires reading the states, which the
-// Raft loop must not wait for.
+// run refreshes the commit watermarks (last committed log positions) of the local replicas until
+// ctx ends. It has its own goroutine, because it reads the replicas' states, and the Raft loop must
+// not wait for that.
 func (ct *watermarkUpdater) run(ctx context.Context) {
 	ct.refresh()
 	ct.activity.poll(ctx, heartbeatInterval, ct.refresh)
 }
 
-// runSaver saves the watermarks periodically, and once more when ctx ends.
+// runSaver saves the commit watermarks (last committed log positions) that other boxes reported. It
+// does so periodically, and once more when ctx ends.
 func (ct *watermarkUpdater) runSaver(ctx context.Context) {
 	ct.activity.poll(ctx, watermarkSaveInterval, func() bool {
 		ct.save()
@@ -35,7 +39,8 @@ func (ct *watermarkUpdater) runSaver(ctx context.Context) {
 	ct.save()
 }
 
-// refresh updates the rows of this box's own replicas, and reports whether it had to skip one.
+// refresh updates the size and last committed log position that this box reports for each of its
+// replicas. again is true if it had to skip a replica and should be called again.
 func (ct *watermarkUpdater) refresh() (again bool) {
 	if ct.circle.Level() < 2 {
 		ct.watermarks.UpdateLocalReports(nil, false)
@@ -78,10 +83,12 @@ func (r *replica) usedBytes() (size int64, err error) {
 	return size, err
 }
 
-// commitWatermark returns the last applied entry, provided that the log has that entry on disk.
+// commitWatermark returns the position of the last applied entry, provided that the Raft log has
+// that entry on disk. Other boxes remember this position in order to detect a disk that has lost
+// data.
 //
 // Invariant: the entry is committed, so this replica's log never again ends before it. The end of
-// the log could not serve as a watermark, because a leader may truncate it.
+// the log could not serve this purpose, because a leader may truncate it.
 func (r *replica) commitWatermark() (watermark.Watermark, bool) {
 	index, term := r.State.AppliedPosition()
 	logged, err := r.Log.Term(index)
@@ -89,8 +96,8 @@ func (r *replica) commitWatermark() (watermark.Watermark, bool) {
 	return c, err == nil && logged == term && index > 0 && r.failure() == nil
 }
 
-// open records where the local logs end at startup, and loads the saved watermarks of the other
-// boxes.
+// open records where the local Raft logs end at startup, so that lost entries can be detected. It
+// also loads the saved commit watermarks (last committed log positions) of the other boxes.
 func (ct *watermarkUpdater) open() {
 	var found []watermark.Watermark
 	for shard, rep := range ct.replicas.all() {
@@ -106,8 +113,9 @@ func (ct *watermarkUpdater) save() {
 	}
 }
 
-// watchLaggingReplicas stops replicas from waiting for a watermark that no box of the circle
-// reaches any more.
+// watchLaggingReplicas monitors the replicas whose disk lost committed entries, and that are
+// waiting to get those entries back. It ends the wait of a replica if no box that could become
+// leader has the entries.
 func (ct *watermarkUpdater) watchLaggingReplicas(ctx context.Context) {
 	ct.activity.poll(ctx, slowRetryDelay, func() (again bool) {
 		for _, rep := range ct.replicas.all() {
@@ -125,10 +133,11 @@ func (ct *watermarkUpdater) watchLaggingReplicas(ctx context.Context) {
 	})
 }
 
-// probeHolders asks the other holders whether they have the entry at watermark. mayLead is true if
-// the log of one of them reaches it, or if one of them does not answer. Otherwise, preserved
-// reports whether the entry survives in a branch, or in a replica that awaits repair and may need a
-// leader for that.
+// probeHolders asks the other boxes with a replica of rep's shard whether they have the committed
+// entry at watermarkPos, which rep has lost. mayLead is true if a box that could become leader has
+// the entry, or if a box does not answer. Otherwise, preserved reports whether the entry survives
+// in a diverged state that was set aside, or in a replica that awaits repair and may need a leader
+// for that.
 func (ct *watermarkUpdater) probeHolders(ctx context.Context, rep *replica, watermarkPos entry.Position) (mayLead, preserved bool) {
 	holders, m := ct.circle.boxesToAsk(rep.Shard), rep.Membership()
 	for _, box := range ct.peers.OtherMembers() {

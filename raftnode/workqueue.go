@@ -7,8 +7,9 @@ import (
 )
 
 // workQueue is an unbounded queue of work for one goroutine. Because put never blocks, two
-// goroutines that hand each other work cannot deadlock. The producers bound its size: Raft's own
-// flow control, one fsync batch, and the number of callers.
+// goroutines that hand each other work cannot deadlock. The queue stays small in practice, because
+// its producers are limited by Raft's own flow control, the size of one fsync batch, and the number
+// of callers.
 type workQueue struct {
 	mu      sync.Mutex
 	pending []func()

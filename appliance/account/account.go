@@ -43,8 +43,8 @@ var (
 	ErrHasherBusy = errors.New("account: too many passwords are being checked")
 	// ErrUnknownAccount means that the account does not exist.
 	ErrUnknownAccount = errors.New("account: no such account")
-	// ErrNoKeeperKey means that the account has no keeper key, or lost the key when a forgotten
-	// password was reset.
+	// ErrNoKeeperKey means that the account has no keeper key (the key with which a keeper signs
+	// membership changes), or lost the key when a forgotten password was reset.
 	ErrNoKeeperKey = errors.New("account: no keeper's key")
 )
 
@@ -119,8 +119,8 @@ type Authenticator struct {
 	throttler               *throttle.Throttler
 	untrustedHashQueueSlots chan struct{} // the slots of the hash queue that unknown internet clients may use
 	guessResults            *passwordGuessCache
-	usedCodes               *replayGuard // login codes and scoped tickets that were used on this box
-	collectedLoginFlows     *replayGuard // login flows whose app password was collected on this box
+	usedCodes               *replayGuard // one-time login codes and single-use tickets that were already redeemed on this box
+	collectedLoginFlows     *replayGuard // app logins (see LoginFlow) whose app has already fetched its password from this box
 	inflightHashes          singleflight.Group
 	spellingCache           spellingCache
 	guessCacheSecret        [32]byte // HMAC key for the guess cache; generated at startup
@@ -192,9 +192,10 @@ func (a *Authenticator) CheckPassword(ctx context.Context, name, password string
 	return user.ID, err
 }
 
-// checkAccountPassword finds the one account that name refers to and checks its account password.
-// Each new guess is counted before it is hashed. Repeating the same guess, right or wrong, costs
-// nothing.
+// checkAccountPassword finds the one account that name refers to and checks its main password, as
+// opposed to an app password. Each new guess counts against the rate limit before it is hashed. The
+// result is cached, so repeating the same guess, right or wrong, is neither counted nor hashed
+// again.
 func (a *Authenticator) checkAccountPassword(ctx context.Context, name, password string) (circlestate.Account, error) {
 	if len(password) > maxPasswordBytes || len(name) > maxPasswordBytes {
 		return circlestate.Account{}, ErrWrongCredentials
@@ -216,7 +217,7 @@ func (a *Authenticator) checkAccountPassword(ctx context.Context, name, password
 		correct, cached = a.guessResults.get(key)
 	}
 	if isLoginName && !correct {
-		a.searchByName(name) // search as for any other name, so that timing reveals nothing
+		a.searchByName(name) // the result is unused; the search keeps the timing from revealing that the login name exists
 	}
 	switch {
 	case wait > 0:
@@ -269,8 +270,9 @@ func (a *Authenticator) verifyPasswordGuess(ctx context.Context, key [32]byte, a
 	}
 }
 
-// checkAgainstPasswordRecord checks a password against a record. An empty record never matches but takes
-// the same time. Untrusted callers may use only half of the hash queue.
+// checkAgainstPasswordRecord checks a password against record, a stored password hash. An empty
+// record never matches but takes the same time. Untrusted callers, which are internet clients that
+// have never logged in to the account, may use only half of the hash queue.
 func (a *Authenticator) checkAgainstPasswordRecord(ctx context.Context, untrusted bool, record []byte, password string) (bool, error) {
 	if untrusted {
 		select {

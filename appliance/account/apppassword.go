@@ -34,8 +34,9 @@ type appPasswordRecord struct {
 	Format uint8 `cbor:"1,keyasint"`
 	// PasswordHash verifies the password itself, for Basic authentication.
 	PasswordHash [32]byte `cbor:"2,keyasint"`
-	// Realm, MD5 and SHA256 serve Digest authentication. MD5 and SHA256 are the hashes of
-	// name:realm:password. If Realm is empty, there are no such hashes; see LoginFlow.
+	// Realm, MD5 and SHA256 serve HTTP Digest authentication. MD5 and SHA256 are the hashes of
+	// name:realm:password. If Realm is empty, there are no such hashes, as for an app password that
+	// was created through a LoginFlow.
 	Realm  string   `cbor:"3,keyasint"`
 	MD5    [16]byte `cbor:"4,keyasint"`
 	SHA256 [32]byte `cbor:"5,keyasint"`
@@ -101,7 +102,8 @@ func IsAppPassword(typed string) bool {
 	return ok
 }
 
-// FindAppPassword returns the entry of devices that matches the app password.
+// FindAppPassword returns the entry that matches password among devices, the stored app passwords
+// of an account.
 func FindAppPassword(devices []circlestate.AppPassword, password string) (circlestate.AppPassword, bool) {
 	secret, ok := normalizeAppPassword(password)
 	for i, d := range devices {
@@ -126,8 +128,8 @@ func decodeAppPasswordRecord(b []byte) (r appPasswordRecord, err error) {
 	return r, nil
 }
 
-// matchesAppPassword reports whether the app password matches any of the devices. It checks every
-// entry, so that timing reveals nothing.
+// matchesAppPassword reports whether password matches any entry of devices, the stored app
+// passwords of an account. It checks every entry, so that timing reveals nothing.
 func matchesAppPassword(devices []circlestate.AppPassword, password string) bool {
 	sum, found := hashAppPassword(password), 0
 	for _, d := range devices {

@@ -26,8 +26,8 @@ func (h *Hasher) NewAccount(ctx context.Context, name, fullName, password string
 	return circlestate.Account{ID: ident.NewAccountID(), LoginName: name, FullName: roster.NormalizeName(fullName), PasswordRecord: record}, nil
 }
 
-// NewKeeperAccount is like NewAccount, but also generates a keeper key and encrypts it with the
-// password.
+// NewKeeperAccount is like NewAccount, but also generates a keeper key, with which a keeper signs
+// membership changes, and encrypts it with the password.
 func (h *Hasher) NewKeeperAccount(ctx context.Context, name, fullName, password string) (circlestate.Account, error) {
 	user, err := h.NewAccount(ctx, name, fullName, password)
 	if err != nil {
@@ -37,9 +37,9 @@ func (h *Hasher) NewKeeperAccount(ctx context.Context, name, fullName, password 
 	return user, err
 }
 
-// ChangePassword checks the old password and returns a change that sets the new one. The change
-// also encrypts the keeper key with the new password and ends all sessions. The caller proposes the
-// change.
+// ChangePassword checks the old password and returns an account update that sets the new one. The
+// update also encrypts the user's signing key (the keeper key) with the new password and ends all
+// sessions. It takes effect only when the caller proposes it through Raft.
 func (a *Authenticator) ChangePassword(ctx context.Context, id ident.AccountID, old, password string) (circlestate.PutAccount, error) {
 	user, err := a.checkPasswordByID(ctx, id, old)
 	if err != nil {
@@ -56,10 +56,10 @@ func (a *Authenticator) ChangePassword(ctx context.Context, id ident.AccountID, 
 	return change, nil
 }
 
-// ResetPassword returns a change that sets a password without the old one. The caller must have
-// established the user's identity, through a keeper or by physical presence at the box. The
-// encrypted keeper key is lost with the old password. A user who does not currently keep a box gets
-// a new key.
+// ResetPassword returns an account update that sets a password without the old one. The caller must
+// have established the user's identity, through a keeper or by physical presence at the box. The
+// user's signing key (the keeper key) is encrypted with the old password, and is therefore lost. A
+// user who is not currently the keeper of a box gets a new key.
 func (a *Authenticator) ResetPassword(ctx context.Context, id ident.AccountID, password string) (circlestate.PutAccount, error) {
 	user, err := a.accountByID(id)
 	if err != nil {
@@ -85,9 +85,9 @@ func (a *Authenticator) buildPasswordChange(ctx context.Context, user circlestat
 	return circlestate.PutAccount{Account: user, IfVersion: user.Version}, nil
 }
 
-// ensureKeeperKey generates a keeper key for a user who has no encrypted key, in case the user adds
-// a box later. It does nothing for a user who keeps a box, because the roster identifies that user
-// by the lost key.
+// ensureKeeperKey generates a signing key (keeper key) for a user who has none, in case the user
+// becomes the keeper of a box later. It does nothing for a user who is already a keeper and has
+// lost their key, because the circle's membership list still identifies that user by the lost key.
 func (a *Authenticator) ensureKeeperKey(ctx context.Context, user *circlestate.Account, password string) (err error) {
 	if len(user.SealedKeeperKey) > 0 {
 		return nil
@@ -114,8 +114,8 @@ func (a *Authenticator) EndAllSessions(id ident.AccountID) (circlestate.PutAccou
 	return circlestate.PutAccount{Account: user, IfVersion: user.Version}, nil
 }
 
-// UnlockKeeperKey decrypts the keeper key of an account so that the caller can sign one thing.
-// Wrong passwords are throttled as in Login.
+// UnlockKeeperKey decrypts an account's keeper key, with which a keeper signs membership changes,
+// so that the caller can make one signature. Wrong passwords are throttled as in Login.
 func (a *Authenticator) UnlockKeeperKey(ctx context.Context, id ident.AccountID, password string) (ident.Key, error) {
 	user, err := a.checkPasswordByID(ctx, id, password)
 	if err != nil {

@@ -17,8 +17,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Errors for codes. Each error says what happened to the code, so that a frontend can tell the user
-// what to do.
+// Errors for one-time codes (see OneTimeCode). Each error says what happened to the code, so that a
+// frontend can tell the user what to do.
 var (
 	// ErrCodeMalformed means that the text is not a code, or is only part of one.
 	ErrCodeMalformed = errors.New("account: no code")
@@ -67,7 +67,7 @@ type codePayload struct {
 	Account, IssuedBy [8]byte
 	BoxKeyPrefix      [2]byte // the first bytes of the issuing box's public key
 	Nonce             [2]byte // makes two codes from the same second differ
-	AccountEpoch      uint32  // the account's epoch
+	AccountEpoch      uint32  // the account's SessionEpoch at issue; a password change increases it and invalidates the code
 	Expires           uint32  // Unix time in seconds
 }
 
@@ -148,8 +148,9 @@ func (a *Authenticator) VerifyCode(text string) (OneTimeCode, error) {
 	return c, nil
 }
 
-// verifyCodeSignature checks that one of the boxes signed the code. Only current members of the
-// circle count, because a box that has left could sign with any date.
+// verifyCodeSignature checks that sig is a signature of body, the encoded form of the one-time code
+// c, by one of boxes. Only current members of the circle count, because a box that has left could
+// backdate a code to the time when it was a member.
 func verifyCodeSignature(boxes []roster.Box, c codePayload, body, sig []byte) error {
 	err := ErrCodeFromOtherCircle
 	for _, box := range boxes {
@@ -157,7 +158,7 @@ func verifyCodeSignature(boxes []roster.Box, c codePayload, body, sig []byte) er
 			if ident.Verify(key, codeSignaturePurpose, body, sig) {
 				return nil
 			}
-			err = ErrCodeMalformed // probably mistyped
+			err = ErrCodeMalformed // the key prefix matches a box of this circle, so the code was probably mistyped
 		}
 	}
 	return err
@@ -188,16 +189,17 @@ func (a *Authenticator) LoginByCode(text string) (token string, s Session, err e
 	return token, s, nil
 }
 
-// ResetPasswordByCode returns a change that sets a new password, authorized by a reset code. The
-// change is conditional on the version of the account for which the code is valid. Of two such
-// changes, on whichever boxes, only one takes effect.
+// ResetPasswordByCode returns an account update that sets a new password, authorized by the
+// password reset code in text. The update applies only if the account still has the version that
+// was read here. If the code is used twice, even on different boxes, only one update therefore
+// takes effect.
 func (a *Authenticator) ResetPasswordByCode(ctx context.Context, text, password string) (circlestate.PutAccount, OneTimeCode, error) {
 	c, err := a.verifyCodeForPurpose(PurposePasswordReset, text)
 	if err != nil {
 		return circlestate.PutAccount{}, c, err
 	}
 	user := c.Account
-	user.SealedKeeperKey = nil // the key is lost with the old password
+	user.SealedKeeperKey = nil // the signing key is encrypted with the forgotten password, so it is lost
 	change, err := a.buildPasswordChange(ctx, user, password)
 	return change, c, err
 }

@@ -40,11 +40,13 @@ func (a *Authenticator) RenamedLogins(name string) (logins []string) {
 type loginPrecedence int
 
 const (
-	// preferCurrentLoginNameOwner gives the user who currently has the name their own account on every box.
-	// It is for interactive logins, where the user can see on the page which account is open.
+	// preferCurrentLoginNameOwner selects, on every box, the account that currently has the login
+	// name, and not one that had it before two circles merged. It is for interactive logins, where
+	// the user can see on the page which account is open.
 	preferCurrentLoginNameOwner loginPrecedence = iota
-	// preferOriginalLoginNameOwner selects the account that the name has always referred to on this box. It
-	// is for clients, which must not continue with another user's files.
+	// preferOriginalLoginNameOwner selects the account that the login name referred to on this box
+	// before two circles merged. It is for clients that log in automatically, which must not
+	// continue with another user's files.
 	preferOriginalLoginNameOwner
 )
 

@@ -6,8 +6,9 @@ import (
 )
 
 // These constants set how long the result of a password guess is cached, and how many results are
-// cached. A wrong guess is cached longer. A client that was not given the new password repeats the
-// old one for hours, and must not lock its user out.
+// cached. A cached guess does not count against the rate limit again. A wrong guess is cached
+// longer, because a client that was not given a new password repeats the old one for hours, and
+// would otherwise lock its user out.
 const (
 	correctGuessTTL  = 10 * time.Minute
 	wrongGuessTTL    = time.Hour

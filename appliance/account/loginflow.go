@@ -18,7 +18,8 @@ const (
 	LoginFlowLifetime = 20 * time.Minute
 	// appPasswordCollectWindow is how long after the approval the app can collect its password.
 	appPasswordCollectWindow = 10 * time.Minute
-	// maxLoginFlowClockSkew is how far the clock of the box that created a link may be ahead.
+	// maxLoginFlowClockSkew is how far ahead the clock of the box that created an app's login link
+	// may be.
 	maxLoginFlowClockSkew = 5 * time.Minute
 )
 
@@ -40,8 +41,9 @@ type LoginFlow struct {
 	passwordHash [32]byte // hash of the app password
 }
 
-// StartLoginFlow starts a login for the app that sends the given User-Agent. It returns the token
-// for the app and the link text for the browser. Both are safe to use in a URL.
+// StartLoginFlow starts a login (see LoginFlow) for the app that sends the given User-Agent. It
+// returns the secret token with which the app later fetches its password, and the text of the link
+// that the user opens in a browser to approve the login. Both are safe to use in a URL.
 func (a *Authenticator) StartLoginFlow(userAgent string) (token, link string) {
 	token = rand.Text() + rand.Text()
 	passwordHash := hashAppPassword(appPasswordFromToken(token))
@@ -54,8 +56,9 @@ func appPasswordFromToken(token string) string {
 	return formatAppPassword(sum[:])
 }
 
-// ParseLoginFlow decodes the text of a link. It returns ErrCodeMalformed for an invalid link. For
-// an expired link it returns ErrCodeExpired together with the decoded flow.
+// ParseLoginFlow decodes the link text that StartLoginFlow returned. It returns ErrCodeMalformed
+// for an invalid link. For an expired link it returns ErrCodeExpired together with the decoded
+// flow.
 func (a *Authenticator) ParseLoginFlow(link string) (k LoginFlow, err error) {
 	const nameOffset = sha256.Size + 4
 	b, err := base64.RawURLEncoding.Strict().DecodeString(link)
@@ -77,7 +80,8 @@ func isValidAppName(name string) bool {
 	return name == sanitizeText(name) && name == truncateWithEllipsis(name, maxAppNameLen+len(" ()"))
 }
 
-// ID returns an identifier that is the same for all links that authorize the same password.
+// ID returns an identifier of the login flow. It is derived only from the hash of the app password,
+// so all login links that would authorize the same password have the same ID.
 func (k LoginFlow) ID() [16]byte {
 	sum := sha256.Sum256(append([]byte("redhen knock\x00"), k.passwordHash[:]...))
 	return [16]byte(sum[:])

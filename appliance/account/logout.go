@@ -11,16 +11,18 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// maxSessionID is the highest session ID. Read as milliseconds, it is 70 minutes.
+// maxSessionID is the highest session ID. A token encodes its session ID by expiring that many
+// milliseconds early, so this limit shortens a session by at most 70 minutes.
 const maxSessionID = 1 << 22
 
 // sessionID returns the number that distinguishes a session from the other sessions of its account.
 // The ID does not change when the session is renewed, so a logout also ends any token that was
 // renewed from a copy. The ID is not secret.
 //
-// Boxes at format level 1 reject a token with an additional field. The ID is therefore encoded as
-// the number of milliseconds by which the token's lifetime falls short of SessionLifetime. The
-// tokens of those boxes have exactly the full lifetime, and their ID is derived from a hash.
+// Boxes with older software (format level 1) reject a token with an additional field. The ID is
+// therefore encoded as the number of milliseconds by which the token's lifetime falls short of
+// SessionLifetime. Tokens that those boxes issue have exactly the full lifetime, so their ID is
+// derived from a hash of the claims instead.
 func (c sessionClaims) sessionID() uint32 {
 	if shortfall := SessionLifetime.Milliseconds() - (c.Expires - c.Issued); 0 < shortfall && shortfall <= maxSessionID {
 		return uint32(shortfall)

@@ -142,8 +142,8 @@ func (p *PasskeyAuthenticator) verifyChallenge(ceremony, state string) (s verifi
 }
 
 // consumeChallenge marks a challenge as answered and reports whether this was its first use. Call
-// it only for valid responses. Invalid responses cost an attacker nothing, and would fill the
-// replay guard.
+// it only for valid responses. An attacker can send invalid responses at no cost, and they would
+// fill the bounded set of used challenges, which then rejects every further response.
 func (p *PasskeyAuthenticator) consumeChallenge(s verifiedChallenge) bool {
 	return p.usedChallenges.tryUse(s.Challenge, s.expires)
 }

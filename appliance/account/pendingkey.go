@@ -7,9 +7,9 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// UnlockPendingKeeperKey decrypts the replacement key that is pending for a keeper whose password
-// was reset without the old one. It returns ErrNoKeeperKey if no key is pending. Wrong passwords
-// are throttled as in Login.
+// UnlockPendingKeeperKey decrypts a keeper's pending signing key. Such a key is generated when a
+// password reset makes the old signing key undecryptable, and is pending until it replaces that
+// key. The error is ErrNoKeeperKey if no key is pending. Wrong passwords are throttled as in Login.
 func (a *Authenticator) UnlockPendingKeeperKey(ctx context.Context, id ident.AccountID, password string) (ident.Key, error) {
 	if _, err := a.checkPasswordByID(ctx, id, password); err != nil {
 		return ident.Key{}, err
@@ -25,11 +25,12 @@ func (a *Authenticator) UnlockPendingKeeperKey(ctx context.Context, id ident.Acc
 	return a.cfg.Hasher.DecryptKeeperKey(ctx, next.SealedKey, password)
 }
 
-// CanAuthorizeReset reports whether a link that the user by creates may reset the password of the
-// user target. Only keepers may create such links. A keeper who has lost their signing key may be
-// an impostor, and so must not reset another keeper's password, which would destroy that keeper's
-// key too. Format level 1 is exempt from this rule: a lost key cannot be replaced there, so such a
-// keeper could never help again.
+// CanAuthorizeReset reports whether the user by may create a password reset link for the user
+// target. Only keepers may create such links. A password reset destroys a keeper's signing key. A
+// keeper who has lost their own key may be an impostor, and so must not reset another keeper's
+// password and destroy that key too. This restriction does not apply while the circle uses data
+// format level 1, where a lost key cannot be replaced and such a keeper could never reset another
+// keeper's password again.
 func CanAuthorizeReset(v circlestate.View, by, target ident.AccountID) bool {
 	_, helperIsKeeper := v.Roster().KeeperKey(by)
 	_, targetIsKeeper := v.Roster().KeeperKey(target)

@@ -24,7 +24,7 @@ import (
 type scopedTicketPayload struct {
 	Account      [8]byte
 	BoxKeyPrefix [2]byte // the first bytes of the issuing box's public key
-	AccountEpoch uint64  // the account's epoch
+	AccountEpoch uint64  // the account's SessionEpoch at issue; the ticket is invalid once that has increased
 	SessionID    uint32  // the session from which the ticket was issued
 	IssuedAt     uint32  // Unix time in seconds
 	Nonce        [3]byte // makes two tickets from the same second differ
@@ -35,7 +35,8 @@ const (
 	scopedTicketSize       = 8 + 2 + 8 + 4 + 4 + 3 + ed25519.SignatureSize
 )
 
-// IssueScopedTicket returns a ticket for scope. The session must have been verified, or have been
+// IssueScopedTicket returns a signed ticket that identifies the user of session s to one audience,
+// named by scope, and gives no other access. The session must have been verified, or have been
 // returned by VerifyScopedTicket. The ticket consists of 124 URL-safe characters.
 func (a *Authenticator) IssueScopedTicket(s Session, scope string) (string, error) {
 	user, err := a.accountByID(s.Account)
@@ -111,8 +112,9 @@ func (a *Authenticator) findTicketSigner(t scopedTicketPayload, signed, sig []by
 	return "", fmt.Errorf("%w: signature does not verify", ErrInvalidSession)
 }
 
-// IsFormatLevelOneToken reports whether a token is valid and was issued by a box that reads only format
-// level 1.
+// IsFormatLevelOneToken reports whether a session token is valid and was issued by a box with older
+// software that reads only data format level 1. Only such a box issues tokens that last exactly
+// SessionLifetime.
 func (a *Authenticator) IsFormatLevelOneToken(token string) bool {
 	s, err := a.VerifySession(token)
 	return err == nil && s.Expires.Sub(s.Issued) == SessionLifetime

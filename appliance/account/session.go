@@ -19,9 +19,9 @@ const (
 	SessionLifetime = revocation.MaxTokenLifetime
 	// sessionRenewalAge is the age at which a session token should be replaced with a new one.
 	sessionRenewalAge = 7 * 24 * time.Hour
-	// lostBoxGracePeriod is how long the sessions that a box issued stay valid after the box is
-	// declared lost. It gives the other boxes time to renew them, so that a fire does not log
-	// anyone out.
+	// lostBoxGracePeriod is how long the sessions that a box issued stay valid after the keepers
+	// declare the box permanently lost. It gives the other boxes time to renew those sessions, so
+	// that nobody is logged out when a box is destroyed, for example in a fire.
 	lostBoxGracePeriod = 7 * 24 * time.Hour
 	// maxClockSkew is how far the clock of another box may be ahead.
 	maxClockSkew = 24 * time.Hour
@@ -67,7 +67,9 @@ func (a *Authenticator) startSession(user circlestate.Account) (string, Session)
 	return a.issueToken(user, "", a.newSessionID(user.ID))
 }
 
-// issueToken signs a token for the current epoch of an account.
+// issueToken signs a session token for user that is valid until it expires or the account's
+// SessionEpoch increases. If host is not empty, a browser may present the token only at that host
+// name.
 func (a *Authenticator) issueToken(user circlestate.Account, host string, sessionID uint32) (string, Session) {
 	now := a.cfg.CircleTime()
 	c := sessionClaims{
@@ -178,7 +180,7 @@ func (a *Authenticator) verifyClaims(c sessionClaims) (Session, error) {
 		return Session{}, err
 	}
 	now := a.cfg.CircleTime()
-	misdated := !c.isValidAt(now) && c.IssuingBox == a.cfg.Key.BoxID() && c.isValidAt(a.cfg.Now()) // issued before peers corrected the time
+	misdated := !c.isValidAt(now) && c.IssuingBox == a.cfg.Key.BoxID() && c.isValidAt(a.cfg.Now()) // this box issued the token by its own wrong clock, before it learned the time from its peers
 	switch {
 	case !ok || user.IsRemoved || user.SessionEpoch != c.Epoch:
 		return Session{}, fmt.Errorf("%w: revoked", ErrInvalidSession)

@@ -53,7 +53,8 @@ type JoinAttempt struct {
 	lastProgress pair.JoinProgress
 }
 
-// StartJoin starts to join a circle with the given ticket, and returns at once.
+// StartJoin starts to join this box to a circle, and returns at once. The ticket is an invitation
+// from CreateTicket, and keeper is the login name of this box's keeper.
 func (b *Box) StartJoin(ticket, keeper string) *JoinAttempt {
 	return b.StartJoinAs(ticket, b.Location(), UserFor(keeper))
 }

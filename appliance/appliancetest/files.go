@@ -118,7 +118,8 @@ func (b *Box) WaitForFile(login, path string, want []byte, timeout time.Duration
 	})
 }
 
-// ShardIDs returns the sorted IDs of the circle shard and of all spaces that this box knows of.
+// ShardIDs returns the sorted IDs of all Raft groups that this box knows of: the one for the
+// circle's own state, and one for each space.
 func (b *Box) ShardIDs() (list []ident.ShardID) {
 	err := b.Node().ViewCircleState(func(v circlestate.View) error {
 		for shard := range v.Placements() {
@@ -142,7 +143,7 @@ func (b *Box) NodeStatus() raftnode.Status {
 	return st
 }
 
-// LedShards returns the status of the shards that this box leads.
+// LedShards returns the status of the shards (Raft groups) that this box leads.
 func (b *Box) LedShards() (list []raftnode.ShardStatus) {
 	for _, sh := range b.NodeStatus().Shards {
 		if sh.IsLeader {

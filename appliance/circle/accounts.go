@@ -125,7 +125,8 @@ func (c *Circle) SetPassword(ctx context.Context, login, old, password string) e
 }
 
 // ResetPassword sets a password without the old one. The authorization is physical access to this
-// box. If the account is the keeper of this box, ResetPassword also requests their new keeper key.
+// box. The reset destroys the user's signing key, which is encrypted with the old password. If the
+// user is the keeper of this box, ResetPassword therefore also asks the circle to accept a new key.
 func (c *Circle) ResetPassword(ctx context.Context, login, password string) error {
 	acc, err := c.Account(login)
 	if err != nil {

@@ -31,10 +31,11 @@ func (c *Circle) RemoveAppPassword(ctx context.Context, login, id string) error 
 	return err
 }
 
-// IssueAppPasswordForClient generates an app password, named after the client, for a client that
-// logged in with the account's main password. The user cannot be asked whether an existing app
-// password of that name belongs to another phone, so that password stays valid. The oldest app
-// password of that name is removed only if the account has reached its limit.
+// IssueAppPasswordForClient generates an app password for a client that logged in with the
+// account's main password, and names it after the client's userAgent. An existing app password of
+// the same name stays valid, because it may belong to another phone and the user cannot be asked.
+// The oldest one of that name is removed only if the account has reached its limit of app
+// passwords.
 func (c *Circle) IssueAppPasswordForClient(ctx context.Context, login, userAgent string) (password string, err error) {
 	acc, err := c.Account(login)
 	if err != nil {
@@ -98,7 +99,7 @@ func (c *Circle) ApproveLoginFlow(ctx context.Context, login string, flow accoun
 	replaces := slices.ContainsFunc(acc.AppPasswords, func(d circlestate.AppPassword) bool { return d.ID == replaceID })
 	if len(acc.AppPasswords) >= circlestate.MaxAppPasswords {
 		if !replaces {
-			return &RefusedError{circlestate.LimitReached} // do not propose: a rejected command would use up the link
+			return &RefusedError{circlestate.LimitReached} // do not propose: even a rejected command would use up the single-use login link
 		}
 		if err := c.RemoveAppPassword(ctx, acc.LoginName, replaceID); err != nil {
 			return err

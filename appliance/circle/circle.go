@@ -76,7 +76,7 @@ var _ RaftNode = (*raftnode.Node)(nil)
 // optional. Only [Circle.Retire] needs NodeStatus.
 type Config struct {
 	Key          ident.Key
-	Dir          string // directory in which tickets are stored
+	Dir          string // directory that stores the invitation tickets for new boxes and the saved member list
 	RaftNode     RaftNode
 	Host         Host
 	Accounts     *account.Authenticator
@@ -96,16 +96,16 @@ type Circle struct {
 	cfg             Config
 	log             *slog.Logger
 	inviter         *pair.Inviter
-	savedRosterHead [32]byte // head of the roster whose members were last saved; used only by SyncHostMembers
+	savedRosterHead [32]byte // hash of the roster (membership list) when its members were last saved; used only by SyncHostMembers
 
 	settingsMu           sync.Mutex // serializes changes to this box's settings
 	joinMu               sync.Mutex // serializes creating and joining a circle
 	ticketPreviewLock    ticketPreviewLock
-	pendingRoster        atomic.Pointer[roster.State] // a roster from other boxes that the local circle state will catch up with, or nil
+	pendingRoster        atomic.Pointer[roster.State] // a newer membership list from other boxes that the local circle state does not have yet, or nil
 	pendingRosterChanged chan struct{}                // capacity 1; signals that pendingRoster changed
 	wasAdmitted          atomic.Bool                  // this box was admitted, although the circle state may not have arrived yet
 	wasMember            atomic.Bool                  // this box has been in a circle, whatever the local circle state says
-	isRetired            atomic.Bool                  // this box has retired, although the local circle state may not show it yet
+	isRetired            atomic.Bool                  // this box has left the circle voluntarily, although the local circle state may not show it yet
 	retireCalled         atomic.Bool                  // Retire has been called since this process started
 }
 
@@ -178,7 +178,8 @@ func (c *Circle) Create(ctx context.Context, name string, place BoxLocation, kee
 func (c *Circle) IsStateMissing() bool { return c.wasMember.Load() && !c.IsClaimed() }
 
 // WasEverClaimed reports whether this box belongs to a circle, whether or not it can read the
-// circle state. Asking IsClaimed and then IsStateMissing would miss a state that appears in between.
+// circle state. Use it instead of calling IsClaimed and then IsStateMissing, which both return
+// false if the state becomes readable between the two calls.
 func (c *Circle) WasEverClaimed() bool { return c.wasMember.Load() || c.IsClaimed() }
 
 // hasEverJoined reports whether this box is or was in a circle, and therefore may neither create
@@ -214,9 +215,10 @@ func (c *Circle) propose(ctx context.Context, cmd circlestate.Command) (circlest
 	return c.proposeNow(ctx, cmd)
 }
 
-// waitForQuorum waits until enough houses are online, which gives a running election time to
-// finish. A caller that gets [ErrNoQuorum] must not propose its command, so that the command cannot
-// take effect later.
+// waitForQuorum waits until enough houses are online to commit a command, which gives a Raft
+// election in progress time to finish. A caller that gets [ErrNoQuorum] must not propose its
+// command, because the command could then take effect later, after the caller has reported a
+// failure.
 func (c *Circle) waitForQuorum(ctx context.Context) error {
 	if c.IsExcluded() {
 		return ErrExcluded

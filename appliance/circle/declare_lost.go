@@ -32,8 +32,10 @@ func (c *Circle) DeclareStolen(ctx context.Context, box, replacement string, kee
 	return c.signRemoval(ctx, roster.KindDeclareStolen, box, replacement, keeper, password)
 }
 
-// signRemoval signs and submits a roster change of kind [roster.KindDeclareLost] or
-// [roster.KindDeclareStolen].
+// signRemoval signs and submits a membership change of kind [roster.KindDeclareLost] or
+// [roster.KindDeclareStolen] for the named box. The argument keeper is the signer's login name, and
+// replacement optionally names the box that takes the removed box's place. It returns how many more
+// keepers must sign.
 func (c *Circle) signRemoval(ctx context.Context, kind roster.Kind, box, replacement, keeper, password string) (int, error) {
 	acc, err := c.Account(keeper)
 	if err != nil {
@@ -80,8 +82,9 @@ func (c *Circle) waitForRemoval(ctx context.Context, box ident.BoxID) error {
 	}
 }
 
-// removalBody returns the body of the roster change that removes a box. If an equivalent petition
-// is pending, it returns the body of that petition, so that the signatures add up.
+// removalBody returns the body of the membership change that removes a box. If an equivalent change
+// is already waiting for more signatures, it returns the body of that change, so that all keepers
+// sign the same bytes and their signatures add up.
 func (c *Circle) removalBody(kind roster.Kind, box, replacement string) (body roster.RemoveBody, err error) {
 	err = c.readState(func(v circlestate.View) error {
 		r := v.Roster()
@@ -89,7 +92,8 @@ func (c *Circle) removalBody(kind roster.Kind, box, replacement string) (body ro
 		if err != nil {
 			return err
 		}
-		// A box that has retired, or was removed by a takeover, can still turn out to be stolen.
+		// A box that is not a member any more can still be declared stolen, whether it left
+		// voluntarily or the surviving boxes removed it after most houses were lost.
 		if former := kind == roster.KindDeclareStolen && lost.Status != roster.StatusStolen; !r.IsActive(lost.ID) && !former {
 			return fmt.Errorf("%w: %q is in the circle no more", ErrBoxNotFound, box)
 		}

@@ -12,8 +12,9 @@ import (
 // cannot change the circle state.
 var ErrExcluded = errors.New("this box is out of its circle")
 
-// LatestRoster returns the roster including the changes that other boxes have reported, or nil if
-// this box is not in a circle. An excluded box may never receive those changes in any other way.
+// LatestRoster returns the circle's membership list, including changes that other boxes have
+// reported but Raft has not delivered, or nil if this box is not in a circle. A box that was
+// declared stolen or has split off may never receive those changes in any other way.
 func (c *Circle) LatestRoster() *roster.State { return c.latestRoster() }
 
 // IsExcluded reports whether this box has split off from its circle or was declared stolen.

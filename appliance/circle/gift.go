@@ -19,8 +19,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// ErrNotUnclaimedGift means that this box is not a gift, or that its recipient has already claimed
-// it.
+// ErrNotUnclaimedGift means that this box is not a gift (a box that a keeper has prepared for a
+// friend), or that the friend has already become its keeper.
 var ErrNotUnclaimedGift = errors.New("this box is no gift that waits for its keeper")
 
 // GiftOptions describes a box that is prepared for a recipient who only has to plug it in.
@@ -28,20 +28,21 @@ type GiftOptions struct {
 	Location       BoxLocation // both names must be new to the circle
 	RecipientLogin string      // login name of the recipient, who may already have an account
 	Wifi           []seed.Wifi // Wi-Fi networks of the recipient's house
-	PreApproved    bool        // admit the box without asking the giver again
+	PreApproved    bool        // admit the box to the circle without further approval by the keeper who prepared it
 }
 
-// PreparedGift is what the giver passes on. The first-boot settings are written to the SD card and
-// the claim code is printed on paper. This box stores neither of them.
+// PreparedGift is what a keeper needs to set up a box for a friend. The first-boot settings are
+// written to the new box's SD card. The claim code, with which the friend becomes its keeper, is
+// printed on paper. This box stores neither of them.
 type PreparedGift struct {
 	FirstBootSettings seed.Seed
-	ClaimCode         string // claims the box; 8 letters and digits with a hyphen
-	TicketID          string // identifies the ticket, so that it can be revoked
+	ClaimCode         string // the recipient enters it to become the box's keeper; 8 letters and digits with a hyphen
+	TicketID          string // identifies the box's invitation to the circle, so that it can be revoked
 	Expires           time.Time
 }
 
-// PrepareGift issues a ticket and creates the first-boot settings (the seed) with which a new box
-// joins the circle by itself.
+// PrepareGift prepares a new box for a friend. It issues an invitation ticket and creates the
+// first-boot settings with which that box joins the circle by itself.
 func (c *Circle) PrepareGift(g GiftOptions) (PreparedGift, error) {
 	g.RecipientLogin, g.Location = account.NormalizeLoginName(g.RecipientLogin), g.Location.normalized()
 	if err := account.CheckLoginName(g.RecipientLogin); err != nil {
@@ -64,7 +65,9 @@ func (c *Circle) PrepareGift(g GiftOptions) (PreparedGift, error) {
 	}, nil
 }
 
-// checkNamesAvailable rejects names that the circle would reject when the gift is plugged in.
+// checkNamesAvailable returns an error if the house name or the box name in p is invalid or already
+// taken. The circle would otherwise reject the name only later, when the recipient plugs in the box
+// that was prepared for them.
 func checkNamesAvailable(r *roster.State, p BoxLocation) error {
 	for _, name := range []string{p.House, p.Box} {
 		if err := roster.ValidateName(name); err != nil {
@@ -80,9 +83,10 @@ func checkNamesAvailable(r *roster.State, p BoxLocation) error {
 	return nil
 }
 
-// giftRoutes lists addresses, beyond those in the ticket, through which a gift can reach this box.
-// It lists the members that currently relay to this box, then this box itself, and then the other
-// members, which may be relaying a month later.
+// giftRoutes lists addresses, beyond those in the invitation ticket t, through which a box that is
+// prepared for a friend can reach this box. It lists the members that currently relay to this box,
+// then this box itself, and then the other members, which may have become relays by the time the
+// friend plugs the box in, perhaps a month later.
 func (c *Circle) giftRoutes(t ticket.Ticket) (list []seed.Route) {
 	self := c.cfg.Key.BoxID()
 	add := func(box ident.BoxID, addrs []netip.AddrPort) {
@@ -108,8 +112,9 @@ func (c *Circle) giftRoutes(t ticket.Ticket) (list []seed.Route) {
 	return list
 }
 
-// JoinGift joins the circle that the first-boot settings s name. The giver is the keeper of this
-// box until the recipient claims it. In all other respects JoinGift is like [Circle.Join].
+// JoinGift joins the circle that the first-boot settings s name, on a box that a keeper has
+// prepared for a friend. That keeper is responsible for this box until the friend claims it with
+// ClaimGift. In all other respects JoinGift is like [Circle.Join].
 func (c *Circle) JoinGift(ctx context.Context, s seed.Seed, progress func(pair.JoinProgress)) error {
 	if c.hasEverJoined() {
 		return &pair.RefusalError{Code: pair.CodeAlreadyInCircle}
@@ -141,15 +146,17 @@ func (c *Circle) JoinGift(ctx context.Context, s seed.Seed, progress func(pair.J
 	return nil
 }
 
-// IsUnclaimedGift reports whether this box is a gift that its recipient has not claimed yet.
+// IsUnclaimedGift reports whether this box was prepared for a friend who has not become its keeper
+// yet.
 func (c *Circle) IsUnclaimedGift() bool {
 	me, ok := c.Roster().Box(c.cfg.Key.BoxID())
 	return ok && me.IsUnclaimedGift && me.Status == roster.StatusActive
 }
 
-// ClaimGift makes a user the keeper of this box, which must be an unclaimed gift. The user is
-// either new to the circle or has an account, in which case the password must be that account's.
-// The caller must check that the user is allowed to claim the box.
+// ClaimGift makes the user p the keeper of this box, which must be an unclaimed gift: a box that
+// another keeper has prepared and that its recipient has not taken over yet. The user is either new
+// to the circle or has an account, in which case the password must be that account's. The caller
+// must check that the user is allowed to claim the box.
 func (c *Circle) ClaimGift(ctx context.Context, p UserDetails) error {
 	c.joinMu.Lock()
 	defer c.joinMu.Unlock()
@@ -169,10 +176,11 @@ func (c *Circle) ClaimGift(ctx context.Context, p UserDetails) error {
 	return err
 }
 
-// ensureKeeperAccount finds or creates the account of a user who is about to become a keeper, and
-// returns it with its keeper key. If the claim is interrupted afterwards, the account exists and a
-// retry with the same password succeeds. The giver made up the login name, so it refers to any
-// account that can log in with that name.
+// ensureKeeperAccount finds or creates the account of a user who is about to become the keeper of a
+// gifted box, and returns it with its decrypted signing key. If ClaimGift is interrupted
+// afterwards, the account exists and a retry with the same password succeeds. The person who
+// prepared the box chose p.Login and may not know the user's exact login name, so the name matches
+// any account that could log in with it, including by full name.
 func (c *Circle) ensureKeeperAccount(ctx context.Context, p UserDetails) (acc circlestate.Account, key ident.Key, err error) {
 	if acc, err = c.Account(p.Login); err == nil {
 		if acc, key, err = c.ensureKeeperKey(ctx, acc, p.Password); errors.Is(err, account.ErrWrongCredentials) {

@@ -58,8 +58,9 @@ func (c *Circle) RevokeInvitation(ctx context.Context, hash [32]byte, by ident.A
 // The code was issued by a keeper who knows the user; see [account.OneTimeCode]. The reset is
 // recorded in the event log, which all users can read.
 //
-// A keeper's key is lost with the old password. The keeper cannot sign until they request a new key
-// at their own box; see [Circle.RequestRekey].
+// If the user is a keeper, their signing key is lost, because it is encrypted with the old
+// password. They cannot sign membership changes until they request a new key at their own box; see
+// [Circle.RequestRekey].
 func (c *Circle) ResetPasswordWithCode(ctx context.Context, code, password string) (circlestate.Account, error) {
 	put, resetCode, err := c.cfg.Accounts.ResetPasswordByCode(ctx, code, password)
 	if err != nil {

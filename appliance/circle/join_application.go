@@ -100,9 +100,10 @@ func (c *Circle) describeCircle(login string) (g pair.CircleInfo) {
 	return g
 }
 
-// lookupName returns the name that a joining box asks the circle to look up. A generated login is
-// capitalized like a personal name, which marks it as generated. Boxes of the first release still
-// treat it as a login name.
+// lookupName returns the name under which a joining box asks the circle for an existing account of
+// its keeper. A login name that was generated from the user's full name is capitalized, which tells
+// findJoinerAccount to match it against full names too. Boxes of the first release still treat it
+// as a login name.
 func (p UserDetails) lookupName() string {
 	login := account.NormalizeLoginName(p.Login)
 	if p.IsLoginGenerated {
@@ -111,9 +112,10 @@ func (p UserDetails) lookupName() string {
 	return login
 }
 
-// findJoinerAccount finds the account that a joining box asks about. A login name matches only the
-// account with that login. A personal name matches the account that it logs in to, because a new
-// account of that name would take the name away from that account.
+// findJoinerAccount finds the existing account that a joining box asks about for its keeper. A name
+// in normalized, lower-case form matches only the account with that login name. Any other name is
+// treated as a person's name and matches the account that could log in with it. Creating a new
+// account instead would stop the existing user from logging in with that name.
 func findJoinerAccount(v circlestate.View, name string) (circlestate.Account, bool) {
 	if name == account.NormalizeLoginName(name) {
 		return v.AccountByName(name)
@@ -121,7 +123,8 @@ func findJoinerAccount(v circlestate.View, name string) (circlestate.Account, bo
 	return account.FindByName(v, name)
 }
 
-// joinApplicationBuilder adapts the details that a user entered to the circle that issued the ticket.
+// joinApplicationBuilder builds this box's application to join a circle, by matching the house and
+// keeper details that the user entered against that circle's existing houses and accounts.
 type joinApplicationBuilder struct {
 	c          *Circle
 	location   BoxLocation
@@ -138,7 +141,7 @@ func (a *joinApplicationBuilder) complete(ctx context.Context, g pair.CircleInfo
 			return app, ident.Key{}, err
 		}
 	}
-	if g.RequestedAccount == nil || a.newAccount != nil && a.newAccount.ID == g.RequestedAccount.ID { // the second case: the new account was admitted a moment ago
+	if g.RequestedAccount == nil || a.newAccount != nil && a.newAccount.ID == g.RequestedAccount.ID { // equal IDs mean that the circle has just added the account from this box's own application
 		return a.attachNewAccount(ctx, app)
 	}
 	login := account.NormalizeLoginName(app.KeeperName)

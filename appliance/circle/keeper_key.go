@@ -10,12 +10,13 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// proposePassword proposes a new password. For a keeper who has lost their key, it also stores a
-// pending key and records the helper who may know the password; see
-// [circlestate.ResetKeeperPassword]. If the helper cannot be determined, no pending key is stored
-// and the keeper has to set the password again at their own box.
+// proposePassword proposes the account update put, which sets password as the new password. If the
+// user is a keeper whose signing key was lost with the old password, it also stores a pending
+// replacement key and records helper, the user who authorized the reset and may therefore know the
+// password; see [circlestate.ResetKeeperPassword]. If the helper cannot be determined, no pending
+// key is stored and the keeper has to set the password again at their own box.
 func (c *Circle) proposePassword(ctx context.Context, put circlestate.PutAccount, password string, helper ident.AccountID) (err error) {
-	if len(put.Account.SealedKeeperKey) == 0 && c.formatLevel() >= 2 { // a user who keeps no box has been given a new key already
+	if len(put.Account.SealedKeeperKey) == 0 && c.formatLevel() >= 2 { // only a keeper can lack a key here, because any other user was already given a new one
 		reset := circlestate.ResetKeeperPassword{Account: put.Account.ID, IfVersion: put.IfVersion, Password: put.Account.PasswordRecord, HelperAccount: helper}
 		if reset.Key, reset.SealedKey, err = c.cfg.Hasher.NewKeeperKey(ctx, password); err != nil {
 			return err
@@ -29,9 +30,9 @@ func (c *Circle) proposePassword(ctx context.Context, put circlestate.PutAccount
 	return err
 }
 
-// requestRekeyAfterReset requests a new keeper key for the keeper of this box, whose password has
-// just been reset on it. The new password is valid even if the request fails, and the web interface
-// offers to repeat the request.
+// requestRekeyAfterReset asks the circle to accept a new signing key for the keeper of this box,
+// who lost the old key when their password was reset on this box just now. The new password is
+// valid even if the request fails, and the web interface offers to repeat the request.
 func (c *Circle) requestRekeyAfterReset(ctx context.Context, id ident.AccountID, password string) {
 	next, err := c.pendingKeeperKey(id)
 	if err != nil || next.HelperAccount != "" {
@@ -46,8 +47,8 @@ func (c *Circle) requestRekeyAfterReset(ctx context.Context, id ident.AccountID,
 	}
 }
 
-// pendingKeeperKey returns the key that is waiting to become a keeper's key, or
-// [account.ErrNoKeeperKey] if there is none.
+// pendingKeeperKey returns the signing key that is waiting to replace the one that a keeper lost in
+// a password reset, or [account.ErrNoKeeperKey] if there is none.
 func (c *Circle) pendingKeeperKey(id ident.AccountID) (next circlestate.PendingKeeperKey, err error) {
 	err = c.readState(func(v circlestate.View) error {
 		var pending bool
@@ -59,9 +60,10 @@ func (c *Circle) pendingKeeperKey(id ident.AccountID) (next circlestate.PendingK
 	return next, err
 }
 
-// RequestRekey submits a petition, signed by this box and by its keeper's pending key, to make that
-// key the keeper key. It returns how many keepers must confirm the petition. The caller must check
-// that the user is physically at the box.
+// RequestRekey asks the circle to replace the lost signing key of this box's keeper, the account
+// id, with key, the keeper's pending key. Both this box and key sign the request. It returns how
+// many keepers must still confirm the request. The caller must check that the user is physically at
+// the box.
 func (c *Circle) RequestRekey(ctx context.Context, id ident.AccountID, key ident.Key) (remaining int, err error) {
 	next, err := c.pendingKeeperKey(id)
 	if err != nil {
@@ -77,8 +79,8 @@ func (c *Circle) RequestRekey(ctx context.Context, id ident.AccountID, key ident
 	}, key, c.cfg.Key), key)
 }
 
-// SignPetition submits a roster change that key has signed, and returns how many more signatures
-// are needed.
+// SignPetition submits a membership change that key has signed, and returns how many more
+// signatures are needed. Until it has enough, the change is stored as a petition.
 func (c *Circle) SignPetition(ctx context.Context, change roster.Change, key ident.Key) (remaining int, err error) {
 	out, err := c.submitSignature(ctx, change, key)
 	return out.MissingSignatureCount, err
@@ -88,7 +90,8 @@ func (c *Circle) submitSignature(ctx context.Context, change roster.Change, key 
 	return circlestate.SubmitPetition(change, key, c.readState, func(cmd circlestate.Command) (circlestate.Outcome, error) { return c.propose(ctx, cmd) })
 }
 
-// CancelPetition cancels a petition on behalf of a user who is involved in it.
+// CancelPetition cancels a petition, which is a membership change that is waiting for more
+// signatures, on behalf of the user by, who must be involved in it.
 func (c *Circle) CancelPetition(ctx context.Context, id [32]byte, by ident.AccountID) error {
 	_, err := c.propose(ctx, circlestate.Command{DropPetition: &circlestate.DropPetition{ID: id, Account: by}})
 	return err

@@ -7,14 +7,15 @@ import (
 	"redhen/provision/pair"
 )
 
-// ReleaseHooks is what joining and inviting need to know about the running redhen release. The zero
-// value reads format level 1 and neither receives nor sends releases.
+// ReleaseHooks is what joining and inviting need to know about the running software release. The
+// zero value describes a release that reads only data format level 1, and that neither receives nor
+// sends software updates.
 type ReleaseHooks struct {
-	// SupportedFormatLevel returns the format level that the release reads, once it is certain that the
-	// release stays installed.
+	// SupportedFormatLevel returns the format level (data format version) that the running release
+	// reads. It blocks until it is certain that the release will not be rolled back.
 	SupportedFormatLevel func(context.Context) (uint64, error)
-	// ReceiveRelease and SendRelease are the two ends of the stream over which a gift downloads the
-	// release of its giver.
+	// ReceiveRelease and SendRelease are the two ends of the stream over which a box that was
+	// prepared for a friend downloads the software release of the box that invited it.
 	ReceiveRelease func(context.Context, p2p.Stream) error
 	SendRelease    func(p2p.Stream) error
 }
@@ -31,6 +32,6 @@ func (c *Circle) joinWithFormatLevel(ctx context.Context, j pair.Joiner) (w pair
 
 // formatLevel returns the format level of the circle, as far as this box knows it.
 func (c *Circle) formatLevel() uint64 {
-	agreed, _, _ := c.FormatLevels() // if the level is unknown, the circle still rejects a box that is too old
+	agreed, _, _ := c.FormatLevels() // ignore the error: the circle state rejects a joining box that is too old even if this returns 1
 	return max(agreed, 1)
 }

@@ -18,7 +18,8 @@ import (
 
 // The member list is saved in a state file in case the local circle state becomes unreadable. The
 // box must then find the other boxes to fetch the state again. The file has no other effect: once
-// the roster has been read, it is the only allow-list.
+// the box has read the roster (the membership list in the circle state), the roster alone decides
+// which boxes may connect.
 
 const maxMembersFileSize = 64 << 10 // bytes
 
@@ -87,15 +88,16 @@ func (c *Circle) SyncHostMembers(ctx context.Context) error {
 	}
 }
 
-// Admit proposes the signed admission of a box that reads the given format level. The errors
-// include [ErrNoQuorum] and [*RefusedError].
+// Admit proposes change, the signed admission of a box to the circle. The argument level is the
+// format level (data format version) that the box can read. The errors include [ErrNoQuorum] and
+// [*RefusedError].
 func (c *Circle) Admit(ctx context.Context, change roster.Change, level uint64) error {
 	_, err := c.propose(ctx, circlestate.Command{AdmitBox: &circlestate.AdmitBox{Change: change, SupportedLevel: level}})
 	return err
 }
 
-// SetPendingRoster announces a verified roster that the local circle state will soon catch up with.
-// Until then, the host connects to the members of that roster.
+// SetPendingRoster records r, a verified membership list that is newer than the one in the local
+// circle state. Until the local state catches up, the p2p host connects to the members of r.
 func (c *Circle) SetPendingRoster(r *roster.State) {
 	c.pendingRoster.Store(r)
 	select {
@@ -142,9 +144,10 @@ func (c *Circle) updateHostMembers() error {
 	return nil
 }
 
-// formerMembers returns the former members that may connect to ask for their status. The boxes that
-// were declared lost come first, because they may rejoin. The boxes that retired or split off
-// follow, because they may not have learned that yet.
+// formerMembers returns the former members of the circle that may still connect, in order to ask
+// whether they are members. The list is limited to [p2p.MaxDeparted] boxes. Those that were
+// declared lost come first, because they may rejoin. Those that left voluntarily or split off
+// follow, because they may not have learned yet that their departure took effect.
 func formerMembers(r *roster.State) (boxes []ident.BoxID) {
 	for _, status := range []roster.Status{roster.StatusLost, roster.StatusRetired, roster.StatusSplitOff} {
 		for _, b := range r.Boxes() {

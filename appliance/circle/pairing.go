@@ -38,8 +38,9 @@ func (c *Circle) Roster() (r *roster.State) {
 	return r
 }
 
-// EncodedRosterChain returns the encoded signed changes of the roster, or nil if this box is not in
-// a circle. The box presents them to a rented relay.
+// EncodedRosterChain returns the encoded, signed changes that make up the circle's membership list,
+// or nil if this box is not in a circle. The box presents them to a relay that is rented from
+// outside the circle.
 func (c *Circle) EncodedRosterChain() (raw [][]byte) {
 	_ = c.readState(func(v circlestate.View) error { // a box without a circle has no roster
 		for _, change := range v.RosterChanges(0, roster.MaxChanges) {
@@ -50,12 +51,14 @@ func (c *Circle) EncodedRosterChain() (raw [][]byte) {
 	return raw
 }
 
-// InviteBox issues a ticket for one box. A zero ttl means ten minutes.
+// InviteBox issues a ticket, an invitation with which one box can join the circle. A zero ttl means
+// ten minutes.
 func (c *Circle) InviteBox(ttl time.Duration) (ticket.Ticket, error) {
 	return c.IssueTicket(pair.TicketOptions{TTL: ttl})
 }
 
-// IssueTicket issues a ticket for one box on the given terms.
+// IssueTicket issues a ticket, an invitation with which one box can join the circle, with the
+// options in terms.
 func (c *Circle) IssueTicket(terms pair.TicketOptions) (ticket.Ticket, error) {
 	if !c.IsClaimed() {
 		return ticket.Ticket{}, ErrNoCircle
@@ -180,9 +183,9 @@ func (c *Circle) admitBoxForPairing(ctx context.Context, app pair.Application, c
 	return c.buildWelcome(body.Box)
 }
 
-// reassignReplicaIDs gives every replica of a box a new replica ID. A box that asks for its welcome
-// message again may have lost its disk, and with it the record of the votes that it cast under the
-// old IDs.
+// reassignReplicaIDs gives every replica of a box a new Raft replica ID. It is called when a box
+// that is already a member asks to join again. That box may have lost its disk, and with it the
+// record of its Raft votes, so under the old IDs it could vote twice in one term.
 func (c *Circle) reassignReplicaIDs(ctx context.Context, box ident.BoxID) error {
 	var changes []circlestate.SetPlacement
 	err := c.readState(func(v circlestate.View) error {

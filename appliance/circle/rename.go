@@ -30,9 +30,10 @@ func (e *NameError) Unwrap() error { return e.Err }
 // Rename renames this box and its house. An empty name keeps the current one. The account by must
 // be the keeper of this box.
 //
-// The box signs the changes, because the roster allows every box to rename itself and its house.
-// Both names are checked first, so a name that is taken changes nothing. [ErrPartialRename] is the
-// only error after which something has changed.
+// The changes are signed with the box's key, not the keeper's, because the roster (the circle's
+// membership list) allows every box to rename itself and its house. Both names are checked first,
+// so a name that is taken changes nothing. [ErrPartialRename] is the only error after which
+// something has changed.
 func (c *Circle) Rename(ctx context.Context, by ident.AccountID, house, box string) error {
 	if !c.isKeeperOfThisBox(by) {
 		return ErrNotKeeper
@@ -79,7 +80,7 @@ func (c *Circle) renameChanges(house, box string) (changes []roster.Change, err 
 					return &NameError{b.House != "", reason}
 				}
 			}
-			changes = append(changes, change) // the circle reports any other problem with the change
+			changes = append(changes, change) // any other error is reported when the change is proposed
 		}
 		return nil
 	})

@@ -11,7 +11,7 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Errors that prevent a box from retiring.
+// Errors that prevent a box from retiring, that is, from leaving its circle voluntarily.
 var (
 	// ErrUnreplicatedChanges means that this box has changes that no other house has.
 	ErrUnreplicatedChanges = errors.New("this box holds what no other house has")
@@ -27,8 +27,8 @@ type RetireProgress struct {
 }
 
 const (
-	pendingChangesDrainTimeout = 2 * time.Minute  // for pending changes to reach other houses
-	replicaPlacementTimeout    = 30 * time.Second // for the circle to place the replicas on other boxes
+	pendingChangesDrainTimeout = 2 * time.Minute  // time allowed for local changes to reach other houses
+	replicaPlacementTimeout    = 30 * time.Second // time allowed for assigning this box's replicas to other boxes
 	retirePollInterval         = time.Second
 )
 
@@ -64,7 +64,7 @@ func (c *Circle) Retire(ctx context.Context, onProgress func(RetireProgress)) er
 // ResumeRetire finishes a retirement that a restart has interrupted. It returns nil when the box
 // has retired, when it is not retiring or the retirement is cancelled, and when ctx is done.
 func (c *Circle) ResumeRetire(ctx context.Context) error {
-	for c.IsClaimed() && !c.isCaughtUp(ctx) { // the local state may be older than the start of the retirement
+	for c.IsClaimed() && !c.isCaughtUp(ctx) { // the local state may not show yet that the retirement has begun
 		if sleepPollInterval(ctx) != nil {
 			return nil
 		}
@@ -99,14 +99,16 @@ func (c *Circle) isRetiring() (is bool) {
 	return is && !c.HasRetired()
 }
 
-// proposeRetirement proposes the signed roster change that is the last step of a retirement.
+// proposeRetirement proposes the signed membership change that removes this box from the circle. It
+// is the last step of a retirement.
 func (c *Circle) proposeRetirement(ctx context.Context) error {
 	body, err := c.retireBody()
 	if err != nil {
 		return err
 	}
-	// This box is not a voter any more and only learns what the others commit, so it does not wait
-	// for a quorum.
+	// The retiring box has already given up its Raft vote and only learns what the other boxes
+	// commit. It therefore uses proposeNow, which submits the command without first waiting for a
+	// quorum.
 	_, err = c.proposeNow(ctx, circlestate.Command{RosterChange: &circlestate.RosterChange{Change: roster.NewRetire(body, c.cfg.Key)}})
 	if err == nil {
 		c.isRetired.Store(true)
@@ -152,7 +154,8 @@ func (c *Circle) retireBody() (body roster.RetireBody, err error) {
 	return body, err
 }
 
-// checkCanRetire checks locally whether the circle would reject the retirement.
+// checkCanRetire returns an error if the circle would not allow this box to retire. It finds out by
+// trying the membership change on the local roster, without proposing it.
 func (c *Circle) checkCanRetire() error {
 	body, err := c.retireBody()
 	if err != nil {
@@ -182,7 +185,8 @@ func (c *Circle) retireProgress(ctx context.Context) (l RetireProgress, err erro
 	return l, nil
 }
 
-// waitForPendingChanges waits until this box has no pending changes.
+// waitForPendingChanges waits until all changes made on this box have reached another house. It
+// returns [ErrUnreplicatedChanges] if that takes too long.
 func (c *Circle) waitForPendingChanges(ctx context.Context, onProgress func(RetireProgress)) error {
 	deadline := time.Now().Add(pendingChangesDrainTimeout)
 	for {
@@ -218,10 +222,10 @@ func (c *Circle) waitForReplicasToMove(ctx context.Context, onProgress func(Reti
 	}
 }
 
-// findSpacePlacedOnThisBox returns the name of a space whose placement still includes this box, or "" if
-// there is none.
+// findSpacePlacedOnThisBox returns the name of a space for which the circle still assigns a replica
+// to this box, or "" if there is none.
 func (c *Circle) findSpacePlacedOnThisBox() (name string) {
-	_ = c.readState(func(v circlestate.View) error { // a box without a circle has no placements
+	_ = c.readState(func(v circlestate.View) error { // a box without a circle has no replicas assigned to it
 		for shard, p := range v.Placements() {
 			for _, r := range p.Replicas {
 				if s, ok := v.Space(shard); ok && r.Box == c.cfg.Key.BoxID() {
@@ -257,7 +261,7 @@ func (c *Circle) setRetiring(ctx context.Context, retiring bool) error {
 	settings.IsRetiring = retiring
 	submit := c.propose
 	if !retiring {
-		submit = c.proposeNow // this box may not be a voter any more
+		submit = c.proposeNow // skip the wait for a quorum: this box may have given up its Raft vote
 	}
 	_, err = submit(ctx, circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: settings}})
 	return err

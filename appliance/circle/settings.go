@@ -38,14 +38,15 @@ func (c *Circle) proposeSettings(ctx context.Context, change func(*circlestate.B
 	if err != nil {
 		return err
 	}
-	settings.RefusedAccounts = slices.Clone(settings.RefusedAccounts) // the slice belongs to the view
+	settings.RefusedAccounts = slices.Clone(settings.RefusedAccounts) // copy the slice, which is shared with the replicated state
 	change(&settings)
 	_, err = c.propose(ctx, circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: settings}})
 	return err
 }
 
-// FormatLevels returns the format level that the circle has agreed on and the level that this box
-// has reported that it reads. Both are zero while the box is not in a circle.
+// FormatLevels returns two format levels, which are versions of the replicated data format. The
+// result agreed is the level that the circle uses, and reported is the highest level that this box
+// has told the circle it can read. Both are zero while the box is not in a circle.
 func (c *Circle) FormatLevels() (agreed, reported uint64, err error) {
 	err = c.readState(func(v circlestate.View) error {
 		agreed, reported = v.StoredLevel(), v.BoxSettings(c.cfg.Key.BoxID()).SupportedLevel
@@ -57,8 +58,8 @@ func (c *Circle) FormatLevels() (agreed, reported uint64, err error) {
 	return agreed, reported, err
 }
 
-// ReportFormatLevel reports to the circle which format level this box reads. The circle's level
-// rises once all boxes read a higher one.
+// ReportFormatLevel tells the circle the highest format level (version of the replicated data
+// format) that this box can read. The circle moves to a higher level once all boxes can read it.
 func (c *Circle) ReportFormatLevel(ctx context.Context, level uint64) error {
 	return c.proposeSettings(ctx, func(s *circlestate.BoxSettings) { s.SupportedLevel = level })
 }
@@ -69,9 +70,10 @@ var ErrOtherBoxUpdating = errors.New("another box of the circle is being updated
 // SetUpdateLock acquires the circle-wide lock that lets one box at a time update its software, and
 // holds it until the given time. A zero time releases the lock.
 //
-// The error is [ErrOtherBoxUpdating] if the local circle state shows that another box holds the
-// lock. The local check matters in a circle of two boxes, where one box cannot commit anything
-// while the other restarts.
+// The error is [ErrOtherBoxUpdating] if another box holds the lock. SetUpdateLock checks the local
+// copy of the circle state before it proposes anything. In a circle of two boxes nothing can be
+// committed while the other box restarts, so a proposal would fail without revealing that the lock
+// is held.
 func (c *Circle) SetUpdateLock(ctx context.Context, until time.Time) error {
 	if !until.IsZero() {
 		if err := c.checkNoOtherUpdate(); err != nil {
@@ -90,8 +92,8 @@ func (c *Circle) SetUpdateLock(ctx context.Context, until time.Time) error {
 }
 
 // checkNoOtherUpdate returns [ErrOtherBoxUpdating] if this box knows that another box holds the
-// update lock. The lock expires by itself, because a house may burn down in the middle of an
-// update.
+// lock that lets one box at a time update its software. An expired lock is ignored. The lock
+// expires because its holder may be destroyed in the middle of an update and never release it.
 func (c *Circle) checkNoOtherUpdate() error {
 	return c.readState(func(v circlestate.View) error {
 		if v.IsOtherBoxUpdating(c.cfg.Key.BoxID(), c.cfg.Now().UnixMilli()) {

@@ -12,10 +12,11 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Signers are the keepers who are entitled to sign a roster change.
+// Signers are the keepers who are entitled to sign a change to the roster, the circle's membership
+// list.
 type Signers struct {
 	All              []Signer // sorted by name
-	IsFormatLevelOne bool     // the circle is at format level 1, where a lost keeper key cannot be replaced
+	IsFormatLevelOne bool     // the circle uses data format version 1, which cannot replace a lost signing key
 }
 
 // Signer is a keeper who is entitled to sign a roster change.
@@ -54,8 +55,10 @@ func removalSigners(v circlestate.View, body roster.RemoveBody) Signers {
 	return s
 }
 
-// SubstituteSigners reports whether the keeper of this box has lost their keeper key. If so, it
-// also returns the keepers who may sign a takeover on this box in their place.
+// SubstituteSigners reports in needed whether the keeper of this box has lost their signing key. If
+// so, it also returns the keepers who may sign a takeover in that keeper's place. A takeover
+// ([Circle.TakeOver]) continues the circle from this box after too many houses are lost to form a
+// quorum.
 func (c *Circle) SubstituteSigners() (s Signers, needed bool) {
 	_ = c.readState(func(v circlestate.View) error { // without a circle there is nothing to sign
 		s, needed = substituteSigners(v, c.cfg.Key.BoxID())
@@ -91,8 +94,8 @@ func (s Signers) HasLostKey(id ident.AccountID) bool {
 	return ok && !signer.HasKeeperKey
 }
 
-// PendingNames lists the signers who have not signed yet and who have, or do not have, their keeper
-// key.
+// PendingNames returns the names of the signers who have not signed yet. If withKey is true, it
+// lists those who still have their signing key, and otherwise those who have lost it.
 func (s Signers) PendingNames(withKey bool) (names []string) {
 	for _, signer := range s.All {
 		if signer.HasKeeperKey == withKey && !signer.HasSigned {
@@ -102,8 +105,9 @@ func (s Signers) PendingNames(withKey bool) (names []string) {
 	return names
 }
 
-// Describe tells a user who has to sign, and what to do if too few keepers can. The argument
-// remaining is the number of signatures that are still needed.
+// Describe returns a message for the user to that says which keepers have to sign a membership
+// change, and what to do if too few of them can. The argument remaining is the number of signatures
+// that are still needed.
 func (s Signers) Describe(w *i18n.Translator, to ident.AccountID, remaining int) string {
 	me, isEntitled := s.find(to)
 	can, cannot := s.PendingNames(true), s.PendingNames(false)

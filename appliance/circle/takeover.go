@@ -12,9 +12,10 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// TakeoverBlockedError means that a takeover cannot start on this box because of another surviving
-// box. That box is either offline or, if HasLongerLog is true, has more of the committed log than
-// this one.
+// TakeoverBlockedError means that [Circle.TakeOver], which continues the circle without its
+// permanently lost houses, cannot start on this box because of another surviving box. If
+// HasLongerLog is true, that box has more of the committed Raft log than this one. Otherwise it is
+// offline, so its log cannot be compared.
 type TakeoverBlockedError struct {
 	Box, House   string
 	HasLongerLog bool
@@ -28,7 +29,8 @@ func (e *TakeoverBlockedError) Error() string {
 	return fmt.Sprintf("box %s at %s is not in reach", e.Box, e.House)
 }
 
-// explanation tells the user what to do about the other box.
+// explanation tells the user what to do about the surviving box that blocks the operation: repeat
+// the operation on that box, or wait until it is online.
 func (e *TakeoverBlockedError) explanation() Explanation {
 	about := []any{"box", e.Box, "house", e.House}
 	if e.HasLongerLog {
@@ -74,7 +76,7 @@ func (c *Circle) KeeperKey(ctx context.Context, keeper, password string) (ident.
 }
 
 // boxesOfLostHouses returns the active boxes of the named houses, sorted by ID. This box must not
-// be in one of those houses. The account must be the keeper of this box or one of the
+// be in one of those houses. The account keeper must be the keeper of this box or one of the
 // [Circle.SubstituteSigners].
 func (c *Circle) boxesOfLostHouses(houses []string, keeper ident.AccountID) (boxes []ident.BoxID, err error) {
 	err = c.readState(func(v circlestate.View) error {

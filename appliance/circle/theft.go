@@ -21,8 +21,8 @@ type ExposedCredential struct {
 	Title string
 }
 
-// ExposedCredentials lists the exposed credentials, the newest first. The list is empty if no box
-// was stolen.
+// ExposedCredentials lists the credentials that were created on a stolen box or were known to it,
+// the newest first. The list is empty if no box was stolen.
 func (c *Circle) ExposedCredentials() (list []ExposedCredential) {
 	_ = c.readState(func(v circlestate.View) error { // a box without a circle has no exposed credentials
 		for _, o := range v.ExposedCredentials() {
@@ -49,13 +49,15 @@ func (c *Circle) ExposedCredentials() (list []ExposedCredential) {
 
 // CredentialRisk summarizes the credentials that an account still has from before the last theft.
 type CredentialRisk struct {
-	// IsPasswordExposed is true unless the password is known to have been changed since the theft. The thief
-	// has its hash.
+	// IsPasswordExposed is true unless the account's password is known to have been changed since a
+	// box was stolen. The stolen box holds the hash of the old password.
 	IsPasswordExposed bool
-	// ExposedAppPasswordCount is the number of exposed app passwords. UnknownOriginCount is the
-	// number of those that do not record on which box they were created.
+	// ExposedAppPasswordCount is the number of app passwords whose hashes are on a stolen box.
+	// UnknownOriginCount is the number of those for which there is no record of the box on which
+	// they were created.
 	ExposedAppPasswordCount, UnknownOriginCount int
-	// ExposedShareLinkCount is the number of share links whose keys the thief has.
+	// ExposedShareLinkCount is the number of the user's share links whose keys are on the stolen
+	// box.
 	ExposedShareLinkCount int
 }
 
@@ -86,10 +88,11 @@ func (c *Circle) CredentialsAtRisk(id ident.AccountID, stolen roster.Box) (risk 
 	return risk
 }
 
-// ReviewExposedCredentials commits a keeper's decisions to keep or revoke exposed credentials. The
-// password must decrypt the key that the roster has for this keeper, so a thief who has reset the
-// password cannot approve their own changes. A credential that has been removed in the meantime is
-// skipped.
+// ReviewExposedCredentials commits a keeper's decisions to keep or revoke credentials that a stolen
+// box has exposed. The password must decrypt the signing key that the roster (the circle's
+// membership list) records for this keeper. A thief who has reset the keeper's password does not
+// have that key, and so cannot approve credentials that the thief created. A credential that has
+// been removed in the meantime is skipped.
 func (c *Circle) ReviewExposedCredentials(ctx context.Context, keeper, password string, decisions []circlestate.ReviewCredential) error {
 	acc, err := c.Account(keeper)
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 // ErrPreviewInProgress means that this box is already previewing a ticket or joining a circle.
 var ErrPreviewInProgress = errors.New("this box asks its friends already")
 
-// ticketPreviewLock allows one ticket preview at a time. A join takes priority and cancels the running
-// preview.
+// ticketPreviewLock allows only one [Circle.PreviewTicket] call at a time. An attempt to join a
+// circle takes priority and cancels the running preview.
 type ticketPreviewLock struct {
 	previewOrJoinMu sync.Mutex // held during a preview or a join
 
@@ -22,8 +22,9 @@ type ticketPreviewLock struct {
 	cancelPreview func() // cancels the running preview
 }
 
-// tryStartPreview starts a preview. It returns false while another preview or a join is in
-// progress.
+// tryStartPreview acquires the lock for a preview of an invitation ticket. It returns false while
+// another preview or an attempt to join a circle is in progress. A later attempt to join calls stop
+// to cancel the preview.
 func (p *ticketPreviewLock) tryStartPreview(stop func()) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -34,7 +35,8 @@ func (p *ticketPreviewLock) tryStartPreview(stop func()) bool {
 	return true
 }
 
-// lockForJoin cancels the running preview and prevents new ones until done is called.
+// lockForJoin acquires the lock for an attempt to join a circle. It cancels any running preview of
+// an invitation ticket and prevents new previews until done is called.
 func (p *ticketPreviewLock) lockForJoin() (done func()) {
 	p.mu.Lock()
 	p.pendingJoins++
@@ -51,8 +53,8 @@ func (p *ticketPreviewLock) lockForJoin() (done func()) {
 	}
 }
 
-// PreviewTicket reports which circle a ticket leads to. It does not apply for admission and changes
-// nothing.
+// PreviewTicket asks the box that issued an invitation ticket which circle the ticket is for. It
+// does not ask to join that circle and changes nothing.
 func (c *Circle) PreviewTicket(ctx context.Context, ticketText string) (pair.TicketPreview, error) {
 	if c.hasEverJoined() {
 		return pair.TicketPreview{}, ErrInCircle

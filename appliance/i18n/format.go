@@ -35,9 +35,10 @@ func (tr *Translator) FormatCount(n int, noun string) string {
 	return tr.Translate("count."+noun, "n", n)
 }
 
-// PairingPictureName translates the English name of one of the pictures that two users compare
-// during pairing; see package pair. The messages "pictures.ROW" list the names in the same order in
-// every language. An unknown name is returned unchanged.
+// PairingPictureName translates the English name of a picture. When a new box is paired with a
+// circle, two users compare such pictures to verify the connection; see package pair. The
+// translation keys "pictures.1" to "pictures.16" list the names in the same order in every
+// language. An unknown name is returned unchanged.
 func (tr *Translator) PairingPictureName(name string) string {
 	for row := 1; row <= 16; row++ {
 		key := fmt.Sprint("pictures.", row)

@@ -125,7 +125,7 @@ func (tr *Translator) HasMessage(key string) bool {
 // Keys returns the keys of this language's own messages, in no particular order.
 func (tr *Translator) Keys() iter.Seq[string] { return maps.Keys(tr.orEnglish().messages) }
 
-// noCount is the count for a message that has no plural forms.
+// noCount is passed as the number that selects a plural form when a message has no plural forms.
 const noCount = -1
 
 // lookup returns the message for key in the plural form for n. It searches this language first and
@@ -224,8 +224,8 @@ func lookupArg(args []string, name string) (value string, ok bool) {
 	return "", false
 }
 
-// FormatBoxAndHouse names a box and its house. It returns only the house if box is empty, or if the box
-// has the name of its house, as the only box of a house does.
+// FormatBoxAndHouse returns a translated phrase that names a box and its house. It returns only the
+// house name if box is empty or equal to it. The two are equal when a house has a single box.
 func (tr *Translator) FormatBoxAndHouse(box, house string) string {
 	if box == "" || box == house {
 		return house

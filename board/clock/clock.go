@@ -23,7 +23,7 @@ const (
 	// being some seconds old.
 	MaxLag = 2 * time.Minute
 	// maxForwardJump limits how far a clock is set forward. Nobody leaves a box switched off for
-	// longer.
+	// longer than this, so a larger jump means that the peers' time is wrong.
 	maxForwardJump = 10 * 365 * 24 * time.Hour
 	// MinValidUnixTime is 1 January 2026 as a Unix time. No box is older, so a clock that shows an
 	// earlier time was never set.
@@ -48,9 +48,10 @@ func CheckBehind(now time.Time, peerTimes []time.Time) (peerTime time.Time, behi
 	return peerTime, peerTime.Sub(now) > MaxLag && peerTime.Sub(earliestPossible) < maxForwardJump
 }
 
-// MajorityTime returns the best estimate of the time without setting any clock. The estimate is
-// now, unless the local clock was never set or a majority of all clocks agree on another time. If
-// there are only two clocks and they differ, each box keeps its own time.
+// MajorityTime estimates the current time from the local clock's reading (now) and the peers'
+// readings, without setting any clock. It returns now, unless the local clock was never set or a
+// majority of all clocks agree on another time. If there are only two clocks and they differ, each
+// box keeps its own time.
 func MajorityTime(now time.Time, peerTimes []time.Time) time.Time {
 	median, valid := medianTime(append([]time.Time{now}, peerTimes...))
 	differs := func(t time.Time) bool { return t.Sub(median).Abs() > MaxLag }
@@ -71,9 +72,10 @@ func medianTime(clocks []time.Time) (mid time.Time, valid []time.Time) {
 	return valid[(len(valid)-1)/2], valid
 }
 
-// PeerSyncer sets the local clock forward whenever it lags behind the peers' clocks. It stops for
-// good once something else sets the clock, because that is time from the internet, which is more
-// reliable. Otherwise two boxes could pass a wrong time back and forth forever.
+// PeerSyncer sets the local clock forward whenever it lags behind the peers' clocks. It stops
+// permanently once another program changes the clock, because such a change comes from internet
+// time, which is more reliable. Without that rule, two boxes could pass a wrong time back and forth
+// forever.
 //
 // Now and Set are required.
 type PeerSyncer struct {
@@ -81,7 +83,7 @@ type PeerSyncer struct {
 	Set func(time.Time) error
 
 	lastReading   time.Time // the clock's reading at the last check
-	lastCheckedAt time.Time // when that check was, for measuring the elapsed time
+	lastCheckedAt time.Time // monotonic time at which lastReading was taken
 	setExternally bool      // something else has set the clock
 }
 

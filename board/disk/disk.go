@@ -62,7 +62,7 @@ type Partition struct {
 // report wear, and sysfs does not expose it for NVMe and SATA disks.
 type Wear struct {
 	Known         bool
-	PercentUsed   int // lower bound of the rated life used, 0–100, for the more worn of the two cell types
+	PercentUsed   int // lower bound of the rated life used, 0–100, for the more worn of an eMMC's two flash cell types
 	ReserveBlocks ReserveBlockState
 	WornOut       bool // the rated life is exceeded
 }
@@ -80,7 +80,7 @@ const (
 
 // ErrorCount counts a disk's failed commands since boot.
 type ErrorCount struct {
-	Known          bool  // the kernel counts only for SCSI, SATA and USB disks
+	Known          bool  // false except for SCSI, SATA and USB disks, whose errors the kernel counts
 	FailedCommands int64 // commands that ended with an error
 }
 

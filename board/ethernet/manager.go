@@ -101,8 +101,8 @@ func (l portDHCPClient) isDone() bool {
 	}
 }
 
-// startDHCPClient starts to obtain an address for a port, with the lowest route priority value that is
-// not in use.
+// startDHCPClient starts a DHCP client for a port in the background. The port's routes get the
+// lowest (most preferred) priority value that no other port is using.
 func (m *portManager) startDHCPClient(ctx context.Context, p Port) {
 	leaseCtx, cancel := context.WithCancel(ctx)
 	l := portDHCPClient{port: p, cancel: cancel, done: make(chan struct{})}

@@ -22,8 +22,9 @@ import (
 // those of the other.
 type RoutePriority int
 
-// LowestPriority is the highest RoutePriority value, which is used last. gokrazy's dhcp gives the
-// metric 1024 to the routes of a link that went down.
+// LowestPriority is the largest, and so the least preferred, RoutePriority value. It keeps the
+// route metric below 1024, which gokrazy's dhcp program gives to the routes of a link that went
+// down.
 const LowestPriority RoutePriority = 100
 
 const (
@@ -42,9 +43,10 @@ func RunDHCP(ctx context.Context, log *slog.Logger, program, iface string, prior
 	return errors.Join(err, ClearIPv4(iface), restartIPv6(iface))
 }
 
-// restartIPv6 makes the kernel forget router advertisements and solicit new ones when the link is
-// up. Otherwise the kernel keeps the addresses and routes of a port without a cable, and keeps
-// sending there.
+// restartIPv6 turns IPv6 off and on for an interface, so that the kernel forgets router
+// advertisements and solicits new ones when the link is up. Otherwise the kernel would keep the
+// addresses and routes of a port whose cable was unplugged, and would keep sending packets through
+// that port.
 func restartIPv6(iface string) error {
 	disablePath := path.Join("/proc/sys/net/ipv6/conf", iface, "disable_ipv6")
 	if b, err := os.ReadFile(disablePath); err != nil || strings.TrimSpace(string(b)) != "0" {

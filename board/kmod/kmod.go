@@ -69,7 +69,7 @@ func resolveLoadOrder(dir fs.FS, name string) ([]string, error) {
 			continue
 		}
 		files := []string{file}
-		for _, dep := range strings.Fields(deps) { // direct dependencies are listed first
+		for _, dep := range strings.Fields(deps) { // modules.dep lists direct dependencies first, so reverse the order
 			files = append([]string{dep}, files...)
 		}
 		return files, nil

@@ -105,7 +105,8 @@ func OpenFramebuffer() (*Framebuffer, error) {
 		return nil, fmt.Errorf("open the screen: %w", err)
 	}
 	if f.console, err = os.OpenFile("/dev/tty0", os.O_RDWR, 0); err == nil {
-		// The error is ignored: if there is no console, it cannot draw either.
+		// Graphics mode stops the kernel's text console from drawing over the image. The error is
+		// ignored, because a console that does not exist cannot draw either.
 		_ = unix.IoctlSetInt(int(f.console.Fd()), ioctlSetConsoleMode, consoleGraphicsMode)
 	}
 	return f, nil
@@ -144,7 +145,7 @@ func (f *Framebuffer) Show(img *image.RGBA) error {
 // Close returns the screen to the kernel's console.
 func (f *Framebuffer) Close() error {
 	if f.console != nil {
-		_ = unix.IoctlSetInt(int(f.console.Fd()), ioctlSetConsoleMode, consoleTextMode) // the error is ignored, as in OpenFramebuffer
+		_ = unix.IoctlSetInt(int(f.console.Fd()), ioctlSetConsoleMode, consoleTextMode) // the error is ignored: without a console there is nothing to restore
 		f.console.Close()
 	}
 	return f.file.Close()

@@ -14,10 +14,11 @@ import (
 // LEDState is a state that the activity LED can show.
 type LEDState uint8
 
-// The four states of the LED, and LEDDefault.
+// The four states that the activity LED can signal, and LEDDefault, which returns the LED to the
+// kernel's control.
 const (
 	LEDDefault      LEDState = iota // the kernel's original behaviour
-	LEDAllSafe                      // steady: everything is safe
+	LEDAllSafe                      // steady light: all data is safe
 	LEDBusy                         // slow blinking: work is in progress, so wait
 	LEDActionNeeded                 // fast blinking: a user must do something
 	LEDError                        // short flashes: something is wrong

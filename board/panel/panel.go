@@ -29,9 +29,9 @@ type QRMatrix interface {
 type ScreenContent struct {
 	Title             string        // name of the box and its house
 	StatusText        string        // one or more sentences
-	VerificationWords []string      // shown on both sides of a pairing
+	VerificationWords []string      // words that both boxes show when one joins a circle, for users to compare
 	WebUIAddress      LabelledValue // address of the web UI
-	ClaimCode         LabelledValue // the code that claims the box
+	ClaimCode         LabelledValue // the code that a user enters to take ownership of the box
 	QR                QRMatrix      // links to the web UI; nil for none
 }
 

@@ -30,7 +30,7 @@ func (f FileSystemType) mountArgs() (kernelType, options string) {
 	case ExFAT:
 		return "exfat", "iocharset=utf8,umask=0077"
 	case Ext4:
-		return "ext4", "noload" // otherwise the kernel replays the journal
+		return "ext4", "noload" // without noload, even a read-only mount replays the journal and writes to the disk
 	case HFS:
 		return "hfsplus", ""
 	}

@@ -17,13 +17,13 @@ import (
 
 const (
 	stopTimeout        = 5 * time.Second // how long a child may take to exit after a signal
-	outputDrainTimeout = time.Second     // how long its own children may still write output after it exits
+	outputDrainTimeout = time.Second     // how long to wait for output from a child's descendants after the child exits
 )
 
 // Child is a running child process.
 type Child struct {
 	cmd     *exec.Cmd
-	exited  chan struct{} // closed after err is set
+	exited  chan struct{} // closed after waitErr is set
 	waitErr error
 }
 
@@ -38,8 +38,9 @@ func Start(log *slog.Logger, program string, args ...string) (*Child, error) {
 	c.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
 	started := make(chan error)
 	go func() { // exits with the child
-		// The kernel sends Pdeathsig when the thread that started the child exits, so this
-		// goroutine keeps the thread alive.
+		// The kernel sends the parent-death signal (Pdeathsig) as soon as the OS thread that
+		// started the child exits, even if this process is still running. This goroutine holds on
+		// to the thread, so that the child is not killed early.
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
 		err := c.cmd.Start()

@@ -18,16 +18,16 @@ const (
 	minRetryDelay         = 30 * time.Second // before a network that rejected the box is tried again
 	maxRetryDelay         = 5 * time.Minute
 	hotspotOpenDelay      = time.Minute     // time without a link before the box opens its hotspot
-	hotspotCloseDelay     = 5 * time.Second // time for the hotspot to answer the form that a user submitted
+	hotspotCloseDelay     = 5 * time.Second // lets the hotspot answer a user's Wi-Fi form before it closes
 	hotspotRescanInterval = 5 * time.Minute // after this long, an unused hotspot closes to scan for known networks
-	maxScanAge            = time.Minute     // applies while there is no network to join
+	maxScanAge            = time.Minute     // how long scan results are reused while the box knows no network
 )
 
 // Config holds the dependencies of a Manager. Radio and KnownNetworks are required.
 type Config struct {
 	Radio                Radio
-	KnownNetworks        func() []Network       // known networks, best first; called before each scan
-	KnownNetworksChanged func() <-chan struct{} // closed when KnownNetworks may have changed; if nil, that is polled
+	KnownNetworks        func() []Network       // returns the known networks, best first; called before each scan
+	KnownNetworksChanged func() <-chan struct{} // the channel is closed when KnownNetworks may have changed; nil means poll instead
 	Country              func() string          // the radio's country; if nil or empty, a network's country is used
 	// RunDHCP obtains an address on the joined network and holds it until ctx is done. If it is
 	// nil, something else manages addresses.
@@ -351,7 +351,7 @@ func (m *Manager) tryJoin(ctx context.Context, c joinCandidate) JoinFailure {
 	case c.security != SecurityOpen && c.IsOpen():
 		return m.recordJoinFailure(c) // the network needs a password that the box does not have
 	case c.security == SecurityOpen && !c.IsOpen():
-		return m.recordJoinFailure(c) // an open network with the same name: never join it without the key
+		return m.recordJoinFailure(c) // an open network is using the name of a known encrypted one; never join it
 	}
 	switch err := m.cfg.Radio.Join(c.Network, c.security); {
 	case errors.Is(err, ErrUnsupportedHandshake) && c.security == SecurityWPA3:

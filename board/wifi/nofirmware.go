@@ -12,9 +12,9 @@ import (
 // driverBindTimeout is how long after boot a chip may still be waiting for its driver.
 const driverBindTimeout = 30 * time.Second
 
-// hasChipWithoutFirmware reports whether a Raspberry Pi has a Wi-Fi chip that its driver has released.
-// The driver does that when it finds no working firmware (brcmf_sdio_firmware_callback). root is a
-// file system rooted at /.
+// hasChipWithoutFirmware reports whether a Raspberry Pi has a Wi-Fi chip from which the kernel
+// driver has detached. The driver detaches when it finds no working firmware
+// (brcmf_sdio_firmware_callback). root is a file system rooted at /.
 func hasChipWithoutFirmware(root fs.FS) bool {
 	const bus, broadcom = "sys/bus/sdio/", "0x02d0"
 	readText := func(name string) string { b, _ := fs.ReadFile(root, name); return strings.TrimSpace(string(b)) }
@@ -32,7 +32,8 @@ func hasChipWithoutFirmware(root fs.FS) bool {
 	return false
 }
 
-// noFirmwareRadio is a Radio whose driver has released it. All its methods return ErrNoFirmware.
+// noFirmwareRadio is the Radio for a Wi-Fi chip that cannot be used because its driver found no
+// working firmware. All its methods return ErrNoFirmware.
 type noFirmwareRadio struct{}
 
 var _ Radio = noFirmwareRadio{}

@@ -37,8 +37,8 @@ type nl80211Radio struct {
 	supplicant        *supplicant // nil if the kernel manages the connection alone
 	lastScan          []*nl80211.BSS
 	lastJoinSSID      string                     // the network of the last Join
-	hiddenWPA3RSNInfo map[string]nl80211.RSNInfo // by SSID; filled by recordHiddenWPA3
-	powerSaveDisabled bool                       // since the last Join
+	hiddenWPA3RSNInfo map[string]nl80211.RSNInfo // by SSID, the security suites offered by hidden WPA3-only networks
+	powerSaveDisabled bool                       // power saving has been turned off since the last Join
 }
 
 var _ Radio = (*nl80211Radio)(nil)
@@ -50,8 +50,9 @@ type SupplicantConfig struct {
 }
 
 // OpenRadio opens the machine's first Wi-Fi interface and brings it up. The error is fs.ErrNotExist
-// if there is no interface yet; its driver may be loaded later. If the driver has released the
-// chip, the name is empty and every method of the radio returns ErrNoFirmware.
+// if there is no interface yet; its driver may be loaded later. If there is a Wi-Fi chip but its
+// driver found no working firmware, the returned interface name is empty and every method of the
+// radio returns ErrNoFirmware.
 func OpenRadio(supplicantConfig SupplicantConfig, log *slog.Logger) (radio Radio, name string, err error) {
 	c, err := nl80211.New()
 	if err != nil {
@@ -226,10 +227,10 @@ func (r *nl80211Radio) SetCountry(code string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.country = code
-	// If the kernel looked for the regulatory database before the root file system was mounted, it
-	// never looks again by itself and silently ignores every country. A kernel that has a country
-	// already has the database, and reloading the database would restore that country
-	// (net/wireless/reg.c).
+	// Reload the Wi-Fi regulatory database if the kernel has no country yet. If the kernel looked
+	// for the database before the root file system was mounted, it never looks again by itself and
+	// silently ignores every country. A kernel that already has a country needs no reload, and a
+	// reload would bring back that old country (net/wireless/reg.c).
 	var reloadErr error
 	if current, err := r.client.GetRegulatoryDomain(); err != nil || current.Region == worldRegDomain {
 		reloadErr = r.client.ReloadRegulatoryDatabase()
@@ -280,9 +281,10 @@ func (r *nl80211Radio) joinLocked(n Network, security Security) error {
 	return ErrUnsupportedHandshake
 }
 
-// recordHiddenWPA3 records whether the network that wpa_supplicant probed by name answered that it
-// offers only WPA3. The box's own scans cannot learn that about a hidden network, and the chip may
-// be the only way to join it.
+// recordHiddenWPA3 checks whether the network that wpa_supplicant last tried to join offers only
+// WPA3, and if so saves its security suites for the next attempt. That attempt can then leave the
+// handshake to the Wi-Fi chip, which may be the only way to join. Only wpa_supplicant probes a
+// network by name, so the box's own scans cannot learn this about a hidden network.
 func (r *nl80211Radio) recordHiddenWPA3() {
 	all, err := r.client.AccessPoints(r.iface)
 	if offer := rsnOfStrongestAccessPoint(all, r.lastJoinSSID, SecurityWPA3); err == nil && offer.IsInitialized() {

@@ -63,7 +63,7 @@ func rsnOfStrongestAccessPoint(accessPoints []*nl80211.BSS, ssid string, securit
 // securitySuites holds the cipher and key management suites that the box selects from those that an
 // access point advertises.
 type securitySuites struct {
-	groupCipher       nl80211.RSNCipher // for broadcasts; set by the router, and TKIP if it also serves WPA
+	groupCipher       nl80211.RSNCipher // cipher for broadcasts; chosen by the router, and TKIP if it also supports the original WPA
 	pairwiseCipher    nl80211.RSNCipher
 	keyManagement     nl80211.RSNAKM
 	protectMgmtFrames bool // management frames are protected
@@ -100,9 +100,9 @@ func (s securitySuites) encodeRSNElement() []byte {
 	return append([]byte{rsnElementID, byte(len(b))}, b...)
 }
 
-// encodeConnectRequest encodes the attributes of a connect request that leaves the handshake to the
-// chip (linux/nl80211.h). The client library's own request supports only one cipher, and neither
-// WPA3 nor a precomputed key.
+// encodeConnectRequest encodes the attributes of an nl80211 connect request that leaves the WPA
+// handshake to the Wi-Fi chip (linux/nl80211.h). The nl80211 client library's own request is not
+// used, because it supports only one cipher, and neither WPA3 nor a precomputed key.
 func (s securitySuites) encodeConnectRequest(ifindex int, n Network) ([]byte, error) {
 	a := netlink.NewAttributeEncoder()
 	a.Uint32(unix.NL80211_ATTR_IFINDEX, uint32(ifindex))

@@ -77,7 +77,7 @@ func (s *supplicant) attach(socket, localSocket string) error {
 		if err != nil {
 			continue
 		}
-		for _, command := range []string{"ATTACH", "STATUS"} { // it may have joined the network already
+		for _, command := range []string{"ATTACH", "STATUS"} { // STATUS detects a join that completed before ATTACH subscribed to events
 			if _, err = s.controlConn.Write([]byte(command)); err != nil {
 				break
 			}
@@ -157,7 +157,7 @@ func renderSupplicantConfig(socket string, n Network, country string) ([]byte, e
 	switch {
 	case key == nil:
 		fmt.Fprint(b, "\tkey_mgmt=NONE\n")
-	case n.Passphrase == "" || n.PMK != "": // WPA3 needs the password itself
+	case n.Passphrase == "" || n.PMK != "": // offer only WPA2: WPA3 needs the passphrase, not a precomputed key
 		fmt.Fprintf(b, "\tkey_mgmt=WPA-PSK WPA-PSK-SHA256\n\tpsk=%x\n\tieee80211w=1\n", key)
 	default:
 		fmt.Fprintf(b, "\tkey_mgmt=WPA-PSK WPA-PSK-SHA256 SAE\n\tpsk=%x\n\tsae_password=\"%s\"\n\tieee80211w=1\n", key, n.Passphrase)

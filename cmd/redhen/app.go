@@ -103,7 +103,7 @@ func defaultStateDir() string {
 		return dir
 	}
 	if _, err := os.ReadDir(install.StateDir); err == nil && os.Geteuid() == 0 {
-		return install.StateDir // the state directory of the installed box
+		return install.StateDir // the directory used by the system service that "redhen install" sets up
 	}
 	home, err := os.UserHomeDir()
 	if err != nil {
@@ -151,7 +151,7 @@ func (a *app) readPassword(prompt string) (string, error) {
 		return string(b), nil
 	}
 	if _, ok := a.stdin.(*bufio.Reader); !ok {
-		a.stdin = bufio.NewReaderSize(a.stdin, maxPasswordBytes) // keep the buffer for the next line
+		a.stdin = bufio.NewReaderSize(a.stdin, maxPasswordBytes) // keep the buffered reader, which may already hold the next password
 	}
 	line, err := a.stdin.(*bufio.Reader).ReadSlice('\n')
 	text := strings.TrimRight(string(line), "\r\n")

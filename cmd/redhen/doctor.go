@@ -20,7 +20,7 @@ type doctorReport struct {
 	Faults []status.Fault `json:"faults,omitempty"`
 
 	PublicDHT status.DiscoveryStatus `json:"strangers"`
-	CircleKey string                 `json:"key,omitempty"` // the circle's key, for a rented relay
+	CircleKey string                 `json:"key,omitempty"` // the circle's ID, to pass to "redhen relay --allow" on a rented server
 }
 
 func (a *app) doctorCommand() *cobra.Command {

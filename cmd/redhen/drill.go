@@ -58,7 +58,8 @@ func (a *app) runDrill(ctx context.Context, o api.DrillRequest) (err error) {
 	return a.printDrillReport(r)
 }
 
-// printDrillStep prints one progress step of a drill.
+// printDrillStep prints one progress step of a drill, a test in which the named house goes offline
+// for a minute while the other houses check that they still work.
 func (a *app) printDrillStep(house string, s api.DrillProgress) {
 	switch {
 	case a.jsonOutput:
@@ -75,7 +76,7 @@ func (a *app) printDrillStep(house string, s api.DrillProgress) {
 }
 
 // formatDrillBoxResult describes whether logging in, reading and writing worked at one box during a
-// drill.
+// drill, a test in which another house goes offline for a minute.
 func formatDrillBoxResult(p api.DrillBoxResult) string {
 	yesNo := func(ok bool) string {
 		if ok {

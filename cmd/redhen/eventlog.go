@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// eventLogCommand returns "redhen diary", which prints the circle's event log.
+// eventLogCommand returns "redhen log" (alias "diary"), which prints the circle's event log.
 func (a *app) eventLogCommand() *cobra.Command {
 	var limit int
 	cmd := &cobra.Command{

@@ -57,8 +57,8 @@ type spaceExporter struct {
 	numFiles, numFolders                   int
 	retrier                                zipstream.Retrier
 	tempName                               string          // temporary name of a file until it is complete
-	tooDeepFolders                         []api.FileEntry // folders that move to the top because their path would be too long
-	renamedReportLines, missingReportLines []string        // one report line per entry
+	tooDeepFolders                         []api.FileEntry // folders to export at the top level because their path would be too long
+	renamedReportLines, missingReportLines []string        // lines for the final summary, one per renamed or missing file or folder
 }
 
 func newSpaceExporter(client *api.Client, space, dir string) (*spaceExporter, error) {
@@ -89,8 +89,9 @@ type exportDir struct {
 	zipstream.NameAllocator
 }
 
-// exportAll exports everything that can be read and written. It fails only if it cannot start or if
-// ctx is done.
+// exportAll copies every file and folder of the space to the local directory. Entries that cannot
+// be read or written are skipped and recorded for the summary. It fails only if it cannot start or
+// if ctx is done.
 func (e *spaceExporter) exportAll(ctx context.Context) error {
 	if _, err := e.client.BoxInfo(ctx); err != nil {
 		return err
@@ -173,9 +174,9 @@ func (e *spaceExporter) exportFile(ctx context.Context, f api.FileEntry, into *e
 	return err
 }
 
-// createWithUsableName calls create with the entry's own name and returns the path that it used. If
-// the disk rejects the name or treats it as an existing one, it tries a sanitised name, and then a
-// short ASCII name.
+// createWithUsableName creates the local file or folder for f in the directory into by calling
+// create, and returns the path that it used. It first tries f's own name. If the disk rejects that
+// name or treats it as an existing one, it tries a sanitised name, and then a short ASCII name.
 func (e *spaceExporter) createWithUsableName(f api.FileEntry, into *exportDir, create func(at string) error) (at string, err error) {
 	for try, name := range []string{f.Name, f.Name, zipstream.ASCIIName(f.Name)} {
 		if try > 0 {

@@ -21,8 +21,8 @@ const siteRedirectHTML = `<!doctype html>
 <a href="` + draft.ExportPagesDir + `/index.html">` + draft.ExportPagesDir + `/index.html</a>
 `
 
-// addStaticSite adds static pages, which open without a box, to the export of a site. It reports
-// whether it added them.
+// addStaticSite adds static pages, which open in a browser without a box, to the export if the
+// exported space is a website. It reports whether it added them.
 func (e *spaceExporter) addStaticSite(ctx context.Context) bool {
 	var names []string
 	_ = fs.WalkDir(e.root.FS(), site.PublicDir[1:], func(name string, d fs.DirEntry, err error) error { // missing files were already reported
@@ -34,7 +34,7 @@ func (e *spaceExporter) addStaticSite(ctx context.Context) bool {
 	if len(names) == 0 {
 		return false
 	}
-	sites, err := e.client.Sites(ctx) // a box that runs an earlier release has no sites
+	sites, err := e.client.Sites(ctx) // fails on a box whose release does not support websites
 	if err != nil || !slices.ContainsFunc(sites, func(s api.Site) bool { return s.Name == e.spaceName }) {
 		return false
 	}

@@ -152,8 +152,8 @@ func (a *app) imageOfRunningSystem(ctx context.Context) (*os.File, error) {
 	return flash.NewRunningSystem(here.RunningRelease, own.RunningSlot(), own.BootDir, own.RootDevice(own.RunningSlot()), a.stateDir).BuildImage(ctx)
 }
 
-// buildCardSettings builds the seed (the settings on the SD card) from the flags, and validates it as the
-// box will.
+// buildCardSettings builds the settings that a new box reads from its SD card, from the flags and
+// the optional settings file. It validates them with the same parser that the box uses.
 func (a *app) buildCardSettings(f flashFlags) (seed.Seed, error) {
 	s := seed.Seed{
 		CircleName: f.circleName, HouseName: f.houseName, BoxName: f.boxName, KeeperLogin: f.keeperName, Ticket: seed.Secret(f.joinTicket), TimeZone: f.timeZone, Country: f.country,

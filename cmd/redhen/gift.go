@@ -70,7 +70,7 @@ func (a *app) createGift(cmd *cobra.Command, f giftFlags) error {
 		}
 		f.request.WifiNetworks = []api.WifiNetwork{w}
 	}
-	for _, name := range []string{f.settingsPath, f.giftCardPath} { // check before a ticket is issued
+	for _, name := range []string{f.settingsPath, f.giftCardPath} { // check the output files first, so a failure leaves no unused invitation
 		if _, err := os.Lstat(name); name != "" && !errors.Is(err, fs.ErrNotExist) {
 			return &usageError{fmt.Errorf("%s is there already: name a file that is not", name)}
 		}

@@ -12,13 +12,14 @@ import (
 	"redhen/provision/seed"
 )
 
-// giftCardFile is the printable gift card that accompanies the SD card of a box. It is zero if no
-// gift card is needed.
+// giftCardFile is a printable HTML page for someone who receives a prepared box as a gift. It shows
+// the code with which they take ownership of the box. It is zero if no such page is needed.
 type giftCardFile struct{ path, html, claimCode string }
 
-// newGiftCardFile creates the gift card for a box that joins a circle by itself, and stores the
-// hash of the card's claim code in the seed. If no file is named and the seed already has a claim
-// code, it creates no card.
+// newGiftCardFile creates the printable page for a box that is given as a gift and joins a circle
+// by itself. The page shows a new claim code, with which the recipient takes ownership of the box,
+// and the code's hash is stored in the SD card settings s. If file is empty and s already has a
+// claim code, no page is created.
 func newGiftCardFile(s *seed.Seed, file string) (p giftCardFile, err error) {
 	isGift := s.Ticket != "" && s.HouseName != "" && s.BoxName != ""
 	switch {
@@ -45,8 +46,9 @@ func newGiftCardFile(s *seed.Seed, file string) (p giftCardFile, err error) {
 	return giftCardFile{file, string(page), code}, err
 }
 
-// write writes the gift card to its file. It is called before the SD card is written, because
-// nobody can claim the box without the code on the gift card.
+// write saves the printable page for the recipient of a gift box to its file. It is called before
+// the SD card is written, because nobody can take ownership of the box without the code on that
+// page.
 func (p giftCardFile) write() error {
 	if err := writeNewPrivateFile(p.path, p.html); err != nil {
 		return &api.Error{Code: "no-file", Message: fmt.Sprintf("The gift card could not be written: %v. Nothing else was changed. Name another file with --card.", err)}
@@ -54,7 +56,8 @@ func (p giftCardFile) write() error {
 	return nil
 }
 
-// remove deletes the gift card's file after writing the SD card has failed.
+// remove deletes the file with the printable page for the recipient of a gift box. It is called if
+// writing the box's SD card has failed.
 func (p giftCardFile) remove() {
 	if p.path != "" {
 		os.Remove(p.path)

@@ -137,7 +137,7 @@ func (i *photoImporter) run(ctx context.Context, args []string) error {
 	}
 	cfg.OnProgress = i.throttledProgress(i.copyProgressFormatter(plan.Stats))
 	err = plan.Copy(ctx, cfg)
-	reportCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute) // write the report in any case, so the import can be undone
+	reportCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute) // save the report even after cancellation, so the import can be undone
 	defer cancel()
 	report, reportErr := plan.SaveReport(reportCtx, i.photoStore, cmp.Or(i18n.ForLanguage(destination.Language), i.translator), title)
 	if err = cmp.Or(err, reportErr); err != nil {

@@ -88,7 +88,7 @@ func (a *app) inviteAccountCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "account NAME", Short: "Invite a person who needs no box", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			request := api.InviteUserRequest{FullName: args[0]} // the sign-up page suggests an unused login name
+			request := api.InviteUserRequest{FullName: args[0]} // no login name is given here; the sign-up page suggests an unused one
 			inv, err := a.apiClient().InviteAccount(cmd.Context(), request)
 			if err != nil {
 				return err
@@ -110,7 +110,7 @@ func (a *app) printPendingInvites(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	merge, _ := a.apiClient().MergeStatus(ctx) // a box that runs an earlier release does not support circle merges
+	merge, _ := a.apiClient().MergeStatus(ctx) // the error is ignored: a box on an older release does not support circle merges
 	return a.printResult(inv, func(w io.Writer) {
 		printMergeApplicants(w, merge.Applicants)
 		if len(inv.PendingBoxes)+len(merge.Applicants) == 0 {

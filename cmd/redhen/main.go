@@ -15,7 +15,7 @@ import (
 )
 
 func main() {
-	cobra.EnableCommandSorting = false // each group is listed in order of use
+	cobra.EnableCommandSorting = false // the help lists commands in the order users need them, not alphabetically
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second Ctrl-C kills the process at once
 	err := run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
@@ -27,7 +27,7 @@ func main() {
 
 // run executes one command line.
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) error {
-	if len(args) == 1 && args[0] == thumbnail.ChildCommand { // an internal command that a box starts
+	if len(args) == 1 && args[0] == thumbnail.ChildCommand { // a box runs this hidden command as a subprocess to make thumbnails
 		return thumbnail.RunChild(stdin, stdout)
 	}
 	a := &app{args: args, stdin: stdin, stdout: stdout, stderr: stderr}

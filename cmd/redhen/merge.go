@@ -15,7 +15,7 @@ import (
 	"redhen/appliance/frontend/api"
 )
 
-// mergeCommand returns "redhen marry", which merges two circles into one.
+// mergeCommand returns "redhen merge" (alias "marry"), which merges two circles into one.
 func (a *app) mergeCommand() *cobra.Command {
 	var m api.MergeRequest
 	var agree, cancelMerge bool

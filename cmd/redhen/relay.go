@@ -77,8 +77,9 @@ func (f relayFlags) config(dir string, logOutput io.Writer) (relay.Config, error
 	return cfg, nil
 }
 
-// visitorAddrs returns the address of the HTTPS listener for visitors, and that of the HTTP
-// listener that redirects to it.
+// visitorAddrs returns the address at which the relay accepts HTTPS connections from visitors to
+// the circles' public websites, and the address of the HTTP listener that redirects to it. An empty
+// address means that there is no such listener.
 func (f relayFlags) visitorAddrs() (https, http string) {
 	https, http = f.httpsAddr, f.httpAddr
 	if https == autoHTTPS {
@@ -120,8 +121,8 @@ func (a *app) runRelay(ctx context.Context, f relayFlags) error {
 	return r.Run(ctx)
 }
 
-// explainListenFailures returns a message for each visitor listener that could not be opened. The
-// message gives the cause and the remedy.
+// explainListenFailures returns a message for each of the relay's HTTP and HTTPS listeners that
+// could not be opened. The message gives the cause and the remedy.
 func explainListenFailures(closed []relay.ListenFailure) []string {
 	messages := []string{}
 	for _, c := range closed {

@@ -6,8 +6,8 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// resetCommand returns "redhen anew", which makes a damaged box quarantine its data and start as a
-// new box.
+// resetCommand returns the command "redhen reset" (alias "anew"), which makes a damaged box move
+// its data aside and start as a new box.
 func (a *app) resetCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "reset", Aliases: []string{"anew"}, Short: "Have a damaged box set aside what it has, and begin as a new one", Args: cobra.NoArgs,

@@ -71,7 +71,7 @@ func (a *app) runCommand() *cobra.Command {
 	cmd.Flags().DurationVar(&f.certCheckInterval, "renew-look", 0, "how often certificates are looked at (default 10m)")
 	cmd.Flags().DurationVar(&f.alertDelay, "alarm-hour", 0, "how long something grave lasts before people are told (default 1h)")
 	cmd.Flags().BoolVar(&f.exitWithParent, "with-parent", false, "end when the input ends")
-	cmd.Flags().MarkHidden("promote-after") // never fails: these flags are defined above
+	cmd.Flags().MarkHidden("promote-after") // MarkHidden cannot fail, because these flags are defined above
 	cmd.Flags().MarkHidden("with-parent")
 	cmd.Flags().MarkHidden("started")
 	cmd.Flags().MarkHidden("renew-look")
@@ -138,7 +138,7 @@ func (a *app) runBox(ctx context.Context, f runFlags) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if f.exitWithParent {
-		go func() { // exits with the process at the latest
+		go func() { // this goroutine ends when stdin is closed or the process exits
 			io.Copy(io.Discard, a.stdin)
 			cancel()
 		}()
@@ -163,8 +163,9 @@ func (a *app) runBox(ctx context.Context, f runFlags) error {
 	return a.serve(ctx, cfg, f)
 }
 
-// serve runs the box in this process. It prints the start message for the first start, and again
-// for each restart that changes whether or why the box is degraded.
+// serve runs the box in this process. It prints a startup message when the box first starts. It
+// prints the message again after each restart that changes whether or why the box is degraded, that
+// is, unable to run normally.
 func (a *app) serve(ctx context.Context, cfg appliance.Config, f runFlags) error {
 	var last *api.BoxInfo
 	err := appliance.Serve(ctx, cfg, func(info api.BoxInfo) error {

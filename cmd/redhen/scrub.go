@@ -11,8 +11,9 @@ import (
 	"redhen/appliance/health/status"
 )
 
-// unsentWritesCommand returns "redhen unsent", which shows corrupt records of writes that no other
-// house has yet, and can discard them.
+// unsentWritesCommand returns the command "redhen unsent". The command reports corruption in the
+// box's journals of writes that have not been replicated to another house yet, and can discard the
+// corrupt journals.
 func (a *app) unsentWritesCommand() *cobra.Command {
 	var discard bool
 	cmd := &cobra.Command{

@@ -71,8 +71,9 @@ func (o *siteCommandArgs) run(ctx context.Context) error {
 	})
 }
 
-// applyChanges changes a site's content and audience. It orders the two steps so that nobody sees
-// pages that were not meant for them.
+// applyChanges changes a website's content and its audience (who may view it). A narrower audience
+// is set before the content changes and a wider one afterwards, so that nobody sees pages that were
+// not meant for them.
 func (o *siteCommandArgs) applyChanges(ctx context.Context) (result api.PublishResult, err error) {
 	if o.audience != "" {
 		all, err := o.matchingSites(ctx)

@@ -11,9 +11,9 @@ import (
 	"redhen/images/update/slot"
 )
 
-// slotUpdateConfig returns the update configuration for the system slots on this machine's SD card.
-// It returns nil if there is no such card, or if this box is not the one that the card is meant to
-// run.
+// slotUpdateConfig returns the configuration for installing updates into the A/B system partitions
+// (slots) on this machine's SD card. It returns nil if there is no such card, or if this process is
+// not the box that the card boots, which runs as root in the standard state directory.
 func (a *app) slotUpdateConfig() *update.Config {
 	if dir, err := filepath.Abs(a.stateDir); err != nil || dir != layout.StateDir || os.Getuid() != 0 {
 		return nil
@@ -39,5 +39,5 @@ func restartIfUpdated(err error, cfg *update.Config) error {
 	if card, ok := cfg.SDCardInstallTarget(); ok {
 		return card.Restart()
 	}
-	return nil // the starter process restarts the box
+	return nil // the supervising parent process restarts the box
 }

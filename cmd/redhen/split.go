@@ -11,8 +11,8 @@ import (
 	"redhen/appliance/frontend/api"
 )
 
-// splitCommand returns "redhen part", which splits the named boxes off from the circle by
-// agreement.
+// splitCommand returns the command "redhen split" (alias "part"), with which keepers agree that the
+// named boxes leave the circle and keep the data that they store.
 func (a *app) splitCommand() *cobra.Command {
 	var p api.SplitRequest
 	var previewOnly, copyFirst, withdraw bool

@@ -50,8 +50,9 @@ func (a *app) runSupervisor(ctx context.Context, releaseNumber uint64, log *slog
 // time that systemd allows for the supervising process and the box together.
 const childStopTimeout = 50 * time.Second
 
-// runChild runs a program with this process's command line. It asks the child to stop by closing
-// the child's standard input, which also happens when this process is killed.
+// runChild runs the program at path as a child process, with this process's command-line arguments.
+// When ctx is cancelled, it asks the child to stop by closing the child's standard input. That
+// input is also closed when this process is killed.
 //
 // It sends no signal, because the child already gets one from systemd or the terminal. A second
 // signal would end the child before it has shut down cleanly.

@@ -38,9 +38,10 @@ func (a *app) statusCommand() *cobra.Command {
 	return cmd
 }
 
-// explainMissingStatusReport explains why a box has no status report. For a box that is in no circle yet,
-// it describes the progress of the setup that the SD card asks for. With --json it also prints the
-// box's description, including that of a degraded box.
+// explainMissingStatusReport returns an error that explains why the status request failed with
+// statusErr. For a box that is in no circle yet, the error describes the progress of the first-boot
+// setup that is configured on the SD card. With --json the function also prints the box's
+// [api.BoxInfo], including that of a box that is degraded (unable to run normally).
 func (a *app) explainMissingStatusReport(ctx context.Context, statusErr error) error {
 	box, err := a.apiClient().BoxInfo(ctx)
 	if err != nil || box.FirstBoot.IsZero() && box.DegradedReason.IsZero() {
@@ -106,10 +107,10 @@ func printQuestionAndAnswer(w io.Writer, question string, lines ...string) {
 	}
 }
 
-// describeFileLocations describes which houses store each user's files. Users whose files are
-// stored in the same way share a line.
+// describeFileLocations returns lines of text that say which houses store each user's files. Users
+// whose files have the same description share a line.
 func describeFileLocations(r status.Report) (lines []string) {
-	var locations []string // the text after the names, in order of appearance
+	var locations []string // distinct descriptions of where files are stored, in order of appearance
 	ownersByLocation := map[string][]string{}
 	for _, s := range r.Spaces {
 		if title, location, ok := strings.Cut(s.Description, ": "); ok && s.Name != "" && !slices.Contains(ownersByLocation[location], title) {

@@ -56,10 +56,11 @@ func (a *app) takeoverCommand() *cobra.Command {
 	return cmd
 }
 
-// printTakeoverPreview prints what is known about the lost houses and what may be lost with them.
-// It asks for no confirmation, because the user has already typed their full names.
+// printTakeoverPreview prints what is known about the houses that the user is about to declare
+// permanently lost, and which data may be lost with them. It asks for no confirmation, because the
+// user has already typed the houses' full names.
 func (a *app) printTakeoverPreview(ctx context.Context, houses []string) error {
-	if len(houses) == 0 { // --keep only picks a side, so nothing is lost
+	if len(houses) == 0 { // with --keep no house is declared lost, so there is nothing to preview
 		return nil
 	}
 	previews, err := a.apiClient().PreviewTakeover(ctx, houses...)

@@ -59,8 +59,9 @@ func (f fileSet) addMatching(dir, prefix string, patterns ...string) error {
 	return nil
 }
 
-// slotBootFiles returns the files of one A/B slot on the boot partition, keyed by their names
-// relative to the slot's directory.
+// slotBootFiles returns the kernel and the related files that each of the two system copies (A/B
+// update slots) has on the boot partition. They are keyed by their names relative to the slot's
+// directory.
 func slotBootFiles(ctx context.Context, c *Config) (fileSet, error) {
 	f := fileSet{}
 	if c.Board == layout.AMD64 {
@@ -77,7 +78,8 @@ func slotBootFiles(ctx context.Context, c *Config) (fileSet, error) {
 	if err := f.addMatching(dir, "", layout.KernelFile, "bcm27*.dtb", "overlays/*.dtbo", "overlays/overlay_map.dtb"); err != nil {
 		return nil, err
 	}
-	// Without this file, the firmware looks for overlays outside the slot.
+	// Without this file, the Raspberry Pi firmware looks for device tree overlays outside the
+	// directory that holds this kernel.
 	f["overlays/README"] = []byte("Overlays of this slot's kernel.\n")
 	return f, nil
 }
@@ -115,7 +117,8 @@ https://github.com/RPi-Distro/firmware-nonfree. Copy three files to this card:
   brcmfmac43436-sdio.clm_blob  as  firmware/brcm/brcmfmac43430b0-sdio.clm_blob
 `
 
-// bootPartitionFiles returns all files of an image's FAT boot partition. Only slot a is populated.
+// bootPartitionFiles returns all files of an image's FAT boot partition. Of the two A/B update
+// slots, only slot A is populated.
 func bootPartitionFiles(ctx context.Context, c *Config) (fileSet, error) {
 	inSlot, err := slotBootFiles(ctx, c)
 	if err != nil {
@@ -140,8 +143,9 @@ func bootPartitionFiles(ctx context.Context, c *Config) (fileSet, error) {
 	}
 	all[layout.ConfigTxt] = slot.DefaultPiConfig(layout.SlotA)
 	all[layout.SlotA.KernelDir()+"/"+layout.CmdlineTxt] = []byte(l.ForPi(layout.SlotA) + "\n")
-	// Raspberry Pi Imager looks for this file and appends to it. The firmware reads the one in the
-	// slot.
+	// Raspberry Pi Imager looks for cmdline.txt at the top of the boot partition and appends to it.
+	// This copy exists only for that tool, because the firmware reads the cmdline.txt in the
+	// kernel's directory.
 	all[layout.CmdlineTxt] = []byte(l.ForPi(layout.SlotA) + "\n")
 	dir, err := findModuleDir(ctx, c, firmwareModule)
 	if err != nil {

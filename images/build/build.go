@@ -1,6 +1,6 @@
-// Package build creates redhen's disk images and update files. gokrazy builds the root file system
-// of an instance, and this package adds everything around it. The output is reproducible byte for
-// byte.
+// Package build creates redhen's disk images and update files. gokrazy, a tool for building Go
+// appliances, builds the root file system, and this package adds everything else, such as the boot
+// partition and the signatures. The output is reproducible byte for byte.
 package build
 
 import (
@@ -47,8 +47,9 @@ type Config struct {
 	DownloadURL string
 	// BinaryOverride is the path of a binary that replaces redhen, for tests.
 	BinaryOverride string
-	// DebianPackages provides the Debian packages. If it is nil, a store is used that falls back to
-	// Debian's current version when a pinned one is gone.
+	// DebianPackages downloads and caches the Debian packages that go into the image. If it is nil,
+	// the build uses a default store, which falls back to Debian's current version of a package
+	// when the pinned version is no longer available.
 	DebianPackages *debian.PackageStore
 	// MinimalImage omits the Debian packages for Wi-Fi and leaves the root file system uncompressed.
 	// That is enough for a virtual machine that only has to boot.
@@ -123,8 +124,8 @@ func (c *Config) imageMetadata() layout.ReleaseInfo {
 	return layout.ReleaseInfo{Board: c.Board, Release: c.ReleaseName, Number: c.ReleaseNumber, FormatLevel: layout.FormatLevel}
 }
 
-// CreateRootTree has gokrazy build the root file system of a board's instance and unpacks it at
-// dir, which must not exist yet. It then adds the files from Debian's packages.
+// CreateRootTree has gokrazy build the root file system for c.Board and unpacks it at dir, which
+// must not exist yet. It then adds the files from Debian's packages.
 func CreateRootTree(ctx context.Context, c Config, dir string) error {
 	if err := c.validate(ctx); err != nil {
 		return err
@@ -205,8 +206,9 @@ func withoutEnvVar(env []string, name string) (rest []string) {
 	return rest
 }
 
-// finalizeRootTree adds the files to a tree that gok does not know about, and removes what gok
-// copied from the build machine.
+// finalizeRootTree completes the unpacked root file system in the directory tree. It adds the files
+// that gokrazy's build tool does not know about, such as the release metadata and the trusted keys,
+// and removes the time zone file that the tool copied from the build machine.
 func finalizeRootTree(c *Config, tree string) error {
 	if err := os.RemoveAll(filepath.Join(tree, "etc/localtime")); err != nil {
 		return err

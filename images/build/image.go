@@ -96,8 +96,9 @@ func BuildArtifacts(ctx context.Context, c Config) (Result, error) {
 		{c.outputPath(".img"), func(ctx context.Context, c *Config, to string) error { return WriteImage(ctx, *c, r.RootFSPath, to) }},
 		{c.outputPath(".update"), func(ctx context.Context, c *Config, to string) error { return WriteUpdate(ctx, *c, r.RootFSPath, to) }},
 		{c.outputPath(".img.xz"), compressImage},
-		// The binary is extracted from the root file system in the same way as on installed boxes,
-		// so that nothing is released that they could not unpack.
+		// The standalone binary is extracted from the root file system with the same code that
+		// installed boxes use when they update. The build therefore fails instead of producing a
+		// release that they could not unpack.
 		{BinaryPath(c.OutputDir, c.Board), func(_ context.Context, _ *Config, to string) error {
 			_, err := selfupdate.ExtractExecutable(r.RootFSPath, to)
 			return err
@@ -146,7 +147,8 @@ func (r *Result) addBootPartitionArtifact(image string) error {
 }
 
 // WriteImage writes a disk image to the path to. The image has a partition table, the FAT boot
-// partition, the root file system in slot a and, if c has a signing key, a signature.
+// partition and, if c has a signing key, a signature. The root file system is copied from the file
+// root into the first of the two A/B root partitions.
 func WriteImage(ctx context.Context, c Config, root, to string) error {
 	if err := c.validate(ctx); err != nil {
 		return err
@@ -185,7 +187,8 @@ func WriteImage(ctx context.Context, c Config, root, to string) error {
 	return nil
 }
 
-// WriteUpdate writes an update file to the path to.
+// WriteUpdate writes an update file to the path to. The update contains the boot files and the
+// packed root file system, which is read from the file root.
 func WriteUpdate(ctx context.Context, c Config, root, to string) error {
 	if err := c.validate(ctx); err != nil {
 		return err

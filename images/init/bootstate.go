@@ -82,10 +82,11 @@ func mountKernelFilesystems() {
 func (s *bootState) mountBootPartition() {
 	names, err := layout.FindBootDisk(s.root)
 	if err != nil {
-		return // already reported
+		return // prepareDataPartition has already reported this error
 	}
-	// MS_DIRSYNC writes directory changes to the card in order. When a file is renamed, the new
-	// name then points to the file before the old name is removed.
+	// MS_DIRSYNC writes directory changes to the SD card in order. When a file is renamed, the new
+	// name is then written before the old name is removed, so a power cut cannot leave the file
+	// without a name.
 	const flags = syscall.MS_NOSUID | syscall.MS_NODEV | syscall.MS_NOEXEC | syscall.MS_DIRSYNC
 	err = syscall.Mount(names.Partition(layout.BootPartition), layout.BootDir, "vfat", flags, "umask=0077,flush")
 	if err != nil {

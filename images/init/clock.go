@@ -19,8 +19,8 @@ const clockSaveInterval = 10 * time.Minute
 const lastKnownTimeFile = layout.DataDir + "/clock"
 
 // ntpShutdownTimeFile is where gokrazy's ntp program saves the time when it is terminated. At each
-// start ntp sets the clock to that time, even backwards: to before the real-time clock's time, or
-// by months after a power cut.
+// start ntp sets the clock to the saved time, even if that moves the clock backwards. It can thus
+// override a correct real-time clock, and after a power cut the saved time can be months old.
 const ntpShutdownTimeFile = layout.DataDir + "/home/ntp/ntp-time-at-last-shutdown"
 
 // restoreClock advances the system clock if it shows a time before the last known time. The last
@@ -45,15 +45,16 @@ func (s *bootState) restoreClock() {
 	log.Printf("the clock was behind; it shows the last known time, %s", then.UTC().Format(time.DateTime))
 }
 
-// consumeShutdownTime reads and removes ntp's shutdown time file at from, so that ntp cannot set
-// the clock back. It saves that time in file, unless file already holds a later one.
+// consumeShutdownTime reads and removes the file from, in which gokrazy's ntp program saved the
+// time of the last shutdown. Removing it keeps ntp from setting the clock back to that time. The
+// function stores the time as the modification time of file, unless file already has a later one.
 func consumeShutdownTime(from, file string) error {
 	b, err := os.ReadFile(from)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	var then time.Time
-	if then.UnmarshalText(b) == nil { // a power cut leaves the file empty
+	if then.UnmarshalText(b) == nil { // parsing fails if a power cut left the file empty
 		latest, _ := lastKnownTime(then, then, file)
 		err = saveTime(latest, file)
 	}
@@ -81,9 +82,9 @@ func saveTimePeriodically() {
 	}
 }
 
-// saveTime stores now as the modification time of file. The new time may be earlier than the
-// previously saved one. The clock started from that saved time, so an earlier time means that NTP
-// has corrected the clock since.
+// saveTime stores now as the modification time of file, from which the clock is restored at the
+// next boot. It does so even if now is earlier than the saved time. The clock was at least at the
+// saved time after boot, so an earlier time means that NTP has corrected the clock since.
 func saveTime(now time.Time, file string) error {
 	f, err := os.OpenFile(file, os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {

@@ -70,8 +70,9 @@ func (s *bootState) mountDataDisk(o datadisk.DiskAssignment) (datadisk.DiskAssig
 			return o, errors.Join(err, syscall.Unmount(layout.DataDiskMountDir, 0))
 		}
 		o = adopted
-		// The last known time was saved on the previous card, which is gone, so take it from the
-		// disk.
+		// This box has just taken over the data of a box that booted from another SD card. That
+		// card held the last known time, from which the clock is restored, and is gone. Use the
+		// time of the last change on the disk instead.
 		if err := saveTime(datadisk.LastUsed(state), lastKnownTimeFile); err != nil {
 			log.Print(err)
 		}
@@ -120,8 +121,9 @@ func (s *bootState) waitForDisk(part string, timeout time.Duration) (device stri
 	}
 }
 
-// bindMountStateDir bind-mounts the disk's state directory over the card's. It first removes the
-// card's copy, which has been migrated, because a box must never run from stale state.
+// bindMountStateDir bind-mounts onDisk, the state directory on the data disk, over state, the one
+// on the SD card. It first erases the SD card's copy, which has already been moved to the disk,
+// because a box must never run from stale state.
 func bindMountStateDir(onDisk, state string) error {
 	if _, err := os.Stat(onDisk); err != nil {
 		return err
@@ -179,10 +181,11 @@ func (s *bootState) rebootWhenDiskAppears() {
 // hungDiskTimeout is how long a reboot waits for a disk that hangs.
 const hungDiskTimeout = 2 * time.Minute
 
-// syncAndReboot syncs the disks and reboots the box into the confirmed slot.
+// syncAndReboot syncs the disks and reboots the box. The box then boots the A/B slot that is
+// confirmed as working, and not an update that is still being tried out.
 func syncAndReboot() {
 	synced := make(chan struct{})
-	go func() { // exits at the reboot at the latest
+	go func() { // if Sync hangs, the reboot ends this goroutine
 		syscall.Sync()
 		close(synced)
 	}()

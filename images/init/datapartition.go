@@ -126,8 +126,9 @@ func (s *bootState) checkDataMount() {
 }
 
 // lowWearMountFlags makes ext4 skip access times, and write modification times only along with
-// other changes or twice a day. Otherwise the ext4 journal records the raft log's modification time
-// every five seconds, which adds half as much again to what the log itself writes.
+// other changes or twice a day. This reduces wear on the SD card. Otherwise the ext4 journal
+// records the Raft log's modification time every five seconds, which adds 50% to what the log
+// itself writes.
 const lowWearMountFlags = syscall.MS_NOATIME | 1<<25 // MS_LAZYTIME
 
 // isMountedWritable reports whether the mount table, in the format of /proc/self/mounts, shows

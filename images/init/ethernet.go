@@ -8,11 +8,11 @@ import (
 	"redhen/board/ifaddr"
 )
 
-// manageEthernet keeps every Ethernet port that has a cable connected to the network, even while
-// redhen is not running.
+// manageEthernet brings up every Ethernet port that has a cable plugged in and runs DHCP on it,
+// even while redhen is not running.
 //
-// It must be called after gokrazy has started supervising. gokrazy's dhcp program announces a new
-// address with a signal, which would terminate this process before that point.
+// It must be called after gokrazy.SuperviseServices. gokrazy's dhcp program announces a new address
+// to this process with a signal, which would terminate the process if it arrived before that call.
 func (s *bootState) manageEthernet() {
 	ethernet.ManagePorts(context.Background(), ethernet.Config{
 		Root: s.root, BringPortUp: ethernet.BringPortUp, Logger: slog.Default(),

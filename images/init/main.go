@@ -28,7 +28,7 @@ const (
 func main() {
 	if isModprobe, err := kmod.RunAsModprobe(os.Args[1:]); isModprobe {
 		if err != nil {
-			os.Exit(1) // most requested modules are built in, or for other machines
+			os.Exit(1) // log nothing: most modules that the kernel requests are built in or for other hardware
 		}
 		return
 	}
@@ -53,7 +53,7 @@ func main() {
 	s.restoreClock()
 	go saveTimePeriodically() // runs until shutdown
 	if s.dataDiskMigration == nil {
-		go s.superviseUpdateTrial() // exits at shutdown at the latest
+		go s.superviseUpdateTrial() // this goroutine ends when it is done or the box shuts down
 	}
 	services := s.services()
 	log.Printf("up in %v, slot %s", time.Since(begin).Round(time.Millisecond), s.runningSlot())
@@ -66,7 +66,7 @@ func main() {
 		s.runWatchdog(hung)
 	}
 	s.serveStatusPage()
-	go s.displayStatus() // exits at shutdown at the latest
+	go s.displayStatus() // runs until shutdown, or returns if the box has no screen
 	if s.dataDiskMigration != nil {
 		s.dataDiskMigration.run()
 	}
@@ -88,9 +88,9 @@ func loadWifiDrivers() {
 	}
 }
 
-// canRunRedhen reports whether redhen should be started. Redhen does not run without a place for
-// its data, because it would take itself for a new box. It also does not run while the data is
-// being migrated.
+// canRunRedhen reports whether init should start redhen. Redhen must not run if its data partition
+// or data disk is unusable, because it would find no state and behave as a new box. It also must
+// not run while its data is being moved from the SD card to a data disk.
 func (s *bootState) canRunRedhen() bool {
 	return len(s.fatalMessages) == 0 && s.dataDiskMigration == nil
 }

@@ -9,9 +9,10 @@ import (
 	"redhen/images/update/slot"
 )
 
-// superviseUpdateTrial reboots the box if the running slot is on trial and is not confirmed in time. The
-// boot loader then starts the other slot. This check is in init instead of redhen because the
-// release on trial may contain a redhen that does not even start.
+// superviseUpdateTrial reboots the box if it is running a new update (a slot "on trial") that
+// redhen does not confirm as healthy in time. The boot loader then starts the previous release from
+// the other A/B slot. This check is in init instead of redhen because the update may contain a
+// redhen that does not even start.
 func (s *bootState) superviseUpdateTrial() {
 	l, err := slot.Open()
 	if err != nil {
@@ -23,13 +24,14 @@ func (s *bootState) superviseUpdateTrial() {
 	enforceTrialTimeout(l, layout.TrialTimeoutFromCmdline(s.cmdline()))
 }
 
-// enforceTrialTimeout waits for the timeout if the running slot is on trial, and reboots if the
-// slot is still unconfirmed by then. It returns at once if the slot is not on trial.
+// enforceTrialTimeout gives a newly installed update (a slot "on trial") the timeout to be
+// confirmed as healthy, and reboots into the previous release if it is not. It returns at once if
+// the running release is already confirmed.
 func enforceTrialTimeout(l slot.Loader, timeout time.Duration) {
 	trial, err := l.OnTrial()
 	if err != nil {
 		log.Print(err)
-		return // the slot cannot be confirmed either, so a reboot would not help
+		return // with the boot state unreadable, no update can be confirmed and a reboot would not help
 	}
 	if !trial {
 		if err := l.DiscardFailedTrial(); err != nil {

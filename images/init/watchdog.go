@@ -19,10 +19,12 @@ import (
 const (
 	// healthURL is the health check that redhen answers as long as it is not deadlocked.
 	healthURL = "http://127.0.0.1/healthz"
-	// hangMarkerFile carries the content of [layout.HangMarkerPath] across a reboot that a hang has
-	// caused.
+	// hangMarkerFile records when redhen hung, if the watchdog reboots the box for that reason. It
+	// is on the data partition so that it survives the reboot, after which init moves it to
+	// [layout.HangMarkerPath].
 	hangMarkerFile = layout.DataDir + "/hung"
-	// minHangRebootInterval is the minimum time between two reboots for a hang.
+	// minHangRebootInterval is the minimum time between two reboots that the watchdog triggers
+	// because redhen hangs.
 	minHangRebootInterval = 24 * time.Hour
 )
 
@@ -30,8 +32,8 @@ const (
 // not cover this case: it restarts only programs that have exited, and it feeds the hardware
 // watchdog whatever redhen does.
 type watchdog struct {
-	baseTimeout        time.Duration // base of all time limits; one probe may take a fifth of it
-	rebootHoldoff      time.Duration // time from the start during which the box is not rebooted
+	baseTimeout        time.Duration // the watchdog's time limits are multiples of this; one health probe may take a fifth of it
+	rebootHoldoff      time.Duration // how long after its start the watchdog refrains from rebooting the box
 	isRedhenResponding func() bool
 	killRedhen         func() // kills redhen, which gokrazy then restarts
 	reboot             func()
@@ -105,8 +107,8 @@ func isResponding(url string, timeout time.Duration) bool {
 	return true
 }
 
-// killRedhen kills redhen and its child processes, and records the hang for the next redhen to
-// report.
+// killRedhen kills a hung redhen and its child processes. It writes a marker file, so that the
+// restarted redhen can report the hang.
 func (s *bootState) killRedhen() {
 	log.Print("redhen does not answer; it is started again")
 	err := errors.Join(writeFileWithDir(layout.HangMarkerPath, layout.EncodeHangMarker(time.Now())), killProcessGroup(s.root, redhenPath))
@@ -130,7 +132,7 @@ func killProcessGroup(root fs.FS, program string) error {
 func rebootAfterHang() {
 	log.Print("redhen does not answer, though it was started again; the box restarts")
 	written := make(chan error, 1)
-	go func() { written <- writeFileWithDir(hangMarkerFile, layout.EncodeHangMarker(time.Now())) }() // exits at the reboot at the latest
+	go func() { written <- writeFileWithDir(hangMarkerFile, layout.EncodeHangMarker(time.Now())) }() // if the write hangs, the reboot ends this goroutine
 	select {
 	case err := <-written:
 		if err != nil {

@@ -24,10 +24,10 @@ const (
 	FaultCardErrors          FaultCode = "card-faulty" // the card's file system has had errors
 	FaultDiskErrors          FaultCode = "disk-faulty" // the data disk's file system has had errors
 	FaultDataMigrationFailed FaultCode = "not-moved"   // the data stays on the card; see Detail
-	FaultDiskNotAdopted      FaultCode = "not-taken"   // the box did not adopt the data found on the disk; see Detail
+	FaultDiskNotAdopted      FaultCode = "not-taken"   // the box could not take over another box's data on the disk; see Detail
 	FaultSetupFailed         FaultCode = "not-set-up"  // setting up the rest of the system failed; see Detail
 	FaultSettingsUnreadable  FaultCode = "no-settings" // the boot partition cannot be read; see Detail
-	maxFaults                          = 20            // per file
+	maxFaults                          = 20            // most faults that are written to or read from the faults file
 	maxFaultDetailLen                  = 500           // in bytes
 )
 

@@ -10,9 +10,9 @@ import (
 // EncodeHangMarker returns the content of the file at HangMarkerPath for a hang at the given time.
 func EncodeHangMarker(at time.Time) []byte { return []byte(strconv.FormatInt(at.Unix(), 10) + "\n") }
 
-// ReadHangMarker returns the time at which init last killed redhen because it did not respond. It
-// returns false if that has not happened since boot and the box was not rebooted for that reason
-// either.
+// ReadHangMarker returns the time at which the init process last killed redhen, or rebooted the
+// box, because redhen did not respond. It returns false if no hang has occurred since boot and the
+// boot itself was not caused by one.
 func ReadHangMarker(root fs.FS) (at time.Time, hung bool) {
 	b, err := ReadSmallFile(root, HangMarkerPath[1:])
 	if err != nil {

@@ -22,7 +22,7 @@ const (
 	mib                  = 1 << 20
 	SectorSize           = 512
 	BootPartitionOffset  = 4 * mib
-	BootPartitionSize    = 192 * mib // two 46 MiB kernels and the firmware; more than half stays free
+	BootPartitionSize    = 192 * mib // fits two 46 MiB kernels and the firmware, with more than half left free
 	RootPartitionSize    = 160 * mib
 	MinDataPartitionSize = 64 * mib
 	DataPartitionOffset  = BootPartitionOffset + BootPartitionSize + 2*RootPartitionSize
@@ -95,7 +95,7 @@ const (
 	BootDir          = "/boot"               // mount point of the FAT boot partition
 	DataDir          = "/perm"               // mount point of the data partition
 	StateDir         = "/perm/redhen"        // state directory of the box
-	DataDiskMountDir = "/perm/disk"          // mount point of a data disk; its DataDiskStateDir is bound to StateDir
+	DataDiskMountDir = "/perm/disk"          // mount point of a data disk, whose DataDiskStateDir is bind-mounted at StateDir
 	ReleaseInfoDir   = "/etc/redhen"         // describes the image: release.json, update.pub
 	BootFaultsPath   = "/run/redhen/trouble" // faults that init found during boot; see BootFault
 	HangMarkerPath   = "/run/redhen/hung"    // time at which init killed a hung redhen; see EncodeHangMarker
@@ -117,8 +117,9 @@ const (
 // slotParameter is the kernel parameter that tells a running box which slot it has booted from.
 const slotParameter = "redhen.slot="
 
-// Cmdline returns the kernel command line for a slot. The consoles come first. Programs write to
-// the last console in the list.
+// Cmdline returns the kernel command line that boots the A/B slot s on board b. It starts with one
+// console= parameter for each of consoles. Programs write their output to the last of these
+// consoles.
 func Cmdline(b Board, s Slot, consoles ...string) string {
 	line := ""
 	for _, c := range consoles {

@@ -2,6 +2,6 @@
 
 package layout
 
-// FormatLevel is the format level of a future release, for tests of circles that run two different
-// releases.
+// FormatLevel is the version of the stored and network formats. This build pretends to be a future
+// release with a higher version, for tests of circles that run two different releases.
 const FormatLevel = 4

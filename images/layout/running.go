@@ -15,7 +15,7 @@ type ReleaseInfo struct {
 	Board       Board  `json:"board"`
 	Release     string `json:"release"` // human-readable name
 	Number      uint64 `json:"number"`  // increases with each release
-	FormatLevel uint64 `json:"level"`   // format level; see FormatLevel
+	FormatLevel uint64 `json:"level"`   // highest version of the stored and network formats that the release supports
 }
 
 // Names of the files in ReleaseInfoDir.
@@ -57,8 +57,8 @@ func ReadSmallFile(root fs.FS, name string) ([]byte, error) {
 	return fs.ReadFile(root, name)
 }
 
-// DefaultTrialTimeout is how long a slot on trial may take to become healthy, unless the kernel
-// command line sets another timeout.
+// DefaultTrialTimeout is how long a newly installed update may take to become healthy before the
+// box returns to the previous release, unless the kernel command line sets another timeout.
 const DefaultTrialTimeout = 5 * time.Minute
 
 // Kernel parameters that tests use to shorten timeouts.
@@ -67,11 +67,13 @@ const (
 	voterPromotionDelayParameter = "redhen.promote="
 )
 
-// TrialTimeoutArg returns the kernel parameter that sets the trial timeout to d.
+// TrialTimeoutArg returns the kernel parameter that gives a newly installed update the time d to
+// become healthy before it is rolled back.
 func TrialTimeoutArg(d time.Duration) string { return trialTimeoutParameter + d.String() }
 
-// TrialTimeoutFromCmdline returns the trial timeout that a kernel command line sets, or
-// DefaultTrialTimeout if it sets none.
+// TrialTimeoutFromCmdline returns how long a newly installed update may take to become healthy
+// before it is rolled back. That is the value on the kernel command line, or DefaultTrialTimeout if
+// there is none.
 func TrialTimeoutFromCmdline(cmdline string) time.Duration {
 	if d := durationParameter(cmdline, trialTimeoutParameter); d > 0 {
 		return d
@@ -83,8 +85,9 @@ func TrialTimeoutFromCmdline(cmdline string) time.Duration {
 // delay is how long two houses must be in uninterrupted contact before both become raft voters.
 func VoterPromotionDelayArg(d time.Duration) string { return voterPromotionDelayParameter + d.String() }
 
-// VoterPromotionDelayFromCmdline returns the promotion delay that a kernel command line sets, or zero if
-// it sets none.
+// VoterPromotionDelayFromCmdline returns how long two houses must be in uninterrupted contact
+// before both become Raft voters, as set on a kernel command line. It returns zero if the command
+// line does not set it.
 func VoterPromotionDelayFromCmdline(cmdline string) time.Duration {
 	return durationParameter(cmdline, voterPromotionDelayParameter)
 }

@@ -87,7 +87,8 @@ func (t *SimulatedInternet) AddHouse() (*House, error) {
 	)
 }
 
-// Close stops the proxies that forward to the web pages in the house.
+// Close stops the TCP proxies through which the host reaches the web pages of the house's virtual
+// machine.
 func (h *House) Close() {
 	for _, c := range h.listeners {
 		c.Close()

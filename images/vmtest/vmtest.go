@@ -32,14 +32,15 @@ type Config struct {
 	MemoryMiB     int      // in MiB; 0 means 1024
 	Dir           string   // existing directory for the console log and similar files
 	House         *House   // network to join; if nil, only the machine's web pages are reachable
-	HostPeerAddr  string   // host:port of a box on the host, which a machine without a House reaches at peerGuestAddr
+	HostPeerAddr  string   // host:port of a box on the host; a VM without a House reaches it at peerGuestAddr
 	ExtraArgs     []string // additional QEMU arguments
 	ExtraCmdline  string   // additional kernel parameters; requires DirectBoot
-	// DirectBoot makes QEMU boot the kernel of slot a without the boot loader, which halves the
-	// time until the first page. It is for tests that are not about the boot loader.
+	// DirectBoot makes QEMU boot the kernel of A/B slot "a" without the boot loader, which halves
+	// the time until the machine serves its first web page. It is for tests that are not about the
+	// boot loader.
 	DirectBoot bool
-	// AlternateHardware simulates a different board: the card appears as an NVMe disk, and the
-	// network interface has another MAC address.
+	// AlternateHardware simulates moving the disk to a different board: the disk image appears as
+	// an NVMe disk, and the network interface has another MAC address.
 	AlternateHardware bool
 	// Pi3Boot makes the machine a Raspberry Pi 3, as far as QEMU emulates one. QEMU boots the
 	// kernel directly, because the Raspberry Pi firmware is not available.
@@ -163,10 +164,11 @@ func proxyStdio(addr string) {
 	io.Copy(os.Stdout, c)
 }
 
-// ClockArgs returns the QEMU arguments for the clock of a PC. On a busy host, where a process gets
-// only part of a CPU, the guest clock advances by 2 ns per instruction, as on a small board. Such a
-// machine is slow, but its timeouts do not expire early. On other hosts the guest uses the host's
-// clock, because counting instructions takes 1.7 times as long.
+// ClockArgs returns the QEMU arguments that configure the clock of an emulated PC. On a busy host,
+// where a process gets only part of a CPU, they make the guest clock advance by 2 ns per executed
+// instruction, as on a small board. Such a guest is slow, but its timeouts do not expire while it
+// waits for the CPU. On other hosts the result is nil and the guest uses the host's clock, because
+// emulation takes 1.7 times as long when QEMU counts instructions.
 func ClockArgs() []string {
 	const busyThreshold = 0.4
 	if measureCPUShare(200*time.Millisecond) > busyThreshold {
@@ -235,15 +237,16 @@ func (m *Machine) boardArgs() ([]string, error) {
 		"-drive", "if=pflash,format=raw,unit=1,file="+vars), nil
 }
 
-// fastBootKernelParams disables CPU mitigations, which are expensive under emulation and irrelevant to
-// these tests. The machine has no keyboard controller for the same reason. It also disables the
-// kernel's check that the timer ticks. On a busy host the timer did not tick at that moment, and
-// the kernel gave up.
+// fastBootKernelParams are kernel parameters for emulated machines that boot without a boot loader.
+// They disable CPU mitigations, which are expensive under emulation and irrelevant to these tests.
+// boardArgs omits the keyboard controller for the same reason. The parameters also disable the
+// kernel's boot-time check that the timer ticks, because on a busy host the timer can miss that
+// check, and the kernel then aborts the boot.
 const fastBootKernelParams = " mitigations=off no_timer_check"
 
-// extractKernel copies the kernel of slot a from the card into the machine's directory, and returns
-// its path and its command line. Later starts with the same directory reuse the copy, so they do
-// not need a readable boot partition.
+// extractKernel copies the kernel of A/B slot "a" from the disk image into the machine's directory,
+// and returns its path and its command line. Later starts with the same directory reuse the copy,
+// so they do not need a readable boot partition.
 func (m *Machine) extractKernel() (path, line string, err error) {
 	path = filepath.Join(m.Dir, "kernel")
 	line = layout.Cmdline(m.Board, layout.SlotA, "tty1", "ttyS0,115200") + " " + m.ExtraCmdline
@@ -367,8 +370,8 @@ func (m *Machine) WaitForPage(ctx context.Context, path, text string) error {
 	return nil
 }
 
-// WriteCardImage copies a disk image to a file that has the size of a card of size bytes. The copy
-// is sparse.
+// WriteCardImage makes a sparse copy of the disk image file image at the path to. It extends the
+// copy to size bytes, to simulate an SD card of that size.
 func WriteCardImage(image, to string, size int64) error {
 	in, err := os.Open(image)
 	if err != nil {

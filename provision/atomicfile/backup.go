@@ -13,17 +13,18 @@ import (
 	"redhen/provision/statedir"
 )
 
-// State files have formats that every release can read, and those formats have no checksum. A
-// flipped byte can therefore turn one valid value into another. To detect that, each state file has
-// a backup copy, which holds the same content with a checksum. If the two differ and the backup is
-// intact, the backup is correct.
+// The small files in which a box stores its state have formats that every release can read, and
+// those formats have no checksum. A flipped byte can therefore turn one valid value into another.
+// To detect that, each state file has a backup copy, which holds the same content with a checksum.
+// If the two differ and the backup is intact, the backup is correct.
 //
-// Invariant: a backup never outlives the content that it is a copy of. The backup has the name that
-// Replace uses for its temporary file. A release that does not know about backups therefore also
-// destroys the backup when it replaces the file.
+// Invariant: a backup never outlives the content that it is a copy of, because a stale backup would
+// override newer content. To ensure this, the backup has the name that Replace uses for its
+// temporary file. Even a release that does not know about backups therefore destroys the backup
+// when it replaces the file.
 
-// maxStateFileSize is the size limit in bytes for reading a state file when the limit that the
-// file's usual reader applies is not known.
+// maxStateFileSize is the size limit in bytes for reading a state file and its backup during
+// repair. The repair code does not know the specific limit of each file.
 const maxStateFileSize = 32 << 20
 
 func backupPath(path string) string { return path + statedir.SuffixNew }
@@ -34,7 +35,7 @@ func WriteWithBackup(path string, content []byte) error {
 	if err := Replace(path, content); err != nil {
 		return err
 	}
-	_ = writeBackup(path, content) // the file itself is written, and a partial backup is ignored
+	_ = writeBackup(path, content) // the main file is already safe, and readers ignore a partial backup
 	return nil
 }
 
@@ -105,14 +106,14 @@ func RepairStateFiles(dir string) (repaired []string, err error) {
 	return repaired, err
 }
 
-// stateFileNames returns the names of the state files of kind k that have to be checked. The files
-// do not necessarily exist.
+// stateFileNames returns the names of the state files of kind k in dir that RepairStateFiles must
+// compare with their backup copies. The files do not necessarily exist.
 func stateFileNames(dir string, k statedir.Kind) (names []string) {
 	switch k.Backup {
 	case statedir.BackedUpPermanent:
 		return []string{k.Pattern}
 	case statedir.BackedUpRemovable:
-		backups, _ := fs.Glob(os.DirFS(dir), backupPath(k.Pattern)) // the patterns are valid
+		backups, _ := fs.Glob(os.DirFS(dir), backupPath(k.Pattern)) // Glob fails only for invalid patterns
 		for _, backup := range backups {
 			names = append(names, strings.TrimSuffix(backup, statedir.SuffixNew))
 		}
@@ -126,7 +127,7 @@ func repairFile(path string, policy statedir.BackupPolicy) (repaired bool, err e
 	current, readErr := Read(path, maxStateFileSize)
 	want, hasBackup := readBackup(path, maxStateFileSize)
 	switch {
-	case policy == statedir.BackedUpRemovable && errors.Is(readErr, fs.ErrNotExist): // a release without backups may have removed the file
+	case policy == statedir.BackedUpRemovable && errors.Is(readErr, fs.ErrNotExist): // an older release may have deleted the file but not its backup
 		return false, Remove(backupPath(path))
 	case hasBackup && (readErr != nil || !bytes.Equal(current, want)):
 		return true, writeInPlace(path, want)

@@ -64,7 +64,7 @@ func (b BoxID) Short() string { return string(b[max(0, len(b)-8):]) }
 type HouseID string
 
 // CircleID identifies a circle. It consists of the first 32 lower-case hex digits of the SHA-256 of
-// the roster change that founded the circle.
+// the signed record that created the circle in its membership log (package roster).
 type CircleID string
 
 // AccountID identifies a user. It consists of 16 lower-case hex digits and never changes, even if
@@ -84,14 +84,16 @@ func randomHex(n int) string {
 }
 
 // ShardID identifies a shard, which is one raft group with its data. A shard holds either one space
-// (a tree of files) or the circle state. The ID prints as 16 hex digits.
+// (a tree of files) or the circle state (the metadata that all boxes of the circle share). The ID
+// prints as 16 hex digits.
 type ShardID uint64
 
-// CircleShard is the ID of the shard that holds the circle state. Every circle has exactly one such
-// shard.
+// CircleShard is the ID of the shard (raft group) that holds the metadata that all boxes of the
+// circle share. Every circle has exactly one such shard.
 const CircleShard ShardID = 1
 
-// NewShardID returns a random ID for a new space. The ID is never zero and never CircleShard.
+// NewShardID returns a random ID for the shard (raft group) of a new space. The ID is never zero
+// and never CircleShard.
 func NewShardID() ShardID {
 	for {
 		var b [8]byte
@@ -114,8 +116,8 @@ func ParseShardID(s string) (ShardID, error) {
 	return ShardID(binary.BigEndian.Uint64(b)), nil
 }
 
-// ReplicaID identifies one replica of a shard and serves as its raft node ID. It is never reused
-// within a shard. Zero identifies no replica.
+// ReplicaID identifies one replica of a shard (a raft group) and serves as its raft node ID. It is
+// never reused within a shard. Zero identifies no replica.
 type ReplicaID uint64
 
 // Key is the Ed25519 private key of a box or a keeper. Printing it shows only public information.

@@ -20,16 +20,18 @@ import (
 // accessPolicy decides which peers may connect. It is the single source of that decision for the
 // connection gater, the stream handlers and the relay.
 //
-//   - Members may always connect.
+//   - Members of the circle may always connect.
 //   - Departed boxes have left the circle and may want to rejoin. They may connect and use
 //     protocols registered with [AllowDeparted].
-//   - Pairing partners are the boxes that this box dials for pairing, and their relays.
-//   - Unknown peers may connect only while a pairing window is open, either on this box or on a
-//     member that they may want to reach through this box.
+//   - Pairing partners are the boxes that this box dials for pairing (joining a circle), and their
+//     relays.
+//   - Unknown peers may connect only during a pairing window, the period in which a box expects
+//     invited boxes. The window must be open either on this box or on a member that they may want
+//     to reach through this box.
 type accessPolicy struct {
 	self                       ident.BoxID
-	relayTenants               *relayauth.Registry                            // nil unless this host is a rented relay
-	hasMemberOpenPairingWindow func(isMember ident.BoxID, now time.Time) bool // checks a member's pairing window
+	relayTenants               *relayauth.Registry                            // circles served; nil unless this host is a standalone relay server
+	hasMemberOpenPairingWindow func(isMember ident.BoxID, now time.Time) bool // reports whether a member accepts unknown peers
 	onRejected                 func(ident.BoxID)                              // called for each refused inbound peer
 	handlersReady              atomic.Bool                                    // true once the stream handlers are installed
 
@@ -37,9 +39,9 @@ type accessPolicy struct {
 	members              map[ident.BoxID]bool
 	departedBoxes        map[ident.BoxID]bool
 	pairingPartners      map[ident.BoxID]bool
-	rentedRelays         map[ident.BoxID]bool // relays that belong to no circle
-	publicRelays         map[ident.BoxID]bool // temporary public relays; they may only connect
-	pairingUntil         time.Time            // end of the pairing window
+	rentedRelays         map[ident.BoxID]bool // relay servers outside the circle
+	publicRelays         map[ident.BoxID]bool // public DHT peers used as relays; they may connect but open no streams
+	pairingUntil         time.Time            // unknown peers may connect for pairing until this time
 	simulatedOutageUntil time.Time            // end of the simulated outage
 }
 
@@ -62,7 +64,9 @@ func (g *accessPolicy) isMember(b ident.BoxID) bool {
 	return g.members[b]
 }
 
-// isMemberOrPartner reports whether b is a member or a pairing partner. The host may dial both.
+// isMemberOrPartner reports whether b is a member of the circle or a pairing partner, which is a
+// non-member that this box has temporarily allowed in order to pair with it. The host may dial
+// both.
 func (g *accessPolicy) isMemberOrPartner(b ident.BoxID) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -75,8 +79,9 @@ func (g *accessPolicy) isPairingWindowOpen() bool {
 	return time.Now().Before(g.pairingUntil)
 }
 
-// isAnyPairingWindowOpen reports whether this box or any member has an open pairing window. An
-// unknown peer may then want to connect to this box or through it.
+// isAnyPairingWindowOpen reports whether this box or any member currently accepts unknown peers for
+// pairing (joining the circle). An unknown peer may then want to connect to this box, or to use it
+// as a relay.
 func (g *accessPolicy) isAnyPairingWindowOpen() bool {
 	g.mu.Lock()
 	now := time.Now()
@@ -123,9 +128,9 @@ func (g *accessPolicy) canStayConnected(b ident.BoxID) bool {
 	return !g.isSimulatingOutage() && (g.isMemberOrPartner(b) || g.isDeparted(b) || g.isPublicRelay(b) || g.isRentedRelay(b) || g.relayTenants != nil || g.isAnyPairingWindowOpen())
 }
 
-// InterceptPeerDial allows dials to members, pairing partners, departed boxes, and public and
-// rented relays. While the pairing window is open it allows any peer, so that the host can
-// hole-punch to an unknown peer that has connected.
+// InterceptPeerDial allows dials to members, boxes that this box is pairing with, former members,
+// and the relays in use. While this box accepts unknown peers for pairing, it allows dials to any
+// peer, so that the host can hole-punch to an unknown peer that has connected.
 func (g *accessPolicy) InterceptPeerDial(p peer.ID) bool {
 	return !g.isSimulatingOutage() && (g.isMemberOrPartner(toBoxID(p)) || g.isDeparted(toBoxID(p)) || g.isPublicRelay(toBoxID(p)) || g.isRentedRelay(toBoxID(p)) || g.isPairingWindowOpen())
 }
@@ -135,8 +140,9 @@ func (g *accessPolicy) InterceptAddrDial(p peer.ID, _ ma.Multiaddr) bool {
 	return g.InterceptPeerDial(p)
 }
 
-// InterceptAccept refuses a connection before the handshake if no peer at all is expected. It also
-// refuses connections until the handlers are installed, because the peer would find no protocols.
+// InterceptAccept refuses an inbound connection before the handshake if this host currently allows
+// no peer at all. It also refuses connections until the stream handlers are installed, because the
+// peer would find no protocols.
 func (g *accessPolicy) InterceptAccept(network.ConnMultiaddrs) bool {
 	if !g.handlersReady.Load() {
 		return false
@@ -162,14 +168,15 @@ func (g *accessPolicy) InterceptUpgraded(network.Conn) (bool, control.Disconnect
 	return true, 0
 }
 
-// AllowReserve allows members, and the tenants of a rented relay, to make relay reservations on
-// this host.
+// AllowReserve allows members of the circle to make relay reservations on this host. If this host
+// is a standalone relay server, it allows the boxes of the circles that it serves.
 func (g *accessPolicy) AllowReserve(p peer.ID, _ ma.Multiaddr) bool {
 	return !g.isSimulatingOutage() && (g.isMember(toBoxID(p)) || g.relayTenants.IsTenant(toBoxID(p)))
 }
 
-// AllowConnect allows relayed connections between members, and from unknown peers to a member whose
-// pairing window is open. On a rented relay it allows connections within a tenant circle.
+// AllowConnect allows relayed connections between members, and from unknown peers to a member that
+// currently accepts them for pairing. If this host is a standalone relay server, it allows
+// connections between two boxes of the same circle, for the circles that it serves.
 func (g *accessPolicy) AllowConnect(src peer.ID, _ ma.Multiaddr, dest peer.ID) bool {
 	s, d := toBoxID(src), toBoxID(dest)
 	return !g.isSimulatingOutage() && (g.isMember(d) && (g.isMember(s) || g.hasMemberOpenPairingWindow(d, time.Now())) || g.relayTenants.AllowCircuit(s, d, time.Now()))
@@ -206,7 +213,8 @@ func (g *accessPolicy) isRentedRelay(b ident.BoxID) bool {
 	return g.rentedRelays[b]
 }
 
-// setRentedRelays replaces the set of rented relays, which belong to no circle.
+// setRentedRelays replaces the set of allowed rented relays, which are relay servers that belong to
+// no circle.
 func (g *accessPolicy) setRentedRelays(relays []addrbook.RentedRelay) {
 	set := make(map[ident.BoxID]bool, len(relays))
 	for _, r := range relays {

@@ -10,8 +10,8 @@ import (
 // A connection that receives data in every heartbeat interval is known to be alive, so most of its
 // heartbeats can be skipped. These constants are measured in heartbeat intervals.
 const (
-	warmupHeartbeatCount = 10 // a new connection skips none, so that its RTT is measured
-	maxHeartbeatGap      = 30 // longest gap, to detect a change of our address
+	warmupHeartbeatCount = 10 // a new connection skips no heartbeat for this long, to measure its RTT
+	maxHeartbeatGap      = 30 // longest gap between heartbeats, whose replies reveal a change of our address
 	forcedHeartbeatCount = 5  // how long [Host.ForceHeartbeats] stays in effect
 )
 
@@ -47,7 +47,7 @@ func (h *Host) waitForNextHeartbeat(ctx context.Context, st *connState) bool {
 		forced := time.Since(h.heartbeatsForcedAt) < forcedHeartbeatCount*h.cfg.HeartbeatInterval || time.Since(st.startedAt) < warmupHeartbeatCount*h.cfg.HeartbeatInterval
 		h.mu.Unlock()
 		if wait <= 0 && skipped {
-			h.ForceHeartbeats() // the connection fell silent; our own uplink may have changed
+			h.ForceHeartbeats() // traffic has stopped, perhaps because our own uplink changed
 		}
 		if wait <= 0 || forced || time.Since(last) >= maxHeartbeatGap*h.cfg.HeartbeatInterval {
 			return true

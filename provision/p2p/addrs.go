@@ -24,9 +24,9 @@ func isDirect(c network.Conn) bool {
 }
 
 // These delays are the head start that direct dials get over dials through relays. They are short,
-// so that a link exists quickly and is then upgraded to a direct connection. If the relay itself
-// must be dialled first, QUIC is tried before TCP: over TCP the relay cannot tell this box its
-// public address, and hole punching would be impossible.
+// so that two boxes connect quickly through a relay and upgrade to a direct connection afterwards.
+// If the relay itself must be dialled first, QUIC is tried before TCP: over TCP the relay cannot
+// tell this box its public address, and hole punching would be impossible.
 //
 // The delay is shorter for a relay that must be dialled first, because that dial takes time too.
 const (
@@ -69,9 +69,9 @@ func rankDialAddrs(addrs []ma.Multiaddr) []network.AddrDelay {
 	return out
 }
 
-// Addrs returns the addresses at which this box may be reachable, best first: addresses that a
-// member confirmed by dial-back, then other public addresses, then local network addresses. Each
-// port serves both TCP and QUIC.
+// Addrs returns the addresses at which this box may be reachable, best first: addresses that
+// another box of the circle confirmed with a test dial, then other public addresses, then local
+// network addresses. Each port serves both TCP and QUIC.
 func (h *Host) Addrs() []netip.AddrPort {
 	var out []netip.AddrPort
 	all, ok := h.libp2pHost.(interface{ AllAddrs() []ma.Multiaddr })
@@ -138,7 +138,8 @@ func (h *Host) MemberRelays() []ident.BoxID {
 	return slices.Sorted(maps.Keys(h.relayReservations))
 }
 
-// AddrsOf returns the last known addresses of a box, from its signed address record and from hints.
+// AddrsOf returns the last known addresses of a box: those in the address record that the box
+// signed, and the unverified ones passed to [Host.AddAddrHints].
 func (h *Host) AddrsOf(box ident.BoxID) []netip.AddrPort {
 	if box == h.self {
 		return h.Addrs()
@@ -151,8 +152,9 @@ func (h *Host) AddrsOf(box ident.BoxID) []netip.AddrPort {
 	return slices.Compact(out)
 }
 
-// AddAddrHints records unverified addresses for a box, for example from a ticket, the welcome
-// message of pairing, or mDNS. The host keeps the last eight hints for each box in memory.
+// AddAddrHints records unverified addresses for a box, for example from an invitation, from the
+// inviting box's reply when this box joins, or from mDNS. The host keeps the last eight hints for
+// each box in memory.
 func (h *Host) AddAddrHints(box ident.BoxID, addrs ...netip.AddrPort) {
 	h.mu.Lock()
 	hints := h.addrHints[box]
@@ -172,7 +174,7 @@ func (h *Host) AddAddrHints(box ident.BoxID, addrs ...netip.AddrPort) {
 // runRecordPublisher signs a new address record whenever the addresses of this box change, and
 // saves the address book. It runs until ctx is done.
 func (h *Host) runRecordPublisher(ctx context.Context) {
-	const pollInterval = 15 * time.Second // detects interface changes; other changes are signalled
+	const pollInterval = 15 * time.Second // polling finds interface changes; other changes wake the loop
 	var lastSaved time.Time
 	for {
 		h.startHolePunching()
@@ -181,7 +183,7 @@ func (h *Host) runRecordPublisher(ctx context.Context) {
 			h.notifyChanged()
 			trySignal(h.reachabilitySignal)
 		}
-		ended := ctx.Err() != nil // read once, so that all changes before shutdown are saved
+		ended := ctx.Err() != nil // read before saving, so that the last save includes all changes
 		if h.addrBook.TimeUntilSave(lastSaved) == 0 || ended {
 			lastSaved = time.Now()
 			if err := h.addrBook.Save(); err != nil {

@@ -28,11 +28,13 @@ import (
 
 // A board without a real-time clock boots with a date in the past and learns the time from the
 // other boxes. Connections must therefore work with a wrong clock. A box is identified by its key
-// and uses a self-signed certificate, so the certificate's validity dates prove nothing. libp2p
-// checks them anyway.
+// and uses a self-signed TLS certificate, so the certificate's validity dates prove nothing. libp2p
+// checks them anyway, so the code below prefers Noise to TLS and gives QUIC a certificate that is
+// valid at any date.
 
 // clockIndependentSecurity configures the security protocols for TCP and relayed connections. It
-// prefers Noise, which involves no dates, and offers TLS for boxes that run the first release.
+// prefers Noise, which has no certificate dates and so works on a box whose clock is wrong. It also
+// offers TLS, for boxes that run the first release of redhen.
 func clockIndependentSecurity(c *libp2p.Config) error {
 	return c.Apply(libp2p.Security(noise.ID, noise.New), libp2p.Security(libp2ptls.ID, libp2ptls.New))
 }
@@ -69,9 +71,10 @@ func (h *Host) requestReservation(ctx context.Context, relay peer.AddrInfo) (unt
 	return time.Now().Add(reservationTTL), nil
 }
 
-// hasOpenPairingWindow reports whether a member accepts unknown peers for pairing. A connected
-// member announces when it closes its pairing window. The deadline in its record comes from the
-// member's own clock, so it is checked only while the member is disconnected.
+// hasOpenPairingWindow reports whether box, a member of the circle, currently accepts unknown peers
+// for pairing. The member publishes the end of that period in its signed address record. That
+// deadline comes from the member's own clock, which may be wrong, so it is compared with now only
+// while the member is disconnected. A connected member announces the end of the period itself.
 func (h *Host) hasOpenPairingWindow(box ident.BoxID, now time.Time) bool {
 	until := h.addrBook.PairingWindowEnd(box)
 	return !until.IsZero() && (now.Before(until) || h.libp2pHost.Network().Connectedness(toPeerID(box)) == network.Connected)

@@ -19,28 +19,30 @@ import (
 	"redhen/provision/p2p/rendezvous"
 )
 
-// The DHT fallback is the last resort for finding other boxes. It is active while no member is
-// reachable from the internet or an invitation is pending. Public DHT peers then store the
-// addresses of boxes, and up to two of them act as public relays for the first messages. A link
-// never depends on a public relay: a connection through one is used only for pairing and for hole
-// punching, and otherwise counts as no connection.
+// The DHT fallback uses the public libp2p DHT as the last resort for finding other boxes. It is
+// active while no member of the circle is reachable from the internet, or while an invitation is
+// pending. Public DHT peers then store the addresses of boxes, and up to two of them act as public
+// relays for the first messages. Regular traffic between members never depends on a public relay: a
+// connection through one is used only for pairing and for hole punching, and otherwise counts as no
+// connection.
 const (
-	dhtStartupGrace             = 20 * time.Second // time to connect to a member that was last known to be reachable
-	dhtActivePollInterval       = time.Second      // while the fallback is needed
-	dhtIdlePollInterval         = 10 * time.Second // while the fallback is not needed
+	dhtStartupGrace             = 20 * time.Second // after startup, known reachable members get this long before the DHT is used
+	dhtActivePollInterval       = time.Second      // poll interval while the DHT is in use
+	dhtIdlePollInterval         = 10 * time.Second // poll interval while the DHT is not needed
 	dhtRetryDelay               = time.Minute      // after the DHT did not answer
-	minLookupInterval           = time.Second / 4  // short, as the box may be about to announce, e.g. after a power cut in both houses
+	minLookupInterval           = time.Second / 4  // short, as the other box may announce itself soon, e.g. after a shared power cut
 	maxLookupInterval           = time.Minute      // between lookups of the same box
 	reannounceInterval          = time.Hour        // DHT records expire
 	maxPublicRelays             = 2
-	publicRelayRotationInterval = time.Minute // a relay is used for one to two times this long
+	publicRelayRotationInterval = time.Minute // a public relay is replaced after one to two times this interval
 	maxLookupAddrs              = 8
 )
 
-// dhtFallback is the state of the DHT fallback. It is guarded by Host.mu.
+// dhtFallback is the state for finding other boxes through the public libp2p DHT, which is the last
+// resort for connecting to them. It is guarded by Host.mu.
 type dhtFallback struct {
 	enabled        bool
-	client         *rendezvous.DHTClient           // nil while the fallback is inactive
+	client         *rendezvous.DHTClient           // nil while the DHT is not in use
 	publicRelays   map[peer.ID]publicRelay         // public DHT peers that relay to this box
 	lookups        map[ident.BoxID]dhtLookup       // the last DHT lookup of each box
 	observedAddrs  map[network.Conn]netip.AddrPort // our address as observed by public relays
@@ -74,7 +76,8 @@ func newDHTFallback(enabled bool) dhtFallback {
 	}
 }
 
-// SetDHTFallback enables or disables the DHT fallback.
+// SetDHTFallback sets whether the host may use the public libp2p DHT as a last resort for finding
+// other boxes.
 func (h *Host) SetDHTFallback(enabled bool) {
 	h.mu.Lock()
 	h.dhtFallback.enabled = enabled
@@ -82,7 +85,8 @@ func (h *Host) SetDHTFallback(enabled bool) {
 	trySignal(h.dhtFallback.wake)
 }
 
-// DHTFallbackStatus reports whether the DHT fallback is enabled and whether it is currently in use.
+// DHTFallbackStatus reports whether the host may use the public libp2p DHT as a last resort for
+// finding other boxes, and whether it is currently doing so.
 func (h *Host) DHTFallbackStatus() (enabled, inUse bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -98,7 +102,8 @@ func (h *Host) IsOffline() bool {
 	return h.dhtFallback.dhtUnreachable && !linked
 }
 
-// runDHTFallback uses the DHT fallback whenever it is needed. It runs until ctx is done.
+// runDHTFallback joins the public DHT to find other boxes whenever needsDHTFallback says so, and
+// leaves it otherwise. It runs until ctx is done.
 func (h *Host) runDHTFallback(ctx context.Context) {
 	h.watchIdentifyEvents(ctx)
 	defer h.stopDHTFallback()
@@ -135,8 +140,10 @@ func (h *Host) runDHTFallback(ctx context.Context) {
 	}
 }
 
-// needsDHTFallback reports whether the DHT fallback is enabled and needed. It is needed for
-// pairing, and when neither this box nor a connected member is reachable from the internet.
+// needsDHTFallback reports whether use of the public DHT is enabled and needed. It is needed for
+// pairing, and when neither this box nor a connected member is reachable from the internet. If a
+// member was reachable when last heard from, the second case applies only once dhtStartupGrace has
+// passed since startedAt, the time at which the host started.
 func (h *Host) needsDHTFallback(startedAt time.Time) bool {
 	h.mu.Lock()
 	enabled, pairing, members := h.dhtFallback.enabled, len(h.dhtFallback.pairingTargets) > 0, len(h.links)
@@ -199,9 +206,9 @@ func (h *Host) stopDHTFallback() {
 	h.notifyChanged()
 }
 
-// maintainPublicRelays maintains reservations at public relays. It replaces them one at a time
-// using new connections, because a relay reports the observed address of this box only once per
-// connection and that address may have changed.
+// maintainPublicRelays maintains reservations at the public DHT peers that relay to this box. It
+// replaces these relays one at a time using new connections, because a relay reports the public
+// address of this box only once per connection and that address may have changed.
 func (h *Host) maintainPublicRelays(ctx context.Context, dhtClient *rendezvous.DHTClient) {
 	h.prunePublicRelays()
 	h.mu.Lock()
@@ -225,8 +232,9 @@ func (h *Host) maintainPublicRelays(ctx context.Context, dhtClient *rendezvous.D
 	h.updateAllowedPublicRelays()
 }
 
-// prunePublicRelays forgets public relays that have disconnected. If the set of relays is full, it
-// also disconnects one relay whose time is up.
+// prunePublicRelays forgets the public DHT relays that have disconnected. If maxPublicRelays relays
+// are in use, it also disconnects one whose rotateAt time has passed, so that a new one replaces
+// it.
 func (h *Host) prunePublicRelays() {
 	var expired peer.ID
 	h.mu.Lock()
@@ -397,8 +405,8 @@ func (h *Host) dhtAddrs(box ident.BoxID) []ma.Multiaddr {
 	return slices.Clone(h.dhtFallback.lookups[box].addrs)
 }
 
-// startPairingLookup makes the DHT fallback look up a box that is not a member, until
-// stopPairingLookup is called.
+// startPairingLookup makes the host search the public DHT for the addresses of box, a non-member
+// that this box wants to pair with, until stopPairingLookup is called.
 func (h *Host) startPairingLookup(box ident.BoxID) {
 	h.mu.Lock()
 	h.dhtFallback.pairingTargets[box] = true
@@ -427,9 +435,9 @@ func (h *Host) publicRelayConn(p peer.ID) network.Conn {
 	return nil
 }
 
-// upgradePublicRelayConn tries to replace a connection through a public relay with a direct one. It
-// closes the connection once it is too old, because libp2p dials no other connection while it is
-// open.
+// upgradePublicRelayConn tries to replace c, a connection to a member through a public relay, with
+// a direct connection. It closes c once c is older than maxPublicRelayConnAge, so that the member
+// can be dialled afresh: libp2p dials no other connection while c is open.
 func (h *Host) upgradePublicRelayConn(ctx context.Context, l *memberLink, c network.Conn) {
 	switch {
 	case time.Since(c.Stat().Opened) > maxPublicRelayConnAge:
@@ -441,9 +449,9 @@ func (h *Host) upgradePublicRelayConn(ctx context.Context, l *memberLink, c netw
 	}
 }
 
-// watchIdentifyEvents learns the public address of this box from the identify results of public
-// relays, just as heartbeats learn it from members. Hole punching is impossible without that
-// address.
+// watchIdentifyEvents learns the public address of this box from the libp2p identify protocol, in
+// which public relays report the address that they see. Members report the same in their heartbeat
+// replies. Hole punching is impossible without that address.
 func (h *Host) watchIdentifyEvents(ctx context.Context) {
 	sub, err := h.libp2pHost.EventBus().Subscribe(new(event.EvtPeerIdentificationCompleted))
 	if err != nil {
@@ -488,8 +496,8 @@ func (h *Host) recordRelayObservedAddr(id event.EvtPeerIdentificationCompleted) 
 	trySignal(h.dhtFallback.wake)
 }
 
-// forgetRelayObservedAddr forgets the address that a public relay observed on a connection that has
-// closed.
+// forgetRelayObservedAddr forgets the public address of this box that a public relay reported on c,
+// a connection that has closed.
 func (h *Host) forgetRelayObservedAddr(c network.Conn) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -33,25 +33,28 @@ import (
 // signed record. A requester is served at most once per minDialBackInterval.
 const (
 	dialBackProtocol        = "/redhen/call/1"
-	minDialBackInterval     = 15 * time.Second // between two requests from one member
+	minDialBackInterval     = 15 * time.Second // minimum time between two requests from one member
 	dialBackExchangeTimeout = 15 * time.Second // for the whole exchange
 	dialBackDialTimeout     = 4 * time.Second  // for dialling one address
 	maxDialBackAddrs        = 4
 	maxDialBackMessageSize  = 256 // bytes per message
-	maxConcurrentDialBacks  = 4   // served at the same time
+	maxConcurrentDialBacks  = 4   // dial-back requests that this box serves at the same time
 )
 
-// dialBackRequest lists the addresses that the requester wants to have dialled.
+// dialBackRequest asks another box to dial the sender's addresses, to test whether they are
+// reachable from the internet.
 type dialBackRequest struct {
 	Addrs [][]byte `cbor:"1,keyasint"` // encoded netip.AddrPort values
 }
 
-// dialBackOffer tells the requester which temporary peer ID will dial it.
+// dialBackOffer tells a box that asked for a test dial of its addresses which temporary peer ID
+// will dial it.
 type dialBackOffer struct {
-	DialerID ident.BoxID `cbor:"1,keyasint,omitempty"` // empty if the member declines
+	DialerID ident.BoxID `cbor:"1,keyasint,omitempty"` // empty if the asked box declines to dial
 }
 
-// dialBackReady confirms that the requester accepts connections from the temporary peer ID.
+// dialBackReady confirms that the box that asked for a test dial accepts connections from the
+// temporary peer ID in the dialBackOffer.
 type dialBackReady struct {
 	Ready bool `cbor:"1,keyasint"`
 }
@@ -63,15 +66,16 @@ type dialBackResult struct {
 	QUIC uint8 `cbor:"2,keyasint"`
 }
 
-// dialBackLimiter limits how often and how many dial-backs members can request from this box.
+// dialBackLimiter limits how often each member can ask this box for a dial-back (a test dial of the
+// member's addresses), and how many dial-backs run at once.
 type dialBackLimiter struct {
 	mu          sync.Mutex
 	lastRequest map[ident.BoxID]time.Time
 	inFlight    int
 }
 
-// tryAcquire reports whether box may have a dial-back now. If it returns true, the caller must call
-// release afterwards.
+// tryAcquire reports whether the rate limits allow a dial-back (a test dial of its addresses) for
+// box. If it returns true, the caller must call release afterwards.
 func (c *dialBackLimiter) tryAcquire(box ident.BoxID, now time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -117,7 +121,8 @@ func (h *Host) handleDialBack(ctx context.Context, from ident.BoxID, s Stream) {
 	}
 }
 
-// performDialBack runs the member's side of the dial-back protocol.
+// performDialBack serves one dial-back request: it dials the addresses that the box from sends on
+// s, and replies with those that were reachable.
 func (h *Host) performDialBack(ctx context.Context, from ident.BoxID, s Stream) error {
 	s.SetDeadline(time.Now().Add(dialBackExchangeTimeout))
 	var req dialBackRequest
@@ -154,8 +159,8 @@ func (h *Host) performDialBack(ctx context.Context, from ident.BoxID, s Stream) 
 }
 
 // addrOwnershipCheck returns a predicate that reports whether an address belongs to box. It accepts
-// the IP addresses from which box is directly connected and the IPv6 addresses in its signed
-// record.
+// the IP addresses from which box is directly connected and the IPv6 addresses in the address
+// record that box signed.
 func (h *Host) addrOwnershipCheck(box ident.BoxID) func(netip.AddrPort) bool {
 	from := map[netip.Addr]bool{}
 	_, conns := h.connectionsTo(toPeerID(box))

@@ -16,8 +16,8 @@ import (
 
 const addrBookProtocol = "/redhen/book/1"
 
-// gossipRecords sends the peer the address records that it has not yet received over c. It returns
-// the delay until the next check.
+// gossipRecords sends the member of link l the signed address records of all boxes, except those
+// that it has already received over the connection c. It returns the delay until the next check.
 func (h *Host) gossipRecords(ctx context.Context, l *memberLink, c network.Conn) time.Duration {
 	if l.gossipConn != c {
 		l.gossipConn, l.sentRecordSeqs, l.lastGossipAt = c, nil, time.Time{}
@@ -31,7 +31,7 @@ func (h *Host) gossipRecords(ctx context.Context, l *memberLink, c network.Conn)
 	}
 	l.lastGossipAt = time.Now()
 	if err := h.sendRecords(ctx, l.box, records); err != nil {
-		return minRedialDelay // the peer does not know us yet, or the path is bad, which heartbeats detect
+		return minRedialDelay // retry: the peer may not know us yet, and heartbeats detect a broken connection
 	}
 	l.sentRecordSeqs = next
 	return linkCheckInterval
@@ -59,8 +59,8 @@ func (h *Host) sendRecords(ctx context.Context, to ident.BoxID, records [][]byte
 	return nil
 }
 
-// handleRecords stores the address records that a member sends, and triggers gossip of the new
-// ones.
+// handleRecords stores the signed address records that a member sends. If any of them are new, it
+// triggers their forwarding to the other members.
 func (h *Host) handleRecords(_ context.Context, from ident.BoxID, s Stream) {
 	s.SetDeadline(time.Now().Add(dialTimeout))
 	var records [][]byte

@@ -31,16 +31,17 @@ type heartbeatRequest struct {
 
 type heartbeatReply struct {
 	Seq          uint64 `cbor:"1,keyasint"`
-	ObservedAddr []byte `cbor:"2,keyasint,omitempty"` // encoded netip.AddrPort: source of the sender's QUIC packets
+	ObservedAddr []byte `cbor:"2,keyasint,omitempty"` // encoded netip.AddrPort from which the request's QUIC packets came
 }
 
-// connState holds the heartbeat state of one connection to a member or a rented relay.
+// connState holds the heartbeat state of one connection to a member of the circle or to a relay
+// server.
 type connState struct {
 	startedAt       time.Time
-	lastActivity    time.Time      // see [Host.RecordActivity]; guarded by Host.mu
+	lastActivity    time.Time      // when data last arrived (see [Host.RecordActivity]); guarded by Host.mu
 	heartbeatSentAt time.Time      // send time of the pending heartbeat, or zero; guarded by Host.mu
 	lastRTT         time.Duration  // most recent round-trip time; guarded by Host.mu
-	smoothedRTT     time.Duration  // smoothed; 0 if not measured; guarded by Host.mu
+	smoothedRTT     time.Duration  // moving average; 0 if not measured; guarded by Host.mu
 	observedAddr    netip.AddrPort // our address as the peer first observed it; guarded by Host.mu
 }
 
@@ -80,24 +81,24 @@ func (h *Host) watchConnections(ctx context.Context, wg *sync.WaitGroup) {
 	}
 }
 
-// closeSupersededConns closes older connections to a member that has just dialled this box. The
-// member must have lost them, or it would not have dialled. No new hole punch is attempted while
-// they remain open.
+// closeSupersededConns closes the older connections to a member that has just dialled this box with
+// newConn. The member must have lost them, or it would not have dialled. They have to be closed
+// because no new hole punch is attempted while they remain open.
 func (h *Host) closeSupersededConns(newConn network.Conn) {
 	if newConn.Stat().Direction != network.DirInbound || !h.accessPolicy.isMember(toBoxID(newConn.RemotePeer())) {
 		return
 	}
 	for _, c := range h.libp2pHost.Network().ConnsToPeer(newConn.RemotePeer()) {
 		if c != newConn && (isDirect(c) || !isDirect(newConn)) && time.Since(c.Stat().Opened) > connSettleTime {
-			go c.Close() // a notification callback must not wait for another one
+			go c.Close() // Close triggers another libp2p callback, which this one must not wait for
 		}
 	}
 }
 
 // closeOverdueConns closes the connections whose heartbeat reply is overdue. It is called when
-// another connection has just died or reported a new address, which suggests that the uplink of
-// this box has changed. In that case there is no point in waiting for each connection to miss three
-// heartbeats.
+// another connection has just died or has reported a new public address for this box. Either
+// suggests that the uplink of this box has changed, which breaks all connections, so there is no
+// point in waiting for each one to miss three heartbeats.
 func (h *Host) closeOverdueConns() {
 	h.ForceHeartbeats()
 	h.mu.Lock()
@@ -118,7 +119,7 @@ func (h *Host) setHeartbeatSentAt(st *connState, sentAt time.Time) {
 }
 
 // needsHeartbeats reports whether connections to box carry heartbeats. That is the case for members
-// and for the rented relays through which members reach this box.
+// of the circle, and for the relay servers (rented relays) through which members reach this box.
 func (h *Host) needsHeartbeats(box ident.BoxID) bool {
 	return h.accessPolicy.isMember(box) || h.accessPolicy.isRentedRelay(box)
 }
@@ -171,7 +172,8 @@ func (h *Host) runHeartbeatLoop(ctx context.Context, c network.Conn, st *connSta
 			h.closeOverdueConns()
 			return
 		}
-		// The peer may not know yet that this box is a member, so keep the connection and retry.
+		// The peer refused or ended the heartbeat stream. It may not know yet that this box is a
+		// member, so keep the connection and retry.
 		sleepCtx(ctx, h.cfg.HeartbeatInterval)
 	}
 }
@@ -218,9 +220,10 @@ func (h *Host) runHeartbeatStream(ctx context.Context, c network.Conn, st *connS
 	}
 }
 
-// recordHeartbeatReply records the round-trip time and the observed address from a heartbeat reply.
-// It returns [errOwnAddrChanged] if the address differs from the one first observed on the
-// connection, because peers would then direct their hole punches at the old address.
+// recordHeartbeatReply records the round-trip time from a heartbeat reply, and raw, the encoded
+// address at which the peer sees this box. It returns [errOwnAddrChanged] if that address differs
+// from the one first reported on the connection. The caller must then reconnect, because peers
+// would otherwise direct their hole punches at the old address.
 func (h *Host) recordHeartbeatReply(st *connState, rtt time.Duration, raw []byte) error {
 	var observed netip.AddrPort
 	if len(raw) > 0 && observed.UnmarshalBinary(raw) != nil {

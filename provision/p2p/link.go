@@ -53,7 +53,8 @@ type Link struct {
 	Addr           string        // the remote multiaddr
 
 	// UnansweredFor is how long the member has accepted connections without answering a heartbeat.
-	// This happens if the member does not know this box or is simulating an outage.
+	// This happens if the member does not know this box, or if it is refusing all boxes because of
+	// [Host.SimulateOutage].
 	UnansweredFor time.Duration
 }
 
@@ -76,11 +77,11 @@ type memberLink struct {
 	nextQUICProbeAt        time.Time             // time of the next attempt to switch from TCP to QUIC
 	quicProbeCount         int                   // total number of attempts to switch from TCP to QUIC
 	nextRelayReservationAt time.Time             // time of the next relay reservation request
-	sentRecordSeqs         map[ident.BoxID]int64 // newest record of each box delivered over gossipConn
+	sentRecordSeqs         map[ident.BoxID]int64 // per box, the Seq of the newest address record sent over gossipConn
 	gossipConn             network.Conn          // the connection that sentRecordSeqs refers to
-	lastGossipAt           time.Time             // time of the last attempt to send records
+	lastGossipAt           time.Time             // time of the last attempt to send address records
 
-	hasNewRoute    atomic.Bool        // a new address or relay is known: skip the backoff
+	hasNewRoute    atomic.Bool        // a new address or relay is known, so redial without backoff
 	disconnectedAt time.Time          // guarded by Host.mu
 	cancelDial     context.CancelFunc // cancels the dial in progress; guarded by Host.mu
 
@@ -89,13 +90,13 @@ type memberLink struct {
 	firstUnansweredConnAt, lastUnansweredConnAt time.Time
 }
 
-// maxUnansweredConnGap is the longest gap between two unanswered connections that still counts as
-// one series.
+// maxUnansweredConnGap is the longest gap between two connections to a member that answers no
+// heartbeats for which [Link.UnansweredFor] keeps counting. After a longer gap, it starts again
+// from zero.
 const maxUnansweredConnGap = 4 * maxRedialDelay
 
-// SetMembers sets the members of the circle, which are the active boxes of the roster. The list may
-// include this box. The host immediately disconnects peers that are no longer allowed and starts
-// connecting to new members.
+// SetMembers sets the current members of the circle. The list may include this box. The host
+// immediately disconnects peers that are no longer allowed and starts connecting to new members.
 func (h *Host) SetMembers(members []Member) error {
 	if len(members) > MaxMembers {
 		return fmt.Errorf("set members: %d boxes: more than %d", len(members), MaxMembers)
@@ -158,7 +159,8 @@ func (h *Host) closeDisallowedConns() {
 	}
 }
 
-// superviseLinks runs one goroutine per link until ctx is done.
+// superviseLinks runs one goroutine per member of the circle, which maintains the connection to
+// that member. It returns when ctx is done.
 func (h *Host) superviseLinks(ctx context.Context, wg *sync.WaitGroup) {
 	t := time.NewTicker(linkCheckInterval)
 	defer t.Stop()
@@ -178,7 +180,7 @@ func (h *Host) superviseLinks(ctx context.Context, wg *sync.WaitGroup) {
 			return
 		case <-h.membersChanged:
 		case <-t.C:
-			h.closeDisallowedConns() // pairing windows expire without an event
+			h.closeDisallowedConns() // no event signals when unknown peers stop being allowed for pairing
 		}
 	}
 }
@@ -209,7 +211,7 @@ func (h *Host) notifyNewRoute(box ident.BoxID) {
 	}
 }
 
-// wakeAllLinks wakes the goroutines of all links.
+// wakeAllLinks wakes every goroutine that maintains the connection to a member.
 func (h *Host) wakeAllLinks() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -218,8 +220,8 @@ func (h *Host) wakeAllLinks() {
 	}
 }
 
-// runLinkLoop maintains the link whenever it is woken or its timer fires. It runs until ctx is
-// done.
+// runLinkLoop calls maintainLink for the connection to one member whenever l.wake is signalled or
+// the next check is due. It runs until ctx is done.
 func (h *Host) runLinkLoop(ctx context.Context, wg *sync.WaitGroup, l *memberLink) {
 	defer l.stop()
 	t := time.NewTimer(0)
@@ -238,8 +240,9 @@ func (h *Host) runLinkLoop(ctx context.Context, wg *sync.WaitGroup, l *memberLin
 	}
 }
 
-// maintainLink performs the work that is due for the link and returns the delay until the next
-// check.
+// maintainLink does the work that is due for the connection to one member: redialling, replacing a
+// relayed connection with a direct one, closing redundant connections, renewing the relay
+// reservation and sending address records. It returns the delay until the next check.
 func (h *Host) maintainLink(ctx context.Context, l *memberLink) time.Duration {
 	state, conns := h.connectionsTo(l.peer)
 	h.updateLinkState(l, state)
@@ -270,8 +273,9 @@ func (h *Host) notifyNewRelay(relay ident.BoxID) {
 	}
 }
 
-// connectionsTo returns the link state of p and its open connections, direct ones first. It ignores
-// connections through public relays.
+// connectionsTo returns whether p is connected directly, through a relay or not at all, together
+// with its open connections, direct ones first. It ignores connections through public DHT relays,
+// which serve only for pairing and hole punching.
 func (h *Host) connectionsTo(p peer.ID) (LinkState, []network.Conn) {
 	conns := slices.DeleteFunc(h.libp2pHost.Network().ConnsToPeer(p), func(c network.Conn) bool { return c.IsClosed() || c.Stat().Limited })
 	if len(conns) == 0 {
@@ -295,8 +299,9 @@ func compareTrueFirst(a, b bool) int {
 	return 1
 }
 
-// updateLinkState logs a change of the link's state and updates its timers and relay reservation.
-// It does nothing if the state is unchanged.
+// updateLinkState handles a change in how a member is connected (directly, through a relay or not
+// at all). It logs the change and resets the timers in l. Unless the new state is direct, it also
+// forgets this box's relay reservation at that member. It does nothing if the state is unchanged.
 func (h *Host) updateLinkState(l *memberLink, state LinkState) {
 	if state == l.state {
 		return
@@ -306,7 +311,7 @@ func (h *Host) updateLinkState(l *memberLink, state LinkState) {
 		l.connectedAt = time.Now()
 	}
 	l.state = state
-	l.nextDirectUpgradeAt = time.Now().Add(firstDirectUpgradeDelay) // libp2p makes its own hole punch first
+	l.nextDirectUpgradeAt = time.Now().Add(firstDirectUpgradeDelay) // let libp2p try its automatic hole punch first
 	if state == LinkDirect {
 		trySignal(h.reachabilitySignal)
 		h.notifyNewRelay(l.box)

@@ -190,9 +190,10 @@ func (h *Host) newEphemeralHost(more ...libp2p.Option) (host.Host, error) {
 	return s, nil
 }
 
-// identifyAddrFilter removes guessed public addresses from the addresses that the identify protocol
-// advertises. A peer that knows such an address would waste time dialling it before hole punching.
-// Guessed addresses are distributed in signed address records instead.
+// identifyAddrFilter removes guessed public addresses, which are those that no local interface has,
+// from the addresses that libp2p's identify protocol advertises. A peer that knows such an address
+// would waste time dialling it before hole punching. Boxes learn these addresses from each other's
+// signed address records instead.
 type identifyAddrFilter struct {
 	net atomic.Pointer[network.Network]
 }
@@ -211,9 +212,10 @@ func (p *identifyAddrFilter) filter(addrs []ma.Multiaddr) []ma.Multiaddr {
 	})
 }
 
-// newResourceManager creates a resource manager that limits what peers can consume on a board with
-// 512 MB of RAM. The memory limits count full flow-control windows, which QUIC and yamux reserve up
-// front. A stream over TCP immediately counts as 256 KiB, so one member can open about 500.
+// newResourceManager creates a libp2p resource manager that limits what peers can consume on a
+// board with 512 MB of RAM. The memory limits count full flow-control windows, which QUIC and yamux
+// reserve up front. A stream over TCP immediately counts as 256 KiB, so the limit of 128 MiB per
+// peer allows about 500 such streams.
 func newResourceManager() (network.ResourceManager, error) {
 	const maxSystemStreams = 8192
 	cfg := rcmgr.PartialLimitConfig{
@@ -263,8 +265,8 @@ func (h *Host) startServices() error {
 }
 
 // startHolePunching starts the hole punching service once a public address of this box is known. If
-// it were started earlier, the libp2p service would check for an address only every 5 s. Only one
-// goroutine calls this method.
+// it were started earlier, the libp2p service would check for an address only every 5 s, which
+// would delay the first hole punch. Only one goroutine calls this method.
 func (h *Host) startHolePunching() {
 	if h.holePuncher() != nil || len(h.holePunchAddrs()) == 0 {
 		return

@@ -36,12 +36,12 @@ func (h *Host) runMDNSDiscovery(ctx context.Context) {
 	}
 }
 
-// mdnsNotifee receives mDNS discovery results. They are only hints, which are verified by
-// connecting.
+// mdnsNotifee receives mDNS discovery results. The discovered addresses are unauthenticated, so
+// they are only hints, which are verified by connecting.
 type mdnsNotifee struct{ h *Host }
 
-// HandlePeerFound stores the discovered addresses as hints if the peer is a member, a pairing
-// partner or a departed box.
+// HandlePeerFound stores the discovered addresses as unverified hints if the peer is a member of
+// the circle, a former member, or a box that this box is pairing with.
 func (f mdnsNotifee) HandlePeerFound(info peer.AddrInfo) {
 	box := toBoxID(info.ID)
 	if !f.h.accessPolicy.isMemberOrPartner(box) && !f.h.accessPolicy.isDeparted(box) {

@@ -44,7 +44,8 @@ var (
 	// ErrNoLink indicates that the box is not currently connected. The host keeps reconnecting on
 	// its own, and [Host.Changed] signals when a retry is worthwhile.
 	ErrNoLink = errors.New("no link to the box")
-	// ErrNotMember indicates that the box is neither a member nor a pairing partner.
+	// ErrNotMember indicates that the box is neither a member of the circle nor a box that this one
+	// is pairing with.
 	ErrNotMember = errors.New("not a member of the circle")
 	// ErrPortInUse indicates that another program is listening on the port.
 	ErrPortInUse = errors.New("port is used by another program")
@@ -76,11 +77,11 @@ type Config struct {
 	DHTFallback    bool
 	BootstrapPeers []peer.AddrInfo
 
-	// RelayForCircles makes the host a rented relay that serves these circles and belongs to none
-	// of them. It is nil for a box.
+	// RelayForCircles makes the host a standalone relay server (a "rented relay") that serves these
+	// circles and belongs to none of them. It is nil for a box.
 	RelayForCircles []ident.CircleID
-	// RelayDailyByteLimit is the number of bytes that a rented relay forwards per circle and day.
-	// Zero means no limit.
+	// RelayDailyByteLimit is the number of bytes that a standalone relay server (see
+	// RelayForCircles) forwards per circle and day. Zero means no limit.
 	RelayDailyByteLimit int64
 
 	// TransportOverrides replaces the operating system's sockets for QUIC and TCP. Package p2ptest
@@ -129,17 +130,18 @@ type Access int
 const (
 	// AllowMembers admits only the boxes passed to [Host.SetMembers].
 	AllowMembers Access = iota
-	// AllowPairing admits members, pairing partners and, while the pairing window is open, unknown
-	// peers.
+	// AllowPairing admits members, the boxes passed to [Host.ConnectPartner] and, for the period
+	// set by [Host.OpenPairingWindow], unknown peers.
 	AllowPairing
-	// allowTenants admits the boxes of the circles that a rented relay serves. allowAllRelayClients
-	// admits every peer that has connected to a rented relay.
+	// allowTenants and allowAllRelayClients apply to a host that is a standalone relay server.
+	// allowTenants admits the boxes of the circles that the server relays for, and
+	// allowAllRelayClients admits every peer that has connected to it.
 	allowTenants
 	allowAllRelayClients
 	// AllowDeparted admits members and the boxes passed to [Host.SetDeparted].
 	AllowDeparted
-	// AllowRentedRelays admits members and known rented relays, both of which forward visitors from
-	// the internet.
+	// AllowRentedRelays admits members and known rented relays (relay servers outside the circle).
+	// Both kinds of peer forward requests from web visitors on the internet to this box.
 	AllowRentedRelays
 )
 
@@ -173,7 +175,7 @@ type Host struct {
 	holePunchService  *holepunch.Service // nil until a public address of ours is known
 	dhtFallback       dhtFallback
 	rentedRelays      rentedRelayState
-	changed           chan struct{} // closed at the next change
+	changed           chan struct{} // closed when a link, an address or the member list next changes
 	closed            bool
 
 	heartbeatsForcedAt time.Time // time of the last ForceHeartbeats call
@@ -351,8 +353,8 @@ func (h *Host) trackHandler(wg *sync.WaitGroup) bool {
 	return !h.closed
 }
 
-// Open opens a stream to a connected box. It never waits for a link: if there is none, it returns
-// [ErrNoLink] immediately.
+// Open opens a stream of the protocol proto to a connected box. It never dials or waits for a
+// connection: if there is none, it returns [ErrNoLink] immediately.
 func (h *Host) Open(ctx context.Context, to ident.BoxID, proto string) (Stream, error) {
 	if !h.accessPolicy.isMemberOrPartner(to) && !h.accessPolicy.isDeparted(to) && !h.accessPolicy.relayTenants.IsTenant(to) {
 		return nil, fmt.Errorf("open %s to %s: %w", proto, to.Short(), ErrNotMember)
@@ -361,7 +363,8 @@ func (h *Host) Open(ctx context.Context, to ident.BoxID, proto string) (Stream, 
 	if err != nil {
 		return nil, ident.ErrInvalidBoxID
 	}
-	// A connection through a public relay serves pairing and hole punching, but never as a link.
+	// A connection through a public DHT relay is used only for pairing and hole punching. A member
+	// that has no other connection therefore counts as disconnected.
 	if state, _ := h.connectionsTo(p); state == LinkDown && (h.accessPolicy.isMember(to) || h.libp2pHost.Network().Connectedness(p) == network.NotConnected) {
 		return nil, fmt.Errorf("open %s to %s: %w", proto, to.Short(), ErrNoLink)
 	}

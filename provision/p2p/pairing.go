@@ -14,7 +14,8 @@ import (
 	"redhen/provision/p2p/netaddr"
 )
 
-// PairingTarget identifies a box outside this circle and the routes to it.
+// PairingTarget identifies a box outside this circle that this box wants to pair with, and the
+// addresses and relay through which to dial it.
 type PairingTarget struct {
 	Box       ident.BoxID
 	Addrs     []netip.AddrPort
@@ -22,8 +23,9 @@ type PairingTarget struct {
 	RelayAddr netip.AddrPort // the address of Relay
 }
 
-// pairingDialTimeout limits a dial to the known addresses of a box. After a failed dial, the DHT is
-// asked for newer addresses. If the DHT fallback is disabled, the same addresses are tried again.
+// pairingDialTimeout limits a dial to the known addresses of a box outside the circle. After a
+// failed dial for pairing, the public DHT is asked for newer addresses. If use of the DHT is
+// disabled, the next attempt dials the same addresses again.
 const pairingDialTimeout = 8 * time.Second
 
 // ConnectPartner dials a box that is not a member in order to pair with it. Until
@@ -57,7 +59,7 @@ func (h *Host) ConnectPartner(ctx context.Context, to PairingTarget) error {
 	dialCtx, cancel := context.WithTimeout(ctx, pairingDialTimeout)
 	defer cancel()
 	if err := h.dial(dialCtx, p, addrs); err != nil {
-		h.startPairingLookup(to.Box) // the DHT may have newer addresses than the ticket
+		h.startPairingLookup(to.Box) // the DHT may have newer addresses than the invitation
 		return fmt.Errorf("connect to %s: %w", to.Box.Short(), err)
 	}
 	// A box that refuses this one disconnects immediately, without having reported its protocols.
@@ -69,8 +71,9 @@ func (h *Host) ConnectPartner(ctx context.Context, to PairingTarget) error {
 }
 
 // ConnectDeparted connects to a box that has left the circle (see [Host.SetDeparted]) at its last
-// known addresses, because that box may have continued without this one. It does nothing if the box
-// is already connected. Otherwise it returns [ErrNotMember] if the box is not a departed box.
+// known addresses. Callers use it to learn whether that box has kept running the circle without
+// this one. It does nothing if the box is already connected. Otherwise it returns [ErrNotMember] if
+// the box was not passed to SetDeparted.
 func (h *Host) ConnectDeparted(ctx context.Context, box ident.BoxID) error {
 	p, err := peer.Decode(string(box))
 	if err != nil {
@@ -117,8 +120,8 @@ func (h *Host) OpenPairingWindow(until time.Time) {
 	trySignal(h.republishAddrsSignal)
 }
 
-// ClosePairingWindow stops accepting unknown peers and closes the connections that are no longer
-// allowed.
+// ClosePairingWindow ends the period that [Host.OpenPairingWindow] started: it stops accepting
+// unknown peers and closes their connections.
 func (h *Host) ClosePairingWindow() {
 	h.accessPolicy.setPairingWindowEnd(time.Time{})
 	h.closeDisallowedConns()

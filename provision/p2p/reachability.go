@@ -16,12 +16,13 @@ import (
 // Reachability describes what a box knows about its own connectivity to and from the internet.
 type Reachability struct {
 	InboundObstacle addrbook.Obstacle
-	ReachableAddrs  []netip.AddrPort // addresses that a member confirmed by dial-back
-	CheckedAt       time.Time        // time of the last dial-back; zero if there was none
+	ReachableAddrs  []netip.AddrPort // addresses that another box reached with a test dial
+	CheckedAt       time.Time        // time of the last test dial by another box; zero if there was none
 	PortMapStatus   portmap.Status
 	SymmetricNAT    bool // the NAT uses a different port per destination, so fewer hole punches succeed
-	// ClockLag is how far the local clock is behind the timestamps in signed address records. A
-	// positive value means that neither the internet nor another box has set the clock.
+	// ClockLag is how far the local clock is behind the timestamps in the address records that this
+	// box and others have signed. A positive value means that the clock is wrong: it has not yet
+	// been set from the internet or from another box.
 	ClockLag time.Duration
 }
 
@@ -30,7 +31,8 @@ const (
 	minReachabilityCheckInterval = 20 * time.Second // minimum time between checks
 )
 
-// dialBackOutcome is the outcome of a dial-back check.
+// dialBackOutcome is the result of a dial-back check, in which another box dials this box's public
+// addresses to test whether they are reachable.
 type dialBackOutcome struct {
 	testedAddrs    []netip.AddrPort
 	reachableAddrs []netip.AddrPort
@@ -46,14 +48,15 @@ func (h *Host) runReachabilityChecks(ctx context.Context) {
 		case <-ctx.Done():
 		case <-t.C:
 		case <-h.reachabilitySignal:
-			sleepCtx(ctx, time.Second) // changes come in bursts
+			sleepCtx(ctx, time.Second) // wait for the rest of a burst of changes
 		}
 		t.Stop()
 	}
 }
 
-// checkReachability asks members outside this house for a dial-back, one after another, until one
-// performs it. It returns the delay until the next check.
+// checkReachability tests whether this box is reachable from the internet, if a test is due. It
+// asks members outside this house, one after another, to dial this box's public addresses until one
+// does so. It returns the delay until the next check.
 func (h *Host) checkReachability(ctx context.Context) time.Duration {
 	ownAddrs := slices.DeleteFunc(h.Addrs(), func(a netip.AddrPort) bool { return !netaddr.IsPublic(a.Addr()) })
 	ownAddrs = ownAddrs[:min(len(ownAddrs), maxDialBackAddrs)]
@@ -92,8 +95,8 @@ func (h *Host) checkReachability(ctx context.Context) time.Duration {
 	return minReachabilityCheckInterval
 }
 
-// setDialBackOutcome stores the outcome of a dial-back check and triggers publication of a new
-// address record.
+// setDialBackOutcome stores which addresses of this box another box could reach with a test dial,
+// and triggers publication of a new signed address record.
 func (h *Host) setDialBackOutcome(v dialBackOutcome) {
 	h.mu.Lock()
 	previous := h.lastDialBack
@@ -139,7 +142,8 @@ func (h *Host) Reachability() Reachability {
 	return o
 }
 
-// diagnoseObstacle determines what prevents this box from being reached from the internet. The
+// diagnoseObstacle determines what prevents this box from being reached from the internet. addrs
+// are the addresses of this box, and blocked says whether its network appears to block UDP. The
 // caller must hold h.mu.
 func (h *Host) diagnoseObstacle(addrs []netip.AddrPort, blocked bool) addrbook.Obstacle {
 	behindNAT := !slices.ContainsFunc(addrs, func(a netip.AddrPort) bool {
@@ -177,8 +181,9 @@ func (h *Host) isSymmetricNAT() bool {
 	return false
 }
 
-// isUDPBlocked reports whether all direct connections over the internet use TCP. QUIC gets a head
-// start when dialling, so it wins wherever UDP works.
+// isUDPBlocked reports whether the network appears to block UDP, which it infers if all direct
+// connections over the internet use TCP. QUIC gets a head start when dialling, so connections use
+// QUIC wherever UDP works.
 func (h *Host) isUDPBlocked() bool {
 	tcp, quic := 0, 0
 	for _, c := range h.libp2pHost.Network().Conns() {
@@ -205,8 +210,9 @@ func (h *Host) ReachabilityOf(box ident.BoxID) addrbook.InboundReachability {
 }
 
 // HasPublicEntryPoint reports whether this box or a connected member is reachable from the
-// internet. It also returns true if this box holds a reservation at a rented relay, which serves
-// equally well, or if the circle runs on one machine and needs no such box.
+// internet. It also returns true if this box holds a reservation at a relay server outside the
+// circle, which makes it reachable too, or if the whole circle runs on one machine and so needs no
+// public address.
 func (h *Host) HasPublicEntryPoint() bool {
 	if h.cfg.AdvertiseLoopback || len(h.ActiveRentedRelays()) > 0 || h.Reachability().InboundObstacle == addrbook.ObstacleNone {
 		return true

@@ -8,10 +8,10 @@ func (h *Host) AddrRecords() [][]byte {
 	return records
 }
 
-// ImportAddrRecords stores the address records of boxes that are about to become members. The
-// records may come from any source, and want selects the boxes to accept. The records are on disk
-// when the method returns, because a box that changes its circle must find those boxes after it
-// restarts.
+// ImportAddrRecords stores the signed address records of boxes that are about to become members.
+// The records may come from any source, and want selects the boxes to accept. The records are on
+// disk when the method returns, because a box that moves to another circle in a merge must be able
+// to find its new members after a restart.
 func (h *Host) ImportAddrRecords(records [][]byte, want func(ident.BoxID) bool) error {
 	for _, raw := range records[:min(len(records), 2*MaxMembers)] {
 		box, isNew, err := h.addrBook.Put(raw, want)

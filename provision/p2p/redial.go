@@ -24,17 +24,18 @@ import (
 
 const (
 	dialTimeout              = 10 * time.Second
-	minRedialDelay           = time.Second            // between two dials over the same routes
-	newRouteDialGracePeriod  = 250 * time.Millisecond // time left for a running dial when a new route appears
-	maxRedialDelay           = 15 * time.Second       // between two dials to a box that is offline
+	minRedialDelay           = time.Second            // minimum time between two dials to the same addresses
+	newRouteDialGracePeriod  = 250 * time.Millisecond // a dial in progress gets this long to finish when a new address is learned
+	maxRedialDelay           = 15 * time.Second       // maximum time between two dials to a box that is offline
 	minStableConnAge         = 3 * time.Second        // a shorter-lived connection counts as a failure
-	maxDirectUpgradeDelay    = 5 * time.Minute        // between two attempts to replace a relayed connection
+	maxDirectUpgradeDelay    = 5 * time.Minute        // maximum time between two attempts to replace a relayed connection
 	reservationRenewInterval = 20 * time.Minute       // well below reservationTTL
 	maxDialRelays            = 4                      // relays tried at the same time
 )
 
-// redial dials all routes to the member at once if a dial is due, and returns the delay until the
-// next check. The backoff grows after each failure and is reset when a new route becomes known.
+// redial dials all known addresses and relays of a disconnected member at once if a dial is due,
+// and returns the delay until the next check. The backoff grows after each failure and is reset
+// when a new address or relay becomes known.
 func (h *Host) redial(ctx context.Context, l *memberLink) time.Duration {
 	if l.hasNewRoute.Swap(false) {
 		l.dialFailures, l.nextDialAt = 0, l.lastDialAt.Add(newRouteDialGracePeriod)
@@ -76,8 +77,8 @@ func (l *memberLink) resetBackoffIfStable() {
 
 var errNoKnownAddr = errors.New("no address is known")
 
-// dialAllRoutes dials all routes to the member at once. If a connection through a public relay
-// already exists, it attempts a hole punch instead.
+// dialAllRoutes dials all known addresses and relays of the member of l at once. If a connection
+// through a public DHT relay already exists, it attempts a hole punch instead.
 func (h *Host) dialAllRoutes(ctx context.Context, l *memberLink) error {
 	if c := h.publicRelayConn(l.peer); c != nil {
 		h.upgradePublicRelayConn(ctx, l, c)
@@ -102,7 +103,8 @@ func (h *Host) setDialCancel(l *memberLink, cancel context.CancelFunc) {
 	h.mu.Unlock()
 }
 
-// onConnected cancels the dial to a box that has just connected and wakes its link.
+// onConnected cancels any outgoing dial to a box that has just connected, and wakes the goroutine
+// that maintains the connection to that box.
 func (h *Host) onConnected(box ident.BoxID) {
 	h.mu.Lock()
 	l := h.links[box]
@@ -114,7 +116,7 @@ func (h *Host) onConnected(box ident.BoxID) {
 }
 
 // recordUnansweredConn records a new connection to box, on which no heartbeat has been answered
-// yet.
+// yet. The recorded times are used to compute [Link.UnansweredFor].
 func (h *Host) recordUnansweredConn(box ident.BoxID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -135,8 +137,9 @@ func (h *Host) clearUnansweredConns(box ident.BoxID) {
 	}
 }
 
-// dialAddrs returns every route to a box: its signed addresses, address hints, DHT results, its
-// rented relays, and the members that may relay to it.
+// dialAddrs returns every address at which to dial a box: those in its signed address record,
+// unverified hints, DHT results, and circuit addresses through its relay servers and through the
+// members that may relay to it.
 func (h *Host) dialAddrs(box ident.BoxID) []ma.Multiaddr {
 	var out []ma.Multiaddr
 	own := h.Addrs()
@@ -190,10 +193,12 @@ func (h *Host) dial(ctx context.Context, p peer.ID, addrs []ma.Multiaddr) error 
 	return err
 }
 
-// upgradeRelayedLink periodically tries to open a direct connection alongside a relayed one. Only
-// the side that accepted the relayed connection may request a hole punch (DCUtR), and the other
-// side dials directly. If each side has accepted a connection, both request a punch: libp2p uses
-// the busier connection, which is inbound for one of them.
+// upgradeRelayedLink periodically tries to open a direct connection to a member that is connected
+// only through a relay, and returns the delay until the next attempt. In libp2p's hole punching
+// protocol (DCUtR), only the side that accepted the relayed connection may request a punch, and the
+// other side dials directly. If each side has accepted a relayed connection, both request a punch.
+// libp2p sends the request over the busier connection, so it is valid for whichever side accepted
+// that one.
 func (h *Host) upgradeRelayedLink(ctx context.Context, l *memberLink, conns []network.Conn) time.Duration {
 	if l.hasNewRoute.Swap(false) {
 		l.directUpgradeAttempts, l.nextDirectUpgradeAt = 0, time.Time{}
@@ -214,8 +219,8 @@ func (h *Host) upgradeRelayedLink(ctx context.Context, l *memberLink, conns []ne
 }
 
 // closeDuplicateRelayedConns keeps only one connection when two boxes have dialled each other
-// through relays at the same time. Once the connections have settled, the box with the smaller ID
-// keeps the one that it dialled and closes the rest.
+// through relays at the same time. Once all the connections are at least connSettleTime old, the
+// box with the smaller ID keeps the one that it dialled and closes the rest.
 func (h *Host) closeDuplicateRelayedConns(l *memberLink, conns []network.Conn) {
 	isUnsettled := func(c network.Conn) bool { return time.Since(c.Stat().Opened) < connSettleTime }
 	if h.self > l.box || slices.ContainsFunc(conns, isUnsettled) {
@@ -293,10 +298,11 @@ func (h *Host) probeQUIC(ctx context.Context, p peer.ID, at netip.AddrPort) bool
 	return true
 }
 
-// closeRedundantConns closes the connections that a settled direct link does not need: all relayed
-// connections and all but one direct connection. Only the box with the smaller ID chooses among the
-// direct connections, so that the two sides do not each close a different one. Streams on a closed
-// connection end, and their owners reopen them on the remaining connection.
+// closeRedundantConns closes the surplus connections to a directly connected member: all relayed
+// connections and all but one direct connection. It waits until every direct connection is at least
+// connSettleTime old. Only the box with the smaller ID chooses among the direct connections, so
+// that the two sides do not each close a different one. Streams on a closed connection end, and
+// their owners reopen them on the remaining connection.
 func (h *Host) closeRedundantConns(l *memberLink, conns []network.Conn) {
 	direct := slices.DeleteFunc(slices.Clone(conns), func(c network.Conn) bool { return !isDirect(c) })
 	for _, c := range direct {
@@ -341,7 +347,8 @@ func (h *Host) maintainReservation(ctx context.Context, l *memberLink) {
 	defer cancel()
 	until, err := h.requestReservation(reserveCtx, peer.AddrInfo{ID: l.peer})
 	if err != nil {
-		// The member may not know yet that this box is a member.
+		// The member may have refused the reservation because it does not know yet that this box is
+		// in the circle, so retry soon.
 		l.nextRelayReservationAt = time.Now().Add(connSettleTime)
 		h.mu.Lock()
 		delete(h.relayReservations, l.box)
@@ -355,8 +362,9 @@ func (h *Host) maintainReservation(ctx context.Context, l *memberLink) {
 	trySignal(h.republishAddrsSignal)
 }
 
-// makeRoomForReservation reports whether this box may hold a relay reservation at box. If the limit
-// is reached, a box that is reachable from the internet replaces a relay that is not.
+// makeRoomForReservation reports whether this box may hold a relay reservation at the member box.
+// If it already holds addrbook.MaxMemberRelays reservations, it makes room only for a member that
+// is reachable from the internet, by dropping the reservation at one that is not.
 func (h *Host) makeRoomForReservation(box ident.BoxID) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

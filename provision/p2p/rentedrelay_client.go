@@ -22,26 +22,28 @@ import (
 )
 
 const (
-	maxKnownRentedRelays    = 4 // rented relays that one box uses
+	maxKnownRentedRelays    = 4 // maximum number of relay servers that one box uses
 	rentedRelayPollInterval = 5 * time.Second
-	rentedRelayIdleInterval = 5 * time.Minute  // poll interval while no rented relay is known
+	rentedRelayIdleInterval = 5 * time.Minute  // poll interval while no relay server is known
 	rentedRelayRetryDelay   = 30 * time.Second // after a reservation failed
 )
 
-// rentedRelayState is the state that a box keeps about rented relays. It is guarded by Host.mu.
+// rentedRelayState is the state that a box keeps about rented relays, which are relay servers
+// outside the circle. It is guarded by Host.mu.
 type rentedRelayState struct {
 	configuredRelays         []addrbook.RentedRelay
-	rosterChain              func() [][]byte // returns the encoded roster changes; if nil, no reservations are made
-	hostnames                func() []string // returns the hostnames served to visitors; may be nil
+	rosterChain              func() [][]byte // returns the circle's signed membership log; nil disables reservations
+	hostnames                func() []string // returns the hostnames that this box serves to web visitors; may be nil
 	reservedUntil            map[addrbook.RentedRelay]time.Time
 	nextReservationAttemptAt map[addrbook.RentedRelay]time.Time
-	sentHostnames            map[addrbook.RentedRelay]string // newline-separated hostnames that each relay has responded to
+	sentHostnames            map[addrbook.RentedRelay]string // per relay, the newline-separated hostnames that it last accepted or rejected
 	wake                     chan struct{}                   // capacity 1: a relay may have been added or lost
 }
 
-// SetRentedRelays makes this box reachable through the given rented relays. chain returns the
-// circle's roster chain, which authenticates the box to them. Other members learn about the relays
-// from the address record of this box and use them too.
+// SetRentedRelays makes this box reachable through the given rented relays, which are relay servers
+// outside the circle. chain returns the circle's signed membership log (the roster chain), with
+// which the box proves to them that it is a member. Other members learn about the relays from the
+// address record of this box and use them too.
 func (h *Host) SetRentedRelays(relays []addrbook.RentedRelay, chain func() [][]byte) {
 	h.mu.Lock()
 	h.rentedRelays.configuredRelays, h.rentedRelays.rosterChain = slices.Clone(relays), chain
@@ -49,9 +51,9 @@ func (h *Host) SetRentedRelays(relays []addrbook.RentedRelay, chain func() [][]b
 	trySignal(h.rentedRelays.wake)
 }
 
-// SetVisitorHostnames asks the rented relays that accept visitors to forward requests for the
-// hostnames that names returns. The hostnames may change. names is called while [Host.Run] is
-// running.
+// SetVisitorHostnames asks the circle's relay servers, if they accept web visitors from the
+// internet, to forward requests for certain hostnames to this box. names returns those hostnames,
+// which may change. It is called repeatedly while [Host.Run] is running.
 func (h *Host) SetVisitorHostnames(names func() []string) {
 	h.mu.Lock()
 	h.rentedRelays.hostnames = names
@@ -59,7 +61,8 @@ func (h *Host) SetVisitorHostnames(names func() []string) {
 	trySignal(h.rentedRelays.wake)
 }
 
-// ActiveRentedRelays returns the rented relays at which this box currently holds a reservation.
+// ActiveRentedRelays returns the rented relays (relay servers outside the circle) at which this box
+// currently holds a reservation.
 func (h *Host) ActiveRentedRelays() []addrbook.RentedRelay {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -73,8 +76,8 @@ func (h *Host) ActiveRentedRelays() []addrbook.RentedRelay {
 	return out[:min(len(out), addrbook.MaxRentedRelays)]
 }
 
-// knownRentedRelays returns the rented relays configured on this box, followed by those in the
-// address records of other boxes.
+// knownRentedRelays returns the rented relays (relay servers outside the circle) that are
+// configured on this box, followed by those that other boxes list in their address records.
 func (h *Host) knownRentedRelays() []addrbook.RentedRelay {
 	h.mu.Lock()
 	out := slices.Clone(h.rentedRelays.configuredRelays)
@@ -87,7 +90,8 @@ func (h *Host) knownRentedRelays() []addrbook.RentedRelay {
 	return out[:min(len(out), maxKnownRentedRelays)]
 }
 
-// runRentedRelayLoop maintains reservations at rented relays until ctx is done.
+// runRentedRelayLoop maintains reservations at rented relays (relay servers outside the circle)
+// until ctx is done.
 func (h *Host) runRentedRelayLoop(ctx context.Context) {
 	for ctx.Err() == nil {
 		known := h.knownRentedRelays()
@@ -109,8 +113,8 @@ func (h *Host) runRentedRelayLoop(ctx context.Context) {
 	}
 }
 
-// maintainRentedRelay renews the reservation at a rented relay if that is due, and registers the
-// hostnames of this box there.
+// maintainRentedRelay renews the reservation at the relay server r if that is due, and registers
+// there the hostnames that this box serves to web visitors.
 func (h *Host) maintainRentedRelay(ctx context.Context, r addrbook.RentedRelay) {
 	if h.libp2pHost.Network().Connectedness(toPeerID(r.Box)) != network.Connected {
 		h.dropRentedReservation(r)
@@ -124,7 +128,8 @@ func (h *Host) maintainRentedRelay(ctx context.Context, r addrbook.RentedRelay) 
 	h.syncHostnames(ctx, r)
 }
 
-// dropRentedReservation forgets the reservation at a rented relay whose connection was lost.
+// dropRentedReservation forgets the reservation at the relay server r after the connection to it
+// was lost.
 func (h *Host) dropRentedReservation(r addrbook.RentedRelay) {
 	h.mu.Lock()
 	_, held := h.rentedRelays.reservedUntil[r]
@@ -139,8 +144,9 @@ func (h *Host) dropRentedReservation(r addrbook.RentedRelay) {
 	}
 }
 
-// reserveAtRentedRelay presents the roster chain to a rented relay, requests a reservation, and
-// schedules the next attempt.
+// reserveAtRentedRelay proves to the relay server r that this box is in the circle, requests a
+// reservation, and schedules the next attempt. The proof is chain, the circle's encoded log of
+// signed membership changes.
 func (h *Host) reserveAtRentedRelay(ctx context.Context, r addrbook.RentedRelay, chain [][]byte) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
@@ -165,9 +171,11 @@ func (h *Host) reserveAtRentedRelay(ctx context.Context, r addrbook.RentedRelay,
 	trySignal(h.republishAddrsSignal)
 }
 
-// reserveAtLegacyRelay retries with the prefix of the roster chain that a relay at format level 1
-// can read. A circle therefore need not wait for its relay to be updated. Until the update, the
-// relay serves the boxes that were members at the end of that prefix.
+// reserveAtLegacyRelay retries a reservation at a relay server that may run an older release. chain
+// is the circle's log of signed membership changes, and an old relay rejects the whole log if any
+// change needs a format version above 1. This function therefore sends only the part before the
+// first such change, so that a circle need not wait for its relay to be updated. Until the update,
+// the relay serves the boxes that were members at the end of that part.
 func (h *Host) reserveAtLegacyRelay(ctx context.Context, r addrbook.RentedRelay, chain [][]byte) (time.Time, error) {
 	end := slices.IndexFunc(chain, func(b []byte) bool {
 		c, err := roster.Decode(b)
@@ -207,10 +215,11 @@ func (h *Host) authenticateAndReserve(ctx context.Context, r addrbook.RentedRela
 	return h.requestReservation(ctx, info)
 }
 
-// syncHostnames registers the hostnames of this box at a relay that holds a reservation for the box
-// and has not yet responded to the current list. A failed attempt is retried. If the relay rejects
-// the hostnames or is too old to support them, no harm is done, and the box does not ask again
-// until the reservation is renewed.
+// syncHostnames registers the hostnames that this box serves to web visitors at the relay server r.
+// It does so only if the box holds a reservation there and the relay has not yet responded to the
+// current list. A failed attempt is retried. If the relay rejects the hostnames or is too old to
+// support them, relaying between boxes is unaffected, and the box does not ask again until the
+// reservation is renewed.
 func (h *Host) syncHostnames(ctx context.Context, r addrbook.RentedRelay) {
 	h.mu.Lock()
 	names, held := h.rentedRelays.hostnames, h.rentedRelays.reservedUntil[r]
@@ -259,8 +268,8 @@ func (h *Host) sendHostnames(ctx context.Context, r addrbook.RentedRelay, names 
 	return nil
 }
 
-// rentedRelayAddrs returns the circuit addresses of a box through the rented relays in its address
-// record.
+// rentedRelayAddrs returns the libp2p circuit addresses for reaching box through the relay servers
+// that its address record lists.
 func (h *Host) rentedRelayAddrs(box ident.BoxID) (out []ma.Multiaddr) {
 	for _, r := range h.addrBook.RentedRelays(box) {
 		if !h.accessPolicy.isRentedRelay(r.Box) {

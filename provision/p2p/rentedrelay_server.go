@@ -29,15 +29,17 @@ const (
 	maxRosterChainSize      = wire.MaxFrameSize
 	maxHostnamesMessageSize = relayauth.MaxHostnames * 256 // bytes
 	relayRequestTimeout     = 20 * time.Second
-	relayAuthTimeout        = 15 * time.Second // a peer must present a roster chain within this time
+	relayAuthTimeout        = 15 * time.Second // a peer must prove its circle membership within this time
 )
 
-// rosterChainReply is the relay's reply to a roster chain.
+// rosterChainReply is a relay server's reply to a box that has presented its circle's signed
+// membership log (the roster chain) to get access.
 type rosterChainReply struct {
 	Authorized bool `cbor:"1,keyasint"` // the box is a member of an allowed circle
 }
 
-// Tenants returns statistics for the circles that a rented relay serves. It returns nil on a box.
+// Tenants returns usage statistics for the circles that this host serves as a standalone relay
+// server. It returns nil if the host is an ordinary box.
 func (h *Host) Tenants() []relayauth.TenantStats {
 	if h.accessPolicy.relayTenants == nil {
 		return nil
@@ -49,7 +51,8 @@ func (h *Host) Tenants() []relayauth.TenantStats {
 	return h.accessPolicy.relayTenants.Stats(func(b ident.BoxID) bool { return connected[b] })
 }
 
-// handleRosterChain handles a stream on which a box presents the roster chain of its circle.
+// handleRosterChain runs on a relay server. It handles a stream on which a box presents the signed
+// membership log of its circle, and replies whether the box may use the relay.
 func (h *Host) handleRosterChain(_ context.Context, from ident.BoxID, s Stream) {
 	r := h.accessPolicy.relayTenants
 	if r == nil || !r.AdjustChainReads(1) {
@@ -76,8 +79,8 @@ type hostnamesReply struct {
 	OK bool `cbor:"1,keyasint"`
 }
 
-// handleHostnames handles a stream on which a box registers the hostnames that it serves to
-// visitors.
+// handleHostnames runs on a relay server. It handles a stream on which a box registers the
+// hostnames for which the relay should forward web visitors to it.
 func (h *Host) handleHostnames(_ context.Context, from ident.BoxID, s Stream) {
 	s.SetDeadline(time.Now().Add(relayRequestTimeout))
 	var names []string
@@ -91,24 +94,24 @@ func (h *Host) handleHostnames(_ context.Context, from ident.BoxID, s Stream) {
 	wire.Write(s, hostnamesReply{OK: err == nil})
 }
 
-// BoxesForHostname returns the boxes that serve a hostname and are connected to this rented relay.
-// house holds the boxes of the house that the hostname refers to, and others holds the remaining
-// boxes of the circle. known reports whether any box, connected or not, has registered the
-// hostname.
+// BoxesForHostname returns the boxes that serve a hostname and are connected to this relay server.
+// If the hostname is that of one house, house holds the boxes of that house. others holds the
+// circle's remaining boxes that serve the hostname. known reports whether any box, connected or
+// not, has registered the hostname.
 func (h *Host) BoxesForHostname(name string) (house, others []ident.BoxID, known bool) {
 	house, others = h.accessPolicy.relayTenants.BoxesForHostname(name, time.Now())
 	known = len(house)+len(others) > 0
 	return h.filterConnected(house), h.filterConnected(others), known
 }
 
-// IsCircleHostname reports whether a hostname registered at this rented relay belongs to a circle
-// or a house rather than to a hosted site.
+// IsCircleHostname reports whether a hostname registered at this relay server names a circle or one
+// of its houses, rather than a website that the circle hosts.
 func (h *Host) IsCircleHostname(name string) bool {
 	return h.accessPolicy.relayTenants.IsCircleHostname(name)
 }
 
-// BoxesServingVisitors returns the boxes that are connected to this rented relay and serve at least
-// one hostname, grouped by circle.
+// BoxesServingVisitors returns the boxes that are connected to this relay server and have
+// registered at least one hostname for web visitors, grouped by circle.
 func (h *Host) BoxesServingVisitors() (circles [][]ident.BoxID) {
 	for _, boxes := range h.accessPolicy.relayTenants.BoxesServingVisitors(time.Now()) {
 		if boxes = h.filterConnected(boxes); len(boxes) > 0 {
@@ -129,9 +132,9 @@ func (h *Host) filterConnected(boxes []ident.BoxID) []ident.BoxID {
 // errDailyQuotaExceeded indicates that a circle has used up its daily byte quota at the relay.
 var errDailyQuotaExceeded = errors.New("the circle has used up its day")
 
-// meteredStream is a stream from a rented relay to a box. Its visitor traffic counts against the
-// circle's daily quota, like traffic between boxes. Reads and writes fail once the quota is used
-// up.
+// meteredStream is a stream over which a relay server forwards web visitors' traffic to a box. That
+// traffic counts against the circle's daily byte quota, like traffic between boxes. Reads and
+// writes fail once the quota is used up.
 type meteredStream struct {
 	Stream
 	tenants *relayauth.Registry
@@ -157,9 +160,9 @@ func (m meteredStream) chargeBytes(n int) error {
 	return nil
 }
 
-// enforceRelayLimits periodically disconnects peers that have not presented a valid roster chain,
-// and resets the relayed connections of circles that have used up their daily quota. It runs until
-// ctx is done.
+// enforceRelayLimits runs on a relay server until ctx is done. It periodically disconnects peers
+// that have not proved membership of an allowed circle, and resets the relayed connections of
+// circles that have used up their daily byte quota.
 func (h *Host) enforceRelayLimits(ctx context.Context) {
 	for sleepCtx(ctx, relayAuthTimeout/3) {
 		for _, c := range h.libp2pHost.Network().Conns() {

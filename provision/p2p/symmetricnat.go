@@ -43,8 +43,9 @@ func (h *Host) newQUICTransport(key crypto.PrivKey, cm *quicreuse.ConnManager, p
 	}}, nil
 }
 
-// Dial dials the peer. In a hole punch, the server side instead opens its NAT and waits to be
-// dialled, unless it is behind a symmetric NAT.
+// Dial dials the peer. In a QUIC hole punch, libp2p assigns one side the server role, in which Dial
+// only sends packets to open the NAT and waits to be dialled. If this box is behind a symmetric
+// NAT, the peer cannot know which port to dial, so Dial takes the client role instead.
 func (q *natAwareQUIC) Dial(ctx context.Context, to ma.Multiaddr, id peer.ID) (transport.CapableConn, error) {
 	if punch, isClient, reason := network.GetSimultaneousConnect(ctx); punch && !isClient && q.isSymmetricNAT() {
 		ctx = network.WithSimultaneousConnect(ctx, true, reason)

@@ -8,8 +8,9 @@ import (
 	"redhen/provision/ticket"
 )
 
-// prioritizeAddrs moves one public address and one LAN address to the front. A ticket carries only
-// three addresses, and the joiner may be in the next room or in another town.
+// prioritizeAddrs moves one public address and one LAN address to the front. An invitation (ticket)
+// carries only the first three addresses, and the invited box may be on the same LAN or in another
+// town.
 func prioritizeAddrs(addrs []netip.AddrPort) []netip.AddrPort {
 	var ordered []netip.AddrPort
 	for _, public := range []bool{true, false} {

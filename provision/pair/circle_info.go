@@ -18,19 +18,19 @@ const (
 	maxCircleInfoSize  = 32 << 10
 	maxLoginLen        = 64
 	maxSealedKeySize   = 1 << 10
-	maxDisclosedKeys   = 3 // sealed account keys that one ticket may reveal
+	maxDisclosedKeys   = 3 // password-encrypted account keys that one invitation may reveal
 
 	keeperSignaturePurpose = "redhen pair keeper"
 )
 
-// CircleInfo describes the circle to a joiner: the houses that the joiner could join and the
-// keepers who are already members. The inviter sends it only after the joiner has proved that it
-// knows the ticket's secret.
+// CircleInfo describes the circle to a box that wants to join it: the houses that the box could
+// join and the keepers who are already members. The inviting box sends it only after the joining
+// box has proved that it knows the invitation's secret.
 type CircleInfo struct {
 	Houses                  []House          `cbor:"1,keyasint,omitempty"` // houses that have boxes
 	KeeperLogins            []string         `cbor:"2,keyasint,omitempty"` // login names of the users who own a box
-	RequestedAccount        *ExistingAccount `cbor:"3,keyasint,omitempty"` // account of the requested login; nil if none
-	IsJoinerAlreadyAdmitted bool             `cbor:"4,keyasint,omitempty"` // the joiner is a member and only needs its welcome
+	RequestedAccount        *ExistingAccount `cbor:"3,keyasint,omitempty"` // account with the login name that the joining box sent; nil if none
+	IsJoinerAlreadyAdmitted bool             `cbor:"4,keyasint,omitempty"` // the joining box is already a member and only lacks the Welcome message
 }
 
 // House identifies a house of the circle.
@@ -39,8 +39,8 @@ type House struct {
 	Name string        `cbor:"2,keyasint"`
 }
 
-// ExistingAccount is an existing account of the circle. Anyone who can decrypt the sealed key with
-// the account's password may add a box under this account.
+// ExistingAccount is an existing user account of the circle. Anyone who can decrypt SealedKey, the
+// keeper's private key, with the account's password may add a box under this account.
 type ExistingAccount struct {
 	ID        ident.AccountID   `cbor:"1,keyasint"`
 	KeeperKey ed25519.PublicKey `cbor:"2,keyasint,omitempty"` // public keeper key; nil if the account has none
@@ -67,11 +67,11 @@ func (g CircleInfo) validate() error {
 	return nil
 }
 
-// infoRequest asks the inviter for the CircleInfo. The joiner sends it, with its proof, before it
-// applies.
+// infoRequest asks the inviting box for the CircleInfo. The joining box sends it before its
+// Application, together with a proof that it knows the invitation's secret.
 type infoRequest struct {
 	Proof []byte `cbor:"1,keyasint"`
-	Login string `cbor:"2,keyasint,omitempty"` // login name of the joiner's keeper
+	Login string `cbor:"2,keyasint,omitempty"` // login name of the joining box's keeper
 }
 
 func (q infoRequest) encodeWithoutProof() []byte {
@@ -79,8 +79,10 @@ func (q infoRequest) encodeWithoutProof() []byte {
 	return wire.MustMarshal(q)
 }
 
-// sendCircleInfo reads a joiner's info request, and answers it if the proof is valid. The
-// alreadyAdmitted argument reports whether the joiner has been admitted before.
+// sendCircleInfo reads a joining box's request for the CircleInfo, and answers it if the request
+// proves knowledge of the secret of the invitation t. The proof covers the challenge c and the
+// handshake data tr. alreadyAdmitted says whether the box has been admitted with this invitation
+// before.
 func (d *Inviter) sendCircleInfo(t ticketRecord, c challengeMessage, tr transcript, alreadyAdmitted bool, s p2p.Stream) error {
 	var q infoRequest
 	if err := wire.Read(s, maxInfoRequestSize, &q); err != nil || len(q.Login) > maxLoginLen {
@@ -100,7 +102,8 @@ func (d *Inviter) sendCircleInfo(t ticketRecord, c challengeMessage, tr transcri
 	return wire.Write(s, inviterReply{CircleInfo: &g})
 }
 
-// circleInfo returns the current description of the circle for the given login name.
+// circleInfo returns the current description of the circle for a joining box, including the account
+// with the given login name if there is one.
 func (d *Inviter) circleInfo(login string) CircleInfo {
 	if d.cfg.CircleInfo == nil {
 		return CircleInfo{}
@@ -108,9 +111,10 @@ func (d *Inviter) circleInfo(login string) CircleInfo {
 	return d.cfg.CircleInfo(login)
 }
 
-// recordKeyDisclosure records that the presenter of a ticket is about to receive the sealed key of
-// an account. A sealed key allows offline password guessing. A joiner that enumerates accounts with
-// one ticket is therefore treated as hostile, and its ticket is locked.
+// recordKeyDisclosure records that a box that presented the invitation t is about to receive an
+// account's password-encrypted private key. Such a key allows offline password guessing. A box that
+// requests the keys of more than maxDisclosedKeys accounts with one invitation is therefore treated
+// as hostile, and the invitation is locked.
 func (d *Inviter) recordKeyDisclosure(t ticketRecord, account ident.AccountID) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -133,11 +137,12 @@ func (d *Inviter) recordKeyDisclosure(t ticketRecord, account ident.AccountID) e
 	return &RefusalError{CodeTicketLocked}
 }
 
-// verifyKeeper checks that a joiner that applies under an existing account holds that keeper's key,
-// which only the account's password can decrypt. It reports whether the account already exists in
-// the circle. A new account is described by the application itself.
+// verifyKeeper checks that a box that wants to join under an existing account has signed the
+// handshake with that keeper's private key, which only the account's password can decrypt. It
+// reports whether the account already exists in the circle. A new account needs no such check,
+// because the application itself contains the account record.
 func (d *Inviter) verifyKeeper(app Application, a applicationMessage, tr transcript) (existing bool, err error) {
-	if app.Gift || len(app.NewAccountRecord) > 0 && len(a.KeeperSignature) == 0 { // a gift names the inviter's keeper; validateApplication checked that
+	if app.Gift || len(app.NewAccountRecord) > 0 && len(a.KeeperSignature) == 0 { // a gift box uses the inviter's keeper, which validateApplication checked
 		return false, nil
 	}
 	k := d.circleInfo(app.KeeperName).RequestedAccount
@@ -148,8 +153,9 @@ func (d *Inviter) verifyKeeper(app Application, a applicationMessage, tr transcr
 	return true, nil
 }
 
-// keeperMessage returns the message that the keeper's key signs. The message binds the admission to
-// this handshake.
+// keeperMessage returns the message that a keeper signs to add a box under an existing account. It
+// combines change, the encoded membership change that admits the box, with the handshake data t, so
+// that the signature is valid only in this handshake.
 func (t transcript) keeperMessage(change []byte) []byte {
 	t.Role, t.Body = "keeper", change
 	return wire.MustMarshal(t)

@@ -10,8 +10,9 @@ const (
 	clockCheckInterval = 10 * time.Second
 )
 
-// Run watches for jumps of the wall clock, and adjusts the tickets and the join window after each
-// jump. It returns nil when ctx is done.
+// Run watches for jumps of the wall clock. After each jump it adjusts the expiry times of the
+// invitations (tickets), and the period in which invited boxes may connect. It returns nil when ctx
+// is done.
 func (d *Inviter) Run(ctx context.Context) error {
 	for {
 		select {
@@ -26,8 +27,9 @@ func (d *Inviter) Run(ctx context.Context) error {
 }
 
 // now returns the wall-clock time. If the clock has jumped since the last call, it shifts the
-// timestamps of the tickets that this process issued by the same amount, because their true age is
-// known. The caller must hold d.mu, and must call this method before it reads a ticket.
+// timestamps of the invitations (tickets) that this process issued by the same amount, so that
+// their remaining lifetime stays the same. Only for those tickets is the true age known. The caller
+// must hold d.mu, and must call this method before it reads a ticket.
 func (d *Inviter) now() time.Time {
 	now := d.cfg.Now().Round(0)
 	jump := now.Sub(d.lastWallTime) - time.Since(d.lastClockCheck)

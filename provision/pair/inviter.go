@@ -15,54 +15,56 @@ import (
 )
 
 const (
-	// ScreenTicketTTL is the lifetime of a ticket that is displayed on a screen.
+	// ScreenTicketTTL is the lifetime of an invitation (ticket) that is displayed on a screen.
 	ScreenTicketTTL = 10 * time.Minute
-	// GiftTicketTTL is the lifetime of a ticket that is sent to a friend on an SD card.
+	// GiftTicketTTL is the lifetime of an invitation (ticket) that is sent to a friend on a
+	// prepared SD card.
 	GiftTicketTTL = 30 * 24 * time.Hour
 
-	messageTimeout       = 20 * time.Second // applies to every message except the decision
+	messageTimeout       = 20 * time.Second // for every message except the one that waits for a user's approval
 	maxConcurrentJoiners = 16
 )
 
 var (
 	// ErrNoCircle is returned if this box is not in a circle, so that it cannot invite another box.
 	ErrNoCircle = errors.New("box is in no circle")
-	// ErrNotPending is returned if the given box is not waiting for a decision.
+	// ErrNotPending is returned if the given box is not waiting for approval to join the circle.
 	ErrNotPending = errors.New("no such box is waiting")
-	// ErrNoTicket is returned if no open ticket has the given ID.
+	// ErrNoTicket is returned if no unused, unrevoked and unlocked invitation (ticket) has the
+	// given ID.
 	ErrNoTicket = errors.New("no such open ticket")
 )
 
 // Config holds the dependencies of an Inviter. Host, Key, Roster and Admit are required.
 type Config struct {
 	Host      *p2p.Host
-	Key       ident.Key // this box's key, which signs admissions
-	TicketDir string    // directory of the ticket file; "" keeps tickets in memory only
+	Key       ident.Key // this box's key, which co-signs the admission of new boxes
+	TicketDir string    // directory of the file of invitations; "" keeps them in memory only
 
-	// Roster returns the current roster, or nil if this box is not in a circle.
+	// Roster returns the circle's current membership state, or nil if this box is not in a circle.
 	Roster func() *roster.State
 
-	// Admit adds a box to the circle. The change carries the signatures of both the inviter and the
-	// joiner.
+	// Admit adds a box to the circle by applying the given membership change, which both the
+	// inviting and the joining box have signed. It returns the Welcome to send to the new box.
 	//
-	// If a box has not received its welcome, the function is called again with a new change, and
-	// must then only build the welcome again. A *RefusalError is passed on to the joiner. Any other
-	// error is returned by Approve, and the joiner keeps waiting.
+	// If an admitted box has not received its Welcome, the function is called again with a new
+	// change, and must then only build the Welcome again. A *RefusalError is passed on to the
+	// joining box. Any other error is returned by Approve, and the joining box keeps waiting.
 	Admit func(context.Context, Application, roster.Change) (Welcome, error)
 
-	// CircleInfo describes the circle to a joiner whose keeper has the given login name, which may
-	// be any text. If the function is nil, joiners learn nothing about the circle, and only new
-	// keepers can join.
+	// CircleInfo describes the circle to a joining box. login is the login name that the box gives
+	// for its keeper, and may be any text. If the function is nil, joining boxes learn nothing
+	// about the circle, and only keepers without an account can join.
 	CircleInfo func(login string) CircleInfo
 
-	// RequiredLevel returns the format level that a joiner must be able to read. A nil function
-	// means level 1.
+	// RequiredLevel returns the version of the stored data formats (the format level) that a
+	// joining box must be able to read. A nil function means level 1.
 	RequiredLevel func() uint64
-	// SendRelease sends this box's software release to Joiner.InstallRelease. It is nil if the box
-	// has no release to send.
+	// SendRelease sends this box's software release to a joining box whose own software is too old,
+	// where Joiner.InstallRelease receives it. It is nil if this box has no release to send.
 	SendRelease func(p2p.Stream) error
 
-	Now    func() time.Time // wall clock for ticket expiry; nil means time.Now
+	Now    func() time.Time // wall clock for the expiry of invitations; nil means time.Now
 	Logger *slog.Logger     // nil disables logging
 }
 
@@ -71,13 +73,14 @@ type PendingJoin struct {
 	Box                ident.BoxID
 	TicketID           string
 	Application        Application
-	VerificationWords  []VerificationWord // the joiner displays the same words
+	VerificationWords  []VerificationWord // the joining box displays the same words, for users to compare
 	WaitingSince       time.Time
 	HasExistingAccount bool // the keeper has an account in the circle and knew its password
 	JoinsExistingHouse bool // the box joins a house that already has a box
 }
 
-// Inviter issues tickets and admits the boxes that present them.
+// Inviter issues tickets, which are invitations to join the circle, and admits the boxes that
+// present them.
 type Inviter struct {
 	cfg Config
 	log *slog.Logger
@@ -85,22 +88,24 @@ type Inviter struct {
 	mu                  sync.Mutex
 	store               *ticketStore
 	lastWallTime        time.Time // wall-clock time at the last clock check
-	lastClockCheck      time.Time // time of that check, for measuring the elapsed time
+	lastClockCheck      time.Time // time.Now at the last clock check, for its monotonic reading
 	pendingJoinRequests map[ident.BoxID]*joinRequest
 	outdatedBoxes       map[string]*OutdatedBox // keyed by ticket ID
 	activeStreamCount   int
 	changed             chan struct{}
 }
 
-// joinRequest is the request of a joiner that has proved that it knows the ticket's secret.
+// joinRequest is the request of a box to join the circle, after the box has proved that it knows
+// the invitation's secret.
 type joinRequest struct {
 	PendingJoin
-	admission       roster.Change     // the admission, signed by the joiner
+	admission       roster.Change     // the membership change that admits the box, signed by that box
 	decisionCh      chan joinDecision // has capacity 1
 	isBeingApproved bool              // Approve is in progress; guarded by Inviter.mu
 }
 
-// joinDecision is the outcome of a join request: either a welcome or a refusal.
+// joinDecision is the outcome of a box's request to join the circle: either the Welcome data for
+// the admitted box, or a refusal.
 type joinDecision struct {
 	welcome Welcome
 	refusal *RefusalError
@@ -129,8 +134,8 @@ func NewInviter(cfg Config) (*Inviter, error) {
 	return d, nil
 }
 
-// refuseWaiting refuses every box that is waiting with the ticket, apart from the box except. The
-// caller must hold d.mu.
+// refuseWaiting refuses, with the given code, every box that is waiting for approval to join with
+// the invitation id. It spares the box except. The caller must hold d.mu.
 func (d *Inviter) refuseWaiting(id string, except ident.BoxID, code RefusalCode) {
 	for box, v := range d.pendingJoinRequests {
 		if v.TicketID == id && box != except {
@@ -139,8 +144,8 @@ func (d *Inviter) refuseWaiting(id string, except ident.BoxID, code RefusalCode)
 	}
 }
 
-// resolveRequest delivers the decision on a pending request. It does nothing if the request is not
-// pending. The caller must hold d.mu.
+// resolveRequest passes the outcome of the join request v to the goroutine that serves the waiting
+// box. It does nothing if the request is not pending. The caller must hold d.mu.
 func (d *Inviter) resolveRequest(v *joinRequest, outcome joinDecision) {
 	if d.pendingJoinRequests[v.Box] == v {
 		delete(d.pendingJoinRequests, v.Box)
@@ -148,7 +153,8 @@ func (d *Inviter) resolveRequest(v *joinRequest, outcome joinDecision) {
 	}
 }
 
-// PendingJoins returns the boxes that are waiting for a decision, longest-waiting first.
+// PendingJoins returns the boxes that are waiting for approval to join the circle, longest-waiting
+// first.
 func (d *Inviter) PendingJoins() []PendingJoin {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -165,7 +171,8 @@ func (d *Inviter) PendingJoins() []PendingJoin {
 	return out
 }
 
-// Changed returns a channel that is closed at the next change to a ticket or a waiting box.
+// Changed returns a channel that is closed at the next change to an invitation (ticket) or to the
+// boxes that are waiting for approval.
 func (d *Inviter) Changed() <-chan struct{} {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -179,8 +186,8 @@ func (d *Inviter) notifyChanged() {
 	d.mu.Unlock()
 }
 
-// Approve admits a waiting box. After an error other than a *RefusalError, the box keeps waiting
-// and Approve may be called again.
+// Approve admits a box that is waiting to join the circle. After an error other than a
+// *RefusalError, the box keeps waiting and Approve may be called again.
 func (d *Inviter) Approve(ctx context.Context, box ident.BoxID) error {
 	d.mu.Lock()
 	v := d.pendingJoinRequests[box]
@@ -209,9 +216,10 @@ func (d *Inviter) Approve(ctx context.Context, box ident.BoxID) error {
 	return nil
 }
 
-// admit calls Config.Admit between two writes of the ticket. The first write records which box the
-// ticket is for, and the second marks the ticket as used. After a crash between the two writes, the
-// ticket is still open. The box is then admitted with it again, which has no further effect.
+// admit adds the box of v to the circle with Config.Admit, and saves the box's invitation (ticket)
+// both before and after that call. The first write records which box the ticket is for, and the
+// second marks the ticket as used. After a crash between the two writes, the ticket is still
+// usable. The box then presents it again, and admitting a box a second time has no further effect.
 func (d *Inviter) admit(ctx context.Context, v *joinRequest) (Welcome, error) {
 	if err := d.recordTicketUse(v, TicketOpen); err != nil {
 		return Welcome{}, err
@@ -226,7 +234,8 @@ func (d *Inviter) admit(ctx context.Context, v *joinRequest) (Welcome, error) {
 	return w, err
 }
 
-// recordTicketUse durably binds an open ticket to the requesting box and sets the ticket's state.
+// recordTicketUse durably records that the box of v is using its invitation (ticket), and sets the
+// ticket's state. It does nothing unless the ticket is in the state TicketOpen.
 func (d *Inviter) recordTicketUse(v *joinRequest, state TicketState) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -242,7 +251,8 @@ func (d *Inviter) recordTicketUse(v *joinRequest, state TicketState) error {
 	return d.store.put(s, now)
 }
 
-// Reject refuses a waiting box. The ticket stays open, so that the intended box can still use it.
+// Reject refuses a box that is waiting to join the circle. The invitation that it presented stays
+// valid, so that the intended box can still use it.
 func (d *Inviter) Reject(box ident.BoxID) error {
 	d.mu.Lock()
 	v := d.pendingJoinRequests[box]

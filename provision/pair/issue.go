@@ -6,14 +6,16 @@ import (
 	"redhen/provision/ticket"
 )
 
-// TicketOptions sets the lifetime and the permissions of a new ticket.
+// TicketOptions sets the lifetime and the permissions of a new ticket, which is an invitation to
+// join the circle.
 type TicketOptions struct {
 	TTL           time.Duration // 0 means ScreenTicketTTL
-	AutoApprove   bool          // admit without asking a user; the giver of a gift may choose this
-	GiftRecipient string        // house or person that the box is for; if set, the box needs no keeper of its own
+	AutoApprove   bool          // admit without asking a user, e.g. for a box prepared as a gift
+	GiftRecipient string        // house or person that a gift box is for; if set, the box may join under the inviter's keeper
 }
 
-// Issue creates a ticket. The secret is not stored: only the returned value contains it.
+// Issue creates a ticket, which is an invitation to join the circle. The ticket's secret is not
+// stored: only the returned value contains it.
 func (d *Inviter) Issue(opts TicketOptions) (ticket.Ticket, error) {
 	state := d.cfg.Roster()
 	if state == nil {
@@ -43,8 +45,9 @@ func (d *Inviter) Issue(opts TicketOptions) (ticket.Ticket, error) {
 	return t, nil
 }
 
-// Tickets returns the tickets of the last 60 days and those of gifts that have never joined, oldest
-// first.
+// Tickets returns the invitations (tickets) of the last 60 days, oldest first. It also returns
+// older ones that were issued for a gift box, a box prepared for a friend, if that box has never
+// joined.
 func (d *Inviter) Tickets() []IssuedTicket {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -56,7 +59,8 @@ func (d *Inviter) Tickets() []IssuedTicket {
 	return out
 }
 
-// Revoke revokes an open ticket and refuses the boxes that are waiting with it.
+// Revoke revokes the unused invitation (ticket) with the given ID, and refuses the boxes that have
+// presented it and are waiting for approval.
 func (d *Inviter) Revoke(id string) error {
 	d.mu.Lock()
 	now := d.now()
@@ -76,7 +80,8 @@ func (d *Inviter) Revoke(id string) error {
 	return err
 }
 
-// updateJoinWindow locks d.mu and calls updateJoinWindowLocked.
+// updateJoinWindow tells the host until when it must accept connections from invited boxes that are
+// not members yet. It locks d.mu.
 func (d *Inviter) updateJoinWindow() {
 	d.mu.Lock()
 	defer d.mu.Unlock()

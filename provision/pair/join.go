@@ -23,28 +23,30 @@ const (
 	maxRetryDelay = 15 * time.Second
 )
 
-// Joiner holds the configuration of a box that joins a circle with a ticket.
+// Joiner holds the configuration of a box that joins a circle with an invitation (ticket).
 type Joiner struct {
 	Host          *p2p.Host
 	Key           ident.Key // this box's key
 	Ticket        ticket.Ticket
-	ExtraRoutes   []Route // further routes to the inviter, in case the ticket is old
+	ExtraRoutes   []Route // other ways to reach the inviter, in case the ticket's addresses are stale
 	Application   Application
 	CurrentCircle ident.CircleID // must be empty: a member of a circle cannot join
 
-	// CompleteApplication completes the application with what the inviter reported about the keeper
-	// that the application names. For an existing account, it leaves NewAccountRecord empty and
-	// returns the keeper's key. Otherwise it returns the zero key.
+	// CompleteApplication fills in the Application once the inviting box has reported, in the
+	// CircleInfo, whether the joining box's keeper already has an account. For an existing account,
+	// it leaves NewAccountRecord empty and returns the keeper's private key. Otherwise it returns
+	// the zero key.
 	//
 	// The function may be called again after a broken connection. If it fails, Join returns its
 	// error. A nil function means that the application is already complete.
 	CompleteApplication func(context.Context, CircleInfo, Application) (Application, ident.Key, error)
 
-	// FormatLevel is the format level that this box can read and will not be rolled back from. Zero
-	// means level 1.
+	// FormatLevel is the version of the stored data formats that this box can read, and can still
+	// read if a software update is rolled back. Zero means level 1.
 	FormatLevel uint64
-	// InstallRelease installs the software release that the inviter sends to an outdated gift box,
-	// and then restarts the box. It is nil if the box does not accept releases.
+	// InstallRelease installs the software release that the inviting box sends, and then restarts
+	// this box. A release is sent only to a gift box (one prepared for a friend) whose software is
+	// too old for the circle. The function is nil if this box does not accept releases.
 	InstallRelease func(context.Context, p2p.Stream) error
 
 	OnProgress func(JoinProgress) // called from Join; may be nil
@@ -61,17 +63,18 @@ type Route struct {
 	Addrs []netip.AddrPort
 }
 
-// MaxExtraRoutes is the number of routes that Join tries in addition to those in the ticket.
+// MaxExtraRoutes is the maximum number of routes to the inviting box that Join tries in addition to
+// the addresses in the invitation.
 const MaxExtraRoutes = 32
 
-// Stage says how far a joiner has progressed.
+// Stage says how far a box has progressed in joining a circle.
 type Stage int
 
 const (
 	StageConnecting Stage = iota // connecting to the inviter's box
 	StageWaiting                 // waiting for the inviter's approval
-	StageAdmitted                // the welcome has arrived
-	StageUpdating                // receiving the inviter's release, and then restarting with it
+	StageAdmitted                // the box is admitted and has received its Welcome
+	StageUpdating                // installing the inviting box's software release, then restarting
 )
 
 // JoinProgress is the state of a join attempt, for display on the joiner's web page.
@@ -80,7 +83,7 @@ type JoinProgress struct {
 	Err               error              // why the last attempt failed; nil during the first attempt
 	CircleName        string             // set from StageWaiting on
 	InviterName       string             // name of the inviter's box; set from StageWaiting on
-	VerificationWords []VerificationWord // set from StageWaiting on; the inviter displays the same
+	VerificationWords []VerificationWord // set from StageWaiting on; the inviting box displays the same words
 	CircleInfo        CircleInfo         // set from StageWaiting on
 }
 
@@ -89,14 +92,14 @@ type permanentError struct{ error }
 
 func (u permanentError) Unwrap() error { return u.error }
 
-// Join asks the inviter to admit this box. It returns when the box is admitted, when the box is
-// refused with a *RefusalError, or when ctx is done. It retries after any connection failure,
-// including a restart of the inviter's box. If the joining box itself restarts, it calls Join again
-// with the same ticket.
+// Join asks the box that issued the invitation j.Ticket to admit this box to its circle. It returns
+// when this box is admitted, when it is refused with a *RefusalError, or when ctx is done. It
+// retries after any connection failure, including a restart of the inviting box. If this box itself
+// restarts, the caller calls Join again with the same ticket.
 //
-// Join verifies the roster in the welcome: the chain belongs to the inviter's circle, and this box
-// is a member. The caller must then tell the host about the members, with [p2p.Host.SetMembers] and
-// [p2p.Host.AddAddrHints].
+// Join verifies the signed membership log in the returned Welcome: the log belongs to the inviter's
+// circle, and this box is a member. The caller must then tell the host about the members, with
+// [p2p.Host.SetMembers] and [p2p.Host.AddAddrHints].
 func Join(ctx context.Context, j Joiner) (Welcome, error) {
 	if j.CurrentCircle != "" {
 		return Welcome{}, &RefusalError{CodeAlreadyInCircle}
@@ -124,8 +127,9 @@ func Join(ctx context.Context, j Joiner) (Welcome, error) {
 	return w, err
 }
 
-// dialTargets returns the dial targets for the inviter, with the ticket's own target first. Each
-// target is tried separately, so that an unreachable relay cannot block a reachable one.
+// dialTargets returns the ways to dial the inviting box: first the addresses and relay in the
+// invitation, and then j.ExtraRoutes. Each target is tried separately, so that an unreachable relay
+// cannot block a reachable one.
 func (j *Joiner) dialTargets() []p2p.PairingTarget {
 	first := p2p.PairingTarget{Box: j.Ticket.Inviter, Addrs: j.Ticket.Addrs}
 	if r := j.Ticket.Relay; r != nil {
@@ -170,7 +174,7 @@ func (j *Joiner) joinWithRetry(ctx context.Context, targets []p2p.PairingTarget)
 		j.Logger.Debug("not joined yet", "err", err)
 		j.OnProgress(JoinProgress{Stage: StageConnecting, Err: err})
 		if j.reachedInviter && time.Since(start) > maxRetryDelay {
-			wait = time.Second // the attempt had progressed far, so reset the backoff
+			wait = time.Second // the attempt reached the inviter and lasted long, so reset the backoff
 		}
 		if j.reachedInviter {
 			n-- // this route works, so use it again
@@ -185,9 +189,10 @@ func (j *Joiner) joinWithRetry(ctx context.Context, targets []p2p.PairingTarget)
 	}
 }
 
-// addWorkingAddrs adds the addresses through which the inviter was reached to the addresses that
-// the inviter reported. The inviter may not know them, because a router may have created them. If
-// the link drops, they are the ones that are known to work.
+// addWorkingAddrs adds the addresses of target, through which this box reached the inviting box, to
+// the addresses that the inviting box reported in w. The inviting box may not know them, because
+// they may belong to its router's NAT. If the connection drops, they are the addresses that are
+// known to work.
 func (w *Welcome) addWorkingAddrs(target p2p.PairingTarget) {
 	for _, a := range target.Addrs {
 		if !slices.Contains(w.Addrs[target.Box], a) {
@@ -196,7 +201,7 @@ func (w *Welcome) addWorkingAddrs(target p2p.PairingTarget) {
 	}
 }
 
-// attemptJoin runs the protocol once against one target.
+// attemptJoin makes one attempt to join the circle, reaching the inviting box through target.
 func (j *Joiner) attemptJoin(ctx context.Context, target p2p.PairingTarget) (Welcome, error) {
 	j.reachedInviter = false
 	s, err := j.openStream(ctx, target)
@@ -224,7 +229,7 @@ func (j *Joiner) attemptJoin(ctx context.Context, target p2p.PairingTarget) (Wel
 			Stage: StageWaiting, CircleName: c.CircleName, InviterName: c.InviterName, CircleInfo: g,
 			VerificationWords: verificationWords(deriveProofKey(j.Ticket.Secret), j.Ticket.Inviter, j.Host.Self()),
 		})
-		s.SetDeadline(time.Time{}) // a user decides; a dead connection ends the stream
+		s.SetDeadline(time.Time{}) // no deadline while a user decides; a dead connection still ends the stream
 		if r, err = readReply(s, maxWelcomeFrameSize); err != nil {
 			return Welcome{}, err
 		}
@@ -240,8 +245,8 @@ func (j *Joiner) attemptJoin(ctx context.Context, target p2p.PairingTarget) (Wel
 	return j.verifyWelcome(w, c)
 }
 
-// sendApplication sends the hello, verifies the inviter's proof, requests the circle info, and then
-// sends the application.
+// sendApplication runs the joining box's side of the handshake. It checks that the inviting box
+// knows the invitation's secret, requests the CircleInfo, and then sends the signed Application.
 func (j *Joiner) sendApplication(ctx context.Context, s p2p.Stream) (c challengeMessage, g CircleInfo, err error) {
 	c, tr, err := j.exchangeHello(s)
 	if err != nil {
@@ -256,7 +261,7 @@ func (j *Joiner) sendApplication(ctx context.Context, s p2p.Stream) (c challenge
 		if app, keeper, err = j.CompleteApplication(ctx, g, app); err != nil {
 			return c, g, permanentError{err}
 		}
-		s.SetDeadline(time.Now().Add(messageTimeout)) // hashing a password takes long on a slow board
+		s.SetDeadline(time.Now().Add(messageTimeout)) // renew the deadline: hashing a password takes long on a slow board
 	}
 	app.Extra = j.encodeCapabilities()
 	if app.Gift {
@@ -284,8 +289,9 @@ func firstError(errs ...error) error {
 	return nil
 }
 
-// exchangeHello sends the hello and verifies, from the challenge, that the inviter knows the
-// ticket's secret.
+// exchangeHello sends the helloMessage that starts the handshake, and verifies from the reply c
+// that the inviting box knows the invitation's secret. tr is the handshake data that later proofs
+// cover.
 func (j *Joiner) exchangeHello(s p2p.Stream) (c challengeMessage, tr transcript, err error) {
 	h := helloMessage{Version: protocolVersion, TicketID: j.Ticket.ID()}
 	rand.Read(h.Nonce[:]) // never fails
@@ -308,11 +314,13 @@ func (j *Joiner) exchangeHello(s p2p.Stream) (c challengeMessage, tr transcript,
 	return c, tr, nil
 }
 
-// requestCircleInfo proves that this box knows the ticket's secret and receives the circle info.
+// requestCircleInfo proves to the inviting box that this box knows the invitation's secret, and
+// receives the description of the circle. c and tr come from exchangeHello, and key from
+// deriveProofKey.
 func (j *Joiner) requestCircleInfo(s p2p.Stream, c challengeMessage, tr transcript, key [32]byte) (CircleInfo, error) {
 	q := infoRequest{Login: j.Application.KeeperName}
 	if j.Application.Gift {
-		q.Login = "" // no user is present to decrypt a sealed key, so request none
+		q.Login = "" // a gift box joins unattended, so nobody could decrypt an account key
 	}
 	tr.Role, tr.Body = "asker", append(c.encodeWithoutProof(), q.encodeWithoutProof()...)
 	q.Proof = tr.mac(key)
@@ -341,7 +349,8 @@ func readReply(s p2p.Stream, limit int) (inviterReply, error) {
 	return r, nil
 }
 
-// verifyWelcome replays the roster in the welcome and checks that it admits this box.
+// verifyWelcome verifies the signed membership log in w. It checks that the log belongs to the
+// circle that the inviting box named in c, and that both boxes are members.
 func (j *Joiner) verifyWelcome(w Welcome, c challengeMessage) (Welcome, error) {
 	state, err := roster.Replay(w.Roster)
 	if err != nil {

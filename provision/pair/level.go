@@ -12,24 +12,25 @@ import (
 	"redhen/provision/wire"
 )
 
-// flagAcceptsRelease is set in the flags byte of Application.Extra if the joiner is ready to
-// install the inviter's release.
+// flagAcceptsRelease is set in the flags byte of Application.Extra if the joining box is ready to
+// install the inviting box's software release.
 //
-// A joiner describes its software in Application.Extra, which inviters of format level 1 accept but
-// ignore. The first byte is the format level that the joiner can read, and the second byte holds
-// flags. Later versions may append more. A joiner of level 1 leaves Extra empty.
+// A joining box describes its software in Application.Extra. The first byte is the format level
+// (the version of the stored data formats) that it can read, and the second byte holds flags. Later
+// versions may append more. Software of level 1 leaves Extra empty when it joins, and accepts but
+// ignores it when it invites.
 const flagAcceptsRelease = 1
 
 const (
-	maxUpdateAttempts      = 3              // consecutive attempts to get the release before the giver is notified
-	outdatedGiftRetryDelay = time.Hour      // how long an outdated gift waits before it tries again
-	outdatedReportTTL      = 24 * time.Hour // how long an outdated box is reported after its attempt
+	maxUpdateAttempts      = 3              // software update attempts in a row before the inviting user is notified
+	outdatedGiftRetryDelay = time.Hour      // how long a gift box with too old software waits before it tries again
+	outdatedReportTTL      = 24 * time.Hour // how long Tickets keeps reporting a box that was too old to join
 )
 
 // errRetryJoin aborts the stream so that the joiner starts a new attempt.
 var errRetryJoin = errors.New("the joiner is to ask again")
 
-// FormatLevel returns the format level that the joiner can read.
+// FormatLevel returns the version of the stored data formats that the joining box can read.
 func (a Application) FormatLevel() uint64 {
 	if len(a.Extra) == 0 {
 		return 1
@@ -50,8 +51,9 @@ func (j *Joiner) encodeCapabilities() []byte {
 	return extra
 }
 
-// receiveRelease installs the inviter's release and waits for the restart that follows. It always
-// returns an error, because the running version does not join.
+// receiveRelease installs the software release that the inviting box sends on s, and waits for the
+// restart that follows. It always returns an error, because the box joins only after it has
+// restarted with the new release.
 func (j *Joiner) receiveRelease(ctx context.Context, s p2p.Stream, c challengeMessage) error {
 	if j.InstallRelease == nil {
 		return &RefusalError{CodeMalformed}
@@ -68,19 +70,20 @@ func (j *Joiner) receiveRelease(ctx context.Context, s p2p.Stream, c challengeMe
 	return ctx.Err()
 }
 
-// OutdatedBox describes a box that presented a ticket but cannot read the circle's format level.
+// OutdatedBox describes a box that tried to join with an invitation, but whose software is too old
+// to read the circle's data formats.
 type OutdatedBox struct {
 	BoxName, HouseName string // the names in the box's application
 	IsGift             bool
 	LastJoinAttemptAt  time.Time // time of the box's last attempt
 }
 
-// handleOutdatedJoiner handles a joiner that cannot read the circle's format level. The ticket is
-// left unchanged.
+// handleOutdatedJoiner handles a joining box whose software is too old to read the circle's data
+// formats. The box's invitation stays valid.
 //
-// A user who is setting up their own box receives a refusal. The recipient of a gift cannot fix the
-// problem, so a gift receives this box's release instead. If that is not possible, the gift waits
-// as it would for approval, and its giver is notified.
+// A user who is setting up their own box receives a refusal. A gift box was prepared for a friend
+// who cannot fix the problem, so it receives this box's software release instead. If that is not
+// possible, the gift box waits as it would for approval, and the user who gave it is notified.
 func (d *Inviter) handleOutdatedJoiner(ctx context.Context, v *joinRequest, s p2p.Stream) error {
 	a := v.Application
 	if a.Gift && a.acceptsRelease() && d.cfg.SendRelease != nil {
@@ -103,9 +106,9 @@ func (d *Inviter) handleOutdatedJoiner(ctx context.Context, v *joinRequest, s p2
 	return errRetryJoin
 }
 
-// recordOutdatedBox records that the requesting box is outdated, or that it is not if o is nil. It
-// replaces any earlier record for the same ticket. It also replaces any record for the same house,
-// which may have received another ticket in the meantime.
+// recordOutdatedBox records in o that the box of v is too old to join, or clears that record if o
+// is nil. It replaces any earlier record for the same invitation. It also replaces any record for
+// the same house, which may have received another invitation in the meantime.
 func (d *Inviter) recordOutdatedBox(v *joinRequest, o *OutdatedBox) {
 	defer d.notifyChanged()
 	d.mu.Lock()
@@ -118,8 +121,9 @@ func (d *Inviter) recordOutdatedBox(v *joinRequest, o *OutdatedBox) {
 	}
 }
 
-// outdatedBoxFor returns the outdated box that is still reported for a ticket, or nil. The caller
-// must hold d.mu.
+// outdatedBoxFor returns the box that tried to join with the invitation s but whose software was
+// too old. It returns nil if there is none, if the attempt is older than outdatedReportTTL, or if s
+// is not in the state TicketOpen. The caller must hold d.mu.
 func (d *Inviter) outdatedBoxFor(s ticketRecord) *OutdatedBox {
 	if o := d.outdatedBoxes[s.ID]; o != nil && s.State == TicketOpen && time.Since(o.LastJoinAttemptAt) < outdatedReportTTL {
 		return o

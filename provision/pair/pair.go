@@ -57,7 +57,7 @@ const (
 	maxChallengeSize       = 1 << 10
 	maxApplicationSize     = 80 << 10
 	maxOpaqueFieldSize     = 32 << 10 // for each of Application.NewAccountRecord and Application.Extra
-	maxWelcomeFrameSize    = 1 << 20  // for one frame of the welcome
+	maxWelcomeFrameSize    = 1 << 20  // for one frame of the Welcome message
 	targetWelcomeFrameSize = 256 << 10
 	maxWelcomeBoxes        = 2 * p2p.MaxMembers // boxes in Welcome.Addrs
 	maxAddrsPerBox         = 16
@@ -71,12 +71,13 @@ type Application struct {
 	Keeper           ident.AccountID   `cbor:"4,keyasint"`
 	KeeperKey        ed25519.PublicKey `cbor:"5,keyasint"`
 	KeeperName       string            `cbor:"6,keyasint,omitempty"`
-	NewAccountRecord []byte            `cbor:"7,keyasint,omitempty"` // the appliance's opaque record of a new keeper; empty for an existing account
+	NewAccountRecord []byte            `cbor:"7,keyasint,omitempty"` // opaque account record of a new keeper; empty for an existing account
 	Extra            []byte            `cbor:"8,keyasint,omitempty"` // describes the joiner's software, see FormatLevel; set by Join
 	Time             int64             `cbor:"9,keyasint,omitempty"` // Unix milliseconds by the joiner's clock; set by Join
 
-	// Gift marks the box as a gift, whose temporary keeper is the keeper of the inviter's box. Join
-	// then fills in Keeper and KeeperKey, and KeeperName names the recipient of the gift.
+	// Gift marks the box as one that a member prepared for a friend. Until the friend takes it
+	// over, its keeper is the keeper of the inviting box. Join then fills in Keeper and KeeperKey,
+	// and KeeperName names the friend.
 	Gift bool `cbor:"10,keyasint,omitempty"`
 }
 
@@ -94,21 +95,21 @@ func (a Application) validate() error {
 type Welcome struct {
 	Circle     ident.CircleID
 	CircleName string
-	Roster     []roster.Change // the whole chain, verified by Join
-	ReplicaID  ident.ReplicaID // the new box's replica ID in the circle shard
+	Roster     []roster.Change // the circle's whole signed membership log, verified by Join
+	ReplicaID  ident.ReplicaID // the new box's node ID in the circle-wide raft group
 	Addrs      map[ident.BoxID][]netip.AddrPort
 	Extra      []byte // opaque here; at most 1 MiB minus the size of the addresses
 }
 
-// helloMessage is the joiner's first message.
+// helloMessage is the first message that a joining box sends to the inviting box.
 type helloMessage struct {
 	Version  int      `cbor:"1,keyasint"`
 	TicketID string   `cbor:"2,keyasint"`
 	Nonce    [16]byte `cbor:"3,keyasint"`
 }
 
-// challengeMessage is the inviter's answer to the hello. It proves that the inviter knows the
-// ticket's secret.
+// challengeMessage is the inviting box's answer to a helloMessage. It proves that the inviting box
+// knows the invitation's secret.
 type challengeMessage struct {
 	Nonce                [16]byte       `cbor:"1,keyasint"`
 	Proof                []byte         `cbor:"2,keyasint"`
@@ -117,16 +118,17 @@ type challengeMessage struct {
 	InviterName          string         `cbor:"5,keyasint"` // name of the inviter's box
 	JoinerRosterRevision uint64         `cbor:"6,keyasint,omitempty"`
 
-	InviterKeeper    ident.AccountID   `cbor:"7,keyasint,omitempty"` // keeper of the inviter's box; set only for a gift
+	InviterKeeper    ident.AccountID   `cbor:"7,keyasint,omitempty"` // keeper of the inviting box; set only if the invitation is for a gift box
 	InviterKeeperKey ed25519.PublicKey `cbor:"8,keyasint,omitempty"`
 }
 
-// applicationMessage carries an Application, the signed admission and the joiner's proof.
+// applicationMessage carries a joining box's Application, the signed membership change that admits
+// the box, and a proof that the box knows the invitation's secret.
 type applicationMessage struct {
 	Proof           []byte `cbor:"1,keyasint"`
 	Body            []byte `cbor:"2,keyasint"`           // wire encoding of Application
-	Admission       []byte `cbor:"3,keyasint"`           // roster.Encode of the admission, signed by the joiner
-	KeeperSignature []byte `cbor:"4,keyasint,omitempty"` // by the keeper's key; only for an existing account
+	Admission       []byte `cbor:"3,keyasint"`           // the encoded membership change that admits the joining box, signed by it
+	KeeperSignature []byte `cbor:"4,keyasint,omitempty"` // signature with the keeper's key; only for an existing account
 }
 
 // inviterReply is a message from the inviter. Exactly one field is set.
@@ -136,11 +138,11 @@ type inviterReply struct {
 	IsAwaitingApproval bool              `cbor:"3,keyasint,omitempty"`
 	Welcome            *welcomeHeader    `cbor:"4,keyasint,omitempty"`
 	CircleInfo         *CircleInfo       `cbor:"5,keyasint,omitempty"`
-	ReleaseFollows     bool              `cbor:"6,keyasint,omitempty"` // a release follows on the stream; only if the joiner accepts one
+	ReleaseFollows     bool              `cbor:"6,keyasint,omitempty"` // a software release follows on the stream; only if the joiner accepts one
 }
 
-// welcomeHeader starts a welcome. Frames of encoded roster changes follow it until NumChanges
-// changes have been sent.
+// welcomeHeader is the first frame of an encoded Welcome. Frames of encoded membership changes
+// follow it until NumChanges changes have been sent.
 type welcomeHeader struct {
 	NumChanges int                      `cbor:"1,keyasint"`
 	ReplicaID  ident.ReplicaID          `cbor:"2,keyasint"`
@@ -148,13 +150,15 @@ type welcomeHeader struct {
 	Extra      []byte                   `cbor:"4,keyasint,omitempty"`
 }
 
-// deriveProofKey derives the key that the inviter stores in place of a ticket's secret. The key is
-// enough to verify a proof, but not enough to reconstruct the ticket.
+// deriveProofKey derives the HMAC key with which both boxes prove that they know an invitation's
+// secret. The inviting box stores this key in place of the secret. The key is enough to verify a
+// proof, but not enough to reconstruct the invitation.
 func deriveProofKey(s ticket.Secret) [32]byte {
 	return sha256.Sum256(append([]byte("redhen pair key\x00"), s[:]...))
 }
 
-// transcript is the handshake data that a proof authenticates.
+// transcript is the handshake data over which a box computes an HMAC, to prove that it knows the
+// invitation's secret.
 type transcript struct {
 	Role         string      `cbor:"1,keyasint"`
 	Inviter      ident.BoxID `cbor:"2,keyasint"`
@@ -180,8 +184,9 @@ func (a applicationMessage) encodeWithoutProof() []byte {
 	return wire.MustMarshal(a)
 }
 
-// verificationWords returns the words that both sides display. They depend on the secret and on
-// both box IDs, so another box with a copy of the ticket displays different words.
+// verificationWords returns the words that the inviting and the joining box both display for their
+// users to compare. The words depend on key, which is derived from the invitation's secret, and on
+// both box IDs. Another box with a copy of the invitation therefore displays different words.
 func verificationWords(key [32]byte, inviter, joiner ident.BoxID) []VerificationWord {
 	sum := transcript{Role: "words", Inviter: inviter, Joiner: joiner}.mac(key)
 	words := make([]VerificationWord, 4)
@@ -191,7 +196,7 @@ func verificationWords(key [32]byte, inviter, joiner ident.BoxID) []Verification
 	return words
 }
 
-// writeWelcome sends w in frames of bounded size, however long the roster is.
+// writeWelcome sends w in frames of bounded size, however long the membership log in w.Roster is.
 func writeWelcome(s p2p.Stream, w Welcome) error {
 	head := welcomeHeader{NumChanges: len(w.Roster), ReplicaID: w.ReplicaID, Extra: w.Extra, Addrs: map[ident.BoxID][][]byte{}}
 	for box, addrs := range w.Addrs {

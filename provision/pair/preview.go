@@ -7,16 +7,17 @@ import (
 	"redhen/provision/p2p"
 )
 
-// TicketPreview describes the circle that a ticket invites to.
+// TicketPreview describes the circle that an invitation (ticket) is for.
 type TicketPreview struct {
 	CircleName  string
 	InviterName string // name of the inviter's box
 	CircleInfo  CircleInfo
 }
 
-// PreviewTicket asks the inviter which circle the ticket invites to, and tries each route once. It
-// reveals nothing about this box except its key. No user is prompted, and the ticket stays valid.
-// If the ticket is not valid any more, the error is a *RefusalError.
+// PreviewTicket asks the inviting box which circle the invitation j.Ticket is for, and tries each
+// route to that box once. It reveals nothing about this box except its public key. No user is
+// prompted, and the invitation stays valid. If the invitation is not valid any more, the error is a
+// *RefusalError.
 func PreviewTicket(ctx context.Context, j Joiner) (TicketPreview, error) {
 	j.Application = Application{} // do not ask about any account
 	targets := j.dialTargets()

@@ -16,23 +16,23 @@ const (
 	CodeTicketExpired     RefusalCode = 3
 	CodeTicketUsed        RefusalCode = 4 // another box has used the ticket
 	CodeTicketRevoked     RefusalCode = 5
-	CodeTicketLocked      RefusalCode = 6  // there were too many wrong proofs
+	CodeTicketLocked      RefusalCode = 6  // too many wrong proofs of the invitation's secret
 	CodeWrongCircle       RefusalCode = 7  // the inviter has left the circle that the ticket is for
 	CodeAlreadyInCircle   RefusalCode = 8  // the joiner is already in a circle
 	CodeRejected          RefusalCode = 9  // the inviting user declined
-	CodeWrongProof        RefusalCode = 10 // the proof does not match the ticket's secret
+	CodeWrongProof        RefusalCode = 10 // the other box failed to prove that it knows the invitation's secret
 	CodeNameTaken         RefusalCode = 11 // the box, house or account needs another name
 	CodeInvalidName       RefusalCode = 12
 	CodeCircleFull        RefusalCode = 13
 	CodeBoxStolen         RefusalCode = 14 // the box is marked as stolen
 	CodeInviterBusy       RefusalCode = 15 // too many boxes are joining at once
 	CodeKeeperKeyMismatch RefusalCode = 16 // the key does not belong to the keeper's account
-	CodeBoxTooOld         RefusalCode = 17 // the box cannot read the circle's formats; a level 1 box reports this as CodeMalformed
+	CodeBoxTooOld         RefusalCode = 17 // the box's software is too old; the oldest software reports this as CodeMalformed
 )
 
-// RefusalError reports why a box was not admitted, in a form that a user can read. The refusal is
-// final for this ticket and application. Nothing was changed on either side, except that the
-// inviter counts wrong proofs.
+// RefusalError reports why a box was not admitted to a circle, in a form that a user can read.
+// Retrying with the same invitation and Application does not help. Nothing was changed on either
+// side, except that the inviting box counts failed attempts to prove the invitation's secret.
 type RefusalError struct {
 	Code RefusalCode
 }
@@ -85,8 +85,8 @@ func asRefusal(err error) *RefusalError {
 	return r
 }
 
-// refusalFromRosterError converts the error with which the roster rejected an admission into a
-// refusal.
+// refusalFromRosterError converts the error with which package roster rejected the admission of a
+// box into a refusal for that box.
 func refusalFromRosterError(err error) *RefusalError {
 	for _, m := range []struct {
 		err  error

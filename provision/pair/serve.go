@@ -12,7 +12,8 @@ import (
 	"redhen/provision/wire"
 )
 
-// handleStream handles the stream of one joiner. It logs a refusal exactly once.
+// handleStream serves the pairing stream of one box that wants to join. If the box is refused, this
+// is the only place that logs the refusal.
 func (d *Inviter) handleStream(ctx context.Context, from ident.BoxID, s p2p.Stream) {
 	d.mu.Lock()
 	d.activeStreamCount++
@@ -40,7 +41,8 @@ func (d *Inviter) handleStream(ctx context.Context, from ident.BoxID, s p2p.Stre
 	s.Read(make([]byte, 1)) // wait until the joiner has read the reply and closed the stream
 }
 
-// runProtocol runs the inviter's side of the protocol, from the hello to the welcome.
+// runProtocol runs the inviting box's side of the pairing protocol, from the joining box's first
+// message until that box is admitted or refused.
 func (d *Inviter) runProtocol(ctx context.Context, from ident.BoxID, s p2p.Stream) error {
 	s.SetDeadline(time.Now().Add(messageTimeout))
 	var h helloMessage
@@ -67,13 +69,13 @@ func (d *Inviter) runProtocol(ctx context.Context, from ident.BoxID, s p2p.Strea
 	d.recordOutdatedBox(v, nil)
 	err = d.admitAndWelcome(ctx, v, t.AutoApprove || wasAdmitted(state, t, from), s)
 	if r := asRefusal(err); r != nil && r.Code == CodeBoxTooOld {
-		return errRetryJoin // the circle's format level rose in the meantime
+		return errRetryJoin // the circle moved to newer data formats in the meantime
 	}
 	return err
 }
 
-// admitAndWelcome admits a joiner and sends its welcome, either immediately or after a user's
-// approval.
+// admitAndWelcome admits a joining box to the circle and sends it the Welcome message. Unless
+// skipApproval is set, it first waits for a user's approval.
 func (d *Inviter) admitAndWelcome(ctx context.Context, v *joinRequest, skipApproval bool, s p2p.Stream) error {
 	if skipApproval {
 		w, err := d.admit(ctx, v)
@@ -85,8 +87,9 @@ func (d *Inviter) admitAndWelcome(ctx context.Context, v *joinRequest, skipAppro
 	return d.awaitDecision(ctx, v, s)
 }
 
-// awaitDecision makes the joiner wait for a user's decision. If the joiner disconnects, its request
-// is dropped; the joiner retries by itself.
+// awaitDecision makes a joining box wait until a user approves or rejects it, and sends the Welcome
+// message after an approval. If the box disconnects, its request is dropped; the box retries by
+// itself.
 func (d *Inviter) awaitDecision(ctx context.Context, v *joinRequest, s p2p.Stream) error {
 	if err := wire.Write(s, inviterReply{IsAwaitingApproval: true}); err != nil {
 		return err
@@ -126,8 +129,8 @@ func (d *Inviter) awaitDecision(ctx context.Context, v *joinRequest, s p2p.Strea
 	return fmt.Errorf("joiner %s went away", v.Box.Short())
 }
 
-// sendWelcome sends the welcome. For each member that has no addresses in w, it adds the addresses
-// that this box knows.
+// sendWelcome sends w to a newly admitted box. For each member that has no addresses in w, it adds
+// the addresses that this box knows.
 func (d *Inviter) sendWelcome(s p2p.Stream, w Welcome) error {
 	s.SetDeadline(time.Now().Add(5 * messageTimeout))
 	addrs := maps.Clone(w.Addrs)

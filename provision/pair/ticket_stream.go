@@ -11,17 +11,18 @@ import (
 	"redhen/provision/wire"
 )
 
-// A ticket can authenticate other protocols than the joining of one new box, such as a circle
-// merge. These protocols begin with the same handshake: hello, challenge and info request. After
-// the handshake, the stream belongs to the calling code.
+// A ticket (an invitation with a secret) can authenticate protocols other than the joining of one
+// new box, such as the merging of two circles. These protocols begin with the same handshake as
+// pairing: helloMessage, challengeMessage and infoRequest. After the handshake, the stream belongs
+// to the calling code.
 
-// OpenTicketStream opens a stream of the given protocol to the inviter, which answers with
-// [Inviter.AcceptTicketStream]. Both sides prove that they know the ticket's secret. Only the Host
-// and Ticket fields of j are needed.
+// OpenTicketStream opens a stream of the given protocol to the box that issued the invitation
+// j.Ticket, which answers with [Inviter.AcceptTicketStream]. Both sides prove that they know the
+// invitation's secret. Only the Host and Ticket fields of j are needed.
 //
-// The returned verification words are the ones that the inviter displays. If the ticket is not
-// valid any more, the error is a *RefusalError. The connection to the inviter stays open until
-// [DisconnectInviter] is called.
+// The inviting box displays the same verification words as those returned, for users to compare. If
+// the invitation is not valid any more, the error is a *RefusalError. The connection to the
+// inviting box stays open until [DisconnectInviter] is called.
 func OpenTicketStream(ctx context.Context, j Joiner, protocol string) (p2p.Stream, []VerificationWord, error) {
 	if err := DialInviter(ctx, j); err != nil {
 		return nil, nil, err
@@ -55,7 +56,7 @@ func DialInviter(ctx context.Context, j Joiner) error {
 // DisconnectInviter closes the connection that [OpenTicketStream] or [DialInviter] opened.
 func DisconnectInviter(j Joiner) { j.Host.DisconnectPartner(j.dialTargets()[0]) }
 
-// AuthenticatedBox is a box that has proved that it knows the secret of a ticket.
+// AuthenticatedBox is a box that has proved that it knows the secret of an invitation (ticket).
 type AuthenticatedBox struct {
 	Box               ident.BoxID
 	TicketID          string
@@ -76,8 +77,8 @@ func (d *Inviter) AcceptTicketStream(from ident.BoxID, s p2p.Stream) (Authentica
 	return c, err
 }
 
-// authenticateRemote runs the handshake and returns the box once it has proved that it knows the
-// secret.
+// authenticateRemote runs the inviting box's side of the handshake on s. It returns the remote box
+// once that box has proved that it knows the secret of a valid invitation.
 func (d *Inviter) authenticateRemote(from ident.BoxID, s p2p.Stream) (AuthenticatedBox, error) {
 	var h helloMessage
 	if err := wire.Read(s, maxHelloSize, &h); err != nil || h.Version != protocolVersion {
@@ -115,23 +116,24 @@ func (d *Inviter) authenticateRemote(from ident.BoxID, s p2p.Stream) (Authentica
 	return AuthenticatedBox{from, t.ID, verificationWords(t.ProofKey, self, from), t.IsReservedForJoiner}, wire.Write(s, inviterReply{CircleInfo: &CircleInfo{}})
 }
 
-// ReserveTicket reserves an open ticket for the box c alone, and makes the ticket valid for
-// GiftTicketTTL from the current time. It is called when a user has approved the box, because the
-// keepers in that box's circle may need days to agree too. The ticket can still be revoked. The
-// circle must be at format level 2 or higher.
+// ReserveTicket reserves the invitation (ticket) that the box c presented for that box alone, and
+// makes it valid for GiftTicketTTL from the current time. It is called when a user has approved
+// merging with that box's circle, whose keepers may need days to agree too. The ticket can still be
+// revoked. The circle must use version 2 or higher of the stored data formats (format level 2).
 func (d *Inviter) ReserveTicket(c AuthenticatedBox) error {
 	return d.updateTicket(c, func(s *ticketRecord, now time.Time) {
 		s.IsReservedForJoiner, s.ExpiresAt = true, now.Add(GiftTicketTTL).UnixMilli()
 	})
 }
 
-// MarkTicketUsed records that the box c has used its ticket.
+// MarkTicketUsed records that the box c has used up the invitation (ticket) that it presented.
 func (d *Inviter) MarkTicketUsed(c AuthenticatedBox) error {
 	return d.updateTicket(c, func(s *ticketRecord, now time.Time) { s.State, s.EndedAt = TicketUsed, now.UnixMilli() })
 }
 
-// updateTicket binds the ticket of c to that box, applies change to the ticket and saves it. It
-// refuses all joiners that are waiting with the ticket.
+// updateTicket records that the box c is using the invitation (ticket) that it presented, applies
+// change to the ticket and saves it. It refuses all boxes that are waiting for approval to join
+// with that ticket.
 func (d *Inviter) updateTicket(c AuthenticatedBox, change func(*ticketRecord, time.Time)) error {
 	defer d.notifyChanged()
 	d.mu.Lock()

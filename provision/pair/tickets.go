@@ -20,13 +20,13 @@ import (
 const (
 	maxTickets        = 256
 	maxTicketFileSize = 256 << 10
-	maxWrongProofs    = 5                   // a ticket is locked at this many wrong proofs
-	joinWindowGrace   = 10 * time.Minute    // after a ticket ends, joiners can connect this long to learn why
-	ticketRetention   = 60 * 24 * time.Hour // used, revoked or expired tickets are stored this long to explain refusals
+	maxWrongProofs    = 5                   // an invitation is locked after this many wrong proofs of its secret
+	joinWindowGrace   = 10 * time.Minute    // boxes can connect this long after an invitation ends, to learn why it fails
+	ticketRetention   = 60 * 24 * time.Hour // used, revoked or expired invitations are kept this long to explain refusals
 )
 
-// TicketState is the state of an issued ticket. The values are stored on disk and must never
-// change.
+// TicketState is the state of an issued invitation (ticket). The values are stored on disk and must
+// never change.
 type TicketState uint8
 
 const (
@@ -36,20 +36,21 @@ const (
 	TicketLocked  TicketState = 3
 )
 
-// IssuedTicket describes a ticket that this box issued. Its times refer to this machine's clock.
+// IssuedTicket describes an invitation (ticket) that this box issued. Its times refer to this
+// machine's clock.
 type IssuedTicket struct {
 	ID              string
 	IssuedAt        time.Time
 	ExpiresAt       time.Time
 	State           TicketState
-	JoinerBox       ident.BoxID // the box that used it; while TicketOpen, the box proposed for admission
+	JoinerBox       ident.BoxID // the box that used the ticket or, while TicketOpen, is being admitted with it
 	WrongProofCount int
-	AutoApprove     bool         // no user is asked for approval
-	GiftRecipient   string       // empty if the ticket is not for a gift
-	OutdatedBox     *OutdatedBox // recent outdated joiner since this box started, or nil; read-only
+	AutoApprove     bool         // a box with this ticket is admitted without a user's approval
+	GiftRecipient   string       // who a gift box is for; empty for an ordinary invitation
+	OutdatedBox     *OutdatedBox // a box that recently was too old to join with it, or nil; not persisted; read-only
 }
 
-// ticketRecord is a ticket as the Inviter stores it, without the secret.
+// ticketRecord is an invitation (ticket) as the Inviter stores it, without the secret.
 type ticketRecord struct {
 	ID              string         `cbor:"1,keyasint"`
 	ProofKey        [32]byte       `cbor:"2,keyasint"` // from deriveProofKey
@@ -62,11 +63,11 @@ type ticketRecord struct {
 	WrongProofCount int            `cbor:"9,keyasint,omitempty"`
 	AutoApprove     bool           `cbor:"10,keyasint,omitempty"`
 
-	DisclosedAccounts []ident.AccountID `cbor:"11,keyasint,omitempty"` // accounts whose sealed key this ticket has revealed
+	DisclosedAccounts []ident.AccountID `cbor:"11,keyasint,omitempty"` // accounts whose encrypted private key was sent to a box with this ticket
 
 	GiftRecipient string `cbor:"12,keyasint,omitempty"`
 
-	IsReservedForJoiner bool `cbor:"13,keyasint,omitempty"` // only JoinerBox may use the ticket; needs format level 2
+	IsReservedForJoiner bool `cbor:"13,keyasint,omitempty"` // only JoinerBox may use the ticket; needs data format version 2
 
 	issuedThisRun bool // issued since this process started
 }
@@ -94,7 +95,8 @@ func (s ticketRecord) toIssuedTicket(o *OutdatedBox) IssuedTicket {
 	return IssuedTicket{s.ID, time.UnixMilli(s.IssuedAt), time.UnixMilli(s.ExpiresAt), s.State, s.JoinerBox, s.WrongProofCount, s.AutoApprove, s.GiftRecipient, o}
 }
 
-// ticketStore holds the tickets in memory and in one file. Inviter.mu guards it.
+// ticketStore holds the issued invitations (tickets) in memory and in one file. Inviter.mu guards
+// it.
 type ticketStore struct {
 	path    string // "" keeps the tickets in memory only
 	tickets map[string]ticketRecord
@@ -132,7 +134,7 @@ func (b *ticketStore) put(s ticketRecord, now time.Time) error {
 	next[s.ID] = s
 	full := len(next) > maxTickets
 	maps.DeleteFunc(next, func(_ string, s ticketRecord) bool {
-		unusedGift := s.GiftRecipient != "" && s.State == TicketOpen // the gift may be in the mail, and the clock may be wrong
+		unusedGift := s.GiftRecipient != "" && s.State == TicketOpen // keep it: the gift box may be in the mail, and our clock may be wrong
 		return now.Sub(time.UnixMilli(s.validUntil())) > ticketRetention && (full || !unusedGift)
 	})
 	if len(next) > maxTickets {
@@ -141,8 +143,9 @@ func (b *ticketStore) put(s ticketRecord, now time.Time) error {
 	return b.replaceAll(next)
 }
 
-// shiftTimestamps shifts the timestamps of the tickets that this process issued. The change takes
-// effect in memory even if the write to disk fails.
+// shiftTimestamps shifts the timestamps of the invitations (tickets) that this process issued by
+// millis milliseconds, to compensate for a jump of the wall clock. The change takes effect in
+// memory even if the write to disk fails.
 func (b *ticketStore) shiftTimestamps(millis int64) error {
 	changed := false
 	for id, s := range b.tickets {
@@ -174,8 +177,8 @@ func sortedTickets(m map[string]ticketRecord) []ticketRecord {
 	})
 }
 
-// findUsable returns the ticket with the given ID. It also returns a refusal unless the box from
-// may use the ticket to join the circle.
+// findUsable returns the invitation (ticket) with the given ID. It also returns a refusal unless
+// from, the box that presents the ticket, may use it to join circle.
 func (b *ticketStore) findUsable(id string, from ident.BoxID, circle ident.CircleID, now time.Time) (ticketRecord, *RefusalError) {
 	s, ok := b.tickets[id]
 	switch {
@@ -184,7 +187,7 @@ func (b *ticketStore) findUsable(id string, from ident.BoxID, circle ident.Circl
 	case s.Circle != circle:
 		return s, &RefusalError{CodeWrongCircle}
 	case s.State == TicketUsed && s.JoinerBox == from:
-		return s, nil // the box was admitted and is fetching its welcome again
+		return s, nil // the box was admitted and is fetching the Welcome message again
 	case s.State == TicketUsed, s.IsReservedForJoiner && s.JoinerBox != from:
 		return s, &RefusalError{CodeTicketUsed}
 	case s.State == TicketRevoked:
@@ -197,13 +200,13 @@ func (b *ticketStore) findUsable(id string, from ident.BoxID, circle ident.Circl
 	return s, nil
 }
 
-// joinWindowEnd returns the end of the join window, the period in which boxes that are not members
-// must be able to connect. They connect to use a ticket, to fetch a welcome again, or to learn why
-// they are refused.
+// joinWindowEnd returns the time until which boxes that are not members must be able to connect.
+// They connect to use an invitation, to fetch their Welcome message again, or to learn why they are
+// refused.
 func (b *ticketStore) joinWindowEnd(now time.Time) time.Time {
 	var until int64
 	for _, s := range b.tickets {
-		if s.EndedAt <= now.Add(GiftTicketTTL).UnixMilli() { // otherwise a clock was wrong, and the window would stay open for years
+		if s.EndedAt <= now.Add(GiftTicketTTL).UnixMilli() { // a far-future time from a wrong clock would let unknown peers connect for years
 			until = max(until, s.validUntil())
 		}
 	}

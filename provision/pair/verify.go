@@ -12,8 +12,9 @@ import (
 	"redhen/provision/wire"
 )
 
-// verifyJoiner sends the challenge, sends the circle info to a joiner that answers it correctly,
-// and then reads and verifies the application.
+// verifyJoiner continues the handshake after a joining box's first message h. It proves that this
+// box knows the secret of the invitation t, sends the CircleInfo once the joining box has proved
+// the same, and then reads and verifies the box's Application.
 func (d *Inviter) verifyJoiner(state *roster.State, t ticketRecord, h helloMessage, from ident.BoxID, s p2p.Stream) (*joinRequest, error) {
 	self := d.cfg.Host.Self()
 	me, _ := state.Box(self)
@@ -55,7 +56,9 @@ func (d *Inviter) verifyJoiner(state *roster.State, t ticketRecord, h helloMessa
 	return v, err
 }
 
-// recordWrongProof counts a wrong proof against the ticket, and locks the ticket at the fifth.
+// recordWrongProof counts a failed attempt to prove the secret of the invitation id, and locks the
+// invitation at the fifth. It returns the refusal for the remote box, or the error from saving the
+// count.
 func (d *Inviter) recordWrongProof(id string) error {
 	defer d.notifyChanged()
 	d.mu.Lock()
@@ -77,15 +80,16 @@ func (d *Inviter) recordWrongProof(id string) error {
 	return &RefusalError{code}
 }
 
-// validateApplication checks that the signed roster change matches the application, and that the
-// roster would accept the change.
+// validateApplication checks that the signed membership change in a matches the joining box's
+// Application, and that the circle's membership state would accept the change. It returns the
+// resulting join request.
 func (d *Inviter) validateApplication(state *roster.State, t ticketRecord, c challengeMessage, a applicationMessage, from ident.BoxID) (*joinRequest, error) {
 	var app Application
 	if err := wire.Unmarshal(a.Body, &app); err != nil || app.validate() != nil {
 		return nil, &RefusalError{CodeMalformed}
 	}
 	if app.Gift && (t.GiftRecipient == "" || app.Keeper != c.InviterKeeper || !app.KeeperKey.Equal(c.InviterKeeperKey)) {
-		return nil, &RefusalError{CodeMalformed} // the giver did not offer to be this box's keeper
+		return nil, &RefusalError{CodeMalformed} // the inviting user did not offer to be this box's keeper
 	}
 	change, err := roster.Decode(a.Admission)
 	if err != nil {
@@ -111,14 +115,15 @@ func (d *Inviter) validateApplication(state *roster.State, t ticketRecord, c cha
 	}, nil
 }
 
-// wasAdmitted reports whether the joiner was already admitted with this ticket and only needs its
-// welcome. If this box lost power before it could record the admission in the ticket, the roster
-// gives the answer.
+// wasAdmitted reports whether the box from was already admitted with the invitation t, and only
+// needs the Welcome message again. If this box lost power before it could mark the invitation as
+// used, the membership list in state shows whether the admission happened.
 func wasAdmitted(state *roster.State, t ticketRecord, from ident.BoxID) bool {
 	return t.JoinerBox == from && (t.State == TicketUsed || t.State == TicketOpen && state.IsActive(from))
 }
 
-// admitBody returns the roster change body that the inviter and the joiner both sign.
+// admitBody returns the body of the membership change that admits joiner to the circle. The
+// inviting and the joining box both sign it.
 func (a Application) admitBody(c challengeMessage, inviter, joiner ident.BoxID) roster.AdmitBody {
 	return roster.AdmitBody{
 		Circle: c.Circle, Inviter: inviter, Box: joiner, Rev: c.JoinerRosterRevision, BoxName: a.BoxName,

@@ -26,7 +26,7 @@ type Code struct {
 	black []bool // in row-major order
 }
 
-// Encode encodes text, typically a link with a ticket, in the smallest QR code that it can.
+// Encode encodes text, typically an invitation link, in the smallest QR code that it can.
 func Encode(text string) (Code, error) {
 	segments := splitSegments(text)
 	for v := coding.Version(coding.MinVersion); v <= coding.MaxVersion; v++ {
@@ -38,8 +38,8 @@ func Encode(text string) (Code, error) {
 }
 
 // splitSegments splits text into QR segments. The capital letters and digits at the end of the
-// text, where a link has its ticket, get their own alphanumeric segment. That mode needs 5½ bits
-// per character instead of 8.
+// text, where an invitation link has its token, get their own alphanumeric segment. That mode needs
+// 5½ bits per character instead of 8.
 func splitSegments(text string) []coding.Encoding {
 	i := len(text)
 	for i > 0 && coding.Alpha(text[i-1:i]).Check() == nil {

@@ -11,7 +11,8 @@ import (
 	"redhen/provision/wire"
 )
 
-// CreateCircleBody creates a circle with one box in one house. The box signs it.
+// CreateCircleBody is the body of the membership change that creates a circle with one box in one
+// house. That box signs it.
 type CreateCircleBody struct {
 	CircleName string            `cbor:"1,keyasint"`
 	Box        ident.BoxID       `cbor:"2,keyasint"`
@@ -24,8 +25,8 @@ type CreateCircleBody struct {
 	Nonce      [16]byte          `cbor:"9,keyasint"` // distinguishes two circles created by one box; see NewNonce
 }
 
-// AdmitBody admits a box to the circle. The inviter's box, which must be active, and the joining
-// box both sign it.
+// AdmitBody is the body of a membership change that admits a box to the circle. The inviting box,
+// which must be a current member, and the joining box both sign it.
 type AdmitBody struct {
 	Circle    ident.CircleID    `cbor:"1,keyasint"`
 	Inviter   ident.BoxID       `cbor:"2,keyasint"`
@@ -37,14 +38,15 @@ type AdmitBody struct {
 	Keeper    ident.AccountID   `cbor:"8,keyasint"`
 	KeeperKey ed25519.PublicKey `cbor:"9,keyasint"` // the same key as for the keeper's other boxes, if any
 	Time      int64             `cbor:"10,keyasint"`
-	// Gift marks the box as a gift. The inviter's keeper is its keeper until the box names its own
-	// with a ClaimGiftBody.
+	// Gift marks the box as one that a member prepared for a friend. The inviting box's keeper is
+	// its keeper until a ClaimGiftBody assigns it to the friend.
 	Gift bool `cbor:"11,keyasint,omitempty"`
 }
 
-// ClaimGiftBody assigns a box that was admitted as a gift to the keeper for whom it was intended.
-// The inviter's box agreed to this when it signed the admission. The box and the new keeper both
-// sign it.
+// ClaimGiftBody is the body of a membership change that assigns a gift box to the friend for whom
+// it was prepared. Until then, the box belongs to the keeper of the box that invited it. The
+// inviting box agreed to the transfer when it signed the admission, so only the gift box and the
+// new keeper sign.
 type ClaimGiftBody struct {
 	Circle    ident.CircleID    `cbor:"1,keyasint"`
 	Box       ident.BoxID       `cbor:"2,keyasint"`
@@ -54,8 +56,9 @@ type ClaimGiftBody struct {
 	Time      int64             `cbor:"6,keyasint"`
 }
 
-// RenameBody renames a box or a house. Exactly one of Box and House is set. The box signs it, or
-// for a house, any active box of that house.
+// RenameBody is the body of a membership change that renames a box or a house. Exactly one of Box
+// and House is set. A box signs its own renaming, and any member box in a house may sign the
+// renaming of that house.
 type RenameBody struct {
 	Circle ident.CircleID `cbor:"1,keyasint"`
 	Box    ident.BoxID    `cbor:"2,keyasint,omitempty"`
@@ -70,7 +73,7 @@ type RetireBody struct {
 	Circle      ident.CircleID `cbor:"1,keyasint"`
 	Box         ident.BoxID    `cbor:"2,keyasint"`
 	Rev         uint64         `cbor:"3,keyasint"`           // the box's current Box.Rev
-	Replacement ident.BoxID    `cbor:"4,keyasint,omitempty"` // another active box, or empty
+	Replacement ident.BoxID    `cbor:"4,keyasint,omitempty"` // the member box that replaces this one, or empty
 	Time        int64          `cbor:"5,keyasint"`
 }
 
@@ -80,7 +83,7 @@ type RemoveBody struct {
 	Circle      ident.CircleID `cbor:"1,keyasint"`
 	Box         ident.BoxID    `cbor:"2,keyasint"`
 	Rev         uint64         `cbor:"3,keyasint"`           // the box's current Box.Rev
-	Replacement ident.BoxID    `cbor:"4,keyasint,omitempty"` // another active box, or empty
+	Replacement ident.BoxID    `cbor:"4,keyasint,omitempty"` // the member box that replaces this one, or empty
 	Time        int64          `cbor:"5,keyasint"`
 }
 
@@ -95,14 +98,15 @@ func NewCreateCircle(b CreateCircleBody, box ident.Key) Change {
 	return newChange(KindCreateCircle, b, box)
 }
 
-// NewAdmit returns an admission that is signed with the given keys. Use [AddSignature] to add the
-// remaining signatures.
+// NewAdmit returns a change that admits a box to the circle, signed with the given keys. Use
+// [AddSignature] to add the remaining signatures.
 func NewAdmit(b AdmitBody, keys ...ident.Key) Change { return newChange(KindAdmit, b, keys...) }
 
 // NewRename returns a change that renames a box or a house, signed with the given keys.
 func NewRename(b RenameBody, keys ...ident.Key) Change { return newChange(KindRename, b, keys...) }
 
-// NewRetire returns a change that retires a box, signed with the given keys.
+// NewRetire returns a change by which a box leaves the circle voluntarily, signed with the given
+// keys.
 func NewRetire(b RetireBody, keys ...ident.Key) Change { return newChange(KindRetire, b, keys...) }
 
 // NewDeclareLost returns a change that declares a box lost, signed with the given keys.
@@ -110,7 +114,8 @@ func NewDeclareLost(b RemoveBody, keys ...ident.Key) Change {
 	return newChange(KindDeclareLost, b, keys...)
 }
 
-// NewClaimGift returns a change that assigns a gift to its own keeper, signed with the given keys.
+// NewClaimGift returns a change that assigns a gift box to the friend for whom it was prepared,
+// signed with the given keys.
 func NewClaimGift(b ClaimGiftBody, keys ...ident.Key) Change {
 	return newChange(KindClaimGift, b, keys...)
 }
@@ -202,7 +207,7 @@ func decodeBodyAs[T any](c Change, kinds ...Kind) (T, error) {
 type changeBody interface {
 	validate() error                                   // checks only that the body is well-formed
 	requiredSigners(s *State) (signaturePolicy, error) // returns who must sign in s, or why the body cannot apply to s
-	apply(s *State, number uint64)                     // modifies s; called only after the signatures were verified
+	apply(s *State, number uint64)                     // modifies s, after signature checks; number is the position in the chain
 }
 
 var (
@@ -214,8 +219,8 @@ var (
 	_ changeBody = boxRemoval{}
 )
 
-// boxRemoval is a RemoveBody together with the status that the kind of its change assigns to the
-// box.
+// boxRemoval is a RemoveBody together with the status that it assigns to the box: StatusLost or
+// StatusStolen, depending on the kind of the change.
 type boxRemoval struct {
 	RemoveBody
 	status Status

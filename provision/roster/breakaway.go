@@ -10,20 +10,22 @@ import (
 	"redhen/provision/ident"
 )
 
-// BreakawayBody creates a new circle for boxes that were removed from a circle. The chain
-// continues, so the history of every box stays known, but the circle gets a new ID. Nothing that is
-// signed for one of the two circles is valid in the other. All boxes that the body does not list
-// are marked as split off.
+// BreakawayBody is the body of a membership change that creates a new circle for boxes that were
+// removed from a circle. The new circle continues the old one's chain of changes, so the history of
+// every box stays known, but it gets a new ID. Nothing that is signed for one of the two circles is
+// valid in the other. All boxes that the body does not list get StatusSplitOff.
 //
-// The initiating box and its keeper sign it. Like a takeover, it is valid at only one position in
-// the chain, and it starts a new era.
+// The initiating box and its keeper sign it. Like a [TakeoverBody], it names the hash of the chain
+// so far and is therefore valid at only one position, and it increments the era, which counts such
+// changes.
 type BreakawayBody struct {
 	FormerCircle   ident.CircleID `cbor:"1,keyasint"` // the circle that the boxes leave
 	InitiatingBox  ident.BoxID    `cbor:"2,keyasint"`
 	RosterHeadHash [32]byte       `cbor:"3,keyasint"` // the current State.Head()
 	NewCircleName  string         `cbor:"4,keyasint"`
-	// OtherBoxes lists the other boxes of the new circle in ascending order. They are members
-	// immediately, and move over when their keepers choose to.
+	// OtherBoxes lists the boxes of the new circle other than InitiatingBox, in ascending order.
+	// They count as members immediately, but each box switches to the new circle only when its
+	// keeper chooses to.
 	OtherBoxes []BoxRevision `cbor:"5,keyasint,omitempty"`
 	Time       int64         `cbor:"6,keyasint"`
 	Nonce      [16]byte      `cbor:"7,keyasint"` // see NewNonce
@@ -31,7 +33,8 @@ type BreakawayBody struct {
 
 var _ changeBody = BreakawayBody{}
 
-// NewBreakaway returns a change that creates a breakaway circle, signed with the given keys.
+// NewBreakaway returns a change that creates a new circle for boxes that were removed from their
+// circle, signed with the given keys.
 func NewBreakaway(b BreakawayBody, keys ...ident.Key) Change {
 	return newChange(KindBreakaway, b, keys...)
 }
@@ -51,7 +54,8 @@ func (c Change) CreatedCircleID() ident.CircleID {
 	return ident.CircleID(hex.EncodeToString(sum[:16]))
 }
 
-// HasFormerCircle reports whether the chain belonged to the circle id before a breakaway.
+// HasFormerCircle reports whether this circle descends from the circle id, which it left through a
+// KindBreakaway change.
 func (s *State) HasFormerCircle(id ident.CircleID) bool {
 	return s != nil && slices.Contains(s.formerCircles, id)
 }
@@ -71,7 +75,7 @@ func (b BreakawayBody) requiredSigners(s *State) (signaturePolicy, error) {
 		return signaturePolicy{}, ErrWrongCircle
 	case b.RosterHeadHash != s.Head():
 		return signaturePolicy{}, ErrStaleRevision
-	case box.Status != StatusActive && !box.Status.IsLockedOut(): // an active box may not have received the change that removed it
+	case box.Status != StatusActive && !box.Status.IsLockedOut(): // active is allowed, as the box may not have received its own removal
 		return signaturePolicy{}, ErrNotActive
 	}
 	for _, l := range b.OtherBoxes {
@@ -80,7 +84,7 @@ func (b BreakawayBody) requiredSigners(s *State) (signaturePolicy, error) {
 		case l.Box == b.InitiatingBox:
 			return signaturePolicy{}, fmt.Errorf("%w: a box goes with itself", ErrMalformed)
 		case other.Status != box.Status, other.Status == StatusStolen, other.Status == StatusSplitOff && other.Rev != box.Rev:
-			return signaturePolicy{}, fmt.Errorf("did not part with it: %w", ErrNotActive) // this ensures that names and keeper keys do not conflict
+			return signaturePolicy{}, fmt.Errorf("did not part with it: %w", ErrNotActive) // boxes that were in the circle together have no conflicting names or keeper keys
 		case other.Rev != l.Rev:
 			return signaturePolicy{}, ErrStaleRevision
 		}

@@ -5,7 +5,7 @@ import (
 	"sort"
 )
 
-// ChainRelation says how the local chain relates to another chain.
+// ChainRelation says how the local chain of membership changes relates to another box's chain.
 type ChainRelation uint8
 
 // The possible relations between two chains.
@@ -13,7 +13,7 @@ const (
 	ChainSame        ChainRelation = iota + 1 // the chains are equal
 	ChainNewer                                // the local chain extends the other
 	ChainOlder                                // the other chain extends the local one
-	ChainOtherLonger                          // the other chain is longer; Extend shows whether it extends the local one
+	ChainOtherLonger                          // the other chain is longer; only State.Extend can tell if it has forked
 	ChainForked                               // neither chain extends the other
 )
 
@@ -34,7 +34,8 @@ func (r ChainRelation) String() string {
 	return "unknown"
 }
 
-// Compare returns how mine relates to theirs: ChainSame, ChainNewer, ChainOlder or ChainForked.
+// Compare returns how the chain of membership changes in mine relates to that in theirs: ChainSame,
+// ChainNewer, ChainOlder or ChainForked.
 func Compare(mine, theirs *State) ChainRelation {
 	if mine.Len() < theirs.Len() {
 		if h, _ := theirs.HeadAt(mine.Len()); h == mine.Head() {
@@ -45,9 +46,9 @@ func Compare(mine, theirs *State) ChainRelation {
 	return mine.CompareHead(theirs.Len(), theirs.Head())
 }
 
-// CompareHead returns how s relates to a chain of which only the length and the head hash are
-// known. The result is ChainSame, ChainNewer or ChainForked, or ChainOtherLonger if the other chain
-// is longer.
+// CompareHead returns how the chain of membership changes in s relates to another chain, of which
+// only the length and head, the hash of the whole chain, are known. The result is ChainSame,
+// ChainNewer or ChainForked, or ChainOtherLonger if the other chain is longer.
 func (s *State) CompareHead(length int, head [32]byte) ChainRelation {
 	h, ok := s.HeadAt(length)
 	switch {
@@ -61,10 +62,10 @@ func (s *State) CompareHead(length int, head [32]byte) ChainRelation {
 	return ChainNewer
 }
 
-// Extend verifies that suffix leads from s to the given head hash, and returns the resulting state.
-// The suffix may have at most MaxSuffixLen changes. Changes do not refer to their predecessor, so
-// only the head hash reveals a suffix that belongs to another chain. In that case, the error is
-// ErrFork.
+// Extend verifies and applies the membership changes in suffix, and returns the resulting state.
+// head is the hash that the whole chain must have afterwards. The suffix may have at most
+// MaxSuffixLen changes. Changes do not refer to their predecessor, so only a mismatch with head
+// reveals a suffix that belongs to another chain. In that case, the error is ErrFork.
 func (s *State) Extend(suffix []Change, head [32]byte) (*State, error) {
 	if len(suffix) > MaxSuffixLen {
 		return nil, fmt.Errorf("%w: %d changes at once", ErrMalformed, len(suffix))
@@ -88,7 +89,8 @@ func (s *State) Extend(suffix []Change, head [32]byte) (*State, error) {
 // CommonPrefixLen returns the number of leading changes that two chains share. If neither chain
 // extends the other, this is the point at which they forked.
 func CommonPrefixLen(a, b *State) int {
-	// The head hashes are equal up to the fork and differ at every later position.
+	// Each hash covers all changes before it, so the two chains' hashes are equal up to the fork
+	// and differ at every later position. A binary search therefore finds the fork.
 	return sort.Search(min(a.Len(), b.Len()), func(n int) bool {
 		x, _ := a.HeadAt(n + 1)
 		y, _ := b.HeadAt(n + 1)

@@ -24,12 +24,13 @@ import (
 // box under the same key.
 type KeeperChangeBody struct {
 	Circle    ident.CircleID    `cbor:"1,keyasint"`
-	Box       ident.BoxID       `cbor:"2,keyasint"` // must be active and not a gift
+	Box       ident.BoxID       `cbor:"2,keyasint"` // must be a member, and not a gift box still owned by its giver
 	Rev       uint64            `cbor:"3,keyasint"` // the current Box.KeeperRev()
 	Keeper    ident.AccountID   `cbor:"4,keyasint"` // the new keeper; unchanged in a rekey
 	KeeperKey ed25519.PublicKey `cbor:"5,keyasint"`
-	// ResetHelper is set only in a rekey. It is the keeper who helped to reset the password, and
-	// who may therefore know the new password. It is empty if nobody helped.
+	// ResetHelper is set only in a KindRekey change, which replaces a keeper's key after a password
+	// reset. It is the keeper who helped with the reset, and who may therefore know the new
+	// password. It is empty if nobody helped.
 	ResetHelper ident.AccountID `cbor:"6,keyasint,omitempty"`
 	Time        int64           `cbor:"7,keyasint"`
 }
@@ -53,8 +54,10 @@ func (c Change) KeeperChangeBody() (KeeperChangeBody, error) {
 	return decodeBodyAs[KeeperChangeBody](c, KindHandover, KindRekey, KindInherit)
 }
 
-// KeeperRev returns the revision that a KeeperChangeBody must name. Rev itself does not change with
-// the keeper, so a box cannot invalidate what others have signed about it by changing its keeper.
+// KeeperRev returns the revision that a KeeperChangeBody for this box must name, which prevents the
+// replay of an old one. It is separate from Rev, which does not change with the keeper. Otherwise a
+// box could invalidate signatures that others have collected against it, for example to remove it,
+// by changing its keeper.
 func (b Box) KeeperRev() uint64 { return max(b.Rev, b.KeeperChangeRev) }
 
 // keeperChange is a KeeperChangeBody together with the kind of its change.
@@ -118,8 +121,9 @@ func (b keeperChange) rekeySigners(s *State) (signaturePolicy, error) {
 	return r, firstError(s.checkKeeperKey(b.Box, "", b.KeeperKey), r.checkSatisfiable()) // the new key must not belong to any keeper yet
 }
 
-// apply also updates boxes that were declared lost, so that they rejoin with the keeper's current
-// key.
+// apply sets the new keeper and key on the affected boxes, as change number n. Except in a
+// KindHandover change, these include the old keeper's boxes that were declared lost, so that they
+// have the current key if they rejoin.
 func (b keeperChange) apply(s *State, n uint64) {
 	old := s.boxes[b.Box].Keeper
 	for id, box := range s.boxes {

@@ -8,15 +8,17 @@ import (
 	"redhen/provision/ident"
 )
 
-// MergeAdmitBody admits a box whose whole circle merges into this one. The inviter's box and the
-// box's keeper sign it, so the box itself may be switched off in the meantime. The keepers may sign
-// days apart, so the names are only preferences: a name that is already taken gets a numeric
-// suffix. A gift remains a gift.
+// MergeAdmitBody is the body of a membership change that admits a box whose whole circle merges
+// into this one. The inviting box and the admitted box's keeper sign it, so the admitted box itself
+// may be switched off in the meantime. The keepers may sign days apart, so the box and house names
+// are only preferences: a name that is taken by then gets a numeric suffix. A gift box that its
+// recipient has not yet claimed stays unclaimed.
 type MergeAdmitBody AdmitBody
 
 var _ changeBody = MergeAdmitBody{}
 
-// NewMergeAdmit returns an admission for a circle merge, signed with the given keys.
+// NewMergeAdmit returns a change that admits one box of a circle that merges into this one, signed
+// with the given keys.
 func NewMergeAdmit(b MergeAdmitBody, keys ...ident.Key) Change {
 	return newChange(KindMergeAdmit, b, keys...)
 }
@@ -50,7 +52,7 @@ func (b MergeAdmitBody) validate() error {
 
 func (b MergeAdmitBody) requiredSigners(s *State) (signaturePolicy, error) {
 	a := b.withUniqueNames(s)
-	a.Gift = false // the gift's giver joins in the same merge
+	a.Gift = false // skip the check that the inviter owns the gift: its giver joins in this merge too
 	if _, err := a.requiredSigners(s); err != nil {
 		return signaturePolicy{}, err
 	}
@@ -59,7 +61,8 @@ func (b MergeAdmitBody) requiredSigners(s *State) (signaturePolicy, error) {
 
 func (b MergeAdmitBody) apply(s *State, n uint64) { b.withUniqueNames(s).apply(s, n) }
 
-// withUniqueNames returns the admission with box and house names that s accepts.
+// withUniqueNames returns b as an AdmitBody whose box and house names do not conflict with those in
+// s.
 func (b MergeAdmitBody) withUniqueNames(s *State) AdmitBody {
 	a := AdmitBody(b)
 	a.BoxName = uniqueName(b.BoxName, func(name string) error { return s.checkBoxNameFree(name, b.Box) })

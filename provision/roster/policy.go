@@ -137,8 +137,8 @@ func (b AdmitBody) apply(s *State, n uint64) {
 	}
 }
 
-// checkHouseName returns an error unless a box may be admitted to the house under the given house
-// name. A house that has active boxes keeps its name. A house without active boxes may get a new
+// checkHouseName returns an error unless a box may be admitted to the house id with name as the
+// house's name. A house that has member boxes keeps its name. A house without any may get a new
 // name.
 func (s *State) checkHouseName(id ident.HouseID, name string) error {
 	h, exists := s.House(id)
@@ -307,9 +307,9 @@ func (b boxRemoval) requiredSigners(s *State) (signaturePolicy, error) {
 
 func (b boxRemoval) apply(s *State, n uint64) { s.setStatus(b.Box, b.status, b.Replacement, b.Time, n) }
 
-// removalPolicy returns the policy for declaring a box lost or stolen. One of the other keepers
-// must sign, or two of them if the circle has three or more keepers. If a single keeper owns all
-// boxes, that keeper signs.
+// removalPolicy returns the signatures that are needed to declare box lost or stolen. One keeper
+// other than the box's own must sign, or two if the circle has three or more keepers. If a single
+// keeper owns all boxes, that keeper signs.
 func (s *State) removalPolicy(box Box) signaturePolicy {
 	r := signaturePolicy{eligibleKeys: s.keeperKeysExcept(box.Keeper), minEligibleSignatures: s.removalQuorum()}
 	if len(r.eligibleKeys) == 0 {
@@ -353,7 +353,9 @@ func (s *State) checkReplacement(old, replacement ident.BoxID) error {
 	return nil
 }
 
-// setStatus sets the status of a box as of change number n.
+// setStatus sets the membership status of a box. n is the number of the change that does so. For a
+// box that leaves, time is when it left, in Unix milliseconds, and replacement is the box that
+// replaces it, if any.
 func (s *State) setStatus(id ident.BoxID, status Status, replacement ident.BoxID, time int64, n uint64) {
 	box := s.boxes[id]
 	box.Status, box.ReplacedBy, box.Until, box.Rev = status, replacement, time, n

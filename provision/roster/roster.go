@@ -41,9 +41,9 @@ const (
 	MaxChangeSize                = 4 << 10  // bytes in an encoded change
 	MaxNameLen                   = 64       // bytes in a name
 	MaxSignatures                = 8        // signatures on a change
-	MaxSplitBoxes                = 32       // boxes that split off in one change
+	MaxSplitBoxes                = 32       // boxes that one change may split off from the circle
 	MaxSuffixLen                 = 1_000    // changes that Extend accepts in one call
-	changesReservedForDepartures = MaxBoxes // last slots of a chain, which only departures of active boxes may use
+	changesReservedForDepartures = MaxBoxes // the last changes below MaxChanges, which may only remove members
 	maxTimestamp                 = 1 << 48  // in Unix milliseconds; the year 10889
 )
 
@@ -67,7 +67,7 @@ var (
 	ErrFork               = errors.New("chains have parted")
 )
 
-// Kind says what a change does. The values are stored and must never change.
+// Kind says what a membership change does. The values are stored and must never change.
 type Kind uint8
 
 // The kinds of changes.
@@ -79,18 +79,19 @@ const (
 	KindDeclareLost   Kind = 5 // keepers declare a box lost
 	KindDeclareStolen Kind = 6 // keepers declare a box stolen; it can never be admitted again
 
-	KindTakeover  Kind = 7 // a box continues without lost boxes that formed the majority
-	KindClaimGift Kind = 8 // a gift is assigned to the keeper for whom it was intended
+	KindTakeover  Kind = 7 // a box continues the circle after the majority of boxes is lost
+	KindClaimGift Kind = 8 // a gift box passes from its giver to the friend it was prepared for
 
 	KindHandover   Kind = 9  // a keeper transfers a box to another keeper
 	KindRekey      Kind = 10 // a keeper replaces a key that was lost with the password
 	KindInherit    Kind = 11 // the boxes of a deceased keeper pass to an heir
-	KindSplit      Kind = 12 // boxes split off from the circle amicably
+	KindSplit      Kind = 12 // boxes leave the circle without being declared lost or stolen
 	KindBreakaway  Kind = 13 // removed boxes continue as a circle of their own
 	KindMergeAdmit Kind = 14 // a box joins as part of a circle merge
 )
 
-// Level returns the format level that a program needs in order to handle k as this version does.
+// Level returns the format level (the version of the stored data formats) that a release must
+// support to handle changes of kind k as this release does.
 func (k Kind) Level() uint64 {
 	if KindHandover <= k && k <= KindMergeAdmit {
 		return 2
@@ -137,7 +138,7 @@ func (k Kind) String() string {
 // being used for another.
 func (k Kind) signaturePurpose() string { return "redhen roster " + k.String() }
 
-// Change is one signed entry in the chain.
+// Change is one signed entry in the chain of membership changes that defines a circle.
 type Change struct {
 	Kind Kind        `cbor:"1,keyasint"`
 	Body []byte      `cbor:"2,keyasint"` // wire encoding of the kind's body; the signatures cover it
@@ -164,7 +165,8 @@ const (
 )
 
 // IsLockedOut reports whether a box with this status may still be running outside the circle with
-// all the data that it had. If so, the circle's secrets must be rotated.
+// all the data that it had. If so, the secrets that the circle's boxes share must be replaced,
+// because that box knows them.
 func (s Status) IsLockedOut() bool { return s == StatusStolen || s == StatusSplitOff }
 
 // String returns the name of s.

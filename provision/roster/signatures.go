@@ -24,10 +24,10 @@ func (s *State) CanSignRemoval(key ed25519.PublicKey, box ident.BoxID) bool {
 	return ok && s.removalPolicy(b).allowsSigner(key)
 }
 
-// MergeSignatures merges the signatures from several copies of one change, and keeps those that
-// count in the current state. It returns the merged change and the number of signatures that are
-// still missing. [State.Apply] accepts the change once that number is zero. An error means that the
-// change cannot apply with any signatures, or that none of its signatures counts.
+// MergeSignatures merges the signatures of c and of other copies of the same change, and keeps the
+// valid ones whose signers may sign it in s. It returns the merged change and the number of
+// signatures that are still missing. [State.Apply] accepts the change once that number is zero. An
+// error means that the change cannot apply with any signatures, or that no signature was kept.
 func (s *State) MergeSignatures(c Change, copies ...Change) (Change, int, error) {
 	b, err := c.decodeAndValidate()
 	if err != nil {

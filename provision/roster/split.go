@@ -6,14 +6,14 @@ import (
 	"redhen/provision/ident"
 )
 
-// SplitBody splits some boxes off from the circle, without marking them as lost or stolen. They are
-// locked out immediately, and can return only by invitation. If Voluntary is set, the keepers of
-// all these boxes sign. Otherwise, as many of the other keepers sign as are needed to declare a box
-// lost.
+// SplitBody is the body of a membership change that splits some boxes off from the circle, without
+// marking them as lost or stolen. They lose access immediately, and can return only by invitation.
+// If Voluntary is set, the keepers of all these boxes sign. Otherwise the remaining keepers sign,
+// as many of them as are needed to declare a box lost.
 type SplitBody struct {
 	Circle ident.CircleID `cbor:"1,keyasint"`
-	// Boxes lists at most MaxSplitBoxes boxes in ascending order. If the other keepers sign, the
-	// list may include a box that they have declared lost.
+	// Boxes lists the boxes that leave the circle: at most MaxSplitBoxes, in ascending order.
+	// Unless Voluntary is set, the list may include a box that has been declared lost.
 	Boxes     []BoxRevision `cbor:"2,keyasint"`
 	Voluntary bool          `cbor:"3,keyasint,omitempty"`
 	Time      int64         `cbor:"4,keyasint"`

@@ -13,14 +13,14 @@ import (
 	"redhen/provision/ident"
 )
 
-// State is the result of applying a chain of changes. It is immutable, so it can be shared. A nil
-// *State represents the empty chain.
+// State is the membership of a circle that results from applying a chain of signed changes. It is
+// immutable, so it can be shared. A nil *State represents the empty chain.
 type State struct {
 	circle        ident.CircleID
-	formerCircles []ident.CircleID // circles that this one broke away from
+	formerCircles []ident.CircleID // earlier IDs of the circle, one for each KindBreakaway change
 	name          string
-	era           uint64     // number of takeovers and breakaways so far
-	headHashes    [][32]byte // headHashes[n] is the head hash after n changes; headHashes[0] is zero
+	era           uint64     // number of KindTakeover and KindBreakaway changes so far
+	headHashes    [][32]byte // headHashes[n] is the hash of the first n changes; headHashes[0] is zero
 	boxes         map[ident.BoxID]Box
 	houses        map[ident.HouseID]House // House.Boxes is not set in these values
 }
@@ -32,16 +32,16 @@ type Box struct {
 	House           ident.HouseID
 	Keeper          ident.AccountID
 	KeeperKey       ed25519.PublicKey
-	IsUnclaimedGift bool        // Keeper is the inviter's keeper until the gift is claimed
+	IsUnclaimedGift bool        // a box prepared for a friend; until the friend takes over, Keeper is the giver
 	Inviter         ident.BoxID // empty for the box that created the circle
 	AdmittedAt      int64       // latest admission, in Unix milliseconds by the joiner's clock
 	Status          Status
-	LeftVoluntarily bool        // the box split off with its own keeper's signature
+	LeftVoluntarily bool        // the box left in a KindSplit change that its own keeper signed
 	Until           int64       // when the box left the circle, in Unix milliseconds; 0 while it is active
 	ReplacedBy      ident.BoxID // the box that replaced this one, if any
-	Rev             uint64      // number of the change that set Status; changes count from 1
+	Rev             uint64      // position (from 1) of the change that last set Status or claimed the gift box
 	NameRev         uint64      // number of the change that set Name
-	KeeperChangeRev uint64      // number of the last handover, rekey or inheritance since admission, or 0
+	KeeperChangeRev uint64      // number of the last change of its keeper or keeper key since admission, or 0
 	FormerNames     []string    // most recent first; at most maxFormerNames
 }
 
@@ -66,7 +66,8 @@ func updateFormerNames(former []string, old, name string) []string {
 	return list[:min(len(list), maxFormerNames)]
 }
 
-// Replay verifies a whole chain and returns the resulting state. An empty chain yields a nil State.
+// Replay verifies a circle's whole chain of signed membership changes and returns the resulting
+// state. An empty chain yields a nil State.
 func Replay(changes []Change) (*State, error) {
 	if len(changes) == 0 {
 		return nil, nil
@@ -112,9 +113,10 @@ func (s *State) apply(c Change) error {
 	return nil
 }
 
-// checkCapacity returns an error if the chain has no room for another change. The last slots are
-// reserved for departures, so that no box can make itself irremovable by filling the chain with
-// renames and admissions.
+// checkCapacity returns an error if the chain of membership changes, which is limited to
+// MaxChanges, has no room for another one. departure says whether the change removes a member. The
+// last positions are reserved for such changes, so that no box can make itself irremovable by
+// filling the chain with renames and admissions.
 func (s *State) checkCapacity(departure bool) error {
 	limit := MaxChanges
 	if !departure {
@@ -136,7 +138,7 @@ func (s *State) clone() *State {
 	return &c
 }
 
-// Circle returns the circle's ID, which is empty for an empty chain.
+// Circle returns the circle's ID, which is empty if no change has been applied.
 func (s *State) Circle() ident.CircleID {
 	if s == nil {
 		return ""
@@ -152,7 +154,7 @@ func (s *State) Name() string {
 	return s.name
 }
 
-// Len returns the number of changes in the chain.
+// Len returns the number of membership changes that have been applied.
 func (s *State) Len() int {
 	if s == nil {
 		return 0
@@ -160,15 +162,15 @@ func (s *State) Len() int {
 	return len(s.headHashes) - 1
 }
 
-// Head returns the hash of the whole chain: head_n = SHA-256(head_{n-1} ‖ change_n), where head_0
-// is zero.
+// Head returns the hash of the whole chain of membership changes: head_n = SHA-256(head_{n-1} ‖
+// change_n), where head_0 is zero.
 func (s *State) Head() [32]byte {
 	h, _ := s.HeadAt(s.Len())
 	return h
 }
 
-// HeadAt returns the head hash after the first n changes. It returns false if the chain is shorter
-// than n.
+// HeadAt returns the value that [State.Head] had after the first n changes. It returns false if
+// there are fewer than n changes.
 func (s *State) HeadAt(n int) ([32]byte, bool) {
 	if n < 0 || n > s.Len() {
 		return [32]byte{}, false
@@ -189,7 +191,8 @@ func (s *State) Box(id ident.BoxID) (Box, bool) {
 	return b, ok
 }
 
-// IsActive reports whether the box is a member. This is the circle's only allowlist.
+// IsActive reports whether the box is currently a member of the circle. There is no other list of
+// allowed boxes.
 func (s *State) IsActive(id ident.BoxID) bool { return s != nil && s.boxes[id].Status == StatusActive }
 
 // activeBoxes iterates over the members in no particular order.
@@ -217,8 +220,8 @@ func (s *State) Boxes() []Box {
 // Members returns the active boxes, sorted by ID.
 func (s *State) Members() []Box { return sortedBoxes(s.activeBoxes()) }
 
-// LastLockoutRev returns the number of the last change by which a box was declared stolen or split
-// off, or 0 if there is none.
+// LastLockoutRev returns the position, counting from 1, of the last membership change that declared
+// a box stolen or split it off from the circle. It returns 0 if there is none.
 func (s *State) LastLockoutRev() (rev uint64) {
 	for _, b := range s.Boxes() {
 		if b.Status.IsLockedOut() {
@@ -266,7 +269,8 @@ func (s *State) Houses() []House {
 	return houses
 }
 
-// KeeperKey returns the keeper key of an account that owns an active box.
+// KeeperKey returns the public key with which the account a signs as a keeper. It returns false
+// unless the account owns a member box.
 func (s *State) KeeperKey(a ident.AccountID) (ed25519.PublicKey, bool) {
 	key, ok := s.keeperKeys()[a]
 	return slices.Clone(key), ok

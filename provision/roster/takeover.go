@@ -8,28 +8,31 @@ import (
 	"redhen/provision/ident"
 )
 
-// TakeoverBody starts a new era in a circle that has lost its quorum because too many of its boxes
-// are lost. The box that starts the era and its keeper sign it, since there is nobody else whose
+// TakeoverBody is the body of a takeover, a change with which one box declares other boxes lost, so
+// that a circle that has lost its quorum can continue without them. A takeover increments the
+// circle's era number. Only that box and its keeper sign it, since there is nobody else whose
 // signature could be awaited.
 //
-// The body contains the head hash of the chain that it continues, so it is valid at only one
-// position. The chain cannot show whether that many boxes were really lost. A box that can reach
-// most of the other boxes therefore ignores a takeover.
+// The body contains the head hash of the circle's chain of membership changes, so it is valid at
+// only one position in that chain. The chain cannot show whether the boxes were really lost. A box
+// that can reach most of the other boxes therefore ignores a takeover.
 type TakeoverBody struct {
 	Circle         ident.CircleID `cbor:"1,keyasint"`
-	Box            ident.BoxID    `cbor:"2,keyasint"` // the box that starts the era
-	NewEra         uint64         `cbor:"3,keyasint"` // State.Era()+1
+	Box            ident.BoxID    `cbor:"2,keyasint"` // the box that declares the others lost and continues the circle
+	NewEra         uint64         `cbor:"3,keyasint"` // the era number after this change; must be State.Era()+1
 	RosterHeadHash [32]byte       `cbor:"4,keyasint"` // the current State.Head()
 	LostBoxes      []BoxRevision  `cbor:"5,keyasint"` // in ascending order
 	Time           int64          `cbor:"6,keyasint"`
 	// SubstituteKeeper is another keeper, possibly of a lost box, who signs in place of the keeper
-	// of Box. It is used if the keeper of Box has lost their key with their password, because a key
-	// cannot be replaced while the circle has no quorum. The field requires format level 2.
+	// of Box. It is used if the keeper of Box has lost their password and with it their signing
+	// key, because a key cannot be replaced while the circle has no quorum. Only programs that
+	// support format level 2 understand this field.
 	SubstituteKeeper ident.AccountID `cbor:"20,keyasint,omitempty"`
 }
 
-// BoxRevision identifies a box at a specific revision. It names a box that a takeover declares
-// lost, or a box that takes part in a split or a breakaway.
+// BoxRevision identifies a box at a specific revision of its membership record. Changes use it to
+// name the boxes that they declare lost, or the boxes that are involved when a circle divides in
+// two (a split or a breakaway).
 type BoxRevision struct {
 	Box ident.BoxID `cbor:"1,keyasint"`
 	Rev uint64      `cbor:"2,keyasint"` // the box's current Box.Rev
@@ -37,7 +40,8 @@ type BoxRevision struct {
 
 var _ changeBody = TakeoverBody{}
 
-// NewTakeover returns a takeover change, signed with the given keys.
+// NewTakeover returns a change, signed with the given keys, with which one box declares other boxes
+// lost so that a circle without a quorum can continue.
 func NewTakeover(b TakeoverBody, keys ...ident.Key) Change {
 	return newChange(KindTakeover, b, keys...)
 }
@@ -47,7 +51,8 @@ func (c Change) TakeoverBody() (TakeoverBody, error) {
 	return decodeBodyAs[TakeoverBody](c, KindTakeover)
 }
 
-// Era returns the number of takeovers and breakaways in the chain.
+// Era returns the circle's era number, which counts how often boxes have continued the circle
+// without its quorum. Each takeover or breakaway change in the membership chain increments it.
 func (s *State) Era() uint64 {
 	if s == nil {
 		return 0
@@ -99,7 +104,8 @@ func (b TakeoverBody) requiredSigners(s *State) (signaturePolicy, error) {
 	return signaturePolicy{eligibleKeys: []ed25519.PublicKey{b.Box.PublicKey(), keeper}, minEligibleSignatures: 2, isDeparture: true}, nil
 }
 
-// Level returns the format level that a program needs in order to handle c as this version does.
+// Level returns the minimum format level (the version of the data formats) that a program must
+// support in order to handle c as this program does.
 func (c Change) Level() uint64 {
 	if b, err := c.TakeoverBody(); err == nil && b.SubstituteKeeper != "" {
 		return 2

@@ -15,7 +15,7 @@ import (
 )
 
 // Encode returns the canonical encoding of c, in which the change is stored, sent and hashed into
-// the chain.
+// the circle's chain of membership changes.
 func Encode(c Change) []byte { return wire.MustMarshal(c) }
 
 // Decode decodes one change. It rejects whatever [Validate] rejects, and any encoding other than

@@ -34,13 +34,13 @@ func readUserData(b []byte, p *problemList) (s Seed) {
 	}
 	users, _ := root.get("users")
 	list := users.sequenceItems()
-	if one, ok := root.get("user"); ok { // Imager 2.0.10 and later write this form
+	if one, ok := root.get("user"); ok { // Imager 2.0.10 and later write one "user" instead of a "users" list
 		list = append([]yamlNode{one}, list...)
 	}
 	for _, u := range list {
 		name, ok := u.getScalar("name")
 		if !ok {
-			continue // "default", or a group
+			continue // an entry without a name is the string "default" or a group
 		}
 		p.parseField(name.Line, "name", name.Value, checkLogin, &s.KeeperLogin)
 		if pw, ok := u.get("passwd"); ok {

@@ -31,9 +31,10 @@ func (im *importer) readCmdlineCountry() {
 	}
 }
 
-// restoreCmdlineNewline restores the trailing newline of the kernel command line. Imager removes
-// the newline, but the tools that switch between the two system partitions expect it. The method
-// appends only one byte, so a torn write leaves a line that boots the box as before.
+// restoreCmdlineNewline appends a newline to cmdline.txt if the file lacks one. Raspberry Pi Imager
+// removes the newline, but the tools that switch between the two system partitions expect it. The
+// method appends only one byte, so a torn write leaves a kernel command line that boots the box as
+// before.
 func (im *importer) restoreCmdlineNewline() {
 	name := im.cmdlineFileName()
 	if name == "" {

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// identifyFile returns the name of the known file that a file on the card represents, or "" if it
-// represents none.
+// identifyFile returns the canonical name, such as redhen.toml, of the settings file that the named
+// file on the SD card is recognized as. It returns "" if the file is not recognized.
 func (im *importer) identifyFile(name string) string {
 	return canonicalFileName(name, func() []byte {
 		b, _, _ := readCardFile(im.card, name) // an unreadable file is treated as empty
@@ -17,10 +17,12 @@ func (im *importer) identifyFile(name string) string {
 	})
 }
 
-// canonicalFileName returns the name of the known file that a file represents, or "" if it
-// represents none. A user or an editor may have saved the file under another name, such as
-// redhen.toml.txt or "redhen (1).toml". A settings file may have any name that ends in .toml. It
-// may also have an unrelated name if it starts with the header line that EncodeTOML writes.
+// canonicalFileName returns the name in knownFormats, such as redhen.toml, that a file is
+// recognized as, or "" if it is not recognized. A user or an editor may have saved the file under
+// another name, such as redhen.toml.txt or "redhen (1).toml". A settings file may have any name
+// that ends in .toml. It may also have an unrelated name if it starts with the header line that
+// EncodeTOML writes. The content function returns the file's bytes, and is called only if the name
+// alone does not decide.
 func canonicalFileName(name string, content func() []byte) string {
 	if strings.HasPrefix(name, ".") { // a macOS metadata file
 		return ""

@@ -6,9 +6,10 @@ import (
 	"strings"
 )
 
-// readFirstRun extracts the settings from the firstrun.sh that Imager 1.x writes. It reads the
-// arguments of imager_custom and userconf. In scripts without them, it reads the
-// wpa_supplicant.conf that the script would write. It runs nothing and expands no variables.
+// readFirstRun extracts the settings from the firstrun.sh that Raspberry Pi Imager 1.x writes. It
+// reads the arguments of the script's imager_custom and userconf commands. In scripts without those
+// commands, it reads the wpa_supplicant.conf that the script would write. It runs nothing and
+// expands no variables.
 func readFirstRun(b []byte, p *problemList) (s Seed) {
 	lines := strings.Split(string(b), "\n")
 	var supplicant Wifi
@@ -69,7 +70,8 @@ func readScriptCommand(words []string, line int, s *Seed, p *problemList) {
 	}
 }
 
-// readSetWLAN parses the arguments "[-h] [-p] SSID KEY COUNTRY".
+// readSetWLAN parses the arguments "[-h] [-p] SSID KEY COUNTRY" of an "imager_custom set_wlan"
+// command, and adds the Wi-Fi network to s.
 func readSetWLAN(args []string, line int, s *Seed, p *problemList) {
 	var w Wifi
 	for len(args) > 0 && len(args[0]) == 2 && args[0][0] == '-' {

@@ -52,15 +52,17 @@ type ImportResult struct {
 	Problems []Problem
 }
 
-// Load returns the stored seed, or an empty seed if the box never had one. If it returns an error,
-// it also returns whatever it could read.
+// Load returns the seed (the box's initial settings) that was imported from the SD card into data,
+// or an empty seed if none was ever imported. If it returns an error, it also returns whatever it
+// could read.
 func Load(data Store) (Seed, error) {
 	r, _, err := loadImportedSettings(data)
 	return r.Seed, err
 }
 
-// Save stores a seed. The appliance calls it to clear settings that it has consumed, such as the
-// ticket. It must not run concurrently with itself or with Import.
+// Save replaces the imported settings in data with s. The appliance calls it to clear settings that
+// it has consumed, such as the invitation ticket for joining a circle. It must not run concurrently
+// with itself or with Import.
 func Save(data Store, s Seed) error {
 	r, _, _ := loadImportedSettings(data) // an unreadable record is replaced
 	r.Seed = s
@@ -77,14 +79,15 @@ func ImportWifiFromUSB(stick Volume, data Store) (ImportResult, error) {
 	return im.result, err
 }
 
-// Import imports the settings on a card, each file only once. It reads every known file, merges the
-// files over the stored seed in the order of knownFormats, and stores the result.
+// Import imports the settings files on an SD card into data, each file only once. It reads every
+// recognized file, merges the files over the previously stored settings in the order of
+// knownFormats, and stores the result.
 //
 // The files stay on the card, so that a user can correct a typo there, until [WipeSecrets] or
-// [RecordUptimeDay] removes their secrets. A file that has changed is imported again. A request
-// file is removed immediately.
+// [RecordUptimeDay] removes their secrets. A file that has changed is imported again. A file that
+// holds a one-time request, such as a password reset, is removed immediately.
 //
-// A power cut at any moment leaves either the original files or the stored seed, and the next
+// A power cut at any moment leaves either the original files or the stored settings, and the next
 // Import completes the work.
 //
 // The result is usable even if an error is returned. An error means that nothing could be stored,
@@ -126,8 +129,8 @@ func WipeSecrets(card Volume, data Store, all bool) []Problem {
 	return im.result.Problems
 }
 
-// MaxDaysBeforeWipe is the number of days that a box runs before it wipes the card even though it
-// is not in a circle.
+// MaxDaysBeforeWipe is the number of days of uptime after which a box wipes the secrets from the
+// settings files on its SD card, even if it is not in a circle yet.
 const MaxDaysBeforeWipe = 30
 
 // RecordUptimeDay records that the box has run for another day. After MaxDaysBeforeWipe days, it
@@ -149,7 +152,7 @@ type importer struct {
 	card                  Volume
 	dataStore             Store
 	fileNames             []string
-	canonicalNames        map[string]string // maps a file name to the known file that it represents
+	canonicalNames        map[string]string // maps a file name on the card to its name in knownFormats, or to ""
 	importedSettings      importedSettings
 	importedSettingsBytes []byte // the encoded form of importedSettings
 	files                 []*cardFile
@@ -159,7 +162,8 @@ type importer struct {
 	result                ImportResult
 }
 
-// cardFile is a file on the card that contains settings or a request.
+// cardFile is a file on the SD card that contains settings or a one-time request, such as a
+// password reset.
 type cardFile struct {
 	fileFormat
 	name     string // as stored on the card
@@ -167,7 +171,7 @@ type cardFile struct {
 	checksum string // SHA-256 of the content, in hex
 	state    fileState
 	seed     Seed
-	skipWipe bool // not fully understood, so left for correction; or too short to hold a secret
+	skipWipe bool // keep the file: it has errors for the user to correct, or is too short to hold a secret
 	content  []byte
 }
 
@@ -176,7 +180,7 @@ type fileState uint8
 
 const (
 	fileNew             fileState = iota // not yet imported
-	fileImported                         // already imported, but retained or impossible to wipe
+	fileImported                         // already imported, but not wiped yet or impossible to wipe
 	fileWipeInterrupted                  // already imported, but its wipe was interrupted
 )
 
@@ -206,8 +210,9 @@ func (im *importer) loadPreviousImport() {
 
 func (im *importer) addProblems(p ...Problem) { im.result.Problems = append(im.result.Problems, p...) }
 
-// scanCard reads the files whose format want selects, and merges the new ones. It returns false if
-// the card's files cannot be listed.
+// scanCard reads the files on the SD card whose format want selects, and merges the settings of
+// those that have not been imported before into im.result.Seed. It returns false if the card's
+// files cannot be listed.
 func (im *importer) scanCard(want func(fileFormat) bool) bool {
 	var err error
 	if im.fileNames, err = im.card.ListFiles(); err != nil {
@@ -226,13 +231,14 @@ func (im *importer) scanCard(want func(fileFormat) bool) bool {
 		}
 	}
 	im.result.Seed = im.newSettings.MergeOver(im.importedSettings.Seed)
-	if im.hasNewSettingsFile { // redhen.toml has the final say on whether the box can be claimed
+	if im.hasNewSettingsFile { // a new redhen.toml alone decides whether a user may become the box's keeper
 		im.result.Seed.ClaimBlocked = im.newSettings.ClaimBlocked
 	}
 	return true
 }
 
-// processFile reads one file, determines its state, and merges its settings if the file is new.
+// processFile reads one file on the SD card and determines whether it has already been imported or
+// wiped. If the file is new, the method merges its settings into im.newSettings.
 func (im *importer) processFile(src fileFormat, name string) {
 	content, size, err := readCardFile(im.card, name)
 	if err != nil {
@@ -273,8 +279,10 @@ func (im *importer) processFile(src fileFormat, name string) {
 	}
 }
 
-// blockClaimIfSettingsUnreadable is called for an unreadable file. If the file is redhen.toml, it
-// prevents the box from being claimed, because the box may be a gift.
+// blockClaimIfSettingsUnreadable is called for an unreadable file. If the file is redhen.toml, the
+// method prevents anyone from claiming the box (becoming its keeper), unless the hash of a claim
+// code is already stored. The file may have reserved the box as a gift for the person who knows
+// that code.
 func (im *importer) blockClaimIfSettingsUnreadable(src fileFormat) {
 	if src.name == settingsFile {
 		im.newSettings.ClaimBlocked = im.importedSettings.ClaimCodeHash == ""
@@ -317,8 +325,9 @@ func (im *importer) reportUnknownFiles() {
 	}
 }
 
-// unwipedChecksums returns the checksums, by file name, that the store must remember until the
-// files are wiped.
+// unwipedChecksums returns the checksums, by file name, of the imported files that have not been
+// wiped. They are stored so that a later import recognizes these files and does not import them
+// again.
 func (im *importer) unwipedChecksums() map[string]string {
 	checksums := map[string]string{}
 	for _, f := range im.files {

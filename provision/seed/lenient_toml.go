@@ -21,7 +21,7 @@ type tomlValue struct {
 	composite any    // a list or a table; nil for a scalar
 	text      string // a scalar, as it was typed
 	line      int
-	ambiguous bool // the user may have meant a different text
+	ambiguous bool // the text can be read in more than one way, so it may not be what the user meant
 	missing   bool // nothing follows the equals sign
 }
 
@@ -54,7 +54,7 @@ func parseLenientTOML(b []byte, p *problemList, useAliases bool) (*tomlTable, bo
 func (r *lenientParser) parseEntry(i int) (consumed int) {
 	line := trimBlanks(strings.TrimLeft(r.lines[i], "> ")) // strip email quoting
 	switch {
-	case strings.HasPrefix(line, settingsHeader) && strings.Contains(line, "="): // the file has lost all its line breaks
+	case strings.HasPrefix(line, settingsHeader) && strings.Contains(line, "="): // settings follow the header comment, so the file has lost its line breaks
 		r.reportBadLine(line, i+1)
 		return 1
 	case line == "" || line[0] == ';' || strings.HasPrefix(line, "#") || strings.HasPrefix(line, "//") || strings.HasPrefix(line, "```") || strings.Trim(line, "{},;") == "":
@@ -167,11 +167,11 @@ func parseValue(raw string) (v tomlValue) {
 		v.composite = x
 	case string:
 		if v.text = x; strings.ContainsAny(x, escapedControlChars) && !strings.Contains(raw, "\n") {
-			v.text, _ = parseMalformedString(raw) // the backslash in "my\new" is literal, since no setting has two lines
+			v.text, _ = parseMalformedString(raw) // read the backslash in "my\new" literally, since no setting spans two lines
 		}
 	default: // a number or a date; a password may look like one
 		v.text, _, _ = strings.Cut(raw, "#")
-		v.ambiguous = v.text != raw && v.text == trimBlanks(v.text) // a real comment is preceded by a space
+		v.ambiguous = v.text != raw && v.text == trimBlanks(v.text) // a # without a space before it may be part of the value
 		v.text = trimBlanks(v.text)
 	}
 	return v

@@ -56,9 +56,10 @@ type manifestOSEntry struct {
 	Architecture   string   `json:"architecture"`
 }
 
-// EncodeManifest returns a manifest that makes Imager offer the image for every supported Raspberry
-// Pi model, and ask for the Wi-Fi settings and a name. The manifest contains no seed. Imager writes
-// the user's answers to the card itself, in the cloudinit format, which both 1.x and 2.x support.
+// EncodeManifest returns a manifest that makes Raspberry Pi Imager offer the image for every
+// supported Raspberry Pi model, and ask for the Wi-Fi settings and a name. The manifest contains no
+// settings for the box. Imager writes the user's answers to the SD card itself, in the cloudinit
+// format, which both Imager 1.x and 2.x support.
 func EncodeManifest(img ImageInfo) ([]byte, error) {
 	u, err := url.Parse(img.URL)
 	switch {

@@ -25,8 +25,8 @@ type ProblemCode string
 const (
 	CodeInvalidName            ProblemCode = "name" // the name of a circle, house or box is invalid
 	CodeInvalidLogin           ProblemCode = "login"
-	CodeInvalidTicket          ProblemCode = "ticket" // the ticket is incomplete
-	CodeInvalidClaimHash       ProblemCode = "claim"  // the value is not the hash of a claim code
+	CodeInvalidTicket          ProblemCode = "ticket" // the invitation ticket for joining a circle is incomplete
+	CodeInvalidClaimHash       ProblemCode = "claim"  // the claim_hash setting is not a SHA-256 hash in hex
 	CodeInvalidTimeZone        ProblemCode = "zone"
 	CodeInvalidCountry         ProblemCode = "country"
 	CodeInvalidHotspotPassword ProblemCode = "setup"    // the password of the box's own Wi-Fi network is invalid
@@ -37,22 +37,23 @@ const (
 	CodeTextTooLong            ProblemCode = "long"     // a text without its own validation rule is too long
 	CodeWrongType              ProblemCode = "kind"     // for example, a number in place of a string
 	CodeUnknownKey             ProblemCode = "unknown"  // redhen has no such setting
-	CodeAmbiguousValue         ProblemCode = "unsure"   // a secret can be read in two ways
+	CodeAmbiguousValue         ProblemCode = "unsure"   // a password or SSID can be parsed in more than one way
 	CodeDuplicateKey           ProblemCode = "twice"    // an earlier line sets a different value
 )
 
-// Problems with networks and routes.
+// Problems with Wi-Fi networks, and with the addresses (routes) of the box that issued the
+// invitation to a circle.
 const (
 	CodeMissingSSID            ProblemCode = "nameless"       // a network has no name
 	CodeMissingPassword        ProblemCode = "no-password"    // no value follows the password key
-	CodePasswordUnrecognized   ProblemCode = "maybe-locked"   // no password, but a line that is not understood may be one
+	CodePasswordUnrecognized   ProblemCode = "maybe-locked"   // a network has no password, but a line that was not understood may contain it
 	CodeAmbiguousPasswordOwner ProblemCode = "whose-password" // the password could be the keeper's or a network's
 	CodeTypographicCharacter   ProblemCode = "odd-sign"       // an editor substituted a character in a Wi-Fi password
 	CodeTooManyNetworks        ProblemCode = "many-networks"  // there are more than LimitOrIndex networks
 	CodeEnterpriseWifi         ProblemCode = "user-name"      // the network requires a user name
 	CodeWPA3NeedsPassphrase    ProblemCode = "needs-text"     // WPA3 needs the passphrase, but only the derived key is given
-	CodeTooManyRoutes          ProblemCode = "many-ways"      // there are more than LimitOrIndex routes
-	CodeInvalidRoute           ProblemCode = "way"            // route number LimitOrIndex is invalid
+	CodeTooManyRoutes          ProblemCode = "many-ways"      // more than LimitOrIndex addresses of the inviting box are listed
+	CodeInvalidRoute           ProblemCode = "way"            // entry LimitOrIndex in the address list of the inviting box is invalid
 	CodeStaticAddressIgnored   ProblemCode = "fixed-address"  // a static Ethernet address is ignored
 	CodePasswordHashIgnored    ProblemCode = "first-password" // the hash of a login password is ignored
 )
@@ -113,7 +114,7 @@ func (p Problem) String() string {
 type problemList struct {
 	file        string
 	list        []Problem
-	settingLost bool // at least one setting was lost
+	settingLost bool // at least one setting in the file could not be used
 
 	// ambiguousLines marks the lines whose characters may have been decoded wrongly, because the
 	// file does not declare its character encoding.
@@ -130,7 +131,8 @@ func (p *problemList) hasStrayLineBetween(from, to int) bool {
 	})
 }
 
-// addLostSetting records a problem that caused a setting to be lost.
+// addLostSetting records a problem that made a setting unusable, as opposed to a problem that is
+// only informational.
 func (p *problemList) addLostSetting(x Problem) {
 	p.settingLost, x.SettingLost = true, true
 	p.add(x)

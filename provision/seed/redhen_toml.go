@@ -150,8 +150,8 @@ func parseImportedSettings(b []byte, p *problemList) (r importedSettings) {
 	return r
 }
 
-// wifiWithLines is a network with the range of lines from its own first line to the first line of
-// the next network.
+// wifiWithLines is a Wi-Fi network with the range of lines that it occupies in the settings file.
+// The range ends at the first line of the next network.
 type wifiWithLines struct {
 	Wifi
 	startLine, endLine int
@@ -175,8 +175,9 @@ func (t *tomlTable) takeNetworks() (all []wifiWithLines) {
 	return all
 }
 
-// hasUnrecognizedToken reports whether an unrecognized line looks like a ticket or the hash of a
-// claim code.
+// hasUnrecognizedToken reports whether a line that was not understood contains a word that is long
+// enough to be an invitation ticket or the hash of a claim code (the code that a user enters to
+// become the box's keeper).
 func (t *tomlTable) hasUnrecognizedToken() bool {
 	for _, v := range t.values {
 		if looksLikeToken(v.text) {
@@ -186,7 +187,8 @@ func (t *tomlTable) hasUnrecognizedToken() bool {
 	return t.badLineHasToken
 }
 
-// looksLikeToken reports whether s is a single word that is long enough to be a ticket or a hash.
+// looksLikeToken reports whether s is a single word that is long enough to be an invitation ticket
+// or a hash.
 func looksLikeToken(s string) bool { return len(s) >= 40 && !strings.Contains(s, " ") }
 
 // readWifi parses a network from redhen.toml or rpi-preseed.toml. The two formats use different
@@ -217,7 +219,8 @@ func readWifi(t *tomlTable, passwordKey string) (w Wifi, ok bool) {
 	return w, ok
 }
 
-// takeRoutes parses the list of routes. An invalid route does not affect the others.
+// takeRoutes removes the "ways" key from t and parses its value, a list of addresses at which the
+// inviting box can be reached. An invalid entry does not affect the others.
 func (t *tomlTable) takeRoutes() (all []Route) {
 	v, present := t.take("ways")
 	list, isList := v.composite.([]any)

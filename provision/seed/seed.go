@@ -37,7 +37,7 @@ import (
 const (
 	MaxFileSize = 64 << 10 // bytes in one file
 	MaxNetworks = 16       // Wi-Fi networks in one seed
-	MaxRoutes   = 16       // routes to the inviter in one seed
+	MaxRoutes   = 16       // addresses of the inviting box in one Seed
 	maxTextLen  = 256      // bytes in a text field without its own validation rule
 	maxSSIDLen  = 32       // in bytes (IEEE 802.11)
 	maxProblems = 50       // problems reported for one file
@@ -67,15 +67,16 @@ type Wifi struct {
 // Open reports whether the network needs no password.
 func (w Wifi) Open() bool { return w.Passphrase == "" && w.PMK == "" }
 
-// PasswordReset requests a new password for the keeper of this box. Anyone who can put a file on
-// the card has physical access to the box.
+// PasswordReset requests a new password for the keeper of this box. The request needs no
+// authentication, because anyone who can put a file on the SD card has physical access to the box.
 type PasswordReset struct {
 	Requested   bool
-	NewPassword Secret // if empty, the keeper sets it on the box's page with the code on its screen
+	NewPassword Secret // if empty, the keeper sets it in the web UI, using a code from the box's screen
 }
 
-// Route is an address of the inviter's box, or of a box that relays to it. A seed needs extra
-// routes because a gift's ticket is valid for weeks and contains only three addresses.
+// Route is an address of the box that issued an invitation ticket, or of a box that relays to it.
+// The ticket for a box that is given as a gift stays valid for weeks, during which addresses may
+// change, and it has room for only three. A Seed therefore lists additional ones.
 type Route struct {
 	Box  ident.BoxID
 	Addr netip.AddrPort
@@ -86,19 +87,19 @@ func (w Route) String() string { return string(w.Box) + "@" + w.Addr.String() }
 
 // Seed holds the initial settings of a box. Every field is optional.
 type Seed struct {
-	CircleName      string // the circle to create if there is no ticket
-	HouseName       string // the three names satisfy [roster.ValidateName]
+	CircleName      string // the circle to create if there is no Ticket for joining an existing one
+	HouseName       string // like CircleName and BoxName, it satisfies [roster.ValidateName]
 	BoxName         string
 	KeeperLogin     string  // 1–32 characters from a–z 0–9 . - _
-	KeeperPassword  Secret  // used with CircleName; if empty, the keeper chooses it on the box's page
-	Ticket          Secret  // a gift ticket in the form of [ticket.Ticket.Text]
+	KeeperPassword  Secret  // for creating CircleName; if empty, the keeper chooses it in the web UI
+	Ticket          Secret  // an invitation to join a circle, in the form of [ticket.Ticket.Text]
 	InviterRoutes   []Route // routes to the issuer of Ticket, in addition to those in the ticket
-	ClaimCodeHash   string  // HashClaimCode of the code on the printed gift card
+	ClaimCodeHash   string  // HashClaimCode of the printed code that a gift's recipient enters to become keeper
 	TimeZone        string  // such as "Europe/Berlin"
 	Country         string  // Wi-Fi regulatory country, as two capital letters
 	Wifi            []Wifi  // in order of preference, with each SSID once
-	ClaimBlocked    bool    // the box is a gift with an unreadable ticket or code, so nobody may claim it
-	HotspotPassword Secret  // 8–63 bytes, for the network that the box opens while it has no other
+	ClaimBlocked    bool    // nobody may become keeper: the box is a gift whose ticket or claim code is unreadable
+	HotspotPassword Secret  // 8–63 bytes; protects the Wi-Fi hotspot that the box opens while it has no network
 	PasswordReset   PasswordReset
 }
 
@@ -143,7 +144,7 @@ func (s Seed) MergeOver(older Seed) Seed {
 	if !s.PasswordReset.Requested {
 		s.PasswordReset = older.PasswordReset
 	}
-	s.ClaimBlocked = s.ClaimBlocked || older.ClaimBlocked && s.ClaimCodeHash == "" // a readable claim code lifts the block
+	s.ClaimBlocked = s.ClaimBlocked || older.ClaimBlocked && s.ClaimCodeHash == "" // a valid ClaimCodeHash in s clears the older ClaimBlocked
 	s.Wifi = slices.Clone(s.Wifi)
 	for _, w := range older.Wifi {
 		if len(s.Wifi) < MaxNetworks && !slices.ContainsFunc(s.Wifi, func(x Wifi) bool { return x.SSID == w.SSID }) {
@@ -164,9 +165,9 @@ func (s Seed) WithoutSecrets() Seed {
 	return s
 }
 
-// HotspotSSID returns the name of the Wi-Fi network that the box opens itself. The name is
-// "redhen-" followed by four characters that are derived from the network's password, so that
-// whoever prints the gift card can compute it.
+// HotspotSSID returns the name of the Wi-Fi hotspot that the box opens itself. The name is
+// "redhen-" followed by four characters that are derived from the hotspot's password. It can
+// therefore be computed in advance, and printed on the card that accompanies a box given as a gift.
 func (s Seed) HotspotSSID() string {
 	sum := sha256.Sum256([]byte("redhen setup\x00" + string(s.HotspotPassword)))
 	return "redhen-" + strings.ToUpper(hex.EncodeToString(sum[:2]))
@@ -187,8 +188,9 @@ func NewHotspotPassword() Secret {
 	return Secret(b)
 }
 
-// NewClaimCode generates a random claim code of 40 bits. The code has 8 letters and digits with a
-// hyphen in the middle, and avoids characters that look alike.
+// NewClaimCode generates a random claim code of 40 bits, which the recipient of a box enters to
+// become its keeper. The code has 8 letters and digits with a hyphen in the middle, and avoids
+// characters that look alike.
 func NewClaimCode() string {
 	const alphabet = "ABCDEFGHJKLMNPQRSTUVWXYZ23456789"
 	var b [8]byte
@@ -199,9 +201,9 @@ func NewClaimCode() string {
 	return string(b[:4]) + "-" + string(b[4:])
 }
 
-// HashClaimCode returns the form in which a seed stores a claim code. The result is 64 hex digits:
-// the SHA-256 of the code in upper case, without spaces and hyphens. An empty code yields an empty
-// string.
+// HashClaimCode returns the form in which a Seed stores a claim code, the code that the recipient
+// of a box enters to become its keeper. The result is 64 hex digits: the SHA-256 of the code in
+// upper case, without spaces and hyphens. An empty code yields an empty string.
 func HashClaimCode(code string) string {
 	code = strings.Map(func(r rune) rune {
 		if unicode.IsSpace(r) || r == '-' {
@@ -216,8 +218,8 @@ func HashClaimCode(code string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// MatchesClaimCode reports whether code is the claim code of this seed. No code matches a seed that
-// has no claim code.
+// MatchesClaimCode reports whether code, which a user entered to become the box's keeper, matches
+// s.ClaimCodeHash. No code matches if that hash is empty.
 func (s Seed) MatchesClaimCode(code string) bool {
 	return s.ClaimCodeHash != "" && subtle.ConstantTimeCompare([]byte(s.ClaimCodeHash), []byte(HashClaimCode(code))) == 1
 }
@@ -368,7 +370,7 @@ func (w *Wifi) setPassword(s string) (code ProblemCode) {
 	if visible := strings.TrimFunc(s, func(r rune) bool { return unicode.Is(unicode.Cf, r) }); visible != "" {
 		s = visible // drop invisible characters pasted from a chat or a web page
 	}
-	if strings.ContainsAny(s, "–—…") { // ambiguous: one hyphen or two, three dots or one character
+	if strings.ContainsAny(s, "–—…") { // an editor may have substituted these, and what the user typed is ambiguous
 		return CodeTypographicCharacter
 	}
 	switch lower := strings.ToLower(s); {

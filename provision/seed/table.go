@@ -16,9 +16,9 @@ type tomlTable struct {
 	line                int    // the line on which the table starts
 	values              map[string]tomlValue
 	children            map[string][]*tomlTable
-	useAliases          bool // its keys are those of redhen.toml
+	useAliases          bool // it is part of redhen.toml, so its keys may be spelled as aliases
 	hasBadLine          bool // a line in the table was not understood
-	badLineHasToken     bool // a line that was not understood may contain a ticket or a hash
+	badLineHasToken     bool // a line that was not understood may contain an invitation ticket or a hash
 	isImplicitWifiTable bool // a network without a [[wifi]] header
 	isInline            bool // written in braces, so no later line belongs to it
 	problems            *problemList
@@ -135,12 +135,13 @@ func (r *lenientParser) resolveKey(typed string) (word, prefix string) {
 	return typed, r.current.keyPrefix
 }
 
-// assignTopLevelPassword decides whom a top-level password belongs to when a network has no
-// password. A keeper's password is needed only to create a circle, and is written above the
-// networks.
+// assignTopLevelPassword handles a top-level "password" key when a Wi-Fi network has no password.
+// The key normally holds the keeper's password, but that is needed only to create a circle and is
+// written above the networks. If the file does not look like that, the method moves the password to
+// the network, or reports a problem if either could be meant.
 func (t *tomlTable) assignTopLevelPassword() {
 	pw, present := t.values["password"]
-	hasKeeperSettings := t.has("circle") || t.has("keeper") || t.has("version") // EncodeTOML always writes a version
+	hasKeeperSettings := t.has("circle") || t.has("keeper") || t.has("version") // files from EncodeTOML have a version, and their top-level password is the keeper's
 	for _, w := range t.children["wifi"] {
 		if !present || pw.missing || w.has("passphrase") || w.has("pmk") || hasKeeperSettings && !w.isImplicitWifiTable && pw.line < w.line {
 			continue
@@ -161,8 +162,9 @@ func (t *tomlTable) take(key string) (v tomlValue, present bool) {
 	return v, present
 }
 
-// allowsAmbiguousValue reports whether an ambiguous value may be used for the key. A name that is
-// nearly right does no harm, but a password that is nearly right does.
+// allowsAmbiguousValue reports whether a value that can be parsed in more than one way may still be
+// used for the key. A wrong guess does no harm in a display name, but it does in a password or an
+// SSID.
 func allowsAmbiguousValue(key string) bool {
 	return !slices.Contains([]string{"ssid", "passphrase", "password", "pmk", "setup_password"}, key)
 }

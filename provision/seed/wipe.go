@@ -19,8 +19,9 @@ const (
 	wipedFilePrefix = "# redhen has read this file "
 )
 
-// hasWipeMarker reports whether the wipe of a file has started. The content of such a file is not
-// read again, because it was stored before the marker was written.
+// hasWipeMarker reports whether b starts with wipeMarker, which means that the wipe of the file has
+// started. Such a file is not parsed again, because its settings were stored before the marker was
+// written.
 func hasWipeMarker(b []byte) bool { return bytes.HasPrefix(b, []byte(wipeMarker)) }
 
 // isWiped reports whether the file is unchanged since it was wiped. A file that has been edited
@@ -35,9 +36,9 @@ func shortDigest(b []byte) string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// wipedFileContent returns the content of a wiped file, which lists the settings that are not
-// secret. The content is generated from the seed and not from the original file, so that no secret
-// can slip through.
+// wipedFileContent returns the text that replaces a settings file when its secrets are wiped. The
+// text lists the settings that are not secret. It is generated from s and not from the original
+// file, so that no secret can slip through.
 func wipedFileContent(s Seed) []byte {
 	body := "\n"
 	if !s.IsZero() {
@@ -62,15 +63,17 @@ func commentOut(b []byte) string {
 // wipeSecrets removes the secrets from a file whose settings have been stored. Each step is durable
 // before the next one starts:
 //
-//   - The marker is written, so that the remains after a power cut are never mistaken for settings.
+//   - wipeMarker is written at the start of the file, so that what remains after a power cut is
+//     never mistaken for settings.
 //   - The rest of the file is overwritten with blank lines.
-//   - The new text is written. Its first sector, which replaces the marker, is written last.
+//   - A summary without secrets is written. Its first sector, which replaces the marker, is written
+//     last.
 //
-// The file never grows, so the wipe also works on a full card. A request file is removed while it
-// carries the marker.
+// The file never grows, so the wipe also works on a full card. A file with a one-time request, such
+// as a password reset, is removed after the second step.
 func (f *cardFile) wipeSecrets(card Volume) error {
 	if f.size < int64(len(wipeMarker)) {
-		return card.Remove(f.name) // a request without content; other short files are never wiped
+		return card.Remove(f.name) // only a request file, such as an empty redhen-reset.txt, is wiped at this size
 	}
 	h, err := card.Open(f.name)
 	if err != nil {
@@ -93,7 +96,8 @@ func (f *cardFile) wipeSecrets(card Volume) error {
 	return nil
 }
 
-// overwriteWithBlanks writes the marker and overwrites the rest of the file with newlines.
+// overwriteWithBlanks writes wipeMarker at the start of the file and overwrites the rest with
+// newlines.
 func overwriteWithBlanks(h File, size int64) error {
 	if err := writeAndSync(h, []byte(wipeMarker), 0); err != nil {
 		return err
@@ -107,8 +111,8 @@ func overwriteWithBlanks(h File, size int64) error {
 	return h.Sync()
 }
 
-// rewriteMarkedFile replaces the content of a marked file with text. The file must be at least as
-// long as text.
+// rewriteMarkedFile replaces the content of a file that starts with wipeMarker with text, and
+// overwrites the marker last. The file must be at least as long as text.
 func rewriteMarkedFile(h File, text []byte) error {
 	if len(text) > sectorSize {
 		if err := writeAndSync(h, text[sectorSize:], sectorSize); err != nil {

@@ -27,14 +27,14 @@ const (
 	ScopeMachine              // survives a reset of the box
 )
 
-// BackupPolicy says whether a file is a state file with a backup copy (see package atomicfile), and
-// what it means if the file is missing.
+// BackupPolicy says whether package atomicfile keeps a backup copy of a file in the state
+// directory, and whether a missing file indicates data loss.
 type BackupPolicy int
 
 // The backup policies.
 const (
 	NoBackup          BackupPolicy = iota
-	BackedUpPermanent              // has a fixed name and is never deleted within its scope, so a missing file was lost
+	BackedUpPermanent              // has a fixed name and is deleted at most by a reset of the box, so a missing file was lost
 	BackedUpRemovable              // may legitimately be missing at any time
 )
 
@@ -129,8 +129,9 @@ func Kinds() []Kind {
 	}
 }
 
-// backupKind returns the kind of a ".new" file, which is either a backup copy or a temporary file.
-// It has the same scope as the file that it accompanies.
+// backupKind returns the Kind of a ".new" file, which is either the backup copy or a temporary
+// version of the file without that suffix. The parameter l is the scope of that other file, which
+// the ".new" file shares.
 func backupKind(l Scope) Kind {
 	return Kind{Name: "spare", Pattern: "*" + SuffixNew, Description: "the checked copy of a note, or a file that gets its name when it is whole", Scope: l, Transient: true}
 }
@@ -155,8 +156,9 @@ func KindOf(file string) (k Kind, known bool) {
 	return Kind{}, false
 }
 
-// TopLevelPatterns returns patterns for the files and directories at the top level of the state
-// directory that belong to the scope. No directory contains files of both scopes.
+// TopLevelPatterns returns path.Match patterns for the top-level files and directories of the state
+// directory that have scope l. No directory contains both files that survive a reset of the box and
+// files that do not.
 func (l Scope) TopLevelPatterns() []string {
 	var patterns []string
 	for _, k := range Kinds() {

@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// QuarantinePath returns the path under which a corrupt file is quarantined. The name sorts after
-// all earlier quarantine names of the same file, even if the clock has gone back. The order matters
-// because a box repairs itself from the last one.
+// QuarantinePath returns the path to which a corrupt file is renamed. The name sorts after those of
+// all earlier quarantined copies of the same file, even if the clock has gone back. The order
+// matters because a box recovers data from the copy that sorts last.
 func QuarantinePath(path string, now time.Time) string {
 	millis := max(now.UnixMilli(), 0)
 	earlier, _ := Glob(path + SuffixQuarantined + "*") // on error, only the clock determines the name

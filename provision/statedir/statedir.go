@@ -79,39 +79,40 @@ const (
 // File name suffixes, grouped by what precedes them. A suffix that ends in a dash is followed by a
 // number.
 const (
-	// These follow any file name.
+	// These suffixes can be appended to any file name.
 	SuffixNew         = ".new"
 	SuffixQuarantined = ".damaged-"
 
-	// This follows a segment number, in [RaftLogDir].
+	// This suffix follows the segment number in the name of a file in [RaftLogDir].
 	SuffixLogSegment = ".seg"
 
-	// These follow a shard and a replica ID, in [ShardsDir]. [SuffixDB] also follows a shard in
-	// [JournalsDir].
+	// These suffixes follow a shard ID and a replica ID in the name of a file in [ShardsDir].
+	// [SuffixDB] also follows a shard ID in [JournalsDir].
 	SuffixDB     = ".db"
 	SuffixBranch = ".branch"
 
-	// These follow a shard, in [ShardsDir].
+	// These suffixes follow a shard ID in the name of a file in [ShardsDir].
 	SuffixLossReport       = ".loss"
 	SuffixUsedReplicaID    = ".used"
 	SuffixPendingEraIntent = ".era"
 	SuffixSpaceEnded       = ".ended"
 	SuffixNameIndex        = ".names"
 	SuffixPeerState        = ".theirs"
-	SuffixPartialBranch    = ".mine" // follows SuffixPeerState
+	SuffixPartialBranch    = ".mine" // appended to a file name that ends in SuffixPeerState
 
-	// These name the copies of a journal. [SuffixJournal] follows a shard, in [ShardsDir] and in
-	// [ChunksDir]. The other two mark quarantined copies, and follow the name of the quarantined
-	// first copy.
+	// These suffixes name the redundant copies of a journal, the file that stores uncommitted
+	// writes. [SuffixJournal] follows a shard ID, in [ShardsDir] and in [ChunksDir]. When a corrupt
+	// journal is quarantined, its other two copies get the name of the quarantined first copy plus
+	// one of the other two suffixes.
 	SuffixJournal       = ".journal"
 	SuffixSecondJournal = ".other"
 	SuffixThirdJournal  = ".third"
 
-	// These follow a shard, in [ThumbnailsDir].
+	// These suffixes follow a shard ID in the name of a file in [ThumbnailsDir].
 	SuffixPhotoMetadata = ".facts"
 	SuffixThumbnails    = ".prints"
 
-	// These follow the name of a replica's state.
+	// These suffixes are appended to the name of a replica's state file.
 	SuffixStateBackup      = ".second"
 	SuffixLogLost          = ".lost"
 	SuffixLogReset         = ".reset"

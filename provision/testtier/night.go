@@ -3,8 +3,8 @@
 package testtier
 
 const (
-	// Long reports whether the tag "long" or "night" is set.
+	// Long reports whether the build tag "long" or "night" is set, which enables the slower tests.
 	Long = true
-	// Night reports whether the tag "night" is set.
+	// Night reports whether the build tag "night" is set, which enables the slowest tests.
 	Night = true
 )

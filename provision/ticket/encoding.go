@@ -21,7 +21,7 @@ import (
 const (
 	tagIPv4        = 0x04
 	tagIPv6        = 0x06
-	tagRelay       = 0x10 // ORed with one of the tags above
+	tagRelay       = 0x10 // marks a relay; ORed with tagIPv4 or tagIPv6
 	headerSize     = 1 + ed25519.PublicKeySize + len(Secret{})
 	crcSize        = 4
 	minEncodedSize = headerSize + crcSize
@@ -103,11 +103,11 @@ func Parse(s string) (Ticket, error) {
 
 const base32Alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567"
 
-// classifyParseError returns [ErrIncomplete] if word looks like the start of a ticket, and
-// [ErrNotTicket] if it is an ordinary word.
+// classifyParseError chooses the error for input that could not be decoded. It returns
+// [ErrIncomplete] if word starts like an encoded ticket, and [ErrNotTicket] otherwise.
 func classifyParseError(word string) error {
-	// The first character holds the high five bits of the version, and the second holds its low
-	// three bits.
+	// The first base32 character of a ticket holds the high five bits of the version byte, and the
+	// second holds its low three bits.
 	if len(word) >= 8 && word[0] == base32Alphabet[Version>>3] && strings.IndexByte(base32Alphabet, word[1])>>2 == Version&7 {
 		return ErrIncomplete
 	}

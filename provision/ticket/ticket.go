@@ -55,8 +55,8 @@ type Relay struct {
 }
 
 // Ticket is an invitation to join a circle. Create it with [New] or [Parse]; other values have no
-// valid text form. Printing a ticket does not reveal its contents. Logs get its ID, and people get
-// [Ticket.Text] or [Ticket.Link].
+// valid text form. Printing or logging a ticket shows only its ID, so that its secret is not
+// revealed. Use [Ticket.Text] or [Ticket.Link] to give it to a person.
 type Ticket struct {
 	Inviter ident.BoxID
 	Secret  Secret
@@ -64,9 +64,10 @@ type Ticket struct {
 	Relay   *Relay           // nil if there is no relay
 }
 
-// New creates a ticket. It omits addresses that are not dialable, are duplicates, exceed [MaxAddrs]
-// or do not fit, and prefers the earlier ones. The Addrs field of the result lists the addresses
-// that remain. The relay always fits and is never omitted.
+// New creates an invitation ticket. It omits addresses that are not dialable, are duplicates,
+// exceed [MaxAddrs] or would make the ticket larger than [MaxSize], and prefers the earlier ones.
+// The Addrs field of the result lists the addresses that remain. The relay always fits and is never
+// omitted.
 func New(inviter ident.BoxID, secret Secret, addrs []netip.AddrPort, relay *Relay) (Ticket, error) {
 	t := Ticket{Inviter: inviter, Secret: secret}
 	switch {

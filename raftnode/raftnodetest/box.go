@@ -45,9 +45,10 @@ type Box struct {
 	shutdownFunc       func()
 }
 
-// RunGeneration returns a counter that identifies the current run of the box. The counter is odd while
-// the box is up, and no value repeats. A response from the box counts only if the counter is the
-// same before and after the request.
+// RunGeneration returns a counter that identifies the current run of the box. The counter is odd
+// while the box is up, and no value repeats. A test should accept a response from the box only if
+// the counter is the same before and after the request, because a box that crashed in between could
+// not have delivered it.
 func (b *Box) RunGeneration() uint64 { return b.runGeneration.Load() }
 
 // ErrBoxDown means that a box is not running.
@@ -121,8 +122,8 @@ func (b *Box) Start() error {
 	return nil
 }
 
-// disconnect takes the box off the network at once and ends its current generation, so that none of
-// its later responses count.
+// disconnect takes the box off the network at once. It also advances [Box.RunGeneration], so that
+// tests disregard any later responses from this run of the box.
 func (b *Box) disconnect() {
 	if generation := b.runGeneration.Load(); generation%2 == 1 {
 		b.runGeneration.CompareAndSwap(generation, generation+1)
@@ -240,7 +241,8 @@ func (b *Box) kill(cutPower bool) {
 	}
 }
 
-// Stop shuts a box down gracefully. The box transfers its leaderships first.
+// Stop shuts a box down gracefully. The box first hands the leadership of its Raft groups to other
+// boxes.
 func (b *Box) Stop() {
 	if b.Node != nil {
 		b.stopNode()

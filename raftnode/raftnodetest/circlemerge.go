@@ -46,8 +46,9 @@ func (b *Box) CommitCommand(ctx context.Context, c circlestate.Command) error {
 	return err
 }
 
-// AdvanceCircleMerge performs the next step of merging the box's circle into the circle of inviter. All
-// keepers consent. It reports whether the state of the box's circle has been closed for the merge.
+// AdvanceCircleMerge performs the next step of merging the box's circle into the circle of inviter.
+// The keepers of the boxes in keepers sign their consent. The result closed reports whether the
+// state of the box's circle has been frozen for the merge, which is the last step.
 func (b *Box) AdvanceCircleMerge(ctx context.Context, inviter *Box, keepers []*Box) (closed bool, err error) {
 	var bundle circlestate.MergeBundle
 	var pending circlestate.PendingMerge
@@ -77,8 +78,8 @@ func (b *Box) AdvanceCircleMerge(ctx context.Context, inviter *Box, keepers []*B
 	return false, b.CommitCommand(ctx, circlestate.Command{UpdatePendingMerge: &step})
 }
 
-// TransferMergeBundle commits the merge bundle of the box's circle in the circle of inviter. The
-// box's circle state must already be closed.
+// TransferMergeBundle completes a circle merge by committing the records of the box's circle in the
+// circle of inviter. [Box.AdvanceCircleMerge] must already have frozen the box's circle state.
 func (b *Box) TransferMergeBundle(ctx context.Context, inviter *Box) error {
 	var bundle circlestate.MergeBundle
 	var pending circlestate.PendingMerge

@@ -11,11 +11,11 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// RosterEntry returns the roster entry of the box that is passed as the argument, according to this
-// box's circle state. It returns the zero value while this box is down.
+// RosterEntry looks up the given box in b's copy of the circle's membership list and returns its
+// entry. It returns the zero value while b is down.
 func (b *Box) RosterEntry(of *Box) (box roster.Box) {
 	if n, err := b.RunningNode(); err == nil {
-		_ = n.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no roster
+		_ = n.ViewCircleState(func(v circlestate.View) error { // the error is ignored because a box without a circle has no membership list
 			box, _ = v.Roster().Box(of.Key.BoxID())
 			return nil
 		})
@@ -23,7 +23,8 @@ func (b *Box) RosterEntry(of *Box) (box roster.Box) {
 	return box
 }
 
-// rosterRefs returns the sorted list by which a roster change refers to the given boxes.
+// rosterRefs returns the IDs and current revisions of the given boxes, sorted by ID, which is how a
+// membership change refers to boxes.
 func rosterRefs(r *roster.State, boxes []*Box) (list []roster.BoxRevision) {
 	for _, b := range boxes {
 		box, _ := r.Box(b.Key.BoxID())
@@ -102,7 +103,7 @@ func (b *Box) MoveToCircleOf(ctx context.Context, to *Box) error {
 // down.
 func (b *Box) CircleID() (id ident.CircleID) {
 	if n, err := b.RunningNode(); err == nil {
-		_ = n.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no circle ID
+		_ = n.ViewCircleState(func(v circlestate.View) error { // the error is ignored because a box without a circle has no circle ID
 			id = v.Roster().Circle()
 			return nil
 		})

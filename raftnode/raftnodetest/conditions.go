@@ -119,7 +119,7 @@ func (c *Circle) ReplicaStatesEqual(shard ident.ShardID) (bool, error) {
 	return len(all) > 0, nil
 }
 
-// AllWritesResolved reports whether no running box has an unresolved write.
+// AllWritesResolved reports whether no running box has a pending write to the shard.
 func (c *Circle) AllWritesResolved(ctx context.Context, shard ident.ShardID) (bool, error) {
 	shards, err := c.shardStatuses(ctx, shard)
 	for _, sh := range shards {

@@ -19,12 +19,14 @@ const (
 	filesPerTransaction = 250_000 // number of files generated in one state transaction
 )
 
-// PopulateState adds the given number of files directly to the state file of a space. The box must
-// be stopped and must be the only holder of the space, because no raft log contains these files.
+// PopulateState adds the given number of files directly to the state file of a space, bypassing
+// raft. The box must be stopped, and no other box may have a replica of the space, because no raft
+// log contains these files.
 //
-// [GeneratedFileName] gives the names of the files. The files reuse the chunked contents that the
-// space already has. If it has none, each file contains its own name. The state file and its backup
-// copy are left compacted, as after a snapshot.
+// [GeneratedFileName] gives the names of the files. Each file refers to the chunks of a file that
+// the space already has. If the space has no file that is stored as chunks, each generated file
+// contains its own name. The state file and its backup copy are left compacted, as after a
+// snapshot.
 func PopulateState(statePath string, files int) error {
 	if _, err := os.Stat(statePath); err != nil {
 		return err

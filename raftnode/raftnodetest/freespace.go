@@ -6,9 +6,9 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// SetFreeSpace limits the box to the given number of additional bytes of chunks. Unlike on a full
-// [Disk], all other files can still be written, just as a real box can write them into its reserved
-// space.
+// SetFreeSpace lets the box store only the given number of additional bytes of chunks (file
+// contents). The box can still write its other files, which it cannot do on a full [Disk]. This
+// imitates a real box, which reserves disk space for those files.
 func (b *Box) SetFreeSpace(bytes int64) {
 	_, used := b.Chunks.Usage()
 	b.maxChunkBytes.Store(max(1, used+bytes))

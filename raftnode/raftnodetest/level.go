@@ -8,8 +8,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// AnnounceFormatLevel makes the box tell the circle which format level it can read. A box that has
-// announced nothing counts as level 1.
+// AnnounceFormatLevel makes the box tell the circle the highest format level (version of the data
+// formats) that it can read. A box that has announced nothing counts as level 1.
 func (b *Box) AnnounceFormatLevel(ctx context.Context, level uint64) error {
 	return b.UpdateSettings(ctx, func(s *circlestate.BoxSettings) { s.SupportedLevel = level })
 }
@@ -36,8 +36,9 @@ func (b *Box) UpdateSettings(ctx context.Context, change func(*circlestate.BoxSe
 	return err
 }
 
-// RaiseFormatLevel makes every running box announce a format level, and waits until each of them knows
-// that the circle has reached that level.
+// RaiseFormatLevel makes every running box announce that it supports the given format level
+// (version of the data formats), and waits until each of them knows that the circle has switched to
+// that level.
 func (c *Circle) RaiseFormatLevel(ctx context.Context, level uint64) error {
 	for _, b := range c.RunningBoxes() {
 		if err := b.AnnounceFormatLevel(ctx, level); err != nil {

@@ -174,8 +174,8 @@ func (c *Circle) StartBoxFromDisk(name, house string) (*Box, error) {
 	return b, nil
 }
 
-// boxIDs returns the IDs of all boxes. It stands in for the list of peers that a real box stores
-// outside its circle state.
+// boxIDs returns the IDs of all boxes. In tests it replaces the list of peers that a real box
+// stores separately from the replicated circle state.
 func (c *Circle) boxIDs() (ids []ident.BoxID) {
 	for _, b := range c.AllBoxes() {
 		ids = append(ids, b.Key.BoxID())
@@ -249,8 +249,9 @@ func (b *Box) joinCircle(ctx context.Context, inviter *Box) error {
 	return b.Node.Join(ctx, out.AdmittedReplicaID, boxes)
 }
 
-// DeclareLost removes the named box from the circle. The keepers of the other running boxes sign
-// that it is lost.
+// DeclareLost removes the named box from the circle by having the keepers of the other running
+// boxes sign a declaration that it is lost. replacement is the box that takes its place, or empty
+// if there is none.
 func (c *Circle) DeclareLost(ctx context.Context, name string, replacement ident.BoxID) error {
 	up := slices.DeleteFunc(c.RunningBoxes(), func(b *Box) bool { return b.Name == name })
 	if len(up) == 0 {
@@ -282,9 +283,9 @@ func (c *Circle) DeclareLost(ctx context.Context, name string, replacement ident
 	return errors.New("too few keepers to declare the box gone")
 }
 
-// Retire removes the box from the circle with its own signature, as package circle does. The box
-// first delivers its pending writes to other houses, then waits until its replicas and votes have
-// moved there, and then leaves.
+// Retire makes the box leave the circle voluntarily, in the same steps as package circle. The box
+// delivers its pending writes to other houses, waits until other boxes have replaced it as a
+// replica and as a raft voter, and then signs its own removal.
 func (b *Box) Retire(ctx context.Context) error {
 	if err := b.waitUntilDrained(ctx, false); err != nil {
 		return err
@@ -338,8 +339,8 @@ func (b *Box) isVoter(sh raftnode.ShardStatus) bool {
 	return slices.ContainsFunc(sh.Members, func(m raftnode.MemberStatus) bool { return m.IsVoter && m.Box == b.Key.BoxID() })
 }
 
-// TakeOver makes the named box take over the circle without the boxes that are down. The box's
-// keeper signs the takeover.
+// TakeOver makes the named box perform a takeover: the circle continues from that box's data,
+// without the boxes that are down. The box's keeper signs the takeover.
 func (c *Circle) TakeOver(ctx context.Context, name string) error {
 	b := c.Box(name)
 	var lost []ident.BoxID
@@ -351,14 +352,15 @@ func (c *Circle) TakeOver(ctx context.Context, name string) error {
 	return b.TakeOver(ctx, lost...)
 }
 
-// TakeOver makes the box take over the circle without the lost boxes. The box's keeper signs the
-// takeover.
+// TakeOver makes the box perform a takeover: the circle continues from this box's data, without the
+// boxes listed in lost. The box's keeper signs the takeover.
 func (b *Box) TakeOver(ctx context.Context, lost ...ident.BoxID) error {
 	return b.Node.TakeOver(ctx, lost, b.SignTakeover(lost...))
 }
 
-// SignTakeover returns a function that signs, with the keeper's key, a takeover by this box without
-// the lost boxes.
+// SignTakeover returns a function that builds the membership change with which this box continues
+// the circle without the boxes listed in lost. The function signs the change with the keys of the
+// box and its keeper.
 func (b *Box) SignTakeover(lost ...ident.BoxID) func(circlestate.View) (roster.Change, error) {
 	return func(v circlestate.View) (roster.Change, error) {
 		r := v.Roster()
@@ -372,9 +374,9 @@ func (b *Box) SignTakeover(lost ...ident.BoxID) func(circlestate.View) (roster.C
 	}
 }
 
-// Rejoin brings the named box back into a circle that continued without it. A box that was removed
-// from the circle is admitted again. In either case the box receives its new replica ID in the
-// circle shard.
+// Rejoin brings the named box back into a circle that continued without it. If the other boxes have
+// removed it from the circle, they admit it again first. The box then joins the raft group of the
+// circle state under the replica ID that they assigned to it.
 func (c *Circle) Rejoin(ctx context.Context, name string) error {
 	id, boxes, err := c.Readmit(ctx, name)
 	if err != nil {
@@ -387,8 +389,9 @@ func (c *Circle) Rejoin(ctx context.Context, name string) error {
 	return err
 }
 
-// MergeBoxAfterTakeover brings the named box back after both it and the other boxes have taken over without
-// each other. The box abandons its branch of the circle, adopts theirs, and restarts.
+// MergeBoxAfterTakeover reunites a circle that split in two because the named box and the other
+// boxes each continued without the other side. The named box abandons its version of the circle,
+// adopts theirs, and restarts.
 func (c *Circle) MergeBoxAfterTakeover(ctx context.Context, name string) error {
 	id, boxes, err := c.Readmit(ctx, name)
 	if err != nil {

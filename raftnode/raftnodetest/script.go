@@ -121,7 +121,7 @@ func (s *scriptRunner) runBlock(commands string) string {
 		ctx, cancel := context.WithTimeout(s.t.Context(), commandTimeout)
 		switch err := s.runCommand(ctx, parseCommandLine(text)); {
 		case errors.Is(err, raftnode.ErrPartitioned):
-			s.printLine("%v", raftnode.ErrPartitioned) // the rest of the error may differ between runs
+			s.printLine("%v", raftnode.ErrPartitioned) // the wrapping error's text may differ between runs
 		case err != nil:
 			s.printLine("error: %v", err)
 		}
@@ -212,16 +212,16 @@ func (s *scriptRunner) commands() map[string]func(context.Context, commandLine) 
 		"crash":     s.cmdCrash,                 // BOX… or "all"
 		"restart":   s.cmdRestart,               // BOX… or "all"
 		"stop":      s.cmdStop,                  // BOX…
-		"burn":      s.cmdDestroyBox,            // BOX
-		"gone":      s.cmdDeclareLost,           // BOX [replacement=BOX]
-		"takeover":  s.cmdTakeover,              // BOX: takes over without the boxes that are down
+		"burn":      s.cmdDestroyBox,            // BOX: destroys the box and its disk
+		"gone":      s.cmdDeclareLost,           // BOX [replacement=BOX]: declares the box lost
+		"takeover":  s.cmdTakeover,              // BOX: continues the circle without the boxes that are down
 		"home":      s.cmdRejoin,                // BOX: rejoins the boxes that continued without it
-		"give-way":  s.cmdMergeBoxAfterTakeover, // BOX: abandons its branch and joins the other boxes' branch
-		"replace":   s.cmdReplaceBox,            // OLD NEW house=HOUSE: add-box followed by gone
+		"give-way":  s.cmdMergeBoxAfterTakeover, // BOX: abandons its diverged state and adopts that of the other boxes
+		"replace":   s.cmdReplaceBox,            // OLD NEW house=HOUSE: adds box NEW and declares box OLD lost
 		"compact":   s.cmdWaitForCompaction,     // BOX SPACE: waits until the box has compacted the log
 		"snapshot":  s.cmdReportSnapshot,
 		"load":      s.cmdStartWriteLoad, // NAME BOX SPACE every=DURATION [count=FILES]: writes files in the background
-		"load-end":  s.cmdEndWriteLoad,   // NAME [anywhere]
+		"load-end":  s.cmdEndWriteLoad,   // NAME [anywhere]: ends the background writes that "load" started
 		"wait":      s.cmdWait,           // DURATION or CONDITION…: see cmdWait
 		"status":    s.cmdStatus,         // BOX
 	}

@@ -89,7 +89,7 @@ func (s *scriptRunner) cmdDeclareLost(ctx context.Context, l commandLine) error 
 	return s.circle.DeclareLost(ctx, l.arg(0), replacement)
 }
 
-// cmdTakeover makes a box take over the circle without the boxes that are down.
+// cmdTakeover makes a box continue the circle from its own data, without the boxes that are down.
 func (s *scriptRunner) cmdTakeover(ctx context.Context, l commandLine) error {
 	return s.circle.TakeOver(ctx, l.arg(0))
 }
@@ -170,12 +170,13 @@ func (s *scriptRunner) cmdStartWriteLoad(ctx context.Context, l commandLine) err
 	return nil
 }
 
-// cmdEndWriteLoad stops a background load or, if the load has a file count, waits until it has written
-// all files. It prints the result.
+// cmdEndWriteLoad stops a series of background writes or, if the series has a file count, waits
+// until it has written all files. It prints the result.
 //
 // With the argument "anywhere", the output omits how many houses stored the files. Scripts use this
-// when some houses may miss the load for several seconds: an election by raft's timers takes four
-// to eight seconds, and occasionally twice as long.
+// when a leader election can keep the writes from reaching other houses for a while, which makes
+// that number vary. An election that raft's timers trigger takes four to eight seconds, and
+// occasionally twice as long.
 func (s *scriptRunner) cmdEndWriteLoad(_ context.Context, l commandLine) error {
 	ld := s.writeLoads[l.arg(0)]
 	if ld.maxFiles == 0 {
@@ -229,13 +230,15 @@ func (s *scriptRunner) cmdWait(ctx context.Context, l commandLine) error {
 		"complete": func() (bool, error) { return s.circle.AllReplicasComplete(ctx, space) },
 		// SPACE: all replicas have the same state.
 		"same": func() (bool, error) { return s.circle.ReplicaStatesEqual(space) },
-		// SPACE: no box has an unresolved write.
+		// SPACE: no box is still waiting for raft's result for a write.
 		"settled": func() (bool, error) { return s.circle.AllWritesResolved(ctx, space) },
-		// SPACE: every replica of the space is asleep.
+		// SPACE: every replica of the space is asleep, which is what an idle raft group does to
+		// avoid sending heartbeats.
 		"asleep": func() (bool, error) { return s.circle.AllReplicasAsleep(ctx, space) },
 		// SPACE BOX: the box is the leader.
 		"leads": func() (bool, error) { return s.circle.IsLeader(ctx, space, l.arg(2)) },
-		// BOX: the box has no branch that is waiting to be merged back.
+		// BOX: the box has no diverged copy of a replica's state (a branch) whose changes still
+		// have to be merged back.
 		"branches": func() (bool, error) {
 			left, err := filepath.Glob(filepath.Join(s.circle.Box(l.arg(1)).dir, statedir.ShardsDir, "*"+statedir.SuffixBranch))
 			return len(left) == 0, err

@@ -35,9 +35,10 @@ const (
 const (
 	hostPrefix      = "__Host-"
 	hostSessionName = hostPrefix + "redhen"
-	// pairedSuffix ends the value of a hostSessionName cookie that is valid only together with a
-	// plain session cookie that has the same token. The pairing is needed because a box at format
-	// level 1 logs a user out by removing only the plain cookie.
+	// pairedSuffix ends the value of a __Host- session cookie that is valid only if the request
+	// also has an unprefixed session cookie with the same token. A box with older software (format
+	// level 1) logs a user out by removing only the unprefixed cookie. Without this pairing, the
+	// __Host- cookie would keep the user logged in.
 	pairedSuffix = "."
 )
 
@@ -47,9 +48,10 @@ func isProtectedName(name string) bool {
 	return name == SessionName || name == i18n.LanguageCookie || name == SortOrderName || name == TimeZoneName || strings.HasPrefix(name, KnownBrowserPrefix)
 }
 
-// Set tells the browser to store or remove the cookie c, which has a plain name. Over HTTPS it uses
-// the __Host- name, which no hosted site can set. While the circle may still contain a box at
-// format level 1, it also sets the plain name, because such a box knows no other.
+// Set tells the browser to store or remove the cookie c, whose name must have no __Host- prefix.
+// Over HTTPS it adds that prefix, so that no website hosted by the circle can set a cookie of the
+// same name. While the circle may still contain a box with older software (format level 1), it also
+// sets the unprefixed cookie, because such a box reads only that one.
 func Set(w http.ResponseWriter, r *http.Request, c http.Cookie) {
 	c.HttpOnly, c.SameSite, c.Secure = true, http.SameSiteLaxMode, r.TLS != nil
 	alsoPlain := r.Context().Value(strictModeKey{}) == nil
@@ -61,8 +63,9 @@ func Set(w http.ResponseWriter, r *http.Request, c http.Cookie) {
 	}
 }
 
-// setHostPrefixed sets c under its __Host- name. If alsoPlain is true, the plain name is in use as
-// well, and a session token gets pairedSuffix.
+// setHostPrefixed sets c under its name with the __Host- prefix. The argument alsoPlain says that
+// the browser also has the cookie under its unprefixed name. A session token then gets
+// pairedSuffix, which makes it valid only together with that cookie.
 func setHostPrefixed(w http.ResponseWriter, c http.Cookie, alsoPlain bool) {
 	c.HttpOnly, c.SameSite, c.Secure, c.Path = true, http.SameSiteLaxMode, true, "/"
 	if c.Name != SessionName {

@@ -10,8 +10,9 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// HostPrefixRequiredLevel is the first format level at which a circle can host sites. From this level on, plain
-// cookie names are not trusted over HTTPS.
+// HostPrefixRequiredLevel is the first format level (the data format version of all boxes) at which
+// a circle can host websites. Such a website could inject cookies, so from this level on, cookies
+// without the __Host- prefix are not trusted over HTTPS.
 const HostPrefixRequiredLevel = 2
 
 // MaxHeaderBytes is the size of request headers, in bytes, that an HTTPS server must accept. With a
@@ -55,9 +56,10 @@ func (d Filter) Middleware(next http.Handler) http.Handler {
 	})
 }
 
-// rewriteRequest returns a copy of r that has only the trusted cookies, under their plain names.
-// For a GET request it also adds the response headers that migrate the session and remove unwanted
-// cookies.
+// rewriteRequest returns a copy of r that has only the cookies that a hosted website cannot have
+// injected, with the __Host- prefix removed from their names. For a GET request it also adds
+// response headers to w that move the session to its __Host- cookie and remove oversized or
+// injected cookies.
 func (d Filter) rewriteRequest(w http.ResponseWriter, r *http.Request) *http.Request {
 	ctx, strict := r.Context(), d.CircleFormatLevel() >= HostPrefixRequiredLevel
 	if strict {
@@ -74,7 +76,7 @@ func (d Filter) rewriteRequest(w http.ResponseWriter, r *http.Request) *http.Req
 		pairs = append(pairs, SessionName+"="+token)
 	}
 	filtered.Header.Set("Cookie", strings.Join(pairs, "; "))
-	if r.Method == http.MethodGet && !strings.HasPrefix(r.URL.Path, "/static/") { // anyone may cache static files
+	if r.Method == http.MethodGet && !strings.HasPrefix(r.URL.Path, "/static/") { // set no cookies on static files, because shared caches may store them
 		if needsMigration {
 			migrateToHostPrefix(w, r, token, strict)
 		}
@@ -84,9 +86,10 @@ func (d Filter) rewriteRequest(w http.ResponseWriter, r *http.Request) *http.Req
 	return filtered
 }
 
-// trustedSessionToken returns the session token to trust, or "" if there is none. The result
-// needsMigration reports that the token has yet to be stored under the cookie name that the current
-// format level requires.
+// trustedSessionToken returns the session token to trust among the cookies of r, or "" if there is
+// none. The argument strict says that the circle has reached [HostPrefixRequiredLevel], where a
+// cookie without the __Host- prefix is normally not trusted. The result needsMigration reports that
+// the browser has yet to store the token in the form that the circle currently requires.
 func (d Filter) trustedSessionToken(r *http.Request, strict bool) (token string, needsMigration bool) {
 	plain := singleCookieValue(r, SessionName)
 	token, isPaired := strings.CutSuffix(singleCookieValue(r, hostSessionName), pairedSuffix)
@@ -101,10 +104,11 @@ func (d Filter) trustedSessionToken(r *http.Request, strict bool) (token string,
 	return "", false
 }
 
-// nonSessionCookies returns the cookies other than the session cookie as name=value pairs, with the
-// protected __Host- cookies first. Protected cookies that have a plain name are included only if
-// trustPlain is true. Known-browser cookies are the exception: they are signed and grant no access,
-// so their plain form is always accepted.
+// nonSessionCookies returns the cookies of r other than the session cookie as name=value pairs. The
+// web UI's __Host- cookies come first, with the prefix removed. Web UI cookies that arrived without
+// the prefix may have been injected, and are included only if trustPlain is true. The cookies that
+// prove an earlier login with this browser are always included, because they are signed and grant
+// no access.
 func nonSessionCookies(r *http.Request, trustPlain bool) (pairs []string) {
 	var rest []string
 	for _, c := range r.Cookies() {
@@ -120,7 +124,8 @@ func nonSessionCookies(r *http.Request, trustPlain bool) (pairs []string) {
 }
 
 // migrateToHostPrefix stores the session token and the accompanying language cookie under their
-// __Host- names.
+// __Host- names. If strict is true, the circle has reached [HostPrefixRequiredLevel], and the
+// unprefixed session cookie is removed.
 func migrateToHostPrefix(w http.ResponseWriter, r *http.Request, token string, strict bool) {
 	setHostPrefixed(w, http.Cookie{Name: SessionName, Value: token, MaxAge: account.Session{}.MaxAge()}, !strict)
 	if strict {

@@ -16,7 +16,7 @@ const MaxTokenLifetime = 30 * 24 * time.Hour
 const (
 	encodedEntrySize = 8 + 4 + 8 + 4 // the fields in big-endian order, then their CRC-32
 	maxLogoutEntries = 2500          // as many as fit into one value of the circle state
-	allSessionsID    = 0             // session ID that matches all earlier tokens of an account
+	allSessionsID    = 0             // special session ID whose logout revokes all of an account's earlier tokens
 )
 
 // logoutEntry records one logout.
@@ -45,7 +45,7 @@ type logoutList []logoutEntry
 // the time of issue.
 func (l logoutList) revokes(token logoutEntry) bool {
 	return slices.ContainsFunc(l, func(e logoutEntry) bool {
-		if e.sessionKey == (sessionKey{token.accountHash, allSessionsID}) { // not every earlier token: a box's clock may say 1970
+		if e.sessionKey == (sessionKey{token.accountHash, allSessionsID}) { // revoke only one token lifetime back, because a box whose clock is unset dates new tokens 1970
 			return token.unixMillis <= e.unixMillis && e.unixMillis-token.unixMillis <= MaxTokenLifetime.Milliseconds()
 		}
 		return e.sessionKey == token.sessionKey
@@ -70,10 +70,10 @@ func (l logoutList) merge(newer logoutList) (all logoutList) {
 	return all
 }
 
-// compact shortens the list by merging the two oldest entries of the account that has the most. The
-// merged entry revokes all tokens that the account was issued up to that time. Those tokens expired
-// long ago, unless the account logs out constantly. If no account has two entries, the oldest entry
-// is dropped.
+// compact shortens the list by merging the two oldest logouts of the account that has the most
+// entries. The merged entry revokes all tokens that were issued to the account up to the later of
+// the two logouts. That is normally harmless, because those tokens expired long ago, unless the
+// account logs out constantly. If no account has two entries, the oldest entry is dropped.
 func (l logoutList) compact() logoutList {
 	counts, topAccount := map[uint64]int{}, l[0].accountHash
 	for _, e := range l {

@@ -35,8 +35,9 @@ type bucketSet struct{ anyCallerBucket, fewFailuresBucket, failureFreeHouseholdB
 type secretState struct {
 	homeNetworkBuckets, internetBuckets bucketSet
 	knownAddrBucket, knownBrowserBucket tokenBucket // for callers that have proved that they know the secret
-	// failures counts the failed attempts by caller and by network. Invariant: every entry has
-	// taken a token from a bucket within the last day, which bounds the number of entries.
+	// failures counts the failed attempts by caller and by network. Invariant: every entry stems
+	// from an attempt that took a token from a bucket within the last day, so the rate limits also
+	// bound the number of entries.
 	failures map[sourceKey]failureCount
 }
 

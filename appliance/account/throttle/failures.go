@@ -31,7 +31,7 @@ type prefixLengths struct{ v4, v6 int }
 type sourceKey struct {
 	prefixLen       prefixLengths
 	network         netip.Prefix
-	isRemotePrivate bool // another house's private network, whose addresses may match ours
+	isRemotePrivate bool // a private address in a forwarded request, kept apart from the same address on this box's network
 	browserID       string
 }
 
@@ -99,8 +99,8 @@ func (c failureCount) backoff(now time.Time, free int) time.Duration {
 	return max(0, min(maxBackoff, initialBackoff<<min(over, 20))-now.Sub(c.lastFailure).Abs())
 }
 
-// decrementFailures removes one failure from the count of key. The argument last is the time of the
-// failure before the removed one.
+// decrementFailures removes one failure from counts[key] and resets the entry's time to last, which
+// is the time of the failure before the removed one.
 func decrementFailures(counts map[sourceKey]failureCount, key sourceKey, last time.Time) {
 	if n := counts[key].failures; n > 1 {
 		counts[key] = failureCount{n - 1, last}

@@ -18,9 +18,9 @@ const (
 	knownAddrHashSize = 16 // bytes in the hash of a secret's name and an address
 )
 
-// knownAddrSet records the addresses from which each secret was entered correctly. Its file is a
-// plain sequence of hashes. The file needs no checksum, because a corrupt hash matches no address
-// and does not affect the others.
+// knownAddrSet records the client addresses from which each password or code was entered correctly.
+// Its file is a plain sequence of hashes, one for each pair of secret name and address. The file
+// needs no checksum, because a corrupt hash matches no address and does not affect the others.
 type knownAddrSet struct {
 	file string
 	log  *slog.Logger

@@ -27,8 +27,9 @@ import (
 	"redhen/provision/p2p/lan"
 )
 
-// Limits on the number of entries that a Throttler stores. An attacker who forces entries out gains
-// no attempt at a secret that exists.
+// Limits on the number of entries that a Throttler stores. The state of existing passwords and
+// codes is never evicted, so an attacker who forces other entries out gains no additional guesses
+// at them.
 const (
 	maxNonexistentSecrets = 256
 	maxTrackedSources     = 4096
@@ -38,16 +39,17 @@ const (
 type Attempt struct {
 	// SecretName identifies what is being guessed, such as the password of an account.
 	SecretName string
-	// IsNonexistentSecret is true if no such secret exists. The attempt is counted like any other, so that
-	// delays do not reveal which secrets exist.
+	// IsNonexistentSecret is true if the guessed password or code does not exist, as for an unknown
+	// account. The attempt is counted like any other, so that delays do not reveal which secrets
+	// exist.
 	IsNonexistentSecret bool
 	// ClientAddr is the address of the client. It is the zero value for a client on this machine.
 	ClientAddr netip.Addr
 	// Forwarded is true if the request came through the listener of another box or through a relay.
 	// Such a request is never treated as coming from the home network, whatever its address.
 	Forwarded bool
-	// KnownBrowserID identifies a browser that has proved before that it knows the secret. It may
-	// be empty.
+	// KnownBrowserID identifies a browser in which the password or code being guessed was entered
+	// correctly before. It is empty for any other client.
 	KnownBrowserID string
 }
 

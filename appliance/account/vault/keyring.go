@@ -29,8 +29,9 @@ const (
 	keyPurposeLabel   = "redhen vault key"
 )
 
-// boxKeyPair is the HPKE key pair of this box. The circle secret is wrapped for its public key. The
-// pair is derived from the box's identity key, so there is no additional key to store.
+// boxKeyPair is the HPKE key pair of this box. The circle secret, the shared key that encrypts the
+// vault's values, is delivered to this box encrypted with the public key. The pair is derived from
+// the box's identity key, so there is no additional key to store.
 type boxKeyPair struct {
 	identityKey ident.Key
 	privateKey  hpke.PrivateKey
@@ -43,7 +44,8 @@ type signedPublicKey struct {
 	Signature []byte `cbor:"2,keyasint"`
 }
 
-// keyRing holds one circle secret, wrapped separately for each box that may use it.
+// keyRing holds one generation of the circle secret, the shared key that encrypts the vault's
+// values. The secret is wrapped (encrypted) separately for each box that may use it.
 type keyRing struct {
 	WrappedSecrets map[ident.BoxID][]byte `cbor:"1,keyasint"`
 }
@@ -78,8 +80,8 @@ func parseSignedPublicKey(id ident.BoxID, raw []byte) (hpke.PublicKey, error) {
 	return hpke.DHKEM(ecdh.X25519()).NewPublicKey(p.PublicKey)
 }
 
-// hpkeInfo returns the HPKE info string, which binds a wrapped secret to its ring number and its
-// recipient.
+// hpkeInfo returns the HPKE info string, which binds an encrypted copy of the vault's key to the
+// box that receives it and to ringNumber, the generation of that key.
 func hpkeInfo(ringNumber uint64, recipient ident.BoxID) []byte {
 	return fmt.Appendf(nil, "redhen circle secret %d for %s", ringNumber, recipient)
 }
@@ -96,8 +98,8 @@ func (k *boxKeyPair) unwrapSecret(n uint64, raw []byte) (secret [32]byte, err er
 	return [32]byte(b), nil
 }
 
-// keyRingState is what the circle state records about the key rings and the public keys of the
-// boxes.
+// keyRingState is what the replicated circle state records about the key rings, each of which holds
+// one generation of the vault's key, and about the public keys of the boxes.
 type keyRingState struct {
 	newestRingNumber  uint64
 	olderRingNumbers  []uint64 // not empty only during a rotation
@@ -110,15 +112,15 @@ type keyRingState struct {
 func ringName(n uint64) string         { return keyRingNamePrefix + "/" + strconv.FormatUint(n, 10) }
 func boxKeyName(id ident.BoxID) string { return boxKeyNamePrefix + "/" + string(id) }
 
-// mayReceiveSecret reports whether box b is an active member of the circle and not a gift that has
-// yet to be received.
+// mayReceiveSecret reports whether box b may be given the vault's key. It must be an active member
+// of the circle, and not a gift that its recipient has yet to claim.
 func mayReceiveSecret(r *roster.State, b ident.BoxID) bool {
 	box, _ := r.Box(b)
 	return r.IsActive(b) && !box.IsUnclaimedGift
 }
 
-// readRingState reads the key rings from the circle state, and the public keys of the boxes that
-// may receive the secret.
+// readRingState reads the key rings (the generations of the vault's key) from the replicated circle
+// state, together with the public keys of the boxes that may be given that key.
 func (v *Vault) readRingState() (s keyRingState, err error) {
 	s.publicKeys = map[ident.BoxID]hpke.PublicKey{}
 	self := v.cfg.Key.BoxID()
@@ -159,8 +161,8 @@ func (v *Vault) readRingState() (s keyRingState, err error) {
 	return s, err
 }
 
-// ringSecret returns the circle secret of key ring n. It returns [ErrSecretNotReceived] if the
-// secret is not wrapped for this box.
+// ringSecret returns generation n of the key that encrypts the vault's values, which key ring n
+// holds. It returns [ErrSecretNotReceived] if the ring has no copy that is encrypted for this box.
 func (v *Vault) ringSecret(n uint64) (secret [32]byte, err error) {
 	sealed, err := v.readRecord(ringName(n))
 	if err != nil {
@@ -185,8 +187,8 @@ func (v *Vault) ringSecret(n uint64) (secret [32]byte, err error) {
 	return secret, err
 }
 
-// ensureNewestSecret returns the number and the secret of the newest key ring. It creates the first
-// ring if there is none.
+// ensureNewestSecret returns the newest generation of the key that encrypts the vault's values, and
+// the number of the key ring that holds it. It creates the first ring if there is none.
 func (v *Vault) ensureNewestSecret(ctx context.Context) (n uint64, secret [32]byte, err error) {
 	s, err := v.readRingState()
 	if err != nil {
@@ -204,8 +206,8 @@ func (v *Vault) ensureNewestSecret(ctx context.Context) (n uint64, secret [32]by
 	return s.newestRingNumber, secret, err
 }
 
-// createRing creates key ring n with a new random secret, wrapped for all current boxes that have
-// published a key.
+// createRing generates a new random key for the vault's values and stores it as key ring n,
+// encrypted separately for each current box that has published a public key.
 func (v *Vault) createRing(ctx context.Context, n uint64) error {
 	if err := v.publishKey(ctx); err != nil {
 		return err
@@ -225,8 +227,9 @@ func (v *Vault) createRing(ctx context.Context, n uint64) error {
 	return v.propose(ctx, circlestate.Command{PutSealedValue: &circlestate.PutSealedValue{Name: ringName(n), Value: wire.MustMarshal(r), Conditional: true}})
 }
 
-// publishKey publishes this box's public key, unless the circle state already has it or the box may
-// not receive the secret.
+// publishKey publishes this box's public key, with which other boxes encrypt the vault's key for
+// it. It does nothing if the circle state already has the public key or this box may not be given
+// the vault's key.
 func (v *Vault) publishKey(ctx context.Context) error {
 	s, err := v.readRingState()
 	if err != nil || s.ownKeyPublished {
@@ -243,8 +246,9 @@ func (v *Vault) publishKey(ctx context.Context) error {
 	return v.propose(ctx, circlestate.Command{PutSealedValue: &circlestate.PutSealedValue{Name: boxKeyName(v.cfg.Key.BoxID()), Value: v.keyPair.encodeSignedPublicKey()}})
 }
 
-// distributeSecret wraps the newest secret for the boxes that are missing from its key ring, and
-// removes the boxes that have left the circle.
+// distributeSecret updates the newest key ring, which holds a copy of the vault's key for each box.
+// It adds an encrypted copy for each box that lacks one, and removes the copies of boxes that have
+// left the circle.
 func (v *Vault) distributeSecret(ctx context.Context) error {
 	s, err := v.readRingState()
 	if err != nil || s.newestRingNumber == 0 {
@@ -264,7 +268,7 @@ func (v *Vault) distributeSecret(ctx context.Context) error {
 		}
 		secret, err := v.ringSecret(s.newestRingNumber)
 		if errors.Is(err, ErrSecretNotReceived) {
-			return nil // a box that has the secret must do this
+			return nil // this box lacks the key itself, so another box must share it
 		}
 		if err != nil {
 			return err
@@ -281,7 +285,7 @@ func (v *Vault) distributeSecret(ctx context.Context) error {
 		Name: ringName(s.newestRingNumber), Value: wire.MustMarshal(next), Conditional: true, IfVersion: s.newestRingVersion,
 	}})
 	if errors.Is(err, ErrRejected) {
-		return nil // another box was first, and its change wakes Run again
+		return nil // another box updated the ring first, and that change makes Run call this again
 	}
 	return err
 }
@@ -293,8 +297,8 @@ func (v *Vault) isInUse() bool {
 	return err == nil && s.newestRingNumber > 0
 }
 
-// Run maintains the key rings until ctx is done. It publishes this box's public key, shares the
-// secret with other boxes, and completes unfinished rotations.
+// Run distributes the vault's key until ctx is done. It publishes this box's public key, encrypts
+// the vault's key for boxes that lack it, and completes unfinished key rotations.
 func (v *Vault) Run(ctx context.Context) error {
 	for {
 		changed := v.CircleChanged()

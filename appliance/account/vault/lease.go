@@ -26,9 +26,9 @@ type Lease struct {
 	renewalGroup sync.WaitGroup
 }
 
-// AcquireLease waits until the named lease is free and acquires it. If the holder has stopped
-// renewing the lease, AcquireLease releases it on the holder's behalf, because by the holder's
-// clock the lease may have years left.
+// AcquireLease waits until the named lease is free and acquires it. If the box that holds the lease
+// has stopped renewing it, AcquireLease releases it on that box's behalf. Waiting for the lease to
+// expire is not enough, because a box with a wrong clock may have set an expiry that is years away.
 func (v *Vault) AcquireLease(ctx context.Context, name string) (*Lease, error) {
 	var seen circlestate.Lease
 	for since := time.Now(); ; {

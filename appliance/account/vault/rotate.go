@@ -9,10 +9,10 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Rotate generates a new circle secret for the current boxes, re-encrypts all values with it, and
-// deletes the old secrets. A box that left the circle with an old secret cannot decrypt anything
-// that is stored afterwards. It may have read the existing values, so those must be replaced
-// separately.
+// Rotate generates a new circle secret (the shared key that encrypts the vault's values) for the
+// current boxes, re-encrypts all values with it, and deletes the old secrets. A box that left the
+// circle with an old secret cannot decrypt anything that is stored afterwards. It may have read the
+// existing values, so those must be replaced separately.
 //
 // Several boxes may rotate at the same time. If one box leaves a rotation unfinished, Run completes
 // it on any other box.
@@ -27,7 +27,8 @@ func (v *Vault) Rotate(ctx context.Context) error {
 	return v.finishRotation(ctx)
 }
 
-// finishRotation re-encrypts all values with the newest key ring, and then deletes the older rings.
+// finishRotation re-encrypts all values with the newest generation of the vault's key, and then
+// deletes the key rings that hold the older generations.
 func (v *Vault) finishRotation(ctx context.Context) error {
 	s, err := v.readRingState()
 	if err != nil || len(s.olderRingNumbers) == 0 {
@@ -54,10 +55,11 @@ func (v *Vault) finishRotation(ctx context.Context) error {
 	return nil
 }
 
-// reencrypt re-encrypts a value with the given key ring if the value uses an older one.
+// reencrypt re-encrypts the named value with secret, which is generation ringNumber of the vault's
+// key, if the value is encrypted with an older generation.
 //
-// Invariant: a value never moves back to an older ring, because that ring may already have been
-// deleted.
+// Invariant: a value never moves back to an older generation, because that key may already have
+// been deleted.
 func (v *Vault) reencrypt(ctx context.Context, name string, ringNumber uint64, secret [32]byte) error {
 	old, err := v.readRecord(valueNamePrefix + name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -69,7 +71,7 @@ func (v *Vault) reencrypt(ctx context.Context, name string, ringNumber uint64, s
 	}
 	value, err := v.decrypt(name, old.Value)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil // its ring was deleted, so it needs none of the remaining rings
+		return nil // the value's key is already deleted, so deleting the other old keys cannot affect it
 	}
 	if err != nil {
 		return err

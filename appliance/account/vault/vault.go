@@ -32,8 +32,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// ErrSecretNotReceived means that the circle secret has not been wrapped for this box yet. Another box that
-// has the secret must be reachable once.
+// ErrSecretNotReceived means that no box has yet encrypted the vault's key for this box, so this
+// box cannot decrypt the values. Another box that has the key must be reachable once.
 var ErrSecretNotReceived = errors.New("vault: this box has not been given the circle's secret yet")
 
 // ErrRejected means that the circle rejected a change. The text of the returned error includes the
@@ -55,7 +55,7 @@ type RaftNode interface {
 
 var _ RaftNode = (*raftnode.Node)(nil)
 
-// Config configures a Vault. Key and Node are required.
+// Config configures a Vault. Key and RaftNode are required.
 type Config struct {
 	Key      ident.Key
 	RaftNode RaftNode
@@ -71,15 +71,15 @@ type Vault struct {
 	lastUnwrapped unwrappedSecret
 }
 
-// unwrappedSecret caches the secret of one key ring, because unwrapping costs a thousand times as
-// much as the rest of a read.
+// unwrappedSecret caches one decrypted generation of the vault's key, because decrypting it costs a
+// thousand times as much as the rest of a read.
 type unwrappedSecret struct {
 	ringNumber uint64
 	wrapped    string
 	secret     [32]byte
 }
 
-// New returns a Vault. The box helps to distribute the circle secret only while Run is running.
+// New returns a Vault. This box passes the vault's key on to other boxes only while Run is running.
 func New(cfg Config) (*Vault, error) {
 	if cfg.Key.IsZero() || cfg.RaftNode == nil {
 		return nil, errors.New("vault: key and node are required")
@@ -110,7 +110,7 @@ func AccountValueName(account ident.AccountID, name string) string {
 // [ErrSecretNotReceived] if this box cannot decrypt it yet.
 func (v *Vault) Get(name string) ([]byte, error) {
 	value, err := v.getOnce(name)
-	if errors.Is(err, fs.ErrNotExist) { // a rotation may have deleted its ring between two reads
+	if errors.Is(err, fs.ErrNotExist) { // retry: a key rotation may have deleted the old key between reading the value and reading its key
 		return v.getOnce(name)
 	}
 	return value, err
@@ -168,10 +168,11 @@ func (v *Vault) Put(ctx context.Context, name string, value []byte) error {
 	return retryOnConflict(ctx, func() error { return v.putWithNewestRing(ctx, name, value) })
 }
 
-// putWithNewestRing stores a value encrypted with the newest key ring. It returns errConflict if
-// another box changed the value first, or if a different ring is the newest after the write.
+// putWithNewestRing stores a value encrypted with the newest generation of the vault's key. It
+// returns errConflict, so that the caller retries, if another box changed the value first or
+// rotated the key during the write.
 func (v *Vault) putWithNewestRing(ctx context.Context, name string, value []byte) error {
-	old, err := v.readRecord(valueNamePrefix + name) // before the ring: a rotation changes the value too
+	old, err := v.readRecord(valueNamePrefix + name) // read the version before the key, so that a rotation that rewrites the value causes a conflict
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

@@ -9,8 +9,8 @@ import (
 )
 
 // WaitUntilSecretShared waits until every box of the circle can decrypt the stored values, or until
-// ctx is done. For a second or two after its creation, the first circle secret is known to one box
-// only, and would be lost with that box.
+// ctx is done. For a second or two after the vault's first key is generated, only one box has it,
+// and losing that box would make the values unreadable.
 func (v *Vault) WaitUntilSecretShared(ctx context.Context) {
 	for {
 		changed := v.CircleChanged()

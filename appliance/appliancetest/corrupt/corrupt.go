@@ -39,10 +39,10 @@ type Disk struct {
 	BitFlipMarker  string // text that occurs in the live data of replica states, the Raft log and journals; bits are flipped there
 }
 
-// ApplyDamage applies the damage to all files of the given kinds, and reports whether that changed
-// anything. If the directory has no file of a kind, because an idle box has none, ApplyDamage first
-// creates a leftover one with createLeftover. If kinds is empty, it reverts the whole directory to
-// the earlier copy.
+// ApplyDamage applies the damage to all files of the given kinds (names from [statedir.Kinds]), and
+// reports whether that changed anything. Some kinds of file do not exist on an idle box. For those,
+// ApplyDamage first creates a file with createLeftover. If kinds is empty, it reverts the whole
+// directory to EarlierCopyDir.
 func (c Disk) ApplyDamage(damage Damage, kinds []string) (changed bool, err error) {
 	if len(kinds) == 0 {
 		return true, errors.Join(os.RemoveAll(c.Dir), CopyStateDir(c.Dir, c.EarlierCopyDir))
@@ -57,7 +57,7 @@ func (c Disk) ApplyDamage(damage Damage, kinds []string) (changed bool, err erro
 				return false, fmt.Errorf("the card has no %q, and none can be planted", kind)
 			}
 			if changed = true; damage == RevertedToEarlierCopy {
-				continue // the leftover file is already outdated
+				continue // the file just created already imitates an old one, so there is nothing to revert
 			}
 		}
 		for _, file := range files {
@@ -92,9 +92,10 @@ func (c Disk) damageFile(damage Damage, file string) (changed bool, err error) {
 	return !bytes.Equal(damaged, original), errors.Join(err, os.WriteFile(path, damaged, 0o600))
 }
 
-// flipBits returns a copy of b with one bit flipped in every occurrence of the marker, because only
-// the code that owns the file knows which occurrence is live. If b does not contain the marker, it
-// flips one bit in the middle.
+// flipBits returns a copy of the file content b with one bit flipped in every occurrence of
+// BitFlipMarker. The file may also contain obsolete copies of the data, and only the code that owns
+// it knows which occurrence is in use. If b does not contain the marker, flipBits flips one bit in
+// the middle.
 func (c Disk) flipBits(b []byte) []byte {
 	marker := []byte(c.BitFlipMarker)
 	if bytes.Contains(b, marker) {

@@ -14,8 +14,8 @@ import (
 
 // leftoverRecipe describes how to create a kind of file that an idle box does not have.
 type leftoverRecipe struct {
-	sourceKind   string // create one file per earlier file of this kind; "" creates a single file
-	pathTemplate string // expands {file}, {base}, {stem}, {shard} of the source; "" uses the kind's pattern
+	sourceKind   string // create one file for each file of this kind in Disk.EarlierCopyDir; "" creates a single file
+	pathTemplate string // path to create; {file}, {base}, {stem} and {shard} are parts of the source path; "" uses the kind's Pattern
 	content      string // "" copies the content of the source file
 }
 

@@ -10,8 +10,9 @@ import (
 	"redhen/provision/statedir"
 )
 
-// PeerSituation says whether the damaged box has other boxes in its circle, and whether they are
-// online. Each value is a column of the damage table.
+// PeerSituation says whether a box with corrupted files has other boxes in its circle, and whether
+// they are online. Each value is a column of the damage table, which specifies how a box behaves
+// after each kind of file corruption.
 type PeerSituation string
 
 // The peer situations. The values are the column headings of the damage table.
@@ -37,7 +38,8 @@ func (c PeerSituation) BaselineFaults() []status.FaultCode {
 // Availability describes what users can do on a box.
 type Availability string
 
-// The levels of availability. The values are the words that the damage table uses.
+// The levels of availability. The values are the words used in the damage table, which specifies
+// how a box behaves after each kind of file corruption.
 const (
 	FullyAvailable      Availability = "all"     // users can log in, read every file, and write
 	SomeFilesUnreadable Availability = "some"    // users can log in and write, but cannot read every file
@@ -52,7 +54,8 @@ func (w Availability) Allows(observed Availability) bool {
 	return slices.Contains(strings.Split(string(w), " or "), string(observed))
 }
 
-// Expectation is the behavior that the damage table specifies for a box in one peer situation.
+// Expectation is the behavior that is expected of a box with corrupted files in one PeerSituation.
+// It is one cell of the damage table that ParseDamageTable reads.
 type Expectation struct {
 	Availability   Availability
 	RequiredFaults []status.FaultCode // faults that the box must report
@@ -65,7 +68,8 @@ type FileGroup struct {
 	Kinds []string // empty means the whole state directory
 }
 
-// DamageTableRow is a row of the damage table.
+// DamageTableRow is a row of the damage table. It specifies how a box behaves after certain files
+// were corrupted in certain ways.
 type DamageTableRow struct {
 	FileGroups        []FileGroup
 	Damages           []Damage
@@ -125,7 +129,7 @@ func parseRow(line string, above DamageTableRow) (r DamageTableRow, err error) {
 	}
 	var cell Expectation
 	for i, situation := range AllPeerSituations() {
-		if words := splitCell(cols[3+i]); len(words) > 0 { // otherwise it repeats the cell to its left
+		if words := splitCell(cols[3+i]); len(words) > 0 { // an empty cell repeats the cell to its left
 			cell = parseExpectation(words)
 		}
 		r.Expectations[situation] = cell
@@ -187,8 +191,9 @@ func checkCoverage(rows []DamageTableRow) (err error) {
 	return err
 }
 
-// CheckFaults returns an error unless the reported faults match this cell of the damage table. It
-// ignores the baseline faults, which the cell does not need to list.
+// CheckFaults returns an error unless faults, which a box has reported, include all of
+// c.RequiredFaults and otherwise only c.OptionalFaults. It ignores the baseline faults, which the
+// box may report even without damage.
 func (c Expectation) CheckFaults(faults []status.Fault, baseline ...status.FaultCode) error {
 	var reported []status.FaultCode
 	for _, f := range faults {

@@ -16,15 +16,17 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// mergeProtocol starts with the handshake of every ticket-based protocol; see
-// [pair.OpenTicketStream]. One request and its response follow.
+// mergeProtocol is the libp2p protocol with which one circle asks to merge into another. A stream
+// starts with the handshake that authenticates the invitation ticket; see [pair.OpenTicketStream].
+// One request and its response follow.
 const mergeProtocol = "/redhen/marry/1"
 
 const (
 	maxResponseSize = 256 << 10       // bytes
-	requestTimeout  = 2 * time.Minute // covers sending a merge bundle over a slow uplink and committing it
-	// slowPollInterval is the pause between requests while keepers of this circle have yet to
-	// agree. The requests continue because the ticket may be revoked.
+	requestTimeout  = 2 * time.Minute // includes sending the circle's state over a slow uplink and committing it
+	// slowPollInterval is the pause between requests to the inviting circle after it has approved a
+	// merge, while keepers of this circle have yet to agree. The requests continue so that this box
+	// notices if the invitation ticket is revoked.
 	slowPollInterval = time.Minute
 )
 
@@ -32,31 +34,33 @@ const (
 type requestStep uint8
 
 const (
-	stepPreview         requestStep = 1 // sends an outline of the bundle; no keeper is asked
-	stepRequestApproval requestStep = 2 // sends an outline of the bundle; a keeper is asked to approve
-	stepTransfer        requestStep = 3 // sends the full bundle of the frozen circle state
+	stepPreview         requestStep = 1 // asks what the merge would do; sends redacted state, and no keeper is asked
+	stepRequestApproval requestStep = 2 // asks a keeper of the inviting circle to approve; sends redacted state
+	stepTransfer        requestStep = 3 // sends the full circle state, which is read-only by then, to be merged
 )
 
-// mergeRequest is what the applicant sends to the inviter.
+// mergeRequest is what a circle that wants to merge into another sends to the box that invited it.
 type mergeRequest struct {
 	Step     requestStep     `cbor:"1,keyasint"`
 	Bundle   []byte          `cbor:"2,keyasint"`
 	Proposer ident.AccountID `cbor:"3,keyasint,omitempty"` // the user who proposed the merge
-	// VaultValues and AddressRecords are sent only in [stepTransfer]. They hold the users'
-	// decrypted vault values, by name, and the addresses of the boxes.
+	// VaultValues and AddressRecords are sent only in [stepTransfer]. VaultValues holds the users'
+	// decrypted entries from the vault (the circle's store of secrets), by name. AddressRecords
+	// holds the network addresses of the sender's boxes.
 	VaultValues    map[string][]byte `cbor:"4,keyasint,omitempty"`
 	AddressRecords [][]byte          `cbor:"5,keyasint,omitempty"`
 }
 
 // mergeResponse is the inviter's response to a [mergeRequest].
 type mergeResponse struct {
-	// RefusalReason is a refusal code; see [RefusedError]. In the transfer step it is set only if
-	// the merge bundle was not committed and never can be.
+	// RefusalReason is the code with which the inviting circle refuses the merge; see
+	// [RefusedError]. In response to [stepTransfer] it is set only if the transferred state was not
+	// committed and never can be.
 	RefusalReason string                   `cbor:"1,keyasint,omitempty"`
 	OutdatedBoxes []BoxLocation            `cbor:"2,keyasint,omitempty"`
 	Preview       circlestate.MergePreview `cbor:"3,keyasint,omitzero"`
-	// IsApproved means that a keeper has approved the merge. IsReadyToCommit means that enough
-	// houses are online to commit the merge bundle.
+	// IsApproved means that a keeper of the inviting circle has approved the merge. IsReadyToCommit
+	// means that enough houses of that circle are online to commit it.
 	IsApproved      bool `cbor:"4,keyasint,omitempty"`
 	IsReadyToCommit bool `cbor:"5,keyasint,omitempty"`
 }
@@ -64,8 +68,9 @@ type mergeResponse struct {
 // errRequestNotAccepted means that the inviter was reachable but did not accept the request.
 var errRequestNotAccepted = errors.New("the call was not taken")
 
-// sendRequest sends one request to the inviter. A response with a refusal code is returned as a
-// [*RefusedError].
+// sendRequest sends one request to the box that issued the invitation ticket. It returns the
+// response and the verification words that both sides show to their users for comparison. A
+// response with a refusal code is returned as a [*RefusedError].
 func (r *Coordinator) sendRequest(ctx context.Context, j pair.Joiner, q mergeRequest) (a mergeResponse, words []pair.VerificationWord, err error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -108,8 +113,8 @@ func (s *inviterSession) close() {
 	*s = inviterSession{}
 }
 
-// advanceMerge takes the next step of the pending merge, if this is the box that communicates with
-// the inviter.
+// advanceMerge takes the next step of this circle's pending merge into another circle. Only the box
+// recorded as the merge's ContactBox sends requests to the inviting circle.
 func (r *Coordinator) advanceMerge(ctx context.Context, s *inviterSession) error {
 	e, members := r.pendingMerge()
 	if !e.IsActive() || s.attempt != attemptOf(e) {
@@ -137,8 +142,10 @@ func (r *Coordinator) advanceMerge(ctx context.Context, s *inviterSession) error
 	return r.requestApproval(ctx, s, e, agreed)
 }
 
-// requestApproval asks the inviter for approval. It freezes the circle state once all keepers have
-// agreed and the inviting circle is ready to commit the bundle.
+// requestApproval asks the inviting circle to approve the pending merge e. The argument agreed says
+// whether all keepers of this circle have consented. Once they have, and the inviting circle has
+// approved and is ready to commit, requestApproval freezes this circle's state (makes it read-only)
+// for the transfer.
 func (r *Coordinator) requestApproval(ctx context.Context, s *inviterSession, e circlestate.PendingMerge, agreed bool) error {
 	d, err := r.buildBundle()
 	if err != nil {
@@ -160,8 +167,9 @@ func (r *Coordinator) requestApproval(ctx context.Context, s *inviterSession, e 
 	return nil
 }
 
-// transferBundle sends the frozen circle state to the inviter. It unfreezes the state only if the
-// inviter responds that it has rejected the bundle.
+// transferBundle sends this circle's state, which is frozen (read-only) for the merge, to the
+// inviting circle. It cancels the merge and unfreezes the state only on an explicit refusal,
+// because after any other failure the inviting circle may have committed the merge.
 func (r *Coordinator) transferBundle(ctx context.Context, s *inviterSession, e circlestate.PendingMerge) error {
 	d, err := r.buildBundle()
 	if err != nil {
@@ -181,7 +189,7 @@ func (r *Coordinator) transferBundle(ctx context.Context, s *inviterSession, e c
 func (r *Coordinator) buildBundle() (d circlestate.MergeBundle, err error) {
 	err = r.readState(func(v circlestate.View) error {
 		d = v.MergeBundle()
-		for _, a := range d.Accounts { // the other circle does not know which boxes of this circle were stolen
+		for _, a := range d.Accounts { // drop hashes known to stolen boxes, of which the other circle is unaware
 			for i, device := range a.AppPasswords {
 				if v.IsDigestHashExposed(a.ID, device.ID) {
 					a.AppPasswords[i] = account.WithoutDigestHashes(device)
@@ -193,14 +201,16 @@ func (r *Coordinator) buildBundle() (d circlestate.MergeBundle, err error) {
 	return d, err
 }
 
-// userVaultPrefix is the prefix of the vault entries that belong to individual users.
+// userVaultPrefix is the name prefix of those entries in the vault (the circle's store of secrets)
+// that belong to individual users.
 const userVaultPrefix = "account"
 
-// maxVaultValuesSize limits the total size of the transferred vault values, in bytes.
+// maxVaultValuesSize limits the total size, in bytes, of the users' secrets that are sent to the
+// other circle in a merge.
 const maxVaultValuesSize = 512 << 10
 
-// userVaultValues decrypts the users' vault values, such as the addresses to which their alerts are
-// sent.
+// userVaultValues returns the users' decrypted entries from the vault (the circle's store of
+// secrets), by name. An example is the address to which a user's alerts are sent.
 func (r *Coordinator) userVaultValues() map[string][]byte {
 	names, _ := r.cfg.Vault.Names(userVaultPrefix) // a box without a circle has no values
 	opened, size := map[string][]byte{}, 0

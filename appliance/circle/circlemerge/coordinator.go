@@ -49,14 +49,15 @@ type Coordinator struct {
 	self   ident.BoxID
 	wakeup chan struct{} // capacity 1; wakes Run
 
-	commitMu sync.Mutex // held while a merge bundle is being committed
+	commitMu sync.Mutex // held while the state of a joining circle is being committed
 
 	mu                 sync.Mutex // guards the fields below
 	applicants         map[ident.BoxID]Applicant
 	lastInviterContact inviterContactResult
 	pendingRejoin      *PendingRejoin
-	// applicantOfflineSince is the time at which the box that transfers the frozen circle state
-	// went offline. It is zero if that box is online or the state is not frozen.
+	// applicantOfflineSince is the time at which the box that sends this circle's state to the
+	// inviting circle went offline. It is zero if that box is online or the state has not been
+	// frozen for the transfer.
 	applicantOfflineSince time.Time
 }
 
@@ -112,8 +113,9 @@ func (r *Coordinator) readState(fn func(circlestate.View) error) error {
 	})
 }
 
-// pendingMerge returns the most recent pending merge, which may have been cancelled, and the
-// roster. It returns zero values for what does not exist.
+// pendingMerge returns the record of this circle's most recent attempt to merge into another
+// circle, which may have been cancelled, and the roster of this circle's members. Each result is
+// the zero value if it does not exist.
 func (r *Coordinator) pendingMerge() (e circlestate.PendingMerge, members *roster.State) {
 	_ = r.readState(func(v circlestate.View) error { // a box without a circle has no pending merge
 		e, _ = v.PendingMerge()
@@ -141,8 +143,8 @@ func (r *Coordinator) proposeStep(ctx context.Context, step circlestate.UpdatePe
 	return err
 }
 
-// attemptID identifies one merge attempt. The ticket alone is not enough, because it can be used
-// again after a rejection.
+// attemptID identifies one merge attempt by its invitation ticket and its start time. The ticket
+// alone is not enough, because it can be used again after a rejection.
 type attemptID struct {
 	ticket string
 	since  int64

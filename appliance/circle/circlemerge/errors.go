@@ -12,8 +12,8 @@ import (
 
 // RefusedError says why two circles are not merged. Nothing has been changed.
 type RefusedError struct {
-	// Reason is a short, stable code. It is one of the Reason constants or a code of the circle
-	// state.
+	// Reason is a short, stable code. It is one of the Reason constants or the
+	// [circlestate.ResultCode] with which the merge command was rejected.
 	Reason string
 	// OutdatedBoxes lists the boxes that have to be updated first.
 	OutdatedBoxes []BoxLocation
@@ -38,11 +38,11 @@ const (
 	ReasonOwnTicket       = "own"            // the ticket was issued by this circle
 	ReasonAlreadyPending  = "engaged"        // this circle already has a pending merge
 	ReasonNotPending      = "none-asked"     // this circle has no such pending merge
-	ReasonTooLarge        = "too-large"      // the merge bundle is too large
+	ReasonTooLarge        = "too-large"      // this circle's state is too large to transfer
 	ReasonRejected        = "rejected"       // a keeper of the other circle rejected the merge
 	ReasonTicketInvalid   = "ended"          // the ticket is not valid any more
 	ReasonCancelled       = "called-off"     // a keeper of this circle cancelled the merge
-	ReasonApplicantLost   = "applicant-lost" // the box that was transferring the merge bundle went offline
+	ReasonApplicantLost   = "applicant-lost" // the box that was sending this circle's state went offline
 	ReasonTooLateToCancel = "too-late"       // the transfer has begun, so the merge cannot be cancelled
 )
 
@@ -65,7 +65,8 @@ func (h *RefusedError) Translate(w *i18n.Translator) string {
 	return w.Translate(key, "places", w.JoinList(places), "most", circle.MaxUsers)
 }
 
-// outdatedBoxes returns the boxes that keep the circle below a format level.
+// outdatedBoxes returns the boxes whose software does not support the given format level (version
+// of the replicated data format) yet.
 func outdatedBoxes(v circlestate.View, level uint64) (list []BoxLocation) {
 	for _, b := range v.BoxesBelowLevel(level) {
 		h, _ := v.Roster().House(b.House)

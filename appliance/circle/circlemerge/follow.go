@@ -15,9 +15,10 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Each box moves to the inviting circle by itself. It asks the inviter, or a peer that has already
-// moved, whether its circle has been merged. It does not trust the box that answers. It trusts only
-// its own keeper's signature in the other circle's roster chain.
+// With mergeQueryProtocol a box asks whether its circle has been merged into another one. After a
+// merge each box moves to the inviting circle by itself, so it asks the inviting box or a peer that
+// has already moved. It does not trust the box that answers. It moves only if it finds its own
+// keeper's signature in the other circle's chain of signed membership changes.
 
 const mergeQueryProtocol = "/redhen/married/1"
 
@@ -25,8 +26,9 @@ const (
 	changesPerPage            = 200 // roster changes per frame
 	maxPageSize               = 1 << 20
 	moveToMergedCircleTimeout = 5 * time.Minute // includes the time to fetch the replicated state of the other circle
-	// requeryInterval is how long a box that knows of no merge waits before it asks a peer again
-	// over the same connection.
+	// requeryInterval is how long a box waits before it asks a peer again, over the same
+	// connection, whether their circle has been merged into another one. It applies while the box
+	// knows of no merge.
 	requeryInterval = 10 * time.Minute
 )
 
@@ -40,13 +42,14 @@ type mergeQueryRequest struct {
 // response and carries the other fields.
 type rosterChainPage struct {
 	Changes        [][]byte        `cbor:"1,keyasint,omitempty"` // encoded [roster.Change] values
-	Replica        ident.ReplicaID `cbor:"2,keyasint,omitempty"` // the requester's ID in the circle shard; zero if it was declared lost
+	Replica        ident.ReplicaID `cbor:"2,keyasint,omitempty"` // the requester's Raft ID in the circle's Raft group; zero if it was declared lost
 	AddressRecords [][]byte        `cbor:"3,keyasint,omitempty"` // address records of the boxes
 }
 
-// lookupMergedBox returns the roster, its chain and the replica ID of box, if box was merged into
-// this circle from the circle from and has not left voluntarily since. Otherwise it returns zero
-// values.
+// lookupMergedBox looks up a box that was merged into this circle from the circle with the ID from.
+// It returns this circle's roster, the signed membership changes that produce that roster, and the
+// box's replica ID in the circle's Raft group. It returns zero values if the box was not merged in
+// or has left voluntarily since.
 func (r *Coordinator) lookupMergedBox(from ident.CircleID, box ident.BoxID) (members *roster.State, chain []roster.Change, id ident.ReplicaID) {
 	_ = r.readState(func(v circlestate.View) error { // without a circle no box was merged
 		b, _ := v.Roster().Box(box)
@@ -96,7 +99,8 @@ type mergedCircleMover struct {
 	hasMovedToMergedCircle bool
 }
 
-// poll queries the boxes that are due, and moves this box if its circle has been merged.
+// poll asks other boxes whether this box's circle has been merged into another one, and if so moves
+// this box there. [mergedCircleMover.peersToQuery] decides which peers are asked.
 func (f *mergedCircleMover) poll(ctx context.Context, s *inviterSession) (err error) {
 	e, mine := f.pendingMerge()
 	if f.hasMovedToMergedCircle || !mine.IsActive(f.self) {
@@ -109,15 +113,17 @@ func (f *mergedCircleMover) poll(ctx context.Context, s *inviterSession) (err er
 			return nil
 		}
 	}
-	// The box that transfers the merge bundle waits for the inviter's response, which arrives when
-	// the inviter has stored everything.
+	// While the circle state is frozen for a merge, also ask the inviting box whether the merge has
+	// been committed. The box that sends the state (ContactBox) does not ask until the transfer has
+	// been acknowledged, has stalled or has been refused, because the acknowledgement is what shows
+	// that the inviting box has stored everything.
 	if frozen && s.attempt == attemptOf(e) && (e.ContactBox != f.self || s.isBundleTransferred || f.isStalled(e) || f.isTicketRefused(e)) {
 		if dialErr := pair.DialInviter(ctx, s.joiner); dialErr != nil {
 			return errors.Join(err, dialErr)
 		}
 		queryErr := f.queryAndMoveIfMerged(ctx, e.Preview.InvitingBox, mine)
 		err = errors.Join(err, queryErr)
-		notMerged := !f.mergeSeen && (queryErr == nil || p2p.IsRemoteReset(queryErr)) // the inviter rejects this box until it has committed the merge bundle
+		notMerged := !f.mergeSeen && (queryErr == nil || p2p.IsRemoteReset(queryErr)) // the inviter resets this box's streams until it has committed the merge
 		if notMerged && f.isApplicantLost() {
 			f.log.Info("merge is called off: the applicant is offline", "box", e.ContactBox.Short())
 			return f.proposeStep(ctx, circlestate.UpdatePendingMerge{Step: circlestate.MergeStepCancel, Ticket: e.Ticket, CancelReason: ReasonApplicantLost, ConfirmUnfreeze: true})
@@ -126,12 +132,14 @@ func (f *mergedCircleMover) poll(ctx context.Context, s *inviterSession) (err er
 	return err
 }
 
-// applicantTimeout is how long a frozen circle state waits for the box that transfers it to come
-// back online.
+// applicantTimeout is how long the box that sends this circle's state to the inviting circle may be
+// offline during the transfer. After that, the other boxes may cancel the merge and make the state
+// writable again.
 const applicantTimeout = time.Minute
 
-// watchApplicant records since when the box that transfers the frozen circle state has been
-// offline.
+// watchApplicant records since when box, which sends this circle's state to the inviting circle,
+// has been offline. It clears the time if box is online or if frozen is false, which means that the
+// state is not locked for the transfer.
 func (r *Coordinator) watchApplicant(box ident.BoxID, frozen bool) {
 	online := box == r.self || slices.ContainsFunc(r.cfg.Host.Links(), func(l p2p.Link) bool { return l.Box == box && l.State != p2p.LinkDown })
 	r.mu.Lock()
@@ -156,9 +164,13 @@ func (f *mergedCircleMover) isTicketRefused(e circlestate.PendingMerge) bool {
 	return f.lastInviterContact.attempt == attemptOf(e) && f.lastInviterContact.refusal != nil
 }
 
-// peersToQuery returns the peers to query now. A box that was switched off may have missed the
-// whole merge, so it queries each peer once per connection. In a circle at format level 1, only a
-// partitioned box queries its peers, because it may have missed that the level rose.
+// peersToQuery returns the peers to ask whether this circle has been merged into another one. If
+// frozen is true, the circle state is locked for a merge and peers are asked on every call.
+// Otherwise each peer is still asked once per connection, because a box that was switched off may
+// have missed the whole merge.
+//
+// A circle at format level (data format version) 1 cannot merge. At that level a box asks only
+// while it is cut off from the quorum, because it may then have missed that the level rose.
 func (f *mergedCircleMover) peersToQuery(frozen bool) (boxes []ident.BoxID) {
 	partitioned := f.cfg.Node.Partitioned()
 	if !partitioned && f.cfg.Node.Level() < 2 {
@@ -223,19 +235,20 @@ func (f *mergedCircleMover) fetchChain(ctx context.Context, box ident.BoxID, fro
 	return nil, last, errors.New("the chain does not end")
 }
 
-// errNoKeeperConsent means that a roster chain contains no admission that the keeper of this box
-// has signed for its current circle.
+// errNoKeeperConsent means that the membership history of another circle contains no change, signed
+// by this box's keeper, that admits this box through a merge.
 var errNoKeeperConsent = errors.New("the keeper of this box has not agreed to that circle")
 
-// verifyConsent verifies the roster chain of another circle and checks that the keeper of the box
-// self has agreed to merge the box into that circle.
+// verifyConsent verifies chain, the signed membership changes of another circle, and checks that
+// the keeper of the box self has agreed to merge the box into that circle. The argument mine is the
+// roster of the box's current circle. The result is the roster of the other circle.
 func verifyConsent(chain []roster.Change, mine *roster.State, self ident.BoxID) (*roster.State, error) {
 	theirs, err := roster.Replay(chain)
 	if err != nil {
 		return nil, fmt.Errorf("chain of the other circle: %w", err)
 	}
 	me, _ := mine.Box(self)
-	commonLen := roster.CommonPrefixLen(mine, theirs) // signatures from before a split of the two circles have been used already
+	commonLen := roster.CommonPrefixLen(mine, theirs) // if the circles were once one, consent in their shared history does not count
 	signed := slices.ContainsFunc(chain[commonLen:], func(c roster.Change) bool {
 		body, err := c.MergeAdmitBody()
 		return err == nil && body.Box == self && c.IsSignedBy(me.KeeperKey)
@@ -246,8 +259,9 @@ func verifyConsent(chain []roster.Change, mine *roster.State, self ident.BoxID) 
 	return theirs, nil
 }
 
-// moveToCircle connects this box to the members of the other circle, fetches their circle state,
-// and restarts the node.
+// moveToCircle moves this box to the circle that its own has been merged into. It connects to the
+// members in theirs, that circle's roster, fetches their circle state, and restarts the Raft node.
+// The page at supplies this box's replica ID and the members' addresses.
 func (f *mergedCircleMover) moveToCircle(ctx context.Context, theirs *roster.State, at rosterChainPage) error {
 	var boxes []ident.BoxID
 	var members []p2p.Member
@@ -267,8 +281,9 @@ func (f *mergedCircleMover) moveToCircle(ctx context.Context, theirs *roster.Sta
 	return nil
 }
 
-// requestRejoin asks to rejoin the other circle, which declared this box lost before the box could
-// move.
+// requestRejoin asks box to readmit this box to the circle with the roster theirs. It is used when
+// this box's circle was merged into that circle, which then declared this box lost before it could
+// move there.
 func (f *mergedCircleMover) requestRejoin(ctx context.Context, box ident.BoxID, theirs *roster.State) error {
 	out, err := f.cfg.Rejoin.RequestAfterMerge(ctx, box, theirs)
 	if out != nil {

@@ -20,10 +20,11 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// This file implements the side of the box that issued the ticket.
+// This file implements the inviting side of a circle merge, which runs on the box that issued the
+// invitation ticket.
 
 const (
-	applicantTTL  = 30 * time.Second // an applicant that stops asking is dropped after this time
+	applicantTTL  = 30 * time.Second // a circle that stops repeating its merge request is dropped after this time
 	maxApplicants = 16
 )
 
@@ -55,9 +56,9 @@ func (r *Coordinator) Applicants() (list []Applicant) {
 	return list
 }
 
-// DecideApplicant records that a keeper approves or rejects the circle for which a box applies.
-// After a rejection the ticket stays open for the intended circle. The error is
-// [pair.ErrNotPending] if no such box is waiting.
+// DecideApplicant records that a keeper approves or rejects the merge request that box has sent on
+// behalf of its circle. After a rejection the invitation ticket stays valid, so that the circle for
+// which it was meant can still use it. The error is [pair.ErrNotPending] if no such box is waiting.
 func (r *Coordinator) DecideApplicant(box ident.BoxID, approve bool) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -121,7 +122,8 @@ func (r *Coordinator) handleMergeRequest(ctx context.Context, c pair.Authenticat
 	return a, err
 }
 
-// previewBundle computes the effect of merging a bundle, without changing anything.
+// previewBundle computes what would happen if the circle whose exported state is d merged into this
+// one. It changes nothing.
 func (r *Coordinator) previewBundle(d circlestate.MergeBundle) (a mergeResponse, err error) {
 	limit, err := r.accountLimit()
 	if err != nil {
@@ -190,8 +192,9 @@ func (r *Coordinator) queueApplicant(s Applicant) bool {
 	return true
 }
 
-// acceptBundle commits a merge bundle to this circle. If the outcome is unknown, it returns an
-// error instead of a response, and the applicant retries.
+// acceptBundle merges d, the exported state of the joining circle, into this circle. If it is
+// unknown whether the merge was committed, it returns an error instead of a response, and the
+// joining circle retries.
 func (r *Coordinator) acceptBundle(ctx context.Context, c pair.AuthenticatedBox, d circlestate.MergeBundle, q mergeRequest) (mergeResponse, error) {
 	r.commitMu.Lock()
 	defer r.commitMu.Unlock()
@@ -202,14 +205,14 @@ func (r *Coordinator) acceptBundle(ctx context.Context, c pair.AuthenticatedBox,
 		return mergeResponse{}, err
 	}
 	if code != circlestate.Done {
-		return mergeResponse{RefusalReason: string(code)}, nil // the ticket stays open, so that the applicant can get this response again
+		return mergeResponse{RefusalReason: string(code)}, nil // the ticket stays valid, so a retry gets this refusal again
 	}
 	if err := r.cfg.Circle.Inviter().MarkTicketUsed(c); err != nil {
 		r.log.Warn("invite stays open", "err", err)
 	}
 	r.log.Info("circle has come", "box", c.Box.Short())
 	if err := r.cfg.Host.ImportAddrRecords(q.AddressRecords, r.cfg.Circle.Roster().IsActive); err != nil {
-		r.log.Warn("addresses of the boxes that came", "err", err) // those boxes will connect to this one
+		r.log.Warn("addresses of the boxes that came", "err", err) // harmless: the merged boxes will dial this one
 	}
 	return mergeResponse{}, r.storeVaultValues(ctx, d, q.VaultValues)
 }
@@ -223,20 +226,20 @@ func (r *Coordinator) commitBundle(ctx context.Context, c pair.AuthenticatedBox,
 		return circlestate.Done, nil
 	}
 	parts, merge, drop := d.Commands(r.cfg.Key, c.TicketID, limit)
-	for _, part := range parts { // a rejected part is missing, so the merge command fails permanently
+	for _, part := range parts { // rejections are ignored here: a missing part makes the merge command fail for good
 		if _, err := r.cfg.Node.ProposeCommand(ctx, part); err != nil {
 			return "", err
 		}
 	}
 	out, err := r.cfg.Node.ProposeCommand(ctx, merge)
 	if err == nil {
-		_, err = r.cfg.Node.ProposeCommand(ctx, drop) // removes the parts after a rejection or a retry
+		_, err = r.cfg.Node.ProposeCommand(ctx, drop) // deletes uploaded parts left over after a rejection or a retry
 	}
 	return out.Code, err
 }
 
-// storeVaultValues stores the vault values of the merged users. It skips the values that already
-// exist in this circle.
+// storeVaultValues stores the secrets of the users of a merged circle in this circle's vault (its
+// store of secrets). It skips the entries that already exist.
 func (r *Coordinator) storeVaultValues(ctx context.Context, d circlestate.MergeBundle, values map[string][]byte) error {
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		merged := slices.ContainsFunc(d.Accounts, func(a circlestate.Account) bool { return a.ID == vaultValueOwner(name) && !a.IsRemoved })
@@ -245,7 +248,7 @@ func (r *Coordinator) storeVaultValues(ctx context.Context, d circlestate.MergeB
 		}
 		err := r.cfg.Vault.Put(ctx, name, values[name])
 		if errors.Is(err, raftnode.ErrPartitioned) || errors.Is(err, raftnode.ErrCommitTimeout) || ctx.Err() != nil {
-			return cmp.Or(err, ctx.Err()) // the applicant sends the values again
+			return cmp.Or(err, ctx.Err()) // the joining circle will retry and send the values again
 		}
 		if err != nil {
 			r.log.Warn("a sealed value stays behind", "name", name, "err", err)

@@ -14,7 +14,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// This file implements the decisions of the keepers of the applicant circle.
+// This file implements the actions with which keepers propose, agree to or cancel a merge of their
+// circle into another one.
 
 // Preview reports what would happen if this circle merged into the circle that issued a ticket. It
 // changes nothing, but the inviter learns the names of this circle's users. The errors are
@@ -36,15 +37,16 @@ func (r *Coordinator) Preview(ctx context.Context, ticketText string) (circlesta
 	}
 	r.log.Info("inviter does not answer", "err", err)
 	if errors.Is(err, errRequestNotAccepted) {
-		if _, err := pair.PreviewTicket(ctx, j); err == nil { // the inviter answers a request that every release supports
+		if _, err := pair.PreviewTicket(ctx, j); err == nil { // the inviter answers this older protocol, so it is online but too old to merge
 			return circlestate.MergePreview{}, &RefusedError{Reason: ReasonRemoteOutdated}
 		}
 	}
 	return circlestate.MergePreview{}, &RefusedError{Reason: ReasonInviterOffline}
 }
 
-// bundleForTicket returns the merge bundle of this circle. It returns an error if the local state
-// already shows that the circle cannot use the ticket.
+// bundleForTicket exports the state of this circle for a merge into the circle that issued the
+// invitation ticket t. It returns an error if the local state already shows that the merge is
+// impossible.
 func (r *Coordinator) bundleForTicket(t ticket.Ticket) (d circlestate.MergeBundle, err error) {
 	err = r.readState(func(v circlestate.View) error {
 		switch e, _ := v.PendingMerge(); {
@@ -90,14 +92,16 @@ func (r *Coordinator) Agree(ctx context.Context, into ident.CircleID, keeper, pa
 		return &RefusedError{Reason: ReasonNotPending}
 	}
 	_, key, err := r.openKeeperKey(ctx, keeper, password)
-	if err != nil || e.FrozenAt != 0 { // the state is frozen only after all keepers have agreed
+	if err != nil || e.FrozenAt != 0 { // FrozenAt is set only after all keepers have agreed, so nothing is left to sign
 		return err
 	}
 	signed := e.Preview.SignAdmissions(members, key, r.cfg.Node.AgreedTime().UnixMilli())
 	return r.proposeStep(ctx, circlestate.UpdatePendingMerge{Step: circlestate.MergeStepConsent, Ticket: e.Ticket, SignedAdmissions: signed})
 }
 
-// openKeeperKey decrypts the key of an account, and checks that the roster has it as a keeper key.
+// openKeeperKey decrypts an account's signing key with its password. It returns
+// [circle.ErrNotKeeper] unless the circle's membership list records that key as the key of a
+// keeper.
 func (r *Coordinator) openKeeperKey(ctx context.Context, login, password string) (ident.AccountID, ident.Key, error) {
 	acc, err := r.cfg.Circle.Account(login)
 	if err != nil {
@@ -114,12 +118,13 @@ func (r *Coordinator) openKeeperKey(ctx context.Context, login, password string)
 	return acc.ID, key, err
 }
 
-// stallTimeout is how long a frozen circle state waits for the other circle before a keeper may
-// unfreeze it.
+// stallTimeout is how long the circle state stays frozen (read-only) for a merge, waiting for the
+// other circle, before a keeper may cancel the merge and unfreeze it.
 const stallTimeout = 10 * time.Minute
 
-// Cancel cancels the pending merge. One keeper is enough for that. During the transfer of the merge
-// bundle it fails with [ReasonTooLateToCancel], unless the transfer is stalled.
+// Cancel cancels the pending merge. Any one keeper may do so. Once this circle's state is being
+// transferred to the other circle, Cancel fails with [ReasonTooLateToCancel], unless the transfer
+// is stalled.
 func (r *Coordinator) Cancel(ctx context.Context, keeper ident.AccountID) error {
 	e, members := r.pendingMerge()
 	if _, isKeeper := members.KeeperKey(keeper); !isKeeper {
@@ -138,8 +143,9 @@ func (r *Coordinator) Cancel(ctx context.Context, keeper ident.AccountID) error 
 	return err
 }
 
-// isStalled reports whether the circle state is frozen and either the transferring box is offline
-// or [stallTimeout] has passed.
+// isStalled reports whether the transfer of this circle's state to the inviting circle is stuck.
+// That is the case if the state is frozen for the transfer and either the box that sends it is
+// offline or [stallTimeout] has passed.
 func (r *Coordinator) isStalled(e circlestate.PendingMerge) bool {
 	return e.FrozenAt != 0 && (r.isApplicantLost() || r.cfg.Node.AgreedTime().Sub(time.UnixMilli(e.FrozenAt)).Abs() > stallTimeout)
 }

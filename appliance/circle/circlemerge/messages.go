@@ -21,7 +21,9 @@ type PreviewText struct {
 	OtherApprovers string   `json:"asked,omitempty"`  // the other keepers who have to agree
 }
 
-// DescribePreview explains to the user reader what a merge preview means for this circle.
+// DescribePreview returns text that explains what the merge previewed in o would mean for this
+// circle. The argument reader is the user who will read it, and is left out of the list of keepers
+// who still have to agree.
 func (r *Coordinator) DescribePreview(w *i18n.Translator, o circlestate.MergePreview, reader ident.AccountID) (b PreviewText, err error) {
 	err = r.readState(func(v circlestate.View) error {
 		mine := v.Roster()
@@ -48,8 +50,8 @@ func (r *Coordinator) DescribePreview(w *i18n.Translator, o circlestate.MergePre
 	return b, err
 }
 
-// describeMergeAfterSplit explains the consequences if the two circles were one circle before a split. It
-// returns nil if they were not.
+// describeMergeAfterSplit returns sentences that explain the consequences of merging two circles
+// that were one circle before a split. It returns nil for any other merge.
 func describeMergeAfterSplit(w *i18n.Translator, o circlestate.MergePreview) []string {
 	if o.CommonSpaceCount == 0 {
 		return nil
@@ -111,8 +113,8 @@ func (r *Coordinator) notTransferredLines(w *i18n.Translator, v circlestate.View
 	return append(lines, w.Translate("marry.left.rest"))
 }
 
-// Describe describes the applicant to a keeper of the inviting circle. It returns a heading and a
-// list of sentences.
+// Describe describes a circle that asks to merge into this one, for the keeper who has to approve
+// the request. It returns a heading and a list of sentences.
 func (s Applicant) Describe(w *i18n.Translator) (heading string, lines []string) {
 	var houses []string
 	for _, b := range s.Preview.JoiningBoxes {
@@ -131,8 +133,8 @@ func (s Applicant) Describe(w *i18n.Translator) (heading string, lines []string)
 	return w.Translate("marry.suitor", "theirs", s.CircleName), append(lines, describeMergeAfterSplit(w, s.Preview)...)
 }
 
-// DescribeStatus describes the status of a merge to the user reader. It returns a heading and a
-// list of sentences, which are both empty in [StageNone].
+// DescribeStatus describes the status of a merge for the user whose account is reader. It returns a
+// heading and a list of sentences, which are both empty in [StageNone].
 func (r *Coordinator) DescribeStatus(w *i18n.Translator, s Status, reader ident.AccountID) (heading string, lines []string) {
 	if b := s.PendingRejoin; b != nil {
 		return w.Translate("marry.behind", "theirs", b.Circle), []string{w.Translate("marry.behind.text", "place", w.FormatBoxAndHouse(b.Box, b.House))}

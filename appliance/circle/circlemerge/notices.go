@@ -7,11 +7,11 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// UserNotice describes how recent merges affect one user, apart from the result of
-// [Coordinator.RecentLoginChange].
+// UserNotice describes how recent circle merges affect one user. It does not cover a change of the
+// user's own login name, which [Coordinator.RecentLoginChange] reports.
 type UserNotice struct {
-	// FilesReunited means that the user has files that both sides of a circle split had, and that
-	// the merge combined them.
+	// FilesReunited means that the merge reunited two circles that had split, and combined the two
+	// copies of this user's files that they had kept.
 	FilesReunited bool
 	// LoginConflicts are the users who had this user's login name in the other circle.
 	LoginConflicts []LoginConflict

@@ -18,7 +18,7 @@ const (
 	StageNone             Stage = ""         // no merge is pending, and none ended recently
 	StageAwaitingApproval Stage = "asking"   // a keeper of the inviting circle has to approve
 	StageAwaitingConsent  Stage = "agreeing" // keepers of this circle have to agree
-	StageTransferring     Stage = "moving"   // the merge bundle is being transferred, and the boxes are moving
+	StageTransferring     Stage = "moving"   // the circle's state is being sent, and its boxes are moving to the other circle
 	StageCancelled        Stage = "off"      // the merge was cancelled recently
 	StageMerged           Stage = "married"  // this box was merged into its circle recently
 )
@@ -33,8 +33,9 @@ type Status struct {
 	PendingMerge circlestate.PendingMerge
 	// BoxesAwaitingConsent lists the boxes whose keepers have not agreed yet.
 	BoxesAwaitingConsent []roster.Box
-	// VerificationWords are the words that the inviter shows too. Only the box that communicates
-	// with the inviter has them.
+	// VerificationWords are shown to users, who compare them with the words that the inviting box
+	// shows to confirm that the right boxes are connected. Only the box that communicates with the
+	// inviting box has them.
 	VerificationWords []pair.VerificationWord
 	// InviterOffline means that the last request to the inviter failed. IsTransferStalled means
 	// that a keeper may cancel the merge although it is in [StageTransferring].

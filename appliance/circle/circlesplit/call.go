@@ -51,7 +51,7 @@ func (p *Manager) sendRequest(ctx context.Context, box ident.BoxID, c splitReque
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	c.Circle = p.cfg.Circle.LatestRoster().Circle()
-	if err := p.cfg.Host.ConnectDeparted(ctx, box); err != nil && !errors.Is(err, p2p.ErrNotMember) { // a box that split off with this one is reached like a member
+	if err := p.cfg.Host.ConnectDeparted(ctx, box); err != nil && !errors.Is(err, p2p.ErrNotMember) { // ErrNotMember is fine: a box that left with this one is dialed by Open
 		return r, err
 	}
 	s, err := p.cfg.Host.Open(ctx, box, splitProtocol)
@@ -99,10 +99,11 @@ func (p *Manager) serve(ctx context.Context, from ident.BoxID, s p2p.Stream) {
 	}
 }
 
-// successorStatus tells a box of the former circle whether this box has created a new circle.
+// successorStatus tells the box from, which asks as a member of oldCircle, whether this box has
+// created a new circle after splitting off from oldCircle, and whether that circle includes from.
 func (p *Manager) successorStatus(from ident.BoxID, oldCircle ident.CircleID) (r splitResponse, err error) {
 	p.mu.Lock()
-	r.CreatingCircle = p.creatingCircle // read before the circle state, so that a new circle shows in at least one of the two
+	r.CreatingCircle = p.creatingCircle // read first, so a circle created meanwhile shows in this flag or in the state
 	p.mu.Unlock()
 	err = p.readState(func(v circlestate.View) error {
 		mine := v.Roster()

@@ -21,15 +21,16 @@ type Exclusion struct {
 	CircleName       string // name of the former circle
 	IsDeclaredStolen bool
 	Since            time.Time
-	// Voluntary means that the keeper of this box signed the split. SignedBy lists all signers. It
-	// is empty if the box has only learned of the change from other boxes.
+	// Voluntary means that the keeper of this box signed the membership change that split it off
+	// from the circle. SignedBy lists all keepers who signed that change. It is empty if this box
+	// has only heard of the change from other boxes and does not have it in its own state.
 	Voluntary bool
 	SignedBy  []status.User
 	// RemainingBoxes are the members of the former circle. CoDepartedBoxes are this box's
 	// companions, the boxes that split off together with it.
 	RemainingBoxes, CoDepartedBoxes BoxList
-	// Successor is the new circle, including this box, that one of the companions has created. It
-	// is nil if none is known.
+	// Successor is a new circle that includes this box and was created by a box that split off
+	// together with it. It is nil if none is known.
 	Successor *SuccessorCircle
 }
 
@@ -82,7 +83,7 @@ type SpaceInfo struct {
 	Name            string  // the name used in URLs
 	Title           string  // empty for the user's personal files
 	HasLocalReplica bool    // this box has a replica
-	OtherHolders    BoxList // the other boxes in the space's placement
+	OtherHolders    BoxList // the other boxes that are assigned a replica
 }
 
 // UserSpaces returns the spaces to which a user has access. The user's personal space comes first.
@@ -106,9 +107,10 @@ func (p *Manager) UserSpaces(ctx context.Context, user ident.AccountID) (list []
 	return list, err
 }
 
-// MissingAndSoleCopyOwners returns two lists of users. The personal files of the users in missing are neither
-// on this box nor placed on one of its companions. The users in onlyHere own a space that this box
-// holds and that was placed on no other box.
+// MissingAndSoleCopyOwners returns two lists of users for a box that has split off from its circle.
+// The personal files of the users in missing are neither on this box nor assigned to a box that
+// split off with it. The users in onlyHere own a space that is stored on this box and was assigned
+// to no other box.
 func (p *Manager) MissingAndSoleCopyOwners(ctx context.Context) (missing, onlyHere []status.User, err error) {
 	held, err := p.localReplicas(ctx)
 	if err != nil {
@@ -145,12 +147,12 @@ func (p *Manager) localReplicas(ctx context.Context) (map[ident.ShardID]bool, er
 	return held, err
 }
 
-// ContinueAsNewCircle lets the keeper of an excluded box create a new circle with the given name
-// from all data on this box. The circle includes those of [Exclusion.CoDepartedBoxes] that are listed in
-// with.
+// ContinueAsNewCircle lets the keeper of a box that is excluded from its circle create a new
+// circle, with the given name, from all data on this box. The argument with selects which of the
+// boxes that split off together with this one ([Exclusion.CoDepartedBoxes]) become members too.
 //
 // If one of those boxes has already created a circle, this box moves into that circle instead.
-// ContinueAsNewCircle then returns that circle, and the node restarts.
+// ContinueAsNewCircle then returns that circle, and the Raft node restarts.
 func (p *Manager) ContinueAsNewCircle(ctx context.Context, name string, with []ident.BoxID, keeper, password string) (*SuccessorCircle, error) {
 	key, err := p.openKeeperKey(ctx, keeper, password)
 	if err != nil {
@@ -194,9 +196,10 @@ func (p *Manager) setCreating(creating bool) {
 	p.creatingCircle = creating
 }
 
-// checkCompanions ensures that no box becomes a member of two circles. Every box that is to be
-// included must confirm that it is not creating a circle itself. If a box has already created a
-// circle that includes this one, checkCompanions returns that circle.
+// checkCompanions runs before this box creates a new circle with companions, the boxes that split
+// off together with it. It ensures that no box becomes a member of two circles: each of them must
+// confirm that it is not creating a circle itself. If one has already created a circle that
+// includes this box, checkCompanions returns that circle.
 func (p *Manager) checkCompanions(ctx context.Context, companions BoxList) (_ *SuccessorCircle, err error) {
 	for _, b := range companions {
 		switch r, reqErr := p.sendRequest(ctx, b.ID, splitRequest{}); {

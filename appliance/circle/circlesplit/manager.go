@@ -47,7 +47,8 @@ type Host interface {
 
 // Circle looks up boxes, accounts and keeper keys. [*circle.Circle] implements it.
 type Circle interface {
-	// LatestRoster returns the roster including the changes that other boxes have reported.
+	// LatestRoster returns the circle's membership list, including changes that this box has not
+	// applied itself but has heard of from other boxes.
 	LatestRoster() *roster.State
 	FindBox(name string) (roster.Box, error)
 	Account(login string) (circlestate.Account, error)
@@ -67,7 +68,7 @@ type Config struct {
 	Host                 Host
 	Circle               Circle
 	StatusReporter       status.Reporter
-	SupportedFormatLevel func() uint64    // returns the format level that this box is certain to read
+	SupportedFormatLevel func() uint64    // returns the data format version that this box is certain to be able to read
 	Now                  func() time.Time // the clock shared with other boxes
 	Logger               *slog.Logger
 }
@@ -80,7 +81,7 @@ type Manager struct {
 	transitionMu sync.Mutex // held while this box creates a circle or moves into one
 
 	mu             sync.Mutex // guards the fields below
-	creatingCircle bool       // ContinueAsNewCircle has queried the companions or is about to
+	creatingCircle bool       // ContinueAsNewCircle is running and has asked, or will ask, the other departed boxes
 	successor      *SuccessorCircle
 }
 
@@ -97,9 +98,10 @@ const (
 	commitTimeout = 10 * time.Second
 )
 
-// Run does the background work after a split until ctx is done. On an excluded box it follows the
-// companions into their new circle. On other boxes it sends the users' choices to the other side
-// and counts the waiting period of the users who leave this side.
+// Run does the background work after a circle split until ctx is done. On a box that has split off
+// and has no circle yet, it joins the new circle that a box which left with it has created. On any
+// other box it tells the other side of the split which side each user has chosen, and it advances
+// the grace period after which the account of a user who leaves this side is removed.
 func (p *Manager) Run(ctx context.Context) error {
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()

@@ -38,7 +38,7 @@ type Preview struct {
 	Partitioned bool
 
 	body       roster.SplitBody
-	petitionID [32]byte // zero if nobody has signed
+	petitionID [32]byte // ID of the pending split request that collects signatures; zero if nobody has signed
 }
 
 // AffectedOwner is a user who owns files that only one side of a split would have.
@@ -69,7 +69,8 @@ func (h AffectedOwner) Translate(w *i18n.Translator) string {
 	return w.Translate("part.albums", "name", h.Name, "n", h.AlbumCount)
 }
 
-// HasOneSidedData reports whether one side would be missing some user's files.
+// HasOneSidedData reports whether some user's files would exist on only one side of the circle
+// split.
 func (o Preview) HasOneSidedData() bool {
 	return len(o.OwnersOnlyOnLeavingSide)+len(o.OwnersOnlyOnStayingSide) > 0
 }
@@ -201,8 +202,9 @@ func (p *Manager) resolveBoxes(names []string) (boxes []ident.BoxID, _ error) {
 	return boxes, nil
 }
 
-// newPreview determines which boxes leave and who has to sign. If an equivalent petition is
-// pending, the preview refers to that petition, so that the signatures add up.
+// newPreview determines which boxes leave in the split that body describes, and who has to sign it.
+// If an equivalent split is already collecting signatures (as a petition), the preview refers to
+// that one, so that all keepers sign the same change.
 func newPreview(v circlestate.View, body roster.SplitBody) Preview {
 	r, o := v.Roster(), Preview{body: body, Voluntary: body.Voluntary}
 	var signed roster.Change
@@ -234,10 +236,10 @@ func newPreview(v circlestate.View, body roster.SplitBody) Preview {
 	return o
 }
 
-// PendingSplits returns the splits that at least one keeper has signed. The previews omit the
-// consequences for files.
+// PendingSplits returns previews of the proposed circle splits that at least one keeper has signed.
+// These previews do not say whose files would end up on only one side.
 func (p *Manager) PendingSplits() (list []Preview) {
-	_ = p.readState(func(v circlestate.View) error { // a box without a circle has no petitions
+	_ = p.readState(func(v circlestate.View) error { // a box without a circle has no proposed splits
 		for _, pet := range v.DistinctPetitions() {
 			if body, err := pet.Change.SplitBody(); err == nil {
 				list = append(list, newPreview(v, body))
@@ -248,8 +250,8 @@ func (p *Manager) PendingSplits() (list []Preview) {
 	return list
 }
 
-// ownersOnlyOnSide returns the owners of the spaces that have a complete replica on side but none
-// on other.
+// ownersOnlyOnSide returns the owners of the spaces that have a complete replica on one of the
+// boxes in side but on none of the boxes in other.
 func ownersOnlyOnSide(v circlestate.View, report status.Report, side, other BoxList) (list []AffectedOwner) {
 	names := account.DisplayNames(v.Accounts())
 	for _, s := range v.Spaces() {
@@ -279,14 +281,14 @@ func ownersOnlyOnSide(v circlestate.View, report status.Report, side, other BoxL
 	return list
 }
 
-// holdersOnSide returns the boxes of a side that are in the placement of a space.
+// holdersOnSide returns those boxes in side that are assigned a replica of space.
 func holdersOnSide(v circlestate.View, space ident.ShardID, side BoxList) BoxList {
 	p, _ := v.Placement(space)
 	return slices.DeleteFunc(slices.Clone(side), func(b BoxInfo) bool { return p.ReplicaIDOnBox(b.ID) == 0 })
 }
 
-// hasCompleteReplica reports whether one of the holders has a complete replica of a space. A holder
-// whose status is unknown is assumed to have one.
+// hasCompleteReplica reports whether one of the boxes in holders has a complete replica of space
+// according to the status report r. A box whose status is unknown is assumed to have one.
 func hasCompleteReplica(r status.Report, space ident.ShardID, holders BoxList) bool {
 	i := slices.IndexFunc(r.Spaces, func(s status.Space) bool { return s.ID == space })
 	return slices.ContainsFunc(holders, func(b BoxInfo) bool {

@@ -21,15 +21,16 @@ type UserSplit struct {
 	// yet. IsChoiceDelivered means that the other side knows the choice.
 	Choice            circlestate.SplitSideOption
 	IsChoiceDelivered bool
-	// TimeUntilAccountRemoval is how long this side still keeps the account of a user who leaves it.
+	// TimeUntilAccountRemoval is how much longer this circle keeps the account of a user who has
+	// chosen to stay only with the other side of the split.
 	TimeUntilAccountRemoval time.Duration
 	// FilesOnlyOnThisSide and FilesOnlyOnOtherSide mean that only one side got the user's personal
 	// files.
 	FilesOnlyOnThisSide, FilesOnlyOnOtherSide bool
 	// IsKeeperOnThisSide and IsKeeperOnOtherSide mean that the user keeps a box on that side.
 	IsKeeperOnThisSide, IsKeeperOnOtherSide bool
-	// ThisSideLeft means that this side split off. The other side has the public name and the share
-	// links.
+	// ThisSideLeft means that this circle is the side that left in the split. The other side keeps
+	// the public host name and the share links.
 	ThisSideLeft bool
 
 	splitRev uint64
@@ -63,7 +64,7 @@ func splitForUser(v circlestate.View, user ident.AccountID) (UserSplit, bool) {
 	chosen, _ := v.SideChoice(user)
 	for _, split := range slices.Backward(v.CircleSplits()) {
 		there := otherSideBoxes(r, split)
-		leaves := chosen.ChosenSide == circlestate.StayOnOtherSide // the user must be able to see and undo this choice, whatever happened since
+		leaves := chosen.ChosenSide == circlestate.StayOnOtherSide // a split in which the user chose to leave is always shown, so they can undo that
 		if leaves && split.RosterRev != chosen.SplitRev || !leaves && (len(there) == 0 || acc.CreatedAt > split.SplitAt) {
 			continue
 		}
@@ -113,7 +114,9 @@ func (p *Manager) ChooseSide(ctx context.Context, login string, stay circlestate
 
 const leaveSignaturePurpose = "redhen leave a side"
 
-// leaveMessage returns the message that a user signs to leave the side that box belongs to.
+// leaveMessage returns the message that a user signs to give up their account on one side of a
+// circle split. The argument box is any box of that side, and at is the time of the choice in Unix
+// milliseconds.
 func leaveMessage(user ident.AccountID, at int64, box ident.BoxID) []byte {
 	return wire.MustMarshal([]any{user, at, box})
 }
@@ -128,9 +131,10 @@ type sideChoice struct {
 
 var errUnauthorizedChoice = errors.New("not signed by that person, or not of the other side")
 
-// receiveChoice records a choice that a user made on the other side. A choice to leave this side is
-// accepted only with the user's own signature, because the two sides may be in a dispute. All other
-// choices preserve files and need no signature.
+// receiveChoice records which side of a circle split a user has chosen, as reported by the box from
+// on the other side. A choice to leave this side leads to the removal of the user's account here,
+// so it is accepted only with the user's own signature: the two sides may be in a dispute. All
+// other choices preserve files and need no signature.
 func (p *Manager) receiveChoice(ctx context.Context, from ident.BoxID, c sideChoice) error {
 	side := circlestate.SideChoice{Account: c.Account, ChosenSide: circlestate.StayOnBothSides, ChosenAt: c.ChosenAt, IsOtherSideNotified: true}
 	err := p.readState(func(v circlestate.View) error {
@@ -158,7 +162,7 @@ func (p *Manager) receiveChoice(ctx context.Context, from ident.BoxID, c sideCho
 	}
 	_, err = p.propose(ctx, circlestate.Command{ChooseSplitSide: &circlestate.ChooseSplitSide{Choice: side}})
 	if refused, ok := errors.AsType[*circle.RefusedError](err); ok && refused.Code == circlestate.VersionConflict {
-		return nil // this side has a later choice, which it will send back
+		return nil // this side has a later choice by the user, and will send that to the other side
 	}
 	return err
 }
@@ -168,15 +172,17 @@ const (
 	maxRetryDelay = time.Hour      // the longest pause between two attempts
 )
 
-// sendBackoff is the backoff state for sending choices to the other side.
+// sendBackoff is the retry backoff for telling the other side of a circle split which side each
+// user has chosen.
 type sendBackoff struct {
 	nextAttempt    time.Time
 	delay          time.Duration
 	latestChoiceAt int64 // timestamp of the latest choice that was attempted
 }
 
-// sendPendingChoices sends the undelivered choices to the other side. Every box does this, because
-// only one of them may be able to reach that side.
+// sendPendingChoices tells the other side of a circle split which side each user has chosen, for
+// the choices that it has not acknowledged yet. Every box does this, because it may be the only one
+// that can reach that side.
 func (p *Manager) sendPendingChoices(ctx context.Context, retry *sendBackoff) error {
 	var undelivered []circlestate.SideChoice
 	there := map[uint64]BoxList{}
@@ -205,8 +211,9 @@ func (p *Manager) sendPendingChoices(ctx context.Context, retry *sendBackoff) er
 	return err
 }
 
-// sendChoice sends a choice to every box of the other side, because the boxes that left together
-// may have formed several circles.
+// sendChoice sends a user's choice of side after a circle split to the boxes in there, which are on
+// the other side. It sends to all of them, because boxes that left together may have formed several
+// circles.
 func (p *Manager) sendChoice(ctx context.Context, s circlestate.SideChoice, there BoxList) (err error) {
 	for _, b := range there {
 		r, failed := p.sendRequest(ctx, b.ID, splitRequest{Choice: &sideChoice{s.Account, s.ChosenSide, s.ChosenAt, s.Signature}})
@@ -218,16 +225,19 @@ func (p *Manager) sendChoice(ctx context.Context, s circlestate.SideChoice, ther
 	return err
 }
 
-// leaveWaitTickInterval is the unit in which the waiting period of a user who leaves this side is
-// counted.
+// leaveWaitTickInterval is the step in which the grace period is counted that precedes the removal
+// of the account of a user who has chosen the other side of a circle split.
 const leaveWaitTickInterval = time.Hour
 
-// leaveTimers records when this box first saw each version of a user's choice to leave this side of
-// a split. The times measure the running time of the box.
+// leaveTimers maps the version of each user's choice to leave this side of a circle split to the
+// time at which this box first saw that version. The times are kept only in memory, so they measure
+// how long the box has been running with that version.
 type leaveTimers map[uint64]time.Time
 
-// advanceLeaveTimers proposes to add an hour to the waiting period of each user who leaves this
-// side. The hour is counted by the first box that has run for that long.
+// advanceLeaveTimers proposes to count one more hour of the grace period after which the account of
+// a user who leaves this side of a circle split is removed. Every box does this, and the first box
+// that has run for a full hour since the last count adds the hour. The map seen carries the start
+// times from one call to the next.
 func (p *Manager) advanceLeaveTimers(ctx context.Context, seen *leaveTimers) (err error) {
 	var leave []circlestate.SideChoice
 	_ = p.readState(func(v circlestate.View) error { // without a circle no user leaves
@@ -235,7 +245,7 @@ func (p *Manager) advanceLeaveTimers(ctx context.Context, seen *leaveTimers) (er
 			if s.ChosenSide != circlestate.StayOnOtherSide {
 				continue
 			}
-			if sides, _ := splitForUser(v, s.Account); len(sides.OtherSideBoxes) > 0 { // otherwise there is no other side to stay on
+			if sides, _ := splitForUser(v, s.Account); len(sides.OtherSideBoxes) > 0 { // keep the account if the other side has no boxes left
 				leave = append(leave, s)
 			}
 		}

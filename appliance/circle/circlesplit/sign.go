@@ -15,11 +15,11 @@ import (
 )
 
 const (
-	splitTimeout      = 20 * time.Second // how long a user waits for the Raft votes to move
+	splitTimeout      = 20 * time.Second // how long Sign waits for the leaving boxes to lose their Raft votes and split off
 	splitPollInterval = 200 * time.Millisecond
 )
 
-// SignResult is the result of a keeper's signature.
+// SignResult reports how far a proposed circle split has progressed after a keeper has signed it.
 type SignResult struct {
 	SignaturesNeeded int  `json:"more"`   // number of keepers who must still sign
 	Completed        bool `json:"parted"` // the split has taken effect; otherwise it does so by itself once all have signed
@@ -78,7 +78,7 @@ func (p *Manager) Withdraw(ctx context.Context, boxes []string, keeper ident.Acc
 	if !o.IsSignedBy(keeper) {
 		return refuse("part.no.not-signed")
 	}
-	for err == nil && o.IsSignedBy(keeper) { // simultaneous signatures may have opened several petitions
+	for err == nil && o.IsSignedBy(keeper) { // keepers who signed at the same time may have opened duplicate split requests
 		if _, err = p.propose(ctx, circlestate.Command{DropPetition: &circlestate.DropPetition{ID: o.petitionID, Account: keeper}}); err == nil {
 			o, err = p.Preview(ctx, boxes, keeper)
 		}
@@ -86,8 +86,9 @@ func (p *Manager) Withdraw(ctx context.Context, boxes []string, keeper ident.Acc
 	return err
 }
 
-// CopyOneSidedData starts copying the files of the given users to the side that would be missing
-// them. If users is nil, it copies the files of all users. [Manager.Preview] shows the progress.
+// CopyOneSidedData prepares for splitting off the given boxes. For files of the given users that
+// would exist on only one side of the split, it starts a copy to the other side. If users is nil,
+// it does so for all users. [Manager.Preview] shows the progress.
 func (p *Manager) CopyOneSidedData(ctx context.Context, boxes []string, keeper ident.AccountID, users []ident.AccountID) error {
 	o, err := p.Preview(ctx, boxes, keeper)
 	if err != nil {
@@ -106,10 +107,11 @@ func (p *Manager) CopyOneSidedData(ctx context.Context, boxes []string, keeper i
 	return errors.Join(copyAll(o.OwnersOnlyOnLeavingSide, o.StayingBoxes), copyAll(o.OwnersOnlyOnStayingSide, o.LeavingBoxes))
 }
 
-// placeReplica places a replica of a space on one side. The placement planner leaves the replica
-// there, because it keeps existing placements.
+// placeReplica assigns a replica of a space to one of the boxes in to, which form one side of a
+// planned circle split. The automatic replica placement does not undo this, because it keeps
+// existing assignments.
 func (p *Manager) placeReplica(ctx context.Context, space ident.ShardID, owner AffectedOwner, to BoxList) error {
-	for range 4 { // retry, because the planner may change the placement first
+	for range 4 { // retry, because the automatic replica placement may make a conflicting change
 		var c circlestate.Command
 		err := p.readState(func(v circlestate.View) (err error) {
 			if len(holdersOnSide(v, space, to)) == 0 {
@@ -128,9 +130,9 @@ func (p *Manager) placeReplica(ctx context.Context, space ident.ShardID, owner A
 	return refuse("part.no.nobody-takes", "name", owner.Name)
 }
 
-// nextPlacementCommand returns the next command that brings a replica of a space to one side. If
-// the space has several copies, the command moves one of them, but never the one on the owner's own
-// box. If the space has only one copy, the command asks for a second one.
+// nextPlacementCommand returns the next command needed to get a replica of a space onto one of the
+// boxes in to. If the space has several copies, the command moves one of them, but never the one on
+// the owner's own box. If the space has only one copy, the command asks for a second one.
 func nextPlacementCommand(v circlestate.View, space ident.ShardID, owner AffectedOwner, to BoxList) (c circlestate.Command, _ error) {
 	s, _ := v.Space(space)
 	p, _ := v.Placement(space)

@@ -30,7 +30,7 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Errors that prevent a drill from starting.
+// Errors that prevent a drill (a simulated outage of one house) from starting.
 var (
 	ErrOneHouse       = errors.New("the circle has one house only")
 	ErrOwnHouse       = errors.New("a house does not order its own boxes to play dead")
@@ -84,11 +84,12 @@ type Config struct {
 	Now    func() time.Time // nil means time.Now
 }
 
-// Runner starts drills and takes part in the drills that other boxes start. It is safe for
-// concurrent use.
+// Runner starts drills, in which one house simulates an outage while the others verify that they
+// still work. It also takes part in the drills that other boxes start. It is safe for concurrent
+// use.
 type Runner struct {
 	cfg   Config
-	runMu sync.Mutex // held while this box leads a drill
+	runMu sync.Mutex // held while a drill (simulated outage) started on this box runs
 
 	mu                  sync.Mutex
 	lastOutageStartedAt time.Time // when this box last began to simulate an outage
@@ -104,7 +105,8 @@ func New(cfg Config) *Runner {
 	return d
 }
 
-// drillProtocol is the libp2p protocol for drill requests.
+// drillProtocol is the libp2p protocol with which boxes coordinate a drill, a simulated outage of
+// one house.
 const drillProtocol = "/redhen/drill/1"
 
 // The kinds of requests. The numbers are part of the wire format and must never be reused.
@@ -112,16 +114,17 @@ const (
 	kindCheckOrder  = 1 // asks whether the box would simulate an outage
 	kindStartOutage = 2 // starts the simulated outage
 	kindProbe       = 3 // verifies that users can log in, read and write
-	kindStoreReport = 4 // stores the report
+	kindStoreReport = 4 // asks the box to store the final report of the outage test
 )
 
-// drillRequest is what the box that leads a drill sends to the other boxes.
+// drillRequest is what the box that started a drill (a simulated outage of one house) sends to the
+// other boxes.
 type drillRequest struct {
 	Kind             int         `cbor:"1,keyasint"`
 	Order            OutageOrder `cbor:"2,keyasint"`
-	SessionToken     string      `cbor:"3,keyasint,omitempty"` // for a probe: session token of a user who logged in at the leading box
-	ProbeFilePath    string      `cbor:"4,keyasint,omitempty"` // for a probe: a file that this user wrote before the outage
-	ProbeFileContent string      `cbor:"5,keyasint,omitempty"` // for a probe: the content of that file
+	SessionToken     string      `cbor:"3,keyasint,omitempty"` // for kindProbe: session token of a user who logged in at the requesting box
+	ProbeFilePath    string      `cbor:"4,keyasint,omitempty"` // for kindProbe: a file that the test user wrote before the simulated outage
+	ProbeFileContent string      `cbor:"5,keyasint,omitempty"` // for kindProbe: the expected content of the file at ProbeFilePath
 	Report           []byte      `cbor:"6,keyasint,omitempty"` // the encoded report to store
 }
 
@@ -130,10 +133,10 @@ type drillRequest struct {
 type refusalReason string
 
 const (
-	refusedByKeeper     refusalReason = "keeper" // the box's keeper has opted out of drills
-	refusedInvalidOrder refusalReason = "order"  // the order is not valid for this box
+	refusedByKeeper     refusalReason = "keeper" // the box's keeper has opted out of simulated outages
+	refusedInvalidOrder refusalReason = "order"  // the signed request to simulate an outage is not valid for this box
 	refusedTooSoon      refusalReason = "again"  // the box has just simulated an outage
-	refusedNoResponse   refusalReason = "silent" // the box did not respond; never sent
+	refusedNoResponse   refusalReason = "silent" // set by the requester when the box does not respond; never sent
 )
 
 type drillResponse struct {
@@ -145,11 +148,11 @@ const (
 	maxMessageSize  = 128 << 10
 	requestTimeout  = 10 * time.Second
 	probeTimeout    = 40 * time.Second
-	disconnectDelay = 300 * time.Millisecond // lets the response leave before the connections are closed
+	disconnectDelay = 300 * time.Millisecond // time to send the response before the simulated outage closes all connections
 )
 
 func (d *Runner) serve(ctx context.Context, from ident.BoxID, s p2p.Stream) {
-	s.SetDeadline(time.Now().Add(probeTimeout + requestTimeout)) // an error shows up at the first read
+	s.SetDeadline(time.Now().Add(probeTimeout + requestTimeout)) // if this fails, the read below fails too
 	var q drillRequest
 	if err := wire.Read(s, maxMessageSize, &q); err != nil {
 		d.cfg.Logger.Warn("drill: question refused", "box", from.Short(), "err", err)
@@ -208,7 +211,8 @@ func (d *Runner) checkOrder(o OutageOrder) refusalReason {
 	return ""
 }
 
-// startOutage disconnects this box after a short delay that lets the response leave.
+// startOutage begins a simulated outage at the request of the box by. It disconnects this box after
+// a short delay, so that the response to the request can still be sent.
 func (d *Runner) startOutage(by ident.BoxID) {
 	d.mu.Lock()
 	d.lastOutageStartedAt = time.Now()
@@ -228,8 +232,8 @@ func (d *Runner) readState(fn func(circlestate.View, *roster.State) error) error
 
 func (d *Runner) reportPath() string { return filepath.Join(d.cfg.Dir, statedir.DrillReportFile) }
 
-// storeReport stores a report that a keeper of this circle has signed, unless a later report is
-// stored already.
+// storeReport stores b, the encoded report of a drill (a simulated outage), if a keeper of this
+// circle has signed it. It does nothing if a later report is stored already.
 func (d *Runner) storeReport(b []byte) error {
 	r, err := DecodeReport(b)
 	if err != nil {
@@ -268,7 +272,8 @@ func (d *Runner) loadReportLocked() (Report, bool) {
 	return r, err == nil
 }
 
-// SetConsent sets whether this box takes part in drills.
+// SetConsent sets whether this box agrees to simulate an outage when a keeper runs a drill to test
+// the circle.
 func (d *Runner) SetConsent(ctx context.Context, consents bool) error {
 	var settings circlestate.BoxSettings
 	err := d.readState(func(v circlestate.View, _ *roster.State) error {

@@ -19,8 +19,9 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Progress reports the stage that a drill has reached. In [StageProbed], ProbeResult is the result
-// that a box has just returned.
+// Progress reports the stage that a drill (a simulated outage of one house) has reached. In
+// [StageProbed], ProbeResult is the result of the login, read and write test that a box has just
+// finished.
 type Progress struct {
 	Stage       string
 	ProbeResult *ProbeResult
@@ -30,11 +31,12 @@ type Progress struct {
 const (
 	StageRequesting = "asking" // the boxes of the house are being asked to simulate an outage
 	StageOffline    = "silent" // the boxes of the house are offline
-	StageProbed     = "proof"  // a box has returned its probe result
+	StageProbed     = "proof"  // a box has finished its login, read and write test
 	StageRecovered  = "back"   // the boxes of the house are online again
 )
 
-// drillPlan holds the participants and the credentials of one drill.
+// drillPlan holds the participants and the credentials of one drill, a simulated outage of one
+// house.
 type drillPlan struct {
 	order        OutageOrder
 	house        roster.House
@@ -81,7 +83,9 @@ func (d *Runner) Run(ctx context.Context, house, keeper, password string, onProg
 	return d.observeOutage(ctx, p, drillRequest{Kind: kindProbe, Order: p.order, SessionToken: p.sessionToken, ProbeFilePath: probePath, ProbeFileContent: text}, onProgress)
 }
 
-// prepare determines the participants, decrypts the keeper's key and logs the keeper in.
+// prepare plans a simulated outage of the named house. It determines which boxes go offline and
+// which stay online, signs the outage order with the keeper's key, and logs the keeper in for the
+// read and write tests.
 func (d *Runner) prepare(ctx context.Context, house, keeper, password string) (p drillPlan, err error) {
 	err = d.readState(func(v circlestate.View, r *roster.State) error {
 		var ok bool
@@ -126,8 +130,8 @@ func (d *Runner) prepare(ctx context.Context, house, keeper, password string) (p
 	return p, err
 }
 
-// checkHealthy refuses a drill if the circle is already degraded. Every box must be online and
-// every space must be fully replicated.
+// checkHealthy returns [ErrCircleDegraded] unless it is safe to simulate an outage: every box must
+// be online and every space must be fully replicated.
 func (d *Runner) checkHealthy(ctx context.Context, p drillPlan) error {
 	if n := len(d.offlineBoxes(ctx, slices.Concat(p.targetBoxes, p.otherBoxes))); n > 0 {
 		return fmt.Errorf("%w: %d boxes are silent", ErrCircleDegraded, n)
@@ -146,7 +150,7 @@ func (d *Runner) checkHealthy(ctx context.Context, p drillPlan) error {
 
 // offlineBoxes returns those of boxes that this box considers offline.
 func (d *Runner) offlineBoxes(ctx context.Context, boxes []roster.Box) (offline []roster.Box) {
-	st, _ := d.cfg.RaftNode.Status(ctx) // without a status, no other box counts as heard
+	st, _ := d.cfg.RaftNode.Status(ctx) // on an error, all other boxes count as offline
 	online := map[ident.BoxID]bool{d.cfg.Box: true}
 	for _, b := range st.Boxes {
 		online[b.Box] = b.Online
@@ -159,7 +163,8 @@ func (d *Runner) offlineBoxes(ctx context.Context, boxes []roster.Box) (offline 
 	return offline
 }
 
-// sendOrder sends the order to every box of the target house and returns the first refusal.
+// sendOrder sends the keeper's signed outage order to every box of the house that is to go offline,
+// and returns the first refusal. The argument kind is kindCheckOrder or kindStartOutage.
 func (d *Runner) sendOrder(ctx context.Context, p drillPlan, kind int) error {
 	for _, b := range p.targetBoxes {
 		a, err := d.sendRequest(ctx, b.ID, drillRequest{Kind: kind, Order: p.order}, requestTimeout)
@@ -189,7 +194,8 @@ func (d *Runner) sendRequest(ctx context.Context, to ident.BoxID, q drillRequest
 	return a, wire.Read(s, maxMessageSize, &a)
 }
 
-// observeOutage follows the drill to its end, and then signs and distributes the report.
+// observeOutage waits for the target house to go offline, has every other box run the login, read
+// and write test q, and waits for the house to come back. It then signs and distributes the report.
 func (d *Runner) observeOutage(ctx context.Context, p drillPlan, q drillRequest, onProgress func(Progress)) (Report, error) {
 	r := Report{OutageOrder: p.order, House: p.house.Name, Keeper: displayName(p.keeper), StartedAt: d.cfg.Now().UnixMilli()}
 	end := time.Now().Add(OutageDuration)
@@ -237,7 +243,8 @@ func (d *Runner) waitUntil(ctx context.Context, deadline time.Time, cond func() 
 	return true
 }
 
-// probeAll runs the probe concurrently on every box of the other houses.
+// probeAll runs the login, read and write test q concurrently on every box outside the house that
+// simulates an outage.
 func (d *Runner) probeAll(ctx context.Context, p drillPlan, q drillRequest, onProgress func(Progress)) []ProbeResult {
 	list := make([]ProbeResult, len(p.otherBoxes))
 	var mu sync.Mutex // serializes the calls of onProgress
@@ -263,7 +270,8 @@ func (d *Runner) probeAll(ctx context.Context, p drillPlan, q drillRequest, onPr
 	return list
 }
 
-// distributeReport sends the report to every box and records the drill in the event log.
+// distributeReport sends the report of a simulated outage to every box and records the result in
+// the circle's event log.
 func (d *Runner) distributeReport(ctx context.Context, p drillPlan, r Report) error {
 	b := wire.MustMarshal(r)
 	if err := d.storeReport(b); err != nil {

@@ -70,7 +70,7 @@ func (r refusalReason) advice() string {
 	return "Look at redhen status, then try again."
 }
 
-// Summary describes the result of a drill in a sentence.
+// Summary describes in one sentence whether the circle kept working during the simulated outage.
 func (r Report) Summary(w *i18n.Translator) string {
 	switch {
 	case !r.WentOffline:
@@ -90,7 +90,7 @@ func (r Report) Summary(w *i18n.Translator) string {
 	return w.Translate("drill.report.bad", "house", r.House, "bad", strings.Join(failures, "; "))
 }
 
-// describeFailure names the first operation of the probe that failed.
+// describeFailure names the first of the tested operations (login, read, write) that failed.
 func (p ProbeResult) describeFailure(w *i18n.Translator) string {
 	switch {
 	case !p.LoginOK:

@@ -14,10 +14,10 @@ import (
 const (
 	// OutageDuration is how long a house simulates an outage.
 	OutageDuration = time.Minute
-	// maxOrderAge is how far the timestamp of an order may differ, in either direction, from the
-	// clock of the box that receives it.
+	// maxOrderAge is how far the timestamp of an [OutageOrder] may differ, in either direction,
+	// from the clock of the box that receives it.
 	maxOrderAge = 15 * time.Minute
-	// cooldownPeriod is how long a house refuses further drills after an outage.
+	// cooldownPeriod is how long a house refuses to simulate another outage after one has ended.
 	cooldownPeriod = 5 * time.Minute
 )
 
@@ -47,7 +47,7 @@ func (o *OutageOrder) sign(key ident.Key) {
 	o.Sig = key.Sign(orderSignaturePurpose, o.signedBytes())
 }
 
-// Errors for an order that a box rejects.
+// Errors with which a box rejects an [OutageOrder], a keeper's request to simulate an outage.
 var (
 	errUnauthorizedOrder = errors.New("not an order of a keeper of this circle")
 	errStaleOrder        = errors.New("the order is old, or the clocks differ")
@@ -79,14 +79,15 @@ func isKeeperKey(r *roster.State, key []byte) bool {
 	return false
 }
 
-// Report is the result of a drill, signed by the keeper who started it.
+// Report is the result of a drill (a simulated outage of one house), signed by the keeper who
+// started it.
 type Report struct {
 	OutageOrder    OutageOrder   `cbor:"1,keyasint"`
 	House          string        `cbor:"2,keyasint"`
 	Keeper         string        `cbor:"3,keyasint"` // name of the keeper who started the drill
 	StartedAt      int64         `cbor:"4,keyasint"` // milliseconds since the Unix epoch
 	EndedAt        int64         `cbor:"5,keyasint"`
-	WentOffline    bool          `cbor:"6,keyasint,omitempty"` // the house was offline during the probes
+	WentOffline    bool          `cbor:"6,keyasint,omitempty"` // the house was offline while the other boxes ran their tests
 	CameBackOnline bool          `cbor:"7,keyasint,omitempty"` // the house came back online by itself
 	ProbeResults   []ProbeResult `cbor:"8,keyasint,omitempty"`
 	Sig            []byte        `cbor:"9,keyasint,omitempty"`
@@ -101,15 +102,15 @@ type ProbeResult struct {
 	ReadOK         bool   `cbor:"4,keyasint,omitempty"`
 	WriteOK        bool   `cbor:"5,keyasint,omitempty"`
 	Copies         int    `cbor:"6,keyasint,omitempty"` // houses that had the write when it was acknowledged
-	DurationMillis int64  `cbor:"7,keyasint,omitempty"` // duration of the whole probe
+	DurationMillis int64  `cbor:"7,keyasint,omitempty"` // total duration of the login, read and write tests
 	Failure        string `cbor:"8,keyasint,omitempty"` // what failed, as free-form text for troubleshooting
 }
 
 // Passed reports whether logging in, reading and writing all succeeded.
 func (p ProbeResult) Passed() bool { return p.LoginOK && p.ReadOK && p.WriteOK }
 
-// Passed reports whether the house went offline and came back, and the probe passed on every other
-// box.
+// Passed reports whether the house that simulated an outage went offline and came back, and every
+// other box passed its login, read and write test meanwhile.
 func (r Report) Passed() bool {
 	for _, p := range r.ProbeResults {
 		if !p.Passed() {
@@ -129,8 +130,8 @@ func (r *Report) sign(key ident.Key) { r.Sig = key.Sign(reportSignaturePurpose, 
 // maxReportSize is the maximum size of an encoded report, in bytes.
 const maxReportSize = 64 << 10
 
-// DecodeReport decodes a report and verifies that the keeper who ordered the drill has signed it.
-// The caller must check that this keeper belongs to the circle.
+// DecodeReport decodes the report of a simulated outage and verifies that the keeper who ordered
+// the outage has signed it. The caller must check that this keeper belongs to the circle.
 func DecodeReport(b []byte) (r Report, err error) {
 	if len(b) > maxReportSize {
 		return r, fmt.Errorf("report of %d bytes: %w", len(b), wire.ErrTooLarge)

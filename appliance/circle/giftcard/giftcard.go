@@ -23,11 +23,11 @@ const BoxURL = "http://redhen.local/"
 type Card struct {
 	House       string    // the house that the box goes to
 	Circle      string    // the circle that the box joins; may be empty
-	Giver       string    // the person to call; may be empty
-	ClaimCode   string    // formatted for display
+	Giver       string    // who gives the box and can be called for help; may be empty
+	ClaimCode   string    // the code with which the recipient takes ownership of the box, formatted for display
 	WifiName    string    // the network that the box joins by itself; empty if it needs a cable
 	Expires     time.Time // deadline for plugging the box in, in the giver's time zone; omitted if zero
-	PreApproved bool      // the giver does not have to approve the box
+	PreApproved bool      // the box joins the circle without a further approval by the person who gives it
 
 	// HotspotName and HotspotPassword describe the Wi-Fi hotspot that the box opens while it is not
 	// on any other network. They are empty if the box opens no hotspot.

@@ -11,18 +11,19 @@ import (
 )
 
 const (
-	// signOfLifeTimeout is how long a user's page request waits for the circle to commit their sign
-	// of life.
+	// signOfLifeTimeout is how long a keeper's page request may block while the circle commits a
+	// record that the keeper is alive. That record cancels any claim to inherit the keeper's boxes.
 	signOfLifeTimeout    = 3 * time.Second
 	signOfLifeRetryDelay = 10 * time.Second
-	// maxTimerInterval is the longest interval at which the inheritance timers are advanced and
-	// saved. A power failure loses at most this much time.
+	// maxTimerInterval is the longest interval at which this box updates and saves how long each
+	// claim to inherit a dead keeper's boxes has waited. A power failure loses at most this much of
+	// the counted time.
 	maxTimerInterval = 10 * time.Minute
 )
 
-// RecordSignOfLife records that a user has been active, which cancels all inheritance claims
-// against them. The claims are cancelled immediately or, if this box is partitioned, as soon as it
-// reconnects, even after a restart.
+// RecordSignOfLife records that a user has been active, which proves that they are alive and
+// cancels all claims to inherit their boxes. The claims are cancelled immediately or, if this box
+// is cut off from the quorum, as soon as it reconnects, even after a restart.
 func (t *Manager) RecordSignOfLife(id ident.AccountID) {
 	partitioned, relevant := t.cfg.RaftNode.Partitioned(), false
 	_ = t.readState(func(v circlestate.View) error { // without a circle there are no inheritance claims
@@ -40,8 +41,8 @@ func (t *Manager) RecordSignOfLife(id ident.AccountID) {
 	}
 }
 
-// reportSignsOfLife proposes the recorded signs of life to the circle and reports whether all of
-// them were committed.
+// reportSignsOfLife tells the circle which keepers have been active on this box, which cancels any
+// claims to inherit their boxes. It reports whether all of these records were committed.
 func (t *Manager) reportSignsOfLife(ctx context.Context) (reported bool) {
 	ctx, cancel := context.WithTimeout(ctx, signOfLifeTimeout)
 	defer cancel()
@@ -58,8 +59,9 @@ func (t *Manager) reportSignsOfLife(ctx context.Context) (reported bool) {
 	return true
 }
 
-// Run reports signs of life, completes inheritances, and reacts to a change of this box's keeper.
-// It returns nil when ctx is done.
+// Run does the background work until ctx is done, and then returns nil. It tells the circle which
+// keepers have been active and so are alive, completes the inheritance of a dead keeper's boxes
+// once the waiting period is over, and revokes this box's open invitations when its keeper changes.
 func (t *Manager) Run(ctx context.Context) error {
 	interval := min(maxTimerInterval, t.cfg.InheritanceDelay/10)
 	var previous roster.Box
@@ -69,7 +71,7 @@ func (t *Manager) Run(ctx context.Context) error {
 		reported := t.reportSignsOfLife(ctx)
 		elapsed := min(time.Since(last), 2*interval) // capped, in case the machine was suspended
 		if last = time.Now(); !reported || t.cfg.RaftNode.Partitioned() {
-			elapsed = 0 // the keeper may be logging in at another box
+			elapsed = 0 // do not count this time: the keeper presumed dead may be active on another box
 		}
 		if t.advanceInheritances(ctx, elapsed, interval) {
 			timer = time.After(interval)
@@ -87,9 +89,9 @@ func (t *Manager) Run(ctx context.Context) error {
 	}
 }
 
-// advanceInheritances adds elapsed to the timers of the inheritances that are waiting for their due
-// date, and completes those that have waited long enough. It reports whether any inheritance was
-// waiting.
+// advanceInheritances adds elapsed to the waiting time of each fully signed claim to inherit a dead
+// keeper's boxes, and completes the claims that have waited long enough. The waiting times are
+// saved once per interval. It reports whether any claim was waiting.
 func (t *Manager) advanceInheritances(ctx context.Context, elapsed, interval time.Duration) bool {
 	var waiting []circlestate.Petition
 	err := t.readState(func(v circlestate.View) error {
@@ -111,16 +113,17 @@ func (t *Manager) advanceInheritances(ctx context.Context, elapsed, interval tim
 		if p := waiting[i]; elapsed > 0 && waited >= t.cfg.InheritanceDelay && now >= p.InheritanceDueAt {
 			cmd := circlestate.Command{Time: now, SignPetition: &circlestate.SignPetition{Change: p.Change, AwaitedInheritanceDueAt: p.InheritanceDueAt}}
 			if _, err := t.cfg.RaftNode.ProposeCommand(ctx, cmd); err != nil && ctx.Err() == nil {
-				t.cfg.Logger.Warn("complete an inheritance", "err", err) // the next round retries
+				t.cfg.Logger.Warn("complete an inheritance", "err", err) // the next call retries
 			}
 		}
 	}
 	return len(waiting) > 0
 }
 
-// revokeTicketsOnKeeperChange revokes the open tickets of this box if its keeper differs from the
-// keeper in previous, and returns the box's current roster entry. Otherwise a gift could join in
-// the new keeper's name without anybody's approval.
+// revokeTicketsOnKeeperChange revokes the open invitation tickets of this box if its keeper differs
+// from the keeper in previous, the box's roster entry at the last call. It returns the entry to
+// pass to the next call. Without this, a box that the old keeper prepared and pre-approved as a
+// gift could join in the new keeper's name without anybody's approval.
 func (t *Manager) revokeTicketsOnKeeperChange(previous roster.Box) roster.Box {
 	me, ok := t.cfg.Circle.Roster().Box(t.cfg.Key.BoxID())
 	if !ok {

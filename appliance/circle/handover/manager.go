@@ -21,8 +21,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// MinFormatLevel is the format level that a circle must have agreed on before a box can get another
-// keeper.
+// MinFormatLevel is the lowest format level (version of the replicated data format) that a circle
+// must use before a box can get another keeper.
 const MinFormatLevel = 2
 
 // RaftNode gives access to the circle state. [*raftnode.Node] implements it.
@@ -43,8 +43,10 @@ type Config struct {
 	Logger    *slog.Logger
 
 	Now func() time.Time // the clock shared with other boxes; nil means time.Now
-	// InheritanceDelay is how long this box must run before an inheritance takes effect. Zero means
-	// [circlestate.InheritanceDelay]. The due date must have passed as well.
+	// InheritanceDelay is how long this box must run, after a claim to inherit a dead keeper's
+	// boxes is fully signed, before the claim takes effect. Zero means
+	// [circlestate.InheritanceDelay]. The due date recorded with the claim must have passed as
+	// well.
 	InheritanceDelay time.Duration
 }
 
@@ -52,10 +54,11 @@ type Config struct {
 type Manager struct {
 	cfg    Config
 	store  *stateStore
-	wakeup chan struct{} // capacity 1; signals that there is a sign of life to report
+	wakeup chan struct{} // capacity 1; wakes Run to tell the circle that a keeper has been active
 }
 
-// New returns a Manager. Inheritances take effect only while [Manager.Run] is running.
+// New returns a Manager. Claims to inherit a dead keeper's boxes take effect only while
+// [Manager.Run] is running.
 func New(cfg Config) *Manager {
 	if cfg.Now == nil {
 		cfg.Now = time.Now

@@ -41,7 +41,9 @@ func (s State) DescribeOutdatedBoxes(w *i18n.Translator) string {
 	return w.Translate("torch.no.old-box", "boxes", formatOutdatedBoxes(w, s.OutdatedBoxes))
 }
 
-// Heading returns a heading for a transfer, addressed to the user to or to no user in particular.
+// Heading returns a heading for a pending change of keeper. The argument to is the account of the
+// reader. The old and the new keeper are addressed directly, and any other reader gets a neutral
+// heading.
 func (m PendingTransfer) Heading(w *i18n.Translator, to ident.AccountID) string {
 	keys := map[TransferKind][3]string{ // for any reader, for the new keeper, for the old keeper
 		KindHandover:    {"torch.head.hand", "torch.head.hand.to", "torch.head.hand.from"},
@@ -58,7 +60,8 @@ func (m PendingTransfer) Heading(w *i18n.Translator, to ident.AccountID) string 
 	return i18n.Capitalize(w.Translate(key, "from", m.From.Name, "to", m.To.Name, "place", FormatBoxes(w, m.Boxes)))
 }
 
-// DescribeProgress says what a transfer is waiting for. Dates are shown in the time zone of now.
+// DescribeProgress tells the reader, whose account is to, what a pending change of keeper is
+// waiting for. Dates are shown in the time zone of now.
 func (m PendingTransfer) DescribeProgress(w *i18n.Translator, to ident.AccountID, now time.Time) string {
 	switch {
 	case m.Kind == KindInheritance && to == m.From.ID:
@@ -77,7 +80,8 @@ func (m PendingTransfer) DescribeProgress(w *i18n.Translator, to ident.AccountID
 	return w.Translate("torch.waits.all", "names", FormatUserNames(w, m.PendingSigners))
 }
 
-// DescribeKeyStatus tells other users whether the keeper can sign.
+// DescribeKeyStatus returns a sentence, meant for other users, that says whether the keeper has a
+// valid key for signing membership changes.
 func (k Keeper) DescribeKeyStatus(w *i18n.Translator) string {
 	if k.KeyStatus.Step == StepKeyValid {
 		return w.Translate("torch.can")
@@ -85,7 +89,8 @@ func (k Keeper) DescribeKeyStatus(w *i18n.Translator) string {
 	return w.Translate("torch.cannot")
 }
 
-// Describe tells the user to how an inheritance claim ended.
+// Describe returns a heading and a text that say how a claim to inherit a dead keeper's boxes
+// ended. The argument to is the account of the reader.
 func (o InheritanceOutcome) Describe(w *i18n.Translator, to ident.AccountID) (head, text string) {
 	args := []any{"from", o.From.Name, "to", o.To.Name, "by", o.By.Name, "place", w.FormatBoxAndHouse(o.Box, o.House)}
 	keys := [2]string{"torch.ended", "torch.ended.by"}

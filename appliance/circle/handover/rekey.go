@@ -18,24 +18,25 @@ import (
 // --json output and must not change.
 type RekeyStep string
 
-// The steps of a rekey.
+// The steps of a rekey, in which a keeper replaces a signing key that was lost in a password reset.
 const (
 	StepKeyValid           RekeyStep = "counts"       // the keeper has a valid key
-	StepUpdateBoxes        RekeyStep = "update-first" // the circle is at format level 1
-	StepResetPasswordAgain RekeyStep = "set-again"    // nobody could confirm this password, so it must be set again at the keeper's own box
+	StepUpdateBoxes        RekeyStep = "update-first" // boxes must be updated: the circle's data format (level 1) cannot replace keys
+	StepResetPasswordAgain RekeyStep = "set-again"    // no keeper could confirm a key for the current password; it must be reset at the keeper's own box
 	StepProvePresence      RekeyStep = "at-the-box"   // the keeper must prove that they are at the box
-	StepRequestRekey       RekeyStep = "ask"          // presence is proved, but the rekey has not been requested yet
+	StepRequestRekey       RekeyStep = "ask"          // the keeper has proved to be at the box but has not requested a new key yet
 	StepAwaitConfirmation  RekeyStep = "waits"        // another keeper must confirm the request
 )
 
 // KeyStatus says whether a keeper can sign and, if not, what they have to do.
 type KeyStatus struct {
 	Step RekeyStep `json:"step"`
-	// PasswordResetHelper is the keeper who may know the password. It is zero if the password was set at the box
-	// or if the helper is unknown.
+	// PasswordResetHelper is the keeper who helped to reset this keeper's password and may
+	// therefore know it. It is zero if the password was set at the box itself or if the helper is
+	// unknown.
 	PasswordResetHelper User `json:"helper,omitzero"`
-	// ConfirmingKeepers are the keepers of whom one must confirm the rekey. NoKeeperCanConfirm
-	// means that none of them can do so at the moment.
+	// ConfirmingKeepers are the keepers of whom one must confirm the request for a new signing key.
+	// NoKeeperCanConfirm means that none of them can do so at the moment.
 	ConfirmingKeepers  []User `json:"witnesses,omitempty"`
 	NoKeeperCanConfirm bool   `json:"wordless,omitempty"`
 }
@@ -65,10 +66,11 @@ func (r *stateReader) keyStatus(id ident.AccountID, pending []PendingTransfer) K
 	return w
 }
 
-// canConfirmRekey reports whether a keeper can confirm the rekey of another keeper. If a keeper has
-// lost their own key, their box signs for them, provided that fewer than two keepers have a valid
-// key. Their password must also have been set at the box itself, so that a reset link never gives
-// the helper a second signature.
+// canConfirmRekey reports whether the keeper id can confirm another keeper's request for a new
+// signing key. A keeper with a valid key always can. For a keeper who has lost their own key, their
+// box signs instead, on two conditions. Fewer than two keepers may have a valid key. And the
+// keeper's password must have been set at the box itself, because a keeper who issued a reset link
+// may know the password and could otherwise sign a second time in this keeper's name.
 func (r *stateReader) canConfirmRekey(id ident.AccountID) bool {
 	if r.HasKeeperKey(id) {
 		return true
@@ -85,9 +87,10 @@ func (r *stateReader) canConfirmRekey(id ident.AccountID) bool {
 
 const presenceCodePurpose = "redhen code of a box"
 
-// PresenceCode returns the digits with which the keeper proves that they are at this box. It
-// returns "" while the keeper needs no code. The code stays the same until the next password is
-// set. It must not be revealed to somebody just because they know the password.
+// PresenceCode returns the digits with which a keeper who needs a new signing key proves that they
+// are physically at this box. It returns "" while the keeper needs no code. The code stays the same
+// until the next password is set. It must not be revealed to somebody just because they know the
+// password.
 func (t *Manager) PresenceCode() (code string) {
 	_ = t.readState(func(v circlestate.View) error { // without a circle nobody needs a code
 		me, _ := v.Roster().Box(t.cfg.Key.BoxID())

@@ -21,8 +21,9 @@ func (t *Manager) stateForChange() (State, error) {
 	return s, err
 }
 
-// OfferBox records the signature of a box's keeper that the user to should become its keeper. That
-// user is then asked to accept, so one more signature is needed.
+// OfferBox offers a box to the user to, on behalf of its keeper by, who signs the offer with their
+// password. The recipient is then asked to accept by signing too. OfferBox returns the number of
+// signatures that are still needed.
 func (t *Manager) OfferBox(ctx context.Context, by ident.AccountID, box ident.BoxID, to ident.AccountID, password string) (remaining int, err error) {
 	s, err := t.stateForChange()
 	if err != nil {
@@ -59,14 +60,14 @@ func (t *Manager) ClaimInheritance(ctx context.Context, heir ident.AccountID, bo
 		return 0, &RefusedError{messageKey: "torch.no.yours"}
 	case claimed && pending.From == b.Keeper: // the request was sent twice
 		return pending.SignaturesNeeded, nil
-	case claimed: // otherwise one user could fill all petition slots
+	case claimed: // one claim per heir, or one user could use up the limit on pending membership changes
 		return 0, &RefusedError{messageKey: "torch.no.claimed", userName: pending.From.Name}
 	}
 	return t.startTransfer(ctx, s, PendingTransfer{Kind: KindInheritance, From: b.Keeper}, box, heir, heir, password)
 }
 
-// startTransfer builds the roster change for a new transfer and submits it with the first
-// signature.
+// startTransfer builds the membership change that makes the user to the keeper of box, and submits
+// it with the signature of the user by. It returns the number of signatures that are still needed.
 func (t *Manager) startTransfer(ctx context.Context, s State, m PendingTransfer, box ident.BoxID, to, by ident.AccountID, password string) (remaining int, err error) {
 	err = t.readState(func(v circlestate.View) error {
 		a, _ := v.Account(to)
@@ -92,8 +93,8 @@ func (t *Manager) startTransfer(ctx context.Context, s State, m PendingTransfer,
 	return t.submitSignature(ctx, s, m, by, password)
 }
 
-// Sign records the approval of a pending transfer by a user whose signature is wanted. It returns
-// how many more signatures are needed.
+// Sign adds a user's signature to a pending change of keeper or keeper key. The user must be one of
+// its PendingSigners. Sign returns how many more signatures are needed.
 func (t *Manager) Sign(ctx context.Context, user ident.AccountID, transferID, password string) (remaining int, err error) {
 	s, err := t.stateForChange()
 	if err != nil {
@@ -143,8 +144,9 @@ func (t *Manager) CheckCanSign(s State, kind TransferKind, user ident.AccountID)
 	return nil
 }
 
-// signingKey decrypts the key with which a user signs. A keeper who confirms a rekey but has lost
-// their own key signs with the key of this box.
+// signingKey decrypts the key with which a user signs a change of the given kind. If a keeper who
+// has lost their own key confirms another keeper's request for a new key ([KindRekey]), it returns
+// the key of this box instead.
 func (t *Manager) signingKey(ctx context.Context, s State, kind TransferKind, user ident.AccountID, password string) (ident.Key, error) {
 	if refused := t.CheckCanSign(s, kind, user); refused != nil {
 		return ident.Key{}, refused

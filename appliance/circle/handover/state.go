@@ -12,9 +12,11 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// State lists the keepers, their boxes and the pending transfers, as far as this box knows them.
+// State lists the keepers, their boxes and the pending changes of keeper or keeper key, as far as
+// this box knows them.
 type State struct {
-	// OutdatedBoxes lists the boxes that must be updated before any transfer is possible.
+	// OutdatedBoxes lists the boxes whose software must be updated before any box can get a new
+	// keeper or keeper key.
 	OutdatedBoxes []Box             `json:"behind,omitempty"`
 	Keepers       []Keeper          `json:"keepers"`
 	Transfers     []PendingTransfer `json:"matters,omitempty"`
@@ -36,8 +38,8 @@ type Box struct {
 	Name   string      `json:"name"`
 	House  string      `json:"house"`
 	Keeper User        `json:"keeper"`
-	// IsUnclaimedGift means that the box is an unclaimed gift. The giver is its keeper until the
-	// recipient claims it.
+	// IsUnclaimedGift means that the box was prepared for somebody else, who has not taken
+	// ownership of it yet. Until then, the user who prepared it is its keeper.
 	IsUnclaimedGift bool `json:"gift,omitempty"`
 }
 
@@ -73,19 +75,19 @@ type PendingTransfer struct {
 	// sign.
 	PendingSigners   []User `json:"asked,omitempty"`
 	SignaturesNeeded int    `json:"needs"`
-	// InheritanceDueAt is the earliest time at which an inheritance takes effect. It is zero until all have
-	// signed.
+	// InheritanceDueAt is the earliest time at which an heir takes over the boxes of a dead keeper.
+	// It is zero until all required signatures are present.
 	InheritanceDueAt time.Time `json:"due,omitzero"`
 
 	petitionID [32]byte
 	body       roster.KeeperChangeBody
 }
 
-// InheritanceOutcome says how an inheritance claim ended.
+// InheritanceOutcome says how a claim to inherit the boxes of a keeper who was reported dead ended.
 type InheritanceOutcome struct {
 	Box, House string
 	From, To   User
-	By         User // zero if the inheritance took effect
+	By         User // the user who cancelled the claim; zero if the inheritance took effect
 	At         time.Time
 }
 
@@ -113,7 +115,8 @@ func (s State) FindTransfer(id string) (PendingTransfer, bool) {
 	return findFirst(s.Transfers, func(m PendingTransfer) bool { return m.ID == id })
 }
 
-// FindBox finds a box that can be transferred. It does not find unclaimed gifts.
+// FindBox finds a box that can be transferred to another keeper. It skips boxes that were prepared
+// as a gift and whose recipient has not taken ownership yet.
 func (s State) FindBox(id ident.BoxID) (Box, bool) {
 	for _, k := range s.Keepers {
 		if b, ok := findFirst(k.Boxes, func(b Box) bool { return b.ID == id && !b.IsUnclaimedGift }); ok {
@@ -128,8 +131,8 @@ func (m PendingTransfer) NeedsSignatureFrom(id ident.AccountID) bool {
 	return containsUser(m.PendingSigners, id)
 }
 
-// IsInvolved reports whether a user is involved in a transfer and may therefore cancel it. An
-// inheritance involves all keepers.
+// IsInvolved reports whether the user id is involved in the pending change of keeper m and may
+// therefore cancel it. If m is a claim to inherit a dead keeper's boxes, all keepers are involved.
 func (s State) IsInvolved(m PendingTransfer, id ident.AccountID) bool {
 	_, isKeeper := s.FindKeeper(id)
 	return m.From.ID == id || m.To.ID == id || m.NeedsSignatureFrom(id) || m.Kind == KindInheritance && isKeeper
@@ -202,8 +205,9 @@ func (r *stateReader) buildState(now time.Time) State {
 	return s
 }
 
-// transferFromPetition converts a petition into a pending transfer. It returns false for a petition
-// of another kind and for one that nobody can complete.
+// transferFromPetition converts a petition (a membership change that is collecting signatures) into
+// a [PendingTransfer]. It returns false if the petition does not change a box's keeper or keeper
+// key, or if nobody can complete it.
 func (r *stateReader) transferFromPetition(p circlestate.Petition) (m PendingTransfer, ok bool) {
 	body, err := p.Change.KeeperChangeBody()
 	if err != nil {
@@ -250,8 +254,8 @@ func (r *stateReader) classifySigners(m *PendingTransfer, change roster.Change) 
 	}
 }
 
-// isEntitledToSign reports whether a keeper is entitled to sign a transfer, in addition to the user
-// who receives the box.
+// isEntitledToSign reports whether the keeper id is entitled to sign the change of keeper m. The
+// user who receives the box always signs and is not covered here.
 func (r *stateReader) isEntitledToSign(m PendingTransfer, id ident.AccountID) bool {
 	switch m.Kind {
 	case KindHandover:
@@ -262,8 +266,9 @@ func (r *stateReader) isEntitledToSign(m PendingTransfer, id ident.AccountID) bo
 	return id != m.From.ID && id != m.To.ID
 }
 
-// recentOutcomes finds the outcomes of recent inheritance claims in the event log. It omits an
-// outcome if there has been a later claim for the same keeper.
+// recentOutcomes searches the event log for the outcomes of recent claims to inherit a dead
+// keeper's boxes. It omits an outcome if there has been a later claim to the boxes of the same
+// keeper.
 func (r *stateReader) recentOutcomes(now time.Time, pending []PendingTransfer) (list []InheritanceOutcome) {
 	byLogin := func(login string) User {
 		p, _ := findFirst(r.users, func(p User) bool { return p.Login == login })

@@ -16,27 +16,30 @@ import (
 
 const maxStateFileSize = 64 << 10 // bytes
 
-// storedState is the content of the state file. The file does not exist while both lists are empty.
+// storedState is the part of this package's state that is saved in a file to survive a restart. The
+// file does not exist while both lists are empty.
 type storedState struct {
-	SignsOfLife []ident.AccountID  `cbor:"1,keyasint,omitempty"` // keepers whose sign of life has not been reported to the circle yet
+	SignsOfLife []ident.AccountID  `cbor:"1,keyasint,omitempty"` // keepers who were active here, and so are alive, but the circle has not been told yet
 	Timers      []inheritanceTimer `cbor:"2,keyasint,omitempty"`
 }
 
-// inheritanceTimer records how long this box has run since an inheritance got its last signature.
+// inheritanceTimer records how long this box has run since a claim to inherit a dead keeper's boxes
+// got its last signature.
 type inheritanceTimer struct {
 	PetitionID [32]byte `cbor:"1,keyasint"`
 	Due        int64    `cbor:"2,keyasint"`
 	Elapsed    int64    `cbor:"3,keyasint,omitempty"` // nanoseconds
 }
 
-// stateStore holds the signs of life and the inheritance timers that must survive a restart.
+// stateStore holds what must survive a restart while boxes are being inherited from a keeper who
+// was reported dead: which keepers have since been active, and how long each claim has waited.
 type stateStore struct {
 	path string
 	log  *slog.Logger
 
 	mu          sync.Mutex // guards the fields below and the file
 	state       storedState
-	unsavedTime time.Duration // time counted since the file was last written
+	unsavedTime time.Duration // waiting time added to the timers since the file was last written
 }
 
 func openStateStore(path string, log *slog.Logger) *stateStore {
@@ -67,7 +70,8 @@ func (n *stateStore) save() {
 	}
 }
 
-// addSignOfLife records a keeper's sign of life and reports whether it was not recorded already.
+// addSignOfLife records that a keeper has been active, and so is alive, until the circle has been
+// told. It returns false if that was recorded already.
 func (n *stateStore) addSignOfLife(id ident.AccountID) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -85,7 +89,8 @@ func (n *stateStore) pendingSignsOfLife() []ident.AccountID {
 	return slices.Clone(n.state.SignsOfLife)
 }
 
-// removeSignOfLife removes a sign of life that the circle has committed.
+// removeSignOfLife deletes the local record that a keeper has been active, after the circle has
+// committed that fact.
 func (n *stateStore) removeSignOfLife(id ident.AccountID) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -93,9 +98,10 @@ func (n *stateStore) removeSignOfLife(id ident.AccountID) {
 	n.save()
 }
 
-// advanceTimers adds elapsed to the timers of the petitions that it already knows, drops the timers
-// of petitions that are not waiting any more, and returns how long each petition has waited. It
-// writes the file once per interval and when the number of timers changes.
+// advanceTimers updates the timers of the inheritance claims in waiting and returns how long each
+// claim has waited, in the same order. It adds elapsed to existing timers, starts new ones at zero,
+// and drops the timers of claims that are not in waiting. It writes the state file once per
+// interval and when the number of timers changes.
 func (n *stateStore) advanceTimers(waiting []circlestate.Petition, elapsed, interval time.Duration) (waited []time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -11,12 +11,13 @@ import (
 	"redhen/provision/wire"
 )
 
-// maxRequestsPerAttempt limits the requests of one attempt. The roster chain may arrive in several
-// parts, and the admission follows it.
+// maxRequestsPerAttempt limits the requests that this box sends to one peer in one attempt to
+// rejoin the circle. An attempt needs several, because the membership history may arrive in parts
+// and the request for admission follows it.
 const maxRequestsPerAttempt = 64
 
-// attemptTimeout limits one attempt with one box, including everything that it fetches, so that the
-// next box gets its turn.
+// attemptTimeout limits one attempt to rejoin the circle through one peer, including everything
+// that is fetched from it, so that the next peer gets its turn.
 const attemptTimeout = 5 * time.Minute
 
 var (
@@ -82,14 +83,14 @@ func (h *Manager) tryRejoinVia(ctx context.Context, box ident.BoxID, mine *roste
 		switch {
 		case self.Status == roster.StatusStolen:
 			return errStolen
-		case hasLeftCircle(self): // this box had not learned that it has left
+		case hasLeftCircle(self): // this box has retired or split off, and learns that only from the peer
 			h.setRemoval(nil)
 			h.cfg.SetPendingRoster(latest)
 			return errLeftCircle
 		case abandonOwnSide && latest.IsActive(self.ID):
 			return h.mergeIntoOtherSide(ctx, latest, r)
 		case !abandonOwnSide && latest.IsActive(self.ID) && latest.Era() == mine.Era() && self.Rev == h.ownRevision(mine):
-			return errNoRelevantChanges // ordinary replication lag; the circle shard delivers the changes
+			return errNoRelevantChanges // ordinary replication lag; Raft will deliver the changes
 		case latest.IsActive(self.ID):
 			return h.completeRejoin(ctx, latest, r)
 		case r.AwaitingApproval:
@@ -105,8 +106,8 @@ func (h *Manager) tryRejoinVia(ctx context.Context, box ident.BoxID, mine *roste
 	return errChainTooLong
 }
 
-// hasLeftCircle reports whether a box has retired or split off. Such a box can return only with a
-// new ticket.
+// hasLeftCircle reports whether a box has retired or split off from its circle. Such a box can
+// return only with a new invitation ticket.
 func hasLeftCircle(b roster.Box) bool {
 	return b.Status == roster.StatusRetired || b.Status == roster.StatusSplitOff
 }
@@ -148,7 +149,9 @@ func (h *Manager) admissionRequest(r *roster.State, self roster.Box, inviter ide
 	return change
 }
 
-// completeRejoin takes the place in the circle that the other boxes have assigned to this box.
+// completeRejoin makes this box a working member again once the other boxes have admitted it. It
+// announces their roster r and has the Raft node rejoin under the replica ID that resp assigns to
+// it.
 func (h *Manager) completeRejoin(ctx context.Context, r *roster.State, resp syncResponse) error {
 	if resp.Replica == 0 {
 		return errors.New("a member without a place")
@@ -162,8 +165,9 @@ func (h *Manager) completeRejoin(ctx context.Context, r *roster.State, resp sync
 	return nil
 }
 
-// mergeIntoOtherSide abandons this side of a fork and merges into the other side. The node then
-// restarts.
+// mergeIntoOtherSide is used when two groups of boxes have each continued the circle on their own
+// and the other group prevails. This box abandons its own group and merges into the other, whose
+// roster is r. The Raft node then restarts.
 func (h *Manager) mergeIntoOtherSide(ctx context.Context, r *roster.State, resp syncResponse) error {
 	if resp.Replica == 0 {
 		return errors.New("a member without a place")
@@ -178,9 +182,9 @@ func (h *Manager) mergeIntoOtherSide(ctx context.Context, r *roster.State, resp 
 	return nil
 }
 
-// sendRequest sends a request that includes the format level that this box reads. A box at level 1
-// closes the stream when it sees that field and does not need it, so the request is then repeated
-// without the field.
+// sendRequest sends c together with the format level (data format version) that this box can read.
+// A peer at level 1 does not know that field and closes the stream. Such a peer does not need the
+// field either, so after a failure the request is repeated without it.
 func (h *Manager) sendRequest(ctx context.Context, box ident.BoxID, c syncRequest) (syncResponse, error) {
 	withLevel := c
 	withLevel.FormatLevel = h.cfg.SupportedFormatLevel()

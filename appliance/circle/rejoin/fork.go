@@ -20,11 +20,14 @@ import (
 
 // Errors of [Manager.ChooseSide].
 var (
-	// ErrNotForked means that this box does not know of another side that continued on its own.
+	// ErrNotForked means that this box knows of no other group of boxes that has continued the
+	// circle separately.
 	ErrNotForked = errors.New("no other house went on alone")
-	// ErrHouseOnNeitherSide means that the house belongs to neither side of the fork.
+	// ErrHouseOnNeitherSide means that the named house belongs to neither of the two groups that
+	// have continued the circle separately.
 	ErrHouseOnNeitherSide = errors.New("that house is on neither side")
-	// ErrNotKeeperBeforeFork means that the key does not belong to a keeper from before the fork.
+	// ErrNotKeeperBeforeFork means that the key does not belong to a user who was a keeper before
+	// the circle forked into two groups.
 	ErrNotKeeperBeforeFork = errors.New("not a keeper of the circle as it was")
 )
 
@@ -45,10 +48,11 @@ func Explain(err error) (Explanation, bool) {
 	return Explanation{}, false
 }
 
-// Fork means that two sides of the circle each continued on their own after a takeover. A keeper
-// has to choose the side that continues for both.
+// Fork means that two groups of boxes (sides) have each done a takeover, that is, declared the
+// other boxes lost and continued the circle without them. A keeper has to choose the side that
+// continues for both.
 type Fork struct {
-	Since           time.Time // time of the later takeover, by that side's clock
+	Since           time.Time // when the later of the two sides began to continue alone, by its own clock
 	ThisSideHouses  []string  // the houses of this side
 	OtherSideHouses []string  // the houses of the other side
 	ChosenHouse     string    // a house of the chosen side; empty if no side has been chosen
@@ -56,19 +60,20 @@ type Fork struct {
 	commonRoster, localRoster, remoteRoster *roster.State
 }
 
-// sideChoice is a keeper's decision that one side of a fork continues for both. It identifies each
-// side by the first change with which that side departed from the common roster chain.
+// sideChoice is a keeper's decision which of two groups of boxes that continued the circle
+// separately (the sides of a [Fork]) continues for both. It identifies each side by the first
+// change with which that side's membership history departed from the common one.
 type sideChoice struct {
-	CommonHead [32]byte `cbor:"1,keyasint"` // head of the common chain
-	WinnerHead [32]byte `cbor:"2,keyasint"` // head after the first change of the side that continues
-	LoserHead  [32]byte `cbor:"3,keyasint"` // head after the first change of the side that merges back
+	CommonHead [32]byte `cbor:"1,keyasint"` // hash of the membership history that both sides share
+	WinnerHead [32]byte `cbor:"2,keyasint"` // hash of the chosen side's membership history after its first own change
+	LoserHead  [32]byte `cbor:"3,keyasint"` // hash of the losing side's membership history after its first own change
 	Time       int64    `cbor:"4,keyasint"`
 }
 
 // signedChoice is an encoded [sideChoice] with its signature.
 type signedChoice struct {
 	Choice []byte `cbor:"1,keyasint"`
-	Key    []byte `cbor:"2,keyasint"` // public key of a keeper in the common chain
+	Key    []byte `cbor:"2,keyasint"` // public key of the signer, who must have been a keeper before the fork
 	Sig    []byte `cbor:"3,keyasint"`
 }
 
@@ -77,15 +82,16 @@ const (
 	maxChoiceFileSize      = 1 << 10 // bytes
 )
 
-// firstDivergentHead returns the head of a side's chain after its first change beyond the common
-// chain.
+// firstDivergentHead returns the hash of the membership history of side just after its first change
+// beyond base, the history that both sides of a fork share. That hash identifies the side.
 func firstDivergentHead(side, base *roster.State) [32]byte {
 	h, _ := side.HeadAt(base.Len() + 1)
 	return h
 }
 
-// verify verifies and decodes the choice. It returns [ErrNotKeeperBeforeFork] unless a keeper in
-// the common chain has signed it for that chain.
+// verify verifies and decodes a keeper's signed choice between the two sides of a [Fork]. The
+// argument base is the roster from before the fork. The error is [ErrNotKeeperBeforeFork] unless a
+// keeper in base has signed the choice and the choice refers to base.
 func (s signedChoice) verify(base *roster.State) (p sideChoice, err error) {
 	if err := wire.Unmarshal(s.Choice, &p); err != nil {
 		return p, err
@@ -102,8 +108,8 @@ func (s signedChoice) verify(base *roster.State) (p sideChoice, err error) {
 
 func (h *Manager) choicePath() string { return filepath.Join(h.cfg.Dir, statedir.BranchChoiceFile) }
 
-// loadChoice returns the last choice that was made on this box or received from another box, or nil
-// if there is none.
+// loadChoice reads from disk the last choice of a keeper between the two sides of a [Fork], whether
+// it was made on this box or received from another. It returns nil if there is none.
 func (h *Manager) loadChoice() *signedChoice {
 	b, err := atomicfile.ReadWithBackup(h.choicePath(), maxChoiceFileSize)
 	if err != nil {
@@ -120,15 +126,17 @@ func (h *Manager) loadChoice() *signedChoice {
 	return &s
 }
 
-// Fork returns the current fork of the circle, or nil if there is none.
+// Fork describes the two groups of boxes that have each continued the circle without the other. It
+// returns nil if this box knows of no such fork.
 func (h *Manager) Fork() *Fork {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.fork
 }
 
-// ChooseSide records a keeper's choice of the side that continues for both. The side is identified
-// by the name of one of its houses. The other side merges back with all its data.
+// ChooseSide resolves a [Fork], in which two groups of boxes have continued the circle separately.
+// It records that the group with the named house continues for both, and signs that choice with
+// key, a keeper's key. The other group then merges into it with all its data.
 func (h *Manager) ChooseSide(house string, key ident.Key) error {
 	p := h.Fork()
 	if p == nil {
@@ -150,8 +158,9 @@ func (h *Manager) ChooseSide(house string, key ident.Key) error {
 	return atomicfile.WriteWithBackup(h.choicePath(), wire.MustMarshal(s))
 }
 
-// pollLostBoxes contacts the boxes that this side declared lost in a takeover, because they may
-// have done a takeover too.
+// pollLostBoxes contacts the boxes that were declared lost, if this circle has had a takeover
+// (surviving boxes continued it without a quorum). Those boxes may still be running and may have
+// done a takeover of their own, so that the circle has forked.
 func (h *Manager) pollLostBoxes(ctx context.Context) error {
 	mine := h.roster()
 	awaited := func(b roster.Box) bool {
@@ -183,8 +192,9 @@ func (h *Manager) canReach(ctx context.Context, box ident.BoxID) bool {
 	return h.cfg.Host.ConnectDeparted(ctx, box) == nil
 }
 
-// fetchOtherSide finds the point at which the two roster chains diverged, and then fetches and
-// verifies the other chain.
+// fetchOtherSide is used when the membership history of box has diverged from mine. It finds the
+// point of divergence by binary search, and then fetches and verifies the other history. It returns
+// the roster at that point (base), the other box's roster (theirs) and the last response.
 func (h *Manager) fetchOtherSide(ctx context.Context, box ident.BoxID, mine *roster.State) (base, theirs *roster.State, r syncResponse, err error) {
 	low, high := 0, mine.Len()
 	for low < high { // Invariant: both chains have the first low changes in common
@@ -228,8 +238,9 @@ func (h *Manager) rosterPrefix(n int) (s *roster.State, err error) {
 	return s, err
 }
 
-// resolveFork decides what to do about another side of the circle. It returns that side's roster if
-// this box has to abandon its own side.
+// resolveFork decides what to do when the membership history of box has diverged from mine, that
+// is, when two groups of boxes have continued the circle separately. It returns the other group's
+// roster if this box has to abandon its own group and join that one, and an error otherwise.
 func (h *Manager) resolveFork(ctx context.Context, box ident.BoxID, mine *roster.State) (*roster.State, error) {
 	base, theirs, r, err := h.fetchOtherSide(ctx, box, mine)
 	if err != nil {
@@ -237,10 +248,10 @@ func (h *Manager) resolveFork(ctx context.Context, box ident.BoxID, mine *roster
 	}
 	weTookOver, theyTookOver := mine.Era() > base.Era(), theirs.Era() > base.Era()
 	switch self, _ := theirs.Box(h.cfg.Key.BoxID()); {
-	case self.Status == roster.StatusSplitOff: // after a circle split both sides remain, so there is nothing to choose
+	case self.Status == roster.StatusSplitOff: // a deliberate split leaves two circles, so no side has to be chosen
 		h.setFork(nil)
 		return nil, errLeftCircle
-	case weTookOver && !theyTookOver && r.HasMajority: // the majority of the original circle continued without a takeover
+	case weTookOver && !theyTookOver && r.HasMajority: // only this side broke away, and the other has the original majority, so it wins
 		h.setFork(nil)
 		return theirs, nil
 	case !weTookOver || !theyTookOver:
@@ -270,9 +281,9 @@ func (c chosenSide) houseName(p *Fork) string {
 	return ""
 }
 
-// resolveChoice determines which side of a fork a keeper chose. A choice that is stored on this box
-// takes precedence over a received one. A received choice is stored, so that it stays in effect
-// while the sender is offline.
+// resolveChoice determines which side of the fork p a keeper has chosen to continue the circle. A
+// choice that is stored on this box takes precedence over received, the choice that a peer has
+// sent. If received is used, it is stored, so that it stays in effect while that peer is offline.
 func (h *Manager) resolveChoice(p *Fork, received *signedChoice) chosenSide {
 	for _, s := range []*signedChoice{h.loadChoice(), received} {
 		if s == nil {
@@ -306,8 +317,9 @@ func (h *Manager) receiveChoice(received *signedChoice) {
 	}
 }
 
-// isThisSideChosen reports whether a keeper has chosen this side. A box of the other side can then
-// rejoin without further approval.
+// isThisSideChosen reports whether the circle has forked into two groups of boxes and a keeper has
+// chosen this box's group to continue. A box of the other group can then rejoin without further
+// approval.
 func (h *Manager) isThisSideChosen() bool {
 	p := h.Fork()
 	return p != nil && h.resolveChoice(p, nil).local
@@ -326,7 +338,9 @@ func houseNames(r *roster.State) (names []string) {
 	return names
 }
 
-// lastTakeoverTime returns the time of the later takeover of the two sides.
+// lastTakeoverTime returns when the later of the two sides of a fork declared boxes lost and
+// continued without them. The rosters mine and theirs belong to the two sides, and base is the
+// roster from before the fork.
 func lastTakeoverTime(base, mine, theirs *roster.State) time.Time {
 	at := int64(0)
 	for _, side := range []*roster.State{mine, theirs} {

@@ -64,12 +64,12 @@ var (
 // Config holds the dependencies of a [Manager].
 type Config struct {
 	Key                  ident.Key
-	Dir                  string // directory in which the chosen side of a fork is stored
+	Dir                  string // directory for the file that records which side of a [Fork] a keeper chose
 	Host                 Host
 	RaftNode             RaftNode
-	SetPendingRoster     func(*roster.State)                                // announces a roster that the local circle state will catch up with
-	Admit                func(context.Context, roster.Change, uint64) error // proposes the admission of a box that reads the given format level
-	SupportedFormatLevel func() uint64                                      // returns the format level that this box is certain to read
+	SetPendingRoster     func(*roster.State)                                // makes the box use a newer roster until its replicated state has caught up
+	Admit                func(context.Context, roster.Change, uint64) error // proposes to admit a box; the uint64 is the data format version that the box reads
+	SupportedFormatLevel func() uint64                                      // returns the data format version that this box is certain to be able to read
 	Logger               *slog.Logger
 	PollInterval         time.Duration    // pause between attempts; zero means 5 seconds
 	Now                  func() time.Time // nil means time.Now
@@ -93,16 +93,16 @@ type Request struct {
 	Name            string
 	House           string
 	Since           time.Time
-	IsReleaseTooOld bool // the box cannot read the circle's format level and must be updated first
+	IsReleaseTooOld bool // the box cannot read the circle's data format and must be updated first
 	formatLevel     uint64
 	lastSeen        time.Time
-	admission       roster.Change // the admission, signed by the requesting box
+	admission       roster.Change // the membership change that readmits the box, signed by that box
 }
 
 // Removal means that the other boxes have declared this box lost.
 type Removal struct {
 	RemovedAt       time.Time // time of the removal, by the clock of the box that declared it
-	Box, House      string    // the box that reported it, where a user has to approve the rejoin
+	Box, House      string    // the peer that reported the removal; a user must approve the rejoin there
 	IsReleaseTooOld bool      // this box must be updated before it can rejoin
 }
 
@@ -118,8 +118,9 @@ func New(cfg Config) *Manager {
 	return h
 }
 
-// Run tries to rejoin whenever this box is partitioned. At other times it looks for the other side
-// of a fork. It runs until ctx is done.
+// Run polls other boxes until ctx is done. While this box is cut off from the quorum, it tries to
+// rejoin the circle. At other times it checks whether boxes that were declared lost have continued
+// the circle separately; see [Fork].
 func (h *Manager) Run(ctx context.Context) error {
 	tick := time.NewTicker(h.cfg.PollInterval)
 	defer tick.Stop()

@@ -12,7 +12,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// rejoinProtocol is open to members and to former members, but not to stolen boxes.
+// rejoinProtocol is the libp2p protocol with which a box asks to rejoin its circle. It is open to
+// members and to former members, but not to stolen boxes.
 const rejoinProtocol = "/redhen/home/1"
 
 // Limits of the protocol.
@@ -25,29 +26,29 @@ const (
 	maxPendingRequests    = 64
 )
 
-// syncRequest asks for the roster changes that follow the requester's chain, and optionally for
-// admission.
+// syncRequest asks a peer for the membership changes that the requester does not have yet, and
+// optionally asks to be admitted to the circle again.
 type syncRequest struct {
 	Circle              ident.CircleID `cbor:"1,keyasint"`
-	ChainLen            int            `cbor:"2,keyasint"` // number of changes in the requester's chain
+	ChainLen            int            `cbor:"2,keyasint"` // number of membership changes that the requester has
 	RosterHead          [32]byte       `cbor:"3,keyasint"`
-	Admission           []byte         `cbor:"4,keyasint,omitempty"` // an encoded admission, signed by the requester, with the receiver as inviter
-	OnlyCheckDivergence bool           `cbor:"5,keyasint,omitempty"` // only ask whether the chains have diverged at this length
-	ForkSideChoice      *signedChoice  `cbor:"6,keyasint,omitempty"` // the chosen side of a fork, if any
-	FormatLevel         uint64         `cbor:"7,keyasint,omitempty"` // the requester's format level; zero means level 1
+	Admission           []byte         `cbor:"4,keyasint,omitempty"` // an encoded request for readmission, signed by the requester, that names the receiver as inviter
+	OnlyCheckDivergence bool           `cbor:"5,keyasint,omitempty"` // only ask whether the first ChainLen membership changes are the same on both boxes
+	ForkSideChoice      *signedChoice  `cbor:"6,keyasint,omitempty"` // a keeper's signed choice of the side that continues after a [Fork], if any
+	FormatLevel         uint64         `cbor:"7,keyasint,omitempty"` // the data format version that the requester reads; zero means version 1
 }
 
 // syncResponse is the response to a [syncRequest].
 type syncResponse struct {
-	RosterChanges    [][]byte        `cbor:"1,keyasint,omitempty"` // the encoded changes that follow the requester's chain, in order
-	RosterHead       [32]byte        `cbor:"2,keyasint"`           // head of the roster chain after RosterChanges
-	Forked           bool            `cbor:"3,keyasint,omitempty"` // the chains have diverged
-	Replica          ident.ReplicaID `cbor:"4,keyasint,omitempty"` // the requester's ID in the circle shard, if it is a member
+	RosterChanges    [][]byte        `cbor:"1,keyasint,omitempty"` // the encoded membership changes that the requester lacks, in order
+	RosterHead       [32]byte        `cbor:"2,keyasint"`           // hash of the membership history up to the end of RosterChanges
+	Forked           bool            `cbor:"3,keyasint,omitempty"` // the membership histories of the two boxes have diverged
+	Replica          ident.ReplicaID `cbor:"4,keyasint,omitempty"` // the requester's Raft ID in the circle's Raft group, if it is a member
 	Members          []ident.BoxID   `cbor:"5,keyasint,omitempty"` // the members of the circle; set together with Replica
 	AwaitingApproval bool            `cbor:"6,keyasint,omitempty"` // a user has to approve the admission
 
 	HasMajority     bool          `cbor:"7,keyasint,omitempty"` // the responding box is in contact with a majority of the circle
-	ForkSideChoice  *signedChoice `cbor:"8,keyasint,omitempty"` // the chosen side of a fork, if any
+	ForkSideChoice  *signedChoice `cbor:"8,keyasint,omitempty"` // a keeper's signed choice of the side that continues after a [Fork], if any
 	IsReleaseTooOld bool          `cbor:"9,keyasint,omitempty"` // the requester must be updated; set only with AwaitingApproval, and only if the requester sent its format level
 }
 
@@ -106,14 +107,15 @@ func (h *Manager) handleRequest(from ident.BoxID, c syncRequest) (r syncResponse
 	if err != nil || r.Forked || c.OnlyCheckDivergence {
 		return r, err
 	}
-	// The requester may have done a takeover of its own, so it does not count towards the majority
-	// of the original circle.
+	// HasMajority tells the requester whether this box is still part of a majority of the original
+	// circle. The requester is left out of the count, because it may have broken away and continued
+	// the circle on its own.
 	r.HasMajority, r.ForkSideChoice = h.cfg.RaftNode.HasQuorumWithout(from), h.loadChoice()
 	h.receiveChoice(c.ForkSideChoice)
 	if r.Replica == 0 && len(r.RosterChanges) == 0 && len(c.Admission) > 0 {
 		r.AwaitingApproval, r.IsReleaseTooOld = true, tooOld && c.FormatLevel > 0
 		if err = h.recordRequest(from, c.Admission, level, tooOld); err == nil && !tooOld && h.isThisSideChosen() {
-			ctx, cancel := context.WithTimeout(context.Background(), requestTimeout/2) // leave time to tell the requester that it is waiting
+			ctx, cancel := context.WithTimeout(context.Background(), requestTimeout/2) // leave time to send the AwaitingApproval response if this times out
 			defer cancel()
 			if err := h.Approve(ctx, from); err != nil {
 				h.log.Debug("not let in yet", "box", from.Short(), "err", err)
@@ -123,10 +125,11 @@ func (h *Manager) handleRequest(from ident.BoxID, c syncRequest) (r syncResponse
 	return r, err
 }
 
-// changesFor returns the next roster changes to send to a box. They end before the first change
-// that the box cannot read, because the box would otherwise reject all of them. The box's removal
-// always precedes that change, since the circle's format level could not have risen while the box
-// was a member. For a box that has split off, the changes end with the split.
+// changesFor returns the membership changes to send to box, starting at index from. They end before
+// the first change that needs a higher format level (data format version) than level, because the
+// box could not read that change and would reject all of them. The box still learns of its own
+// removal: the circle's level cannot have risen above the box's while the box was a member, so the
+// removal comes earlier. For a box that has split off, the changes end with the split.
 func changesFor(v circlestate.View, box roster.Box, from int, level uint64) []roster.Change {
 	changes := v.RosterChanges(uint64(from), maxChangesPerResponse)
 	for i, c := range changes {
@@ -137,8 +140,8 @@ func changesFor(v circlestate.View, box roster.Box, from int, level uint64) []ro
 	return changes
 }
 
-// replicaAndMembers returns the ID of a member's replica of the circle shard, and the list of all
-// members.
+// replicaAndMembers returns the replica ID of box in the Raft group that holds the circle state,
+// and the IDs of all member boxes.
 func replicaAndMembers(v circlestate.View, box ident.BoxID) (id ident.ReplicaID, boxes []ident.BoxID) {
 	p, _ := v.Placement(ident.CircleShard)
 	for _, r := range p.Replicas {
@@ -152,7 +155,10 @@ func replicaAndMembers(v circlestate.View, box ident.BoxID) (id ident.ReplicaID,
 	return id, boxes
 }
 
-// recordRequest records the request of a box to rejoin, if its admission could be valid.
+// recordRequest queues the request of the box from to rejoin, for a user to approve. The argument
+// encoded is the signed membership change that would admit the box; a change that cannot be valid
+// is rejected. The argument level is the data format version that the box reads, and tooOld means
+// that the circle uses a higher one.
 func (h *Manager) recordRequest(from ident.BoxID, encoded []byte, level uint64, tooOld bool) error {
 	change, err := roster.Decode(encoded)
 	if err != nil {
@@ -168,12 +174,13 @@ func (h *Manager) recordRequest(from ident.BoxID, encoded []byte, level uint64, 
 	mine := h.roster()
 	switch box, _ := mine.Box(from); {
 	case box.Status == roster.StatusSplitOff && tooOld:
-		return nil // the box cannot read the split; it learns that it was removed, and no user is asked
+		return nil // too old to read the split: let it learn of its removal, but queue no request
 	case hasLeftCircle(box):
 		return errLeftCircle
 	}
-	// A box that is too old has signed on the basis of a partial chain. It signs again after it is
-	// updated.
+	// A box whose software is too old has received only part of the membership history, so the
+	// admission that it signed may not fit the current roster. Its request is recorded anyway. It
+	// signs a new one after it is updated.
 	if _, _, err := mine.MergeSignatures(change); err != nil && (!tooOld || mine.IsActive(from)) {
 		return err
 	}

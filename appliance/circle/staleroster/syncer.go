@@ -35,17 +35,18 @@ const (
 	maxPageSize    = 256 << 10 // bytes
 )
 
-// rosterChainPage is a part of a roster chain. Pages are sent in order, starting at the first change.
+// rosterChainPage is one message of the transfer of a roster chain, the circle's history of signed
+// membership changes. Pages are sent in order, starting at the first change.
 type rosterChainPage struct {
 	Changes [][]byte `cbor:"1,keyasint"` // encoded [roster.Change] values
-	Head    [32]byte `cbor:"2,keyasint"` // head of the chain after these changes
+	Head    [32]byte `cbor:"2,keyasint"` // hash of the membership history up to the end of Changes
 }
 
 // Config holds the dependencies of a [Syncer].
 type Config struct {
 	Host             *p2p.Host
 	Node             *raftnode.Node
-	SetPendingRoster func(*roster.State) // announces a verified roster that the local circle state will catch up with; a nil roster withdraws it
+	SetPendingRoster func(*roster.State) // makes the box use a newer, verified roster until its replicated state catches up; nil undoes that
 	Logger           *slog.Logger
 }
 
@@ -55,7 +56,7 @@ type Syncer struct {
 	cfg Config
 
 	mu             sync.Mutex
-	receivedRoster *roster.State // the longest chain received; nil once the local roster has caught up
+	receivedRoster *roster.State // the longest membership history that a peer has sent; nil once the local one has caught up
 }
 
 // New returns a Syncer. It receives rosters immediately, but it sends them only while [Syncer.Run]
@@ -66,8 +67,9 @@ func New(cfg Config) *Syncer {
 	return r
 }
 
-// Run sends the roster to the members that accept this box's connections but do not answer its
-// heartbeats. It runs until ctx is done.
+// Run sends this box's membership history to the members that accept its connections but do not
+// answer its heartbeats. Such a member may have an outdated roster that does not include this box.
+// Run returns when ctx is done.
 func (r *Syncer) Run(ctx context.Context) error {
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
@@ -145,7 +147,7 @@ func (r *Syncer) receiveRoster(_ context.Context, from ident.BoxID, s p2p.Stream
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	known := cmp.Or(r.receivedRoster, mine)
-	if _, isKnown := known.Box(from); !isKnown && isExtensionOf(theirs, known) { // a known member has nothing to repair, and a known former member is not trusted
+	if _, isKnown := known.Box(from); !isKnown && isExtensionOf(theirs, known) { // only unknown senders count: a known member needs no repair, and a former one is not trusted
 		r.cfg.Logger.Warn("reminded of a friend that the card does not know", "box", from.Short())
 		r.setReceivedLocked(theirs)
 	}
@@ -170,8 +172,8 @@ func (r *Syncer) dropReceivedIfObsolete() {
 	}
 }
 
-// setReceivedLocked makes the box connect to the members of a received roster. A nil roster ends
-// that. The caller must hold mu.
+// setReceivedLocked stores a roster received from a peer and makes this box connect to its members.
+// Passing nil discards the stored roster and undoes that. The caller must hold mu.
 func (r *Syncer) setReceivedLocked(received *roster.State) {
 	r.receivedRoster = received
 	r.cfg.SetPendingRoster(received)

@@ -14,11 +14,12 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// RestrictedFS returns a view of an album that enforces the given right for a user. Every frontend
-// gets its view from this method, so no frontend has access rules of its own.
+// RestrictedFS returns a file system for the album sp that allows user only what the permission
+// right permits. Every frontend gets its file system from this method, so no frontend has access
+// rules of its own.
 //
-// Each write checks the circle state again, because the album's members may have changed since the
-// view was created. The method itself does not read the circle state.
+// Each write looks up the user's permission in the circle state again, because the album's members
+// may have changed in the meantime. RestrictedFS itself does not read the circle state.
 func (s Albums) RestrictedFS(sp circlestate.Space, user ident.AccountID, right circlestate.Permission) *space.FS {
 	cfg := s.fullViewConfig(sp, user)
 	g := accessControlStore{reactionHidingStore: reactionHidingStore{cfg.Store}, user: user, initialRight: right, currentRight: func() (circlestate.Permission, error) {
@@ -42,7 +43,7 @@ type accessControlStore struct {
 	reactionHidingStore
 	user         ident.AccountID
 	initialRight circlestate.Permission                 // the user's right when the view was created
-	currentRight func() (circlestate.Permission, error) // returns an error if the user may not even add files
+	currentRight func() (circlestate.Permission, error) // looks up the user's permission again; fails if they may not even add files
 }
 
 // ListTrash lists the trash. Users who do not manage the album see only the items that they deleted
@@ -88,11 +89,12 @@ func (g accessControlStore) checkRestore(ctx context.Context, node catalog.NodeI
 	return err
 }
 
-// checkContributorOp rejects an operation unless it adds an item or changes one that the user owns.
-// It may restrict op further.
+// checkContributorOp checks an operation by a user who may add to the album but not manage it. It
+// rejects op unless op adds an item or changes one that the user owns. It may modify op, for
+// example by adding a precondition, so that op cannot affect other users' items.
 func (g accessControlStore) checkContributorOp(ctx context.Context, op *catalog.Op) error {
 	switch op.Kind {
-	case catalog.Mkdir, catalog.Unlock: // the catalog never releases another user's lock
+	case catalog.Mkdir, catalog.Unlock: // Unlock is safe: the store never releases another user's lock
 		return nil
 	case catalog.Put:
 		return g.checkPut(ctx, op)
@@ -104,7 +106,7 @@ func (g accessControlStore) checkContributorOp(ctx context.Context, op *catalog.
 		return err
 	case catalog.Remove:
 		e, err := g.checkTreeOwner(ctx, op.Node)
-		op.Precondition.MatchDigest = cmp.Or(op.Precondition.MatchDigest, e.Digest) // protects items added to the folder after the check
+		op.Precondition.MatchDigest = cmp.Or(op.Precondition.MatchDigest, e.Digest) // the removal fails if somebody adds to the folder after the ownership check
 		return err
 	case catalog.Move:
 		return g.checkMove(ctx, op)
@@ -114,7 +116,7 @@ func (g accessControlStore) checkContributorOp(ctx context.Context, op *catalog.
 
 // checkPut allows a write that creates a file or replaces one that the user owns.
 func (g accessControlStore) checkPut(ctx context.Context, op *catalog.Op) error {
-	op.LastWriterWins = false // a record write would replace another user's concurrent write
+	op.LastWriterWins = false // this flag would let the write replace another user's concurrent write
 	if op.Node == catalog.Root {
 		return nil
 	}

@@ -18,12 +18,13 @@ import (
 // Albums gives access to the albums of all users.
 type Albums struct {
 	sharedspace.Spaces
-	// fullViewConfig describes an unrestricted view of a space, which includes hearts and comments.
+	// fullViewConfig returns the configuration for unrestricted access to an album's files,
+	// including the hidden folder that stores hearts (likes) and comments.
 	fullViewConfig func(sp circlestate.Space, user ident.AccountID) space.Config
 }
 
-// New returns the albums of a circle. The function fullViewConfig must describe a view of the
-// entire space with all rights, and must not read the circle state.
+// New returns the albums of a circle. The function fullViewConfig must return a configuration that
+// gives access to all files of a space with all rights. It must not read the circle state.
 func New(circle sharedspace.CircleState, fullViewConfig func(circlestate.Space, ident.AccountID) space.Config) Albums {
 	return Albums{sharedspace.Spaces{Circle: circle, MatchesKind: circlestate.View.IsAlbum}, fullViewConfig}
 }
@@ -39,14 +40,16 @@ type Album struct {
 	// It is unique among the user's albums, ignoring case, and never equals the user's login name
 	// or the name of a space.
 	FolderName string
-	// IsSharedFolder marks a shared folder, whose first page is a file listing.
+	// IsSharedFolder marks a shared folder as opposed to a photo album. The web interface opens it
+	// as a file listing.
 	IsSharedFolder bool
 	Owner          ident.AccountID
 	// UserPermission is the access right that the user has in the album.
 	UserPermission circlestate.Permission
 	// Members lists the owner first, then the other members in the order in which they joined.
 	Members []circlestate.Member
-	// CreatedAt is the time of creation. EndedAt is zero while the album is in use.
+	// CreatedAt is the time of creation. EndedAt is the time at which the album was deleted, or
+	// zero while it is in use.
 	CreatedAt, EndedAt time.Time
 }
 
@@ -62,14 +65,14 @@ func albumFromSpace(sp circlestate.Space, user ident.AccountID) Album {
 	return a
 }
 
-// GetOrLoad returns the albums in which a user has any right, newest first. It omits albums that
-// have been ended.
+// GetOrLoad returns the albums in which a user has any permission, newest first. It omits deleted
+// albums.
 func (s Albums) GetOrLoad(user ident.AccountID) ([]Album, error) {
 	list, err := s.listWithEnded(user)
 	return slices.DeleteFunc(list, func(a Album) bool { return !a.EndedAt.IsZero() }), err
 }
 
-// ListRestorable returns the ended albums that a user can restore, newest first.
+// ListRestorable returns the deleted albums that a user can restore, newest first.
 func (s Albums) ListRestorable(user ident.AccountID) ([]Album, error) {
 	list, err := s.listWithEnded(user)
 	return slices.DeleteFunc(list, func(a Album) bool { return a.EndedAt.IsZero() || a.UserPermission < circlestate.PermissionManage }), err
@@ -93,7 +96,7 @@ func (s Albums) findFirst(user ident.AccountID, match func(Album) bool) (Album, 
 	return Album{}, cmp.Or(err, space.ErrNotFound)
 }
 
-// listWithEnded returns all albums of a user, including ended ones, newest first.
+// listWithEnded returns all albums of a user, including deleted ones, newest first.
 func (s Albums) listWithEnded(user ident.AccountID) (list []Album, err error) {
 	var login string
 	err = s.Circle.ViewCircleState(func(v circlestate.View) error {

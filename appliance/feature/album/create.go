@@ -23,7 +23,8 @@ type CreateOptions struct {
 }
 
 // CreateAlbum creates an album that the user owns. It returns [space.ErrBoxOutdated] if the
-// circle's format level is below [sharedspace.MinFormatLevel].
+// circle's format level (the data format version that all its boxes can read) is below
+// [sharedspace.MinFormatLevel].
 func (s Albums) CreateAlbum(ctx context.Context, user ident.AccountID, opts CreateOptions) (Album, error) {
 	title, err := sharedspace.CleanTitle(opts.Title)
 	if err != nil {

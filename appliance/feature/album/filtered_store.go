@@ -165,8 +165,9 @@ func (f reactionHidingStore) commentBytes(ctx context.Context) (int64, error) {
 	return size, err
 }
 
-// Write rejects the name reactionsDir at any depth. An item whose parent folder no longer exists is
-// restored to the top level, where that name is reserved.
+// Write implements space.Store. It rejects the reserved name reactionsDir at any depth, although
+// only the top-level folder is special. A nested item with that name could otherwise reach the top
+// level, because an item whose parent folder is gone is restored from the trash to there.
 func (f reactionHidingStore) Write(ctx context.Context, author ident.AccountID, op catalog.Op, insist int) (catalog.Outcome, int, error) {
 	if isReactionsPath(op.Name) || isReactionsPath(op.ToName) {
 		return catalog.Outcome{}, 0, catalog.ErrBadName

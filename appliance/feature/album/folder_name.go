@@ -19,9 +19,9 @@ const maxFolderNameBytes = 200
 var reservedNamePattern = regexp.MustCompile(`(?i)^((con|prn|aux|nul|com\d|lpt\d) *(\.|$)|album\.[0-9a-f]{16}$)`)
 
 // assignFolderNames sets the FolderName of each album in list, which must be sorted oldest first.
-// The oldest album with a given title gets the plain name. The others get a suffix derived from
-// their ID. The suffix is not a sequence number, so that an album does not move up and take over
-// the name of another.
+// No album gets the user's login name. The oldest album with a given title gets the plain name, and
+// the others get a suffix derived from their ID. With sequence numbers as suffixes, removing one
+// album would renumber the later ones and give them each other's names.
 func assignFolderNames(list []Album, login string) {
 	fold := cases.Fold()
 	taken := map[string]bool{fold.String(login): true}

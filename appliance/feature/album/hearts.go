@@ -11,14 +11,15 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// UserHearts reads and sets the hearts that one user has given in one album.
+// UserHearts reads and sets the hearts (likes) that one user has given to files in one album.
 type UserHearts struct {
 	reactions *ReactionStore
 	user      ident.AccountID
 	albumName string
 }
 
-// HeartsForUser returns the hearts of a user in the album with the given [Album.SpaceName].
+// HeartsForUser returns the hearts (likes) that a user has given in the album with the given
+// [Album.SpaceName].
 func (t *ReactionStore) HeartsForUser(user ident.AccountID, name string) UserHearts {
 	return UserHearts{t, user, name}
 }

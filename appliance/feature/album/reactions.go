@@ -227,7 +227,7 @@ func (a FileReactions) ListReactions(ctx context.Context) (s ReactionList, err e
 		})
 	}
 	err = readers.Wait()
-	s.Comments = slices.DeleteFunc(s.Comments, func(c Comment) bool { return c.Text == "" }) // deleted while being read
+	s.Comments = slices.DeleteFunc(s.Comments, func(c Comment) bool { return c.Text == "" }) // drop comments that were deleted while being read
 	return s, err
 }
 
@@ -273,7 +273,7 @@ func (t *ReactionStore) CountsByPath(ctx context.Context, user ident.AccountID, 
 	}
 	byPath := map[string]ReactionCounts{}
 	for node, counts := range byNode {
-		id, _ := hex.DecodeString(node) // an invalid name gives an ID that is not found
+		id, _ := hex.DecodeString(node) // on an error, Locate below finds nothing and the entry is skipped
 		info, errFind := fullFS.Locate(ctx, id)
 		if errFind == nil {
 			byPath[info.Path] = counts

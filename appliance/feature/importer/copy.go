@@ -15,9 +15,10 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// Several files are copied in parallel, because each write waits for the other houses. The limit is
-// maxParallelCopies large files, which together hold [manifest.MaxChunksInFlight] chunks. Each
-// large file can be replaced by smallFilesPerSlot files of up to maxSmallFileBytes.
+// These constants limit how many files are copied in parallel. Copies run in parallel because each
+// write waits for replication to other houses. There are maxParallelCopies slots. A slot is used
+// either by one large file or by up to smallFilesPerSlot files of at most maxSmallFileBytes each.
+// Each large file holds up to [manifest.MaxChunksInFlight] chunks in memory.
 const (
 	maxParallelCopies = 4
 	smallFilesPerSlot = 16
@@ -61,8 +62,8 @@ func (c *copier) copyAll(ctx context.Context) error {
 		}
 		before := c.ImportedCount
 		c.requiredBytes = 0
-		// Files in flight are briefly counted twice against the free space. A batch that ran out of
-		// space but made progress is therefore followed by another.
+		// A file that is being copied is briefly counted twice against the free space, so ErrFull
+		// may be premature. If the batch imported anything, try another batch instead of failing.
 		if err := c.copyBatch(ctx, c.nextBatch(freeBytes)); err != nil && (!errors.Is(err, space.ErrFull) || c.ImportedCount == before) {
 			return err
 		}
@@ -106,7 +107,7 @@ func (c *copier) copyBatch(ctx context.Context, items []*mediaItem) error {
 			case it.needsMetadata:
 				return c.updateMetadata(ctx, it)
 			}
-			return c.copyItem(ctx, it) // ctx lets a started copy finish even if another fails
+			return c.copyItem(ctx, it) // use ctx, not groupCtx, so that a started copy finishes even if another fails
 		})
 	}
 	return cmp.Or(group.Wait(), ctx.Err())
@@ -141,7 +142,9 @@ func (c *copier) copyItem(ctx context.Context, it *mediaItem) error {
 // title and of the source folder.
 const maxAlbumsPerPhoto, maxAlbumTitleBytes, maxSourceFolderBytes = 40, 200, 1000
 
-// sidecarMetadata describes the item with the metadata that only the export provides.
+// sidecarMetadata returns an IncomingFile with the item's metadata that is not in the photo itself
+// but comes from the photo service's export: favourite mark, caption, albums and, if necessary, the
+// date.
 func (it *mediaItem) sidecarMetadata() IncomingFile {
 	a := IncomingFile{Path: it.destPath, Size: it.Size, Favourite: it.metadata.Favourite, Caption: it.metadata.Caption}
 	for _, title := range it.metadata.Albums[:min(len(it.metadata.Albums), maxAlbumsPerPhoto)] {
@@ -156,7 +159,7 @@ func (it *mediaItem) sidecarMetadata() IncomingFile {
 func (c *copier) incomingFile(it *mediaItem) IncomingFile {
 	a := it.sidecarMetadata()
 	a.ModTime, a.ImportID, a.IsContentStored = it.ModTime, c.Stats.ID, c.isContentStored(it)
-	if w := it.takenAt; !w.IsZero() && (it.ZipPath() != "" || !it.metadata.TakenAt.IsZero()) { // in an export, the file time is the time of packing
+	if w := it.takenAt; !w.IsZero() && (it.ZipPath() != "" || !it.metadata.TakenAt.IsZero()) { // in an export the file's mtime is when it was packed, so use the photo's date
 		a.ModTime = time.Date(w.Year(), w.Month(), w.Day(), w.Hour(), w.Minute(), w.Second(), 0, c.Zone)
 	}
 	if !space.IsValidFileTime(a.ModTime) {

@@ -31,7 +31,7 @@ func (l *scanner) dedupeAndAssignPaths(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, it := range l.items { // source order is fastest for disks
+	for _, it := range l.items { // reading in the order of the scan is fastest on a disk
 		if len(bySize[it.Size]) > 1 || existingBySize[it.Size] != nil {
 			if err := l.dropOnError(it, l.withReader(it, func(r *sourcefs.Reader) error { return it.computeFingerprint(ctx, r) })); err != nil {
 				return err
@@ -50,8 +50,9 @@ func (l *scanner) dedupeAndAssignPaths(ctx context.Context) error {
 
 var monthFolderPattern = regexp.MustCompile(`(?i)^` + PhotosDir + `/\d{4}/\d\d/[^/]*$`)
 
-// isUnsortedSourceFile reports whether a file of the store is itself part of the source and is not
-// yet in a month folder.
+// isUnsortedSourceFile applies when a user imports photos from their own files. It reports whether
+// the file p is one of the files being imported and is not yet in a year/month folder below
+// [PhotosDir].
 func (c Config) isUnsortedSourceFile(p string) bool {
 	return c.SourceIsStore && !monthFolderPattern.MatchString(p) && slices.ContainsFunc(c.Paths, func(name string) bool {
 		dir, err := space.Clean(name)
@@ -89,8 +90,9 @@ func (l *scanner) mergeDuplicates() {
 	l.removeDropped()
 }
 
-// isPreferredDuplicate reports whether a should be kept in preference to its duplicate b. The item
-// with more companion files, such as its video, wins, and then the one with the shorter name.
+// isPreferredDuplicate reports whether a should be kept in preference to its duplicate b. It
+// prefers the item with more files that the camera wrote together with it, such as the video of a
+// live photo, and then the one with the shorter name.
 func isPreferredDuplicate(a, b *mediaItem) bool {
 	return cmp.Or(len(b.companions)-len(a.companions), len(a.destName)-len(b.destName), strings.Compare(a.Path, b.Path)) < 0
 }

@@ -22,7 +22,8 @@ import (
 // share a stem, and they get the same number if the stem is taken.
 var nameSuffixPattern = regexp.MustCompile(`(?i)(_heic|_hevc|_jpg|\.mp)?\.[a-z0-9]{1,5}$`)
 
-// maxStemBytes limits the stem so that the name has room for a number and a suffix.
+// maxStemBytes limits the length of a file name without its extension, so that there is room to
+// append the extension and a number such as " (2)".
 const maxStemBytes = 230
 
 // splitStem converts a name to one that a box can store, and splits it into stem and suffix.
@@ -48,7 +49,7 @@ func (l *scanner) groupCompanionFiles() {
 	for _, it := range l.items {
 		stem, _ := splitStem(it.destName)
 		folder := it.Folder()
-		if !it.metadata.TakenAt.IsZero() { // extracted parts differ in their parent folders
+		if !it.metadata.TakenAt.IsZero() { // parts of an export may be unzipped into different parents, so compare only the last folder
 			folder = path.Base(folder)
 		}
 		key := folder + "/" + foldCase(stem)
@@ -62,7 +63,9 @@ func (l *scanner) groupCompanionFiles() {
 	}
 }
 
-// compareDatePriority orders the files of a shot so that the file whose date applies comes first.
+// compareDatePriority orders files that a camera wrote together, such as a photo and its video, so
+// that the file whose date is used for all of them comes first. Dated files precede undated ones,
+// and photos precede videos.
 func compareDatePriority(a, b *mediaItem) int {
 	rank := func(it *mediaItem) (n int) {
 		if it.takenAt.IsZero() {
@@ -100,8 +103,9 @@ func formCompanionGroup(sameStem []*mediaItem) (others []*mediaItem) {
 	return others
 }
 
-// companionItems returns the items of the same shot that are still in the plan, starting with the one
-// whose date applies.
+// companionItems returns the item and the files that the camera wrote together with it, such as the
+// video of a live photo, without those dropped from the import. The file whose date is used for all
+// of them comes first.
 func (it *mediaItem) companionItems() []*mediaItem {
 	if it.companions == nil {
 		return []*mediaItem{it}
@@ -109,8 +113,9 @@ func (it *mediaItem) companionItems() []*mediaItem {
 	return slices.DeleteFunc(slices.Clone(it.companions), func(m *mediaItem) bool { return m.state == stateDropped })
 }
 
-// shotDate returns the date of the item's shot. If the shot has no date, it returns the file's
-// modification time.
+// shotDate returns the date that the item shares with the files that the camera wrote together with
+// it. If none of them has a date, it returns the modification time of the first one, as wall-clock
+// time in zone.
 func (it *mediaItem) shotDate(zone *time.Location) time.Time {
 	if it.companions != nil {
 		it = it.companions[0]
@@ -125,7 +130,7 @@ func (it *mediaItem) shotDate(zone *time.Location) time.Time {
 // their suffixes.
 type pathAllocator struct {
 	paths, stems        map[string]bool
-	highestNumberByStem map[string]int // the highest number given to each stem
+	highestNumberByStem map[string]int // the highest n used in a " (n)" suffix, by path without extension
 }
 
 func newPathAllocator() pathAllocator {
@@ -137,9 +142,11 @@ func (p pathAllocator) markTaken(file string) {
 	p.paths[file], p.stems[strings.TrimSuffix(file, nameSuffixPattern.FindString(file))] = true, true
 }
 
-// assignPaths sorts the items and assigns a destination path to each pending one.
+// assignPaths sorts the items and assigns a destination path to each one that is still to be
+// copied. Files that a camera wrote together share a name, which gets a number such as " (2)" if it
+// is taken.
 //
-// Invariant: a shot gets the first number that is free when its turn comes. A repeated import
+// Invariant: in sort order, each such group gets the first number that is free. A repeated import
 // therefore gives it the same number, whichever other files have been imported in the meantime.
 func (l *scanner) assignPaths(names pathAllocator) {
 	slices.SortFunc(l.items, func(a, b *mediaItem) int {
@@ -165,9 +172,9 @@ func (l *scanner) assignPaths(names pathAllocator) {
 	}
 }
 
-// existingShotStem returns the path, without suffix, of a file of the shot that is already in the
-// store. The result ok is false if there is no such file or if the other files of the shot cannot
-// be stored next to it.
+// existingShotStem looks for a file in shot (the files that a camera wrote together) that is
+// already in the store, and returns its path without the extension. The result ok is false if there
+// is no such file or if the other files cannot be stored next to it under the same name.
 func (p pathAllocator) existingShotStem(shot []*mediaItem) (stem string, ok bool) {
 	at := slices.IndexFunc(shot, func(m *mediaItem) bool { return m.destPath != "" })
 	if at < 0 {

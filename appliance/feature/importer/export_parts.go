@@ -13,7 +13,8 @@ import (
 var (
 	googlePartPattern = regexp.MustCompile(`(?i)^(takeout-\d{8}T\d{6}Z(?:-\d+)?)-(\d{3})(?: ?\(\d+\))?\.(?:zip|tgz)$`)
 	applePartPattern  = regexp.MustCompile(`(?i)^(.*) (?:Part|Teil) (\d{1,3}) (?:of|von) (\d{1,3})(?: ?\(\d+\))?\.zip$`)
-	// A video that is too large for a Takeout zip file is a part of its own.
+	// Google Takeout delivers a video that is too large for a zip file as a separate numbered part
+	// of the export. This pattern matches the name of such a video.
 	videoPartPattern = regexp.MustCompile(`(?i)-(\d{3})\.(?:mp4|mov|m4v|avi|mts|mkv)$`)
 )
 
@@ -35,13 +36,15 @@ type exportPartSet struct {
 	minParts             int // lower bound on the number of parts
 }
 
-// videoPartKey identifies a video that may be a part of the export in the same folder.
+// videoPartKey identifies a video file whose name ends in a part number. Google Takeout delivers a
+// very large video in this way, in place of the zip file with that number in the same folder.
 type videoPartKey struct {
 	folder     string
 	partNumber int
 }
 
-// observeFile records a file if its name is that of an export part.
+// observeFile records a file if its name shows that it is one of the numbered parts of a Google or
+// Apple photo export.
 func (n *partTracker) observeFile(file string) {
 	if file == n.lastFile {
 		return

@@ -34,8 +34,8 @@ const (
 	// ImportedStarProp records that an import marked the photo as a favourite. If the user removes
 	// the mark, a later import does not set it again.
 	ImportedStarProp = "redhen:star"
-	// SourceFolderProp holds the folder of the source that contained the photo. It is set only if
-	// no sidecar describes the photo.
+	// SourceFolderProp holds the folder in which the photo was found in the import source. It is
+	// set only if the source has no sidecar (metadata file) for the photo.
 	SourceFolderProp = "redhen:folder"
 	// ReportProp marks the report file of an import. Its value is the import's ID.
 	ReportProp = "redhen:report"
@@ -189,9 +189,9 @@ type Stats struct {
 	// missing. MissingPartNumbers lists the first few of their numbers.
 	MissingParts       int    `json:"missing,omitempty"`
 	MissingPartNumbers string `json:"missingNames,omitempty"`
-	// MissingSidecars counts the photos of a Takeout that have no sidecar, and OrphanSidecars
-	// counts the sidecars that have no photo. These are the only signs that the last part is
-	// missing.
+	// MissingSidecars counts the photos of a Google Takeout export that have no sidecar (metadata
+	// file), and OrphanSidecars counts the sidecars that have no photo. If the last zip file of an
+	// export is missing, the numbering has no gap, so these counts are the only sign of it.
 	MissingSidecars int `json:"noNote,omitempty"`
 	OrphanSidecars  int `json:"noPhoto,omitempty"`
 }

@@ -59,7 +59,8 @@ func translateCounts(tr *i18n.Translator, all ...countMessage) (lines []string) 
 	return lines
 }
 
-// PreviewMessages returns the additional messages for a user who is asked to confirm the import.
+// PreviewMessages returns the messages, in addition to [Stats.ContentsMessage], that a user sees
+// before confirming the import. They cover missing parts, duplicates, skipped files and free space.
 func (t Stats) PreviewMessages(tr *i18n.Translator) []string {
 	lines := append(t.incompleteExportMessages(tr), translateCounts(tr, countMessage{"bring.here", t.ExistingCount + t.ImportedCount}, countMessage{"bring.gains", t.MetadataPendingCount}, countMessage{"bring.twice", t.Duplicates},
 		countMessage{"bring.unread", t.Unreadable}, countMessage{"bring.undated", t.UndatedCount}, countMessage{"bring.left", t.Skipped})...)
@@ -120,8 +121,9 @@ func IsReplicated(r status.Report, space string) bool {
 // IsSingleHouse reports whether, according to a status report, the circle has no second house.
 func IsSingleHouse(r status.Report) bool { return len(r.Houses) < 2 }
 
-// EraseAdvice tells the user whether the source can be erased. The argument replicated is true if a
-// second house has everything that was imported.
+// EraseAdvice tells the user whether it is safe to erase the disk or export from which the photos
+// were imported. The argument replicated is true if a second house has everything that was
+// imported.
 func (t Stats) EraseAdvice(tr *i18n.Translator, replicated bool) string {
 	switch {
 	case t.Unreadable > 0 || t.HasWork() || t.IsExportIncomplete():

@@ -28,8 +28,8 @@ type Plan struct {
 	UnreadableFiles, SkippedFiles []SkippedFile
 	// SourceContentID is derived from the names and sizes of the photos in the source.
 	SourceContentID ID
-	// ZipPaths lists the zip files of the source that contain photos, and the parts of a Takeout
-	// that contain their sidecars.
+	// ZipPaths lists the zip files of the source that contain photos. For a Google Takeout export
+	// it also lists those that contain only the photos' metadata files.
 	ZipPaths []string
 
 	items         []*mediaItem // newest first
@@ -45,17 +45,17 @@ type mediaItem struct {
 	destName                   string // file name at the destination
 	isVideo                    bool
 	takenAt                    time.Time // local wall-clock time expressed as UTC; zero if unknown
-	isDateExternal             bool      // takenAt comes from neither the content nor the name
-	hasOwnDate                 bool      // the content or name has a date, even if it is overridden
-	mayHaveDateBeyondReadLimit bool      // the date may lie beyond the bytes that were read
+	isDateExternal             bool      // takenAt is not from the file's own content or name, but from a sidecar or related file
+	hasOwnDate                 bool      // the file's content or name has a date, even if takenAt comes from elsewhere
+	mayHaveDateBeyondReadLimit bool      // the search for a date stopped at maxDateSearchBytes
 	metadata                   sidecar.Metadata
 
 	fingerprint   manifest.Fingerprint // zero if no other file has the same size
-	companions    []*mediaItem         // files of the same shot, including this one; nil if alone
+	companions    []*mediaItem         // files that the camera wrote together, including this one; nil if there are no others
 	destPath      string               // current or planned path in the store
 	state         itemState
 	existing      *ExistingFile // the matching file in the store, if there is one
-	needsMetadata bool          // the existing file lacks metadata that the sidecar has
+	needsMetadata bool          // the copy in the store lacks metadata that the export provides
 }
 
 type itemState uint8
@@ -67,8 +67,9 @@ const (
 	stateDropped
 )
 
-// maxDateSearchBytes limits how much of a compressed file is decompressed to find its date. The
-// limit is lifted if no sidecar has a date for the file.
+// maxDateSearchBytes limits how much of a compressed file is decompressed to find the date in its
+// content. If no date is found within the limit and the export's metadata files have none either,
+// the file is read again without a limit.
 const maxDateSearchBytes = 16 << 20
 
 // Scan examines a source and returns the plan for importing it. It fails only if the Store fails,
@@ -112,12 +113,12 @@ func (l *scanner) walkSource(ctx context.Context) error {
 }
 
 func (l *scanner) onSkipped(name string, reason error) error {
-	l.exportParts.observeFile(name) // a corrupt part does not count as missing
+	l.exportParts.observeFile(name) // an unreadable zip file of an export is still present, so it is not a missing part
 	return l.recordSkipped(l.Config, name, reason)
 }
 
-// scanFile examines one file. It opens the file only if the name suggests a photo, a video or a
-// sidecar, or is inconclusive.
+// scanFile examines one file of the source. It opens the file only if the name suggests a photo, a
+// video or a sidecar (a metadata file of an export), or if the name does not reveal the type.
 func (l *scanner) scanFile(f sourcefs.File, open func() (*sourcefs.Reader, error)) error {
 	l.ScannedCount++
 	l.OnProgress(l.Stats)
@@ -230,7 +231,7 @@ func (l *scanner) applySidecars(ctx context.Context) error {
 		it.hasOwnDate = !it.takenAt.IsZero()
 		it.applySidecarDate(l.Zone)
 	}
-	if l.Unreadable == 0 { // otherwise the photos may be among the unreadable files
+	if l.Unreadable == 0 { // otherwise an unmatched metadata file may belong to an unreadable photo
 		l.OrphanSidecars = l.sidecars.CountUnmatched()
 	}
 	l.sidecars = sidecar.Index{}
@@ -255,8 +256,10 @@ func (l *scanner) removeDropped() {
 // maxTimeZoneDifference exceeds the difference between any two time zones.
 const maxTimeZoneDifference = 27 * time.Hour
 
-// applySidecarDate uses the sidecar's date if the photo has none of its own or if a user has set a
-// different one. Otherwise the photo's own date is better, because it is the local wall-clock time.
+// applySidecarDate uses the date from the export's metadata file (the sidecar) if the photo has
+// none of its own. It also does so if the two dates differ by more than a time zone can explain and
+// the sidecar's is not just the upload time, which means that a user has corrected the date.
+// Otherwise the photo's own date is better, because it is the local wall-clock time.
 func (it *mediaItem) applySidecarDate(zone *time.Location) {
 	if it.metadata.TakenAt.IsZero() {
 		return
@@ -335,5 +338,7 @@ func (p *Plan) computeShortfall(ctx context.Context, cfg Config) error {
 	return nil
 }
 
-// isContentStored reports whether the store already has the item's content as that of another file.
+// isContentStored reports whether importing the item needs no free space. That is the case if the
+// item is one of the user's own files and is not inside a zip file, because the new file then
+// shares the stored content.
 func (c Config) isContentStored(it *mediaItem) bool { return c.SourceIsStore && it.ZipPath() == "" }

@@ -27,7 +27,7 @@ const favouriteProp, favouriteValue = "{http://owncloud.org/ns}favorite", "\n1"
 type SpaceStore struct {
 	fs *space.FS
 
-	mkdirMu sync.Mutex // serializes mkdir, which a partitioned house would do twice
+	mkdirMu sync.Mutex // serializes mkdir: while the box is partitioned, concurrent calls would create a folder twice
 
 	mu            sync.Mutex // guards reservedBytes
 	reservedBytes int64      // total size of the files being written
@@ -137,8 +137,9 @@ func (f *SpaceStore) Put(ctx context.Context, a IncomingFile, content io.Reader)
 	return f.createWithFreeName(ctx, p, c, space.PutOptions{ModTime: a.ModTime, Props: a.fileProps(c)})
 }
 
-// createWithFreeName creates a file with already staged content at path p, or at the first free
-// numbered variant of p. It does nothing if one of those paths already has the same content.
+// createWithFreeName creates a file with the already uploaded content c at path p. If p is taken,
+// it uses the first free name with a number added. It does nothing if one of the paths that it
+// tries already has the same content.
 func (f *SpaceStore) createWithFreeName(ctx context.Context, p string, c manifest.Content, opt space.PutOptions) error {
 	dir, name := space.Split(p)
 	dir, err := f.ensureFolder(ctx, dir)

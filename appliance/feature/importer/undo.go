@@ -54,9 +54,10 @@ func (f *SpaceStore) Undo(ctx context.Context, id ID, onProgress func(UndoResult
 	return done, f.cleanUpAfterUndo(ctx, id, files)
 }
 
-// findImportedFiles returns the files that carry the import's marker and still have the content
-// that the marker names. A copy of an imported file has both too, so only the oldest such file
-// counts as imported.
+// findImportedFiles returns the files that the import id created and whose content is unchanged,
+// and the number of those whose content has changed. It recognizes them by [ImportMarkerProp],
+// which holds the import's ID and a checksum of the content. A copy of an imported file has the
+// same property, so only the oldest file with each checksum counts as imported.
 func (f *SpaceStore) findImportedFiles(ctx context.Context, id ID) (files []space.Info, changed int, _ error) {
 	oldest := map[string]space.Info{}
 	err := f.walkFiles(ctx, "/", func(i space.Info) {

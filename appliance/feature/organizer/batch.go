@@ -25,8 +25,8 @@ import (
 
 const (
 	targetBatchBytes      = 1 << 20
-	maxBatchLines         = 400_000 // more lines than fit into targetBatchBytes
-	maxEntriesPerFile     = 200_000 // per file
+	maxBatchLines         = 400_000 // a batch of targetBatchBytes cannot have this many lines
+	maxEntriesPerFile     = 200_000 // limit on the events and contacts in one imported file
 	maxCharsetSampleBytes = 32 << 10
 )
 
@@ -40,7 +40,7 @@ type exportIndex struct {
 	file          *spoolFile
 	calendarProps []contentline.Property            // properties of the first calendar
 	zones         map[string]*contentline.Component // keyed by TZID
-	rangesPerUID  [][]byteRange                     // the entries of each UID
+	rangesPerUID  [][]byteRange                     // for each UID, the file ranges of the events or contacts that have it
 	groupByUID    map[string]int                    // index into rangesPerUID, keyed by a hash of the UID
 	lacksEndLine  bool                              // the last calendar has no END line
 	// charsetSample holds lines from throughout the file that are not valid UTF-8. It is prepended
@@ -119,8 +119,8 @@ func totalSize(ranges []byteRange) (size int64) {
 	return size
 }
 
-// build performs the first pass over the export file, which records where each entry begins and
-// ends.
+// build performs the first pass over a large calendar or contacts file, which records where each
+// event or contact begins and ends.
 func (x *exportIndex) build(ctx context.Context) error {
 	lines := bufio.NewScanner(io.NewSectionReader(x.file, 0, x.file.size))
 	lines.Split(splitLines)
@@ -186,7 +186,7 @@ func (x *exportIndex) indexRange(ctx context.Context, begin, end int64) error {
 		return nil
 	}
 	sp := byteRange{begin, end - begin}
-	text, err := x.file.appendRanges(ctx, nil, byteRange{sp.offset, min(sp.size, targetBatchBytes)}) // UIDs precede attachments
+	text, err := x.file.appendRanges(ctx, nil, byteRange{sp.offset, min(sp.size, targetBatchBytes)}) // the start is enough, as the UID precedes large attachments
 	if err != nil {
 		return err
 	}

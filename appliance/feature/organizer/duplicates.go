@@ -13,7 +13,8 @@ import (
 // concurrently, the catalog (the space's index of files) keeps both versions: "X.ics" and a
 // conflict copy such as "X (kept at Oak Street, 12 Nov).ics". The next listing merges them.
 
-// conflictNameMarker occurs in the name of every conflict copy that the catalog creates.
+// conflictNameMarker occurs in the name of every conflict copy, the extra file that is created when
+// two houses edit the same file concurrently.
 const conflictNameMarker = " (kept"
 
 // groupDuplicates returns the groups of items that share a UID. Each group is sorted with the
@@ -37,13 +38,16 @@ func groupDuplicates(items []Item) (groups [][]Item) {
 	return groups
 }
 
-// compareByModTime orders items by the time at which a house accepted their content. The catalog
-// orders last-writer-wins records in the same way.
+// compareByModTime orders items by the time at which a house accepted their content, and then by
+// version. This is the order that the file store itself uses to pick the winner among concurrent
+// last-writer-wins writes.
 func compareByModTime(a, b Item) int {
 	return cmp.Or(a.ModTime.Compare(b.ModTime), a.Version.Compare(b.Version))
 }
 
-// findConflictPair returns a conflict copy from a group of duplicates, together with its original.
+// findConflictPair searches files with the same UID for a conflict copy (the extra file that
+// results when two houses edit a file concurrently), and returns it together with the file from
+// which it was split off.
 func findConflictPair(duplicates []Item) (conflictCopy, original Item, ok bool) {
 	for _, conflictCopy := range duplicates {
 		at := strings.LastIndex(conflictCopy.Name, conflictNameMarker)
@@ -59,9 +63,10 @@ func findConflictPair(duplicates []Item) (conflictCopy, original Item, ok bool) 
 	return Item{}, Item{}, false
 }
 
-// resolveConflicts merges each conflict copy into its original, and reports whether it attempted a
-// merge. A merge can fail because the disk is full or because another house is performing the same
-// merge. It is then retried at the next listing.
+// resolveConflicts merges each conflict copy (the extra file that results when two houses edit an
+// item concurrently) into its original, and reports whether it attempted a merge. A merge can fail
+// because the disk is full or because another house is performing the same merge. It is then
+// retried the next time the collection is listed.
 func (o *Organizer) resolveConflicts(ctx context.Context, files *space.FS, c Collection, all []Item) (tried bool) {
 	for _, duplicates := range groupDuplicates(all) {
 		if _, _, ok := findConflictPair(duplicates); ok {
@@ -74,7 +79,8 @@ func (o *Organizer) resolveConflicts(ctx context.Context, files *space.FS, c Col
 	return tried
 }
 
-// mergeDuplicates merges all conflict copies in one group of duplicates.
+// mergeDuplicates takes files that have the same UID, and merges those that are conflict copies
+// from concurrent edits into their original.
 func (o *Organizer) mergeDuplicates(ctx context.Context, files *space.FS, c Collection, duplicates []Item) error {
 	for {
 		conflictCopy, original, ok := findConflictPair(duplicates)

@@ -40,8 +40,8 @@ type ImportResult struct {
 	Rejected    []RejectedEntry
 	// CollectionTitles are the titles of the collections that received entries.
 	CollectionTitles []string
-	// MinHouseCopies is the lowest number of houses that stored any of the writes. It is 0 if nothing was
-	// written.
+	// MinHouseCopies is the number of houses that stored the least replicated write of the import.
+	// It is 0 if nothing was written.
 	MinHouseCopies int
 }
 
@@ -95,7 +95,8 @@ type importJob struct {
 	result ImportResult
 }
 
-// importFile imports a file that is not a zip archive, one batch at a time.
+// importFile imports a file that is not a zip archive, one batch at a time. If byTitle is true and
+// the user chose no calendar, events go to the calendar whose title the file gives.
 func (im *importJob) importFile(ctx context.Context, file *spoolFile, byTitle bool) error {
 	clear(im.existingPaths)
 	for e, err := range im.organizer.readBatches(ctx, file) {
@@ -141,7 +142,8 @@ func (im *importJob) rejectEntry(name string, cause RejectReason) {
 	}
 }
 
-// importBatch writes the events and contacts of one batch.
+// importBatch writes the events and contacts of one batch. If byTitle is true and the user chose no
+// calendar, events go to the calendar whose title the batch gives.
 func (im *importJob) importBatch(ctx context.Context, e exportBatch, byTitle bool) error {
 	if events := im.splitEvents(e.calendars); len(events) > 0 {
 		c, err := im.targetCollection(ctx, KindCalendar, im.dest.Calendar)
@@ -214,8 +216,9 @@ func (im *importJob) targetCollection(ctx context.Context, kind CollectionKind, 
 	return all[0], nil
 }
 
-// ensureCalendarByTitle returns the calendar that has the given title, or had it when an import
-// created it. It creates the calendar if there is none.
+// ensureCalendarByTitle returns the calendar that has the given title. Failing that, it returns the
+// calendar whose folder is named after the title, which covers one that an earlier import created
+// and the user has retitled. If there is neither, it creates the calendar with the given colour.
 func (im *importJob) ensureCalendarByTitle(ctx context.Context, title, colour string) (Collection, error) {
 	title = strings.Join(strings.Fields(strings.ToValidUTF8(title[:min(len(title), 200)], "")), " ")
 	name := cmp.Or(strings.TrimLeft(space.SanitizePath(strings.ReplaceAll(title, "/", "-")), "."), DefaultCollectionName)

@@ -14,7 +14,8 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// importEntry is one entry of an import, in the form of the file that it will become.
+// importEntry is one imported event or contact. Its component is the content of the file in which
+// it will be stored.
 type importEntry struct {
 	title     string
 	component *contentline.Component
@@ -80,9 +81,10 @@ func (im *importJob) writeEntry(ctx context.Context, c Collection, a importEntry
 	}
 }
 
-// replaceIfNewer overwrites the existing file of a UID if the imported entry differs and is not
-// older. The write is not a last-writer-wins record ([space.PutOptions.LastWriterWins]), so the
-// version history keeps the previous content.
+// replaceIfNewer overwrites the event or contact at path with the imported one, which has the same
+// UID, if the two differ and the imported one is not older. The argument file is the encoding of
+// incoming. The write does not set [space.PutOptions.LastWriterWins], so the version history keeps
+// the previous content.
 func (im *importJob) replaceIfNewer(ctx context.Context, kind CollectionKind, path string, incoming *contentline.Component, file []byte) error {
 	old, _, err := loadFile(ctx, im.files, path)
 	if ignoreError(ignoreError(err, space.ErrContentLost), space.ErrNotFound) != nil {

@@ -55,8 +55,9 @@ func (it Item) ComponentName() string {
 }
 
 // MayOverlap reports whether an event may occur in the range [from, to). Dates without a zone are
-// interpreted in loc. In case of doubt it returns true, because a client deletes its own copy of
-// any item that is not listed.
+// interpreted in loc, and work limits the effort spent on expanding recurrence rules. In case of
+// doubt it returns true, because a CalDAV client deletes its own copy of any item that is missing
+// from the result.
 func (it Item) MayOverlap(work *ical.ExpansionBudget, from, to time.Time, loc *time.Location) bool {
 	if it.summary == nil || it.summary.event == nil || !it.summary.event.HasStart() {
 		return true
@@ -111,7 +112,7 @@ func (o *Organizer) scanFolder(ctx context.Context, files *space.FS, c Collectio
 			}
 			defer memory.Release(min(info.Size, maxParallelReadBytes))
 			all[i], _, err = o.readItem(ctx, files, c.Kind, info.Path)
-			if err != nil { // a file that was just deleted is still listed, as of a moment ago
+			if err != nil { // list the file anyway: its content is unavailable, or it was deleted only after List
 				all[i] = Item{Info: info}
 			}
 			return ignoreError(ignoreError(err, space.ErrContentUnavailable), space.ErrNotFound)
@@ -136,9 +137,9 @@ func (o *Organizer) readItem(ctx context.Context, files *space.FS, kind Collecti
 	return Item{info, g}, file, nil
 }
 
-// Read returns an item and its content, or [space.ErrNotFound] if no item has this name. The
-// content is that of the file, unless clients could not parse it. In that case it is converted to
-// UTF-8 and to vCard 3.0.
+// Read returns an event or contact and its content, or [space.ErrNotFound] if no item has this
+// name. The content is normally the stored file. A file that clients could not parse, because it is
+// not clean UTF-8 or uses an old vCard version, is converted to UTF-8 and vCard 3.0.
 func (o *Organizer) Read(ctx context.Context, files *space.FS, c Collection, name string) (Item, []byte, error) {
 	if !c.IsValidItemName(name) {
 		return Item{}, nil, space.ErrNotFound

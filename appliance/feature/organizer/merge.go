@@ -22,14 +22,16 @@ const (
 	maxAncestors     = 8
 )
 
-// conflictTitleSuffix is appended to the title of a conflict copy.
+// conflictTitleSuffix is appended to the title of the extra event or contact that keeps the older
+// of two edits that could not be merged.
 const conflictTitleSuffix = " (conflicting edit)"
 
 func ancestorHash(version space.Info) []byte {
 	return []byte(contentline.HashLines(version.Version.String())[:ancestorHashSize])
 }
 
-// nextVersionProps returns the properties for the version that follows the given one.
+// nextVersionProps returns the file properties for an edit that is based on version. They are those
+// of version, with its hash added to the list in [ancestorsProp].
 func nextVersionProps(version space.Info) map[string][]byte {
 	older := version.Props[ancestorsProp]
 	props := map[string][]byte{}
@@ -87,9 +89,9 @@ func readVersion(ctx context.Context, files *space.FS, kind CollectionKind, vers
 	return parseItem(kind, file)
 }
 
-// commonAncestor returns the newest version of the original on which the conflict copy is based. It
-// returns nil if that version is unknown or no longer exists. A merge without an ancestor loses no
-// data, but it finds more conflicts.
+// commonAncestor returns the base for a three-way merge of two concurrent edits: the newest version
+// in the history of original on which conflictCopy is based. It returns nil if that version is
+// unknown or has been removed. A merge without a base loses no data, but it finds more conflicts.
 func commonAncestor(ctx context.Context, files *space.FS, kind CollectionKind, conflictCopy, original space.Info) (*contentline.Component, error) {
 	history, err := files.Versions(ctx, original.Path)
 	if err != nil {
@@ -104,8 +106,9 @@ func commonAncestor(ctx context.Context, files *space.FS, kind CollectionKind, c
 	return nil, nil
 }
 
-// saveLosingEdit stores the losing side of a conflict as a separate item, with a new UID and a
-// title that marks it as conflicting.
+// saveLosingEdit stores side, the older of two concurrent edits that changed the same field, as a
+// separate event or contact. The new item gets the given UID and a title that marks it as
+// conflicting.
 func (o *Organizer) saveLosingEdit(ctx context.Context, files *space.FS, c Collection, side *contentline.Component, uid string) error {
 	side, err := parseItem(c.Kind, side.Bytes()) // makes a deep copy
 	if err != nil {
@@ -122,7 +125,7 @@ func (o *Organizer) saveLosingEdit(ctx context.Context, files *space.FS, c Colle
 		title = cmp.Or(title, p.Get(label).Text())
 		p.Set("UID", uid)
 		p.Set(label, p.Get(label).Value+conflictTitleSuffix)
-		if n := p.Get("N"); n.Name != "" { // phones display N rather than FN
+		if n := p.Get("N"); n.Name != "" { // phones display the vCard's structured name (N) rather than FN
 			family, rest, _ := strings.Cut(n.Value, ";")
 			p.Set("N", family+conflictTitleSuffix+";"+rest)
 		}

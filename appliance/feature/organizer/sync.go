@@ -55,8 +55,9 @@ func (o *Organizer) TakeSnapshot(ctx context.Context, files *space.FS, c Collect
 	if err != nil {
 		return Snapshot{}, err
 	}
-	// The folder's digest makes the token differ after every change. The items make the token match
-	// the returned content, even if a write happened after the digest was read.
+	// Compute the sync token from the folder's ETag and from the names and ETags of the items. The
+	// folder's ETag makes the token differ after every change. The items are included so that the
+	// token matches the returned content even if a write happened after the folder's ETag was read.
 	lines, l, weight := []string{c.Path, c.etag}, &cachedListing{make(map[string]uint64, len(items)), removed}, 1000
 	for _, it := range items {
 		lines, l.etagHashes[it.Name] = append(lines, it.Name, it.ETag()), hashString(it.ETag())
@@ -91,10 +92,11 @@ func (o *Organizer) ChangesSince(ctx context.Context, files *space.FS, c Collect
 	return now, slices.Sorted(maps.Keys(oldNames)), nil
 }
 
-// deletedSince returns the names that were deleted from a collection after a listing was taken. An
-// item that was created and deleted in between is in neither listing, but the client that uploaded
-// it has a copy. If such an item was moved away or deleted permanently instead, that client keeps
-// its copy until it lists the entire collection.
+// deletedSince returns the names of the items that were moved from a collection to the trash after
+// the listing previous was taken. Comparing two listings is not enough: an item that was created
+// and deleted in between is in neither, but the client that uploaded it has a copy and must be
+// told. If such an item was moved away or deleted permanently instead, it is not found, and that
+// client keeps its copy until it lists the entire collection.
 func deletedSince(ctx context.Context, files *space.FS, c Collection, previous *cachedListing) (map[string]bool, error) {
 	names := map[string]bool{}
 	for cursor, n := "", 0; n < maxTrashScan; n += 50 {

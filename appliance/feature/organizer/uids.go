@@ -20,10 +20,10 @@ func (e *UIDConflictError) Error() string {
 	return "organizer: the UID conflicts with that of " + e.Name
 }
 
-// recentUIDCache caches the UIDs of the collection that most recently received a new item. A phone
-// uploads thousands of events one at a time, and the cache avoids listing the folder for each of
-// them. The cache misses a concurrent write through another frontend, just as it misses a write at
-// another house. Such a write creates duplicates.
+// recentUIDCache caches the UIDs of the calendar or address book that most recently received a new
+// item. A phone uploads thousands of events one at a time, and the cache avoids listing the folder
+// to check each UID for uniqueness. The cache does not notice a concurrent write through another
+// frontend or at another house, so such a write can result in two files with the same UID.
 type recentUIDCache struct {
 	mu        sync.Mutex // guards the fields below
 	folder    folderVersion
@@ -54,7 +54,8 @@ func (r *recentUIDCache) reset(at folderVersion, items []Item) {
 	r.folder, r.uidHashes = at, uidHashes
 }
 
-// recordWrite records a write of uid that changed the folder's ETag to etag.
+// recordWrite adds uid to the cache after a write that changed the folder from the version before
+// to one with the given ETag. The cache moves on to the new ETag only if it was valid for before.
 func (r *recentUIDCache) recordWrite(before folderVersion, etag, uid string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

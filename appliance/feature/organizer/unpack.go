@@ -31,7 +31,7 @@ const (
 // exportBatch holds the VCALENDAR and VCARD components of a file, or of one batch of a large file.
 type exportBatch struct {
 	calendars, cards    []*contentline.Component
-	oversizedEntryTitle *string // set instead of the above if the entry is too large
+	oversizedEntryTitle *string // if an entry is too large to import, its title; calendars and cards are then empty
 }
 
 // parseExport parses a small file that is not a zip archive. Its error is a [RejectReason].
@@ -181,6 +181,6 @@ func (o *Organizer) spoolToDisk(r io.Reader) (*spoolFile, error) {
 // firstBytes returns the first 4 KiB of the file.
 func (s *spoolFile) firstBytes() []byte {
 	b := make([]byte, 4<<10)
-	n, _ := s.ReadAt(b, 0) // a later read reports the same error
+	n, _ := s.ReadAt(b, 0) // an error here will recur and be reported when the whole file is read
 	return b[:n]
 }

@@ -26,8 +26,9 @@ func (o *Organizer) Put(ctx context.Context, files *space.FS, c Collection, name
 	if err := o.checkPut(ctx, files, c, name, g.uid, cond); err != nil {
 		return space.WriteResult{}, err
 	}
-	// The write is not a last-writer-wins record. A concurrent edit must become a conflict copy,
-	// and the version history must keep the common ancestor.
+	// LastWriterWins is deliberately not set. A concurrent edit at another house must be kept as a
+	// separate file (a conflict copy), and the version history must keep the version on which both
+	// edits are based, so that they can be merged later.
 	opt := space.PutOptions{WriteOptions: space.WriteOptions{IfMatch: cond.IfMatch}, IfNoneMatch: cond.IfNoneMatch, Size: int64(len(file)), RejectNameCollision: true}
 	if before, err := files.Stat(ctx, space.Join(c.Path, name)); err == nil {
 		opt.Props = nextVersionProps(before)
@@ -42,12 +43,13 @@ func (o *Organizer) Put(ctx context.Context, files *space.FS, c Collection, name
 	return a, nil
 }
 
-// checkPut checks the UID of an item that is about to be written. It first reports preconditions
-// that are known to fail, because clients know how to handle those.
+// checkPut checks that writing an item with the given UID would neither duplicate the UID of
+// another item nor change that of an existing event. If cond is already known to fail, it returns
+// [space.ErrPrecondition] instead of a UID conflict, because clients know how to handle that error.
 func (o *Organizer) checkPut(ctx context.Context, files *space.FS, c Collection, name, uid string, cond Preconditions) error {
 	existing, _, err := o.readItem(ctx, files, c.Kind, space.Join(c.Path, name))
 	switch {
-	case errors.Is(err, space.ErrContentUnavailable): // the new content repairs the unavailable file
+	case errors.Is(err, space.ErrContentUnavailable): // no reachable box has the old content, so let the write replace it
 		return nil
 	case ignoreError(err, space.ErrNotFound) != nil:
 		return err
@@ -55,7 +57,7 @@ func (o *Organizer) checkPut(ctx context.Context, files *space.FS, c Collection,
 		return space.ErrPrecondition
 	case existing.uid() == uid:
 		return nil
-	case existing.uid() != "" && c.Kind == KindCalendar: // phone address books assign their own UID to a card
+	case existing.uid() != "" && c.Kind == KindCalendar: // only events must keep their UID: phones replace a contact's UID with their own
 		return &UIDConflictError{name}
 	}
 	return o.checkUIDUnused(ctx, files, c, uid, name)

@@ -37,8 +37,9 @@ func (l *Library) FullScreenImage(ctx context.Context, fs *space.FS, path string
 type scheduleFunc func(context.Context, imageKey, func(context.Context) error) error
 
 // obtainFullScreen returns the screen-sized image of a file version. It generates the image locally
-// if the content is on this box. Otherwise, if askHolders is true, it first asks a holder, whose
-// answer is about a twentieth of the size of the original.
+// if the content is on this box. Otherwise, if askHolders is true, it first requests the image from
+// the other boxes that store the space, because the image is about a twentieth of the size of the
+// original file. The work runs through schedule, which determines its priority.
 func (l *Library) obtainFullScreen(ctx context.Context, j fileVersion, schedule scheduleFunc, askHolders bool) (jpeg []byte, err error) {
 	if jpeg, ok := l.imageCache.get(j.cacheKey(true)); ok {
 		return jpeg, nil
@@ -84,11 +85,12 @@ type viewRequest struct {
 
 const requestedThumbnailQueueSize = 256
 
-// prioritizeThumbnail schedules a thumbnail to be generated ahead of those of newer photos.
+// prioritizeThumbnail queues the thumbnail of the photo w for generation, so that it does not have
+// to wait for the background scan, which handles the newest photos first.
 func (l *Library) prioritizeThumbnail(w viewRequest) {
 	select {
 	case l.requestedThumbnailQueue <- w:
-	default: // the regular pass generates it later
+	default: // the queue is full; the background scan generates the thumbnail later
 	}
 }
 

@@ -47,8 +47,8 @@ func encodeJPEG(img image.Image) []byte {
 	return b.Bytes()
 }
 
-// fitToThumbnail scales an image from package thumbnail down to the thumbnail size, unless it
-// already fits.
+// fitToThumbnail scales a JPEG image that package thumbnail generated down to MaxThumbnailWidth by
+// ThumbnailHeight, unless it already fits.
 func fitToThumbnail(b []byte) ([]byte, error) {
 	if w, h := jpegDimensions(b); w <= MaxThumbnailWidth && h <= ThumbnailHeight {
 		return b, nil
@@ -70,9 +70,10 @@ func reencodeAsThumbnail(b []byte) ([]byte, error) {
 	return encodeJPEG(out), nil
 }
 
-// embeddedThumbnail returns the thumbnail that is embedded in a photo stored on this box. The
-// result is rotated upright, and black bars that change its aspect ratio are cropped. It is nil if
-// the photo has no embedded thumbnail, or if no generated thumbnail can replace it later.
+// embeddedThumbnail returns the thumbnail that is embedded in a photo stored on this box, for use
+// as a placeholder until a proper thumbnail has been generated. The result is rotated upright, and
+// black bars that change its aspect ratio are cropped. It is nil if the photo has no embedded
+// thumbnail, or if generating a proper one is known to be impossible.
 func (j fileVersion) embeddedThumbnail(ctx context.Context) []byte {
 	if e, _ := j.thumbStore().Get(j.Key); e.State == thumbstore.StateUnavailable {
 		return nil

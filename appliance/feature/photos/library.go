@@ -58,11 +58,12 @@ type Config struct {
 	HasFreeSpace func() bool
 	// Generator decodes and scales images. If it is nil, the Library creates its own.
 	Generator *thumbnail.Generator
-	// SpaceLocator provides the spaces for which Run generates thumbnails. If it is nil, there are
-	// none, and LoadTimeline spends up to a few seconds reading the metadata of unknown photos.
+	// SpaceLocator provides the spaces for which Run generates thumbnails. If it is nil, Run
+	// processes no spaces, and LoadTimeline itself spends up to a few seconds reading the metadata
+	// of photos that it has not seen before.
 	SpaceLocator SpaceLocator
-	// Box is the ID of this box, and Net connects to the other boxes. Both are used together with
-	// SpaceLocator.
+	// Box is the ID of this box, and Net connects to the other boxes. Both are needed only if
+	// SpaceLocator is set.
 	Box ident.BoxID
 	Net thumbsync.Network
 	// Now returns the current time in the time zone of the house. If it is nil, time.Now is used.
@@ -114,8 +115,8 @@ func New(cfg Config) *Library {
 	return l
 }
 
-// GeneratedCount returns the number of thumbnails that this box has generated itself, or failed to
-// decode, since it started.
+// GeneratedCount returns the number of files for which this box has generated a thumbnail itself,
+// or has tried to but could not decode the file, since it started.
 func (l *Library) GeneratedCount() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -128,7 +129,7 @@ const idleSpaceEvictionDelay = time.Hour
 // spaceState is the in-memory state of one space.
 type spaceState struct {
 	id         space.Identity
-	hasReplica bool                     // if false, the store is in memory and has no thumbnails
+	hasReplica bool                     // whether this box stores the space; if not, thumbStore is in memory and holds only metadata
 	thumbStore func() *thumbstore.Store // opens the store on the first call
 
 	refCount  int         // guarded by Library.mu
@@ -138,11 +139,12 @@ type spaceState struct {
 	tree                *timeline.Tree
 	treeReadAt          time.Time // when tree was read
 	cachedTimeline      *Timeline
-	storeChangeCount    uint64    // the store's change count when the timeline was built
+	storeChangeCount    uint64    // thumbStore's ChangeCount when cachedTimeline was built
 	metadataRequestedAt time.Time // when missing metadata was last requested
 }
 
-// acquireSpace returns the state of a space and keeps it in memory until done is called.
+// acquireSpace returns the cached photo timeline and thumbnail store of a space, and keeps them in
+// memory until done is called.
 func (l *Library) acquireSpace(fs *space.FS) (c *spaceState, done func()) {
 	id := fs.Identity()
 	hasReplica := l.cfg.SpaceLocator == nil || slices.Contains(l.cfg.SpaceLocator.Holders(id.Shard), l.cfg.Box)
@@ -181,8 +183,8 @@ func (l *Library) newSpaceState(id space.Identity, hasReplica bool) *spaceState 
 	return c
 }
 
-// evictSpace closes and discards the state of a space. It does nothing if c is nil. The caller must
-// hold mu.
+// evictSpace closes the thumbnail store of a space and drops its spaceState from memory. It does
+// nothing if c is nil. The caller must hold mu.
 func (l *Library) evictSpace(c *spaceState) {
 	if c != nil && l.spaces[c.id] == c {
 		c.idleTimer.Stop()
@@ -210,8 +212,9 @@ func (l *Library) SetFavourite(ctx context.Context, fs *space.FS, path string, f
 	return nil
 }
 
-// SetDateTaken sets the time at which a photo was taken to the wall-clock time of when in its own
-// zone. The zero time removes a date that was set earlier. The content of the file is not changed.
+// SetDateTaken sets the date of a photo. It stores the date and time of day that the argument when
+// shows in its own time zone. The zero time removes a date that was set earlier. The content of the
+// file is not changed.
 func (l *Library) SetDateTaken(ctx context.Context, fs *space.FS, path string, when time.Time) error {
 	var value []byte
 	if !when.IsZero() {

@@ -22,9 +22,9 @@ func (l *Library) otherHolders(c *spaceState) []ident.BoxID {
 	return slices.DeleteFunc(slices.Clone(l.cfg.SpaceLocator.Holders(c.id.Shard)), func(b ident.BoxID) bool { return b == l.cfg.Box })
 }
 
-// rankGeneratingBoxes returns the boxes that may generate a thumbnail, in an order that is the same on
-// every box. The box that received the file comes first. The others follow, rotated by the file's
-// key so that they share the work.
+// rankGeneratingBoxes returns the boxes that may generate the thumbnail of j, in an order that is
+// the same on every box. uploadBox, the box to which the file was uploaded, comes first. The others
+// follow, rotated by the file's key so that they share the work.
 func (l *Library) rankGeneratingBoxes(j fileVersion, uploadBox ident.BoxID) []ident.BoxID {
 	boxes := l.otherHolders(j.spaceState)
 	if j.hasReplica {
@@ -46,8 +46,9 @@ func (l *Library) rankGeneratingBoxes(j fileVersion, uploadBox ident.BoxID) []id
 }
 
 // obtainThumbnail returns a thumbnail from the first box, in the order of rankGeneratingBoxes, that
-// has it or can generate it. If a user is waiting and the file is stored on this box, it does not
-// wait for another house to decode the file.
+// has it or can generate it. want is OpGenerateUrgently if a user is waiting, and OpGenerate
+// otherwise. If a user is waiting and the file is stored on this box, this box decodes the file
+// itself instead of waiting for another house to do so.
 func (l *Library) obtainThumbnail(ctx context.Context, j fileVersion, want thumbsync.Operation) ([]byte, error) {
 	if jpeg := l.cachedThumbnail(j); jpeg != nil {
 		return jpeg, nil
@@ -63,7 +64,7 @@ func (l *Library) obtainThumbnail(ctx context.Context, j fileVersion, want thumb
 	if want == thumbsync.OpGenerateUrgently && (undecodable || j.hasReplica && isLocal) {
 		quick, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
-		l.fetchFromHolders(quick, j.spaceState, []timeline.File{j.File}, thumbsync.OpGetThumbnails) // a browser may have uploaded one there
+		l.fetchFromHolders(quick, j.spaceState, []timeline.File{j.File}, thumbsync.OpGetThumbnails) // a browser may have uploaded a thumbnail to another box
 		generators = []ident.BoxID{l.cfg.Box}
 	} else if want == thumbsync.OpGenerateUrgently && j.hasReplica { // this box goes last because it must fetch the entire file
 		generators = append(slices.DeleteFunc(generators, func(b ident.BoxID) bool { return b == l.cfg.Box }), l.cfg.Box)
@@ -114,8 +115,8 @@ func (l *Library) sendRequest(ctx context.Context, box ident.BoxID, call thumbsy
 	return err == nil
 }
 
-// fetchFromHolders fetches the metadata or the thumbnails that the other holders have for the given
-// files.
+// fetchFromHolders asks the other boxes that store the space for the metadata or the thumbnails of
+// the given files, as selected by want, and stores what they return.
 func (l *Library) fetchFromHolders(ctx context.Context, c *spaceState, files []timeline.File, want thumbsync.Operation) {
 	missing := map[thumbstore.Key]bool{}
 	for _, f := range files {
@@ -144,8 +145,8 @@ func (l *Library) fetchFromHolders(ctx context.Context, c *spaceState, files []t
 	}
 }
 
-// broadcastThumbnail sends a thumbnail that a browser uploaded to the other holders. A holder that
-// is offline requests the thumbnail later, when a user views the photo.
+// broadcastThumbnail sends a thumbnail that a browser uploaded to the other boxes that store the
+// space. A box that is offline requests the thumbnail later, when a user views the photo.
 func (l *Library) broadcastThumbnail(ctx context.Context, j fileVersion, jpeg []byte) {
 	ctx, cancel := context.WithTimeout(ctx, metadataFetchTimeout)
 	defer cancel()
@@ -183,8 +184,9 @@ func (l *Library) handleRequest(ctx context.Context, call thumbsync.Request, sen
 	}
 }
 
-// handleFileVersionRequest answers a request about one file version. It sends nothing if the content of
-// that version is not on this box, because another box has it.
+// handleFileVersionRequest answers another box's request to generate or store an image for one file
+// version. It sends nothing if the version's metadata is unknown and its content is not on this
+// box. The request is then left to a box that has the content.
 func (l *Library) handleFileVersionRequest(ctx context.Context, j fileVersion, call thumbsync.Request, send func(thumbsync.ResponseItem) error) {
 	e, err := l.loadMetadata(ctx, j)
 	if err != nil {
@@ -194,10 +196,10 @@ func (l *Library) handleFileVersionRequest(ctx context.Context, j fileVersion, c
 	switch call.Op {
 	case thumbsync.OpGenerate, thumbsync.OpGenerateUrgently:
 		if jpeg = l.cachedThumbnail(j); jpeg == nil {
-			jpeg, _ = l.generateLocally(ctx, j, call.Op) // the entry reports that there is no thumbnail
+			jpeg, _ = l.generateLocally(ctx, j, call.Op) // on failure, the metadata entry in the response shows that there is no thumbnail
 		}
 	case thumbsync.OpGenerateFullScreen:
-		jpeg, _ = l.obtainFullScreen(ctx, j, l.scheduler.runForeground, false) // on failure, the caller tries to generate it itself
+		jpeg, _ = l.obtainFullScreen(ctx, j, l.scheduler.runForeground, false) // on failure, the requesting box tries to generate the image itself
 	case thumbsync.OpStoreThumbnail:
 		if call.JPEG != nil {
 			l.storeThumbnail(j, e, call.JPEG)
@@ -206,7 +208,7 @@ func (l *Library) handleFileVersionRequest(ctx context.Context, j fileVersion, c
 		return
 	}
 	if e, _ = j.thumbStore().Get(j.Key); jpeg != nil && call.Op != thumbsync.OpGenerateFullScreen {
-		e.State = thumbstore.StateGenerated // even if a full disk prevented storing it
+		e.State = thumbstore.StateGenerated // report the thumbnail as generated even if a full disk prevented storing it
 	}
 	send(thumbsync.ResponseItem{Key: j.Key, Entry: e, JPEG: jpeg})
 }

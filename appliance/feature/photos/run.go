@@ -41,12 +41,13 @@ func (l *Library) Run(ctx context.Context) error {
 	return nil
 }
 
-// reconcileWorkers ensures that exactly the spaces that this box holds have a worker. The map
-// workers holds a function for each space that stops its worker and waits for it.
+// reconcileWorkers starts a thumbnail worker goroutine for each space that this box stores, and
+// stops the workers of all other spaces. The map workers holds a function for each space that stops
+// its worker and waits for it.
 func (l *Library) reconcileWorkers(ctx context.Context, workers map[ident.ShardID]func()) {
 	held, err := l.cfg.SpaceLocator.LocalSpaces()
 	if err != nil {
-		return // the held spaces are currently unknown
+		return // keep the current workers while the list of local spaces is unavailable
 	}
 	for id, stopWorker := range workers {
 		if !slices.Contains(held, id) {
@@ -93,17 +94,18 @@ func (l *Library) closeAllSpaces() {
 }
 
 const (
-	debounceDelay   = 2 * time.Second  // delay after a change, because more may follow
-	rescanInterval  = 30 * time.Second // how soon a long pass restarts to pick up newer photos
-	scanPauseFactor = 10               // the pause between passes, as a multiple of the scan time
+	debounceDelay   = 2 * time.Second  // wait this long after a change, because more changes may follow
+	rescanInterval  = 30 * time.Second // minimum run time of a thumbnail pass before it restarts for newer photos
+	scanPauseFactor = 10               // the pause between scans of a space, as a multiple of the last scan's duration
 
 	minRetryDelay = time.Minute // after an error; doubles with each failure
 	maxRetryDelay = 6 * time.Hour
 )
 
-// maintainSpace keeps the thumbnails of one space up to date until ctx is done. Changes of the
-// circle state also wake it, because a replica that has not been created on this box yet reports no
-// changes.
+// maintainSpace keeps the thumbnails of one space up to date until ctx is done. It wakes when the
+// space changes and also when the circle state changes. The latter is needed because this box may
+// not have created its replica of the space yet, and until then the space sends no change
+// notifications.
 func (l *Library) maintainSpace(ctx context.Context, fs *space.FS) {
 	var last syncPass
 	for wait, retryDelay := debounceDelay, minRetryDelay; sleepContext(ctx, wait); {

@@ -50,8 +50,8 @@ func newPriorityScheduler() *priorityScheduler {
 	return t
 }
 
-// runForeground immediately runs work for which a user is waiting. It cancels the running
-// background task, unless that task generates the same image.
+// runForeground immediately runs work, which generates the image p for a waiting user. It cancels
+// the running background task, unless that task generates the same image.
 func (t *priorityScheduler) runForeground(ctx context.Context, p imageKey, work func(context.Context) error) error {
 	t.mu.Lock()
 	if t.foregroundCount++; t.foregroundCount == 1 {
@@ -92,8 +92,8 @@ func (t *priorityScheduler) runBackground(ctx context.Context, p imageKey, work 
 	}
 }
 
-// waitForIdle waits until there is no foreground work, and then registers p as the running
-// background task.
+// waitForIdle waits until there is no foreground work. It then registers the running background
+// task: p is the image that the task generates, and stop cancels the task.
 func (t *priorityScheduler) waitForIdle(ctx context.Context, p imageKey, stop context.CancelCauseFunc) error {
 	for ctx.Err() == nil {
 		t.mu.Lock()

@@ -14,13 +14,14 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// syncPass is one scan of a space together with the background work that the scan found.
+// syncPass describes one pass over a space: a scan for photos, followed by loading the metadata and
+// thumbnails that the scan found missing.
 type syncPass struct {
 	spaceChanged     <-chan struct{} // closed when the space changes after the scan
-	rootFolderDigest catalog.Digest  // rootFolderDigest of the space's root folder
+	rootFolderDigest catalog.Digest  // hash that changes with any content of the space
 	startedAt        time.Time
 	scanDuration     time.Duration // how long the scan took
-	isComplete       bool          // nothing is left to do now or to erase later
+	isComplete       bool          // no metadata or thumbnail is missing, and no thumbnail awaits erasure
 }
 
 var (
@@ -45,8 +46,9 @@ func (l *Library) SyncNow(ctx context.Context, fs *space.FS) error {
 	}
 }
 
-// runSyncPass performs one pass over a space. It does nothing if the last pass was complete and the
-// space has not changed since.
+// runSyncPass scans a space once, erases obsolete thumbnails, and obtains the missing metadata and
+// thumbnails. It does nothing if the previous pass, last, left no work undone and the space has not
+// changed since.
 func (l *Library) runSyncPass(ctx context.Context, fs *space.FS, last syncPass) (r syncPass, err error) {
 	r = syncPass{spaceChanged: fs.Changed(), startedAt: time.Now()}
 	top, err := fs.Stat(ctx, "/")
@@ -69,7 +71,7 @@ func (l *Library) runSyncPass(ctx context.Context, fs *space.FS, last syncPass) 
 	if err := l.loadAllMetadata(ctx, c, fs, all, r); err != nil {
 		return r, err
 	}
-	if all, _, err = l.refreshTimeline(ctx, c, fs, false); err != nil { // the metadata has revealed the true order and the duplicates
+	if all, _, err = l.refreshTimeline(ctx, c, fs, false); err != nil { // rebuild, because the new metadata determines the order and the duplicates
 		return r, err
 	}
 	failed, err := l.obtainAllThumbnails(ctx, c, fs, all, r)
@@ -77,8 +79,10 @@ func (l *Library) runSyncPass(ctx context.Context, fs *space.FS, last syncPass) 
 	return r, err
 }
 
-// scanSpace returns the timeline and erases obsolete thumbnails from the store. Only one space is
-// scanned at a time, because all spaces are read at startup.
+// scanSpace returns the photo timeline of a space and erases obsolete thumbnails from its thumbnail
+// store. retained is nonzero if some thumbnails may have to be erased later, for example those of
+// files in the trash. Only one space is scanned at a time, because otherwise all spaces would be
+// read at once at startup.
 func (l *Library) scanSpace(ctx context.Context, c *spaceState, fs *space.FS, r *syncPass) (all *Timeline, retained int, err error) {
 	if err := acquireSem(ctx, l.scanSem); err != nil {
 		return nil, 0, err
@@ -153,7 +157,7 @@ func (l *Library) obtainAllThumbnails(ctx context.Context, c *spaceState, fs *sp
 			}
 			j := fileVersion{c, f, fs}
 			jpeg, err := l.obtainThumbnail(ctx, j, thumbsync.OpGenerate)
-			if e, _ := c.thumbStore().Get(f.Key); err == nil && e.State != thumbstore.StateGenerated { // it was held in memory while the disk was full
+			if e, _ := c.thumbStore().Get(f.Key); err == nil && e.State != thumbstore.StateGenerated { // the thumbnail was only cached in memory, because the disk was full
 				l.storeThumbnail(j, e, jpeg)
 			} else if err != nil && !errors.Is(err, ErrNoThumbnail) {
 				failed++
@@ -184,9 +188,11 @@ func forEachBatch(files func(func(timeline.File) bool), n int, fn func([]timelin
 	return fn(batch)
 }
 
-// sweepThumbnails erases the thumbnails of versions that are neither in the tree nor restorable
-// from the trash. The contents of a deleted folder are unknown. A version is therefore assumed to
-// be in such a folder if it went missing within a day of the folder's deletion.
+// sweepThumbnails erases the thumbnails of file versions that are neither in tree nor restorable
+// from the trash. The trash does not list the contents of a deleted folder, so a version is assumed
+// to be in such a folder if it went missing within a day of the folder's deletion. retained is the
+// number of missing versions that were spared. If changed is closed, tree is outdated, so nothing
+// is erased and retained is 1.
 func (l *Library) sweepThumbnails(ctx context.Context, c *spaceState, fs *space.FS, tree *timeline.Tree, changed <-chan struct{}) (retained int, err error) {
 	keys := tree.Keys()
 	inTree := func(key thumbstore.Key) bool {
@@ -200,7 +206,7 @@ func (l *Library) sweepThumbnails(ctx context.Context, c *spaceState, fs *space.
 		}
 	}
 	select {
-	case <-changed: // files added or moved meanwhile only appear to be missing
+	case <-changed: // tree is outdated, so files added or moved since would look deleted
 		return 1, nil
 	default:
 		return c.thumbStore().Sweep(l.cfg.Now(), inTree, trashed.mayContain), nil
@@ -231,8 +237,8 @@ func loadTrashIndex(ctx context.Context, fs *space.FS) (r trashIndex, err error)
 	}
 }
 
-// mayContain reports whether the trash may contain a version that was first found missing at the
-// given time.
+// mayContain reports whether the trash may contain the file version key, which was first found
+// missing from the space at missingSince.
 func (r trashIndex) mayContain(key thumbstore.Key, missingSince time.Time) bool {
 	return r.files[key] || slices.ContainsFunc(r.folderDeletionTimes, func(at time.Time) bool {
 		return missingSince.Sub(at) > -time.Hour && missingSince.Sub(at) < 24*time.Hour

@@ -93,9 +93,9 @@ func (l *Library) Thumbnail(ctx context.Context, fs *space.FS, path string) (jpe
 	return jpeg, err == nil, err
 }
 
-// GeneratedThumbnail is the variant of [Library.Thumbnail] for visitors. It always returns a
-// generated thumbnail and never the one embedded in the photo, which may show content that was
-// cropped or painted over.
+// GeneratedThumbnail is the variant of [Library.Thumbnail] for visitors of a share link. It always
+// returns a generated thumbnail and never the one embedded in the photo, which may show content
+// that was cropped or painted over.
 func (l *Library) GeneratedThumbnail(ctx context.Context, fs *space.FS, path string) ([]byte, error) {
 	c, done := l.acquireSpace(fs)
 	defer done()
@@ -115,7 +115,8 @@ func (l *Library) cachedThumbnail(j fileVersion) []byte {
 	return jpeg
 }
 
-// storeEntry stores a metadata entry and, unless it is nil, the thumbnail.
+// storeEntry stores the photo metadata in item and, unless item.JPEG is nil, the thumbnail. A
+// thumbnail that cannot go into the space's thumbnail store is cached in memory instead.
 func (l *Library) storeEntry(c *spaceState, item thumbsync.ResponseItem) {
 	switch {
 	case !c.hasReplica:
@@ -165,7 +166,7 @@ func (j fileVersion) readMetadata(ctx context.Context, file *space.File) (thumbs
 		return thumbstore.Entry{}, space.ErrNotFound
 	}
 	reader := &errorTrackingReader{file: file}
-	meta := photometa.ReadMetadata("", reader, info.Size) // omit the name, because the file may be renamed
+	meta := photometa.ReadMetadata("", reader, info.Size) // pass no file name, so that the metadata stays valid after a rename
 	if reader.err != nil {
 		return thumbstore.Entry{}, fmt.Errorf("read a photo: %w", reader.err)
 	}
@@ -206,7 +207,7 @@ func (l *Library) generateLocally(ctx context.Context, j fileVersion, want thumb
 		schedule = l.scheduler.runForeground
 	}
 	err = schedule(ctx, j.cacheKey(false), func(ctx context.Context) error {
-		if jpeg = l.cachedThumbnail(j); jpeg != nil { // it may have arrived while this call was waiting
+		if jpeg = l.cachedThumbnail(j); jpeg != nil { // the thumbnail may have arrived while this task waited for its turn
 			return nil
 		}
 		file, err := j.openFile(ctx)
@@ -262,9 +263,9 @@ func (l *Library) decodeAndStore(ctx context.Context, j fileVersion, file *space
 	return jpeg, err
 }
 
-// thumbnailSizeFor returns the size to request for a thumbnail. The size for HEIC is small enough
-// that the preview that phones embed, which is at least 240 pixels high, can be used. Decoding the
-// full image takes ten seconds on a Raspberry Pi.
+// thumbnailSizeFor returns the size to request from the thumbnail generator. The size for HEIC is
+// small enough that the generator can use the preview that phones embed, which is at least 240
+// pixels high. That avoids decoding the full image, which takes ten seconds on a Raspberry Pi.
 func thumbnailSizeFor(path string) thumbnail.Size {
 	if k, _ := filetype.FromName(path); k.MediaType == "image/heic" || k.MediaType == "image/heif" {
 		return thumbnail.Size{Width: MaxThumbnailWidth, Height: 256}

@@ -15,7 +15,8 @@ import (
 type (
 	// Timeline is the list of a space's photos, newest first. It is immutable.
 	Timeline = timeline.Timeline
-	// Photo is one photo or video together with its companion files.
+	// Photo is one photo or video together with its companion files, such as a Live Photo video or
+	// a raw file.
 	Photo = timeline.Photo
 	// MonthCount is the number of photos in one month.
 	MonthCount = timeline.MonthRange
@@ -26,10 +27,10 @@ type (
 )
 
 const (
-	maxEagerMetadataReads    = 64                     // metadata of up to this many new photos is read before display
-	eagerMetadataReadTimeout = 300 * time.Millisecond // time limit for reading that metadata before display
+	maxEagerMetadataReads    = 64                     // with more unread photos than this, a page is shown without reading their metadata first
+	eagerMetadataReadTimeout = 300 * time.Millisecond // how long a page waits while the metadata of new photos is read
 	refetchInterval          = 10 * time.Second       // delay before missing metadata or a listing is requested again
-	metadataFetchTimeout     = 5 * time.Second        // how long a page waits for metadata that it cannot get otherwise
+	metadataFetchTimeout     = 5 * time.Second        // how long a page waits for metadata that no background scan will load
 )
 
 // LoadTimeline returns the current photos of a space. It lists only the folders that have changed
@@ -42,15 +43,16 @@ func (l *Library) LoadTimeline(ctx context.Context, fs *space.FS) (*Timeline, er
 	return o, err
 }
 
-// refreshTimeline brings the timeline of a space up to date. If forDisplay is true, it also loads
-// the metadata that is quickly available.
+// refreshTimeline brings the photo timeline of a space up to date and returns it with the file tree
+// from which it was built. If forDisplay is true, a user is waiting, and it also loads the missing
+// photo metadata that is quickly available.
 func (l *Library) refreshTimeline(ctx context.Context, c *spaceState, fs *space.FS, forDisplay bool) (*Timeline, *timeline.Tree, error) {
 	if err := acquireSem(ctx, c.timelineSem); err != nil {
 		return nil, nil, err
 	}
 	defer releaseSem(c.timelineSem)
 	if c.tree != nil && !c.hasReplica && !c.tree.HasDigests() && time.Since(c.treeReadAt) > refetchInterval {
-		c.tree = nil // this box is not notified of changes
+		c.tree = nil // list the files again: without a replica, this box is not notified of changes
 	}
 	tree, err := timeline.ReadTree(ctx, fs, c.tree)
 	if err != nil {

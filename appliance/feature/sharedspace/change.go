@@ -18,8 +18,8 @@ var (
 	// ErrNoSuccessor indicates that no other member can take over the space. The owner can delete
 	// the space but cannot leave it.
 	ErrNoSuccessor = errors.New("nobody else is there to have it")
-	// ErrOwnerPermissionImmutable indicates an attempt to change the owner's rights. The owner manages the
-	// space for as long as they are a member.
+	// ErrOwnerPermissionImmutable indicates an attempt to change the permission of a space's owner.
+	// The owner always has the right to manage the space while they are a member.
 	ErrOwnerPermissionImmutable = errors.New("that is the owner")
 )
 
@@ -79,9 +79,9 @@ func (s Spaces) Rename(ctx context.Context, user ident.AccountID, name, title st
 	})
 }
 
-// SetMemberPermission sets the permission of a user in a space. The value
-// [circlestate.PermissionNone] removes the user from the space. The files that the user added
-// remain.
+// SetMemberPermission sets the permission of the member m in the named space on behalf of user, who
+// must have the right to manage the space. The value [circlestate.PermissionNone] removes the
+// member from the space. The files that the member added remain.
 func (s Spaces) SetMemberPermission(ctx context.Context, user ident.AccountID, name string, m circlestate.Member) error {
 	sp, err := s.LookupActiveSpace(user, name, circlestate.PermissionManage)
 	switch {

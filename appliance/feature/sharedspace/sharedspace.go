@@ -14,8 +14,8 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// MinFormatLevel is the lowest format level that supports shared spaces. The format level states
-// which formats all boxes of the circle can read.
+// MinFormatLevel is the lowest format level that supports shared spaces. The format level is a
+// circle-wide version number that states which data formats all boxes can read.
 const MinFormatLevel = 2
 
 // commitTimeout is how long a user waits for the other houses to commit a change.

@@ -23,8 +23,8 @@ func CleanTitle(title string) (string, error) {
 	return title, nil
 }
 
-// TruncateTitle derives a title from a name that the user did not enter as a title. It truncates a
-// name that is too long.
+// TruncateTitle converts name to a single-line title. It is meant for names that the user did not
+// enter as a title, so it truncates a name that is too long instead of rejecting it.
 func TruncateTitle(name string) string {
 	runes := []rune(collapseToOneLine(name))
 	title := string(runes[:min(len(runes), MaxTitleLength)])

@@ -58,9 +58,9 @@ func (l *Manager) CheckCanCommit() error {
 	return err
 }
 
-// PrepareLink returns an unsaved link without settings, and its target, for a path in a space that
-// the user manages. It returns [space.ErrNotFound] or [space.ErrReadOnly] if the user may not share
-// the path.
+// PrepareLink returns an unsaved share link without settings for a path in the named space, and the
+// file or folder at that path. The user must have the right to manage the space. It returns
+// [space.ErrNotFound] or [space.ErrReadOnly] if the user may not share the path.
 func (l *Manager) PrepareLink(ctx context.Context, user ident.AccountID, name, path string) (k Link, target space.Info, err error) {
 	err = l.cfg.Node.ViewCircleState(func(v circlestate.View) error {
 		switch sp, ok := v.SpaceByName(name); {
@@ -122,7 +122,7 @@ func (l *Manager) Create(ctx context.Context, user ident.AccountID, opts CreateO
 	if err := l.commitCommand(ctx, circlestate.Command{PutShareLink: &circlestate.PutShareLink{Link: k.ShareLink}}); err != nil && !errors.Is(err, space.ErrExists) {
 		return Link{}, err
 	}
-	_ = waitForQuorumCacheExpiry(ctx) // lets every house learn of the link; it exists even if this fails
+	_ = waitForQuorumCacheExpiry(ctx) // wait until every house will see the new link; the link exists even if the wait fails
 	return l.Get(user, k.KeyHash)
 }
 

@@ -52,7 +52,7 @@ func (v *Visit) newDownload(ctx context.Context, file *space.File) (*Download, e
 	if err != nil {
 		return nil, err
 	}
-	tag := computeMAC(v.pathTokenCipher.secret, "version", info.ETag()) // hashed because a version ID reveals which box accepted the write
+	tag := computeMAC(v.pathTokenCipher.secret, "version", info.ETag()) // hashed because the file's own ETag reveals which box accepted the write
 	out := &Download{io.NewSectionReader(file, 0, info.Size), file, info, filetype.Detect(info.Name, head), `"` + linkKey(tag).encode() + `"`}
 	if v.KeepGeotags {
 		return out, nil
@@ -107,8 +107,9 @@ func isImageOrVideoKind(k filetype.Type) bool {
 	return k.Category == filetype.Image || k.Category == filetype.Video
 }
 
-// maxRedactionCacheBytes limits the size of the redaction cache in bytes. The cache exists because
-// a video is fetched in many range requests.
+// maxRedactionCacheBytes limits the size in bytes of the cache of plans for removing location
+// metadata from files. The cache exists because a video is fetched in many range requests, each of
+// which would otherwise parse the file again.
 const maxRedactionCacheBytes = 16 << 20
 
 // redactionCache caches, by file version, the plans for removing the location metadata from

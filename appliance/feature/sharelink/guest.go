@@ -20,7 +20,7 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// Limits on the combined uploads of all guests of one link.
+// Limits on the combined uploads of all guests who use one share link.
 const (
 	MaxGuestFiles = 2000
 	MaxGuestBytes = 20_000_000_000
@@ -29,7 +29,8 @@ const (
 // MaxGuestNameLength is the maximum number of characters of a guest's name that are used.
 const MaxGuestNameLength = 40
 
-// Errors for which a guest's file is rejected, in addition to those of package space.
+// Errors with which an upload through a share link is rejected, in addition to those of package
+// space.
 var (
 	// ErrNotPhotoOrVideo indicates that the file is neither a photo nor a video.
 	ErrNotPhotoOrVideo = errors.New("link: no photo or film")
@@ -55,14 +56,14 @@ func CleanGuestName(typed string) string {
 		return unicode.IsSpace(r) || unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) || strings.ContainsRune(`<>:"/\|?*`, r)
 	}
 	short := strings.Trim(fmt.Sprintf("%.*s", MaxGuestNameLength, space.SanitizePath(strings.Join(strings.FieldsFunc(typed, isSeparator), " "))), ". ")
-	if isHiddenName(short) || short == "Calendars" || short == "Contacts" { // these folders are not searched for photos
+	if isHiddenName(short) || short == "Calendars" || short == "Contacts" { // the photo timeline skips folders with these names
 		return strings.TrimRight(fmt.Sprintf("_%.*s", MaxGuestNameLength-1, short), ". ")
 	}
 	return short
 }
 
-// guestTagProp is a property of each file that a guest uploaded. It identifies the link and the
-// guest without revealing the secret of either.
+// guestTagProp is a property of each file that a guest uploaded through a share link. It identifies
+// the link and the guest without revealing the link's key or the guest's secret ID.
 const guestTagProp = "redhen:guest"
 
 // GuestNameProp is a property of each file that a guest uploaded. It holds the guest's name and
@@ -77,12 +78,13 @@ func (v *Visit) guestTag() string {
 	return v.linkTag() + hex.EncodeToString(computeMAC(v.pathTokenCipher.secret, "guest", v.Guest.ID)[:12])
 }
 
-// guestUploadOwner is the pseudo-account that owns all guest uploads. All guests together therefore
-// get the upload slots of a single user.
+// guestUploadOwner is the pseudo-account that owns all uploads through share links. All guests
+// together are therefore subject to a single user's limit on concurrent uploads.
 const guestUploadOwner ident.AccountID = "guests"
 
 // BeginUpload starts a resumable upload or finds an existing one, like [upload.Manager.Begin].
-// fileKey distinguishes files that are otherwise alike.
+// fileKey distinguishes files that have the same name, size and modification time. It returns the
+// ID of the upload and the offset at which to continue.
 func (v *Visit) BeginUpload(ctx context.Context, name string, size int64, modified time.Time, fileKey string) (id string, at int64, err error) {
 	g, err := v.newGuestUpload(name, modified)
 	if err == nil && size <= 0 {
@@ -95,7 +97,7 @@ func (v *Visit) BeginUpload(ctx context.Context, name string, size int64, modifi
 		return "", 0, err
 	}
 	f := upload.FileSpec{Owner: guestUploadOwner, Space: v.guestTag(), Path: g.path, Size: size, ModTimeMillis: modified.UnixMilli(), DisambiguationKey: fileKey}
-	return v.manager.guests.uploads.Begin(context.WithoutCancel(ctx), f, g) // the upload lasts until Run returns
+	return v.manager.guests.uploads.Begin(context.WithoutCancel(ctx), f, g) // the upload outlives this request, at most until Manager.Run returns
 }
 
 // WriteUploadPart writes body to an upload, starting at the offset at.
@@ -139,8 +141,9 @@ func (v *Visit) CheckUploadSize(ctx context.Context, size int64) error {
 	return g.checkCapacity(ctx, size)
 }
 
-// guestUpload is a guest's file that is being uploaded into the album. The file is written under
-// the account of the link's host (see [Link.HostAccount]).
+// guestUpload is a file that a guest is uploading to an album through a share link. The file is
+// written under the account of the user on whose behalf the link is served (see
+// [Link.HostAccount]).
 type guestUpload struct {
 	*space.FS
 	visit    *Visit
@@ -165,7 +168,7 @@ func (v *Visit) newGuestUpload(name string, modified time.Time) (g guestUpload, 
 }
 
 // checkCapacityUnlessUploaded is like checkCapacity but accepts a file that this guest has already
-// uploaded, because the response to that upload may have been lost.
+// uploaded, because the guest may be retrying after a lost response.
 func (g guestUpload) checkCapacityUnlessUploaded(ctx context.Context, size int64) error {
 	if existing, err := g.Stat(ctx, g.path); err == nil && existing.Size == size && string(existing.Props[guestTagProp]) == g.visit.guestTag() {
 		return nil
@@ -173,9 +176,9 @@ func (g guestUpload) checkCapacityUnlessUploaded(ctx context.Context, size int64
 	return g.checkCapacity(ctx, size)
 }
 
-// checkCapacity returns an error if the link or the space cannot accept size more bytes. It does
-// not count the host's trash as free space, because a guest's upload must never cause the host's
-// files to be purged.
+// checkCapacity returns an error if the share link or the space cannot accept size more bytes. It
+// does not count the space taken by the trash as free, because a guest's upload must never cause
+// the deleted files of the user who shares the album to be purged.
 func (g guestUpload) checkCapacity(ctx context.Context, size int64) error {
 	if err := g.visit.checkLinkQuota(ctx, size); err != nil {
 		return err
@@ -186,8 +189,8 @@ func (g guestUpload) checkCapacity(ctx context.Context, size int64) error {
 	return g.CheckFreeSpace(ctx, size)
 }
 
-// Stage stages the content of the file. It rejects a file whose first bytes show that it is neither
-// a photo nor a video.
+// Stage stores the content of the uploaded file without adding it to a folder yet. It rejects a
+// file whose first bytes show that it is neither a photo nor a video.
 func (g guestUpload) Stage(ctx context.Context, r io.Reader) (manifest.Content, error) {
 	buffered := bufio.NewReaderSize(r, filetype.SniffLen)
 	head, err := buffered.Peek(filetype.SniffLen)
@@ -219,7 +222,7 @@ func (g guestUpload) CreateFile(ctx context.Context, c manifest.Content) (space.
 	case !isPhotoOrVideo(g.path, head):
 		return space.WriteResult{}, ErrNotPhotoOrVideo
 	}
-	unlock, err := g.visit.manager.guests.lockAddToAlbum(ctx) // keeps two uploads from both taking the last slot
+	unlock, err := g.visit.manager.guests.lockAddToAlbum(ctx) // keeps two concurrent uploads from together exceeding the link's quota
 	if err != nil {
 		return space.WriteResult{}, err
 	}

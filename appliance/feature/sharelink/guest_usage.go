@@ -62,8 +62,9 @@ func (f *guestFolder) forEachFile(fn func(guestFile)) {
 // maxCachedLinks limits the number of links whose guest files are cached.
 const maxCachedLinks = 32
 
-// guestFiles returns the files in the album that this link's guests uploaded, wherever the host has
-// moved them. It lists only the folders that have changed since the previous call.
+// guestFiles returns the files in the album that this link's guests uploaded, even if they have
+// since been moved to other folders. It lists only the folders that have changed since the previous
+// call.
 func (v *Visit) guestFiles(ctx context.Context) (*guestFolder, error) {
 	g := v.manager.guests
 	top, err := v.files.Stat(ctx, "/")
@@ -135,8 +136,8 @@ func (v *Visit) checkLinkQuota(ctx context.Context, size int64) error {
 	return nil
 }
 
-// trafficCounter counts all bytes received through a link within a week. Bytes that never became a
-// file count too, because they stay on the disk for that long.
+// trafficCounter counts all bytes uploaded through a share link within a week. The bytes of
+// unfinished or rejected uploads count too, because they also stay on the disk for a week.
 type trafficCounter struct {
 	windowStart time.Time
 	bytes       int64

@@ -23,12 +23,13 @@ type SecretStore interface {
 	WaitUntilSecretShared(ctx context.Context)
 }
 
-// secretsPrefix is the vault prefix of the secrets from which link keys are derived. There is one
-// such secret, or several if two boxes created the first one concurrently.
+// secretsPrefix is the name prefix, in the SecretStore, of the secrets from which share link keys
+// are derived. There is one such secret, or several if two boxes created the first one
+// concurrently.
 const secretsPrefix = "links"
 
-// secretReplicationTimeout is how long the creation of the first link waits for the other boxes to
-// receive the secret.
+// secretReplicationTimeout is how long a box that has just created the secret from which share link
+// keys are derived waits for the other boxes to receive that secret.
 const secretReplicationTimeout = 4 * time.Second
 
 // linkKey is the secret that opens a link. In a URL it is written as 26 case-insensitive letters
@@ -94,8 +95,9 @@ func (l *Manager) readSecrets() (list [][]byte) {
 	return list
 }
 
-// URLKey returns the key of a link for use in its URL. It returns false if this box lacks the
-// secret from which the key was derived. The link still opens in that case.
+// URLKey derives the key of a share link again, for use in its URL. It returns false if this box
+// lacks the circle secret from which the key was derived. Visitors who already have the URL can
+// still open the link in that case, because only the key's hash is needed to check it.
 func (l *Manager) URLKey(k Link) (string, bool) {
 	for _, secret := range l.readSecrets() {
 		if key := deriveKey(secret, k.Salt); key.hash() == k.KeyHash {

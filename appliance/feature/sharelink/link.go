@@ -18,14 +18,14 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// MinFormatLevel is the lowest format level that supports links. The format level states which
-// formats all boxes of the circle can read.
+// MinFormatLevel is the lowest format level that supports share links. The format level is a
+// circle-wide version number that states which data formats all boxes can read.
 const MinFormatLevel = 2
 
 // DefaultLifetime is how long a link is valid unless its creator chooses otherwise.
 const DefaultLifetime = 30 * 24 * time.Hour
 
-// Errors for which a link does not open or cannot be created, in addition to those of package
+// Errors returned when a share link cannot be opened or created, in addition to those of package
 // space.
 var (
 	// ErrLinkGone indicates that the link does not exist, was revoked, or has expired. Visitors are
@@ -72,8 +72,8 @@ type Config struct {
 	Hasher  *account.Hasher
 	// KnownPastTime returns a time that is known to be in the past, regardless of the local clock.
 	KnownPastTime func() time.Time
-	// RevocationsFile is the path of the file that stores the revocations that the circle has not
-	// committed yet.
+	// RevocationsFile is the path of the file that lists the share links that were revoked at this
+	// box and whose revocation the circle has not committed yet.
 	RevocationsFile string
 	Logger          *slog.Logger
 }
@@ -89,8 +89,9 @@ type Manager struct {
 	guests          *guestUploadState
 }
 
-// New returns the Manager of a box. Unless [Manager.Run] is running, links that have no visitors
-// become suspended.
+// New returns the Manager of a box. The caller should run [Manager.Run]. Without it, only visits
+// make the box confirm that it is in contact with a majority of the circle, and it suspends all
+// links when the last confirmation is too old.
 func New(cfg Config) *Manager {
 	return &Manager{cfg: cfg, quorum: newQuorumTracker(cfg), revocations: openRevocationQueue(cfg.RevocationsFile, cfg.Logger), redactionCache: newRedactionCache(), guests: newGuestUploadState()}
 }

@@ -34,8 +34,8 @@ func (v *Visit) Unlock(ctx context.Context, password string) (proof string, err 
 	return v.passwordProof(), nil
 }
 
-// passwordProof returns the proof of the link's password. The proof is valid at every box until the
-// password changes.
+// passwordProof returns the token with which a browser proves that it has entered the link's
+// password. The token is valid at every box until the password changes.
 func (v *Visit) passwordProof() string {
 	return hex.EncodeToString(computeMAC(v.PasswordRecord, "proof", v.Key))
 }
@@ -52,8 +52,8 @@ type passwordAttemptLimiter struct {
 	attempts map[KeyHash][]time.Time
 }
 
-// recordAttempt records an attempt and returns its time. If the limit has been reached, it instead
-// returns how long the caller must wait.
+// recordAttempt records a password attempt for a link and returns its time. If the link has reached
+// MaxWrongPasswordsPerHour, it instead returns how long the caller must wait.
 func (t *passwordAttemptLimiter) recordAttempt(link KeyHash) (at time.Time, wait time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -10,14 +10,14 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// MaxTimeWithoutQuorum is how long a box keeps opening links after it last caught up with a
-// majority of the circle.
+// MaxTimeWithoutQuorum is how long a box keeps serving share links after it last caught up with a
+// majority of the circle. After that it refuses them, because it may have missed a revocation.
 const MaxTimeWithoutQuorum = time.Hour
 
 const (
-	quorumCacheTTL         = 500 * time.Millisecond // visitors are admitted without a new check for this long
+	quorumCacheTTL         = 500 * time.Millisecond // after a successful quorum check, visitors are admitted without another for this long
 	quorumTimeout          = 2 * time.Second        // how long a visitor waits for a quorum check
-	suspendedQuorumTimeout = 8 * time.Second        // that wait if links would be suspended: an election may be running
+	suspendedQuorumTimeout = 8 * time.Second        // replaces quorumTimeout while links are suspended, to allow for a leader election
 	quorumRetryDelay       = 10 * time.Second       // after a failed quorum check, visitors do not wait for another for this long
 	quorumRefreshInterval  = 2 * time.Minute        // time between quorum checks while links exist but have no visitors
 )
@@ -51,14 +51,15 @@ func (c *quorumTracker) lastCheckTimes() (confirmed, failed time.Time) {
 	return c.lastConfirmedAt, c.lastFailedAt
 }
 
-// isSuspended reports whether links are suspended because the last confirmation is too old.
+// isSuspended reports whether this box must refuse all share links because it has not caught up
+// with a majority of the circle for MaxTimeWithoutQuorum.
 func (c *quorumTracker) isSuspended() bool {
 	confirmed, _ := c.lastCheckTimes()
 	return elapsedSince(confirmed) >= MaxTimeWithoutQuorum
 }
 
-// refresh catches up with a majority of the circle, unless a check succeeded or failed very
-// recently.
+// refresh brings this box's circle state up to date with a majority of the circle, unless an
+// attempt to do so succeeded or failed very recently.
 func (c *quorumTracker) refresh(ctx context.Context) {
 	calledAt := time.Now()
 	canSkip := func() bool {
@@ -79,7 +80,8 @@ func (c *quorumTracker) refresh(ctx context.Context) {
 	}
 }
 
-// checkQuorum runs one quorum check and records its result.
+// checkQuorum tries once to catch up with everything that a majority of the circle has committed,
+// and records the time of the success or failure.
 func (c *quorumTracker) checkQuorum(ctx context.Context) {
 	startedAt, wait := time.Now(), quorumTimeout
 	if c.isSuspended() {
@@ -106,8 +108,9 @@ func (c *quorumTracker) recordConfirmation(startedAt time.Time) {
 	}
 }
 
-// waitForQuorumCacheExpiry waits for quorumCacheTTL. After that time, every reachable box has to repeat
-// its quorum check before it admits a visitor.
+// waitForQuorumCacheExpiry waits for quorumCacheTTL. After that time, every reachable box has to
+// catch up with a majority of the circle again before it admits a visitor, so it sees any change to
+// a link that was committed before this call.
 func waitForQuorumCacheExpiry(ctx context.Context) error {
 	select {
 	case <-time.After(quorumCacheTTL):
@@ -117,9 +120,10 @@ func waitForQuorumCacheExpiry(ctx context.Context) error {
 	}
 }
 
-// trustedNow returns the current time and whether that time can be trusted. It can be trusted if
-// the clock has ever been set and is behind neither the times that other boxes have signed nor
-// createdMillis, the link's creation time in Unix milliseconds.
+// trustedNow returns the current time and whether it is reliable enough to decide if a share link
+// has expired. It is reliable if the clock has ever been set and does not lag behind a time that is
+// known to have passed: the timestamps that other boxes have signed, and createdMillis, the link's
+// creation time in Unix milliseconds.
 func (l *Manager) trustedNow(createdMillis int64) (now time.Time, known bool) {
 	now = l.cfg.Node.AgreedTime()
 	soon := now.Add(clock.MaxLag)
@@ -136,8 +140,9 @@ func (l *Manager) IsSuspended(ctx context.Context) bool {
 	return l.quorum.isSuspended()
 }
 
-// Run keeps links from being suspended while a majority is reachable, and proposes the revocations
-// that were made locally. It runs until ctx is done and always returns nil.
+// Run periodically confirms that this box is in contact with a majority of the circle, so that it
+// does not suspend its share links. It also proposes to the circle the link revocations that so far
+// apply only at this box. It runs until ctx is done and always returns nil.
 func (l *Manager) Run(ctx context.Context) error {
 	defer l.guests.uploads.Close()
 	for {

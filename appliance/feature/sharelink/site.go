@@ -15,9 +15,10 @@ func IsKey(text string) bool {
 	return ok
 }
 
-// KeyOpensSite reports whether text is the key of a link to the given site. A site link never
-// expires and is never suspended. A partitioned box opens it according to its local state, as it
-// does the site itself.
+// KeyOpensSite reports whether text is the key of a share link to the given website. Unlike other
+// links, such a link never expires and keeps working when this box has long been out of contact
+// with a majority of the circle. A partitioned box checks the link against its local copy of the
+// circle state, just as it serves the site from its local copy.
 func (l *Manager) KeyOpensSite(ctx context.Context, text string, site ident.ShardID) bool {
 	key, ok := parseKey(text)
 	if !ok {

@@ -59,7 +59,7 @@ func (l *Manager) findOpenLink(hash KeyHash) (k Link, err error) {
 	switch {
 	case l.revocations.contains(hash):
 		return k, ErrLinkGone
-	case err != nil, l.quorum.isSuspended(): // an unknown link may have been created in the meantime
+	case err != nil, l.quorum.isSuspended(): // checked before !ok: this box may have missed the creation of a link that it does not know
 		return k, ErrSuspended
 	case !ok || isSite:
 		return k, ErrLinkGone

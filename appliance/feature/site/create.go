@@ -37,7 +37,8 @@ type CreateOptions struct {
 }
 
 // Create creates a site that is visible to the circle and has an empty PublicDir. It returns
-// [space.ErrBoxOutdated] if the circle's format level is below [sharedspace.MinFormatLevel].
+// [space.ErrBoxOutdated] if the circle's format level (the version of the data formats that all
+// boxes can read) is below [sharedspace.MinFormatLevel].
 func (s Sites) Create(ctx context.Context, user ident.AccountID, opts CreateOptions) (Site, error) {
 	site, err := s.createRecord(ctx, user, opts)
 	if err == nil {
@@ -54,7 +55,7 @@ func (s Sites) createRecord(ctx context.Context, user ident.AccountID, opts Crea
 	}
 	sp := circlestate.Space{ID: sharedspace.NewSpaceID("site", user, opts.IdempotencyKey), Title: title, Owner: user, Site: &circlestate.Site{SiteAudience: circlestate.AudienceCircle}}
 	byID := func(v circlestate.View) (circlestate.Space, bool) { return v.Space(sp.ID) }
-	for range 3 { // another user may take the name concurrently
+	for range 3 { // retry, because another user may take the name concurrently
 		if site, err := s.findActive(byID); err == nil {
 			return site, nil
 		}
@@ -96,8 +97,8 @@ func isNameUnavailable(v circlestate.View, name string) bool {
 }
 
 // isHouseLabel reports whether name is reserved as the DNS label of a house under the circle's
-// domain. That covers a label that a house has, one that a house used to have, and one that a house
-// would get after giving up its own label to a site.
+// domain. That covers the current and former labels of houses. It also covers such a label followed
+// by localname.HouseConflictSuffix, which a house gets if a site has its usual label.
 func isHouseLabel(v circlestate.View, name string) bool {
 	labels := localname.LabelsFor(v.Roster())
 	for more := true; more; name, more = strings.CutSuffix(name, localname.HouseConflictSuffix) {

@@ -8,7 +8,8 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// listPageSize is the number of entries that are read per call.
+// listPageSize is the number of directory or trash entries that are requested from the store at a
+// time.
 const listPageSize = 1000
 
 // HideStagingFiles wraps the store of a site so that the internal files of the publishing process

@@ -10,7 +10,7 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// guardedStore is the store of a site as one editor uses it. It checks the editor's rights and the
+// guardedStore wraps the file store of a site for one editor. It checks the editor's rights and the
 // site's limits on every write.
 type guardedStore struct {
 	stagingFileFilter
@@ -49,8 +49,8 @@ func (g guardedStore) Upload(ctx context.Context, r io.Reader) (manifest.Content
 	if hasStagingAccess(ctx) {
 		return g.Store.Upload(ctx, r)
 	}
-	// One byte over the limit is enough to reject the file. The rejection happens in Write, when
-	// the content gets its name.
+	// Reading one byte more than MaxBytes is enough to detect an oversized file. Upload only stores
+	// the content. Write rejects it later, when the content is added to a folder under a file name.
 	return g.Store.Upload(ctx, space.WithSizeHint(io.LimitReader(r, MaxBytes+1), space.SizeHint(r)))
 }
 

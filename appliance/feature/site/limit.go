@@ -46,8 +46,9 @@ func limitAreaOf(p string) string {
 	return "/"
 }
 
-// checkOpLimits rejects a write that would make an area of the site exceed its limits. Concurrent
-// writes are checked independently of each other.
+// checkOpLimits rejects a write that would make an area of the site (PublicDir, DraftDir, DataDir
+// or the rest) exceed its file or byte limit. Concurrent writes are checked independently of each
+// other, so together they can exceed a limit.
 func (g guardedStore) checkOpLimits(ctx context.Context, op catalog.Op) error {
 	switch op.Kind {
 	case catalog.Put:
@@ -62,7 +63,7 @@ func (g guardedStore) checkOpLimits(ctx context.Context, op catalog.Op) error {
 
 func (g guardedStore) checkPutLimits(ctx context.Context, op catalog.Op) error {
 	dir, err := g.Locate(ctx, op.Dir[:])
-	if errors.Is(err, catalog.ErrNotFound) { // the directory was replaced just now
+	if errors.Is(err, catalog.ErrNotFound) { // the parent directory was just replaced, so assume that it was PublicDir
 		dir.Path, err = PublicDir, nil
 	}
 	if err != nil {
@@ -103,8 +104,9 @@ func (g guardedStore) checkMoveLimits(ctx context.Context, op catalog.Op) error 
 	return g.checkAreaLimits(ctx, to, delta)
 }
 
-// checkRestoreLimits checks a restore from the trash. It counts a deleted folder as one file,
-// because its contents cannot be read until it is restored.
+// checkRestoreLimits returns an error if restoring node from the trash would exceed the site's
+// limits. It counts a deleted folder as one file, because its contents cannot be read until it is
+// restored.
 func (g guardedStore) checkRestoreLimits(ctx context.Context, node catalog.NodeID) error {
 	if _, err := g.Locate(ctx, node[:]); err == nil {
 		return nil
@@ -117,7 +119,7 @@ func (g guardedStore) checkRestoreLimits(ctx context.Context, node catalog.NodeI
 }
 
 // checkAreaLimits returns an error if adding delta at the path p would exceed the limits of the
-// path's area.
+// area of the site that contains p (PublicDir, DraftDir, DataDir or the rest).
 func (g guardedStore) checkAreaLimits(ctx context.Context, p string, delta storageUsage) error {
 	if isStagingPath(p) {
 		return space.ErrBadName
@@ -134,8 +136,9 @@ func (g guardedStore) checkAreaLimits(ctx context.Context, p string, delta stora
 	return CheckLimits(current.files+delta.files, current.bytes+delta.bytes)
 }
 
-// isFarBelowLimits reports whether the entire space, including all its deleted folders, would stay
-// within the limits. It reads no directory listings.
+// isFarBelowLimits reports whether the site's entire space, including all its deleted folders,
+// would stay within MaxFiles and MaxBytes after adding delta. It is a fast check that reads no
+// directory listings.
 func (g guardedStore) isFarBelowLimits(ctx context.Context, delta storageUsage) bool {
 	counter, ok := g.Store.(interface {
 		Stats(context.Context) (catalog.Stats, error)
@@ -147,8 +150,9 @@ func (g guardedStore) isFarBelowLimits(ctx context.Context, delta storageUsage) 
 	return err == nil && CheckLimits(int(all.FileCount)+delta.files, all.Bytes+delta.bytes) == nil
 }
 
-// measureFolderUsage adds up the files and bytes in a folder. For the root, it skips the areas that have their
-// own limits. If countFiles is false, the number of files may be too low.
+// measureFolderUsage adds up the files and bytes in a folder. For the root, it skips PublicDir,
+// DraftDir and DataDir, which have their own limits. If countFiles is false, the number of files
+// may be too low.
 func (g guardedStore) measureFolderUsage(ctx context.Context, dir string, countFiles bool) (sum storageUsage, err error) {
 	if !countFiles && dir != "/" {
 		sum.bytes, err = g.Size(ctx, dir[1:])

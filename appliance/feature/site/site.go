@@ -21,14 +21,15 @@ import (
 const (
 	// PublicDir holds the files that are served to visitors.
 	PublicDir = "/public"
-	// DraftDir holds the draft, if there is one.
+	// DraftDir holds the draft (the unpublished next version of the site), if there is one.
 	DraftDir = "/next"
-	// DataDir holds the data that visitors share, with one folder for each collection of records.
+	// DataDir holds the records that visitors store in the site and share with each other, with one
+	// folder for each collection of records.
 	DataDir = "/data"
 )
 
-// Sites manages the sites of a circle. In the methods of the embedded [sharedspace.Spaces], the
-// right [circlestate.PermissionManage] is that of an editor.
+// Sites manages the websites of a circle. For the methods of the embedded [sharedspace.Spaces], an
+// editor of a site is a member with [circlestate.PermissionManage].
 type Sites struct {
 	sharedspace.Spaces
 	cfg Config

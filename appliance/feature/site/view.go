@@ -22,9 +22,9 @@ func (s Sites) EditorView(editor ident.AccountID, name string) (*space.FS, error
 // GuardedView is like [Sites.EditorView] but takes the record of the space. Every frontend obtains
 // an editor's view through it.
 //
-// Each write through the view is checked against the limits of a site. Each write also consults the
-// circle state again, because the view may be older than a change of the editors. GuardedView
-// itself does not read the circle state.
+// Each write through the view is checked against the limits of a site. Each write also checks in
+// the circle state that the user is still an editor, because the user may have been removed since
+// the view was created. GuardedView itself does not read the circle state.
 func (s Sites) GuardedView(sp circlestate.Space, editor ident.AccountID) *space.FS {
 	cfg := s.cfg.UnrestrictedView(sp, editor)
 	checkEditor := func() error {
@@ -59,15 +59,17 @@ func publishedUsage(ctx context.Context, store space.Store, spaceUsage func(cont
 	return u, err
 }
 
-// ReadOnlyView returns a read-only view of a site that belongs to no account.
+// ReadOnlyView returns a read-only view of a site's files. The view is not tied to any user
+// account.
 func (s Sites) ReadOnlyView(site Site) *space.FS {
 	cfg := s.cfg.UnrestrictedView(site.spaceRecord, "")
 	cfg.ReadOnly = true
 	return space.New(cfg)
 }
 
-// VisitorDataView returns the view through which a visitor's records are written under the
-// visitor's own account. The caller must not use paths outside DataDir.
+// VisitorDataView returns the view through which the records that a visitor stores in a site are
+// written, under the visitor's own account. The view does not restrict paths, so the caller must
+// not use paths outside DataDir.
 func (s Sites) VisitorDataView(site Site, user ident.AccountID) *space.FS {
 	return space.New(s.cfg.UnrestrictedView(site.spaceRecord, user))
 }

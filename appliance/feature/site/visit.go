@@ -15,7 +15,7 @@ type Visit struct {
 	Path string
 	// BasePath is the root of the site in this visitor's URLs and ends with a slash. It is "/" if
 	// the site has its own host name. Otherwise it is a prefix such as "/~eggs/", possibly followed
-	// by a ticket.
+	// by a ticket (a path segment that grants the visitor access).
 	BasePath string
 	// Origin is the part of the URL before BasePath, such as "https://eggs.hens.example".
 	Origin string
@@ -41,8 +41,9 @@ func (v Visit) RootDir() string {
 	return PublicDir
 }
 
-// Server serves visits to sites. The headers that isolate a site from the circle's web interface
-// are set before it is called, and it must leave them unchanged.
+// Server answers the HTTP requests of a site's visitors. The response headers that isolate a site
+// from the circle's web interface are set before ServeSite is called, and it must leave them
+// unchanged.
 type Server interface {
 	ServeSite(http.ResponseWriter, *http.Request, Visit)
 }

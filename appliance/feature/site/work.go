@@ -28,9 +28,9 @@ func WithStagingAccess(ctx context.Context) context.Context {
 	return context.WithValue(ctx, stagingAccessKey{}, true)
 }
 
-// WithPublishing is like [WithStagingAccess] but also rejects all writes while the house is
-// partitioned. Otherwise the other houses could receive, in any order, the staged files and the
-// folder rename that publishes them.
+// WithPublishing is like [WithStagingAccess] but also rejects all writes while this house is cut
+// off from the others. Otherwise the other houses could later receive the staged files and the
+// folder rename that publishes them in any order, and so serve an incomplete site.
 func WithPublishing(ctx context.Context) context.Context {
 	return context.WithValue(WithStagingAccess(ctx), publishingKey{}, true)
 }

@@ -57,8 +57,9 @@ func (s Provider) Trash(now func() time.Time) trash.Purger {
 	return trash.Purger{Circle: s.raftNode, OpenStore: open, Now: now}
 }
 
-// sharedSpaceTrashStore presents the files of an album or a site to the trash. It estimates the
-// reclaimable space from the whole underlying space.
+// sharedSpaceTrashStore is the store through which the trash accesses an album or a hosted website.
+// The embedded Store hides internal files, such as reactions and staged files. Estimates of how
+// many bytes a purge would free use the unfiltered underlying store.
 type sharedSpaceTrashStore struct {
 	space.Store
 	underlying raftSpaceStore
@@ -99,7 +100,8 @@ func (s Provider) As(account ident.AccountID, id ident.ShardID) (*space.FS, erro
 	})
 }
 
-// ReadOnlySpace returns a read-only view of a space that belongs to no account.
+// ReadOnlySpace returns a read-only view of the space with the given ID. The view does not act on
+// behalf of any account.
 func (s Provider) ReadOnlySpace(id ident.ShardID) (*space.FS, error) {
 	return s.openView(spaceByID(id), func(circlestate.Space) (ident.AccountID, circlestate.Permission) {
 		return "", circlestate.PermissionView
@@ -117,9 +119,10 @@ func spaceByID(id ident.ShardID) spaceLookup {
 	return func(v circlestate.View) (circlestate.Space, bool) { return v.Space(id) }
 }
 
-// openView returns a view of the space that find selects, for the account and with the right that
-// accessFor returns. It returns [space.ErrNotFound] if the space does not exist or was deleted, or
-// if the account has no right in it.
+// openView returns a view of the space that find selects. The function accessFor returns the
+// account for which the view acts, and that account's permission in the space. The error is
+// [space.ErrNotFound] if the space does not exist or was deleted, or if the account has no
+// permission.
 func (s Provider) openView(find spaceLookup, accessFor func(circlestate.Space) (ident.AccountID, circlestate.Permission)) (fs *space.FS, err error) {
 	err = s.raftNode.ViewCircleState(func(v circlestate.View) error {
 		sp, ok := find(v)
@@ -129,7 +132,7 @@ func (s Provider) openView(find spaceLookup, accessFor func(circlestate.Space) (
 			return space.ErrNotFound
 		case v.IsAlbum(sp):
 			fs = s.Albums().RestrictedFS(sp, who, right)
-		case sp.Site != nil && right < circlestate.PermissionManage: // visitors reach a site through the site gate
+		case sp.Site != nil && right < circlestate.PermissionManage: // only managers see a website's files; visitors go through the website's own access check
 			return space.ErrNotFound
 		case sp.Site != nil:
 			fs = s.Sites().GuardedView(sp, who)
@@ -187,8 +190,9 @@ type localContentStore struct {
 
 var _ space.LocalContentChecker = localContentStore{}
 
-// HasContentLocally reports whether this box has a replica of the space and every chunk of c.
-// Without a replica, the chunks on this box may be garbage that is about to be collected.
+// HasContentLocally reports whether this box has a replica of the space and stores every chunk of
+// the file content c. On a box without a replica the chunks do not count, because garbage
+// collection may be about to delete them.
 func (s localContentStore) HasContentLocally(ctx context.Context, c manifest.Content) bool {
 	if !slices.Contains(spaceLocator{Node: s.provider.raftNode}.Holders(s.Shard()), s.provider.box) {
 		return false

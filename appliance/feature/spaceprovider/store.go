@@ -61,7 +61,8 @@ func (s raftSpaceStore) EstimatePurge(ctx context.Context, nodes []catalog.NodeI
 	return contents, frees, s.translateError(err)
 }
 
-// Write applies an operation to the space.
+// Write applies an operation to the space on behalf of author. See [raftnode.Space.Write] for
+// minCopies and the results.
 func (s raftSpaceStore) Write(ctx context.Context, author ident.AccountID, op catalog.Op, minCopies int) (catalog.Outcome, int, error) {
 	out, copies, err := s.Space.Write(ctx, author, op, minCopies)
 	return out, copies, s.translateError(err)
@@ -73,19 +74,22 @@ func (s raftSpaceStore) Stat(ctx context.Context, path string) (catalog.Entry, e
 	return e, s.translateError(err)
 }
 
-// List returns up to limit entries of a directory.
+// List returns up to limit entries of the directory at path, ordered by name. It starts after the
+// name from, or at the first entry if from is "".
 func (s raftSpaceStore) List(ctx context.Context, path, from string, limit int) ([]catalog.Entry, error) {
 	list, err := s.Space.List(ctx, path, from, limit)
 	return list, s.translateError(err)
 }
 
-// LookupName returns the entry in dir that conflicts with name, if there is one.
+// LookupName returns the entry in dir that has the given name or one that counts as the same name.
+// It returns nil if there is none.
 func (s raftSpaceStore) LookupName(ctx context.Context, dir, name string) (*catalog.Entry, error) {
 	e, err := s.Space.LookupName(ctx, dir, name)
 	return e, s.translateError(err)
 }
 
-// FormatState returns the catalog rules that apply to the space.
+// FormatState returns the data format version of the space's file metadata, and the progress of its
+// conversion.
 func (s raftSpaceStore) FormatState(ctx context.Context) (catalog.FormatState, error) {
 	rules, err := s.Space.FormatState(ctx)
 	return rules, s.translateError(err)

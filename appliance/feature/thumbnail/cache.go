@@ -16,9 +16,10 @@ type cacheKey struct {
 	size    Size
 }
 
-// failureKey returns the key that records that no thumbnail of about this size can be generated. A
-// photo that is too large to decode for a full screen may still have an embedded preview that is
-// big enough for a listing.
+// failureKey returns the key that records that no thumbnail of about this size can be generated.
+// Failures are recorded separately for large and small sizes, because a photo that is too large to
+// decode for a full screen may still have an embedded preview that is big enough for a file
+// listing.
 func (k cacheKey) failureKey() cacheKey {
 	const embeddedPreviewSide = 256 // pixels
 	if max(k.size.Width, k.size.Height) > embeddedPreviewSide {
@@ -70,7 +71,7 @@ func (c *lruCache) put(k cacheKey, jpeg []byte) {
 	if _, exists := c.byKey[k]; exists || len(jpeg) > c.maxBytes/4 {
 		return
 	}
-	c.byKey[k] = c.lruList.PushFront(cacheEntry{k, slices.Clone(jpeg)}) // the clone has no spare capacity
+	c.byKey[k] = c.lruList.PushFront(cacheEntry{k, slices.Clone(jpeg)}) // clone the image so that the cache does not retain spare capacity
 	for c.usedBytes += entryOverheadBytes + len(jpeg); c.usedBytes > c.maxBytes; {
 		old := c.lruList.Remove(c.lruList.Back()).(cacheEntry)
 		delete(c.byKey, old.key)

@@ -72,7 +72,7 @@ func (m *Generator) decodeInChild(ctx context.Context, src *errorAndTimeTracking
 	case src.wasRead && cmd.ProcessState.ExitCode() > 0:
 		return nil, nil
 	}
-	return nil, fmt.Errorf("make a picture: %w", errors.Join(err, waitErr)) // the box was low on memory, or the file was slow to read
+	return nil, fmt.Errorf("make a picture: %w", errors.Join(err, waitErr)) // may be temporary: the box was low on memory, or the file was slow to read
 }
 
 func startWithPipes(cmd *exec.Cmd) (stdin io.WriteCloser, stdout io.ReadCloser, err error) {
@@ -85,8 +85,9 @@ func startWithPipes(cmd *exec.Cmd) (stdin io.WriteCloser, stdout io.ReadCloser, 
 	return stdin, stdout, cmd.Start()
 }
 
-// exchangeWithChild sends a child its job and then the byte ranges that it requests. For a video,
-// those are only a small part of the file.
+// exchangeWithChild sends the thumbnail child process its job and then the byte ranges of src that
+// it requests, and returns the JPEG that the child produces. For a video, the requested ranges are
+// only a small part of the file.
 func exchangeWithChild(stdin io.Writer, stdout io.Reader, src *errorAndTimeTrackingFile, size Size) ([]byte, error) {
 	if err := binary.Write(stdin, binary.BigEndian, childJob{src.size, int32(size.Width), int32(size.Height), size.Crop}); err != nil {
 		return nil, err
@@ -112,8 +113,9 @@ func exchangeWithChild(stdin io.Writer, stdout io.Reader, src *errorAndTimeTrack
 	}
 }
 
-// errorAndTimeTrackingFile is a file that records read errors and the time spent reading. Failures with those
-// causes do not mean that the file has no thumbnail.
+// errorAndTimeTrackingFile is a file that records read errors and the time spent reading. They are
+// needed because a decode that fails due to a read error or a slow read must not be cached as a
+// file that has no thumbnail.
 type errorAndTimeTrackingFile struct {
 	file     io.ReaderAt
 	size     int64

@@ -30,7 +30,7 @@ func RunChild(in io.Reader, out io.Writer) error {
 	select {
 	case err := <-done:
 		return err
-	case <-time.After(2 * defaultChildTimeout): // a parent that was still alive would have killed this process
+	case <-time.After(2 * defaultChildTimeout): // the parent must have died, or it would have killed this process by now
 		return errors.New("make a picture: it takes too long")
 	}
 }
@@ -39,7 +39,7 @@ func RunChild(in io.Reader, out io.Writer) error {
 // limits of their own.
 func limitMemory() {
 	debug.SetMemoryLimit(softMemoryLimit)
-	os.WriteFile("/proc/self/oom_score_adj", []byte("1000"), 0) // makes the OOM killer choose this process, not the box
+	os.WriteFile("/proc/self/oom_score_adj", []byte("1000"), 0) // makes the OOM killer choose this child process instead of the main server process
 	statm, _ := os.ReadFile("/proc/self/statm")
 	var other, pages uint64
 	if _, err := fmt.Sscan(string(statm), &other, &other, &other, &other, &other, &pages); err == nil {

@@ -50,7 +50,7 @@ type Config struct {
 type Generator struct {
 	cfg           Config
 	cache         *lruCache
-	openFileSlots chan struct{} // one slot per file whose first chunk is in memory; allows prefetching
+	openFileSlots chan struct{} // semaphore for files whose first chunk is in memory, so some can load while another is decoded
 	decodeLock    chan struct{} // held while a file is decoded
 }
 
@@ -147,7 +147,8 @@ func looksDecodable(file *space.File) (bool, error) {
 	return isSupported(filetype.Detect(info.Name, head), info.Size), nil
 }
 
-// decode returns nil and no error for a file that has no thumbnail.
+// decode generates the thumbnail of src, in a child process if one is configured. It returns nil
+// and no error for a file that has no thumbnail.
 func (m *Generator) decode(ctx context.Context, src *errorAndTimeTrackingFile, size Size) (jpeg []byte, err error) {
 	if m.cfg.ChildProgram != "" {
 		jpeg, err = m.decodeInChild(ctx, src, size)

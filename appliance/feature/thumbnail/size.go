@@ -11,8 +11,9 @@ const MaxSidePixels = 4096
 // With Crop, it is as long as the other side.
 type Size struct {
 	Width, Height int
-	// Crop fills the bounding box with the centre of the image and keeps the aspect ratio of the
-	// box. Without Crop, the entire image is scaled to fit into the box.
+	// Crop makes the thumbnail fill the bounding box, by cutting the image down to its centre so
+	// that it has the aspect ratio of the bounding box. Without Crop, the entire image is scaled to
+	// fit inside.
 	Crop bool
 }
 

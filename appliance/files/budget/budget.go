@@ -96,7 +96,7 @@ func Reserve(ctx context.Context, size int64) error {
 	if size = min(size, largePoolBytes); size <= r.size || r.requestDone {
 		return nil
 	}
-	r.release() // avoids a deadlock between two requests that each hold a part
+	r.release() // release first, so that two requests cannot deadlock while each holds part of the pool
 	wait, cancel := context.WithTimeout(ctx, reserveTimeout)
 	defer cancel()
 	if r.poolFor(size).Acquire(wait, size) != nil {
@@ -119,7 +119,7 @@ func ReadText(ctx context.Context, body io.Reader, size, limit int64) ([]byte, e
 		return nil, ErrBodyTooLarge
 	}
 	var text []byte
-	for _, capacity := range []int64{max(size, min(limit, 16<<10)), limit} { // most bodies without a declared length are short
+	for _, capacity := range []int64{max(size, min(limit, 16<<10)), limit} { // try a small buffer first, because most bodies without a declared length are short
 		if err := Reserve(ctx, EstimateParseMemory(capacity)); err != nil {
 			return nil, err
 		}

@@ -22,14 +22,14 @@ import (
 // staged, and then it gets a name. An added file never replaces another file, because two photos
 // that are both called image.jpg are still two photos.
 
-// Stage stores the bytes of r without giving them a name. The content may be garbage collected
-// unless it gets a name, for example from [FS.AddUnique], before ctx is done and within a week.
+// Stage stores the bytes of r without creating a file. The content may be garbage collected unless
+// a file is created from it, for example by [FS.AddUnique], before ctx is done and within a week.
 func (f *FS) Stage(ctx context.Context, r io.Reader) (manifest.Content, error) {
 	return f.upload(ctx, r, 0)
 }
 
-// OpenStaged opens staged content for reading. Reads return [ErrContentUnavailable] if the content
-// is not available any more.
+// OpenStaged opens content that [FS.Stage] has stored for reading. Reads return
+// [ErrContentUnavailable] if the content is not available any more.
 func (f *FS) OpenStaged(ctx context.Context, c manifest.Content) io.ReadCloser {
 	return &File{Reader: f.cfg.Store.Open(ctx, c)}
 }
@@ -75,14 +75,15 @@ func (f *FS) addUnique(ctx context.Context, p string, c manifest.Content, modTim
 	return a, err
 }
 
-// renumberConflictCopy gives a numbered name to a file that became a conflict copy because another
-// file with the same name was added concurrently. If that fails, the file keeps its current name.
+// renumberConflictCopy renames the file described by a to a numbered name such as "image (2).jpg",
+// and updates a. The file had been stored as a conflict copy because another file was added at the
+// path s concurrently. If the rename fails, the file keeps its current name.
 func (f *FS) renumberConflictCopy(ctx context.Context, s resolvedPath, a *WriteResult) {
 	dir, _ := Split(s.path)
 	if at, _ := Split(a.Info.Path); at != dir {
 		return // the file's folder was moved
 	}
-	for range 8 { // other writers may take the free names
+	for range 8 { // retry, because concurrent writers may take the free name first
 		_, name, err := f.findDuplicateOrFreeName(ctx, s, manifest.Content{Size: -1})
 		if err != nil {
 			return
@@ -98,7 +99,8 @@ func (f *FS) renumberConflictCopy(ctx context.Context, s resolvedPath, a *WriteR
 }
 
 // findDuplicateOrFreeName examines the entry at the path s and the entries with numbered variants
-// of its name. It returns either the file that has the same content or the first free name.
+// of its name, such as "image (2).jpg". It returns either the file among them that has the content
+// c or the first unused name.
 func (f *FS) findDuplicateOrFreeName(ctx context.Context, s resolvedPath, c manifest.Content) (same *Info, free string, err error) {
 	dir, _ := Split(s.path)
 	existing, err := f.listNumberedVariants(ctx, dir, s.name)
@@ -153,7 +155,8 @@ func (f *FS) listNumberedVariants(ctx context.Context, dir, name string) (map[st
 	}
 }
 
-// foldCase returns a name in the case-folded form in which the catalog compares names.
+// foldCase returns a name in the case-folded form in which the catalog (the index of a space's
+// files) compares names.
 func foldCase(name string) string {
 	return strings.Map(func(r rune) rune { return unicode.ToLower(unicode.ToUpper(r)) }, name)
 }

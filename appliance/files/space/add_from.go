@@ -8,14 +8,15 @@ import (
 
 // LocalContentChecker is implemented by a Store that knows which content is stored on this box.
 type LocalContentChecker interface {
-	// HasContentLocally reports whether all bytes of some content of the space are on this box and
-	// will remain there for as long as the space contains that content.
+	// HasContentLocally reports whether all bytes of c, the content of a file in the space, are on
+	// this box and will remain there for as long as the space contains that content.
 	HasContentLocally(ctx context.Context, c manifest.Content) bool
 }
 
-// AddFromSpace adds a file from another space in the same way as [FS.AddUnique]. It preserves the
-// modification time and the named properties. A box stores identical content only once. Content
-// that this box lacks is fetched first, so the result is as durable as that of an upload.
+// AddFromSpace adds the file src of the space from to this space at dst, in the same way as
+// [FS.AddUnique]. It preserves the modification time and the properties named in props. Content
+// that is already on this box is not copied, because a box stores identical content only once.
+// Other content is fetched first, so the new file is as durable as an uploaded one.
 func (f *FS) AddFromSpace(ctx context.Context, from *FS, src, dst string, props ...string) (WriteResult, error) {
 	if f.cfg.ReadOnly {
 		return WriteResult{}, ErrReadOnly
@@ -44,8 +45,8 @@ func (f *FS) AddFromSpace(ctx context.Context, from *FS, src, dst string, props 
 	return f.addUnique(ctx, dst, c, clientModTime(e), keptProps)
 }
 
-// maxConcurrentFetches is the number of contents that one view fetches concurrently. Each fetch
-// holds a few chunks in memory.
+// maxConcurrentFetches is the number of files whose content one FS fetches concurrently from other
+// spaces. It is limited because each fetch holds a few chunks in memory.
 const maxConcurrentFetches = 8
 
 // importContent ensures that content from another space is stored so that a write to this space can
@@ -65,7 +66,7 @@ func (f *FS) importContent(ctx context.Context, from *FS, c manifest.Content) (m
 	body := &errorRecordingReader{r: file}
 	staged, err := f.upload(ctx, body, c.Size)
 	if body.err != nil {
-		return staged, body.err // the source is unavailable; this is not a truncated upload
+		return staged, body.err // return the source's read error, which upload would report as ErrUploadTruncated
 	}
 	return staged, err
 }

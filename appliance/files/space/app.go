@@ -1,5 +1,6 @@
 package space
 
-// AppUploadedProp is a property of the root folder. It is set once a client app has uploaded a
-// file. The existence of an app password alone does not show that the app uploads anything.
+// AppUploadedProp is a property of a space's root folder that is set once a client app has uploaded
+// a file. It is needed because the existence of an app password does not show that the app actually
+// uploads anything.
 const AppUploadedProp = "redhen:app"

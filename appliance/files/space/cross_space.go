@@ -47,7 +47,7 @@ func (f *FS) MoveFrom(ctx context.Context, from *FS, src, dst string, opt MoveOp
 	if err != nil {
 		return WriteResult{}, err
 	}
-	e, err := from.stat(ctx, s.path) // stat also returns the digest
+	e, err := from.stat(ctx, s.path) // stat again to get a directory's digest, which detects changes during the copy
 	if err != nil {
 		return WriteResult{}, err
 	}

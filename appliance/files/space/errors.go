@@ -36,7 +36,7 @@ var (
 	// trash.
 	ErrFullAfterPurge = fmt.Errorf("%w still", ErrFull)
 	// ErrFullTemporarily indicates that no free space is left and that none can be freed until all
-	// houses are reachable again and no replica is being moved.
+	// houses are reachable again and no replica is being moved between boxes.
 	ErrFullTemporarily = fmt.Errorf("%w for now", ErrFull)
 	// ErrFullUntilBoxUpdated indicates that no free space is left and that deleted files free no
 	// space until a box is updated.
@@ -45,16 +45,17 @@ var (
 	ErrBoxOutdated = errors.New("a box must be updated first")
 	// ErrTooFewHouses indicates that the caller required more houses than are reachable.
 	ErrTooFewHouses = errors.New("needs one more house")
-	// ErrCatalogCorrupt indicates that the catalog is corrupt on this box and that no other box
-	// answers in its place.
+	// ErrCatalogCorrupt indicates that the catalog (the index of a space's files) is corrupt on
+	// this box and that no other box can answer the request instead.
 	ErrCatalogCorrupt = errors.New("the list is damaged")
 	// ErrUnreachable indicates that no box with a replica of the space responds.
 	ErrUnreachable = errors.New("no copy in reach")
-	// ErrSpaceLost indicates that no house has a replica of the space, so none will respond. Its
-	// HTTP status is never one that a client would interpret as a deletion.
+	// ErrSpaceLost indicates that no house has a replica of the space, so waiting will not help. It
+	// never maps to an HTTP status from which a sync client would conclude that the files were
+	// deleted.
 	ErrSpaceLost = fmt.Errorf("%w: lost", ErrUnreachable)
-	// ErrSpaceOnOtherSideOfSplit indicates that no house of this circle has a replica of the space, but
-	// that the other side of a circle split has one.
+	// ErrSpaceOnOtherSideOfSplit indicates that the circle has split into two circles, and that
+	// only the other one has a replica of the space.
 	ErrSpaceOnOtherSideOfSplit = fmt.Errorf("%w here: with the other side", ErrSpaceLost)
 	// ErrBoxBehindClient indicates that this box may lack changes that the client has already seen
 	// at another box.

@@ -9,10 +9,12 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// encodeVersionTag encodes a version as the unquoted value of an ETag: the box's key, the
-// incarnation and the sequence number in base64url. The result has 58 characters or a few more. It
-// is kept short because clients have little room for the tags that they send back. litmus and other
-// clients built on neon truncate an If header with two ETags at 200 bytes.
+// encodeVersionTag encodes a file version as the unquoted value of an ETag. The value is the
+// base64url encoding of the public key of the box that accepted the write, its incarnation (a
+// number that the box chooses at each startup) and the write's sequence number. It has 58
+// characters or a few more. It is kept short because some WebDAV clients have little room for the
+// tags that they send back: litmus and other clients built on the neon library truncate an If
+// header with two ETags at 200 bytes.
 func encodeVersionTag(id catalog.WriteID) string {
 	key := id.Box.PublicKey()
 	if key == nil {

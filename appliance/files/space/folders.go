@@ -6,8 +6,9 @@ import (
 )
 
 // FolderCreator creates the directories for files that are added concurrently, and creates each
-// directory only once. Without it, every writer would try to create the same directory and wait to
-// be rejected. It remembers its results for its whole lifetime and is safe for concurrent use.
+// directory only once. Without it, every writer would try to create the same directory and would
+// have to wait for that write to be rejected as a duplicate. It remembers its results for its whole
+// lifetime and is safe for concurrent use.
 type FolderCreator struct {
 	fs *FS
 

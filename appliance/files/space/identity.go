@@ -10,7 +10,8 @@ import (
 // Identity identifies a space. It is equal for all views of the space, whatever their account, and
 // serves as a key for caching data derived from the space.
 type Identity struct {
-	// Shard is zero for a store that does not belong to a circle.
+	// Shard is the ID of the space within its circle. It is zero for a store that does not belong
+	// to a circle.
 	Shard ident.ShardID
 	store Store
 }

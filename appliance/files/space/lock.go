@@ -127,7 +127,7 @@ func (f *FS) Unlock(ctx context.Context, l Lock) (WriteResult, error) {
 // writeAndRebindLocks is like write for an operation that removes or replaces the entries at the
 // given paths. It keeps the locks on those paths up to date.
 func (f *FS) writeAndRebindLocks(ctx context.Context, s resolvedPath, op catalog.Op, minCopies int, paths ...string) (WriteResult, error) {
-	if rules, err := f.cfg.Store.FormatState(ctx); err == nil && rules.Level >= 2 { // from format level 2 on, the catalog updates the locks
+	if rules, err := f.cfg.Store.FormatState(ctx); err == nil && rules.Level >= 2 { // catalogs of format version 2 or later update the locks themselves
 		return f.write(ctx, s, op, minCopies)
 	}
 	locks, err := f.Locks(ctx)
@@ -141,12 +141,13 @@ func (f *FS) writeAndRebindLocks(ctx context.Context, s resolvedPath, op catalog
 	return a, err
 }
 
-// rebindLocks keeps locks attached to their paths (RFC 4918 §7.6) after entries were moved to or
-// from those paths. This is needed because a catalog at format level 1 moves a lock along with the
-// locked entry.
+// rebindLocks keeps WebDAV locks attached to their paths (RFC 4918 §7.6) after entries were moved
+// to or from those paths. This is needed because version 1 of the catalog format (format level 1)
+// moves a lock along with the locked entry.
 //
-// A lock applies to the entry that is now at its path, and ends if there is none. A client that
-// writes a new file, renames it over the old one and continues writing therefore keeps its lock.
+// Each lock is transferred to the entry that is now at its path, and ends if there is none. A
+// client that writes a new file, renames it over the old one and continues writing therefore keeps
+// its lock.
 //
 // Errors are ignored. The write has succeeded regardless, and locks expire by themselves.
 func (f *FS) rebindLocks(ctx context.Context, locks []Lock, paths ...string) {
@@ -157,7 +158,7 @@ func (f *FS) rebindLocks(ctx context.Context, locks []Lock, paths ...string) {
 		}
 		e, err := f.stat(ctx, l.Path)
 		if err == nil && e.Node == l.node {
-			continue // still the same file, although with another file's content
+			continue // the locked entry is still at its path, even if its content was replaced
 		}
 		_, _ = f.Unlock(ctx, l)
 		if err == nil {

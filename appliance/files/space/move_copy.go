@@ -136,11 +136,12 @@ type treeCopier struct {
 	dest      *FS
 	opt       CopyOptions
 	group     *errgroup.Group
-	minCopies minTracker // the fewest houses that have any one of the entries
+	minCopies minTracker // the lowest WriteResult.Copies of any entry copied so far
 }
 
-// copyChildren copies the entries of a directory. It does not wait for the entries that it can hand
-// to another goroutine.
+// copyChildren copies the entries of the directory from into dir. It hands each entry to another
+// goroutine of c.group if one is free, without waiting for it, and copies the entry itself
+// otherwise.
 func (c *treeCopier) copyChildren(ctx context.Context, from string, dir Info) error {
 	return c.opt.sourceFS(c.dest).forEachEntry(ctx, from, func(e catalog.Entry) error {
 		copyChild := func() error {

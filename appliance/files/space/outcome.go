@@ -32,8 +32,9 @@ func mapStoreError(err error) error {
 	return err
 }
 
-// outcomeError returns the reason why the catalog did not apply an operation. It returns nil if the
-// operation was applied, including as a conflict copy.
+// outcomeError converts the outcome of a file operation to the error that explains why it was not
+// applied. It returns nil if the operation was applied, even if a concurrent change made the file
+// end up under another name as a conflict copy.
 func outcomeError(op catalog.Op, out catalog.Outcome) error {
 	switch out.Status {
 	case catalog.Done, catalog.ConflictCopy:
@@ -85,7 +86,7 @@ func (f *FS) resultPath(ctx context.Context, s resolvedPath, out catalog.Outcome
 	}
 	found, _, err := f.cfg.Store.Search(ctx, out.Name, maxResultPathCandidates)
 	if err != nil {
-		return "" // the write succeeded even though this read failed
+		return "" // leave the path unknown: the write succeeded, and only this search failed
 	}
 	for _, x := range found {
 		if x.Entry.Node == out.Node {

@@ -20,8 +20,9 @@ var ErrKeeperDiskLimit = fmt.Errorf("%w as far as the keeper gives it", ErrFull)
 // grants them.
 var ErrQuotaExceeded = fmt.Errorf("%w for the owner", ErrFull)
 
-// OwnerQuotaError is the form of [ErrQuotaExceeded] that the owner of the space receives. The owner
-// may see the figures, in bytes, and the keepers to ask for more.
+// OwnerQuotaError is the form of [ErrQuotaExceeded] that the owner of the space receives. It
+// includes details that only the owner may see: the usage and the quota in bytes, and the keepers
+// whom the owner can ask for a larger quota.
 type OwnerQuotaError struct {
 	UsedBytes, QuotaBytes int64
 	Keepers               []string

@@ -29,7 +29,8 @@ type MetadataReader interface {
 	// LookupName returns the entry of a directory that has the given name or an equivalent one,
 	// such as a name that differs only in case. It returns nil if there is none.
 	LookupName(ctx context.Context, dir, name string) (*catalog.Entry, error)
-	// FormatState returns the format level of the space's catalog and the progress of its conversion.
+	// FormatState returns the format version of the space's catalog (the index of its files) and
+	// the progress of any conversion to a newer format.
 	FormatState(ctx context.Context) (catalog.FormatState, error)
 	// Search returns up to limit entries whose names contain all words of text, ignoring word order
 	// and accents. more reports that there may be further matches.
@@ -64,8 +65,8 @@ type Store interface {
 	MetadataReader
 	Finder
 	HistoryReader
-	// Upload stores the bytes of r durably, on this box or otherwise in other houses. It uses a
-	// bounded amount of memory.
+	// Upload stores the bytes of r durably on this box or, failing that, in other houses, without
+	// creating a file. It uses a bounded amount of memory.
 	Upload(ctx context.Context, r io.Reader) (manifest.Content, error)
 	// Open returns a reader for content, which fetches the bytes from other boxes if necessary.
 	Open(ctx context.Context, c manifest.Content) *manifest.Reader
@@ -112,7 +113,7 @@ type Config struct {
 // FS is one account's view of one space. It is safe for concurrent use.
 type FS struct {
 	cfg        Config
-	fetchSlots chan struct{} // one slot for each content that is being fetched
+	fetchSlots chan struct{} // semaphore that limits concurrent fetches of content from other spaces
 }
 
 // New returns the view that cfg describes.
@@ -246,9 +247,9 @@ func (f *FS) forEachEntry(ctx context.Context, p string, fn func(catalog.Entry) 
 	return nil
 }
 
-// readAllEntries reads a directory page by page. It starts over if a format conversion reorders
-// names in the meantime. Otherwise a name could move from a later page to an earlier one, and a
-// sync client would treat it as deleted.
+// readAllEntries reads a directory page by page. It starts over if a conversion of the catalog to a
+// newer format changes the sort order of names in the meantime. Otherwise a name could move from a
+// later page to an earlier one and be missed, and a sync client would treat the file as deleted.
 func (f *FS) readAllEntries(ctx context.Context, p string) (all []catalog.Entry, err error) {
 	rules, err := f.cfg.Store.FormatState(ctx)
 	for from := ""; err == nil; err = ctx.Err() {

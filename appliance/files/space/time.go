@@ -11,13 +11,14 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// modTimeProp is the property that stores a modification time that the catalog cannot represent.
-// The catalog has one time for each file content, in milliseconds since 1970, and cannot change the
-// time of a directory.
+// modTimeProp is the property that stores a modification time that the catalog (the index of a
+// space's files) cannot represent. The catalog has one time for each file content, in milliseconds
+// since 1970. It cannot hold an earlier time and cannot change the time of a directory.
 //
-// The property also contains the catalog's own time and is valid only while that time is unchanged.
-// A client that gives the file a new time therefore does not need to know about the property.
-const modTimeProp = "redhen:modified" // value: "CATALOG OWN", both in milliseconds
+// The property also contains the time that the catalog had when the property was set, and is
+// ignored once that time changes. A client that gives the file a new time therefore does not need
+// to know about the property.
+const modTimeProp = "redhen:modified" // value: the catalog's time, a space, and the actual time, both in Unix milliseconds
 
 // CreationTimeProp is the property that holds the creation time of a file as reported by a client,
 // in milliseconds since 1970.
@@ -34,9 +35,9 @@ func (i Info) ClientCreationTime() time.Time {
 	return i.Created
 }
 
-// timeProps returns properties for the times that a catalog entry cannot hold: the creation time,
-// and a modification time before 1970. stored is the modification time that is written to the
-// entry.
+// timeProps returns the file properties that hold the times in o for which a directory entry has no
+// field: the client's creation time, and a modification time before 1970. The argument stored is
+// the value, in Unix milliseconds, that is written to the entry's own modification time field.
 func (o PutOptions) timeProps(stored int64) map[string][]byte {
 	props := map[string][]byte{}
 	if isBeforeEpoch(o.ModTime) {
@@ -68,8 +69,9 @@ func clientModTime(e catalog.Entry) time.Time {
 	return timeFromMillis(e.ModTime)
 }
 
-// withModTimeProp returns a copy of props that records t as the modification time of an entry whose
-// time in the catalog is stored.
+// withModTimeProp returns a copy of props in which modTimeProp records t as the entry's actual
+// modification time. The argument stored is the value of the entry's own modification time field in
+// Unix milliseconds. The property applies only while that field keeps this value.
 func withModTimeProp(props map[string][]byte, stored int64, t time.Time) map[string][]byte {
 	all := map[string][]byte{modTimeProp: []byte(strconv.FormatInt(stored, 10) + " " + strconv.FormatInt(t.UnixMilli(), 10))}
 	for name, value := range props {
@@ -80,7 +82,8 @@ func withModTimeProp(props map[string][]byte, stored int64, t time.Time) map[str
 	return all
 }
 
-// isBeforeEpoch reports whether t is too early for the catalog to represent.
+// isBeforeEpoch reports whether t is set and is not later than the Unix epoch, in which case the
+// modification time field of a catalog entry cannot hold it.
 func isBeforeEpoch(t time.Time) bool { return !t.IsZero() && t.UnixMilli() < 1 }
 
 // SetProps changes the named dead properties of a file or directory. A nil value removes a
@@ -105,7 +108,7 @@ func (f *FS) SetPropsAndModTime(ctx context.Context, p string, named map[string]
 	case s.entry.IsDir || isBeforeEpoch(modified):
 		op.Props, op.ChangedProps = withModTimeProp(props, s.entry.ModTime, modified), append(op.ChangedProps, modTimeProp)
 	default:
-		e, err := f.stat(ctx, s.path) // stat also returns the content
+		e, err := f.stat(ctx, s.path) // stat again, because s.entry may lack the content
 		if err != nil {
 			return WriteResult{}, err
 		}
@@ -114,7 +117,7 @@ func (f *FS) SetPropsAndModTime(ctx context.Context, p string, named map[string]
 		op.Node, op.BaseWrite = e.Node, e.Version
 		op.Props, op.ChangedProps = withModTimeProp(props, op.ModTime, modified), append(op.ChangedProps, modTimeProp)
 	}
-	if len(op.ChangedProps) == 0 { // an empty list would mean all properties
+	if len(op.ChangedProps) == 0 { // an empty ChangedProps would mean that all properties are replaced
 		op.ChangedProps = []string{modTimeProp}
 	}
 	if !catalog.PropsWithinLimits(op.Props) || !catalog.PropsWithinLimits(named) {

@@ -45,9 +45,9 @@ type PutOptions struct {
 	Size int64
 	// Props replaces the dead properties. If it is empty, the existing properties are kept.
 	Props map[string][]byte
-	// LastWriterWins marks the file as a record that never gets a conflict copy. Of two concurrent
-	// changes to a record, the later one wins and the other becomes an older version. At format
-	// level 1, a record behaves like any other file.
+	// LastWriterWins prevents conflict copies of the file. Of two concurrent changes, the later one
+	// wins and the other is kept as an older version. The option has no effect while the space uses
+	// version 1 of the catalog format (format level 1).
 	LastWriterWins bool
 }
 
@@ -83,8 +83,8 @@ type WriteResult struct {
 	IsConflictCopy bool
 	// Created reports that the path did not exist before.
 	Created bool
-	// RequestedPath is the path that was passed to AddUnique. It is set only if another entry has
-	// that path.
+	// RequestedPath is the path that was passed to AddUnique. It is set only if that path was
+	// taken, so that the file got a numbered name instead.
 	RequestedPath string
 	// SameContentExisted reports that AddUnique found a file with the same content and wrote nothing.
 	SameContentExisted bool
@@ -251,8 +251,9 @@ func (f *FS) catalogMillis(t time.Time) int64 {
 	return max(t.UnixMilli(), 1) // the catalog cannot store times before 1970
 }
 
-// setPreconditions converts the preconditions of a put to the single condition that the catalog
-// evaluates.
+// setPreconditions converts the IfMatch and IfNoneMatch lists of opt to op.Precondition, which can
+// name only one version and is evaluated when the write is applied. It returns [ErrPrecondition] if
+// this box can already tell that a condition fails.
 func (f *FS) setPreconditions(ctx context.Context, s resolvedPath, opt PutOptions, op *catalog.Op) error {
 	var tag string
 	if s.entry != nil {
@@ -278,10 +279,11 @@ func (f *FS) setPreconditions(ctx context.Context, s resolvedPath, opt PutOption
 	return nil
 }
 
-// chooseIfMatchVersion chooses the version that the catalog must compare against. It prefers the
-// current local version if that is among the requested ETags, and otherwise picks a requested
-// version that this box has not seen yet. A version that is known to be outdated is rejected before
-// any content is uploaded.
+// chooseIfMatchVersion chooses, from the If-Match ETags in requested, the one version that the file
+// must have when the write is applied. tag is the file's current ETag on this box. It prefers that
+// version if it was requested, and otherwise picks a requested version that this box has not seen
+// yet. If all requested versions are known to be outdated, it returns [ErrPrecondition], so that no
+// content is uploaded in vain.
 func (f *FS) chooseIfMatchVersion(ctx context.Context, s resolvedPath, tag string, requested []string) (catalog.WriteID, error) {
 	if slices.Contains(requested, "*") || slices.Contains(requested, tag) {
 		return s.entry.Version, nil

@@ -14,12 +14,13 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// AffectedAlbum is an album or site that the user may see and that contains copies of some of the
-// content to be purged.
+// AffectedAlbum is an album or website that the user may see and that contains copies of files that
+// the user is about to purge (permanently delete) from the trash.
 type AffectedAlbum struct {
 	SelectionKey, Title string
-	// RemovableFiles lists the matching files that the user may remove from the album.
-	// NonRemovableFiles lists the other matching files.
+	// RemovableFiles and NonRemovableFiles list the files in the album that have the same content
+	// as a file to be purged from the trash, split by whether the user may remove them from the
+	// album.
 	RemovableFiles, NonRemovableFiles []space.Info
 	// SearchFailed reports that the album could not be searched completely.
 	SearchFailed bool
@@ -33,14 +34,15 @@ type AffectedLink struct {
 	SelectionKey string
 	TargetName   string // name of the linked album, folder or file
 	CreatedAt    time.Time
-	// TargetsPurgedItem reports that the link points at an item to be purged. Such a link is always
-	// revoked with the item.
+	// TargetsPurgedItem reports that the share link points directly at a trash item that is to be
+	// purged, not at a copy of it. Such a link is always revoked when the item is purged.
 	TargetsPurgedItem bool
 
 	revokeCommand circlestate.DropShareLink
 }
 
-// findReferences adds to q the albums and share links that expose any of the given contents.
+// findReferences adds to the purge preview q the albums and share links through which any of the
+// given file contents can be seen.
 func (t Purger) findReferences(ctx context.Context, q *PurgePreview, contents []manifest.Fingerprint) error {
 	var searches []*referenceSearch
 	wanted, sizes := map[manifest.Fingerprint]bool{}, map[int64]bool{}
@@ -72,7 +74,7 @@ type referenceSearch struct {
 	isAlbum        bool
 	links          []circlestate.ShareLink
 	wantedContents map[manifest.Fingerprint]bool
-	wantedSizes    map[int64]bool // sizes of the wanted contents; listings have no fingerprints
+	wantedSizes    map[int64]bool // prefilter, because directory listings have sizes but no fingerprints
 
 	store  Store
 	fs     *space.FS
@@ -94,8 +96,8 @@ func (s *referenceSearch) run(ctx context.Context, store Store) {
 	}
 }
 
-// visit reports whether a file, or any file below a folder, has one of the wanted contents. It
-// records the matching files and the links to them.
+// visit reports whether entry is, or is a folder that contains, a file with the same content as one
+// that is to be purged. It records the matching files and the share links that lead to them.
 func (s *referenceSearch) visit(ctx context.Context, entry space.Info) (matches bool) {
 	switch {
 	case entry.IsDir:
@@ -117,7 +119,8 @@ func (s *referenceSearch) visit(ctx context.Context, entry space.Info) (matches 
 	return matches
 }
 
-// addMatch records a matching file of the album, according to whether the user may remove it.
+// addMatch records an album file that is a copy of content to be purged. It lists the file as
+// removable or non-removable, depending on the user's permission in the album.
 func (s *referenceSearch) addMatch(file space.Info) {
 	if permission := s.space.PermissionOf(s.preview.user); permission == circlestate.PermissionManage || permission == circlestate.PermissionAdd && file.Author == s.preview.user {
 		s.result.RemovableFiles = append(s.result.RemovableFiles, file)
@@ -126,7 +129,8 @@ func (s *referenceSearch) addMatch(file space.Info) {
 	}
 }
 
-// addLinksTo adds the share links that point at node to the preview.
+// addLinksTo adds the share links that point at node to the purge preview. name is the name of the
+// file or folder, and targetsPurgedItem says that node is itself a trash item to be purged.
 func (s *referenceSearch) addLinksTo(node catalog.NodeID, name string, targetsPurgedItem bool) {
 	for _, l := range s.links {
 		if l.Node == node {
@@ -138,7 +142,8 @@ func (s *referenceSearch) addLinksTo(node catalog.NodeID, name string, targetsPu
 	}
 }
 
-// purgeFromAlbum permanently deletes the files that the user may remove from an album.
+// purgeFromAlbum permanently deletes a.RemovableFiles from the album a. It moves them to the
+// album's trash and then purges them from there.
 func (t Purger) purgeFromAlbum(ctx context.Context, user ident.AccountID, a AffectedAlbum) error {
 	store, removedNodes := t.OpenStore(a.space), map[catalog.NodeID]bool{}
 	fs := space.New(space.Config{Store: store, Account: user})

@@ -17,10 +17,12 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// MinPurgeFormatLevel is the lowest format level at which items can be purged.
+// MinPurgeFormatLevel is the lowest format level at which trash items can be permanently deleted.
+// The format level is the version of the data formats that all boxes of the circle can read.
 const MinPurgeFormatLevel = 2
 
-// CircleState reads and changes the circle state. [raftnode.Node] implements it.
+// CircleState reads and changes the replicated state that all boxes of a circle share, such as its
+// spaces and share links. [raftnode.Node] implements it.
 type CircleState interface {
 	ViewCircleState(func(circlestate.View) error) error
 	ProposeCommand(context.Context, circlestate.Command) (circlestate.Outcome, error)
@@ -29,8 +31,8 @@ type CircleState interface {
 // Store is the storage of one space.
 type Store interface {
 	space.Store
-	// EstimatePurge returns the contents that would be deleted with the given nodes, and the number
-	// of their bytes that nothing else in the space uses.
+	// EstimatePurge returns the fingerprints of the file contents that purging the given trash
+	// nodes would delete. frees is the number of their bytes that nothing else in the space uses.
 	EstimatePurge(ctx context.Context, nodes []catalog.NodeID) (contents []manifest.Fingerprint, frees int64, err error)
 }
 
@@ -41,13 +43,15 @@ type Purger struct {
 	Now       func() time.Time
 }
 
-// OutdatedBox is a box that must be updated before anything can be purged.
+// OutdatedBox is a box whose software is too old to support permanent deletion. No trash item in
+// the circle can be purged until the box is updated.
 type OutdatedBox struct {
 	Name, House string
 	Keeper      ident.AccountID
 }
 
-// OutdatedBoxes returns the boxes that must be updated before anything can be purged.
+// OutdatedBoxes returns the boxes whose software is too old to support permanent deletion. No trash
+// item in the circle can be purged until they are updated.
 func (t Purger) OutdatedBoxes() (list []OutdatedBox, err error) {
 	err = t.Circle.ViewCircleState(func(v circlestate.View) error {
 		for _, b := range v.BoxesBelowLevel(MinPurgeFormatLevel) {
@@ -118,9 +122,10 @@ func (q *PurgePreview) ConfirmationKey() string {
 	return fmt.Sprintf("%.16x", sum.Sum(nil))
 }
 
-// Purge permanently deletes the items of the preview. It also removes their copies from the albums,
-// and revokes the share links, whose keys are in selectedKeys. Links to the items themselves are
-// always revoked.
+// Purge permanently deletes the trash items in the preview q. selectedKeys holds the SelectionKey
+// of each affected album and share link that the user selected. Purge removes the copies of the
+// items from those albums and revokes those links. Links to the items themselves are always
+// revoked.
 //
 // The items are purged last, so that the same preview can be requested again after an error.
 func (t Purger) Purge(ctx context.Context, q *PurgePreview, selectedKeys []string) error {

@@ -15,14 +15,16 @@ const (
 	// MaxSmallFileSize is the size in bytes of the largest file that is stored concurrently with
 	// other files. Such a file is buffered in memory while it waits.
 	MaxSmallFileSize = 256 << 10
-	// maxBatchMemoryBytes is the memory budget that all batches of a box share. A file is charged
-	// twice its size, and at least minFileMemoryBytes.
+	// maxBatchMemoryBytes is the memory budget for buffering small uploaded files, shared by all
+	// upload batches of a box. Each file counts as twice its size, and as at least
+	// minFileMemoryBytes.
 	maxBatchMemoryBytes = 24 << 20
 	minFileMemoryBytes  = 48 << 10
 )
 
-// Batch stores the files of one request concurrently, so that their waits for the other houses
-// overlap. It must be used by a single goroutine, which finishes it by calling [Batch.Wait].
+// Batch stores the files of one upload request concurrently. Each write waits for replication to
+// other houses, and a batch lets these waits overlap. It must be used by a single goroutine, which
+// finishes it by calling [Batch.Wait].
 type Batch struct {
 	manager *Manager
 	queue   []*pendingFile // in the order in which the files were added
@@ -113,7 +115,8 @@ func (c *Batch) reportResults(n int) {
 	}
 }
 
-// stageAndCreate stages the content and then creates the file. If previous is not nil, the file is
+// stageAndCreate stages the bytes of r, which stores them without a file name, and then creates the
+// file from them. previous is an earlier file of the batch with the same name, or nil. The file is
 // created only after previous has finished.
 func (f *pendingFile) stageAndCreate(ctx context.Context, r io.Reader, previous *pendingFile) {
 	c, err := f.Store.Stage(ctx, r)

@@ -18,11 +18,12 @@ import (
 const (
 	// MaxBundleFiles is the maximum number of files in a bundle.
 	MaxBundleFiles = 256
-	// maxBundleCacheBytes limits the memory used to remember the results of all bundles. The
-	// bundles that have been idle longest are evicted first. A resent file of an evicted bundle is
-	// still recognized by its content, like any file that is sent twice.
+	// maxBundleCacheBytes limits the memory that remembers which files of each bundle (a set of
+	// small files sent in one request) have been stored. The bundles that have been idle longest
+	// are evicted first. If a file of an evicted bundle is sent again, it is still recognized as a
+	// duplicate by its content.
 	maxBundleCacheBytes = 8 << 20
-	resultOverheadBytes = 400 // size of a result or an empty bundle, excluding names
+	resultOverheadBytes = 400 // memory counted per cached result or empty bundle, excluding names
 )
 
 // ErrInvalidBundle indicates that a bundle's key or file list is invalid.
@@ -32,13 +33,13 @@ var ErrInvalidBundle = errors.New("upload: no bundle")
 type BundleFile struct {
 	Index int    // from 0 to MaxBundleFiles-1
 	Size  int64  // at most MaxSmallFileSize
-	Name  string // same meaning as in BatchFile
+	Name  string // files with the same name, ignoring case, are created in order
 	Store Store
 }
 
 // FileResult is the result of storing one file of a bundle.
 type FileResult struct {
-	Result space.WriteResult // without properties
+	Result space.WriteResult // Info.Props is cleared
 	Err    error
 
 	name string
@@ -50,9 +51,10 @@ type bundleKey struct {
 	key   string
 }
 
-// bundleState is the state that is remembered between the requests for one bundle.
+// bundleState records which files of a bundle (a set of small files sent in one request) have been
+// stored, so that a retried request does not store them again.
 type bundleState struct {
-	lock chan struct{} // full while a request is processing the bundle
+	lock chan struct{} // mutex; holds a value while a request is processing the bundle
 
 	// The fields below are guarded by Manager.mu.
 	storedResults map[int]FileResult
@@ -62,8 +64,9 @@ type bundleState struct {
 	lastUsed      time.Time
 }
 
-// StoreBundle stores the given files, whose contents follow each other in body. It returns, by
-// index, the results for these files and for all files that were stored earlier under the same key.
+// StoreBundle stores a bundle of small files, whose contents follow each other in body. The sender
+// chooses key and reuses it when it retries the request. StoreBundle returns, by file index, the
+// results for these files and for all files that were stored earlier under the same key.
 //
 // If body is truncated ([space.ErrUploadTruncated]) or ctx is done, the files that were received
 // completely are still stored. The next call for the same key waits until that has finished.
@@ -117,8 +120,9 @@ func (c *Batch) addBundleFiles(ctx context.Context, files []BundleFile, body io.
 	return nil
 }
 
-// lockBundle waits for exclusive access to a bundle and returns the bundle with a copy of its
-// stored results. The caller must release the bundle with releaseBundle.
+// lockBundle waits for exclusive access to the bundle k and returns its state with a copy of the
+// results of its stored files. If the Manager is closed, it calls stop to cancel the caller's
+// writes. The caller must release the bundle with releaseBundle.
 func (u *Manager) lockBundle(ctx context.Context, k bundleKey, stop context.CancelFunc) (*bundleState, map[int]FileResult, error) {
 	b, err := u.retainBundle(k)
 	if err != nil {

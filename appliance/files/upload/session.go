@@ -11,8 +11,9 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// session is the state of one resumable upload. While pieces arrive, a worker streams them into the
-// store. When the upload is suspended, the bytes received so far remain staged in stagedPartial.
+// session is the state of one resumable upload. While pieces of the file arrive, a worker goroutine
+// streams them into the store. When an idle upload is suspended, its worker exits, and
+// stagedPartial refers to the bytes received so far, which stay in the store without a file name.
 type session struct {
 	file  FileSpec
 	id    string
@@ -27,7 +28,7 @@ type session struct {
 	lastActivity  time.Time    // when bytes last arrived or the worker ended
 	worker        *storeWorker // nil while no worker is running
 	stagedPartial *manifest.Content
-	cancelStaging context.CancelFunc // cancels the context that keeps stagedPartial staged
+	cancelStaging context.CancelFunc // lets the store discard the bytes of stagedPartial
 	aborted       bool               // no worker may start any more
 	finished      bool               // result and err are final
 	result        space.WriteResult
@@ -38,7 +39,7 @@ type session struct {
 type storeWorker struct {
 	pipe   *io.PipeWriter
 	cancel context.CancelFunc
-	done   chan struct{} // closed when the store has returned
+	done   chan struct{} // closed when the goroutine exits
 }
 
 // startWorker starts a worker that stores the bytes received so far, followed by the pieces that
@@ -56,8 +57,9 @@ func (e *session) startWorker() (*storeWorker, error) {
 	return e.worker, nil
 }
 
-// runWorker is the body of a worker. It stages the content once and creates the file if the content
-// is complete.
+// runWorker stages the bytes of an upload, which stores them without a file name, and creates the
+// file if all bytes have arrived. It reads partial first, which holds the bytes received before the
+// upload was suspended and may be nil, and then the new bytes from r.
 func (e *session) runWorker(ctx context.Context, worker *storeWorker, r *io.PipeReader, partial *manifest.Content) {
 	defer close(worker.done)
 	defer context.AfterFunc(ctx, func() { r.CloseWithError(space.ErrUploadTruncated) })()
@@ -84,7 +86,7 @@ func (e *session) runWorker(ctx context.Context, worker *storeWorker, r *io.Pipe
 	e.worker, e.lastActivity = nil, e.now()
 	e.releasePartial()
 	switch {
-	case partialReader != nil && partialReader.err != nil: // the partial content is lost, so the upload restarts
+	case partialReader != nil && partialReader.err != nil: // the bytes stored earlier are unreadable, so restart at offset 0
 		e.stagedPartial, e.receivedBytes = nil, 0
 	case err == nil && !complete:
 		e.stagedPartial, e.receivedBytes = &c, c.Size
@@ -96,15 +98,16 @@ func (e *session) runWorker(ctx context.Context, worker *storeWorker, r *io.Pipe
 	}
 }
 
-// releasePartial tells the store that the partial content is not needed any more. The caller must
-// hold e.mu.
+// releasePartial tells the store that it may discard the bytes that it kept for resuming this
+// upload. The caller must hold e.mu.
 func (e *session) releasePartial() {
 	if e.cancelStaging != nil {
 		e.cancelStaging()
 	}
 }
 
-// errorRecordingReader records the error that occurs when staged content cannot be read any more.
+// errorRecordingReader wraps a reader and records its read error. An upload uses it to detect that
+// the bytes that it stored earlier have become unreadable.
 type errorRecordingReader struct {
 	r   io.Reader
 	err error
@@ -119,8 +122,9 @@ func (l *errorRecordingReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// trySuspend stops the worker of an idle upload. The bytes received so far remain staged. It
-// returns false if a piece is arriving at this moment.
+// trySuspend stops the goroutine that streams an idle upload into the store. The bytes received so
+// far stay in the store, so that the upload can resume. It returns false if a piece of the file is
+// arriving at this moment.
 func (e *session) trySuspend() bool {
 	if !e.pieceMu.TryLock() {
 		return false
@@ -133,7 +137,8 @@ func (e *session) trySuspend() bool {
 	return true
 }
 
-// partialContent returns the staged content of a suspended upload.
+// partialContent returns a reference to the bytes that a suspended upload has stored so far, and
+// the upload's error if it has failed.
 func (e *session) partialContent() (c manifest.Content, err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -176,7 +181,7 @@ func (e *session) writePiece(worker *storeWorker, body io.Reader) error {
 				_, storeErr := e.state()
 				return storeErr
 			}
-			return ErrWrongOffset // the partial content was lost
+			return ErrWrongOffset // the bytes stored earlier were lost, so the client must restart
 		case errors.Is(err, io.EOF):
 			e.recordProgress(written)
 			return nil

@@ -37,8 +37,9 @@ const (
 	// MinIdleBeforeSuspend is how long an upload must have received nothing before it may be
 	// suspended in favour of another upload.
 	MinIdleBeforeSuspend = 500 * time.Millisecond
-	// ResumeTimeout is how long an upload waits for its next piece. It is shorter than the week for
-	// which the store retains unreferenced content.
+	// ResumeTimeout is how long an interrupted upload can be resumed after its last piece arrived.
+	// It is shorter than the week for which the store retains content that no file refers to, so
+	// the bytes received so far still exist.
 	ResumeTimeout = 3 * 24 * time.Hour
 	// resultRetention is how long the result of a finished upload remains available.
 	resultRetention = time.Hour
@@ -62,9 +63,10 @@ type Store interface {
 	// Stage stores all bytes of r without giving them a name. The content is retained until ctx is
 	// done.
 	Stage(ctx context.Context, r io.Reader) (manifest.Content, error)
-	// OpenStaged returns a reader for staged content.
+	// OpenStaged returns a reader for content that Stage has stored.
 	OpenStaged(ctx context.Context, c manifest.Content) io.ReadCloser
-	// CreateFile creates the file from its staged content once the content is complete.
+	// CreateFile creates the file from the content that Stage has stored. It is called once all
+	// bytes of the file have arrived.
 	CreateFile(ctx context.Context, c manifest.Content) (space.WriteResult, error)
 }
 
@@ -83,8 +85,9 @@ type FileSpec struct {
 	DisambiguationKey string
 }
 
-// UnknownSize is the Size of a file whose end only the sender knows. The store is never asked to
-// create such a file. Use [Manager.StageReceivedBytes] to get its content.
+// UnknownSize is the FileSpec.Size of an upload whose length is not declared in advance. The
+// Manager cannot tell when such an upload is complete, so it never calls Store.CreateFile for it.
+// Use [Manager.StageReceivedBytes] to get its content.
 const UnknownSize = math.MaxInt64
 
 // Manager tracks the uploads of a box. It is safe for concurrent use.
@@ -92,7 +95,7 @@ type Manager struct {
 	now func() time.Time
 
 	batchMemory  *semaphore.Weighted // memory budget of all batches, in bytes
-	workerSlotMu sync.Mutex          // held while an upload looks for a worker slot
+	workerSlotMu sync.Mutex          // held while checking the limit on active uploads and starting one
 
 	mu       sync.Mutex // guards the fields below
 	sessions map[string]*session
@@ -138,7 +141,7 @@ func (u *Manager) evictSessions() {
 		idle := e.idleTime()
 		if idle > ResumeTimeout || e.isFinished() && idle > resultRetention {
 			delete(u.sessions, id)
-			go e.abort() // abort blocks until the store notices
+			go e.abort() // in a goroutine, because abort waits for the store to stop
 			continue
 		}
 		if idlest == nil || idle > idlest.idleTime() {
@@ -216,9 +219,9 @@ func (u *Manager) WritePiece(ctx context.Context, owner ident.AccountID, id stri
 	}
 }
 
-// ensureWorker returns the worker of an upload and starts one if necessary. If all slots are taken,
-// it suspends the upload that has been idle longest. It returns [ErrBusy] if all uploads that hold
-// a slot are receiving data.
+// ensureWorker returns the worker that streams the upload e into the store, and starts one if
+// necessary. The number of workers is limited. At the limit, ensureWorker suspends the upload that
+// has been idle longest, or returns [ErrBusy] if all uploads with a worker are receiving data.
 func (u *Manager) ensureWorker(ctx context.Context, e *session) (*storeWorker, error) {
 	if worker := e.currentWorker(); worker != nil {
 		return worker, nil
@@ -242,9 +245,10 @@ func (u *Manager) ensureWorker(ctx context.Context, e *session) (*storeWorker, e
 	return nil, ErrBusy
 }
 
-// findSuspendCandidate reports whether there is no free slot for another upload by owner. In that
-// case it also returns the active upload that has been idle longest, or nil if none has been idle
-// long enough. If owner has reached the per-user limit, only that user's uploads are considered.
+// findSuspendCandidate looks for an upload to suspend so that owner can start another. full reports
+// that the limit on active uploads is reached. In that case candidate is the active upload that has
+// been idle longest, or nil if none has been idle long enough. If owner has reached the per-user
+// limit, only that user's uploads are considered.
 func (u *Manager) findSuspendCandidate(owner ident.AccountID) (candidate *session, full bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -271,9 +275,9 @@ func (u *Manager) findSuspendCandidate(owner ident.AccountID) (candidate *sessio
 	return candidate, true
 }
 
-// StageReceivedBytes makes the store finish staging the bytes received so far and returns that
-// content. The content is retained until [Manager.Abort] is called, and more pieces may follow. It
-// returns [ErrWrongOffset] while a piece is arriving.
+// StageReceivedBytes finishes storing the bytes that an upload has received so far, without
+// creating a file, and returns a reference to them. They are retained until [Manager.Abort] is
+// called, and more pieces may follow. It returns [ErrWrongOffset] while a piece is arriving.
 func (u *Manager) StageReceivedBytes(owner ident.AccountID, id string) (manifest.Content, error) {
 	e, err := u.findSession(owner, id)
 	if err != nil {

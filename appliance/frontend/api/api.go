@@ -43,25 +43,29 @@ type BoxInfo struct {
 	// Addresses lists the addresses at which other boxes can connect to this box, as far as it
 	// knows.
 	Addresses []netip.AddrPort `json:"addresses,omitempty"`
-	// ClaimCode is the code that a user types to claim a new box remotely, to receive a gift, or to
-	// set a new password after a password reset was requested through the SD card.
+	// ClaimCode is the code that a user types to become the keeper of a new box remotely, to
+	// receive a box that a friend prepared as a gift, or to set a new password after a password
+	// reset was requested through the SD card.
 	ClaimCode string `json:"claimCode,omitempty"`
-	// HasPrintedClaimCode reports that only the claim code printed on the gift card is accepted.
+	// HasPrintedClaimCode reports that the box is a gift whose recipient must type the code from
+	// the printed card that came with it. No other code is accepted.
 	HasPrintedClaimCode bool `json:"paper,omitempty"`
-	// IsGift reports that the giver remains the keeper of the box until someone receives it.
+	// IsGift reports that the box was prepared as a gift for a friend and has not been received
+	// yet. Until then, the giver is its keeper.
 	IsGift    bool            `json:"gift,omitempty"`
 	FirstBoot FirstBootStatus `json:"start,omitzero"`
 	// DegradedReason is the reason why the box cannot operate. A degraded box reports nothing about
 	// its circle and cannot be claimed.
 	DegradedReason degraded.Reason `json:"stuck,omitzero"`
-	// MaxFormatLevel is the highest format level that this redhen version can read.
-	// CircleFormatLevel is the format level that the circle has agreed on.
+	// MaxFormatLevel is the highest format level (version of the data formats) that this redhen
+	// version can read. CircleFormatLevel is the level that the boxes of the circle have agreed to
+	// use.
 	MaxFormatLevel    uint64 `json:"level,omitempty"`
 	CircleFormatLevel uint64 `json:"agreed,omitempty"`
 }
 
-// FirstBootStatus describes the setup that the SD card requested of the box and how far it has
-// progressed.
+// FirstBootStatus describes the progress of the automatic setup that a configuration file on the SD
+// card requests when a box first boots.
 type FirstBootStatus struct {
 	Phase             firstboot.Stage    `json:"doing,omitempty"`
 	Message           string             `json:"sentence,omitempty"`
@@ -100,8 +104,8 @@ type CreateCircleRequest struct {
 type JoinRequest struct {
 	Ticket string `json:"ticket"`
 	House  string `json:"house"`
-	// JoinsExistingHouse reports that House is an existing house of the circle and that the box is located
-	// there too.
+	// JoinsExistingHouse reports that House names a house that already belongs to the circle, and
+	// that the joining box is located there too.
 	JoinsExistingHouse bool   `json:"sameHouse,omitempty"`
 	Box                string `json:"box"`
 	// Keeper is either a new user or an existing account of the circle with its password.
@@ -143,14 +147,15 @@ type VerificationWord struct {
 	Text    string `json:"text"`
 }
 
-// InviteBoxRequest is a request for a ticket.
+// InviteBoxRequest is a request for a ticket, which is an invitation that lets one box join the
+// circle.
 type InviteBoxRequest struct {
 	AutoApprove     bool  `json:"waived,omitempty"`  // admit the box without asking anyone
 	LifetimeSeconds int64 `json:"seconds,omitempty"` // ticket lifetime; zero means ten minutes
 }
 
-// Ticket is an invitation for one box. It contains the secret, so it may be displayed but must
-// never be logged.
+// Ticket is an invitation that lets one box join the circle. It contains the secret with which the
+// box proves that it was invited, so it may be displayed but must never be logged.
 type Ticket struct {
 	ID          string    `json:"id"`
 	Text        string    `json:"ticket"`
@@ -171,11 +176,13 @@ type UserInvitation struct {
 	Expires time.Time `json:"expires"`
 }
 
-// InviteList lists the tickets that this box issued and the boxes that are waiting for approval.
+// InviteList lists the tickets (invitations to join the circle) that this box issued, and the boxes
+// that are waiting for approval to join.
 type InviteList struct {
 	PendingBoxes []PendingBox   `json:"waiting"`
 	Tickets      []IssuedTicket `json:"tickets"`
-	// OutdatedBoxes describes the boxes that presented a ticket but whose software was too old.
+	// OutdatedBoxes describes the boxes that tried to join with an invitation but whose software
+	// was too old.
 	OutdatedBoxes []status.Fault `json:"outdated,omitempty"`
 }
 
@@ -186,11 +193,12 @@ type PendingBox struct {
 	House             string             `json:"house"`
 	Keeper            string             `json:"keeper"`
 	Ticket            string             `json:"ticket"`
-	IsGift            bool               `json:"gift,omitempty"` // the giver is the keeper until Keeper receives the box
+	IsGift            bool               `json:"gift,omitempty"` // the box is a gift; the giver keeps it until Keeper receives it
 	VerificationWords []VerificationWord `json:"words"`
 	WaitingSince      time.Time          `json:"since"`
-	// KeeperHasAccount reports that the keeper already has an account in the circle and gave the
-	// correct password. JoinsExistingHouse reports that the house already has a box of the circle.
+	// KeeperHasAccount reports that the keeper of the joining box already has an account in the
+	// circle and gave its correct password. JoinsExistingHouse reports that the joining box is in a
+	// house that already has a box of the circle.
 	KeeperHasAccount   bool `json:"known,omitempty"`
 	JoinsExistingHouse bool `json:"sameHouse,omitempty"`
 	// IsRejoining reports that the box was removed from the circle and is asking to rejoin.
@@ -199,15 +207,16 @@ type PendingBox struct {
 	NeedsUpdate bool `json:"tooOld,omitempty"`
 }
 
-// IssuedTicket describes a ticket that this box issued.
+// IssuedTicket describes a ticket (an invitation for one box to join the circle) that this box
+// issued.
 type IssuedTicket struct {
 	ID             string    `json:"id"`
 	State          string    `json:"state"` // "open", "used", "revoked", "burnt" or "expired"
 	CreatedAt      time.Time `json:"made"`
 	Expires        time.Time `json:"expires"`
 	AutoApprove    bool      `json:"waived,omitempty"`
-	FailedAttempts int       `json:"wrong,omitempty"` // attempts with a wrong secret
-	GiftHouse      string    `json:"gift,omitempty"`  // house of the gift box whose SD card holds the ticket
+	FailedAttempts int       `json:"wrong,omitempty"` // attempts to join with a wrong ticket secret
+	GiftHouse      string    `json:"gift,omitempty"`  // if the ticket is for a box prepared as a gift, the recipient's house
 }
 
 // Account describes a user of the circle.
@@ -228,9 +237,9 @@ type AddAccountRequest struct {
 	Password string `json:"password"`
 }
 
-// SetPasswordRequest is a request to set a password. A keeper must provide the old password to
-// retain the right to sign. Without the old password, the reset is authorized by local access to
-// this box.
+// SetPasswordRequest is a request to set a user's password. A keeper's signing key is encrypted
+// with the password, so a keeper must provide the old password to retain that key. Without the old
+// password, the reset is authorized by local access to this box.
 type SetPasswordRequest struct {
 	OldPassword string `json:"old,omitempty"`
 	Password    string `json:"password"`

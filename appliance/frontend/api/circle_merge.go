@@ -13,8 +13,9 @@ import (
 	"redhen/provision/pair"
 )
 
-// MergeRequest is a keeper's signed approval for this circle to merge into another one. The other
-// circle is the one that issued Ticket, or the one to which this circle has already applied.
+// MergeRequest is a keeper's signed approval for this circle to merge into another one. Ticket is
+// an invitation from the other circle. If this circle has already applied to merge, Ticket is empty
+// and TargetCircle identifies the other circle.
 type MergeRequest struct {
 	Ticket       string         `json:"ticket,omitempty"`
 	TargetCircle ident.CircleID `json:"into,omitempty"`
@@ -27,8 +28,9 @@ type MergeRequest struct {
 type MergeStatus struct {
 	Stage        circlemerge.Stage `json:"stage,omitempty"`
 	TargetCircle ident.CircleID    `json:"into,omitempty"`
-	// Messages holds a heading followed by sentences. VerificationWords are the words that the
-	// inviter displays.
+	// Messages describes the progress of the merge as a heading followed by sentences.
+	// VerificationWords are the words that the inviting circle displays too, so that users can
+	// compare them.
 	Messages          []string                 `json:"told,omitempty"`
 	VerificationWords []VerificationWord       `json:"words,omitempty"`
 	Preview           *circlemerge.PreviewText `json:"brief,omitempty"` // set while keepers still have to agree
@@ -122,8 +124,8 @@ func (s *server) handleCancelMerge(r *http.Request) (any, error) {
 	return nil, s.CircleMergeCoordinator.Cancel(r.Context(), keeper)
 }
 
-// handleDecideApplicant accepts or rejects one applicant. The applicant is identified by the name
-// of its circle or by the ID of the box that applies.
+// handleDecideApplicant accepts or rejects a circle that has applied to merge into this one. The
+// request identifies that circle by its name or by the ID of the box that sent the application.
 func (s *server) handleDecideApplicant(r *http.Request) (any, error) {
 	name := r.PathValue("circle")
 	matches := slices.DeleteFunc(s.CircleMergeCoordinator.Applicants(), func(c circlemerge.Applicant) bool { return c.CircleName != name && string(c.Box) != name })
@@ -146,8 +148,8 @@ func (c *Client) MergeStatus(ctx context.Context) (MergeStatus, error) {
 	return fetchJSON[MergeStatus](ctx, c, "GET", "/v1/marriage", nil)
 }
 
-// PreviewMerge describes what would happen if the circle merged into the circle that issued the
-// ticket. It changes nothing.
+// PreviewMerge describes what would happen if this circle merged into the circle that issued the
+// invitation ticket. It changes nothing.
 func (c *Client) PreviewMerge(ctx context.Context, ticket string) (circlemerge.PreviewText, error) {
 	return fetchJSON[circlemerge.PreviewText](ctx, c, "POST", "/v1/marriage/look", MergeRequest{Ticket: ticket})
 }

@@ -16,7 +16,8 @@ type SplitRequest struct {
 	LeavingBoxes []string `json:"boxes"`
 	Keeper       string   `json:"keeper"`
 	Password     string   `json:"password,omitempty"` // needed only for signing
-	// AllowOneSidedFiles allows the split even if some user's files would end up on only one side.
+	// AllowOneSidedFiles allows the circle to split even if some user's files would end up only on
+	// the leaving boxes or only on the staying boxes.
 	AllowOneSidedFiles bool `json:"anyway,omitempty"`
 }
 
@@ -25,7 +26,8 @@ type SplitPreview struct {
 	LeavingSideMessage string   `json:"going"`
 	StayingSideMessage string   `json:"staying"`
 	CopyMessages       []string `json:"copies"`
-	// HasOneSidedFiles reports that some user's files would end up on only one side.
+	// HasOneSidedFiles reports that after the circle split, some user's files would be only on the
+	// leaving boxes or only on the staying boxes.
 	HasOneSidedFiles       bool   `json:"lopsided"`
 	RequiredSignersMessage string `json:"signs"`
 }
@@ -36,12 +38,14 @@ type RecreateCircleRequest struct {
 	Name     string `json:"name"`
 	Keeper   string `json:"keeper"`
 	Password string `json:"password"`
-	// ExcludeOtherBoxes excludes the other boxes that split off together with this box.
+	// ExcludeOtherBoxes leaves out of the new circle the other boxes that left the old circle
+	// together with this box.
 	ExcludeOtherBoxes bool `json:"alone,omitempty"`
 }
 
-// RecreateCircleResult names the circle in which the box continues. JoinsExistingCircle reports
-// that another box had already created that circle.
+// RecreateCircleResult names the new circle in which a box continues after leaving its old one.
+// JoinsExistingCircle reports that another box had already created the new circle, so this box
+// joins it.
 type RecreateCircleResult struct {
 	Circle              string `json:"circle"`
 	JoinsExistingCircle bool   `json:"moves,omitempty"`
@@ -125,7 +129,8 @@ func (s *server) handleRecreateCircle(r *http.Request) (any, error) {
 	return RecreateCircleResult{Circle: s.Circle.Roster().Name()}, nil
 }
 
-// PreviewSplit describes what would happen if the listed boxes split off.
+// PreviewSplit describes what would happen if the boxes in p.LeavingBoxes left the circle to form
+// their own.
 func (c *Client) PreviewSplit(ctx context.Context, p SplitRequest) (SplitPreview, error) {
 	return fetchJSON[SplitPreview](ctx, c, "POST", "/v1/part/look", p)
 }
@@ -135,7 +140,8 @@ func (c *Client) SignSplit(ctx context.Context, p SplitRequest) (circlesplit.Sig
 	return fetchJSON[circlesplit.SignResult](ctx, c, "POST", "/v1/part", p)
 }
 
-// CopyBeforeSplit copies every user's files to both sides of a planned split.
+// CopyBeforeSplit prepares for splitting the circle in two. It copies files so that both the
+// leaving and the staying boxes have every user's files.
 func (c *Client) CopyBeforeSplit(ctx context.Context, p SplitRequest) error {
 	return c.call(ctx, "POST", "/v1/part/copy", p, nil)
 }

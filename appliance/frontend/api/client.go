@@ -144,7 +144,7 @@ func (c *Client) JoinCircle(ctx context.Context, j JoinRequest, onProgress func(
 	return err
 }
 
-// InviteBox creates a ticket for one box.
+// InviteBox creates an invitation (a ticket) that lets one box join the circle.
 func (c *Client) InviteBox(ctx context.Context, req InviteBoxRequest) (Ticket, error) {
 	return fetchJSON[Ticket](ctx, c, "POST", "/v1/invites/box", req)
 }
@@ -154,22 +154,24 @@ func (c *Client) InviteAccount(ctx context.Context, req InviteUserRequest) (User
 	return fetchJSON[UserInvitation](ctx, c, "POST", "/v1/invites/account", req)
 }
 
-// Invites lists the issued tickets and the boxes that are waiting for approval.
+// Invites lists the invitation tickets that the box has issued and the boxes that are waiting for
+// approval to join the circle.
 func (c *Client) Invites(ctx context.Context) (InviteList, error) {
 	return fetchJSON[InviteList](ctx, c, "GET", "/v1/invites", nil)
 }
 
-// ApproveBox admits a waiting box, which is identified by its name or ID.
+// ApproveBox admits a box that is waiting to join the circle. The box is identified by its name or
+// ID.
 func (c *Client) ApproveBox(ctx context.Context, box string) error {
 	return c.call(ctx, "POST", "/v1/waiting/"+url.PathEscape(box), nil, nil)
 }
 
-// RejectBox rejects a waiting box.
+// RejectBox rejects a box that is waiting to join the circle.
 func (c *Client) RejectBox(ctx context.Context, box string) error {
 	return c.call(ctx, "DELETE", "/v1/waiting/"+url.PathEscape(box), nil, nil)
 }
 
-// RevokeTicket revokes the ticket with the given ID.
+// RevokeTicket revokes the invitation for a box to join the circle that has the given ticket ID.
 func (c *Client) RevokeTicket(ctx context.Context, ticket string) error {
 	return c.call(ctx, "DELETE", "/v1/invites/"+url.PathEscape(ticket), nil, nil)
 }

@@ -9,9 +9,9 @@ import (
 	"redhen/images/disk/flash"
 )
 
-// DataDiskManager moves the data of a box to a disk that lasts longer than its SD card. Choosing a
-// disk erases it, provided that the user has typed its name. The box then restarts and moves its
-// data there.
+// DataDiskManager moves the data of a box from its SD card to a more durable disk. FormatAndAssign
+// erases the chosen disk, provided that the user has confirmed by typing its name. The box then
+// restarts and moves its data there.
 type DataDiskManager interface {
 	CandidateDisks() []datadisk.CandidateDisk
 	FormatAndAssign(ctx context.Context, device, typed string) (datadisk.CandidateDisk, error)

@@ -23,7 +23,7 @@ import (
 type DegradedAPI struct {
 	BoxInfo func() BoxInfo
 	Reset   func() error
-	FullAPI http.Handler // for a box whose files can still be read
+	FullAPI http.Handler // serves read requests if the box's files are still readable
 	Logger  *slog.Logger
 }
 
@@ -63,13 +63,13 @@ func DegradedError(reason degraded.Reason) *Error {
 	return &Error{string(reason.Code), text}
 }
 
-// handleResetWhenHealthy rejects a reset request, because only a degraded box can be reset this
-// way.
+// handleResetWhenHealthy rejects a request to reset a working box to its initial state. The
+// endpoint is only for a degraded box, which is one that cannot operate.
 func handleResetWhenHealthy(*http.Request) (any, error) {
 	return nil, &Error{"not-stuck", i18n.English().Translate("stuck.command.not")}
 }
 
-// Reset makes a degraded box set its data aside and start as a new box.
+// Reset makes a degraded box (one that cannot operate) set its data aside and start as a new box.
 func (c *Client) Reset(ctx context.Context) error { return c.call(ctx, "POST", "/v1/anew", nil, nil) }
 
 // A box that cannot create its API socket opens a fallback socket instead, which reports why the
@@ -109,8 +109,9 @@ func ServeDegradedReason(ctx context.Context, l net.Listener, reason func() degr
 
 const degradedReasonSocketTimeout = 5 * time.Second
 
-// readDegradedReason returns the reason why the box is degraded, as reported by the fallback socket
-// of its state directory. It returns false if there is none.
+// readDegradedReason returns the reason why the box with the state directory dir cannot operate. It
+// reads the reason from the fallback socket that a box opens when it cannot create its API socket.
+// It returns false if no reason is reported.
 func readDegradedReason(dir string) (reason degraded.Reason, ok bool) {
 	c, err := net.DialTimeout("unix", degradedReasonSocketName(dir), degradedReasonSocketTimeout)
 	if err != nil {

@@ -24,8 +24,8 @@ type DomainStatus struct {
 	// CertError explains why the last attempt to obtain a certificate failed. It is meant for
 	// whoever configured the domain.
 	CertError         string `json:"noCertificate,omitempty"`
-	ServesVisitors    bool   `json:"serves"` // this box serves visitors itself
-	HasPublicListener bool   `json:"door"`   // this box accepts connections from visitors
+	ServesVisitors    bool   `json:"serves"` // this box serves visitors of the public domain itself
+	HasPublicListener bool   `json:"door"`   // this box accepts connections from visitors of the public domain
 }
 
 // DomainManager manages the circle's public domain name. Package appliance implements it.
@@ -33,7 +33,8 @@ type DomainManager interface {
 	PublicName() (DomainStatus, error)
 	SetPublicName(ctx context.Context, s domain.Settings) error
 	RemovePublicName(ctx context.Context) error
-	// SetServeVisitors sets whether this box serves visitors itself or only forwards them.
+	// SetServeVisitors sets whether this box serves visitors of the circle's public domain itself
+	// or only forwards their connections.
 	SetServeVisitors(on bool) error
 }
 
@@ -75,7 +76,8 @@ func (c *Client) RemoveDomain(ctx context.Context) error {
 	return c.call(ctx, "DELETE", "/v1/name", nil, nil)
 }
 
-// SetServeVisitors sets whether the box serves visitors itself or only forwards them.
+// SetServeVisitors sets whether the box serves visitors of the circle's public domain itself or
+// only forwards their connections.
 func (c *Client) SetServeVisitors(ctx context.Context, on bool) error {
 	return c.call(ctx, "PUT", "/v1/name/here", ToggleRequest{on}, nil)
 }

@@ -11,7 +11,8 @@ import (
 	"redhen/provision/wire"
 )
 
-// DrillRunner runs the fire drills of the circle. [drill.Runner] implements it.
+// DrillRunner runs drills, in which one house simulates an outage to test that the circle works
+// without it. [drill.Runner] implements it.
 type DrillRunner interface {
 	Run(ctx context.Context, house, keeper, password string, onProgress func(drill.Progress)) (drill.Report, error)
 	LastReport() (drill.Report, bool)
@@ -27,8 +28,8 @@ type DrillRequest struct {
 	Password string `json:"password"`
 }
 
-// DrillProgress is one line of the progress stream of a drill. The last line has Report or Error
-// set.
+// DrillProgress is one line of the progress stream of a drill (a simulated outage of one house).
+// The last line has Report or Error set.
 type DrillProgress struct {
 	Stage     string          `json:"stage,omitempty"` // one of the stages of package drill
 	BoxResult *DrillBoxResult `json:"proof,omitempty"`
@@ -36,7 +37,8 @@ type DrillProgress struct {
 	Error     *Error          `json:"error,omitempty"`
 }
 
-// DrillBoxResult is the result of the checks that one box ran while the house was silent.
+// DrillBoxResult is the result of the login, read and write checks that one box ran while another
+// house simulated an outage.
 type DrillBoxResult struct {
 	Box             string  `json:"box"`
 	LoginOK         bool    `json:"login"`
@@ -47,7 +49,8 @@ type DrillBoxResult struct {
 	FailureReason   string  `json:"why,omitempty"`
 }
 
-// DrillReport is the result of a drill.
+// DrillReport is the result of a drill, in which one house simulates an outage to test that the
+// circle works without it.
 type DrillReport struct {
 	House          string           `json:"house"`
 	Keeper         string           `json:"keeper"`
@@ -61,7 +64,7 @@ type DrillReport struct {
 	SignedReport   string           `json:"signed"` // the complete signed report, in base64
 }
 
-// DrillConsentRequest sets whether this box takes part in drills.
+// DrillConsentRequest sets whether this box takes part in drills (simulated outages of a house).
 type DrillConsentRequest struct {
 	Consents bool `json:"consents"`
 }
@@ -81,8 +84,8 @@ func newDrillReport(r drill.Report) *DrillReport {
 	return out
 }
 
-// handleRunDrill runs a drill and streams its progress, one line per update. The house comes back
-// online even if the client disconnects.
+// handleRunDrill runs a drill, in which one house simulates an outage, and streams its progress,
+// one line per update. That house comes back online even if the client disconnects.
 func (s *server) handleRunDrill(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, maxBodyBytes)
 	var o DrillRequest
@@ -135,12 +138,12 @@ func (c *Client) RunDrill(ctx context.Context, o DrillRequest, onProgress func(D
 	return *last.Report, nil
 }
 
-// LastDrill returns the report of the most recent drill.
+// LastDrill returns the report of the most recent drill (a simulated outage of one house).
 func (c *Client) LastDrill(ctx context.Context) (DrillReport, error) {
 	return fetchJSON[DrillReport](ctx, c, "GET", "/v1/drill", nil)
 }
 
-// SetDrillConsent sets whether the box takes part in drills.
+// SetDrillConsent sets whether the box takes part in drills (simulated outages of a house).
 func (c *Client) SetDrillConsent(ctx context.Context, consents bool) error {
 	return c.call(ctx, "PUT", "/v1/drill/consent", DrillConsentRequest{consents}, nil)
 }

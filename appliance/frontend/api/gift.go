@@ -13,22 +13,22 @@ import (
 	"redhen/provision/seed"
 )
 
-// GiftRequest is a request for the seed (the first boot configuration) of a box that is prepared
-// for a friend.
+// GiftRequest is a request for the first boot configuration of a box that a keeper prepares as a
+// gift for a friend.
 type GiftRequest struct {
 	House          string        `json:"house"`
 	Box            string        `json:"box"`
 	RecipientLogin string        `json:"keeper"`           // login name of the recipient
-	AutoApprove    bool          `json:"waived,omitempty"` // admit the box without asking again
+	AutoApprove    bool          `json:"waived,omitempty"` // let the box join the circle without further approval
 	WifiNetworks   []WifiNetwork `json:"wifi,omitempty"`
 	// TargetDevice is the device path of an SD card in a reader of this box. The card is written
-	// from this box's own system slot. If the path is empty, no card is written. AllowAnyDisk
-	// permits a device that does not look like an SD card.
+	// with a copy of this box's own operating system. If the path is empty, no card is written.
+	// AllowAnyDisk permits a device that does not look like an SD card.
 	TargetDevice string `json:"onto,omitempty"`
 	AllowAnyDisk bool   `json:"any-disk,omitempty"`
 }
 
-// WifiNetwork is a Wi-Fi network of the house that receives the gift.
+// WifiNetwork is a Wi-Fi network at the house of the friend for whom a box is being prepared.
 type WifiNetwork struct {
 	SSID     string `json:"ssid"`
 	Password string `json:"password,omitempty"`
@@ -36,16 +36,16 @@ type WifiNetwork struct {
 	Hidden   bool   `json:"hidden,omitempty"`
 }
 
-// GiftResponse holds everything needed to prepare a gift box. It contains secrets, so it may be
-// passed on but must never be logged.
+// GiftResponse holds everything needed to prepare a box as a gift for a friend. It contains
+// secrets, so it may be passed on but must never be logged.
 type GiftResponse struct {
 	SeedTOML      string    `json:"seed,omitempty"`    // redhen.toml for the SD card; empty if the card was written
 	WrittenDevice string    `json:"written,omitempty"` // description of the SD card that was written
-	ClaimCode     string    `json:"code"`              // claims the box; meant to be printed
+	ClaimCode     string    `json:"code"`              // the recipient types it to become the keeper; meant to be printed
 	Ticket        string    `json:"ticket"`
 	Expires       time.Time `json:"expires"`
-	GiftCardHTML  string    `json:"card"`            // printable page, without the ticket
-	VersionHint   string    `json:"image,omitempty"` // set with SeedTOML; same meaning as in Ticket
+	GiftCardHTML  string    `json:"card"`            // printable page for the recipient; omits the invitation ticket
+	VersionHint   string    `json:"image,omitempty"` // names the redhen version that the box needs; set only with SeedTOML
 }
 
 func (s *server) handleCreateGift(r *http.Request) (any, error) {
@@ -73,7 +73,7 @@ func (s *server) handleCreateGift(r *http.Request) (any, error) {
 	if o.TargetDevice != "" {
 		if err := s.SDCardWriter.WriteCard(r.Context(), target, p.FirstBootSettings); err != nil {
 			s.Logger.Warn("bake card", "onto", target.Path, "err", err)
-			return nil, &Error{CodeSDCard, flash.ExplainWriteError(errors.Join(err, s.Circle.Inviter().Revoke(p.TicketID)))} // nobody will use the ticket, so revoke it
+			return nil, &Error{CodeSDCard, flash.ExplainWriteError(errors.Join(err, s.Circle.Inviter().Revoke(p.TicketID)))} // the card was not written, so revoke the invitation meant for it
 		}
 	}
 	card := giftcard.Card{
@@ -103,7 +103,8 @@ var _ SDCardWriter = flash.CardWriter{}
 // CodeSDCard is the error code for problems with writing an SD card.
 const CodeSDCard = "card"
 
-// checkTargetDevice checks the target device of a gift request. It runs before anything is changed.
+// checkTargetDevice checks that the device named in o may be overwritten with the SD card image for
+// a friend's box. It runs before anything is changed.
 func (s *server) checkTargetDevice(o GiftRequest) (flash.Target, error) {
 	if o.TargetDevice == "" {
 		return flash.Target{}, nil
@@ -136,7 +137,8 @@ func (s *server) handleListSDCards(*http.Request) (any, error) {
 	return list, nil
 }
 
-// SDCardTargets lists the disks to which [Client.CreateGift] could write.
+// SDCardTargets lists the disks to which [Client.CreateGift] could write the SD card image for a
+// friend's box.
 func (c *Client) SDCardTargets(ctx context.Context) ([]SDCardTarget, error) {
 	return fetchJSON[[]SDCardTarget](ctx, c, "GET", "/v1/cards", nil)
 }
@@ -163,8 +165,9 @@ func stringOrDefault(s, fallback string) string {
 	return s
 }
 
-// CreateGift creates the seed of a box for a friend, with a ticket that is valid for 30 days. If
-// the request names a device, it also writes the SD card, which takes several minutes.
+// CreateGift creates the first boot configuration of a box for a friend. It includes an invitation
+// to the circle that is valid for 30 days. If the request names a device, CreateGift also writes
+// the SD card, which takes several minutes.
 func (c *Client) CreateGift(ctx context.Context, o GiftRequest) (GiftResponse, error) {
 	return fetchJSON[GiftResponse](ctx, c, "POST", "/v1/gifts", o)
 }

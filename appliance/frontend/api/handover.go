@@ -21,14 +21,14 @@ type HandoverRequest struct {
 	TransferID string `json:"matter,omitempty"` // ID of a [handover.PendingTransfer]
 }
 
-// PresenceCode holds the code that proves that someone is physically at the box. The code is empty
-// if the keeper does not need one.
+// PresenceCode holds the code that a keeper types to prove physical presence at their box when they
+// request a new signing key. The code is empty if the keeper does not need one.
 type PresenceCode struct {
 	Code string `json:"code"`
 }
 
-// registerHandoverRoutes registers the handover endpoints. They must be served only on the local
-// socket, because they assume that the caller is at the box.
+// registerHandoverRoutes registers the endpoints that change who keeps a box. They must be served
+// only on the local socket, because they assume that the caller is physically at the box.
 func (s *server) registerHandoverRoutes(handle func(string, func(*http.Request) (any, error))) {
 	if s.Handover == nil {
 		return
@@ -46,8 +46,9 @@ func (s *server) registerHandoverRoutes(handle func(string, func(*http.Request) 
 	handle("POST /v1/keepers/end", s.handoverHandler(s.cancelHandover))
 }
 
-// handoverHandler returns a handler that decodes the request, looks up the signer and calls do. The
-// response says how many more signatures are needed, where that is known.
+// handoverHandler returns a handler for a request to change who keeps a box. The handler decodes
+// the request, looks up the account of the user who signs it, and calls do. The response says how
+// many more signatures are needed, where that is known.
 func (s *server) handoverHandler(do func(context.Context, ident.AccountID, HandoverRequest) (signaturesNeeded int, err error)) func(*http.Request) (any, error) {
 	return func(r *http.Request) (any, error) {
 		var in HandoverRequest
@@ -86,8 +87,8 @@ func (s *server) claimInheritance(ctx context.Context, signer ident.AccountID, i
 	return s.Handover.ClaimInheritance(ctx, signer, box.ID, in.Password)
 }
 
-// cancelHandover withdraws or rejects a pending handover. It requires the password because the
-// event log records who did it.
+// cancelHandover withdraws or rejects a pending transfer of a box to another keeper. It checks the
+// user's password because the event log names that user as the one who canceled.
 func (s *server) cancelHandover(ctx context.Context, signer ident.AccountID, in HandoverRequest) (int, error) {
 	state, err := s.Handover.State()
 	if err != nil {
@@ -102,18 +103,24 @@ func (s *server) cancelHandover(ctx context.Context, signer ident.AccountID, in 
 	return 0, s.Handover.Cancel(ctx, signer, in.TransferID)
 }
 
-// HandoverState returns who keeps which box and which handovers are pending.
+// HandoverState returns who keeps which box and which transfers of a box to another keeper are
+// pending.
 func (c *Client) HandoverState(ctx context.Context) (handover.State, error) {
 	return fetchJSON[handover.State](ctx, c, "GET", "/v1/keepers", nil)
 }
 
-// PresenceCode returns the code that the box's screen would show.
+// PresenceCode returns the code with which the keeper proves physical presence at the box to get a
+// new signing key. A screen attached to the box shows the same code.
 func (c *Client) PresenceCode(ctx context.Context) (PresenceCode, error) {
 	return fetchJSON[PresenceCode](ctx, c, "GET", "/v1/keepers/code", nil)
 }
 
-// SignHandover performs a handover action, which is one of "hand", "inherit", "regain", "sign" and
-// "end".
+// SignHandover performs one step of changing who keeps a box. The action is one of:
+//   - "hand": offer a box to a new keeper.
+//   - "inherit": claim the boxes of a keeper who has died.
+//   - "regain": request a new signing key for this box's keeper.
+//   - "sign": sign a pending transfer.
+//   - "end": withdraw or reject a pending transfer.
 func (c *Client) SignHandover(ctx context.Context, action string, s HandoverRequest) (SignatureResult, error) {
 	return fetchJSON[SignatureResult](ctx, c, "POST", "/v1/keepers/"+action, s)
 }

@@ -31,7 +31,8 @@ func (client *Client) NewImportClient(space string) ImportClient {
 	return ImportClient{client, "/v1/spaces/" + url.PathEscape(space)}
 }
 
-// ImportTarget returns the free space and the owner's language.
+// ImportTarget returns the number of bytes available for importing photos, and the language of the
+// space's owner.
 func (p ImportClient) ImportTarget(ctx context.Context) (ImportTarget, error) {
 	return fetchJSON[ImportTarget](ctx, p.client, "GET", p.spacePath+"/room", nil)
 }

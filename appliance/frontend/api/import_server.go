@@ -32,8 +32,8 @@ type PastImport struct {
 	ReportPath string      `json:"report"` // path of the report file in the space
 }
 
-// importStoreCache caches one import store per space, so that concurrent requests account for free
-// space together.
+// importStoreCache holds one [importer.SpaceStore] per space. Concurrent photo import requests
+// share it, so that they count their bytes against the same amount of free storage.
 type importStoreCache struct {
 	mu     sync.Mutex // guards stores
 	stores map[importStoreKey]*importer.SpaceStore

@@ -18,8 +18,9 @@ import (
 type Maintenance interface {
 	// Scrub rereads all stored data immediately. It calls onProgress once per second.
 	Scrub(ctx context.Context, onProgress func(scrub.Status)) (scrub.PassStats, error)
-	// QuarantinedJournals lists the corrupt journals, which hold writes that no other house has
-	// yet. [raftnode.Node.DiscardQuarantinedJournals] deletes those journals.
+	// QuarantinedJournals lists the journal files that were set aside because they are corrupt. A
+	// journal holds writes that no other house has yet. [raftnode.Node.DiscardQuarantinedJournals]
+	// deletes those files.
 	QuarantinedJournals() []raftnode.QuarantinedJournal
 	DiscardQuarantinedJournals() error
 }
@@ -37,8 +38,9 @@ type ScrubProgress struct {
 	Error   *Error `json:"error,omitempty"`
 }
 
-// handleScrub runs a scrub and streams its progress, one line per update. If the client
-// disconnects, the scrub continues at its normal pace.
+// handleScrub runs a scrub, which rereads all stored data to detect corruption, and streams its
+// progress, one line per update. If the client disconnects, the scrub continues at its slower
+// background pace.
 func (s *server) handleScrub(w http.ResponseWriter, r *http.Request) {
 	if !s.Circle.IsClaimed() {
 		s.writeResponse(w, nil, circle.ErrNoCircle)
@@ -60,8 +62,8 @@ func (s *server) handleScrub(w http.ResponseWriter, r *http.Request) {
 // other house has yet.
 type CorruptJournalsInfo struct {
 	Count int `json:"notes"` // number of quarantined journals
-	// Message describes what happened to the journals and what is lost if they are discarded. It is
-	// empty if there are none.
+	// Message describes what happened to the corrupt journals (files of writes that no other house
+	// has yet) and what is lost if they are discarded. It is empty if there are none.
 	Message string `json:"sentence,omitempty"`
 }
 
@@ -70,7 +72,7 @@ func (s *server) handleCorruptJournals(r *http.Request) (any, error) {
 	if len(quarantined) == 0 {
 		return CorruptJournalsInfo{}, nil
 	}
-	anyShard := func(ident.ShardID) bool { return true } // anyone who can open the socket can read the disk
+	anyShard := func(ident.ShardID) bool { return true } // hide nothing: whoever can open the socket can read the disk anyway
 	return CorruptJournalsInfo{len(quarantined), status.DescribeQuarantined(i18n.FromContext(r.Context()), quarantined, anyShard)}, nil
 }
 
@@ -78,12 +80,14 @@ func (s *server) handleDiscardCorruptJournals(*http.Request) (any, error) {
 	return nil, s.Maintenance.DiscardQuarantinedJournals()
 }
 
-// CorruptJournals returns a description of the box's corrupt journals.
+// CorruptJournals describes the box's corrupt journals. A journal is a file that holds writes that
+// no other house has yet.
 func (c *Client) CorruptJournals(ctx context.Context) (CorruptJournalsInfo, error) {
 	return fetchJSON[CorruptJournalsInfo](ctx, c, "GET", "/v1/unsent", nil)
 }
 
-// DiscardCorruptJournals makes the box delete its corrupt journals.
+// DiscardCorruptJournals makes the box delete its corrupt journals. A journal is a file that holds
+// writes that no other house has yet.
 func (c *Client) DiscardCorruptJournals(ctx context.Context) error {
 	return c.call(ctx, "DELETE", "/v1/unsent", nil, nil)
 }

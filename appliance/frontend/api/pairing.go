@@ -178,8 +178,8 @@ func (s *server) handleRejectBox(r *http.Request) (any, error) {
 	return nil, s.Circle.Inviter().Reject(id)
 }
 
-// findPendingBox finds the single waiting box that has the given name or ID. rejoining reports that
-// the box used to be a member.
+// findPendingBox finds the single box with the given name or ID among those that are waiting to
+// join the circle. rejoining reports that the box used to be a member.
 func (s *server) findPendingBox(name string) (found ident.BoxID, rejoining bool, err error) {
 	type candidate struct {
 		box       ident.BoxID

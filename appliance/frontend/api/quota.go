@@ -15,12 +15,13 @@ import (
 // BoxQuota describes the storage that this box provides to users other than its keeper. Sizes are
 // in bytes.
 type BoxQuota struct {
-	// LimitBytes is zero if there is no limit. BytesUsedByNonKeepers is the storage that counts
-	// against the limit.
+	// LimitBytes is the storage that all users other than the keeper may use together on this box,
+	// or zero if there is no limit. BytesUsedByNonKeepers is the storage that counts against that
+	// limit.
 	LimitBytes            int64 `json:"given"`
 	BytesUsedByNonKeepers int64 `json:"others"`
-	// LimitUnconfirmed reports that the limit was already exceeded before limits were enforced. It
-	// is not enforced until the keeper confirms it.
+	// LimitUnconfirmed reports that usage already exceeded LimitBytes before redhen began to
+	// enforce storage limits. Such a limit is not enforced until the keeper confirms it.
 	LimitUnconfirmed bool        `json:"unconfirmed,omitempty"`
 	Message          string      `json:"sentence"`
 	Users            []UserQuota `json:"people"`
@@ -37,12 +38,14 @@ type UserQuota struct {
 	Message          string `json:"sentence"`
 }
 
-// SetQuotaRequest sets a quota, which also confirms it.
+// SetQuotaRequest sets a storage quota on this box. Setting a quota also counts as the keeper's
+// confirmation that it may be enforced.
 type SetQuotaRequest struct {
 	// Login is the user to whom the quota applies. If it is empty, the quota applies to all users
 	// except the keeper, taken together.
 	Login string `json:"for,omitempty"`
-	// Bytes is the limit. Nil means unlimited. For the combined quota, zero also means unlimited.
+	// Bytes is the storage limit. Nil means unlimited. If Login is empty, so that the limit applies
+	// to all non-keepers together, zero also means unlimited.
 	Bytes *int64 `json:"bytes,omitempty"`
 }
 

@@ -18,18 +18,20 @@ type LostBoxPreview struct {
 	House  string `json:"house"`
 	Keeper string `json:"keeper,omitempty"`
 	Online bool   `json:"inReach"`
-	// LastSeen is when an online box last heard from the box. It is zero if none has since it
-	// started.
+	// LastSeen is when any online box last heard from the box that is to be declared lost. It is
+	// zero if no online box has heard from it since its own last start.
 	LastSeen time.Time `json:"lastSeen,omitzero"`
 	// DataSafeElsewhere names the data of which other houses have complete copies. DataAtRisk names
 	// the data that no reachable house has.
 	DataSafeElsewhere []string `json:"elsewhere"`
 	DataAtRisk        []string `json:"doubtful,omitempty"`
-	// SignaturesNeeded is the number of keepers of other boxes who must sign the declaration.
+	// SignaturesNeeded is the number of keepers of other boxes who must sign the declaration that
+	// the box is lost.
 	SignaturesNeeded int `json:"needs"`
-	// KnownFactsMessage and LossMessage say in sentences what is known about the box and what may
-	// be lost with it. If the preview is for a stolen box, they also say what the thief can and
-	// cannot do. NameToType is the name that the user must type to confirm.
+	// KnownFactsMessage and LossMessage tell the user what is known about the box that is to be
+	// declared lost, and what data may be lost with it. If the box was stolen, they also say what
+	// the thief can and cannot do. NameToType is the name of the box's house, which the user must
+	// type to confirm.
 	KnownFactsMessage string `json:"known"`
 	LossMessage       string `json:"lost"`
 	NameToType        string `json:"confirm"`
@@ -143,7 +145,7 @@ func (c *Client) Retire(ctx context.Context, req RetireRequest, onProgress func(
 	return err
 }
 
-// CancelRetire cancels a retirement that has not finished.
+// CancelRetire stops the box from leaving its circle, if it has not finished leaving yet.
 func (c *Client) CancelRetire(ctx context.Context) error {
 	return c.call(ctx, "DELETE", "/v1/retire", nil, nil)
 }

@@ -52,7 +52,7 @@ type Config struct {
 	Circle             *circle.Circle
 	Rejoin             RejoinManager
 	CircleSplitManager *circlesplit.Manager
-	Handover           *handover.Manager // nil disables handovers
+	Handover           *handover.Manager // nil disables transferring boxes to other keepers
 	Status             StatusSource
 	Spaces             SpaceProvider
 	Sites              site.Sites

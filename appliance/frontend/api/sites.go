@@ -50,7 +50,7 @@ type PublishResult struct {
 	Bytes     int64 `json:"bytes"`
 	// HasFrontPage reports whether the site has a front page.
 	HasFrontPage               bool     `json:"front"`
-	RestoredVisitorRecordCount int      `json:"records,omitempty"` // records restored from an export
+	RestoredVisitorRecordCount int      `json:"records,omitempty"` // records of visitor data restored from a site export
 	SkippedFiles               []string `json:"left_out,omitempty"`
 }
 
@@ -82,7 +82,7 @@ func (s *server) handleListSites(*http.Request) (any, error) {
 }
 
 func (s *server) toAPISite(st site.Site) Site {
-	logins, _ := s.loginNamesByID() // the site was just read from the same circle state
+	logins, _ := s.loginNamesByID() // unlikely to fail: st was just read from the same replicated state
 	out := Site{Name: st.Name, Title: st.Title, Audience: AudienceNames()[min(st.Audience, circlestate.AudiencePublic)], EditorLogins: []string{}, Path: access.SitePath(st.Name)}
 	for _, id := range st.Editors {
 		if logins[id] != "" {
@@ -96,9 +96,9 @@ func siteNotFoundError(nameOrTitle string) error {
 	return &Error{"no-site", fmt.Sprintf("The circle has no site %q. Nothing was changed. See which there are with redhen site.", nameOrTitle)}
 }
 
-// findSite returns the site that a request refers to by name or title, and the acting user. That is
-// the user in the "as" parameter, or otherwise the site's first editor. If there is no such site,
-// the returned site's ID is zero.
+// findSite returns the site that a request refers to by name or title, and the user on whose behalf
+// the request acts. That user is the one in the "as" query parameter, or otherwise the site's first
+// editor. If there is no such site, the returned site's ID is zero.
 func (s *server) findSite(r *http.Request) (found site.Site, user ident.AccountID, err error) {
 	nameOrTitle := r.PathValue("site")
 	if as := r.URL.Query().Get("as"); as != "" {

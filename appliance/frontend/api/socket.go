@@ -19,9 +19,9 @@ const SocketName = statedir.ControlSocket
 // terminating NUL.
 const maxSocketPathLen = 107
 
-// Listen opens the socket of a state directory and makes it accessible only to its owner. The
-// caller must hold the directory's lock. An existing socket is therefore left over from a crash and
-// is removed.
+// Listen opens the API socket in the state directory dir and makes it accessible only to its owner.
+// The caller must hold the directory's lock, which means that an existing socket can only be left
+// over from a crash. Listen removes such a socket.
 func Listen(dir string) (net.Listener, error) {
 	path, done, err := socketPath(dir)
 	if err != nil {
@@ -35,7 +35,7 @@ func Listen(dir string) (net.Listener, error) {
 	if err != nil {
 		return nil, err
 	}
-	l.SetUnlinkOnClose(false) // the path may be a short alias that is no longer valid
+	l.SetUnlinkOnClose(false) // path may be a /proc/self/fd alias that is invalid by then
 	if err := os.Chmod(path, 0o600); err != nil {
 		l.Close()
 		return nil, err

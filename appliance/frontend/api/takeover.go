@@ -13,8 +13,9 @@ import (
 	"redhen/raftnode"
 )
 
-// TakeoverRequest declares, on behalf of this box's keeper, that houses are permanently lost. It is
-// for the case that so many are lost that the circle has no quorum.
+// TakeoverRequest declares, on behalf of this box's keeper, that houses are permanently lost, so
+// that the circle continues without them. It is used when so many houses are lost that the rest
+// have no Raft quorum.
 type TakeoverRequest struct {
 	LostHouses []string `json:"houses"`
 	Keeper     string   `json:"keeper"`
@@ -24,21 +25,21 @@ type TakeoverRequest struct {
 // TakeoverPreview holds what a user should know about a house before declaring it permanently lost.
 type TakeoverPreview struct {
 	House string `json:"house"`
-	// LastSeen is when an online box last heard from the house. It is zero if none has since it
-	// started.
+	// LastSeen is when any online box last heard from the house that is to be declared lost. It is
+	// zero if no online box has heard from it since its own last start.
 	LastSeen time.Time `json:"lastSeen,omitzero"`
 	// DataSafeElsewhere names the data of which other houses have complete copies. DataAtRisk names
 	// the data that no reachable house has.
 	DataSafeElsewhere []string `json:"elsewhere"`
 	DataAtRisk        []string `json:"doubtful,omitempty"`
-	// KnownFactsMessage and LossMessage say in sentences what is known about the house and what may
-	// be lost with it.
+	// KnownFactsMessage and LossMessage tell the user what is known about the house that is to be
+	// declared lost, and what data may be lost with it.
 	KnownFactsMessage string `json:"known"`
 	LossMessage       string `json:"lost"`
 }
 
-// handleTakeoverPreviews reports, for each requested house, what is known about it and what may be
-// lost with it.
+// handleTakeoverPreviews reports, for each offline house that the user wants to declare permanently
+// lost, what is known about it and what data may be lost with it.
 func (s *server) handleTakeoverPreviews(r *http.Request) (any, error) {
 	if !s.Circle.IsClaimed() {
 		return nil, circle.ErrNoCircle
@@ -79,13 +80,14 @@ func (s *server) handleTakeover(r *http.Request) (any, error) {
 	return nil, s.Circle.TakeOver(r.Context(), k.LostHouses, k.Keeper, k.Password)
 }
 
-// PreviewTakeover returns what is known about the given offline houses and what may be lost with
-// them.
+// PreviewTakeover returns what is known about the given offline houses, and what data may be lost
+// if the circle permanently continues without them.
 func (c *Client) PreviewTakeover(ctx context.Context, houses ...string) ([]TakeoverPreview, error) {
 	return fetchJSON[[]TakeoverPreview](ctx, c, "GET", "/v1/takeover?"+url.Values{"house": houses}.Encode(), nil)
 }
 
-// TakeOver makes the circle continue from this box without the lost houses.
+// TakeOver restores a circle that has lost its quorum. It declares the houses in k permanently lost
+// and makes the circle continue from this box without them.
 func (c *Client) TakeOver(ctx context.Context, k TakeoverRequest) error {
 	return c.call(ctx, "POST", "/v1/takeover", k, nil)
 }

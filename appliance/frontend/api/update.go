@@ -33,7 +33,7 @@ const CodeUpdate = "update"
 type UpdateStatus struct {
 	Release          string    `json:"release"`
 	ReleaseNumber    uint64    `json:"number"`
-	IsReleaseOnTrial bool      `json:"trial,omitempty"`    // the release has yet to prove that it works
+	IsReleaseOnTrial bool      `json:"trial,omitempty"`    // the release is not confirmed yet and may still be rolled back
 	IsReleasePinned  bool      `json:"pinned,omitempty"`   // no updates are taken from other boxes
 	PostponedUntil   time.Time `json:"postponed,omitzero"` // no updates are taken from other boxes until then
 }
@@ -114,9 +114,9 @@ func (s *server) handleUploadUpdate(w http.ResponseWriter, r *http.Request) {
 	s.Updates.UploadHandler(func(http.ResponseWriter, *http.Request) bool { return true }).ServeHTTP(w, r)
 }
 
-// UpdateOnlyHandler restricts the API for a box that is too old for its circle. The handler
-// describes the box and accepts updates. It answers all other requests with the reason for the
-// restriction.
+// UpdateOnlyHandler restricts the API of a box whose software is too old for its circle. The
+// handler serves only the box's description and the update endpoints. It answers all other requests
+// with an error that says that the box needs an update.
 func UpdateOnlyHandler(fullAPI http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /v1/box", fullAPI)

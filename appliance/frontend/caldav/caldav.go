@@ -59,8 +59,8 @@ type requestState struct {
 
 func (q *requestState) ctx() context.Context { return q.Request.Context() }
 
-// Serve handles a request. If it returns an error, it has written nothing. The error is one of
-// package space or a [*davxml.StatusError].
+// Serve handles a CalDAV or CardDAV request. If it returns an error, it has written nothing. The
+// error comes from package space or is a [*davxml.StatusError].
 //
 // If a response cannot be completed after it has been started, Serve aborts it by panicking with
 // [http.ErrAbortHandler].
@@ -111,7 +111,7 @@ func newStatusError(status int, condition string) error {
 // CardDAV define for them.
 func (q *requestState) mapOrganizerError(err error) error {
 	d := protocolNamesFor(q.target.kind)
-	if e, ok := errors.AsType[*organizer.UIDConflictError](err); ok { // 409 rather than 403, on which DAVx5 aborts the whole sync
+	if e, ok := errors.AsType[*organizer.UIDConflictError](err); ok { // 409, not 403, because 403 makes the DAVx5 client abort its whole sync
 		href := davxml.HrefElement(q.target.collectionHref(q.target.collectionName) + e.Name)
 		return newStatusError(http.StatusConflict, "<"+d.xmlPrefix+"no-uid-conflict>"+href+"</"+d.xmlPrefix+"no-uid-conflict>")
 	}
@@ -128,8 +128,9 @@ func (q *requestState) mapOrganizerError(err error) error {
 	return err
 }
 
-// setWriteHeaders sets the response headers that report how many houses have a write and, if the
-// write became a conflict copy, the path of that copy.
+// setWriteHeaders sets a response header that reports how many houses have stored a write. If the
+// write conflicted with a concurrent change and was saved under another name, a second header gives
+// the path of that conflict copy.
 func (q *requestState) setWriteHeaders(a space.WriteResult) {
 	q.Writer.Header().Set("Redhen-Kept", strconv.Itoa(a.Copies))
 	if a.IsConflictCopy {

@@ -14,14 +14,16 @@ import (
 	"redhen/appliance/frontend/davxml"
 )
 
-// maxFilterElements is the maximum number of elements in a filter. It is limited because each
-// element is tested against every line of every item.
+// maxFilterElements is the maximum number of XML elements in the filter of a CalDAV or CardDAV
+// query. It bounds the cost of a query, which tests each element against every line of every event
+// or contact.
 const maxFilterElements = 100
 
 // queryFilter is the parsed filter of a query report (RFC 4791 §9.7, RFC 6352 §10.5).
 type queryFilter struct {
-	// components holds the conditions that can be evaluated without reading an item's content.
-	// Clients use no others when they sync.
+	// components holds the filter conditions on component type and time range, which can be
+	// evaluated without reading the file of a calendar item. Clients use no other conditions when
+	// they sync.
 	components []componentFilter
 	timeZone   *time.Location
 	// fullFilter is the complete filter if it has conditions beyond those in components. Otherwise
@@ -69,8 +71,9 @@ func (q *requestState) parseFilter(c organizer.Collection, body *davxml.Element)
 	return f, nil
 }
 
-// violatedPrecondition returns the name of the precondition that a filter violates, or "" if the
-// filter is supported.
+// violatedPrecondition returns the name of the CalDAV or CardDAV precondition that the query filter
+// e violates, or "" if the filter is supported. remaining is the number of XML elements that the
+// filter may still contain, and is decremented for each element.
 func violatedPrecondition(e *davxml.Element, remaining *int) string {
 	if e == nil {
 		return ""
@@ -117,8 +120,9 @@ func (q *requestState) queryTimeZone(c organizer.Collection, body *davxml.Elemen
 	return cmp.Or(q.timeZones.Lookup(parts[0].Children[0].Get("TZID").Text()), time.UTC)
 }
 
-// matchesFilter reports whether an item matches the filter. If that cannot be determined, the item
-// matches.
+// matchesFilter reports whether a calendar or address book item matches the query filter f. It
+// returns true if it cannot tell, for example because the item's content is temporarily
+// unavailable.
 func (q *requestState) matchesFilter(c organizer.Collection, it organizer.Item, f queryFilter) (bool, error) {
 	if err := q.ctx().Err(); err != nil {
 		return false, err

@@ -50,7 +50,8 @@ func (q *requestState) handleGet() error {
 	return nil
 }
 
-// handlePut stores an item. It judges the item by its content and ignores the Content-Type header.
+// handlePut stores a calendar item or contact. It validates the request body itself and ignores the
+// Content-Type header.
 func (q *requestState) handlePut() error {
 	if q.target.level != levelItem {
 		return q.methodNotAllowed()
@@ -78,7 +79,7 @@ func (q *requestState) handlePut() error {
 	if err != nil {
 		return err
 	}
-	if !a.IsConflictCopy { // without an ETag, the client fetches the current item
+	if !a.IsConflictCopy { // after a conflict, omit the ETag so that the client refetches the item
 		q.Writer.Header().Set("ETag", a.Info.ETag())
 	}
 	return q.respondToWrite(a, a.Created)
@@ -96,7 +97,7 @@ func (q *requestState) handleDelete() error {
 	switch tags := q.headerETags("If-Match"); {
 	case q.target.level == levelItem:
 		a, err = q.organizer.Remove(q.ctx(), q.Files, c, q.target.itemName, tags)
-	case len(tags) > 0 && !slices.Contains(tags, "*"): // collections have no ETag here
+	case len(tags) > 0 && !slices.Contains(tags, "*"): // this server gives collections no ETag, so none can match
 		err = space.ErrPrecondition
 	default:
 		a, err = q.Files.Remove(q.ctx(), c.Path, space.WriteOptions{})
@@ -126,7 +127,7 @@ func (q *requestState) handleMove() error {
 		return space.ErrPrecondition
 	}
 	if err != nil {
-		q.target.collectionName = to.Collection.Name // a UID conflict is reported in the destination collection
+		q.target.collectionName = to.Collection.Name // make a UID conflict error point into the destination collection
 		return err
 	}
 	return q.respondToWrite(a, a.Created)

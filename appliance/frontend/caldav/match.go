@@ -18,9 +18,9 @@ func supportedCollations() []string {
 // hasNameAttr reports whether the name attribute of e equals name, ignoring case.
 func hasNameAttr(e *davxml.Element, name string) bool { return strings.EqualFold(e.Attr("name"), name) }
 
-// evalFilterTests reports whether the child tests of a filter element are satisfied. By default,
-// CalDAV requires all tests to pass and CardDAV requires any one. The "test" attribute overrides
-// the default.
+// evalFilterTests reports whether the conditions in the children of the filter element e are
+// satisfied, calling passes to evaluate each one. By default, CalDAV requires all of them to pass
+// and CardDAV requires any one. The "test" attribute overrides the default.
 func evalFilterTests(e *davxml.Element, passes func(test *davxml.Element) bool) bool {
 	if test := e.Attr("test"); len(e.Children) > 0 && (test == "anyof" || test == "" && e.Name.Space == davxml.NamespaceCardDAV) {
 		return slices.ContainsFunc(e.Children, passes)
@@ -28,8 +28,10 @@ func evalFilterTests(e *davxml.Element, passes func(test *davxml.Element) bool) 
 	return !slices.ContainsFunc(e.Children, func(test *davxml.Element) bool { return !passes(test) })
 }
 
-// matchAny reports whether any candidate that the test names satisfies the test. For an
-// is-not-defined test, it reports whether the test names no candidate.
+// matchAny evaluates the filter element test against candidates, which are components, properties
+// or parameters. It reports whether any candidate has the name that test asks for (isNamed) and
+// satisfies test (matches). If test contains is-not-defined, it reports whether no candidate has
+// that name.
 func matchAny[T any](test *davxml.Element, candidates []T, isNamed func(T) bool, matches func(*davxml.Element, T) bool) bool {
 	if test.Child(test.Name.Space, "is-not-defined") != nil {
 		return !slices.ContainsFunc(candidates, isNamed)

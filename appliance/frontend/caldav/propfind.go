@@ -35,8 +35,9 @@ type multistatusWriter struct {
 	commonProps map[xml.Name]string // properties that all resources have
 }
 
-// beginMultistatus starts a 207 response. The caller must pass every resource that may have
-// properties in namespaces other than the predefined ones.
+// beginMultistatus starts a 207 Multi-Status response. XML namespaces are declared on the root
+// element, so the caller must pass every resource that may have properties in namespaces other than
+// those that package davxml always declares.
 func (q *requestState) beginMultistatus(requested davxml.PropRequest, resources ...davResource) multistatusWriter {
 	var extraNames []xml.Name
 	for _, r := range resources {

@@ -50,8 +50,9 @@ func (q *requestState) commonProps() map[xml.Name]string {
 	}
 }
 
-// principalResource returns the principal or one of its ancestors. The ancestors name the home
-// collections too, because some clients look no further.
+// principalResource returns the WebDAV resource for the user's principal URL or for one of its
+// parent paths. The parent paths also report the user's calendar and address book home collections,
+// because some clients never go on to query the principal.
 func (q *requestState) principalResource() davResource {
 	home := func(kind organizer.CollectionKind) string {
 		return davxml.HrefElement(protocolNamesFor(kind).homeCollectionsPath + "/" + q.Login + "/")
@@ -93,8 +94,9 @@ func (q *requestState) collectionResource(c organizer.Collection, token string) 
 	props[davxml.Name(d.namespace, "max-resource-size")] = strconv.Itoa(organizer.MaxItemBytes)
 	props[davxml.Name(d.namespace, "supported-collation-set")] = wrapEach("<"+d.xmlPrefix+"supported-collation>", supportedCollations(), "</"+d.xmlPrefix+"supported-collation>")
 	if c.Kind == organizer.KindAddressBook {
-		// vCard 4.0 is accepted but not advertised. If it were advertised, DAVx5 would write it,
-		// and iPhones handle its photos and groups poorly.
+		// vCard 4.0 is accepted but not advertised. If it were advertised, the Android client DAVx5
+		// would write contacts in that version, and iPhones handle vCard 4.0 photos and groups
+		// poorly.
 		props[davxml.Name(d.namespace, "supported-address-data")] = `<card:address-data-type content-type="text/vcard" version="3.0"/>`
 		return davResource{q.target.collectionHref(c.Name), props}
 	}

@@ -37,8 +37,9 @@ func (q *requestState) handleReport() error {
 	return newStatusError(http.StatusForbidden, "<d:supported-report/>")
 }
 
-// handlePrincipalReport handles REPORT requests on a principal, its ancestors or a home collection.
-// Apple clients use these reports to search for other users, and they always find none.
+// handlePrincipalReport handles REPORT requests on a principal, its parent paths or a home
+// collection. Apple clients use these reports to search for other users. Such a search always
+// returns an empty result.
 func (q *requestState) handlePrincipalReport(body *davxml.Element) error {
 	switch {
 	case body.Is(davxml.NamespaceDAV, "expand-property") && q.target.level <= levelPrincipal:
@@ -94,7 +95,7 @@ func (q *requestState) handleSyncCollection(c organizer.Collection, body *davxml
 		return err
 	}
 	var rows []reportRow
-	for _, name := range deleted { // deletions come first: another file may have reused the UID
+	for _, name := range deleted { // list deletions first, because a changed item may reuse a deleted item's UID
 		rows = append(rows, reportRow{href: q.target.collectionHref(c.Name) + name, status: http.StatusNotFound})
 	}
 	return q.writeReport(c, davxml.ParsePropRequest(body), append(rows, q.rowsForItems(state.Items)...), "<d:sync-token>"+syncTokenPrefix+state.Token+"</d:sync-token>")

@@ -10,8 +10,8 @@ import (
 	"redhen/appliance/frontend/davxml"
 )
 
-// readAheadBytes is the number of bytes of item content that are read before the response is
-// started.
+// readAheadBytes is how many bytes of calendar or contact data a REPORT reads before it starts the
+// response. A read failure within these bytes can still be answered with an error status.
 const readAheadBytes = 8 << 20
 
 // reportRow is one response element of a report.
@@ -64,7 +64,8 @@ func (q *requestState) writeReport(c organizer.Collection, requested davxml.Prop
 	return nil
 }
 
-// loadRow reads the item of a row if the response needs it.
+// loadRow reads the event or contact that the report row r refers to, if the client asked for its
+// content (withData) or if only its name is known so far.
 func (q *requestState) loadRow(c organizer.Collection, r *reportRow, withData bool) (err error) {
 	if r.status != 0 || !withData && !r.needsLoad {
 		return nil
@@ -73,7 +74,7 @@ func (q *requestState) loadRow(c organizer.Collection, r *reportRow, withData bo
 	switch {
 	case errors.Is(err, space.ErrNotFound):
 		r.status = http.StatusNotFound
-	case errors.Is(err, space.ErrContentLost): // permanently lost; must not block the other items
+	case errors.Is(err, space.ErrContentLost): // report only this item as failed, so that the others still sync
 		r.status = http.StatusInternalServerError
 	default:
 		return err

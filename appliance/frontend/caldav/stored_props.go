@@ -13,7 +13,8 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// Keys of stored properties, in addition to those of package organizer.
+// Keys under which WebDAV properties are stored on the folder of a calendar or address book.
+// Package organizer defines further keys.
 const (
 	// deadPropKeyPrefix starts the key of a dead property, which this package stores without
 	// interpreting it. The namespace, a space character and the local name follow. The value is
@@ -27,8 +28,9 @@ const (
 // maxPropChanges is the maximum number of properties that one request may change.
 const maxPropChanges = 64
 
-// plainTextPropKeys maps the properties that the web interface also displays to their storage keys.
-// Their values are plain text.
+// plainTextPropKeys maps the WebDAV properties that the web interface also displays (name, colour
+// and order) to the keys under which they are stored. Their values are stored as plain text instead
+// of XML.
 func plainTextPropKeys() map[xml.Name]string {
 	return map[xml.Name]string{
 		davName("displayname"): organizer.TitleProp,
@@ -54,8 +56,9 @@ func decodeStoredProps(stored map[string][]byte) map[xml.Name]string {
 	return props
 }
 
-// supportedComponents returns the component types for which a calendar is intended. The list only
-// tells clients where to offer the calendar. Components of any type are stored.
+// supportedComponents returns the iCalendar component types, such as VEVENT or VTODO, for which a
+// calendar is intended. Clients use the list to decide whether to offer the calendar for events or
+// tasks. The server does not enforce it and stores components of any type.
 func supportedComponents(c organizer.Collection) []string {
 	all := []string{"VEVENT", "VTODO", "VJOURNAL"}
 	chosen := slices.DeleteFunc(slices.Clone(all), func(s string) bool { return !strings.Contains(string(c.Props[componentsPropKey]), s) })
@@ -107,7 +110,7 @@ func (c *propUpdate) add(p *davxml.Element, remove bool) {
 	}
 	key, isPlainText := plainTextPropKeys()[p.Name]
 	value := []byte(p.Text())
-	if !isPlainText { // the leading space keeps an empty value from being removed
+	if !isPlainText { // prepend a space, because an empty value would remove the property
 		key, value = deadPropKeyPrefix+p.Name.Space+" "+p.Name.Local, []byte(" "+p.InnerXML())
 	}
 	if remove || len(value) == 0 {
@@ -194,9 +197,10 @@ func (q *requestState) handleMakeCollection() error {
 	return q.respondToWrite(a, true)
 }
 
-// initialProps returns the properties with which a collection is created. It rejects a resource
-// type that does not match the home collection. Apple clients try to create a subscription that
-// way, and would then find an empty calendar.
+// initialProps returns the properties with which a calendar or address book is created. It rejects
+// a request for any other resource type than the one that belongs in the parent collection. Apple
+// clients send such a request to create a calendar subscription, and accepting it would leave the
+// user with an empty calendar.
 func (q *requestState) initialProps(body *davxml.Element) (map[string][]byte, error) {
 	c, err := parsePropUpdate(body)
 	if err != nil {

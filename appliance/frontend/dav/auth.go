@@ -46,14 +46,15 @@ type CredentialStore interface {
 type PasswordAuthenticator struct {
 	credentials CredentialStore
 	realm       string
-	nonceKey    [32]byte // random per process, so that nonces need not be stored
+	nonceKey    [32]byte // signs Digest nonces, so they need not be stored; random per process
 	now         func() time.Time
 }
 
 var _ Authenticator = (*PasswordAuthenticator)(nil)
 
-// NewPasswordAuthenticator returns an [Authenticator] that checks passwords against s. The realm is
-// part of every stored Digest secret and must never change. If now is nil, time.Now is used.
+// NewPasswordAuthenticator returns an [Authenticator] that checks passwords against s. The realm
+// must never change, because it is an input to every stored password hash for HTTP Digest
+// authentication. If now is nil, time.Now is used.
 func NewPasswordAuthenticator(s CredentialStore, realm string, now func() time.Time) *PasswordAuthenticator {
 	if now == nil {
 		now = time.Now
@@ -150,8 +151,8 @@ func (p *PasswordAuthenticator) verifyDigest(r *http.Request, params map[string]
 	return "", false, false
 }
 
-// formerNameResolver is implemented by a CredentialStore in which a name can also refer to users
-// who have since been renamed.
+// formerNameResolver is implemented by a CredentialStore that supports logging in under a former
+// name. RenamedLogins returns the current login names of the users who used to be called name.
 type formerNameResolver interface{ RenamedLogins(name string) []string }
 
 var _ formerNameResolver = (*account.Authenticator)(nil)

@@ -19,9 +19,9 @@ const (
 	namespaceNextcloud = "http://nextcloud.org/ns"
 )
 
-// writableTimePropPrefix is prepended to the names of the time properties that golang.org/x/net/webdav
-// would refuse to set, before the request is passed to that library. The response uses the original
-// names.
+// writableTimePropPrefix is prepended to the property names getlastmodified and creationdate in a
+// PROPPATCH request before golang.org/x/net/webdav sees it, because that library refuses to set
+// them. The response uses the original names.
 const writableTimePropPrefix = "redhen-"
 
 // timePropKind says which of a file's two timestamps a property represents.
@@ -33,12 +33,13 @@ const (
 	creationTimeProp
 )
 
-// timePropKindOf returns the timestamp that clients set and read under a property name.
+// timePropKindOf returns which timestamp of a file the WebDAV property n represents: the
+// modification time, the creation time, or neither.
 func timePropKindOf(n xml.Name) timePropKind {
 	switch n {
-	case xml.Name{Space: "DAV:", Local: writableTimePropPrefix + "getlastmodified"}, // ownCloud's iPhone app
-		xml.Name{Space: "DAV:", Local: "lastmodified"},                      // rclone, Cyberduck
-		xml.Name{Space: namespaceMicrosoft, Local: "Win32LastModifiedTime"}: // Windows
+	case xml.Name{Space: "DAV:", Local: writableTimePropPrefix + "getlastmodified"}, // set by ownCloud's iPhone app
+		xml.Name{Space: "DAV:", Local: "lastmodified"},                      // set by rclone and Cyberduck
+		xml.Name{Space: namespaceMicrosoft, Local: "Win32LastModifiedTime"}: // set by Windows
 		return modTimeProp
 	case xml.Name{Space: "DAV:", Local: writableTimePropPrefix + "creationdate"},
 		xml.Name{Space: namespaceNextcloud, Local: "creation_time"},
@@ -91,9 +92,10 @@ func (d *timeUpdate) setFromProp(kind timePropKind, p webdav.Property) bool {
 	return ok
 }
 
-// withFileTimestamp replaces the value of a stored time property with the file's current timestamp.
-// The stored value may be out of date, because a client that has since written the file may not
-// have known that another client stored the time under this property name too.
+// withFileTimestamp returns p with its value replaced by the file's current modification or
+// creation time, if p is a property that represents one of them. Clients use different property
+// names for the same time. The value that one client stored in p therefore goes out of date when
+// another client writes the file without updating p.
 func withFileTimestamp(p webdav.Property, info *space.Info) webdav.Property {
 	t := info.ModTime
 	switch timePropKindOf(p.XMLName) {

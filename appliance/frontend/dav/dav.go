@@ -26,8 +26,9 @@ const (
 	// write on disk. The value 1 means that the write is durable in this house and is still being
 	// replicated to the others.
 	copiesHeader = "Redhen-Kept"
-	// conflictCopyHeader is set if a write became a conflict copy because someone else changed its
-	// target concurrently. It gives the path of the copy within the space.
+	// conflictCopyHeader is a response header that is set if a write was saved under another name
+	// (as a conflict copy) because someone else changed the same file concurrently. It gives the
+	// path of the copy within the space.
 	conflictCopyHeader = "Redhen-Beside"
 	// minCopiesHeader is a request header. It gives the number of houses that must store the write,
 	// which is rejected otherwise.
@@ -66,8 +67,8 @@ type Config struct {
 	// Auth and Spaces are required.
 	Auth   Authenticator
 	Spaces SpaceProvider
-	// Albums lists the albums that appear next to the folders from Spaces. Spaces provides the
-	// views of the albums too. Nil means that there are no albums.
+	// Albums lists the albums that appear in /dav/ next to the user's own spaces. The files of an
+	// album are opened through the Spaces field. Nil means that there are no albums.
 	Albums AlbumLister
 	// Sites lists the hosted websites, which appear as folders to their editors. Nil means that
 	// there are no sites.
@@ -114,7 +115,7 @@ type requestState struct {
 	w       http.ResponseWriter
 	r       *http.Request
 	account ident.AccountID
-	mount   *Mount // nil for requests below the handler's own prefix
+	mount   *Mount // set only if another frontend delegated the request through a Mount
 	location
 }
 
@@ -139,10 +140,10 @@ func (q *requestState) serve() (err error) {
 	if q.location, err = q.resolvePath(q.r.URL.Path); err != nil {
 		return err
 	}
-	if q.isServerRoot() && strings.HasPrefix(q.r.UserAgent(), "gvfs/") { // GNOME mounts the highest folder that responds
+	if q.isServerRoot() && strings.HasPrefix(q.r.UserAgent(), "gvfs/") { // GNOME would otherwise mount "/", the highest folder that responds
 		return space.ErrNotFound
 	}
-	if q.fs != nil && q.mount == nil { // a frontend that mounts this handler has already waited
+	if q.fs != nil && q.mount == nil { // for a Mount, the calling frontend has already done this
 		if err := WaitForFreshData(q.w, q.r, q.fs); err != nil {
 			return err
 		}
@@ -177,8 +178,9 @@ func (q *requestState) serve() (err error) {
 	return &statusError{http.StatusMethodNotAllowed, errUnknownMethod}
 }
 
-// WaitForFreshData waits briefly for a lagging box to catch up. If the box may still lag, it marks
-// the response as stale. It returns [space.ErrBoxBehindClient] if the request does not accept a
+// WaitForFreshData waits briefly for this box to receive the latest changes to files from the other
+// houses. If the box may still lack some, it marks the response with the Redhen-Stale header. In
+// that case it returns [space.ErrBoxBehindClient] if the request's Redhen-Fresh header forbids a
 // stale response.
 func WaitForFreshData(w http.ResponseWriter, r *http.Request, files *space.FS) error {
 	isRead := r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == "PROPFIND"
@@ -191,7 +193,8 @@ func WaitForFreshData(w http.ResponseWriter, r *http.Request, files *space.FS) e
 	return nil
 }
 
-// isServerRoot reports whether the request is for the root of the server, where Windows starts.
+// isServerRoot reports whether the request is for the path "/", which the Windows WebDAV client
+// requests first.
 func (q *requestState) isServerRoot() bool { return q.r.URL.Path == "/" }
 
 // resolvePath finds the space, and the path within it, that a URL path refers to.

@@ -15,17 +15,17 @@ type AlbumLister interface {
 	GetOrLoad(ident.AccountID) ([]album.Album, error)
 }
 
-// errAlbumRootProtected rejects deleting or moving the folder of an album. A slip in a file manager
-// must not take an album away from all its users.
+// errAlbumRootProtected rejects deleting or moving the root folder of a shared album over WebDAV. A
+// mistake in one user's file manager must not remove the album for all its users.
 var errAlbumRootProtected = errors.New("dav: the folder of an album is not removed or moved")
 
 // location is the space and the path within it that a URL path refers to.
 type location struct {
-	spaceFolder  string // folder of the space; empty at the DAV root and for a mount's own files
+	spaceFolder  string // folder name of the space; empty for /dav/ and for the user's own space in a Mount
 	webSpaceName string // name of the space in the web interface
 	isAlbum      bool   // the space is an album or a shared folder
 	isSite       bool
-	fs           *space.FS // nil at the DAV root, which lists the spaces
+	fs           *space.FS // nil for /dav/ itself, which lists the spaces
 	path         string    // clean path within the space
 }
 
@@ -56,8 +56,8 @@ func (s location) inSameSpace(o location) bool {
 	return o.fs != nil && (s.spaceFolder == o.spaceFolder || s.fs.IsSameSpace(o.fs))
 }
 
-// checkMethodAllowedAtRoot rejects the methods that are not allowed on the root of a space or on
-// the DAV root.
+// checkMethodAllowedAtRoot rejects the methods that are not allowed on the root folder of a space
+// or on /dav/ itself, the folder that lists the spaces.
 func (q *requestState) checkMethodAllowedAtRoot() error {
 	switch method := q.r.Method; {
 	case q.fs != nil && (q.path != "/" || slices.Contains([]string{"LOCK", "UNLOCK", "PROPPATCH", "COPY"}, method)):

@@ -31,8 +31,8 @@ type writeTarget struct {
 	changesParentDir bool // the entry is added to or removed from its directory
 }
 
-// conflictsWith reports whether changing the target affects anything that the lock protects (RFC
-// 4918 §6.1, §7.4).
+// conflictsWith reports whether the write that t describes affects any resource that the WebDAV
+// lock l protects (RFC 4918 §6.1, §7.4).
 func (t writeTarget) conflictsWith(l space.Lock) bool {
 	dir, _ := space.Split(t.path)
 	return l.Covers(t.path) || t.recursive && space.IsWithin(l.Path, t.path) || t.changesParentDir && l.Path == dir
@@ -59,7 +59,8 @@ func (q *requestState) checkPreconditions(targets ...writeTarget) error {
 	return q.checkLocks(locks, h.lockTokens(), targets...)
 }
 
-// checkLocksInOtherSpace rejects a request that would change a locked resource in another space.
+// checkLocksInOtherSpace returns an error if the write t would change a locked resource in fs. It
+// is used when the destination of a COPY or MOVE is in a different space than the source.
 func (q *requestState) checkLocksInOtherSpace(fs *space.FS, t writeTarget) error {
 	h, _ := parseIfHeader(strings.Join(q.r.Header.Values("If"), " ")) // checkPreconditions has already validated the header
 	locks, err := fs.Locks(q.r.Context())

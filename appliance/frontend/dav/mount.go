@@ -10,16 +10,18 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// Mount exposes a user's files below a path of another frontend. That frontend authenticates the
-// request and writes the error responses (see [ExplainError]).
+// Mount lets another HTTP frontend, such as the one for the Nextcloud apps, serve a user's files
+// over WebDAV below its own URL paths. That frontend authenticates the request and writes the error
+// responses (see [ExplainError]).
 type Mount struct {
 	// RootPaths lists the URL paths of the root folder, without trailing slashes. The first is the
 	// one that the request used.
 	RootPaths []string
 	// Account is the owner of the files.
 	Account ident.AccountID
-	// FindSpace returns the space that contains a clean path, and the name of that space's folder
-	// in the root folder. The name is empty for the user's own space.
+	// FindSpace returns the space that contains path, a cleaned path below the mount's root folder.
+	// folder is the name under which that space appears in the root folder. It is empty for the
+	// user's own space.
 	FindSpace func(path string) (files *space.FS, folder string, _ error)
 	// OnWrite is called after a write and before the response is sent. It receives the intended
 	// path within the space. If it returns an error, that error becomes the response.
@@ -45,13 +47,15 @@ func (m *Mount) resolve(p string) (location, error) {
 	return location{spaceFolder: folder, webSpaceName: folder, isAlbum: folder != "", fs: files, path: p}, err
 }
 
-// ServeMount handles a request below a mount.
+// ServeMount handles a WebDAV request that another frontend has authenticated, for the files that m
+// exposes.
 func (h *Handler) ServeMount(w http.ResponseWriter, r *http.Request, m *Mount) error {
 	return h.newMountRequest(w, r, m).serve()
 }
 
-// PutStaged handles a request that stores staged content at the path p. It applies the same
-// preconditions and timestamps as a PUT.
+// PutStaged creates or replaces the file at path p of the mount m with the content c, which has
+// already been uploaded to the store. It applies the precondition and timestamp headers of r as it
+// would for a PUT.
 func (h *Handler) PutStaged(w http.ResponseWriter, r *http.Request, m *Mount, p string, c manifest.Content) (err error) {
 	q := h.newMountRequest(w, r, m)
 	if q.location, err = m.resolve(p); err != nil {

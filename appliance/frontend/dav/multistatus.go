@@ -48,8 +48,9 @@ func parsePropRequest(body []byte) (q propRequest, ok bool) {
 // written.
 const flushThresholdBytes = 60 << 10
 
-// multistatusWriter writes the response to a PROPFIND. It uses the prefix D and gives empty
-// elements an end tag, because that is the form with which the clients were tested.
+// multistatusWriter writes the response to a PROPFIND. It uses the XML prefix D for the DAV:
+// namespace and gives empty elements an end tag, because WebDAV clients were tested against that
+// form.
 type multistatusWriter struct {
 	*propfindListing
 	propRequest
@@ -57,7 +58,8 @@ type multistatusWriter struct {
 	liveProps []xml.Name
 }
 
-// writeMultistatus writes the requested properties of all rows.
+// writeMultistatus writes the PROPFIND response, with the requested properties of every file and
+// folder in the listing.
 func (l *propfindListing) writeMultistatus(requested propRequest) {
 	m, w := multistatusWriter{propfindListing: l, propRequest: requested, liveProps: livePropNames()}, l.req.w
 	w.Header().Set("Content-Type", "text/xml; charset=utf-8")

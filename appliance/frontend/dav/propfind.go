@@ -98,8 +98,9 @@ func (l *propfindListing) addRow(href string, info *space.Info) listingRow {
 	return listingRow{href, info}
 }
 
-// addRequestedEntry adds the file or folder that the PROPFIND addresses, spelled as in the request.
-// macOS looks for its own Unicode normalization of the name.
+// addRequestedEntry adds the file or folder that the PROPFIND addresses to the listing. The href
+// keeps the spelling of the request URL, because macOS looks for the name in the Unicode
+// normalization form that it sent.
 func (l *propfindListing) addRequestedEntry(info *space.Info) listingRow {
 	return l.addRow(escapePath(path.Clean(l.req.r.URL.Path)), info)
 }
@@ -151,8 +152,9 @@ func (l *propfindListing) loadChildren(dir listingRow) error {
 	return nil
 }
 
-// loadUsageAndLocks reads the storage usage and the locks. It reads them concurrently, because a
-// box without a replica has to ask another house for each.
+// loadUsageAndLocks reads the storage usage and the WebDAV locks of the space. It reads them
+// concurrently, because a box that has no replica of the space needs a round trip to another house
+// for each.
 func (l *propfindListing) loadUsageAndLocks() (err error) {
 	var wg sync.WaitGroup
 	wg.Go(func() { l.usage = usageOrUnknown(l.req.r.Context(), l.req.fs) })
@@ -161,9 +163,9 @@ func (l *propfindListing) loadUsageAndLocks() (err error) {
 	return err
 }
 
-// loadSpaces reads the DAV root, which contains the account's spaces. Its time is that of the
-// newest space, and its usage is the total of all spaces. The root of the server contains only this
-// folder.
+// loadSpaces builds the listing of /dav/, the folder that contains the account's spaces. The
+// folder's modification time is that of the newest space, and its storage usage is the total of all
+// spaces. For a request to "/", the listing has /dav/ as its only child.
 func (l *propfindListing) loadSpaces() error {
 	q, root := l.req, l.addRequestedEntry(&space.Info{IsDir: true})
 	folders, err := l.loadOwnSpaces(root.Info)
@@ -186,8 +188,9 @@ func (l *propfindListing) loadSpaces() error {
 	return err
 }
 
-// loadOwnSpaces returns the account's own spaces as folders. It adds their usage to the listing and
-// updates the time of root.
+// loadOwnSpaces returns the account's own spaces as folders. It adds their storage usage to the
+// listing, and sets the modification time of root, their parent folder, to the newest of their
+// times.
 func (l *propfindListing) loadOwnSpaces(root *space.Info) (folders []space.Info, err error) {
 	q := l.req
 	names, err := q.handler.cfg.Spaces.SpaceNames(q.r.Context(), q.account)

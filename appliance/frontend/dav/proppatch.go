@@ -48,7 +48,8 @@ type singleEntryFS struct {
 // Stat reports that the entry exists. The library needs no further information.
 func (singleEntryFS) Stat(context.Context, string) (os.FileInfo, error) { return nil, nil }
 
-// OpenFile returns the entry.
+// OpenFile returns the one file or folder that the PROPPATCH addresses, regardless of the
+// arguments.
 func (o singleEntryFS) OpenFile(context.Context, string, int, os.FileMode) (webdav.File, error) {
 	return o.file, nil
 }

@@ -69,7 +69,7 @@ func (c *propUpdate) apply(p webdav.Property, remove bool) (status int) {
 	case remove:
 		c.props[key] = nil
 	case kind != notTimeProp && !c.times.setFromProp(kind, p):
-		status = http.StatusConflict // 200 would claim that the time was stored
+		status = http.StatusConflict // the value is not a storable time, so do not report success
 	case !isExtraLiveProp(p.XMLName):
 		c.props[key] = value
 	}

@@ -13,7 +13,7 @@ import (
 	"redhen/appliance/media/filetype"
 )
 
-// webFilesPath is the path at which the web interface shows the same folders.
+// webFilesPath is the URL path below which the web interface shows the folders that WebDAV serves.
 const webFilesPath = "/files"
 
 // handleGet handles GET and HEAD, including ranges and conditional requests. A browser that opens a
@@ -60,9 +60,9 @@ func (q *requestState) sendFile() error {
 }
 
 // detectContentType returns the media type of a file based on its name. It inspects the content
-// only to find the charset of a text file or the type of a file without a known extension. It never
-// fetches content from another house for this, because clients request ranges of a video over and
-// over.
+// only to find the charset of a text file or the type of a file without a known extension, and only
+// if the content is on this box. Fetching it from another house would slow down each of the many
+// range requests that clients send for a video.
 func detectContentType(f *space.File) string {
 	name := f.Info().Name
 	if k, known := filetype.FromName(name); (!known || k.Category == filetype.Text) && f.IsLocal() {

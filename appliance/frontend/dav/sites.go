@@ -15,16 +15,17 @@ type SiteLister interface {
 	ByName(name string) (site.Site, error)
 }
 
-// sharedFolder is an album or a site that appears as a folder in the DAV root.
+// sharedFolder is an album or a website that appears as a top-level folder in /dav/.
 type sharedFolder struct {
 	folderName, spaceName string
 	createdAt             time.Time
 	isSite                bool
 }
 
-// listSharedFolders returns the albums and sites of the account. If an album and a site have the
-// same name, the older one keeps the name. A client that writes to a folder must never find that
-// the folder has come to stand for a different space.
+// listSharedFolders returns the albums and websites that appear as folders for the account. If an
+// album and a site have the same name, the older one keeps the name and the newer one gets a
+// suffix. Otherwise a client that writes to an existing folder could suddenly be writing to a
+// different space.
 func (q *requestState) listSharedFolders() (all []sharedFolder, err error) {
 	var albums []album.Album
 	var sites []site.Site

@@ -153,8 +153,9 @@ func (q *requestState) parseDestination() (to location, overwrite bool, err erro
 	return to, q.r.Header.Get("Overwrite") != "F", nil
 }
 
-// checkSourceAndDest is like checkPreconditions for a COPY or MOVE. It also checks the destination,
-// where everything is replaced.
+// checkSourceAndDest checks the If header and the locks for a COPY or MOVE. sources are the source
+// paths that the request changes. The destination to counts as changed together with everything
+// below it.
 func (q *requestState) checkSourceAndDest(to location, sources ...writeTarget) error {
 	dest := writeTarget{path: to.path, recursive: true, changesParentDir: true}
 	if q.inSameSpace(to) {
@@ -166,8 +167,8 @@ func (q *requestState) checkSourceAndDest(to location, sources ...writeTarget) e
 	return q.checkLocksInOtherSpace(to.fs, dest)
 }
 
-// isOtherServer reports whether a URL refers to another server. Below a mount, only the path
-// counts, because proxies rewrite host names.
+// isOtherServer reports whether a URL refers to another server. It always returns false for a
+// request that another frontend delegated through a [Mount], because proxies rewrite host names.
 func (q *requestState) isOtherServer(u *url.URL) bool {
 	return q.mount == nil && u.Host != "" && !isSameHost(u.Host, q.r.Host)
 }

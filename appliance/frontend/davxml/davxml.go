@@ -1,8 +1,8 @@
 // Package davxml reads WebDAV XML and writes it in the one form that all clients understand.
 //
-// The iPhone app identifies elements by their literal prefixes and reads only the first propstat of
-// a response. The prefixes are therefore fixed and declared on the root element, and the properties
-// that were found come first.
+// The Nextcloud iPhone app identifies elements by their literal namespace prefixes and reads only
+// the first propstat element of a response. The prefixes are therefore fixed and declared on the
+// root element, and the properties that were found come before those that were not.
 package davxml
 
 import (
@@ -14,14 +14,14 @@ import (
 
 // The XML namespaces that have a fixed prefix. The comment on each gives its prefix.
 const (
-	NamespaceDAV            = "DAV:"                           // d
-	NamespaceSabre          = "http://sabredav.org/ns"         // s
-	NamespaceOwnCloud       = "http://owncloud.org/ns"         // oc
-	NamespaceNextcloud      = "http://nextcloud.org/ns"        // nc
-	NamespaceCalDAV         = "urn:ietf:params:xml:ns:caldav"  // cal
-	NamespaceCardDAV        = "urn:ietf:params:xml:ns:carddav" // card
-	NamespaceCalendarServer = "http://calendarserver.org/ns/"  // cs
-	NamespaceAppleICal      = "http://apple.com/ns/ical/"      // ical
+	NamespaceDAV            = "DAV:"                           // prefix d
+	NamespaceSabre          = "http://sabredav.org/ns"         // prefix s
+	NamespaceOwnCloud       = "http://owncloud.org/ns"         // prefix oc
+	NamespaceNextcloud      = "http://nextcloud.org/ns"        // prefix nc
+	NamespaceCalDAV         = "urn:ietf:params:xml:ns:caldav"  // prefix cal
+	NamespaceCardDAV        = "urn:ietf:params:xml:ns:carddav" // prefix card
+	NamespaceCalendarServer = "http://calendarserver.org/ns/"  // prefix cs
+	NamespaceAppleICal      = "http://apple.com/ns/ical/"      // prefix ical
 )
 
 // ContentType is the media type of every response. ownCloud clients reject text/xml.
@@ -49,7 +49,7 @@ func EscapeText(s string) string {
 		if replacement := escapeRune(r); replacement != "" {
 			_, size := utf8.DecodeRuneInString(s[i:])
 			if copied == 0 {
-				b.Grow(len(s) + 2*len(replacement)) // quotes come in pairs
+				b.Grow(len(s) + 2*len(replacement)) // leave room for two escapes, because quotes come in pairs
 			}
 			b.WriteString(s[copied:i])
 			b.WriteString(replacement)

@@ -8,8 +8,9 @@ import (
 	"strings"
 )
 
-// PropLookup returns the value of a property as XML whose elements use the fixed prefixes. It
-// returns false if the property does not exist.
+// PropLookup returns the value of a WebDAV property as XML, or false if the property does not
+// exist. Elements in the value must use the namespace prefixes that this package declares, such as
+// d for DAV:.
 type PropLookup func(xml.Name) (value string, ok bool)
 
 // MultistatusWriter writes a multistatus response. Everything that can fail must be read before the
@@ -17,7 +18,7 @@ type PropLookup func(xml.Name) (value string, ok bool)
 type MultistatusWriter struct {
 	out          *bufio.Writer
 	requested    PropRequest
-	prefixes     map[string]string // by namespace
+	prefixes     map[string]string // XML prefix of each namespace
 	missingProps []xml.Name        // properties that the last resource lacked; reused to avoid allocations
 }
 
@@ -161,9 +162,9 @@ func WriteError(w http.ResponseWriter, code int, condition, message string) {
 	w.Write([]byte(b.String()))
 }
 
-// exceptionName returns the exception name by which clients distinguish errors. Status 503 gets a
-// name of our own. Clients take the Sabre name for 503 to mean that the server is in maintenance
-// mode, and then stop uploading as well.
+// exceptionName returns the SabreDAV exception name for an HTTP status, by which Nextcloud clients
+// distinguish errors. Status 503 gets a redhen-specific name, because clients take SabreDAV's name
+// for 503 to mean that the server is in maintenance mode, and then stop uploading as well.
 func exceptionName(code int) string {
 	name := strings.ReplaceAll(http.StatusText(code), " ", "")
 	switch code {

@@ -57,7 +57,7 @@ func ReadBody(r *http.Request) (*Element, error) {
 }
 
 func parseDocument(b []byte) (*Element, error) {
-	if bytes.Count(b, []byte("=")) > maxAttrs { // the decoder allocates all attributes of an element at once
+	if bytes.Count(b, []byte("=")) > maxAttrs { // check first: the decoder allocates all attributes of an element at once
 		return nil, ErrTooLarge
 	}
 	d := xml.NewDecoder(bytes.NewReader(b))
@@ -166,9 +166,9 @@ func ParsePropRequest(e *Element) (a PropRequest) {
 	return a
 }
 
-// isValidElementName reports whether n can be written as the name of an element in a response. Package
-// xml also accepts names that cannot: names with an extra colon, names with a digit after the
-// prefix, and names in the namespaces that XML reserves.
+// isValidElementName reports whether n can be written as the name of an element in a response. The
+// encoding/xml decoder accepts some names that would be invalid there: names with an extra colon,
+// names with a digit after the prefix, and names in the namespaces that XML reserves.
 func isValidElementName(n xml.Name) bool {
 	first, _ := utf8.DecodeRuneInString(n.Local)
 	return (unicode.IsLetter(first) || first == '_') && !strings.Contains(n.Local, ":") &&

@@ -19,9 +19,10 @@ const (
 	autoDiscardBytes = 256 << 10
 	// readIdleTimeout is how long draining waits for the next bytes of the body.
 	readIdleTimeout = 5 * time.Second
-	// maxDrainTime limits the total time spent on draining a request. It does not apply to status
-	// 507 (Insufficient Storage), which only logged-in users receive. Their requests are drained to
-	// the end, because many clients read nothing until they have sent the whole body.
+	// maxDrainTime limits the total time spent on discarding the rest of a request body after an
+	// error response. It does not apply to status 507 (Insufficient Storage), which only logged-in
+	// users receive. Their request bodies are read to the end, because many clients do not read the
+	// response until they have sent the whole body.
 	maxDrainTime = 30 * time.Second
 )
 
@@ -103,7 +104,7 @@ func (a *errorBufferingWriter) Unwrap() http.ResponseWriter { return a.ResponseW
 // client stops sending or a timeout expires.
 func (a *errorBufferingWriter) sendAndDrain() {
 	w, controller := a.ResponseWriter, http.NewResponseController(a.ResponseWriter)
-	_ = controller.EnableFullDuplex() // otherwise the first read below fails
+	_ = controller.EnableFullDuplex() // allow reading the request body after the response is written
 	w.Header().Set("Content-Length", strconv.Itoa(a.errorBody.Len()))
 	w.Header().Set("Connection", "close")
 	w.WriteHeader(a.errorStatus)

@@ -28,7 +28,7 @@ type siteHostStatus int
 const (
 	hostNotSite                siteHostStatus = iota
 	hostUnassignedSubdomain                   // a subdomain of the circle's name that no site uses
-	hostUnverifiedCustomDomain                // a custom domain that a site claims, but may still belong to anyone
+	hostUnverifiedCustomDomain                // a custom domain that was entered for a site, but whose ownership is not verified
 	hostAwaitingCert                          // a site's name that has no certificate yet
 	hostSiteReady                             // a site's name that this box can serve
 	hostSiteServedElsewhere                   // a site's name whose visitors should go to another house
@@ -59,8 +59,8 @@ func (g *Gateway) classifySiteHost(host string) siteHostStatus {
 	return hostSiteReady
 }
 
-// ServeHTTP implements http.Handler. The router's own responses are valid only for the moment and
-// must not be cached, because a name may be dropped or pass to another circle.
+// ServeHTTP implements http.Handler. The redirects and errors that the router itself sends must not
+// be cached, because the circle may give up a host name or another circle may take it over.
 func (d *hostRouter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	names := d.publicNames()
 	host := ingress.RequestHost(r)
@@ -110,11 +110,13 @@ func (d *hostRouter) servePlaintext(w http.ResponseWriter, r *http.Request, name
 	}
 }
 
-// serveEncrypted handles an HTTPS request if it has reached the right house. One certificate covers
-// all houses, so a browser may send a request for another house over an existing connection (RFC
-// 9113 §9.1.1). Status 421 makes the browser open a connection to that house. If that house is
-// gone, the browser asked for it in the TLS handshake already, and the request is served here. A
-// site can be served by any house that shows it.
+// serveEncrypted serves an HTTPS request, unless the browser has sent it to the wrong house. Each
+// house has its own host name, but one certificate covers them all, so a browser may reuse an
+// existing connection for a request to another house (RFC 9113 §9.1.1). The Host header then
+// differs from the TLS server name, and status 421 makes the browser open a new connection. If the
+// other house is gone and the new connection also arrives here, the two names match and the request
+// is served. A request for a hosted website is accepted on any connection if this box can serve
+// that website.
 func (d *hostRouter) serveEncrypted(w http.ResponseWriter, r *http.Request, host string, site siteHostStatus) {
 	if serverName := r.TLS.ServerName; serverName != "" && !strings.EqualFold(serverName, host) && site != hostSiteReady {
 		http.Error(w, "another house", http.StatusMisdirectedRequest)

@@ -16,9 +16,9 @@ import (
 	"redhen/appliance/public/domain"
 )
 
-// maintainPublicName requests certificates for the configured public name, and rotates the secrets
-// that a stolen box knows. It also publishes whether this box has used up its traffic allowance. It
-// runs until ctx is done.
+// maintainPublicName requests certificates for the circle's public domain name, and rotates the
+// secrets that a stolen box knows. It also tells the other boxes whether this box has used up its
+// monthly traffic allowance for visitors. It runs until ctx is done.
 func (g *Gateway) maintainPublicName(ctx context.Context) error {
 	for {
 		changed := g.cfg.Node.CircleChanged()
@@ -47,7 +47,7 @@ func (g *Gateway) requestCertificates(ctx context.Context) error {
 	}
 	switch {
 	case errors.Is(err, vault.ErrSecretNotReceived):
-		return nil // the key to the vault will come from another box
+		return nil // the settings are encrypted, and another box has yet to send this box the key
 	case err != nil:
 		return err
 	case !ok:
@@ -63,13 +63,15 @@ func (g *Gateway) requestCertificates(ctx context.Context) error {
 	})
 }
 
-// lastSecretRotationVaultKey names the vault entry that stores the roster revision of the last theft after
-// which the secrets were rotated.
+// lastSecretRotationVaultKey names the entry in the vault (the circle's encrypted key-value store)
+// that records the last theft of a box after which the secrets were rotated. The value is the
+// revision of the membership list at which that box was locked out.
 const lastSecretRotationVaultKey = "domain/rotated"
 
-// rotateSecretsAfterTheft rotates the circle's secret and the keys of its certificates once after a
-// box was stolen or has split from the circle. Only the leader does this. Only a user can change
-// the DNS provider's token, so the status report asks for that.
+// rotateSecretsAfterTheft rotates the key that encrypts the circle's shared secrets, and the keys
+// of its TLS certificates, once after a box was stolen or has split from the circle. Only the Raft
+// leader of the circle state does this. The box also knew the DNS provider's token, but only a user
+// can change that, so the status report asks for it.
 func (g *Gateway) rotateSecretsAfterTheft(ctx context.Context) error {
 	theftRev := g.cfg.Circle.Roster().LastLockoutRev() // a roster revision, so no clock is involved
 	if theftRev == 0 {
@@ -88,8 +90,8 @@ func (g *Gateway) rotateSecretsAfterTheft(ctx context.Context) error {
 	return g.Vault.Put(ctx, lastSecretRotationVaultKey, strconv.AppendUint(nil, theftRev, 10))
 }
 
-// secretsRotatedSince reports whether the secrets were rotated at or after the given roster
-// revision.
+// secretsRotatedSince reports whether the circle's secrets were rotated after the theft that the
+// roster (the membership list) recorded at revision rev, or after a later theft.
 func (g *Gateway) secretsRotatedSince(rev uint64) (bool, error) {
 	raw, err := g.Vault.Get(lastSecretRotationVaultKey)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

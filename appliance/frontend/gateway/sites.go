@@ -27,13 +27,15 @@ func (g *Gateway) newSiteHostnames() *hostnames.Manager {
 	})
 }
 
-// supportsSites reports whether the circle's format level allows sites. At that level no box
-// accepts a session cookie that a site could have set.
+// supportsSites reports whether the circle's format level (the data format version of all its
+// boxes) is high enough to host websites. From that level on, no box accepts a session cookie that
+// a hosted website could have set.
 func (g *Gateway) supportsSites() bool { return g.cfg.Node.Level() >= sharedspace.MinFormatLevel }
 
-// customDomainCertOrder returns the certificate order for the custom domains of sites. The second
-// result is true only on the leader of the circle state. After a theft, the keys of these
-// certificates change once the circle's secret has been rotated.
+// customDomainCertOrder returns the settings with which to order TLS certificates for the custom
+// domains of hosted websites. The second result says whether this box should order them, and is
+// true only on the Raft leader of the circle state. After a box was stolen, the order asks for new
+// certificate keys as soon as rotateSecretsAfterTheft has finished.
 func (g *Gateway) customDomainCertOrder(ctx context.Context) (certs.Order, bool) {
 	s, ok, err := g.Domain.Settings()
 	if err != nil || !ok || !g.supportsSites() {
@@ -56,16 +58,18 @@ func (g *Gateway) servesSiteName(name string, acme bool) bool {
 	return (claimed || below) && isServingVisitors(g.cfg.Dir) && g.SiteHosts.HasCertificate(name)
 }
 
-// declinesSite reports whether the visitors of a site should be sent to another house. That is so
-// if the site is hidden on this box or the monthly traffic allowance is used up, because this box
-// would only show them an explanation.
+// declinesSite reports whether visitors of the hosted website with the given host name should be
+// sent to another house. That is so if this box's keeper has hidden the website or the box has used
+// up its monthly traffic allowance, because this box would then show only an explanation instead of
+// the website.
 func (g *Gateway) declinesSite(name string) bool {
 	s, ok := g.SiteHosts.ClaimingSite(name)
 	return ok && (s.IsDisabledOnThisBox || g.Shaper.MonthlyUsage().IsExhausted())
 }
 
-// routeSiteName returns the boxes that serve a host name which does not belong to the web UI. The
-// reachable boxes start with this box.
+// routeSiteName returns the boxes to which a visitor may be routed for a host name that does not
+// belong to the web UI, such as that of a hosted website. The argument reachable lists the
+// candidates, starting with this box.
 func (g *Gateway) routeSiteName(name string, reachable []ident.BoxID) ingress.Route {
 	s, ok := g.SiteHosts.ClaimingSite(name)
 	if !ok {
@@ -94,8 +98,10 @@ func (g *Gateway) siteHoldersAndHiders(s site.Site, boxes []ident.BoxID) (holder
 	return holders, hiders
 }
 
-// buildSiteRoute orders the reachable boxes so that those with a replica come first, and omits
-// those that hide the site. If this box, reachable[0], declines the site, it is tried last.
+// buildSiteRoute returns the order in which to try the reachable boxes for a visitor of a hosted
+// website. The holders, which have a replica of the website, come first. The hiders, whose keepers
+// have hidden it, are omitted. If declinesSite is true, this box, which is reachable[0], does not
+// want to serve the website and is tried last.
 func buildSiteRoute(reachable, holders, hiders []ident.BoxID, declinesSite bool) ingress.Route {
 	r := ingress.Route{IsKnownHost: true, IsSite: true}
 	for _, b := range slices.Concat(holders, reachable) {
@@ -107,7 +113,7 @@ func buildSiteRoute(reachable, holders, hiders []ident.BoxID, declinesSite bool)
 		}
 	}
 	if i := slices.Index(r.Boxes, reachable[0]); i == 0 {
-		r.NumPreferredBoxes = 1 // forwarding would use the uplinks of two houses
+		r.NumPreferredBoxes = 1 // prefer only this box, because forwarding would use the uplinks of two houses
 	} else if i < 0 || i >= ingress.MaxForwardAttempts {
 		r.Boxes = append(r.Boxes[:min(len(r.Boxes), ingress.MaxForwardAttempts-1)], reachable[0])
 		r.NumPreferredBoxes = min(r.NumPreferredBoxes, len(r.Boxes)-1)
@@ -138,8 +144,8 @@ func (g *Gateway) remoteHouseRTTs() map[ident.BoxID]time.Duration {
 	return rtts
 }
 
-// trafficExhaustedVaultKey returns the name of the vault entry that exists while a box has used up its
-// traffic allowance for visitors.
+// trafficExhaustedVaultKey returns the name of the entry in the vault (the circle's encrypted
+// key-value store) that exists while box has used up its traffic allowance for visitors.
 func trafficExhaustedVaultKey(box ident.BoxID) string { return "own/rests/" + string(box) }
 
 func (g *Gateway) isTrafficExhausted(box ident.BoxID) bool {
@@ -147,9 +153,9 @@ func (g *Gateway) isTrafficExhausted(box ident.BoxID) bool {
 	return err == nil
 }
 
-// publishTrafficExhausted records in the vault whether this box has used up its traffic allowance.
-// The box that maintains the DNS records uses the entry to decide whether the names of sites should
-// point to this box.
+// publishTrafficExhausted records in the vault (the circle's encrypted key-value store) whether
+// this box has used up its monthly traffic allowance for visitors. The box that maintains the DNS
+// records uses the entry to decide whether the host names of websites should point to this box.
 func (g *Gateway) publishTrafficExhausted(ctx context.Context) error {
 	switch spent := g.Shaper.MonthlyUsage().IsExhausted(); {
 	case spent == g.isTrafficExhausted(g.cfg.Box) || !g.Domain.HasWildcard():

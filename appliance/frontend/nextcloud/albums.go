@@ -14,16 +14,16 @@ import (
 	"redhen/appliance/frontend/nextcloud/mounts"
 )
 
-// initTree sets up the tree of the user's own files and albums. The request refers to the user's
-// own space until enterMount selects an album.
+// initTree sets up the directory tree that the app sees, which combines the user's own files and
+// albums. The request refers to the user's own space until enterMount selects an album.
 func (q *request) initTree() {
 	user := q.user
 	q.mount = mounts.Mount{Space: user.Space, Files: user.Files, ReadState: user.ReadState, OwnerLogin: user.Login, OwnerName: user.FullName}
 	q.tree = mounts.New(q.mount, user.Albums)
 }
 
-// resolveMount returns the mount that contains a path of the tree, and the cleaned path within that
-// mount.
+// resolveMount returns the mount (the user's own space or an album) that contains p, and the
+// cleaned path within that mount. p is relative to the root folder that the app sees.
 func (q *request) resolveMount(p string) (mounts.Mount, string, error) {
 	p, err := space.Clean(p)
 	if err != nil {
@@ -32,8 +32,9 @@ func (q *request) resolveMount(p string) (mounts.Mount, string, error) {
 	return q.tree.Resolve(q.r.Context(), p)
 }
 
-// enterMount makes the mount that contains a path the current mount of the request, and returns the
-// path within it. It must be called at most once per request.
+// enterMount makes the mount (the user's own space or an album) that contains the path p the target
+// of the request, and returns the path within that mount. It must be called at most once per
+// request.
 func (q *request) enterMount(p string) (inside string, _ error) {
 	in, inside, err := q.resolveMount(p)
 	if err != nil {
@@ -76,15 +77,15 @@ func (q *request) markFavourites(list []mounts.Entry) {
 	}
 	ctx, cancel := context.WithTimeout(q.r.Context(), albumFavouritesTimeout)
 	defer cancel()
-	hearts, _ := q.mount.Hearts.HeartedFiles(ctx) // on error, serve the listing anyway
+	hearts, _ := q.mount.Hearts.HeartedFiles(ctx) // on error, serve the listing without favourites
 	for i, e := range list {
 		list[i].Info = mounts.WithFavourite(e.Info, hearts)
 	}
 }
 
 // handleFavouritePatch handles a PROPPATCH in an album that changes only oc:favorite, by setting or
-// removing the user's heart. For any other PROPPATCH it reports false and leaves the request body
-// readable.
+// removing the user's like ("heart") on the file at p. For any other PROPPATCH it reports false and
+// leaves the request body readable.
 func (q *request) handleFavouritePatch(p string) (handled bool, _ error) {
 	if q.mount.Hearts == nil {
 		return false, nil

@@ -48,8 +48,9 @@ func capabilities(origin string, w *i18n.Translator) jsonObject {
 				"name": w.Translate("brand"), "slogan": w.Translate("foot.fresh"), "url": origin,
 				"color": "#b0432a", "color-text": "#ffffff", "color-element": "#b0432a", "background": "#b0432a", "background-plain": true,
 			},
-			// Without this setting, the losing side of a conflict exists only on one laptop and is
-			// lost with it.
+			// This setting makes the desktop app upload its conflict copies. Without it, the
+			// version of a file that loses a sync conflict exists on only one computer and is lost
+			// with that computer.
 			"uploadConflictFiles": true,
 		},
 	}

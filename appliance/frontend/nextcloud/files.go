@@ -30,14 +30,14 @@ func (q *request) serveFiles() error {
 		return err
 	}
 	if q.r.Method == "COPY" || q.r.Method == "MOVE" {
-		if _, to, err := q.parseDestination(); err == nil { // otherwise package dav reports the error
+		if _, to, err := q.parseDestination(); err == nil { // an invalid Destination header is reported later by package dav
 			p = to
 		}
 	}
 	if p, err = q.enterMount(p); err != nil {
 		return err
 	}
-	if q.r.Method != "PROPFIND" { // a listing has a stricter check of its own
+	if q.r.Method != "PROPFIND" { // PROPFIND has a stricter staleness check in admitListing
 		if err := dav.WaitForFreshData(q.w, q.r, q.mount.Files); err != nil {
 			return err
 		}
@@ -63,8 +63,9 @@ func (q *request) serveFiles() error {
 	return q.dav.ServeMount(q.w, q.r, m)
 }
 
-// davMount returns the WebDAV mount that serves the user's files below root and below their other
-// URL prefixes.
+// davMount returns the dav.Mount through which package dav serves the user's files. root is the URL
+// prefix that the request used. The mount also accepts the other prefixes at which apps address the
+// same files.
 func (q *request) davMount(root string) *dav.Mount {
 	find := func(p string) (*space.FS, string, error) {
 		in, _, err := q.resolveMount(p)
@@ -99,15 +100,16 @@ func (q *request) setIdentityHeaders(info space.Info) {
 	}
 }
 
-// autoCreateParents creates the missing parent folders of a file if the request asks for it. Phones
-// do so because they upload photos into one folder per month.
+// autoCreateParents creates the missing parent folders of the file at p if the request has the
+// X-NC-WebDAV-Auto-Mkcol header. Phone apps send it because they upload photos into one folder per
+// month.
 func (q *request) autoCreateParents(p string) error {
 	if q.r.Header.Get("X-NC-WebDAV-Auto-Mkcol") != "1" {
 		return nil
 	}
 	dir, _ := space.Split(p)
 	if _, err := q.mount.Files.Stat(q.r.Context(), dir); !errors.Is(err, space.ErrNotFound) {
-		return nil // the write itself reports any error
+		return nil // if Stat failed, the upload that follows reports the error
 	}
 	at := ""
 	for name := range strings.SplitSeq(dir[1:], "/") {
@@ -127,9 +129,9 @@ func (q *request) afterWrite(p string, a space.WriteResult) error {
 	}
 	info := a.Info
 	if a.IsConflictCopy || info.IsDir {
-		// If the file was stored as a conflict copy, the app receives the ID of the conflicting
-		// file together with the ETag of its own file. This makes the app download the conflicting
-		// file.
+		// If the upload conflicted with another write, it was stored under a different name, and
+		// the other file is at p. The app then receives the ID of the file at p together with the
+		// ETag of its own upload. The mismatch makes the app download the file at p.
 		if existing, err := q.mount.Files.Stat(q.r.Context(), p); err == nil {
 			info.NodeID, info.Digest = existing.NodeID, existing.Digest
 		}
@@ -147,8 +149,9 @@ func (q *request) afterWrite(p string, a space.WriteResult) error {
 	return q.guard.AcknowledgeWrite(a.Copies)
 }
 
-// recordAppUpload sets [space.AppUploadedProp] on the user's space to record that an app uploads
-// files to it. A box checks the property once per user.
+// recordAppUpload sets [space.AppUploadedProp] on the root folder of the user's space, so that the
+// web interface can show that an app uploads files there. To avoid a lookup on every upload, the
+// box remembers the users for whom it has checked the property.
 func (q *request) recordAppUpload() {
 	if !q.isPhoneApp() && !syncguard.IsDesktopApp(q.r) {
 		return
@@ -160,7 +163,7 @@ func (q *request) recordAppUpload() {
 	if err == nil && root.Props[space.AppUploadedProp] == nil {
 		_, err = q.user.Files.SetProps(q.r.Context(), "/", map[string][]byte{space.AppUploadedProp: []byte("1")}, space.WriteOptions{})
 	}
-	if err != nil { // retry with the next file
+	if err != nil { // try again on the user's next upload
 		q.accountsWithAppUploads.Delete(q.user.ID)
 	}
 }

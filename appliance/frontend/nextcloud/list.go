@@ -37,15 +37,16 @@ func (q *request) servePropfind(root, p string) error {
 	return q.writeMultistatus(root, asked, list)
 }
 
-// shouldListAlbums reports whether a path of the current mount is the root folder, in which the
-// albums are listed. It is always false for rclone, which mirrors one folder to another and would
-// empty the albums for all their members. rclone can still access an album by its name.
+// shouldListAlbums reports whether a listing of the path p includes the user's albums as folders,
+// which is the case for the root folder of the user's own space. It is always false for rclone.
+// When rclone mirrors a local folder to the root folder, it would delete the files in the albums
+// for all their members. rclone can still access an album by its name.
 func (q *request) shouldListAlbums(p string) bool {
 	return p == "/" && !q.mount.IsAlbum() && !strings.HasPrefix(q.r.UserAgent(), "rclone/")
 }
 
-// listEntries returns the entry at a path of the current mount, followed by its children if the
-// options ask for them.
+// listEntries returns the file or folder at the path p in the space that the request targets,
+// followed by its children if opts asks for them.
 func (q *request) listEntries(p string, opts mounts.ListOptions) ([]mounts.Entry, error) {
 	if q.shouldListAlbums(p) {
 		return q.tree.ListRoot(q.r.Context(), opts, q.cfg.Now())
@@ -57,7 +58,8 @@ func wantsSizes(asked davxml.PropRequest) bool {
 	return slices.Contains(asked.Names, davxml.Name(davxml.NamespaceOwnCloud, "size"))
 }
 
-// listingKind returns how the app will use the requested listing.
+// listingKind classifies a PROPFIND as a desktop app's poll for changes, the start of a desktop
+// app's sync run, or an ordinary listing.
 func (q *request) listingKind(asked davxml.PropRequest, withChildren bool) syncguard.ListingKind {
 	switch {
 	case !syncguard.IsDesktopApp(q.r):

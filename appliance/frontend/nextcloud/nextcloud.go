@@ -48,16 +48,19 @@ type User struct {
 	ReadState syncguard.ReadState
 	// Albums are the albums that appear in the user's root folder. Nil means none.
 	Albums mounts.AlbumSource
-	// DataLossFingerprint returns a string that changes whenever the user's space or one of their albums
-	// may have lost writes, as in a takeover or a restore. A nil function or an empty string means
-	// that this has never happened.
+	// DataLossFingerprint returns a string that changes whenever the user's space or one of their
+	// albums may have lost writes, for example after a restore or after the circle was forced to
+	// continue without lost houses. A nil function or an empty string means that this has never
+	// happened.
 	DataLossFingerprint func() string
 }
 
-// dataFingerprint appends the user's loss history to the data fingerprint that package syncguard
-// computed. A changed fingerprint makes a desktop app upload missing files again. A restarted
-// desktop app has no cookies that record what it has seen, so it would otherwise delete its local
-// copies of the lost files.
+// dataFingerprint returns the oc:data-fingerprint value for the user. When this value changes, a
+// desktop app uploads the files that the server lacks instead of deleting its local copies.
+//
+// base is the value that package syncguard derived from the app's cookies. A restarted app has no
+// cookies, so base alone would not reveal lost writes to it. dataFingerprint therefore appends a
+// string that changes whenever the user's data may have lost writes.
 func (p User) dataFingerprint(base string) string {
 	// mutant: the fingerprint ignores lost history
 	if p.DataLossFingerprint == nil {
@@ -82,7 +85,8 @@ type AppPasswordStore interface {
 	RevokeAppPasswordBySecret(ctx context.Context, login, password string) error
 }
 
-// Config holds the dependencies of a Frontend. All fields are required, except for the last group.
+// Config holds the dependencies of a Frontend. All fields are required, except for LanguagePrefs,
+// Now and Logger.
 type Config struct {
 	Authenticator Authenticator
 	AppPasswords  AppPasswordStore
@@ -132,7 +136,7 @@ func (d *Frontend) Middleware(next http.Handler) http.Handler {
 			next.ServeHTTP(w, r)
 			return
 		}
-		if strings.Contains(r.URL.Path, "//") { // apps concatenate URLs as the user typed them
+		if strings.Contains(r.URL.Path, "//") { // apps append paths to a server URL that may end in a slash
 			r.URL.Path, r.URL.RawPath = entryHref(q.path, strings.HasSuffix(r.URL.Path, "/")), ""
 		}
 		w.Header().Set("X-Content-Type-Options", "nosniff")
@@ -171,7 +175,7 @@ func (q *request) serveIndexPHP() error {
 		return nil
 	case rest == "":
 		return q.redirectHandler("/", http.StatusFound)()
-	case space.IsWithin(rest, "/settings"): // ownCloud sends users there to create a password
+	case space.IsWithin(rest, "/settings"): // the ownCloud app sends users there to create an app password
 		return q.redirectHandler("/me", http.StatusFound)()
 	case rest == "/core/preview", rest == "/core/preview.png", space.IsWithin(rest, thumbnailPath):
 		return q.withAuth(q.serveThumbnail)

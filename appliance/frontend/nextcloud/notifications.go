@@ -40,7 +40,7 @@ func (q *request) activeNotifications() ([]status.Notification, map[int64]int64,
 	if err != nil || len(all) == 0 {
 		return nil, nil, err
 	}
-	root, _ := q.user.Files.Stat(q.r.Context(), "/") // notices matter most when the files are unreadable
+	root, _ := q.user.Files.Stat(q.r.Context(), "/") // ignore errors: notifications matter most when the files are unreadable
 	dismissed := map[int64]int64{}
 	for line := range strings.Lines(string(root.Props[dismissedNotificationsProp])) {
 		var id, dismissedAt int64

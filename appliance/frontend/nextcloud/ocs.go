@@ -96,7 +96,7 @@ func writeXML(b *bytes.Buffer, name string, value any) {
 func (q *request) writeJSON(code int, o jsonObject) {
 	b, err := json.Marshal(o)
 	if err != nil {
-		panic(err) // this package builds all the values
+		panic(err) // unreachable: this package builds only values that marshal
 	}
 	q.writeWithETag(code, "application/json; charset=utf-8", b)
 }
@@ -114,5 +114,5 @@ func (q *request) writeWithETag(code int, contentType string, body []byte) {
 		}
 	}
 	q.w.WriteHeader(code)
-	q.w.Write(body) // the app may have disconnected
+	q.w.Write(body) // ignore the error; the app may have disconnected
 }

@@ -16,8 +16,8 @@ import (
 	"redhen/appliance/frontend/nextcloud/syncguard"
 )
 
-// propResolver computes the WebDAV properties of the entries in one response. It holds the data
-// that is not part of the entries themselves.
+// propResolver computes the WebDAV properties of the files and folders in one response. It holds
+// the request and the storage usage, which some properties depend on.
 type propResolver struct {
 	*request
 	usage func() (space.Usage, error)
@@ -45,7 +45,7 @@ func (l propResolver) propValue(i mounts.Entry, n xml.Name) (value string, ok bo
 	case davxml.NamespaceNextcloud:
 		value, ok = nextcloudProp(i, n.Local)
 	}
-	if !ok { // a stored property, such as the video of a live photo
+	if !ok { // fall back to a property that a client set, such as a live photo's video link
 		value, ok = dav.DeadPropValue(i.Info, n)
 		ok = ok && value != "" && !strings.Contains(value, "<") // child elements would bring their own namespace prefixes
 	}
@@ -123,9 +123,10 @@ func (l propResolver) ownCloudProp(i mounts.Entry, name string) (string, bool) {
 	return "", false
 }
 
-// permissions returns the oc:permissions of an entry. The ownCloud desktop app may delete nothing
-// in an album. When the album's folder is deleted on a laptop, that app downloads the folder again
-// and then deletes every file in it that it is permitted to delete.
+// permissions returns the oc:permissions value of a file or folder. For the ownCloud desktop app,
+// it removes the delete permission from everything in an album. When a user deletes the album's
+// folder on their computer, that app downloads the folder again and then deletes every file in it
+// that it is permitted to delete.
 func (l propResolver) permissions(i mounts.Entry) string {
 	letters := i.Permissions(l.user.Login)
 	if i.Mount.IsAlbum() && syncguard.IsDesktopApp(l.r) && !strings.Contains(strings.ToLower(l.r.UserAgent()), "nextcloud") {

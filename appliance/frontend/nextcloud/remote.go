@@ -61,8 +61,9 @@ func (q *request) serveOptions() error {
 	return nil
 }
 
-// serveCalendarsAndContacts passes a request to the CalDAV and CardDAV frontend. A listing must
-// first pass admitListing, which rejects it if it could be stale.
+// serveCalendarsAndContacts passes a request to the CalDAV and CardDAV handler. If the request
+// lists a collection (isListing), it is first checked with admitListing, which rejects it if this
+// box could return stale data.
 func (q *request) serveCalendarsAndContacts(isListing bool) error {
 	if isListing {
 		if err := q.admitListing(syncguard.RegularListing); err != nil {
@@ -72,14 +73,14 @@ func (q *request) serveCalendarsAndContacts(isListing bool) error {
 	return q.caldav.Serve(caldav.UserRequest{Writer: q.w, Request: q.r, Login: q.user.urlLogin(), FullName: q.user.FullName, Files: q.user.Files, Translator: q.translator()})
 }
 
-// isPrincipalDiscovery reports whether the request is a PROPFIND for the principal at "/". A
-// calendar client that knows only the host name sends this, whereas Windows looks for folders at
-// the same URL.
+// isPrincipalDiscovery reports whether the request is a PROPFIND on "/" that asks for the user's
+// WebDAV principal. A calendar client that knows only the host name sends such a request. Only the
+// body distinguishes it from the PROPFIND with which Windows lists the folders at "/".
 func (q *request) isPrincipalDiscovery() bool {
 	if q.path != "/" || q.r.Method != "PROPFIND" {
 		return false
 	}
-	head, _ := io.ReadAll(io.LimitReader(q.r.Body, 16<<10)) // the handler will get the same error
+	head, _ := io.ReadAll(io.LimitReader(q.r.Body, 16<<10)) // the handler that reads the body later gets the same error
 	q.r.Body = struct {
 		io.Reader
 		io.Closer
@@ -87,8 +88,9 @@ func (q *request) isPrincipalDiscovery() bool {
 	return bytes.Contains(head, []byte("principal"))
 }
 
-// isPhoneApp reports whether the request comes from a phone app. Phone apps cache the files that
-// the user has opened, and never delete an original because a listing lacks it.
+// isPhoneApp reports whether the request comes from a Nextcloud or ownCloud phone app. A stale
+// listing is harmless to these apps, because they only cache the files that the user has opened and
+// never delete an original that a listing lacks.
 func (q *request) isPhoneApp() bool {
 	agent := q.r.UserAgent()
 	return strings.Contains(agent, "Nextcloud-android") || strings.Contains(agent, "Nextcloud-iOS") || strings.Contains(agent, "ownCloud-android")
@@ -106,6 +108,6 @@ func (q *request) admitListing(kind syncguard.ListingKind) error {
 	}
 	ctx, cancel := context.WithTimeout(q.r.Context(), phoneReadBarrierTimeout)
 	defer cancel()
-	_ = q.mount.ReadState.Barrier(ctx) // a stale listing is better than none
+	_ = q.mount.ReadState.Barrier(ctx) // ignore the error: for a phone app, a stale listing is better than none
 	return nil
 }

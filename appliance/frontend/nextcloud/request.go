@@ -25,8 +25,8 @@ type request struct {
 
 	user  User             // zero until the request is authenticated
 	tree  *mounts.Tree     // the user's files and albums
-	mount mounts.Mount     // the target mount; for COPY or MOVE, the destination
-	guard *syncguard.Guard // nil for a client that does not sync
+	mount mounts.Mount     // the space that the request targets; for COPY or MOVE, the destination
+	guard *syncguard.Guard // rejects stale listings; nil for a client that does not sync
 }
 
 // isBelow reports whether the request path is dir or lies below it.
@@ -80,14 +80,14 @@ func (q *request) writeError(err error) {
 		q.cfg.Logger.Error("app request", "method", q.r.Method, "err", err)
 	case http.StatusServiceUnavailable:
 		q.w.Header().Set("Retry-After", "5")
-	case http.StatusUnauthorized: // no Digest: it cannot check the main password, and clients prefer it
+	case http.StatusUnauthorized: // offer only Basic: clients would prefer Digest, which works only with app passwords
 		q.w.Header().Set("WWW-Authenticate", `Basic realm="`+account.DigestRealm+`", charset="UTF-8"`)
 	}
 	q.w.Header().Set("Cache-Control", "no-store")
 	switch {
 	case q.isBelow("/ocs") && !errors.Is(err, errNotSupported):
 		q.writeOCS(code, message, []any{})
-	case q.isBelow("/ocs"), q.isBelow("/index.php"): // with an "ocs" key, the desktop app would wait for terms of service
+	case q.isBelow("/ocs"), q.isBelow("/index.php"): // no OCS envelope, or the desktop app would wait for terms of service
 		q.writeJSON(code, jsonObject{"message": message})
 	default:
 		var condition string

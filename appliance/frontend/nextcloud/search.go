@@ -31,7 +31,7 @@ func (q *request) serveSearch() error {
 	if err != nil {
 		return err
 	}
-	if unescaped, err := url.PathUnescape(dir); err == nil && unescaped != dir && !q.pathExists(dir) { // apps send the scope unescaped, but the RFC escapes it
+	if unescaped, err := url.PathUnescape(dir); err == nil && unescaped != dir && !q.pathExists(dir) { // apps send the folder path unescaped, but RFC 5323 escapes it
 		dir = unescaped
 	}
 	if dir, err = q.enterMount(dir); err != nil {
@@ -40,7 +40,8 @@ func (q *request) serveSearch() error {
 	return q.runSearch(s, root, dir)
 }
 
-// pathExists reports whether a file or folder exists at a path of the tree.
+// pathExists reports whether a file or folder exists at the path p among the user's own files and
+// albums.
 func (q *request) pathExists(p string) bool {
 	in, p, err := q.resolveMount(p)
 	if err == nil {
@@ -61,8 +62,9 @@ func (q *request) serveFavourites(root, dir string) error {
 	return q.runSearch(search.FavouritesQuery(davxml.ParsePropRequest(body)), root, dir)
 }
 
-// runSearch runs a search below a folder of the current mount and writes the response. A search
-// from the root folder includes the albums.
+// runSearch runs the search s below the folder dir of the space that the request targets, and
+// writes the response. root is the URL prefix for the results. A search from the user's root folder
+// includes the albums.
 func (q *request) runSearch(s *search.Query, root, dir string) error {
 	if err := q.admitListing(syncguard.RegularListing); err != nil {
 		return err
@@ -81,8 +83,9 @@ func (q *request) runSearch(s *search.Query, root, dir string) error {
 // albumSearchTimeout limits how long a search waits for albums.
 const albumSearchTimeout = 5 * time.Second
 
-// queryMounts runs query on the current mount and, if includeAlbums is set, on every album. It
-// returns the combined results, without those of albums that fail or time out.
+// queryMounts runs query on the space that the request targets and, if includeAlbums is set, on
+// every album of the user. It returns the combined results, without those of albums that fail or
+// time out.
 func (q *request) queryMounts(includeAlbums bool, query func(context.Context, mounts.Mount) ([]space.Info, error)) ([]mounts.Entry, error) {
 	all := []mounts.Mount{q.mount}
 	found, err := query(q.r.Context(), q.mount)

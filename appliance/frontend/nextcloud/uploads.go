@@ -59,9 +59,10 @@ func (q *request) totalLength() int64 {
 	return -1
 }
 
-// beginUpload starts a chunked upload. It fails immediately if a large file such as a video cannot
-// fit, instead of after an hour of uploading. If the app names a destination in an album, the bytes
-// go to the houses of that album.
+// beginUpload starts a chunked upload with the ID that the app chose. It checks the free storage
+// first, so that a large file such as a video is rejected immediately instead of after an hour of
+// uploading. If the Destination header points into an album, the bytes are stored in that album's
+// space instead of the user's own.
 func (q *request) beginUpload(id string) error {
 	files := q.user.Files
 	if _, p, err := q.parseDestination(); err == nil {

@@ -16,7 +16,7 @@ func (q *request) userInfo() (any, error) {
 	}
 	const unlimited = -3
 	quota := jsonObject{"quota": unlimited, "free": 0, "used": 0, "total": 0, "relative": 0}
-	if u, err := q.user.Files.Usage(q.r.Context()); err == nil && u.IsMeasured { // the identity matters more than the quota
+	if u, err := q.user.Files.Usage(q.r.Context()); err == nil && u.IsMeasured { // on error, still return the user's identity, without a quota
 		total := u.Used + u.Available
 		quota["free"], quota["used"], quota["total"] = u.Available, u.Used, total
 		quota["relative"] = math.Round(10_000*float64(u.Used)/float64(max(total, 1))) / 100
@@ -28,7 +28,8 @@ func (q *request) userInfo() (any, error) {
 }
 
 // createAppPassword creates an app password for an app that logged in with the user's main
-// password. After a 403 response the app keeps the password that it has.
+// password. It returns status 403 if the app already uses an app password or if the request comes
+// from a web page of another origin. After a 403 response the app keeps the password that it has.
 func (q *request) createAppPassword() (any, error) {
 	_, password, _ := q.r.BasicAuth()
 	if account.IsAppPassword(password) || strings.HasSuffix(q.r.Header.Get("Sec-Fetch-Site"), "-site") {

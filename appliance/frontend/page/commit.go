@@ -25,8 +25,9 @@ const (
 	commitVisibilityPollInterval = 200 * time.Millisecond
 )
 
-// WaitUntilVisible polls isVisible until it reports that a committed change can be read, for at
-// most commitVisibilityTimeout. This keeps the next page from showing the old state.
+// WaitUntilVisible polls isVisible, for at most commitVisibilityTimeout, until it reports that a
+// change that was just committed can be read on this box. This keeps the page that the user sees
+// next from showing the data from before the change.
 func (q *Request) WaitUntilVisible(isVisible func(context.Context) bool) {
 	ctx, cancel := context.WithTimeout(q.R.Context(), commitVisibilityTimeout)
 	defer cancel()

@@ -21,10 +21,11 @@ import (
 
 // Errors in submitted forms.
 var (
-	// ErrWrongClaimCode means that the code for claiming a box is wrong or missing.
+	// ErrWrongClaimCode means that the code that a user must type to become the keeper of a box is
+	// wrong or missing.
 	ErrWrongClaimCode = errors.New("pages: wrong claim code")
-	// ErrClaimWindowClosed means that the box cannot be claimed until it is unplugged and plugged
-	// in again.
+	// ErrClaimWindowClosed means that the time in which a user can become the keeper of a new box
+	// has run out. Unplugging the box and plugging it in again restarts that time.
 	ErrClaimWindowClosed = errors.New("pages: the time to claim the box is over")
 	// ErrFormTooLarge means that a submitted form is larger than any form of these pages.
 	ErrFormTooLarge = errors.New("pages: form too large")
@@ -113,7 +114,7 @@ func circleErrorMessage(w *i18n.Translator, err error) string {
 
 // ErrorMessage returns a user-facing message for any error. It logs internal errors.
 func (q *Request) ErrorMessage(err error) string {
-	if errors.Is(err, account.ErrWrongCredentials) { // the password of the logged-in user
+	if errors.Is(err, account.ErrWrongCredentials) { // the user is logged in, so only the password can be wrong
 		return q.Translate("error.old-password")
 	}
 	if _, text, ok := FormErrorMessage(q.Translator, err); ok {

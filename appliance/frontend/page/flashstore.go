@@ -8,9 +8,9 @@ import (
 	"redhen/provision/ident"
 )
 
-// FlashStore keeps small values in memory for a user's next page, such as a flash message, a
-// ticket, or a password that is shown only once. The ID of a value, which appears in URLs, reveals
-// nothing about it, and only the owner can read the value.
+// FlashStore keeps small values in memory for a user's next page, such as a flash message, an
+// invitation, or a password that is shown only once. The ID of a value, which appears in URLs,
+// reveals nothing about it, and only the owner can read the value.
 type FlashStore struct {
 	now func() time.Time
 

@@ -19,14 +19,15 @@ type Form struct {
 	// Error is an error message for the form as a whole.
 	Error string
 
-	lastErr          error // the last error that SetError accepted
+	lastErr          error // the error behind the last message that SetError added
 	savePassword     func(password string) (id string)
 	savedPasswordIDs map[string]string // IDs of the passwords saved for the next attempt, by field
 	invalidFields    []Field           // in page order, set by rendering; see Request.Render
 	formErrorShown   bool              // the page displays Error
 }
 
-// NewForm returns a form that is empty except for the "to" parameter of the URL.
+// NewForm returns a form that is empty except for the "to" query parameter, which names the page to
+// go to afterwards.
 func (q *Request) NewForm() *Form {
 	return q.NewFormWithValues(map[string]string{"to": q.R.URL.Query().Get("to")})
 }
@@ -154,8 +155,8 @@ type Field struct {
 	Optional, Multiline, Verbatim bool
 	// Autofocus is set on the first invalid field, where the user continues.
 	Autofocus bool
-	// SavedPasswordID stands for a valid password that the user has already typed and need not type
-	// again.
+	// SavedPasswordID refers to a valid password that the user typed in an earlier, rejected
+	// submission of the form. The box keeps the password, so that the user need not type it again.
 	SavedPasswordID string
 }
 
@@ -222,8 +223,9 @@ func (d *Field) applyOption(w *i18n.Translator, option string) error {
 	return nil
 }
 
-// bindField copies the error of a field into d and records the field as invalid. For a valid new
-// password, it saves the password and sets d.SavedPasswordID.
+// bindField copies the field's error message, if any, into d and records the field as invalid. If
+// the field instead holds a valid new password, bindField saves it on the box and sets
+// d.SavedPasswordID, so that the user need not type it again.
 func (f *Form) bindField(d *Field) {
 	d.Error = f.Errors[d.Name]
 	if d.Error == "" {

@@ -14,8 +14,9 @@ import (
 // nothing in the browser under it.
 const SharedHostName = "redhen.local"
 
-// IsServedAtSharedHost reports whether a claimed box serves path at redhen.local itself. These are
-// the paths that need no cookie.
+// IsServedAtSharedHost reports whether a box that belongs to a circle serves path at the host name
+// redhen.local, which all boxes share, instead of redirecting to its own host name. These are the
+// paths that need no cookie.
 func IsServedAtSharedHost(path string) bool {
 	return slices.Contains([]string{"/", "/manifest.webmanifest", "/language", "/claim", "/found", "/p", "/p/photo", "/p/look", "/join", "/join/stop", "/joining", "/live/joining", "/live/start", "/receive", "/box/retire", "/box/anew"}, path) ||
 		strings.HasPrefix(path, "/static/") || strings.HasPrefix(path, "/arrive/")
@@ -90,15 +91,16 @@ func (s *Renderer) IPBaseURL(r *http.Request) string {
 	return baseURLForHost(a.String(), r)
 }
 
-// interfaceIPv4 returns the IPv4 address of the network interface that has the address a. Users can
-// type an IPv4 address, and browsers do not open link-local IPv6 addresses.
+// interfaceIPv4 returns the IPv4 address of the network interface that has the IPv6 address a. IPv4
+// is preferred in URLs because users can type it and because browsers do not open link-local IPv6
+// addresses.
 func interfaceIPv4(a netip.Addr) netip.Addr {
 	ifaces, err := net.Interfaces()
 	if err != nil {
 		return netip.Addr{}
 	}
 	for _, iface := range ifaces {
-		addrs, _ := iface.Addrs() // an interface that has just disappeared has none
+		addrs, _ := iface.Addrs() // on error the interface has disappeared and has no addresses
 		var matches bool
 		var v4 netip.Addr
 		for _, addr := range addrs {

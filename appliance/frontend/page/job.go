@@ -7,9 +7,9 @@ import (
 	"redhen/provision/ident"
 )
 
-// Job is a background task that outlasts the request that starts it, such as a fire drill. It
-// continues after the browser disconnects, for as long as Renderer.RunJobs runs. S is the type of
-// its progress report.
+// Job is a background task that outlasts the request that starts it, such as a simulated outage of
+// a house. It continues after the browser disconnects, for as long as Renderer.RunJobs runs. S is
+// the type of its progress report.
 //
 // The zero Job has not started. A Job is safe for concurrent use.
 type Job[S any] struct {
@@ -30,8 +30,8 @@ type JobState[S any] struct {
 }
 
 // Start runs fn in the background on behalf of the request's user. It returns false if the job is
-// already running, or if the request ends before the job starts. fn reports its progress by passing
-// a function that modifies the progress value to report.
+// already running, or if the request ends before the job starts. The job's progress value starts as
+// initial. To update it, fn calls report with a function that modifies the value.
 func (e *Job[S]) Start(q *Request, initial S, fn func(ctx context.Context, report func(func(*S))) error) bool {
 	started := false
 	e.update(func(d *JobState[S]) {

@@ -15,7 +15,8 @@ import (
 const (
 	// MaxLiveStreams is the maximum number of event streams that are open at once.
 	MaxLiveStreams = 64
-	// streamPollInterval is how often a stream checks for changes that have no change signal.
+	// streamPollInterval is how often a server-sent event stream renders its page fragment again,
+	// to catch changes that no channel announces.
 	streamPollInterval = 2 * time.Second
 	// maxStreamAge is the time after which a stream is closed. The browser reconnects
 	// automatically.
@@ -25,9 +26,10 @@ const (
 // ServeLiveFragment serves a page fragment that updates automatically. render returns the fragment
 // and a channel, which may be nil, that is closed at the next change.
 //
-// The script on the pages polls for HTML. A browser has only six connections to a box for all its
-// tabs together, so open streams would block a seventh tab. A client that accepts anything other
-// than HTML receives the fragment as a server-sent event whenever it changes.
+// A request that accepts HTML gets the fragment once. The pages' script polls this way instead of
+// keeping a stream open, because a browser has only six connections to a box for all its tabs
+// together, and open streams would block a seventh tab. Any other client receives the fragment as a
+// server-sent event whenever it changes.
 func (q *Request) ServeLiveFragment(render func() (string, <-chan struct{}, error)) error {
 	if q.isScriptPoll() {
 		return q.serveFragmentOnce(render)
@@ -37,8 +39,9 @@ func (q *Request) ServeLiveFragment(render func() (string, <-chan struct{}, erro
 
 func (q *Request) isScriptPoll() bool { return strings.Contains(q.R.Header.Get("Accept"), "text/html") }
 
-// RedirectScriptPoll redirects the polling script to another page, for when the whole page has
-// changed. For an event stream client it does nothing and returns false.
+// RedirectScriptPoll answers a page's script that polls for an updated fragment with a redirect to
+// the URL to. It is used when the whole page must be replaced. For a server-sent event client it
+// does nothing and returns false.
 func (q *Request) RedirectScriptPoll(to string) bool {
 	if !q.isScriptPoll() {
 		return false

@@ -25,7 +25,7 @@ func (q *Request) ServeWebAppManifest() error {
 	}
 	var icons []manifestIcon
 	for _, size := range []string{"192", "512"} {
-		for _, purpose := range []string{"any", "maskable"} { // the hen fits inside the icon mask of every phone
+		for _, purpose := range []string{"any", "maskable"} { // the logo fits inside the icon mask of every phone
 			icons = append(icons, manifestIcon{q.assetURL("hen-" + size + ".png"), size + "x" + size, "image/png", purpose})
 		}
 	}

@@ -35,7 +35,7 @@ var embeddedFiles embed.FS
 
 type readCloser = io.ReadCloser
 
-// Config holds the dependencies of a Renderer. All fields are required, except for the last.
+// Config holds the dependencies of a Renderer. All fields are required, except for DegradedReason.
 type Config struct {
 	BoxID  ident.BoxID
 	Circle interface {
@@ -50,8 +50,9 @@ type Config struct {
 	MonotonicNow  func() time.Time // clock for the expiry of in-memory entries
 	// Languages are the languages that a browser may choose from. The first is the fallback.
 	Languages []*i18n.Translator
-	// DegradedReason returns the reason why the box is degraded and only shows its files. It is nil
-	// if the box is fully functional, which templates test with the "works" function.
+	// DegradedReason returns the reason why the box cannot operate normally and only lets users
+	// view files. The field is nil if the box is fully functional, which templates test with the
+	// "works" function.
 	DegradedReason func() degraded.Reason
 }
 
@@ -90,7 +91,7 @@ type Page struct {
 	Who            string
 	IsFormResponse bool // the page responds to a form submission
 	Flash          *Flash
-	IsUnclaimed    bool // the box has not been claimed
+	IsUnclaimed    bool // the box does not belong to a circle yet
 	IsUnencrypted  bool // the connection is unencrypted, and the page may warn about it
 	PublicDomain   func() string
 	// OtherLanguages are the languages that a user who is not logged in can switch to.
@@ -142,7 +143,7 @@ func New(cfg Config, folders ...fs.FS) (*Renderer, error) {
 		return nil, fmt.Errorf("pages: %w", err)
 	}
 	s.gzippedAssets = map[string]func() []byte{}
-	sum := sha256.New() // a single hash, because scripts refer to each other
+	sum := sha256.New() // one hash in the URLs of all static files, because scripts refer to each other
 	for _, f := range files {
 		data, err := embeddedFiles.ReadFile("static/" + f.Name())
 		if err != nil {
@@ -279,9 +280,9 @@ func (q *Request) Render(name string, p Page) error {
 	return nil
 }
 
-// locateFormErrors renders the page once, without output, to learn where the form's errors appear.
-// The first invalid field gets the focus. Errors that appear nowhere are shown at the top of the
-// page.
+// locateFormErrors renders the page once and discards the output, to learn which of the form's
+// errors the template displays. In the final rendering, the first invalid field then gets the
+// focus, and errors that the template does not display are shown at the top of the page.
 func (q *Request) locateFormErrors(name string, p *Page) error {
 	if err := q.executeTemplate(io.Discard, name, "page", *p); err != nil {
 		return fmt.Errorf("page %s: %w", name, err)

@@ -5,7 +5,8 @@ import "redhen/appliance/health/status"
 // RemedyLink links to the page on which a user can take the action that fixes a fault.
 type RemedyLink struct{ Path, LabelKey string } // LabelKey is the message key of the button label
 
-// remedyLinks returns the link for each fault that has such a page.
+// remedyLinks maps each fault code to the page on which a user can fix that fault. Faults without
+// such a page are absent.
 func remedyLinks() map[status.FaultCode]RemedyLink {
 	return map[status.FaultCode]RemedyLink{
 		status.CodeSplitBrain:          {"/circle/sides", "go.sides"},
@@ -26,7 +27,8 @@ func remedyLinks() map[status.FaultCode]RemedyLink {
 	}
 }
 
-// remedyLinkFor returns the link for a fault, or nil if the fault has no such page.
+// remedyLinkFor returns the link to the page on which a user can fix a fault, or nil if there is no
+// such page.
 func remedyLinkFor(code status.FaultCode) *RemedyLink {
 	if l, ok := remedyLinks()[code]; ok {
 		return &l

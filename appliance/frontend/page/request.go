@@ -120,7 +120,8 @@ func (q *Request) IsKeeperOfThisBox() bool {
 	return ok && own.Keeper == q.User.Account
 }
 
-// RenderKeepersOnly renders a page that tells a user without a box whom to ask.
+// RenderKeepersOnly renders a page that tells a user who keeps no box that only keepers may perform
+// the action, and whom to ask.
 func (q *Request) RenderKeepersOnly() error {
 	return q.Render("message", Page{Title: q.Translate("keepers.title"), ActiveTab: "circle", Body: Message{
 		Title: q.Translate("keepers.title"), Text: q.Translate("keepers.text"), Link: "/circle", LinkText: q.Translate("back.circle")}})
@@ -173,8 +174,8 @@ func (q *Request) ReturnURI() string {
 	return from.RequestURI()
 }
 
-// RedirectToLogin redirects to the login page, which returns to the current page afterwards. An
-// unclaimed box redirects to the claim page instead.
+// RedirectToLogin redirects to the login page, which returns to the current page afterwards. A box
+// that belongs to no circle yet redirects to its setup page, /claim, instead.
 func (q *Request) RedirectToLogin() {
 	if !q.Circle.IsClaimed() {
 		q.Redirect("/claim")
@@ -200,8 +201,8 @@ func (q *Request) JoinNoLongerPendingFlash(box ident.BoxID) Flash {
 // FullName returns the name by which friends know the user of an account.
 func FullName(a circlestate.Account) string { return account.FullName(a) }
 
-// DisplayNames returns the display name of each account. Users with the same name also get their
-// login names; see [account.DisplayNames].
+// DisplayNames returns the display name of each account. If users have the same name, their display
+// names include their login names; see [account.DisplayNames].
 func DisplayNames(accounts []circlestate.Account) map[ident.AccountID]string {
 	return account.DisplayNames(accounts)
 }

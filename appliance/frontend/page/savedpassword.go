@@ -6,10 +6,11 @@ import (
 	"time"
 )
 
-// savedPassword is a new password from a form that was rejected because of another field. Users do
-// not like to retype a long password, and pages never contain one. The box therefore keeps the
-// password for a while, and the page contains an ID for it that is valid only from the same IP
-// address. A password that authenticates the user must always be typed again.
+// savedPassword is a newly chosen password from a form that was rejected because of another field.
+// Users do not like to retype a long password, but the box never puts a password into a page. The
+// box therefore keeps the password for a while, and the redisplayed form contains an ID for it that
+// is valid only from the same IP address. This does not apply to a password that authenticates the
+// user, which must always be typed again.
 type savedPassword struct {
 	password   string
 	clientAddr netip.Addr
@@ -36,8 +37,10 @@ func (f *Form) savePasswordOnce(name, password string) string {
 	return f.savedPasswordIDs[name]
 }
 
-// RestoreSavedPasswords fills in the saved passwords whose IDs are in values, unless the user typed
-// a new password. It modifies and returns values.
+// RestoreSavedPasswords fills the submitted form values with the passwords that the box saved when
+// it rejected an earlier submission of the form. Hidden fields in values hold the IDs of those
+// passwords. A password that the user has typed again is left unchanged. The method modifies and
+// returns values.
 func (q *Request) RestoreSavedPasswords(values map[string]string) map[string]string {
 	for name, id := range values {
 		field, ok := strings.CutPrefix(name, savedPasswordFieldPrefix)

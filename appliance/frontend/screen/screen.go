@@ -171,7 +171,7 @@ func panelSummary(tr *i18n.Translator, b api.BoxInfo, r status.Report) (string, 
 		return tr.Translate("screen.left"), panel.LEDActionNeeded
 	case !b.IsClaimed:
 		text := tr.Translate("screen.nobody")
-		if b.ClaimCode == "" && !b.HasPrintedClaimCode { // a gift that has no valid claim code
+		if b.ClaimCode == "" && !b.HasPrintedClaimCode { // the box was prepared as a gift, but has no valid code with which to claim it
 			text = tr.Translate("hello.gift.broken")
 		}
 		if len(b.FirstBoot.SDCardProblems) > 0 {

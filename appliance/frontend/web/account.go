@@ -14,7 +14,8 @@ import (
 type accountBody struct {
 	Name, Login      string
 	ConnectedClients []connectui.ConnectedClient
-	// FailedForm names the form that has an error: "password" or "copies".
+	// FailedForm names the form on the account page that has an error: "password", or "copies" for
+	// the number of houses that store the user's files.
 	FailedForm    string
 	WantedCopies  int
 	CopiesOptions []int  // the numbers of copies that can be chosen

@@ -17,19 +17,23 @@ import (
 // actionCard is a task that needs a user's attention. The home page shows each one as a card with
 // one button.
 type actionCard struct {
-	// Key identifies the issue. It does not depend on the language or the date.
+	// Key identifies the issue that the card is about. It does not depend on the language or the
+	// date.
 	Key                      string
 	Head, Text, Path, Button string
-	// replacedFaultCode is the kind of fault that this card replaces, because the card explains it better
-	// and has a button. It is empty if the card replaces no fault.
+	// replacedFaultCode is the kind of fault in the status report that is hidden while this card is
+	// shown, because the card explains the problem better and has a button. It is empty if the card
+	// hides no fault.
 	replacedFaultCode status.FaultCode
-	// replacedFaultSpaces lists the spaces for which the card replaces the fault. If it is nil, the
-	// card replaces the fault for all spaces.
+	// replacedFaultSpaces lists the spaces for which this card is shown in place of the status
+	// report's fault with replacedFaultCode. If it is nil, the card replaces that fault for all
+	// spaces.
 	replacedFaultSpaces []string
 }
 
 // cardsAndFaults returns everything that is reported to the current user, both on pages and in
-// their app: the action cards, and the faults that no card replaces.
+// their app. The action cards are the tasks shown on the home page. The faults are those problems
+// in the status report r that no card already covers.
 func (q *request) cardsAndFaults(r status.Report) ([]actionCard, []status.Fault) {
 	cards := q.actionCards(r)
 	return cards, slices.DeleteFunc(r.VisibleFaultsFor(q.User.LoginName, q.IsKeeper()), func(f status.Fault) bool {
@@ -37,12 +41,14 @@ func (q *request) cardsAndFaults(r status.Report) ([]actionCard, []status.Fault)
 	})
 }
 
-// coversFault reports whether the card replaces the fault f.
+// coversFault reports whether the card already tells the user about the fault f, so that f need not
+// be shown separately.
 func (d actionCard) coversFault(f status.Fault) bool {
 	return d.replacedFaultCode == f.Code && (d.replacedFaultSpaces == nil || !slices.ContainsFunc(f.AffectedSpaces, func(name string) bool { return !slices.Contains(d.replacedFaultSpaces, name) }))
 }
 
-// actionCards returns the action cards of the current user.
+// actionCards returns the tasks that need the current user's attention, which the home page shows
+// as cards.
 func (q *request) actionCards(r status.Report) (list []actionCard) {
 	if list = q.splitCards(); q.isOutOfCircle() {
 		return list
@@ -76,8 +82,8 @@ func (q *request) actionCards(r status.Report) (list []actionCard) {
 	return list
 }
 
-// mailErrorCard returns a card if mail cannot be sent, or if the mailbox's password is known
-// outside the circle.
+// mailErrorCard returns a card for the home page if alert emails cannot be sent, or if the password
+// of the sending mailbox is known outside the circle.
 func (q *request) mailErrorCard() (d actionCard, ok bool) {
 	if q.cfg.Alerts != nil {
 		d.Head, d.Text, ok = alertui.DescribeMailProblem(q.Request, q.cfg.Alerts)
@@ -96,7 +102,7 @@ func (q *request) joinRequestCards() (list []actionCard) {
 	}
 	for _, b := range q.cfg.Rejoins.PendingRequests() {
 		if b.IsReleaseTooOld {
-			continue // there is nothing to approve yet; the status report mentions the box
+			continue // the box must be updated before it can be approved; the status report mentions it
 		}
 		list = append(list, actionCard{Key: "returns " + string(b.Box), Path: "/circle/home", Button: buttonText, replacedFaultCode: status.CodeRejoinRequested,
 			Head: q.Translate("returns.head", "box", b.Name), Text: q.Translate("returns.text", "box", b.Name, "house", b.House)})
@@ -104,7 +110,8 @@ func (q *request) joinRequestCards() (list []actionCard) {
 	return list
 }
 
-// isAskedToSign reports whether the petition asks the given user for a signature.
+// isAskedToSign reports whether p, a change to the circle's list of boxes that is waiting for
+// signatures, asks the given user to sign.
 func isAskedToSign(p status.Petition, who ident.AccountID) bool {
 	return slices.ContainsFunc(p.PendingSigners, func(a status.User) bool { return a.ID == who })
 }

@@ -8,21 +8,23 @@ import (
 	"redhen/images/disk/flash"
 )
 
-// adoptDiskBody is the template data of the page that lists disks with the data of a box.
+// adoptDiskBody is the template data of the page on which a new box offers to take over a disk that
+// holds an earlier box's data.
 type adoptDiskBody struct {
 	NeedsSetupCode bool
 	Disks          []adoptableDisk
 }
 
-// adoptableDisk is one disk on the page that lists disks with the data of a box. Two disks may have
-// the same name and size.
+// adoptableDisk is one disk on the page that lists the disks with an earlier box's data. Two disks
+// may have the same name and size, so the page also describes their usage.
 type adoptableDisk struct {
 	datadisk.CandidateDisk
 	UsageText string // says when the disk was last used and how much it holds; empty if unknown
 }
 
-// adoptableDisks lists the disks whose data this box may adopt. Only an unclaimed box may adopt a
-// disk, because the data on its SD card is discarded.
+// adoptableDisks lists the disks that hold the data of an earlier box, as which this box could
+// continue. Only a box without a keeper may adopt such a disk, because adopting discards the data
+// on its own SD card.
 func (q *request) adoptableDisks() []datadisk.CandidateDisk {
 	if q.cfg.DiskAdopter == nil || q.cfg.Circle.IsClaimed() {
 		return nil
@@ -52,8 +54,8 @@ func (q *request) renderAdoptDisk(f *page.Form) error {
 	return q.Render("found", page.Page{Title: q.Translate("found.title"), Form: f, Body: adoptDiskBody{q.cfg.ClaimGuard.NeedsCode(q.ClientAddr()), disks}})
 }
 
-// handleAdoptDisk makes this box continue as the box whose data is on the chosen disk. Anyone who
-// may claim the box may do this.
+// handleAdoptDisk makes this box continue as the box whose data is on the chosen disk. It is
+// allowed for anyone who may set this box up as its first keeper.
 func (q *request) handleAdoptDisk() error {
 	if q.cfg.Circle.IsClaimed() {
 		return q.renderAlreadyClaimed()

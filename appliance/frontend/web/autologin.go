@@ -20,22 +20,24 @@ import (
 type pendingLogin struct {
 	login, fullName string
 	clientAddr      netip.Addr // address of the user's browser
-	expiresAt       time.Time  // the link logs in until then; the greeting page lasts longer
+	expiresAt       time.Time  // the login link works until then; the page that shows it stays available longer
 	isUsed          bool       // the link has logged the user in
 }
 
 const (
-	// autoLoginTTL is how long a login link works, counted from when it is registered.
+	// autoLoginTTL is how long a one-time login link works after it is added to the
+	// pendingLoginStore.
 	autoLoginTTL = 15 * time.Minute
-	// greetingTTL is how long the greeting page can still be reloaded after its link has expired.
+	// greetingTTL is how long the page that greets a new user can still be reloaded after the
+	// one-time login link on it has expired.
 	greetingTTL = 12 * time.Hour
 	// maxPendingLogins limits the number of entries in a pendingLoginStore.
 	maxPendingLogins = 100
 )
 
-// pendingLoginStore holds the recent pending logins in memory, keyed by a code of 128 random bits.
-// A code logs in only once. It does so without confirmation only from the address at which the user
-// authenticated.
+// pendingLoginStore holds the recent one-time login links in memory, keyed by a code of 128 random
+// bits. A code logs its user in only once. If it is opened from an IP address other than the one at
+// which the user authenticated, the login must be confirmed first.
 type pendingLoginStore struct {
 	now func() time.Time
 
@@ -89,9 +91,9 @@ func (s *pendingLoginStore) consume(code string) bool {
 }
 
 // logInNewUser logs in a user who has just got an account, and redirects to the home page. At
-// redhen.local, where there are no sessions, the user gets a greeting page with a login link
-// instead. A user on the setup hotspot of an unclaimed box gets a greeting page that leads to the
-// Wi-Fi settings.
+// redhen.local, the host name that all boxes share, there are no sessions, so the user gets a
+// greeting page with a login link instead. A user who is connected to the Wi-Fi hotspot that a new
+// box opens for its setup gets a greeting page that leads to the Wi-Fi settings.
 func (q *request) logInNewUser(p circle.UserDetails) error {
 	p = q.withAccountNames(p)
 	if q.cfg.Wifi != nil && q.cfg.Wifi.IsHotspotRequest(q.R) {
@@ -133,8 +135,9 @@ func (q *request) handleResubmittedSetup(f *page.Form) bool {
 	return q.logInNewUser(p) == nil
 }
 
-// respondToLateClaim responds to a setup form for a box that has been claimed in the meantime. It
-// says that the box is taken, unless the sender has an account and submitted the form twice.
+// respondToLateClaim responds to a setup form that arrives after the box has got a keeper. It says
+// that the box is taken, unless the sender has an account and merely submitted the form twice, in
+// which case it logs them in.
 func (q *request) respondToLateClaim(f *page.Form) error {
 	if q.handleResubmittedSetup(f) {
 		return nil
@@ -157,7 +160,8 @@ type greetingBody struct {
 // ownHostName returns the host name that users type into a browser on the home network.
 func (q *request) ownHostName() string { return strings.TrimPrefix(q.BoxBaseURL(q.R), "http://") }
 
-// greetingFor returns the greeting for a code, or false if the code is unknown or too old.
+// greetingFor returns the template data of the page that greets the user to whom a one-time login
+// code belongs. It returns false if the code is unknown or too old.
 func (q *request) greetingFor(code string) (g greetingBody, ok bool) {
 	a, ok := q.pendingLogins.lookup(code)
 	if !ok {
@@ -173,8 +177,9 @@ func (q *request) greetingFor(code string) (g greetingBody, ok bool) {
 	return g, true
 }
 
-// handleAutoLoginPage shows the greeting at redhen.local. At any other host name it logs the user
-// in.
+// handleAutoLoginPage serves a one-time login link. At redhen.local, the host name that all boxes
+// share and that has no sessions, it shows a greeting page with a link to this box's own host name.
+// At any other host name it logs the user in.
 func (q *request) handleAutoLoginPage() error {
 	code := q.R.PathValue("code")
 	if page.NormalizeHost(q.R.Host) == page.SharedHostName {
@@ -210,9 +215,10 @@ func isPrefetch(r *http.Request) bool {
 	return false
 }
 
-// renderAutoLoginConfirm asks for confirmation before logging in, as for a link from another user.
-// It is used when the request comes from a different address than the one that created the account,
-// when another user is logged in, or over HTTPS.
+// renderAutoLoginConfirm asks for confirmation before a one-time login link logs its user in,
+// because the link may have come from someone else. It is used when the request comes from a
+// different IP address than the one that created the account, when another user is logged in, or
+// over HTTPS.
 func (q *request) renderAutoLoginConfirm(code string, a pendingLogin) error {
 	name := a.fullName
 	if acc, err := q.cfg.Circle.Account(a.login); err == nil {

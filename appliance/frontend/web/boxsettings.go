@@ -20,7 +20,7 @@ import (
 // boxSettingsBody is the template data of the settings page of a keeper's own box.
 type boxSettingsBody struct {
 	page.BoxNames
-	ActionCards                      []actionCard // action cards about the handover of the box
+	ActionCards                      []actionCard // home page cards about transferring the box to another keeper
 	UsedBytesText, QuotaGB           string       // bytes in use, and the storage quota in gigabytes (empty for no limit)
 	IsUsageKnown                     bool
 	QuotaUsageText                   string // describes how the storage quota is used
@@ -28,7 +28,7 @@ type boxSettingsBody struct {
 	UploadLimitMbps                  string // upload limit in Mbit/s; empty for no limit
 	UploadLimitStart, UploadLimitEnd string // hours of the upload limit, such as "08:00"; both empty means always
 	VisitorBandwidthText             string // describes how much bandwidth visitors have used
-	VisitorLimitNotice               string // says that visitors have used up their allowance; otherwise empty
+	VisitorLimitNotice               string // says that website and share link visitors have used up the monthly traffic quota; otherwise empty
 	HasWifi                          bool   // the box has a Wi-Fi adapter
 	Users                            []hostedUserRow
 	CustomBoxName                    string // name of the box; empty if it equals the name of the house

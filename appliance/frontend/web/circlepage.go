@@ -28,7 +28,7 @@ type circleBody struct {
 	IsKeeper           bool
 	PendingInvitations []pendingInvitation
 	CanMerge           bool // the circle can merge with another one
-	CanChooseSplitSide bool // the circle has split, and the user can choose a side
+	CanChooseSplitSide bool // the circle has split in two, and the user can choose which part to belong to
 	// CanHaveDomain reports whether the circle can have a public domain. Domain is the one that it
 	// has.
 	CanHaveDomain bool
@@ -189,7 +189,7 @@ func (q *request) handleInviteUser() error {
 		if err := q.revokeInvitation(instead); err != nil {
 			return q.RenderFormError(f, err, q.renderInviteUser)
 		}
-	} else if f.Get("another") != name { // the keeper has not yet confirmed that this is none of the matches shown
+	} else if f.Get("another") != name { // the keeper has not yet confirmed that the invitee differs from the users with similar names
 		b, err := q.findNameMatches(name)
 		if err != nil {
 			return err
@@ -230,8 +230,8 @@ type acceptInvitationBody struct {
 	MayBeSameUser     bool   // the logged-in user may be the invited user
 }
 
-// validateInvitation looks up the invitation in the URL path. If ok is false, the response explains
-// why the invitation is invalid.
+// validateInvitation looks up the invitation whose code is in the URL path. If ok is false, it has
+// already responded with a page that explains why the invitation is invalid.
 func (q *request) validateInvitation() (inv circlestate.Invite, ok bool, err error) {
 	code := q.R.PathValue("code")
 	inv, ok = q.cfg.Circle.LookupInvitation(code)

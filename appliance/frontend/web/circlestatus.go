@@ -58,7 +58,8 @@ func (q *request) loadCircleStatus() *circleStatusPanel {
 	return s
 }
 
-// spaceSortKey returns a sort key that puts the user's own space first and the circle state last.
+// spaceSortKey returns a sort key that puts the user's own space first. The entry without a name,
+// which stands for the circle's shared metadata, comes last.
 func (q *request) spaceSortKey(s status.Space) int {
 	switch s.Name {
 	case q.User.LoginName:
@@ -87,8 +88,8 @@ func (q *request) recentEventsByDay(r status.Report) (days []eventLogDay) {
 	return days
 }
 
-// describeConnection fills in the text that describes what the diagram shows about a box: how it is
-// connected, and its storage usage or the time it was last seen.
+// describeConnection fills in row with a text version of what the circle page's diagram shows about
+// that box: how it is connected, and its storage usage or the time it was last seen.
 func (q *request) describeConnection(row *boxRow, r status.Report) {
 	for _, house := range r.Houses {
 		i := slices.IndexFunc(house.Boxes, func(b status.Box) bool { return b.ID == row.ID })

@@ -36,8 +36,9 @@ func NewClaimPolicy(code string, gracePeriod time.Duration, now func() time.Time
 	return &ClaimPolicy{setupCode: code, gracePeriodEnd: now().Add(gracePeriod), now: now, localInterfaces: lan.CurrentInterfaces, throttler: throttle.New(throttle.Config{Now: now})}
 }
 
-// WithAltCode makes the policy also accept the codes for which isValid returns true, such as the
-// code on a gift card. It returns r.
+// WithAltCode makes the policy accept, besides the setup code, the codes for which isValid returns
+// true. An example is the code printed on the card that comes with a box prepared for a friend. It
+// returns r.
 func (r *ClaimPolicy) WithAltCode(isValid func(code string) bool) *ClaimPolicy {
 	r.isAltCode = isValid
 	return r
@@ -67,7 +68,8 @@ func (r *ClaimPolicy) Check(from netip.Addr, code string) error {
 	return page.ErrWrongClaimCode
 }
 
-// claimBody is the template data that the claim page and the join page show next to their forms.
+// claimBody is the template data that the two setup pages of a new box share: the page that creates
+// a circle, and the page that joins one.
 type claimBody struct {
 	NeedsCode bool
 	HasWifi   bool // the box has a Wi-Fi adapter whose network can be chosen
@@ -129,7 +131,7 @@ func (q *request) handleClaim() error {
 		return q.RenderFormError(f, err, q.renderClaim, "code")
 	}
 	switch err := q.cfg.Circle.Create(q.R.Context(), f.Get("circle"), place, person); {
-	case errors.Is(err, circle.ErrInCircle): // the box was claimed concurrently
+	case errors.Is(err, circle.ErrInCircle): // a concurrent request has already set up the box
 		return q.respondToLateClaim(f)
 	case err != nil:
 		return q.RenderFormError(f, err, q.renderClaim, "circle", "house", "box", "login", "password")

@@ -24,14 +24,14 @@ type DegradedConfig struct {
 }
 
 // DegradedServer serves the pages of a box that cannot operate. The pages can change nothing but
-// the Wi-Fi settings, and only for clients on the box's setup hotspot.
+// the Wi-Fi settings, and only for clients on the Wi-Fi hotspot that the box opens for its setup.
 type DegradedServer struct {
 	cfg      DegradedConfig
 	renderer *page.Renderer
 }
 
-// claimedCircleStub stands in for the circle of a degraded box. It reports that the box is claimed,
-// and has no roster.
+// claimedCircleStub stands in for the circle of a box that cannot operate. It reports that the box
+// has a keeper, and returns no list of the circle's boxes.
 type claimedCircleStub struct{}
 
 func (claimedCircleStub) IsClaimed() bool       { return true }
@@ -80,8 +80,8 @@ type degradedBody struct {
 	BootsFromSDCard, CanReadFiles, OfferFactoryReset bool
 }
 
-// renderReason responds with status 503 and the reason. The name of the box and the technical
-// details are shown only over plain HTTP on the home network.
+// renderReason responds with status 503 and the reason why the box cannot operate. The name of the
+// box and the technical details are shown only over plain HTTP on the home network.
 func (s *DegradedServer) renderReason(q *page.Request, reason degraded.Reason) error {
 	q.W.Header().Set("Retry-After", "30")
 	if !wantsHTML(q.R) {

@@ -12,8 +12,9 @@ import (
 	"redhen/provision/text/collation"
 )
 
-// emergencyCardOfferAnsweredProp is a property of a user's root folder. It records that the user
-// has answered the offer to print the emergency card, so that the answer holds for all houses and
+// emergencyCardOfferAnsweredProp is the name of a property of a user's root folder. It records that
+// the user has answered the home page's offer to print an emergency card, which says whom to
+// contact if their box is lost. The folder is replicated, so the answer holds for all houses and
 // devices.
 const emergencyCardOfferAnsweredProp = "redhen:card"
 
@@ -40,7 +41,7 @@ func (q *request) handleEmergencyCardPage() error {
 	names, r := q.userDisplayNames(), q.cfg.Circle.Roster()
 	card := emergencyCard{Name: names[q.User.Account], Login: q.User.LoginName, Circle: r.Name(), PrintDate: q.Translator.FormatLongDate(q.cfg.Now()),
 		LocalHostName: page.SharedHostName, PublicDomain: q.publicDomain(), HasSingleHouse: len(r.Houses()) < 2, IsKeeper: q.IsKeeper()}
-	if card.PublicDomain != "" { // use the circle's domain, because this house may be the one that burns
+	if card.PublicDomain != "" { // link to the circle's domain rather than this house, which may be the one that is lost
 		code, err := qr.Encode("https://" + card.PublicDomain + "/")
 		if err != nil {
 			return err
@@ -57,8 +58,8 @@ func (q *request) handleEmergencyCardPage() error {
 	return q.Render("fridge", page.Page{Title: q.Translate("fridge.title"), ActiveTab: "me", Body: card, ExtraStylesheet: "fridge.css"})
 }
 
-// handleEmergencyCardOfferAnswer records that the user has answered the offer of the emergency card. If the
-// answer cannot be stored, the offer is shown again.
+// handleEmergencyCardOfferAnswer records that the user has accepted or declined the home page's
+// offer to print an emergency card. If the answer cannot be stored, the offer is shown again.
 func (q *request) handleEmergencyCardOfferAnswer() error {
 	f, err := q.ParseForm()
 	if err != nil {

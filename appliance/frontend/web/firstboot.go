@@ -24,7 +24,8 @@ func (q *request) firstBootState() firstboot.State {
 	return q.cfg.FirstBoot.State()
 }
 
-// newPrefilledForm returns a new form that is prefilled with the names from the SD card.
+// newPrefilledForm returns a new setup form that is prefilled with the circle, house, box and login
+// names from the settings on the box's SD card.
 func (q *request) newPrefilledForm() *page.Form {
 	f := q.NewForm()
 	names := q.firstBootState().PresetNames
@@ -35,13 +36,13 @@ func (q *request) newPrefilledForm() *page.Form {
 	return f
 }
 
-// setupBody is the template data of the first page of an unclaimed box.
+// setupBody is the template data of the start page of a box that has no keeper yet.
 type setupBody struct {
 	firstboot.State
 	StatusText       string                   // describes what the box is doing
 	SettingsProblems []string                 // problems with the settings on the SD card
 	HasWifi          bool                     // the box has a Wi-Fi adapter whose network can be chosen
-	AdoptableDisks   []datadisk.CandidateDisk // disks with the data of a box, which this box may adopt
+	AdoptableDisks   []datadisk.CandidateDisk // disks with the data of an earlier box, as which this box could continue
 }
 
 func (q *request) newSetupBody() setupBody {
@@ -49,8 +50,8 @@ func (q *request) newSetupBody() setupBody {
 	return setupBody{st, cmp.Or(st.Message.Translate(q.Translator), st.EnglishMessage), st.TranslateProblems(q.Translator), q.cfg.Wifi != nil, q.adoptableDisks()}
 }
 
-// renderSetup renders the first page of an unclaimed box. It shows the progress of the setup that
-// the settings on the SD card request, and what the user can do.
+// renderSetup renders the start page of a box that has no keeper yet. The page shows the progress
+// of the automatic setup that the settings on the SD card request, and what the user can do.
 func (q *request) renderSetup() error {
 	return q.Render("hello", page.Page{Title: q.Translate("hello.title"), Body: q.newSetupBody(), AutoUpdates: q.firstBootState().Stage != firstboot.StageIdle})
 }
@@ -71,10 +72,11 @@ func (q *request) handleLiveSetup() error {
 	})
 }
 
-// redirectIfPendingGift keeps the holder of a gift box from losing the gift while the box is still
-// joining the giver's circle. It redirects a form that would create another circle to the first
-// page, unless override is set. A gift that no code unlocks can never create a circle. The result
-// reports whether the request was redirected.
+// redirectIfPendingGift protects a gift, which is a box that a keeper has preconfigured to join
+// their circle for a friend. Creating a new circle on such a box would lose that setup. While the
+// box is still joining, the method therefore redirects to the start page, unless override is not
+// empty. A gift that has no code for its recipient to enter is redirected regardless of override.
+// The result reports whether the request was redirected.
 func (q *request) redirectIfPendingGift(override string) bool {
 	st := q.firstBootState()
 	if locked := st.IsGift && !st.HasClaimCode; q.cfg.Circle.IsClaimed() || !locked && (!st.IsGiftJoining() || override != "") {
@@ -92,7 +94,8 @@ func (q *request) handleReceiveGiftPage() error {
 	if !q.cfg.Circle.IsUnclaimedGift() {
 		return q.renderAlreadyClaimed()
 	}
-	// The printed gift card mentions only a code and a password, so all other fields are prefilled.
+	// The printed instructions for the recipient of a preconfigured box mention only a code and a
+	// password, so all other fields are prefilled.
 	f := q.newPrefilledForm()
 	f.Values["person"] = cases.Title(language.Und).String(strings.ReplaceAll(f.Get("login"), ".", " "))
 	return q.renderReceiveGift(f)
@@ -102,7 +105,9 @@ func (q *request) renderReceiveGift(f *page.Form) error {
 	return q.Render("receive", page.Page{Title: q.Translate("receive.title"), Form: f, Body: q.LocalBoxNames()})
 }
 
-// handleReceiveGift makes the user who knows the code on the gift card the keeper of the box.
+// handleReceiveGift handles the form with which a friend takes over a box that was preconfigured
+// for them. The user who enters the code from the accompanying printed card becomes the keeper of
+// the box.
 func (q *request) handleReceiveGift() error {
 	f, err := q.ParseForm()
 	if err != nil {
@@ -119,7 +124,7 @@ func (q *request) handleReceiveGift() error {
 		return q.RenderFormError(f, err, q.renderReceiveGift, "code")
 	}
 	switch err := q.cfg.Circle.ClaimGift(q.R.Context(), person); {
-	case errors.Is(err, circle.ErrNotUnclaimedGift): // the gift has been received in the meantime
+	case errors.Is(err, circle.ErrNotUnclaimedGift): // another request has made someone the keeper in the meantime
 		return q.respondToLateClaim(f)
 	case err != nil:
 		return q.RenderFormError(f, err, q.renderReceiveGift, "login", "password")
@@ -130,7 +135,8 @@ func (q *request) handleReceiveGift() error {
 	return q.logInNewUser(person)
 }
 
-// checkBoxCode checks the box's code in the form. A client without the code never passes.
+// checkBoxCode checks the box's setup code in the form's "code" field. The code is always required,
+// even from clients on the home network.
 func (q *request) checkBoxCode(f *page.Form) error {
 	if q.cfg.SetupCodeGuard == nil {
 		return page.ErrClaimWindowClosed

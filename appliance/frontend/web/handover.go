@@ -30,8 +30,9 @@ func (q *request) handoverCards() (list []actionCard) {
 	return list
 }
 
-// recordUserActivity records that the user is alive when they open a page. Requests that a page
-// makes by itself do not count.
+// recordUserActivity records that the user is alive when they open a page, which cancels any
+// request by others to inherit the user's boxes. Background requests that a page makes by itself do
+// not count.
 func (s *Server) recordUserActivity(q *page.Request) {
 	opened := strings.Contains(q.R.Header.Get("Accept"), "text/html") && q.R.Method != http.MethodHead
 	if s.cfg.Handover != nil && opened {
@@ -39,14 +40,16 @@ func (s *Server) recordUserActivity(q *page.Request) {
 	}
 }
 
-// lacksSigningKey reports whether the current user keeps a box but has no key to sign with.
+// lacksSigningKey reports whether the current user is a keeper whose account has no private key for
+// signing changes to the circle, such as declaring a box lost.
 func (q *request) lacksSigningKey() bool {
 	acc, err := q.cfg.Circle.Account(q.User.LoginName)
 	return err == nil && q.IsKeeper() && len(acc.SealedKeeperKey) == 0
 }
 
-// handoverState returns the state of keepers and handovers. The boolean is false if a keeper's
-// ability to sign cannot be restored in this circle, or if that is unknown.
+// handoverState returns the circle's keepers and the pending transfers of boxes and keys. The
+// boolean reports whether a keeper who has lost their signing key can get a new one in this circle.
+// It is false if some box must be updated first, or if the state is unavailable.
 func (q *request) handoverState() (handover.State, bool) {
 	if q.cfg.Handover == nil {
 		return handover.State{}, false

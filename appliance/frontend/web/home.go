@@ -8,8 +8,9 @@ import (
 	"redhen/provision/p2p/localname"
 )
 
-// handleRoot serves "/". Depending on the state of the box and the request, that is the setup page
-// of an unclaimed box, the landing page of redhen.local, a redirect, or the user's home page.
+// handleRoot serves "/". Depending on the state of the box and the request, it responds with the
+// setup page of a box that has no keeper, a list of the house's boxes at the shared host name
+// redhen.local, a redirect, or the user's home page.
 func (q *request) handleRoot() error {
 	switch {
 	case !q.cfg.Circle.IsClaimed():
@@ -59,7 +60,8 @@ type homeBody struct {
 	ContentPanel homeContent
 }
 
-// homeStatus is the status summary and the user's action cards.
+// homeStatus is the status part of the home page: a summary of how safe the user's files are, and
+// cards for the tasks that need the user's attention.
 type homeStatus struct {
 	Summary     status.Summary
 	ActionCards []actionCard
@@ -78,10 +80,10 @@ func (q *request) loadHomeStatus() homeStatus {
 	if slices.ContainsFunc(cards, func(d actionCard) bool {
 		return slices.Contains(d.replacedFaultSpaces, q.User.LoginName) && summary.LinksToFault(status.Fault{Code: d.replacedFaultCode})
 	}) {
-		summary.Action = status.ActionNone // the card below the summary has the button
+		summary.Action = status.ActionNone // omit the summary's button, because a card below it has one for the same problem
 	}
 	severe := r.UrgentFaults(slices.DeleteFunc(faults, summary.LinksToFault))
-	if len(severe) > 0 { // one card covers them all; the circle page lists each with its help text
+	if len(severe) > 0 { // one card stands for all urgent faults; the circle page lists each with its help text
 		d := actionCard{Key: "faults", Head: severe[0].Description, Text: severe[0].DataLossText, Path: status.FaultsPath, Button: q.Translate("home.do.help")}
 		if len(severe) > 1 {
 			d.Text += " " + q.Translate("home.more", "n", len(severe)-1)

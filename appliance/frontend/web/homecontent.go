@@ -16,9 +16,9 @@ import (
 	"redhen/provision/text/collation"
 )
 
-// These timeouts limit the wait for a user's photos and files. The first applies to the home page
-// itself, which must show the status summary promptly. The second applies to the live updates that
-// the page's script requests.
+// These timeouts limit the wait for a user's photos and files. homePageContentTimeout applies to
+// the home page itself, which must show the status summary promptly. homeLiveContentTimeout applies
+// to the live updates that the page's script requests.
 const (
 	homePageContentTimeout = 200 * time.Millisecond
 	homeLiveContentTimeout = 3 * time.Second
@@ -39,7 +39,7 @@ type homeContent struct {
 	IsSpaceLost        bool   // the user's space is lost, so nothing can be added either
 	RecentFiles        []recentFileRow
 	Onboarding         *onboardingChecklist
-	OfferEmergencyCard bool // offer to print the emergency card
+	OfferEmergencyCard bool // offer to print a card that says whom to contact if the user's box is lost
 	SharedAlbums       albumsui.SharedAlbums
 	Sites              []filesui.SiteLink
 }
@@ -72,7 +72,7 @@ func (q *request) orphanedAlbumCards() []actionCard {
 // loadOwnContent loads the user's own photos, recent files and onboarding checklist. It waits at
 // most timeout for the user's space.
 func (q *request) loadOwnContent(timeout time.Duration) (t homeContent) {
-	if reason := q.checkOwnSpaceLost(); reason != nil { // check first, or the cached content would be shown
+	if reason := q.checkOwnSpaceLost(); reason != nil { // check first, or cached content would be shown for a space that no house has any more
 		return q.unavailableContent(reason)
 	}
 	ctx, cancel := context.WithTimeout(q.R.Context(), timeout)

@@ -20,7 +20,8 @@ type inviteBoxBody struct {
 	JoinRequests []joinRequest
 }
 
-// validTicketRow is the template data for a ticket that is unused and has not expired.
+// validTicketRow is the template data for a ticket (an invitation for a box to join the circle)
+// that is unused and has not expired.
 type validTicketRow struct{ ID, ExpiresAt string }
 
 func (q *request) handleInviteBoxPage() error {
@@ -40,18 +41,19 @@ func (q *request) handleInviteBoxPage() error {
 	return q.Render("invite-box", page.Page{Title: q.Translate("invite.box.title"), ActiveTab: "circle", Body: body, AutoUpdates: true})
 }
 
-// ticketView is a ticket that the current user has created. It is shown as a QR code for a friend
-// who is present, or as a link to send to a friend who is at home.
+// ticketView is the template data for a ticket that the current user has created, which invites a
+// friend's box to join the circle. The ticket is shown as a QR code for a friend who is present, or
+// as a link to send to a friend who is at home.
 type ticketView struct {
 	ID, Link, TicketText, ExpiresAt string
-	QR                              template.HTML // empty if the ticket is sent as a link
+	QR                              template.HTML // empty if the invitation is sent as a link
 	InviteMessage                   string        // the text to send: a sentence that contains the link
 	RequiredImageText               string        // says which redhen image the new box needs; empty if any will do
 }
 
-// ticketLinkTTL is how long a ticket that is sent as a link is valid. A link is read later than a
-// QR code, and the friend has to plug in the box first. A box that presents the ticket still needs
-// approval, as with any other ticket.
+// ticketLinkTTL is how long an invitation for a box is valid if it is sent as a link. It is longer
+// than for a QR code on the screen, because a link is read later and the friend has to plug in the
+// box first. A box that presents the invitation still needs a keeper's approval.
 const ticketLinkTTL = 24 * time.Hour
 
 // handleInviteBox creates a ticket with which a friend's box can join, and redirects to the page
@@ -105,8 +107,8 @@ func (s *ticketView) addQRCode() error {
 	return err
 }
 
-// addInviteMessage fills in the link and the message of a ticket. They say who is inviting, to
-// which circle, and in which house.
+// addInviteMessage fills in s with the link and the message that send the invitation t to a friend.
+// They say who is inviting, to which circle, and in which house.
 func (q *request) addInviteMessage(t ticket.Ticket, s *ticketView) error {
 	acc, err := q.cfg.Circle.Account(q.User.LoginName)
 	if err != nil {
@@ -115,16 +117,16 @@ func (q *request) addInviteMessage(t ticket.Ticket, s *ticketView) error {
 	b := q.LocalBoxNames()
 	s.Link = t.LinkWithSender(ticket.Sender{Person: page.FullName(acc), Circle: b.Circle, House: b.House})
 	s.InviteMessage = q.Translate("ticket.message", "name", page.FullName(acc), "circle", b.Circle, "image", s.RequiredImageText, "link", s.Link)
-	s.InviteMessage = strings.Join(strings.Fields(s.InviteMessage), " ") // remove the double space left by an empty image hint
+	s.InviteMessage = strings.Join(strings.Fields(s.InviteMessage), " ") // remove the double space that remains if RequiredImageText is empty
 	return nil
 }
 
-// ticketBody is the template data of the page that shows a ticket and the boxes that are waiting
-// for approval.
+// ticketBody is the template data of the page that shows an invitation for a new box, and the boxes
+// that are waiting for approval to join.
 type ticketBody struct {
 	ticketView
 	JoinRequests     []joinRequest
-	UnclaimedBoxURLs []string // base URLs of unclaimed boxes on this network
+	UnclaimedBoxURLs []string // base URLs of the boxes on this network that have no keeper yet
 }
 
 func (q *request) handleTicketPage() error {

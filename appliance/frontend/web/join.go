@@ -21,7 +21,7 @@ type joinTracker struct {
 	mu              sync.Mutex // guards the fields below
 	isRunning       bool
 	lastAttempt     joinAttempt       // the most recent attempt
-	formValues      map[string]string // the form values of that attempt, without the password
+	formValues      map[string]string // the form values of lastAttempt, without the password
 	progress        pair.JoinProgress
 	err             error
 	cancel          func()        // cancels the running attempt; nil until it has started
@@ -35,7 +35,7 @@ type joinAttempt struct {
 	location      circle.BoxLocation
 	user          circle.UserDetails
 	clientAddr    netip.Addr
-	autoLoginCode string // the auto-login code of the user who asked to join; see pendingLoginStore
+	autoLoginCode string // one-time code that logs the user in after the box has joined; see pendingLoginStore
 }
 
 // isDuplicateOf reports whether a and b come from the same form, submitted twice.
@@ -102,7 +102,7 @@ type joinProgressBody struct {
 	CircleName, InviterName                   string
 	VerificationWords                         []pair.VerificationWord
 	LoginURL                                  string
-	AutoLoginCode, LiveUpdateURL              string        // the viewer's auto-login code, and the URL for live updates of the page
+	AutoLoginCode, LiveUpdateURL              string        // the viewer's one-time login code, and the URL for live updates of the page
 	Greeting                                  *greetingBody // set for the user who asked to join; nil for others
 }
 
@@ -120,12 +120,14 @@ func (b joinProgressBody) CurrentStep() int {
 type alreadyJoinedBody struct {
 	page.BoxNames
 	LoginURL         string
-	UnclaimedBoxURLs []string // base URLs of unclaimed boxes on this network
+	UnclaimedBoxURLs []string // base URLs of the boxes on this network that have no keeper yet
 	MergeURL         string   // URL of the page for merging the whole circle; empty if there is none
 }
 
-// renderAlreadyJoined offers the invitation to the unclaimed boxes on this network. The ticket is
-// in the URL fragment, which only the browser sees, so the page's script passes it on.
+// renderAlreadyJoined responds to an invitation link that was opened at a box that is already in a
+// circle. The page offers to open the invitation at the boxes on this network that have no keeper
+// yet. The invitation is in the URL fragment, which only the browser sees, so the page's script
+// passes it on.
 func (q *request) renderAlreadyJoined() error {
 	if q.cfg.Circle.HasRetired() {
 		q.Redirect("/box/retire")
@@ -138,7 +140,7 @@ func (q *request) renderAlreadyJoined() error {
 	return q.Render("taken", page.Page{Title: q.Translate("taken.title"), AutoUpdates: true, Body: body})
 }
 
-// unclaimedBoxURLs returns the base URLs of the unclaimed boxes on this network.
+// unclaimedBoxURLs returns the base URLs of the boxes on this network that have no keeper yet.
 func (q *request) unclaimedBoxURLs() (list []string) {
 	for _, a := range q.cfg.UnclaimedBoxes(q.R.Context()) {
 		if a.IsPrivate() || a.IsLinkLocalUnicast() {
@@ -171,8 +173,8 @@ func (q *request) handleStartJoin() error {
 	return q.submitJoinAttempt(f, joinAttempt{f.Get("ticket"), place, person, q.ClientAddr(), rand.Text()})
 }
 
-// submitJoinAttempt hands the attempt to [Server.Run], unless one is already running, and redirects
-// to the progress page.
+// submitJoinAttempt hands an attempt to join a circle to [Server.Run], unless another attempt is
+// already running, and redirects to the progress page.
 func (q *request) submitJoinAttempt(f *page.Form, a joinAttempt) error {
 	values := maps.Clone(f.Values)
 	delete(values, "password")
@@ -189,8 +191,9 @@ func (q *request) submitJoinAttempt(f *page.Form, a joinAttempt) error {
 	return nil
 }
 
-// autoLoginQuery returns the query string that identifies the user who asked to join. It survives a
-// reload on hosts where no cookie can be set.
+// autoLoginQuery returns the query string that carries the one-time login code of the user who
+// asked this box to join a circle. The code is kept in the URL so that it survives a reload at host
+// names where no cookie can be set.
 func autoLoginQuery(code string) string {
 	if code == "" {
 		return ""
@@ -198,8 +201,9 @@ func autoLoginQuery(code string) string {
 	return "?me=" + url.QueryEscape(code)
 }
 
-// tryBegin records a new attempt. It returns false if another one is still running. The returned
-// code is the sender's auto-login code, or empty if the running attempt belongs to someone else.
+// tryBegin records a as the running attempt to join a circle, together with its form values in
+// filled. begun is false if an attempt is already running. code is the one-time code that logs the
+// sender in afterwards, and is empty if the running attempt belongs to someone else.
 func (j *joinTracker) tryBegin(filled map[string]string, a joinAttempt) (code string, begun bool) {
 	j.update(func() {
 		if begun = !j.isRunning; begun {
@@ -213,7 +217,8 @@ func (j *joinTracker) tryBegin(filled map[string]string, a joinAttempt) (code st
 	return code, begun
 }
 
-// handleCancelJoin cancels the running attempt, so that the user can fill in the form again.
+// handleCancelJoin cancels the running attempt to join a circle, so that the user can fill in the
+// form again.
 func (q *request) handleCancelJoin() error {
 	q.joinTracker.mu.Lock()
 	cancel := q.joinTracker.cancel
@@ -240,8 +245,8 @@ func (q *request) handleJoinProgressPage() error {
 	return q.Render("joining", page.Page{Title: q.Translate(title), Body: b, AutoUpdates: !b.IsDone})
 }
 
-// joinProgress returns the progress as the sender of the request sees it, and a channel that is
-// closed at the next change.
+// joinProgress returns the progress of this box's attempt to join a circle, as the sender of the
+// request sees it, and a channel that is closed at the next change.
 func (q *request) joinProgress() (joinProgressBody, <-chan struct{}) {
 	b, _, change, _ := q.joinTracker.snapshot()
 	b.IsDone, b.LoginURL = q.cfg.Circle.IsClaimed() && !b.HasFailed, q.BaseURL()+"/login"
@@ -250,13 +255,14 @@ func (q *request) joinProgress() (joinProgressBody, <-chan struct{}) {
 	if g, ok := q.greetingFor(me); ok {
 		b.Greeting = &g
 	} else if q.joinTracker.isRunningFor(me) {
-		b.IsDone = false // the attempt is about to finish
+		b.IsDone = false // the attempt is about to finish, but has not registered the user's login link yet
 	}
 	return b, change
 }
 
-// lastPasswordFor returns the password of the last attempt, but only for the code and the client
-// address of the user who typed it.
+// lastPasswordFor returns the password from the last attempt to join a circle, so that the form can
+// be prefilled after a failure. It returns "" unless code is that attempt's one-time login code and
+// from is the IP address of the user who typed the password.
 func (j *joinTracker) lastPasswordFor(code string, from netip.Addr) string {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -266,15 +272,16 @@ func (j *joinTracker) lastPasswordFor(code string, from netip.Addr) string {
 	return j.lastAttempt.user.Password
 }
 
-// isRunningFor reports whether the attempt with the given auto-login code is still running.
+// isRunningFor reports whether an attempt to join a circle is running and has the given one-time
+// login code.
 func (j *joinTracker) isRunningFor(code string) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.isRunning && code == j.lastAttempt.autoLoginCode
 }
 
-// handleLiveJoinProgress serves live updates of the progress page. Once the attempt has ended, it
-// makes the browser reload the whole page.
+// handleLiveJoinProgress serves live updates of the page that shows this box's progress in joining
+// a circle. Once the attempt has ended, it makes the browser reload the whole page.
 func (q *request) handleLiveJoinProgress() error {
 	if b, _ := q.joinProgress(); (b.IsDone || b.HasFailed || !b.HasStarted) && q.RedirectScriptPoll("/joining"+autoLoginQuery(b.AutoLoginCode)) {
 		return nil

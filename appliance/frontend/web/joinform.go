@@ -18,12 +18,12 @@ import (
 	"redhen/provision/ticket"
 )
 
-// joinFormBody is the template data of the form with which an unclaimed box accepts an invitation.
-// The page begins with who is inviting, to which circle, and in which house.
+// joinFormBody is the template data of the form with which a new box accepts an invitation to a
+// circle. The page begins by saying who is inviting, to which circle, and in which house.
 type joinFormBody struct {
 	claimBody
 	Inviter   ticket.Sender // the inviter's details; taken from the link, and not verified
-	HasTicket bool          // the ticket field is already filled in
+	HasTicket bool          // the form field for the invitation is already filled in
 }
 
 // InviterFieldNames returns the names of the hidden fields that carry the inviter's details through a form
@@ -63,13 +63,13 @@ func (q *request) renderJoin(f *page.Form) error {
 // invitePreviewTimeout is how long the preview of an invitation waits for the inviting box.
 const invitePreviewTimeout = 20 * time.Second
 
-// invitePreviewBody is what the inviting box reports about its circle, or the reason why the ticket
-// is invalid.
+// invitePreviewBody is the template data of the preview of an invitation. It holds what the
+// inviting box reports about its circle, or the reason why the invitation is invalid.
 type invitePreviewBody struct{ CircleName, HouseNames, ErrorText string }
 
-// handleInvitePreview asks the inviting box which circle a ticket leads to, and responds with an
-// HTML fragment for the join form. It contacts no box for a client that may not claim this box
-// without the setup code.
+// handleInvitePreview asks the inviting box which circle an invitation leads to, and responds with
+// an HTML fragment for the join form. It responds with 204, and contacts no box, if the client
+// would need the setup code to set up this box.
 func (q *request) handleInvitePreview() error {
 	f, err := q.ParseForm()
 	if err != nil {
@@ -85,7 +85,7 @@ func (q *request) handleInvitePreview() error {
 	b := invitePreviewBody{CircleName: preview.CircleName, HouseNames: formatHouseNames(preview.CircleInfo)}
 	if refusal, ok := errors.AsType[*pair.RefusalError](err); ok {
 		_, b.ErrorText, _ = page.FormErrorMessage(q.Translator, refusal)
-	} else if err != nil { // the box is unreachable or the ticket is malformed; submitting the form reports that
+	} else if err != nil { // the inviting box is unreachable or the invitation is malformed; submitting the form reports that
 		q.W.WriteHeader(http.StatusNoContent)
 		return nil
 	}
@@ -107,8 +107,8 @@ func formatHouseNames(g pair.CircleInfo) string {
 	return strings.Join(names, ", ")
 }
 
-// handleTicketPhoto reads the ticket from a photo of its QR code. The other values of the form are
-// preserved.
+// handleTicketPhoto reads an invitation from an uploaded photo of its QR code, and shows the join
+// form again with the invitation filled in. The other values of the form are preserved.
 func (q *request) handleTicketPhoto() error {
 	if q.cfg.Circle.IsClaimed() {
 		return q.renderAlreadyClaimed()

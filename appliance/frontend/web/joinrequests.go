@@ -42,9 +42,9 @@ func (q *request) listJoinRequests() (list []joinRequest, err error) {
 }
 
 // applicantKeeperName returns the display name of the keeper of a box that asks to join. It prefers
-// the name of the keeper's account in this circle, then the full name in the application, and then
-// the login name. An application is still unverified, so its full name is shown only if it is a
-// valid name.
+// the name of the keeper's account in this circle, then the full name in the join request, and then
+// the login name. The join request is still unverified, so the full name in it is shown only if it
+// is a valid name.
 func applicantKeeperName(p pair.PendingJoin, accounts []circlestate.Account) string {
 	a := p.Application
 	if name := page.DisplayNames(accounts)[a.Keeper]; p.HasExistingAccount && name != "" {

@@ -20,8 +20,9 @@ type linkHandout struct {
 	HasOtherHouses        bool // the message names other houses
 }
 
-// newLinkHandout returns the handout for a path that is valid for ttl. Its message begins with the
-// translation of messageKey.
+// newLinkHandout returns the template data of a page that passes on a link to path as a QR code, a
+// message and a short URL. name is the person that the link is for, and ttl is how long the link is
+// valid. The message begins with the translation of messageKey.
 func (q *request) newLinkHandout(name, path, messageKey string, ttl time.Duration) (linkHandout, error) {
 	h := linkHandout{Name: name, Until: q.FormatTime(q.cfg.Now().Add(ttl)), House: q.LocalBoxNames().House, HasOtherHouses: len(q.otherHouseNames()) > 0}
 	localBase, publicBase := q.localBaseURL(), q.publicBaseURL()

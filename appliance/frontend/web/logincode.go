@@ -30,9 +30,10 @@ func loginCodePath(purpose account.CodePurpose, code string) string {
 	return "/enter/" + code
 }
 
-// validateLoginCode validates the code in the URL path. A code can reach this box before the circle
-// state that it refers to, so the method waits briefly for that state. If ok is false, the response
-// either explains why the code is invalid or redirects to the page for the code's real purpose.
+// validateLoginCode validates the one-time code in the URL path. A code that another box issued can
+// arrive before this box has replicated the account data that the code refers to, so the method
+// waits briefly for that data. If ok is false, the method has already responded, either with the
+// reason why the code is invalid or with a redirect to the page for the code's real purpose.
 func (q *request) validateLoginCode(purpose account.CodePurpose) (c account.OneTimeCode, ok bool, err error) {
 	text := q.R.PathValue("code")
 	q.WaitUntilVisible(func(context.Context) bool {
@@ -49,8 +50,8 @@ func (q *request) validateLoginCode(purpose account.CodePurpose) (c account.OneT
 	return c, true, nil
 }
 
-// legacyCodePattern matches the codes issued by a box that has not been updated yet. Such a code
-// exists only in the memory of that box.
+// legacyCodePattern matches the one-time login codes issued by a box that still runs an older
+// release. Such a code exists only in the memory of that box, so other boxes cannot redeem it.
 var legacyCodePattern = regexp.MustCompile(`^[A-Z2-7]{26}$`)
 
 // codeErrorPages lists the errors for which a code can be rejected, each with its HTTP status and
@@ -109,8 +110,9 @@ func (q *request) renderInvalidLink(status int, m page.Message) error {
 }
 
 // otherLoggedInUser returns the display name of the user who is logged in at this browser. The
-// result is empty if nobody is logged in, or if that user is except. Pages use it for a warning,
-// because the user who forwards a link that is meant for someone else may also open it.
+// result is empty if nobody is logged in, or if the logged-in account equals the except parameter.
+// Pages use the name for a warning, because a user who forwards a link that is meant for someone
+// else may also open it themselves.
 func (q *request) otherLoggedInUser(except ident.AccountID) string {
 	if q.User.Account == "" || q.User.Account == except {
 		return ""

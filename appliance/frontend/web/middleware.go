@@ -33,7 +33,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case !s.IsOwnHost(r.Host):
 		q.PlainError(http.StatusMisdirectedRequest, "refuse.host")
-	case connectui.IsLoginFlowRequest(r): // an app is not a browser and sends no cookie
+	case connectui.IsLoginFlowRequest(r): // exempt from the origin check, because an app is not a browser and sends no cookie
 		s.connectPages.ServeLoginFlow(q)
 	case r.Method != http.MethodGet && r.Method != http.MethodHead && !isSameOrigin(r) && !guestui.IsGuestFormRequest(r):
 		q.PlainError(http.StatusForbidden, "refuse.origin")
@@ -120,8 +120,8 @@ func (q *request) renderNotFound() error {
 	return q.Render("message", page.Page{Title: q.Translate("nothing.title"), Body: page.Message{Title: q.Translate("nothing.title"), Text: q.Translate("nothing.text"), Link: "/", LinkText: q.Translate("nothing.link")}})
 }
 
-// withCommitTimeout wraps a handler that commits a change to the circle state with a timeout. See
-// [page.WithCommitTimeout].
+// withCommitTimeout limits how long the handler fn waits for the circle to commit a change to its
+// replicated state. See [page.WithCommitTimeout].
 func withCommitTimeout(fn pageHandler) pageHandler {
 	return func(q *request) error {
 		bounded := page.WithCommitTimeout(func(r *page.Request) error { return fn(&request{q.Server, r}) })

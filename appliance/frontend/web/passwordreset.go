@@ -39,7 +39,7 @@ type accountAdminBody struct {
 	UniqueName           string // the name, disambiguated from other users with the same name
 	KeepsBoxes           bool   // the target user keeps a box
 	OtherKeeperCanSign   bool   // another keeper can still declare boxes lost
-	CanRestoreSigningKey bool   // a keeper's ability to sign can be restored in this circle
+	CanRestoreSigningKey bool   // a keeper who loses their signing key can get a new one in this circle
 	HasTwoKeepers        bool   // the circle has exactly two keepers
 	CannotIssueReset     bool   // the current user may not issue a reset link for the target user
 	SiteRemovalText      string // explains what happens to the target user's sites when the account is removed
@@ -71,15 +71,17 @@ func (q *request) renderAccountAdmin(name string, f *page.Form) error {
 	return q.Render(name, page.Page{Title: q.Translate(name+".title", "name", body.UniqueName), ActiveTab: "circle", Form: f, Body: body})
 }
 
-// keepsBox reports whether a user keeps a box of the circle. It asks the roster, because every
-// account has a keeper key.
+// keepsBox reports whether a user is the keeper of a box of the circle. It consults the circle's
+// list of boxes rather than the account, because every account has a keeper's signing key, whether
+// or not its user keeps a box.
 func (q *request) keepsBox(id ident.AccountID) bool {
 	_, keeps := q.cfg.Circle.Roster().KeeperKey(id)
 	return keeps
 }
 
-// otherKeeperCanSign reports whether a keeper other than except can declare a box lost. That keeper
-// must not have lost their signing key along with a forgotten password.
+// otherKeeperCanSign reports whether a keeper other than the account except can sign a declaration
+// that a box is lost. Keepers who have lost their signing key do not count. That happens when they
+// forget the password that unlocks the key.
 func (q *request) otherKeeperCanSign(except ident.AccountID) bool {
 	accounts, err := q.cfg.Circle.Accounts()
 	r := q.cfg.Circle.Roster()
@@ -137,7 +139,7 @@ type resetPasswordBody struct {
 	page.BoxNames
 	Code, Name, Login              string
 	KeepsBoxes, OtherKeeperCanSign bool   // the user keeps a box; another keeper can still declare boxes lost
-	CanRestoreSigningKey           bool   // a keeper's ability to sign can be restored in this circle
+	CanRestoreSigningKey           bool   // a keeper who loses their signing key can get a new one in this circle
 	CurrentUser                    string // another user who is logged in at this browser
 }
 
@@ -174,7 +176,7 @@ func (q *request) handleResetPassword() error {
 	if err != nil {
 		return q.RenderFormError(f, err, q.renderResetPassword, "password")
 	}
-	token, session, err := q.cfg.Sessions.IssueSession(who.ID) // a password login could be throttled by earlier wrong attempts
+	token, session, err := q.cfg.Sessions.IssueSession(who.ID) // do not log in with the new password, because earlier wrong attempts could throttle that
 	if err != nil {
 		return err
 	}

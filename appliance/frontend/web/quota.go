@@ -6,7 +6,7 @@ import "redhen/appliance/health/status"
 // already exceeded before quotas were enforced. The card asks the keeper to confirm the quota.
 func (q *request) unconfirmedQuotaCards(r status.Report) (list []actionCard) {
 	if r.Quotas.DescribePendingUpdates(q.Translator) != "" {
-		return nil // the answer could not be stored until all boxes are updated
+		return nil // the keeper's confirmation cannot be stored until all boxes run a release that supports quotas
 	}
 	for _, b := range q.Circle.Roster().Members() {
 		if box := r.BoxByID(b.ID); b.Keeper == q.User.Account && box.QuotaUnconfirmed {

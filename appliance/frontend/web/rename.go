@@ -37,12 +37,13 @@ func (q *request) handleRename() error {
 	return nil
 }
 
-// renderNewAddress renders a link to the new address of the box, for a user who is at the old
-// address, which still answers. The browser's session is valid only at the old host name, so a link
-// to the new local name also logs the user in.
+// renderNewAddress renders a link to the new address of a renamed box, for a user who is still at
+// the old address, which keeps answering. done is the message that confirms the rename. The
+// browser's session is valid only at the old host name, so a link to the new .local name also logs
+// the user in.
 func (q *request) renderNewAddress(done page.Flash) error {
 	var to string
-	if q.R.TLS != nil { // the host is a house's subdomain; the circle's domain does not change
+	if q.R.TLS != nil { // the host is the house's old subdomain, so link to the circle's domain, which does not change
 		_, circle, _ := strings.Cut(q.R.Host, ".")
 		to = "https://" + circle + "/"
 	} else {

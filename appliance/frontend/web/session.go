@@ -12,8 +12,8 @@ import (
 
 const sessionCookieName = page.SessionCookie
 
-// sessionFromCookie returns the session of a request, and renews its cookie when that is due.
-// Nobody is logged in at redhen.local.
+// sessionFromCookie returns the session of a request, and renews its cookie when that is due. There
+// are no sessions at redhen.local, because that host name leads to a different box in each house.
 func (s *Server) sessionFromCookie(q *page.Request) (who account.Session, ok bool) {
 	cookieToken, ok := cookie.SessionToken(q.R)
 	if !ok || page.NormalizeHost(q.R.Host) == page.SharedHostName {

@@ -38,8 +38,8 @@ func (s *Server) mountShareLinks() {
 	}
 }
 
-// shareLinkBaseURLs returns the base URLs for share links. Where possible they belong to the circle
-// rather than to this house, because this house may be the one that burns.
+// shareLinkBaseURLs returns the base URLs for share links. Where possible, they lead to any box of
+// the circle rather than only to this one, so that a link keeps working if this house is lost.
 func (q *request) shareLinkBaseURLs() linksui.BaseURLs {
 	d := linksui.BaseURLs{ThisHouse: q.localBaseURL()}
 	if name := q.workingPublicDomain(); name != "" {
@@ -59,8 +59,9 @@ func (q *request) shareLinkBaseURLs() linksui.BaseURLs {
 	return d
 }
 
-// visitorBandwidthText describes for a keeper how much bandwidth visitors have used. Once their
-// allowance is used up, it returns limitNotice instead of usage.
+// visitorBandwidthText describes for a keeper how much of the monthly traffic quota the visitors of
+// sites and share links have used. Once the quota is used up, usage is empty and limitNotice says
+// when visitors are served again.
 func (q *request) visitorBandwidthText() (usage, limitNotice string) {
 	if q.cfg.ShareLinks.Shaper == nil {
 		return "", ""

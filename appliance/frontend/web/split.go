@@ -7,7 +7,8 @@ func (s *Server) isOutOfCircle() bool {
 	return s.splitPages != nil && s.cfg.CircleSplits.Exclusion() != nil
 }
 
-// splitCards returns the current user's action cards about circle splits.
+// splitCards returns the cards that the current user's home page shows about a split of the circle
+// into two circles.
 func (q *request) splitCards() (list []actionCard) {
 	if q.splitPages == nil {
 		return nil
@@ -18,7 +19,8 @@ func (q *request) splitCards() (list []actionCard) {
 	return list
 }
 
-// canChooseSplitSide reports whether the user can choose a side of a circle split.
+// canChooseSplitSide reports whether the circle has split in two and the user can choose which of
+// the two parts to belong to.
 func (q *request) canChooseSplitSide() bool {
 	if q.splitPages == nil {
 		return false

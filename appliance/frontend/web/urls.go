@@ -53,8 +53,8 @@ func (q *request) otherHouseNames() (names []string) {
 }
 
 // publicBaseURL returns the base of URLs that work from everywhere, or "" while there is none. It
-// prefers this house's subdomain of the circle's domain. A client then reaches this box first,
-// which created what the client is opening, and reaches other boxes when this one is offline.
+// prefers this house's subdomain of the circle's domain. That name leads to this box, which created
+// the link and so already knows its target, and falls back to other boxes when this one is offline.
 func (q *request) publicBaseURL() string {
 	n := q.workingDomainStatus()
 	if n.Domain == "" {

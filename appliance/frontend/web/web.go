@@ -95,18 +95,20 @@ type CircleService interface {
 	SettingsService
 }
 
-// EnrollmentService brings an unclaimed box into a circle, and invites other boxes to that circle.
+// EnrollmentService brings a box that has no keeper yet into a circle, and invites other boxes to
+// that circle.
 type EnrollmentService interface {
 	IsClaimed() bool
 	HasRetired() bool
 	Roster() *roster.State
 	Create(ctx context.Context, name string, place circle.BoxLocation, keeper circle.UserDetails) error
 	Join(ctx context.Context, ticket string, place circle.BoxLocation, keeper circle.UserDetails, progress func(pair.JoinProgress)) error
-	// PreviewTicket reports which circle a ticket leads to, without asking to join it.
+	// PreviewTicket reports which circle a ticket (an invitation for a box) leads to, without
+	// asking to join it.
 	PreviewTicket(ctx context.Context, ticket string) (pair.TicketPreview, error)
 	InviteBox(ttl time.Duration) (ticket.Ticket, error)
-	// IsUnclaimedGift reports whether the box is a gift that is waiting for its keeper.
-	// [EnrollmentService.ClaimGift] accepts the gift on behalf of that keeper.
+	// IsUnclaimedGift reports whether the box was preconfigured for a friend who has not yet become
+	// its keeper. [EnrollmentService.ClaimGift] makes that friend the keeper.
 	IsUnclaimedGift() bool
 	ClaimGift(ctx context.Context, keeper circle.UserDetails) error
 }
@@ -150,7 +152,8 @@ type SettingsService interface {
 	SetWantedCopies(ctx context.Context, login string, n int) error
 }
 
-// BoxInviter manages tickets and the boxes that are waiting to join. [pair.Inviter] implements it.
+// BoxInviter manages the tickets that invite boxes to the circle, and the boxes that are waiting
+// for approval to join. [pair.Inviter] implements it.
 type BoxInviter interface {
 	PendingJoins() []pair.PendingJoin
 	Tickets() []pair.IssuedTicket
@@ -187,8 +190,8 @@ type StatusReporter interface {
 
 // SpaceOpener finds the spaces that an account may access.
 type SpaceOpener interface {
-	// SpaceNames returns the names of those spaces. An account's own space has the account's login
-	// name.
+	// SpaceNames returns the names of the spaces that the account may access. An account's own
+	// space is named after the account's login name.
 	SpaceNames(ctx context.Context, account ident.AccountID) ([]string, error)
 	// Space returns the account's view of a space. It returns [space.ErrNotFound] if the account
 	// has no space of that name.
@@ -210,14 +213,15 @@ type MaintenanceConfig struct {
 	RecordBackupRestore func(context.Context) error // records that the box was restored from an old backup
 	Drills              maintenanceui.DrillRunner
 	Scrubber            maintenanceui.Scrubber
-	Updates             maintenanceui.Updater          // nil if the box has no update slots
+	Updates             maintenanceui.Updater          // nil if the box has no system partitions to install updates into
 	Disks               maintenanceui.DataDiskSelector // nil if the box cannot move its data to another disk
 	ExternalPeers       maintenanceui.ExternalPeerConfig
 	FactoryReset        maintenanceui.FactoryResetter
 	CardWriter          giftui.CardFlasher // nil if the box cannot write SD cards
 }
 
-// DiskAdopter finds disks with the data of a box that ran from another SD card.
+// DiskAdopter finds disks that hold the data of a box that ran from another SD card, and lets this
+// box continue as that box.
 type DiskAdopter interface {
 	AdoptableDisks() []datadisk.CandidateDisk
 	// AdoptDisk makes this box continue as the box on the given disk, after a restart.
@@ -229,7 +233,8 @@ type DiskAdopter interface {
 type FirstBootSetup interface {
 	State() firstboot.State
 	Changed() <-chan struct{}
-	// ClearClaimCode forgets the code of the gift card.
+	// ClearClaimCode forgets the printed code with which the recipient of a preconfigured box
+	// becomes its keeper.
 	ClearClaimCode()
 	// KeeperLogin returns the login name of this box's keeper. [FirstBootSetup.ResetKeeperPassword]
 	// sets a new password for that keeper.
@@ -245,9 +250,10 @@ var (
 	_ StatusReporter = (*status.Monitor)(nil)
 )
 
-// Config holds the dependencies of a Server. Box, Circle, Inviter, Sessions, Status, Spaces,
+// Config holds the dependencies of a Server. BoxID, Circle, Inviter, Sessions, Status, Spaces,
 // ClaimGuard and Rejoins are required. So are [MaintenanceConfig.Drills],
-// [MaintenanceConfig.Scrubber], [MaintenanceConfig.ExternalPeers] and [MaintenanceConfig.FactoryReset].
+// [MaintenanceConfig.Scrubber], [MaintenanceConfig.ExternalPeers] and
+// [MaintenanceConfig.FactoryReset].
 type Config struct {
 	BoxID         ident.BoxID
 	Circle        CircleService
@@ -263,8 +269,9 @@ type Config struct {
 
 	// CircleSplits splits the circle in two. If it is nil, the pages for that are disabled.
 	CircleSplits *circlesplit.Manager
-	// SetupCodeGuard guards the actions that always need the box's setup code: receiving a gift and
-	// resetting the keeper's password. If it is nil, nobody may perform them.
+	// SetupCodeGuard guards the actions that always need the box's setup code: becoming the keeper
+	// of a box that was preconfigured for the user, and resetting the keeper's password. If it is
+	// nil, nobody may perform them.
 	SetupCodeGuard ClaimGuard
 	// Handover transfers boxes to other keepers. If it is nil, the pages for that are disabled.
 	Handover *handover.Manager
@@ -280,11 +287,12 @@ type Config struct {
 	// RequiredImageText returns the text, shown with an invitation, that says which redhen image
 	// the new box needs. If it is nil or returns "", any image will do.
 	RequiredImageText func(*i18n.Translator) string
-	// EvictionNode records that a user has read the notice of a pending eviction, and resets lost
-	// spaces. If it is nil, this server does neither.
+	// EvictionNode records that a user has read the warning that a box will delete its copy of
+	// their files. It also restarts a space of which no box has a copy as an empty one. If it is
+	// nil, this server does neither.
 	EvictionNode evictionui.RaftNode
-	// DiskAdopter finds the disks that an unclaimed box may adopt. It is nil if there can be no
-	// such disks.
+	// DiskAdopter finds the disks with an earlier box's data that a box without a keeper may take
+	// over. It is nil if there can be no such disks.
 	DiskAdopter DiskAdopter
 	// Wifi controls the Wi-Fi adapter of the box. It is nil if something else manages the Wi-Fi.
 	Wifi wifiui.WifiController
@@ -323,8 +331,8 @@ type Config struct {
 	ShareLinks ShareLinkConfig
 	// NearbyBoxes returns the other boxes of the circle that are on this house's network.
 	NearbyBoxes func() []ident.BoxID
-	// UnclaimedBoxes returns the addresses of the unclaimed boxes on this house's network. It takes
-	// at most one second. If it is nil, the Server does not look for such boxes.
+	// UnclaimedBoxes returns the addresses of the boxes on this house's network that have no keeper
+	// yet. It takes at most one second. If it is nil, the Server does not look for such boxes.
 	UnclaimedBoxes func(context.Context) []netip.Addr
 	Logger         *slog.Logger     // nil disables logging
 	Now            func() time.Time // nil means time.Now; its location is the time zone of the pages
@@ -414,7 +422,7 @@ func New(cfg Config) (*Server, error) {
 		AppPasswords: cfg.Circle, Accounts: cfg.Circle, LoginFlows: cfg.Sessions, Status: cfg.Status,
 		PublicDomain: s.workingPublicDomain, LANBaseURL: func(q *page.Request) string { return (&request{s, q}).localBaseURL() },
 	}
-	s.recentFiles, s.recentPhotos = recent.NewFilesCache(cfg.MonotonicNow), recent.NewCache[photosui.PhotoSummary](cfg.MonotonicNow, 0, 4) // no caching period: the photo library knows when it has to reload
+	s.recentFiles, s.recentPhotos = recent.NewFilesCache(cfg.MonotonicNow), recent.NewCache[photosui.PhotoSummary](cfg.MonotonicNow, 0, 4) // the photo cache has a maximum age of 0, because the photo library knows when it has to reload
 	var err error
 	s.renderer, err = page.New(page.Config{
 		BoxID: cfg.BoxID, Circle: cfg.Circle, HostNames: cfg.HostNames, LookupSession: s.sessionFromCookie, PublicDomain: s.publicDomain, Logger: cfg.Logger, Now: cfg.Now, MonotonicNow: cfg.MonotonicNow, Languages: i18n.Languages(),
@@ -453,7 +461,8 @@ func (s *Server) registerRoutes() {
 	s.routePublic("GET /manifest.webmanifest", func(q *request) error { return q.ServeWebAppManifest() })
 	s.mux.Handle("GET /static/{hash}/{name}", http.HandlerFunc(s.renderer.ServeStatic))
 
-	// Routes for an unclaimed box, a gift, and a forgotten password.
+	// These routes set up a box that has no keeper, take over a preconfigured box, and reset a
+	// forgotten password.
 	s.routePublic("GET /live/start", (*request).handleLiveSetup)
 	s.routePublic("GET /receive", (*request).handleReceiveGiftPage)
 	s.routePublic("POST /receive", (*request).handleReceiveGift)
@@ -576,7 +585,8 @@ func (s *Server) mountAuthenticated(routes map[string]page.Handler) {
 	}
 }
 
-// participatesInDrills reports whether this box takes part in fire drills.
+// participatesInDrills reports whether this box takes part in drills, in which one house simulates
+// an outage.
 func (s *Server) participatesInDrills() bool {
 	settings, err := s.cfg.Circle.BoxSettings()
 	return err == nil && !settings.NoDrills

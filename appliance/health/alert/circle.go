@@ -12,11 +12,12 @@ import (
 type CircleInfo struct {
 	Name, LocalHouseName string // the names of the circle and of this box's house
 	Users                []User
-	// OutdatedBoxes lists the boxes that run the first release, which sends no notifications.
+	// OutdatedBoxes lists the boxes that run the first release of redhen, which cannot send
+	// notifications.
 	OutdatedBoxes []ident.BoxID
-	// RosterRevision is the number of changes in the roster, the signed list of the circle's boxes.
-	// LastExclusionRevision is the number of the last change by which a box was reported stolen or
-	// left in a circle split.
+	// RosterRevision is the number of changes that have been made to the roster, the signed list of
+	// the circle's boxes. LastExclusionRevision is the revision at which a box was last removed
+	// because it was reported stolen or because the circle split in two.
 	RosterRevision, LastExclusionRevision uint64
 }
 

@@ -22,7 +22,7 @@ func (a *Notifier) composeMessage(t localizedStatus, p recipient, n notification
 		if i == 0 {
 			subject = al.Description
 		}
-		fmt.Fprint(id, al.Key, a.cfg.Now().Unix()/int64(a.delays.severeFaultDelay.Seconds()+1)) // a new leader that repeats the alert uses the same ID
+		fmt.Fprint(id, al.Key, a.cfg.Now().Unix()/int64(a.delays.severeFaultDelay.Seconds()+1)) // the Message-ID stays the same if a new Raft leader resends the alert
 		parts = append(parts, al.Description,
 			w.Translate("home.fault.lost")+"\n"+al.DataLossText, w.Translate("home.fault.heals")+"\n"+al.SelfHealingText,
 			w.Translate("home.fault.do")+"\n"+al.Action, w.Translate("home.fault.help")+"\n"+al.WhoCanHelpText)
@@ -42,13 +42,14 @@ func (a *Notifier) composeMessage(t localizedStatus, p recipient, n notification
 	})
 }
 
-// describeSentAlert returns the line that recalls when an alert was sent and what it said.
+// describeSentAlert returns a line of text that reminds the user when the alert m was sent and what
+// it said.
 func (a *Notifier) describeSentAlert(w *i18n.Translator, m sentAlert) string {
 	return w.Translate("alarm.was", "date", w.FormatDate(time.UnixMilli(m.SentAt).In(a.cfg.Now().Location())), "what", m.Description)
 }
 
-// addSenderAndFooter adds the sender, a footer and the address of the web pages to a message. That
-// address is the same for all users and does not log anyone in.
+// addSenderAndFooter adds the sender name and a footer to an email, along with the URL of the
+// circle's web interface. That URL is the same for all users and does not log anyone in.
 func (a *Notifier) addSenderAndFooter(w *i18n.Translator, circle, house string, msg mail.Message) mail.Message {
 	location := w.Translate("alarm.where.home")
 	if publicURL := a.cfg.PublicURL(); publicURL != "" {

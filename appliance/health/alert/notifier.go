@@ -62,11 +62,12 @@ type Config struct {
 	// PublicURL returns the URL at which the web pages are reachable from anywhere, such as
 	// "https://NAME". It returns "" if there is no such URL.
 	PublicURL func() string
-	// StateFile is the path of the file that records what this box has sent to its own keeper.
+	// StateFile is the path of the file that records which alerts this box has sent to its own
+	// keeper.
 	StateFile string
 
 	Send      SendFunc         // nil means mail.Send
-	BaseDelay time.Duration    // all delays are fractions or multiples of this; 0 means one hour
+	BaseDelay time.Duration    // the unit from which all alert delays are derived; 0 means one hour
 	Now       func() time.Time // the clock for dates; nil means time.Now
 	Logger    *slog.Logger     // nil discards the log
 }
@@ -80,7 +81,7 @@ type Notifier struct {
 	// Only the Run goroutine uses these fields.
 	tracker         alertTracker
 	leaderlessSince time.Time                              // zero while there is a leader
-	unsavedRecords  map[ident.AccountID]notificationRecord // sent, but not yet recorded in the vault
+	unsavedRecords  map[ident.AccountID]notificationRecord // alerts that were sent but are not yet recorded in Config.Vault
 	sendFailures    map[ident.AccountID]sendFailure
 
 	mu            sync.Mutex // guards the fields below

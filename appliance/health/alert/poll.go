@@ -52,7 +52,7 @@ func (a *Notifier) poll(ctx context.Context) error {
 	}
 	sendsForCircle := a.sendsForWholeCircle(leader, circle, r.statusInLanguage(i18n.English()).report)
 	if leader != "" && !sendsForCircle {
-		clear(a.unsavedRecords) // another box continues from what the vault records
+		clear(a.unsavedRecords) // another box sends the alerts, based on the replicated records
 	}
 	for _, p := range recipients {
 		if p.IsLocalKeeper {
@@ -79,9 +79,9 @@ func (a *Notifier) listRecipients(c CircleInfo) (list []recipient, err error) {
 	return list, nil
 }
 
-// sendsForWholeCircle reports whether this box sends the notifications for the whole circle. Normally
-// the leader does. If the leader is outdated, the reachable up-to-date box with the lowest ID does
-// so instead.
+// sendsForWholeCircle reports whether this box is the one that sends notifications on behalf of the
+// whole circle. Normally that is the Raft leader of the circle state. If the leader runs a release
+// that cannot send notifications, it is the reachable up-to-date box with the lowest ID.
 func (a *Notifier) sendsForWholeCircle(leader ident.BoxID, c CircleInfo, r status.Report) bool {
 	if !slices.Contains(c.OutdatedBoxes, leader) || leader == a.cfg.Box {
 		return leader == a.cfg.Box
@@ -92,14 +92,15 @@ func (a *Notifier) sendsForWholeCircle(leader ident.BoxID, c CircleInfo, r statu
 	return !slices.ContainsFunc(r.Houses, func(h status.House) bool { return slices.ContainsFunc(h.Boxes, hasPrecedence) })
 }
 
-// pollRound holds the state of one call to poll. It caches the status in each language.
+// pollRound holds the state of one call to poll. It caches the status report and the alerts for
+// each language in which they were rendered.
 type pollRound struct {
 	*Notifier
 	snapshot   StatusSnapshot
 	byLanguage map[*i18n.Translator]localizedStatus
 }
 
-// localizedStatus is the observed status, rendered in one language.
+// localizedStatus holds the status report and the alerts of one poll, rendered in one language.
 type localizedStatus struct {
 	translator *i18n.Translator
 	report     status.Report
@@ -116,8 +117,8 @@ func (r *pollRound) statusInLanguage(translator *i18n.Translator) localizedStatu
 	return t
 }
 
-// notifyForCircle notifies a user of the alerts that the whole circle knows about, and records them
-// in the vault.
+// notifyForCircle notifies a user of the alerts that every box of the circle can detect. It records
+// what it sent in the vault, the circle's replicated store of secrets.
 func (r *pollRound) notifyForCircle(ctx context.Context, p recipient) error {
 	var stored notificationRecord
 	if err := r.loadFromVault(recordVaultKey(p.ID), &stored); err != nil {
@@ -139,7 +140,8 @@ func (r *pollRound) notifyForCircle(ctx context.Context, p recipient) error {
 }
 
 // notifyLocalKeeper notifies this box's keeper of the alerts that no other box can send. These are
-// the local-only alerts, and all alerts once there has been no leader for an hour.
+// the alerts that only this box can detect. Once the circle has been without a Raft leader, which
+// normally sends the others, for an hour, they include all alerts.
 func (r *pollRound) notifyLocalKeeper(ctx context.Context, p recipient) error {
 	var shared notificationRecord
 	if err := r.loadFromVault(recordVaultKey(p.ID), &shared); err != nil {
@@ -159,9 +161,10 @@ func (r *pollRound) notifyLocalKeeper(ctx context.Context, p recipient) error {
 	return err
 }
 
-// moveLocalAlertsToVault moves the circle-wide alerts that this box sent while there was no leader into
-// the shared record in the vault. It returns the alerts whose resolution this box must still
-// report.
+// moveLocalAlertsToVault hands over the circle-wide alerts that this box sent to user while the
+// circle had no Raft leader. It moves them from local, this box's own record of sent alerts, to
+// shared, the record in the replicated vault. It returns what remains of local, which is the alerts
+// whose resolution this box must still report.
 func (r *pollRound) moveLocalAlertsToVault(ctx context.Context, user ident.AccountID, local, shared notificationRecord) notificationRecord {
 	circleWide := slices.DeleteFunc(slices.Clone(local.OpenAlerts), func(m sentAlert) bool { return m.LocalOnly })
 	if len(circleWide) == 0 || r.saveToVault(ctx, recordVaultKey(user), shared.withAlerts(circleWide)) != nil {
@@ -171,8 +174,9 @@ func (r *pollRound) moveLocalAlertsToVault(ctx context.Context, user ident.Accou
 	return local
 }
 
-// notifyUser sends a user the alerts that are new or resolved, and returns the updated record of
-// what the user has been sent.
+// notifyUser sends the user p the alerts that are new or resolved, and returns the updated record
+// of what the user has been sent. before is the previous record. It skips the alerts that the
+// record sentElsewhere lists as already sent, and those for which concerns returns false.
 func (r *pollRound) notifyUser(ctx context.Context, p recipient, before, sentElsewhere notificationRecord, concerns func(status.Alert) bool) (notificationRecord, error) {
 	next := func(t localizedStatus) (notification, notificationRecord) {
 		relevant := slices.DeleteFunc(slices.Clone(t.alerts), func(al status.Alert) bool { return !concerns(al) })
@@ -188,11 +192,11 @@ func (r *pollRound) notifyUser(ctx context.Context, p recipient, before, sentEls
 		return before, err
 	}
 	if p.contact.EmailAddress == "" || mailCfg.Host == "" {
-		return updated, nil // the user sees the alerts in an app
+		return updated, nil // no email can be sent, so the user sees the alerts only in an app
 	}
 	f, failing := r.sendFailures[p.ID]
 	if failing && time.Since(f.lastAttemptAt) < r.delays.resolveDelay {
-		return before, nil // a server may lock an account that retries too often
+		return before, nil // back off: a mail server may lock an account that retries too often
 	}
 	if err = r.cfg.Send(ctx, mailCfg.Server, r.composeMessage(t, p, n)); err == nil {
 		delete(r.sendFailures, p.ID)

@@ -17,7 +17,8 @@ import (
 	"redhen/provision/ident"
 )
 
-// These constants limit the size of the records and how long a resolved alert is shown.
+// These constants limit the size of the records of sent alerts, and how long apps show a resolved
+// alert.
 const (
 	maxAlertsPerUser       = 40
 	maxDescriptionLength   = 250     // in characters
@@ -68,15 +69,15 @@ func (t notificationRecord) withAlerts(more []sentAlert) notificationRecord {
 	return t
 }
 
-// localKeeperRecord records the alerts that this box has sent to its own keeper independently of
-// the circle.
+// localKeeperRecord records the alerts that this box has sent to its own keeper by itself, as
+// opposed to those that the Raft leader sends for the whole circle.
 type localKeeperRecord struct {
 	Keeper ident.AccountID `json:"keeper"`
 	notificationRecord
 }
 
-// readLocalRecord reads the local record from file. It returns an empty record if the file cannot
-// be read. At worst, an alert is then sent twice.
+// readLocalRecord reads from file the record of the alerts that this box has sent to its keeper. It
+// returns an empty record if the file cannot be read. At worst, an alert is then sent twice.
 func readLocalRecord(file string) (n localKeeperRecord) {
 	if b, err := atomicfile.ReadWithBackup(file, maxStateFileBytes); err != nil || json.Unmarshal(b, &n) != nil {
 		return localKeeperRecord{}
@@ -93,8 +94,9 @@ func (a *Notifier) localRecordFor(user ident.AccountID) notificationRecord {
 	return a.localRecord.notificationRecord
 }
 
-// saveLocalRecord stores t as the local record. It updates the copy in memory even if the write
-// fails, because a failing disk may be the subject of the alert.
+// saveLocalRecord saves t as the record of the alerts that this box has sent to its keeper, user.
+// It updates the copy in memory even if writing the file fails. An alert about a failing disk would
+// otherwise be sent again and again.
 func (a *Notifier) saveLocalRecord(user ident.AccountID, t notificationRecord) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -108,8 +110,8 @@ func (a *Notifier) saveLocalRecord(user ident.AccountID, t notificationRecord) e
 
 func recordVaultKey(user ident.AccountID) string { return vault.AccountValueName(user, "told") }
 
-// loadFromVault decodes a JSON value from the vault into v. It leaves v unchanged if the value does
-// not exist.
+// loadFromVault decodes the JSON value with the given name from the vault, the circle's replicated
+// store of secrets, into v. It leaves v unchanged if the value does not exist.
 func (a *Notifier) loadFromVault(name string, v any) error {
 	b, err := a.cfg.Vault.Get(name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -136,7 +138,7 @@ func (a *Notifier) saveToVault(ctx context.Context, name string, v any) error {
 // apps show them in addition to the current faults.
 func (a *Notifier) ResolvedNotices(user ident.AccountID, translator *i18n.Translator) (list []status.Notification) {
 	var shared notificationRecord
-	_ = a.loadFromVault(recordVaultKey(user), &shared) // on error, there is nothing to add
+	_ = a.loadFromVault(recordVaultKey(user), &shared) // on error, shared stays empty and yields no notice
 	now := a.cfg.Now()
 	for _, t := range []notificationRecord{shared, a.localRecordFor(user)} {
 		if m := t.LastResolved; m != nil && !t.hasFamily(m.Family) && now.Sub(time.UnixMilli(m.ResolvedAt)).Abs() < resolvedNoticeDuration {

@@ -32,7 +32,8 @@ const (
 type MailSettings struct {
 	mail.Server
 	ConfiguredBy ident.AccountID `json:"by"`
-	// RosterRevision is the number of changes that the roster had when these settings were saved.
+	// RosterRevision is the revision of the roster, the circle's list of boxes, at the time these
+	// settings were saved. A box that was removed at a later revision still knows the password.
 	RosterRevision uint64 `json:"roster"`
 }
 
@@ -52,10 +53,11 @@ func (a *Notifier) MailSettings() (p MailSettings, err error) {
 	return p, err
 }
 
-// IsPasswordExposed reports whether the mail server password in p is known to a box that was since
-// reported stolen or left in a circle split.
+// IsPasswordExposed reports whether the mail server password in p is known to a box outside the
+// circle. That is the case if, after p was saved, a box was reported stolen or left because the
+// circle split in two.
 func (a *Notifier) IsPasswordExposed(p MailSettings) bool {
-	c, _ := a.cfg.LoadCircle() // on error, no box is known to be excluded
+	c, _ := a.cfg.LoadCircle() // on error, c is empty and the password counts as not exposed
 	return p.Password != "" && c.LastExclusionRevision > p.RosterRevision
 }
 
@@ -75,8 +77,9 @@ func (a *Notifier) DeliveryFailure(user ident.AccountID) mail.FailureReason {
 	return t.MailFailure
 }
 
-// SetMailServer makes s the circle's mail server, provided that s accepts a test email. The test
-// email goes to the user by, or to the server's sender address if that user has no address.
+// SetMailServer makes s the circle's mail server, provided that s accepts a test email. The
+// argument by is the user who makes the change. The test email goes to that user, or to the
+// server's sender address if that user has no email address.
 func (a *Notifier) SetMailServer(ctx context.Context, by ident.AccountID, s mail.Server) error {
 	to, err := a.Contact(by)
 	if err != nil {

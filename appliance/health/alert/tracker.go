@@ -22,8 +22,9 @@ func newAlertDelays(hour time.Duration) alertDelays {
 	return alertDelays{pollInterval: max(hour/60, time.Second), severeFaultDelay: hour, houseOfflineDelay: 24 * hour, resolveDelay: hour / 4}
 }
 
-// alertTracker tracks how long this box has observed each alert. It measures running time, so
-// setting the clock does not affect it. It performs no I/O and takes the time as an argument.
+// alertTracker tracks how long this box has observed each alert. It measures durations on the
+// monotonic clock, so setting the system clock does not affect it. It performs no I/O and takes the
+// time as an argument.
 type alertTracker struct {
 	alertDelays
 	startedAt, lastObservedAt time.Time
@@ -55,9 +56,13 @@ func (w *alertTracker) observe(alerts []status.Alert, now time.Time) {
 	maps.DeleteFunc(w.episodes, func(_ string, s alertEpisode) bool { return now.Sub(s.lastSeen) >= w.resolveDelay })
 }
 
-// isDue reports whether an alert has lasted long enough to be sent. date is the current date. A
-// restart does not reset the wait for an offline house: that alert is also due if the recorded
-// start of the outage is old enough, and this box has observed the outage for severeFaultDelay.
+// isDue reports whether an alert has lasted long enough to be sent. date is the current wall-clock
+// time.
+//
+// Durations normally count from when this process first saw the alert. So that a restart does not
+// begin the long wait for an offline house again, such an alert is also due once a.Since, the start
+// of the outage, is houseOfflineDelay before date and this process has seen the outage for
+// severeFaultDelay.
 func (w *alertTracker) isDue(a status.Alert, date time.Time) bool {
 	s, ok := w.episodes[a.Key]
 	switch lasted := w.lastObservedAt.Sub(s.firstSeen); {
@@ -70,9 +75,10 @@ func (w *alertTracker) isDue(a status.Alert, date time.Time) bool {
 	}
 }
 
-// isResolved reports whether no alert remains of a family (a group of related alerts) that the user
-// was notified of. Another house that is offline only briefly, and was therefore never reported,
-// does not keep the family open.
+// isResolved reports whether all alerts of a family (a group of related alerts) have ended, so that
+// the user can be told. t records the alerts that the user was sent. An alert about an offline
+// house counts only if it is in t, so a brief, unreported outage of another house does not delay
+// the resolution.
 func (w *alertTracker) isResolved(family string, t notificationRecord) bool {
 	for key, s := range w.episodes {
 		if s.family == family && (s.policy != status.PolicyLongDelay || t.hasKey(key)) {
@@ -88,10 +94,12 @@ type notification struct {
 	resolvedAlerts []sentAlert
 }
 
-// nextNotification returns the notification that is due for a user with the record t, and the
-// user's record after that notification. alerts are the active alerts that concern the user.
+// nextNotification returns the notification that is due for a user, and the record of sent alerts
+// as it will be after that notification. t is the user's current record, alerts are the active
+// alerts that concern the user, and date is the current wall-clock time.
 //
-// Alerts in sentElsewhere are not sent again, and their resolution is not reported here.
+// sentElsewhere is a second record of alerts that the user was sent. Those are not sent again, and
+// their resolution is not reported here.
 func (w *alertTracker) nextNotification(t, sentElsewhere notificationRecord, alerts []status.Alert, date time.Time) (n notification, updated notificationRecord) {
 	alreadySent := t.withAlerts(sentElsewhere.OpenAlerts)
 	dueFamilies := map[string]bool{}
@@ -122,8 +130,9 @@ func (w *alertTracker) nextNotification(t, sentElsewhere notificationRecord, ale
 	return n, updated
 }
 
-// hasEndedBeforeFamily reports whether m has ended while another reported alert of its family is
-// still active. Such an alert is dropped from the record, so that it is sent again if it returns.
+// hasEndedBeforeFamily reports whether the alert m has ended while a related alert (one of the same
+// family) is still active. Only alerts in t, the record of what the user was sent, count. The
+// caller then drops m from the record, so that m is sent again if it recurs.
 func (w *alertTracker) hasEndedBeforeFamily(m sentAlert, t notificationRecord) bool {
 	isActive := func(m sentAlert) bool { _, ok := w.episodes[m.Key]; return ok }
 	return !isActive(m) && w.lastObservedAt.Sub(w.startedAt) >= w.resolveDelay &&

@@ -19,18 +19,18 @@ type Code string
 
 // These are the conditions that can keep a box from operating.
 const (
-	CodeNoCircleState             Code = "no-records"         // the circle state is missing, but known peers have it
-	CodeNoCircleStateSoleBox      Code = "no-records-alone"   // the circle state is missing, and the box was alone in its circle
+	CodeNoCircleState             Code = "no-records"         // this box has lost the replicated circle state, but knows peers that have it
+	CodeNoCircleStateSoleBox      Code = "no-records-alone"   // this box has lost the circle state, and its circle has no other box
 	CodeNoCircleStatePeersUnknown Code = "no-records-unknown" // the circle state is missing, and the box does not know its peers
-	CodeNoBoxKey                  Code = "no-key"             // the box key is missing; files are readable and peers exist
-	CodeNoBoxKeySoleBox           Code = "no-key-alone"       // the box key is missing, and no other box has the files
+	CodeNoBoxKey                  Code = "no-key"             // this box's private key is missing; its files are readable and it has peers
+	CodeNoBoxKeySoleBox           Code = "no-key-alone"       // this box's private key is missing, and no other box has the files
 	CodeNoBoxKeyOrCircleState     Code = "no-key-no-records"
 	CodeDiskReadOnly              Code = "read-only"
 	CodeDiskFull                  Code = "disk-full"
 	CodePermissionDenied          Code = "not-allowed"
-	CodeStateDirUnusable          Code = "no-folder" // no lock or socket in the state directory, for another reason
-	CodeStartFailed               Code = "no-start"  // startup failed for another reason
-	CodeStoppedUnexpectedly       Code = "stopped"   // the box ran and then stopped for another reason
+	CodeStateDirUnusable          Code = "no-folder" // the state directory's lock or socket failed, and no more specific code applies
+	CodeStartFailed               Code = "no-start"  // startup failed, and no more specific code applies
+	CodeStoppedUnexpectedly       Code = "stopped"   // the box stopped after startup, and no more specific code applies
 	CodeSoftwareTooOld            Code = "too-old"   // the software is too old and receives no updates
 )
 
@@ -42,7 +42,7 @@ func AllCodes() []Code {
 // Reason says why a box is degraded. The zero value means that the box is operating normally.
 type Reason struct {
 	Code   Code   `json:"code"`
-	Detail string `json:"detail,omitempty"` // for a technical helper; may contain jargon
+	Detail string `json:"detail,omitempty"` // diagnostics for a technically skilled person; may contain jargon
 }
 
 // FromError returns the Reason for err. It uses the code fallback unless err reports a read-only
@@ -66,8 +66,8 @@ func (r Reason) IsZero() bool { return r.Code == "" }
 // CanReadFiles reports whether users can still download their files from the box.
 func (r Reason) CanReadFiles() bool { return r.Code == CodeNoBoxKey || r.Code == CodeNoBoxKeySoleBox }
 
-// IsFixedByReset reports whether resetting the box, which sets all its data aside, would make it
-// work again.
+// IsFixedByReset reports whether a reset would make the box work again. A reset moves all of the
+// box's data out of the way, so that the box starts afresh.
 func (r Reason) IsFixedByReset() bool {
 	return !r.IsZero() && !slices.Contains([]Code{CodeDiskReadOnly, CodeDiskFull, CodePermissionDenied, CodeStateDirUnusable, CodeSoftwareTooOld}, r.Code)
 }
@@ -94,8 +94,9 @@ func (r Reason) FullText(w *i18n.Translator) string {
 	return strings.Join([]string{r.Heading(w) + ".", f.Description, f.DataLossText, f.SelfHealingText, f.Action}, " ")
 }
 
-// translatePart returns the code's own message for the given part of the description, or the
-// generic message if the code has none.
+// translatePart returns one translated part of the explanation of r, such as "head" (the heading)
+// or "do" (the advice). It uses the message that is specific to r.Code, or the generic message if
+// there is none.
 func (r Reason) translatePart(w *i18n.Translator, part string) string {
 	if specificKey := "stuck." + string(r.Code) + "." + part; w.HasMessage(specificKey) {
 		return w.Translate(specificKey)

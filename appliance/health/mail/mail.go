@@ -50,7 +50,7 @@ const (
 	ErrMessageRefused       FailureReason = "refused"
 )
 
-// Error returns the stored value, prefixed with "mail: ".
+// Error returns the reason's string value, prefixed with "mail: ".
 func (t FailureReason) Error() string { return "mail: " + string(t) }
 
 // Send submits a message to the server s and returns nil once the server has accepted it. Every
@@ -100,7 +100,7 @@ func sanitizeHeader(text string) string {
 	if runes := []rune(text); len(runes) > maxHeaderLength {
 		text = string(runes[:maxHeaderLength-1]) + "…"
 	}
-	return strings.ReplaceAll(text, "=?", "= ?") // or mail clients would decode it as an encoded word (RFC 2047)
+	return strings.ReplaceAll(text, "=?", "= ?") // mail clients would decode "=?" as the start of an encoded word (RFC 2047)
 }
 
 // smtpSession is the SMTP connection for one message.

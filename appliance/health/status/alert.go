@@ -27,13 +27,13 @@ type AlertPolicy int
 // The alert policies.
 const (
 	PolicyShortDelay AlertPolicy = iota // send once the fault has lasted a while
-	PolicyLongDelay                     // a house is offline: send once that has lasted long
-	PolicyFollowUp                      // like PolicyShortDelay, unless the alert's family was already reported
-	PolicyNeverSend                     // never send, but keep the family unresolved
+	PolicyLongDelay                     // for an offline house: send only after a much longer delay
+	PolicyFollowUp                      // like PolicyShortDelay, but not sent if a related alert (same Family) was
+	PolicyNeverSend                     // never sent, but while it lasts, related alerts do not count as resolved
 )
 
-// AlertFamilyHouseOutage is the family of all alerts that result from a house going offline. The family
-// stays unresolved until all replicas are complete again.
+// AlertFamilyHouseOutage is the [Alert.Family] of all alerts that result from a house going
+// offline. Users are not told that these alerts are resolved until all replicas are complete again.
 const AlertFamilyHouseOutage = "houses"
 
 // AppliesTo reports whether the alert is meant for the user with the given login name.
@@ -44,8 +44,8 @@ func (a Alert) AppliesTo(login string, keeper bool) bool {
 // Observation is a snapshot of the facts that a box collected at one moment.
 type Observation struct{ facts Facts }
 
-// Observe returns the facts that the recorder collected last, if they are younger than maxAge.
-// Otherwise it collects new facts.
+// Observe returns a snapshot of the facts about the circle's health. It reuses the facts that
+// [Monitor.Run] collected last if they are younger than maxAge. Otherwise it collects new facts.
 func (m *Monitor) Observe(ctx context.Context, maxAge time.Duration) (Observation, error) {
 	if facts := m.recordedFacts.Load(); facts != nil && m.cfg.Now().Sub(facts.Now).Abs() < maxAge {
 		return Observation{*facts}, nil
@@ -88,7 +88,8 @@ func buildAlerts(f Facts) (r Report, list []Alert) {
 	return r, list
 }
 
-// alertFor converts a finding to an alert. It returns false if the finding raises no alert.
+// alertFor converts found, an occurrence of the fault that the rule r detects, to an alert. It
+// returns false if that occurrence raises no alert.
 func (s *ruleContext) alertFor(r faultRule, found finding) (a Alert, ok bool) {
 	a = Alert{Fault: r.toFault(s.Translator, found), Family: AlertFamilyHouseOutage, Key: string(r.code)}
 	switch r.code {
@@ -112,7 +113,8 @@ func (s *ruleContext) alertFor(r faultRule, found finding) (a Alert, ok bool) {
 	return a, true
 }
 
-// houseOfflineSince is like factIndex.offlineSince, but looks the house up by name.
+// houseOfflineSince returns when the house with the given name went offline. It returns the zero
+// time if there is no such house.
 func (s *ruleContext) houseOfflineSince(house string) (since time.Time) {
 	for _, h := range s.report.Houses {
 		if h.Name == house {

@@ -10,19 +10,22 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// isLossRecord reports whether a quarantined file is a loss record, which a box writes when it can
-// restore a catalog only in part.
+// isLossRecord reports whether file, the name of a quarantined file, denotes a loss record. A box
+// writes such a record when it can restore only part of a damaged catalog (the file index of a
+// space).
 func isLossRecord(file string) bool { return strings.HasSuffix(file, statedir.SuffixLossReport) }
 
-// findCatalogLoss reports partly restored catalogs, until a user discards the loss record.
+// findCatalogLoss reports the catalogs (file indexes of spaces) that were damaged and could be
+// restored only in part. The fault lasts until a user discards the file that records the loss.
 func findCatalogLoss(s *ruleContext) []finding {
 	return s.findingsPerBox(func(sh raftnode.ShardStatus) (string, bool) {
 		return "noted in " + sh.QuarantinedFile, isLossRecord(sh.QuarantinedFile)
 	})
 }
 
-// withSingleBoxVariant wraps a detector so that it uses the "only" message variant if the circle
-// has a single box. That variant does not promise a repair from another house.
+// withSingleBoxVariant wraps the fault detector find so that its faults use the alternative wording
+// named "only" if the circle has a single box. That wording does not promise a repair from another
+// house.
 func withSingleBoxVariant(find func(*ruleContext) []finding) func(*ruleContext) []finding {
 	return func(s *ruleContext) []finding {
 		list := find(s)
@@ -35,8 +38,9 @@ func withSingleBoxVariant(find func(*ruleContext) []finding) func(*ruleContext) 
 	}
 }
 
-// describeCatalogLoss says what is lost when loss records are discarded. It names the files in the
-// spaces for which isOwn returns true.
+// describeCatalogLoss returns the text that tells a user what is lost on discarding records, the
+// reports about file indexes (catalogs) that could be restored only in part. It names lost files
+// only for the spaces for which isOwn returns true.
 func describeCatalogLoss(tr *i18n.Translator, records []raftnode.QuarantinedJournal, isOwn func(ident.ShardID) bool) string {
 	var names []string
 	for _, d := range records {
@@ -57,8 +61,9 @@ func describePaths(tr *i18n.Translator, paths []string) string {
 	return tr.Translate("unsent.names", "names", tr.FormatFileNames(paths[:shown], len(paths)-shown))
 }
 
-// lossKeySuffix returns the suffix of the message key for a loss event, which follows the event
-// code.
+// lossKeySuffix returns the suffix that is appended to the translation key of a data loss event.
+// The suffix selects different wording if the loss is in the circle state or if the event lists no
+// paths.
 func lossKeySuffix(l circlestate.DataLossEvent) (key string) {
 	if l.Space == ident.CircleShard {
 		key = ".circle"

@@ -8,8 +8,8 @@ import (
 	"redhen/provision/p2p/addrbook"
 )
 
-// DiagnosisCode identifies the reason why a house has its kind of connection. The string values
-// appear in --json output and never change.
+// DiagnosisCode identifies the reason why the connection to a house is direct, relayed or down. The
+// string values appear in --json output and never change.
 type DiagnosisCode string
 
 // The connectivity diagnoses.
@@ -24,13 +24,13 @@ const (
 	DiagnosisDirect             DiagnosisCode = "direct"
 	DiagnosisStrictNAT          DiagnosisCode = "strict"  // relayed, because the routers prevent a direct connection
 	DiagnosisSeekingDirectPath  DiagnosisCode = "relayed" // relayed while the search for a direct connection continues
-	DiagnosisClockBehind        DiagnosisCode = "clock"   // offline, and the local clock is wrong
-	DiagnosisIsolated           DiagnosisCode = "alone"   // offline, like all other houses
+	DiagnosisClockBehind        DiagnosisCode = "clock"   // the house is unreachable, and this box's clock is behind
+	DiagnosisIsolated           DiagnosisCode = "alone"   // the house is unreachable from this box, and so are all other houses
 	DiagnosisNoPublicBox        DiagnosisCode = "nobody-outside"
 	DiagnosisHouseOffline       DiagnosisCode = "silent" // offline although a connection should be possible
 )
 
-// ConnectivityDiagnosis explains why a house has its kind of connection.
+// ConnectivityDiagnosis explains why the connection to a house is direct, relayed or down.
 type ConnectivityDiagnosis struct {
 	Code DiagnosisCode `json:"code"`
 	// Reason is a translated sentence. It is empty if there is nothing to explain.
@@ -61,8 +61,9 @@ func (t *factIndex) fillDiagnoses(houses []House) {
 	}
 }
 
-// translateDiagnosis translates a diagnosis using the messages "way.CODE" and "way.CODE.do". A
-// direct connection has no messages.
+// translateDiagnosis builds the translated diagnosis for code from the messages "way.CODE" (the
+// reason) and "way.CODE.do" (the advice). pairs holds alternating placeholder names and values.
+// There are no messages for a direct connection, so its texts are empty.
 func translateDiagnosis(tr *i18n.Translator, code DiagnosisCode, pairs ...any) ConnectivityDiagnosis {
 	translate := func(key string) string {
 		if !tr.HasMessage(key) {
@@ -73,8 +74,8 @@ func translateDiagnosis(tr *i18n.Translator, code DiagnosisCode, pairs ...any) C
 	return ConnectivityDiagnosis{Code: code, Reason: translate("way." + string(code)), Action: translate("way." + string(code) + ".do")}
 }
 
-// diagnoseHouse determines why a house has its kind of connection. The argument houses is the
-// number of houses in the circle.
+// diagnoseHouse determines why the connection to the house h is direct, relayed or down. The
+// argument houses is the number of houses in the circle.
 func (t *factIndex) diagnoseHouse(h House, houses int) DiagnosisCode {
 	switch h.Connection.Kind {
 	case ConnLocal:
@@ -107,8 +108,9 @@ func (t *factIndex) diagnoseRelayed(h House) DiagnosisCode {
 	return DiagnosisSeekingDirectPath
 }
 
-// houseInboundObstacle returns the obstacle to inbound connections for a house. There is none if any box
-// of the house has none. Otherwise the first known obstacle counts.
+// houseInboundObstacle returns what blocks inbound connections to a house, such as a NAT or a
+// firewall. It returns ObstacleNone if any box of the house is reachable, and otherwise the first
+// obstacle that is known for one of its boxes.
 func (t *factIndex) houseInboundObstacle(h House) addrbook.Obstacle {
 	obstacle := addrbook.ObstacleUnknown
 	for _, b := range h.Boxes {

@@ -36,8 +36,9 @@ func findStoppedReplicas(match func(errText string) bool) func(*ruleContext) []f
 	}
 }
 
-// findLostLogs returns a detector for replicas that have lost their Raft log. If alone is set, the
-// detector reports those that must wait for an offline house. Otherwise it reports the others.
+// findLostLogs returns a fault detector for replicas that have lost their Raft log. If alone is
+// set, the detector fires only while the repair has to wait for an offline house to return. If
+// alone is not set, it fires only while the repair need not wait.
 func findLostLogs(alone bool) func(*ruleContext) []finding {
 	return func(s *ruleContext) (list []finding) {
 		apart := slices.ContainsFunc(s.report.Spaces, func(sp Space) bool { return sp.Partitioned })
@@ -55,7 +56,8 @@ func findLostLogs(alone bool) func(*ruleContext) []finding {
 	}
 }
 
-// findSalvagedLogs reports Raft logs that had to be salvaged because no other box had a copy.
+// findSalvagedLogs reports damaged Raft logs of which no other box had a copy, so that the box
+// could keep only the entries that were still readable.
 func findSalvagedLogs(s *ruleContext) []finding {
 	return s.findingsPerBox(func(sh raftnode.ShardStatus) (string, bool) {
 		return "salvaged", sh.SalvagedLogs > 0 && sh.FailureReason == ""
@@ -70,8 +72,10 @@ func findDamagedJournals(s *ruleContext) []finding {
 	})
 }
 
-// DescribeQuarantined says what became of quarantined journals and catalog loss records, and what
-// is lost once they are discarded. It names only files in the spaces for which isOwn returns true.
+// DescribeQuarantined returns text for the user about damaged data that a box has set aside:
+// journals of unreplicated writes, and records of files lost from a space's file index. The text
+// says what was recovered and what is lost once they are discarded. It names only files in the
+// spaces for which isOwn returns true.
 func DescribeQuarantined(tr *i18n.Translator, quarantined []raftnode.QuarantinedJournal, isOwn func(ident.ShardID) bool) string {
 	var losses, journals []raftnode.QuarantinedJournal
 	for _, d := range quarantined {
@@ -90,8 +94,9 @@ func DescribeQuarantined(tr *i18n.Translator, quarantined []raftnode.Quarantined
 	return describeCatalogLoss(tr, losses, isOwn) + " " + describeDamagedJournals(tr, journals, isOwn)
 }
 
-// describeDamagedJournals says how many writes were recovered from damaged journals and how many
-// were lost.
+// describeDamagedJournals returns text that says how many writes were recovered from damaged
+// journals (on-disk queues of uncommitted writes) and how many were lost. It names only files in
+// the spaces for which isOwn returns true.
 func describeDamagedJournals(tr *i18n.Translator, quarantined []raftnode.QuarantinedJournal, isOwn func(ident.ShardID) bool) string {
 	read := 0
 	for _, d := range quarantined {
@@ -104,8 +109,8 @@ func describeDamagedJournals(tr *i18n.Translator, quarantined []raftnode.Quarant
 	return text + describeLostWrites(tr, quarantined, isOwn) + " " + tr.Translate("unsent.lost")
 }
 
-// findRepairedChunks reports chunks that were repaired. Repaired state files and Raft logs have
-// their own rules.
+// findRepairedChunks reports corrupt or missing chunks of file content that a box has repaired.
+// Other fault rules report repaired state files and Raft logs.
 func findRepairedChunks(s *ruleContext) (list []finding) {
 	for _, st := range s.BoxStatuses {
 		n := 0

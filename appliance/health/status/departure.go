@@ -31,9 +31,10 @@ func findDeparture(s *ruleContext) []finding {
 	return []finding{f}
 }
 
-// withDepartureRule prepends the rule for a box that has departed from its circle. Such a box knows
-// nothing about the circle, so the function also makes all rules that are not about the local
-// machine skip it.
+// withDepartureRule adds, at the front of rules, the fault rule for a box that has split from its
+// circle or was declared stolen. Such a box knows nothing about the circle, so the function also
+// wraps the other rules to report nothing on that box, except for the rules about its own hardware
+// and disk.
 func withDepartureRule(rules []faultRule) []faultRule {
 	local := slices.Concat(hardwareCriticalRules(), hardwareWarningRules(), hardwareInfoRules(), []faultRule{{code: CodeDiskFull}})
 	for i, r := range rules {

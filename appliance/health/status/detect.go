@@ -13,21 +13,25 @@ import (
 
 // Thresholds of the fault rules.
 const (
-	// maxClockSkew is the largest tolerated difference between clocks. A status reply takes at most
-	// 2 s, so its delay does not matter.
+	// maxClockSkew is the largest tolerated difference between the clocks of two boxes. A box
+	// reports its time in a status reply, which takes at most 2 s to arrive, so that delay is
+	// negligible.
 	maxClockSkew = 2 * time.Minute
-	// startupGracePeriod is how long after startup missing data is not reported, because it is
-	// still being counted.
+	// startupGracePeriod is how long after startup a box reports no missing data, because it is
+	// still determining which data is present.
 	startupGracePeriod = 5 * time.Minute
-	// lowDiskBytes caps the threshold for a nearly full disk. A disk is full below DiskFullBytes of
-	// free space. It is nearly full below a tenth of its size or lowDiskBytes, whichever is less.
+	// lowDiskBytes caps the threshold for a nearly full disk. A disk counts as nearly full if its
+	// free space is below both a tenth of its size and lowDiskBytes. It counts as full if its free
+	// space is below DiskFullBytes.
 	lowDiskBytes = 10 << 30
 )
 
-// singleFinding returns a list with one finding that has the given placeholder names and values.
+// singleFinding returns a list with one finding (an occurrence of a fault). pairs holds alternating
+// names and values for the placeholders in the fault's message.
 func singleFinding(pairs ...string) []finding { return []finding{newFinding(pairs...)} }
 
-// newFinding returns a finding with the given alternating placeholder names and values.
+// newFinding returns a finding (an occurrence of a fault). pairs holds alternating names and values
+// for the placeholders in the fault's message.
 func newFinding(pairs ...string) finding {
 	f := finding{messageArgs: map[string]string{}}
 	for i := 0; i+1 < len(pairs); i += 2 {
@@ -36,8 +40,9 @@ func newFinding(pairs ...string) finding {
 	return f
 }
 
-// boxFinding returns a finding about a box. It sets the placeholders box, house and keeper, and
-// those in pairs.
+// boxFinding returns a finding (an occurrence of a fault) about the box id. It sets the message
+// placeholders "box", "house" and "keeper". pairs holds further placeholders as alternating names
+// and values.
 func (s *ruleContext) boxFinding(id ident.BoxID, pairs ...string) finding {
 	b, ok := s.index.boxes[id]
 	if !ok {
@@ -117,8 +122,8 @@ func findOfflineHouses(s *ruleContext) (list []finding) {
 	return list
 }
 
-// isMissingSinceSplit reports whether a box was meant to move to this circle in a circle split but
-// has not been seen in it.
+// isMissingSinceSplit reports whether the box b was named as a member of this circle when it split
+// from another circle, but has never been seen with a complete replica of this circle's state.
 func (s *ruleContext) isMissingSinceSplit(b Box) bool {
 	return s.index.boxes[b.ID].MovedInSplit && slices.ContainsFunc(s.index.shardMembers(ident.CircleShard), func(m raftnode.MemberStatus) bool {
 		return m.Box == b.ID && s.ReplicationHistory.replicas[replicaKey{ident.CircleShard, m.Replica}].LastComplete == 0
@@ -136,7 +141,7 @@ func findTooFewHouses(s *ruleContext) []finding {
 	wanted := 0
 	for _, sp := range s.report.Spaces {
 		if sp.Lost || len(sp.UnwillingHouses)+len(sp.FullHouses) > 0 {
-			return nil // some house has no replica, which another rule reports
+			return nil // a house is full or unwilling, or the space is lost; other rules report that
 		}
 		wanted = max(wanted, sp.WantedCopies)
 	}
@@ -186,7 +191,7 @@ func findSyncingReplicas(s *ruleContext) []finding {
 				continue
 			}
 			if begun = append(begun, l.House); l.Offline || l.EntriesBehind == 0 && !l.LacksChunks {
-				continue // reported as an offline house, or only being compared
+				continue // an offline house has its own rule, and a replica with no known lag is not syncing
 			}
 			syncing = true
 			if !slices.Contains(where, l.House) {
@@ -229,15 +234,17 @@ func findUnknownReplication(s *ruleContext) []finding {
 	return nil
 }
 
-// isReportedUnreachable reports whether another rule already reports that no replica of the space
-// is reachable.
+// isReportedUnreachable reports whether no replica of the space is reachable and another fault rule
+// already says so, either as a lost space or as a space whose only replica is in an offline house.
 func (s *ruleContext) isReportedUnreachable(sp Space) bool {
 	return sp.Lost || sp.SoleHolderHouse != "" && s.index.hosting[sp.ID].noneReachable
 }
 
-// missingDataStall reports whether some data of a space is in no reachable house, and returns the
-// recorded stall. It is not enough that no house is complete, because each house may lack different
-// data. The data counts as missing only when no house makes progress any more.
+// missingDataStall reports whether some data of a space is in no reachable house. It also returns
+// the record of the stall, the period in which replication of the space has made no progress. That
+// every house is incomplete does not prove that data is missing, because each may lack different
+// data and fetch it from the others. The data therefore counts as missing only once no house makes
+// progress.
 func (s *ruleContext) missingDataStall(sp Space) (syncStall, bool) {
 	k, ok := s.ReplicationHistory.stalls[sp.ID]
 	return k, ok && s.Now.Sub(s.StartedAt) >= startupGracePeriod && s.Now.Sub(timeFromMillis(k.since)) >= stallReportDelay
@@ -316,8 +323,9 @@ func findStolenBoxes(s *ruleContext) (list []finding) {
 	return list
 }
 
-// findingsPerBox returns one finding for each box with shards that satisfy match. The finding lists
-// the affected spaces.
+// findingsPerBox returns one finding (an occurrence of a fault) for each box that has replicas
+// whose status satisfies match. The finding lists the affected spaces, each with the diagnostic
+// detail that match returned.
 func (s *ruleContext) findingsPerBox(match func(raftnode.ShardStatus) (detail string, ok bool)) (list []finding) {
 	for _, st := range s.BoxStatuses {
 		var details []string
@@ -399,9 +407,9 @@ func findExpulsion(s *ruleContext) []finding {
 	return []finding{f}
 }
 
-// findSplitBrain returns a detector for two sides of the circle that each continued independently.
-// If chosen is set, the detector fires after a user has chosen the side that continues. Otherwise
-// it fires before that.
+// findSplitBrain returns a fault detector for a split brain, in which two groups of houses each
+// continued the circle without the other. If chosen is set, the detector fires only after a user
+// has chosen which group continues. Otherwise it fires only before that choice.
 func findSplitBrain(chosen bool) func(*ruleContext) []finding {
 	return func(s *ruleContext) []finding {
 		p := s.SplitBrain
@@ -415,8 +423,9 @@ func findSplitBrain(chosen bool) func(*ruleContext) []finding {
 	}
 }
 
-// findRejoinRequests returns a detector for boxes that ask to rejoin. The argument selects those
-// that must be updated first or those that can rejoin as they are.
+// findRejoinRequests returns a fault detector for removed boxes that ask to rejoin the circle. If
+// tooOld is set, it reports those that need a software update first. Otherwise it reports those
+// that can rejoin as they are.
 func findRejoinRequests(tooOld bool) func(*ruleContext) []finding {
 	return func(s *ruleContext) (list []finding) {
 		for _, r := range s.RejoinRequests {
@@ -442,7 +451,7 @@ func (f Facts) SuspectedSameHouseBoxes() (list []BoxFacts) {
 		}
 	}
 	for _, b := range f.Circle.Boxes {
-		answered := slices.Contains(self.LANBoxesInOtherHouses, b.ID) || slices.Contains(b.LANBoxesInOtherHouses, self.ID) // either keeper may confirm it
+		answered := slices.Contains(self.LANBoxesInOtherHouses, b.ID) || slices.Contains(b.LANBoxesInOtherHouses, self.ID) // the keeper of either box has confirmed that the houses differ
 		if b.House != self.House && slices.Contains(f.LANBoxes, b.ID) && !answered {
 			list = append(list, b)
 		}

@@ -7,8 +7,8 @@ type DiscoveryStatus struct {
 	// internet. DHTInUse is set if they are currently used.
 	DHTAllowed bool `json:"allowed"`
 	DHTInUse   bool `json:"asked"`
-	// Relays lists the rented relays. Their operators have authorized the circle, and they forward
-	// traffic that only the boxes can read.
+	// Relays lists the rented relay servers outside the circle whose operators allow the circle to
+	// use them. They forward traffic between boxes but cannot read it.
 	Relays []string `json:"relays,omitempty"`
 	// Description presents the other fields as translated text. It is empty if there is nothing to
 	// report.

@@ -7,11 +7,12 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// DrillResult is the result of the circle's most recent fire drill.
+// DrillResult is the result of the circle's most recent fire drill, a test in which one house
+// simulates an outage while the others check that users can still work.
 type DrillResult struct {
 	Time      time.Time `json:"time"`
 	House     string    `json:"house"` // the house that simulated its failure
-	StartedBy string    `json:"by"`    // the keeper who started the drill
+	StartedBy string    `json:"by"`    // the keeper who started the simulated outage
 	Passed    bool      `json:"good"`
 	// Description presents the other fields as translated text.
 	Description string `json:"words"`
@@ -19,8 +20,8 @@ type DrillResult struct {
 
 const eventDrill = "fire-drill" // attributes: house, by, good, boxes, kept, sig; written by package drill
 
-// lastDrill returns the most recent drill in the event log, or nil if there is none. The log must
-// be ordered newest first.
+// lastDrill returns the result of the most recent fire drill (a simulated outage of one house) in
+// the event log, or nil if there is none. The log must be ordered newest first.
 func lastDrill(eventLog []circlestate.Event) *DrillResult {
 	e := newestEvent(eventLog, "", eventDrill)
 	if e == nil {

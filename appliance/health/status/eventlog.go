@@ -11,18 +11,19 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Codes of the events that this package writes, and of the circle state events that it looks for.
-// The codes are stored and never change. The comments list the attributes of each event.
+// These are the type codes of entries in the circle's event log. This package writes some of them,
+// and only reads those that the circle's state machine writes. The codes are stored and never
+// change. The trailing comments list the attribute names of each event.
 const (
-	eventHouseOffline     = "house-away"   // house, since
-	eventHouseBackOnline  = "house-back"   // house, since
-	eventReplicasComplete = "copies-whole" // houses
+	eventHouseOffline     = "house-away"   // attributes: house, since
+	eventHouseBackOnline  = "house-back"   // attributes: house, since
+	eventReplicasComplete = "copies-whole" // attribute: houses (the fewest houses that hold any one space)
 
-	eventScrubbed         = "box-checked"     // house, box, bytes, bad, lists, left
-	eventUpdated          = "box-updated"     // box, house, release
-	eventUpdateRolledBack = "box-update-back" // box, house, release, pause in hours
-	eventKeyRepaired      = "key-mended"      // box, house
-	eventBoxHung          = "box-hung"        // box, house
+	eventScrubbed         = "box-checked"     // attributes: house, box, bytes, bad (chunks), lists (bad state files), left (unrepaired)
+	eventUpdated          = "box-updated"     // attributes: box, house, release
+	eventUpdateRolledBack = "box-update-back" // attributes: box, house, release, pause (hours until the release is fetched again)
+	eventKeyRepaired      = "key-mended"      // attributes: box, house
+	eventBoxHung          = "box-hung"        // attributes: box, house
 
 	eventBoxAdmitted  = "box-admitted"
 	eventBoxRetired   = "box-retired"
@@ -74,12 +75,14 @@ func (m *Monitor) EventLogFor(reader ident.AccountID, tr *i18n.Translator, limit
 	return lines, err
 }
 
-// takeoverWindow is the period after a takeover in which the spaces of the circle resume, one by
-// one.
+// takeoverWindow is how long after a takeover (some houses declare the others lost and continue
+// without them) an event about a single space resuming counts as part of that takeover. The spaces
+// resume one by one.
 const takeoverWindow = time.Hour
 
-// dropRedundantResumeEvents removes the events about single spaces resuming if an event shortly
-// before them already says that the whole circle resumed. The log must be ordered newest first.
+// dropRedundantResumeEvents removes the events that say that a single space resumed operation, if
+// an event shortly before them already says that the whole circle resumed after losing houses. The
+// log must be ordered newest first.
 func dropRedundantResumeEvents(eventLog []circlestate.Event) (list []circlestate.Event) {
 	for i, e := range eventLog {
 		isCircleResumed := func(older circlestate.Event) bool {
@@ -92,8 +95,8 @@ func dropRedundantResumeEvents(eventLog []circlestate.Event) (list []circlestate
 	return list
 }
 
-// withFullNames returns e with login names, which is how events store users, replaced by full
-// names. Users who have no account any more keep their login name.
+// withFullNames returns e with each user's login name, which is what events store, replaced by the
+// user's full name. A user whose account is gone keeps the login name.
 func withFullNames(v circlestate.View, e circlestate.Event) circlestate.Event {
 	var userAttrs []string
 	switch e.Type {
@@ -101,7 +104,7 @@ func withFullNames(v circlestate.View, e circlestate.Event) circlestate.Event {
 		userAttrs = []string{"name"}
 	case eventSpaceResumed:
 		userAttrs = []string{"space"}
-		if s, ok := v.SpaceByName(e.Attrs["space"]); ok && v.IsAlbum(s) { // an album's name is random and its title is private
+		if s, ok := v.SpaceByName(e.Attrs["space"]); ok && v.IsAlbum(s) { // show the owner instead: an album's name is random and its title is private
 			owner, _ := v.Account(s.Owner)
 			e.Attrs = maps.Clone(e.Attrs)
 			e.Attrs["space"] = owner.LoginName

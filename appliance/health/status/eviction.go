@@ -11,30 +11,36 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// PendingEviction describes a replica that the keeper of a box no longer agrees to store. The box
-// keeps the replica until the notice period ends.
+// PendingEviction describes a replica that the keeper of a box no longer agrees to store. The
+// space's owner is sent an eviction notice, and the box keeps the replica until a notice period has
+// passed.
 type PendingEviction struct {
 	Box   ident.BoxID `json:"box"`
 	House string      `json:"house"`
-	// EarliestDeadline is the earliest end of the notice period if the space's owner does not read
-	// the eviction notice before then, by the clock of the reporting box. DaysLeft is the number of
-	// days that remain. Both are zero while the notice period cannot run because a box of the
-	// circle must be updated first.
+	// EarliestDeadline is the earliest time, by the clock of the reporting box, at which the notice
+	// period before the replica's removal can end. It assumes that the space's owner does not read
+	// the eviction notice in the meantime, which would shorten the wait. DaysLeft is the number of
+	// days that remain. Both are zero while the countdown cannot run because a box of the circle
+	// needs a software update first.
 	EarliestDeadline time.Time `json:"until,omitzero"`
 	DaysLeft         int       `json:"days,omitempty"`
-	// OutdatedHouses lists the houses of the boxes that must be updated, as far as they are known.
+	// OutdatedHouses lists the houses, as far as they are known, whose boxes need a software update
+	// before the countdown to the eviction can run.
 	OutdatedHouses []string `json:"waits,omitempty"`
-	// NoticeRead is set if the space's owner has seen the eviction notice. Expired is set if the
-	// notice period has ended and the replica stays only until another house has all data.
+	// NoticeRead is set if the space's owner has seen the notice that the replica will be removed.
+	// Expired is set if the notice period has ended, so that the replica stays only until another
+	// house has all data.
 	NoticeRead bool `json:"read,omitempty"`
 	Expired    bool `json:"over,omitempty"`
 }
 
-// noticePeriodDays is the length of a notice period once it has begun.
+// noticePeriodDays is the number of days that the owner of a space is given before a keeper's box
+// removes its replica, counted from the start of the notice period.
 const noticePeriodDays = circlestate.NoticePeriodHours / 24
 
-// minHousesForImmediateEviction is the number of houses that must be willing to store a space, and
-// have all its data, before a refused replica is removed without an eviction notice.
+// minHousesForImmediateEviction is the number of other houses that must be willing to store a
+// space, and have all its data, for a replica that a keeper refuses to store to be removed at once,
+// without advance notice to the space's owner.
 const minHousesForImmediateEviction = 2
 
 // DescribeDeadline returns a translated phrase that says when the replica will be removed.
@@ -63,8 +69,8 @@ func memberLogins(v circlestate.View, s circlestate.Space) (logins []string) {
 	return logins
 }
 
-// refusalsFingerprint returns a string that changes whenever a box refuses a different set of
-// users, or an eviction notice begins or is read.
+// refusalsFingerprint returns a string that changes whenever a keeper changes whose files a box
+// refuses to store, or when a notice that tells such a user about the removal is issued or read.
 func refusalsFingerprint(v circlestate.View) (sum string) {
 	for _, b := range v.Roster().Members() {
 		s := v.BoxSettings(b.ID)
@@ -75,8 +81,9 @@ func refusalsFingerprint(v circlestate.View) (sum string) {
 	return sum
 }
 
-// fillEvictions records in s the replicas that await eviction. There are none while enough willing
-// houses have all data.
+// fillEvictions lists in s.Evictions the replicas that will be removed after a notice period
+// because their keepers refuse to store them. It lists none if enough willing houses have all data,
+// because no notice period is needed then.
 func (t *factIndex) fillEvictions(s *Space, sf SpaceFacts) {
 	h := t.hosting[sf.ID]
 	if s.Lost || h.noneReachable || len(withoutNames(s.HousesWithCompleteCopy, s.UnwillingHouses)) >= min(minHousesForImmediateEviction, sf.WantedCopies) {
@@ -109,7 +116,8 @@ func (t *factIndex) pendingEviction(b BoxFacts, sf SpaceFacts) PendingEviction {
 	return g
 }
 
-// LastEviction returns the pending eviction that ends last, or the zero value if there is none.
+// LastEviction returns the scheduled removal of a refused replica that has the latest deadline, or
+// the zero value if no removal is scheduled.
 func (s Space) LastEviction() (g PendingEviction) {
 	if len(s.Evictions) > 0 {
 		g = s.Evictions[len(s.Evictions)-1]
@@ -150,8 +158,9 @@ func DescribeEvictions(tr *i18n.Translator, list []PendingEviction) string {
 	return strings.Join(sentences, " ")
 }
 
-// findEvictions returns a detector for pending evictions. If allEvicted is set, the detector
-// reports the spaces of which no replica will remain. Otherwise it reports the other spaces.
+// findEvictions returns a fault detector for replicas that will be removed because their keepers
+// refuse to store them. If allEvicted is set, the detector reports the spaces of which no replica
+// will remain. Otherwise it reports the spaces that keep at least one.
 func findEvictions(allEvicted bool) func(*ruleContext) []finding {
 	return func(s *ruleContext) []finding {
 		return s.groupedFindings(func(sp Space, h spaceHosting) (variant string, pairs []string) {
@@ -171,8 +180,9 @@ func findEvictions(allEvicted bool) func(*ruleContext) []finding {
 	}
 }
 
-// evictionNote returns the summary note about pending evictions. It returns "" if there are none or
-// at least two houses keep the files.
+// evictionNote returns the note that the status summary shows when replicas will be removed because
+// keepers refuse to store them. It returns "" if there are no such replicas or at least two houses
+// keep the files.
 func (k Replication) evictionNote(tr *i18n.Translator) string {
 	switch {
 	case k.LastEviction.House == "" || len(k.StayingHouses) >= minHousesForImmediateEviction:
@@ -194,16 +204,18 @@ func (k Replication) lastReplicaEvictionMessageKey() string {
 	return "calm.ending"
 }
 
-// spacesWithSoleWillingHouse returns the spaces that would have only replicas awaiting eviction if the
-// given house left the circle.
+// spacesWithSoleWillingHouse returns the spaces that only the given house is willing to store and
+// whose other replicas are scheduled for removal. They would have no lasting replica if that house
+// left the circle.
 func (r Report) spacesWithSoleWillingHouse(house string) []Space {
 	return slices.DeleteFunc(slices.Clone(r.Spaces), func(sp Space) bool {
 		return len(sp.Evictions) == 0 || !slices.Equal(r.hosting[sp.ID].willingHouses, []string{house})
 	})
 }
 
-// describeOnlyWillingHouse returns a sentence about the spaces from spacesWithSoleWillingHouse,
-// preceded by a space character. It returns "" if there are none.
+// describeOnlyWillingHouse returns a warning about the spaces that only the given house is willing
+// to store and whose other replicas are scheduled for removal. The warning starts with a space
+// character. It returns "" if there are no such spaces.
 func (r Report) describeOnlyWillingHouse(tr *i18n.Translator, house string) string {
 	list := r.spacesWithSoleWillingHouse(house)
 	if len(list) == 0 {

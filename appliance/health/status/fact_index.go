@@ -47,8 +47,9 @@ func (t *factIndex) houseName(id ident.HouseID) string {
 	return t.facts.Translator.Translate("unnamed-house")
 }
 
-// connectionTo returns the connection to a box. The heartbeats determine whether the box is
-// reachable, and the link determines how.
+// connectionTo returns the state of this box's connection to another box. Heartbeats determine
+// whether that box is reachable, and the peer-to-peer link determines whether the connection is
+// direct or relayed.
 func (t *factIndex) connectionTo(box ident.BoxID) Connection {
 	if box == t.facts.LocalBoxID {
 		return t.withDescription(Connection{Kind: ConnLocal})
@@ -83,7 +84,8 @@ func (t *factIndex) withDescription(r Connection) Connection {
 	return r
 }
 
-// lastSeen returns when any of the boxes that answered last heard from the given box.
+// lastSeen returns the latest time at which the given box was heard from, according to all boxes
+// that answered the status request.
 func (t *factIndex) lastSeen(box ident.BoxID) time.Time {
 	var last int64
 	for _, st := range t.facts.BoxStatuses {
@@ -150,7 +152,8 @@ func isBetterConnection(a, b Connection) bool {
 	return slices.Index(order, a.Kind) < slices.Index(order, b.Kind)
 }
 
-// buildSpaces returns the status of each space, based on what its leader knows.
+// buildSpaces returns the replication status of each space, based on what the space's Raft leader
+// reports.
 func (t *factIndex) buildSpaces() []Space {
 	t.laggingReplicas, t.hosting = map[ident.ShardID][]LaggingReplica{}, map[ident.ShardID]spaceHosting{}
 	var list []Space
@@ -192,7 +195,7 @@ func (t *factIndex) buildSpaces() []Space {
 func (t *factIndex) addReplica(s *Space, m raftnode.MemberStatus) {
 	b, ok := t.boxes[m.Box]
 	if !ok {
-		return // the box has left, so the replica is about to be removed
+		return // the replica's box has left the circle, so the replica is about to be removed
 	}
 	house := t.houseName(b.House)
 	switch {
@@ -208,8 +211,9 @@ func (t *factIndex) addReplica(s *Space, m raftnode.MemberStatus) {
 	}
 }
 
-// countVotingHouses returns the number of houses with a voter and the number that there should be.
-// With up to two houses, each should vote. With more, the planned number is odd and at most five.
+// countVotingHouses returns the number of houses that have a Raft voter for a shard, and the number
+// that should have one. leader is the status that the shard's leader reported. If up to two houses
+// have a replica, each should vote. With more, the planned number is odd and at most five.
 func (t *factIndex) countVotingHouses(leader raftnode.ShardStatus) (current, planned int) {
 	voting, all := map[ident.HouseID]bool{}, map[ident.HouseID]bool{}
 	for _, m := range leader.Members {

@@ -32,15 +32,16 @@ type Facts struct {
 	// BoxStatuses holds the status that each box reported about itself. Boxes that did not answer
 	// are missing.
 	BoxStatuses []raftnode.Status
-	// PeerLinks describes the connections from this box to the others. For a box without an entry, only
-	// its heartbeats count.
+	// PeerLinks describes the connections from this box to the others. If a box has no entry, its
+	// heartbeats alone determine its connection status.
 	PeerLinks []p2p.Link
 	// AnyBoxInternetReachable is set if some box of the circle is reachable from the internet.
 	AnyBoxInternetReachable bool
 	// DHTAllowed is set if boxes may use public DHT peers to find each other. DHTInUse is set if
 	// they currently do.
 	DHTAllowed, DHTInUse bool
-	// Relays lists the rented relays through which this box is reachable. They belong to no circle.
+	// Relays lists the rented relay servers through which this box is reachable. They forward
+	// traffic but are not members of any circle.
 	Relays []addrbook.RentedRelay
 	// Reachability is what this box knows about its own inbound and outbound connectivity.
 	// InboundObstacles is what the other boxes reported about theirs. Both may be unset.
@@ -54,7 +55,8 @@ type Facts struct {
 	// for a replica.
 	UserQuotas        map[ident.AccountID]raftnode.UserQuota
 	CapacityShortages []placement.CapacityShortage
-	// LostFiles lists the paths of the files whose content was lost by the only box of a circle.
+	// LostFiles lists, for each space, the paths of the files whose content is lost because the
+	// circle has only one box and that box lost it.
 	LostFiles map[ident.ShardID][]string
 	// Hardware describes the machine that this box runs on.
 	Hardware Hardware
@@ -66,8 +68,8 @@ type Facts struct {
 	// PublicName describes the domain name under which the circle is reachable from the internet.
 	// It is nil if the circle has none.
 	PublicName *PublicName
-	// SecretsExposed is set while a box that has left the circle still knows the circle's secret or
-	// certificate keys.
+	// SecretsExposed is set while a box that has left the circle still knows the key that encrypts
+	// the circle's stored secrets, or the private keys of its certificates.
 	SecretsExposed bool
 	// Departure is set if this box has split from the circle or was declared stolen. It is nil
 	// while the box is a member.
@@ -75,8 +77,8 @@ type Facts struct {
 	// Expulsion is set if the other boxes declared this box lost and removed it. Otherwise it is
 	// nil.
 	Expulsion *Expulsion
-	// SplitBrain is set if both this side and another side of the circle took over independently.
-	// Otherwise it is nil.
+	// SplitBrain is set if this box's group of houses and another group each declared the other
+	// lost and continued the circle independently. Otherwise it is nil.
 	SplitBrain *SplitBrain
 	// RejoinRequests lists the removed boxes that are asking this box to let them rejoin.
 	RejoinRequests []RejoinRequest
@@ -91,15 +93,16 @@ type Facts struct {
 // Expulsion is what a box knows after the circle has declared it lost and removed it.
 type Expulsion struct {
 	Since       time.Time
-	Box, House  string // where a keeper can readmit this box
+	Box, House  string // the box and house at which a keeper can readmit this box
 	NeedsUpdate bool   // this box must be updated before it can rejoin
 }
 
-// SplitBrain describes two sides of a circle that each took over and continued independently.
+// SplitBrain describes two groups of houses (sides) that each declared the other lost and continued
+// the circle independently.
 type SplitBrain struct {
 	Since                           time.Time
 	ThisSideHouses, OtherSideHouses []string // house names
-	ChosenHouse                     string   // a house of the side that continues; empty until one is chosen
+	ChosenHouse                     string   // a house in the group that a user chose to continue the circle; empty until then
 }
 
 // RejoinRequest describes a box that was declared lost and is asking to rejoin.
@@ -111,15 +114,15 @@ type RejoinRequest struct {
 
 // CircleFacts is the part of the circle state that a report needs. It contains no secrets.
 type CircleFacts struct {
-	ID             ident.CircleID // identifies the circle to others
+	ID             ident.CircleID // the ID under which outsiders, such as relays, know the circle
 	Name           string
 	Houses         []HouseFacts    // houses that have active boxes
 	Boxes          []BoxFacts      // active boxes
-	Spaces         []SpaceFacts    // the circle state shard comes first
-	SplitOffSpaces []SplitOffSpace // spaces that stayed with the other side of a circle split
+	Spaces         []SpaceFacts    // the first entry is the shard that holds the circle's own state
+	SplitOffSpaces []SplitOffSpace // spaces that stayed with the other houses when the circle split in two
 	Petitions      []Petition
 	Thefts         []Theft      // boxes that were declared stolen
-	LastDrill      *DrillResult // the most recent drill, or nil
+	LastDrill      *DrillResult // the most recent simulated outage of a house, or nil
 	// HouseOfflineSince maps the name of each house that the event log records as offline to the start
 	// of its outage.
 	HouseOfflineSince map[string]time.Time
@@ -138,17 +141,19 @@ type BoxFacts struct {
 	House       ident.HouseID
 	Keeper      string // full name, or else login name
 	QuotaBytes  int64  // space offered to the circle; 0 means no limit
-	FormatLevel uint64 // the newest format level that the box can read; 0 if not announced
-	Outdated    bool   // the box keeps the circle below a format level that another box reads
+	FormatLevel uint64 // the newest data format version that the box can read; 0 if not announced
+	Outdated    bool   // the box holds the circle back from a data format that another box supports
 	// LANBoxesInOtherHouses lists the boxes that are on the same network as this box but, according to its
 	// keeper, in another house.
 	LANBoxesInOtherHouses []ident.BoxID
 	RefusedUsers          []ident.AccountID // users whose files the keeper refuses to store
 	Leaving               bool
-	// MovedInSplit is set for a box that was named as a member when this circle split from another.
+	// MovedInSplit is set if this circle was formed by splitting off from another circle, and the
+	// box was named as one of the members that move to it.
 	MovedInSplit bool
-	// EvictionNotices holds the eviction notices for RefusedUsers. It is empty while notice periods
-	// cannot run.
+	// EvictionNotices holds, for the users in RefusedUsers, the advance notice that this box will
+	// remove their files. It is empty while the notice periods cannot run because a box needs a
+	// software update.
 	EvictionNotices map[ident.AccountID]circlestate.EvictionNotice
 }
 
@@ -167,7 +172,7 @@ type SpaceFacts struct {
 	IsSite bool
 
 	OwnerID            ident.AccountID        // the account that owns the space
-	PlacementBoxes     []ident.BoxID          // the boxes in the placement; may include removed boxes
+	PlacementBoxes     []ident.BoxID          // the boxes assigned to hold a replica; may include removed boxes
 	MayHaveLostReplica bool                   // a removed box may have held a replica
 	Loss               *circlestate.LostSpace // nil unless the circle has recorded that no box has the space
 	MemberLogins       []string               // login names of the owner and the members
@@ -224,7 +229,7 @@ func readSpace(v circlestate.View, s circlestate.Space, names map[ident.AccountI
 	for _, replica := range p.Replicas {
 		f.PlacementBoxes = append(f.PlacementBoxes, replica.Box)
 	}
-	moved := int(p.NextReplicaID) > len(p.Replicas)+1 // some replica ID was abandoned
+	moved := int(p.NextReplicaID) > len(p.Replicas)+1 // more replica IDs were assigned than are in use, so a replica was dropped
 	f.MayHaveLostReplica = slices.ContainsFunc(r.Boxes(), func(b roster.Box) bool {
 		return !r.IsActive(b.ID) && (moved || slices.Contains(f.PlacementBoxes, b.ID))
 	})
@@ -272,8 +277,8 @@ func ReadCircle(v circlestate.View) (CircleFacts, error) {
 	return c, v.Err()
 }
 
-// readPetition converts a petition to remove a box. It returns false for other petitions and for
-// those that cannot succeed.
+// readPetition converts p, a membership change that awaits the signatures of keepers, to its form
+// in a report. It returns false unless p asks to remove a box and can still succeed.
 func readPetition(v circlestate.View, p circlestate.Petition, names map[ident.AccountID]string) (Petition, bool) {
 	r := v.Roster()
 	body, err := p.Change.RemoveBody()

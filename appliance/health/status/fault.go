@@ -55,7 +55,8 @@ type Fault struct {
 	// AffectedSpaces names the affected spaces. Their users see the fault even if they are not keepers.
 	AffectedSpaces []string `json:"spaces,omitempty"`
 	affectedLogins []string // login names of the owners and members of AffectedSpaces
-	// Details holds diagnostics for a technical helper. They may use technical terms.
+	// Details holds diagnostics for a technically skilled person who helps the user. They may use
+	// technical terms.
 	Details []string `json:"details,omitempty"`
 }
 
@@ -65,9 +66,9 @@ func (f Fault) affectsUser(login string) bool {
 	return slices.Contains(f.AffectedSpaces, login) || slices.Contains(f.affectedLogins, login)
 }
 
-// faultRule defines one kind of fault and how to detect it. Its messages have the keys
-// "fault.CODE.what" and so on. The findings that find returns supply the values for their {name}
-// placeholders.
+// faultRule defines one kind of fault and how to detect it. The fault's texts have the translation
+// keys "fault.CODE.what", "fault.CODE.do" and so on. The function find returns one finding for each
+// occurrence of the fault, with the values for the {name} placeholders in those texts.
 type faultRule struct {
 	code     FaultCode
 	severity Severity
@@ -81,18 +82,20 @@ type finding struct {
 	details        []string
 	spaces         []string
 	logins         []string
-	messageVariant string // selects the message "fault.CODE.PART.VARIANT" if that exists
+	messageVariant string // selects the alternative wording "fault.CODE.PART.VARIANT" if that key exists
 }
 
-// ruleContext is the input of the fault rules: the facts, their index and the report so far.
+// ruleContext is the input of the functions that detect faults. It holds the collected facts,
+// lookup tables for them, and the report as far as it has been built.
 type ruleContext struct {
 	Facts
 	index  *factIndex
 	report *Report
 }
 
-// FaultCatalog returns one fault of every kind that redhen can detect, most severe first. The
-// sentences still contain the {name} placeholders that a real fault has filled in.
+// FaultCatalog returns one fault of every kind that redhen can detect, most severe first. Their
+// texts contain the raw {name} placeholders, which are filled in only for a fault that has
+// occurred.
 func FaultCatalog(tr *i18n.Translator) []Fault {
 	var list []Fault
 	for _, r := range faultRules() {
@@ -116,7 +119,7 @@ func findFaults(s *ruleContext) []Fault {
 	return faults
 }
 
-// toFault translates a finding of this rule into a fault.
+// toFault converts f, one occurrence that this rule detected, to a Fault with translated texts.
 func (r faultRule) toFault(tr *i18n.Translator, f finding) Fault {
 	var pairs []any
 	for k, v := range f.messageArgs {

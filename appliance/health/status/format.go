@@ -55,8 +55,9 @@ func listSpaceTitles(tr *i18n.Translator, spaces []Space) string {
 	return abbreviatedList(tr, titles, "space")
 }
 
-// abbreviatedList lists up to three distinct names. Of a longer list it gives the first two and
-// counts the rest, using noun.
+// abbreviatedList formats names as a translated list without duplicates. If there are more than
+// three, it gives the first two and a count of the rest. noun is the translation key of the word
+// for what is counted, such as "space".
 func abbreviatedList(tr *i18n.Translator, names []string, noun string) string {
 	if names = uniqueNames(names); len(names) > 3 {
 		names = append(names[:2:2], tr.FormatCount(len(names)-2, noun))

@@ -107,7 +107,8 @@ func diskKindName(tr *i18n.Translator, k disk.Kind) string {
 	return tr.Translate("disk.disk")
 }
 
-// diskFinding returns a single finding about the disk of this box.
+// diskFinding returns a list with one finding (an occurrence of a fault) about the disk of this
+// box. pairs holds further message placeholders as alternating names and values.
 func (s *ruleContext) diskFinding(pairs ...string) []finding {
 	d := s.Hardware.Volume.Disk
 	return []finding{s.boxFinding(s.LocalBoxID, append([]string{"disk", diskKindName(s.Translator, d.Kind)}, pairs...)...)}
@@ -222,7 +223,8 @@ func findRepairedStateFiles(s *ruleContext) []finding {
 const hardwareMaxAge = 15 * time.Second
 
 // cachedHardware returns the hardware information and rereads it only when the cached reading has
-// expired. The cache exists because some Raspberry Pis log every reading.
+// expired. The cache exists because some Raspberry Pis write a log message for every reading, so
+// frequent readings would fill the log.
 func (m *Monitor) cachedHardware(now time.Time) Hardware {
 	m.hardwareMu.Lock()
 	defer m.hardwareMu.Unlock()

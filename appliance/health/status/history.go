@@ -21,9 +21,9 @@ import (
 type History struct {
 	replicas           map[replicaKey]replicaHistory
 	unreplicatedWrites map[shardBoxKey]int          // acknowledged writes that only one box has; not persisted
-	leaderlessSince    map[ident.ShardID]int64      // Unix milliseconds since which no leader has answered; not persisted
-	stalls             map[ident.ShardID]syncStall  // not persisted
-	syncStarts         map[ident.BoxID]syncBaseline // not persisted
+	leaderlessSince    map[ident.ShardID]int64      // when each shard was first seen without a Raft leader, in Unix ms; not persisted
+	stalls             map[ident.ShardID]syncStall  // the spaces whose replication makes no progress; not persisted
+	syncStarts         map[ident.BoxID]syncBaseline // when each box was first seen syncing, and its size then; not persisted
 }
 
 // replicaKey identifies one replica of a space. Replica IDs are never reused, so a house with a new
@@ -37,8 +37,9 @@ type replicaKey struct {
 type replicaHistory struct {
 	House         ident.HouseID
 	LastComplete  int64 // when the replica last had all data, in Unix milliseconds
-	StillComplete bool  // it had all data when that could last be checked
-	// targetIndex is the leader's applied index when the replica was last seen to trail the leader.
+	StillComplete bool  // the replica had all data the last time that it could be checked
+	// targetIndex is the Raft index that the leader had applied when the replica was last seen
+	// slightly behind it. A replica that reaches this index by the next poll counts as keeping up.
 	// It is not persisted.
 	targetIndex uint64
 }
@@ -57,25 +58,28 @@ type syncStall struct {
 	allReachable   bool // every house is reachable
 }
 
-// isDataLost reports whether the missing data must be considered lost.
+// isDataLost reports whether the data that every replica lacks must be considered lost. That is the
+// case if all houses are reachable and none has made progress for stallLossTimeout.
 func (s syncStall) isDataLost(now time.Time) bool {
 	return s.allReachable && now.Sub(timeFromMillis(s.since)) >= stallLossTimeout
 }
 
-// syncBaseline is the starting point for measuring how fast a box is filled: when the box was first
-// seen syncing, in Unix milliseconds, and how many bytes it had then.
+// syncBaseline is the starting point for measuring how fast a box downloads its replicas. It holds
+// when the box was first seen syncing, in Unix milliseconds, and how many bytes it had then.
 type syncBaseline struct{ since, bytes int64 }
 
-// stallLossTimeout is how long a stall must last before the data that every house lacks counts as
-// lost. A box requests missing data from all other boxes every few seconds.
+// stallLossTimeout is how long replication must make no progress before the data that every house
+// lacks counts as lost. A box requests missing data from all other boxes every few seconds, so data
+// that still existed would have been found by then.
 const stallLossTimeout = 10 * time.Minute
 
-// stallReportDelay is how long a stall must last before it is first reported. Even the slowest
-// uplink transfers a chunk in that time.
+// stallReportDelay is how long replication must make no progress before missing data is first
+// reported. Even the slowest uplink transfers a chunk of file content in that time, so a slow
+// transfer is not mistaken for a stall.
 const stallReportDelay = 90 * time.Second
 
-// advance returns the history after observing f. It is a pure function, and observing the same
-// facts twice gives the same result.
+// advance returns a new History that is p updated with the facts f. t is the index of f. It is a
+// pure function, and applying the same facts twice gives the same result.
 func (p History) advance(f Facts, t *factIndex) History {
 	next := History{map[replicaKey]replicaHistory{}, p.countUnreplicated(f, t), map[ident.ShardID]int64{}, map[ident.ShardID]syncStall{}, map[ident.BoxID]syncBaseline{}}
 	old := map[ident.ShardID][]replicaKey{}
@@ -134,16 +138,17 @@ func (p History) recordLeaderView(f Facts, t *factIndex, leader raftnode.ShardSt
 	if len(complete) < 2 {
 		return
 	}
-	for k := range p.replicas { // two houses are complete, so former replicas no longer matter
+	for k := range p.replicas { // two houses have all data, so forget the replicas that were removed
 		if k.Shard == leader.Shard && !members[k.Replica] {
 			delete(p.replicas, k)
 		}
 	}
 }
 
-// isKeepingUp reports whether a replica lacks only entries that are in flight. Such a replica has
-// all chunks, and all entries that the leader had at the previous poll. Under steady writes no poll
-// would find it complete.
+// isKeepingUp reports whether the replica m, which was complete before, lacks only Raft entries
+// that are still in flight. Such a replica has all chunks of file content, and all entries that the
+// leader had at the previous poll. applied is the leader's current applied index. Without this
+// allowance, a replica that receives a steady stream of writes would never be seen as complete.
 func (c replicaHistory) isKeepingUp(m raftnode.MemberStatus, applied uint64) bool {
 	return c.StillComplete && m.ProgressKnown && !m.HasMissingChunks && applied >= c.targetIndex+m.EntriesBehind
 }
@@ -182,8 +187,10 @@ func (p History) recordLeaderless(f Facts, shard ident.ShardID) {
 	}
 }
 
-// detectStall reports whether every reachable replica of a space lacks chunks while at least one of
-// them has free space for them.
+// detectStall reports whether replication of a space may be stalled: every reachable replica lacks
+// chunks of file content, although at least one has free disk space for them. leader is the status
+// from the space's Raft leader. The result s holds progress counters, which the caller compares
+// between polls.
 func detectStall(f Facts, t *factIndex, leader raftnode.ShardStatus) (s syncStall, ok bool) {
 	s = syncStall{since: f.Now.UnixMilli(), applied: leader.AppliedIndex, allReachable: len(t.offlineHouses()) == 0}
 	for _, m := range leader.Members {

@@ -14,11 +14,11 @@ import (
 // spaceHosting classifies the houses, by name, according to whether they hold a space.
 type spaceHosting struct {
 	willingHouses  []string
-	refusingHouses []string // their keepers refuse the space
+	refusingHouses []string // houses whose keepers refuse to store the space
 	leavingHouses  []string
-	fullHouses     []string // willing, but without free space for the data that they lack
-	tooSmallHouses []string // willing, but given no replica for lack of space
-	placedHouses   []string // houses in the placement, even if a keeper refuses
+	fullHouses     []string // houses that accept a replica but have no room for the data that it still lacks
+	tooSmallHouses []string // houses that would accept a replica but were assigned none for lack of disk space
+	placedHouses   []string // houses that are assigned a replica, even if their keeper refuses it
 	noneReachable  bool     // no reachable box has a replica
 }
 
@@ -68,8 +68,8 @@ func (t *factIndex) shardStatus(box ident.BoxID, id ident.ShardID) (found raftno
 	return found
 }
 
-// mayHaveReplica reports whether a box is reachable and has not reported that it has nothing of a
-// space.
+// mayHaveReplica reports whether box is reachable and may hold a replica of the space id. A
+// reachable box is assumed to hold one unless its status shows no trace of the space.
 func (t *factIndex) mayHaveReplica(box ident.BoxID, id ident.ShardID) bool {
 	if _, answered := t.statuses[box]; !answered {
 		return t.connections[box].Kind != ConnOffline
@@ -126,8 +126,10 @@ func (r Report) DescribeLeaveRisk(tr *i18n.Translator) string {
 	return strings.TrimSpace(text)
 }
 
-// groupedFindings calls describe for each space and returns one finding for each group of spaces
-// with the same result. It skips a space for which describe returns nil pairs.
+// groupedFindings calls describe for each space and returns one finding (an occurrence of a fault)
+// for each group of spaces with the same result. describe returns the name of the message variant
+// to use, and the message's placeholders as alternating names and values. If pairs is nil, the
+// space is skipped.
 func (s *ruleContext) groupedFindings(describe func(Space, spaceHosting) (variant string, pairs []string)) (list []finding) {
 	var groupKeys [][]string
 	var spaces [][]Space
@@ -215,9 +217,9 @@ func findRefusedReplicas(s *ruleContext) []finding {
 	})
 }
 
-// findFullHouses returns a detector for replicas that cannot be completed because houses are full.
-// If last is set, the detector reports the spaces that fit in at most one house. Otherwise it
-// reports the other spaces.
+// findFullHouses returns a fault detector for replicas that cannot be completed because houses have
+// run out of disk space. If last is set, the detector reports the spaces that fit in at most one
+// house. Otherwise it reports those that still fit in two or more.
 func findFullHouses(last bool) func(*ruleContext) []finding {
 	return func(s *ruleContext) []finding {
 		return s.groupedFindings(func(sp Space, _ spaceHosting) (variant string, pairs []string) {

@@ -6,8 +6,8 @@ import (
 	"redhen/provision/p2p"
 )
 
-// maxSkippedIdlePolls is the number of consecutive polls that [Monitor.Run] skips while nothing
-// happens. It then polls once a minute.
+// maxSkippedIdlePolls is the number of consecutive status polls that [Monitor.Run] skips while the
+// circle is idle. With these skips, it polls once a minute.
 const maxSkippedIdlePolls = 3
 
 // idlePeriod is a period in which the node has no activity and all other boxes stay connected. The
@@ -25,8 +25,9 @@ func startIdlePeriod(cfg Config) idlePeriod {
 	return idlePeriod{cfg.NodeActivity(), cfg.PeerLinks(), maxSkippedIdlePolls}
 }
 
-// trySkipPoll reports whether the idle period continues, so that the recorder may skip one more
-// poll. Each call uses up one skip.
+// trySkipPoll reports whether [Monitor.Run] may skip its next status poll, because the Raft node
+// has had no activity and the links to the other boxes are unchanged. Each call uses up one of a
+// limited number of skips.
 func (l *idlePeriod) trySkipPoll(cfg Config) bool {
 	select {
 	case <-l.activity:

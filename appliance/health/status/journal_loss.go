@@ -12,13 +12,15 @@ import (
 // maxListedLostWrites is the maximum number of lost changes that a message names.
 const maxListedLostWrites = 20
 
-// findRepairedJournals reports journals that were restored from their backup copy.
+// findRepairedJournals reports journals (on-disk queues of a box's uncommitted writes) that were
+// damaged and were restored from their backup copy.
 func findRepairedJournals(s *ruleContext) []finding {
 	return s.findingsPerBox(func(sh raftnode.ShardStatus) (string, bool) { return "journal", sh.JournalRepaired })
 }
 
-// describeLostWrites says how many changes the damaged journals are known to have lost. It names
-// those in the spaces for which isOwn returns true.
+// describeLostWrites returns text that says how many changes are known to be lost from damaged
+// journals (on-disk queues of uncommitted writes). It names the changed files only for the spaces
+// for which isOwn returns true.
 func describeLostWrites(tr *i18n.Translator, quarantined []raftnode.QuarantinedJournal, isOwn func(ident.ShardID) bool) string {
 	var names []string
 	n := 0
@@ -47,8 +49,9 @@ func (f Fault) mayMeanDataLoss() bool {
 	}, f.Code)
 }
 
-// QualifyNoLossClaim replaces a leading "Nothing is lost" in the sentence lost with "This by itself
-// loses nothing" if one of the faults means that data is or may be lost.
+// QualifyNoLossClaim keeps the text of one fault from claiming that nothing is lost while another
+// fault says otherwise. If any of faults means that data is or may be lost, it replaces a leading
+// "Nothing is lost" in the text lost with "This by itself loses nothing".
 func QualifyNoLossClaim(tr *i18n.Translator, faults []Fault, lost string) string {
 	if rest, ok := strings.CutPrefix(lost, tr.Translate("lost.nothing")); ok && slices.ContainsFunc(faults, Fault.mayMeanDataLoss) {
 		return tr.Translate("lost.not-by-this") + rest

@@ -2,8 +2,9 @@ package status
 
 import "redhen/provision/ident"
 
-// detectLeaderlessStall is like detectStall for a space without a leader. It uses the status that
-// each reachable replica reports about itself.
+// detectLeaderlessStall reports whether replication of a space that has no Raft leader may be
+// stalled: every reachable replica lacks file content, although at least one has disk space for it.
+// Unlike detectStall, it uses the status that each replica reports about itself.
 func detectLeaderlessStall(f Facts, t *factIndex, shard ident.ShardID) (s syncStall, ok bool) {
 	s.since = f.Now.UnixMilli()
 	for _, st := range f.BoxStatuses {
@@ -11,7 +12,7 @@ func detectLeaderlessStall(f Facts, t *factIndex, shard ident.ShardID) (s syncSt
 			if sh.Shard != shard || sh.Replica == 0 {
 				continue
 			}
-			if !sh.HasMissingChunks || sh.FailureReason != "" { // a stopped replica has its own fault
+			if !sh.HasMissingChunks || sh.FailureReason != "" { // a stopped replica is reported as a separate fault, not as a stall
 				return s, false
 			}
 			ok = ok || !t.isOutOfSpace(st.Box, shard)

@@ -27,8 +27,8 @@ const (
 // FaultsPath is the path of the web page that lists all faults.
 const FaultsPath = "/circle#faults"
 
-// UrgentFaults selects from the faults that a user can see those that must not wait until the user
-// asks for them.
+// UrgentFaults returns those of the faults in visible that are urgent enough to show without the
+// user asking for them. visible holds the faults that the user is allowed to see.
 func (r Report) UrgentFaults(visible []Fault) []Fault {
 	return r.filterUrgent(visible, homePageOutageDelay)
 }
@@ -41,8 +41,8 @@ func (r Report) filterUrgent(visible []Fault, outageDelay time.Duration) []Fault
 	})
 }
 
-// Notifications converts the urgent faults among visible to notifications for an app. See
-// [Report.UrgentFaults].
+// Notifications converts the urgent faults in visible, the faults that a user is allowed to see, to
+// notifications for that user's apps. See [Report.UrgentFaults].
 func (r Report) Notifications(visible []Fault) (list []Notification) {
 	occurrences := map[string]int{}
 	for _, f := range r.filterUrgent(visible, appOutageDelay) {

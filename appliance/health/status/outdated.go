@@ -7,8 +7,9 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// outdatedBoxIDs returns the boxes that keep the circle below a format level that another of its
-// boxes can read.
+// outdatedBoxIDs returns the boxes whose software is too old for the newest data format version
+// (format level) that another box of the circle supports. They keep the circle from using that
+// format.
 func outdatedBoxIDs(v circlestate.View) (boxes []ident.BoxID) {
 	var newest uint64
 	for _, b := range v.Roster().Members() {
@@ -21,7 +22,7 @@ func outdatedBoxIDs(v circlestate.View) (boxes []ident.BoxID) {
 }
 
 // findOutdatedBoxes reports boxes that run an outdated release. It skips a reachable box that has
-// not announced a format level, because such a box has only just joined.
+// not yet announced which data format version it supports, because such a box has only just joined.
 func findOutdatedBoxes(s *ruleContext) (list []finding) {
 	for _, b := range s.Circle.Boxes {
 		if b.Outdated && (b.FormatLevel > 0 || s.report.IsBoxOffline(b.ID)) {
@@ -39,8 +40,9 @@ func findSelfTooOldToRejoin(s *ruleContext) []finding {
 	return []finding{s.boxFinding(s.LocalBoxID)}
 }
 
-// findOutdatedJoiners returns a detector for boxes that presented a ticket but ran too old a
-// release. The argument selects gift boxes or other boxes.
+// findOutdatedJoiners returns a fault detector for boxes that tried to join with an invitation (a
+// ticket) but ran too old a release. If gifts is set, it reports only the boxes that a member
+// prepared as a gift for a friend. Otherwise it reports only the other boxes.
 func findOutdatedJoiners(gifts bool) func(*ruleContext) []finding {
 	return func(s *ruleContext) (list []finding) {
 		for _, t := range s.Tickets {
@@ -54,8 +56,8 @@ func findOutdatedJoiners(gifts bool) func(*ruleContext) []finding {
 	}
 }
 
-// OutdatedJoinerFaults returns the faults that a report would contain for the boxes that presented
-// these tickets but ran too old a release.
+// OutdatedJoinerFaults returns the faults that a report would contain for the boxes that tried to
+// join with one of the given invitations (tickets) but ran too old a release.
 func OutdatedJoinerFaults(tr *i18n.Translator, tickets []pair.IssuedTicket) (list []Fault) {
 	for _, r := range faultRules() {
 		if r.code != CodeGiftOutdated && r.code != CodeJoinerOutdated {

@@ -7,8 +7,11 @@ import "time"
 type PublicName struct {
 	Domain   string
 	Provider string // display name of the DNS provider
-	// Problem is the last problem found by the box that maintains the name: "token", "server",
-	// "nobody", "elsewhere", "stolen", or empty. ProblemSince is when it began.
+	// Problem is the last problem found by the box that maintains the DNS record, or empty if there
+	// is none. It is "token" (the DNS provider refused the token), "stolen" (a box that has left
+	// the circle knows the token), "server" (the DNS update failed), "nobody" (no box is reachable
+	// under the name) or "elsewhere" (the name points elsewhere). ProblemSince is when the problem
+	// began.
 	Problem      string
 	ProblemSince time.Time
 	// CertExpiry is when the certificate on this box expires, or zero if there is none.

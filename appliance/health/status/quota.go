@@ -20,8 +20,9 @@ var _ QuotaSource = (*raftnode.Node)(nil)
 
 // Quotas holds the storage usage and quota of the circle's users.
 type Quotas struct {
-	// Users is empty until the boxes in OutdatedBoxes are updated. The limits that keepers have set
-	// do not take effect until then either.
+	// Users holds the usage and limit of each user. It is empty until the boxes in OutdatedBoxes
+	// get a software update, and the limits that keepers have set do not take effect until then
+	// either.
 	Users         map[ident.AccountID]UserQuota `json:"people,omitempty"`
 	OutdatedBoxes []string                      `json:"waits,omitempty"`
 }
@@ -103,7 +104,7 @@ func (r Report) DescribeBoxQuota(tr *i18n.Translator, id ident.BoxID) string {
 		return translate("room.given.old") + " " + r.Quotas.DescribePendingUpdates(tr)
 	case b.QuotaUnconfirmed:
 		return translate("room.given.unconfirmed")
-	case b.OthersBytes == 0: // a box that is still counting also reports zero
+	case b.OthersBytes == 0: // zero may also mean that the box has not finished measuring its usage
 		return translate("room.given.uncounted")
 	case b.OthersBytes > b.QuotaBytes:
 		return translate("room.given.over")
@@ -128,8 +129,8 @@ func (t *factIndex) isLimitedByKeeper(id ident.ShardID, houses []string) bool {
 	})
 }
 
-// addFullHousesNote extends the note of a summary with the houses that have no space for a replica
-// and the keepers who can help.
+// addFullHousesNote returns the status summary c with a sentence added to its note. The sentence
+// names the houses that have no disk space for a replica and the keepers who can help.
 func (k Replication) addFullHousesNote(tr *i18n.Translator, c Summary) Summary {
 	if len(k.FullHouses) == 0 || c.Action == ActionShowLostFiles {
 		return c

@@ -12,13 +12,13 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// recordInterval is how often the recorder, [Monitor.Run], polls the state of the circle.
+// recordInterval is how often [Monitor.Run] polls the state of the circle for events to log.
 const recordInterval = 15 * time.Second
 
-// Run maintains the event log until ctx is done, and then returns nil. The circle state logs its
-// own decisions, and Run adds what boxes observe. Only the leader of the circle state shard writes,
-// and it skips events that the log already has. Every event therefore appears once, whichever box
-// observed it.
+// Run maintains the circle's event log until ctx is done, and then returns nil. The replicated
+// state machine logs its own changes, and Run adds what boxes observe, such as outages. Run writes
+// only on the box that is the Raft leader of the circle state, and it skips events that the log
+// already has. Every event therefore appears once, whichever box observed it.
 func (m *Monitor) Run(ctx context.Context) error {
 	tick := time.NewTicker(recordInterval)
 	defer tick.Stop()
@@ -43,8 +43,8 @@ func (m *Monitor) Run(ctx context.Context) error {
 	}
 }
 
-// recordOnce collects the facts once. If this box leads the circle state shard, it also appends the
-// new events to the event log.
+// recordOnce collects the facts about the circle's health once. If this box is the Raft leader of
+// the circle state, it also appends the resulting new events to the event log.
 func (m *Monitor) recordOnce(ctx context.Context) error {
 	f, err := m.collectFacts(ctx, idleStatusMaxAge)
 	if err != nil {
@@ -77,8 +77,9 @@ func isCircleLeader(f Facts) bool {
 	})
 }
 
-// newEvents returns the events that follow from the report and are not in the log yet. It is a pure
-// function. The log must be ordered newest first.
+// newEvents returns the events that follow from the report r and are not in eventLog yet. A house
+// gets an outage event once it has been offline for offlineAfter. newEvents is a pure function. The
+// log must be ordered newest first.
 func newEvents(r Report, eventLog []circlestate.Event, offlineAfter time.Duration) (list []circlestate.Event) {
 	for _, h := range r.Houses {
 		if e, ok := houseOutageEvent(r, h, eventLog, offlineAfter); ok {
@@ -99,14 +100,15 @@ func newEvents(r Report, eventLog []circlestate.Event, offlineAfter time.Duratio
 	return list
 }
 
-// UpdateEvent returns the event for a successful update. The key distinguishes it from all other
-// such events.
+// UpdateEvent returns the event log entry for a successful software update of a box. key must be
+// unique to this update, because events with the same key are logged only once.
 func UpdateEvent(key, box, house, release string) circlestate.Event {
 	return newEvent(eventUpdated, key, "box", box, "house", house, "release", release)
 }
 
-// UpdateRollbackEvent returns the event for an update that the box rolled back automatically. After
-// pause the box fetches the release from other boxes again. A pause of 0 means that it does not.
+// UpdateRollbackEvent returns the event log entry for a software update that the box rolled back
+// automatically. key must be unique to this rollback. pause is how long the box waits before it
+// fetches the release from other boxes again, and 0 means that it does not fetch it again.
 func UpdateRollbackEvent(key, box, house, release string, pause time.Duration) circlestate.Event {
 	e := newEvent(eventUpdateRolledBack, key, "box", box, "house", house, "release", release)
 	if pause > 0 {
@@ -115,14 +117,14 @@ func UpdateRollbackEvent(key, box, house, release string, pause time.Duration) c
 	return e
 }
 
-// HangEvent returns the event for a box that stopped responding and was restarted. The key
-// distinguishes it from all other such events.
+// HangEvent returns the event log entry for a box that stopped responding and was restarted. key
+// must be unique to this incident, because events with the same key are logged only once.
 func HangEvent(key, box, house string) circlestate.Event {
 	return newEvent(eventBoxHung, key, "box", box, "house", house)
 }
 
-// KeyRepairEvent returns the event for a box that recovered its key. The key distinguishes it from
-// all other such events.
+// KeyRepairEvent returns the event log entry for a box that recovered its private key. The argument
+// key is not that private key. It identifies the incident, so that the event is logged only once.
 func KeyRepairEvent(key, box, house string) circlestate.Event {
 	return newEvent(eventKeyRepaired, key, "box", box, "house", house)
 }

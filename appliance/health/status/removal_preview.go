@@ -91,7 +91,7 @@ func (b *RemovalPreview) fillFromReport(tr *i18n.Translator, r Report) {
 	for _, sp := range r.Spaces {
 		if slices.ContainsFunc(sp.HousesWithCompleteCopy, func(h string) bool { return h != b.House }) {
 			b.SpacesSafeElsewhere = append(b.SpacesSafeElsewhere, sp.Title)
-		} else if sp.ReplicationKnown && !sp.Partitioned { // for other spaces, no reachable box can tell
+		} else if sp.ReplicationKnown && !sp.Partitioned { // for a space without a leader or quorum, the risk is unknown
 			b.SpacesAtRisk = append(b.SpacesAtRisk, sp.Title)
 		}
 	}
@@ -106,7 +106,7 @@ func (b *RemovalPreview) fillFromReport(tr *i18n.Translator, r Report) {
 	}
 	b.StatusText = i18n.Capitalize(known)
 	b.DataLossText = tr.Translate("brief.lost", "house", b.House)
-	if slices.ContainsFunc(r.Spaces, func(sp Space) bool { return !sp.ReplicationKnown }) { // no quorum confirms that the rest is safe
+	if slices.ContainsFunc(r.Spaces, func(sp Space) bool { return !sp.ReplicationKnown }) { // without a Raft leader, nothing confirms that the remaining houses have all data
 		b.DataLossText = r.DescribeTakeoverGap(tr)
 	}
 	b.DataLossText += b.riskWarning(tr)
@@ -124,8 +124,8 @@ func (b RemovalPreview) riskWarning(tr *i18n.Translator) (text string) {
 	return text + b.unwillingWarning
 }
 
-// spacesOnlyAt returns the spaces that are placed in the given house and of which no reachable box
-// has a replica.
+// spacesOnlyAt returns the spaces that have a replica assigned to the given house and of which no
+// reachable box has a replica.
 func (r Report) spacesOnlyAt(house string) []Space {
 	return slices.DeleteFunc(slices.Clone(r.Spaces), func(sp Space) bool {
 		h := r.hosting[sp.ID]

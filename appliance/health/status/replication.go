@@ -11,7 +11,8 @@ import (
 	"redhen/raftnode"
 )
 
-// buildReplication collects the input of the status summary for one space.
+// buildReplication collects the facts about the replicas of one space from which its status summary
+// for users is written.
 func (t *factIndex) buildReplication(sp Space, houses []House, history History) Replication {
 	f := t.facts
 	k := Replication{Now: f.Now, WantedCopies: sp.WantedCopies, SoleHolderHouse: sp.SoleHolderHouse, NoReplicaLeft: sp.Lost, NoSecondHouseFits: sp.FitsNoSecondHouse(), SingleHouse: len(f.Circle.Houses) == 1, LocalDiskFull: f.Disk.Total > 0 && f.Disk.Free < DiskFullBytes}
@@ -25,7 +26,7 @@ func (t *factIndex) buildReplication(sp Space, houses []House, history History) 
 		}
 	}
 	if k.SingleHouse && len(k.HouseReplicas) == 1 && k.HouseReplicas[0].LastCompleteAt.IsZero() {
-		k.HouseReplicas[0].LastCompleteAt = f.Now // the only house must have all data
+		k.HouseReplicas[0].LastCompleteAt = f.Now // in a circle of one house, assume that this house has all data
 	}
 	for key, c := range history.replicas { // add houses that left the circle or dropped the space
 		gone := func(h HouseReplica) bool { return h.House == t.houseName(c.House) }
@@ -43,7 +44,7 @@ func (t *factIndex) buildReplication(sp Space, houses []House, history History) 
 	if history.stalls[sp.ID].isDataLost(f.Now) {
 		k.LostFileCount = UnknownCount
 	}
-	if paths, counted := f.LostFiles[sp.ID]; counted { // lost old versions do not count as files
+	if paths, counted := f.LostFiles[sp.ID]; counted { // the list of paths overrides the estimate; lost old versions are not counted
 		k.LostFileCount, k.OnlyPhotosLost = len(paths), len(paths) > 0 && !slices.ContainsFunc(paths, isNotImage)
 	}
 	here := t.shardStatus(f.LocalBoxID, sp.ID)
@@ -56,8 +57,9 @@ func isNotImage(path string) bool {
 	return k.Category != filetype.Image
 }
 
-// countLeaderlessSpace adds a space that currently has no leader to the space count of each
-// reachable house that still has all of its data.
+// countLeaderlessSpace increments CompleteSpaceCount for each reachable house that still has all
+// data of sp, provided that sp currently has no Raft leader. Spaces that have a leader are counted
+// elsewhere, from the leader's status.
 func countLeaderlessSpace(houses []House, sp Space, k Replication) {
 	if sp.ReplicationKnown || sp.Name == "" {
 		return
@@ -70,8 +72,8 @@ func countLeaderlessSpace(houses []House, sp Space, k Replication) {
 	}
 }
 
-// shardMembers returns the replicas of a space as its leader reports them. Without a leader, it uses the
-// box with the highest term that lists replicas.
+// shardMembers returns the replicas of a space as its Raft leader reports them. If there is no
+// leader, it uses the list from the box with the highest Raft term among those that report one.
 func (t *factIndex) shardMembers(id ident.ShardID) []raftnode.MemberStatus {
 	last, _ := t.leaderStatus(id)
 	for _, st := range t.facts.BoxStatuses {
@@ -114,7 +116,7 @@ func (t *factIndex) houseReplica(id ident.ShardID, h HouseFacts, members []raftn
 		switch {
 		case reachable:
 			k.OfflineSince = time.Time{}
-		case house.Connection.Kind == ConnOffline || k.OfflineSince.IsZero(): // otherwise another box of the house is reachable
+		case house.Connection.Kind == ConnOffline || k.OfflineSince.IsZero(): // use the house's outage time, unless only the replica's box is offline
 			k.OfflineSince = t.offlineSince(house)
 		}
 	}
@@ -134,8 +136,9 @@ func (t *factIndex) offlineSince(h House) time.Time {
 	return since
 }
 
-// syncProgress estimates how much of its data a box has received and how long the rest will take.
-// The target is the size of the fullest box with the same number of spaces. Zero means unknown.
+// syncProgress estimates what percentage of its data a syncing box has received and how long the
+// rest will take. It assumes that the box will end up as large as the largest fully synced box that
+// has the same number of spaces. A result of zero means unknown.
 func (t *factIndex) syncProgress(box ident.BoxID, history History) (percent int, left time.Duration) {
 	own, ok := t.statuses[box]
 	if !ok {
@@ -147,7 +150,7 @@ func (t *factIndex) syncProgress(box ident.BoxID, history History) (percent int,
 			most = max(most, st.ChunkBytes)
 		}
 	}
-	if own.ChunkBytes >= most || most < 100<<20 { // too quick to be worth reporting
+	if own.ChunkBytes >= most || most < 100<<20 { // nothing is left to fetch, or the sync is too short to need a progress estimate
 		return 0, 0
 	}
 	percent = int(100 * own.ChunkBytes / most)
@@ -158,7 +161,8 @@ func (t *factIndex) syncProgress(box ident.BoxID, history History) (percent int,
 	return percent, left
 }
 
-// maxUnreplicatedNames is the maximum number of file names in the note of a summary.
+// maxUnreplicatedNames is the maximum number of files that the status summary names as not yet
+// replicated.
 const maxUnreplicatedNames = 3
 
 // spaceReplication is the [Replication] of one space, together with the name of the space and the
@@ -170,8 +174,9 @@ type spaceReplication struct {
 	unreplicatedNames []string // names of files that only this box has, shown only to the owner
 }
 
-// SummaryFor returns the status summary of the named space, as its owner sees it. The argument
-// keeper says whether that user is a keeper. A user without a space gets the summary of all files.
+// SummaryFor returns the status summary of the space with the given name, worded for the space's
+// owner. The argument keeper says whether that user is a keeper. If there is no such space, it
+// returns the summary of all users' files.
 func (r Report) SummaryFor(tr *i18n.Translator, name string, keeper bool) Summary {
 	if r.HasDeparted() {
 		return Summary{Safety: LevelUncertain, Text: tr.Translate("out.calm")}

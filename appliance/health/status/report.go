@@ -13,9 +13,9 @@ type Verdict string
 
 // The verdicts. Scripts read these values. Each corresponds to one [SafetyLevel].
 const (
-	VerdictSafe       Verdict = "yes"     // LevelSafe
-	VerdictNotYetSafe Verdict = "not yet" // LevelUncertain
-	VerdictUnsafe     Verdict = "no"      // LevelCritical
+	VerdictSafe       Verdict = "yes"     // corresponds to LevelSafe
+	VerdictNotYetSafe Verdict = "not yet" // corresponds to LevelUncertain
+	VerdictUnsafe     Verdict = "no"      // corresponds to LevelCritical
 )
 
 // ConnectionKind says how this box reaches another box or house.
@@ -33,13 +33,14 @@ const (
 // Report is the state of a circle as one box sees it at one moment.
 type Report struct {
 	Circle   string    `json:"circle"`
-	CircleID string    `json:"key,omitempty"` // the circle's ID, which a rented relay needs
+	CircleID string    `json:"key,omitempty"` // the circle's ID, which a rented relay server needs to admit the circle
 	Box      string    `json:"box"`           // the name of the reporting box
 	House    string    `json:"house"`         // the house of the reporting box
 	Time     time.Time `json:"time"`
 
-	// SafetyVerdict and SummaryText are the status summary of all users' files, including its note.
-	// Other problems are listed in Faults and do not affect these fields.
+	// SafetyVerdict says whether all users' files are safely replicated. SummaryText says the same
+	// in words, and consists of Summary.Text and Summary.Note. Other problems are listed in Faults
+	// and do not affect these fields.
 	SafetyVerdict Verdict `json:"safe"`
 	SummaryText   string  `json:"sentence"`
 	Summary       Summary `json:"calm"`
@@ -48,13 +49,14 @@ type Report struct {
 
 	Houses []House `json:"houses"`
 	Spaces []Space `json:"spaces"`
-	// SplitOffSpaces lists the spaces that stayed with the other side of a circle split. They are
-	// shown only to their own users and appear in no listing.
+	// SplitOffSpaces lists the spaces that stayed with the other houses when the circle split in
+	// two. Each is shown only to its own users and appears in no list of the circle's spaces.
 	SplitOffSpaces []Space `json:"-"`
 	Faults         []Fault `json:"faults"` // most severe first
 	// Petitions lists the requests to remove a box that still need the signatures of more keepers.
 	Petitions []Petition `json:"petitions,omitempty"`
-	// LastDrill is the most recent fire drill, or nil if there was none.
+	// LastDrill is the result of the most recent fire drill (a simulated outage of one house), or
+	// nil if there was none.
 	LastDrill *DrillResult `json:"drill,omitempty"`
 
 	// Quotas holds how much space each user occupies and may occupy.
@@ -82,7 +84,8 @@ type House struct {
 	IsLocal bool   `json:"here,omitempty"`
 	// Connection is the best connection to any box of the house.
 	Connection Connection `json:"reached"`
-	// Diagnosis explains why the house has this kind of connection, and what would improve it.
+	// Diagnosis explains why the connection to the house is direct, relayed or down, and what would
+	// improve it.
 	Diagnosis ConnectivityDiagnosis `json:"way"`
 	Boxes     []Box                 `json:"boxes"`
 	// CompleteSpaceCount is the number of the circle's spaces that the house holds completely.
@@ -112,8 +115,9 @@ type Box struct {
 	// keeper allows, where 0 means no limit.
 	UsedBytes  int64 `json:"used"`
 	QuotaBytes int64 `json:"given,omitempty"`
-	// OthersBytes is the usage that counts against QuotaBytes. QuotaUnconfirmed is set if the quota
-	// was already exceeded before quotas were enforced, and is therefore not enforced yet.
+	// OthersBytes is the size of the data on the box that does not belong to its keeper, which is
+	// what counts against QuotaBytes. QuotaUnconfirmed is set if that data already exceeded the
+	// quota before quotas became binding, so that the quota is not enforced yet.
 	OthersBytes      int64 `json:"others,omitempty"`
 	QuotaUnconfirmed bool  `json:"unconfirmed,omitempty"`
 	// StatusKnown is false if the box did not answer the status request. UsedBytes and Scrub are
@@ -122,14 +126,15 @@ type Box struct {
 	Scrub       *ScrubResult `json:"check,omitempty"`
 }
 
-// HasUsage reports whether UsedBytes is worth showing. Zero is not, because the figure excludes
-// small files and data that the box has yet to count.
+// HasUsage reports whether UsedBytes is worth showing. A value of zero is not shown, because it
+// need not mean that the box is empty: UsedBytes excludes small files and data that the box has not
+// measured yet.
 func (b Box) HasUsage() bool { return b.StatusKnown && b.UsedBytes > 0 }
 
 // Space is the replication status of one space.
 type Space struct {
 	ID ident.ShardID `json:"-"`
-	// Name is empty for the circle state shard.
+	// Name is the name of the space. It is empty for the shard that holds the circle's own state.
 	Name  string `json:"name"`
 	Title string `json:"title"`
 	// WantedCopies is the desired number of replicas. PossibleCopies is at most that number, and
@@ -140,25 +145,31 @@ type Space struct {
 	// that have no free space for the data that they lack.
 	UnwillingHouses []string `json:"unwilling,omitempty"`
 	FullHouses      []string `json:"full,omitempty"`
-	// SoleHolderHouse names the only house that holds the space if more replicas are wanted and no
-	// other house will or can fetch it. SoleHolderIfBoxLeaves names the house that would be in that
-	// position if the reporting box left.
+	// SoleHolderHouse names the only house that holds the space. It is set only if more replicas
+	// are wanted and no other house is willing or able to fetch one. SoleHolderIfBoxLeaves names
+	// the house that would become the only one to hold the space if the reporting box left the
+	// circle.
 	SoleHolderHouse       string `json:"last,omitempty"`
 	SoleHolderIfBoxLeaves string `json:"lastBeside,omitempty"`
-	// Evictions lists the replicas that await eviction, earliest first. StayingHouses lists the
-	// willing houses that have free space. AllEvicted is set if none of those has a replica.
+	// Evictions lists the replicas that will be removed because their keepers refuse to store them,
+	// earliest deadline first. StayingHouses lists the houses that are willing to store the space
+	// and have room for it. AllEvicted is set if none of those houses has a replica, so that no
+	// replica will remain.
 	Evictions     []PendingEviction `json:"going,omitempty"`
 	StayingHouses []string          `json:"-"`
 	AllEvicted    bool              `json:"ending,omitempty"`
-	// Lost is set if no box has the space. Either the last box that held it is gone, or the notice
-	// period of its last replica has ended, in which case LostToEviction is set too.
+	// Lost is set if no box has the space. Either the last box that held it is gone, or the keeper
+	// of that box refused to store it and the notice period for removing it has ended. In the
+	// second case LostToEviction is set too.
 	Lost           bool `json:"lost,omitempty"`
 	LostToEviction bool `json:"givenUp,omitempty"`
-	// Owner is the account that receives eviction notices and can reset the space.
+	// Owner is the account that owns the space. It is notified before a keeper's box removes a
+	// replica, and it can reset the space.
 	Owner        ident.AccountID `json:"-"`
 	logins       []string
 	privateTitle string
-	// OtherSideHouses lists the houses of the other side, for an entry of [Report.SplitOffSpaces].
+	// OtherSideHouses lists the houses that kept this space when the circle split in two. It is set
+	// only for entries of [Report.SplitOffSpaces].
 	OtherSideHouses []string `json:"-"`
 	// CompleteCopies is the number of reachable boxes that have all data.
 	CompleteCopies int `json:"copies"`
@@ -228,7 +239,7 @@ func evaluateFacts(f Facts) *ruleContext {
 	s := &ruleContext{Facts: f, index: t, report: &r}
 	r.Faults = findFaults(s)
 	for i, sp := range r.Spaces {
-		if sf := f.Circle.Spaces[i]; sp.ID != ident.CircleShard || len(r.Spaces) == 1 { // the circle state shard does not affect the summary
+		if sf := f.Circle.Spaces[i]; sp.ID != ident.CircleShard || len(r.Spaces) == 1 { // the summary covers users' files, so skip the circle state unless it is the only shard
 			k := t.buildReplication(sp, r.Houses, f.ReplicationHistory)
 			countLeaderlessSpace(r.Houses, sp, k)
 			r.replication = append(r.replication, spaceReplication{k, sp.Name, stringOr(stringOr(sf.Title, sf.OwnerName), stringOr(sf.AlbumOwner, sf.Name)), f.LostFiles[sp.ID], t.shardStatus(f.LocalBoxID, sp.ID).UnsentFileNames})

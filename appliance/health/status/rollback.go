@@ -19,9 +19,10 @@ func findDiskRollbacks(match func(rollbackStatus) bool) func(*ruleContext) []fin
 	}
 }
 
-// isKnownIncomplete reports whether a box provably lacks part of a space, even if it was once seen
-// to be complete. That is the case if its disk rolled back, if another box has a branch with writes
-// that bypassed it, or if it ignores this box.
+// isKnownIncomplete reports whether box provably lacks part of the space id, even if its replica
+// was once seen to be complete. That is the case if its disk lost acknowledged writes and it has
+// not caught up, if another replica has diverged and holds writes that are not merged back yet, or
+// if box does not answer the heartbeats of the local box.
 func (t *factIndex) isKnownIncomplete(id ident.ShardID, box ident.BoxID) bool {
 	for _, st := range t.facts.BoxStatuses {
 		for _, sh := range st.Shards {
@@ -33,8 +34,8 @@ func (t *factIndex) isKnownIncomplete(id ident.ShardID, box ident.BoxID) bool {
 	return t.isIgnoredBy(box)
 }
 
-// isIgnoredBy reports whether a box is running but has rejected this box for longer than a fire
-// drill lasts.
+// isIgnoredBy reports whether box accepts connections from the local box but has not answered its
+// heartbeats for longer than a simulated outage (a fire drill) can last.
 func (t *factIndex) isIgnoredBy(box ident.BoxID) bool {
 	return slices.ContainsFunc(t.facts.PeerLinks, func(l p2p.Link) bool { return l.Box == box && l.UnansweredFor > p2p.MaxSimulatedOutage })
 }
@@ -43,7 +44,7 @@ func (t *factIndex) isIgnoredBy(box ident.BoxID) bool {
 // restored from a copy made before the two boxes met.
 func findIgnoringBoxes(s *ruleContext) (list []finding) {
 	for _, b := range s.Circle.Boxes {
-		if s.Expulsion == nil && s.SplitBrain == nil && s.index.isIgnoredBy(b.ID) { // otherwise the reason is known
+		if s.Expulsion == nil && s.SplitBrain == nil && s.index.isIgnoredBy(b.ID) { // a removal of this box or a split brain would explain being ignored
 			list = append(list, s.boxFinding(b.ID))
 		}
 	}

@@ -43,7 +43,7 @@ const (
 	CodeSameHouse            FaultCode = "same-house"
 	CodeBoxStolen            FaultCode = "box-stolen"
 
-	// Houses that refuse a replica or have no space for it.
+	// These faults concern houses that refuse to store a replica or have no disk space for it.
 	CodeNoCopyLeft              FaultCode = "no-copy"
 	CodeLastCopy                FaultCode = "last-copy"
 	CodeReplicasRefused         FaultCode = "copies-refused"
@@ -52,7 +52,7 @@ const (
 	CodeNoSpaceForSecondCopy    FaultCode = "last-room"
 	CodeNoSpaceForCopy          FaultCode = "copies-no-room"
 
-	// Disks that lost confirmed writes.
+	// These faults concern disks that lost writes after confirming them.
 	CodeRollbackNotCaughtUp FaultCode = "card-behind"
 	CodeIgnoredByPeer       FaultCode = "card-estranged"
 	CodeRollbackDataLost    FaultCode = "card-lost"
@@ -60,14 +60,14 @@ const (
 	CodeReplicaDiverged     FaultCode = "copies-differ"
 	CodeDivergenceResolved  FaultCode = "copies-differed"
 
-	// Boxes that run an older release.
+	// These faults concern boxes that run an older release.
 	CodeBoxOutdated        FaultCode = "old-box"
 	CodeSelfTooOldToRejoin FaultCode = "old-here"
 	CodeRejoinerOutdated   FaultCode = "old-is-back"
 	CodeJoinerOutdated     FaultCode = "old-joiner"
 	CodeGiftOutdated       FaultCode = "old-gift"
 
-	// The hardware of the box.
+	// These faults concern the hardware of the box.
 	CodeDiskReadOnly        FaultCode = "disk-read-only"
 	CodeDiskWorn            FaultCode = "disk-worn"
 	CodeDiskErrors          FaultCode = "disk-faults"

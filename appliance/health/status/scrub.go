@@ -17,8 +17,9 @@ type ScrubResult struct {
 	StartedAt time.Time `json:"began,omitzero"`
 	EndedAt   time.Time `json:"ended,omitzero"`
 	Bytes     int64     `json:"bytes,omitempty"`
-	// BadChunks counts the chunks that were corrupt or missing, and BadStateFiles counts the
-	// corrupt state files. UnrepairedChunks counts the chunks that no reachable house had.
+	// BadChunks counts the chunks of file content that were corrupt or missing, and BadStateFiles
+	// counts the corrupt state files of replicas. UnrepairedChunks counts the bad chunks that could
+	// not be repaired because no reachable house had a good copy.
 	BadChunks        int `json:"bad,omitempty"`
 	BadStateFiles    int `json:"badLists,omitempty"`
 	UnrepairedChunks int `json:"left,omitempty"`

@@ -9,9 +9,9 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// A space that stayed with the other side of a circle split is not lost, but this circle is not
-// responsible for it. Such a space is listed separately, so that its owner and members, and nobody
-// else, can be told where it is.
+// When a circle splits in two, a space may stay with the houses on the other side. Such a space is
+// not lost, but this circle is not responsible for it. It is listed separately, so that its owner
+// and members, and nobody else, can be told where it is.
 
 // SplitOffSpace describes a space that stayed with the other side of a circle split. Houses names
 // the houses of that side.
@@ -42,8 +42,9 @@ func splitOffSpaces(f Facts) (list []Space) {
 	return list
 }
 
-// splitOffSummary returns the status summary for the named space. The boolean reports whether the
-// space stayed with the other side of a circle split.
+// splitOffSummary returns a status summary that tells the user which houses kept the named space
+// when the circle split in two. It returns false if the space did not stay with the other side of
+// such a split.
 func (r Report) splitOffSummary(tr *i18n.Translator, name string) (Summary, bool) {
 	s, _ := r.SpaceByName(name)
 	return Summary{Safety: LevelUncertain, Text: tr.Translate("behind.calm", "houses", tr.JoinList(s.OtherSideHouses))}, len(s.OtherSideHouses) > 0

@@ -58,8 +58,8 @@ type Config struct {
 	// LocalStatus returns the status of this box without querying other boxes, like
 	// [raftnode.Node.Status]. If it is nil, every poll queries the other boxes.
 	LocalStatus func(context.Context) (raftnode.Status, error)
-	// PeerLinks returns the connections to the other boxes, like [p2p.Host.Links]. If it is nil, only
-	// heartbeats are used.
+	// PeerLinks returns the connections to the other boxes, like [p2p.Host.Links]. If it is nil,
+	// heartbeats alone determine the connection status of each box.
 	PeerLinks func() []p2p.Link
 	// NodeActivity returns a channel that is closed on the next activity at the node, like
 	// [raftnode.Node.Activity]. If it is nil, the node is never considered idle.
@@ -97,12 +97,12 @@ type Config struct {
 	// RepairedStateFiles lists the state files that were corrupt and were repaired at startup.
 	RepairedStateFiles []string
 	Wifi               func() Wifi // nil if the box has no Wi-Fi
-	// PublicName describes the circle's public name. If the function is nil or returns nil, the
-	// circle has none.
+	// PublicName describes the domain name under which the circle is reachable from the internet.
+	// If the function is nil or returns nil, the circle has none.
 	PublicName func() *PublicName
 	// RejoinState reports whether this box was removed from the circle, which removed boxes ask to
-	// rejoin, and whether another side of the circle also took over. If it is nil, none of that
-	// applies.
+	// rejoin, and whether two groups of houses each continued the circle without the other (a split
+	// brain). If it is nil, none of that applies.
 	RejoinState func() (*Expulsion, []RejoinRequest, *SplitBrain)
 	// SecretsExposed reports whether a box that has left the circle still knows the circle's
 	// secrets. If it is nil, none does.
@@ -139,8 +139,8 @@ type Monitor struct {
 	mu                sync.Mutex // guards the fields below and serializes report requests
 	cachedFacts       Facts
 	cachedAt          time.Time
-	cachedFingerprint string                      // the circle fingerprint when cachedFacts were collected
-	cachedReports     map[*i18n.Translator]Report // reports of cachedFacts in the requested languages
+	cachedFingerprint string                      // the result of circleFingerprint when cachedFacts were collected
+	cachedReports     map[*i18n.Translator]Report // the reports built from cachedFacts, one for each requested language
 
 	recordedFacts  atomic.Pointer[Facts] // the facts that Run collected last
 	cachedStatuses atomic.Pointer[statusCache]
@@ -219,10 +219,11 @@ func (m *Monitor) SuspectedSameHouseBoxes(ctx context.Context) ([]BoxFacts, erro
 	return m.cachedFacts.SuspectedSameHouseBoxes(), nil
 }
 
-// circleFingerprint returns a string that changes with the roster, the settings of this box, and
-// the users whom other boxes refuse. A change invalidates the cached report.
+// circleFingerprint returns a string that changes whenever the circle's membership, the settings of
+// this box, or the set of users whose files other boxes refuse to store changes. Such a change
+// invalidates the cached report.
 func (m *Monitor) circleFingerprint() (sum string) {
-	_ = m.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error { // collectFacts reports a missing circle
+	_ = m.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error { // ignore the error: if the box is in no circle, collectFacts reports that
 		sum = fmt.Sprint(v.Roster().Len(), v.BoxSettings(m.cfg.Box), refusalsFingerprint(v))
 		return nil
 	})
@@ -305,15 +306,16 @@ func (m *Monitor) collectFacts(ctx context.Context, maxAge time.Duration) (f Fac
 	return f, nil
 }
 
-// The history is saved every historySaveInterval, or after historyChangeSaveDelay if its set of
-// replicas has changed.
+// The replication history is saved to disk every historySaveInterval. If a replica was added to it
+// or removed from it, it is saved sooner, historyChangeSaveDelay after the previous save.
 const (
 	historySaveInterval    = time.Hour
 	historyChangeSaveDelay = time.Minute
 )
 
-// updateHistory adds f to the history if the other boxes were queried, saves the history if that is
-// due, and returns it.
+// updateHistory updates the replication history with the facts f, saves the history if that is due,
+// and returns it. queried says whether f holds fresh statuses of the other boxes. If they came from
+// the cache, the history is not updated.
 func (m *Monitor) updateHistory(f Facts, queried bool) History {
 	m.historyMu.Lock()
 	defer m.historyMu.Unlock()

@@ -50,8 +50,9 @@ func (m *Monitor) boxStatuses(ctx context.Context, maxAge time.Duration) (list [
 	return list, true, err
 }
 
-// withLocalStatus returns the cached statuses with a newer status of this box. It advances the
-// clocks of the other boxes by as much as the local clock has advanced.
+// withLocalStatus returns the cached statuses of all boxes, with that of this box replaced by the
+// newer status local. It advances the timestamps of the other statuses by as much as the local
+// clock has advanced, so that their age is not mistaken for clock skew.
 func (a *statusCache) withLocalStatus(local raftnode.Status) []raftnode.Status {
 	list := []raftnode.Status{local}
 	for _, st := range a.boxes[1:] {

@@ -64,8 +64,8 @@ func (c Summary) LinksToFault(f Fault) bool {
 	}[c.Action], f.Code)
 }
 
-// Replication describes how the files of one user are replicated. It is the only input of the
-// status summary.
+// Replication describes how the files of one user are replicated. It is the only input from which
+// the one-line status [Summary] is computed.
 type Replication struct {
 	Now           time.Time
 	HouseReplicas []HouseReplica
@@ -75,7 +75,8 @@ type Replication struct {
 	LostFileCount int
 	// OnlyPhotosLost is set if all lost files are images.
 	OnlyPhotosLost bool
-	// CatalogDamaged is set if part of the catalog is unreadable and no other house has that part.
+	// CatalogDamaged is set if part of the space's file index (its catalog) is unreadable and no
+	// other house has that part.
 	CatalogDamaged bool
 	// NoReplicaLeft is set if no house has the files any more. NoSecondHouseFits is set if no
 	// second house has enough free space for them. SoleHolderHouse names the only house that will
@@ -86,9 +87,10 @@ type Replication struct {
 	// their keepers.
 	FullHouses       []string
 	FullHouseKeepers string
-	// LastEviction is the pending eviction that ends last, or the zero value if there is none.
-	// StayingHouses lists the houses that are willing to hold the files. AllEvicted is set if no
-	// replica will remain.
+	// These fields describe replicas that will be removed because their keepers refuse to store
+	// them. LastEviction is the removal with the latest deadline, or the zero value if there is
+	// none. StayingHouses lists the houses that are willing to hold the files. AllEvicted is set if
+	// no replica will remain.
 	LastEviction  PendingEviction
 	StayingHouses []string
 	AllEvicted    bool
@@ -97,10 +99,10 @@ type Replication struct {
 	BoxJustStarted bool
 	// UnreplicatedWrites is the number of acknowledged changes that only one house has.
 	UnreplicatedWrites int
-	// UnconfirmedByLeader is set if no leader has compared the replicas recently. A reachable house may
-	// then lack writes that other houses acknowledged.
+	// UnconfirmedByLeader is set if the space has had no Raft leader to compare the replicas
+	// recently. A reachable house may then lack writes that other houses acknowledged.
 	UnconfirmedByLeader bool
-	LocalDiskFull       bool // nothing can be added at this house
+	LocalDiskFull       bool // this box's disk is full, so it accepts no more files
 	// SingleHouse is set if the circle has no other house. ReaderIsKeeper is set if the reader of
 	// the summary is a keeper and can therefore invite a box.
 	SingleHouse, ReaderIsKeeper bool
@@ -116,8 +118,8 @@ type HouseReplica struct {
 	LastCompleteAt time.Time // when the house last had all data; zero if never
 	IsLost         bool      // the replica was removed or cannot become complete
 	OfflineSince   time.Time // zero if the house is reachable
-	// PercentDone is the progress of the initial copy. TimeLeft estimates how long the rest takes.
-	// Zero means unknown.
+	// PercentDone is the progress of the house's first download of the files. TimeLeft estimates
+	// how long the rest takes. Zero means unknown.
 	PercentDone int
 	TimeLeft    time.Duration
 }
@@ -125,11 +127,12 @@ type HouseReplica struct {
 // Time limits of the status summary.
 const (
 	// backupGracePeriod is how long a reachable house still counts as a backup after it last had
-	// all data. The period covers writes in flight. Together with recordInterval it stays below the
-	// 30 s that the manual promises.
+	// all data. It allows for writes that are still in flight. Added to the polling interval,
+	// recordInterval, it stays below 30 s, because the user manual promises that the count of
+	// backups shown is at most that old.
 	backupGracePeriod      = 10 * time.Second
-	checkOfflineHouseAfter = 24 * time.Hour     // after this outage, users are asked to check on the house
-	presumeLostAfter       = 7 * 24 * time.Hour // after this outage, the house counts as lost
+	checkOfflineHouseAfter = 24 * time.Hour     // once a house is offline this long, users are asked to check on it
+	presumeLostAfter       = 7 * 24 * time.Hour // once a house is offline this long, its replica is presumed lost
 	offlineFaultDelay      = 5 * time.Minute    // a shorter outage appears in the summary but not as a fault
 )
 
@@ -147,10 +150,10 @@ func (h HouseReplica) isPresumedLost(now time.Time) bool {
 // houseGroups groups the houses by the criteria that the status summary uses. A house can be in
 // more than one group.
 type houseGroups struct {
-	complete          []HouseReplica // count as a backup
-	formerlyComplete  []HouseReplica // had all data once, but do not count as a backup
+	complete          []HouseReplica // the houses that are reachable and have all data
+	formerlyComplete  []HouseReplica // the houses that had all data once, but are offline, behind or lost
 	presumedLostCount int            // how many of formerlyComplete are presumed lost
-	syncing           []HouseReplica // reachable, with part of the data
+	syncing           []HouseReplica // the houses that are reachable but have only part of the data
 	offline           []HouseReplica
 }
 
@@ -176,9 +179,10 @@ func (k Replication) groupHouses() (s houseGroups) {
 	return s
 }
 
-// Summarize returns the status summary for the files. It is the only implementation of that rule:
-// the first matching case wins, and the result depends on nothing but the receiver. The argument
-// subject is the translated phrase for the files, such as "All yours".
+// Summarize returns the one-line status summary for the files that k describes. No other code
+// decides what that summary says. It checks a fixed list of situations in order and describes the
+// first that applies, based only on k. The argument subject is the translated phrase for the files,
+// such as "All yours".
 func (k Replication) Summarize(tr *i18n.Translator, subject string) Summary {
 	c := k.baseSummary(tr, subject)
 	if k.LocalDiskFull && (c.Safety == LevelSafe || c.Safety == LevelUncertain && c.Note == "") {
@@ -191,7 +195,8 @@ func (k Replication) Summarize(tr *i18n.Translator, subject string) Summary {
 	return c
 }
 
-// baseSummary returns the summary of the first case that matches.
+// baseSummary returns the status summary without the extra notes that Summarize adds. It checks the
+// possible situations in order, starting with data loss, and describes the first that applies.
 func (k Replication) baseSummary(tr *i18n.Translator, subject string) Summary {
 	s := k.groupHouses()
 	n := len(s.complete)
@@ -247,7 +252,7 @@ func (k Replication) baseSummary(tr *i18n.Translator, subject string) Summary {
 		return line(LevelUncertain, "calm.unknown").withNote(k.offlineNote(tr, s))
 	case n == 1 && len(s.syncing) > 0:
 		return line(LevelUncertain, "calm.growing", "where", describeLocation(tr, s.complete[0]), "house", s.syncing[0].House).withNote(strings.TrimSpace(k.describeProgress(tr, s) + " " + k.offlineNote(tr, s)))
-	case n == 1 && len(s.offline) > 0: // the house went offline before it had all data
+	case n == 1 && len(s.offline) > 0: // a second house went offline before it had received all data
 		return line(LevelUncertain, "calm.growing", "where", describeLocation(tr, s.complete[0]), "house", s.offline[0].House).withNote(k.offlineNote(tr, s))
 	case n == 1 && len(k.HouseReplicas) == 1 && k.SingleHouse && k.ReaderIsKeeper && k.WantedCopies > 1:
 		c := line(LevelUncertain, "calm.alone", "where", describeLocation(tr, s.complete[0]))
@@ -339,8 +344,8 @@ func (k Replication) describeOffline(tr *i18n.Translator, list []HouseReplica) s
 	return tr.Translate("calm.away", "n", len(names), "houses", tr.JoinList(names), "since", tr.FormatRelativeTime(since, k.Now))
 }
 
-// describeProgress describes the progress of the next replica that is being filled. It returns ""
-// if the progress is unknown.
+// describeProgress describes the download progress of the first house that is still syncing. It
+// returns "" if there is no such house or its progress is unknown.
 func (k Replication) describeProgress(tr *i18n.Translator, s houseGroups) string {
 	if len(s.syncing) == 0 || s.syncing[0].PercentDone == 0 {
 		return ""

@@ -9,8 +9,9 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// eventTakeoverGap is the event that records from when writes may be missing after a takeover. Its
-// attribute is "since".
+// eventTakeoverGap is the code of the event that is logged after a takeover, in which some houses
+// declare the others lost and continue without them. Its attribute "since" is the time after which
+// writes made at the lost houses may be missing.
 const eventTakeoverGap = "takeover-gap"
 
 // upToDateUntil returns the last time at which this house is known to have had all data of the
@@ -31,8 +32,8 @@ func (r Report) upToDateUntil() (until time.Time) {
 	return until
 }
 
-// DescribeTakeoverGap returns a sentence that says from when writes may be missing if this house
-// continues without the offline houses.
+// DescribeTakeoverGap returns a warning for a user who is about to continue the circle without the
+// offline houses. It gives the time after which writes made at those houses may be missing.
 func (r Report) DescribeTakeoverGap(tr *i18n.Translator) string {
 	until := r.upToDateUntil()
 	if until.IsZero() {
@@ -41,8 +42,10 @@ func (r Report) DescribeTakeoverGap(tr *i18n.Translator) string {
 	return tr.Translate("brief.gap", "since", tr.FormatRelativeTime(until, r.Time))
 }
 
-// takeoverGapEvent returns the event that follows a recent takeover. It returns false if there is
-// nothing to record or the log already has the event.
+// takeoverGapEvent returns the event to log after a recent takeover, in which some houses declared
+// the others lost and continued without them. The event gives the time after which writes made at
+// the lost houses may be missing. It returns false if there is nothing to record or the log already
+// has the event.
 func takeoverGapEvent(r Report, eventLog []circlestate.Event) (circlestate.Event, bool) {
 	last, until := newestEvent(eventLog, "", eventTakeover, eventTakeoverGap), r.upToDateUntil()
 	if last == nil || last.Type == eventTakeoverGap || until.IsZero() || until.UnixMilli() > last.Time || r.Time.Sub(timeFromMillis(last.Time)) > takeoverWindow {

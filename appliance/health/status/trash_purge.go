@@ -6,12 +6,12 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// earlyPurgeLevel is the first format level at which files are purged from the trash early to free
-// space.
+// earlyPurgeLevel is the first data format version (format level) that lets the circle purge files
+// from the trash ahead of time to free disk space.
 const earlyPurgeLevel = 2
 
-// blocksEarlyPurge reports whether this box must be updated before the circle can purge the trash
-// early.
+// blocksEarlyPurge reports whether the box b needs a software update before the circle can purge
+// files from the trash ahead of time to free disk space.
 func (b BoxFacts) blocksEarlyPurge() bool { return b.Outdated && b.FormatLevel < earlyPurgeLevel }
 
 // EarlyPurgeEvents returns up to limit events about files of the given user that were purged from

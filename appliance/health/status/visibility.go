@@ -21,7 +21,7 @@ func (r Report) VisibleFaultsFor(name string, keeper bool) (list []Fault) {
 			continue
 		}
 		if isOutageCode(f.Code) && r.Summary.Safety != LevelCritical {
-			f.Severity = SeverityInfo // the summary already says how many houses have all data, so do not alarm
+			f.Severity = SeverityInfo // lower the severity: the status summary already says how many houses have all data
 		}
 		list = append(list, f)
 	}
@@ -37,12 +37,12 @@ func isOutageCode(c FaultCode) bool {
 // isVisible reports whether a fault is shown to keepers or, if keeper is false, to all users.
 func (r Report) isVisible(f Fault, keeper bool) bool {
 	switch f.Code {
-	case CodeReplicasNotVoting, CodeReplicasSyncing, CodeWritesUnreplicated, CodeReplicationUnknown: // these heal, and the summary covers the replicas
+	case CodeReplicasNotVoting, CodeReplicasSyncing, CodeWritesUnreplicated, CodeReplicationUnknown: // these faults clear by themselves, and the status summary reflects them
 		return false
 	case CodeSingleHouse:
 		return keeper && r.Summary.Safety == LevelCritical
 	case CodeIsolated, CodePartitioned, CodeHouseOffline, CodeDataMissing:
-		if f.Code == CodeDataMissing && len(f.AffectedSpaces) > 0 { // not waiting for an offline house
+		if f.Code == CodeDataMissing && len(f.AffectedSpaces) > 0 { // the files are known to be lost, not merely held by an offline house
 			return keeper
 		}
 		if f.Code == CodeIsolated && r.SafetyVerdict != VerdictSafe && r.Time.Sub(f.Since) >= isolationFaultDelay && !r.hasJustStarted() {

@@ -16,8 +16,9 @@ import (
 const (
 	// maxDecoderBytes is the amount of memory that the JPEG and HEVC decoders may use.
 	maxDecoderBytes = 128 << 20
-	// minResolutionFraction is the fraction of the requested width or height that a source must
-	// provide. The difference is not visible, and photos from phones fall just short of what apps
+	// minResolutionFraction is the fraction of the requested width or height that an embedded
+	// thumbnail or a reduced-size decode must reach to be used. The shortfall is not visible. It is
+	// allowed because the sizes that phone photos offer cheaply fall just short of what apps
 	// request: 240 pixels for 256, or 2016 for 2048.
 	minResolutionFraction = 0.9
 )
@@ -44,8 +45,8 @@ func thumbnailFromJPEG(file *io.SectionReader, size resample.Size) ([]byte, erro
 	if err != nil {
 		return nil, err
 	}
-	// The Exif thumbnail is never used, because editors often keep the thumbnail of the unedited
-	// image.
+	// The thumbnail that is embedded in the Exif data is never used, because photo editors often
+	// leave it unchanged, so it may show the unedited image.
 	f := resample.New(p.Width, p.Height, resample.ExifOrientation(exifOrientation(p.Exif)), size)
 	if err := p.Decode(minResolutionFraction*f.ScaleFactor(), maxDecoderBytes, func(plane int, stepX, stepY float64) func([]byte) {
 		return f.NewPlaneScaler(plane, stepX, stepY).WriteRow

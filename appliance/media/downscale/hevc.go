@@ -98,7 +98,7 @@ func decodeTileRow(row []heif.Tile) ([]*hevc.Picture, error) {
 type tileStitcher struct {
 	crop         image.Rectangle
 	gridBounds   image.Rectangle // the area that all tiles cover together
-	planeLayouts []hevc.Plane    // the planes of every tile, without samples
+	planeLayouts []hevc.Plane    // the size and subsampling of each colour plane, the same for all tiles
 	colourInfo   hevc.ColourInfo
 	planes       []*resample.PlaneScaler
 	nextTileRow  int // the index of the next row of tiles
@@ -146,8 +146,9 @@ func convertTo8Bit(dst []byte, src []uint16, shift uint) {
 	}
 }
 
-// isUsableThumbnail reports whether an embedded thumbnail is large enough for the frame and has the
-// aspect ratio of the full image. Many cameras pad their thumbnails with black bars.
+// isUsableThumbnail reports whether an embedded thumbnail of size thumb is large enough for the
+// output of f and has the same aspect ratio as the full image, of size full. The aspect ratio is
+// checked because many cameras pad their thumbnails with black bars.
 func isUsableThumbnail(thumb, full image.Point, f *resample.Scaler) bool {
 	x, y := float64(thumb.X)/float64(full.X), float64(thumb.Y)/float64(full.Y)
 	return x >= minResolutionFraction*f.ScaleFactor() && math.Abs(x/y-1) < 0.02

@@ -19,8 +19,9 @@ func findWebPChunk(b []byte, name string) []byte {
 	return nil
 }
 
-// expandToFullRange converts a lossy WebP image to full range in place. Lossy WebP uses 16 for
-// black and 235 for white, and the decoder does not indicate that.
+// expandToFullRange rescales the samples of a lossy WebP image in place to the full range of 0 to
+// 255. Lossy WebP uses 16 for black and 235 for white, but the decoder returns an ordinary
+// image.YCbCr, which is taken to be full range.
 func expandToFullRange(img image.Image) {
 	if withAlpha, ok := img.(*image.NYCbCrA); ok {
 		img = &withAlpha.YCbCr

@@ -53,9 +53,10 @@ func FromName(name string) (Type, bool) {
 	return Type{cmp.Or(mediaType, unknownType().MediaType), categoryOf(mediaType, ext), ext}, true
 }
 
-// Detect determines the type from the file name. It uses the leading bytes in head if the extension
-// is unknown or contradicts them. An old document can resemble many formats, so the name wins in
-// such cases.
+// Detect determines the type of a file from its name. It uses head, the first bytes of the file, if
+// the extension is unknown or if head shows an image, audio or video format that contradicts the
+// extension. In other conflicts the name wins, because the first bytes of an old document can
+// resemble many formats.
 func Detect(name string, head []byte) Type {
 	byName, known := FromName(name)
 	if len(head) == 0 {
@@ -98,13 +99,13 @@ func (k Type) CanThumbnail() bool {
 	return false
 }
 
-// sniffContent determines the type from the leading bytes of a file. The result sure is false if
-// they could be anything.
+// sniffContent determines the type of a file from its leading bytes. The result sure is false if
+// they match no known format and do not look like text.
 func sniffContent(head []byte) (k Type, sure bool) {
 	sniffed := mimetype.Detect(head[:min(len(head), SniffLen)])
 	for m := sniffed; m != nil; m = m.Parent() {
 		if m.Is("text/plain") {
-			return Type{"text/plain", Text, ".txt"}, true // any kind of text is displayed, never run
+			return Type{"text/plain", Text, ".txt"}, true // treat all text, even HTML or a script, as plain text so that it is never run
 		}
 	}
 	if k, ok := FromName("x" + sniffed.Extension()); ok {
@@ -131,7 +132,7 @@ func categoryOf(mediaType, ext string) Category {
 	group, _, _ := strings.Cut(mediaType, "/")
 	switch {
 	case mediaType == "image/svg+xml", mediaType == "text/html", mediaType == "text/javascript", mediaType == "text/css", mediaType == "text/xml":
-		return Other // a browser would run its scripts or follow its links
+		return Other // not shown as text or an image: a browser would run its scripts or follow its links
 	case group == "image":
 		return Image
 	case group == "video":
@@ -155,9 +156,10 @@ func PreserveExtension(old, typed string) string {
 	return strings.TrimRight(typed, ". ") + ext
 }
 
-// intendsExtension reports whether the part after the last dot of a new name is meant as an
-// extension. Text files have countless extensions, but a photo that is renamed to "oma.see" is
-// still a photo.
+// intendsExtension reports whether the part after the last dot of typed, the new name that a user
+// entered for the file old, is meant as an extension. For text files, which have countless
+// extensions, anything that looks like one counts. For other known types it must be a known
+// extension or a backup suffix, so that a photo renamed to "oma.see" is still a photo.
 func intendsExtension(old, typed string) bool {
 	oldType, known := FromName(old)
 	if !known || oldType.Category == Text || oldType.Category == Executable || strings.HasPrefix(oldType.MediaType, "text/") {

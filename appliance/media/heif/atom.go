@@ -83,7 +83,8 @@ func (f *fieldReader) readInt64(n int) (v int64) {
 
 func (f *fieldReader) readInt(n int) int { return int(f.readInt64(n)) }
 
-// readFullBoxHeader reads the version and flags with which a FullBox begins.
+// readFullBoxHeader reads the version and flags with which a FullBox, a versioned atom in ISO
+// 14496-12, begins.
 func (f *fieldReader) readFullBoxHeader() (version, flags int) { return f.readInt(1), f.readInt(3) }
 
 // remaining returns a reader for the unread bytes, for parsing nested atoms.
@@ -92,7 +93,7 @@ func (f *fieldReader) remaining() *io.SectionReader {
 }
 
 // fieldWidth returns the size in bytes of a field that is twice as wide in later versions of an
-// atom.
+// atom (an ISO 14496-12 box). The size is baseWidth, or twice that if wide is set.
 func fieldWidth(baseWidth int, wide bool) int {
 	if wide {
 		return 2 * baseWidth

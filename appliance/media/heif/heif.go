@@ -18,8 +18,8 @@ var ErrNoPicture = errors.New("heif: no picture")
 
 const (
 	maxDimension     = 1 << 16
-	maxMetadataBytes = 2 << 20  // limits the metadata of a file
-	maxTileBytes     = 32 << 20 // limits one coded picture
+	maxMetadataBytes = 2 << 20  // the maximum size of a file's metadata
+	maxTileBytes     = 32 << 20 // the maximum size of one HEVC-coded tile
 )
 
 // Picture is a grid of tiles of equal size. Most pictures have a single tile.
@@ -40,7 +40,7 @@ type Picture struct {
 
 // Tile is one coded HEVC picture.
 type Tile struct {
-	decoderConfig []byte // the payload of the hvcC atom
+	decoderConfig []byte // the HEVC decoder configuration, which is the payload of the hvcC atom
 	extents       []*io.SectionReader
 }
 
@@ -98,7 +98,7 @@ func (t Tile) ReadNALUnits() (units [][]byte, err error) {
 	return units, nil
 }
 
-// parseColourInfo parses a colr atom into p.
+// parseColourInfo parses the colour space from the payload of a colr atom and stores it in p.
 func (p *Picture) parseColourInfo(f *fieldReader) {
 	switch kind := string(f.readBytes(4)); kind {
 	case "nclx", "nclc":

@@ -28,8 +28,8 @@ type itemProperty struct {
 // itemTable holds the items of a file by item ID.
 type itemTable map[int]*item
 
-// getOrCreate returns the item with the given ID, and creates an empty one if necessary. Items
-// beyond maxAtoms are not stored.
+// getOrCreate returns the item with the given ID, and creates an empty one if necessary. If the
+// table already holds maxAtoms items, the new item is returned but not added to it.
 func (all itemTable) getOrCreate(id int) *item {
 	it := all[id]
 	if it == nil {
@@ -140,7 +140,7 @@ func (all itemTable) parseProperties(iprp *io.SectionReader) {
 // buildPicture returns the picture for an item that is a single HEVC tile or a grid of such tiles.
 func (all itemTable) buildPicture(it *item) (*Picture, error) {
 	p, tiles := &Picture{TileColumns: 1}, []*item{it}
-	if it.itemType == "grid" && len(it.extents) > 0 { // ISO 23008-12, 6.6.2.3
+	if it.itemType == "grid" && len(it.extents) > 0 { // the item is a grid of tiles (ISO 23008-12, 6.6.2.3)
 		f := readPayload(it.extents[0], 4)
 		f.readBytes(2)
 		rows := 1 + f.readInt(1)
@@ -151,7 +151,7 @@ func (all itemTable) buildPicture(it *item) (*Picture, error) {
 		for _, id := range it.tileIDs {
 			tiles = append(tiles, all.getOrCreate(id))
 		}
-		var first Picture // only the tiles may specify the colour space
+		var first Picture // some files specify the colour space only on the tiles, not on the grid
 		first.applyProperties(tiles[0])
 		p.ColourSpace, p.HasColourParams = first.ColourSpace, first.HasColourParams
 	}
@@ -186,8 +186,9 @@ func (p *Picture) applyProperties(it *item) {
 	}
 }
 
-// applyCleanAperture parses a clean aperture (ISO 14496-12, 12.1.4) and crops p to it. The aperture
-// refers to the picture after the rotations and mirrorings that precede it.
+// applyCleanAperture parses a clean aperture, which is a crop rectangle (ISO 14496-12, 12.1.4), and
+// crops p to it. The rectangle refers to the picture after the rotations and mirrorings that
+// precede it in the file.
 func (p *Picture) applyCleanAperture(f *fieldReader) {
 	var v [4]float64 // width, height, and the x and y offsets from the picture's centre
 	for i := range v {

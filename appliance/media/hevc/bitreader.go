@@ -2,8 +2,8 @@ package hevc
 
 import "math/bits"
 
-// bitReader reads the fields of a header (9.2). For a read past the end or a value out of range, it
-// returns a harmless value and sets invalid.
+// bitReader reads the fields of a header (H.265, 9.2). For a read past the end or a value out of
+// range, it returns a harmless value and sets invalid.
 type bitReader struct {
 	data    []byte
 	bitPos  int

@@ -2,11 +2,12 @@ package hevc
 
 import "math/bits"
 
-// contextModels holds the probability model of each CABAC context. An entry is twice the state
-// index plus the value of the most probable symbol.
+// contextModels holds the probability model of each context of CABAC, the arithmetic coder of
+// H.265. An entry is twice the state index plus the value of the most probable symbol.
 type contextModels [contextCount]uint8
 
-// reset initializes all contexts for the given slice QP (9.3.2.2).
+// reset initializes all probability models for a slice with the quantization parameter qp (H.265,
+// 9.3.2.2).
 func (c *contextModels) reset(qp int) {
 	for i, v := range contextInitValues {
 		slope, offset := int(v>>4)*5-45, int(v&15)<<3-16
@@ -18,12 +19,13 @@ func (c *contextModels) reset(qp int) {
 	}
 }
 
-// cabacDecoder is the CABAC arithmetic decoder (9.3.4.3). It reads zeros past the end of its input.
+// cabacDecoder is the CABAC arithmetic decoder (H.265, 9.3.4.3). It reads zeros past the end of its
+// input.
 type cabacDecoder struct {
 	data         []byte
 	pos          int    // index of the next byte
-	currRange    uint64 // ivlCurrRange
-	scaledOffset uint64 // ivlOffset, followed by the bits that were read ahead
+	currRange    uint64 // the width of the current interval; ivlCurrRange in H.265
+	scaledOffset uint64 // ivlOffset in H.265, with the bits that were read ahead appended below it
 	bufferedBits uint   // the number of bits read ahead; at least 8 between calls
 	models       contextModels
 }
@@ -48,10 +50,12 @@ func (c *cabacDecoder) refill() {
 // bytesConsumed returns the number of bytes consumed, including a partly consumed last byte.
 func (c *cabacDecoder) bytesConsumed() int { return c.pos - int(c.bufferedBits/8) }
 
-// remainingBytes returns the bytes that follow a terminating bin.
+// remainingBytes returns the input that follows the end of the arithmetic-coded data. It is meant
+// to be called after decodeTerminate has returned true.
 func (c *cabacDecoder) remainingBytes() []byte { return c.data[min(c.bytesConsumed(), len(c.data)):] }
 
-// decodeBin decodes one bin with the given context and updates that context.
+// decodeBin decodes one bin (a binary symbol) with the probability model that context selects, and
+// updates that model.
 func (c *cabacDecoder) decodeBin(context int) int {
 	s := c.models[context]
 	lpsRange := uint64(lpsRangeTable[s>>1&63][c.currRange>>6&3])
@@ -73,7 +77,8 @@ func (c *cabacDecoder) decodeBin(context int) int {
 
 func (c *cabacDecoder) decodeFlag(context int) bool { return c.decodeBin(context) == 1 }
 
-// decodeBypass decodes n bypass bins, which use no context, and returns them as a number.
+// decodeBypass decodes n bypass bins, which are binary symbols coded without a probability model,
+// and returns them as the bits of a number.
 func (c *cabacDecoder) decodeBypass(n int) (v int) {
 	for range n {
 		c.bufferedBits--
@@ -88,7 +93,8 @@ func (c *cabacDecoder) decodeBypass(n int) (v int) {
 	return v
 }
 
-// decodeBypassUnary counts bypass bins up to the first zero, or up to limit.
+// decodeBypassUnary decodes bypass bins (binary symbols coded without a probability model) and
+// returns the number of ones before the first zero, up to limit.
 func (c *cabacDecoder) decodeBypassUnary(limit int) (n int) {
 	for n < limit && c.decodeBypass(1) == 1 {
 		n++
@@ -96,7 +102,8 @@ func (c *cabacDecoder) decodeBypassUnary(limit int) (n int) {
 	return n
 }
 
-// decodeTerminate decodes a terminating bin. If the result is true, the arithmetic-coded data ends.
+// decodeTerminate decodes the special binary symbol that signals the end of the arithmetic-coded
+// data, and reports whether the data ends here.
 func (c *cabacDecoder) decodeTerminate() bool {
 	if c.currRange -= 2; c.scaledOffset >= c.currRange<<c.bufferedBits {
 		return true

@@ -16,10 +16,10 @@ type codingUnit struct {
 	x, y, log2Size int
 	lossless       bool
 	splitNxN       bool
-	chromaModes    [4]int // one for each quadrant
+	chromaModes    [4]int // the chroma intra prediction mode of each quadrant
 }
 
-// decodeQuadtree decodes a coding quadtree (7.3.8.4).
+// decodeQuadtree decodes a coding quadtree (H.265, 7.3.8.4).
 func (d *decoder) decodeQuadtree(x, y, size int) {
 	s := d.sps
 	if x >= s.width || y >= s.height {
@@ -44,8 +44,8 @@ func (d *decoder) decodeQuadtree(x, y, size int) {
 	}
 }
 
-// startQuantizationGroup starts a quantization group and predicts its QP from its neighbours
-// (8.6.1).
+// startQuantizationGroup starts a quantization group, an area that shares one quantization
+// parameter (QP), and predicts that QP from the blocks to the left and above (H.265, 8.6.1).
 func (d *decoder) startQuantizationGroup(x, y int) {
 	left, above := d.qp, d.qp
 	if d.isInsideCTB(x) {
@@ -57,7 +57,7 @@ func (d *decoder) startQuantizationGroup(x, y int) {
 	d.predictedQP, d.qpDeltaCoded = (left+above+1)>>1, false
 }
 
-// decodeCodingUnit decodes a coding unit (7.3.8.5).
+// decodeCodingUnit decodes a coding unit (H.265, 7.3.8.5).
 func (d *decoder) decodeCodingUnit(x, y, size int) {
 	if !d.qpDeltaCoded {
 		d.qp = d.predictedQP
@@ -86,7 +86,7 @@ func (d *decoder) decodeCodingUnit(x, y, size int) {
 	}
 }
 
-// decodePCMSamples reads the uncompressed samples of a PCM coding unit (7.3.8.7).
+// decodePCMSamples reads the uncompressed samples of a PCM coding unit (H.265, 7.3.8.7).
 func (d *decoder) decodePCMSamples() {
 	u, r := d.cu, &bitReader{data: d.remainingBytes()}
 	for c, p := range d.planes {
@@ -102,7 +102,8 @@ func (d *decoder) decodePCMSamples() {
 	d.markDecoded(u.x, u.y, u.log2Size)
 }
 
-// decodeLumaModes decodes the luma intra prediction modes of the current coding unit (8.4.2).
+// decodeLumaModes decodes the luma intra prediction modes of the current coding unit (H.265,
+// 8.4.2).
 func (d *decoder) decodeLumaModes() {
 	u := &d.cu
 	parts, size := 1+3*boolToInt(u.splitNxN), u.log2Size-boolToInt(u.splitNxN)
@@ -157,7 +158,8 @@ func (d *decoder) setIntraMode(x, y, size, mode int) {
 	}
 }
 
-// decodeChromaModes decodes the chroma intra prediction modes of the current coding unit (8.4.3).
+// decodeChromaModes decodes the chroma intra prediction modes of the current coding unit (H.265,
+// 8.4.3).
 func (d *decoder) decodeChromaModes() {
 	u := &d.cu
 	for i := range 4 * boolToInt(d.sps.chromaFormat != 0) {
@@ -179,9 +181,9 @@ func (d *decoder) decodeChromaModes() {
 	}
 }
 
-// decodeTransformTree decodes a transform tree (7.3.8.8). For each of Cb and Cr, coded has one bit
-// for each block that has coefficients. In 4:2:2 pictures there are two such blocks, one above the
-// other.
+// decodeTransformTree decodes a transform tree (H.265, 7.3.8.8). coded holds a bit mask for each of
+// the chroma planes Cb and Cr, in which a set bit means that a block has coefficients. A mask has
+// one bit, or two in 4:2:2 pictures, where there are two chroma blocks, one above the other.
 func (d *decoder) decodeTransformTree(x, y, size int, coded [2]int) {
 	s, u := d.sps, &d.cu
 	depth := u.log2Size - size
@@ -207,7 +209,7 @@ func (d *decoder) decodeTransformTree(x, y, size int, coded [2]int) {
 	}
 }
 
-// decodeTransformUnit decodes a transform unit (7.3.8.10).
+// decodeTransformUnit decodes a transform unit (H.265, 7.3.8.10).
 func (d *decoder) decodeTransformUnit(x, y, size int, luma bool, coded [2]int) {
 	s, u := d.sps, &d.cu
 	if d.pps.qpDeltaEnabled && !d.qpDeltaCoded && (luma || coded != [2]int{}) {
@@ -215,7 +217,7 @@ func (d *decoder) decodeTransformUnit(x, y, size int, luma bool, coded [2]int) {
 	}
 	d.reconstructBlock(transformBlock{0, x, y, size, int(d.blockInfoAt(x, y).intraMode)}, luma)
 	d.markDecoded(x, y, size)
-	if size == 2 && s.chromaFormat != 3 { // four luma blocks share chroma blocks, which follow the last one
+	if size == 2 && s.chromaFormat != 3 { // four 4x4 luma blocks share their chroma blocks, which are coded after the fourth
 		if x&y&4 == 0 {
 			return
 		}
@@ -230,7 +232,8 @@ func (d *decoder) decodeTransformUnit(x, y, size int, luma bool, coded [2]int) {
 	}
 }
 
-// decodeQPDelta decodes the QP delta and derives the QP from it (7.3.8.14, 8.6.1).
+// decodeQPDelta decodes the difference between the quantization parameter (QP) and its prediction,
+// and derives the QP from it (H.265, 7.3.8.14 and 8.6.1).
 func (d *decoder) decodeQPDelta() {
 	delta := 0
 	for delta < 5 && d.decodeFlag(ctxDeltaQP+min(delta, 1)) {
@@ -249,7 +252,7 @@ func (d *decoder) decodeQPDelta() {
 }
 
 // markDecoded marks a block as available for predicting other blocks, and records which of its
-// edges are to be deblocked (8.7.2).
+// edges are to be deblocked (H.265, 8.7.2).
 func (d *decoder) markDecoded(x, y, size int) {
 	var left, above uint8
 	if !d.header.deblocking.disabled {

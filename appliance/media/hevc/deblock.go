@@ -8,8 +8,9 @@ type edgeSegment struct {
 	filterP, filterQ      bool // whether the samples before (P) and after (Q) the edge may change
 }
 
-// deblock applies the deblocking filter to all vertical edges (edgeLeft) or all horizontal edges
-// (edgeAbove) (8.7.2). The boundary strength between intra blocks is always 2.
+// deblock applies the deblocking filter to all vertical edges if side is edgeLeft, or to all
+// horizontal edges if it is edgeAbove (H.265, 8.7.2). It does not compute the standard's boundary
+// strength, which is always 2 between intra-coded blocks.
 func (d *decoder) deblock(side uint8) {
 	dx, dy := boolToInt(side == edgeLeft), boolToInt(side == edgeAbove)
 	for y := 0; y < d.sps.height; y += 4 << dy {
@@ -54,7 +55,9 @@ func (e *edgeSegment) secondDifferences(at int) (p, q int) {
 	return abs(e.sample(at, -3) - 2*e.sample(at, -2) + e.sample(at, -1)), abs(e.sample(at, 2) - 2*e.sample(at, 1) + e.sample(at, 0))
 }
 
-// filterLuma chooses and applies the filter for the four lines of a luma edge (8.7.2.5.3).
+// filterLuma chooses and applies the deblocking filter for the four lines of a luma edge that
+// starts at the sample index at. beta and tc are the thresholds of the same names in H.265,
+// 8.7.2.5.3.
 func (e *edgeSegment) filterLuma(at, beta, tc int) {
 	last := at + 3*e.stepAlong
 	p0, q0 := e.secondDifferences(at)
@@ -72,14 +75,14 @@ func (e *edgeSegment) filterLuma(at, beta, tc int) {
 	}
 }
 
-// canUseStrongFilter reports whether a line of samples is flat enough for the strong filter
-// (8.7.2.5.6).
+// canUseStrongFilter reports whether a line of samples is flat enough for the strong filter (H.265,
+// 8.7.2.5.6).
 func (e *edgeSegment) canUseStrongFilter(at, secondDiff, beta, tc int) bool {
 	p, q := e.sample(at, -1), e.sample(at, 0)
 	return 2*secondDiff < beta>>2 && abs(e.sample(at, -4)-p)+abs(e.sample(at, 3)-q) < beta>>3 && abs(p-q) < (5*tc+1)>>1
 }
 
-// applyStrongFilter applies the strong luma filter to one line of samples (8.7.2.5.7).
+// applyStrongFilter applies the strong luma filter to one line of samples (H.265, 8.7.2.5.7).
 func (e *edgeSegment) applyStrongFilter(at, limit int) {
 	p0, p1, p2, q0, q1, q2 := e.sample(at, -1), e.sample(at, -2), e.sample(at, -3), e.sample(at, 0), e.sample(at, 1), e.sample(at, 2)
 	if e.filterP {
@@ -94,7 +97,7 @@ func (e *edgeSegment) applyStrongFilter(at, limit int) {
 	}
 }
 
-// applyWeakFilter applies the normal luma filter to one line of samples (8.7.2.5.7).
+// applyWeakFilter applies the normal luma filter to one line of samples (H.265, 8.7.2.5.7).
 func (e *edgeSegment) applyWeakFilter(at, tc int, filterP1, filterQ1 bool) {
 	p0, p1, q0, q1 := e.sample(at, -1), e.sample(at, -2), e.sample(at, 0), e.sample(at, 1)
 	delta := (9*(q0-p0) - 3*(q1-p1) + 8) >> 4
@@ -114,7 +117,7 @@ func (e *edgeSegment) applyWeakFilter(at, tc int, filterP1, filterQ1 bool) {
 	}
 }
 
-// filterChroma filters the given number of lines of a chroma edge (8.7.2.5.8).
+// filterChroma filters the given number of lines of a chroma edge (H.265, 8.7.2.5.8).
 func (e *edgeSegment) filterChroma(at, lines, tc int) {
 	for ; lines > 0; at, lines = at+e.stepAlong, lines-1 {
 		p, q := e.sample(at, -1), e.sample(at, 0)

@@ -12,32 +12,32 @@ type decoder struct {
 	pps          *pictureParamSet
 	scalingLists *scalingLists
 	planes       []Plane
-	blockInfos   []blockInfo       // in rows of sps.width/4
-	ctbs         []codingTreeBlock // in rows of widthInCTBs
+	blockInfos   []blockInfo       // one entry per 4x4 block, in rows of sps.width/4 entries
+	ctbs         []codingTreeBlock // the coding tree blocks, in rows of widthInCTBs entries
 	widthInCTBs  int
 	ctbOrder     []int // indexes into ctbs in decoding order, tile by tile
-	nextCTB      int   // index into ctbOrder
+	nextCTB      int   // the position in ctbOrder of the next coding tree block to decode
 
 	cabacDecoder
-	wavefrontModels     contextModels // saved after the second CTB of the previous row
+	wavefrontModels     contextModels // the CABAC models as saved after the second coding tree block of the previous row
 	header              *sliceHeader
-	regionID            uint16 // counts slices and tiles; prediction never crosses regions
-	leftCTBAvailable    bool   // the CTB to the left is in the same region
+	regionID            uint16 // incremented at each new slice or tile; prediction never crosses such a boundary
+	leftCTBAvailable    bool   // the coding tree block to the left is in the same slice and tile
 	aboveCTBAvailable   bool
-	hasUnfilteredBlocks bool // some block is exempt from the in-loop filters
+	hasUnfilteredBlocks bool // some block is exempt from deblocking and sample adaptive offset
 
 	qp, predictedQP int
-	qpDeltaCoded    bool // the QP delta of this quantization group was decoded
+	qpDeltaCoded    bool // the current quantization group's change of quantization parameter was decoded
 	cu              codingUnit
 
-	coeffs               [32 * 32]int32 // all zero between blocks
+	coeffs               [32 * 32]int32 // the transform coefficients of the current block; all zero between blocks
 	maxCoeffX, maxCoeffY int            // the largest coordinates of the non-zero coefficients
 	transformTemp        [32 * 32]int32 // the result of the first transform pass
 }
 
 // blockInfo holds the decoding state of a block of 4 by 4 luma samples.
 type blockInfo struct {
-	regionID               uint16 // zero until the block is decoded
+	regionID               uint16 // identifies the block's slice and tile; zero until the block is decoded
 	codingDepth, intraMode uint8
 	qp                     int8
 	flags                  uint8
@@ -55,7 +55,7 @@ type codingTreeBlock struct {
 	header    *sliceHeader
 	regionID  uint16
 	tileIndex int
-	column    int // relative to its tile
+	column    int // the block's column within its tile
 	sao       [3]saoParams
 }
 
@@ -103,11 +103,12 @@ func (d *decoder) ctbAt(x, y int) *codingTreeBlock {
 	return &d.ctbs[y>>d.sps.log2CTBSize*d.widthInCTBs+x>>d.sps.log2CTBSize]
 }
 
-// isInsideCTB reports whether an x or y coordinate is past the first column or row of its CTB.
+// isInsideCTB reports whether an x or y coordinate is past the first column or row of its coding
+// tree block (CTB), so that its left or upper neighbour is in the same block.
 func (d *decoder) isInsideCTB(at int) bool { return at&(1<<d.sps.log2CTBSize-1) != 0 }
 
-// canFilterAcross reports whether the in-loop filters may cross from a CTB into one that was
-// decoded earlier.
+// canFilterAcross reports whether the in-loop filters (deblocking and sample adaptive offset) may
+// cross the boundary between two coding tree blocks, given in reverse decoding order.
 func (d *decoder) canFilterAcross(later, earlier *codingTreeBlock) bool {
 	return (later.header == earlier.header || later.header.deblocking.filterAcrossSlices) && (later.tileIndex == earlier.tileIndex || d.pps.filterAcrossTiles)
 }

@@ -21,7 +21,7 @@ var (
 	ErrTooLarge    = errors.New("hevc: too large")
 )
 
-// NAL unit types (table 7-1).
+// NAL unit types (H.265, table 7-1).
 const (
 	nalFirstIRAP      = 16 // types from here to nalLastIRAP are random access points
 	nalIDRWithLeading = 19
@@ -129,7 +129,7 @@ func (s *streamState) startPicture(id int) (*decoder, error) {
 	if err != nil {
 		return nil, err
 	}
-	halfBytes := [4]int64{5, 7, 9, 13}[q.chromaFormat] // per pixel: its samples and its share of a blockInfo
+	halfBytes := [4]int64{5, 7, 9, 13}[q.chromaFormat] // memory per pixel in half bytes: its samples plus its share of a blockInfo
 	if int64(q.width)*int64(q.height)*halfBytes/2 > int64(s.maxBytes) {
 		return nil, fmt.Errorf("%w: %d by %d pixels", ErrTooLarge, q.width, q.height)
 	}
@@ -137,7 +137,7 @@ func (s *streamState) startPicture(id int) (*decoder, error) {
 }
 
 // removeEmulationPrevention removes the emulation prevention bytes, which keep start codes out of a
-// NAL unit (7.4.2).
+// NAL unit (H.265, 7.4.2).
 func removeEmulationPrevention(b []byte) []byte {
 	return bytes.ReplaceAll(b, []byte{0, 0, 3}, []byte{0, 0})
 }

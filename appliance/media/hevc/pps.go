@@ -2,7 +2,7 @@ package hevc
 
 import "fmt"
 
-// pictureParamSet is a picture parameter set (PPS, 7.3.2.3).
+// pictureParamSet is a picture parameter set (PPS; H.265, 7.3.2.3).
 type pictureParamSet struct {
 	id, spsID            int
 	initQP               int
@@ -12,12 +12,12 @@ type pictureParamSet struct {
 	signHidingEnabled    bool
 	transformSkipEnabled bool // blocks may skip the transform
 	losslessEnabled      bool // coding units may be lossless
-	wavefrontEnabled     bool // each CTB row starts from the contexts of the row above
+	wavefrontEnabled     bool // each row of coding tree blocks starts from the CABAC models of the row above
 	scalingLists         *scalingLists
 	deblocking           deblockParams
 
 	tilesEnabled      bool
-	tileSizes         [2][]int // column widths and row heights in CTBs; zeros if uniform
+	tileSizes         [2][]int // column widths and row heights in coding tree blocks; zeros if uniform
 	filterAcrossTiles bool
 
 	// The fields below determine which syntax elements a slice header has.
@@ -82,8 +82,9 @@ func (p *pictureParamSet) parseTiles(r *bitReader) {
 	p.filterAcrossTiles = r.readFlag()
 }
 
-// tileBoundaries returns the start of each tile in a row or column of n CTBs, followed by n. It
-// returns nil if the tiles do not fit (6.5.1).
+// tileBoundaries returns the start of each tile along a row or column of n coding tree blocks,
+// followed by n. sizes holds the size of each tile, or zero if it is to be computed. It returns nil
+// if the tiles do not fit (H.265, 6.5.1).
 func tileBoundaries(sizes []int, n int) []int {
 	list := []int{0}
 	for i, size := range sizes {
@@ -117,7 +118,7 @@ func defaultScalingLists() *scalingLists {
 			w.dcWeight = 16
 			for i, at := range scanTables[3][scanDiagonal] {
 				if w.weights[at.y*8+at.x] = 16; size > 0 {
-					w.weights[at.y*8+at.x] = defaultIntraScalingList[i] // the inter defaults differ but are never used
+					w.weights[at.y*8+at.x] = defaultIntraScalingList[i] // inter-coded blocks have other defaults, but this decoder never needs them
 				}
 			}
 		}
@@ -125,7 +126,7 @@ func defaultScalingLists() *scalingLists {
 	return s
 }
 
-// parseScalingLists parses scaling_list_data (7.3.4).
+// parseScalingLists parses scaling_list_data (H.265, 7.3.4).
 func parseScalingLists(r *bitReader) *scalingLists {
 	s := defaultScalingLists()
 	for size := range s {

@@ -17,7 +17,7 @@ func (d *decoder) reconstructBlock(b transformBlock, coded bool) {
 	}
 }
 
-// predictIntra writes the intra prediction of a block to its plane (8.4.4.2).
+// predictIntra writes the intra prediction of a block to its plane (H.265, 8.4.4.2).
 func (d *decoder) predictIntra(b transformBlock) {
 	p, n := &d.planes[b.plane], 1<<b.log2Size
 	var r referenceSamples
@@ -38,7 +38,7 @@ func (d *decoder) predictIntra(b transformBlock) {
 }
 
 // gatherReferenceSamples reads the reference samples of a block. An unavailable sample repeats the
-// one before it (8.4.4.2.2).
+// one before it (H.265, 8.4.4.2.2).
 func (d *decoder) gatherReferenceSamples(r *referenceSamples, b transformBlock) {
 	p, n := &d.planes[b.plane], 1<<b.log2Size
 	filled := 0
@@ -72,7 +72,8 @@ func (d *decoder) gatherReferenceSamples(r *referenceSamples, b transformBlock) 
 	}
 }
 
-// smooth filters the reference samples (8.4.4.2.3).
+// smooth applies a smoothing filter to the reference samples of a block of n by n samples (H.265,
+// 8.4.4.2.3). strong allows the stronger, bilinear filter, and depth is the bit depth.
 func (r *referenceSamples) smooth(n int, strong bool, depth int) {
 	straight := func(from int) bool { return abs(int(r[from]+r[from+64]-2*r[from+32])) < 1<<(depth-5) }
 	if strong && straight(0) && straight(64) {
@@ -88,7 +89,7 @@ func (r *referenceSamples) smooth(n int, strong bool, depth int) {
 	}
 }
 
-// predictPlanar performs planar intra prediction (8.4.4.2.4).
+// predictPlanar performs planar intra prediction (H.265, 8.4.4.2.4).
 func (r *referenceSamples) predictPlanar(out []uint16, stride, size int) {
 	n := 1 << size
 	above, right, below := r[2*n+1:][:n], r[3*n+1], r[n-1]
@@ -102,7 +103,7 @@ func (r *referenceSamples) predictPlanar(out []uint16, stride, size int) {
 	}
 }
 
-// predictDC performs DC intra prediction (8.4.4.2.5).
+// predictDC performs DC intra prediction (H.265, 8.4.4.2.5).
 func (r *referenceSamples) predictDC(out []uint16, stride, size int, filterEdges bool) {
 	n := 1 << size
 	mean := int32(n)
@@ -126,15 +127,15 @@ func (r *referenceSamples) predictDC(out []uint16, stride, size int, filterEdges
 	}
 }
 
-// predictAngular performs angular intra prediction (8.4.4.2.6). The horizontal modes are computed
-// as mirrored vertical modes.
+// predictAngular performs angular intra prediction (H.265, 8.4.4.2.6). The horizontal modes are
+// computed as mirrored vertical modes.
 func (r *referenceSamples) predictAngular(out []uint16, p *Plane, b transformBlock, filterEdges bool) {
 	n, angle := 1<<b.log2Size, intraPredAngles[b.mode]
 	direction, along, across := 1, 1, p.Stride
 	if b.mode < 18 {
 		direction, along, across = -1, p.Stride, 1
 	}
-	var ref [32 + 2*32 + 2]int32 // the corner sample is at index 32
+	var ref [32 + 2*32 + 2]int32 // the reference samples along one line, with the top-left corner at index 32
 	for i := range 2*n + 1 {
 		ref[32+i] = r[2*n+direction*i]
 	}

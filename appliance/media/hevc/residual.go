@@ -2,14 +2,14 @@ package hevc
 
 import "slices"
 
-// residualState is the state for parsing the coefficients of one block (7.3.8.11). Coefficients are
-// coded in sub-blocks of 4 by 4, from the last to the first.
+// residualState is the state for parsing the coefficients of one block (H.265, 7.3.8.11).
+// Coefficients are coded in sub-blocks of 4 by 4, from the last to the first.
 type residualState struct {
 	transformBlock
 	scanOrder       int
 	isChroma        int // 1 for Cb and Cr, 0 for luma
 	codedSubBlocks  [9][9]bool
-	prevHadGreater1 bool // the previous sub-block had a level greater than one
+	prevHadGreater1 bool // the previous sub-block had a coefficient with a magnitude above one
 	scaleFactor     int64
 	matrix          *scalingMatrix
 
@@ -43,7 +43,7 @@ func (d *decoder) decodeResidual(b transformBlock) {
 	d.transformAndAdd(b, skip)
 }
 
-// scanOrderFor returns the coefficient scan order of a block, scanIdx (7.4.9.11).
+// scanOrderFor returns the coefficient scan order of a block, scanIdx (H.265, 7.4.9.11).
 func (d *decoder) scanOrderFor(b transformBlock) int {
 	switch {
 	case b.log2Size > 3 || b.log2Size == 3 && b.plane > 0 && d.sps.chromaFormat != 3:
@@ -57,7 +57,7 @@ func (d *decoder) scanOrderFor(b transformBlock) int {
 }
 
 // planeQP returns the quantization parameter (QP) of a plane, offset so that it starts at zero
-// (8.6.1).
+// (H.265, 8.6.1).
 func (d *decoder) planeQP(plane int) int {
 	bitDepthOffset := 6 * (d.planes[plane].BitDepth - 8)
 	if plane == 0 {
@@ -76,7 +76,7 @@ func (d *decoder) mapChromaQP(qp int) int {
 	return chromaQPTable[qp-30]
 }
 
-// decodeLastPosition decodes the position of the last significant coefficient (9.3.4.2.3).
+// decodeLastPosition decodes the position of the last significant coefficient (H.265, 9.3.4.2.3).
 func (d *decoder) decodeLastPosition(c *residualState) scanPosition {
 	offset, shift := 3*(c.log2Size-2)+(c.log2Size-1)>>2, (c.log2Size+1)>>2
 	if c.isChroma == 1 {
@@ -99,9 +99,9 @@ func (d *decoder) decodeLastPosition(c *residualState) scanPosition {
 	return scanPosition{uint8(at[0]), uint8(at[1])}
 }
 
-// decodeSignificanceMap decodes which coefficients of a sub-block are non-zero. A sub-block that is
-// neither the first nor the last starts with a flag that says whether it has any non-zero
-// coefficient.
+// decodeSignificanceMap decodes which coefficients of the sub-block at g are non-zero, from the
+// scan position from down to 0. middle says that the sub-block is neither the first nor the last.
+// Such a sub-block starts with a flag that says whether it has any non-zero coefficient.
 func (d *decoder) decodeSignificanceMap(c *residualState, g scanPosition, from int, middle bool) {
 	codedNeighbours := boolToInt(c.codedSubBlocks[g.y][g.x+1]) + 2*boolToInt(c.codedSubBlocks[g.y+1][g.x])
 	if middle && !d.decodeFlag(ctxCodedSubBlock+2*c.isChroma+min(codedNeighbours, 1)) {
@@ -153,9 +153,9 @@ func (d *decoder) decodeLevels(c *residualState, isDCSubBlock bool) {
 	}
 }
 
-// decodeGreaterFlags decodes which of the first eight levels are greater than one, and whether the
-// first such level is greater than two. It returns the index of that level, or -1 if there is none
-// (9.3.4.2.6).
+// decodeGreaterFlags decodes which of the first eight non-zero coefficients of a sub-block have a
+// magnitude above one, and whether the first of those has a magnitude above two. It returns the
+// index of that first coefficient, or -1 if there is none (H.265, 9.3.4.2.6).
 func (d *decoder) decodeGreaterFlags(c *residualState, isDCSubBlock bool) (firstGreater1 int) {
 	set := 2*boolToInt(!isDCSubBlock && c.isChroma == 0) + boolToInt(c.prevHadGreater1) + 4*c.isChroma
 	firstGreater1 = -1
@@ -175,16 +175,17 @@ func (d *decoder) decodeGreaterFlags(c *residualState, isDCSubBlock bool) (first
 	return firstGreater1
 }
 
-// decodeLevelRemainder decodes coeff_abs_level_remaining (9.3.3.11).
+// decodeLevelRemainder decodes coeff_abs_level_remaining, the part of a coefficient's magnitude
+// that the preceding flags do not cover. rice is the Rice parameter of the code (H.265, 9.3.3.11).
 func (d *decoder) decodeLevelRemainder(rice int) int {
-	n := d.decodeBypassUnary(22) // enough for 16-bit values
+	n := d.decodeBypassUnary(22) // a prefix of 22 bits is enough for 16-bit coefficients
 	if n <= 3 {
 		return n<<rice + d.decodeBypass(rice)
 	}
 	return (1<<(n-3)+2)<<rice + d.decodeBypass(n-3+rice)
 }
 
-// dequantize scales the coefficients of a sub-block and stores them in d.coeffs (8.6.3).
+// dequantize scales the coefficients of a sub-block and stores them in d.coeffs (H.265, 8.6.3).
 func (d *decoder) dequantize(c *residualState, g scanPosition) {
 	shift, scan := uint(d.planes[c.plane].BitDepth+c.log2Size-5)&63, scanTables[2][c.scanOrder]
 	for i, level := range c.levels[:c.numSignificant] {

@@ -6,15 +6,16 @@ const (
 	saoEdgeOffset = 2
 )
 
-// saoParams holds the sample adaptive offset (SAO) parameters for one plane of a CTB. SAO is the
-// last filter stage (8.7.3).
+// saoParams holds the sample adaptive offset (SAO) parameters for one plane of a coding tree block.
+// SAO is the last filter stage (H.265, 8.7.3).
 type saoParams struct {
 	saoType         uint8
-	bandOrDirection uint8 // the first band, or the edge direction
+	bandOrDirection uint8 // the first band for saoBandOffset, or the edge direction for saoEdgeOffset
 	offsets         [4]int8
 }
 
-// parseSAO parses the SAO parameters of the CTB with the given index (7.3.8.3).
+// parseSAO parses the sample adaptive offset (SAO) filter parameters of the coding tree block with
+// the index at (H.265, 7.3.8.3).
 func (d *decoder) parseSAO(at int) {
 	all := &d.ctbs[at].sao
 	switch {
@@ -55,8 +56,9 @@ func (d *decoder) parseSAOOffsets(o *saoParams, c int) {
 	o.bandOrDirection = uint8(d.decodeBypass(5))
 }
 
-// applySAO applies SAO to plane c row by row. It keeps unfiltered copies of the previous and the
-// current row.
+// applySAO applies the sample adaptive offset (SAO) filter to plane c in place, row by row. The
+// filter needs unfiltered neighbours, so the function keeps copies of the previous and the current
+// row.
 func (d *decoder) applySAO(c int) {
 	p := &d.planes[c]
 	width := 1 << d.sps.log2CTBSize >> p.ShiftX
@@ -90,9 +92,11 @@ func (o *saoParams) applyBandOffset(row []uint16, depth int) {
 	}
 }
 
-// applyEdgeOffset applies the edge offset to one row of a CTB. The offset depends on how each
-// sample compares with two neighbours. Only the first and the last sample can have neighbours in
-// different CTBs than the samples between them.
+// applyEdgeOffset applies the edge mode of the sample adaptive offset filter to the samples in
+// [from, to) of row y, which is one row of a coding tree block. The offset depends on how each
+// sample compares with two neighbours. Whether those neighbours may be used is checked only three
+// times: for the first sample, for the last, and for all samples in between, whose neighbours lie
+// in the same blocks.
 func (d *decoder) applyEdgeOffset(p *Plane, o *saoParams, original *[3][]uint16, from, to, y int) {
 	dx, dy := [4]int{1, 0, 1, -1}[o.bandOrDirection], boolToInt(o.bandOrDirection > 0)
 	offsetByCategory, maxSample := [8]int{int(o.offsets[0]), int(o.offsets[1]), 0, int(o.offsets[2]), int(o.offsets[3])}, 1<<p.BitDepth-1
@@ -109,8 +113,8 @@ func (d *decoder) applyEdgeOffset(p *Plane, o *saoParams, original *[3][]uint16,
 	}
 }
 
-// canUseSAONeighbour reports whether SAO may use the sample at (u, v) as a neighbour of the sample
-// at (x, y).
+// canUseSAONeighbour reports whether the sample adaptive offset (SAO) filter may use the sample at
+// (u, v) as a neighbour of the sample at (x, y).
 func (d *decoder) canUseSAONeighbour(p *Plane, x, y, u, v int) bool {
 	if u < 0 || v < 0 || u >= p.Width || v >= p.Height {
 		return false

@@ -4,15 +4,17 @@ import "fmt"
 
 const sliceTypeIntra = 2
 
-// sliceHeader is the header of a slice (7.3.6.1). The dependent segments of the slice share it.
+// sliceHeader is the header of a slice (H.265, 7.3.6.1). The dependent segments of the slice share
+// it.
 type sliceHeader struct {
 	qp              int
 	chromaQPOffsets [2]int
-	saoEnabled      [2]bool // for luma and chroma
+	saoEnabled      [2]bool // whether sample adaptive offset is applied to luma and to chroma
 	deblocking      deblockParams
 }
 
-// decodeSliceSegment decodes a slice segment. The reader must be positioned after the PPS ID.
+// decodeSliceSegment decodes a slice segment. r must be positioned just after the ID of the picture
+// parameter set in the segment's header.
 func (d *decoder) decodeSliceSegment(r *bitReader, nalType int, first bool) error {
 	dependent := !first && d.pps.dependentSlicesEnabled && r.readFlag()
 	r.invalidateUnless(first || r.readIndex(len(d.ctbs)) == d.ctbOrder[d.nextCTB])
@@ -22,7 +24,7 @@ func (d *decoder) decodeSliceSegment(r *bitReader, nalType int, first bool) erro
 		}
 		d.header = d.parseSliceHeader(r, nalType)
 	}
-	if d.pps.tilesEnabled || d.pps.wavefrontEnabled { // skip the entry points, which sequential decoding does not need
+	if d.pps.tilesEnabled || d.pps.wavefrontEnabled { // skip the byte offsets of tiles and rows, which only a parallel decoder needs
 		if n := r.readUE(len(d.ctbs)); n > 0 {
 			r.skipBits(n * (1 + r.readUE(31)))
 		}
@@ -87,8 +89,8 @@ func (s *sequenceParamSet) skipReferencePictures(r *bitReader) {
 	r.skipBits(boolToInt(s.temporalMVPEnabled))
 }
 
-// decodeSegmentData decodes the data of a slice segment (7.3.8.1). The argument newSlice says
-// whether the segment starts a slice.
+// decodeSegmentData decodes the data of a slice segment (H.265, 7.3.8.1). The argument newSlice
+// says whether the segment starts a slice.
 func (d *decoder) decodeSegmentData(newSlice bool) error {
 	for ; ; newSlice = false {
 		at := d.ctbOrder[d.nextCTB]
@@ -127,8 +129,9 @@ func (d *decoder) isWavefrontRowStart() bool {
 	return d.pps.wavefrontEnabled && d.ctbs[d.ctbOrder[d.nextCTB]].column == 0
 }
 
-// startWavefrontRow initializes the QP and the contexts for a wavefront row that is not the first
-// row of its tile (9.3.1).
+// startWavefrontRow initializes the quantization parameter and the CABAC models for a row of coding
+// tree blocks in wavefront mode, in which each row inherits the models of the row above. at is the
+// index of the row's first block. The row must not be the first of its tile (H.265, 9.3.1).
 func (d *decoder) startWavefrontRow(at int) {
 	d.qp = d.header.qp
 	if second := &d.ctbs[at-d.widthInCTBs+1]; second.column == 1 && second.regionID == d.regionID {
@@ -138,7 +141,7 @@ func (d *decoder) startWavefrontRow(at int) {
 	}
 }
 
-// decodeCodingTreeUnit decodes the coding tree unit with the given index (7.3.8.2).
+// decodeCodingTreeUnit decodes the coding tree unit with the given index (H.265, 7.3.8.2).
 func (d *decoder) decodeCodingTreeUnit(at int) {
 	t := &d.ctbs[at]
 	t.header, t.regionID = d.header, d.regionID

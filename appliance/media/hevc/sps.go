@@ -8,23 +8,24 @@ import (
 
 const maxDimension = 16888 // the limit of the highest HEVC level (H.265, A.4.1)
 
-// sequenceParamSet is a sequence parameter set (SPS, 7.3.2.2). Block sizes are base-2 logarithms.
+// sequenceParamSet is a sequence parameter set (SPS; H.265, 7.3.2.2). Block sizes are base-2
+// logarithms.
 type sequenceParamSet struct {
 	chromaFormat                   int // 0 for monochrome, 1 for 4:2:0, 2 for 4:2:2, 3 for 4:4:4
-	chromaShiftX, chromaShiftY     int // chroma subsampling
+	chromaShiftX, chromaShiftY     int // 1 if chroma is subsampled by two in that direction, otherwise 0
 	width, height                  int
 	conformanceWindow              [4]int // luma samples to crop: left, right, top, bottom
-	bitDepth                       [2]int // luma and chroma
+	bitDepth                       [2]int // bits per sample for luma and for chroma
 	log2MinCodingSize, log2CTBSize int
 	log2MinTransformSize           int
 	log2MaxTransformSize           int
 	maxTransformDepth              int
-	scalingLists                   *scalingLists // nil for flat scaling
-	saoEnabled                     bool          // sample adaptive offset
-	strongIntraSmoothing           bool          // applies to the reference samples of large blocks
+	scalingLists                   *scalingLists // the quantization matrices; nil if all coefficients are scaled equally
+	saoEnabled                     bool          // whether the sample adaptive offset filter is used
+	strongIntraSmoothing           bool          // whether the reference samples of large blocks may be smoothed more strongly
 	colourInfo                     ColourInfo
 
-	pcmBitDepth                    [2]int // luma and chroma
+	pcmBitDepth                    [2]int // bits per uncompressed (PCM) sample for luma and for chroma
 	log2MinPCMSize, log2MaxPCMSize int
 	pcmLoopFilterDisabled          bool
 
@@ -36,8 +37,8 @@ type sequenceParamSet struct {
 	temporalMVPEnabled bool
 }
 
-// skipProfileTierLevel skips the fields that precede the ID of a sequence parameter set (7.3.3). It
-// returns the number of sub-layers minus one.
+// skipProfileTierLevel skips the fields that precede the ID of a sequence parameter set (H.265,
+// 7.3.3). It returns the number of sub-layers minus one.
 func skipProfileTierLevel(r *bitReader) (subLayers int) {
 	r.skipBits(4)
 	subLayers = r.readBits(3)
@@ -71,7 +72,7 @@ func parseSPS(r *bitReader) (*sequenceParamSet, error) {
 	if r.readFlag() && !s.parseVUI(r) {
 		return s, nil
 	}
-	if r.readFlag() && r.readBits(8)>>7 == 1 && r.readBits(9)&^0b100 != 0 { // the masked flag affects only inter prediction
+	if r.readFlag() && r.readBits(8)>>7 == 1 && r.readBits(9)&^0b100 != 0 { // reject all range extension flags except 0b100, which affects only inter prediction
 		return nil, fmt.Errorf("%w: range extensions", ErrUnsupported)
 	}
 	return s, nil
@@ -126,7 +127,7 @@ func (s *sequenceParamSet) parseReferenceConfig(r *bitReader) {
 }
 
 // parseShortTermRefSet parses a short-term reference picture set and returns the picture order
-// count deltas of its pictures (7.3.7, 7.4.8).
+// count deltas of its pictures (H.265, 7.3.7, 7.4.8).
 func (s *sequenceParamSet) parseShortTermRefSet(r *bitReader, inSlice bool) (set []int) {
 	if len(s.shortTermRefSets) == 0 || !r.readFlag() {
 		before, after := r.readUE(16), r.readUE(16)
@@ -153,8 +154,9 @@ func (s *sequenceParamSet) parseShortTermRefSet(r *bitReader, inSlice bool) (set
 	return set
 }
 
-// parseVUI parses the video usability information (VUI, E.2.1) and reports whether it reached the
-// end. It stops early at hypothetical reference decoder (HRD) parameters, which it cannot parse.
+// parseVUI parses the video usability information (VUI; H.265, E.2.1) and reports whether it
+// reached the end. It stops early at hypothetical reference decoder (HRD) parameters, which it
+// cannot parse.
 func (s *sequenceParamSet) parseVUI(r *bitReader) bool {
 	if r.readFlag() && r.readBits(8) == 255 {
 		r.skipBits(32)

@@ -1,7 +1,7 @@
 package hevc
 
 // transformAndAdd applies the inverse transform to the coefficients in d.coeffs, adds the result to
-// the samples of a block, and clears the coefficients (8.6.2, 8.6.4).
+// the samples of a block, and clears the coefficients (H.265, 8.6.2, 8.6.4).
 func (d *decoder) transformAndAdd(b transformBlock, skip bool) {
 	p, n := &d.planes[b.plane], 1<<b.log2Size
 	useDST, shift := b.plane == 0 && n == 4, uint(20-p.BitDepth)

@@ -89,7 +89,8 @@ func (in *bitReader) readBit() bool {
 	return in.readBits(1) == 1
 }
 
-// readSigned reads the n-bit signed value that follows a Huffman symbol (F.2.2.1).
+// readSigned reads the n-bit signed value that follows a Huffman symbol (JPEG standard T.81,
+// F.2.2.1).
 func (in *bitReader) readSigned(n int) int {
 	v := in.readBits(n)
 	return v + (v-1<<(n&15)>>1)>>31&(1-1<<(n&15))
@@ -98,11 +99,12 @@ func (in *bitReader) readSigned(n int) int {
 // lookupBits is the length of the longest Huffman code that is decoded by a single table lookup.
 const lookupBits = 10
 
-// huffmanTable is a table of Huffman codes (annex C). The zero value contains no codes.
+// huffmanTable is a table of Huffman codes (JPEG standard T.81, annex C). The zero value contains
+// no codes.
 type huffmanTable struct {
-	lookup       [1 << lookupBits]uint16 // by the next bits: code length<<8 | symbol
-	codeLimit    [17]int                 // by code length: one past the last code
-	symbolOffset [17]int                 // by code length: added to a code to index symbols
+	lookup       [1 << lookupBits]uint16 // indexed by the next lookupBits bits of input; holds code length<<8 | symbol
+	codeLimit    [17]int                 // indexed by code length; one more than the last code of that length
+	symbolOffset [17]int                 // indexed by code length; added to a code to get its index in symbols
 	symbols      []byte
 }
 

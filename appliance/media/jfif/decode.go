@@ -5,20 +5,20 @@ import (
 	"math"
 )
 
-// zigzagOrder maps the index of a coefficient in zigzag order to its position in the block (figure
-// A.6).
+// zigzagOrder maps the index of a coefficient in zigzag order to its position in the block (JPEG
+// standard T.81, figure A.6).
 const zigzagOrder = "\x00\x01\x08\x10\x09\x02\x03\x0a\x11\x18\x20\x19\x12\x0b\x04\x05\x0c\x13\x1a\x21\x28\x30\x29\x22\x1b\x14\x0d\x06\x07\x0e\x15\x1c" +
 	"\x23\x2a\x31\x38\x39\x32\x2b\x24\x1d\x16\x0f\x17\x1e\x25\x2c\x33\x3a\x3b\x34\x2d\x26\x1f\x27\x2e\x35\x3c\x3d\x36\x2f\x37\x3e\x3f"
 
 // component is one colour component of the image: Y, Cb or Cr.
 type component struct {
 	id, quantTableID     byte
-	hSampling, vSampling int // blocks per MCU, horizontally and vertically
+	hSampling, vSampling int // blocks per minimum coded unit (MCU), horizontally and vertically
 
 	dcTable, acTable *huffmanTable // Huffman tables of the current scan
 	prevDC           int           // DC coefficient of the previous block
 
-	coeffs       []int16  // decodedBlockSize squared coefficients per block
+	coeffs       []int16  // the DCT coefficients, decodedBlockSize*decodedBlockSize for each block
 	nonzeroMasks []uint64 // coeffBlock.nonzeroMask of each block, for progressive images
 	rowSamples   []byte   // samples of one row of blocks
 	writeRow     func(row []byte)
@@ -30,8 +30,8 @@ type component struct {
 type RowSink func(plane int, stepX, stepY float64) func(row []byte)
 
 // Decode decodes the image and passes its rows to the functions that rows returns. It may be called
-// only once. The output is at least scale times the original size if that fits into memory bytes,
-// and smaller otherwise.
+// only once. The argument memory limits the decoder's buffers, in bytes. The output is at least
+// scale times the original size if that limit allows, and smaller otherwise.
 func (p *Decoder) Decode(scale float64, memory int, rows RowSink) error {
 	s, err := p.parseScanHeader()
 	if err != nil {
@@ -57,7 +57,9 @@ func (p *Decoder) Decode(scale float64, memory int, rows RowSink) error {
 	return nil
 }
 
-// allocBuffers chooses the decoded block size and allocates the buffers for mcuRows rows of MCUs.
+// allocBuffers chooses the size to which each 8x8 block is decoded, so that the output reaches
+// scale as far as the limit of memory bytes allows. It then allocates the buffers for mcuRows rows
+// of minimum coded units (MCUs).
 func (p *Decoder) allocBuffers(scale float64, memory, mcuRows int, rows RowSink) error {
 	blocks := 0
 	for _, c := range p.components {
@@ -86,8 +88,8 @@ func (p *Decoder) allocBuffers(scale float64, memory, mcuRows int, rows RowSink)
 	return nil
 }
 
-// readAllScans reads the remaining scans. It skips those that contribute nothing at the chosen
-// block size.
+// readAllScans reads the remaining scans of the JPEG image. If each 8x8 block is decoded to a
+// single pixel, it skips the scans of AC coefficients, which contribute nothing then.
 func (p *Decoder) readAllScans() error {
 	for n := 0; p.nextScanHeader != nil; n++ {
 		s, err := p.parseScanHeader()
@@ -109,8 +111,8 @@ func (p *Decoder) readAllScans() error {
 	return nil
 }
 
-// emitMCURow converts row y of MCUs to samples, passes the samples to the row functions, and clears
-// the row's coefficients.
+// emitMCURow converts row y of minimum coded units (MCUs) to samples, passes the samples to each
+// component's writeRow function, and clears the row's coefficients.
 func (p *Decoder) emitMCURow(y int) {
 	t := newInverseDCT(p.decodedBlockSize)
 	for _, c := range p.components {
@@ -133,8 +135,8 @@ func (p *Decoder) emitMCURow(y int) {
 	}
 }
 
-// inverseDCT is a scaled inverse discrete cosine transform (A.3.3). It computes size*size samples
-// from the size*size lowest-frequency coefficients of a block.
+// inverseDCT is a scaled inverse discrete cosine transform (JPEG standard T.81, A.3.3). It computes
+// size*size samples from the size*size lowest-frequency coefficients of a block.
 type inverseDCT struct {
 	size         int
 	cosines      [8][8]float32 // indexed by frequency, then by position

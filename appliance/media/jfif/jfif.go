@@ -23,7 +23,7 @@ var (
 	ErrUnsupported = errors.New("jpeg: not supported")
 )
 
-// JPEG markers (table B.1).
+// JPEG markers (JPEG standard T.81, table B.1).
 const (
 	markerBaselineFrame    = 0xc0
 	markerProgressiveFrame = 0xc2
@@ -41,7 +41,7 @@ const (
 
 const (
 	maxPixels = 400_000_000
-	maxScans  = 100 // each scan visits every block, however short the scan is
+	maxScans  = 100 // limits CPU time, because even a very short scan visits every block
 )
 
 // Decoder decodes one JPEG image. [Open] has already read all headers before the first scan.
@@ -63,8 +63,8 @@ type Decoder struct {
 	quantTables                [4][64]uint16      // in zigzag order
 	huffmanTables              [2][4]huffmanTable // DC tables, then AC tables
 	decodedBlockSize           int                // side length of a decoded block: 1, 2, 4 or 8
-	coeffIndex                 [64]int8           // by zigzag index: position in a block; -1 if dropped
-	eobRun                     int                // EOBRUN: remaining blocks of an end-of-band run
+	coeffIndex                 [64]int8           // maps a zigzag index to a position in a block, or to -1 if downscaling drops it
+	eobRun                     int                // the number of further blocks with no new coefficients in this scan (EOBRUN in T.81)
 }
 
 // Open reads the headers of a JPEG image and returns a decoder for it.
@@ -129,7 +129,7 @@ func (p *Decoder) parseSegment(marker byte, b []byte) error {
 	return nil
 }
 
-// parseFrame parses the frame header (B.2.2).
+// parseFrame parses the frame header (JPEG standard T.81, B.2.2).
 func (p *Decoder) parseFrame(marker byte, b []byte) error {
 	if p.components != nil || len(b) < 9 || len(b) != 6+3*int(b[5]) {
 		return fmt.Errorf("%w: header of the frame", ErrCorrupt)
@@ -146,7 +146,7 @@ func (p *Decoder) parseFrame(marker byte, b []byte) error {
 		if c.hSampling < 1 || c.hSampling > 4 || c.vSampling < 1 || c.vSampling > 4 || c.quantTableID > 3 {
 			return fmt.Errorf("%w: a component", ErrCorrupt)
 		}
-		if b[5] == 1 { // a single component is never interleaved (A.2.2)
+		if b[5] == 1 { // a single component is never interleaved (JPEG standard T.81, A.2.2)
 			c.hSampling, c.vSampling = 1, 1
 		}
 		p.components, p.maxHSampling, p.maxVSampling = append(p.components, c), max(p.maxHSampling, c.hSampling), max(p.maxVSampling, c.vSampling)
@@ -156,7 +156,7 @@ func (p *Decoder) parseFrame(marker byte, b []byte) error {
 	return nil
 }
 
-// parseQuantTables parses a segment of quantization tables (B.2.4.1).
+// parseQuantTables parses a segment of quantization tables (JPEG standard T.81, B.2.4.1).
 func (p *Decoder) parseQuantTables(b []byte) error {
 	for len(b) > 0 {
 		wide, id := int(b[0]>>4), b[0]&15
@@ -171,7 +171,7 @@ func (p *Decoder) parseQuantTables(b []byte) error {
 	return nil
 }
 
-// parseHuffmanTables parses a segment of Huffman tables (B.2.4.2).
+// parseHuffmanTables parses a segment of Huffman tables (JPEG standard T.81, B.2.4.2).
 func (p *Decoder) parseHuffmanTables(b []byte) error {
 	for len(b) > 0 {
 		n := 0

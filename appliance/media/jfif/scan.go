@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// scanHeader is the header of a scan, which is one pass over the image (B.2.3).
+// scanHeader is the header of a scan, which is one pass over the image (JPEG standard T.81, B.2.3).
 type scanHeader struct {
 	components                 []*component
 	spectralStart, spectralEnd int // inclusive range of coefficients, in zigzag order
@@ -36,7 +36,8 @@ func (p *Decoder) parseScanHeader() (s scanHeader, err error) {
 	return s, nil
 }
 
-// readScan reads the data of one scan (A.2). It calls rowDone after each row of MCUs.
+// readScan reads the data of one scan (JPEG standard T.81, A.2). It calls rowDone after each row of
+// minimum coded units (MCUs).
 func (p *Decoder) readScan(s scanHeader, rowDone func()) error {
 	columns, rows := p.mcuColumns, p.mcuRows
 	if c := s.components[0]; len(s.components) == 1 {
@@ -84,7 +85,7 @@ func (p *Decoder) readMCU(s *scanHeader, x, y int) {
 
 func (p *Decoder) readBlock(s *scanHeader, c *component, x, y int) {
 	n := y*p.mcuColumns*c.hSampling + x
-	if len(c.coeffs) == c.vSampling*p.mcuColumns*c.hSampling*p.decodedBlockSize*p.decodedBlockSize { // only one row of MCUs is buffered
+	if len(c.coeffs) == c.vSampling*p.mcuColumns*c.hSampling*p.decodedBlockSize*p.decodedBlockSize { // the buffer holds only one row of minimum coded units, not the whole image
 		n = y%c.vSampling*p.mcuColumns*c.hSampling + x
 	}
 	b := coeffBlock{coeffs: c.coeffs[n*p.decodedBlockSize*p.decodedBlockSize:][:p.decodedBlockSize*p.decodedBlockSize]}
@@ -107,14 +108,15 @@ func (p *Decoder) readBlock(s *scanHeader, c *component, x, y int) {
 	}
 }
 
-// coeffBlock holds the retained coefficients of an 8x8 block. The mask has a bit for each of the 64
-// coefficients, retained or not, which is set if the coefficient is nonzero.
+// coeffBlock holds those coefficients of an 8x8 block that are needed at the decoded size.
+// nonzeroMask has a bit for each of the 64 coefficients, needed or not, which is set if the
+// coefficient is nonzero.
 type coeffBlock struct {
 	coeffs      []int16
 	nonzeroMask uint64
 }
 
-// readDC reads or refines the DC coefficient of a block (F.2.2.1 and G.1.2.1).
+// readDC reads or refines the DC coefficient of a block (JPEG standard T.81, F.2.2.1 and G.1.2.1).
 func (p *Decoder) readDC(s *scanHeader, c *component, coeffs []int16) {
 	if !s.isRefinement {
 		_, size := p.in.readSymbol(c.dcTable)
@@ -125,7 +127,7 @@ func (p *Decoder) readDC(s *scanHeader, c *component, coeffs []int16) {
 	}
 }
 
-// readAC reads the AC coefficients of a block (F.2.2.2 and G.1.2.2).
+// readAC reads the AC coefficients of a block (JPEG standard T.81, F.2.2.2 and G.1.2.2).
 func (p *Decoder) readAC(s *scanHeader, h *huffmanTable, b *coeffBlock) {
 	if p.eobRun > 0 {
 		p.eobRun--
@@ -150,7 +152,8 @@ func (p *Decoder) setCoefficient(b *coeffBlock, k, v int) {
 	}
 }
 
-// refineAC reads one more bit of precision for the AC coefficients of a block (G.1.2.3).
+// refineAC reads one more bit of precision for the AC coefficients of a block (JPEG standard T.81,
+// G.1.2.3).
 func (p *Decoder) refineAC(s *scanHeader, h *huffmanTable, b *coeffBlock) {
 	k := s.spectralStart
 	for ; p.eobRun == 0 && k <= s.spectralEnd; k++ {

@@ -12,7 +12,7 @@ const (
 	tagHeight            = 0x0101
 	tagOrientation       = 0x0112
 	tagDateTimeModified  = 0x0132
-	tagSubIFDs           = 0x014a // a raw file stores its full-size image in a sub-IFD
+	tagSubIFDs           = 0x014a // a camera raw file stores its full-size image in a nested directory (sub-IFD)
 	tagThumbnailOffset   = 0x0201
 	tagThumbnailLength   = 0x0202
 	tagExifIFD           = 0x8769
@@ -31,8 +31,8 @@ type tiffIFD struct {
 	nextIFDOffset int64
 }
 
-// firstIFD returns the first IFD of a TIFF structure. The IFD is empty if p is too short to hold
-// one.
+// firstIFD returns the first image file directory (IFD) of a TIFF structure. The IFD is empty if p
+// is too short to hold one.
 func firstIFD(p fileSection) tiffIFD {
 	head := p.readBytes(0, 8)
 	if head == nil {
@@ -45,7 +45,7 @@ func firstIFD(p fileSection) tiffIFD {
 	return d.ifdAt(int64(d.byteOrder.Uint32(head[4:])))
 }
 
-// ifdAt returns the IFD at the given offset in the same TIFF structure.
+// ifdAt returns the image file directory (IFD) at the given offset in the same TIFF structure as d.
 func (d tiffIFD) ifdAt(at int64) tiffIFD {
 	o := tiffIFD{tiffData: d.tiffData, byteOrder: d.byteOrder}
 	if at < 8 {
@@ -105,7 +105,7 @@ func parseDateTime(text string) time.Time {
 }
 
 // parseExif reads the date, the orientation and the thumbnail location from Exif data. It returns
-// the first IFD.
+// the data's first image file directory (IFD).
 func (f *Metadata) parseExif(p fileSection) tiffIFD {
 	if string(p.readBytes(0, 6)) == "Exif\x00\x00" {
 		p = p.sliceFrom(6)

@@ -71,7 +71,8 @@ func locateItem(file, meta fileSection, id uint64) fileSection {
 	return file.subsection(0, 0)
 }
 
-// itemPropertyIndexes returns the set of indexes of an item's properties. The indexes start at 1.
+// itemPropertyIndexes returns the set of indexes of the properties that belong to the HEIF item id.
+// c is the content of the ipma box, which associates items with properties. The indexes start at 1.
 func itemPropertyIndexes(c byteCursor, id uint64) map[uint64]bool {
 	head, indexes := c.readUint(4), map[uint64]bool{}
 	wide, mask := head&1 == 1, uint64(0x7f)

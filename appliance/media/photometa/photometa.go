@@ -87,13 +87,15 @@ func ReadMetadata(name string, r io.ReaderAt, size int64) Metadata {
 	return f.WithFileNameDate(nameDate)
 }
 
-// WithFileNameDate returns f with the date from the file name, if that date is better. The date may be
-// zero. It is better if f has no date, or if f has only a UTC time and the name shows the same
-// moment in some time zone.
+// WithFileNameDate returns f with its capture time replaced by nameDate, the date in the file name,
+// if that is the better value. It is better if f has no time, or if f has only a UTC time and
+// nameDate is the same moment in some time zone, and thus the local time. A zero nameDate leaves f
+// unchanged.
 func (f Metadata) WithFileNameDate(nameDate time.Time) Metadata {
 	diff := nameDate.Sub(f.TakenAt).Abs()
-	// Time zone offsets are multiples of 15 minutes. Phones name a video when the recording starts,
-	// but record the time at which it ends.
+	// Time zone offsets are multiples of 15 minutes. The comparison also tolerates the duration of
+	// a video, because phones name a video after the time when the recording starts, but store the
+	// time when it ends in its metadata.
 	const quarter, slack = 15 * time.Minute, time.Minute
 	inZone := diff <= 14*time.Hour+f.Duration+slack && (diff-diff.Round(quarter)).Abs() <= f.Duration+slack
 	if !nameDate.IsZero() && (f.TakenAt.IsZero() || f.TakenAtIsUTC && inZone) {

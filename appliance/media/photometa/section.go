@@ -20,7 +20,7 @@ const (
 type fileSection struct {
 	r            io.ReaderAt
 	offset, size int64
-	readsLeft    *int // shared by all sections of the file
+	readsLeft    *int // how many more reads are allowed; shared by all sections of the file
 }
 
 // readBytes returns the n bytes at offset at, or nil if they cannot all be read.

@@ -10,17 +10,18 @@ import (
 // Limits on the resources that one file may use.
 const (
 	readWindowSize     = 64 << 10 // bytes per read
-	maxTableSize       = 16 << 20 // bytes per video table; enough for ten hours
-	maxPatchBytes      = 16 << 20 // total size of all patches
-	maxSpansAndPatches = 1 << 20  // total number of kept spans and patches
+	maxTableSize       = 16 << 20 // the maximum size of a table in a video's metadata; enough for ten hours
+	maxPatchBytes      = 16 << 20 // the maximum total size of the replacement bytes written over a file
+	maxSpansAndPatches = 1 << 20  // the maximum number of byte ranges that are kept or replaced
 	maxNestingDepth    = 16       // nesting limit for embedded images and TIFF directories
 )
 
 var bigEndian, littleEndian = binary.BigEndian, binary.LittleEndian
 
-// analyzer makes one pass over a file and collects the byte ranges to keep and the patches to
-// apply. Its parse methods report whether they understood their part of the file. After a false
-// result, the caller either fails too or uses tryParse to roll back what was collected.
+// analyzer makes one pass over a media file to plan the removal of its private metadata. It
+// collects the byte ranges to keep and the patches (replacement bytes) to apply. Its parse methods
+// report whether they understood their part of the file. After a false result, the caller either
+// fails too or uses tryParse to roll back what was collected.
 type analyzer struct {
 	r    io.ReaderAt
 	size int64
@@ -28,7 +29,7 @@ type analyzer struct {
 
 	buf          []byte // cached file content starting at bufOffset
 	bufOffset    int64
-	workBudget   int64 // remaining work in bytes; stops reference cycles
+	workBudget   int64 // how many more bytes may be processed; ends loops caused by cyclic offsets
 	nestingDepth int
 
 	keptSpans  []byteSpan
@@ -107,8 +108,9 @@ func (s *analyzer) addPatch(at int64, b []byte) {
 	}
 }
 
-// tryParse calls fn and rolls back what fn collected unless it returns true. The part of the file
-// that fn examined is then zeroed.
+// tryParse calls fn, which parses part of the file. If fn returns false, tryParse discards the kept
+// byte ranges and the patches that fn recorded. That part of the file is then zeroed in the output,
+// like everything that is not marked to be kept.
 func (s *analyzer) tryParse(fn func() bool) bool {
 	kept, patches := len(s.keptSpans), len(s.patches)
 	s.nestingDepth++

@@ -38,9 +38,9 @@ func (s *analyzer) parsePNG(file byteSpan) bool {
 	}
 }
 
-// redactPNGChunk turns a chunk into an empty ancillary chunk of an unknown type, which readers
-// ignore. A valid Exif chunk is filtered instead. In both cases the chunk gets the checksum of its
-// redacted content.
+// redactPNGChunk removes the metadata in a PNG chunk by turning it into a zero-filled ancillary
+// chunk of an unknown type, which readers ignore. A valid Exif chunk is kept instead, with its
+// private tags removed. In both cases the chunk gets the checksum of its redacted content.
 func (s *analyzer) redactPNGChunk(name string, extent byteSpan) {
 	body, keptBefore, patchesBefore := byteSpan{extent.start + 8, extent.end - 4}, len(s.keptSpans), len(s.patches)
 	if name != "eXIf" || !s.parseExif(body) {

@@ -10,8 +10,10 @@ func (s *analyzer) isImageMetaBox(meta byteSpan) bool {
 	return string(f.readBytes(4)) == "pict"
 }
 
-// parseHEIFItems handles the items of an ISO 23008-12 file: images, Exif and XMP. An item of
-// another type is zeroed. If the primary image has such a type, the file is rejected.
+// parseHEIFItems decides which bytes of a HEIC or AVIF file (ISO 23008-12) survive redaction. It
+// parses the image, Exif and XMP items that the file's meta box lists. An item of another type is
+// zeroed. If the primary image has such a type, the function returns false and the file is
+// rejected.
 func (s *analyzer) parseHEIFItems(file, meta byteSpan) bool {
 	const properties = "ipma,hvcC,av1C,avcC,ispe,pixi,colr,irot,imir,clap,pasp,auxC,clli,mdcv,cclv,amve,rloc,lsel,a1op,a1lx,oinf,tols"
 	s.keepSpan(byteSpan{meta.start, meta.start + 4})
@@ -72,7 +74,9 @@ func (s *analyzer) dropThumbnailItems(meta byteSpan) map[int64]bool {
 	return previews
 }
 
-// parseItem handles the data of one item and reports whether the item is understood.
+// parseItem marks the bytes of one HEIF item that survive redaction, given the item's type (kind)
+// and its byte ranges in the file (parts). It returns false if the item is unsupported or
+// malformed.
 func (s *analyzer) parseItem(kind string, parts []byteSpan) bool {
 	switch {
 	case inList(kind, "hvc1,av01,avc1,grid,iden,iovl,tmap"):

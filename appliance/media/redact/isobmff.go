@@ -9,8 +9,8 @@ type isoBox struct {
 	extent, body byteSpan
 }
 
-// maxSiblingBoxes limits the number of sibling boxes. A fragmented video has about two boxes per
-// second.
+// maxSiblingBoxes limits the number of ISO-BMFF (MP4) boxes that are parsed under one parent. For
+// scale, a fragmented video has about two top-level boxes per second.
 const maxSiblingBoxes = 1 << 17
 
 // listBoxes returns the boxes in p, up to the first invalid one. The result complete reports that
@@ -54,7 +54,8 @@ func (s *analyzer) readBoxFields(p byteSpan, path ...string) *fieldReader {
 	return &fieldReader{remaining: s.readAll(body)}
 }
 
-// keepBoxHeader keeps the size and type fields of a box.
+// keepBoxHeader marks the size and type fields of an ISO-BMFF box to be copied unchanged into the
+// redacted file.
 func (s *analyzer) keepBoxHeader(b isoBox) { s.keepSpan(byteSpan{b.extent.start, b.body.start}) }
 
 // replaceWithFreeBox turns a box into a zeroed "free" box, which readers ignore.
@@ -81,8 +82,9 @@ func (s *analyzer) filterBoxes(p byteSpan, keepTypes, containerTypes string) boo
 	return complete
 }
 
-// parseISOBMFF handles an ISO-BMFF video or image. Media data is kept only if a video track, an
-// audio track or an understood item refers to it.
+// parseISOBMFF marks the bytes of an ISO-BMFF video or image that survive redaction, and reports
+// whether the file could be parsed. Media data is kept only if a video track, an audio track or a
+// supported HEIF item refers to it.
 func (s *analyzer) parseISOBMFF(file byteSpan) bool {
 	list, _ := s.listBoxes(file) // vendor data after the last box is zeroed
 	if len(list) == 0 || !inList(list[0].boxType, "ftyp,moov,mdat,wide,free,skip,pnot") {
@@ -141,8 +143,9 @@ func (s *analyzer) parseMovie(file, moov byteSpan, fragmented bool) bool {
 	return complete && hasTrack
 }
 
-// parseTrack handles one video or audio track. It rejects a track with an unknown video codec, or
-// with frames that are image files and may carry their own Exif data.
+// parseTrack marks the bytes of one video or audio track that survive redaction. It returns false
+// for a track with an unknown video codec, or with frames that are image files and may carry their
+// own Exif data.
 func (s *analyzer) parseTrack(file, trak byteSpan, isVideo bool) bool {
 	tables, found := s.findBox(trak, "mdia", "minf", "stbl")
 	described, _ := s.findBox(tables, "stsd")
@@ -157,8 +160,9 @@ func (s *analyzer) parseTrack(file, trak byteSpan, isVideo bool) bool {
 		s.keepSamples(file, tables, s.pcmFrameSize(codecs[0], isVideo))
 }
 
-// pcmFrameSize returns the real size of a sample for which the sample size table says 1. Old
-// QuickTime files do that for uncompressed audio. It returns 0 if the size is unknown.
+// pcmFrameSize returns the size in bytes of one sample of uncompressed audio, computed from the
+// codec description. Old QuickTime files need this, because their sample size table says 1 instead
+// of the real size. It returns 0 if the size is unknown.
 func (s *analyzer) pcmFrameSize(codec isoBox, isVideo bool) int64 {
 	if isVideo || !inList(codec.boxType, "sowt,twos,raw ,in24,in32,fl32,fl64,ulaw,alaw") {
 		return 0
@@ -177,7 +181,9 @@ func (s *analyzer) pcmFrameSize(codec isoBox, isVideo bool) int64 {
 	return channels * bits / 8
 }
 
-// keepSamples keeps the media data of a track, chunk by chunk (ISO 14496-12 §8.7).
+// keepSamples marks the media data of a track to be kept in the redacted file, chunk by chunk (ISO
+// 14496-12 §8.7). The span tables is the track's sample table (stbl) box, and frame is the sample
+// size in bytes to use if that table gives the size as 1.
 func (s *analyzer) keepSamples(file, tables byteSpan, frame int64) bool {
 	sizes, runs, chunks, width := s.readBoxFields(tables, "stsz"), s.readBoxFields(tables, "stsc"), s.readBoxFields(tables, "stco"), 4
 	if len(chunks.remaining) == 0 {

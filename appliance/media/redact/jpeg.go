@@ -23,9 +23,9 @@ const (
 // image.
 const maxTrailerAttempts = 64
 
-// parseJPEGWithTrailer handles a JPEG image and the files that phones append to it: an HDR gain
-// map, which is another JPEG image, and a short video. Other appended images are zeroed, because
-// they are previews or unedited originals.
+// parseJPEGWithTrailer marks the bytes that survive redaction in a JPEG image and in the files that
+// phones append to it: an HDR gain map, which is another JPEG image, and a short video. Other
+// appended images are zeroed, because they are previews or unedited originals.
 func (s *analyzer) parseJPEGWithTrailer(file byteSpan) bool {
 	end, ok := s.parseJPEG(file)
 	for rest, tries := (byteSpan{end, file.end}), 0; ok && tries < maxTrailerAttempts; tries++ {
@@ -74,8 +74,8 @@ func (s *analyzer) findEmbeddedFile(p byteSpan) byteSpan {
 	return byteSpan{p.end, p.end}
 }
 
-// parseJPEG handles the JPEG image at the start of p and returns the offset of its end. It accepts
-// an image that is truncated within its scan data.
+// parseJPEG marks the bytes that survive redaction in the JPEG image at the start of p, and returns
+// the offset of the image's end. It accepts an image that is truncated within its scan data.
 func (s *analyzer) parseJPEG(p byteSpan) (end int64, ok bool) {
 	if !s.hasPrefix(p, jpegSignature) {
 		return 0, false
@@ -134,7 +134,8 @@ func (s *analyzer) keepScanData(p byteSpan) (end int64) {
 	return p.end
 }
 
-// parseJPEGSegment handles one JPEG segment. The span includes the marker and the length field.
+// parseJPEGSegment marks the bytes of one JPEG segment that survive redaction, and returns false
+// for an unknown marker. The span extent includes the marker and the length field.
 func (s *analyzer) parseJPEGSegment(marker byte, extent byteSpan) bool {
 	const exif, xmp = "Exif\x00\x00", "http://ns.adobe.com/xap/1.0/\x00"
 	body := extent.sliceFrom(4)

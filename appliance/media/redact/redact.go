@@ -57,8 +57,9 @@ type bytePatch struct {
 
 func (p bytePatch) end() int64 { return p.offset + int64(len(p.data)) }
 
-// Analyze reads a file and returns the plan for redacting it. For a video it reads only the tables,
-// not the media data. The error is [ErrUnsupportedFormat] or an error from r.
+// Analyze reads a photo or video and returns the plan for redacting its private metadata. For a
+// video it reads only the headers and sample tables, not the media data. The error is
+// [ErrUnsupportedFormat] or an error from r.
 func Analyze(r io.ReaderAt, size int64) (*Plan, error) {
 	s := newAnalyzer(r, size)
 	understood := s.parseFile(byteSpan{0, size})
@@ -96,8 +97,8 @@ func (s *analyzer) parseFile(file byteSpan) bool {
 	return s.parseISOBMFF(file)
 }
 
-// buildPlan sorts and merges the collected spans and patches. It returns false if two patches
-// overlap.
+// buildPlan builds the redaction plan by sorting and merging the byte ranges to keep and the byte
+// replacements (patches) that the parsers collected. It returns false if two patches overlap.
 func (s *analyzer) buildPlan() (*Plan, bool) {
 	v := &Plan{fileSize: s.size}
 	slices.SortFunc(s.keptSpans, func(a, b byteSpan) int { return cmp.Compare(a.start, b.start) })

@@ -42,7 +42,7 @@ type tiffParser struct {
 	*analyzer
 	extent      byteSpan
 	byteOrder   binary.ByteOrder
-	standalone  bool // a TIFF file rather than Exif, so its pixels are required
+	standalone  bool // true for a TIFF file, whose pixels must be kept; false for Exif data
 	visitedIFDs map[int64]bool
 	isDNG       bool
 }
@@ -54,14 +54,15 @@ type ifdEntry struct {
 	valueSpan byteSpan
 }
 
-// parseExif handles the Exif data of an image in another format. If it returns false, all of the
-// Exif data is zeroed.
+// parseExif marks the bytes that survive redaction in the Exif data p, which is embedded in a
+// non-TIFF image. If it returns false, all of the Exif data is zeroed.
 func (s *analyzer) parseExif(p byteSpan) bool {
 	return s.tryParse(func() bool { return s.parseTIFFStructure(p, false) })
 }
 
-// parseTIFF handles a TIFF or DNG file. Vendor raw formats are also TIFF, but they cannot be
-// decoded without their maker notes.
+// parseTIFF marks the bytes of a TIFF or DNG file that survive redaction. It rejects camera
+// vendors' raw formats such as CR2. They are also TIFF, but they cannot be decoded without their
+// maker notes, which redaction removes.
 func (s *analyzer) parseTIFF(p byteSpan) bool {
 	return !s.hasPrefix(p.sliceFrom(8), "CR\x02") && s.parseTIFFStructure(p, true)
 }
@@ -81,7 +82,8 @@ func (s *analyzer) parseTIFFStructure(p byteSpan, standalone bool) bool {
 	return t.parseIFDChain(int64(t.byteOrder.Uint32(head[4:])))
 }
 
-// parseIFDChain handles the IFD at offset and all IFDs that are chained to it.
+// parseIFDChain redacts the TIFF image file directory (IFD) at offset and all IFDs that are chained
+// to it. It returns false if one of them cannot be parsed.
 func (t *tiffParser) parseIFDChain(offset int64) bool {
 	for offset != 0 {
 		if !t.tryParse(func() (ok bool) { offset, ok = t.rewriteIFD(offset); return ok }) {
@@ -132,8 +134,8 @@ func (t *tiffParser) rewriteIFD(offset int64) (next int64, ok bool) {
 	return int64(t.byteOrder.Uint32(raw[len(raw)-4:])), true
 }
 
-// allowedEntries returns the allowed entries of an IFD table at file offset at, and their tags in
-// the original order.
+// allowedEntries returns the entries of a TIFF directory (IFD) table whose tags survive redaction,
+// and those tags in their original order. The parameter at is the file offset of the table.
 func (t *tiffParser) allowedEntries(table []byte, at int64) (byTag map[uint16]ifdEntry, tags []uint16) {
 	units := [...]int64{1: 1, 1, 2, 4, 8, 1, 1, 2, 4, 8, 4, 8, 4}
 	byTag = map[uint16]ifdEntry{}
@@ -170,9 +172,9 @@ func (t *tiffParser) intValues(e ifdEntry) (list []int64) {
 	return list
 }
 
-// parseReferencedData handles the sub-IFDs and the image data that the entries of an IFD point to.
-// It removes entries whose sub-IFDs are not understood. It returns false if image data was not
-// understood.
+// parseReferencedData redacts the sub-IFDs and the image data that the entries of a TIFF directory
+// (IFD) point to. It deletes an entry from the map if its sub-IFDs cannot be parsed. It returns
+// false if image data could not be parsed.
 func (t *tiffParser) parseReferencedData(entries map[uint16]ifdEntry) (complete bool) {
 	_, dng := entries[tagDNGVersion]
 	t.isDNG, complete = t.isDNG || dng, true
@@ -183,8 +185,9 @@ func (t *tiffParser) parseReferencedData(entries map[uint16]ifdEntry) (complete 
 			complete = complete && tag != tagSubIFDs
 		}
 	}
-	// A preview is zeroed, except in a DNG file. The raw pixels of a DNG file are never edited, so
-	// its preview reveals nothing more.
+	// A reduced-size preview image is zeroed, because it may show what was edited out of the main
+	// image. A DNG file is the exception: its raw pixels are never edited, so its preview reveals
+	// nothing more than they do.
 	if reduced := append(t.intValues(entries[tagSubfileType]), 0)[0]&1 != 0; !t.standalone || reduced && !t.isDNG {
 		return complete
 	}
@@ -197,8 +200,9 @@ func (t *tiffParser) parseReferencedData(entries map[uint16]ifdEntry) (complete 
 	return complete
 }
 
-// parseSubIFDs handles the IFDs that an entry points to. Only image IFDs can have further IFDs
-// chained to them.
+// parseSubIFDs redacts the TIFF directories (IFDs) that the entry e points to. If isImage is set,
+// they describe images, and the IFDs chained to them are redacted too. Other kinds of IFD cannot
+// have a chain.
 func (t *tiffParser) parseSubIFDs(e ifdEntry, isImage bool) bool {
 	offsets := t.intValues(e)
 	return len(offsets) > 0 && !slices.ContainsFunc(offsets, func(offset int64) bool {
@@ -210,8 +214,9 @@ func (t *tiffParser) parseSubIFDs(e ifdEntry, isImage bool) bool {
 	})
 }
 
-// keepStripsOrTiles handles the strips or tiles of an image. Each of them may be a JPEG image with
-// its own Exif data.
+// keepStripsOrTiles marks the pixel data of a TIFF image, which is stored in strips or tiles, to be
+// kept in the redacted file. A strip or tile that is itself a JPEG image is redacted as one,
+// because it may have its own Exif data.
 func (t *tiffParser) keepStripsOrTiles(offsets, sizes []int64, compression int64) bool {
 	if len(offsets) != len(sizes) || len(offsets) == 0 {
 		return false

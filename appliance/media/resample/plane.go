@@ -16,9 +16,9 @@ type filterTaps struct {
 	weights    []int32
 }
 
-// computeTaps returns the filter taps for n output samples. The samples cover the central crop
-// samples of a source line of the given length. The filter is the Catmull-Rom cubic, widened by the
-// downscaling factor.
+// computeTaps returns the filter taps for scaling one row or column of an image to n output
+// samples. The source line is length samples long, and only a centred section of it, crop samples
+// long, is used. The filter is the Catmull-Rom cubic, widened by the downscaling factor.
 func computeTaps(length, crop float64, n int) []filterTaps {
 	step := crop / float64(n)
 	filterWidth := max(step, 1)

@@ -150,7 +150,7 @@ func (s ColorSpace) newConverter() *converter {
 	for i := range c.srgbTable {
 		l := float64(i) / linearSteps
 		if s.isHDR() && l > 0.5 {
-			l = 1 - 0.25/l // tone mapping: approach white, starting without a kink
+			l = 1 - 0.25/l // tone mapping: compress HDR highlights smoothly towards white
 		}
 		v := 12.92 * l
 		if l > 0.0031308 {
@@ -186,7 +186,7 @@ func (s ColorSpace) ConvertToSRGB(img *image.YCbCr) {
 					img.Y[v*img.YStride+u], blue, red, n = luma, blue+int(cb), red+int(cr), n+1
 				}
 			}
-			img.Cb[at], img.Cr[at] = uint8((blue+n/2)>>(n/2)), uint8((red+n/2)>>(n/2)) // n is 1, 2 or 4
+			img.Cb[at], img.Cr[at] = uint8((blue+n/2)>>(n/2)), uint8((red+n/2)>>(n/2)) // average over n pixels; n is 1, 2 or 4, so the shift divides by n
 		}
 	}
 }

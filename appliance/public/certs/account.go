@@ -19,9 +19,9 @@ import (
 const acmeRequestTimeout = 30 * time.Second
 
 // deactivateAccounts deactivates the circle's ACME accounts (RFC 8555 §7.3.6) and deletes them from
-// storage. The next order creates a new account. A certificate authority (CA) remembers for weeks
-// that an account has proved control of the domain. Anyone who has the account key can therefore
-// get certificates without the DNS provider's token.
+// storage. The next certificate order creates a new account. This is needed when an account key may
+// have leaked: a certificate authority remembers for weeks that an account has proved control of
+// the domain, so anyone who has the key could get certificates without the DNS provider's token.
 func (c *Manager) deactivateAccounts(ctx context.Context, issuer *certmagic.ACMEIssuer) error {
 	keys, err := c.storage.List(ctx, path.Join("acme", certmagic.StorageKeys.Safe(issuer.IssuerKey()), "users"), true)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -40,7 +40,7 @@ type Order struct {
 	DirectoryURL string   // ACME directory URL; empty means Let's Encrypt
 	RootCAs      string   // PEM roots of a private CA; empty means the system roots
 	Email        string   // optional
-	Resolvers    []string // DNS servers that check propagation; empty means the system's
+	Resolvers    []string // DNS servers queried for the challenge records; empty means the system's
 	// SettingsFingerprint is any string that changes whenever the other settings of the order, from
 	// Domain to Resolvers, change.
 	SettingsFingerprint string
@@ -74,12 +74,12 @@ type Manager struct {
 	order           Order
 	certmagicConfig *certmagic.Config // nil if there is no order
 	cache           *certmagic.Cache
-	cancel          context.CancelFunc // stops the background work for the order
+	cancel          context.CancelFunc // stops obtaining and renewing the current Order's certificates
 	lastErr         error              // latest failure to obtain a certificate
-	failingSince    time.Time          // when the failures began
+	failingSince    time.Time          // when attempts to obtain a certificate began to fail
 }
 
-// New returns a Manager that has no order yet.
+// New returns a Manager that manages no certificates until [Manager.SetOrder] is called.
 func New(cfg Config) (*Manager, error) {
 	if cfg.Vault == nil {
 		return nil, errors.New("certs: vault is required")
@@ -121,7 +121,8 @@ func (c *Manager) SetOrder(ctx context.Context, o Order) error {
 	return nil
 }
 
-// stopLocked stops managing the current order. The caller must hold mu.
+// stopLocked stops obtaining, renewing and serving the certificates of the current [Order]. The
+// caller must hold mu.
 func (c *Manager) stopLocked() {
 	if c.certmagicConfig == nil {
 		return
@@ -218,7 +219,7 @@ type CertStatus struct {
 	// LastErr is the reason why a certificate could not be obtained. It is nil if no attempt on
 	// this box has failed.
 	LastErr      error
-	FailingSince time.Time // when the failures began
+	FailingSince time.Time // when attempts to obtain a certificate began to fail
 }
 
 // Status returns the status of the certificate for a host name.

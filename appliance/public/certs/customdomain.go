@@ -81,7 +81,7 @@ type CertInfo struct {
 	// Expires is zero if there is no certificate. RenewAt is the time from which the certificate
 	// should be renewed.
 	Expires, RenewAt time.Time
-	KeyGeneration    string // from the Order that obtained the certificate
+	KeyGeneration    string // Order.KeyGeneration at the time the certificate was obtained
 }
 
 func (c *customDomainCert) info() CertInfo {
@@ -132,8 +132,9 @@ func (o *CustomDomainCerts) getCertificate(hello *tls.ClientHelloInfo) (*tls.Cer
 	return acmez.TLSALPN01ChallengeCert(acme.Challenge{Identifier: acme.Identifier{Type: "dns", Value: domain}, KeyAuthorization: string(keyAuth)})
 }
 
-// vaultALPNSolver stores the response to a TLS-ALPN challenge (RFC 8737) in the vault, because the
-// CA may connect to any house.
+// vaultALPNSolver stores the response to a TLS-ALPN challenge (RFC 8737) in the vault, the
+// encrypted store that is replicated to all boxes. Every box needs the response, because the
+// certificate authority may connect to any house to check it.
 type vaultALPNSolver struct{ vault Vault }
 
 // challengePropagationDelay is the time allowed for a challenge response to replicate to the other

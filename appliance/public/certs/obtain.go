@@ -47,9 +47,9 @@ func (o *CustomDomainCerts) newACMEClient(order Order) *acmez.Client {
 	}
 }
 
-// Obtain orders a certificate with a new key for order.Domain and stores it in the vault for all
-// boxes. Only one box at a time may call it. The previous certificate is revoked if it belongs to a
-// different KeyGeneration.
+// Obtain orders a certificate with a new key for order.Domain and stores it in the encrypted vault
+// that all boxes share. Only one box at a time may call it. The previous certificate is revoked if
+// order.KeyGeneration has changed since it was obtained, which means that its key may have leaked.
 func (o *CustomDomainCerts) Obtain(ctx context.Context, order Order) error {
 	ctx, cancel := context.WithTimeout(ctx, obtainTimeout)
 	defer cancel()
@@ -126,9 +126,10 @@ func (o *CustomDomainCerts) loadOrCreateAccount(ctx context.Context, client *acm
 	return account, o.putJSON(ctx, customDomainAccountVaultEntry, storedAccount{order.DirectoryURL, account.Location, string(keyPEM), order.KeyGeneration})
 }
 
-// loadAccount returns the stored ACME account, or the zero value if no stored account fits the
-// order. An account of a different KeyGeneration is deactivated; [Manager.deactivateAccounts]
-// explains why.
+// loadAccount returns the stored ACME account, or the zero value if there is no usable account at
+// the order's certificate authority. If order.KeyGeneration has changed since the account was
+// created, the account key may have leaked, so the account is deactivated and deleted; see
+// [Manager.deactivateAccounts].
 func (o *CustomDomainCerts) loadAccount(ctx context.Context, order Order) (acme.Account, error) {
 	var stored storedAccount
 	raw, err := o.cfg.Vault.Get(customDomainAccountVaultEntry)
@@ -153,8 +154,9 @@ func (o *CustomDomainCerts) loadAccount(ctx context.Context, order Order) (acme.
 	return acme.Account{}, o.cfg.Vault.Delete(ctx, customDomainAccountVaultEntry)
 }
 
-// revokeIfCompromised revokes the certificate if it belongs to a different KeyGeneration than the
-// order. The request is signed with the certificate's own key.
+// revokeIfCompromised revokes the certificate c if its KeyGeneration differs from the order's,
+// which means that someone outside the circle may know its private key. The request is signed with
+// the certificate's own key.
 func (o *CustomDomainCerts) revokeIfCompromised(ctx context.Context, order Order, c *customDomainCert) {
 	if c == nil || c.KeyGeneration == order.KeyGeneration {
 		return
@@ -165,8 +167,9 @@ func (o *CustomDomainCerts) revokeIfCompromised(ctx context.Context, order Order
 	}
 }
 
-// DeleteCert deletes the certificate for order.Domain. If the certificate belongs to a different
-// KeyGeneration, it is revoked and the account is deactivated.
+// DeleteCert deletes the certificate for order.Domain. If order.KeyGeneration has changed since the
+// certificate was obtained, the private keys may have leaked, so the certificate is also revoked
+// and the ACME account is deactivated.
 func (o *CustomDomainCerts) DeleteCert(ctx context.Context, order Order) error {
 	ctx, cancel := context.WithTimeout(ctx, obtainTimeout)
 	defer cancel()

@@ -39,24 +39,27 @@ type Config struct {
 	PeerLinks func() []p2p.Link
 	// BoxAddrs returns the known addresses of a box, both public and private.
 	BoxAddrs func(ident.BoxID) []netip.AddrPort
-	// OpenStream opens a stream to another box in order to request a probe.
+	// OpenStream opens a stream to another box. It is used to ask that box whether a public address
+	// is reachable from its network.
 	OpenStream func(ctx context.Context, to ident.BoxID, protocol string) (p2p.Stream, error)
 	// ProbeListener returns nil if the public listener of the box responds at the address.
 	ProbeListener func(ctx context.Context, at netip.AddrPort, box ident.BoxID) error
 
-	// SitesEnabled reports whether the circle can have sites. IsSiteName reports whether a site
-	// has, or ever had, the name. If either is nil, both are treated as returning false.
+	// SitesEnabled reports whether the circle can host websites on subdomains of its domain.
+	// IsSiteName reports whether a website has, or ever had, the given subdomain label. If either
+	// is nil, both are treated as returning false.
 	SitesEnabled func() bool
 	IsSiteName   func(name string) bool
 	// IsVisitorTrafficUsedUp reports whether a box has used up its current traffic allowance for
-	// visitors. If it is nil, no box has.
+	// serving visitors from the internet. If it is nil, every box is treated as having allowance
+	// left.
 	IsVisitorTrafficUsedUp func(ident.BoxID) bool
 	// Relays returns the rented relays that forward visitors to the circle. If it is nil, there are
 	// none.
 	Relays func() []addrbook.RentedRelay
 	// LookupIP resolves a host name. If it is nil, the system resolver is used.
 	LookupIP    func(ctx context.Context, name string) ([]netip.Addr, error)
-	NewProvider func(Settings) DNSProvider // nil means NewProvider
+	NewProvider func(Settings) DNSProvider // nil means the package-level function NewProvider
 	// SignupFile is the path of the file that stores this box's pending signup for a free domain.
 	// It is empty if the box does not sign up for domains.
 	SignupFile string
@@ -78,7 +81,7 @@ type Manager struct {
 	lastUpdate         dnsUpdate
 	lastFailure        updateFailure
 
-	lastSignupPollAt time.Time // used only by Run
+	lastSignupPollAt time.Time // when the free-domain signup was last polled; used only by Run
 }
 
 // endpoint is an IP address at which the public listener of a box may be reachable.
@@ -178,9 +181,9 @@ func (d *Manager) primaryAndAliasNames() (primary, aliases []string) {
 	return append([]string{name}, primary...), aliases
 }
 
-// BoxesForHost returns the boxes that are preferred for a host name. There are none for the
-// circle's domain itself. The result known reports whether the name belongs to the circle or to one
-// of its houses.
+// BoxesForHost returns the boxes that should preferably serve a host name, which for a house's
+// subdomain are the boxes in that house. It returns no boxes for the circle's domain itself. The
+// result known reports whether the name belongs to the circle or to one of its houses.
 func (d *Manager) BoxesForHost(name string) (boxes []ident.BoxID, known bool) {
 	circleDomain := d.PublicDomain()
 	if circleDomain == "" {
@@ -212,7 +215,7 @@ const (
 	ProblemUpdateFailed      Problem = "server"    // the provider is unreachable or fails
 	ProblemNoHouseReachable  Problem = "nobody"    // no house is reachable from the internet
 	ProblemResolvesElsewhere Problem = "elsewhere" // the domain resolves to other addresses
-	ProblemTokenStolen       Problem = "stolen"    // a stolen box knew the token
+	ProblemTokenStolen       Problem = "stolen"    // a box that was stolen knows the DNS provider's token
 )
 
 // StatusReport is the result of the latest check of the domain's DNS records, as published by the

@@ -46,8 +46,9 @@ func (d *Manager) Run(ctx context.Context) error {
 	}
 }
 
-// checkAndUpdate probes all endpoints, updates the DNS records and publishes the result, if this
-// box is responsible for the domain.
+// checkAndUpdate probes which public addresses of the boxes are reachable, points the DNS records
+// at them, and stores a [StatusReport] for all boxes. It does so only if this box is the one that
+// currently maintains the domain.
 func (d *Manager) checkAndUpdate(ctx context.Context) {
 	s, ok, err := d.Settings()
 	if err != nil || !ok || !d.shouldMaintainDomain(ctx) {
@@ -76,9 +77,10 @@ func (d *Manager) checkAndUpdate(ctx context.Context) {
 	}
 }
 
-// shouldMaintainDomain reports whether this box should maintain the domain. That is the job of the leader.
-// While there is no leader, it is the job of the box with the lowest ID among those that are
-// connected to each other. A box that is no longer a member of the circle is never responsible.
+// shouldMaintainDomain reports whether this box should maintain the DNS records of the circle's
+// domain. That is the job of the Raft leader of the circle state. While there is no leader, it is
+// the job of the box with the lowest ID among those that are connected to each other. A box that
+// has been removed from the circle never has the job.
 func (d *Manager) shouldMaintainDomain(ctx context.Context) bool {
 	if !d.cfg.Roster().IsActive(d.cfg.Self) {
 		return false
@@ -95,8 +97,8 @@ func (d *Manager) shouldMaintainDomain(ctx context.Context) bool {
 	return true
 }
 
-// resetUpdateAndProbeHistory clears the update and probe history, so that this box starts with a DNS update the
-// next time it is responsible.
+// resetUpdateAndProbeHistory forgets past DNS updates and reachability probes, so that this box
+// starts with a DNS update the next time it becomes responsible for the domain's records.
 func (d *Manager) resetUpdateAndProbeHistory() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -219,7 +221,7 @@ func (d *Manager) desiredHosts(s Settings, reachable map[ident.BoxID][]netip.Add
 	for _, label := range localname.LabelsFor(r).DepartedHouseLabels() {
 		hosts = append(hosts, HostRecord{Name: label + "." + s.Domain})
 	}
-	for _, h := range r.Houses() { // delete labels that a house gave up to a site; they would override the wildcard
+	for _, h := range r.Houses() { // delete house subdomains that a website has taken; they would override the wildcard
 		for _, label := range localname.LabelsFor(r).HouseLabels(h.ID) {
 			if !slices.Contains(labels[h.ID], label) {
 				hosts = append(hosts, HostRecord{Name: label + "." + s.Domain})
@@ -288,9 +290,10 @@ type updateFailure struct {
 	problem    Problem
 }
 
-// recordUpdateFailure records a failed update, schedules the retry and returns the problem to report. The
-// parameter upToDate says that the last successful update already wrote the same records. Rate
-// limiting is not a problem in that case.
+// recordUpdateFailure records a failed DNS update, schedules the retry and returns the problem to
+// report. The parameter upToDate says that the last successful update already wrote the same
+// records. In that case a rate limit error is reported as NoProblem, because the records are
+// already correct.
 func (d *Manager) recordUpdateFailure(err error, s Settings, upToDate bool) Problem {
 	f := updateFailure{settings: s, problem: ProblemUpdateFailed}
 	if errors.Is(err, ErrTokenRejected) {
@@ -321,8 +324,9 @@ func obsoleteHosts(last dnsUpdate, s Settings, hosts []HostRecord) (list []HostR
 	return list
 }
 
-// isCompromisedSince reports whether a box was stolen or split off from the circle after the given
-// time in Unix milliseconds. Such a box knows the credentials that were set at that time.
+// isCompromisedSince reports whether a box was stolen or split off from the circle after the time
+// ms, in Unix milliseconds. Such a box still knows any DNS provider credentials that were set at
+// ms.
 func (d *Manager) isCompromisedSince(ms int64) bool {
 	for _, b := range d.cfg.Roster().Boxes() {
 		if b.Status.IsLockedOut() && b.Until > ms {
@@ -337,7 +341,7 @@ func (d *Manager) isCompromisedSince(ms int64) bool {
 func (d *Manager) resolvesElsewhere(ctx context.Context, s Settings, ours []netip.Addr) bool {
 	got, err := d.cfg.LookupIP(ctx, s.Domain)
 	if err != nil && s.Provider != ProviderManual {
-		return false // this box has no resolver, or the records are new
+		return false // inconclusive: this box may have no resolver, or the records may be too new
 	}
 	for _, a := range got {
 		if slices.Contains(ours, a.Unmap()) {

@@ -10,9 +10,9 @@ import (
 )
 
 // houseLabels returns the DNS labels of each house under the circle's domain, with the primary
-// label first. A label that a site has, or ever had, is never used for the web UI, because browsers
-// keep the data that the site stored under that origin. The house then gets the label with "-house"
-// appended.
+// label first. A house's subdomain serves the web UI. It never uses a label that a hosted website
+// has or ever had, because browsers keep the data that the website stored under that origin. In
+// such a conflict, the house gets the label with "-house" appended.
 func (d *Manager) houseLabels(r *roster.State) map[ident.HouseID][]string {
 	all, byHouse := localname.LabelsFor(r), map[ident.HouseID][]string{}
 	var assigned []string

@@ -82,8 +82,8 @@ func (manualProvider) ChallengeProvider() DNSChallengeProvider                  
 // rfc2136Provider is a name server that accepts TSIG-signed dynamic updates (RFC 2136, RFC 8945).
 type rfc2136Provider struct{ settings Settings }
 
-// Prepare tests the key by deleting a record that does not exist. That needs the same permission as
-// all later updates.
+// Prepare tests the TSIG key by deleting a DNS record that does not exist. That changes nothing,
+// but needs the same permission as all later updates.
 func (u *rfc2136Provider) Prepare(ctx context.Context, _ *Settings) error {
 	return u.SetAddresses(ctx, []HostRecord{{Name: "redhen-was-here." + u.settings.Domain}}, time.Minute)
 }

@@ -41,18 +41,18 @@ type Settings struct {
 	TSIGAlgorithm string `json:"keyAlg,omitempty"` // e.g. hmac-sha256
 	TSIGSecret    string `json:"key,omitempty"`    // in base64
 
-	ACMEDirectoryURL string   `json:"authority,omitempty"` // empty means Let's Encrypt
+	ACMEDirectoryURL string   `json:"authority,omitempty"` // the certificate authority's ACME directory; empty means Let's Encrypt
 	RootCAs          string   `json:"roots,omitempty"`     // PEM, for a private CA; empty means the system roots
 	Email            string   `json:"email,omitempty"`     // contact address for the CA
-	Resolvers        []string `json:"resolvers,omitempty"` // DNS servers (host:port) that check propagation; empty means the system's
+	Resolvers        []string `json:"resolvers,omitempty"` // DNS servers (host:port) queried for ACME challenge records; empty means the system's
 
-	MinTTL           int   `json:"minTTL,omitempty"` // the provider's minimum, in seconds
+	MinTTL           int   `json:"minTTL,omitempty"` // lowest record TTL that the DNS provider allows, in seconds
 	CredentialsSetAt int64 `json:"since,omitempty"`  // when Token and TSIGSecret were set, in Unix milliseconds
 }
 
 // SettingError describes a problem with the settings in a form that can be shown to a user.
 type SettingError struct {
-	code string // the message key is "domain.CODE"
+	code string // selects the translated message with the key "domain." + code
 	args []any
 }
 

@@ -11,14 +11,15 @@ import (
 	"redhen/provision/wire"
 )
 
-// ConnectionFloodProtocol is the stream protocol by which a relay reports a connection flood to one box of
-// each circle. A relay has no event log of its own.
+// ConnectionFloodProtocol is the stream protocol by which a relay server reports to one box of each
+// circle that it has had to refuse many connections. The box records this in the circle's event
+// log, because a relay has no event log of its own.
 const ConnectionFloodProtocol = "/redhen/flood/1"
 
 const (
 	maxFloodMessageSize = 32 // in bytes
 	maxRefusedCount     = 1 << 30
-	floodReportTimeout  = time.Minute // the box logs the event before it replies
+	floodReportTimeout  = time.Minute // long, because the box writes to the circle's event log before it replies
 )
 
 // refusedConnectionsMessage is the wire form of a [FloodReport].

@@ -34,8 +34,9 @@ type forwardHeader struct {
 	IsACMEChallenge bool   `cbor:"3,keyasint,omitempty"`
 }
 
-// acceptReply is the reply to a forwarded connection or a flood report. It says whether the box
-// accepted it.
+// acceptReply is a box's reply to a proxy that forwards a client connection to it, or to a relay
+// that sends it a [FloodReport]. It says whether the box accepted the connection or recorded the
+// report.
 type acceptReply struct {
 	OK bool `cbor:"1,keyasint"`
 }
@@ -43,8 +44,9 @@ type acceptReply struct {
 // errHostNotServed means that the box does not currently serve the host name.
 var errHostNotServed = errors.New("ingress: the box does not serve that name now")
 
-// boxesInAttemptOrder returns the boxes of a route in the order in which to try them. The box that last
-// served the client moves ahead of the boxes that are equally suitable.
+// boxesInAttemptOrder returns the boxes of the route r in the order in which to try them for the
+// client at address from. The box that last served this client moves to the front, unless the route
+// has preferred boxes and that box is not one of them.
 func (d *Proxy) boxesInAttemptOrder(from netip.Addr, r Route) []ident.BoxID {
 	boxes := slices.Clone(r.Boxes)
 	preferred := boxes

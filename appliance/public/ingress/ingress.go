@@ -31,7 +31,7 @@ const ForwardProtocol = "/redhen/visitor/1"
 type Limits struct {
 	MaxConns          int           // concurrent connections; default 512
 	MaxConnsPerSource int           // per IPv4 address or IPv6 /64; default 64
-	MaxConnsPerBox    int           // forwarded to one other box; default 128
+	MaxConnsPerBox    int           // concurrent connections forwarded to any one other box; default 128
 	HelloTimeout      time.Duration // for receiving the ClientHello; default 5 seconds
 	IdleTimeout       time.Duration // time without traffic; default 5 minutes
 }
@@ -60,11 +60,13 @@ type Route struct {
 	IsKnownHost bool
 	// Boxes lists the boxes that serve the name, best first. It may include this box.
 	Boxes []ident.BoxID
-	// NumPreferredBoxes is the number of leading entries of Boxes that belong to the house that the host
-	// name refers to. These boxes take precedence over the box that last served the visitor.
+	// NumPreferredBoxes is the number of leading entries of Boxes that are in the house that the
+	// host name refers to. They are always tried first, even if a different box last served the
+	// client.
 	NumPreferredBoxes int
-	// IsSite reports that the host name belongs to a site. Site visitors may use only three
-	// quarters of the connections, which leaves the rest for the circle's users.
+	// IsSite reports that the host name belongs to a website that the circle hosts. Visitors of
+	// websites may use only three quarters of the proxy's connection limit, which leaves the rest
+	// for the circle's own users.
 	IsSite bool
 }
 
@@ -144,7 +146,7 @@ func (d *Proxy) Serve(ctx context.Context, l net.Listener) error {
 			}
 			continue
 		}
-		from, _ := netip.ParseAddrPort(c.RemoteAddr().String()) // the zero address counts as one source
+		from, _ := netip.ParseAddrPort(c.RemoteAddr().String()) // clients with unparsable addresses share the zero address and its limit
 		release, ok := d.limiter.acquireConn(from.Addr())
 		if !ok {
 			resetConn(c)

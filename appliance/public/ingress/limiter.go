@@ -17,7 +17,7 @@ const (
 	floodRefusalThreshold    = 200 // this many refusals within floodDetectionWindow count as a flood
 	floodDetectionWindow     = time.Minute
 	floodReportInterval      = time.Hour
-	maxInvalidConnsPerSource = 32 // within floodDetectionWindow
+	maxInvalidConnsPerSource = 32 // this many within floodDetectionWindow get a client address blocked
 )
 
 // connLimiter limits the number of open connections, and temporarily blocks sources that keep
@@ -142,7 +142,8 @@ func (c *connLimiter) recordRefusal(now time.Time) {
 	}
 }
 
-// siteConnLimit returns how many out of limit connections the visitors of sites may use.
+// siteConnLimit returns the share of a connection limit that visitors of hosted websites may use.
+// The remaining quarter is reserved for the circle's own users.
 func siteConnLimit(limit int) int { return limit - limit/4 }
 
 // acquireSiteConn reserves one of the slots for site visitors, until release is called.
@@ -179,8 +180,8 @@ func (c *connLimiter) acquireBoxConn(to ident.BoxID, isSite bool) (release func(
 	}, true
 }
 
-// affinityTable remembers which box last served each source, so that a user stays at the same
-// house.
+// affinityTable remembers which box last served each client address, so that a user's later
+// connections go to the same house.
 type affinityTable struct {
 	now func() time.Time
 

@@ -18,10 +18,10 @@ import (
 // local proxy and from remote ones. The remote address of each connection is that of the original
 // client.
 type Listener struct {
-	// AcceptsOnlyFromLocalProxy reports that connections for a host name are accepted only from
-	// this box's own proxy, which has already tried the other boxes by then. If the field is nil,
-	// no name has this restriction. Like OnBytesSent, the field must be set before the first
-	// connection arrives.
+	// AcceptsOnlyFromLocalProxy reports whether connections for a host name are refused when
+	// another box or a relay forwards them. They are then accepted only from this box's own proxy,
+	// which has already tried the other boxes. If the field is nil, no name has this restriction.
+	// Like OnBytesSent, the field must be set before the first connection arrives.
 	AcceptsOnlyFromLocalProxy func(hostName string) bool
 	// OnBytesSent is called for all bytes that are sent to clients. It may be nil.
 	OnBytesSent func(to netip.Addr, n int)

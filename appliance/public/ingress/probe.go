@@ -29,7 +29,8 @@ var ErrWrongServer = errors.New("ingress: another one answers there")
 // probeServer answers reachability probes.
 type probeServer struct{ tlsConfig *tls.Config }
 
-// newProbeServer creates the self-signed certificate that proves possession of the key. The
+// newProbeServer returns a server that answers reachability probes with a TLS handshake. It creates
+// a self-signed certificate for the box's key, so that the handshake proves which box answered. The
 // certificate is used for the lifetime of the process.
 func newProbeServer(key ident.Key) (*probeServer, error) {
 	private := ed25519.NewKeyFromSeed(key.Seed())
@@ -51,7 +52,7 @@ func newProbeServer(key ident.Key) (*probeServer, error) {
 func (k *probeServer) serveProbe(ctx context.Context, c net.Conn) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	tls.Server(c, k.tlsConfig).HandshakeContext(ctx) // the prober sees any failure
+	tls.Server(c, k.tlsConfig).HandshakeContext(ctx) // the error is ignored, because the probing client sees it too
 }
 
 // Probe returns nil if the proxy of the given box answers at the address.

@@ -91,8 +91,9 @@ func (r *Relay) ServesHost(name string) bool {
 
 // routeHost returns the boxes that serve a host name. The boxes of the house that the name refers
 // to come first. The circle's other boxes follow, because they have the same user accounts. A
-// circle may have more sites than a box can announce, so every direct subdomain of the circle's
-// domain is routed to the circle.
+// circle may host more websites than the number of host names that a box can register with the
+// relay, so every direct subdomain of the circle's domain is routed to the circle, even if it was
+// not registered.
 func (r *Relay) routeHost(name string) ingress.Route {
 	house, others, known := r.host.BoxesForHostname(name)
 	if _, circle, _ := strings.Cut(name, "."); !known && r.host.IsCircleHostname(circle) {

@@ -15,8 +15,8 @@ import (
 // retryDelay is the delay before a failed action is retried.
 const retryDelay = 15 * time.Second
 
-// joinCircle asks to join the circle with the ticket from the SD card. It retries until the box is
-// admitted or permanently refused.
+// joinCircle asks to join a circle with the invitation ticket from the SD card's settings sd. It
+// retries until the box is admitted or permanently refused.
 func (s *Setup) joinCircle(ctx context.Context, sd seed.Seed) {
 	ctx, cancel := s.cancelWhenClaimed(ctx)
 	defer cancel()
@@ -49,11 +49,12 @@ func (s *Setup) joinCircle(ctx context.Context, sd seed.Seed) {
 	}
 }
 
-// updateJoinProgress updates the state with the progress of joining.
+// updateJoinProgress translates the progress p of joining a circle into the first-boot stage and
+// the message that the user sees.
 func (s *Setup) updateJoinProgress(p pair.JoinProgress) {
 	var netProblem NetworkProblem
 	if p.Err != nil && s.cfg.NetworkProblem != nil {
-		netProblem = s.cfg.NetworkProblem() // report a local network problem rather than blaming the friend's box
+		netProblem = s.cfg.NetworkProblem() // show a local network problem rather than blame the inviting box
 	}
 	s.updateState(func(st *State) {
 		st.CircleName, st.VerificationWords = p.CircleName, p.VerificationWords
@@ -101,9 +102,9 @@ func (s *Setup) createCircle(ctx context.Context, sd seed.Seed) {
 	}
 }
 
-// handlePasswordResetRequest resets the password of this box's keeper if the SD card requests it. Anyone
-// who can put a file on the card has physical access to the box. If the card has no new password,
-// the web UI asks for one.
+// handlePasswordResetRequest resets the password of this box's keeper if a file on the SD card
+// requests it. No further authentication is needed, because anyone who can put a file on the card
+// has physical access to the box. If the card has no new password, the web UI asks for one.
 func (s *Setup) handlePasswordResetRequest(ctx context.Context) {
 	sd := s.ImportedSettings()
 	switch {
@@ -112,7 +113,7 @@ func (s *Setup) handlePasswordResetRequest(ctx context.Context) {
 	case !s.cfg.CircleOperations.IsClaimed():
 		s.updateImportedSettings(func(sd *seed.Seed) { sd.PasswordReset = seed.PasswordReset{} }) // there is no account yet
 		return
-	case s.cfg.OwnRosterEntry().IsUnclaimedGift: // the giver is still the keeper, and the card must not reset that password
+	case s.cfg.OwnRosterEntry().IsUnclaimedGift: // a gift box still has its giver as keeper, whose password must not be reset
 		s.updateImportedSettings(func(sd *seed.Seed) { sd.PasswordReset = seed.PasswordReset{} })
 		s.addProblem(Problem{messageKey: "no-keeper"})
 		return

@@ -13,7 +13,7 @@ func (s *Setup) wipeCardSecretsWhenDone(ctx context.Context) {
 	if s.cfg.BootPartition == nil {
 		return
 	}
-	claimedAtStart := s.cfg.CircleOperations.IsClaimed() // if so, an unparsable file is new and is not wiped
+	claimedAtStart := s.cfg.CircleOperations.IsClaimed() // if already in a circle, an unparsable settings file is newly added; keep it
 	day := time.NewTicker(24 * time.Hour)
 	defer day.Stop()
 	for {

@@ -41,7 +41,7 @@ type Config struct {
 	BootPartition         seed.Volume // FAT partition of the SD card; nil if there is none
 	ImportedSettingsStore seed.Store  // stores the imported settings
 	CircleOperations      CircleOperations
-	OwnRosterEntry        func() roster.Box      // this box's roster entry; zero outside a circle
+	OwnRosterEntry        func() roster.Box      // this box's entry in the circle's member list; zero outside a circle
 	CircleChanged         func() <-chan struct{} // the channel is closed when the circle next changes
 	BootFaults            []layout.BootFault     // problems found while the system booted
 	NetworkProblem        func() NetworkProblem  // why the box is offline; nil means it never is
@@ -61,31 +61,31 @@ type Stage string
 // The stages of the setup. The values appear in the output of --json and must never change.
 const (
 	StageIdle                Stage = ""          // the card requested nothing, or everything is done
-	StageSearchingForGiver   Stage = "looking"   // searching for the giver's box
-	StageAwaitingApproval    Stage = "waiting"   // waiting for the giver to approve
+	StageSearchingForGiver   Stage = "looking"   // searching for the box that invited this one
+	StageAwaitingApproval    Stage = "waiting"   // waiting for the person who gave away this box to approve its joining
 	StageJoining             Stage = "entering"  // admitted, and receiving the circle state
 	StageCreatingCircle      Stage = "founding"  // creating a new circle
 	StageNeedsPassword       Stage = "named"     // the card supplied the names, but a user must choose a password
 	StageFailedPermanently   Stage = "refused"   // failed, and will not be retried
 	StageResettingPassword   Stage = "resetting" // a password is being set
-	StageAwaitingNewPassword Stage = "ask-reset" // a user with the code may choose a password in the web UI
+	StageAwaitingNewPassword Stage = "ask-reset" // a user who enters the code that the box displays may choose a new password in the web UI
 )
 
 // State is the progress of the first-boot setup.
 type State struct {
 	Stage             Stage
-	EnglishMessage    string                  // what is happening, what is lost, what to do; empty when idle
-	Message           Message                 // the same message, translatable for the web UI
+	EnglishMessage    string                  // status text that tells the user what is happening, what is lost and what to do; empty when idle
+	Message           Message                 // translatable form of EnglishMessage, for the web UI
 	CircleName        string                  // the circle that the box is joining, once known
-	VerificationWords []pair.VerificationWord // shown on both sides while waiting for approval
+	VerificationWords []pair.VerificationWord // shown by this box and the inviting box while approval is pending
 	CardProblems      []Problem               // problems with the SD card
-	PresetNames       PresetNames             // used to prefill forms
-	IsGift            bool                    // the box was prepared for someone; see [Setup.IsGift]
-	HasClaimCode      bool                    // the recipient's printed code claims the box
+	PresetNames       PresetNames             // circle, house, box and keeper names from the SD card, to prefill forms
+	IsGift            bool                    // the box was prepared as a gift for someone else; see [Setup.IsGift]
+	HasClaimCode      bool                    // the gift's recipient can take ownership of the box with a printed code
 }
 
-// IsGiftJoining reports whether the box is a gift that is still joining its giver's circle. The
-// recipient only has to wait.
+// IsGiftJoining reports whether the box was prepared as a gift and is still joining the circle of
+// the person who gave it. In that case the recipient has nothing to do but wait.
 func (st State) IsGiftJoining() bool {
 	return st.IsGift && (st.Stage == StageSearchingForGiver || st.Stage == StageAwaitingApproval || st.Stage == StageJoining)
 }
@@ -175,7 +175,8 @@ func (s *Setup) updateState(fn func(*State)) {
 	s.changed = make(chan struct{})
 }
 
-// setStage sets the stage and its message, and clears the verification words.
+// setStage sets the first-boot stage and the message t that describes it to the user. It also
+// clears the verification words, which are shown only while a request to join awaits approval.
 func (s *Setup) setStage(stage Stage, t Message) {
 	s.updateState(func(st *State) {
 		st.Stage, st.VerificationWords = stage, nil
@@ -189,9 +190,9 @@ func (st *State) setMessage(t Message) {
 
 // Message is a translatable message. The zero value is the empty message.
 type Message struct {
-	key            string // the message key is "start.KEY"
+	key            string // selects the translation "start." + key in the message catalog
 	args           []any
-	reason         *circle.Explanation // fills the {why} placeholder
+	reason         *circle.Explanation // if set, its translation fills the message's {why} placeholder
 	networkProblem NetworkProblem      // if set, it is shown instead of this message
 }
 
@@ -226,19 +227,24 @@ func (s *Setup) updateImportedSettings(fn func(*seed.Seed)) {
 	}
 }
 
-// HasClaimCode reports whether the SD card came with a printed claim code.
+// HasClaimCode reports whether the SD card came with a claim code, the printed code with which the
+// recipient of a gift box takes ownership of it.
 func (s *Setup) HasClaimCode() bool { return s.ImportedSettings().ClaimCodeHash != "" }
 
-// IsGift reports whether the box was prepared for someone. Only the recipient's printed code can
-// claim such a box. If the code cannot be read from the SD card, no code can.
+// IsGift reports whether the box was prepared as a gift for someone else. The recipient can take
+// ownership of such a box only by entering the printed claim code that came with it. If the hash of
+// that code cannot be read from the SD card, the box still counts as a gift, and no code is
+// accepted.
 func (s *Setup) IsGift() bool { return s.HasClaimCode() || s.ImportedSettings().ClaimBlocked }
 
-// MatchesClaimCode reports whether code is the claim code that came with the SD card.
+// MatchesClaimCode reports whether code is the printed code with which the recipient of this gift
+// box takes ownership of it. The code is checked against the settings from the SD card.
 func (s *Setup) MatchesClaimCode(code string) bool {
 	return s.ImportedSettings().MatchesClaimCode(code)
 }
 
-// ClearClaimCode discards the claim code after the recipient has used it.
+// ClearClaimCode discards the hash of the printed claim code after the recipient of a gift box has
+// used the code to take ownership.
 func (s *Setup) ClearClaimCode() {
 	s.updateImportedSettings(func(sd *seed.Seed) { sd.ClaimCodeHash, sd.ClaimBlocked = "", false })
 }

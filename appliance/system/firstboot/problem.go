@@ -13,8 +13,8 @@ import (
 type Problem struct {
 	SeedProblem seed.Problem // a problem in the settings on an SD card or USB stick
 	OnUSBStick  bool
-	messageKey  string           // alternatively, the message "start.KEY"
-	bootFault   layout.BootFault // alternatively, a fault from the system's boot
+	messageKey  string           // if set, the problem is the catalog message "start." + messageKey
+	bootFault   layout.BootFault // a fault during boot; used if neither messageKey nor SeedProblem is set
 }
 
 // Translate returns the description in the language of w.

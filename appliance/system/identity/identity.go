@@ -82,7 +82,7 @@ func (self *Identity) loadExistingKey() (err error) {
 		self.log.Warn("box key was damaged, and is found again")
 	}
 	if err := self.KeyFiles.Store(self.Key); err != nil {
-		self.log.Warn("box key is not kept twice", "err", err) // the next start will find the key in the same way
+		self.log.Warn("box key is not kept twice", "err", err) // not fatal: the next start recovers the key from the same files
 	}
 	return nil
 }

@@ -20,7 +20,7 @@ var ErrTooOld = errors.New("this redhen is older than what its circle keeps")
 func (m *Manager) checkFormatLevel() error {
 	agreed, _, err := m.box.Circle.FormatLevels()
 	switch {
-	case err != nil: // a corrupt circle state is restored from the peers
+	case err != nil: // not fatal, because the box fetches a corrupt circle state again from its peers
 		m.cfg.Logger.Warn("formats of the circle are not known", "err", err)
 	case agreed > layout.FormatLevel:
 		return fmt.Errorf("level %d, the circle has %d: %w", layout.FormatLevel, agreed, ErrTooOld)
@@ -73,9 +73,10 @@ func (m *Manager) reportFormatLevel(ctx context.Context) (bool, error) {
 	return true, nil
 }
 
-// isReleaseOnTrial reports whether the running release may still be rolled back to the previous
-// one. If the boot slots cannot be read, it returns the last known answer, initially false. A box
-// that has no release to roll back to must still be able to join a circle.
+// isReleaseOnTrial reports whether the running release is newly installed and may still be rolled
+// back to the previous one. If the state of the boot slots cannot be read, it returns the last
+// known answer. That answer is initially false, because a box cannot join a circle during a trial,
+// and a box that has no release to roll back to must still be able to join.
 func (m *Manager) isReleaseOnTrial() bool {
 	if m.Updater == nil {
 		return false
@@ -96,8 +97,9 @@ func (m *Manager) GuaranteedFormatLevel() uint64 {
 	return min(max(reported, 1), layout.FormatLevel)
 }
 
-// waitForConfirmedFormatLevel waits until the running release is confirmed and returns its format level.
-// On a box that is in no circle, a release is confirmed as soon as its web UI responds.
+// waitForConfirmedFormatLevel waits until the running release is confirmed, which means that it
+// will not be rolled back, and returns the format level (data format version) that it reads. On a
+// box that is in no circle, a release is confirmed as soon as its web UI responds.
 func (m *Manager) waitForConfirmedFormatLevel(ctx context.Context) (uint64, error) {
 	for m.isReleaseOnTrial() {
 		select {
@@ -142,8 +144,8 @@ func (m *Manager) CheckAtStartup() error {
 	return err
 }
 
-// needsUpdateToParticipate reports whether the circle continues without this box until the box is
-// updated.
+// needsUpdateToParticipate reports whether this box's software is too old for its circle, so that
+// the box cannot take part until it is updated.
 func (m *Manager) needsUpdateToParticipate() bool {
 	o := m.box.Rejoiner.Removal()
 	return m.IsTooOld || o != nil && o.IsReleaseTooOld

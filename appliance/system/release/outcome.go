@@ -80,15 +80,16 @@ func (m *Manager) tryReportUpdateOutcome(ctx context.Context, t updateAttempt) b
 		return err == nil && !trial && !info.IsDegraded // an unclaimed box has no event log
 	}
 	settings, err := m.box.Circle.BoxSettings()
-	event := m.updateOutcomeEvent(t, info, err == nil && settings.NoAutoUpdate) // do this first, so that a failed release is not fetched again meanwhile
+	event := m.updateOutcomeEvent(t, info, err == nil && settings.NoAutoUpdate) // this also records a failed release, so it comes first, or the box might fetch that release again meanwhile
 	if err == nil && settings.UpdatingUntil != 0 && m.box.Circle.SetUpdateLock(ctx, time.Time{}) != nil {
 		return false
 	}
 	return m.box.Status.LogEvent(ctx, event) == nil
 }
 
-// updateOutcomeEvent returns the event that describes the outcome of an update. A release that
-// failed is tried again after a delay, unless the box is pinned to the running release.
+// updateOutcomeEvent returns the event that says whether the update t succeeded or was rolled back.
+// It also records a failed release, which the box tries again only after a delay. If pinned is
+// true, automatic updates are off, and the event announces no retry.
 func (m *Manager) updateOutcomeEvent(t updateAttempt, info Identity, pinned bool) circlestate.Event {
 	key := fmt.Sprintf("%s %d", info.ID, t.ReleaseNumber)
 	if m.Updater.RunningRelease().Number == t.ReleaseNumber {

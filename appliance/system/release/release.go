@@ -63,7 +63,7 @@ type Manager struct {
 
 	cfg               Config
 	box               Box
-	wasReleaseOnTrial atomic.Bool    // last known trial state; see isReleaseOnTrial
+	wasReleaseOnTrial atomic.Bool    // whether the running release could still be rolled back when isReleaseOnTrial last checked
 	lastAttempt       *updateAttempt // the update that preceded this start, if its outcome is not in the event log
 	attemptFileMu     sync.Mutex     // serializes the writing and the removal of the attempt file
 }
@@ -101,7 +101,7 @@ func (m *Manager) Connect(box Box) {
 		return
 	}
 	m.lastAttempt = &t
-	if t.ReleaseNumber != m.cfg.Update.RunningRelease.Number { // record the rollback even if the event log never gets it
+	if t.ReleaseNumber != m.cfg.Update.RunningRelease.Number { // another release is running, so the update was rolled back; record that without waiting for the event log
 		if _, err := m.Updater.RecordReleaseFailure(t.ReleaseNumber, t.At); err != nil {
 			m.cfg.Logger.Warn("release that did not do well", "err", err)
 		}

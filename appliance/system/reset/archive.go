@@ -33,8 +33,9 @@ func IsArchivePending(dir string) bool {
 	return err == nil && info.IsDir()
 }
 
-// finishPendingArchivingReset carries out a pending archiving reset, or completes one that a power cut
-// interrupted. No file in the state directory may be open.
+// finishPendingArchivingReset carries out a reset that ArchiveAndReset has ordered, by moving the
+// circle's data in the state directory dir into an archive directory. It also completes such a
+// reset if a power cut interrupted it. No file in the state directory may be open.
 func finishPendingArchivingReset(dir string, log *slog.Logger) error {
 	if !IsArchivePending(dir) {
 		return nil

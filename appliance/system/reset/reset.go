@@ -76,7 +76,7 @@ func circleFileNames(dir string) (names []string) {
 		found, _ := fs.Glob(os.DirFS(dir), pattern) // fails only for a malformed pattern
 		names = append(names, found...)
 		if _, err := os.Lstat(filepath.Join(dir, pattern+statedir.SuffixNew)); err == nil {
-			names = append(names, pattern+statedir.SuffixNew) // a backup copy would restore its state file
+			names = append(names, pattern+statedir.SuffixNew) // also list the backup copy, from which a deleted state file would be restored
 		}
 	}
 	return names
@@ -98,17 +98,19 @@ func machineSettings(s seed.Seed) seed.Seed {
 	return seed.Seed{TimeZone: s.TimeZone, Country: s.Country, Wifi: s.Wifi, HotspotPassword: s.HotspotPassword}
 }
 
-// resetMarkerText is the text of the reset marker file. A release of format level 1 writes only
-// this text, without a box ID.
+// resetMarkerText is the text of the marker file that orders a factory reset. Releases that support
+// only data format level 1 write this text alone, without the box ID in front.
 const resetMarkerText = "everything of the old circle is removed\n"
 
 func resetMarker(box ident.BoxID) []byte { return []byte(string(box) + ": " + resetMarkerText) }
 
-// isResetMarkerValid reports whether the reset marker is meant for the box in dir. A marker that is
-// corrupt, or has reappeared from before an earlier reset, must not delete anything.
+// isResetMarkerValid reports whether the marker file that orders a factory reset is meant for the
+// box in the state directory dir. A marker that is corrupt, or has reappeared from before an
+// earlier reset, must not delete anything.
 //
-// A reset deletes the key files first. If there are none, the deletion has therefore begun, unless
-// a replica's state shows that the data belongs to another box that has lost its keys.
+// The box ID in the marker is normally compared with the key files. A reset deletes those first, so
+// if there are none, the reset has already begun and must continue. The exception is when a
+// replica's state file shows that the data belongs to another box, which has lost its keys.
 func isResetMarkerValid(dir string) bool {
 	marker, _ := atomicfile.Read(filepath.Join(dir, statedir.PendingResetFile), 1<<10) // an unreadable marker names no box
 	deletionStarted := true

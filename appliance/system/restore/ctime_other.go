@@ -2,5 +2,6 @@
 
 package restore
 
-// fileCtime returns zero. Boxes run on Linux, and copies are not detected on other systems.
+// fileCtime returns zero on systems other than Linux, so a state directory that was restored from a
+// copy is not detected there. Boxes run on Linux.
 func fileCtime(string) int64 { return 0 }

@@ -42,8 +42,9 @@ const MaxDowntime = 6 * time.Hour
 const (
 	checkInterval = time.Minute
 	saveInterval  = time.Hour
-	// restoreTokenStateKey is the name of the value in the circle state that holds the restore token. The
-	// value is not encrypted.
+	// restoreTokenStateKey names the value in the circle state that holds the restore token, a
+	// random string that changes each time a box is restored from an old copy. The value is not
+	// encrypted.
 	restoreTokenStateKey = "restored"
 )
 
@@ -62,13 +63,15 @@ type Config struct {
 	Logger   *slog.Logger
 }
 
-// lastRunRecord is the content of the state file. It records when the box was last known to be running,
-// and the ctime of the marker file at that time.
+// lastRunRecord is the content of the file that a [Detector] keeps across restarts. It records when
+// the box was last known to be running, which reveals a long downtime, and the ctime of a marker
+// file at that time, which reveals that the state directory was copied.
 type lastRunRecord struct {
 	LastRunningAt       int64  `cbor:"1,keyasint"` // in Unix milliseconds
 	MarkerCtime         int64  `cbor:"2,keyasint,omitempty"`
-	HandledCorruptFiles string `cbor:"3,keyasint,omitempty"` // corrupt files that were already handled
-	// PendingRestoreToken is a restore token that has not been committed to the circle state yet.
+	HandledCorruptFiles string `cbor:"3,keyasint,omitempty"` // names of the corrupt files that have already been counted as a restore
+	// PendingRestoreToken is the random string that was generated when this box was found to be
+	// restored from an old copy. It is kept here until it is committed to the circle state.
 	PendingRestoreToken string `cbor:"4,keyasint,omitempty"`
 }
 
@@ -79,8 +82,8 @@ type Detector struct {
 	mu                  sync.Mutex // guards the fields below
 	lastRun             lastRunRecord
 	lastSavedAt         time.Time
-	stateDirCopied      bool // the marker did not match at startup; not handled yet
-	handledSalvageCount int  // lossy repairs since startup that were already handled
+	stateDirCopied      bool // the marker file's ctime showed a copy at startup; cleared by detectRestore
+	handledSalvageCount int  // number of repairs that lost writes and were already counted as a restore
 }
 
 // Open returns a Detector that is initialized from the state file of the previous run. If there is
@@ -107,7 +110,7 @@ func newRestoreToken() string { return strings.ToLower(rand.Text()[:10]) }
 // boxes of the circle return the same one.
 func (d *Detector) RestoreToken(ctx context.Context) (token string) {
 	if token = d.detectRestore(ctx); token == "" {
-		_ = d.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error { // without a circle there is no token
+		_ = d.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error { // the error is ignored: a box outside a circle has no restore token
 			value, _ := v.SealedValue(restoreTokenStateKey)
 			token = string(value.Value)
 			return nil
@@ -125,8 +128,9 @@ func (d *Detector) MarkRestored(ctx context.Context) error {
 	return cmp.Or(err, d.commitPendingToken(ctx))
 }
 
-// Run commits detected restores and keeps the state file current until ctx is done. It always
-// returns nil.
+// Run checks periodically whether this box was restored from an old copy, and records any such
+// restore in the circle state. It also keeps saving the time at which the box was last running. It
+// returns nil when ctx is done.
 func (d *Detector) Run(ctx context.Context) error {
 	tick := time.NewTicker(checkInterval)
 	defer tick.Stop()
@@ -139,7 +143,7 @@ func (d *Detector) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			d.mu.Lock()
 			defer d.mu.Unlock()
-			if !d.stateDirCopied { // otherwise the next start must still detect the copy
+			if !d.stateDirCopied { // saving would erase the evidence that the state directory was copied
 				d.saveOrWarn()
 			}
 			return nil
@@ -147,8 +151,9 @@ func (d *Detector) Run(ctx context.Context) error {
 	}
 }
 
-// detectRestore checks for all signs of a restore and returns the token that is waiting to be
-// committed, if any.
+// detectRestore checks for signs that this box was rolled back to an older state, and generates a
+// new random restore token if it finds any. It returns the token that has not been committed to the
+// circle state yet, or "" if there is none.
 func (d *Detector) detectRestore(ctx context.Context) (pending string) {
 	st, err := d.cfg.RaftNode.Status(ctx)
 	soleVoter := d.isSoleVoter()
@@ -173,8 +178,9 @@ func (d *Detector) detectRestore(ctx context.Context) (pending string) {
 	return d.lastRun.PendingRestoreToken
 }
 
-// summarizeDataLoss lists the corrupt files that caused writes to be lost, and counts the repairs
-// that lost writes.
+// summarizeDataLoss summarizes the writes that this box has lost across all shards. The result
+// damage is the concatenated names of the corrupt files that were quarantined, and salvages is the
+// number of repairs that lost writes.
 func summarizeDataLoss(st raftnode.Status) (damage string, salvages int) {
 	for _, sh := range st.Shards {
 		damage += sh.QuarantinedFile
@@ -185,9 +191,10 @@ func summarizeDataLoss(st raftnode.Status) (damage string, salvages int) {
 	return damage, salvages
 }
 
-// isSoleVoter reports whether this box is the only voter of some shard.
+// isSoleVoter reports whether this box is the only Raft voter of some shard. No other box could
+// bring such a shard up to date after a restore from an old copy.
 func (d *Detector) isSoleVoter() (soleVoter bool) {
-	_ = d.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error { // without a circle there is no data
+	_ = d.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error { // the error is ignored: a box outside a circle has no shards
 		for _, p := range v.Placements() {
 			voters := slices.DeleteFunc(p.Replicas, func(r placement.Replica) bool { return r.Role != placement.Voter })
 			soleVoter = soleVoter || len(voters) == 1 && voters[0].Box == d.cfg.Box
@@ -197,7 +204,9 @@ func (d *Detector) isSoleVoter() (soleVoter bool) {
 	return soleVoter
 }
 
-// commitPendingToken writes a pending token to the circle state.
+// commitPendingToken checks whether this box was restored from an old copy. If a restore has not
+// been recorded yet, it writes the random token that identifies the restore to the circle state,
+// where all boxes see it.
 func (d *Detector) commitPendingToken(ctx context.Context) error {
 	token := d.detectRestore(ctx)
 	if token == "" {
@@ -221,8 +230,9 @@ func (d *Detector) saveOrWarn() {
 	}
 }
 
-// saveRunRecord writes a new marker file, so that no earlier copy of the marker matches, and then
-// writes the state file. The caller must hold mu.
+// saveRunRecord saves d.lastRun to disk. It first rewrites the marker file and stores the new ctime
+// in that record. A marker file from any earlier copy of the state directory then has a different
+// ctime, which reveals a restore. The caller must hold mu.
 func (d *Detector) saveRunRecord() error {
 	marker := filepath.Join(d.cfg.StateDir, statedir.RestoreMarkerFile)
 	d.lastSavedAt = time.Now()

@@ -21,7 +21,7 @@ const MaxUpdateFileSize = 300 << 20
 func DescribeError(w *i18n.Translator, err error) string {
 	for _, row := range []struct {
 		err  error
-		code string // the message key is "install.CODE"
+		code string // selects the translated message with the key "install." + code
 	}{
 		{bundle.ErrNotBundle, "no-file"},
 		{bundle.ErrUnsigned, "unsigned"},

@@ -34,7 +34,7 @@ const (
 
 // releaseRequest asks a peer which release it offers.
 type releaseRequest struct {
-	WantsUpdateFile bool `cbor:"1,keyasint,omitempty"` // the update file should follow the offer
+	WantsUpdateFile bool `cbor:"1,keyasint,omitempty"` // asks the peer to send the update file after describing its release
 }
 
 // AutoUpdateConfig specifies the peers from which a box gets releases, and the keeper's update policy.
@@ -46,8 +46,8 @@ type AutoUpdateConfig struct {
 	// RequiresManualApproval reports that the keeper approves each update manually.
 	RequiresManualApproval func() bool
 	// IsUpdateRequired reports that the running release is too old for the circle. The box then
-	// polls more often and does not wait for the canary period. If it is nil, an update is never
-	// required.
+	// polls its peers more often, and installs a new release without waiting for it to run well
+	// elsewhere for CanaryPeriod. If the field is nil, an update is never required.
 	IsUpdateRequired func() bool
 	CanaryPeriod     time.Duration // 0 means DefaultCanaryPeriod
 	PollInterval     time.Duration // 0 means 10 minutes
@@ -87,10 +87,11 @@ func (u *Updater) ServeRelease(s p2p.Stream) error {
 	return err
 }
 
-// CurrentReleaseOffer returns the running release if it is confirmed and its update file is stored.
-// Otherwise it returns the zero value and false.
+// CurrentReleaseOffer describes the release that this box offers to its peers for download, which
+// is the running release. It returns the zero value and false if that release is still on trial
+// after an update, or if its update file is not stored.
 func (u *Updater) CurrentReleaseOffer() (ReleaseOffer, bool) {
-	u.storeMu.Lock() // the first caller sets HealthySince
+	u.storeMu.Lock() // locked because the first call writes HealthySince to the stored offer
 	defer u.storeMu.Unlock()
 	o, ok := u.store.loadOffer(u.cfg.RunningRelease)
 	if trial, err := u.cfg.InstallTarget.OnTrial(); !ok || err != nil || trial {
@@ -113,14 +114,14 @@ func (u *Updater) RecordReleaseFailure(number uint64, tried time.Time) (backoff 
 	defer u.storeMu.Unlock()
 	f := u.store.loadState().Failures[number]
 	if f.Attempts > 0 && f.LastAttemptAt.Equal(tried) {
-		return f.backoff(), nil // spare the SD card: callers repeat this until the event is logged
+		return f.backoff(), nil // already recorded; callers repeat the call, so avoid wearing the SD card
 	}
 	f = releaseFailure{tried, f.Attempts + 1}
 	return f.backoff(), u.store.updateState(func(n *autoUpdateState) {
 		if n.Failures == nil {
 			n.Failures = map[uint64]releaseFailure{}
 		}
-		maps.DeleteFunc(n.Failures, func(other uint64, _ releaseFailure) bool { return other <= u.cfg.RunningRelease.Number }) // these can never be installed again
+		maps.DeleteFunc(n.Failures, func(other uint64, _ releaseFailure) bool { return other <= u.cfg.RunningRelease.Number }) // releases no newer than the running one can never be installed
 		n.Failures[number] = f
 	})
 }
@@ -185,12 +186,14 @@ func (u *Updater) RunAutoUpdate(ctx context.Context, f AutoUpdateConfig) error {
 	}
 }
 
-// urgentPollInterval is the interval between polls while an update is required.
+// urgentPollInterval is how often a box asks its peers for a new release while its own release is
+// too old for the circle.
 const urgentPollInterval = 3 * time.Second
 
-// waitForNextPoll waits until the next poll is due. It returns false if ctx is done. After a
-// download it always waits for the full interval, so that a failing download does not saturate the
-// uplink.
+// waitForNextPoll waits until the peers should next be polled for a release, and returns false if
+// ctx is done. The wait is cut short while the running release is too old for the circle, unless
+// fetched says that the last poll attempted a download. That keeps a download that fails repeatedly
+// from saturating the uplink.
 func (f AutoUpdateConfig) waitForNextPoll(ctx context.Context, fetched bool) bool {
 	next := time.After(f.PollInterval)
 	for {

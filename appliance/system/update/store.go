@@ -75,7 +75,8 @@ func (s releaseStore) createTemp() *os.File {
 }
 
 // commitTemp replaces the stored update file with the complete temporary file f, and stores the
-// offer for it.
+// [ReleaseOffer] that describes it to peers. The parameter since is when the release first ran well
+// on a box of the circle, in Unix milliseconds, or zero if it has not yet.
 func (s releaseStore) commitTemp(f *os.File, release layout.ReleaseInfo, since int64) error {
 	st, err := f.Stat()
 	if err == nil {
@@ -93,8 +94,8 @@ func (s releaseStore) discardTemp(f *os.File) {
 	os.Remove(f.Name())
 }
 
-// loadOffer returns the offer for the stored update file. It returns false if the file is not that
-// of the running release.
+// loadOffer returns the description of the stored update file that this box offers to its peers. It
+// returns false if the file is missing or does not contain the running release.
 func (s releaseStore) loadOffer(running layout.ReleaseInfo) (o ReleaseOffer, ok bool) {
 	if err := s.readJSON(statedir.LastUpdateInfoFile, &o); err != nil || o.ReleaseNumber != running.Number || o.Board != running.Board {
 		return ReleaseOffer{}, false

@@ -41,10 +41,11 @@ var ErrRestartRequired = errors.New("restart for the update")
 // InstallTarget is where a box stores its releases: a [SDCardInstallTarget], or the directory of an installed
 // program.
 type InstallTarget interface {
-	// OnTrial reports whether the running release still has to be confirmed.
+	// OnTrial reports whether the running release was newly installed and will be rolled back
+	// unless Confirm is called.
 	OnTrial() (bool, error)
-	// CheckTrialSupport returns nil if a release can be started on trial on this system, and the
-	// reason otherwise.
+	// CheckTrialSupport returns nil if this system can start a new release on trial, that is, with
+	// an automatic rollback if it fails. Otherwise it returns the reason.
 	CheckTrialSupport() error
 	// WriteRelease writes the files of a release to disk, next to those of the running release. It
 	// does not activate them.
@@ -64,8 +65,9 @@ type Config struct {
 	RunningRelease layout.ReleaseInfo
 	TrustedKeys    []ed25519.PublicKey // updates must be signed by one of these
 
-	// CircleFormatLevel returns the format level that the circle has agreed on. If it is nil, the lowest
-	// level is assumed.
+	// CircleFormatLevel returns the version of the data formats that the circle's boxes have agreed
+	// to use. An update that supports only a lower version is rejected. If the field is nil, the
+	// lowest version is assumed.
 	CircleFormatLevel func() uint64
 	// CheckHealth returns the reason why the box is not healthy yet, or nil if it is healthy. If
 	// the field is nil, the box always counts as healthy.
@@ -91,7 +93,7 @@ type Updater struct {
 	cfg              Config
 	store            releaseStore
 	installMu        sync.Mutex    // held during an installation
-	storeMu          sync.Mutex    // guards the stored offer and update state
+	storeMu          sync.Mutex    // guards the files in store that describe the offered release and the update state
 	restartRequested chan struct{} // signals a pending restart; capacity 1
 }
 
@@ -121,7 +123,8 @@ func New(cfg Config) *Updater {
 // RunningRelease returns the running release.
 func (u *Updater) RunningRelease() layout.ReleaseInfo { return u.cfg.RunningRelease }
 
-// OnTrial reports whether the running release still has to be confirmed.
+// OnTrial reports whether the running release was newly installed and will be rolled back unless it
+// is confirmed as healthy.
 func (u *Updater) OnTrial() (bool, error) { return u.cfg.InstallTarget.OnTrial() }
 
 // Install reads an update from r, writes it next to the running release, and activates it for the
@@ -132,8 +135,8 @@ func (u *Updater) Install(ctx context.Context, r io.Reader) (layout.ReleaseInfo,
 	return u.install(ctx, r, 0)
 }
 
-// install installs a release that has run well on some box since the given time in Unix
-// milliseconds. Zero means that it has not run anywhere yet.
+// install implements [Updater.Install]. The parameter since is the time, in Unix milliseconds, from
+// which the release has run well on some box. Zero means that it has not run anywhere yet.
 func (u *Updater) install(ctx context.Context, r io.Reader, since int64) (release layout.ReleaseInfo, err error) {
 	if !u.installMu.TryLock() {
 		return release, ErrInstallInProgress
@@ -168,7 +171,8 @@ func (u *Updater) install(ctx context.Context, r io.Reader, since int64) (releas
 	return release, nil
 }
 
-// acquireUpdateLease acquires or extends the circle-wide update lease.
+// acquireUpdateLease acquires or extends the circle-wide lease that allows only one box at a time
+// to install an update.
 func (u *Updater) acquireUpdateLease(ctx context.Context) error {
 	if err := u.cfg.SetUpdateLease(ctx, true); err != nil {
 		return fmt.Errorf("%w: %w", ErrOtherBoxUpdating, err)
@@ -256,8 +260,9 @@ func (r *contextReader) Read(b []byte) (int, error) {
 	return r.r.Read(b)
 }
 
-// Run confirms the running release once the box is healthy. It returns [ErrRestartRequired] when an
-// update has been installed, and nil when ctx is done.
+// Run waits until the box is healthy and then confirms a newly installed release, which prevents
+// its automatic rollback. It returns [ErrRestartRequired] when another update has been installed,
+// and nil when ctx is done.
 func (u *Updater) Run(ctx context.Context) error {
 	if err := u.confirmWhenHealthy(ctx); err != nil {
 		u.cfg.Logger.Error("update is not confirmed", "err", err) // the box keeps running and rolls back automatically
@@ -270,8 +275,8 @@ func (u *Updater) Run(ctx context.Context) error {
 	}
 }
 
-// confirmWhenHealthy waits until the box is healthy and then confirms the running release, if that
-// release is on trial.
+// confirmWhenHealthy waits until the box is healthy and then confirms the running release, so that
+// it is not rolled back. It does nothing unless the release is newly installed and still on trial.
 func (u *Updater) confirmWhenHealthy(ctx context.Context) error {
 	trial, err := u.cfg.InstallTarget.OnTrial()
 	if err != nil || !trial {

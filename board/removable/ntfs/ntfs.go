@@ -122,7 +122,7 @@ func (v *Volume) lookup(name string) (*fileInfo, error) {
 	}
 	all, err := v.cachedDirEntries(path.Dir(name))
 	if i := all[path.Base(name)]; i != nil {
-		v.device.err = nil // an error concerned other entries of the directory
+		v.device.err = nil // the entry was found, so any read error affected only other entries
 		return i, nil
 	}
 	return nil, errors.Join(err, fs.ErrNotExist)
@@ -148,8 +148,9 @@ func (v *Volume) cachedDirEntries(name string) (map[string]*fileInfo, error) {
 // maxIndexBytes limits the size of one directory's index. It is enough for about 300,000 names.
 const maxIndexBytes = 64 << 20
 
-// readDirRecord reads the entries of the directory with the given MFT record. It checks each file's
-// own record, because an index may still list files that were deleted or moved.
+// readDirRecord reads the entries of the directory with the given record number in the master file
+// table (MFT). It checks each file's own MFT record, because the directory's index may still list
+// files that were deleted or moved.
 func (v *Volume) readDirRecord(dirRecord int64) (all map[string]*fileInfo, err error) {
 	dir, err := v.ntfs.GetMFT(dirRecord)
 	if err != nil {
@@ -231,7 +232,8 @@ type contentReader struct {
 	data   io.ReaderAt
 }
 
-// ReadAt is called only for ranges that lie within the file.
+// ReadAt reads len(b) bytes of the file's content at offset off. The range must lie within the
+// file, because a short read is reported as corruption.
 func (s contentReader) ReadAt(b []byte, off int64) (int, error) {
 	err := s.volume.withParser(func() error {
 		for done := 0; done < len(b); {

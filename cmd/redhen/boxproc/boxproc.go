@@ -19,7 +19,8 @@ import (
 	"redhen/appliance/frontend/api"
 )
 
-// The parent's timeouts, which allow for slow machines, and its polling interval.
+// How long the parent process waits for a box to start and to stop, and how often it polls a
+// starting box. The timeouts allow for slow machines.
 const (
 	startTimeout = 3 * time.Minute
 	stopTimeout  = time.Minute
@@ -83,7 +84,7 @@ func Start(ctx context.Context, cfg Config) (*Box, error) {
 	}
 	b := &Box{Config: cfg, Client: api.NewClient(cfg.StateDir), cmd: cmd, stdin: input, exited: make(chan struct{})}
 	go func() { // exits with the process
-		cmd.Wait() // the box's log shows how it exited
+		cmd.Wait() // the error is ignored, because the box's log shows how it exited
 		close(b.exited)
 	}()
 	if err := b.waitUntilReady(ctx); err != nil {
@@ -154,13 +155,15 @@ func StopAll(boxes ...*Box) {
 	all.Wait()
 }
 
-// Kill kills the box without warning, as a fire would, and waits until the process has exited.
+// Kill kills the box's process with SIGKILL, which simulates the sudden loss of the box, and waits
+// until the process has exited.
 func (b *Box) Kill() {
 	b.cmd.Process.Kill() // fails if the process has already exited
 	<-b.exited
 }
 
-// RunCommand runs one redhen command on a box's state directory and returns its standard output.
+// RunCommand runs the redhen binary at program with args and --json on the state directory dir, and
+// returns its standard output. The command reads input as its standard input.
 func RunCommand(ctx context.Context, program, dir, input string, args ...string) ([]byte, error) {
 	cmd := exec.CommandContext(ctx, program, append([]string{"--state", dir, "--json"}, args...)...)
 	cmd.Stdin = strings.NewReader(input)

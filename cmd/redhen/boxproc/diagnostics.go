@@ -18,9 +18,9 @@ func LogTail(logFile string, lines int) string {
 	return LastLines(string(output), lines)
 }
 
-// LastLines returns the last lines of a program's output, each of them shortened. A failed test
-// shows this for every program. It is kept short because people often read only the last screen of
-// a test run.
+// LastLines returns the last lines of a program's output, with long lines truncated. A failed test
+// prints this excerpt for every program that it ran. The excerpt is kept short because people often
+// read only the last screen of a test run.
 func LastLines(output string, lines int) string {
 	all := strings.Split(strings.TrimSpace(output), "\n")
 	all = all[max(0, len(all)-lines):]

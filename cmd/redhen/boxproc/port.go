@@ -26,9 +26,10 @@ func FreePort() (int, error) {
 	return 0, errors.New("find a free port: none is free for both TCP and UDP")
 }
 
-// reservePort binds a socket to the port. The socket never listens and is never closed. It binds
-// exclusively and sets SO_REUSEADDR afterwards. From then on, sockets that set SO_REUSEADDR, as
-// servers do, can bind the port too (socket(7)).
+// reservePort reserves a TCP port of 127.0.0.1 by binding a socket that never listens and is never
+// closed. The socket binds without SO_REUSEADDR, so the bind fails if the port is already in use or
+// reserved. It sets SO_REUSEADDR afterwards, so that sockets that also set the option, as servers
+// do, can still bind the port (socket(7)).
 func reservePort(port int) error {
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
 	if err != nil {

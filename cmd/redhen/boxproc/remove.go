@@ -13,7 +13,7 @@ func RemoveAllWithRetry(dir string) error {
 		if err = os.RemoveAll(dir); err == nil {
 			return nil
 		}
-		time.Sleep(100 * time.Millisecond) // real time, because these are real processes
+		time.Sleep(100 * time.Millisecond) // uses the real clock, because it waits for operating system processes
 	}
 	return err
 }

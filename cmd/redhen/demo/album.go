@@ -31,7 +31,7 @@ func (d *demoCircle) shareAlbum(ctx context.Context, uploads []davRequest) error
 			form.Add("pick", s.path)
 		}
 	}
-	for len(form["who"]) == 0 { // the boxes may still be agreeing on their format level
+	for len(form["who"]) == 0 { // retry: the form may list no users until the boxes agree on a data format version
 		time.Sleep(100 * time.Millisecond)
 		_, body, err := robin.send(ctx, http.MethodGet, "/albums/show", nil)
 		if err != nil {

@@ -34,7 +34,7 @@ type Config struct {
 	Out             io.Writer // receives the addresses and instructions
 	NumBoxes        int       // 1 to 9
 	Dir             string    // holds the state directories; if empty, a temporary directory is used and removed
-	ExitAfterVerify bool      // exit once a file and the sites were read at every box
+	ExitAfterVerify bool      // exit after reading a sample file and the sample websites from every box
 	ServeOnLAN      bool      // serve the web UI on the local network, for a phone
 	XDCAppPath      string    // an .xdc file to publish as a site; if empty, a site template is used
 }
@@ -111,7 +111,7 @@ func (d *demoCircle) startBoxes(ctx context.Context) (err error) {
 	if d.savedSettings, err = d.loadOrCreateSettings(); err != nil {
 		return err
 	}
-	p, flags := d.savedSettings, []string{"--promote-after=0"} // use the default delay, as real boxes do
+	p, flags := d.savedSettings, []string{"--promote-after=0"} // 0 selects the default delay before a box becomes a Raft voter
 	for i := range d.NumBoxes {
 		name := filepath.Join(d.Dir, "box-"+strconv.Itoa(i+1))
 		b, err := boxproc.Start(ctx, boxproc.Config{Program: d.Program, StateDir: name, LogFile: name + ".log", HTTPAddr: p.HTTPAddrs[i], P2PPort: p.P2PPorts[i], ServeOnLAN: d.ServeOnLAN, ExtraFlags: flags})
@@ -230,7 +230,7 @@ func keeperLogin(i int) string {
 }
 
 // waitForReplication waits until every reachable house has all the data that it should have. A
-// circle of one or two houses is complete when those houses have everything.
+// circle of only one or two houses counts as fully replicated once those houses have everything.
 func (d *demoCircle) waitForReplication(ctx context.Context) error {
 	var last status.Report
 	for {
@@ -262,7 +262,8 @@ func (d *demoCircle) uploadSamples(ctx context.Context) error {
 	return d.shareAlbum(ctx, uploads)
 }
 
-// sendWebDAV sends a WebDAV request to a box as the demo user.
+// sendWebDAV sends a WebDAV request as the demo user to the box with the given index. It copies the
+// response body to into, unless into is nil.
 func (d *demoCircle) sendWebDAV(ctx context.Context, box int, method, path, body string, into io.Writer) error {
 	req, err := http.NewRequestWithContext(ctx, method, d.boxes[box].URL()+"/dav/"+userLogin+path, newBodyReader(body))
 	if err != nil {

@@ -57,8 +57,8 @@ func (d *demoCircle) publishApp(ctx context.Context) error {
 	return d.publishSite(ctx, i18n.Capitalize(strings.TrimSuffix(filepath.Base(d.XDCAppPath), filepath.Ext(d.XDCAppPath))), app)
 }
 
-// publishSite publishes files as a site. It retries while the boxes are still agreeing on their
-// format level.
+// publishSite publishes files as a website. It retries while the request is refused because the
+// newly started boxes have not yet agreed on a data format version that supports websites.
 func (d *demoCircle) publishSite(ctx context.Context, title string, files fs.FS) error {
 	for {
 		_, err := d.boxes[0].PublishFolder(ctx, title, userLogin, files)

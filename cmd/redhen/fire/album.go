@@ -33,7 +33,8 @@ type keeperSession struct {
 	session *http.Cookie
 }
 
-// newAlbumActivity has the test user create the album, and logs the keepers in.
+// newAlbumActivity has the test user, whose session cookie is given, create a shared photo album.
+// It also logs each keeper in at their own box.
 func (s *scenario) newAlbumActivity(ctx context.Context, session *http.Cookie) (*albumActivity, error) {
 	a, b, c, _ := scenarioHouses()
 	t := &albumActivity{keepers: []keeperSession{{login: a.keeperLogin, box: s.boxA}, {login: b.keeperLogin, box: s.boxB}, {login: c.keeperLogin, box: s.boxC}}}
@@ -72,8 +73,9 @@ func createSharedAlbum(ctx context.Context, box *boxproc.Box, session *http.Cook
 	return regexp.MustCompile(`album\.[0-9a-f]+`).FindString(resp.Header.Get("Location")), nil
 }
 
-// startPosting has all keepers start to like and comment, and returns when the first keeper is
-// partway through. A keeper whose box stops responding resends the same form to the surviving box.
+// startPosting has all keepers start to like and comment on the album's photos in the background,
+// and returns when the first keeper is partway through. A keeper whose box stops responding resends
+// the same form to survivor, a box that the scenario does not kill.
 func (t *albumActivity) startPosting(ctx context.Context, survivor *boxproc.Box) {
 	middle := make(chan struct{})
 	begun := time.Now().UnixMilli()
@@ -113,8 +115,8 @@ func (t *albumActivity) photoPagePath(photo int) string {
 
 func commentText(login string) string { return "What a day, says " + login }
 
-// verifyAlbumActivity waits until the keepers have finished, and checks their likes and comments at
-// every box.
+// verifyAlbumActivity waits until the keepers have finished liking and commenting on the shared
+// album's photos, and checks that every remaining box shows those likes and comments.
 func (s *scenario) verifyAlbumActivity(ctx context.Context) error {
 	start := time.Now()
 	if err := s.albumActivity.group.Wait(); err != nil {

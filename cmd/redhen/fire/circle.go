@@ -65,8 +65,9 @@ func (s *scenario) pairBox(ctx context.Context, inviter, joiner *boxproc.Box, na
 	return checkVerificationWords(steps, words)
 }
 
-// approveJoin waits until the named box asks to join, and approves it. It returns the verification
-// words that the inviter showed.
+// approveJoin waits until the named box asks to join the circle, and approves the request at
+// inviter. It returns the verification words that inviter displayed, which people compare between
+// the two boxes to authenticate the pairing.
 func (s *scenario) approveJoin(ctx context.Context, inviter *boxproc.Box, name string) ([]api.VerificationWord, error) {
 	for {
 		var inv api.InviteList
@@ -84,8 +85,9 @@ func (s *scenario) approveJoin(ctx context.Context, inviter *boxproc.Box, name s
 	}
 }
 
-// checkVerificationWords checks that the output of the join command contains the same verification
-// words as the inviter showed.
+// checkVerificationWords checks that steps, the JSON output of "redhen join", contains the same
+// verification words as the inviting box displayed. People compare these words to authenticate the
+// pairing of two boxes.
 func checkVerificationWords(steps []byte, words []api.VerificationWord) error {
 	for lines := json.NewDecoder(bytes.NewReader(steps)); ; {
 		var step api.JoinProgress
@@ -105,14 +107,15 @@ func checkVerificationWords(steps []byte, words []api.VerificationWord) error {
 	}
 }
 
-// waitUntilHouseLossIsSurvivable waits until the houses have complete copies of all spaces and each house has its
-// vote. From then on, any one house may be lost.
+// waitUntilHouseLossIsSurvivable waits until the given houses have complete copies of all spaces
+// and each house is a voter in the Raft groups. From then on, the circle survives the loss of any
+// one house.
 func (s *scenario) waitUntilHouseLossIsSurvivable(ctx context.Context, box *boxproc.Box, houses ...string) error {
 	return s.waitForStatus(ctx, box, func(r status.Report) bool { return r.IsFullyReplicated() && isFullyReplicated(r, houses) })
 }
 
-// waitForCopies waits until the houses have complete copies of all spaces, as far as the writes in
-// progress allow.
+// waitForCopies waits until box reports that the given houses have complete copies of all spaces.
+// Unlike waitUntilHouseLossIsSurvivable, it is meant for use while clients are still writing.
 func (s *scenario) waitForCopies(ctx context.Context, box *boxproc.Box, houses ...string) error {
 	return s.waitForStatus(ctx, box, func(r status.Report) bool { return isFullyReplicated(r, houses) })
 }

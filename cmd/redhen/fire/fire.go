@@ -27,7 +27,7 @@ import (
 type Config struct {
 	Program        string    // path of the redhen binary
 	Out            io.Writer // receives the measurements, one "name value unit" per line
-	Seed           uint64    // random seed for the files and the moment of the fire
+	Seed           uint64    // random seed for the test files and for the moment at which a box is killed
 	SmallFileCount int       // number of small files; at least 20
 	LargeFileSize  int64     // size of the one large file, in bytes
 	KeepOnFailure  bool      // keep the directory with state and logs after a failure
@@ -45,7 +45,7 @@ type scenario struct {
 	rng                 *rand.Rand
 	uploadSource        *uploadSource
 	writeLedger         *writeLedger
-	isolatedWriteLedger *writeLedger // writes made at a house while it was on its own
+	isolatedWriteLedger *writeLedger // writes made at a house while it could not reach any other house
 	albumActivity       *albumActivity
 	shoppingList        *shoppingList
 	startTime           time.Time
@@ -164,8 +164,9 @@ func (s *scenario) setUpThreeHouses(ctx context.Context) (err error) {
 	return nil
 }
 
-// destroyOneOfThreeHouses uploads to boxA until a random moment, then kills and wipes that box. It
-// checks what the surviving boxes have.
+// destroyOneOfThreeHouses uploads files to boxA until a random moment, then kills that box and
+// deletes its state directory. It checks that the surviving boxes keep working and have every file
+// that was acknowledged as stored in two houses.
 func (s *scenario) destroyOneOfThreeHouses(ctx context.Context) error {
 	moment := 0.05 + 0.9*s.rng.Float64()
 	s.printMetric("fire_moment", fmt.Sprintf("%.2f", moment), "of the upload")
@@ -224,8 +225,9 @@ func (s *scenario) destroyOneOfThreeHouses(ctx context.Context) error {
 	return reads.report(s, "fire_reads_during_the_fire")
 }
 
-// measureFailover measures what users do right after the fire. They log in at another box, continue
-// with the session from the lost box, and write.
+// measureFailover measures how soon after fireTime, when a box was killed, users can work again.
+// They log in at another box, load pages with the session cookie that the killed box issued, and
+// write files.
 func (s *scenario) measureFailover(ctx context.Context, fireTime time.Time, session *http.Cookie) error {
 	var login, page, grid time.Duration
 	var group errgroup.Group
@@ -299,7 +301,7 @@ func (s *scenario) replaceLostBox(ctx context.Context) (err error) {
 	s.printSeconds("fire_safe_again_after", time.Since(start))
 	start = time.Now()
 	for _, p := range s.uploadSource.paths {
-		s.writeLedger.requireFile(p, s.uploadSource.hashes[p]) // every file must exist by now, whatever the responses said
+		s.writeLedger.requireFile(p, s.uploadSource.hashes[p]) // the upload is complete, so every file must exist, whatever copy count was acknowledged
 	}
 	for _, box := range []*boxproc.Box{s.boxB, s.boxC, s.boxD} {
 		if err := s.verifyFiles(ctx, box, s.writeLedger.durableFiles()); err != nil {

@@ -2,11 +2,12 @@ package fire
 
 import "sync"
 
-// writeLedger records the response to every write.
+// writeLedger records each file write that a box acknowledged during a scenario, with the number of
+// houses that the box reported as storing the file.
 type writeLedger struct {
 	mu           sync.Mutex // guards the fields below
 	entries      map[string]ledgerEntry
-	durablePaths []string // files that must survive the fire
+	durablePaths []string // files acknowledged as stored in two or more houses, which must survive the loss of one
 }
 
 type ledgerEntry struct {
@@ -16,8 +17,9 @@ type ledgerEntry struct {
 
 func newWriteLedger() *writeLedger { return &writeLedger{entries: map[string]ledgerEntry{}} }
 
-// recordAck records that the write of a file was acknowledged with the given number of copies. A
-// file is written once, or again with the same content. The highest number of copies counts.
+// recordAck records that a box acknowledged the write of a file as stored in the given number of
+// houses. A path may be written more than once, but only with the same content. The ledger then
+// keeps the highest number of copies.
 func (l *writeLedger) recordAck(path string, hash fileHash, copies int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -28,7 +30,8 @@ func (l *writeLedger) recordAck(path string, hash fileHash, copies int) {
 	l.entries[path] = ledgerEntry{hash, max(copies, before.copyCount)}
 }
 
-// requireFile marks a file as one that must exist, regardless of the responses to its writes.
+// requireFile marks a file as one that the scenario must be able to read back, even if no write of
+// it was acknowledged as stored in two houses.
 func (l *writeLedger) requireFile(path string, hash fileHash) { l.recordAck(path, hash, 2) }
 
 // durableFiles returns the files that must exist. These are the files that were acknowledged as
@@ -54,8 +57,9 @@ func (l *writeLedger) allFiles() map[string]fileHash {
 	return m
 }
 
-// pickDurableFile returns one of the files that must exist, chosen with randN. It returns false if
-// there are none yet.
+// pickDurableFile returns a random file among those that were acknowledged as stored in at least
+// two houses. The function randN must return a number in [0, n). The result ok is false if there is
+// no such file yet.
 func (l *writeLedger) pickDurableFile(randN func(n int) int) (path string, hash fileHash, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -79,7 +79,8 @@ func (l *workload) stopAndPrintStats(s *scenario, name, unit string) error {
 	return l.firstErr
 }
 
-// readWorkload is a workload that reads files which must exist.
+// readWorkload is a background workload that reads and verifies random files that were acknowledged
+// as stored in at least two houses.
 type readWorkload struct{ *workload }
 
 func startReadWorkload(ctx context.Context, box *boxproc.Box, ledger *writeLedger, seed uint64) readWorkload {
@@ -117,8 +118,8 @@ func (w writeWorkload) report(s *scenario) error {
 	return nil
 }
 
-// writeSmallFile writes a small file and records the response in the ledger. If copies is not nil,
-// it receives the reported number of copies.
+// writeSmallFile writes a small file and records the box's acknowledgement in ledger. If copies is
+// not nil, it receives the number of houses that the box reported as storing the file.
 func writeSmallFile(ctx context.Context, client *davClient, ledger *writeLedger, path string, copies *int) error {
 	body := "this is " + path
 	n, err := client.put(ctx, path, strings.NewReader(body))
@@ -132,8 +133,9 @@ func writeSmallFile(ctx context.Context, client *davClient, ledger *writeLedger,
 	return nil
 }
 
-// timeFirstWrites writes files until one is durable in two houses. It returns the times from since
-// to the first acknowledged write and to the first durable one.
+// timeFirstWrites writes files until one is acknowledged as durable in two houses. It returns how
+// long after the time since the first write was acknowledged, and how long after it the first write
+// was durable in two houses.
 func timeFirstWrites(ctx context.Context, client *davClient, ledger *writeLedger, since time.Time) (acked, durable time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()

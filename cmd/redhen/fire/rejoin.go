@@ -27,9 +27,10 @@ func RunRejoin(ctx context.Context, cfg Config) error {
 		scenarioPhase{"one takes over", (*scenario).takeOver}, scenarioPhase{"the other comes home", (*scenario).rejoinLostBox})
 }
 
-// writeWhilePartitioned has both houses write concurrently while they are partitioned. Each writes
-// files of its own and files with the same names as the other. It then kills box a, so that the
-// other house must assume that a is lost.
+// writeWhilePartitioned has both houses write concurrently while the network between them is
+// partitioned. Each house writes some files with unique names and some with names that the other
+// house also uses. The function then kills boxA, so that the other house must assume that boxA is
+// lost.
 func (s *scenario) writeWhilePartitioned(ctx context.Context) error {
 	if err := writeSmallFile(ctx, newDAVClient(s.boxA), s.writeLedger, "before.txt", nil); err != nil {
 		return err
@@ -55,9 +56,9 @@ func (s *scenario) writeWhilePartitioned(ctx context.Context) error {
 	return nil
 }
 
-// partitionHouses cuts all connections between the two houses with a fire drill that one house
-// orders at the other. The returned function cancels the drill request, but the partition lasts for
-// a minute regardless.
+// partitionHouses cuts all connections between the two houses. To do so it has boxB start a fire
+// drill, the product feature that takes another house offline to rehearse its loss. The returned
+// function cancels the drill request, but the partition lasts for a minute regardless.
 func (s *scenario) partitionHouses(ctx context.Context) (cancelDrill func(), err error) {
 	houseA, houseB, _, _ := scenarioHouses()
 	ctx, cancelDrill = context.WithCancel(ctx)
@@ -154,7 +155,7 @@ func (s *scenario) verifyConflictCopies(ctx context.Context) error {
 	for i := range partitionedWriteCount {
 		texts := map[fileHash]bool{}
 		names := []string{fmt.Sprintf("both %03d.txt", i)}
-		for _, day := range []time.Time{s.startTime, time.Now()} { // midnight may have passed
+		for _, day := range []time.Time{s.startTime, time.Now()} { // conflict copy names contain the date, which may have changed during the run
 			names = append(names, conflictCopyName(i, houseA.houseName, day), conflictCopyName(i, houseB.houseName, day))
 		}
 		for _, name := range names {

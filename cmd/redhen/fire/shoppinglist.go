@@ -32,7 +32,7 @@ const (
 type shoppingList struct {
 	clients             []*shoppingListClient
 	survivingBox        *boxproc.Box
-	fireStarted         chan struct{} // closed just before the fire
+	fireStarted         chan struct{} // closed just before the scenario kills a box
 	group               errgroup.Group
 	stopClients         context.CancelFunc
 	lastDurableAddNanos atomic.Int64 // start of the last add that is durable in two houses, in Unix nanoseconds
@@ -41,7 +41,7 @@ type shoppingList struct {
 // shoppingListClient is one user of the shopping list. It does what webxdc.js does in a browser.
 type shoppingListClient struct {
 	keeperSession
-	sitePath, webxdcAddr string // the site's path with the user's access ticket; the user's webxdc address
+	sitePath, webxdcAddr string // the site's URL path, including the user's access token; the user's ID in the webxdc app
 	turnToken            chan struct{}
 	updateCursor         string
 	seenItems            map[string]bool // the items received up to updateCursor
@@ -56,8 +56,8 @@ type addedItem struct {
 	requestedAt, loadedAt, ackedAt time.Time // when the page was requested, when it had loaded, and when the write was acknowledged
 }
 
-// publishShoppingList publishes the shopping list template at the box that will be lost. That box
-// thereby becomes the leader of the site's space.
+// publishShoppingList publishes the shopping list app as a website through boxA, which the scenario
+// later kills. That makes boxA the Raft leader of the space that stores the website.
 func (s *scenario) publishShoppingList(ctx context.Context) error {
 	files, err := templates.RenderFiles("shopping", shoppingListTitle, nil)
 	if err != nil {
@@ -70,9 +70,10 @@ func (s *scenario) publishShoppingList(ctx context.Context) error {
 	return s.runCLI(ctx, s.boxA, password, nil, "site", shoppingListSiteName, "--from", dir, "--as", testUser)
 }
 
-// startShoppingList has the keepers add items to the list until stopAndReport is called. They take
-// turns until the fire, because the leadership of a space moves to a box that is the only one
-// writing.
+// startShoppingList has the keepers add items to the shared shopping list until stopAndReport is
+// called. They take turns until a box is killed, because the Raft leadership of a space moves to a
+// box that is the only one writing, and the box that will be killed should remain the leader. That
+// box's keeper then switches to survivor.
 func startShoppingList(ctx context.Context, keepers []keeperSession, survivor *boxproc.Box) (*shoppingList, error) {
 	sh := &shoppingList{survivingBox: survivor, fireStarted: make(chan struct{})}
 	for _, k := range keepers {
@@ -104,8 +105,9 @@ func startShoppingList(ctx context.Context, keepers []keeperSession, survivor *b
 	return sh, nil
 }
 
-// addNextItem has a client add one more item. When the box of the first client is lost, that client
-// resends the item to the surviving box.
+// addNextItem has client v add one more item to the shopping list. The first client uses the box
+// that the scenario kills. When that box stops responding, the client resends the item to a
+// surviving box.
 func (sh *shoppingList) addNextItem(ctx context.Context, v *shoppingListClient) error {
 	n := len(v.addedItems)
 	item := fmt.Sprintf("%d eggs for %s", n, v.login)
@@ -120,8 +122,9 @@ func (sh *shoppingList) addNextItem(ctx context.Context, v *shoppingListClient) 
 	return err
 }
 
-// fetchAccessTicket obtains the site's access ticket, which is valid at every house, and the user's
-// webxdc address.
+// fetchAccessTicket stores in v the URL path of the shopping list website, which contains an access
+// token (ticket) that is valid at every house. It also stores the address that identifies the user
+// to the webxdc app.
 func (v *shoppingListClient) fetchAccessTicket(ctx context.Context) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, v.box.URL()+access.SitePath(shoppingListSiteName), nil)
 	if err != nil {
@@ -189,8 +192,8 @@ func (v *shoppingListClient) addItem(ctx context.Context, item string) error {
 	return err
 }
 
-// fetchUpdates fetches the updates after the cursor and advances the cursor. It returns how often
-// each item occurred in them.
+// fetchUpdates fetches the shopping list's updates that follow v.updateCursor, and advances the
+// cursor. It returns how often each list item occurred in those updates.
 func (v *shoppingListClient) fetchUpdates(ctx context.Context) (map[string]int, error) {
 	items := map[string]int{}
 	for more := true; more; {
@@ -223,9 +226,9 @@ func (v *shoppingListClient) fetchUpdates(ctx context.Context) (map[string]int, 
 	return items, nil
 }
 
-// stopAndReport stops the clients as soon as a new item is durable in two houses again. It prints
-// how soon after the fire the list worked at the surviving houses. It returns an error if any page
-// load or write failed.
+// stopAndReport stops the shopping list's clients as soon as an item added after fireTime, when a
+// box was killed, is durable in two houses. It prints how soon after fireTime the list worked at
+// the surviving houses. It returns an error if any page load or write failed.
 func (sh *shoppingList) stopAndReport(ctx context.Context, s *scenario, fireTime time.Time) error {
 	for sh.lastDurableAddNanos.Load() < fireTime.UnixNano() && time.Since(fireTime) < time.Minute && pause(ctx, addItemInterval) == nil {
 	}
@@ -259,9 +262,10 @@ func (sh *shoppingList) stopAndReport(ctx context.Context, s *scenario, fireTime
 	return nil
 }
 
-// verifyItems checks that every acknowledged item is on the list exactly once. At each of the
-// boxes, one client continues from its cursor and a new client reads the whole list. An item that
-// only the lost house had may be missing, because its response said that it was not yet replicated.
+// verifyItems checks that every acknowledged item is on the shopping list exactly once. At each of
+// the boxes, an existing client fetches the updates that it has not seen yet, and a new client
+// reads the whole list. An item that only the lost house stored may be missing, because its
+// acknowledgement said that it was not yet replicated.
 func (sh *shoppingList) verifyItems(ctx context.Context, s *scenario, boxes ...*boxproc.Box) error {
 	itemCount := 0
 	for i, box := range boxes {

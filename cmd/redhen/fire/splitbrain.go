@@ -11,17 +11,18 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// RunSplitBrain runs the scenario in which two houses declare each other lost. Each continues alone
-// until they reconnect and a keeper chooses the side that continues for both. It checks that no
-// write of either house is lost.
+// RunSplitBrain runs the scenario in which two houses declare each other lost. Each house continues
+// alone until they reconnect and a keeper chooses which of the two diverged versions of the circle
+// both will use. It checks that no write of either house is lost.
 func RunSplitBrain(ctx context.Context, cfg Config) error {
 	return runScenario(ctx, cfg, scenarioPhase{"two houses settle", (*scenario).setUpTwoHouses}, scenarioPhase{"each writes alone", (*scenario).writeWhilePartitioned},
 		scenarioPhase{"one takes over", (*scenario).takeOver}, scenarioPhase{"the other takes over, too", (*scenario).takeOverAtOtherHouse},
 		scenarioPhase{"one side is picked", (*scenario).resolveSplitBrain})
 }
 
-// takeOverAtOtherHouse stops box b, has box a take over as well and write a file, and then restarts
-// b.
+// takeOverAtOtherHouse creates a split brain after boxB has declared boxA's house lost. It kills
+// boxB, restarts boxA, and has boxA declare boxB's house lost in turn and write a file. It then
+// restarts boxB.
 func (s *scenario) takeOverAtOtherHouse(ctx context.Context) (err error) {
 	houseA, houseB, _, _ := scenarioHouses()
 	s.boxB.Kill()
@@ -38,8 +39,9 @@ func (s *scenario) takeOverAtOtherHouse(ctx context.Context) (err error) {
 	return err
 }
 
-// resolveSplitBrain waits until both boxes have noticed that they diverged, and chooses the side of
-// box b. It then verifies all files at both boxes.
+// resolveSplitBrain waits until both boxes have noticed that their versions of the circle have
+// diverged, and has a keeper choose boxB's version for both. It then verifies all files at both
+// boxes.
 func (s *scenario) resolveSplitBrain(ctx context.Context) error {
 	houseA, houseB, _, _ := scenarioHouses()
 	start := time.Now()

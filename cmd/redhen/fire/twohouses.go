@@ -12,13 +12,14 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// survivorWriteCount is how many files are written at the survivor of two houses.
+// survivorWriteCount is how many files the two-house scenario writes at the surviving house after
+// the other house is lost.
 const survivorWriteCount = 200
 
-// RunTwoHouses runs the scenario in which one of two houses is lost, so that no shard has a
+// RunTwoHouses runs the scenario in which one of two houses is lost, so that no Raft group has a
 // majority left. Users log in at the surviving house, read all files and continue to write. The
-// keeper of that house declares the other house lost. A new box in a new house then makes the data
-// safe again.
+// keeper of that house declares the other house lost. A box in a new house then joins, so that all
+// data is stored in two houses again.
 func RunTwoHouses(ctx context.Context, cfg Config) error {
 	return runScenario(ctx, cfg, scenarioPhase{"two houses settle", (*scenario).setUpTwoHouses}, scenarioPhase{"one of them burns", (*scenario).destroyOneOfTwoHouses},
 		scenarioPhase{"the other takes over", (*scenario).takeOver}, scenarioPhase{"a new neighbour joins", (*scenario).addNewHouse})

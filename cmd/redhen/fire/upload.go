@@ -75,8 +75,9 @@ func (u *rcloneUpload) startRclone(ctx context.Context, davURL string) error {
 	return nil
 }
 
-// newRecordingProxy returns a reverse proxy to target that counts bytes and files, and records
-// acknowledged writes in the ledger.
+// newRecordingProxy returns a reverse proxy to target that counts the uploaded bytes and files. It
+// records each acknowledged write in the scenario's [writeLedger], so that the file can be verified
+// later.
 func (u *rcloneUpload) newRecordingProxy(target *url.URL) http.Handler {
 	p := httputil.NewSingleHostReverseProxy(target)
 	p.ErrorLog = log.New(io.Discard, "", 0)
@@ -111,8 +112,8 @@ func (c *countingReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// progress returns the completed fraction of the upload, from 0 to 1. Files and bytes have equal
-// weight.
+// progress returns the completed fraction of the upload, from 0 to 1. It is the average of the
+// fraction of files acknowledged and the fraction of bytes sent.
 func (u *rcloneUpload) progress() float64 {
 	src := u.scenario.uploadSource
 	return float64(u.filesAcked.Load())/float64(len(src.paths))/2 + float64(u.bytesSent.Load())/float64(src.totalBytes)/2

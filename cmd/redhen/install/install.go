@@ -109,7 +109,7 @@ func (c *Config) checkCanInstall() error {
 		return ErrNoSystemd
 	}
 	if c.fileExists(UnitPath) || !c.fileExists(systemdRuntimeDir) {
-		return nil // an installed box may hold the port itself
+		return nil // skip the port check, because an installed box may be using the port itself
 	}
 	httpAddr := c.HTTPAddr
 	if httpAddr == "" {

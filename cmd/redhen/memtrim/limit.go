@@ -9,8 +9,9 @@ import (
 	"strings"
 )
 
-// memoryLimitPercent is the share of the available memory that the Go runtime may use. The rest is
-// for the page cache, which holds the state files, and for the processes that decode images.
+// memoryLimitPercent is the percentage of the available memory that the Go runtime may use. The
+// rest is left for the kernel's page cache, which caches the box's state files, and for the
+// separate processes that decode images.
 const memoryLimitPercent = 60
 
 // SetMemoryLimit sets the Go runtime's soft memory limit according to the memory that is available

@@ -28,7 +28,7 @@ type heapStats struct{ heldBytes, totalAllocBytes uint64 }
 func trimLoop(ctx context.Context, readStats func() heapStats, freeMemory func()) {
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
-	last, minHeld := readStats(), uint64(0) // the lowest heap size since the last release; startup counts as a burst
+	last, minHeld := readStats(), uint64(0) // minHeld is the smallest heap since memory was last released; 0 lets the first idle poll release it
 	for {
 		select {
 		case <-ctx.Done():
@@ -55,6 +55,6 @@ func readHeapStats() heapStats {
 }
 
 func releaseMemory() {
-	runtime.GC() // the contents of a sync.Pool survive one collection
+	runtime.GC() // an extra collection, because the contents of a sync.Pool survive the first one
 	debug.FreeOSMemory()
 }

@@ -38,7 +38,7 @@ func wifiFirmwareFiles() []packageFile {
 	const pkg = "firmware-brcm80211"
 	all := []packageFile{
 		{pkg: "raspi-firmware", path: "usr/lib/firmware/brcm/brcmfmac43456-sdio.*"},
-		{pkg: "raspi-firmware", path: "usr/lib/firmware/brcm/brcmfmac43455-sdio.txt"}, // for boards that the other package does not cover yet
+		{pkg: "raspi-firmware", path: "usr/lib/firmware/brcm/brcmfmac43455-sdio.txt"}, // for boards that firmware-brcm80211 does not cover yet
 	}
 	for _, chip := range []string{"43430", "43455"} {
 		for _, ext := range []string{"bin", "clm_blob", "raspberrypi,*.txt"} {
@@ -127,12 +127,14 @@ func (s *PackageStore) AddWifiFiles(ctx context.Context, arch, tree string) erro
 			return err
 		}
 	}
-	// The kernel looks for firmware in /lib, which is a separate directory in gokrazy's root file
-	// system.
+	// The kernel looks for firmware in /lib/firmware, but Debian's files are in /usr/lib/firmware.
+	// In gokrazy's root file system /lib is not a link to /usr/lib, so a symlink is needed.
 	return os.Symlink("../usr/lib/firmware", filepath.Join(tree, "lib/firmware"))
 }
 
-// copyInto copies the matching files from the unpacked packages in stage into tree.
+// copyInto copies the files that match t from the unpacked Debian packages in the directory stage
+// into the image's root directory tree. The triplet, such as "aarch64-linux-gnu", replaces %s in
+// t.path.
 func (t packageFile) copyInto(stage, tree, triplet string) error {
 	pattern := strings.ReplaceAll(t.path, "%s", triplet)
 	root := os.DirFS(filepath.Join(stage, t.pkg))

@@ -128,7 +128,8 @@ func checkPinsUpToDate(ctx context.Context, s *debian.PackageStore, boards []str
 }
 
 // checkReleaseNumber rejects a release number that boxes could not interpret as the time of the
-// release. The number must not be in the future, or below the default number of the same commit.
+// release in Unix seconds. The number must not be in the future, or earlier than the time of the
+// last commit, which is the default release number.
 func checkReleaseNumber(ctx context.Context, number uint64, now time.Time) error {
 	commit, _, err := build.LastCommit(ctx, ".")
 	if err != nil {

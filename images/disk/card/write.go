@@ -51,7 +51,7 @@ func WriteImage(ctx context.Context, target *os.File, image io.ReaderAt, size in
 	}
 	sparse, zeros := st.Mode().IsRegular(), make([]byte, ioBlockSize)
 	err = forEachBlock(ctx, image, ioBlockSize, size, func(b []byte, offset int64) error {
-		if !sparse || !bytes.Equal(b, zeros[:len(b)]) { // a truncated file already reads as zeros
+		if !sparse || !bytes.Equal(b, zeros[:len(b)]) { // skip zero blocks in a regular file, which was truncated and already reads as zeros
 			if _, err := target.WriteAt(b, offset); err != nil {
 				return err
 			}
@@ -82,7 +82,7 @@ func ensureCapacity(target *os.File, size int64) error {
 		return fmt.Errorf("write card: %w", err)
 	}
 	if st.Mode().IsRegular() {
-		if err := target.Truncate(0); err != nil { // unwritten holes then read as zeros
+		if err := target.Truncate(0); err != nil { // discard the old content, so that blocks that are not written read as zeros
 			return fmt.Errorf("write card: %w", err)
 		}
 		return target.Truncate(size)

@@ -12,8 +12,8 @@ import (
 	"redhen/images/layout"
 )
 
-// adoptableDisk is a disk with the data of a box that ran from another SD card. It is either that
-// box's data disk or its SD card.
+// adoptableDisk is a disk that holds the data of a box that booted from another SD card, so that
+// this box can take that box's place. The disk is either that box's data disk or its SD card.
 type adoptableDisk struct {
 	CandidateDisk
 	partitionID string // as in DiskAssignment.PartitionID
@@ -35,10 +35,10 @@ func (b *Manager) AdoptableDisks() (all []CandidateDisk) {
 	return all
 }
 
-// AdoptDisk arranges for this box to continue, from the next boot on, as the box whose data is on
-// the given disk. Nothing on the disk is erased. The data on the current SD card is deleted at that
-// boot, so this method is meant for an unclaimed box. An error is either a *[flash.RefusedError] or
-// means that the SD card does not work.
+// AdoptDisk arranges for this box to take over, at the next boot, the identity and data of the box
+// that is stored on the given disk. Nothing on the disk is erased. The data on the current SD card
+// is deleted at that boot, so this method is meant for a box that has not joined a circle yet. An
+// error is either a *[flash.RefusedError] or means that the SD card does not work.
 func (b *Manager) AdoptDisk(device string) (CandidateDisk, error) {
 	if !b.assignMu.TryLock() {
 		return CandidateDisk{}, newRefusal(CodeFormatInProgress, nil, "A disk is being made ready already. Nothing else was changed. Wait until that is done.")
@@ -56,7 +56,7 @@ func (b *Manager) scanAdoptableDisks() (all []adoptableDisk) {
 	if _, ok, err := ReadAssignment(b.CardDataDir); ok || err != nil {
 		return nil
 	}
-	b.inspectMu.Lock() // a disk counts as in use while it is inspected
+	b.inspectMu.Lock() // inspecting mounts a disk, so a concurrent scan would skip it as in use
 	defer b.inspectMu.Unlock()
 	seen := map[string]partitionContents{}
 	for _, p := range unusedDataPartitions(b.RootFS, orDefault(b.DevDir, "/dev")) {
@@ -73,9 +73,9 @@ func (b *Manager) scanAdoptableDisks() (all []adoptableDisk) {
 	return all
 }
 
-// inspectPartition reports what a partition contains. A partition that cannot be read may still
-// hold a box, so it is offered for adoption. The boot that tries to use it then reports what is
-// wrong.
+// inspectPartition mounts a partition and reports whether it holds the data of a box. A partition
+// that cannot be mounted may still hold such data, so it is reported as holding it, and the user
+// can select it. The boot that tries to use the partition then reports what is wrong.
 func (b *Manager) inspectPartition(device string) partitionContents {
 	withMounted := b.WithMountedPartition
 	if withMounted == nil {
@@ -84,7 +84,7 @@ func (b *Manager) inspectPartition(device string) partitionContents {
 	c := partitionContents{hasBoxState: true}
 	_ = withMounted(device, func(dir string) {
 		state := filepath.Join(dir, layout.DataDiskStateDir)
-		use, _ := disk.UsageOf(dir) // zero means unknown
+		use, _ := disk.UsageOf(dir) // on error the usage is zero, which stands for unknown
 		c = partitionContents{checkHasBoxData(dir) == nil, LastUsed(state), use.Used}
 	})
 	return c

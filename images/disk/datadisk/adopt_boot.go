@@ -21,14 +21,16 @@ const (
 	raftLogFilesGlob = statedir.RaftLogDir + "/*"                    // written on every change
 )
 
-// adoptedMarkerSuffix is the suffix of a marker file next to a state directory. The marker says
-// that a box with a new SD card has adopted the directory.
+// adoptedMarkerSuffix is the suffix of a marker file next to the state directory on a data disk.
+// The marker says that a box with a different SD card has taken over the directory, so that
+// [CopyDir] does not overwrite it.
 const adoptedMarkerSuffix = ".taken-up"
 
-// CompleteAdoption makes the data that was found on a disk the box's data, and makes everything on
-// the SD card obsolete except its Wi-Fi settings. card and diskDir are the mount points of the two.
-// CompleteAdoption fails if the disk holds no box, or if the box on the SD card has joined a circle
-// since the assignment was written.
+// CompleteAdoption makes this box take over the data of another box that is stored on the disk
+// named by o. Everything on this box's SD card becomes obsolete, except that its Wi-Fi settings are
+// copied to the disk. The parameters card and diskDir are the mount points of the SD card and the
+// disk. CompleteAdoption returns the updated assignment. It fails if the disk holds no box's data,
+// or if this box has joined a circle since the user selected the disk.
 func (o DiskAssignment) CompleteAdoption(card, diskDir string) (DiskAssignment, error) {
 	cardState, state := filepath.Join(card, layout.DataDiskStateDir), filepath.Join(diskDir, layout.DataDiskStateDir)
 	if err := checkHasBoxData(diskDir); err != nil {
@@ -53,7 +55,7 @@ func (o DiskAssignment) CompleteAdoption(card, diskDir string) (DiskAssignment, 
 // checkHasBoxData returns nil if the partition mounted at dir holds the data of a box, and
 // otherwise an error that says why not.
 func checkHasBoxData(dir string) error {
-	if o, _, _ := ReadAssignment(dir); o.MoveComplete { // any state left here is outdated and must never run
+	if o, _, _ := ReadAssignment(dir); o.MoveComplete { // the data has moved to another disk, so any copy left here is stale and must not be used
 		return fmt.Errorf("the data of that card has moved to “%s”", o.DiskName)
 	}
 	if !isInCircle(filepath.Join(dir, layout.DataDiskStateDir)) {
@@ -70,9 +72,10 @@ func isInCircle(state string) bool {
 	return len(replicaFiles) > 0 || err == nil
 }
 
-// copyWifiSettings copies the Wi-Fi settings, so that the box stays on the network through which
-// the user has just reached it. The old board may have used a cable, or may have been in another
-// home.
+// copyWifiSettings copies the Wi-Fi settings from a new SD card into the settings on a disk whose
+// data this box takes over. The box then stays on the network through which the user has just
+// reached it. The disk's own settings may not work, because its previous machine may have used a
+// cable or stood in another home.
 func copyWifiSettings(from, to seed.Store) error {
 	fresh, _ := seed.Load(from) // if the settings are damaged, use what is readable
 	if len(fresh.Wifi) == 0 {
@@ -87,8 +90,9 @@ func copyWifiSettings(from, to seed.Store) error {
 func LastUsed(state string) (last time.Time) {
 	dir := os.DirFS(state)
 	names, _ := fs.Glob(dir, raftLogFilesGlob) // fails only for a malformed pattern
-	// After a power cut, the logs on an SD card may have an earlier modification time, so the
-	// uptime file is checked too.
+	// After a power cut, the modification times of the Raft log files on an SD card may be older
+	// than their last write. The modification time of the file in which the box records its uptime
+	// is therefore checked too.
 	for _, name := range append(names, statedir.UptimeFile) {
 		if st, err := fs.Stat(dir, name); err == nil && st.ModTime().After(last) {
 			last = st.ModTime()

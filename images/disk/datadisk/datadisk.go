@@ -48,9 +48,9 @@ const (
 	maxAssignmentSize  = 4 << 10 // bytes
 )
 
-// ReadAssignment returns the [DiskAssignment] of a data disk that is stored in the data directory
-// of an SD card, or false if there is none. After an error, the location of the box's data is
-// unknown.
+// ReadAssignment reads the file in dir, the data directory of an SD card, that says which data disk
+// the box uses. It returns false if there is no such file. After an error, the caller cannot know
+// whether the box's data is on the SD card or on a disk.
 func ReadAssignment(dir string) (o DiskAssignment, ok bool, err error) {
 	b, err := atomicfile.Read(filepath.Join(dir, assignmentFileName), maxAssignmentSize)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -111,7 +111,7 @@ type Manager struct {
 	assignMu sync.Mutex // held while a disk is being formatted or adopted
 
 	inspectMu     sync.Mutex                   // guards contentsCache
-	contentsCache map[string]partitionContents // for the partitions that are plugged in
+	contentsCache map[string]partitionContents // cached inspection results for the partitions that are plugged in
 }
 
 // CandidateDisks returns the disks that could store the box's data, sorted by device name.
@@ -124,10 +124,10 @@ func (b *Manager) CandidateDisks() (all []CandidateDisk) {
 	return all
 }
 
-// FormatAndAssign erases a disk and schedules the move of the data to it for the next boot,
-// provided that typed is the name of the disk. Formatting takes minutes, during which the box keeps
-// serving. An error is either a *[flash.RefusedError] or means that the disk does not work. In both
-// cases the box's data stays where it was.
+// FormatAndAssign erases a disk and schedules the move of the box's data to it for the next boot.
+// The parameter typed is the user's confirmation and must be the name of the disk. Formatting takes
+// minutes, during which the box keeps serving. An error is either a *[flash.RefusedError] or means
+// that the disk does not work. In both cases the box's data stays where it was.
 func (b *Manager) FormatAndAssign(ctx context.Context, device, typed string) (CandidateDisk, error) {
 	if !b.assignMu.TryLock() {
 		return CandidateDisk{}, newRefusal(CodeFormatInProgress, nil, "A disk is being made ready already. Nothing else was changed. Wait until that is done.")
@@ -155,8 +155,9 @@ func (t CandidateDisk) MatchesName(typed string) bool {
 	return strings.EqualFold(strings.Join(strings.Fields(typed), " "), strings.Join(strings.Fields(t.Name), " "))
 }
 
-// findCandidate returns the candidate for a device. It fails if the box already has a data disk
-// assigned, or if the disk is missing or unsuitable.
+// findCandidate returns the disk with the given device path as a candidate for storing the box's
+// data. It fails if the box already has a data disk assigned, or if the disk is missing or
+// unsuitable.
 func (b *Manager) findCandidate(device string) (CandidateDisk, error) {
 	if o, ok, err := ReadAssignment(b.CardDataDir); err != nil || ok {
 		return CandidateDisk{}, newRefusal(CodeAlreadyAssigned, []any{"disk", o.DiskName}, "This box keeps what it has on %s already, or is about to. Nothing was changed. To change that disk for another one, let a new box take the place of this one.", orDefault(o.DiskName, "a disk"))
@@ -169,8 +170,8 @@ func (b *Manager) findCandidate(device string) (CandidateDisk, error) {
 	return CandidateDisk{}, newRefusal(CodeDiskNotFound, []any{"device", device}, "There is no disk %s. Nothing was changed. Is it plugged in?", device)
 }
 
-// checkSuitable rejects a disk that is no better than the SD card or is too small for the box's
-// data.
+// checkSuitable returns an error if a disk cannot serve as the box's data disk, for example because
+// it is in use, lasts no longer than an SD card, or is too small for the box's data.
 func (b *Manager) checkSuitable(device string, d disk.Disk) (CandidateDisk, error) {
 	description := flash.DescribeDisk(d)
 	if where, ok := flash.FindDiskUse(b.RootFS, d); ok {
@@ -215,13 +216,13 @@ const (
 	CodeNameMismatch          RefusalCode = "misnamed"  // the typed name is wrong; keys: name, typed
 	CodeAlreadyAssigned       RefusalCode = "settled"   // the box already has a data disk; key: disk
 	CodeDiskNotFound          RefusalCode = "missing"   // there is no such disk; key: device
-	CodeDiskInUse             RefusalCode = "in-use"    // keys: disk, where
+	CodeDiskInUse             RefusalCode = "in-use"    // the disk is in use; keys in the error's Details: disk, where
 	CodeDataSizeUnknown       RefusalCode = "uncounted" // the size of the box's data is unknown; key: why
 	CodeLowEndurance          RefusalCode = "short"     // the disk does not last longer than an SD card; key: disk
 	CodeWornOut               RefusalCode = "worn"      // the disk is worn out or write-protected; key: disk
 	CodeUnsupportedSectorSize RefusalCode = "odd"       // the disk has sectors of n bytes; keys: disk, n
-	CodeTooSmall              RefusalCode = "small"     // key: disk
-	CodeReleaseOnTrial        RefusalCode = "on-trial"  // the running release is still in its trial period
+	CodeTooSmall              RefusalCode = "small"     // the disk is too small; key in the error's Details: disk
+	CodeReleaseOnTrial        RefusalCode = "on-trial"  // the running release is an update that has not been confirmed as healthy yet
 )
 
 func newRefusal(code RefusalCode, details []any, format string, args ...any) error {

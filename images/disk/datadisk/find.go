@@ -23,15 +23,16 @@ var (
 	ErrDuplicateDisk = errors.New("it is plugged in twice: one disk is a copy of the other")
 )
 
-// FindPartition returns the device path of the partition with the given ID, as stored in an
-// [DiskAssignment]. The search is needed because device names change between boots and between boards.
-// root is rooted at /, and dev is the directory of the device files.
+// FindPartition returns the device path of the partition with the given ID, as stored in a
+// [DiskAssignment]. The search is needed because device names change between boots and between
+// machines. The parameter root is the machine's root file system, and dev is the directory of the
+// device files.
 func FindPartition(root fs.FS, dev, id string) (device string, err error) {
 	for _, p := range unusedPartitions(root, dev) {
 		if !strings.EqualFold(p.id, id) {
 			continue
 		}
-		if device != "" { // if the two were used in turns, each would miss the other's writes
+		if device != "" { // a cloned disk: if boots alternated between the two, each would miss the other's writes
 			return "", ErrDuplicateDisk
 		}
 		device = p.device
@@ -85,7 +86,7 @@ func readPartitionIDs(device string) map[int]string {
 	ids := map[int]string{}
 	for _, p := range t.Partitions {
 		ids[p.Index] = p.GUID
-		if p.GUID == layout.PartitionGUID(layout.DataPartition) { // this GUID is the same on every SD card
+		if p.GUID == layout.PartitionGUID(layout.DataPartition) { // this GUID is the same on every SD card, so use the file system's UUID instead
 			ids[p.Index] = datapart.FileSystemUUID(io.NewSectionReader(f, int64(p.Start)*layout.SectorSize, int64(p.Size)))
 		}
 	}

@@ -26,8 +26,9 @@ func DirSize(dir string) (bytes int64, err error) {
 
 // CopyDir recursively copies the directory from to a new directory to, and returns when everything
 // is synced to disk. It first removes whatever an interrupted copy left behind. The directory to
-// appears only when the copy is complete. progress receives the number of bytes copied so far.
-// CopyDir never overwrites data that a box with another SD card has adopted in the meantime.
+// appears only when the copy is complete. The function progress receives the number of bytes copied
+// so far. CopyDir fails instead of overwriting to if a marker file says that a box with another SD
+// card has taken over that directory in the meantime.
 func CopyDir(from, to string, progress func(bytes int64)) error {
 	if _, err := os.Stat(to + adoptedMarkerSuffix); err == nil {
 		return errors.New("copy data: another card has gone on with this disk")

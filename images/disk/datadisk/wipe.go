@@ -23,8 +23,9 @@ const (
 	zeroFillFileSize   = 256 << 20
 )
 
-// EraseStateDir removes a state directory whose content was moved. It first overwrites the small
-// top-level files, which include the keys. [WipeFreeSpace] takes care of the rest.
+// EraseStateDir removes the state directory from the SD card after its content has moved to a data
+// disk. It first overwrites the small top-level files, which include the keys, with zeros.
+// [WipeFreeSpace] later overwrites the blocks of all other files.
 func EraseStateDir(state string) error {
 	entries, err := os.ReadDir(state)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -35,7 +36,7 @@ func EraseStateDir(state string) error {
 			err = errors.Join(err, overwriteWithZeros(filepath.Join(state, e.Name()), info.Size()))
 		}
 	}
-	if err != nil { // a box whose SD card is worn out must still start
+	if err != nil { // only log the error, because a box whose SD card is worn out must still start
 		log.Printf("overwrite the old state: %v", err)
 	}
 	return os.RemoveAll(state)

@@ -81,9 +81,10 @@ const (
 	preformatWipeSize = 4 << 20
 )
 
-// inodesPerGroup returns the number of inodes per block group, which is one per 128 KiB because
-// chunks are files of up to 1 MiB. Formatting writes all inode tables, so a large disk gets fewer
-// inodes, one per 512 KiB.
+// inodesPerGroup returns the number of inodes per ext4 block group for a partition of size bytes.
+// One inode per 128 KiB is enough, because a box stores file content in chunk files of up to 1 MiB.
+// Formatting writes all inode tables, so a disk above 64 GiB gets only one inode per 512 KiB to
+// shorten it.
 func inodesPerGroup(size int64) int64 {
 	if size > 64<<30 {
 		return 256
@@ -116,7 +117,7 @@ func formatWithMarker(part *os.File, size int64) error {
 	fs, err := ext4.Create(layout.DiskfsStorage(part), size, 0, layout.SectorSize, &ext4.Params{
 		VolumeName: "redhen", SectorsPerBlock: blockSize / layout.SectorSize,
 		InodeCount: uint32(groups * inodesPerGroup(size)),
-		Features:   []ext4.FeatureOpt{ext4.WithFeatureReservedGDTBlocksForExpansion(false)}, // this feature needs 1 KiB blocks
+		Features:   []ext4.FeatureOpt{ext4.WithFeatureReservedGDTBlocksForExpansion(false)}, // disabled because it works only with 1 KiB blocks
 	})
 	if err != nil {
 		return err

@@ -7,8 +7,8 @@ import (
 	"redhen/provision/seed"
 )
 
-// CardWriter lets a running box write SD cards for other boxes, from the system in its active A/B
-// slot.
+// CardWriter lets a running box write SD cards for other boxes. It builds their image from the
+// kernel and root file system that the box is running.
 type CardWriter struct {
 	System RunningSystem
 	RootFS fs.FS // rooted at /; provides information on disks and mounts

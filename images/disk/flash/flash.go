@@ -83,9 +83,9 @@ func WriteImage(ctx context.Context, t Target, image *os.File, s seed.Seed, prog
 	}
 	flags := os.O_RDWR | os.O_CREATE
 	if t.IsDevice {
-		flags = os.O_RDWR | os.O_EXCL // the kernel also refuses a disk that is in use
+		flags = os.O_RDWR | os.O_EXCL // with O_EXCL, the kernel refuses to open a disk that is in use
 	}
-	f, err := os.OpenFile(t.Path, flags, 0o600) // the settings contain secrets
+	f, err := os.OpenFile(t.Path, flags, 0o600) // mode 0600, because the box settings written into the image contain secrets
 	if err != nil {
 		return fmt.Errorf("open card: %w", err)
 	}

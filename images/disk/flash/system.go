@@ -27,14 +27,16 @@ type RunningSystem struct {
 	TempDir    string // holds the image, which is large, while it is written
 }
 
-// NewRunningSystem returns the system of a running box from the metadata on its SD card. boot is
-// the mount point of the FAT boot partition.
+// NewRunningSystem describes the system that a box is running. The parameter s is the A/B slot that
+// the box booted from, boot is the mount point of the FAT boot partition, and root is the device
+// with that slot's root file system. Images are built in tempDir.
 func NewRunningSystem(running layout.ReleaseInfo, s layout.Slot, boot, root, tempDir string) RunningSystem {
 	return RunningSystem{ReleaseInfo: running, Slot: s, BootFS: os.DirFS(boot), RootDevice: root, TempDir: tempDir}
 }
 
-// BuildImage builds an image that has the active slot as its slot a. The image contains none of the
-// box's settings, secrets or data. The file is deleted when it is closed.
+// BuildImage builds a disk image for another SD card, with a copy of the running system in the
+// first of its two A/B slots. The image contains none of the box's settings, secrets or data. The
+// file is deleted when it is closed.
 func (o RunningSystem) BuildImage(ctx context.Context) (*os.File, error) {
 	files, err := o.bootFiles()
 	if err != nil {
@@ -59,8 +61,8 @@ func (o RunningSystem) BuildImage(ctx context.Context) (*os.File, error) {
 	return f, nil
 }
 
-// sharedBootFilePatterns matches the boot loader and firmware files on the boot partition, which do
-// not belong to a slot.
+// sharedBootFilePatterns matches the boot loader and firmware files on the boot partition, which
+// both A/B system slots share.
 var sharedBootFilePatterns = []string{"EFI/BOOT/*.EFI", "loader/loader.conf", "README.txt", "bootcode.bin", "start*.elf", "fixup*.dat"}
 
 // bootFiles returns the files of the new SD card's boot partition.
@@ -92,7 +94,8 @@ func (o RunningSystem) bootFiles() (map[string][]byte, error) {
 	return all, o.addBootConfig(all)
 }
 
-// addBootConfig adds the boot loader configuration that boots slot a.
+// addBootConfig adds to all, the files of a new boot partition, the boot loader configuration that
+// boots the first of the two A/B slots.
 func (o RunningSystem) addBootConfig(all map[string][]byte) error {
 	line, err := slot.ReadCmdline(o.BootFS, o.Slot)
 	if err != nil {
@@ -120,8 +123,9 @@ func (o RunningSystem) readBootFile(name string) ([]byte, error) {
 	return fs.ReadFile(o.BootFS, name)
 }
 
-// copyRootFS copies the slot's squashfs, without the bytes that older, larger ones left after its
-// end.
+// copyRootFS copies the running system's squashfs root file system from its partition. It stops at
+// the end of the file system, because the rest of the partition may hold leftovers of older, larger
+// releases.
 func (o RunningSystem) copyRootFS(ctx context.Context, to io.Writer) error {
 	in, err := os.Open(o.RootDevice)
 	if err != nil {

@@ -134,8 +134,9 @@ func checkWholeDisk(root fs.FS, path string, d disk.Disk) (Target, error) {
 	return Target{Path: path, IsDevice: true, Description: description, LooksLikeSDCard: looksLikeSDCard(d), HasBoxData: slices.ContainsFunc(d.Partitions, hasBoxData)}, nil
 }
 
-// hasBoxData reports whether a box has stored its data on a partition. This shows in the size,
-// because the data partition of an image grows at the first boot.
+// hasBoxData reports whether a box has stored its data on a partition. A box grows the data
+// partition at its first boot, so a data partition that is larger than in a fresh image has been
+// used.
 func hasBoxData(p disk.Partition) bool {
 	return p.Label == layout.DataPartitionLabel && p.Size > layout.MinDataPartitionSize
 }
@@ -183,7 +184,7 @@ func FindDiskUse(root fs.FS, d disk.Disk) (string, bool) {
 func findMountPoint(root fs.FS, names map[string]bool) (string, bool) {
 	b, err := fs.ReadFile(root, "proc/self/mountinfo")
 	if err != nil {
-		return "an unknown place", true // refusing is the safe choice
+		return "an unknown place", true // without the mount table, report the disk as in use so that it is not erased
 	}
 	for line := range strings.Lines(string(b)) {
 		f := strings.Fields(line)

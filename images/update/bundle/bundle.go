@@ -61,7 +61,7 @@ type Header struct {
 	Board    layout.Board   `cbor:"1,keyasint"`
 	Release  string         `cbor:"2,keyasint"` // human-readable name
 	Number   uint64         `cbor:"3,keyasint"` // increases with each release
-	Level    uint64         `cbor:"4,keyasint"` // highest format level that the release supports
+	Level    uint64         `cbor:"4,keyasint"` // highest version of the stored and network formats that the release supports
 	Cmdlines KernelCmdlines `cbor:"5,keyasint"`
 	Files    []File         `cbor:"6,keyasint"`
 }
@@ -94,7 +94,7 @@ func (l KernelCmdlines) ForPi(s layout.Slot) string {
 type File struct {
 	Name   string   `cbor:"1,keyasint"`
 	Size   int64    `cbor:"2,keyasint"`
-	SHA256 [32]byte `cbor:"3,keyasint"` // SHA-256
+	SHA256 [32]byte `cbor:"3,keyasint"` // hash of the file's content
 }
 
 // BootPath returns the file's path relative to the slot's directory on the boot partition. It
@@ -216,7 +216,7 @@ func Open(r io.Reader, keys ...ed25519.PublicKey) (*Reader, error) {
 	}
 	head := &strings.Builder{}
 	head.WriteString(signingContext + magicV1)
-	wire.WriteFrame(head, frame) // never fails: the frame was just read
+	wire.WriteFrame(head, frame) // cannot fail: the frame passed ReadFrame's size check, and head is in memory
 	if err := verifySignature([]byte(head.String()), sig, keys); err != nil {
 		return nil, err
 	}

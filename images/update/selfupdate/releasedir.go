@@ -29,14 +29,15 @@ type ReleaseDir struct {
 	RunningReleaseNumber uint64 // release number of the calling program
 }
 
-// NewReleaseDir returns the release directory inside the state directory, as seen by the release
-// with the number running.
+// NewReleaseDir returns the directory for the executables of installed updates, which lies inside
+// the state directory state. The parameter running is the release number of the calling program.
 func NewReleaseDir(state string, running uint64) ReleaseDir {
 	return ReleaseDir{filepath.Join(state, "programs"), running}
 }
 
-// maxTrialStarts is how often a release on trial may be started. It gets several attempts because
-// the machine may be switched off during a trial.
+// maxTrialStarts is how many times a newly installed release may be started before it has been
+// confirmed as healthy. It gets several attempts because the machine may be switched off before the
+// confirmation.
 const maxTrialStarts = 3
 
 // ErrNoExec is returned if the file system of the state directory does not allow programs to be
@@ -47,7 +48,7 @@ var ErrNoExec = errors.New("the state directory is mounted noexec")
 type releaseFile struct {
 	releaseNumber   uint64
 	onTrial         bool
-	trialStartsLeft uint64 // remaining starts of a release on trial
+	trialStartsLeft uint64 // how many more times an unconfirmed release may be started
 }
 
 func (e releaseFile) fileName() string {
@@ -90,8 +91,8 @@ func (f ReleaseDir) listReleases() (all []releaseFile, err error) {
 	return all, err
 }
 
-// runningFile returns the file of the running release. It returns the zero value if the running
-// release is the installed executable.
+// runningFile returns the file in the release directory that holds the running release. It returns
+// the zero value if there is none, which means that the originally installed executable is running.
 func (f ReleaseDir) runningFile() (releaseFile, error) {
 	all, err := f.listReleases()
 	if i := slices.IndexFunc(all, func(e releaseFile) bool { return e.releaseNumber == f.RunningReleaseNumber }); i >= 0 {
@@ -100,13 +101,15 @@ func (f ReleaseDir) runningFile() (releaseFile, error) {
 	return releaseFile{}, err
 }
 
-// OnTrial reports whether the running release still has to be confirmed.
+// OnTrial reports whether the running release is an update that has not been confirmed as healthy
+// yet.
 func (f ReleaseDir) OnTrial() (bool, error) {
 	e, err := f.runningFile()
 	return e.onTrial, err
 }
 
-// Confirm ends the trial of the running release, so that it is started from now on.
+// Confirm marks the running release as healthy, so that the supervisor keeps starting it instead of
+// rolling it back.
 func (f ReleaseDir) Confirm() error {
 	e, err := f.runningFile()
 	if !e.onTrial {
@@ -115,7 +118,8 @@ func (f ReleaseDir) Confirm() error {
 	return atomicfile.Rename(f.filePath(e.fileName()), f.filePath(releaseFile{releaseNumber: e.releaseNumber}.fileName()))
 }
 
-// CheckTrialSupport returns an error if no executable could be started from the directory.
+// CheckTrialSupport returns an error if the executable of an update could not be started from the
+// release directory, because its file system is mounted noexec.
 func (f ReleaseDir) CheckTrialSupport() error {
 	var disk syscall.Statfs_t
 	if err := syscall.Statfs(filepath.Dir(f.Path), &disk); err != nil {
@@ -138,7 +142,7 @@ func (f ReleaseDir) WriteRelease(d *bundle.Reader) error {
 	defer os.Remove(root)
 	err := d.ReadFiles(func(file bundle.File, content io.Reader) error {
 		if file.Name != bundle.RootFileName {
-			return nil // the machine has its own kernel
+			return nil // skip the kernel and boot files, because this machine runs its own Linux
 		}
 		return writeAndSync(root, content, 0o600)
 	})
@@ -150,7 +154,7 @@ func (f ReleaseDir) WriteRelease(d *bundle.Reader) error {
 		err = fmt.Errorf("%w: its program is of release %d", bundle.ErrCorrupt, s.Number)
 	}
 	if err != nil {
-		os.Remove(staged) // the disk may be full
+		os.Remove(staged) // remove the partial file, because the failure may be due to a full disk
 	}
 	return err
 }
@@ -170,8 +174,9 @@ func (f ReleaseDir) removeAllButRunning() error {
 	return errors.Join(err, atomicfile.SyncDir(filepath.Dir(f.Path)))
 }
 
-// ScheduleTrial marks the executable that WriteRelease unpacked as on trial. The supervisor starts
-// it once the running release has exited.
+// ScheduleTrial marks the executable that WriteRelease unpacked as on trial, which means that it is
+// rolled back unless it is confirmed as healthy. The supervisor starts it once the running release
+// has exited.
 func (f ReleaseDir) ScheduleTrial(h bundle.Header) error {
 	return atomicfile.Rename(f.filePath("new"), f.filePath(releaseFile{h.Number, true, maxTrialStarts}.fileName()))
 }

@@ -1,9 +1,10 @@
 // Package selfupdate updates a redhen that is installed as a single executable on an ordinary Linux
 // system.
 //
-// The executable of each release carries a [Stamp] that identifies it. The installed executable,
-// which only root can change, acts as the [Supervisor]. It runs the newest release that the box has
-// stored in its [ReleaseDir], and rolls back from a release that fails its trial.
+// The executable of each release carries a [Stamp], metadata that identifies the release. The
+// installed executable, which only root can change, acts as the [Supervisor]. It runs the newest
+// release that the box has stored in its [ReleaseDir]. A new release runs on trial at first, and
+// the supervisor rolls it back unless it confirms in time that it is healthy.
 //
 // A supervisor stays installed for years while releases change. The format of a stamp and the file
 // names in the release directory are therefore frozen.
@@ -57,7 +58,7 @@ type stampFooter struct {
 	checksum           []byte
 }
 
-// readFooter locates the stamp in a file of size bytes.
+// readFooter locates the release metadata (the [Stamp]) at the end of an executable of size bytes.
 func readFooter(r io.ReaderAt, size int64) (stampFooter, error) {
 	if size < footerSize {
 		return stampFooter{}, ErrNoStamp
@@ -76,9 +77,9 @@ func readFooter(r io.ReaderAt, size int64) (stampFooter, error) {
 	return stampFooter{from, to, b[:sha256.Size]}, nil
 }
 
-// ReadStamp verifies the checksum of the executable at path and returns its stamp. The checksum
-// detects corruption, but not forgery. An executable is authenticated by the signature of the
-// update file that delivered it.
+// ReadStamp verifies the checksum of the executable at path and returns the release metadata that
+// is appended to it. The checksum detects corruption, but not forgery. An executable is
+// authenticated by the signature of the update file that delivered it.
 func ReadStamp(path string) (Stamp, error) {
 	f, err := os.Open(path)
 	if err != nil {

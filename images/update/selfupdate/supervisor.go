@@ -13,13 +13,14 @@ import (
 	"redhen/provision/atomicfile"
 )
 
-// Supervisor selects and runs the release of an installed box, as the boot loader and init do for a
-// box that boots from a card. It runs in a separate process from the box, because a release on
-// trial may not even start. All fields are required.
+// Supervisor selects which release of redhen runs on an ordinary Linux system, and rolls back an
+// update that fails. On a box that boots from an SD card, the boot loader and init do this job. The
+// supervisor runs in a separate process from the box, because a new release may not even start. All
+// fields are required.
 type Supervisor struct {
-	Releases      ReleaseDir    // as seen by the installed executable
+	Releases      ReleaseDir    // the downloaded releases; its RunningReleaseNumber is the supervisor's own
 	InstalledPath string        // path of the installed executable, which runs if no release is newer
-	TrialTimeout  time.Duration // time for a release on trial to confirm itself
+	TrialTimeout  time.Duration // how long a new release has to confirm that it is healthy
 	Log           *slog.Logger
 	// RunProcess runs the executable at path as the box and returns when it exits. It must
 	// terminate the process when ctx is done.
@@ -45,9 +46,10 @@ func CheckOwner(state string) error {
 	return nil
 }
 
-// Run runs the box and restarts it after each update and each failed trial. It returns when ctx is
-// done, or when a confirmed release exits with an error or without having scheduled a newer one.
-// The result is the error from the last run.
+// Run runs the box. It restarts the box after an update was installed, and after a new release
+// exits without having been confirmed as healthy. It returns when ctx is done, or when a confirmed
+// release exits with an error or without having installed a newer one. The result is the error from
+// the last run.
 func (s Supervisor) Run(ctx context.Context) error {
 	for {
 		e, path := s.selectRelease()
@@ -63,9 +65,10 @@ func (s Supervisor) Run(ctx context.Context) error {
 	}
 }
 
-// selectRelease returns the newest release that may be started, and its path. If that release is on
-// trial, it uses up one of its starts. Whatever is wrong with the release directory, it can fall
-// back to the installed executable.
+// selectRelease returns the newest release that may be started, and the path of its executable. A
+// release that is not yet confirmed as healthy has a limited number of starts, and selecting it
+// uses up one. If the release directory is unreadable or has no usable release, it falls back to
+// the originally installed executable.
 func (s Supervisor) selectRelease() (releaseFile, string) {
 	all, err := s.Releases.listReleases()
 	if err != nil {
@@ -86,8 +89,9 @@ func (s Supervisor) selectRelease() (releaseFile, string) {
 	return releaseFile{releaseNumber: s.Releases.RunningReleaseNumber}, s.InstalledPath
 }
 
-// prepareStart verifies the checksum of an executable. If the release is on trial, it also
-// decrements the number of remaining starts.
+// prepareStart verifies the checksum of a release's executable. If the release is not yet confirmed
+// as healthy, it also decrements the number of remaining starts, which is part of the file name,
+// and returns the updated e.
 func (s Supervisor) prepareStart(e releaseFile) (releaseFile, error) {
 	path := s.Releases.filePath(e.fileName())
 	if _, err := ReadStamp(path); err != nil || !e.onTrial {
@@ -100,8 +104,8 @@ func (s Supervisor) prepareStart(e releaseFile) (releaseFile, error) {
 // errTrialTimeout is the cause for terminating a release that did not confirm itself in time.
 var errTrialTimeout = errors.New("not healthy in time")
 
-// runRelease runs one executable. A release on trial that exceeds the timeout is removed and gets
-// no further attempt.
+// runRelease runs the executable of release e at path until it exits. A new release that is not
+// confirmed as healthy within TrialTimeout is stopped and removed, and gets no further attempt.
 func (s Supervisor) runRelease(ctx context.Context, e releaseFile, path string) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -112,19 +116,21 @@ func (s Supervisor) runRelease(ctx context.Context, e releaseFile, path string) 
 	}).Stop()
 	err := s.RunProcess(ctx, path)
 	if context.Cause(ctx) == errTrialTimeout {
-		s.removeRelease(e) // a release confirmed at the last moment has been renamed and stays
+		s.removeRelease(e) // a release confirmed at the last moment has a new file name, so it is not removed
 		return errTrialTimeout
 	}
 	return err
 }
 
-// isUnconfirmed reports whether a release that was started on trial is still on trial.
+// isUnconfirmed reports whether e was started as a new release on trial and has not been confirmed
+// as healthy since.
 func (s Supervisor) isUnconfirmed(e releaseFile) bool {
 	_, err := os.Stat(s.Releases.filePath(releaseFile{releaseNumber: e.releaseNumber}.fileName()))
 	return e.onTrial && err != nil
 }
 
-// hasPendingUpdate reports whether a release newer than e is waiting for its trial.
+// hasPendingUpdate reports whether a release newer than e has been installed and is not yet
+// confirmed as healthy.
 func (s Supervisor) hasPendingUpdate(e releaseFile) bool {
 	all, _ := s.Releases.listReleases() // selectRelease logs the error
 	return len(all) > 0 && all[0].releaseNumber > e.releaseNumber && all[0].onTrial

@@ -11,14 +11,14 @@ import (
 	"github.com/diskfs/go-diskfs/filesystem/squashfs"
 )
 
-// ExePathInImage is the path of the redhen executable in an image's root file system. Installed
-// boxes extract it from there, so they can exchange the same update files with boxes that boot from
-// a card.
+// ExePathInImage is the path of the redhen executable in an image's root file system. Boxes that
+// are installed on an ordinary Linux system extract it from there, so they can use the same update
+// files as boxes that boot from an SD card.
 const ExePathInImage = "user/redhen"
 
 // ExtractExecutable copies the redhen executable from the squashfs file root to the file to, and
-// returns its stamp. On success the file has been synced to disk and its checksum has been
-// verified.
+// returns the release metadata that is appended to the executable. On success the file has been
+// synced to disk and its checksum has been verified.
 func ExtractExecutable(root, to string) (Stamp, error) {
 	if err := copyFromSquashfs(root, to); err != nil {
 		return Stamp{}, fmt.Errorf("unpack program: %w", err)

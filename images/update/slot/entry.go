@@ -15,8 +15,8 @@ import (
 // bootEntry is a systemd-boot entry file for one slot
 // (https://uapi-group.org/specifications/specs/boot_loader_specification).
 type bootEntry struct {
-	fileNameStem string // file name before the counter: "redhen-4-b", or "redhen-b" in the first release
-	bootCounter  string // "+2-1": tries left and tries made; "" if confirmed
+	fileNameStem string // file name before the boot counter, such as "redhen-4-b"; the first release wrote "redhen-b"
+	bootCounter  string // systemd-boot's counter, such as "+2-1" (tries left, tries made); "" once the slot is confirmed
 	extension    string // ".conf", in the letter case found on the card
 	slot         layout.Slot
 	generation   uint64 // the entry with the highest generation boots
@@ -56,12 +56,13 @@ func (e bootEntry) path() string {
 // isBootable reports whether the entry has a linux line, without which it boots nothing.
 func (e bootEntry) isBootable() bool { return bytes.Contains(e.content, []byte("\nlinux ")) }
 
-// asConfirmed returns the entry that makes e's slot the default from now on. That entry has no boot
-// counter, and its generation is higher than that of the other slot.
+// asConfirmed returns the boot entry that makes e's A/B slot the permanent default. That entry has
+// no boot counter, which would limit its boot attempts. Its generation is higher than that of the
+// other slot, because the entry with the highest generation boots.
 func (e bootEntry) asConfirmed(all bootEntries) bootEntry {
 	e.bootCounter, e.extension = "", ".conf"
 	if newest := all.newestFor(e.slot.Other()); newest.generation >= e.generation {
-		return e.withGeneration(newest.generation + 1) // a user chose this slot in the boot menu
+		return e.withGeneration(newest.generation + 1) // e's slot is running although it is not the newest: a user chose it in the boot menu
 	}
 	return e.withGeneration(e.generation)
 }
@@ -90,8 +91,9 @@ func readBootEntries(boot fs.FS) (all bootEntries, err error) {
 	return all, nil
 }
 
-// parseGeneration reads the first number of an entry's version, and returns 0 if there is none.
-// systemd-boot sorts by that number even if the rest of the line is damaged.
+// parseGeneration returns the generation of a boot entry, which is the first number on its
+// "version" line, or 0 if there is none. Only that number is parsed, because systemd-boot sorts
+// entries by it even if the rest of the line is damaged.
 func parseGeneration(content []byte) uint64 {
 	return parseUintOrZero(string(digitsRegexp.Find(versionLineRegexp.Find(content))))
 }
@@ -123,7 +125,8 @@ func (all bootEntries) newestFor(s layout.Slot) (newest bootEntry) {
 	return newest
 }
 
-// isOnTrial reports whether a slot has bootable entries and all of them have a boot counter.
+// isOnTrial reports whether an A/B slot holds an update that is not yet confirmed as working. That
+// is the case if the slot has bootable entries and all of them have a systemd-boot boot counter.
 func (all bootEntries) isOnTrial(s layout.Slot) (trial bool) {
 	for _, e := range all {
 		if e.slot == s && e.isBootable() {

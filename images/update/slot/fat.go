@@ -8,7 +8,8 @@ import (
 	"path/filepath"
 )
 
-// bootFS gives access to the files on a card's FAT boot partition. Names are separated by slashes.
+// bootFS gives access to the files on the FAT boot partition of the box's SD card or disk. File
+// names use slashes as path separators.
 type bootFS interface {
 	fs.FS
 	// create writes a file that booting does not depend on yet. A power cut may leave a truncated

@@ -14,8 +14,8 @@ import (
 )
 
 // PiLoader is the [Loader] for the Raspberry Pi firmware. The file config.txt names the directory
-// of the slot that boots by default. The file tryboot.txt names the slot that boots once after a
-// reboot with the argument "0 tryboot"
+// of the A/B slot that boots by default. The file tryboot.txt names the slot that boots once after
+// a reboot with the argument "0 tryboot"
 // (https://www.raspberrypi.com/documentation/computers/raspberry-pi.html, "fail-safe OS updates").
 //
 // This loader has not been tested on hardware, and no emulator has this firmware. The test
@@ -29,33 +29,36 @@ type PiLoader struct {
 
 var _ Loader = (*PiLoader)(nil)
 
-// NewPiLoader returns a loader for the boot partition that is mounted at dir.
+// NewPiLoader returns a loader for the boot partition that is mounted at dir. running is the A/B
+// slot that the box has booted from.
 func NewPiLoader(dir string, running layout.Slot) *PiLoader {
 	return &PiLoader{bootFS: mountedFAT(dir), runningSlot: running, reboot: reboot}
 }
 
-// osPrefixKey is the key in config.txt that selects the slot to boot.
+// osPrefixKey is the key in the Raspberry Pi's config.txt that selects which A/B slot boots.
 const osPrefixKey = "os_prefix="
 
-// watchdogConfigLines makes the firmware start the hardware watchdog before the kernel. The board
-// then reboots if the kernel hangs, or if init does not take over the watchdog in time.
+// watchdogConfigLines are the config.txt lines that make the Raspberry Pi firmware start the
+// hardware watchdog before the kernel. The board then reboots if the kernel hangs, or if init does
+// not start feeding the watchdog in time.
 //
-// The first line is for firmware from before July 2025. The timeout is long because, before the
-// watchdog is taken over, a first boot writes up to a gigabyte to create the file system of a large
-// card.
+// The first line is for firmware from before July 2025. The timeout is long because the first boot
+// writes up to a gigabyte to create the file system of a large SD card, and init feeds the watchdog
+// only after that.
 var watchdogConfigLines = []string{"dtparam=watchdog=on", "kernel_watchdog_timeout=300"}
 
 // pcieConfigLines enables the PCIe connector of a Raspberry Pi 5, for NVMe disks. The firmware
 // enables it automatically only for add-on boards that identify themselves (HAT+). These lines come
-// first in config.txt, where no filter or overlay is in effect. Any setting that a user adds then
-// comes later and overrides them.
+// first in config.txt, where no conditional section or device tree overlay is in effect. Any
+// setting that a user adds then comes later and overrides them.
 const pcieConfigLines = "[pi5]\ndtparam=pciex1=on\n[all]\n"
 
-// pcieSettingRegexp matches a line that enables or disables the PCIe connector under either of its
-// two names.
+// pcieSettingRegexp matches a config.txt line that enables or disables the Raspberry Pi's PCIe
+// connector. The setting has two names, pciex1 and nvme.
 var pcieSettingRegexp = regexp.MustCompile(`(?m)^\s*dtparam=(.*,)?(pciex1|nvme)\b`)
 
-// DefaultPiConfig returns the config.txt of a new card that boots slot s.
+// DefaultPiConfig returns the Raspberry Pi config.txt for a newly written SD card that boots the
+// A/B slot s.
 func DefaultPiConfig(s layout.Slot) []byte {
 	return fmt.Appendf([]byte(pcieConfigLines), "# redhen changes the next line when it updates itself; what you add below it stays.\n"+
 		"%s%s/\n%s\nkernel=%s\narm_64bit=1\narm_control=0x200\nenable_uart=1\ndisable_splash=1\n",
@@ -66,8 +69,9 @@ func DefaultPiConfig(s layout.Slot) []byte {
 // that supports tryboot (raspberrypi/rpi-eeprom, release notes of firmware-2711, 2021-04-19).
 var minTrybootFirmwareDate = time.Date(2021, 3, 18, 0, 0, 0, 0, time.UTC)
 
-// CheckTrialSupport implements Loader. Only a Pi 4 can have on-board firmware that is too old.
-// Earlier models load their firmware from the card, and later models have always supported tryboot.
+// CheckTrialSupport implements Loader. It checks that the firmware supports tryboot, the one-time
+// boot of an updated system. Only a Pi 4 can have on-board firmware that is too old. Earlier models
+// load their firmware from the SD card, and later models have always supported tryboot.
 func (p *PiLoader) CheckTrialSupport() error {
 	if !p.hasChip("bcm2711") {
 		return nil
@@ -108,8 +112,8 @@ func (p *PiLoader) OnTrial() (bool, error) {
 	return false, nil
 }
 
-// DiscardFailedTrial implements Loader. It removes tryboot.txt, because every restart requests a
-// tryboot while that file exists.
+// DiscardFailedTrial implements Loader. It removes tryboot.txt, which names the A/B slot to try
+// after an update. While that file exists, every restart would boot the failed slot again.
 func (p *PiLoader) DiscardFailedTrial() error {
 	if err := p.remove(layout.TrybootTxt); err != nil {
 		return fmt.Errorf("forget the slot that was tried: %w", err)
@@ -173,7 +177,8 @@ func (p *PiLoader) configForSlot(s layout.Slot) ([]byte, error) {
 	return []byte(out.String()), nil
 }
 
-// missingWatchdogLines returns those watchdog settings whose keys config does not contain.
+// missingWatchdogLines returns those lines of watchdogConfigLines whose keys do not appear in
+// config, which is the content of a config.txt file.
 func missingWatchdogLines(config string) (lines string) {
 	for _, line := range watchdogConfigLines {
 		if key := line[:strings.LastIndex(line, "=")+1]; !strings.Contains(config, key) {
@@ -202,7 +207,9 @@ func (p *PiLoader) Confirm() error {
 	return nil
 }
 
-// Restart implements Loader. A slot on trial does not request another tryboot of itself.
+// Restart implements Loader. If tryboot.txt exists, it asks the firmware to boot the updated A/B
+// slot once. It does not ask if that slot is already running and still unconfirmed, so the box then
+// returns to the confirmed slot.
 func (p *PiLoader) Restart() error {
 	_, statErr := fs.Stat(p, layout.TrybootTxt)
 	if trial, err := p.OnTrial(); statErr != nil || err != nil || trial {

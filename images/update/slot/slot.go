@@ -17,33 +17,39 @@ import (
 
 // Loader controls the boot loader of a box.
 type Loader interface {
-	// RunningSlot returns the slot that the box has booted from.
+	// RunningSlot returns the A/B slot that the box has booted from.
 	RunningSlot() layout.Slot
-	// OnTrial reports whether the running slot still has to be confirmed.
+	// OnTrial reports whether the running A/B slot holds an update that has not yet been made
+	// permanent with Confirm.
 	OnTrial() (bool, error)
-	// DiscardFailedTrial ensures that no later restart boots a slot that has failed its trial. It
-	// must be called once after each boot of a slot that is not on trial.
+	// DiscardFailedTrial ensures that no later restart boots an A/B slot whose update was tried and
+	// never confirmed. It must be called once after each boot for which OnTrial reports false.
 	DiscardFailedTrial() error
-	// CheckTrialSupport returns an error if this board cannot boot a slot on trial.
+	// CheckTrialSupport returns an error if this board cannot boot an updated A/B slot on trial,
+	// that is, with an automatic fallback to the previous slot.
 	CheckTrialSupport() error
-	// DisableInactiveSlot makes the slot that is not running unbootable, so that it can be
-	// overwritten.
+	// DisableInactiveSlot makes the A/B slot that is not running unbootable, so that an update can
+	// overwrite it.
 	DisableInactiveSlot() error
-	// ScheduleTrial makes the inactive slot boot on trial at the next Restart, with the kernel
-	// command line cmdline. The slot's kernel must already be in place. Unless the slot then
-	// confirms itself, the box falls back to the slot that is running now.
+	// ScheduleTrial makes the inactive A/B slot boot on trial at the next Restart: unless the new
+	// system then calls Confirm, the box falls back to the currently running slot. release names
+	// the software release in the inactive slot, and cmdline is its kernel command line. The slot's
+	// kernel must already be in place.
 	ScheduleTrial(release, cmdline string) error
-	// Confirm makes the running slot the one that boots from now on.
+	// Confirm makes the running A/B slot the one that boots by default.
 	Confirm() error
 	// Restart reboots the box. The caller must have shut down the box's programs. If the running
-	// slot is on trial, Restart abandons it, and the other slot boots.
+	// A/B slot holds an update that has not been confirmed, Restart abandons the update, and the
+	// other slot boots.
 	Restart() error
 }
 
-// ErrFirmwareTooOld is returned if the board's own firmware cannot boot a slot on trial.
+// ErrFirmwareTooOld is returned if the board's own firmware is too old to boot an updated A/B slot
+// with an automatic fallback to the previous slot.
 var ErrFirmwareTooOld = errors.New("the firmware of this board is too old to start a slot on trial")
 
-// ErrNoSlots is returned if this computer did not boot from a card with slots.
+// ErrNoSlots is returned if this computer did not boot from a redhen disk image, and therefore has
+// no A/B system slots.
 var ErrNoSlots = errors.New("this computer does not run from a redhen card")
 
 // Open returns the loader of the running box. On other computers it returns ErrNoSlots.

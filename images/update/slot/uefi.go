@@ -8,10 +8,11 @@ import (
 )
 
 // UEFILoader is the [Loader] for systemd-boot with boot counting
-// (https://systemd.io/AUTOMATIC_BOOT_ASSESSMENT). The file name of an entry records how many more
-// times it may be tried, and entries with no tries left sort last. Among the other entries, version
-// 250 boots the one with the highest file name, and later versions boot the one with the highest
-// version field. The entry's generation is therefore stored in both places.
+// (https://systemd.io/AUTOMATIC_BOOT_ASSESSMENT). The file name of a boot entry records how many
+// more times it may be tried, and entries with no tries left sort last. Among the other entries,
+// systemd-boot 250 boots the one with the highest file name, and later versions boot the one with
+// the highest version field. Each entry's generation, a counter that makes newer entries sort
+// higher, is therefore stored in both its file name and its version field.
 type UEFILoader struct {
 	bootFS
 	runningSlot layout.Slot
@@ -20,11 +21,13 @@ type UEFILoader struct {
 
 var _ Loader = (*UEFILoader)(nil)
 
-// maxTrialBoots is how often a slot on trial is booted before it is abandoned. A power cut also
-// uses up an attempt. systemd-boot 250 reads only one digit of the count.
+// maxTrialBoots is how many times an updated A/B slot is booted without being confirmed before the
+// box falls back to the other slot. A power cut also uses up an attempt. The value must stay below
+// 10, because systemd-boot 250 reads only one digit of the count.
 const maxTrialBoots = 3
 
-// NewUEFILoader returns a loader for the boot partition that is mounted at dir.
+// NewUEFILoader returns a loader for the boot partition that is mounted at dir. running is the A/B
+// slot that the box has booted from.
 func NewUEFILoader(dir string, running layout.Slot) *UEFILoader {
 	return &UEFILoader{mountedFAT(dir), running, reboot}
 }
@@ -46,8 +49,8 @@ func (u *UEFILoader) OnTrial() (bool, error) {
 	return all.isOnTrial(u.runningSlot), nil
 }
 
-// DiscardFailedTrial implements Loader. It has nothing to do, because a slot that failed its trial
-// has no tries left.
+// DiscardFailedTrial implements Loader. It has nothing to do: the boot entry of a failed update has
+// no tries left, so systemd-boot already prefers the other A/B slot.
 func (u *UEFILoader) DiscardFailedTrial() error { return nil }
 
 // DisableInactiveSlot implements Loader.
@@ -86,8 +89,9 @@ func (u *UEFILoader) ScheduleTrial(release, cmdline string) error {
 	return nil
 }
 
-// Confirm implements Loader. It creates the slot's permanent entry before it removes the entry with
-// the boot counter.
+// Confirm implements Loader. It creates a permanent boot entry for the running A/B slot before it
+// removes the trial entry, which has a boot counter. The slot thus has an entry even if the power
+// fails in between.
 func (u *UEFILoader) Confirm() error {
 	all, err := u.readEntries()
 	if err != nil || !all.isOnTrial(u.runningSlot) {
@@ -115,10 +119,11 @@ func (u *UEFILoader) removeTrialEntries(all bootEntries, except string) error {
 
 // Restart implements Loader.
 func (u *UEFILoader) Restart() error {
-	return errors.Join(u.abandonTrial(), u.reboot("")) // if abandoning fails, the tries run out anyway
+	return errors.Join(u.abandonTrial(), u.reboot("")) // if abandonTrial fails, the boot counter still runs out
 }
 
-// abandonTrial sets the remaining tries of the running slot to zero if the slot is on trial.
+// abandonTrial sets the remaining boot attempts of the running A/B slot to zero if the slot has not
+// been confirmed, so that the other slot boots next.
 func (u *UEFILoader) abandonTrial() error {
 	all, err := u.readEntries()
 	if err != nil || !all.isOnTrial(u.runningSlot) {

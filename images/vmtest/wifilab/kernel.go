@@ -18,16 +18,16 @@ import (
 	"redhen/images/build/debian"
 )
 
-// debianKernel is Debian's kernel together with the modules that the lab needs. Modules that are
-// built into the kernel are not listed.
+// debianKernel is Debian's kernel together with the modules that the Wi-Fi test VM needs. Modules
+// that are built into the kernel are not listed.
 type debianKernel struct {
 	imagePath       string // path of the kernel image
 	moduleLoadOrder []string
 	modules         map[string][]byte // by name, without the file extension
 }
 
-// requiredModules returns the modules that the lab needs. Their dependencies are added
-// automatically.
+// requiredModules returns the kernel modules that the Wi-Fi test VM needs. Their dependencies are
+// added automatically.
 func requiredModules() []string {
 	return []string{
 		"virtio_pci", "virtio_blk", "virtio_rng", "squashfs", "ext4", "crc32c_generic", "vfat", "nls_cp437", "nls_ascii", "nls_utf8", "nls_iso8859-1",
@@ -97,7 +97,8 @@ func (k *debianKernel) collectModules(dir string) error {
 
 func normalizeModuleName(s string) string { return strings.ReplaceAll(s, "-", "_") }
 
-// addModule reads a module and adds it to the load order after its dependencies.
+// addModule reads the named kernel module and adds it to the load order after its dependencies.
+// files maps module names to the paths of their files.
 func (k *debianKernel) addModule(name string, files map[string]string) error {
 	path, ok := files[name]
 	if _, have := k.modules[name]; have || !ok {

@@ -4,18 +4,20 @@
 // labinit) runs access points and acts as a phone.
 package wifilab
 
-// The radios of the lab's machine. The box has the first radio, and the simulator has the others. A
+// These constants describe the simulated Wi-Fi radios of the test VM. The box under test has the
+// first radio. The others belong to the simulator, which runs access points and acts as a phone. A
 // network on radio n uses the addresses 10.0.n.x.
 const (
 	NumRadios  = 5
 	PhoneRadio = 4
 )
 
-// SimulatorReadyLine is the first line that the simulator writes to the serial port. Anything
-// before it comes from another source.
+// SimulatorReadyLine is the first line that the Wi-Fi simulator (command labinit) writes to the
+// VM's serial port. Any output before it does not come from the simulator.
 const SimulatorReadyLine = "the street is there"
 
-// Request is a command for the simulator.
+// Request is a command for the Wi-Fi simulator, which runs access points and acts as a phone next
+// to the box under test.
 type Request struct {
 	// Do is one of the following actions:
 	//

@@ -40,17 +40,17 @@ func Decode(file []byte) (ident.Key, error) {
 	return ident.KeyFromSeed(private.Seed())
 }
 
-// The position and length of the base64 characters in a key file that encode the seed and the one
-// byte before it. The rest of the file is the same for all keys.
+// These constants locate the base64 characters in a PEM key file that encode the Ed25519 seed and
+// the one byte before it. The rest of the file is the same for all keys.
 const (
 	seedOffset     = len("-----BEGIN PRIVATE KEY-----\n") + 20
 	seedBase64Len  = 44
 	base64Alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
 )
 
-// repairCandidates yields the keys that file may have contained if at most one base64 character of
-// the seed is corrupt. There are about 2,800 of them. The key from the unmodified characters comes
-// first.
+// repairCandidates yields the Ed25519 keys that a damaged PEM key file may originally have
+// contained, assuming that at most one base64 character of the key's seed is corrupt. There are
+// about 2,800 of them. The key from the unmodified characters comes first.
 func repairCandidates(file []byte) iter.Seq[ident.Key] {
 	return func(yield func(ident.Key) bool) {
 		for i := -1; i < seedBase64Len*len(base64Alphabet); i++ {

@@ -1,9 +1,9 @@
 // Package keyfile stores a box's private key in two files, a primary and a backup copy, and
 // recovers the key if a copy is corrupt.
 //
-// The content of a key file is trusted only if it matches the other data on the disk. A flipped
-// byte can yield a different valid key, and the backup may be left over from before the box was
-// reset.
+// A key from these files is trusted only if its box ID matches the ID that the box's other stored
+// data records. This check is needed because a flipped byte can yield a different valid key, and
+// because the backup may be left over from before the box was reset.
 package keyfile
 
 import (
@@ -23,18 +23,20 @@ import (
 	"redhen/provision/statedir"
 )
 
-// ErrKeyLost is returned if neither copy yields the key that the box's data belongs to.
+// ErrKeyLost is returned if neither the primary nor the backup key file yields the private key that
+// the box's stored data belongs to.
 var ErrKeyLost = errors.New("the key of this box is missing, damaged, or another box's")
 
-// FilePair holds the contents of the two key files of a state directory, as they were when [Read]
-// was called.
+// FilePair holds the contents of a box's primary and backup key files, as they were when [Read] was
+// called.
 type FilePair struct {
 	dir             string
 	primary, backup []byte
 	readErr         error // why an existing file could not be read
 }
 
-// Read reads both key files in the state directory dir, as far as they are readable.
+// Read reads the primary and the backup key file in the state directory dir. It does not fail: a
+// file that cannot be read is treated as empty.
 func Read(dir string) FilePair {
 	c := FilePair{dir: dir}
 	c.primary, c.backup = c.readFile(statedir.KeyFile), c.readFile(statedir.BackupKeyFile)
@@ -49,15 +51,17 @@ func (c *FilePair) readFile(name string) []byte {
 	return b
 }
 
-// HasChanged reports whether either file has changed since it was read.
+// HasChanged reports whether the primary or the backup key file has changed on disk since [Read]
+// returned c.
 func (c FilePair) HasChanged() bool {
 	now := Read(c.dir)
 	return !bytes.Equal(now.primary, c.primary) || !bytes.Equal(now.backup, c.backup)
 }
 
-// LoadOrGenerate returns the key for a box that has no data of any circle. That is the key in the
-// primary file if it is valid, and otherwise a new key. The backup is ignored, because a release
-// that does not know about it leaves it behind when the box is reset.
+// LoadOrGenerate returns the private key for a box that stores no data of any circle. That is the
+// key in the primary key file if it is valid, and otherwise a new key. The backup file is ignored
+// because it may hold the key from before a reset: an older release that does not know about the
+// backup does not delete it when the box is reset.
 func (c FilePair) LoadOrGenerate() (ident.Key, error) {
 	if key, err := Decode(c.primary); err == nil {
 		return key, nil
@@ -65,11 +69,12 @@ func (c FilePair) LoadOrGenerate() (ident.Key, error) {
 	return ident.NewKey(nil)
 }
 
-// Recover returns the key of a box that has data of a circle. It never generates a key.
+// Recover returns the private key of a box that already stores data of a circle, using the primary
+// and backup key files. It never generates a key.
 //
-// The key must match one of owners, which are the box IDs that the stored data claims as its own.
-// Only if there are no owners does Recover consult candidateLists. Each of those is a list of boxes
-// that should include this one, and the most reliable list comes first.
+// owners yields the box IDs that the stored data records as the ID of this box, and the key must
+// match one of them. Only if there are no owners does Recover consult candidateLists. Each of those
+// is a list of boxes that should include this one, and the most reliable list comes first.
 //
 // The error is ErrKeyLost, or a permission error if a key file may not be read.
 func (c FilePair) Recover(owners iter.Seq[ident.BoxID], candidateLists ...[]ident.BoxID) (ident.Key, error) {
@@ -102,9 +107,9 @@ func (c FilePair) keyLostError() error {
 	return errors.Join(ErrKeyLost, c.readErr)
 }
 
-// findMatchingKey looks for the key of one of the candidates, first in the files as they are and
-// then with one character corrected. The backup is tried first, because the primary is the file
-// that people copy from one box to another.
+// findMatchingKey searches the two key files for a key whose box ID is in candidates. It tries the
+// files as they are, and then with one character corrected. The backup file is tried first, because
+// a user may have overwritten the primary file with that of another box.
 func (c FilePair) findMatchingKey(candidates []ident.BoxID) (ident.Key, bool) {
 	files := [][]byte{c.backup, c.primary}
 	for _, file := range files {
@@ -125,7 +130,8 @@ func (c FilePair) findMatchingKey(candidates []ident.BoxID) (ident.Key, bool) {
 	return ident.Key{}, false
 }
 
-// IsPrimaryIntact reports whether the primary file contained key when it was read.
+// IsPrimaryIntact reports whether the primary key file, as opposed to the backup, contained key
+// when it was read.
 func (c FilePair) IsPrimaryIntact(key ident.Key) bool { return containsKey(c.primary, key) }
 
 func containsKey(file []byte, key ident.Key) bool {
@@ -133,13 +139,13 @@ func containsKey(file []byte, key ident.Key) bool {
 	return err == nil && k.BoxID() == key.BoxID()
 }
 
-// Store ensures that both files contain key. A primary file with any other content is quarantined
-// under a new name instead of being overwritten.
+// Store ensures that both the primary and the backup key file contain key. A primary file with any
+// other content is kept under a new name instead of being overwritten.
 func (c FilePair) Store(key ident.Key) (err error) {
 	if backupPath := filepath.Join(c.dir, statedir.BackupKeyFile); !containsKey(c.backup, key) {
 		err = atomicfile.Replace(backupPath, Encode(key))
 	}
-	if c.IsPrimaryIntact(key) || err != nil { // after an error the primary may be the only source of the key
+	if c.IsPrimaryIntact(key) || err != nil { // if the backup failed, the primary may be the key's only source
 		return err
 	}
 	primaryPath := filepath.Join(c.dir, statedir.KeyFile)

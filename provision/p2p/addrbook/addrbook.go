@@ -28,8 +28,9 @@ const (
 	maxAddrs             = 16      // per record
 	maxBoxes             = 128     // the members of a circle, plus as many departed boxes
 
-	// MaxMemberRelays is the maximum number of member relays in a record. MaxRentedRelays is the
-	// maximum number of rented relays, which belong to no circle.
+	// MaxMemberRelays is the maximum number of circle members that a box may list as its relays in
+	// its address record. MaxRentedRelays is the same limit for relay servers that belong to no
+	// circle.
 	MaxMemberRelays = 8
 	MaxRentedRelays = 2
 
@@ -47,7 +48,7 @@ type addrRecord struct {
 	Seq             int64                `cbor:"2,keyasint"`           // Unix milliseconds; strictly increasing
 	Addrs           [][]byte             `cbor:"3,keyasint,omitempty"` // encoded netip.AddrPort values, for both TCP and QUIC
 	MemberRelays    []ident.BoxID        `cbor:"4,keyasint,omitempty"` // members that relay to the box
-	PairingUntil    int64                `cbor:"5,keyasint,omitempty"` // end of the pairing window, in Unix milliseconds
+	PairingUntil    int64                `cbor:"5,keyasint,omitempty"` // Unix milliseconds until which the box accepts unknown peers for pairing
 	ReachableMask   uint16               `cbor:"6,keyasint,omitempty"` // bit i is set if Addrs[i] was reached from the internet
 	InboundObstacle Obstacle             `cbor:"7,keyasint,omitempty"` // may be a newer value that this version does not know
 	RentedRelays    []encodedRentedRelay `cbor:"8,keyasint,omitempty"` // relays outside the circle that relay to the box
@@ -117,13 +118,14 @@ type Book struct {
 
 	mu                   sync.Mutex
 	entries              map[ident.BoxID]verifiedRecord
-	maxOwnSeqHeldByPeers int64 // highest Seq of a forgotten record of ours that peers still hold; ours must exceed it
+	maxOwnSeqHeldByPeers int64 // highest Seq among our earlier records that peers sent back; a new record must exceed it
 	dirty                bool
-	needsUrgentSave      bool // a box's addresses changed; unsaved, it might be unreachable after a power cut
+	needsUrgentSave      bool // a peer's addresses changed, and we need them to find it after a power cut
 }
 
-// Open loads the address book in dir. If the file is corrupt, Open starts with an empty book: the
-// first link restores the contents, and their loss must not stop a box.
+// Open loads the address book in dir for the box whose private key is key. If the file is corrupt,
+// Open starts with an empty book: the first member that connects sends all records again, and their
+// loss must not stop a box from starting.
 func Open(dir string, key ident.Key, log *slog.Logger) (*Book, error) {
 	b := &Book{key: key, self: key.BoxID(), log: log, entries: map[ident.BoxID]verifiedRecord{}}
 	if dir == "" {
@@ -190,8 +192,10 @@ func (b *Book) Put(raw []byte, want func(ident.BoxID) bool) (ident.BoxID, bool, 
 	return e.Box, true, nil
 }
 
-// Publish signs a new record for this box if its contents have changed or peers hold a record of
-// this box with a higher sequence number. It reports whether it signed a record.
+// Publish signs a new address record for this box if its contents have changed or peers hold a
+// record of this box with a higher sequence number. relays are the members that relay to this box,
+// pairingUntil is the time until which it accepts unknown peers for pairing, and reach says how it
+// can be reached from the internet. Publish reports whether it signed a record.
 func (b *Book) Publish(addrs []netip.AddrPort, relays []ident.BoxID, pairingUntil time.Time, reach InboundReachability) bool {
 	rec := addrRecord{Box: b.self, MemberRelays: relays[:min(len(relays), MaxMemberRelays)], InboundObstacle: reach.Obstacle}
 	addrs = addrs[:min(len(addrs), maxAddrs)]
@@ -231,7 +235,8 @@ func (b *Book) Addrs(box ident.BoxID) []netip.AddrPort {
 	return slices.Clone(b.entries[box].addrs)
 }
 
-// MemberRelays returns the member relays in the latest record of box.
+// MemberRelays returns the circle members that relay to box, according to its latest address
+// record.
 func (b *Book) MemberRelays(box ident.BoxID) []ident.BoxID {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -245,15 +250,16 @@ func (b *Book) OwnRecord() []byte {
 	return b.entries[b.self].raw
 }
 
-// RentedRelays returns the rented relays in the latest record of box.
+// RentedRelays returns the relay servers outside the circle that relay to box, according to its
+// latest address record.
 func (b *Book) RentedRelays(box ident.BoxID) []RentedRelay {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return slices.Clone(b.entries[box].rentedRelays)
 }
 
-// AllRentedRelays returns the rented relays of all other boxes, without duplicates and in a
-// deterministic order.
+// AllRentedRelays returns the relay servers that all other boxes list in their address records,
+// without duplicates and in a deterministic order.
 func (b *Book) AllRentedRelays() (out []RentedRelay) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -267,9 +273,10 @@ func (b *Book) AllRentedRelays() (out []RentedRelay) {
 	return out
 }
 
-// TimeLowerBound returns the latest time that the records of both this box and another box have
-// reached. A single box proves nothing, because once its clock has been ahead, its sequence numbers
-// stay ahead permanently.
+// TimeLowerBound returns a lower bound for the current time. The sequence numbers of address
+// records are timestamps, and the bound is the latest time that the records of both this box and at
+// least one other box have reached. One box's record is not enough: sequence numbers never
+// decrease, so they stay in the future once that box's clock has been ahead.
 func (b *Book) TimeLowerBound() (last time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -308,8 +315,9 @@ func (b *Book) Reachability(box ident.BoxID) InboundReachability {
 	return r
 }
 
-// PairingWindowEnd returns the time, by the clock of box, until which box accepts unknown peers for
-// pairing. It returns the zero time if the record of box announces no pairing window.
+// PairingWindowEnd returns the time until which box accepts unknown peers for pairing, as measured
+// by that box's own clock. It returns the zero time if the address record of box says that it
+// accepts none.
 func (b *Book) PairingWindowEnd(box ident.BoxID) time.Time {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -319,8 +327,9 @@ func (b *Book) PairingWindowEnd(box ident.BoxID) time.Time {
 	return time.Time{}
 }
 
-// UnsentRecords returns the records that are newer than the sequence numbers in sent, ordered by
-// box ID. It also returns the updated map to use once the records have been delivered.
+// UnsentRecords returns the address records that a peer has not yet received, ordered by box ID.
+// sent maps each box to the sequence number of its newest record that the peer has received. The
+// second result is the map to use in place of sent once the records have been delivered.
 func (b *Book) UnsentRecords(sent map[ident.BoxID]int64) ([][]byte, map[ident.BoxID]int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -338,7 +347,8 @@ func (b *Book) UnsentRecords(sent map[ident.BoxID]int64) ([][]byte, map[ident.Bo
 	return out, next
 }
 
-// Retain removes the records of all other boxes that want does not accept.
+// Retain removes the address record of every box for which want returns false. The record of this
+// box is always kept.
 func (b *Book) Retain(want func(ident.BoxID) bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -350,9 +360,9 @@ func (b *Book) Retain(want func(ident.BoxID) bool) {
 	}
 }
 
-// TimeUntilSave returns how much longer the book may stay unsaved, given the time of the last save.
-// Zero means that it should be saved now. A change of another box's addresses is due within a
-// second of the last save.
+// TimeUntilSave returns how much longer the address book may stay unsaved, given the time of the
+// last save. Zero means that it should be saved now. If another box's addresses have changed, the
+// next save is due one second after the last one. Other changes may wait a minute.
 func (b *Book) TimeUntilSave(lastSaved time.Time) time.Duration {
 	const normalSaveDelay, urgentSaveDelay = time.Minute, time.Second
 	b.mu.Lock()

@@ -31,7 +31,7 @@ type InboundReachability struct {
 	RentedRelays []RentedRelay // at most MaxRentedRelays; set only for the local box
 }
 
-// RentedRelay identifies a relay that belongs to no circle, and its address.
+// RentedRelay holds the ID and address of a relay server that belongs to no circle.
 type RentedRelay struct {
 	Box  ident.BoxID
 	Addr netip.AddrPort

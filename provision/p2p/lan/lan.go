@@ -53,10 +53,11 @@ func (c Interface) isHomeNetwork() bool {
 		slices.ContainsFunc(c.Prefixes, func(p netip.Prefix) bool { return p.Addr().Is4() && p.Addr().IsPrivate() })
 }
 
-// IsHomeAddr reports whether an address belongs to the same house as this machine. Any private
-// address counts, because there may be a second router in between, unless the address is reached
-// through a tunnel. A client from elsewhere keeps its external source address even if it connects
-// through a forwarded port.
+// IsHomeAddr reports whether a client's address belongs to the same house as this machine. Any
+// private address counts, even one from another subnet, because the house may have a second router.
+// The exception is an address that is reached through a tunnel such as a VPN. A client outside the
+// house cannot appear to be local by using a forwarded port, because it keeps its public source
+// address.
 func (cs Interfaces) IsHomeAddr(from netip.Addr) bool {
 	from = from.WithZone("")
 	if from.IsPrivate() {

@@ -8,8 +8,8 @@ import (
 
 const maxLabelLen = 63 // bytes (RFC 1035 §2.3.4)
 
-// HouseConflictSuffix is appended to the public label of a house if a site has, or ever had, the
-// same label.
+// HouseConflictSuffix is appended to the DNS label of a house under the circle's public domain name
+// if a website that the circle hosts has, or ever had, the same label.
 const HouseConflictSuffix = "-house"
 
 // DNSLabel converts a name to a DNS label: "Oak Street" becomes oak-street, and "Łąkowa 7" becomes
@@ -45,8 +45,8 @@ func labelWithExpandedUmlauts(name string) string {
 	return joinWords(translit.ExpandedUmlautWords(name), maxLabelLen)
 }
 
-// legacyLabel returns the label as the first release computed it, by dropping all characters other
-// than a–z and 0–9. Boxes still answer to this label.
+// legacyLabel returns the DNS label that the first release of redhen computed for name, by dropping
+// all characters other than a–z and 0–9. Boxes also answer to this label.
 func legacyLabel(name string) string {
 	s := strings.Join(strings.FieldsFunc(strings.ToLower(name), func(r rune) bool {
 		return (r < 'a' || r > 'z') && (r < '0' || r > '9')

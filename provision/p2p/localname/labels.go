@@ -22,8 +22,8 @@ type Labels struct {
 	departedHouseLabels []string
 }
 
-// labelCache caches the labels of the most recent roster, because callers pass the same roster
-// repeatedly.
+// labelCache caches the DNS labels that [LabelsFor] computed last, because callers pass the same
+// roster (the circle's membership state) repeatedly.
 var labelCache atomic.Pointer[cachedLabels]
 
 type cachedLabels struct {
@@ -31,7 +31,8 @@ type cachedLabels struct {
 	labels *Labels
 }
 
-// LabelsFor returns the labels for the circle with roster r. A nil roster has no labels.
+// LabelsFor returns the DNS labels of the boxes and houses in r, the membership state of a circle.
+// A nil r has no labels.
 func LabelsFor(r *roster.State) *Labels {
 	if last := labelCache.Load(); last != nil && last.roster == r {
 		return last.labels
@@ -69,12 +70,13 @@ func (l *Labels) BoxesInHouse(label string) []ident.BoxID {
 // DepartedHouseLabels returns the labels of houses that once had boxes and have none left.
 func (l *Labels) DepartedHouseLabels() []string { return slices.Clone(l.departedHouseLabels) }
 
-// namedEntity is a current or former box or house that needs labels.
+// namedEntity is a current or former box or house of the circle, for which DNS labels are to be
+// assigned.
 type namedEntity[ID cmp.Ordered] struct {
 	id               ID
 	name             string
 	formerNames      []string
-	nameRev          uint64 // the roster revision at which it got its name
+	nameRev          uint64 // number of the membership change that set the name
 	joinedAt, leftAt int64  // period of membership, in Unix milliseconds
 }
 
@@ -107,8 +109,8 @@ func namedHouses(r *roster.State) (list []namedEntity[ident.HouseID]) {
 	return list
 }
 
-// labelVariants returns the labels for all spellings of the current and former names. Some may be
-// empty.
+// labelVariants returns the DNS labels for all spellings of the current and former names of the box
+// or house c. Some may be empty.
 func (c namedEntity[ID]) labelVariants() (labels []string) {
 	for _, name := range append([]string{c.name}, c.formerNames...) {
 		labels = append(labels, DNSLabel(name), labelWithExpandedUmlauts(name), legacyLabel(name))
@@ -116,15 +118,15 @@ func (c namedEntity[ID]) labelVariants() (labels []string) {
 	return labels
 }
 
-// labelAssignment records which labels have been assigned to which ID.
+// labelAssignment records which DNS labels have been assigned to which box or house.
 type labelAssignment[ID cmp.Ordered] struct {
 	labels map[ID][]string
 	taken  map[string]bool
 }
 
-// assignLabels assigns labels to the entities in list. If two names yield the same label, the
-// entity that had the name first keeps the label and the other gets a numeric suffix. Current names
-// take precedence over all former names.
+// assignLabels assigns DNS labels to the boxes or houses in list, and never assigns a label in
+// reserved. If two names yield the same label, the box or house that had the name first keeps the
+// label and the other gets a numeric suffix. Current names take precedence over all former names.
 func assignLabels[ID cmp.Ordered](list []namedEntity[ID], reserved ...string) map[ID][]string {
 	slices.SortFunc(list, func(a, b namedEntity[ID]) int {
 		return cmp.Or(cmp.Compare(a.nameRev, b.nameRev), cmp.Compare(a.id, b.id))
@@ -150,7 +152,7 @@ func assignLabels[ID cmp.Ordered](list []namedEntity[ID], reserved ...string) ma
 			a.tryAssign(c.id, label)
 		}
 	}
-	for _, c := range list { // a departed entity keeps its label if free, so that it can be found and reused
+	for _, c := range list { // a box or house that left keeps its label unless a member needs it
 		if c.leftAt != neverLeftTime {
 			a.tryAssign(c.id, DNSLabel(c.name))
 		}
@@ -168,8 +170,9 @@ func (a labelAssignment[ID]) tryAssign(to ID, label string) bool {
 	return true
 }
 
-// duplicateNumber returns the entity's position among those with the same label, starting at 1. It
-// counts the earlier entities that had the label and were still in the circle when this one joined.
+// duplicateNumber returns the position of the box or house c among those whose names yield the same
+// DNS label, starting at 1. before lists the boxes or houses that were named earlier than c. Of
+// these, it counts the ones that have or had the label and were still in the circle when c joined.
 func (c namedEntity[ID]) duplicateNumber(before []namedEntity[ID]) int {
 	label, n := DNSLabel(c.name), 1
 	for _, o := range before {

@@ -43,7 +43,8 @@ func NewResponder(log *slog.Logger, names ...string) *Responder {
 	return n
 }
 
-// SetNames replaces the names. Each name is converted with [DNSLabel].
+// SetNames replaces the host names for which the responder answers mDNS queries. Each name is
+// converted with [DNSLabel].
 func (n *Responder) SetNames(names ...string) {
 	var labels []string
 	for _, name := range names {
@@ -87,8 +88,9 @@ func (n *Responder) Run(ctx context.Context) error {
 	return nil
 }
 
-// waitForChange blocks until the names or the machine's addresses change or ctx is done. If retry
-// is set, it also returns after multicastRetryDelay.
+// waitForChange blocks until the responder's names change, the machine's addresses change, or ctx
+// is done. network is the earlier result of [AddrFingerprint] to compare with. If retry is set, it
+// also returns after multicastRetryDelay.
 func (n *Responder) waitForChange(ctx context.Context, network string, retry bool) {
 	for i := 0; AddrFingerprint() == network && !(retry && i*int(AddrPollInterval) >= int(multicastRetryDelay)); i++ {
 		t := time.NewTimer(AddrPollInterval)

@@ -56,8 +56,8 @@ func senderIP(a net.Addr) netip.Addr {
 	return from.Addr().Unmap()
 }
 
-// sendQueryOnAllInterfaces sends the query on every multicast interface that is up. It fails if the
-// query could not be sent on any of them.
+// sendQueryOnAllInterfaces sends an mDNS query for label.local with the DNS message ID id on every
+// multicast interface that is up. It succeeds if the query was sent on at least one interface.
 func sendQueryOnAllInterfaces(c net.PacketConn, id uint16, label string) error {
 	name, err := dnsmessage.NewName(label + ".local.")
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 
 // StartPublicDHT adds a small public DHT of count peers to the simulated internet. The peers relay
 // with the limits of real public relays: two minutes and 128 KiB per connection. Boxes that start
-// later on this network have the DHT fallback enabled.
+// later on this network are configured to use this DHT as a last resort for finding each other.
 func (n *Network) StartPublicDHT(t testing.TB, count int) {
 	t.Helper()
 	var hosts []host.Host

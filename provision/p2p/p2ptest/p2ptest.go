@@ -269,8 +269,9 @@ func (b *Box) LinkStateTo(to *Box) p2p.LinkState {
 	return p2p.LinkDown
 }
 
-// WaitFor waits until cond is true and returns how long that took. It checks after every change of
-// the host and every 50 ms, and fails the test after timeout.
+// WaitFor waits until cond is true and returns how long that took. It checks cond whenever
+// [p2p.Host.Changed] fires and every 50 ms. After timeout it fails the test, using what to describe
+// the condition.
 func (b *Box) WaitFor(t testing.TB, what string, timeout time.Duration, cond func() bool) time.Duration {
 	t.Helper()
 	begun := time.Now()

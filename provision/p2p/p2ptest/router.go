@@ -31,7 +31,7 @@ type natMapping struct {
 	internalAddr netip.AddrPort
 	externalPort uint16
 	lastUsed     time.Time
-	lastSentTo   map[netip.AddrPort]time.Time // last send time per destination, at the filter's granularity
+	lastSentTo   map[netip.AddrPort]time.Time // last send time per destination, keyed by Router.filterKey
 }
 
 // natMappingKey identifies the NAT mapping for outgoing packets.
@@ -132,8 +132,8 @@ func (r *Router) AddMachine() *Machine {
 	return &Machine{net: r.net, router: r, addr: netip.AddrFrom4([4]byte{192, 168, 1, 1 + r.assignedAddrCount})}
 }
 
-// ChangeWANAddr gives the router a new external address and discards all NAT mappings, as a nightly
-// reconnect does. It returns the new address.
+// ChangeWANAddr gives the router a new external address and discards all NAT mappings, as happens
+// when an internet provider forces a nightly reconnect. It returns the new address.
 func (r *Router) ChangeWANAddr() netip.Addr {
 	r.net.mu.Lock()
 	defer r.net.mu.Unlock()
@@ -171,7 +171,8 @@ func (r *Router) LimitBandwidth(up, down float64, queue int) {
 	r.mu.Unlock()
 }
 
-// mappingScope returns the part of a destination that selects the NAT mapping.
+// mappingScope returns the destination's part of the key of a NAT mapping. That is dst for a
+// symmetric NAT, which has one mapping per destination, and the zero value for other NATs.
 func (r *Router) mappingScope(dst netip.AddrPort) netip.AddrPort {
 	if r.natType == Symmetric {
 		return dst
@@ -219,8 +220,9 @@ func (r *Router) routeOutbound(p udpPacket) {
 	}
 }
 
-// findOrCreateMapping finds or creates the NAT mapping for an outgoing packet. A forwarded port
-// keeps its number. The caller must hold r.mu.
+// findOrCreateMapping finds or creates the NAT mapping for an outgoing packet. forwarded is the
+// machine to which the router forwards the packet's source port, or nil. If that machine sent the
+// packet, the port number is not translated. The caller must hold r.mu.
 func (r *Router) findOrCreateMapping(p udpPacket, now time.Time, forwarded *Machine) *natMapping {
 	if forwarded != nil && forwarded.Addr() == p.src {
 		return &natMapping{internalAddr: p.src, externalPort: p.src.Port(), lastSentTo: map[netip.AddrPort]time.Time{}}

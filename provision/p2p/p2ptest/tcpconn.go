@@ -68,7 +68,7 @@ func (p *tcpPath) isUp() bool {
 // retransmitted.
 type tcpFlow struct {
 	path           *tcpPath
-	isFromListener bool // from the listener to the dialler
+	isFromListener bool // data flows from the listener to the dialler
 
 	mu            sync.Mutex   // guards the fields below
 	sendQueue     [][]byte     // written but not yet transmitted
@@ -77,7 +77,7 @@ type tcpFlow struct {
 	writeClosed   bool         // the sender has closed its end
 	readClosed    bool         // the receiver has closed its end
 	transmitting  bool
-	changed       chan struct{} // closed at the next change
+	changed       chan struct{} // closed when the state of the flow next changes
 }
 
 type tcpSegment struct {
@@ -151,7 +151,8 @@ func (f *tcpFlow) transmitQueued() {
 	}
 }
 
-// sleepUnlessClosed waits for d. It returns false if the receiver closes first.
+// sleepUnlessClosed waits for d. It returns false if the receiver closes its end of the connection
+// first. changed is the value of f.changed that the caller read under the lock.
 func (f *tcpFlow) sleepUnlessClosed(d time.Duration, changed <-chan struct{}) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -172,6 +173,7 @@ func (f *tcpFlow) sleepUnlessClosed(d time.Duration, changed <-chan struct{}) bo
 }
 
 // transitDelay returns how long size bytes take to arrive, including retransmissions after loss.
+// reverse is true for data that flows from the listener to the dialler.
 func (p *tcpPath) transitDelay(size int, reverse bool) time.Duration {
 	if p.sameLAN {
 		return 0

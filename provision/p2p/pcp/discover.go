@@ -33,15 +33,16 @@ func RouteTo(dst netip.Addr) (Route, error) {
 		return Route{}, ErrNoResponse
 	}
 	if router = router.Unmap(); router.IsLinkLocalUnicast() {
-		// Use the interface index as the zone. Go caches the index that belongs to a name, and an
-		// adapter gets a new index when it is plugged in again.
+		// Use the interface index, not its name, as the IPv6 zone. Go caches the index that belongs
+		// to a name, and that cached index is wrong after an adapter has been unplugged and plugged
+		// in again.
 		router = router.WithZone(strconv.Itoa(iface.Index))
 	}
 	return Route{router, local.Unmap()}, nil
 }
 
-// Discover finds the router on the route to towards, which may be any internet address. It returns
-// a client if that router answers PCP requests.
+// Discover finds the router through which this machine reaches the address towards, which may be
+// any internet address. It returns a client if that router answers PCP requests.
 func Discover(ctx context.Context, towards netip.Addr) (*Client, error) {
 	w, err := RouteTo(towards)
 	if err != nil {

@@ -20,7 +20,7 @@ const ServerPort = 5351
 
 const (
 	requestedLifetime      = 2 * time.Hour
-	minLifetime            = 2 * time.Minute        // shorter lifetimes are rounded up, to avoid constant renewals
+	minLifetime            = 2 * time.Minute        // shorter granted lifetimes are rounded up, to avoid constant renewals
 	maxLifetime            = 24 * time.Hour         // RFC 6887, 15
 	failureRetryDelay      = 5 * time.Minute        // after the router refused or did not answer
 	initialResponseTimeout = 250 * time.Millisecond // doubles with every attempt
@@ -97,7 +97,8 @@ func unspecifiedAddr(like netip.Addr) netip.Addr {
 	return netip.IPv6Unspecified()
 }
 
-// renewMapping requests the mapping once and returns the delay until the next request.
+// renewMapping sends the port mapping request want to the router once, and returns the delay until
+// it should be sent again.
 func (c *Client) renewMapping(ctx context.Context, want mapMessage) (time.Duration, error) {
 	in := internalPort{want.protocol, want.internalPort}
 	got, err := c.roundTrip(ctx, want)
@@ -120,9 +121,9 @@ func (c *Client) GetMapping(protocol string, port int) (netip.AddrPort, bool) {
 	return a, ok
 }
 
-// Close stops renewals and deletes the mappings. While a mapping exists, the router refuses the
-// port to the next client, which has a different nonce (RFC 6887, 11.3). If the router misses the
-// deletion, the mappings expire within two hours.
+// Close stops renewals and deletes the port mappings. Deleting them matters because, while a
+// mapping exists, the router refuses the port to any later Client, which has a different nonce (RFC
+// 6887, 11.3). If the router misses the deletion, the mappings expire within two hours.
 func (c *Client) Close() error {
 	c.cancelRenewals()
 	c.renewalWaitGroup.Wait()

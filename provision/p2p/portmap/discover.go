@@ -56,8 +56,8 @@ func internetRoutes() (routes [2]pcp.Route) {
 	return routes
 }
 
-// discoveredMapper is the result of [Discover]. It holds the mappers that were found with the
-// routes that this machine had at the time of discovery.
+// discoveredMapper is the result of [Discover]. It holds the port mapping clients that were found,
+// and can tell whether this machine's network routes have changed since then.
 type discoveredMapper struct {
 	multiMapper
 	// routeChanged reports whether the router or address of this machine has changed since
@@ -66,7 +66,8 @@ type discoveredMapper struct {
 	routeChanged func() bool
 }
 
-// multiMapper combines the mappers for the different protocols of one router, or of two routers.
+// multiMapper combines several port mapping clients. They speak different protocols (UPnP, NAT-PMP,
+// PCP) to one router, or to separate routers for IPv4 and IPv6.
 type multiMapper []Mapper
 
 // AddMapping requests the mapping from every mapper. It succeeds if at least one grants it.
@@ -84,8 +85,8 @@ func (r multiMapper) AddMapping(ctx context.Context, protocol string, port int) 
 }
 
 // GetMapping returns a public external address for the port if there is one, and otherwise any
-// external address. It prefers a public IPv4 address, because an IPv6 pinhole is at an address that
-// the box already knows.
+// external address. It prefers a public IPv4 address. An IPv6 mapping only opens the router's
+// firewall for the box's own address, so it tells the box no new address.
 func (r multiMapper) GetMapping(protocol string, port int) (at netip.AddrPort, ok bool) {
 	for _, m := range r {
 		a, granted := m.GetMapping(protocol, port)

@@ -47,7 +47,7 @@ func (r Status) String() string {
 
 const (
 	discoveryTimeout    = 10 * time.Second // for discovering a router
-	rediscoveryInterval = 5 * time.Minute  // before searching for a router again
+	rediscoveryInterval = 5 * time.Minute  // delay before searching for a router again
 	statusPollInterval  = 15 * time.Second // between checks of the mappings
 )
 
@@ -85,9 +85,10 @@ type staleMappingRemover interface {
 
 func (k Manager) wantsExtraPorts() bool { return k.WantsExtraPorts != nil && k.WantsExtraPorts() }
 
-// maintainMappings requests the mappings from r and reports their status periodically. It returns
-// when ctx is done, the machine's routes change, or the result of WantsExtraPorts changes. It also
-// returns when the router has refused for a while, because there may be a different router by then.
+// maintainMappings requests the port mappings from r and reports their status periodically. It
+// returns when ctx is done, the machine's routes change, or the result of WantsExtraPorts changes.
+// It also returns when the router has refused the mappings for rediscoveryInterval, so that the
+// caller searches again in case the router has been replaced.
 func (k Manager) maintainMappings(ctx context.Context, r Mapper) {
 	for _, protocol := range []string{"udp", "tcp"} {
 		if err := r.AddMapping(ctx, protocol, k.Port); err != nil {

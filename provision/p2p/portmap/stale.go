@@ -46,9 +46,9 @@ func asUPnPGateways[T upnpGateway](found []T, _ []error, _ error) (list []upnpGa
 	return list
 }
 
-// removeStaleFromGateway removes the stale mappings from one gateway. It keeps mappings made by a
-// user or another program, which it recognizes because go-libp2p describes its own mappings as
-// "libp2p".
+// removeStaleFromGateway removes from one UPnP gateway the mappings that an earlier run left for
+// the given TCP ports of this machine. It removes only mappings with the description "libp2p",
+// which go-libp2p gives to its own, and so keeps those made by a user or another program.
 func removeStaleFromGateway(ctx context.Context, g upnpGateway, ports []int) (errs error) {
 	var stale []uint16
 	for i := range uint16(maxMappingEntries) {

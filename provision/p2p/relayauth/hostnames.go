@@ -12,8 +12,9 @@ import (
 )
 
 const (
-	// MaxHostnames is the maximum number of hostnames that one box may register. They comprise the
-	// hostname of its circle, one for each house, and those of sites.
+	// MaxHostnames is the maximum number of hostnames that one box may register at a relay server.
+	// A box registers the hostname of its circle, one for each house, and those of the websites
+	// that the circle hosts.
 	MaxHostnames = 128
 	hostnameTTL  = time.Hour // a box must register its hostnames again within this time
 )
@@ -28,9 +29,9 @@ type hostnameOwner struct {
 	expiryByBox map[ident.BoxID]time.Time
 }
 
-// RegisterHostnames records the hostnames that a box serves to visitors, replacing its earlier
-// registration. A hostname belongs to the circle that registered it first, for as long as one of
-// that circle's boxes keeps it registered.
+// RegisterHostnames records the hostnames for which the relay should forward web visitors to box,
+// replacing the box's earlier registration. A hostname belongs to the circle that registered it
+// first, for as long as one of that circle's boxes keeps it registered.
 func (r *Registry) RegisterHostnames(box ident.BoxID, names []string, now time.Time) error {
 	if len(names) > MaxHostnames || slices.ContainsFunc(names, func(n string) bool { return !isValidHostname(n) }) {
 		return ErrInvalidHostnames
@@ -61,9 +62,9 @@ func (r *Registry) RegisterHostnames(box ident.BoxID, names []string, now time.T
 	return nil
 }
 
-// BoxesForHostname returns the boxes that serve a hostname, or nothing if it is not registered.
-// house holds the boxes of the house that the hostname refers to, and others holds the remaining
-// boxes of the circle.
+// BoxesForHostname returns the boxes that serve a hostname, or nothing if it is not registered. If
+// the hostname is that of one house, house holds the boxes of that house. others holds the circle's
+// remaining boxes that serve the hostname.
 func (r *Registry) BoxesForHostname(name string, now time.Time) (house, others []ident.BoxID) {
 	if r == nil {
 		return nil, nil
@@ -88,8 +89,8 @@ func (r *Registry) BoxesForHostname(name string, now time.Time) (house, others [
 }
 
 // houseBoxesForHostname returns the boxes of the house that a hostname refers to. It returns nil
-// unless the hostname consists of a house's label followed by a hostname of the circle. The caller
-// must hold r.mu.
+// unless the hostname has the form HOUSE.PARENT, where HOUSE is the DNS label of a house and PARENT
+// is a hostname that the circle has registered. The caller must hold r.mu.
 func (r *Registry) houseBoxesForHostname(circle ident.CircleID, name string) []ident.BoxID {
 	label, parent, _ := strings.Cut(name, ".")
 	if owner := r.hostnames[parent]; owner == nil || owner.circle != circle {
@@ -102,8 +103,8 @@ func (r *Registry) houseBoxesForHostname(circle ident.CircleID, name string) []i
 	return labels.BoxesInHouse(strings.TrimSuffix(label, localname.HouseConflictSuffix))
 }
 
-// IsCircleHostname reports whether a hostname belongs to a circle or one of its houses rather than
-// to a hosted site.
+// IsCircleHostname reports whether a hostname names a circle or one of its houses, rather than a
+// website that the circle hosts.
 func (r *Registry) IsCircleHostname(name string) bool {
 	if r == nil {
 		return false
@@ -137,8 +138,8 @@ func (r *Registry) BoxesServingVisitors(now time.Time) (circles [][]ident.BoxID)
 	return circles
 }
 
-// isRegistrationActive reports whether the box's registration has not expired and the box is still
-// a member. The caller must hold r.mu.
+// isRegistrationActive reports whether box's registration of the hostname that c describes has not
+// expired, and the box is still a member of its circle. The caller must hold r.mu.
 func (r *Registry) isRegistrationActive(c *hostnameOwner, box ident.BoxID, now time.Time) bool {
 	return now.Before(c.expiryByBox[box]) && r.tenants[c.circle].roster.IsActive(box)
 }

@@ -22,18 +22,20 @@ const (
 	maxConcurrentChainReads = 2
 )
 
-// Registry holds what a rented relay knows about the circles that it serves.
+// Registry holds what a standalone relay server knows about the circles that it serves: their
+// members, their usage and their hostnames.
 type Registry struct {
 	allowedCircles map[ident.CircleID]bool
 	dailyByteLimit int64 // bytes forwarded per circle and day; 0 means no limit
 
 	mu               sync.Mutex // guards the fields below
 	tenants          map[ident.CircleID]*tenantState
-	hostnames        map[string]*hostnameOwner // hostnames that visitors may request
+	hostnames        map[string]*hostnameOwner // hostnames that web visitors may request through the relay
 	activeChainReads int
 }
 
-// tenantState holds the roster and the usage counters of one circle.
+// tenantState holds the membership list (roster) and the usage counters of one circle that the
+// relay serves.
 type tenantState struct {
 	roster               *roster.State
 	rateLimitMinuteStart time.Time
@@ -134,11 +136,12 @@ func (r *Registry) IsOverQuota(box ident.BoxID, now time.Time) bool {
 // ErrNotAllowed indicates that the relay's operator has not allowed the circle.
 var ErrNotAllowed = errors.New("circle is not allowed here")
 
-// AddRosterChain verifies a roster chain and stores it if it is the longest chain seen for an
-// allowed circle.
+// AddRosterChain verifies raw, the encoded log of a circle's signed membership changes. If the
+// relay's operator has allowed that circle and the log is the longest seen for it, the relay uses
+// it from then on to decide which boxes are members.
 func (r *Registry) AddRosterChain(raw [][]byte) error {
 	var changes []roster.Change
-	var circle ident.CircleID // the last circle that the chain creates: a split-off circle is not allowed
+	var circle ident.CircleID // the newest ID in the log, so a breakaway circle needs its own permission
 	for _, b := range raw {
 		c, err := roster.Decode(b)
 		if err != nil {
@@ -163,14 +166,14 @@ func (r *Registry) AddRosterChain(raw [][]byte) error {
 	case t == nil:
 		r.tenants[s.Circle()] = &tenantState{roster: s}
 	case s.Len() > t.roster.Len():
-		t.roster = s // if the chain has forked, the longer branch wins
+		t.roster = s // if two membership logs have diverged, the longer one wins
 	}
 	return nil
 }
 
-// AdjustChainReads adds delta to the number of roster chains that are being read. Callers pass 1
-// before reading and -1 afterwards. It refuses an increase and returns false if the limit has been
-// reached.
+// AdjustChainReads adds delta to the number of membership logs (roster chains) that the relay is
+// currently receiving from boxes. Callers pass 1 before reading a log and -1 afterwards. It refuses
+// an increase and returns false if maxConcurrentChainReads has been reached.
 func (r *Registry) AdjustChainReads(delta int) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -191,8 +194,8 @@ type TenantStats struct {
 	BytesToday      int64 // bytes forwarded in the current 24-hour quota period
 }
 
-// Stats returns statistics for the circles that have presented a roster chain. isConnected reports
-// whether a box is currently connected.
+// Stats returns statistics for the circles whose boxes have presented a valid membership log to the
+// relay. isConnected reports whether a box is currently connected.
 func (r *Registry) Stats(isConnected func(ident.BoxID) bool) (list []TenantStats) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -162,7 +162,7 @@ func (s *DHTClient) FindAddrs(ctx context.Context, box ident.BoxID) (addrs []ma.
 			}
 		}
 		if len(addrs) > 0 {
-			return addrs // later results are older, and a user is waiting
+			return addrs // stop at the first result: later ones are older, and a user is waiting
 		}
 	}
 	return addrs

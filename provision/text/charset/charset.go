@@ -26,8 +26,8 @@ type Encoding struct {
 	// Name is the name from the WHATWG Encoding Standard, which browsers use, or else the IANA
 	// name. An example is "windows-1252".
 	Name string
-	// HasBOM reports whether the text starts with a byte order mark. Browsers give the mark
-	// precedence.
+	// HasBOM reports whether the text starts with a byte order mark. Browsers give such a mark
+	// precedence over a declared encoding.
 	HasBOM bool
 
 	codec         encoding.Encoding // nil means UTF-8
@@ -87,8 +87,9 @@ func (c Encoding) Decode(text []byte) string {
 	return strings.TrimSuffix(c.decodeRaw(text), "\ufffd")
 }
 
-// decodeRaw is like [Encoding.Decode], but keeps what an incomplete final character decodes to.
-// Detection counts that against the encoding.
+// decodeRaw is like [Encoding.Decode], but keeps the U+FFFD that an incomplete final character
+// decodes to. Encoding detection needs it, because it lowers the score of a wrong candidate
+// encoding.
 func (c Encoding) decodeRaw(text []byte) string {
 	if c.codec == nil {
 		return strings.ToValidUTF8(string(bytes.TrimPrefix(trimPartialRune(text), []byte("\xef\xbb\xbf"))), "\ufffd")

@@ -68,9 +68,10 @@ func bestLanguageScore(text string, languages []languageProfile) float64 {
 	return best / 1000
 }
 
-// score scores letter counts against the language. The score is in whole thousandths, so that the
-// sum does not depend on the order of iteration. Letters of neighbouring languages get only a small
-// penalty, because they occur in names.
+// score rates how well the letter counts of a text fit the language. The score is in whole
+// thousandths, so that the sum does not depend on the order of map iteration. The string neighbours
+// holds the letters of other languages that use the same encoding. They get only a small penalty,
+// because they occur in names.
 func (l languageProfile) score(counts map[rune]float64, neighbours string) (sum float64) {
 	for r, n := range counts {
 		lower := unicode.ToLower(r)

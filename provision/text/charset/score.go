@@ -60,7 +60,7 @@ func runeScore(r, before, after rune) float64 {
 		return -6
 	case r >= 0x3000 && isASCIILetter(before) && 'a' <= after && after <= 'z' && !strings.ContainsRune("，。、：；（）", r):
 		return -0.5 // an accented letter and the next letter, misread as one character
-	case 0xff61 <= r && r <= 0xff9f: // half-width katakana: what foreign bytes look like in Shift-JIS
+	case 0xff61 <= r && r <= 0xff9f: // half-width katakana, which other encodings often yield when read as Shift-JIS
 		return 0.2
 	case unicode.In(r, unicode.Hiragana, unicode.Katakana):
 		return 2.2

@@ -81,8 +81,9 @@ func (x queryWord) commonAffixes() [2]string {
 	return [2]string{a[:head], a[len(a)-tail:]}
 }
 
-// MayMatch reports whether any name in a set may match the query. The function has reports whether
-// a word may occur in the [SearchForms] of one of those names.
+// MayMatch is a prefilter that reports whether any name in a set of names may match the query. The
+// callback named has must report whether a word may occur in the [SearchForms] of one of those
+// names.
 func (w Query) MayMatch(has func(word string) bool) bool {
 	for _, x := range w.words {
 		if !has(x.folded) && (x.umlautsExpanded == x.folded || !has(x.umlautsExpanded)) {

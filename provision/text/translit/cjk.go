@@ -82,7 +82,7 @@ func romanizeChinese(text string) string {
 }
 
 const (
-	minHiraganaWordLen = 3 // a shorter run may be the ending of the preceding word
+	minHiraganaWordLen = 3 // a shorter run of hiragana may be only the ending of the preceding word
 	minKatakanaWordLen = 2
 )
 

@@ -13,8 +13,9 @@ func FallbackWords(name string) []string {
 	return []string{firstWords[int(sum[0])%len(firstWords)], secondWords[int(sum[1])%len(secondWords)]}
 }
 
-// Each list has 64 words, so that a hash byte selects among them without bias. The words are part
-// of addresses and must never change.
+// The word lists of FallbackWords. Each has 64 words, so that a hash byte selects among them
+// without bias. The words become part of generated addresses and login names, so they must never
+// change.
 const (
 	fallbackFirstWords = `amber apple april autumn barn berry birch blue brave bright bronze calm cedar cherry clear clever
 		cloud clover copper coral cosy crisp daisy dawn early east fern field forest fresh friendly garden

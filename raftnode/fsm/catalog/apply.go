@@ -68,7 +68,7 @@ type txn struct {
 	op         *Op
 	meta       catalogMeta
 	writeDate  int64   // date of the write; at level 1, limited by maxClockJump
-	dedupFloor uint64  // deduplication floor of the write's incarnation
+	dedupFloor uint64  // sequence number below which the outcomes of the writer's earlier writes are forgotten
 	baseWrite  WriteID // op.BaseWrite, or the version that holds its content (see targetNode)
 
 	dirtyDirs    []NodeID // directories whose digests must be updated
@@ -106,8 +106,9 @@ func (t *txn) execute(isRetry bool) (Outcome, error) {
 	return Outcome{}, fmt.Errorf("%w: unknown kind %d, from a newer version", ErrInvalidWrite, t.op.Kind)
 }
 
-// storeOutcome stores the outcome of the write and deletes the outcomes below the write's
-// deduplication floor, which no box will ask for again.
+// storeOutcome stores the outcome of the write, so that a duplicate of the write gets the same
+// answer. It also deletes the outcomes of the same writer's earlier writes below
+// [Write.DedupFloor], which no box will ask for again.
 func (t *txn) storeOutcome(out Outcome) {
 	t.tx.Put(writeIDKey(tableOutcomes, t.w.ID), encode(out))
 	if t.w.DedupFloor <= t.dedupFloor {
@@ -122,10 +123,11 @@ func (t *txn) storeOutcome(out Outcome) {
 	t.tx.Put(incarnationKey(tableDedupFloors, t.w.ID), encode(reached))
 }
 
-// prunableOutcomeKeys returns the keys of at most maxOutcomesDeletedPerWrite outcomes of one
-// incarnation in the range [first, end), and the deduplication floor that results from deleting
-// them. From level 2 on, it stops at a write that this state has not committed, because that write
-// was committed on a branch and may still be merged back.
+// prunableOutcomeKeys returns the keys of at most maxOutcomesDeletedPerWrite stored outcomes in the
+// range [first, end) of one writer's write IDs. reached is the new deduplication floor, the
+// sequence number below which all those writes count as committed. From format level 2 on, the
+// floor stops at a write that this state has not committed. That write was committed on a diverged
+// replica, and would otherwise be ignored as a duplicate when it is merged back.
 func (t *txn) prunableOutcomeKeys(first, end WriteID) (keys [][]byte, reached uint64) {
 	stop, next := string(writeIDKey(tableOutcomes, end)), max(first.Seq, 1)
 	for k := range t.tx.Scan(incarnationKey(tableOutcomes, first), writeIDKey(tableOutcomes, first)) {
@@ -151,7 +153,8 @@ func (t *txn) outcomeFor(status Status, e Entry) Outcome {
 }
 
 // reject rejects the write. It leaves the tree unchanged, but stores the content of a Put in the
-// trash. A write that must succeed is carried out by forceCreate instead.
+// trash. If the write was already acknowledged to its author and must succeed (see
+// [Write.MustSucceed]), forceCreate carries it out instead.
 func (t *txn) reject(status Status) Outcome {
 	if t.w.MustSucceed() {
 		return t.forceCreate()
@@ -190,7 +193,8 @@ func (t *txn) putContent(n NodeID, c manifest.Content) {
 	}
 }
 
-// scheduleExpiry schedules the row with the given key to be purged at the given catalog time.
+// scheduleExpiry schedules the row with the given key to be purged when the catalog time (see
+// [Clock]) reaches at.
 func (t *txn) scheduleExpiry(at int64, key []byte) {
 	t.tx.Put(expiryKey(at, key), nil)
 	if t.meta.NextExpiry == 0 || at < t.meta.NextExpiry {

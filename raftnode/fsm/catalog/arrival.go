@@ -3,17 +3,19 @@ package catalog
 import "redhen/provision/ident"
 
 // subtreeWriteCounts counts, for each box, the writes that created, changed or moved something into
-// a directory or its subtree. A write that removes the directory uses the counts to state how many
-// of those writes its author had seen, regardless of how the log orders the writes of the author's
-// own box. A digest would not work for this purpose, because it depends on that order.
+// a directory or its subtree. A write that removes the directory states how many such writes from
+// other boxes its author had seen, so that files which the author never saw are not removed. A hash
+// of the directory would not work for this purpose, because it also depends on the order in which
+// the log puts the writes of the author's own box.
 type subtreeWriteCounts map[ident.BoxID]uint64
 
 func subtreeWriteCountsKey(dir NodeID) []byte { return nodeIDKey(tableSubtreeWriteCounts, dir, 0) }
 
 // recordSubtreeWrite counts a write that created, changed or moved a node in the subtreeWriteCounts
 // of the node's directory. If a Move is rejected but may already have been acknowledged, its author
-// believes that the node has left its directory. Such a Move is therefore counted in the directory
-// where the node still is, and is attributed to no box.
+// believes that the node has left its directory, and may go on to remove that directory. Such a
+// Move is therefore counted in the directory where the node still is, and is attributed to no box,
+// so that the removal fails.
 func (t *txn) recordSubtreeWrite(out Outcome) {
 	switch k := t.op.Kind; {
 	case t.isLevel1() || k != Put && k != Mkdir && k != Move && k != Restore:
@@ -38,8 +40,9 @@ func (t *txn) incrementSubtreeWrites(dir NodeID, by ident.BoxID) {
 	}
 }
 
-// countSubtreeWrites returns one plus the number of writes that all boxes other than except have
-// made into a directory or its subtree.
+// countSubtreeWrites returns the number of writes that all boxes other than except have made into a
+// directory or its subtree. It adds one, because zero in [Op.SeenSubtreeWriteCount] means that no
+// count is given.
 func (v View) countSubtreeWrites(dir NodeID, except ident.BoxID) uint64 {
 	var counts subtreeWriteCounts
 	v.get(subtreeWriteCountsKey(dir), &counts)
@@ -81,8 +84,8 @@ func (t *txn) hasUnseenSubtreeWrites(e Entry) bool {
 	return t.mayBeEarlyAcked() && t.op.SeenSubtreeWriteCount != 0 && t.countSubtreeWrites(e.Node, t.w.ID.Box) > t.op.SeenSubtreeWriteCount
 }
 
-// hasUnseenChanges reports whether the target has something in a directory or its subtree that the
-// source has never seen.
+// hasUnseenChanges reports whether the directory dir or its subtree has a change in the surviving
+// state (target) that the diverged state (source) has never seen.
 func (b *branchDiff) hasUnseenChanges(dir NodeID) bool {
 	for e := range b.target.dirEntries(dir) {
 		if !b.source.IsCommitted(e.LocationVersion) && e.LocationVersion != b.syntheticID("place", e.Node) || !b.source.IsCommitted(e.Version) || e.IsDir && b.hasUnseenChanges(e.Node) {

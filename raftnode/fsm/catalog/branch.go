@@ -10,12 +10,14 @@ import (
 	"redhen/provision/ident"
 )
 
-// BranchMergeConfig describes the box that merges a branch back, and supplies the values that the
+// BranchMergeConfig configures [BranchMergeWrites], which merges the changes of a diverged replica
+// back into a space. It identifies the box that does the merge, and supplies the values that the
 // generated writes need.
 type BranchMergeConfig struct {
 	Box ident.BoxID
-	// Incarnation is used for writes whose original IDs the branch has not kept. It must always be
-	// the same for a given branch, so that the same write always gets the same ID.
+	// Incarnation is the [WriteID.Incarnation] of generated writes whose original IDs the diverged
+	// state has not kept. It must be the same in every merge of that state, so that the same write
+	// always gets the same ID.
 	Incarnation uint64
 	// HouseName returns the name of a box's house, for use in the names of conflict copies. The
 	// name may be empty.
@@ -23,8 +25,9 @@ type BranchMergeConfig struct {
 	Now       int64 // Unix milliseconds
 }
 
-// BranchMergeWrites yields the writes that merge a branch (source) back into the state that
-// continues (target). Both states must have diverged from a common state.
+// BranchMergeWrites yields the writes that merge a branch (source), which is the state of a
+// diverged replica, back into the state that continues (target). Both states must descend from a
+// common state.
 //
 // The log may have been truncated long ago, so BranchMergeWrites compares the complete states by
 // write ID. It finds new versions, new directories, changed locations and removals. Each write is
@@ -43,8 +46,8 @@ func BranchMergeWrites(source, target View, cfg BranchMergeConfig, yield func(Wr
 	b.mergeTrash()
 }
 
-// branchDiff holds the state of one comparison between a branch (source) and the state that it is
-// merged into (target).
+// branchDiff holds the working data of one comparison between the catalog of a diverged replica
+// (source) and the catalog into which its changes are merged (target).
 type branchDiff struct {
 	source, target View
 	cfg            BranchMergeConfig
@@ -56,14 +59,17 @@ type branchDiff struct {
 	locationWrites map[NodeID][]WriteID // for each visited node of target, the writes that move or remove it
 }
 
-// targetDirRef identifies a directory of the branch (source) by the node ID that a write to the
-// continuing state (target) must use for it. It also lists the writes that must be committed first.
+// targetDirRef identifies a directory of the diverged state (source) by the node ID that a write to
+// the continuing state (target) must use for it. It also lists the writes that must be committed
+// before the directory exists there.
 type targetDirRef struct {
 	node      NodeID
 	dependsOn []WriteID
 }
 
-// syntheticID derives a deterministic ID for a write of which only the effect on a node is known.
+// syntheticID derives a deterministic ID for a generated write that changes node n, for use when
+// the ID of the original write is unknown or already used. purpose distinguishes different writes
+// to the same node.
 func (b *branchDiff) syntheticID(purpose string, n NodeID) WriteID {
 	sum := sha256.Sum256(append([]byte(purpose), n[:]...))
 	return WriteID{Box: b.cfg.Box, Incarnation: b.cfg.Incarnation, Seq: binary.BigEndian.Uint64(sum[:]) | 1}
@@ -88,7 +94,8 @@ func (b *branchDiff) emitWrite(w Write) []WriteID {
 	return []WriteID{w.ID}
 }
 
-// mergeLiveTree recursively merges the live entries of a source directory.
+// mergeLiveTree recursively emits the writes that merge the entries of a directory in the diverged
+// state (source) into the target. It leaves out entries that are in the trash.
 func (b *branchDiff) mergeLiveTree(dir NodeID) {
 	for e := range b.source.dirEntries(dir) {
 		if b.isStopped {
@@ -153,7 +160,8 @@ func (b *branchDiff) vacateName(dir NodeID, name string) []WriteID {
 	return b.mergeLocation(x.Node)
 }
 
-// mergeLocation merges the source's move, restore or removal of a node that the target has.
+// mergeLocation emits the writes that repeat in the target how the diverged state (source) moved,
+// restored or removed node n. It returns the IDs of those writes.
 func (b *branchDiff) mergeLocation(n NodeID) []WriteID {
 	if ids, seen := b.locationWrites[n]; seen {
 		return ids // nil while the node is being visited, since renames can form a cycle
@@ -180,8 +188,9 @@ func (b *branchDiff) isRejectedInTarget(n NodeID, at nodeLocation) bool {
 	return at.RemovedAt != 0 && b.target.get(trashKey(at.RemovedAt, n), &r) && r.RejectedStatus != 0
 }
 
-// restoreRejectedEdit restores an edit that is visible in the source but was rejected by the
-// target. The box that accepted the edit never learned of the rejection.
+// restoreRejectedEdit handles an edit of file e that is visible in the diverged state (source), but
+// that the target rejected and put into its trash. It emits a write that restores the edit, because
+// the box that accepted the edit never learned of the rejection.
 func (b *branchDiff) restoreRejectedEdit(e Entry) {
 	n := NodeIDFor(e.Version)
 	if at, _ := b.target.locationOf(n); n != e.Node && b.isRejectedInTarget(n, at) {
@@ -189,8 +198,9 @@ func (b *branchDiff) restoreRejectedEdit(e Entry) {
 	}
 }
 
-// mergeMove merges a change of a node's location. If the target also moved the node, the target's
-// location wins.
+// mergeMove emits the write that moves node n of the target to the location that it has in e, its
+// entry in the diverged state. If the target also moved the node, the target's location wins. at
+// and targetEntry describe the node in the target.
 func (b *branchDiff) mergeMove(e Entry, n NodeID, at nodeLocation, targetEntry Entry) []WriteID {
 	to := b.ensureDir(e.Dir)
 	isLive := b.target.isLive(n, at)
@@ -205,9 +215,11 @@ func (b *branchDiff) mergeMove(e Entry, n NodeID, at nodeLocation, targetEntry E
 	return b.emitWrite(w)
 }
 
-// locationWriteID returns the ID to use for the write that put a source entry at its location. The
-// original ID is replaced by a synthetic one in two cases: an edit that also restored its file
-// needs the ID for the content, and a write that the target rejected has already used the ID up.
+// locationWriteID returns the ID for the write that repeats in the target how e, an entry of the
+// diverged state, got to its location. That is the ID of the original write, unless that ID is not
+// available, in which case a synthetic one is used. The ID is not available if the original write
+// was an edit that also restored the file, because the write of the content needs it, or if the
+// target has already rejected the original write.
 func (b *branchDiff) locationWriteID(e Entry, n NodeID) WriteID {
 	list, _ := b.unmergedVersions(e)
 	if b.target.IsCommitted(e.LocationVersion) || slices.ContainsFunc(list, func(v Version) bool { return v.ID == e.LocationVersion }) {
@@ -216,8 +228,10 @@ func (b *branchDiff) locationWriteID(e Entry, n NodeID) WriteID {
 	return e.LocationVersion
 }
 
-// mergeRemoval merges the removal of a node, unless the target has changed the node since. Changes
-// that the source made before the removal are merged first.
+// mergeRemoval emits the write that removes node n from the target because the diverged state
+// (source) removed it, unless the target has changed the node since. Changes that the source made
+// before the removal are merged first. m and sourceLoc are the node's ID and location in the
+// source, and known reports whether the source has the node at all.
 func (b *branchDiff) mergeRemoval(m NodeID, sourceLoc nodeLocation, known bool, n NodeID, at nodeLocation, targetEntry Entry) []WriteID {
 	if !known || !b.target.isLive(n, at) || b.target.IsCommitted(b.syntheticID("removal", n)) {
 		return nil
@@ -242,8 +256,9 @@ func (b *branchDiff) mergeRemoval(m NodeID, sourceLoc nodeLocation, known bool, 
 	return b.emitWrite(w)
 }
 
-// mergeTrashedDir merges the changes that were made inside a directory before it was removed. Each
-// edit depends on the previous one, so that the removal only needs to depend on the last.
+// mergeTrashedDir merges the changes that the diverged state made inside a directory before it
+// removed that directory. Each emitted edit depends on the previous one, so the removal only needs
+// to depend on the last edit, whose ID is returned.
 func (b *branchDiff) mergeTrashedDir(dir NodeID) (last []WriteID) {
 	for e := range b.source.dirEntries(dir) {
 		n, at, known := b.target.resolveAlias(e.Node)
@@ -264,7 +279,8 @@ func (b *branchDiff) mergeTrashedDir(dir NodeID) (last []WriteID) {
 	return last
 }
 
-// mergeTrash merges the entries in the source's trash.
+// mergeTrash emits the writes that merge the entries in the trash of the diverged state (source)
+// into the target.
 func (b *branchDiff) mergeTrash() {
 	for k, v := range b.source.Reader.Scan([]byte{tableTrash}, nil) {
 		if b.isStopped {
@@ -329,8 +345,9 @@ func (b *branchDiff) mergeNewFile(e Entry) {
 	}
 }
 
-// mergeEdits merges the new versions of a file that the target has as node n. It returns the ID of
-// the last write.
+// mergeEdits emits a write for each version of the diverged state's file e that the target lacks.
+// The target has the file as node n. The first write depends on the writes in after. mergeEdits
+// returns the ID of the last write.
 func (b *branchDiff) mergeEdits(e Entry, n NodeID, targetEntry Entry, after ...WriteID) []WriteID {
 	if e.IsDir || targetEntry.IsDir {
 		return nil
@@ -351,9 +368,10 @@ func (b *branchDiff) mergeEdits(e Entry, n NodeID, targetEntry Entry, after ...W
 	return last
 }
 
-// versionWrite returns the write that recreates one version of a file. The old versions of a record
-// file are dated so that they lose against the current content, which makes them old versions
-// again. The newest version does not use them as its base, because it would then replace them.
+// versionWrite returns the write that recreates version v of file e. For a last-writer-wins file,
+// the writes of old versions get the earliest possible time, so that they lose against the current
+// content and become old versions again. The write of the newest version does not name an old
+// version as its base, because it would then replace that version instead of keeping it.
 func (b *branchDiff) versionWrite(e Entry, v Version, op Op) Write {
 	op.Kind, op.Content, op.ModTime, op.LastWriterWins = Put, &v.Content, v.ModTime, e.RecordChangedAt != 0 && b.level >= 2
 	w := Write{ID: v.ID, Author: v.Author, Time: v.AcceptedAt, AcceptedAt: e.RecordChangedAt, Op: op}
@@ -365,8 +383,9 @@ func (b *branchDiff) versionWrite(e Entry, v Version, op Op) Write {
 	return w
 }
 
-// mergeIntoTrash merges content that was removed or rejected in the source. The content goes into
-// the target's trash too, and nothing else changes.
+// mergeIntoTrash merges the content of a file that was removed or rejected in the diverged state
+// (source). It emits Puts whose precondition cannot hold, so that the target rejects them and
+// stores the content in its trash. Nothing else changes.
 func (b *branchDiff) mergeIntoTrash(e Entry) {
 	list, _ := b.unmergedVersions(e)
 	var dir NodeID

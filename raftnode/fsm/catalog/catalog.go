@@ -53,9 +53,9 @@ var (
 )
 
 // WriteID uniquely and permanently identifies a write. It consists of the box that accepted the
-// write, the incarnation that the box drew at startup, and a sequence number that counts up from 1
-// within the incarnation. A WriteID also identifies the file version that the write created. The
-// zero value identifies no write.
+// write, a random number that the box drew at startup (the incarnation), and a sequence number that
+// counts up from 1 within the incarnation. A WriteID also identifies the file version that the
+// write created. The zero value identifies no write.
 type WriteID struct {
 	Box         ident.BoxID `cbor:"1,keyasint,omitempty"`
 	Incarnation uint64      `cbor:"2,keyasint,omitempty"`
@@ -124,8 +124,8 @@ const (
 	SetProps OpKind = 6  // set the WebDAV dead properties of Node, or of the root
 	SetLock  OpKind = 7  // take or refresh a lock on Node
 	Unlock   OpKind = 8  // release a lock
-	Purge    OpKind = 9  // delete items in the trash permanently; from level 2 on
-	Cleanup  OpKind = 10 // do one step of pending background work; from level 2 on
+	Purge    OpKind = 9  // delete items in the trash permanently; from format level 2 on
+	Cleanup  OpKind = 10 // do one step of pending background work; from format level 2 on
 )
 
 // Condition holds the preconditions of an operation. They are evaluated when the write is applied.
@@ -134,7 +134,8 @@ type Condition struct {
 	MatchVersion *WriteID `cbor:"1,keyasint,omitempty"`
 	// MustNotExist requires that the name is not in use yet.
 	MustNotExist bool `cbor:"2,keyasint,omitempty"`
-	// MatchDigest is the digest that the directory must have, if it is not zero. It requires level 2.
+	// MatchDigest is the [Digest] that the directory must have, if it is not zero. It requires
+	// format level 2.
 	MatchDigest Digest `cbor:"3,keyasint,omitzero"`
 }
 
@@ -170,15 +171,17 @@ type Op struct {
 	// Overwrite allows Move to remove the entry that has the destination name.
 	Overwrite bool `cbor:"14,keyasint,omitempty"`
 
-	// The following fields require level 2. [Write.ForLevel] clears them if the circle has not
-	// reached that level.
+	// The following fields require format level 2. [Write.ForLevel] clears them if the circle has
+	// not reached that level.
 
-	// LastWriterWins marks a Put as the write of a record file: the later of two conflicting
-	// changes wins, and no conflict copy is created.
+	// LastWriterWins marks a Put as the write of a record file, a small data file of a site or an
+	// app. The later of two conflicting changes to such a file wins, and no conflict copy is
+	// created.
 	LastWriterWins bool `cbor:"15,keyasint,omitempty"`
 	// ChangedProps lists the properties to change. All others keep the values that they have when
-	// the write is applied. A listed property that is missing from Props is deleted. For the sake
-	// of level 1, Props contains all properties that the author saw.
+	// the write is applied. A listed property that is missing from Props is deleted. Props still
+	// contains all properties that the author saw, because format level 1 has no ChangedProps and
+	// replaces the properties as a whole.
 	ChangedProps []string `cbor:"16,keyasint,omitempty"`
 	// PurgeRefs identifies the items in the trash that a Purge deletes permanently.
 	PurgeRefs []TrashRef `cbor:"17,keyasint,omitempty"`
@@ -205,9 +208,9 @@ type Write struct {
 	HouseName string `cbor:"4,keyasint,omitempty"`
 	// DependsOn lists the writes that must be committed before this one.
 	DependsOn []WriteID `cbor:"5,keyasint,omitempty"`
-	// DedupFloor states that all writes of this incarnation with a lower sequence number are
-	// committed and that the box knows their outcomes, so the catalog may forget them. It is at
-	// most ID.Seq.
+	// DedupFloor states that all writes with the same ID.Box and ID.Incarnation and a sequence
+	// number below DedupFloor are committed, and that their box knows their outcomes. The catalog
+	// may therefore forget those outcomes. It is at most ID.Seq.
 	DedupFloor uint64 `cbor:"6,keyasint,omitempty"`
 	Op         Op     `cbor:"7,keyasint"`
 
@@ -227,7 +230,8 @@ type Write struct {
 // Status is the result code of a write. The numeric values are stored and must never be reused.
 type Status uint8
 
-// The result codes. All except DependencyPending and TooFewHolders use up the write's ID.
+// The result codes of a write. All except DependencyPending and TooFewHolders are final, so that a
+// later write with the same ID counts as a duplicate.
 const (
 	Done               Status = 1  // applied as intended
 	ConflictCopy       Status = 2  // applied at another location or name; see the Outcome
@@ -289,11 +293,11 @@ type Entry struct {
 	// OldVersionCount is the number of versions that have ever been replaced. It is also the number
 	// that the next replaced version gets.
 	OldVersionCount uint32 `cbor:"14,keyasint,omitempty"`
-	// Digest is the digest of a directory, from level 2 on. Reads fill it in; it is never stored in
-	// the entry.
+	// Digest is a hash that changes with every change in a directory's subtree. It is set from
+	// format level 2 on. Reads fill it in; it is never stored in the entry.
 	Digest Digest `cbor:"15,keyasint,omitzero"`
-	// RecordChangedAt is the catalog time of the last change to a record file. It is zero for other
-	// files.
+	// RecordChangedAt is the catalog time (see [Clock]) of the last change to a file that is
+	// written with [Op.LastWriterWins]. It is zero for other files.
 	RecordChangedAt int64 `cbor:"16,keyasint,omitempty"`
 }
 
@@ -313,18 +317,18 @@ type TrashEntry struct {
 	Entry Entry `cbor:"1,keyasint"`
 	// Path is the original path, if the parent directory is still known.
 	Path      string          `cbor:"2,keyasint,omitempty"`
-	RemovedAt int64           `cbor:"3,keyasint"` // stored as catalog time, returned as a date
+	RemovedAt int64           `cbor:"3,keyasint"` // stored as catalog time (see Clock); reads return it as a wall-clock date
 	RemovedBy ident.AccountID `cbor:"4,keyasint,omitempty"`
 	// RejectedStatus is the status of the rejected Put if the content never became a file.
 	// Otherwise it is zero.
 	RejectedStatus Status `cbor:"5,keyasint,omitempty"`
 	// Cursor continues a listing after this entry.
 	Cursor string `cbor:"6,keyasint,omitempty"`
-	// StoredRemovalDate is the wall-clock date of the removal. It is stored from level 2 on, and
-	// reads return it in RemovedAt.
+	// StoredRemovalDate is the wall-clock date of the removal. It is stored from format level 2 on,
+	// and reads return it in RemovedAt.
 	StoredRemovalDate int64 `cbor:"7,keyasint,omitempty"`
-	// PurgedFileCount is the number of files inside a removed directory that have already been purged
-	// individually. It is set from level 2 on.
+	// PurgedFileCount is the number of files inside a removed directory that have already been
+	// purged individually. It is set from format level 2 on.
 	PurgedFileCount int `cbor:"8,keyasint,omitempty"`
 }
 

@@ -16,8 +16,8 @@ const (
 	earliestTime = 1
 )
 
-// Clock is a reading of the catalog time together with the wall-clock date. Both are in
-// milliseconds.
+// Clock is a reading of the catalog time, a space's replicated clock, together with the wall-clock
+// date. Both are in milliseconds.
 type Clock struct {
 	// CatalogTime is the catalog time, by which locks and retained data expire. From level 2 on, only
 	// differences between its values are meaningful, and boxes measure those by their own running
@@ -37,10 +37,10 @@ func (v View) Clock() Clock {
 	return Clock{m.CatalogTime, m.WallTime}
 }
 
-// EstimateCatalogTime returns the current catalog time at a box that has just learned of c and whose wall clock
-// shows date. The estimated argument is the box's own estimate of the catalog time, based on its
-// running time; it is zero after a restart. Time advances from c only as far as both sources agree,
-// and by at most one day.
+// EstimateCatalogTime returns the current catalog time (the space's replicated clock) at a box that
+// has just learned of the reading c. date is the box's wall-clock time. estimated is the box's own
+// estimate of the catalog time, based on its running time; it is zero after a restart. Time
+// advances from c only as far as both date and estimated agree, and by at most one day.
 func (c Clock) EstimateCatalogTime(estimated, date int64) int64 {
 	if c.CatalogTime == 0 {
 		return date
@@ -48,7 +48,7 @@ func (c Clock) EstimateCatalogTime(estimated, date int64) int64 {
 	elapsed := min(date-c.WallTime, maxClockJump)
 	if estimated != 0 {
 		elapsed = min(estimated-c.CatalogTime, max(elapsed, maxWriteDelay))
-	} else if date-c.WallTime > RetentionPeriod { // more likely one of the two wall clocks was wrong
+	} else if date-c.WallTime > RetentionPeriod { // such a long gap more likely means that one of the two wall clocks was wrong
 		// mutant: a start believes any wall
 		elapsed = 0
 	}
@@ -71,13 +71,14 @@ func (t *txn) advanceClock() {
 	}
 	elapsed := max(now-t.meta.CatalogTime, 0)
 	t.meta.CatalogTime, t.meta.WallTime = t.meta.CatalogTime+elapsed, t.meta.WallTime+elapsed
-	if !t.w.EarlyAck { // an early-acknowledged write can have any earlier date
+	if !t.w.EarlyAck { // a write that was acknowledged before commit may be old, so its date does not set the clock
 		t.meta.WallTime = t.w.Time
 	}
 }
 
-// acceptedTime returns the catalog time at which the write was made. Only a write that was
-// acknowledged before commit can be much older than its position in the log.
+// acceptedTime returns the catalog time (see [Clock]) at which the author made the write. That is
+// the current catalog time, except for a write that was acknowledged before commit, which may have
+// waited a long time to be committed.
 func (t *txn) acceptedTime() int64 {
 	if t.w.EarlyAck && t.w.AcceptedAt > 0 {
 		return min(t.w.AcceptedAt, t.meta.CatalogTime)

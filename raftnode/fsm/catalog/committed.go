@@ -7,8 +7,8 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// DedupFloor returns the sequence number below which all writes of id's incarnation are committed
-// and their outcomes forgotten.
+// DedupFloor returns the sequence number below which all writes with the same Box and Incarnation
+// as id are committed and their outcomes forgotten.
 func (v View) DedupFloor(id WriteID) (floor uint64) {
 	v.get(incarnationKey(tableDedupFloors, id), &floor)
 	return floor
@@ -25,9 +25,9 @@ func (v View) IsWriteVisible(id WriteID) bool {
 	return !out.Status.IsRejected() || out.Node == Root || v.IsCommitted(id.RestoreID())
 }
 
-// RestoreID returns the ID of the write with which a box restores the content of a Put from the
-// trash. The box needs that write if it acknowledged the Put before commit and the rules of level 1
-// then rejected the Put.
+// RestoreID returns the ID of the write with which a box restores the content of the Put id from
+// the trash. The box needs that write if it acknowledged the Put before commit and the rules of
+// format level 1 then rejected the Put.
 func (id WriteID) RestoreID() WriteID {
 	id.Incarnation ^= 1 << 62
 	return id

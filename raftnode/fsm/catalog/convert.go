@@ -7,15 +7,17 @@ import (
 	"strconv"
 )
 
-// These constants limit how many names one write examines while the name keys of level 1 are
-// converted. At most a quarter of that number get a new key. The values are part of the state
-// machine's rules, so all replicas must agree on them.
+// The upgrade from format level 1 to 2 changes how file names are case-folded into keys. These
+// constants limit how many names one write examines during that conversion. At most a quarter of
+// that number get a new key. The values are part of the state machine's rules, so all replicas must
+// agree on them.
 const (
 	upgradeNameBatchSize = 512  // for the write that upgrades the space
 	cleanupNameBatchSize = 4096 // for a Cleanup write
 )
 
-// convertNameKeys converts the next batch of names to the keys of level 2.
+// convertNameKeys converts the next batch of file names from the case-folded keys of format level 1
+// to those of level 2. It examines at most steps names.
 func (t *txn) convertNameKeys(steps int) {
 	from, examined := t.meta.ConvertCursor, 0
 	if from == nil {
@@ -38,14 +40,14 @@ func (t *txn) convertNameKeys(steps int) {
 	}
 }
 
-// isLevel2NameKey reports whether key is the level 2 key of the entry.
+// isLevel2NameKey reports whether key is the key under which format level 2 stores the entry.
 func isLevel2NameKey(key []byte, e Entry) bool {
 	return bytes.Equal(key, nameKey(e.Dir, foldName(e.Name)))
 }
 
-// convertNameKey moves the entry at the given key to its level 2 key, if that key differs. If two
-// names fold to the same key, both files are kept and the one created later gets a number in its
-// name.
+// convertNameKey moves the entry at the key old to the key that the case folding of format level 2
+// gives its name, if that key differs. If two names fold to the same key, both files are kept and
+// the one created later gets a number in its name.
 func (t *txn) convertNameKey(old []byte) {
 	var e, other Entry
 	if !t.get(old, &e) || isLevel2NameKey(old, e) {
@@ -65,9 +67,9 @@ func (t *txn) convertNameKey(old []byte) {
 	}
 }
 
-// renameWithNumberSuffix adds a number to the name of an entry whose level 2 key is taken by a
-// conflicting name. It uses the first number that is free in the spellings of both names. The entry
-// keeps its LocationVersion, so that a pending move of the entry still succeeds.
+// renameWithNumberSuffix adds a number to the name of e, because format level 2 folds that name to
+// the same key as the name conflicting. It uses the first number with which both names would be
+// free. The entry keeps its LocationVersion, so that a pending move of the entry still succeeds.
 func (t *txn) renameWithNumberSuffix(e Entry, conflicting string) {
 	for n := 2; ; n++ {
 		_, taken := t.entryByName(e.Dir, numberedName(e.Name, n))
@@ -83,8 +85,8 @@ func (t *txn) renameWithNumberSuffix(e Entry, conflicting string) {
 }
 
 // RenumberedPaths returns the paths, without the leading slash, of at most limit files and
-// directories that got a number in their name during the upgrade to level 2. It also returns how
-// many more there are.
+// directories that got a number in their name because the name collided with another during the
+// upgrade to format level 2. It also returns how many more there are.
 func (v View) RenumberedPaths(limit int) (paths []string, more int) {
 	for k := range v.Reader.Scan([]byte{tableRenumberedNodes}, nil) {
 		if len(paths) >= limit {
@@ -104,8 +106,9 @@ func numberedName(name string, n int) string {
 	return truncateName(stem, MaxNameLen-len(suffix)-len(ext)) + suffix + ext
 }
 
-// convertLockExpiries converts the expiry times of locks from wall-clock dates, which level 1 uses, to
-// catalog time. No frontend of level 1 granted a lock for more than an hour.
+// convertLockExpiries converts the expiry times of locks from wall-clock dates, which format level
+// 1 uses, to catalog time (see [Clock]). It caps the remaining time at one hour, because no
+// frontend of level 1 granted a lock for longer.
 func (t *txn) convertLockExpiries() {
 	for _, l := range t.allLocks() {
 		t.dropLock(l.Node)

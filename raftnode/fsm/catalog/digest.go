@@ -20,14 +20,16 @@ func (d Digest) Extend(more []byte) Digest {
 	return Digest(sum[:len(d)])
 }
 
-// digestSeed returns the initial digest of the state that a write upgrades to level 2. Two branches
-// that diverged at level 1 get different seeds.
+// digestSeed returns the value from which the initial directory digests are derived when a space is
+// upgraded to format level 2. id and index identify the write that does the upgrade, so two
+// replicas that diverged before it get different seeds.
 func digestSeed(id WriteID, index uint64) Digest {
 	return Digest(NodeIDFor(id)).Extend(binary.BigEndian.AppendUint64(nil, index))
 }
 
-// dirDigest returns the digest of a directory, or zero at level 1. A directory that has not changed
-// since the upgrade needs no stored digest, because its digest is derived from the seed.
+// dirDigest returns the digest of a directory, or zero at format level 1. A directory that has not
+// changed since the upgrade to level 2 needs no stored digest, because its digest is derived from
+// catalogMeta.DigestSeed.
 func (v View) dirDigest(dir NodeID) Digest {
 	if b := v.Reader.Get(digestKey(dir)); len(b) == len(Digest{}) {
 		return Digest(b)
@@ -38,9 +40,11 @@ func (v View) dirDigest(dir NodeID) Digest {
 	return Digest{}
 }
 
-// markDirty records that the write changes a directory, and mixes the change into t.changeDigest.
-// The write's ID alone would not be enough. A box shows its own writes before the log has ordered
-// other writes ahead of them, and the same move can then carry different content.
+// markDirty records that the write changes the directory dir, and mixes the changed data into
+// t.changeDigest, from which the directory's new digest is derived. The write's ID alone would not
+// be enough, because the same write can have different effects. A box previews its own writes
+// before they are committed, and if the log then orders other writes ahead of a move, the moved
+// file can have different content.
 func (t *txn) markDirty(dir NodeID, change []byte) {
 	if t.isLevel1() {
 		return

@@ -5,15 +5,16 @@ func (s Status) IsRejected() bool { return s >= PreconditionFailed && s <= Limit
 
 // MustSucceed reports whether the write was acknowledged before commit and creates a file or
 // directory. The result of such a write must stay visible despite any conflict. The exception is a
-// Put whose condition names its own ID as the version: a branch merge uses that form to put content
-// into the trash.
+// Put whose MatchVersion is its own ID. [BranchMergeWrites] generates such Puts so that they are
+// rejected and their content goes into the trash.
 func (w *Write) MustSucceed() bool {
 	m := w.Op.Precondition.MatchVersion
 	return w.EarlyAck && (w.Op.Kind == Put || w.Op.Kind == Mkdir) && (m == nil || *m != w.ID)
 }
 
-// forceCreate carries out a write that must succeed but would otherwise be rejected. It creates a
-// conflict copy next to the intended file, or in the nearest possible directory.
+// forceCreate carries out a write that would be rejected, but must succeed because it was already
+// acknowledged to its author. It creates a conflict copy next to the intended file, or in the
+// nearest possible directory.
 func (t *txn) forceCreate() Outcome {
 	at := nodeLocation{Dir: t.op.Dir, Name: t.op.Name}
 	if e, loc, ok := t.targetNode(); ok {
@@ -40,8 +41,10 @@ func (t *txn) isMetadataOnlyPut(e Entry) bool {
 	return ok && t.op.Kind == Put && t.op.Precondition.MatchVersion != nil && !e.IsDir && base.Content.Equal(*t.op.Content)
 }
 
-// reapplyRejectedWrite applies a write that was rejected before and must succeed this time. This happens if
-// the write was already in a log when its box became partitioned and acknowledged it.
+// reapplyRejectedWrite applies a write that was rejected before and must succeed this time. This
+// happens if the write was already in a Raft log when its box lost contact with the others and
+// acknowledged the write to its author. The box proposes the write again once it learns of the
+// rejection.
 func (t *txn) reapplyRejectedWrite() Outcome {
 	n := NodeIDFor(t.w.ID)
 	if at, exists := t.locationOf(n); exists {

@@ -27,7 +27,8 @@ const (
 	cborTrue = cborSimple<<5 | 21
 )
 
-// decodeEntry is decode specialized for an Entry. It shares strings with the previous entry, which
+// decodeEntry decodes the row b, stored under key, into an Entry, faster than the general function
+// decode. To save allocations, it shares strings with previous, the entry decoded before, which
 // usually has the same box and author.
 func decodeEntry(key, b []byte, previous *Entry) Entry {
 	if e, ok := decodeEntryFast(b, previous); ok {

@@ -29,14 +29,15 @@ func foldName(name string) string {
 	return b.String()
 }
 
-// foldsDifferently is true for every letter that levels 1 and 2 fold differently: the Turkish ı,
-// and the letters that fold to several letters (CaseFolding.txt, status F).
+// foldsDifferently is true for every letter that format levels 1 and 2 case-fold differently: the
+// Turkish ı, and the letters that fold to several letters (CaseFolding.txt, status F).
 func foldsDifferently(r rune) bool {
 	return r >= 'ß' && (strings.ContainsRune("ßİıŉǰ\u0390\u03b0և", r) ||
 		0x1e96 <= r && r <= 0x1e9e || 0x1f50 <= r && r <= 0x1ffc || 0xfb00 <= r && r <= 0xfb17)
 }
 
-// foldNameLevel1 is the case folding of level 1, which maps each letter to exactly one letter.
+// foldNameLevel1 is the case folding of format level 1, which maps each letter to exactly one
+// letter.
 func foldNameLevel1(name string) string {
 	for i := range len(name) {
 		if c := name[i]; c >= utf8.RuneSelf || 'A' <= c && c <= 'Z' {
@@ -48,8 +49,8 @@ func foldNameLevel1(name string) string {
 
 func foldRune(r rune) rune { return unicode.ToLower(unicode.ToUpper(r)) }
 
-// nameKeyFor returns the key under which a directory stores a name, or would store it. A name from
-// level 1 keeps its old key until it is converted.
+// nameKeyFor returns the key under which a directory stores a name, or would store it. A name that
+// was stored at format level 1 keeps its old key until the upgrade to level 2 has converted it.
 func (v View) nameKeyFor(dir NodeID, name string) []byte {
 	old := nameKey(dir, foldNameLevel1(name))
 	if !strings.ContainsFunc(name, foldsDifferently) {
@@ -62,17 +63,17 @@ func (v View) nameKeyFor(dir NodeID, name string) []byte {
 	return nameKey(dir, foldName(name))
 }
 
-// NeedsKeyConversion reports whether a name has a different key at level 2 than at level 1, and
-// therefore a different position in directory listings.
+// NeedsKeyConversion reports whether format levels 1 and 2 case-fold a name differently. Such a
+// name has a different key at each level, and therefore a different position in directory listings.
 func NeedsKeyConversion(name string) bool { return foldName(name) != foldNameLevel1(name) }
 
-// SameNameAtLevel1 reports whether two names collide at level 1, so that a directory can hold only
-// one of them.
+// SameNameAtLevel1 reports whether two names are equal under the case folding of format level 1, so
+// that a directory can hold only one of them.
 func SameNameAtLevel1(a, b string) bool { return foldNameLevel1(a) == foldNameLevel1(b) }
 
-// ListCursorBefore returns a cursor for a level 1 directory listing. If the directory has an entry
-// with the given name, or with one that folds to the same key, the listing after the cursor starts
-// with that entry.
+// ListCursorBefore returns a cursor for a directory listing at format level 1. If the directory has
+// an entry with the given name, or with one that case-folds to the same key, the listing after the
+// cursor starts with that entry.
 func ListCursorBefore(name string) string {
 	last, size := utf8.DecodeLastRuneInString(name)
 	stem := name[:len(name)-size]

@@ -8,11 +8,12 @@ const Level = 2
 type FormatState struct {
 	// Level is 1 or the constant [Level].
 	Level uint64 `cbor:"1,keyasint,omitempty"`
-	// IsConvertingNames means that some names may still be stored in the order of level 1.
+	// IsConvertingNames means that the upgrade to format level 2 is unfinished, so some file names
+	// may still be stored under the keys of level 1, which sort differently.
 	IsConvertingNames bool `cbor:"2,keyasint,omitempty"`
-	// ConvertedNameCount counts the names that the conversion has moved to a different position in
-	// their directory listings. The pages of a listing are consistent only if this count did not
-	// change between them.
+	// ConvertedNameCount counts the file names that the upgrade to format level 2 has moved to a
+	// different position in their directory listings. The pages of a listing are consistent only if
+	// this count did not change between them.
 	ConvertedNameCount int64 `cbor:"3,keyasint,omitempty"`
 }
 
@@ -36,12 +37,12 @@ func (k OpKind) MinLevel() uint64 {
 	return 1
 }
 
-// ForLevel returns the write in the form in which a circle of the given level stores and sends it.
-// At level 1, a record file is an ordinary file and properties are replaced as a whole.
+// ForLevel returns the write in the form in which a circle at the given format level stores and
+// sends it. At level 1, LastWriterWins is dropped and properties are replaced as a whole.
 //
-// An operation that level 1 does not know becomes a no-op. The no-op still uses up the write's ID,
-// so that dependent writes can proceed. This case occurs when a box yields to a branch of its
-// circle that still contains a box with old software.
+// An operation that level 1 does not know becomes a no-op. The no-op is still committed under the
+// write's ID, so that dependent writes can proceed. This case occurs when a box rejoins a separated
+// part of its circle that is still at level 1, because it contains a box with old software.
 func (w Write) ForLevel(level uint64) Write {
 	if level >= Level {
 		w.FormatLevel = Level
@@ -55,17 +56,17 @@ func (w Write) ForLevel(level uint64) Write {
 	return w
 }
 
-// fitsLevel1 reports whether a box that only supports level 1 could decode the write.
+// fitsLevel1 reports whether a box that only supports format level 1 could decode the write.
 func (w *Write) fitsLevel1() bool {
 	return w.FormatLevel == 0 && !w.EarlyAck && w.AcceptedAt == 0 && w.LeaderTime == 0 &&
 		!w.Op.LastWriterWins && len(w.Op.ChangedProps) == 0 && w.Op.OverwriteVersion == nil && w.Op.SeenSubtreeWriteCount == 0 && w.Op.Precondition.MatchDigest == Digest{} && w.Op.Kind.MinLevel() == 1
 }
 
-// isLevel1 reports whether the space still follows the rules of level 1.
+// isLevel1 reports whether the space still follows the rules of format level 1.
 func (t *txn) isLevel1() bool { return t.meta.Level < 2 }
 
-// upgradeLevel upgrades the space to level 2. It converts a bounded number of names; Cleanup writes
-// convert the rest.
+// upgradeLevel upgrades the space to format level 2, which case-folds file names differently. It
+// moves a bounded number of names to their new keys; later Cleanup writes move the rest.
 func (t *txn) upgradeLevel(index uint64) {
 	t.meta.Level, t.meta.DigestSeed, t.meta.ConvertCursor = Level, digestSeed(t.w.ID, index), []byte{tableNames}
 	if t.meta.CatalogTime == 0 {

@@ -92,7 +92,7 @@ func (t *txn) putLock(l Lock) {
 
 // detachLocks removes the locks on a node and its subtree before the node leaves its location, and
 // returns them with their paths. A lock belongs to its path, not to the node (RFC 4918 §7.6). At
-// level 1, locks move with their nodes instead.
+// format level 1, locks move with their nodes instead, and detachLocks does nothing.
 func (t *txn) detachLocks(n NodeID) (detached []Lock) {
 	if t.isLevel1() || t.meta.LockCount == 0 {
 		return nil
@@ -165,8 +165,9 @@ func (v View) allLocks() (list []Lock) {
 	return list
 }
 
-// Locks returns the active locks on live nodes, as seen by a caller whose catalog time and date are
-// given by now. At level 1, the time of the last write is used instead of now.
+// Locks returns the unexpired locks on nodes that are not in the trash. now is the caller's clock
+// reading, which decides what has expired and converts the expiry times to the caller's wall clock.
+// At format level 1, the time of the last write is used instead of now.
 func (v View) Locks(now Clock) (list []Lock) {
 	if last := v.Clock(); v.Level() < 2 {
 		now = last

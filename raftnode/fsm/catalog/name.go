@@ -9,7 +9,8 @@ import (
 )
 
 // conflictCopyName returns the name of a conflict copy, such as "name (kept at Oak Street, 12
-// Nov).ext". The attempt argument counts from 1.
+// Nov).ext". at is the date in Unix milliseconds. attempt counts from 1, and is added to the name
+// from the second attempt on.
 func conflictCopyName(name, houseName string, at int64, attempt int) string {
 	stem, ext := splitExt(name)
 	if i := strings.LastIndex(stem, conflictCopyMarker); i > 0 && strings.HasSuffix(stem, ")") {

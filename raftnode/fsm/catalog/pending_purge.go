@@ -1,7 +1,8 @@
 package catalog
 
-// HasPendingPurge reports whether [View.RetainedContents] still includes purged content that upcoming
-// Cleanup writes will delete. It is always false at level 1, which has no Cleanup writes.
+// HasPendingPurge reports whether [View.RetainedContents] still includes purged content that
+// upcoming Cleanup writes will delete. It is always false at format level 1, which has no Cleanup
+// writes.
 func (v View) HasPendingPurge() bool {
 	m := v.readMeta()
 	return m.Level >= 2 && m.PurgeQueueLen > 0

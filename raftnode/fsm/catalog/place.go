@@ -139,9 +139,9 @@ func (t *txn) putTrashEntry(r TrashEntry) {
 	t.scheduleExpiry(r.RemovedAt+RetentionPeriod, key)
 }
 
-// restoreFromTrash restores a node that was removed, or is inside a removed directory, to the given
-// destination and name. It returns the entry and reports whether the node got exactly that location
-// and name.
+// restoreFromTrash restores the entry e, which was removed or is inside a removed directory, from
+// its location at to the directory s and the given name. It returns the updated entry and reports
+// whether the entry got exactly that location and name.
 func (t *txn) restoreFromTrash(e Entry, at nodeLocation, s targetDir, name string) (Entry, bool) {
 	if at.RemovedAt != 0 {
 		t.tx.Delete(trashKey(at.RemovedAt, e.Node))
@@ -188,8 +188,9 @@ func (t *txn) isInSubtree(n, top NodeID) bool {
 	return true
 }
 
-// writeRedirect records the node and version that hold the content of a write, if the content did
-// not become a version of its own in the node that the write named or created.
+// writeRedirect records where the content of a write ended up, if that is not a version of its own
+// in the node that the write named or created. For example, the content may have become a conflict
+// copy, or been identical to an existing version.
 type writeRedirect struct {
 	Node    NodeID  `cbor:"1,keyasint"`
 	Version WriteID `cbor:"2,keyasint"`
@@ -205,7 +206,8 @@ func (t *txn) recordRedirectFor(id WriteID, e Entry) {
 	t.scheduleExpiry(t.meta.CatalogTime+RetentionPeriod, key)
 }
 
-// aliasToExistingEntry records that e takes the place of the node that this write would have created.
+// aliasToExistingEntry records that this write reused the existing entry e instead of creating a
+// node, so that later writes that refer to the node that it would have created find e.
 func (t *txn) aliasToExistingEntry(e Entry) {
 	if NodeIDFor(t.w.ID) != e.Node {
 		t.addNodeAlias(e.Node)
@@ -221,9 +223,9 @@ func (t *txn) addNodeAlias(n NodeID) {
 }
 
 // targetNode returns the node that the operation applies to. This is op.Node or, if that is zero,
-// the entry with the operation's name. If that node has a different version than the author saw,
-// targetNode returns the node in which the author's version was stored, and sets t.baseWrite to the
-// ID of that version there.
+// the entry with the operation's name. The version that the author saw (op.BaseWrite) may have been
+// stored in another node, such as a conflict copy. In that case targetNode returns that other node,
+// and sets t.baseWrite to the ID of the version there.
 func (t *txn) targetNode() (e Entry, at nodeLocation, ok bool) {
 	n := t.op.Node
 	if n == Root && t.op.Name != "" {

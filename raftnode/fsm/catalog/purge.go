@@ -19,9 +19,10 @@ func (v View) NeedsCleanup() bool {
 	return m.ConvertCursor != nil || m.PurgeQueueLen > 0 || m.NextExpiry != 0 && m.NextExpiry <= m.CatalogTime
 }
 
-// NextCleanupTime returns the catalog time at which the next Cleanup write is due. It returns false
-// if nothing is waiting to expire. While something is waiting, a Cleanup is due every day, so that
-// no catalog time is lost when a box restarts.
+// NextCleanupTime returns the catalog time (see [Clock]) at which the next Cleanup write is due. It
+// returns false if nothing is waiting to expire. While something is waiting, a Cleanup is due every
+// day. A box that restarts advances the catalog time by at most a day from the last write, so a
+// longer gap between writes would delay the expiry.
 func (v View) NextCleanupTime() (int64, bool) {
 	m := v.readMeta()
 	if v.NeedsCleanup() {
@@ -30,7 +31,8 @@ func (v View) NextCleanupTime() (int64, bool) {
 	return m.CatalogTime + maxClockJump, m.NextExpiry != 0
 }
 
-// cleanup does a large batch of the pending name conversion and purging.
+// cleanup applies a Cleanup write. It converts a large batch of file names to the keys of format
+// level 2, and purges a large batch of expired data.
 func (t *txn) cleanup() Outcome {
 	t.convertNameKeys(cleanupNameBatchSize)
 	return t.applyPurge()
@@ -108,8 +110,8 @@ func (t *txn) purgeNode(e Entry) {
 	t.purgeFile(e)
 }
 
-// purgeFile deletes the rows of a file, except for its name. At level 1, its old versions stay
-// until their own expiry times.
+// purgeFile deletes the rows of a file, except for its directory entry. At format level 1, its old
+// versions stay until their own expiry times.
 func (t *txn) purgeFile(e Entry) {
 	t.tx.Delete(contentKey(e.Node))
 	t.tx.Delete(locationKey(e.Node))

@@ -2,8 +2,8 @@ package catalog
 
 import "cmp"
 
-// putRecordFile updates an existing record file. Of two concurrent changes, the one that was
-// accepted later wins, and the other becomes an old version.
+// putRecordFile updates the existing file e for a Put with [Op.LastWriterWins]. Of two concurrent
+// changes, the one that was accepted later wins, and the other becomes an old version.
 func (t *txn) putRecordFile(e Entry) Outcome { // mutant: the earlier change wins
 	isConcurrent := e.Version != t.baseWrite
 	if isConcurrent && cmp.Or(cmp.Compare(t.acceptedTime(), e.RecordChangedAt), t.w.ID.Compare(e.Version)) < 0 {
@@ -28,8 +28,9 @@ func (t *txn) putRecordFile(e Entry) Outcome { // mutant: the earlier change win
 	return t.outcomeFor(Done, e)
 }
 
-// findRecordFile returns the existing file that has the name of a new record file. It also adds an
-// alias, so that later writes find the same file.
+// findRecordFile returns the existing file in directory s that has the name under which a Put with
+// [Op.LastWriterWins] wants to create a file. It also records an alias, so that later writes that
+// refer to the new file find the existing one.
 func (t *txn) findRecordFile(s targetDir) (Entry, bool) {
 	if !t.op.LastWriterWins || len(s.missingDirNames) > 0 || s.isFallback {
 		return Entry{}, false

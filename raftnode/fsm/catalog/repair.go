@@ -15,8 +15,8 @@ const LostAndFoundDirName = "lost+found"
 
 // Repair makes a catalog state consistent again after arbitrary rows were lost or reverted to older
 // values. It rebuilds what can be derived from the remaining rows. The rebuilt entries get the
-// given date, and write IDs whose sequence numbers follow that of the argument by. The incarnation
-// of that argument must not be used for anything else. All locks are released.
+// given date, and write IDs that continue the sequence numbers of the ID by. No other write may use
+// by.Incarnation. All locks are released.
 //
 // Repair returns the paths, without the leading slash, of the files whose newest content is lost.
 func Repair(tx kv.Writer, by WriteID, date int64) (lost []string) {

@@ -65,8 +65,9 @@ func (v View) LookupSearchKeys(limit int, keys iter.Seq[SearchKey]) (list []Sear
 	return list
 }
 
-// growResults returns list with capacity for at least one more result. Results are large, and
-// append would copy many of them a dozen times.
+// growResults returns list with capacity for at least one more result. It grows the list in larger
+// steps than append does, because results are large and append would copy them a dozen times for a
+// long list.
 func growResults(list []SearchResult, limit int) []SearchResult {
 	if len(list) < cap(list) {
 		return list

@@ -18,14 +18,14 @@ const (
 	tableTrash              = 0x15 // inverted time, node ID → TrashEntry; latest first
 	tableExpiry             = 0x16 // expiry time, key in another table → empty
 	tableOutcomes           = 0x17 // box, incarnation, sequence number → Outcome
-	tableDedupFloors        = 0x18 // box, incarnation → deduplication floor
+	tableDedupFloors        = 0x18 // box, incarnation → sequence number below which outcomes are forgotten
 	tableWriteRedirects     = 0x19 // write ID → writeRedirect
 	tableNodeAliases        = 0x1a // node that a write would have created → node used instead
 	tableLocks              = 0x1b // node ID → Lock
 	tableLockTokens         = 0x1c // lock token → node ID
 	tablePurgeQueue         = 0x1d // node whose children or versions are being purged → empty
 	tableDigests            = 0x1e // directory → Digest
-	tableRenumberedNodes    = 0x1f // node renamed by the upgrade → empty; kept for 30 days
+	tableRenumberedNodes    = 0x1f // node renamed by the upgrade to format level 2 → empty; kept for 30 days
 	tableSubtreeWriteCounts = 0x20 // directory → subtreeWriteCounts
 )
 
@@ -38,11 +38,11 @@ type catalogMeta struct {
 	NextExpiry    int64 `cbor:"4,keyasint,omitempty"`
 	PurgeQueueLen int64 `cbor:"5,keyasint,omitempty"` // rows of tablePurgeQueue
 
-	// The following fields are zero at level 1.
+	// The following fields are zero at format level 1.
 	Level              uint64 `cbor:"6,keyasint,omitempty"`
 	WallTime           int64  `cbor:"7,keyasint,omitempty"`  // Clock.WallTime
-	DigestSeed         Digest `cbor:"8,keyasint,omitzero"`   // seed of the digests that have no row
-	ConvertCursor      []byte `cbor:"9,keyasint,omitempty"`  // key of tableNames at which conversion resumes; nil when done
+	DigestSeed         Digest `cbor:"8,keyasint,omitzero"`   // seed for the digests of directories that have no row in tableDigests
+	ConvertCursor      []byte `cbor:"9,keyasint,omitempty"`  // key of tableNames at which the upgrade to format level 2 resumes; nil when done
 	ConvertedNameCount int64  `cbor:"10,keyasint,omitempty"` // FormatState.ConvertedNameCount
 }
 
@@ -89,7 +89,7 @@ func expiryKey(at int64, key []byte) []byte {
 }
 
 // writeIDKey returns the key of a write in the given table. The box ID is prefixed with its length,
-// so that the key of one incarnation is never a prefix of another's.
+// so that a prefix scan for one box and incarnation never matches the keys of another.
 func writeIDKey(table byte, id WriteID) []byte {
 	return binary.BigEndian.AppendUint64(incarnationKey(table, id), id.Seq)
 }

@@ -9,10 +9,10 @@ import (
 )
 
 // TrashRef identifies a trash entry together with everything that would be purged with it, or a
-// single [TrashFile]. The reference changes if the entry is restored from the trash and removed
-// again. The reference to a removed directory also differs from the one that a partitioned box
-// computed if, before the removal, the log added entries to the directory that the box could not
-// see.
+// single [TrashFile]. It makes sure that a Purge deletes only what its author saw. The reference
+// changes if the entry is restored from the trash and removed again. Likewise, a reference that a
+// partitioned box computed for a removed directory does not match if other boxes added entries to
+// the directory before the removal was committed.
 type TrashRef struct {
 	Node            NodeID  `cbor:"1,keyasint"`
 	LocationVersion WriteID `cbor:"2,keyasint"`

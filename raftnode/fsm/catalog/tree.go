@@ -68,7 +68,7 @@ func (t *txn) move() Outcome {
 		name, _ = t.findFreeName(s.dir, name, nil)
 	}
 	t.unlinkEntry(e.Dir, e.Name)
-	name, _ = t.findFreeName(s.dir, name, nil) // during name conversion, a second name may collide
+	name, _ = t.findFreeName(s.dir, name, nil) // while name keys are being upgraded to format level 2, a second name may collide
 	e.Dir, e.Name, e.LocationVersion = s.dir, name, t.w.ID
 	t.linkEntry(e)
 	t.reattachLocks(locks)
@@ -82,9 +82,9 @@ func (t *txn) move() Outcome {
 }
 
 // moveTargetName returns the name that a move should take. This is ToName, unless the version that
-// the move replaces was stored as a conflict copy, in which case it is the name of that copy.
-// Successive saves by a client that saves by renaming thus go to the same file, as successive edits
-// do.
+// the move replaces was stored as a conflict copy, in which case it is the name of that copy. Some
+// clients save by renaming a temporary file over the original. Their successive saves thus go to
+// the same conflict copy, as successive edits in place do.
 func (t *txn) moveTargetName(dir NodeID) string {
 	if t.op.OverwriteVersion == nil {
 		return t.op.ToName
@@ -115,7 +115,7 @@ func (t *txn) checkMove(e Entry, s targetDir, target Entry, taken bool) Status {
 	replaces := taken && t.canOverwrite(target)
 	switch {
 	case !t.op.BaseWrite.IsZero() && e.LocationVersion != t.op.BaseWrite, !t.meetsCondition(e), taken && t.op.Precondition.MustNotExist:
-		return PreconditionFailed // another user moved the node first and knows where it is
+		return PreconditionFailed // for example, another user moved the node first and expects it to stay there
 	case e.IsDir && t.isInSubtree(s.dir, e.Node), replaces && t.isInSubtree(e.Dir, target.Node):
 		return DirectoryCycle
 	case s.depth >= MaxPathDepth:
@@ -136,7 +136,7 @@ func (t *txn) meetsCondition(e Entry) bool {
 	m := t.op.Precondition.MatchVersion
 	if m != nil && !t.isLevel1() && !t.w.EarlyAck && t.op.Node != Root {
 		if n, _, _ := t.resolveAlias(t.op.Node); n != e.Node {
-			return false // that version is a conflict copy, and its author can still be told
+			return false // the version became a conflict copy; the write is unacknowledged, so it can still fail
 		}
 	}
 	return m == nil || *m == e.Version || *m == t.op.BaseWrite && t.baseWrite == e.Version

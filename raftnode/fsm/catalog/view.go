@@ -37,8 +37,8 @@ func (v View) locationOf(n NodeID) (at nodeLocation, ok bool) {
 	return at, ok
 }
 
-// resolveAlias returns n and its location. If n was never created, it returns the node that is used
-// in its place.
+// resolveAlias returns n and its location. If the write that would have created n reused an
+// existing node instead, it returns that node and its location.
 func (v View) resolveAlias(n NodeID) (NodeID, nodeLocation, bool) {
 	at, ok := v.locationOf(n)
 	if !ok {
@@ -277,7 +277,8 @@ func (v View) Outcome(id WriteID) (out Outcome, ok bool) {
 	return out, ok
 }
 
-// IsCommitted reports whether a write has been committed and has used up its ID.
+// IsCommitted reports whether the write with the given ID has been committed, whether it succeeded
+// or was rejected.
 func (v View) IsCommitted(id WriteID) bool {
 	return id.Seq < v.DedupFloor(id) || v.Reader.Get(writeIDKey(tableOutcomes, id)) != nil
 }

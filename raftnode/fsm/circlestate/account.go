@@ -71,9 +71,10 @@ func (p *PutAccount) apply(t *txn) ResultCode {
 	return t.updateAccount(old, p.Account)
 }
 
-// updateAccount replaces old with a, but preserves the fields that only the state machine sets. It
-// rejects changes to the login name, because app passwords are bound to it. It also rejects changes
-// to the key by which the roster knows the keeper of an active box.
+// updateAccount replaces the account old with a, but preserves the fields that only the state
+// machine sets. It rejects changes to the login name, because app passwords are bound to it. It
+// also rejects a change of KeeperKey for the keeper of an active box, because the roster (the
+// signed list of the circle's boxes) identifies the keeper by that key.
 func (t *txn) updateAccount(old, a Account) ResultCode {
 	switch {
 	case a.LoginName != old.LoginName:

@@ -12,10 +12,10 @@ import (
 // maxLoginLen is the maximum length of a login name, in bytes.
 const maxLoginLen = 32
 
-// BranchMergeCommands returns the commands that merge the users and spaces of a diverged circle state
-// (source) back into the state that continues (target). Some commands depend on others, so the
-// caller must apply the result and call again until nothing is left. The caller must also fill in
-// the Replicas of new spaces.
+// BranchMergeCommands returns the commands that merge the users and spaces of a diverged circle
+// state (source) back into the state that continues (target). Some commands depend on others, so
+// the caller must apply the result and call again until nothing is left. The caller must also fill
+// in the Replicas of new spaces.
 //
 // The commands carry over:
 //
@@ -23,14 +23,15 @@ const maxLoginLen = 32
 //   - the removal of accounts and app passwords
 //   - passwords that were changed more often in source than in target
 //   - the settings of box, which is the box that performs the merge
-//   - members, owners, sites, share links and soft deletions, if both sides have level 2
+//   - members, owners, sites, share links and soft deletions, if both sides have format level 2
 //
-// If source continued on its own, anything that it lacks was removed there. That is the case after
-// a takeover, or if it had a quorum of its own all along, which the caller indicates with
+// If source kept committing changes on its own, anything that it lacks was removed there. That is
+// the case after a takeover, in which a minority of the boxes declared that it continues without
+// the others, or if source had a quorum of its own all along, which the caller indicates with
 // autonomous. Otherwise source may simply not have heard of what it lacks.
 //
-// Invites, petitions, sealed values and the event log are not merged. Boxes that were admitted
-// after a takeover must be invited again.
+// Invites, roster changes that await signatures (petitions), sealed values and the event log are
+// not merged. Boxes that were admitted after a takeover must be invited again.
 func BranchMergeCommands(source, target View, box ident.BoxID, autonomous bool) []Command {
 	if _, wasMerged := target.FindCompletedMerge(source.Roster().Circle(), box); wasMerged {
 		return (&branchDiff{source: source, target: target, mergingBox: box}).commandsAfterCircleMerge()
@@ -59,7 +60,7 @@ func BranchMergeCommands(source, target View, box ident.BoxID, autonomous bool) 
 	if b.isSourceAutonomous {
 		b.mergeBoxSettings(box)
 	}
-	if b.fork != nil && len(b.commands) == 0 { // a box is merged after its keeper and before its replicas
+	if b.fork != nil && len(b.commands) == 0 { // a box is added only after its keeper's account, and before its replicas
 		b.mergeRosterChange()
 	}
 	if b.fork != nil && len(b.commands) == 0 {
@@ -68,21 +69,22 @@ func BranchMergeCommands(source, target View, box ident.BoxID, autonomous bool) 
 	return b.commands
 }
 
-// branchDiff holds the state of one comparison between a branch (source) and the state that it is
-// merged into (target).
+// branchDiff holds the working data of one comparison between a diverged circle state (source) and
+// the circle state into which its changes are merged (target).
 type branchDiff struct {
 	source, target     View
 	mergingBox         ident.BoxID
-	fork               *forkPoint // nil unless the states diverged within one era
+	fork               *forkPoint // nil unless the states diverged without either side taking over the circle
 	divergedAt         int64      // Unix milliseconds
-	isSourceAutonomous bool       // source continued on its own
+	isSourceAutonomous bool       // source kept committing changes without the target's boxes
 	commands           []Command
 }
 
 func (b *branchDiff) addCommand(c Command) { b.commands = append(b.commands, c) }
 
-// deferAccountRemovals postpones the removal of accounts until no other commands are left, so that
-// the heirs of their spaces are merged first.
+// deferAccountRemovals postpones the removal of accounts until no other commands are left. The
+// spaces of a removed account can pass to one of their members, so the members must be merged
+// first.
 func (b *branchDiff) deferAccountRemovals() {
 	rest := slices.DeleteFunc(slices.Clone(b.commands), func(c Command) bool { return c.RemoveAccount != nil })
 	if len(rest) > 0 {
@@ -95,15 +97,17 @@ func (b *branchDiff) targetLacksSpace(id ident.ShardID) bool {
 	return !b.target.has(spaceKey(id)) && !b.target.IsSpacePurged(id)
 }
 
-// level1SpaceSpec returns a SpaceSpec for s without the fields that level 1 cannot decode.
+// level1SpaceSpec returns a SpaceSpec for s without the fields that boxes at format level 1 cannot
+// decode.
 func level1SpaceSpec(s Space) *SpaceSpec {
 	s.Members, s.DeletedAt, s.Site, s.IsSharedFolder = nil, 0, nil, false
 	return &SpaceSpec{Space: s}
 }
 
-// takeoverTime returns the time at which the circle state side continued on its own through a
-// takeover or by refounding the circle, according to the clock of the box that declared it. If that
-// never happened, it returns a time far in the future and false.
+// takeoverTime returns the time at which the boxes of the circle state side declared that they
+// continue without those of other, either by taking over the circle or by founding it anew. The
+// time is from the clock of the box that made the declaration. If there was none, takeoverTime
+// returns a time far in the future and false.
 func takeoverTime(side, other View) (at int64, ok bool) {
 	for _, c := range side.RosterChanges(uint64(roster.CommonPrefixLen(side.Roster(), other.Roster())), 1) {
 		if body, err := c.BreakawayBody(); err == nil {
@@ -144,15 +148,17 @@ func (b *branchDiff) mergeNewAccount(a Account) {
 	b.addCommand(Command{PutAccount: put})
 }
 
-// mergePassword merges a password that was changed on the branch, if it was changed more often
-// there than in the target. A key by which the roster knows a keeper is not replaced.
+// mergePassword copies the password from a, an account in the diverged circle state, to t, the same
+// account in the target, if it was changed more often in the diverged state. It does not replace
+// the KeeperKey of a keeper, because the roster (the signed list of the circle's boxes) identifies
+// the keeper by that key.
 func (b *branchDiff) mergePassword(a, t Account) {
 	if a.SessionEpoch <= t.SessionEpoch {
 		return
 	}
 	next := t
 	next.PasswordRecord, next.SessionEpoch, next.FullName = a.PasswordRecord, a.SessionEpoch, a.FullName
-	next.SealedKeeperKey = nil // the old key is sealed with the other password
+	next.SealedKeeperKey = nil // the target's sealed key is encrypted with the password that is being replaced
 	if _, isKeeper := b.target.Roster().KeeperKey(a.ID); !isKeeper || a.KeeperKey.Equal(t.KeeperKey) {
 		next.KeeperKey, next.SealedKeeperKey = a.KeeperKey, a.SealedKeeperKey
 	}
@@ -173,9 +179,10 @@ func (b *branchDiff) mergeAppPasswords(a, t Account) {
 	}
 }
 
-// mergeNewSpace merges a space that the target lacks. A personal space is merged with its account
-// instead. If the owner was removed, the content is kept as usual: the space goes to its heir, or
-// else to the keeper of the merging box.
+// mergeNewSpace adds the space s of the diverged circle state to the target, if the target lacks
+// it. A personal space is merged with its account instead. If the owner's account was removed, the
+// space passes to the member that [Space.Heir] names, or else to the keeper of the merging box, so
+// that its content is kept.
 func (b *branchDiff) mergeNewSpace(s Space, box ident.BoxID) {
 	if !b.targetLacksSpace(s.ID) {
 		return
@@ -196,7 +203,7 @@ func (b *branchDiff) mergeNewSpace(s Space, box ident.BoxID) {
 		}
 	}
 	s.Name = b.uniqueSpaceName(s.Name)
-	spec := level1SpaceSpec(s) // the other fields follow with their change histories
+	spec := level1SpaceSpec(s) // the omitted sharing settings are merged in a later round
 	spec.Space.IsSharedFolder = s.IsSharedFolder && b.target.Level() >= 2
 	b.addCommand(Command{CreateSpace: spec})
 }

@@ -8,14 +8,15 @@ import (
 	"redhen/provision/ident"
 )
 
-// mergedHistoryLen is how many entries of a change history a branch merge carries over. The number
-// is small, so that several branches that merge at the same time do not push each other's entries
-// out of the history.
+// mergedHistoryLen is how many entries of a setting's [ChangeHistory] are carried over when a
+// diverged circle state is merged back. The number is small, so that several such merges at the
+// same time do not push each other's entries out of the history.
 const mergedHistoryLen = 4
 
-// unmergedChanges compares the change histories that the two sides have for one setting. It returns
-// nil if the target has seen every change of the source. The concurrent result reports that each
-// side changed the setting without knowing of the other's change.
+// unmergedChanges compares the change histories that the diverged circle state (source) and the
+// target have for the setting with the given key. It returns the source's latest changes, or nil if
+// the target has seen them all. concurrent reports that each side changed the setting without
+// knowing of the other's change.
 func (b *branchDiff) unmergedChanges(key []byte) (changes *BranchHistory, concurrent bool) {
 	m, t := b.source.changeHistory(key), b.target.changeHistory(key)
 	if t.hasSeen(m) {
@@ -29,11 +30,11 @@ func (b *branchDiff) unmergedChanges(key []byte) (changes *BranchHistory, concur
 func (b *branchDiff) mergeSharing(t Space) {
 	m, known := b.source.Space(t.ID)
 	if !known {
-		b.mergeSoftDelete(t, true) // if the source purged it, the target gets its own period for undoing that
+		b.mergeSoftDelete(t, true) // if the source purged it, the target only soft-deletes it, so that users can undo that
 		return
 	}
 	before := len(b.commands)
-	b.mergeSite(m, t) // must come first, because its command names the space's Version
+	b.mergeSite(m, t) // must come first, because its command fails if another one has changed the space's Version
 	b.mergeSoftDelete(t, m.DeletedAt != 0)
 	b.mergeDroppedLinks(t.ID)
 	b.mergeMembers(m, t)
@@ -61,8 +62,8 @@ func (b *branchDiff) mergeMembers(m, t Space) {
 		return
 	}
 	accountIDs := b.source.membersOrLinksWithHistory(m.ID, settingMember)
-	// Removed members come first, to make room. The others follow in their original order, which
-	// determines the heir.
+	// Removals of members come first, so that additions do not exceed MaxMembers. The other members
+	// follow in their original order, which determines who inherits the space from its owner.
 	slices.SortStableFunc(accountIDs, func(x, y string) int { return m.memberIndex(ident.AccountID(x)) - m.memberIndex(ident.AccountID(y)) })
 	for _, id := range accountIDs {
 		who := ident.AccountID(id)
@@ -79,9 +80,11 @@ func (b *branchDiff) mergeMembers(m, t Space) {
 	}
 }
 
-// mergeOwner merges a change of owner that only the source made. It also passes the space to
+// mergeOwner merges a change of a space's owner that only the diverged circle state (source) made.
+// m and t are the space in the source and in the target. mergeOwner also passes the space to
 // another user, if there is one, in two cases: the source reduced the permission of the user whom
-// the target made the owner, or the target removed the owner before the members were merged.
+// the target made the owner, or the target removed the owner's account before the members were
+// merged.
 func (b *branchDiff) mergeOwner(m, t Space) {
 	key := historyKey(t.ID, settingOwner, "")
 	changes, concurrent := b.unmergedChanges(key)
@@ -117,8 +120,9 @@ func (b *branchDiff) mergeSite(m, t Space) {
 	b.addCommand(Command{SetSite: &SetSite{Space: t.ID, IfVersion: t.Version, Site: site, BranchHistory: changes}})
 }
 
-// mayReleaseDomain reports whether the target's site that has the domain will be updated by the
-// current batch of branch merge commands. The update may release the domain.
+// mayReleaseDomain reports whether the site that has the domain in the target is about to be
+// updated with its settings from the diverged circle state. The update may release the domain, so
+// another site that wants the domain should wait for it.
 func (b *branchDiff) mayReleaseDomain(domain string) bool {
 	t, _ := b.target.SiteByDomain(domain)
 	m, _ := b.source.Space(t.ID)
@@ -126,8 +130,9 @@ func (b *branchDiff) mayReleaseDomain(domain string) bool {
 	return changes != nil && m.Site != nil && !slices.ContainsFunc(m.Site.Domains, func(d string) bool { return b.target.isDomainTaken(d, t.ID) })
 }
 
-// mergeDroppedLinks merges the deletion of share links, including links that the target never knew.
-// Another box of the branch may know of such a link but not of its deletion.
+// mergeDroppedLinks merges the deletion of share links from a diverged circle state. That includes
+// links that the target never knew, because another diverged box may know of such a link but not of
+// its deletion, and would otherwise merge the link back.
 func (b *branchDiff) mergeDroppedLinks(space ident.ShardID) {
 	for _, key := range b.source.membersOrLinksWithHistory(space, settingLink) {
 		var hash [32]byte

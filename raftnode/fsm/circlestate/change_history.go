@@ -16,14 +16,15 @@ const maxHistoryLen = 32
 // which side has seen the other's changes.
 type ChangeHistory []uint64
 
-// BranchHistory carries a branch's change history for a setting. It is set only in commands that
-// BranchMergeCommands generates.
+// BranchHistory carries the change history that a diverged copy of the circle state has for one
+// setting. It is set only in commands that [BranchMergeCommands] generates to merge that copy back.
 type BranchHistory struct {
-	// IfLastChangeID is the ID of the last change that the circle had when the command was generated.
-	// If the circle's last change is a different one, the result is VersionConflict.
+	// IfLastChangeID is the ID of the last change to the setting that the circle had when the
+	// command was generated. If the setting has changed since, the command fails with
+	// VersionConflict.
 	IfLastChangeID uint64 `cbor:"1,keyasint,omitempty"`
-	// ChangeIDs is the branch's history. Once the command is applied, the circle counts those changes
-	// as seen.
+	// ChangeIDs lists the latest changes to the setting in the diverged circle state. Once the
+	// command is applied, the circle counts those changes as seen.
 	ChangeIDs ChangeHistory `cbor:"2,keyasint,omitempty"`
 }
 
@@ -61,8 +62,9 @@ func (t ChangeHistory) last() uint64 {
 	return t[len(t)-1]
 }
 
-// recordChange appends the current command to a change history. It can fail only for a command from
-// a branch merge, for which b is not nil.
+// recordChange appends the current command to the change history stored under key. b is nil unless
+// the command merges a change from a diverged circle state. Only such a command can fail, if the
+// setting has changed since it was generated.
 func (t *txn) recordChange(key []byte, b *BranchHistory) ResultCode {
 	history := t.changeHistory(key)
 	if b != nil {

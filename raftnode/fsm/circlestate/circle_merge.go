@@ -36,8 +36,8 @@ type CompletedMerge struct {
 	JoinedCircleName string         `cbor:"2,keyasint"`
 	MergedAt         int64          `cbor:"3,keyasint"` // Unix milliseconds
 	JoinedBoxes      []ident.BoxID  `cbor:"4,keyasint"`
-	// CommonSpaces lists the spaces that both circles had. This circle's version of each continues,
-	// and the replicas on the joining boxes become branches.
+	// CommonSpaces lists the spaces that both circles had. This circle's version of each continues.
+	// The replicas on the joining boxes are set aside, and their changes are merged into it.
 	CommonSpaces  []ident.ShardID `cbor:"5,keyasint,omitempty"`
 	RenamedLogins []RenamedLogin  `cbor:"6,keyasint,omitempty"`
 	// OldBoxNames holds the previous names of the boxes that were renamed or whose house was
@@ -73,7 +73,8 @@ type MergePreview struct {
 }
 
 // JoiningBoxPlan describes a box that joins through a circle merge: its name, the name of its
-// house, and the Rev that its admission must name.
+// house, and Rev, the box's current revision in the inviting circle's roster (list of boxes), which
+// the signed admission of the box must state.
 type JoiningBoxPlan struct {
 	Box   ident.BoxID `cbor:"1,keyasint"`
 	Rev   uint64      `cbor:"2,keyasint,omitempty"`
@@ -151,9 +152,9 @@ func (v View) FindCompletedMerge(from ident.CircleID, box ident.BoxID) (Complete
 }
 
 // ReplicaIDFloor returns the ID below which a box's replicas of a space do not exist any more,
-// because the box returned through a circle merge and turned them into branches. It returns zero if
-// that did not happen. The space's membership may still include those replicas from before the
-// circle split.
+// because the box left the circle in a split, returned through a circle merge, and set those
+// replicas aside as diverged. It returns zero if that did not happen. The space's Raft membership
+// may still list those replicas from before the split.
 func (v View) ReplicaIDFloor(space ident.ShardID, box ident.BoxID) (below ident.ReplicaID) {
 	for _, m := range v.CompletedMerges() {
 		if slices.Contains(m.JoinedBoxes, box) {
@@ -194,8 +195,8 @@ func (v View) HadLoginName(id ident.AccountID, login string) bool {
 	})
 }
 
-// PreviewMerge returns what a MergeCircle command by the inviter would do with a merge bundle,
-// which may be redacted. It does not change the state.
+// PreviewMerge returns what a MergeCircle command from the box inviter would do with d, the data of
+// the joining circle, which may be redacted. It does not change the state.
 func (v View) PreviewMerge(d MergeBundle, inviter ident.BoxID, maxUsers int) (MergePreview, ResultCode) {
 	r := v.Roster()
 	o := MergePreview{InvitingCircleID: r.Circle(), InvitingCircleName: r.Name(), InvitingBox: inviter, InvitingCircleUserCount: int(v.readMeta().AccountCount)}
@@ -255,10 +256,10 @@ func (m *MergeCircle) apply(t *txn) ResultCode {
 	return code
 }
 
-// commandsAfterCircleMerge is the variant of BranchMergeCommands for the state of a circle that was
-// merged into the target. The merge bundle normally contained everything. If that circle kept
-// running for a while in the belief that the merge had failed, the commands add the users and
-// spaces that it created in that time.
+// commandsAfterCircleMerge is the variant of [BranchMergeCommands] for a source that is the old
+// state of a circle that was merged into the target. That merge normally carried over everything.
+// If the old circle kept running for a while in the belief that the merge had failed, the commands
+// add the users and spaces that it created in that time.
 func (b *branchDiff) commandsAfterCircleMerge() []Command {
 	for _, a := range b.source.Accounts() {
 		if _, known := b.target.Account(a.ID); !known && !a.IsRemoved {

@@ -9,13 +9,15 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// replicaIDGap is added to the next replica ID of a space that once had other replicas in this
-// circle, because their IDs may have been forgotten. It is larger than the random increments that
-// new eras of the space add to its replica IDs.
+// replicaIDGap is added to a space's next replica ID when a circle merge brings in a space that
+// this circle had before. The IDs of its earlier replicas may have been forgotten, and the gap
+// keeps them from being reused. It is larger than the random increment that is added to the replica
+// IDs whenever the space's Raft group restarts from one surviving replica.
 const replicaIDGap = 1 << 48
 
-// mergeSpaces merges the spaces of the bundle. Personal spaces come first, because they must have
-// the login names of their accounts.
+// mergeSpaces merges the spaces of the joining circle into this circle. Personal spaces come first,
+// because each must be named after its owner's login name, which another space could otherwise
+// take.
 func (w *circleMergeTxn) mergeSpaces() ResultCode {
 	for _, isPersonal := range []bool{true, false} {
 		for _, s := range w.bundle.Spaces {
@@ -64,7 +66,9 @@ func (w *circleMergeTxn) isSpaceNameTaken(name string, except ident.ShardID) boo
 	return taken && s.ID != except
 }
 
-// prepareNewSpace returns a space that this circle does not have, adjusted for storing it here.
+// prepareNewSpace adjusts a space that only the joining circle has so that it can be stored in this
+// circle. It makes the name unique, and drops members without an active account and domains that
+// are taken.
 func (w *circleMergeTxn) prepareNewSpace(s Space, isPersonal bool) Space {
 	w.meta.SpaceCount++
 	if !isPersonal && slices.ContainsFunc(w.bundle.Accounts, func(a Account) bool { return a.PersonalSpace == s.ID && !a.IsRemoved }) {
@@ -85,9 +89,9 @@ func (w *circleMergeTxn) prepareNewSpace(s Space, isPersonal bool) Space {
 	return s
 }
 
-// combineSpaces returns the merged form of a space that both circles have. The space is
-// soft-deleted only if it is so in both. Members from the joining circle are added, except for
-// users who were in this circle all along and were removed from the space here.
+// combineSpaces merges this circle's record s of a space with the joining circle's record incoming.
+// The space is soft-deleted only if it is so in both. Members from the joining circle are added,
+// except for users who were in this circle all along and were removed from the space here.
 func (w *circleMergeTxn) combineSpaces(s, incoming Space) Space {
 	if s.DeletedAt != 0 && incoming.DeletedAt == 0 {
 		s.DeletedAt = 0
@@ -134,8 +138,8 @@ func (w *circleMergeTxn) mergePlacement(id ident.ShardID, incoming Placement) {
 	w.putPlacement(id, p)
 }
 
-// mergeLinks adds the share links that this circle has never known. Their keys work at this
-// circle's address.
+// mergeLinks adds those of the joining circle's share links to space id that this circle has never
+// known, not even as deleted links. Their keys then work at this circle's address.
 func (w *circleMergeTxn) mergeLinks(id ident.ShardID, links []ShareLink) {
 	freeSlots := MaxLinksPerSpace - w.countKeys(numberKey(tableShareLinks, uint64(id)))
 	for _, l := range links {

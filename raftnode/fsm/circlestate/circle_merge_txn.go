@@ -23,7 +23,7 @@ type circleMergeTxn struct {
 	writeLayer     *kv.Layer
 	flushedWrites  []pendingWrite
 	completedMerge CompletedMerge
-	bundleNames    map[string]bool          // account and space names in the bundle
+	bundleNames    map[string]bool          // account and space names that the joining circle uses
 	addedAccounts  map[ident.AccountID]bool // users who were not in this circle before
 }
 
@@ -55,7 +55,8 @@ func (w *circleMergeTxn) flush() {
 	w.flushedWrites, w.writes = append(w.flushedWrites, w.writes...), nil
 }
 
-// mergeAll merges the bundle into the circle, allowing at most maxUsers users afterwards.
+// mergeAll merges all records of the joining circle into this circle, which may have at most
+// maxUsers users afterwards.
 func (w *circleMergeTxn) mergeAll(maxUsers int) ResultCode {
 	switch {
 	case w.bundle.JoiningCircleID == w.roster.Circle():
@@ -78,9 +79,10 @@ func (w *circleMergeTxn) mergeAll(maxUsers int) ResultCode {
 	return Done
 }
 
-// admitBoxes admits the boxes of the bundle. They get replica IDs in the circle shard that neither
-// circle has used. For a while some boxes still run the circle shard of the joining circle, and
-// Raft messages do not say which circle they belong to.
+// admitBoxes admits the boxes of the joining circle. In the circle shard (the Raft group that all
+// boxes share), they get replica IDs that neither circle has used. For a while some boxes still run
+// the joining circle's Raft group, and Raft messages do not say which circle they belong to, so a
+// reused ID would mix up the two groups.
 func (w *circleMergeTxn) admitBoxes() ResultCode {
 	p, _ := w.Placement(ident.CircleShard)
 	p.NextReplicaID = max(p.NextReplicaID, w.bundle.NextReplicaID)
@@ -142,7 +144,7 @@ func (w *circleMergeTxn) mergeAccounts() ResultCode {
 		switch {
 		case a.IsRemoved && !known:
 			w.putAccount(a)
-		case a.IsRemoved: // the user chose this side
+		case a.IsRemoved: // after a split, the user chose to stay in this circle, so its account is kept
 		case !known || old.IsRemoved:
 			w.addAccount(a, old)
 		default:
@@ -176,10 +178,10 @@ func (w *circleMergeTxn) copyPendingKey(id ident.AccountID) {
 	}
 }
 
-// combineAccounts combines the two accounts of a user who stayed in both circles after a split. A
-// keeper gets the password from the side that has their box. Any other user gets the password that
-// was changed more often. An app password is kept if both sides have it or if it was created after
-// the split.
+// combineAccounts combines the two accounts of a user who stayed in both circles after a split: a
+// comes from the joining circle and old from this one. A keeper gets the password from the circle
+// that has their box. Any other user gets the password that was changed more often. An app password
+// is kept if both circles have it or if it was created after the split.
 func (w *circleMergeTxn) combineAccounts(a, old Account) {
 	_, wasKeeperHere := w.rosterBefore.KeeperKey(a.ID)
 	if !wasKeeperHere && (w.isKeeper(a.ID) || a.SessionEpoch > old.SessionEpoch) {
@@ -208,7 +210,7 @@ func (w *circleMergeTxn) splitTime() (at int64) {
 }
 
 // uniqueName returns name if it is not taken. Otherwise it returns name with the first numeric
-// suffix that is neither taken nor used in the bundle.
+// suffix for which the result is neither taken nor used by the joining circle.
 func (w *circleMergeTxn) uniqueName(name string, taken func(string) bool) string {
 	candidate := name
 	for n := 2; taken(candidate) || candidate != name && w.bundleNames[candidate]; n++ {
@@ -218,7 +220,8 @@ func (w *circleMergeTxn) uniqueName(name string, taken func(string) bool) string
 	return candidate
 }
 
-// checkConsistency checks that the merged records are consistent, whatever the bundle contained.
+// checkConsistency checks that, whatever the joining circle sent, the keeper of each joined box has
+// an active account with the right key, and the personal space of each added user is theirs alone.
 func (w *circleMergeTxn) checkConsistency() ResultCode {
 	for _, id := range w.completedMerge.JoinedBoxes {
 		b, _ := w.roster.Box(id)
@@ -235,21 +238,21 @@ func (w *circleMergeTxn) checkConsistency() ResultCode {
 	return Done
 }
 
-// recordMerge stores the record of this merge, along with the earlier merges that the joining
-// circle had recorded. Those are still needed because a box from one of them may not have caught up
-// yet, and because users still type their old login names.
+// recordMerge stores the record of this circle merge, along with the records of earlier merges into
+// the joining circle. Those are still needed because a box from such an earlier circle may not have
+// caught up yet, and because users still type the login names that they had there.
 func (w *circleMergeTxn) recordMerge() {
 	(&DropSealedValue{Name: mergeBundlePrefix(w.bundle.JoiningCircleID)}).apply(w.txn)
 	for _, id := range w.completedMerge.JoinedBoxes {
 		w.flush()
 		if list := w.bundle.LoggedOutSessions[id]; len(list) > 0 && len(list) <= MaxSealedValueSize {
-			(&PutSealedValue{Name: logoutsPrefix + "/" + string(id), Value: list}).apply(w.txn) // if there is no room, the box writes its list again
+			(&PutSealedValue{Name: logoutsPrefix + "/" + string(id), Value: list}).apply(w.txn) // if storage is full, the box stores its logged-out sessions again itself
 		}
 	}
 	known := w.CompletedMerges()
 	n := uint64(len(known))
 	earlier := slices.Clone(w.bundle.CompletedMerges)
-	for i := range earlier { // this merge's floors take precedence for common spaces
+	for i := range earlier { // for spaces in both circles, this merge's ReplicaIDFloors take precedence
 		earlier[i].ReplicaIDFloors = maps.Clone(earlier[i].ReplicaIDFloors)
 		maps.DeleteFunc(earlier[i].ReplicaIDFloors, func(id ident.ShardID, _ ident.ReplicaID) bool { return w.completedMerge.ReplicaIDFloors[id] != 0 })
 	}

@@ -13,12 +13,12 @@ import (
 
 // CircleSplit records, from the point of view of one side, that a circle was split into two.
 type CircleSplit struct {
-	RosterRev uint64 `cbor:"1,keyasint"` // number of the roster change
+	RosterRev uint64 `cbor:"1,keyasint"` // sequence number of the membership change that split the circle
 	SplitAt   int64  `cbor:"2,keyasint,omitempty"`
-	// OtherSideBoxes lists the boxes of the other side.
+	// OtherSideBoxes lists the boxes that belong to the other circle after the split.
 	OtherSideBoxes []ident.BoxID `cbor:"3,keyasint,omitempty"`
-	// SpacesOnlyOnThisSide and SpacesOnlyOnOtherSide list the spaces that were placed on only one
-	// of the sides.
+	// SpacesOnlyOnThisSide and SpacesOnlyOnOtherSide list the spaces whose replicas were all on one
+	// side of the circle split.
 	SpacesOnlyOnThisSide  []ident.ShardID `cbor:"4,keyasint,omitempty"`
 	SpacesOnlyOnOtherSide []ident.ShardID `cbor:"5,keyasint,omitempty"`
 	// ThisSideLeft reports that this is the side that left and founded a circle of its own.
@@ -28,8 +28,9 @@ type CircleSplit struct {
 // CircleSplits returns all circle splits, oldest first.
 func (v View) CircleSplits() []CircleSplit { return allRecords[CircleSplit](v, tableCircleSplits) }
 
-// SpaceHoldersOnOtherSide returns the boxes on the other side of the split that left this side without a
-// copy of a space. It returns nil if this side has a copy, or if those boxes have returned.
+// SpaceHoldersOnOtherSide returns the boxes on the other side of a circle split that took all
+// copies of the space with them. It returns nil if this side has a copy, or if those boxes have
+// rejoined the circle.
 func (v View) SpaceHoldersOnOtherSide(space ident.ShardID) (boxes []roster.Box) {
 	if !v.IsSpaceLost(space) {
 		return nil
@@ -55,9 +56,10 @@ func (t *txn) markSpaceRegained(space ident.ShardID) {
 	}
 }
 
-// PendingBoxRemovals returns the fully signed roster changes that remove boxes through a split or
-// because of a theft. The changes wait as petitions until those boxes have given up their votes.
-// The leader arranges that, and then proposes each change as a RosterChange.
+// PendingBoxRemovals returns the fully signed membership changes that remove boxes from the circle
+// because of a split or a theft, but have not been applied yet. Each stays stored as a Petition
+// until the departing boxes have stopped being Raft voters. The leader arranges that, and then
+// proposes each change as a RosterChange.
 func (v View) PendingBoxRemovals() (list []roster.Change) {
 	for _, p := range v.Petitions() {
 		if k := p.Change.Kind; k != roster.KindSplit && k != roster.KindDeclareStolen {
@@ -70,10 +72,10 @@ func (v View) PendingBoxRemovals() (list []roster.Change) {
 	return list
 }
 
-// needsVoteTransfer reports whether a roster change must wait as one of the PendingBoxRemovals
-// until the departing boxes have given up their Raft votes. Every circle split must wait. From
-// level 2 on, so must the theft of a box without which the other voters are not a majority, as in a
-// circle of two boxes.
+// needsVoteTransfer reports whether a membership change must wait (see PendingBoxRemovals) until
+// the departing boxes have stopped being Raft voters. Every circle split must wait. From format
+// level 2 on, declaring a box stolen must also wait if the other voters are not a majority without
+// that box, as in a circle of two boxes.
 func (t *txn) needsVoteTransfer(c roster.Change) bool {
 	if c.Kind != roster.KindDeclareStolen || t.Level() < 2 {
 		return c.Kind == roster.KindSplit
@@ -82,8 +84,9 @@ func (t *txn) needsVoteTransfer(c roster.Change) bool {
 	return t.isActiveBox(body.Box) && !t.quorumRemains(body.Box)
 }
 
-// recordSplit stores the record of a split. It must be called after the roster has applied the
-// change and before the placements change.
+// recordSplit stores the record of a circle split; before is the roster (the list of member boxes)
+// from before the split. It must be called after the split has been applied to the roster and
+// before any replicas are reassigned.
 func (t *txn) recordSplit(before *roster.State) {
 	p := CircleSplit{RosterRev: uint64(t.roster.Len()), SplitAt: t.cmd.Time, ThisSideLeft: before.Circle() != t.roster.Circle()}
 	for _, b := range t.roster.Boxes() {
@@ -105,13 +108,14 @@ func (t *txn) recordSplit(before *roster.State) {
 	t.put(numberKey(tableCircleSplits, p.RosterRev), p)
 }
 
-// RefoundAsSeparateCircle turns the circle state into that of a separate circle. It forms the first
-// entry of an era in which one box is the only voter, with replica ID id. The operation is not a
-// command and never appears in a log.
+// RefoundAsSeparateCircle turns the circle state into that of a new, separate circle, as the signed
+// breakaway change c describes. The result acts as the first entry of a restarted Raft group in
+// which the initiating box is the only voter, with replica ID id. The operation is not a command
+// and never appears in a log.
 //
-// Users, spaces and their members are kept. What remains with the old circle is deleted: the public
-// name along with all sealed values that do not belong to a user, share links, the domains of
-// sites, and invites.
+// Users, spaces and their members are kept. Whatever stays with the old circle is deleted: the
+// public DNS name along with all sealed (encrypted) values that do not belong to a user, share
+// links, the domains of sites, and invites.
 func (m *StateMachine) RefoundAsSeparateCircle(tx kv.Writer, index uint64, c roster.Change, id ident.ReplicaID) error {
 	body, err := c.BreakawayBody()
 	if err != nil {
@@ -143,7 +147,7 @@ func (t *txn) refound(c roster.Change, body roster.BreakawayBody, id ident.Repli
 	settings := t.BoxSettings(body.InitiatingBox)
 	settings.SupportedLevel, settings.IsRetiring = max(settings.SupportedLevel, 2), false
 	t.put(boxSettingsKey(body.InitiatingBox), settings)
-	t.meta.FormatLevel = max(t.meta.FormatLevel, 2) // the roster now contains a change of that level
+	t.meta.FormatLevel = max(t.meta.FormatLevel, 2) // the breakaway change just added to the roster requires format level 2
 	t.recordSplit(before)
 	t.dropObsoletePetitions()
 	t.dropOldCircleRecords()

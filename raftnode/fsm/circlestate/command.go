@@ -45,7 +45,7 @@ type Command struct {
 	AddPasskey        *AddPasskey        `cbor:"44,keyasint,omitempty"`
 	RemovePasskey     *RemovePasskey     `cbor:"45,keyasint,omitempty"`
 
-	// The following commands require level 2.
+	// The following commands require the circle to be at format level 2 or higher.
 	SetMember              *SetMember              `cbor:"21,keyasint,omitempty"`
 	SetOwner               *SetOwner               `cbor:"22,keyasint,omitempty"`
 	SoftDeleteSpace        *SoftDeleteSpace        `cbor:"23,keyasint,omitempty"`
@@ -68,7 +68,7 @@ type Command struct {
 	UpdatePendingMerge *UpdatePendingMerge `cbor:"70,keyasint,omitempty"`
 	MergeCircle        *MergeCircle        `cbor:"71,keyasint,omitempty"`
 
-	// The following commands require level 3.
+	// The following commands require the circle to be at format level 3 or higher.
 	ReviewCredential *ReviewCredential `cbor:"80,keyasint,omitempty"`
 }
 
@@ -86,8 +86,9 @@ type AdmitBox struct {
 	Change  roster.Change `cbor:"1,keyasint"`
 	Account *Account      `cbor:"2,keyasint,omitempty"`
 	Space   *SpaceSpec    `cbor:"3,keyasint,omitempty"`
-	// SupportedLevel is the highest format level that the joining box can read. Callers always set
-	// it; the node clears it while the circle is at level 1.
+	// SupportedLevel is the highest format level (version of the data formats) that the joining box
+	// can read. Callers always set it. The proposing node clears it while the circle is at level 1,
+	// whose commands do not have this field.
 	SupportedLevel uint64 `cbor:"4,keyasint,omitempty"`
 }
 
@@ -101,9 +102,10 @@ type RosterChange struct {
 // change once it has enough signatures.
 type SignPetition struct {
 	Change roster.Change `cbor:"1,keyasint"`
-	// AwaitedInheritanceDueAt is the InheritanceDueAt of an inheritance petition for which the proposer has waited
-	// InheritanceDelay, measured in its own running time. Only a command with this field can
-	// complete an inheritance, and such a command never opens a petition.
+	// AwaitedInheritanceDueAt is used for a petition (a pending membership change) that passes a
+	// dead keeper's box to an heir. The proposer sets it to the petition's InheritanceDueAt after
+	// it has waited for InheritanceDelay, measured in its own running time. Only a command with
+	// this field can complete an inheritance, and such a command never opens a new petition.
 	AwaitedInheritanceDueAt int64 `cbor:"2,keyasint,omitempty"`
 }
 
@@ -118,7 +120,8 @@ type PutAccount struct {
 }
 
 // RemoveAccount removes an account. The keeper of an active box cannot be removed. The account's
-// personal space stays, and its albums and sites pass to their heirs.
+// personal space stays, and each of its albums and sites passes to the member that [Space.Heir]
+// selects.
 type RemoveAccount struct {
 	ID        ident.AccountID `cbor:"1,keyasint"`
 	IfVersion uint64          `cbor:"2,keyasint"`
@@ -170,15 +173,16 @@ type ResultCode string
 // The result codes. Their string values are stored and must never change.
 const (
 	Done ResultCode = ""
-	// PetitionPending means that the signatures were recorded, but the petition needs more keepers
-	// or more time (see InheritanceDelay).
+	// PetitionPending means that the signatures were recorded, but the membership change cannot
+	// take effect until more keepers have signed or a waiting period has passed (see
+	// InheritanceDelay).
 	PetitionPending ResultCode = "waiting"
 	// Invalid means that a field is outside its limits.
 	Invalid ResultCode = "invalid"
 	// InactiveBox means that the proposing box, or a box that the command names, is not an active
 	// member of the circle.
 	InactiveBox ResultCode = "stranger"
-	// NotAuthorized means that the decision belongs to another box or keeper.
+	// NotAuthorized means that only another box or keeper is allowed to make the requested change.
 	NotAuthorized ResultCode = "not-yours"
 	// RejectedByRoster means that the roster rejects the change, for example because of a bad signature, a
 	// name that is taken, or a repetition.
@@ -213,7 +217,8 @@ type Outcome struct {
 	Index uint64 `cbor:"2,keyasint,omitempty"`
 	// AdmittedReplicaID is the replica ID that an admitted box got in the circle shard.
 	AdmittedReplicaID ident.ReplicaID `cbor:"3,keyasint,omitempty"`
-	// MissingSignatureCount is the number of further keepers who must sign a pending petition.
+	// MissingSignatureCount is the number of further keepers who must sign a pending membership
+	// change.
 	MissingSignatureCount int `cbor:"4,keyasint,omitempty"`
 }
 

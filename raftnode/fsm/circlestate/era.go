@@ -9,26 +9,27 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// Takeover is the first log entry of a new era of the circle shard, in which one box continues
-// without the boxes that are lost. Replica is that box's new replica ID, which must be higher than
-// all IDs ever assigned. The other remaining boxes get the IDs that follow it.
+// Takeover is the command with which one box continues the circle shard (the Raft group that all
+// boxes share) without the boxes that are lost. It is the first log entry of the restarted group.
+// Replica is that box's new replica ID, which must be higher than all IDs ever assigned. The other
+// remaining boxes get the IDs that follow it.
 type Takeover struct {
 	Change  roster.Change   `cbor:"1,keyasint"`
 	Replica ident.ReplicaID `cbor:"2,keyasint"`
 }
 
-// BeginEra begins a new era of a space that has lost most of its voters, starting from the replica
-// of one remaining box.
+// BeginEra restarts the Raft group of a space that has lost most of its voters, with the replica of
+// one remaining box as the only voter. Each such restart begins a new era.
 //
-// Voters lists the voting boxes as reported by that replica. Unless the space is lost, so many of
-// them must be out of the circle that the rest are no majority. An empty ID stands for a voter that
-// its box has replaced with a newer replica. Every release counts such a voter as out of the
-// circle.
+// Voters lists the voting boxes as reported by that replica. Unless the space is recorded as lost,
+// so many of them must have left the circle that the rest are not a majority. An empty ID stands
+// for a voter that its box has replaced with a newer replica. Every software release counts such a
+// voter as having left the circle.
 type BeginEra struct {
 	Shard     ident.ShardID   `cbor:"1,keyasint"`
 	IfVersion uint64          `cbor:"2,keyasint"` // Placement.Version
 	Box       ident.BoxID     `cbor:"3,keyasint"`
-	Replica   ident.ReplicaID `cbor:"4,keyasint"` // its new replica ID, at least Placement.NextReplicaID
+	Replica   ident.ReplicaID `cbor:"4,keyasint"` // new replica ID of Box, at least Placement.NextReplicaID
 	Voters    []ident.BoxID   `cbor:"5,keyasint"`
 }
 
@@ -93,7 +94,7 @@ func (b *BeginEra) apply(t *txn) ResultCode {
 	case !t.isActiveBox(b.Box):
 		return InactiveBox
 	case p.LossRecord == nil && !t.hasLostQuorum(b.Shard, b.Voters):
-		return RejectedByRoster // the other voters can continue, or may already have
+		return RejectedByRoster // the remaining voters are a majority and may already have committed more entries
 	}
 	t.putPlacement(b.Shard, Placement{
 		Replicas:      []placement.Replica{{ID: b.Replica, Box: b.Box, Role: placement.Voter}},
@@ -105,9 +106,9 @@ func (b *BeginEra) apply(t *txn) ResultCode {
 	return Done
 }
 
-// hasLostQuorum reports whether so many voters are out of the circle that the rest are not a
-// majority. A box that returned through a circle merge counts as out; the proposer knows whether
-// its replica returned too.
+// hasLostQuorum reports whether so many of a space's voters have left the circle that the rest are
+// not a majority. A box that left and returned through a circle merge still counts as having left,
+// because only the proposer of the command knows whether the box's replica returned too.
 func (t *txn) hasLostQuorum(space ident.ShardID, voters []ident.BoxID) bool {
 	remaining := slices.DeleteFunc(slices.Clone(voters), func(b ident.BoxID) bool { return !t.isActiveBox(b) || t.ReplicaIDFloor(space, b) != 0 })
 	return len(remaining) <= len(voters)/2

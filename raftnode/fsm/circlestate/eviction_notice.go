@@ -10,13 +10,13 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// A box that refuses an account must give notice before it evicts the account's data. The notice
-// period is counted in hours during which the refusing box ran and was connected to the circle. A
-// wrong wall clock therefore cannot shorten the period, and the period pauses while nobody could
-// download from the box.
+// A box whose keeper refuses to store an account's data must give the user notice before it deletes
+// that data. The notice period is counted in hours during which the refusing box ran and was
+// connected to the circle. A wrong wall clock therefore cannot shorten the period, and the period
+// pauses while nobody could download from the box.
 const (
-	// MaxNoticeUnreadHours is the longest time that the notice period of an eviction waits for the
-	// user to read the eviction notice before it starts.
+	// MaxNoticeUnreadHours is how many hours a box waits for a user to read the notice that it will
+	// delete their data. After that, the notice period starts even though the notice is unread.
 	MaxNoticeUnreadHours = 60 * 24
 	// NoticePeriodHours is how many hours a box must wait between giving an eviction notice and
 	// deleting the data.
@@ -29,9 +29,9 @@ type EvictionNotice struct {
 	// they have not. Both are in Unix milliseconds and are only for display.
 	IssuedAt int64 `cbor:"1,keyasint,omitempty"`
 	ReadAt   int64 `cbor:"2,keyasint,omitempty"`
-	// ElapsedHours counts the hours of the eviction notice that have passed, first of
-	// MaxNoticeUnreadHours and then of NoticePeriodHours. Reading the notice skips the rest of
-	// MaxNoticeUnreadHours.
+	// ElapsedHours counts the hours that have passed since the eviction notice was issued. It first
+	// runs through MaxNoticeUnreadHours and then through NoticePeriodHours. When the user reads the
+	// notice, it skips the rest of MaxNoticeUnreadHours.
 	ElapsedHours int64 `cbor:"3,keyasint,omitempty"`
 	// Version is the log index at which the eviction notice was issued or read. Zero means that the
 	// circle has not recorded the notice yet.
@@ -45,8 +45,8 @@ type EvictionNotice struct {
 // NoticeCoveredReplica is a replica to which an eviction notice applies.
 type NoticeCoveredReplica struct {
 	Replica ident.ReplicaID `cbor:"1,keyasint,omitempty"`
-	// IsLastCopy means that no box that is willing to store the space holds it, and that the
-	// eviction notice warns that no copy will remain.
+	// IsLastCopy means that only boxes that refuse to store the space still hold it, so the
+	// eviction notice warns the user that no copy will remain.
 	IsLastCopy bool `cbor:"2,keyasint,omitempty"`
 }
 
@@ -60,9 +60,10 @@ func (r EvictionNotice) Remaining() time.Duration {
 // even the last copy of the user's spaces.
 func (r EvictionNotice) IsExpired() bool { return r.Remaining() == 0 }
 
-// EvictionNotices returns the current eviction notice for each account that a box refuses. It
-// returns nil at level 1, which has no eviction notices. If a result differs from the stored
-// [BoxSettings.EvictionNotices], an AdvanceEvictionNotice command records it.
+// EvictionNotices returns the current eviction notice for each account whose data the box refuses
+// to store. It returns nil at format level 1, which has no eviction notices. The result is computed
+// and may differ from the stored [BoxSettings.EvictionNotices] until an AdvanceEvictionNotice
+// command stores it.
 func (v View) EvictionNotices(box ident.BoxID) map[ident.AccountID]EvictionNotice {
 	s := v.BoxSettings(box)
 	return v.computeEvictionNotices(box, s.RefusedAccounts, s.EvictionNotices)
@@ -90,8 +91,8 @@ func (v View) computeEvictionNotices(box ident.BoxID, refusedAccounts []ident.Ac
 	return all
 }
 
-// withReplica returns the eviction notice with one more replica added. The notice period restarts
-// unless the notice has already announced that replica.
+// withReplica returns the eviction notice extended to cover the replica c of a space. If announced
+// is false, the user has not been told about that replica yet, so the notice period restarts.
 func (r EvictionNotice) withReplica(space ident.ShardID, c NoticeCoveredReplica, announced bool) EvictionNotice {
 	// mutant: an old notice holds for the last copy
 	if !announced {
@@ -104,10 +105,11 @@ func (r EvictionNotice) withReplica(space ident.ShardID, c NoticeCoveredReplica,
 	return r
 }
 
-// coveredReplica returns the replica of a space that a refusing box holds, and reports whether the
-// stored eviction notice has announced that replica. If only refusing boxes hold the space, the
-// notice of one of them must have IsLastCopy set. The notice of another box gets the flag too if it
-// will not expire before that notice.
+// coveredReplica returns the replica of s on a box that refuses to store s, and reports whether the
+// box's stored eviction notice has already told the user about that replica. If only refusing boxes
+// hold the space, at least one of their notices must warn that no copy will remain (IsLastCopy). If
+// another box's notice gives that warning, this box's notice gives it too, unless it expires
+// earlier.
 func (v View) coveredReplica(box ident.BoxID, s Space, stored EvictionNotice) (covered NoticeCoveredReplica, announced bool) {
 	p, _ := v.Placement(s.ID)
 	var hasWillingHolder, anotherIsLast, outlasts bool
@@ -187,9 +189,9 @@ func (r *MarkEvictionNoticeRead) apply(t *txn) ResultCode {
 	})
 }
 
-// AdvanceEvictionNotice reports that the proposing box has run for Hours more hours since it saw
-// the eviction notice whose Version equals IfVersion. If the version differs, the command only
-// stores the current notice.
+// AdvanceEvictionNotice counts down an eviction notice of the proposing box. It reports that the
+// box has run for Hours more hours since it saw the notice whose Version equals IfVersion. If the
+// version differs, the command adds no hours and only stores the notice in its current form.
 type AdvanceEvictionNotice struct {
 	Account   ident.AccountID `cbor:"1,keyasint"`
 	IfVersion uint64          `cbor:"2,keyasint,omitempty"`
@@ -211,7 +213,8 @@ func (c *AdvanceEvictionNotice) apply(t *txn) ResultCode {
 	})
 }
 
-// IsRecorded reports whether the circle has recorded the eviction notice in its current form.
+// IsRecorded reports whether the eviction notice r has been committed to the circle state and
+// covers the same replicas as stored, which is the committed copy.
 func (r EvictionNotice) IsRecorded(stored EvictionNotice) bool {
 	return r.Version != 0 && maps.Equal(r.CoveredReplicas, stored.CoveredReplicas)
 }

@@ -25,7 +25,7 @@ type FileEventKind string
 // The kinds of file event.
 const (
 	TrashPurgedEarly      FileEventKind = "room-made"   // trash was purged early because a disk was full
-	ConflictCopyCreated   FileEventKind = "kept-beside" // writes acknowledged during a partition became these conflict copies
+	ConflictCopyCreated   FileEventKind = "kept-beside" // the files are conflict copies of writes acknowledged during a partition
 	AckedWriteRejected    FileEventKind = "not-done"    // writes acknowledged during a partition were rejected later
 	UnreplicatedWriteLost FileEventKind = "not-sent"    // a disk lost the changes before another house had them
 	// EditConflict means that two edits changed the same field of the calendar events or contacts

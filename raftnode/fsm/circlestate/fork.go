@@ -7,9 +7,10 @@ import (
 	"redhen/provision/roster"
 )
 
-// If a disk loses data that it had acknowledged, two sides of a circle can diverge within one era,
-// and no signed roster change records when that happened. The point of divergence is found from the
-// commands and events that both sides remember.
+// If a disk loses data that it had acknowledged, two groups of boxes can end up with different
+// histories of the circle state even though neither forced a restart of the Raft group. No signed
+// membership change then records when they diverged, so the point of divergence is found by
+// comparing the commands and events that both groups still store.
 
 // forkPoint is the point at which two circle states diverged.
 type forkPoint struct {
@@ -17,8 +18,9 @@ type forkPoint struct {
 	time  int64  // time of the last common event; the states diverged no earlier
 }
 
-// findForkPoint returns the point up to which two states agree. It also reports whether source has
-// applied a command that target is known not to have at the same position.
+// findForkPoint returns the point up to which two copies of the circle state agree. The result
+// forked is true if source has applied a command that target is known not to have at the same
+// position.
 func findForkPoint(source, target View) (f forkPoint, forked bool) {
 	for k, id := range source.r.ScanReverse([]byte{tableCommandOrder}, nil) {
 		if len(id) == 16 && bytes.Equal(id, target.r.Get(k)) {
@@ -55,9 +57,10 @@ func (v View) IsSuccessorOf(earlier View) bool {
 }
 
 // appPasswordCutoffs returns the times that determine which app passwords of an account were
-// created or removed on the branch. The account is a in the source and t in the target. An app
+// created or removed in a diverged copy of the circle state (the source) that is being merged into
+// the surviving copy (the target). The account is a in the source and t in the target. An app
 // password that only the source has is new if it was created after createdAfter. An app password
-// that only the target has was removed on the branch if it was created at or before removedUntil.
+// that only the target has was removed in the source if it was created at or before removedUntil.
 func (b *branchDiff) appPasswordCutoffs(a, t Account) (createdAfter, removedUntil int64) {
 	switch {
 	case b.fork == nil && b.isSourceAutonomous:
@@ -72,8 +75,9 @@ func (b *branchDiff) appPasswordCutoffs(a, t Account) (createdAfter, removedUnti
 	return b.fork.time, b.fork.time
 }
 
-// mergeRosterChange merges the first roster change that the target lacks and would accept. The
-// change still carries its original signatures.
+// mergeRosterChange adds a command for the first membership change that the diverged copy of the
+// circle state (the source) has and that the surviving copy (the target) lacks and would accept.
+// The change still carries its original signatures.
 func (b *branchDiff) mergeRosterChange() {
 	common := roster.CommonPrefixLen(b.source.Roster(), b.target.Roster())
 	for _, change := range b.source.RosterChanges(uint64(common), roster.MaxSuffixLen) {
@@ -87,8 +91,9 @@ func (b *branchDiff) mergeRosterChange() {
 	}
 }
 
-// mergeReplicaIDs makes the target adopt the replicas to which the source assigned IDs, or at least
-// mark those IDs as used.
+// mergeReplicaIDs adds commands that make the surviving copy of the circle state (the target) adopt
+// the replicas that were created in the diverged copy (the source). If the target would reject
+// them, it at least marks their IDs as used.
 func (b *branchDiff) mergeReplicaIDs() {
 	for shard, m := range b.source.Placements() {
 		t, known := b.target.Placement(shard)
@@ -101,8 +106,8 @@ func (b *branchDiff) mergeReplicaIDs() {
 	}
 }
 
-// addIfAccepted adds a command if the target would apply it successfully, and reports whether it
-// did.
+// addIfAccepted adds c to the merge commands if a dry run against the circle state that is being
+// merged into succeeds. It reports whether it added c.
 func (b *branchDiff) addIfAccepted(c Command) bool {
 	t := &txn{View: b.target, cmd: c, meta: b.target.readMeta(), roster: b.target.Roster()}
 	t.cmd.ID, t.cmd.Proposer, t.cmd.Time = [16]byte{1}, b.mergingBox, 1

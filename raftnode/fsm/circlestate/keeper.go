@@ -10,19 +10,20 @@ import (
 	"redhen/provision/roster"
 )
 
-// ResetKeeperPassword sets a new password for a keeper who has lost the old one, and with it the
-// keeper key. It ends all sessions and stores the new key as a PendingKeeperKey. IfVersion is the
-// account's Version.
+// ResetKeeperPassword sets a new password for a keeper who has lost the old one, and has therefore
+// also lost the signing key that the old password unlocked. It ends all sessions and stores the new
+// key as a PendingKeeperKey. IfVersion is the account's Version.
 type ResetKeeperPassword struct {
 	Account   ident.AccountID   `cbor:"1,keyasint"`
 	IfVersion uint64            `cbor:"2,keyasint"`
 	Password  []byte            `cbor:"3,keyasint"`
 	Key       ed25519.PublicKey `cbor:"4,keyasint"`
 	SealedKey []byte            `cbor:"5,keyasint"`
-	// HelperAccount is the user who created the password reset link, and must be a keeper who still
-	// has their own key. If HelperAccount is empty, somebody had physical access to the proposing
-	// box, and that box's keeper counts as the helper. If HelperAccount equals Account, the command
-	// changes the password of an existing pending key, whose helper stays the same.
+	// HelperAccount is the user who created the password reset link, and must be a keeper who has
+	// not lost their own signing key. If HelperAccount is empty, somebody reset the password with
+	// physical access to the proposing box, and that box's keeper counts as the helper. If
+	// HelperAccount equals Account, the user is changing their password while the key from an
+	// earlier reset is still pending, and the helper of that reset stays on record.
 	HelperAccount ident.AccountID `cbor:"6,keyasint,omitempty"`
 }
 
@@ -39,7 +40,8 @@ type PendingKeeperKey struct {
 	PasswordHash [32]byte `cbor:"4,keyasint"`
 }
 
-// PendingKeeperKey returns a keeper's pending key, if there is a valid one.
+// PendingKeeperKey returns the new key that a keeper got in a password reset and that has not
+// replaced the old key yet. It returns false if there is no valid one.
 func (v View) PendingKeeperKey(id ident.AccountID) (PendingKeeperKey, bool) {
 	var k PendingKeeperKey
 	a, _ := v.Account(id)
@@ -49,17 +51,18 @@ func (v View) PendingKeeperKey(id ident.AccountID) (PendingKeeperKey, bool) {
 	return k, true
 }
 
-// HasKeeperKey reports whether the user is the keeper of a box and still has the key by which the
-// roster knows them.
+// HasKeeperKey reports whether the user is the keeper of a box and can still unlock the signing key
+// that the roster (the circle's membership list) records for them.
 func (v View) HasKeeperKey(id ident.AccountID) bool {
 	a, _ := v.Account(id)
 	key, isKeeper := v.Roster().KeeperKey(id)
 	return isKeeper && len(a.SealedKeeperKey) > 0 && key.Equal(a.KeeperKey)
 }
 
-// WithEffectiveKey returns the account with the key under which it would receive a box. That is the
-// pending key if the user does not keep a box any more, because the roster then has no key whose
-// replacement another keeper would have to vouch for.
+// WithEffectiveKey returns the account with the signing key that it would use if it became the
+// keeper of a box. For a user who has reset their password and keeps no box, that is the pending
+// key from the reset. No other keeper has to approve that key, because the roster (the circle's
+// membership list) has no old key that it would replace.
 func (v View) WithEffectiveKey(a Account) Account {
 	_, isKeeper := v.Roster().KeeperKey(a.ID)
 	if next, hasPendingKey := v.PendingKeeperKey(a.ID); hasPendingKey && !isKeeper {
@@ -102,9 +105,9 @@ func (r *ResetKeeperPassword) apply(t *txn) ResultCode {
 	return Done
 }
 
-// resolveHelper returns the user who may know the new password, or false if that cannot be
-// determined. An account that has lost its own key does not qualify, because it may be controlled
-// by whoever helped to reset it.
+// resolveHelper returns the user who helped with a password reset and may therefore know the new
+// password, or false if that cannot be determined. An account that has lost its own signing key
+// does not qualify as a helper, because it may be controlled by whoever helped to reset it.
 func (r *ResetKeeperPassword) resolveHelper(t *txn) (ident.AccountID, bool) {
 	id := r.HelperAccount
 	switch id {
@@ -126,7 +129,7 @@ func (r *ResetKeeperPassword) resolveHelper(t *txn) (ident.AccountID, bool) {
 func (t *txn) checkNewKeeper(kind roster.Kind, body roster.KeeperChangeBody) (Account, ResultCode) {
 	a, ok := t.activeAccount(body.Keeper)
 	next, hasPendingKey := t.PendingKeeperKey(a.ID)
-	if hasPendingKey { // the roster decides whether it may replace an existing key
+	if hasPendingKey { // the roster checks whether the key from a password reset may replace the old key
 		a.KeeperKey, a.SealedKeeperKey = next.Key, next.SealedKey
 	}
 	switch {
@@ -160,14 +163,15 @@ func (t *txn) applyKeeperChange(c roster.Change) ResultCode {
 	return Done
 }
 
-// adoptPendingKey stores an account that has adopted its pending key, and deletes the pending key.
+// adoptPendingKey stores the account a, in which the caller has put the new keeper key from a
+// password reset, and deletes the record that held that key as pending.
 func (t *txn) adoptPendingKey(a Account) {
 	t.putAccount(a)
 	t.delete(pendingKeeperKeyRowKey(a.ID))
 }
 
-// liftKeeperRestrictions removes the refusal, the eviction notice and the quota that the previous
-// keeper of a box had set for its new keeper.
+// liftKeeperRestrictions removes the restrictions that the previous keeper of a box had placed on
+// its new keeper: the refusal to store their data, the eviction notice and the quota.
 func (t *txn) liftKeeperRestrictions(box ident.BoxID, keeper ident.AccountID) {
 	s := t.BoxSettings(box)
 	s.RefusedAccounts = slices.DeleteFunc(s.RefusedAccounts, func(id ident.AccountID) bool { return id == keeper })
@@ -176,8 +180,8 @@ func (t *txn) liftKeeperRestrictions(box ident.BoxID, keeper ident.AccountID) {
 	t.put(boxSettingsKey(box), s)
 }
 
-// keeperChangeEvent returns an event about a box, its keeper according to r, and the new keeper
-// that a change names.
+// keeperChangeEvent returns an event saying that box id passes from its keeper in the roster r to
+// the account to.
 func (t *txn) keeperChangeEvent(eventType string, r *roster.State, id ident.BoxID, to ident.AccountID) Event {
 	box, _ := r.Box(id)
 	house, _ := r.House(box.House)

@@ -85,9 +85,10 @@ func (b *BoxSettings) requiredLevel() uint64 {
 	return level2If(len(b.EvictionNotices) > 0 || len(b.AccountQuotas) > 0 || len(b.HiddenSites) > 0 || b.IsQuotaConfirmed)
 }
 
-// admitSupportedLevel rejects a box that does not support the circle's format level. Otherwise it
-// records the level that the box supports, replacing whatever the box reported before it left. It
-// does nothing at level 1.
+// admitSupportedLevel rejects a joining box that does not support the circle's format level
+// (version of the data formats). Otherwise it records the level that the box supports, which
+// replaces any level that the box reported during an earlier membership. It does nothing while the
+// circle is at level 1.
 func (t *txn) admitSupportedLevel(box ident.BoxID, supportedLevel uint64) ResultCode {
 	switch {
 	case t.Level() < 2:
@@ -108,12 +109,13 @@ func (v View) CanRaiseLevel() bool {
 	return v.Roster() != nil && len(v.BoxesBelowLevel(v.Level()+1)) == 0
 }
 
-// LevelResetCommands returns a command for each box that was readmitted at level 1. The command
-// makes the circle forget the level that the box supported before it left, because the box may have
-// returned with older software. The box then reports its level again.
+// LevelResetCommands returns a command for each box that left and rejoined while the circle was at
+// format level 1. The command makes the circle forget which level the box supported before it left,
+// because the box may have returned with older software. The box then reports its level again.
 //
-// The ID of each command is derived from the admission, and the command is not returned while the
-// circle remembers that ID. The caller must set Time.
+// The ID of each command is derived from the membership change that readmitted the box. A command
+// is omitted while the circle still stores an outcome for that ID. The caller must set the Time of
+// each command.
 func (v View) LevelResetCommands() (list []Command) {
 	if v.Level() > 1 {
 		return nil // admitSupportedLevel handles this at higher levels

@@ -25,15 +25,16 @@ type ShareLink struct {
 	KeepGeotags bool `cbor:"6,keyasint,omitempty"`
 	// ExpiresAt is the expiry time in Unix milliseconds. Zero means that the link does not expire.
 	ExpiresAt int64 `cbor:"7,keyasint,omitempty"`
-	// PasswordRecord is a password record of appliance/account, or empty if the link has no password.
+	// PasswordRecord is the hashed password in the format of package appliance/account, or empty if
+	// the link has no password.
 	PasswordRecord []byte `cbor:"8,keyasint,omitempty"`
 	// CreatedBy is the user who created the link, and who managed the space at that time.
 	CreatedBy ident.AccountID `cbor:"9,keyasint"`
 	// CreatedAt and Version are set by Apply.
 	CreatedAt int64  `cbor:"10,keyasint,omitempty"`
 	Version   uint64 `cbor:"11,keyasint,omitempty"`
-	// Salt is random and is never revealed to visitors. The link's key can be derived again from
-	// the salt and a sealed secret of the circle.
+	// Salt is random and is never revealed to visitors. The share link's key can be derived again
+	// from the salt and a secret that is stored encrypted in the circle state.
 	Salt [16]byte `cbor:"12,keyasint,omitzero"`
 }
 
@@ -45,9 +46,9 @@ type PutShareLink struct {
 	BranchHistory *BranchHistory `cbor:"3,keyasint,omitempty"`
 }
 
-// DropShareLink deletes a share link, so that its key never gives access to the space again. It also
-// applies to a link that the circle does not know, because a branch merge might still add that
-// link.
+// DropShareLink deletes a share link, so that its key never gives access to the space again. It
+// also records the deletion of a link that the circle does not know, because merging a diverged
+// copy of the circle state might otherwise add that link later.
 type DropShareLink struct {
 	Space ident.ShardID `cbor:"1,keyasint"`
 	Hash  [32]byte      `cbor:"2,keyasint"`

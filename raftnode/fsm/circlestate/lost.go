@@ -8,13 +8,14 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// LostSpace records that no box has a copy of a space. A box that returns with a copy begins a new
-// era of the space.
+// LostSpace records that no box has a copy of a space. If a box returns with a copy, the space's
+// Raft group restarts from that copy.
 type LostSpace struct {
 	Since int64 `cbor:"1,keyasint,omitempty"`
-	// RefusingBoxes lists the boxes that refused to store the space when the period of the last
-	// eviction notice ended. Only those boxes discard what they have of the space. An empty list
-	// means that the space's boxes are gone.
+	// RefusingBoxes is set if the space was lost through eviction. It lists the boxes that refused
+	// to store the space when the last notice period ended. Only those boxes discard their
+	// remaining data of the space. An empty list means that the space was lost because its boxes
+	// are gone.
 	RefusingBoxes []ident.BoxID `cbor:"2,keyasint,omitempty"`
 }
 
@@ -26,20 +27,21 @@ func (v View) IsSpaceLost(id ident.ShardID) bool {
 	return ok && id != ident.CircleShard && len(v.activeReplicas(p)) == 0
 }
 
-// MarkSpaceLost removes all replicas from the space whose placement has Version IfVersion. Either
-// the proposer has asked all boxes and none has any data of the space, or IsEviction is set and the
-// periods of all eviction notices have ended.
+// MarkSpaceLost records a space as lost and removes all its replicas, provided that its placement
+// has Version IfVersion. It is proposed in two cases: the proposer has asked all boxes and none has
+// any data of the space, or (with IsEviction set) the boxes that hold the space refuse to store it
+// and their notice periods have all ended.
 type MarkSpaceLost struct {
 	Space      ident.ShardID `cbor:"1,keyasint"`
 	IfVersion  uint64        `cbor:"2,keyasint"`
 	IsEviction bool          `cbor:"3,keyasint,omitempty"`
-	// FullBoxes lists the boxes that are willing to hold the space but cannot take it. If any other
-	// box is willing, an eviction is rejected.
+	// FullBoxes lists the boxes that are willing to store the space but have no room for it. An
+	// eviction is rejected if a box that is not listed here is willing to store the space.
 	FullBoxes []ident.BoxID `cbor:"4,keyasint,omitempty"`
 }
 
-// ResetLostSpace restarts a lost space as an empty space, in a new era on one box. The space keeps
-// its name, members and share links.
+// ResetLostSpace restarts a space of which no copy is left as an empty space, with a single replica
+// on Box. The space keeps its name, members and share links.
 type ResetLostSpace struct {
 	Space     ident.ShardID   `cbor:"1,keyasint"`
 	IfVersion uint64          `cbor:"2,keyasint"` // Placement.Version
@@ -88,8 +90,8 @@ func (t *txn) boxesRefusing(who ident.AccountID) (boxes []ident.BoxID) {
 	return boxes
 }
 
-// canEvict reports whether the eviction that the proposer planned is still allowed by the box
-// settings, which keepers may have changed since the plan was made.
+// canEvict reports whether the box settings still allow the last replicas of s, given in last, to
+// be deleted. Keepers may have changed the settings since the proposer planned the eviction.
 func (l *MarkSpaceLost) canEvict(t *txn, s Space, last []placement.Replica) bool {
 	for _, b := range t.roster.Members() {
 		// mutant: a tick comes too late

@@ -92,8 +92,8 @@ func (v View) SpacesOf(account ident.AccountID) []Space {
 	return slices.DeleteFunc(v.Spaces(), func(s Space) bool { return s.PermissionOf(account) == PermissionNone })
 }
 
-// OrphanedSpaces returns the albums and sites whose owner was removed and that had no heir. They
-// stay until the keepers assign an owner or delete them.
+// OrphanedSpaces returns the albums and sites whose owner was removed and that had no member who
+// could inherit them. They stay until the keepers assign an owner or delete them.
 func (v View) OrphanedSpaces() []Space {
 	return slices.DeleteFunc(v.Spaces(), func(s Space) bool { return v.isActiveAccount(s.Owner) || v.IsPersonalSpace(s) || s.DeletedAt != 0 })
 }

@@ -16,12 +16,13 @@ import (
 // MaxMergeBundleSize is the maximum size of an encoded MergeBundle, in bytes.
 const MaxMergeBundleSize = 2 << 20
 
-// logoutsPrefix is the name prefix of the sealed values in which boxes list the sessions that were
-// logged out.
+// logoutsPrefix is the name prefix of the SealedValue records in which each box lists the sessions
+// that were logged out.
 const logoutsPrefix = "logout"
 
 // MergeBundle holds the records that a circle brings along when it merges into another circle. It
-// does not include passkeys, invites, petitions, the event log or encrypted sealed values.
+// does not include passkeys, invites, pending membership changes, the event log or encrypted
+// SealedValue records.
 type MergeBundle struct {
 	JoiningCircleID   ident.CircleID `cbor:"1,keyasint"`
 	JoiningCircleName string         `cbor:"2,keyasint"`
@@ -51,8 +52,9 @@ type MergeBundleSpace struct {
 	Links     []ShareLink `cbor:"3,keyasint,omitempty"`
 }
 
-// MergeBundle returns the records of this circle as a merge bundle. Admissions that no keeper has
-// signed yet do not name a circle.
+// MergeBundle returns the records that this circle brings along when it merges into another circle.
+// They include a membership change for each box that admits it to the other circle. If the box's
+// keeper has not signed one yet, that change is unsigned and does not name the other circle.
 func (v View) MergeBundle() MergeBundle {
 	r := v.Roster()
 	e, _ := v.PendingMerge()
@@ -72,7 +74,7 @@ func (v View) MergeBundle() MergeBundle {
 		}
 	}
 	for _, a := range v.Accounts() {
-		a.Passkeys = nil // passkeys are bound to the public name, which is given up
+		a.Passkeys = nil // passkeys are bound to this circle's DNS name, which the merge gives up
 		d.Accounts = append(d.Accounts, a)
 		if k, ok := v.PendingKeeperKey(a.ID); ok {
 			d.PendingKeeperKeys[a.ID] = k
@@ -164,22 +166,22 @@ func checkCircleID(id ident.CircleID) error {
 	return errors.Join(checkHexID(string(id[:16])), checkHexID(string(id[16:])))
 }
 
-// mergeBundlePrefix returns the prefix of the sealed values that hold the parts of a merge bundle
-// until its MergeCircle command is applied.
+// mergeBundlePrefix returns the name prefix of the SealedValue records that hold the parts of the
+// encoded MergeBundle of the joining circle until its MergeCircle command is applied.
 func mergeBundlePrefix(from ident.CircleID) string { return "dowry/" + string(from) }
 
 func mergeBundlePartName(from ident.CircleID, n int) string {
 	return mergeBundlePrefix(from) + "/" + strconv.Itoa(n)
 }
 
-// Commands returns the commands with which the inviting box makes its circle accept the bundle. It
-// signs the bundle's admissions with the inviter's key. The caller first proposes the commands in
-// parts, which store the bundle, and then the merge command, which allows at most maxUsers users in
-// the resulting circle. If the merge command is rejected, the drop command deletes the stored
-// parts.
+// Commands returns the commands with which the inviting box merges the joining circle's records d
+// into its own circle. It uses the inviter's key to sign the changes that admit the joining boxes.
+// The caller first proposes parts, which store d piece by piece, and then merge, which allows at
+// most maxUsers users in the resulting circle. If merge is rejected, the caller proposes drop to
+// delete the stored pieces.
 //
-// The ID of the merge command is derived from the invite. Every retry therefore gets the outcome of
-// the first attempt, and a rejection is final.
+// The ID of merge is derived from invite. Every retry therefore gets the outcome of the first
+// attempt, and a rejection is final.
 func (d MergeBundle) Commands(inviter ident.Key, invite string, maxUsers int) (parts []Command, merge, drop Command) {
 	d.Boxes = slices.Clone(d.Boxes)
 	for i, b := range d.Boxes {

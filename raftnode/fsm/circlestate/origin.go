@@ -19,13 +19,13 @@ type CredentialKind uint8
 
 // The kinds of credential. The comments say what CredentialRef.ID holds for each.
 const (
-	CredAccount     CredentialKind = 1 // empty if the account was created at the box; "invited" if its invite was created there
-	CredPassword    CredentialKind = 2 // empty; the account's password was set at the box
+	CredAccount     CredentialKind = 1 // ID is empty if the account was created at the recorded box, or "invited" if its invite was
+	CredPassword    CredentialKind = 2 // ID is empty; the account's password was set at the recorded box
 	CredAppPassword CredentialKind = 3 // AppPassword.ID
 	CredPasskey     CredentialKind = 4 // Passkey.ID
-	CredInvite      CredentialKind = 5 // Invite.Hash; the account is empty
-	CredLink        CredentialKind = 6 // ShareLink.KeyHash; the stolen box knew the link's key
-	CredBox         CredentialKind = 7 // the ID of a box that the stolen box invited
+	CredInvite      CredentialKind = 5 // ID is Invite.Hash, and Account is empty
+	CredLink        CredentialKind = 6 // ID is ShareLink.KeyHash of a share link whose key a stolen box knew
+	CredBox         CredentialKind = 7 // ID is that of a box which was invited by a stolen box
 )
 
 // CredentialOrigin records the box at which a credential was created, so that the credential can be
@@ -35,10 +35,11 @@ type CredentialOrigin struct {
 	Ref       CredentialRef `cbor:"1,keyasint"`
 	Box       ident.BoxID   `cbor:"2,keyasint"`
 	CreatedAt int64         `cbor:"3,keyasint,omitempty"` // Unix milliseconds
-	// RosterLen is the length of the roster when the credential was created.
+	// RosterLen is the number of membership changes that the circle had when the credential was
+	// created.
 	RosterLen uint64 `cbor:"4,keyasint,omitempty"`
-	// IsRevoked is set for an app password that was revoked because the box was stolen.
-	// RevokedAppPasswordName is the name that the app password had.
+	// IsRevoked is set for an app password that was revoked because the box at which it was created
+	// was stolen. RevokedAppPasswordName is the name that the app password had.
 	IsRevoked              bool   `cbor:"5,keyasint,omitempty"`
 	RevokedAppPasswordName string `cbor:"6,keyasint,omitempty"`
 }

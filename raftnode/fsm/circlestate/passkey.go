@@ -10,7 +10,7 @@ import (
 const MaxPasskeys = 16
 
 // Passkey is the public part of a WebAuthn credential that is stored on a user's phone or computer.
-// It lets the user log in at the circle's public name without a password.
+// It lets the user log in at the circle's public DNS name without a password.
 type Passkey struct {
 	// ID is the credential ID, 16 to 255 bytes.
 	ID []byte `cbor:"1,keyasint"`

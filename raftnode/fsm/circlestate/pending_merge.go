@@ -18,21 +18,25 @@ const maxTicketSize = 2 << 10 // bytes
 // PendingMerge records that this circle is about to merge into another circle, or that such a merge
 // was cancelled. A circle has at most one.
 type PendingMerge struct {
-	// Ticket is the invitation as text. It distinguishes one pending merge from the next.
+	// Ticket is the other circle's invitation to merge, encoded as text. It distinguishes one
+	// pending merge from the next.
 	Ticket               string          `cbor:"1,keyasint"`
 	Preview              MergePreview    `cbor:"2,keyasint"`
 	StartedOrCancelledBy ident.AccountID `cbor:"3,keyasint"` // the user who started the merge, or who cancelled it
 
 	// The remaining fields are set by Apply. Times are in Unix milliseconds.
 
-	// ContactBox is the box that communicates with the inviter.
+	// ContactBox is the box of this circle that communicates with the inviting box of the other
+	// circle.
 	ContactBox ident.BoxID `cbor:"4,keyasint,omitempty"`
 	StartedAt  int64       `cbor:"5,keyasint,omitempty"`
-	// SignedAdmissions holds the admissions that keepers have signed, at most one per box.
+	// SignedAdmissions holds the membership changes that admit this circle's boxes to the other
+	// circle. There is at most one per box, signed by the box's keeper.
 	SignedAdmissions []roster.Change `cbor:"6,keyasint,omitempty"`
-	// IsAcceptedByInviter reports that a keeper of the other circle has agreed.
+	// IsAcceptedByInviter reports that a keeper of the inviting circle has agreed to the merge.
 	IsAcceptedByInviter bool `cbor:"7,keyasint,omitempty"`
-	// FrozenAt is the time since which the circle state accepts no changes. It is zero until then.
+	// FrozenAt is the time at which the circle state stopped accepting changes so that it could be
+	// transferred to the other circle. It is zero until then.
 	FrozenAt int64 `cbor:"8,keyasint,omitempty"`
 	// CancelledAt is the time at which the merge was cancelled, and CancelReason is a short code
 	// for the reason. Both are zero while the merge is in progress.
@@ -48,7 +52,7 @@ const (
 	MergeStepBegin   MergeStep = 1 // uses Preview, Account and SignedAdmissions of UpdatePendingMerge
 	MergeStepConsent MergeStep = 2 // uses SignedAdmissions
 	MergeStepAccept  MergeStep = 3 // uses Preview
-	MergeStepFreeze  MergeStep = 4 // allowed once everybody has agreed
+	MergeStepFreeze  MergeStep = 4 // makes the circle state read-only; requires the consent of both circles
 	MergeStepCancel  MergeStep = 5 // uses CancelReason, and Account if a user here cancelled
 )
 
@@ -60,15 +64,17 @@ type UpdatePendingMerge struct {
 	Account          ident.AccountID `cbor:"4,keyasint,omitempty"`
 	SignedAdmissions []roster.Change `cbor:"5,keyasint,omitempty"`
 	CancelReason     string          `cbor:"6,keyasint,omitempty"`
-	// ConfirmUnfreeze confirms that the proposer of a cancellation knows that the state is frozen
-	// and that the other circle has not accepted the merge bundle. Without it, cancelling a frozen
-	// merge results in VersionConflict.
+	// ConfirmUnfreeze must be set to cancel a merge after the circle state has been frozen (made
+	// read-only) for it. The proposer thereby confirms that it knows about the freeze and that the
+	// other circle has not accepted this circle's records. Without it, the cancellation results in
+	// VersionConflict.
 	ConfirmUnfreeze bool `cbor:"7,keyasint,omitempty"`
 }
 
 func pendingMergeKey() []byte { return []byte{tablePendingMerge} }
 
-// PendingMerge returns the most recent pending merge, even if it was cancelled.
+// PendingMerge returns the record of the latest attempt to merge this circle into another, even if
+// the attempt was cancelled.
 func (v View) PendingMerge() (e PendingMerge, ok bool) {
 	ok = v.get(pendingMergeKey(), &e)
 	return e, ok
@@ -77,13 +83,13 @@ func (v View) PendingMerge() (e PendingMerge, ok bool) {
 // IsActive reports whether a pending merge exists and has not been cancelled.
 func (e PendingMerge) IsActive() bool { return e.Ticket != "" && e.CancelledAt == 0 }
 
-// BoxesWithoutConsent returns the boxes whose keepers have not consented yet.
+// BoxesWithoutConsent returns the boxes whose keepers have not yet consented to the circle merge.
 func (e PendingMerge) BoxesWithoutConsent(r *roster.State) []roster.Box {
 	return slices.DeleteFunc(r.Members(), func(b roster.Box) bool { return e.admissionIndex(b) >= 0 })
 }
 
-// admissionIndex returns the index of the admission that the box's current keeper has signed, or -1
-// if there is none.
+// admissionIndex returns the index in SignedAdmissions of the change with which the current keeper
+// of b consented to moving b to the other circle, or -1 if there is none.
 func (e PendingMerge) admissionIndex(b roster.Box) int {
 	return slices.IndexFunc(e.SignedAdmissions, func(c roster.Change) bool {
 		body, _ := c.MergeAdmitBody()
@@ -91,8 +97,9 @@ func (e PendingMerge) admissionIndex(b roster.Box) int {
 	})
 }
 
-// SignAdmissions returns admissions for all boxes whose keeper has the given key, signed with that
-// key.
+// SignAdmissions gives one keeper's consent to a circle merge. For each box in r whose keeper has
+// the given key, it returns a membership change that admits the box to the inviting circle. Each
+// change has the timestamp at and is signed with that key.
 func (o MergePreview) SignAdmissions(r *roster.State, keeper ident.Key, at int64) (signed []roster.Change) {
 	for _, b := range r.Members() {
 		if !b.KeeperKey.Equal(keeper.Public()) {
@@ -105,15 +112,17 @@ func (o MergePreview) SignAdmissions(r *roster.State, keeper ident.Key, at int64
 	return signed
 }
 
-// admissionBody returns an admission body that describes a box as it is in its own circle.
+// admissionBody returns the body of a membership change that admits b to another circle. It fills
+// in only the fields that describe b as it is in its current roster r.
 func admissionBody(r *roster.State, b roster.Box) roster.MergeAdmitBody {
 	h, _ := r.House(b.House)
 	return roster.MergeAdmitBody{Box: b.ID, BoxName: b.Name, House: b.House, HouseName: h.Name, Keeper: b.Keeper, KeeperKey: b.KeeperKey, Gift: b.IsUnclaimedGift}
 }
 
-// isFrozenFor reports whether the state is being transferred to another circle and must not be
-// changed by the given command. A takeover is allowed because it changes nothing that is
-// transferred, and because the merge might be impossible to cancel without it.
+// isFrozenFor reports whether the given command must be rejected because the circle state is being
+// transferred to another circle. A Takeover, which restores a quorum after boxes were lost, is
+// allowed because it changes nothing that is transferred, and because the merge might be impossible
+// to cancel without it.
 func (t *txn) isFrozenFor(act commandPayload) bool {
 	switch act.(type) {
 	case *UpdatePendingMerge, *Takeover:
@@ -181,8 +190,9 @@ func (g *UpdatePendingMerge) applyStep(t *txn, e *PendingMerge) ResultCode {
 	return Done
 }
 
-// addAdmissions adds admissions that the keepers of the boxes have signed, and retains only the
-// admissions that are still valid.
+// addAdmissions adds the signed changes with which keepers consent to moving their boxes to the
+// inviting circle. Of the changes stored earlier, it retains only those that still match a box and
+// its current keeper.
 func (e *PendingMerge) addAdmissions(r *roster.State, signed []roster.Change) ResultCode {
 	if len(signed) == 0 {
 		return NotAuthorized

@@ -9,20 +9,24 @@ import (
 	"redhen/provision/roster"
 )
 
-// InheritanceDelay is how long a [roster.KindInherit] change waits after its last required
-// signature, in milliseconds. During that time, SignPetition returns PetitionPending with a
-// MissingSignatureCount of zero. Afterwards the change is applied when it is proposed with
-// AwaitedInheritanceDueAt set. The proposer must be a box of one of the other keepers, if there are
-// any, because the heir may be able to set the clocks of the remaining boxes.
+// InheritanceDelay is how long a [roster.KindInherit] change, which passes a dead keeper's box to
+// an heir, waits after its last required signature, in milliseconds. During that time, SignPetition
+// returns PetitionPending with a MissingSignatureCount of zero. Afterwards the change is applied
+// when it is proposed with AwaitedInheritanceDueAt set. The proposer must be a box whose keeper is
+// neither the old keeper nor the heir, if there is one, because the heir may be able to set the
+// clocks of the old keeper's boxes and their own.
 const InheritanceDelay = 30 * 24 * 60 * 60 * 1000
 
-// DropPetition withdraws a petition whose kind requires level 2. Account must have signed the
-// petition, be the old or the new keeper in it, or be a keeper who may be asked to vouch for it. If
-// the signatures are submitted again, the waiting period starts over.
+// DropPetition withdraws a petition (a membership change that is waiting for signatures) of a kind
+// that requires format level 2. Account must have signed the petition or be the old or the new
+// keeper in it. For a key replacement or an inheritance, any keeper qualifies, because any keeper
+// may be asked to co-sign it. If the signatures are submitted again, the waiting period starts
+// over.
 type DropPetition struct {
-	// ID is the result of [Petition.ID]. Zero declares that Account is alive, and withdraws all
-	// petitions that presume the user dead. A box that was partitioned therefore need not know
-	// which petitions were opened in the meantime.
+	// ID is the [Petition.ID] of the pending membership change to withdraw. Zero declares that
+	// Account is alive, and withdraws all pending changes that would pass the user's boxes to
+	// heirs. A box that was partitioned can therefore do this without knowing which changes were
+	// requested in the meantime.
 	ID      [32]byte        `cbor:"1,keyasint"`
 	Account ident.AccountID `cbor:"2,keyasint"`
 }
@@ -35,14 +39,15 @@ func petitionID(c roster.Change) [32]byte {
 	return sha256.Sum256(append([]byte{byte(c.Kind)}, c.Body...))
 }
 
-// NewProofOfLifeCommand returns the command to propose when a user has logged in. The command withdraws
-// every petition that presumes the user dead.
+// NewProofOfLifeCommand returns the command to propose when a user has logged in. The login shows
+// that the user is alive, so the command withdraws every pending request to pass their boxes to an
+// heir.
 func NewProofOfLifeCommand(id ident.AccountID) Command {
 	return Command{DropPetition: &DropPetition{Account: id}}
 }
 
-// InheritancePetitions returns the petitions that presume the given keeper dead and would pass one
-// of the keeper's boxes to an heir.
+// InheritancePetitions returns the pending membership changes that presume the given keeper dead
+// and would pass one of the keeper's boxes to an heir.
 func (v View) InheritancePetitions(id ident.AccountID) []Petition {
 	return slices.DeleteFunc(v.Petitions(), func(p Petition) bool {
 		old, _ := v.oldAndNewKeeper(p.Change)
@@ -88,8 +93,9 @@ func (p *SignPetition) apply(t *txn) ResultCode {
 	return PetitionPending
 }
 
-// combineSignatures combines the signatures of a change with those of its open petition, and counts
-// the signatures that are still missing.
+// combineSignatures combines the signatures on the membership change c with those that were
+// collected for it earlier, and counts the signatures that are still missing. If open is true,
+// known holds the earlier signatures.
 func (t *txn) combineSignatures(c roster.Change, known Petition, open bool) (combined roster.Change, missing int, code ResultCode) {
 	combined, missing, err := t.roster.MergeSignatures(c)
 	if err == nil && open {
@@ -107,9 +113,10 @@ func (t *txn) combineSignatures(c roster.Change, known Petition, open bool) (com
 	return combined, missing, code
 }
 
-// petitionLimit returns how many petitions may be open when one of the given kind is added. Half of
-// the slots are reserved for declaring a box lost, because any user with an account can request a
-// box.
+// petitionLimit returns how many petitions (membership changes that are waiting for signatures) may
+// be open when one of kind k is added. Any user with an account can open a petition that asks for a
+// box, and could use up all slots. Half of the slots are therefore reserved for declaring a box
+// lost.
 func petitionLimit(k roster.Kind) uint64 {
 	if k.Level() > 1 {
 		return MaxPetitions / 2
@@ -117,9 +124,10 @@ func petitionLimit(k roster.Kind) uint64 {
 	return MaxPetitions
 }
 
-// scheduleInheritance returns the time at which an inheritance is due, and starts the waiting
-// period once all signatures are present. The period starts at the latest of three clock readings,
-// so that a slow clock cannot shorten it.
+// scheduleInheritance returns the time at which a dead keeper's box may pass to the heir, or zero
+// while signatures are missing. The waiting period starts once all signatures are present. So that
+// a slow clock cannot shorten it, it is counted from the latest of three times: that of this
+// command, that of the first signature, and the one in the signed change.
 func (t *txn) scheduleInheritance(p Petition, combined roster.Change, missing int) int64 {
 	if missing > 0 || p.InheritanceDueAt != 0 {
 		return p.InheritanceDueAt
@@ -133,8 +141,9 @@ func (t *txn) isInheritanceDue(p Petition, elapsedDueAt int64) bool {
 	return p.InheritanceDueAt > 0 && elapsedDueAt == p.InheritanceDueAt && t.cmd.Time >= p.InheritanceDueAt && t.BoxMayMeasureInheritanceWait(t.cmd.Proposer, p)
 }
 
-// BoxMayMeasureInheritanceWait reports whether a box is one of those that may measure the waiting period of
-// an inheritance.
+// BoxMayMeasureInheritanceWait reports whether a box is trusted to measure the waiting period
+// before the petition p passes a dead keeper's box to an heir. The box must belong to neither the
+// old keeper nor the heir, unless the circle has no other box.
 func (v View) BoxMayMeasureInheritanceWait(box ident.BoxID, p Petition) bool {
 	old, heir := v.oldAndNewKeeper(p.Change)
 	other := func(b roster.Box) bool { return b.Keeper != old && b.Keeper != heir }
@@ -169,9 +178,9 @@ func (t *txn) canDropPetition(p Petition, a Account) bool {
 	return kind.Level() > 1 && (a.ID == old || a.ID == next || canVouch || p.Change.IsSignedBy(a.KeeperKey))
 }
 
-// withdrawPetition deletes a petition on behalf of the given user. It logs an event for an
-// inheritance that everybody had signed, or that was requested while the keeper of the box is
-// alive.
+// withdrawPetition deletes a pending membership change on behalf of the user by. If the change
+// would pass a keeper's box to an heir, it logs an event when all signatures had been collected, or
+// when that keeper withdraws it and so proves to be alive.
 func (t *txn) withdrawPetition(p Petition, by Account) {
 	t.dropPetition(p)
 	body, _ := p.Change.KeeperChangeBody()
@@ -182,8 +191,9 @@ func (t *txn) withdrawPetition(p Petition, by Account) {
 	}
 }
 
-// dropBoxTransferPetitionsTo withdraws the petitions that would give a box to an account under a key that the
-// account's password does not unlock any more.
+// dropBoxTransferPetitionsTo withdraws the pending membership changes that would make a the keeper
+// of a box. It is called when the account's password is reset or cleared, after which the password
+// does not unlock the key that those changes name.
 func (t *txn) dropBoxTransferPetitionsTo(a Account) {
 	for _, p := range t.Petitions() {
 		if _, next := t.oldAndNewKeeper(p.Change); next == a.ID {
@@ -192,8 +202,8 @@ func (t *txn) dropBoxTransferPetitionsTo(a Account) {
 	}
 }
 
-// dropObsoletePetitions deletes the petitions that no signature can complete under the new roster.
-// This includes the petition that has just succeeded.
+// dropObsoletePetitions deletes the pending membership changes that can never take effect under the
+// current roster, whoever signs them. This includes the change that has just been applied.
 func (t *txn) dropObsoletePetitions() {
 	for _, p := range t.Petitions() {
 		if _, _, err := t.roster.MergeSignatures(p.Change); err != nil {

@@ -7,12 +7,14 @@ import (
 	"redhen/provision/roster"
 )
 
-// SubmitPetition submits a change that key has signed, and returns the outcome of the petition that
-// is closest to completion. The read function reads the circle state, and submit commits a command.
+// SubmitPetition submits a membership change that key has signed and that may need the signatures
+// of further keepers. Such a pending change is called a petition. The read function reads the
+// circle state, and submit commits a command.
 //
-// Keepers who sign at the same moment each open a petition of their own, because the bodies differ
-// in their time. SubmitPetition therefore also signs the equivalent petitions that were committed
-// earlier, so that the first of them gathers all signatures.
+// Keepers who sign at the same moment each open a petition of their own, because the signed bodies
+// have different timestamps. SubmitPetition therefore also signs the equivalent petitions that were
+// committed earlier, so that the first of them gathers all signatures. It returns the outcome of
+// the petition that is closest to completion.
 func SubmitPetition(change roster.Change, key ident.Key, read func(func(View) error) error, submit func(Command) (Outcome, error)) (Outcome, error) {
 	best, err := submit(Command{SignPetition: &SignPetition{Change: change}})
 	// mutant: simultaneous signatures stay apart
@@ -40,8 +42,8 @@ func SubmitPetition(change roster.Change, key ident.Key, read func(func(View) er
 	return best, nil
 }
 
-// DistinctPetitions is like [View.Petitions], but counts equivalent petitions once. From each group
-// it returns the petition that has the most signatures.
+// DistinctPetitions is like [View.Petitions], but if several pending membership changes make the
+// same request, it returns only the one that has the most signatures.
 func (v View) DistinctPetitions() (list []Petition) {
 	for _, p := range v.Petitions() {
 		i := slices.IndexFunc(list, func(o Petition) bool { return o.Change.IsSameRequest(p.Change) })

@@ -38,7 +38,8 @@ type Account struct {
 	LoginName string `cbor:"2,keyasint"`
 	// FullName is the display name, at most 255 bytes.
 	FullName string `cbor:"3,keyasint,omitempty"`
-	// PasswordRecord is a password record of appliance/account. It is empty while no password is set.
+	// PasswordRecord is the hashed password in the format of package appliance/account. It is empty
+	// while no password is set.
 	PasswordRecord []byte `cbor:"4,keyasint,omitempty"`
 	// SessionEpoch invalidates all older sessions when it increases. It never decreases.
 	SessionEpoch uint64 `cbor:"5,keyasint,omitempty"`
@@ -89,8 +90,8 @@ type Space struct {
 	// the shard's membership at its first log index, however the placement has changed since.
 	InitialReplicas []placement.Replica `cbor:"8,keyasint,omitempty"`
 
-	// The remaining fields require level 2. A new space may be created with Members and a Site.
-	// After that, those fields change only through their own commands.
+	// The remaining fields require format level 2. A new space may be created with Members and a
+	// Site. After that, those fields change only through their own commands.
 
 	// Members is in the order in which the members were added. It does not include the owner.
 	Members []Member `cbor:"9,keyasint,omitempty"`
@@ -115,16 +116,18 @@ type Placement struct {
 	Version       uint64              `cbor:"1,keyasint,omitempty"`
 	Replicas      []placement.Replica `cbor:"2,keyasint,omitempty"`
 	NextReplicaID ident.ReplicaID     `cbor:"3,keyasint,omitempty"`
-	// Era counts how often the shard has continued without a majority of its voters.
-	// EraFirstReplica is the replica that began the current era; it is zero in the first era.
+	// Era counts how often the shard's Raft group has been restarted from one replica because a
+	// majority of its voters was lost. EraFirstReplica is the replica from which it was last
+	// restarted, or zero if it never was.
 	Era             uint64          `cbor:"4,keyasint,omitempty"`
 	EraFirstReplica ident.ReplicaID `cbor:"5,keyasint,omitempty"`
 
-	// The remaining fields require level 2.
+	// The remaining fields require format level 2.
 
 	// LossRecord is nil unless the space is lost, in which case Replicas is empty.
 	LossRecord *LostSpace `cbor:"6,keyasint,omitempty"`
-	// LastResetEra is the last era that began with an empty space, or zero if none did.
+	// LastResetEra is the value that Era had when the space was last restarted empty because all
+	// its copies were lost, or zero if that never happened.
 	LastResetEra uint64 `cbor:"7,keyasint,omitempty"`
 }
 
@@ -155,20 +158,21 @@ type BoxSettings struct {
 	NoAutoUpdate bool `cbor:"4,keyasint,omitempty"`
 	// SupportedLevel is the newest format level that the software on the box can read.
 	SupportedLevel uint64 `cbor:"5,keyasint,omitempty"`
-	// NoDrills excludes the box from fire drills.
+	// NoDrills excludes the box from fire drills, in which the boxes of one house simulate an
+	// outage.
 	NoDrills bool `cbor:"6,keyasint,omitempty"`
 	// IsRetiring means that the box is about to retire, and that its replicas are moving to other
 	// boxes.
 	IsRetiring bool `cbor:"7,keyasint,omitempty"`
 	// UpdatingUntil is the time, in Unix milliseconds, until which the box may be offline to
-	// install a release. No other box starts an update before then, because all boxes hold the
-	// circle shard.
+	// install a release. No other box starts an update before then, because all boxes belong to the
+	// Raft group of the circle state, which could otherwise lose its quorum.
 	UpdatingUntil int64 `cbor:"8,keyasint,omitempty"`
 	// BoxesInOtherHouses lists the boxes that are close by on the network but, according to the
 	// keeper, are in a different house.
 	BoxesInOtherHouses []ident.BoxID `cbor:"11,keyasint,omitempty"`
 
-	// The remaining fields require level 2.
+	// The remaining fields require format level 2.
 
 	// EvictionNotices holds the last recorded eviction notice for each of the RefusedAccounts.
 	// Apply maintains it. Readers should call [View.EvictionNotices] instead.
@@ -178,8 +182,8 @@ type BoxSettings struct {
 	AccountQuotas map[ident.AccountID]int64 `cbor:"13,keyasint,omitempty"`
 	// HiddenSites lists the sites that the box does not serve.
 	HiddenSites []ident.ShardID `cbor:"14,keyasint,omitempty"`
-	// IsQuotaConfirmed means that the keeper has confirmed CircleQuota as a limit for which replicas
-	// may be evicted.
+	// IsQuotaConfirmed means that the keeper has confirmed that replicas may be evicted from the
+	// box to keep it within CircleQuota.
 	IsQuotaConfirmed bool `cbor:"15,keyasint,omitempty"`
 }
 
@@ -220,8 +224,8 @@ type Petition struct {
 	Change roster.Change `cbor:"1,keyasint"`
 	// OpenedAt is the time of the first signature.
 	OpenedAt int64 `cbor:"2,keyasint,omitempty"`
-	// InheritanceDueAt is the time at which the waiting period of an inheritance ends. It is zero until
-	// everybody has signed.
+	// InheritanceDueAt applies to a change that passes a dead keeper's box to an heir. It is the
+	// time at which the waiting period ends, and is zero until all required keepers have signed.
 	InheritanceDueAt int64 `cbor:"3,keyasint,omitempty"`
 }
 

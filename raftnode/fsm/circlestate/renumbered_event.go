@@ -7,9 +7,9 @@ import (
 	"redhen/provision/ident"
 )
 
-// RenumberedFilesEvent is an event that lists files which got a number in their name when their
-// space was upgraded to level 2, because their names collide with other names at that level. Only
-// the owner of the files may see it.
+// RenumberedFilesEvent is an event that lists files which got a number added to their name when
+// their space was upgraded to format level 2, because their names collide with other names under
+// that level's rules. Only the owner of the files may see it.
 type RenumberedFilesEvent struct {
 	Owner        ident.AccountID
 	Paths        []string // the new paths; a long path is cut at its start

@@ -65,7 +65,7 @@ func (r *repairTxn) ensureAccount(id ident.AccountID, name string) {
 	if r.has(accountKey(id)) {
 		return
 	}
-	a := Account{ID: id, LoginName: name, SessionEpoch: r.index} // keeps logged-out sessions invalid
+	a := Account{ID: id, LoginName: name, SessionEpoch: r.index} // a high epoch keeps sessions that were logged out invalid
 	a.KeeperKey, _ = r.roster.KeeperKey(id)
 	if b := r.r.Get(spaceNameKey(name)); len(b) == 8 && !r.has(spaceKey(ident.ShardID(binary.BigEndian.Uint64(b)))) {
 		a.PersonalSpace = ident.ShardID(binary.BigEndian.Uint64(b))
@@ -135,7 +135,7 @@ func (r *repairTxn) rebuildIndexes() {
 	}
 	r.meta.AccountCount = 0
 	accounts := r.Accounts()
-	slices.SortStableFunc(accounts, func(a, b Account) int { return cmp.Compare(a.CreatedAt, b.CreatedAt) }) // the newest account gets a shared name
+	slices.SortStableFunc(accounts, func(a, b Account) int { return cmp.Compare(a.CreatedAt, b.CreatedAt) }) // if accounts have the same login name, the newest one gets it
 	for _, a := range accounts {
 		if !a.IsRemoved {
 			r.putRaw(accountNameKey(a.LoginName), []byte(a.ID))

@@ -12,8 +12,9 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// rosterCache caches a few verified rosters. The applied state, the open batch and older views
-// usually have the same chain, or chains that differ by one change.
+// rosterCache caches a few rosters (chains of signed membership changes) whose signatures have been
+// verified. A few are enough, because the applied state, the uncommitted write batch and older
+// views usually have the same chain, or chains that differ by one change.
 type rosterCache struct {
 	mu     sync.Mutex
 	states []*roster.State // guarded by mu; most recently used first
@@ -113,7 +114,8 @@ func (t *txn) logRosterEvents(k roster.Kind, old, next *roster.State) {
 	}
 }
 
-// logGiftClaimed logs who has become the keeper of a box that was a gift.
+// logGiftClaimed logs an event when a box that was set up as a gift is claimed by its keeper. It
+// finds such boxes by comparing the rosters old and next.
 func (t *txn) logGiftClaimed(old, next *roster.State) {
 	for _, b := range next.Members() {
 		if was, _ := old.Box(b.ID); was.Keeper != b.Keeper || was.IsUnclaimedGift != b.IsUnclaimedGift {
@@ -170,7 +172,7 @@ func (f *CreateCircle) apply(t *txn) ResultCode {
 
 func (a *AdmitBox) apply(t *txn) ResultCode {
 	body, err := a.Change.AdmitBody()
-	if err != nil || body.Inviter != t.cmd.Proposer && (t.Level() < 2 || a.Account != nil) { // any box may propose it when merging a branch
+	if err != nil || body.Inviter != t.cmd.Proposer && (t.Level() < 2 || a.Account != nil) { // when a diverged copy of the state is merged back, the proposer need not be the inviter
 		return RejectedByRoster
 	}
 	if code := t.admitSupportedLevel(body.Box, a.SupportedLevel); code != Done {
@@ -193,8 +195,8 @@ func (a *AdmitBox) apply(t *txn) ResultCode {
 	return t.addCircleShardLearner(body.Box)
 }
 
-// admitKeeperAccount checks that the keeper's account, whether new or existing, is the one that the
-// joining box signed for.
+// admitKeeperAccount checks that the account of a joining box's keeper, whether new or existing,
+// has the ID and the key that are in the signed admission body.
 func (t *txn) admitKeeperAccount(a *AdmitBox, body roster.AdmitBody) ResultCode {
 	keeper := a.Account
 	if keeper == nil {
@@ -234,10 +236,10 @@ func (t *txn) addCircleShardLearner(box ident.BoxID) ResultCode {
 
 func (r *RosterChange) apply(t *txn) ResultCode {
 	if k := r.Change.Kind; k == roster.KindCreateCircle || k == roster.KindAdmit || k == roster.KindTakeover || k == roster.KindBreakaway || k == roster.KindMergeAdmit {
-		return Invalid // these kinds also create an account or a replica
+		return Invalid // these kinds have their own commands, which also create an account or a replica
 	}
 	if r.Change.Kind == roster.KindInherit {
-		return Invalid // an inheritance must wait as a petition
+		return Invalid // an inheritance has a waiting period, so it must go through SignPetition
 	}
 	return t.applyRosterChange(r.Change)
 }
@@ -280,9 +282,10 @@ func (t *txn) quorumRemains(leaving ...ident.BoxID) bool {
 	return margin > 0
 }
 
-// levelTooLowCode returns the result code for a command that needs a higher format level. A box of
-// level 1 can decode a roster change of any kind and has its own codes for kinds that it does not
-// know, so those codes are used here too.
+// levelTooLowCode returns the result code for a command that needs a higher format level than the
+// circle has. Software that supports only level 1 can still decode a roster change of any kind, and
+// rejects unknown kinds with other codes than CircleLevelTooLow. The same codes are returned here,
+// so that all boxes record the same outcome.
 func levelTooLowCode(act commandPayload) ResultCode {
 	switch act.(type) {
 	case *RosterChange:

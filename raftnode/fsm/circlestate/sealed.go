@@ -8,9 +8,10 @@ import (
 	"redhen/provision/ident"
 )
 
-// Limits on sealed values and leases. Sealed values include the settings of the circle's public
-// name, and certificates with their keys. The state machine sees their names, sizes and times, but
-// never their contents. Package appliance/account/vault determines who can decrypt them.
+// Limits on sealed values (named values that the writer has usually encrypted) and on leases.
+// Sealed values include the settings of the circle's public DNS name, and certificates with their
+// keys. The state machine sees their names, sizes and times, but never their contents. Package
+// appliance/account/vault determines who can decrypt them.
 const (
 	MaxSealedValues    = 1024     // number of values
 	MaxSealedTotalSize = 4 << 20  // total size of all values
@@ -106,8 +107,9 @@ func (l *TakeLease) check() error {
 	return CheckSealedName(l.Name)
 }
 
-// AccountSealedPrefix returns the prefix of an account's sealed values, such as the address to
-// which its alerts are sent. From level 2 on, those values are deleted when the account is removed.
+// AccountSealedPrefix returns the name prefix of the SealedValue records that belong to an account,
+// such as the address to which its alerts are sent. From format level 2 on, those values are
+// deleted when the account is removed.
 func AccountSealedPrefix(id ident.AccountID) string { return "value/account/" + string(id) }
 
 // SealedValue returns the sealed value with the given name.
@@ -117,8 +119,8 @@ func (v View) SealedValue(name string) (SealedValue, bool) {
 	return s, ok
 }
 
-// SealedValueNames returns, in sorted order, the names below a prefix that consists of whole parts. An
-// empty prefix selects all names.
+// SealedValueNames returns the sorted names of the sealed values that start with below followed by
+// a slash. If below is empty, it returns all names.
 func (v View) SealedValueNames(below string) (names []string) {
 	prefix := []byte{tableSealedValues}
 	if below != "" {

@@ -11,8 +11,8 @@ import (
 // files of a user who chose the other side.
 const LeaveGracePeriod = 30 * 24 * 60 * 60 * 1000
 
-// MaxLeaveTimerStep limits how far one AdvanceLeaveTimer command advances the grace period, in
-// milliseconds.
+// MaxLeaveTimerStep is the most that one AdvanceLeaveTimer command can count off from
+// LeaveGracePeriod, in milliseconds.
 const MaxLeaveTimerStep = 24 * 60 * 60 * 1000
 
 // SplitSideOption says with which side a user stays after a circle split, from the point of view of this
@@ -31,13 +31,14 @@ type SideChoice struct {
 	Account    ident.AccountID `cbor:"1,keyasint"`
 	SplitRev   uint64          `cbor:"2,keyasint"` // CircleSplit.RosterRev
 	ChosenSide SplitSideOption `cbor:"3,keyasint"`
-	// ChosenAt orders the choices of one user, on whichever side they were made. It is
-	// approximately a time in Unix milliseconds.
+	// ChosenAt orders the choices that one user made about which side of a circle split to stay
+	// with, on whichever side they were made. It is approximately a time in Unix milliseconds.
 	ChosenAt int64 `cbor:"4,keyasint"`
-	// Signature is the user's signature, which proves to the other side that the user is leaving
-	// it.
+	// Signature is the user's signature on the choice. It proves to the other side of the circle
+	// split that the user is leaving that side.
 	Signature []byte `cbor:"5,keyasint,omitempty"`
-	// IsOtherSideNotified reports that the other side has received the choice too.
+	// IsOtherSideNotified reports that the other side of the circle split has also received the
+	// user's choice.
 	IsOtherSideNotified bool `cbor:"6,keyasint,omitempty"`
 	// GracePeriodElapsed is how many milliseconds of LeaveGracePeriod have passed. Apply sets it.
 	GracePeriodElapsed int64  `cbor:"7,keyasint,omitempty"`
@@ -51,10 +52,11 @@ type ChooseSplitSide struct {
 	Choice SideChoice `cbor:"1,keyasint"`
 }
 
-// AdvanceLeaveTimer reports that Elapsed more milliseconds have passed for the SideChoice whose
-// Version equals IfVersion. The leader measures them in its own running time, so that a wrong clock
-// cannot shorten the period in which the user can undo the choice. After LeaveGracePeriod, the
-// account is removed together with all its spaces that have no heir.
+// AdvanceLeaveTimer counts down the grace period of a user who chose the other side of a circle
+// split. It reports that Elapsed more milliseconds have passed for the SideChoice whose Version
+// equals IfVersion. The leader measures them in its own running time, so that a wrong clock cannot
+// shorten the period in which the user can undo the choice. After LeaveGracePeriod, the account is
+// removed together with all its spaces that no member inherits.
 type AdvanceLeaveTimer struct {
 	Account   ident.AccountID `cbor:"1,keyasint"`
 	IfVersion uint64          `cbor:"2,keyasint"`
@@ -130,8 +132,9 @@ func (w *AdvanceLeaveTimer) apply(t *txn) ResultCode {
 	return Done
 }
 
-// dropSpacesOf purges the spaces without an heir of a user who chose the other side of a circle
-// split. A space that the other side never received is only soft-deleted.
+// dropSpacesOf permanently deletes the spaces of a user who chose the other side of the circle
+// split splitRev, except for those that a member inherits. A space that the other side never
+// received is only soft-deleted.
 func (t *txn) dropSpacesOf(a Account, splitRev uint64) {
 	var p CircleSplit
 	t.get(numberKey(tableCircleSplits, splitRev), &p)

@@ -24,7 +24,8 @@ type PurgeSpace struct {
 }
 
 // IsSpacePurged reports whether a space was permanently deleted. It returns false for a space that
-// is merely unknown, because this box may be lagging or a branch merge may still add the space.
+// is merely unknown, because this box may be lagging, or merging a diverged copy of the circle
+// state may still add the space.
 func (v View) IsSpacePurged(id ident.ShardID) bool { return v.has(purgedSpaceKey(id)) }
 
 // PurgedSpaces returns the IDs of all permanently deleted spaces, in ascending order.
@@ -71,7 +72,7 @@ func (t *txn) purgeSpace(s Space) {
 		t.dropLink(s.ID, l.KeyHash)
 	}
 	for key := range t.r.Scan(numberKey(tableChangeHistories, uint64(s.ID)), nil) {
-		if !bytes.Equal(key, softDeleteHistoryKey(s.ID)) { // a branch merge needs this history to carry over the deletion
+		if !bytes.Equal(key, softDeleteHistoryKey(s.ID)) { // kept so that the deletion carries over when diverged states are merged
 			t.delete(bytes.Clone(key))
 		}
 	}

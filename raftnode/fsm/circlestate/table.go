@@ -28,7 +28,7 @@ const (
 	tableLeases       = 0x59 // name → Lease
 	tableSealedTotals = 0x5a // sealedTotals
 
-	// The following tables exist from level 2 on.
+	// The following tables exist from format level 2 on.
 	tablePendingKeeperKeys = 0x57 // account ID → PendingKeeperKey
 	tableShareLinks        = 0x4d // shard, hash → ShareLink
 	tableShareLinkHashes   = 0x4e // hash → shard
@@ -40,7 +40,7 @@ const (
 	tablePendingMerge      = 0x70 // PendingMerge
 	tableCompletedMerges   = 0x71 // sequence number → CompletedMerge
 
-	// The following table exists from level 3 on.
+	// The following table exists from format level 3 on.
 	tableCredentialOrigins = 0x72 // kind, account ID, ID → CredentialOrigin
 )
 
@@ -61,8 +61,9 @@ type stateMeta struct {
 	FormatLevel uint64 `cbor:"8,keyasint,omitempty"`
 }
 
-// rosterRow holds a roster change and the head hash of the chain after it. The head shows whether a
-// longer chain extends a chain that was verified before.
+// rosterRow holds one change in the hash chain of membership changes, and the hash of the chain up
+// to and including it. The hash shows whether a stored chain extends one whose signatures were
+// verified before.
 type rosterRow struct {
 	Change   roster.Change `cbor:"1,keyasint"`
 	HeadHash [32]byte      `cbor:"2,keyasint"`

@@ -73,10 +73,10 @@ func credentialEvent(eventType string, kind CredentialKind, a Account, box, hous
 type ReviewCredential struct {
 	Ref      CredentialRef   `cbor:"1,keyasint"`
 	Reviewer ident.AccountID `cbor:"2,keyasint"`
-	// Revoke removes the account, passkey or share link. For a password, it clears the password,
-	// ends the account's sessions, and removes the app passwords and passkeys that were created
-	// since the password was set. A box cannot be revoked this way. If Revoke is false, the
-	// credential stays valid.
+	// Revoke invalidates the credential. An account, passkey or share link is removed. For a
+	// password, the command clears the password, ends the account's sessions, and removes the app
+	// passwords and passkeys that were created since the password was set. A box cannot be revoked
+	// this way. If Revoke is false, the credential stays valid.
 	Revoke bool `cbor:"3,keyasint,omitempty"`
 }
 

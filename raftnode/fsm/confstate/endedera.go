@@ -5,13 +5,17 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// maxEndedEras is the maximum number of ended eras that the stored state of a shard records.
+// maxEndedEras is the maximum number of ended eras that the stored state of a shard records. An era
+// ends when the Raft group is restarted from one replica after most voters were lost.
 const maxEndedEras = 16
 
-// keyEndedEras stores the list of ended eras. The key was introduced in format level 2.
+// keyEndedEras is the key of the shard's list of EndedEra records. The key exists from format level
+// 2 on.
 var keyEndedEras = []byte{0x01, 'p'}
 
-// EndedEra records an era that has ended and the log position from which the next era continued.
+// EndedEra records the log position at which an era of a shard ended and from which the next era
+// continued. An era ends when the Raft group is restarted from one replica after most voters were
+// lost.
 type EndedEra struct {
 	Era              uint64 `cbor:"1,keyasint,omitempty"`
 	LastTerm         uint64 `cbor:"2,keyasint"` // term of the era's last entry
@@ -19,8 +23,8 @@ type EndedEra struct {
 	NextEraFirstTerm uint64 `cbor:"4,keyasint"` // first term of the following era
 }
 
-// ReadEndedEras returns the ended eras that a state records, oldest first. It returns nil if the
-// record is missing or cannot be decoded.
+// ReadEndedEras returns the EndedEra records in the shard state r, oldest first. It returns nil if
+// the list is missing or cannot be decoded.
 func ReadEndedEras(r kv.Reader) (eras []EndedEra) {
 	if b := r.Get(keyEndedEras); b == nil || wire.Unmarshal(b, &eras) != nil {
 		return nil
@@ -28,8 +32,8 @@ func ReadEndedEras(r kv.Reader) (eras []EndedEra) {
 	return eras
 }
 
-// AppendToState adds the era to the list stored in the state, and drops the oldest eras beyond
-// maxEndedEras.
+// AppendToState appends p to the list of EndedEra records in a shard's state, and drops the oldest
+// records beyond maxEndedEras.
 func (p EndedEra) AppendToState(tx kv.Writer) {
 	eras := append(ReadEndedEras(tx), p)
 	tx.Put(keyEndedEras, wire.MustMarshal(eras[max(0, len(eras)-maxEndedEras):]))

@@ -19,8 +19,8 @@ func IsMajorityOf(voters, ids []ident.ReplicaID) bool {
 	return n > len(voters)/2
 }
 
-// IsMajority reports whether holders include a majority of the voters. In a joint configuration
-// they must include a majority of both the incoming and the outgoing voters.
+// IsMajority reports whether the given replicas include a majority of the voters. In a joint
+// configuration they must include a majority of both the incoming and the outgoing voters.
 func (m Membership) IsMajority(holders []ident.ReplicaID) bool {
 	return IsMajorityOf(m.Voters(), holders) && (!m.IsJoint() || IsMajorityOf(m.OutgoingVoters(), holders))
 }

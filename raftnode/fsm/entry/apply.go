@@ -26,8 +26,9 @@ func WriteKey(id catalog.WriteID) string { return "w" + id.String() }
 // CommandKey returns the [Result] key of a command.
 func CommandKey(id [16]byte) string { return "c" + hex.EncodeToString(id[:]) }
 
-// NeedsRetry reports whether the entry must be proposed again because it changed nothing and did
-// not consume its ID.
+// NeedsRetry reports whether the entry must be proposed again. That is the case for a write that
+// changed nothing and whose ID was not recorded as applied, because a write that it depends on is
+// still pending or too few replicas have its chunks.
 func (r Result) NeedsRetry() bool {
 	return r.WriteOutcome.Status == catalog.DependencyPending || r.WriteOutcome.Status == catalog.TooFewHolders
 }

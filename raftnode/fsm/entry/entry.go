@@ -38,7 +38,8 @@ type Entry struct {
 // Encode returns the encoding of the entry that is stored in the log.
 func (e Entry) Encode() []byte { return wire.MustMarshal(e) }
 
-// Decode parses an encoded entry. It rejects an entry that is too large or lists too many holders.
+// Decode parses an encoded entry. It rejects an entry that is too large or lists too many replicas
+// in ChunkHolders.
 func Decode(b []byte) (Entry, error) {
 	var e Entry
 	if len(b) > MaxSize {

@@ -110,8 +110,8 @@ func (f *indexReader) matchingKeys(query collation.Query) iter.Seq[catalog.Searc
 	}
 }
 
-// scanPage yields the keys of the names in a page that match query. It reports whether the search
-// should continue.
+// scanPage yields the keys of the names in a page of the index file that match query. It reports
+// whether the search should continue.
 func (f *indexReader) scanPage(page []byte, query collation.Query, yield func(catalog.SearchKey) bool) bool {
 	substr := []byte(query.RequiredSubstring())
 	for len(page) > 0 {
@@ -149,8 +149,8 @@ func linesContaining(lines, substr []byte) iter.Seq[string] {
 	}
 }
 
-// parseLine splits a line into the name and its two search forms, and restores the forms that were
-// omitted.
+// parseLine splits a line of the index file into the file name and its two [collation.SearchForms].
+// A form that the line omits equals the field before it.
 func parseLine(line string) (name, folded, spelled string) {
 	name, forms, more := strings.Cut(line, "\t")
 	if !more {

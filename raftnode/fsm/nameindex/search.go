@@ -27,14 +27,14 @@ import (
 const dirScanCost = 30
 
 // Search returns the same results as [catalog.View.Search], using the index file at path. The
-// scanCost result is the number of names that it read, or may have had to read, from the state. A
-// rebuilt index would save that cost.
+// scanCost result is the number of names that it read, or may have had to read, from v because the
+// index was outdated or unusable. Rebuilding the index would save that cost.
 func Search(path string, v catalog.View, text string, limit int) (found []catalog.SearchResult, scanCost int64) {
 	query := collation.ParseQuery(text)
 	if query.IsEmpty() || limit <= 0 {
 		return nil, 0
 	}
-	if !v.FormatState().IsFullyUpgraded() { // the state has no digests yet, or its name keys are still being converted
+	if !v.FormatState().IsFullyUpgraded() { // until its format upgrade ends, the catalog lacks digests or has old name keys
 		return v.Search(text, limit), 0
 	}
 	if found, scanCost, err := searchWithIndex(path, v, query, limit); err == nil {

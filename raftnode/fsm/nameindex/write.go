@@ -28,7 +28,7 @@ func Rebuild(ctx context.Context, path string, v catalog.View) (written int64, e
 		return 0, fmt.Errorf("write names: %w", err)
 	}
 	defer os.Remove(tmpPath) // has no effect after a successful rename
-	defer raw.Close()        // deferred because a corrupt state causes a panic below
+	defer raw.Close()        // deferred because reading a corrupt catalog panics below
 	w := &indexWriter{out: bufio.NewWriterSize(raw, maxPageSize)}
 	if err = w.writeIndex(ctx, v); err == nil {
 		err = os.Rename(tmpPath, path)
@@ -46,7 +46,7 @@ type indexWriter struct {
 	pageHeaders  []byte // headers of the pages already written
 	currentPage  []byte
 	pageFilter   trigramFilter // Bloom filter of the current page
-	pendingLines []byte        // lines of the run not yet added to the page
+	pendingLines []byte        // lines of the current directory that are not in currentPage yet
 }
 
 func (w *indexWriter) writeIndex(ctx context.Context, v catalog.View) error {
@@ -89,8 +89,8 @@ func collectDirRows(ctx context.Context, v catalog.View) (rows [][dirRowSize]byt
 	return rows
 }
 
-// addLine appends the line for a name to the current run. It relies on [catalog.CheckName]
-// rejecting names with tabs or newlines.
+// addLine appends the index line for a file name to the pending lines of the current directory. It
+// relies on [catalog.CheckName] rejecting names with tabs or newlines.
 func (w *indexWriter) addLine(name []byte) {
 	w.pendingLines = append(w.pendingLines, name...)
 	folded, spelled := collation.SearchForms(string(name))

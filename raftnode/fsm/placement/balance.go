@@ -14,13 +14,14 @@ const replicaBaseWeight = 1 << 20
 // loadWeight returns the load that one replica of the space adds to a box.
 func (s Space) loadWeight() int64 { return s.Bytes + replicaBaseWeight }
 
-// loadWeight returns the load on the box. It is based on the larger of the planned and the used
-// bytes.
+// loadWeight returns the load on the box, in bytes. It is the larger of the bytes that are assigned
+// to the box and the bytes that it reports storing for others, plus a fixed weight per replica.
 func (b *boxLoad) loadWeight() int64 {
 	return max(b.placedBytes, b.OthersUsedBytes) + int64(b.replicaCount)*replicaBaseWeight
 }
 
-// plannedWeight is like loadWeight but ignores data that the box stores beyond the plan.
+// plannedWeight is like loadWeight but counts only the replicas that are assigned to the box, and
+// ignores any other data that the box stores.
 func (b *boxLoad) plannedWeight() int64 {
 	return b.placedBytes + int64(b.replicaCount)*replicaBaseWeight
 }
@@ -47,9 +48,9 @@ func PlaceNewSpace(boxes []Box, spaces []Space, newSpace Space) []Replica {
 // changes.
 //
 // A move requires the source to have a quarter more load than the target, and it must not reverse
-// the imbalance. This guarantees that rebalancing terminates. Only voters move, because a voter
-// stays until its successor has all the data. A replica on the owner's own box never moves.
-// Rebalancing never fills a box beyond half of its capacity.
+// the imbalance. This guarantees that rebalancing terminates. Only Raft voters move, because a
+// voter is not removed until its replacement has all the data. A replica on the box of the space's
+// owner never moves. Rebalancing never fills a box beyond half of its capacity.
 func Rebalance(boxes []Box, spaces []Space) (best Change, ok bool) {
 	p := newPlanner(boxes, spaces)
 	houses := map[ident.HouseID]int64{}

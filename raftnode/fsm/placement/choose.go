@@ -115,10 +115,10 @@ func (p *planner) currentHolders(s Space) []*boxLoad {
 	})
 }
 
-// assignRoles assigns the voter and learner roles. It picks the right number of voters, in
-// different houses, and prefers replicas that already vote. A box that is leaving gets no vote if
-// another box can have it. The leaving box may be switched off, and a shard with two voters needs
-// both.
+// assignRoles makes each of the replicas rs of a space a Raft voter or a learner. It picks the
+// right number of voters, in different houses, and prefers replicas that already vote. A box that
+// is leaving the circle gets no vote if another box can have it, because the leaving box may be
+// switched off, and a shard with two voters would then lose its quorum.
 func (p *planner) assignRoles(s Space, rs []Replica) {
 	byHouse := map[ident.HouseID]int{} // index of the best replica in each house
 	order := p.nonLeavingIndexes(rs)
@@ -174,7 +174,8 @@ func voterPreference(s Space, r Replica) int {
 // oddVoterCount returns the largest odd number that exceeds neither n nor [MaxVoters].
 func oddVoterCount(n int) int { return min(n-1+n%2, MaxVoters) }
 
-// changeReason returns a description of the first reason for a change.
+// changeReason returns a short description of why c changes the replicas of s. If several reasons
+// apply, it returns the first that it finds.
 func (p *planner) changeReason(s Space, c Change) string {
 	old := len(s.Replicas)
 	for _, r := range s.Replicas {

@@ -6,8 +6,9 @@ import (
 	"redhen/provision/ident"
 )
 
-// minHousesForEviction is the number of willing houses that must have a complete copy of a space
-// before a refused replica is evicted without a notice period.
+// minHousesForEviction is the number of houses that must have a complete copy of a space, and be
+// willing to keep it, before a box whose keeper refuses the space may delete its replica without a
+// notice period.
 const minHousesForEviction = 2
 
 // refusesSpace reports whether the keeper of the box refuses to host the space.
@@ -15,8 +16,9 @@ func (b Box) refusesSpace(s Space) bool {
 	return s.ID != ident.CircleShard && slices.Contains(b.RefusedAccounts, s.Owner)
 }
 
-// refusingBoxesToRetain returns the boxes that must keep holding s although their keepers refuse it.
-// These boxes are in addition to the willing boxes that were selected.
+// refusingBoxesToRetain returns the boxes that must keep holding s for now although their keepers
+// refuse to host it, because willing has too few complete copies. The willing boxes are those
+// already selected to hold s.
 func (p *planner) refusingBoxesToRetain(s Space, willing []*boxLoad) []*boxLoad {
 	// mutant: a refusal takes the copy at once
 	refusing := slices.DeleteFunc(p.currentHolders(s), func(b *boxLoad) bool { return b.IsRetiring || !b.refusesSpace(s) })
@@ -31,7 +33,8 @@ func (p *planner) refusingBoxesToRetain(s Space, willing []*boxLoad) []*boxLoad 
 }
 
 // shouldRemoveLastReplicas reports whether the last replicas of s should be removed. That is the
-// case if no box accepts the space and every notice period has expired.
+// case if no box accepts the space, and each box that holds it has given the owner an eviction
+// notice whose period has expired.
 func (p *planner) shouldRemoveLastReplicas(s Space) bool {
 	holders := p.currentHolders(s)
 	retained := slices.ContainsFunc(holders, func(b *boxLoad) bool { return !b.refusesSpace(s) || !s.isEvictionNoticeExpired(b) })
@@ -55,8 +58,8 @@ func (s Space) countHousesWithCompleteCopy(bs []*boxLoad) int {
 	return len(houses)
 }
 
-// NeedsCompletenessCheck reports whether a refused replica of s might be evicted once it is known
-// which boxes have a complete copy.
+// NeedsCompletenessCheck reports whether the caller must find out which boxes have a complete copy
+// of s, because the answer might allow a box whose keeper refuses s to delete its replica.
 func (s Space) NeedsCompletenessCheck(boxes []Box) bool {
 	var refusing, willing int
 	for _, b := range boxes {

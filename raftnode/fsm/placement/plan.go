@@ -25,8 +25,8 @@ type Box struct {
 	// IsActive reports whether the box may hold replicas. It is false if the box has been removed
 	// from the circle or has retired.
 	IsActive bool
-	// IsRetiring reports whether the box is about to retire. Such a box holds the circle shard
-	// without a vote, and holds no spaces.
+	// IsRetiring reports whether the box is about to leave the circle. Such a box holds no spaces,
+	// and is only a non-voting member of the circle shard (the Raft group that all boxes share).
 	IsRetiring bool
 	// ReplacementBox is the box that was designated to replace this one. It applies only if this
 	// box is not active.
@@ -42,8 +42,8 @@ type Box struct {
 	DiskCapacity, KeeperReservedBytes int64
 	// AccountQuotas is the number of bytes that the keeper lets the box store for each account.
 	AccountQuotas map[ident.AccountID]int64
-	// AccountsAtQuota lists the accounts that have filled their quota, even if only with data that
-	// is still in transit.
+	// AccountsAtQuota lists the accounts that have filled their quota on the box, even if only with
+	// data that is still being transferred.
 	AccountsAtQuota []ident.AccountID
 	// RefusedAccounts lists the accounts whose spaces the keeper refuses to host.
 	RefusedAccounts []ident.AccountID
@@ -62,7 +62,8 @@ type Space struct {
 	// Replicas is the current placement, in any order.
 	Replicas []Replica
 	// BoxesWithCompleteCopy lists the boxes that are known to have a complete copy of the space.
-	// NoticeExpiredBoxes lists the boxes whose notice period for evicting this space has expired.
+	// NoticeExpiredBoxes lists the boxes that refuse to host the space and whose notice period
+	// before deleting it has expired.
 	BoxesWithCompleteCopy, NoticeExpiredBoxes []ident.BoxID
 	// NextReplicaID is the next replica ID to assign. Zero is treated as 1.
 	NextReplicaID ident.ReplicaID
@@ -75,7 +76,8 @@ type Change struct {
 	// Replicas is sorted by ID. An empty list means that the last replicas are removed.
 	Replicas      []Replica
 	NextReplicaID ident.ReplicaID
-	// Reason is the first reason for the change, as a lower-case phrase for the log.
+	// Reason says why the placement changes, as a lower-case phrase for the log. If several reasons
+	// apply, it gives only the first.
 	Reason string
 }
 
@@ -122,7 +124,7 @@ type planner struct {
 type boxLoad struct {
 	Box
 	placedBytes    int64 // total size of the spaces placed on the box
-	nonKeeperBytes int64 // the part that does not belong to the keeper
+	nonKeeperBytes int64 // the part of placedBytes that does not belong to the box's keeper
 	bytesByOwner   map[ident.AccountID]int64
 	replicaCount   int
 }

@@ -6,9 +6,10 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// bloomFilter is a compact set of the needed chunks (Bloom, 1970). It has no false negatives, and
-// it reports about one in a thousand unneeded chunks as needed. Each sweep uses a new seed, so the
-// false positives differ between sweeps.
+// bloomFilter is a compact set of the chunks that are still needed (Bloom, 1970). It has no false
+// negatives, and it reports about one in a thousand unneeded chunks as needed. Each garbage
+// collection uses a new seed, so a chunk that one collection keeps by mistake can be removed by the
+// next.
 type bloomFilter struct {
 	seed maphash.Seed
 	bits []uint64

@@ -10,18 +10,20 @@ import (
 )
 
 // ListChunksInUseFunc reports the chunks that are in use. It calls visit once for each reference to
-// a chunk on this box, and for each chunk that a lease holder still relies on. It returns the lease
-// holders that could not be asked. An error means that the set of chunks in use is unknown.
+// a chunk on this box, and for each chunk that a lease holder (a box for which this box promised to
+// keep chunks) still relies on. It returns the lease holders that could not be asked. An error
+// means that the set of chunks in use is unknown.
 type ListChunksInUseFunc func(ctx context.Context, visit func(chunk.Hash)) (unresponsive chunk.LeaseHolderSet, err error)
 
-// CollectNow immediately removes the chunks that survey does not report, except for those leased to
-// a holder that did not respond. It returns the number of further chunks that it spared because
-// they came into use in the meantime.
+// CollectNow removes unused chunks without waiting for the grace period. It keeps the chunks that
+// survey reports as in use, and those that this box promised to keep for a box that survey could
+// not reach. It returns the number of further chunks that it kept because they came into use in the
+// meantime.
 func (c *Collector) CollectNow(ctx context.Context, survey ListChunksInUseFunc) (spared int, err error) {
-	watch := c.cfg.Chunks.WatchUsage() // start first, so that every use shows up in the survey or in the watch
+	watch := c.cfg.Chunks.WatchUsage() // start watching before listing the chunks in use, so that no use is missed
 	defer watch.Stop()
 	n, _ := c.cfg.Chunks.Usage()
-	needed := newBloomFilter(2*n + 4096) // oversized: each false positive may cause a user's trashed file to be purged
+	needed := newBloomFilter(2*n + 4096) // oversized: space that a false positive keeps may be freed by purging a user's trash
 	unresponsive, err := survey(ctx, needed.add)
 	if err != nil {
 		return 0, fmt.Errorf("what is needed is not known: %w", err)

@@ -38,9 +38,11 @@ const (
 // Logger are required.
 type Config struct {
 	Chunks *chunk.Store
-	// ListNeededChunks calls visit for each chunk that is needed on this box. It must read the sources in
-	// the order in which a write passes through them: the journal, then the log, then the catalog.
-	// An error means that the set of needed chunks is unknown, and the sweep then changes nothing.
+	// ListNeededChunks calls visit for each chunk that is needed on this box. It must read the
+	// places that reference chunks in the order in which a write passes through them, so that it
+	// cannot miss a write that moves on meanwhile: the journal of pending writes, then the Raft
+	// log, then the file catalog. An error means that the set of needed chunks is unknown, and the
+	// garbage collection then changes nothing.
 	ListNeededChunks func(ctx context.Context, visit func(chunk.Hash)) error
 	// CheckBlocked returns the reason why no chunk may be removed now, or nil if removal is
 	// allowed.
@@ -56,7 +58,7 @@ type Config struct {
 	// removed before their grace period ends. If the function is nil, no chunks are retained.
 	ChunksToRetain func(ctx context.Context, unneeded []chunk.Hash) (map[chunk.Hash]bool, error)
 
-	GracePeriod   time.Duration // running time for which a chunk must be unneeded; 0 means DefaultGracePeriod
+	GracePeriod   time.Duration // how long a chunk must stay unneeded while the box runs; 0 means DefaultGracePeriod
 	SweepInterval time.Duration // time between sweeps; 0 means DefaultSweepInterval
 }
 
@@ -75,7 +77,7 @@ type Status struct {
 	ChunksInGracePeriod int    // apparently unneeded chunks that are still in their grace period
 	RemovedChunks       int    // chunks removed since the process started
 	BlockedReason       string // why the last sweep did nothing; empty if it completed
-	LastSweepTime       int64  // running time of the last completed sweep; zero if none since the start
+	LastSweepTime       int64  // Config.RunningTimeMillis at the last completed sweep; zero if none since startup
 }
 
 // New returns a [Collector] with the given configuration.
@@ -183,7 +185,7 @@ func (c *Collector) classifyChunks(ctx context.Context, needed *bloomFilter, now
 			if since > 0 {
 				f.toRescue = append(f.toRescue, h)
 			}
-		case since > now: // the running-time clock was reset
+		case since > now: // marked as garbage in the future, so the clock was reset; restart the grace period
 			f.toRescue, f.toCondemn = append(f.toRescue, h), append(f.toCondemn, h)
 		case since == 0:
 			f.toCondemn = append(f.toCondemn, h)
@@ -196,8 +198,9 @@ func (c *Collector) classifyChunks(ctx context.Context, needed *bloomFilter, now
 	return f
 }
 
-// removeExpired removes the expired chunks, except for those that were rescued or leased in the
-// meantime.
+// removeExpired removes the chunks in expired, whose grace period has ended. It keeps any that have
+// come back into use or were promised to another box in the meantime. The since argument is the
+// latest time at which a removed chunk may have been marked as garbage.
 func (c *Collector) removeExpired(ctx context.Context, expired []chunk.Hash, since int64) (removed int, err error) {
 	for _, h := range expired {
 		if err := ctx.Err(); err != nil {

@@ -47,10 +47,11 @@ func (s *ReclaimEstimator) RecordReference(h chunk.Hash) {
 	}
 }
 
-// SelectCandidates returns the indexes of the first candidates that together free want bytes, or as
-// many bytes as they can. It also returns the number of bytes that deleting all candidates would
-// free. Candidates that free nothing are omitted. Candidates without chunks are also omitted if the
-// others free enough. The size function returns the number of bytes that removing a chunk frees.
+// SelectCandidates chooses what to delete to free want bytes. It returns the indexes of the
+// earliest deletion candidates that together free that much, or as much as they can. It also
+// returns the number of bytes that deleting all candidates would free. Candidates that free nothing
+// are omitted. Candidates without chunks are also omitted if the others free enough. The size
+// function returns the number of bytes that removing a chunk frees.
 func (s *ReclaimEstimator) SelectCandidates(want int64, size func(chunk.Hash) int64) (chosen []int, total int64) {
 	gains := make([]int64, len(s.candidates))
 	free := map[chunk.Hash]bool{}

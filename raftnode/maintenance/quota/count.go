@@ -60,7 +60,8 @@ func (l *Ledger) MeasureAccountUsage(account ident.AccountID, walk ChunkWalker) 
 	return nil
 }
 
-// PrunePendingChunks forgets the pending chunks that have been removed from the store.
+// PrunePendingChunks stops charging accounts for chunks that were recorded as newly stored but have
+// since been removed from the chunk store.
 func (l *Ledger) PrunePendingChunks() {
 	l.mu.Lock()
 	hs := slices.Collect(maps.Keys(l.pendingChunks))
@@ -73,11 +74,12 @@ func (l *Ledger) PrunePendingChunks() {
 	}
 }
 
-// FinishCount ends a counting pass in which the given accounts and the store itself were counted.
-// All other accounts are taken to have no usage on this box.
+// FinishCount ends a pass that measured the disk usage of the given accounts and the size of the
+// chunk store. All other accounts are taken to have no usage on this box.
 //
-// If usage is within the total quota for other users, that quota is enforced from now on. Small
-// files and garbage are left out of this comparison, because no limit keeps them off the disk.
+// If the users other than the keeper together are within t.OthersQuota, that quota is enforced from
+// this point on. Small files and garbage are left out of this comparison, because no limit keeps
+// them off the disk.
 func (l *Ledger) FinishCount(t Policy, accounts []ident.AccountID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -20,15 +20,15 @@ const maxConcurrentWrites = 1 << 20
 type Ledger struct {
 	chunks *chunk.Store
 
-	writeSem      *semaphore.Weighted // see AdmitChunk
+	writeSem      *semaphore.Weighted // a chunk write takes one unit, or all of them when it is near a limit
 	inFlightBytes atomic.Int64        // bytes that are being written for other users
 
 	mu                      sync.Mutex // guards the fields below
 	countedUsage            map[ident.AccountID]accountUsage
-	pendingChunks           map[chunk.Hash]pendingChunk // chunks stored since the last count and not yet found in a space
+	pendingChunks           map[chunk.Hash]pendingChunk // newly stored chunks that MeasureAccountUsage has not found in a space yet
 	pendingBytes            map[ident.AccountID]int64
 	hasMeasuredUsage        bool  // countedUsage holds measured values, not estimates
-	lastEnforcedOthersQuota int64 // the last total quota that other users were found to be within
+	lastEnforcedOthersQuota int64 // the last Policy.OthersQuota that the measured usage was within
 }
 
 // accountUsage is the number of bytes that the spaces of one account use on this box.
@@ -103,8 +103,9 @@ func (l *Ledger) IsAnyUserLowOnSpace(t Policy, n int64) bool {
 	return l.RemainingSpaceFor(t, "").Shortfall(n) > 0
 }
 
-// isOthersQuotaEnforced reports whether the total quota for other users is enforced. Before the
-// first count has finished, a quota that is set is assumed to be enforced. The caller must hold mu.
+// isOthersQuotaEnforced reports whether the combined quota for all users other than the keeper is
+// enforced. Until usage has been measured for the first time, a quota that is set is assumed to be
+// enforced. The caller must hold mu.
 func (l *Ledger) isOthersQuotaEnforced(t Policy) bool {
 	// mutant: a figure from before holds unconfirmed
 	if t.QuotaConfirmed || !l.hasMeasuredUsage || l.lastEnforcedOthersQuota == t.OthersQuota {
@@ -157,18 +158,20 @@ func (l *Ledger) pendingBytesOfOthers(t Policy) (bytes int64) {
 	return bytes
 }
 
-// OthersUsage describes how much of the total quota for other users is in use.
+// OthersUsage describes how much is in use of the combined quota for all users other than the box's
+// keeper.
 type OthersUsage struct {
-	// UsedBytes is the number of bytes that count against the quota. PendingBytes is the part of it
-	// that was stored for a space but is not referenced by one.
+	// UsedBytes is the number of bytes that count against the combined quota for all users other
+	// than the keeper. PendingBytes is the part of it that was stored for a space but is not
+	// referenced by one.
 	UsedBytes, PendingBytes int64
 	// QuotaUnconfirmed reports that the quota is exceeded and is not enforced, because the keeper
 	// has not confirmed it.
 	QuotaUnconfirmed bool
 }
 
-// UsageByOthers returns the usage of the total quota for other users. It returns false until
-// [Ledger.FinishCount] has ended the first counting pass.
+// UsageByOthers returns the usage of the combined quota for all users other than the keeper. It
+// returns false until usage has been measured for the first time (see [Ledger.FinishCount]).
 func (l *Ledger) UsageByOthers(t Policy) (OthersUsage, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -178,7 +181,8 @@ func (l *Ledger) UsageByOthers(t Policy) (OthersUsage, bool) {
 	return OthersUsage{l.bytesUsedByOthers(t), l.pendingBytesOfOthers(t), t.OthersQuota > 0 && !l.isOthersQuotaEnforced(t)}, true
 }
 
-// AdmitChunk implements a [chunk.WriteGate] for a chunk of the given account. Near the limit it
+// AdmitChunk implements a [chunk.WriteGate]: it checks that the account has room for a chunk of n
+// bytes. The caller must call done after the write. When the account is near its limit, AdmitChunk
 // admits one chunk at a time. Concurrent writers would otherwise rely on the same free bytes, or
 // count each other's bytes twice.
 func (l *Ledger) AdmitChunk(ctx context.Context, t Policy, account ident.AccountID, h chunk.Hash, n int64) (done func(stored bool), err error) {
@@ -226,7 +230,7 @@ func (l *Ledger) addPending(h chunk.Hash, p pendingChunk) {
 	l.pendingBytes[p.account] += p.size
 }
 
-// removePending removes a chunk from the pending chunks. The caller must hold mu.
+// removePending stops charging an account for h as a newly stored chunk. The caller must hold mu.
 func (l *Ledger) removePending(h chunk.Hash) {
 	if p, ok := l.pendingChunks[h]; ok {
 		l.pendingBytes[p.account] -= p.size

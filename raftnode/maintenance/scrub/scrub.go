@@ -30,7 +30,7 @@ const (
 const (
 	dueCheckInterval    = 10 * time.Minute       // how often to check whether a pass is due
 	checkpointInterval  = 5 * time.Minute        // how often to save the progress of a pass
-	repairBatchSize     = 64                     // corrupt chunks after which a repair runs
+	repairBatchSize     = 64                     // a repair runs whenever this many corrupt chunks have been found
 	diskIdlePeriod      = 250 * time.Millisecond // time without user I/O before the next chunk is read
 	maxIdleWait         = 10 * time.Second       // longest wait for an idle period
 	maxIdleWaitOnDemand = time.Second            // longest wait for an idle period during an on-demand pass
@@ -71,7 +71,7 @@ type Config struct {
 	Now           func() time.Time // wall clock; nil means time.Now
 	Interval      time.Duration    // time between the starts of two passes; 0 means DefaultInterval
 	ScheduledRate int64            // bytes/s of a scheduled pass, raised to finish in time; 0 means DefaultScheduledRate
-	OnDemandRate  int64            // bytes/s while a caller waits; 0 means DefaultOnDemandRate
+	OnDemandRate  int64            // bytes/s while a caller waits in ScrubNow; 0 means DefaultOnDemandRate
 }
 
 // PassStats holds the statistics of one scrub pass over all data. Times are in milliseconds since
@@ -162,7 +162,7 @@ func (s *Scrubber) Status() Status {
 }
 
 // Run scrubs on schedule until ctx is canceled, and then returns nil. The first pass is due
-// immediately, because an SD card that is new to this box may already be old.
+// immediately, because even a new box may have been given an old, worn SD card.
 func (s *Scrubber) Run(ctx context.Context) error {
 	tick := time.NewTicker(dueCheckInterval)
 	defer tick.Stop()
@@ -350,7 +350,7 @@ func (s *Scrubber) saveCheckpoint() {
 	b := wire.MustMarshal(s.progress)
 	s.mu.Unlock()
 	if err := atomicfile.WriteWithBackup(s.cfg.CheckpointPath, b); err != nil {
-		s.cfg.Logger.Warn("position of the scrub", "err", err) // at worst some chunks are read twice
+		s.cfg.Logger.Warn("position of the scrub", "err", err) // at worst some chunks are verified again after a restart
 	}
 }
 

@@ -16,10 +16,12 @@ import (
 // chunk.
 var errUnconfirmedInBatch = errors.New("left out of its round")
 
-// pushBatch is the sender's state for one batchPushService stream.
+// pushBatch is the sender's state for one batchPushService stream, which sends several chunks to
+// another box.
 //
-// Invariant: a push succeeds only when the other side confirms that its chunk is on disk. That
-// confirmation never precedes the response that grants the lease on the chunk.
+// Invariant: a push succeeds only when the other box confirms that its chunk is on disk. That
+// confirmation never precedes the response in which the other box promises to keep (leases) the
+// chunk.
 type pushBatch struct {
 	hashes []chunk.Hash // without duplicates
 
@@ -94,8 +96,8 @@ func (r *pushBatch) sendChunk(ctx context.Context, f *watchedStream, a chunkHead
 	return f.writeMessage(a, b...)
 }
 
-// readHaveResults reads the response to the have request, and completes the pushes of the chunks
-// that the other box already has.
+// readHaveResults reads the other box's answer to which of the batch's chunks it already stores,
+// and completes the pushes of those chunks.
 func (r *pushBatch) readHaveResults(f *watchedStream) error {
 	have, err := f.readHaveResponse(len(r.hashes))
 	for i, has := range have {
@@ -147,8 +149,9 @@ func (r *pushBatch) failPending(cause error) {
 	}
 }
 
-// serveBatch serves one batchPushService stream. It leases the chunks that the sender's request
-// lists, with a single disk sync for all of them, and then stores the chunks that follow.
+// serveBatch serves one batchPushService stream. It first leases (promises to keep) the chunks that
+// the sender's request lists, with a single disk sync for all of them, and then stores the chunks
+// that follow.
 func (x *Syncer) serveBatch(ctx context.Context, from ident.BoxID, f *watchedStream) error {
 	leased, err := x.answerHaveRequest(from, f)
 	if err == nil && !leased { // drain the stream, because a reset might overtake the response

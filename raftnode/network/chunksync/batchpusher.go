@@ -13,9 +13,9 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// batchPushService combines the have and chunk-put services on one stream. The sender writes a
+// batchPushService combines chunkPresenceService and putService on one stream. The sender writes a
 // request that lists chunks, and may then send those chunks without waiting for the response. Boxes
-// at format levels 1 and 2 may not offer this service.
+// with older software (format levels 1 and 2) may not offer this service.
 const batchPushService = "redhen/chunk-round/1"
 
 const (
@@ -25,21 +25,21 @@ const (
 
 	maxBatchChunks           = 128         // maximum number of chunks in one batch
 	maxBatchBytes            = 1 << 20     // a batch that has reached this size takes no more chunks
-	batchSupportRecheckDelay = time.Minute // a box without batchPushService may have been updated after this time
+	batchSupportRecheckDelay = time.Minute // how long to wait before trying batches again with a box that did not support them
 )
 
 // SmallChunk describes a small chunk to be pushed to another box.
 type SmallChunk struct {
 	Hash chunk.Hash
 	Size int64
-	// SendEagerly means that the other box is unlikely to have the chunk. The chunk is then sent
-	// without waiting for the box's response.
+	// SendEagerly means that the receiving box is unlikely to have the chunk. The chunk is then
+	// sent without waiting for that box to say whether it has it.
 	SendEagerly bool
 }
 
 // BatchPusher pushes the small chunks of one space to other boxes. It sends the chunks that are
 // queued for a box in one batch. Regardless of the number of chunks, a batch takes one round trip
-// for new chunks and two for others. It is safe for concurrent use.
+// for chunks that are marked SendEagerly, and two for the others. It is safe for concurrent use.
 type BatchPusher struct {
 	syncer    *Syncer
 	readChunk ChunkSource
@@ -89,7 +89,7 @@ func (c *BatchPusher) Push(ctx context.Context, to ident.BoxID, p SmallChunk) er
 			}
 		}
 	}
-	return c.syncer.PushFrom(ctx, to, []chunk.Hash{p.Hash}, c.readChunk) // retries on failure, independently of other chunks
+	return c.syncer.PushFrom(ctx, to, []chunk.Hash{p.Hash}, c.readChunk) // fall back to a push of this chunk alone, which retries on failure
 }
 
 // enqueue queues a push for the next batch. It returns false if the box was recently found not to

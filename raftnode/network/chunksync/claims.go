@@ -9,16 +9,16 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// slowHolderTimeout is how long a holder may take to deliver a chunk before an idle holder is asked
-// for the same chunk.
+// slowHolderTimeout is how long a box may take to deliver a requested chunk before another, idle
+// box is asked for the same chunk.
 const slowHolderTimeout = 2 * time.Second
 
-// claimTable records which holders have been asked for which chunks, across all fetches of this
-// box. It keeps concurrent fetches from transferring the same chunk twice.
+// claimTable records which boxes have been asked for which chunks, across all fetches of this box.
+// It keeps concurrent fetches from transferring the same chunk twice.
 type claimTable struct {
 	mu            sync.Mutex // guards the fields below
 	byChunk       map[chunk.Hash][]chunkClaim
-	claimReleased chan struct{} // closed and replaced when a claim is released
+	claimReleased chan struct{} // closed and replaced whenever entries are removed from byChunk
 }
 
 // chunkClaim records that a chunk was requested from a box.
@@ -31,8 +31,9 @@ func newClaimTable() *claimTable {
 	return &claimTable{byChunk: make(map[chunk.Hash][]chunkClaim), claimReleased: make(chan struct{})}
 }
 
-// tryClaim claims a chunk for a holder. It succeeds if the chunk has not been requested, or has
-// been requested only from one other holder that is too slow.
+// tryClaim reserves the right to request chunk h from box, and reports whether it succeeded. It
+// succeeds if the chunk has not been requested, or has been requested only from one other box that
+// is too slow.
 func (c *claimTable) tryClaim(h chunk.Hash, box ident.BoxID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -44,8 +45,8 @@ func (c *claimTable) tryClaim(h chunk.Hash, box ident.BoxID) bool {
 	return true
 }
 
-// release releases a holder's claims on the given chunks. The caller must first store the chunks
-// that the holder delivered.
+// release records that the chunks are not being requested from box any more, so that they may be
+// requested again. The caller must first store those that the box delivered.
 func (c *claimTable) release(box ident.BoxID, hs ...chunk.Hash) {
 	if len(hs) == 0 {
 		return
@@ -61,7 +62,7 @@ func (c *claimTable) release(box ident.BoxID, hs ...chunk.Hash) {
 	c.claimReleased = make(chan struct{})
 }
 
-// releaseSignal returns a channel that is closed when the next claim is released.
+// releaseSignal returns a channel that is closed the next time an outstanding chunk request ends.
 func (c *claimTable) releaseSignal() <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()

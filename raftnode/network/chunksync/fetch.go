@@ -13,31 +13,31 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// backgroundFetchService is the variant of getService for background transfers, for which no user is waiting.
-// It has its own stream limit, and its data has low priority. Boxes at format levels 1 and 2 may
-// not offer this service.
+// backgroundFetchService is the variant of getService for background transfers, for which no user
+// is waiting. It has its own stream limit, and its data has low priority. Boxes with older software
+// (format levels 1 and 2) may not offer this service.
 const backgroundFetchService = "redhen/chunk-fetch/1"
 
 const (
-	maxParallelHolders = 4 // maximum number of holders that one fetch uses at a time
-	// deliveryRateWindow sets the pipeline depth. A holder is asked for two more chunks than it
-	// delivered within this period. That keeps its uplink busy, while a slow holder has few
-	// outstanding requests.
+	maxParallelHolders = 4 // maximum number of boxes from which one fetch downloads at a time
+	// deliveryRateWindow determines how many chunk requests to one box may be outstanding: two more
+	// than the number of chunks that the box delivered within this period. That keeps the uplink of
+	// a fast box busy, while a slow box has few outstanding requests.
 	deliveryRateWindow   = 500 * time.Millisecond
 	maxPipelinedRequests = 64
 
-	maxHolderFailures = 4 // consecutive failures after which a holder is abandoned
+	maxHolderFailures = 4 // consecutive failures after which a fetch stops using a box
 )
 
-// Fetch downloads chunks from several holders in parallel and stores them. If done is not nil, it
-// is called once for every chunk that is stored locally, and never concurrently.
+// Fetch downloads the chunks hs in parallel from the boxes in from, and stores them. If done is not
+// nil, it is called once for every chunk that is stored locally, and never concurrently.
 //
-// A holder that sends corrupt data is abandoned. Chunks that a slow holder has not delivered are
-// requested from other holders. If another Fetch has already requested a chunk, this one waits for
+// A box that sends corrupt data is not asked again. Chunks that a slow box has not delivered are
+// requested from other boxes. If another Fetch has already requested a chunk, this one waits for
 // it.
 //
 // After an error, the chunks that could be fetched remain stored. The error matches
-// [chunk.ErrMissing] only if every holder was reached and none of them has some of the chunks.
+// [chunk.ErrMissing] only if every box was reached and some chunks are on none of them.
 func (x *Syncer) Fetch(ctx context.Context, from []ident.BoxID, hs []chunk.Hash, done func(chunk.Hash)) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -60,7 +60,7 @@ func (x *Syncer) Fetch(ctx context.Context, from []ident.BoxID, hs []chunk.Hash,
 	var wg sync.WaitGroup
 	slots := make(chan struct{}, maxParallelHolders)
 	for i, box := range from {
-		wg.Go(func() { // exits when no work is left, the holder fails, or ctx is canceled
+		wg.Go(func() { // exits when no work is left, the source box fails, or ctx is canceled
 			s := &fetchWorker{syncer: x, task: t, holderIndex: i, box: box, service: backgroundFetchService}
 			t.removeHolder(i, s.run(ctx, slots))
 		})
@@ -78,7 +78,7 @@ func (x *Syncer) Fetch(ctx context.Context, from []ident.BoxID, hs []chunk.Hash,
 	return nil
 }
 
-// fetchWorker fetches the chunks of a fetchTask from one holder.
+// fetchWorker fetches the chunks of a fetchTask from one box.
 type fetchWorker struct {
 	syncer      *Syncer
 	task        *fetchTask
@@ -86,12 +86,13 @@ type fetchWorker struct {
 	box         ident.BoxID
 	service     string
 
-	claimedChunks       []chunk.Hash // claimedChunks chunks, in request order
+	claimedChunks       []chunk.Hash // chunks that this worker has reserved for download, in request order
 	recentDeliveries    []time.Time  // times of the deliveries within deliveryRateWindow
-	consecutiveFailures int          // sessions that have failed since the last response
+	consecutiveFailures int          // streams to the box that have failed since its last response
 }
 
-// run fetches chunks until the task ends. It occupies a slot only while it has chunks to request.
+// run fetches chunks until the task ends. The semaphore slots limits how many workers download at
+// once, and the worker holds a slot only while it has chunks to request.
 func (s *fetchWorker) run(ctx context.Context, slots chan struct{}) error {
 	defer s.releaseClaims()
 	for s.waitForClaim(ctx) {
@@ -114,10 +115,10 @@ func (s *fetchWorker) run(ctx context.Context, slots chan struct{}) error {
 	return nil
 }
 
-// countFailure makes an error permanent once the holder has failed too often without delivering
-// anything. The attempt counter in retryWithBackoff is not enough for this. A retry that finds all
-// chunks claimed by other holders returns no error, which resets that counter, so three stalled
-// holders would take turns forever.
+// countFailure makes err permanent once the worker's box has failed too often without sending any
+// response. The attempt counter in retryWithBackoff is not enough for this: a retry that finds all
+// chunks already requested from other boxes returns no error, which resets that counter. Three
+// stalled boxes would then take turns forever.
 func (s *fetchWorker) countFailure(responses int, err error) error {
 	if responses > 0 {
 		s.consecutiveFailures = 0
@@ -131,10 +132,10 @@ func (s *fetchWorker) countFailure(responses int, err error) error {
 	return err
 }
 
-// waitForClaim waits until the worker has claimed a chunk. It returns false if the task has ended
-// or ctx is canceled.
+// waitForClaim waits until the worker has reserved a chunk to request from its box. It returns
+// false if the task has ended or ctx is canceled.
 func (s *fetchWorker) waitForClaim(ctx context.Context) bool {
-	ticker := time.NewTicker(slowHolderTimeout / 8) // another holder may have become too slow
+	ticker := time.NewTicker(slowHolderTimeout / 8) // poll, because a chunk becomes available when another box is too slow with it
 	defer ticker.Stop()
 	for {
 		released := s.syncer.fetchClaims.releaseSignal()
@@ -152,8 +153,9 @@ func (s *fetchWorker) waitForClaim(ctx context.Context) bool {
 	}
 }
 
-// claimNext claims one more chunk and appends it to s.claimedChunks. It returns false if there is
-// none to claim. Chunks that have arrived by other means in the meantime are marked as done.
+// claimNext reserves one more chunk for this worker to request and appends it to s.claimedChunks.
+// It returns false if none is available. Chunks that have arrived by other means in the meantime
+// are marked as done.
 func (s *fetchWorker) claimNext() bool {
 	for {
 		h, ok := s.task.claimNextChunk(s.holderIndex)
@@ -206,7 +208,7 @@ func (s *fetchWorker) runSession(ctx context.Context) (n int, err error) {
 	}
 }
 
-// receiveChunk reads one response and stores its chunk, unless another holder delivered the chunk
+// receiveChunk reads one response and stores its chunk, unless another box delivered the chunk
 // first.
 func (s *fetchWorker) receiveChunk(ctx context.Context, f *watchedStream, h chunk.Hash) error {
 	b, err := s.syncer.readChunkResponse(f, s.box, h)

@@ -9,8 +9,8 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// fetchTask tracks the chunks that one [Syncer.Fetch] still needs and the holders that may have
-// them.
+// fetchTask tracks the chunks that one [Syncer.Fetch] still needs and the boxes that may have them
+// (the holders).
 //
 // Invariant: every chunk in wanted is in either unrequested or requested.
 type fetchTask struct {
@@ -22,11 +22,11 @@ type fetchTask struct {
 	callbackMu sync.Mutex // held while onFetched runs
 
 	mu               sync.Mutex            // guards the fields below
-	unrequested      []chunk.Hash          // chunks that no worker has tried to claim yet
-	requested        []chunk.Hash          // chunks that are or were requested from a holder
-	wanted           map[chunk.Hash][]bool // for each needed chunk, the holders known to lack it
-	holderActive     []bool                // holders that may still deliver chunks
-	unavailableCount int                   // number of chunks that no holder can deliver
+	unrequested      []chunk.Hash          // chunks that no worker has tried to request yet
+	requested        []chunk.Hash          // chunks that are or were requested from some box
+	wanted           map[chunk.Hash][]bool // for each needed chunk, whether each box in holders is known to lack it
+	holderActive     []bool                // for each box in holders, whether it may still deliver chunks
+	unavailableCount int                   // number of chunks that none of the boxes can deliver
 	holderErrs       []error
 	localErr         error // an error on this box, which ends the task
 	isFinished       bool
@@ -45,8 +45,8 @@ func (t *fetchTask) addChunk(h chunk.Hash) {
 	t.wanted[h] = make([]bool, len(t.holders))
 }
 
-// claimNextChunk claims a chunk for holder i, and prefers chunks that have not been requested yet.
-// The caller must release the claim.
+// claimNextChunk picks a chunk to request from the box t.holders[i] and reserves it in t.claims. It
+// prefers chunks that have not been requested yet. The caller must release the reservation.
 func (t *fetchTask) claimNextChunk(i int) (h chunk.Hash, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -67,7 +67,7 @@ func (t *fetchTask) claimNextChunk(i int) (h chunk.Hash, ok bool) {
 	return h, false
 }
 
-// markMissingAtHolder records that holder i does not have the chunk.
+// markMissingAtHolder records that the box t.holders[i] does not have the chunk.
 func (t *fetchTask) markMissingAtHolder(i int, h chunk.Hash) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -77,7 +77,8 @@ func (t *fetchTask) markMissingAtHolder(i int, h chunk.Hash) {
 	t.checkFinishedLocked()
 }
 
-// removeHolder records that holder i will deliver no more chunks.
+// removeHolder records that the box t.holders[i] will deliver no more chunks, and the error that
+// stopped it, if any.
 func (t *fetchTask) removeHolder(i int, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -133,8 +134,8 @@ func (t *fetchTask) notifyFetched(h chunk.Hash) {
 	t.onFetched(h)
 }
 
-// checkFinishedLocked drops the chunks that no holder can deliver, and ends the task if no work is
-// left. The caller must hold t.mu.
+// checkFinishedLocked drops the chunks that none of the source boxes can deliver, and ends the task
+// if no work is left. The caller must hold t.mu.
 func (t *fetchTask) checkFinishedLocked() {
 	if t.isFinished {
 		return
@@ -151,8 +152,9 @@ func (t *fetchTask) checkFinishedLocked() {
 	}
 }
 
-// dropIfUnavailable reports whether no active holder can have the chunk. If so, it stops waiting
-// for the chunk and counts it as unavailable. The caller must hold t.mu.
+// dropIfUnavailable reports whether every source box that is still in use is known to lack the
+// chunk. If so, it stops waiting for the chunk and counts it as unavailable. The caller must hold
+// t.mu.
 func (t *fetchTask) dropIfUnavailable(h chunk.Hash) bool {
 	for i, active := range t.holderActive {
 		if active && !t.wanted[h][i] {

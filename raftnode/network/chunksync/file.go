@@ -72,8 +72,9 @@ func (x *Syncer) fetchFile(ctx context.Context, from ident.BoxID, name, dst stri
 		if fromStart {
 			return errors.Join(err, os.Remove(dst))
 		}
-		// The existing part may have belonged to another file, or may have been corrupted by a
-		// crash.
+		// The resumed download failed verification. The bytes that were already in dst may have
+		// belonged to another file or been corrupted by a crash, so download the file again from
+		// the beginning.
 		if err := f.Truncate(0); err != nil {
 			return err
 		}

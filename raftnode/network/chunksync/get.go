@@ -11,12 +11,12 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// hedgeDelay is how long [Syncer.Get] waits for one holder before it also asks the next.
+// hedgeDelay is how long [Syncer.Get] waits for a chunk from one box before it also asks the next.
 const hedgeDelay = 1500 * time.Millisecond
 
-// Get returns one verified chunk from the first holder that delivers it, and does not store the
-// chunk. If a holder is slow, the next one is asked in parallel. The error matches
-// [chunk.ErrMissing] if all holders were reached and none has the chunk.
+// Get returns one verified chunk from the first box in from that delivers it, and does not store
+// the chunk. If a box is slow, the next one is asked in parallel. The error matches
+// [chunk.ErrMissing] if all boxes were reached and none has the chunk.
 func (x *Syncer) Get(ctx context.Context, from []ident.BoxID, h chunk.Hash) (b []byte, err error) {
 	err = x.retryWithBackoff(ctx, func() (bool, error) {
 		b, err = x.TryGet(ctx, from, h)
@@ -31,7 +31,7 @@ func (x *Syncer) Get(ctx context.Context, from []ident.BoxID, h chunk.Hash) (b [
 	return b, nil
 }
 
-// TryGet is like [Syncer.Get] but asks each holder only once.
+// TryGet is like [Syncer.Get] but asks each box only once.
 func (x *Syncer) TryGet(ctx context.Context, from []ident.BoxID, h chunk.Hash) ([]byte, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // cancels the outstanding requests
@@ -69,8 +69,9 @@ func (x *Syncer) TryGet(ctx context.Context, from []ident.BoxID, h chunk.Hash) (
 	return nil, combineHolderErrors(errs)
 }
 
-// combineHolderErrors returns [chunk.ErrMissing] if every holder reported the chunk as missing.
-// Otherwise it returns the other errors, which leave open whether the chunk exists.
+// combineHolderErrors combines the errors of the boxes that were asked for a chunk. It returns
+// [chunk.ErrMissing] if every box reported the chunk as missing. Otherwise it returns the other
+// errors, which leave open whether the chunk exists.
 func combineHolderErrors(errs []error) error {
 	var others []error
 	for _, err := range errs {
@@ -84,7 +85,7 @@ func combineHolderErrors(errs []error) error {
 	return errors.Join(others...)
 }
 
-// getFromHolder makes a single request to one holder.
+// getFromHolder requests a chunk from one box, without retrying.
 func (x *Syncer) getFromHolder(ctx context.Context, box ident.BoxID, h chunk.Hash) (b []byte, err error) {
 	f, err := x.dial(ctx, box, getService)
 	if err != nil {
@@ -136,9 +137,10 @@ func (x *Syncer) serveBackgroundFetch(_ context.Context, _ ident.BoxID, f *watch
 	return x.serveChunks(f, transport.PriorityBackground)
 }
 
-// serveChunks answers requests sequentially, so that only one chunk is in memory at a time. Only
-// the first response has the given priority. A box that requests a second chunk on the same stream
-// is catching up, through the only service that its release knows, and gets background priority.
+// serveChunks answers chunk requests sequentially, so that only one chunk is in memory at a time.
+// The first response is sent with the priority first, and all later ones with background priority.
+// The reason is that a box which requests several chunks on one stream is catching up, even if it
+// uses getService because its software predates backgroundFetchService.
 func (x *Syncer) serveChunks(f *watchedStream, first transport.Priority) error {
 	for priority := first; ; priority = transport.PriorityBackground {
 		transport.SetPriority(f.stream, priority)

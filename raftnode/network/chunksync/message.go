@@ -63,8 +63,9 @@ func codeForError(err error) responseCode {
 	return codeFailed
 }
 
-// chunkRequest is a request about chunks. In the have service it asks which chunks are present and
-// leases them. In the chunk-get service it asks for the content of one chunk.
+// chunkRequest is a request about chunks. In chunkPresenceService it asks which of the chunks the
+// other box stores, and asks that box to keep them for LeaseMillis. In getService it asks for the
+// content of one chunk.
 type chunkRequest struct {
 	Hashes      []chunk.Hash `cbor:"1,keyasint"`
 	LeaseMillis int64        `cbor:"2,keyasint,omitempty"`
@@ -80,7 +81,8 @@ func (q chunkRequest) validate() error {
 	return nil
 }
 
-// leaseExpiry returns the end of the requested lease in milliseconds since the Unix epoch.
+// leaseExpiry returns the time until which the request asks for its chunks to be kept, in
+// milliseconds since the Unix epoch.
 func (q chunkRequest) leaseExpiry(now time.Time) int64 { return now.UnixMilli() + q.LeaseMillis }
 
 // response is the result of a request for a chunk or file. In the chunk-get and file services, Size
@@ -89,7 +91,7 @@ type response struct {
 	Code    responseCode `cbor:"1,keyasint"`
 	Hash    chunk.Hash   `cbor:"2,keyasint"`
 	Size    int64        `cbor:"3,keyasint,omitempty"`
-	Present []bool       `cbor:"4,keyasint,omitempty"` // have service only; in request order
+	Present []bool       `cbor:"4,keyasint,omitempty"` // whether each chunk in a presence query is stored, in request order
 }
 
 func (a response) validate() error {
@@ -103,7 +105,7 @@ func (a response) validate() error {
 type chunkHeader struct {
 	Hash  chunk.Hash    `cbor:"1,keyasint"`
 	Size  int64         `cbor:"2,keyasint"`
-	Space ident.ShardID `cbor:"3,keyasint,omitempty"` // requires format level 2
+	Space ident.ShardID `cbor:"3,keyasint,omitempty"` // space whose owner is charged for the chunk; requires format level 2
 }
 
 func (a chunkHeader) validate() error {

@@ -13,8 +13,8 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// QueryAndLease asks which of the chunks another box has on disk. It also has that box lease them
-// for 7 days, including the chunks that have not arrived there yet.
+// QueryAndLease asks which of the chunks another box has on disk. It also has that box lease
+// (promise to keep) them for 7 days, including the chunks that have not arrived there yet.
 func (x *Syncer) QueryAndLease(ctx context.Context, to ident.BoxID, hs []chunk.Hash) ([]bool, error) {
 	var have []bool
 	err := x.retryWithBackoff(ctx, func() (bool, error) {
@@ -48,7 +48,7 @@ func (x *Syncer) sendHaveRequest(ctx context.Context, to ident.BoxID, hs []chunk
 	return f.readHaveResponse(len(hs))
 }
 
-// readHaveResponse reads the response to a have request for n chunks.
+// readHaveResponse reads another box's answer to which of n chunks it stores.
 func (f *watchedStream) readHaveResponse(n int) ([]bool, error) {
 	var a response
 	if err := f.readMessage(&a); err != nil {
@@ -71,8 +71,9 @@ func (x *Syncer) serveHave(_ context.Context, from ident.BoxID, f *watchedStream
 	}
 }
 
-// answerHaveRequest answers one have request and reports whether its chunks were leased. It returns
-// only stream errors.
+// answerHaveRequest answers one request that asks which of a list of chunks this box stores. It
+// also leases (promises to keep) the chunks for the asking box, and reports whether that succeeded.
+// It returns only stream errors.
 func (x *Syncer) answerHaveRequest(from ident.BoxID, f *watchedStream) (leased bool, _ error) {
 	var q chunkRequest
 	if err := f.readMessage(&q); err != nil {
@@ -162,8 +163,9 @@ func (x *Syncer) putChunks(ctx context.Context, to ident.BoxID, pending []chunk.
 		f.stream.Reset()
 		<-ended
 	} else {
-		// The responses take precedence over a send error. The other side may have reported why the
-		// stream broke, or may have confirmed all chunks before it broke.
+		// The result of reading the acknowledgements takes precedence over a send error, because
+		// the other box may have reported why the stream broke, or may have confirmed all chunks
+		// before it broke.
 		err = <-ended
 	}
 	f.close(err)
@@ -285,7 +287,7 @@ func (x *Syncer) servePut(ctx context.Context, from ident.BoxID, f *watchedStrea
 // resets the stream, which the reading side notices.
 func (x *Syncer) storeAndAck(from ident.BoxID, f *watchedStream, a chunkHeader, b []byte) {
 	err := x.storeReceivedChunk(a.Space, a.Hash, b)
-	if err != nil && !errors.Is(err, chunk.ErrDiskFull) { // a full disk is reported in the box's status
+	if err != nil && !errors.Is(err, chunk.ErrDiskFull) { // a full disk is not logged, because the box's status reports it
 		x.cfg.Logger.Warn("store chunk of another box", "box", from.Short(), "err", err)
 	}
 	if f.writeMessage(response{Code: codeForError(err), Hash: a.Hash}) != nil {

@@ -37,8 +37,8 @@ const (
 	maxHashesPerRequest = 1024
 	leaseDuration       = 7 * 24 * time.Hour // how long this box asks the other box to keep chunks
 	maxLeaseDuration    = 8 * 24 * time.Hour // longest lease that this box grants
-	storeSlotTimeout    = 5 * time.Minute    // how long a peer may wait for a store slot
-	keepaliveInterval   = 5 * time.Second    // how often a waiting peer is sent codeKeepalive
+	storeSlotTimeout    = 5 * time.Minute    // how long an incoming chunk may wait for buffer memory
+	keepaliveInterval   = 5 * time.Second    // how often codeKeepalive is sent to a box that is waiting for an acknowledgement
 	defaultStallTimeout = 30 * time.Second
 )
 
@@ -70,9 +70,9 @@ type ChunkStore interface {
 	// PutWithHash verifies and stores a chunk. The chunk is on disk when the call returns.
 	PutWithHash(h chunk.Hash, b []byte) error
 	Has(h chunk.Hash) bool
-	// LeaseToHolder promises to keep the chunks, including those that have not arrived yet, until
-	// the given time in milliseconds since the Unix epoch. It reports which of the chunks are on
-	// disk.
+	// LeaseToHolder promises the boxes in who to keep the chunks, including those that have not
+	// arrived yet, until the given time in milliseconds since the Unix epoch. It reports which of
+	// the chunks are on disk.
 	LeaseToHolder(who chunk.LeaseHolderSet, hs []chunk.Hash, until int64) ([]bool, error)
 }
 
@@ -212,16 +212,16 @@ type peerService struct {
 	service string
 }
 
-// streamLimiter limits the number of streams that this box opens to each service of each peer. One
-// stream of each is reserved for the keeper's own traffic (see transport.WithKeeperTraffic), so
-// that this traffic never waits for other traffic.
+// streamLimiter limits the number of streams that this box opens to each service of each peer. For
+// each service and peer, one stream is reserved for the data of this box's keeper (see
+// transport.WithKeeperTraffic), so that it never waits for other users' data.
 type streamLimiter struct {
 	mu             sync.Mutex
 	slotsByService map[peerService]streamSlots // at most boxes × services entries
 }
 
-// streamSlots holds two semaphores. Every stream takes a slot in total, and a stream that is not
-// the keeper's own traffic also takes a slot in nonKeeper.
+// streamSlots holds two semaphores. Every stream takes a slot in the semaphore total. A stream that
+// does not carry the keeper's own data also takes a slot in nonKeeper.
 type streamSlots struct{ total, nonKeeper chan struct{} }
 
 func (l *streamLimiter) acquire(ctx context.Context, to peerService) (release func(), err error) {

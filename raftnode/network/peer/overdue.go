@@ -26,15 +26,17 @@ func (l *Tracker) SetOverdue(box ident.BoxID, overdue bool) {
 	l.overdue[box] = d
 }
 
-// IsOverdue reports whether a box is not worth waiting for if another box can be asked instead. It
-// detects a failure sooner than [Tracker.IsOnline], but gives more false alarms.
+// IsOverdue reports whether an expected message from a box is late, in which case callers should
+// ask another box instead if they can. It detects a failure sooner than [Tracker.IsOnline], but
+// gives more false alarms.
 func (l *Tracker) IsOverdue(box ident.BoxID) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.overdue[box].isOverdue
 }
 
-// OverdueSignal returns a channel that is closed when the box next becomes overdue.
+// OverdueSignal returns a channel that is closed the next time an expected message from the box is
+// late.
 func (l *Tracker) OverdueSignal(box ident.BoxID) <-chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -46,8 +48,8 @@ func (l *Tracker) OverdueSignal(box ident.BoxID) <-chan struct{} {
 	return d.becameOverdue
 }
 
-// WithCancelOnOverdue returns a copy of ctx that is also canceled when the box next becomes
-// overdue.
+// WithCancelOnOverdue returns a copy of ctx that is also canceled the next time an expected message
+// from the box is late.
 func (l *Tracker) WithCancelOnOverdue(ctx context.Context, box ident.BoxID) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	overdue := l.OverdueSignal(box)

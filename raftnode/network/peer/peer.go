@@ -59,8 +59,9 @@ func (l *Tracker) AddMembers(boxes []ident.BoxID) {
 	}
 }
 
-// SetNewerRoster makes [Tracker.UpdateFromRoster] also include the members of a roster that is
-// newer than the local one. Each such box is included until the local roster lists it.
+// SetNewerRoster makes [Tracker.UpdateFromRoster] also include the members of a roster (the
+// circle's membership list) that is newer than this box's own. Each such box is included until this
+// box's roster lists it.
 func (l *Tracker) SetNewerRoster(newer *roster.State) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -121,8 +122,8 @@ func (l *Tracker) RecordHeartbeat(box ident.BoxID, sent time.Time, rtt time.Dura
 	l.lastHeartbeat[box], l.rtt[box] = heartbeatTimes{l.now(), sent}, rtt
 }
 
-// ForgetRTT discards the round-trip time of a box that has gone silent, so that the box is not
-// asked before those that are online.
+// ForgetRTT discards the round-trip time of a box that has gone silent, so that [Tracker.SortByRTT]
+// puts it after the boxes that are online.
 func (l *Tracker) ForgetRTT(box ident.BoxID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -141,13 +142,13 @@ func (l *Tracker) IsOnline(box ident.BoxID) bool {
 }
 
 // MayBeOnline is like [Tracker.IsOnline], but is also true for every box just after this box has
-// started.
+// started, when their heartbeats may not have arrived yet.
 func (l *Tracker) MayBeOnline(box ident.BoxID) bool {
 	return l.IsOnline(box) || l.now().Sub(l.startedAt) < OfflineTimeout
 }
 
-// SortByRTT returns the boxes sorted by the round-trip time of their last heartbeat. Boxes that are
-// overdue or have no round-trip time come last.
+// SortByRTT returns the boxes sorted by the round-trip time of their last heartbeat. Boxes from
+// which an expected message is late, or that have no round-trip time, come last.
 func (l *Tracker) SortByRTT(boxes []ident.BoxID) []ident.BoxID {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -60,7 +60,7 @@ type linkKey struct{ from, to ident.BoxID }
 
 // memLink is the state of one direction between two boxes.
 type memLink struct {
-	id             uint64      // hash of the direction
+	id             uint64      // hash of the IDs of the sending and the receiving box
 	customConfig   *LinkConfig // nil means the network's default
 	isCut          bool
 	rng            *rand.Rand

@@ -58,10 +58,10 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// P2PNetwork implements [Network] over libp2p. Frames to a box are sent on one stream, which is
-// reopened whenever it breaks. If frames wait too long or too many are queued, the oldest are
-// dropped. All other streams carry bulk data, which is paced so that it fills the uplink without
-// delaying frames.
+// P2PNetwork implements [Network] over libp2p. Frames (small unreliable messages, such as those of
+// Raft) to a box are sent on one stream, which is reopened whenever it breaks. If frames wait too
+// long or too many are queued, the oldest are dropped. All other streams carry bulk data, which is
+// paced so that it fills the uplink without delaying frames.
 type P2PNetwork struct {
 	cfg    Config
 	uplink sharedUplink
@@ -195,8 +195,8 @@ func (p *P2PNetwork) pacerFor(box ident.BoxID) *pacer {
 	return c
 }
 
-// startPacer starts the probe loop of a pacer, which then paces bulk data until Run returns. The
-// caller must hold p.mu.
+// startPacer starts the goroutine that measures the delay to a box, which c needs in order to pace
+// the bulk data to that box. The goroutine runs until Run returns. The caller must hold p.mu.
 func (p *P2PNetwork) startPacer(to ident.BoxID, c *pacer) {
 	c.resetMeasurements(probingIdle)
 	p.spawn(func(ctx context.Context) { p.runProbeLoop(ctx, to, c) })

@@ -10,7 +10,7 @@ import (
 	"redhen/provision/p2p"
 )
 
-// Requests and small responses are never delayed.
+// These thresholds exempt requests and small responses from pacing, so that they are never delayed.
 const (
 	unpacedInitialBytes = 64 << 10 // bytes at the start of each stream that are not paced
 	bulkWriteThreshold  = 32 << 10 // a write of at least this size is always paced
@@ -53,7 +53,7 @@ func (s *pacedStream) Write(b []byte) (written int, err error) {
 	unpaced, priority := len(b) < bulkWriteThreshold && s.bytesWritten <= unpacedInitialBytes, s.priority
 	s.mu.Unlock()
 	if unpaced {
-		s.uplink.limiter.reserve(time.Now(), len(b), s.isKeeperTraffic) // counts against the keeper's limit and delays later writes
+		s.uplink.limiter.reserve(time.Now(), len(b), s.isKeeperTraffic) // not delayed, but counts against the upload limit and so delays later writes
 		written, err = s.Stream.Write(b)
 		return written, normalizeTimeout(err)
 	}
@@ -91,12 +91,13 @@ func (s *pacedStream) waitToSend(n int, priority Priority) error {
 	return s.sleep(s.uplink.recordSend(time.Now(), queueDelay), nil)
 }
 
-// yieldDuration returns how long a segment that has been waiting since began yields to streams of
-// higher priority. Under a bandwidth limit, the keeper's own data never yields.
+// yieldDuration returns how long a segment that has been waiting since began should give way to
+// streams of higher priority. While an upload limit is in effect, the keeper's own data never gives
+// way.
 //
-// Higher-priority data for another box may be held up somewhere other than this box's uplink. A
-// segment is therefore sent occasionally to find out, less and less often while the uplink stays
-// saturated.
+// Higher-priority data for another box may be held up somewhere other than this box's uplink, in
+// which case waiting for it would waste bandwidth. A segment is therefore sent occasionally to test
+// whether the uplink has room, less and less often while it stays saturated.
 func (s *pacedStream) yieldDuration(priority Priority, began time.Time) time.Duration {
 	switch limited := s.uplink.limiter.isLimited(); {
 	case !s.uplink.writerPriorities.isHigherPriorityActive(priority), limited && s.isKeeperTraffic:

@@ -28,11 +28,11 @@ const (
 	initialWindow       = 64 << 10
 	maxWindow           = 16 << 20
 
-	pacingGain            = 1.25                 // a window is sent over RTT/pacingGain instead of in one burst
-	timerSlack            = 5 * time.Millisecond // timer lateness that the pacer makes up for
-	baseDelayPeriod       = time.Minute          // a minimum delay counts for this period and the next: routes change, clocks drift
+	pacingGain            = 1.25                 // the congestion window is sent over RTT/pacingGain instead of in one burst
+	timerSlack            = 5 * time.Millisecond // if a timer fires up to this late, the pacer sends faster to catch up
+	baseDelayPeriod       = time.Minute          // a measured minimum delay expires after two periods, as routes change and clocks drift
 	minProbeInterval      = 2 * time.Millisecond // minimum time between two probes
-	queueDelaySampleCount = 3                    // the smallest of these samples is used, as a busy machine also delays probes
+	queueDelaySampleCount = 3                    // the minimum of this many samples is used, because CPU load also delays probes
 )
 
 // probeState tells whether a pacer is getting measurements from probes.
@@ -40,7 +40,7 @@ type probeState uint8
 
 const (
 	probingUnavailable probeState = iota // probes cannot be sent, so data is not paced
-	probingIdle                          // no probe was needed recently; data waits until the first one is sent
+	probingIdle                          // no delay probe was sent recently; bulk data waits until one has been sent
 	probingActive
 )
 
@@ -139,8 +139,9 @@ func (p *pacer) queueDelay() (wait, saturatedFor time.Duration) {
 	return wait, saturatedFor
 }
 
-// resetMeasurements sets the probe state and discards all measurements except the window. The next
-// probes may take another route and be timed by another clock.
+// resetMeasurements sets the probe state and discards all measurements except the congestion
+// window. Old delays cannot be compared with new ones, because the next probes may take another
+// route and be timed by another clock.
 func (p *pacer) resetMeasurements(s probeState) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -164,9 +165,9 @@ func (p *pacer) wakeWriters() {
 	p.windowOpened = make(chan struct{})
 }
 
-// recordProbeSent records that a probe is being sent. It returns the minimum delay before the next
-// probe. At the start of a measurement period it also returns how long the link must be idle, so
-// that the base delay is measured with an empty queue.
+// recordProbeSent records that a delay probe is being sent. The result next is the minimum time
+// until the next probe. Once per baseDelayPeriod, drain is how long bulk data must pause so that
+// the link's minimum delay can be measured with an empty queue. Otherwise drain is zero.
 func (p *pacer) recordProbeSent(now time.Time) (next, drain time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

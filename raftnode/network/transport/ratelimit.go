@@ -6,14 +6,15 @@ import (
 	"time"
 )
 
-// These constants tune the keeper's bandwidth limit. The limit applies to all bulk data that leaves
-// the box, whatever its destination, and nobody else can lift it. The keeper's own data has
-// priority: while it is being sent, all other data gets an eighth of the limit.
+// These constants tune the upload limit that a keeper sets for their box. The limit applies to all
+// bulk data that leaves the box, whatever its destination, and only the keeper can lift it. The
+// keeper's own data has priority: while it is being sent, all other data gets an eighth of the
+// limit.
 const (
 	limitRefreshInterval = time.Second            // how long the limit is cached
 	othersShareDivisor   = 8                      // other data gets 1/8 of the limit while the keeper's data is sent
 	trafficActivePeriod  = time.Second            // how long traffic counts as active after its last write
-	burstDuration        = 160 * time.Millisecond // a burst is the data that the limit allows in this time
+	burstDuration        = 160 * time.Millisecond // at most as much data is sent at once as the upload limit allows in this time
 	minBurstBytes        = 1200                   // a burst is at least one packet
 )
 
@@ -78,8 +79,8 @@ func (s *rateLimiter) isLimited() bool {
 	return s.limitFunc != nil && s.bytesPerSecond > 0
 }
 
-// capBurst limits the n bytes to be sent at once, so that a low limit is also met within each
-// second.
+// capBurst returns how many of n bytes may be sent at once. Small bursts ensure that a low upload
+// limit is met within each second, and not only on average.
 func (s *rateLimiter) capBurst(n int) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()

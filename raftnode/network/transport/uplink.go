@@ -77,12 +77,12 @@ type sharedUplink struct {
 	writerPriorities priorityTracker
 
 	mu           sync.Mutex // guards the fields below
-	queueEmptyAt time.Time  // when the data sent so far will have left the queue
+	queueEmptyAt time.Time  // when the data sent so far is estimated to have left the router's queue
 	pausedUntil  time.Time  // bulk data is paused until this time
 }
 
-// recordSend records that a segment is being sent with the given queueing delay. It returns how
-// long the segment must wait for a pause to end.
+// recordSend records that a segment of bulk data is being sent with the given queueing delay. If
+// pauseUntilDrained has paused bulk data, it returns how long the segment must wait.
 func (u *sharedUplink) recordSend(now time.Time, queueDelay time.Duration) time.Duration {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -91,8 +91,9 @@ func (u *sharedUplink) recordSend(now time.Time, queueDelay time.Duration) time.
 }
 
 // pauseUntilDrained pauses all bulk data until the uplink's queue is empty, and for at least
-// minPause. It returns the time after which a probe has the uplink to itself. Without the pause,
-// queued data for one box would be mistaken for part of the base delay to another box.
+// minPause. It returns how long to wait before a delay probe has the uplink to itself. Without the
+// pause, the time that a probe spends behind queued data for one box would be mistaken for part of
+// the minimum network delay to another box.
 func (u *sharedUplink) pauseUntilDrained(now time.Time, minPause time.Duration) time.Duration {
 	u.mu.Lock()
 	defer u.mu.Unlock()

@@ -9,12 +9,12 @@ import (
 	"redhen/provision/wire"
 )
 
-// maxWatermarkFileSize is the maximum size in bytes of the file that stores the other boxes'
-// watermarks.
+// maxWatermarkFileSize is the maximum size in bytes of the file that stores the commit positions
+// (watermarks) that the other boxes have reported.
 const maxWatermarkFileSize = 32 << 20
 
-// takeUnsaved returns the watermarks of the given boxes and clears the dirty flag. It returns nil
-// if nothing needs to be saved.
+// takeUnsaved returns the commit positions (watermarks) that the given boxes have reported, and
+// clears the dirty flag. It returns nil if nothing needs to be saved.
 func (t *Tracker) takeUnsaved(boxes []ident.BoxID) map[ident.BoxID][]Watermark {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -29,12 +29,13 @@ func (t *Tracker) takeUnsaved(boxes []ident.BoxID) map[ident.BoxID][]Watermark {
 	return watermarks
 }
 
-// Load reads the saved watermarks of the other boxes. It must be called before the first heartbeat.
-// A missing, outdated or corrupt file only means that fewer rollbacks are detected.
+// Load reads the saved commit positions (watermarks) of the other boxes. It must be called before
+// the first heartbeat. A missing, outdated or corrupt file only means that this box may fail to
+// tell another box that its disk has lost committed entries.
 func (t *Tracker) Load(path string) {
 	var saved map[ident.BoxID][]Watermark
 	if b, ok := atomicfile.ReadVerified(path, maxWatermarkFileSize); !ok || wire.Unmarshal(b, &saved) != nil {
-		return // a corrupt watermark that is too high would report a peer's rollback forever
+		return // a corrupt, too high position would make a peer appear to have lost entries forever
 	}
 	for box, list := range saved {
 		for _, c := range list {
@@ -44,8 +45,8 @@ func (t *Tracker) Load(path string) {
 	t.dirty = false
 }
 
-// Save writes the watermarks of the given boxes, if any watermark has changed since the last
-// attempt.
+// Save writes the commit positions (watermarks) that the given boxes have reported to path, if any
+// position has changed since the last call.
 func (t *Tracker) Save(path string, boxes []ident.BoxID) error {
 	watermarks := t.takeUnsaved(boxes)
 	if watermarks == nil {

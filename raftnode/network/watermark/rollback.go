@@ -14,7 +14,7 @@ type DetectedRollback struct {
 	Shard           ident.ShardID
 	LogEndAtStart   entry.Position // end of the log at startup; zero if the replica was missing
 	LastKnownCommit entry.Position // the last committed entry that the replica is known to have had
-	ReportedBy      ident.BoxID    // the box that remembered the watermark
+	ReportedBy      ident.BoxID    // the peer that remembered LastKnownCommit and reported it
 
 	IsLostOnAllBoxes bool // no box in the circle has LastKnownCommit any more
 
@@ -27,9 +27,10 @@ type replicaKey struct {
 	id    ident.ReplicaID
 }
 
-// detectRollbacks checks the watermarks that a peer remembers for this box, and reports whether it
-// found a new rollback. It compares them with the ends of the logs at startup, because the logs may
-// have grown since then, possibly with different entries.
+// detectRollbacks checks whether this box's disk has lost committed entries, and reports whether it
+// found a new loss. The list remembered holds the commit positions that this box reported to a peer
+// (the argument by) before this box restarted. They are compared with the ends of the logs at
+// startup, because the logs may have grown since then, possibly with different entries.
 func (t *Tracker) detectRollbacks(by ident.BoxID, remembered []Watermark) (detected bool) {
 	for _, c := range remembered {
 		key, f := replicaKey{c.Shard, c.Replica}, DetectedRollback{Shard: c.Shard, LastKnownCommit: c.Position, ReportedBy: by}
@@ -44,15 +45,16 @@ func (t *Tracker) detectRollbacks(by ident.BoxID, remembered []Watermark) (detec
 	return detected
 }
 
-// IsAwaitingReportFrom reports whether a box has yet to report the watermarks that it remembers for
-// this box.
+// IsAwaitingReportFrom reports whether a box has yet to send back the commit positions that this
+// box reported before its restart. They show whether this box's disk has lost committed entries.
 func (t *Tracker) IsAwaitingReportFrom(box ident.BoxID) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.heartbeatsLeftToReport[box] > 0
 }
 
-// RollbackOf returns the rollback that was detected for a replica, if any.
+// RollbackOf reports whether a local replica was found to have lost committed log entries across a
+// restart, and returns the details.
 func (t *Tracker) RollbackOf(shard ident.ShardID, id ident.ReplicaID) (DetectedRollback, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -60,8 +62,9 @@ func (t *Tracker) RollbackOf(shard ident.ShardID, id ident.ReplicaID) (DetectedR
 	return f, ok
 }
 
-// AbandonRecoveryWait stops waiting for a rolled-back replica to recover its entries, because no
-// replica that could become leader has them. The lost argument is true if no box has them at all.
+// AbandonRecoveryWait stops waiting for a replica to get back the committed entries that its disk
+// lost, because no replica that could become leader has them. The lost argument is true if no box
+// has them at all.
 func (t *Tracker) AbandonRecoveryWait(shard ident.ShardID, id ident.ReplicaID, lost bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -70,9 +73,10 @@ func (t *Tracker) AbandonRecoveryWait(shard ident.ShardID, id ident.ReplicaID, l
 	t.rollbacks[replicaKey{shard, id}] = f
 }
 
-// storePeerWatermark stores a watermark of another box. It returns false if the limit of
-// maxReportsPerBox is reached. The watermark of a replica ID never decreases, so a box that lost
-// entries is reminded at every start until it has caught up.
+// storePeerWatermark stores the commit position c that another box reported in the run identified
+// by boot. It returns false if the limit of maxReportsPerBox is reached. The stored position of a
+// replica ID never decreases, so a box that lost entries is told about the loss at every start
+// until it has caught up.
 func (t *Tracker) storePeerWatermark(box ident.BoxID, boot uint64, c Watermark) bool {
 	if t.peerWatermarks[box] == nil {
 		t.peerWatermarks[box] = map[ident.ShardID]Watermark{}
@@ -93,8 +97,8 @@ func (t *Tracker) storePeerWatermark(box ident.BoxID, boot uint64, c Watermark) 
 	return true
 }
 
-// watermarksFromEarlierRuns returns the watermarks that a box reported in runs other than the one
-// with the given boot ID.
+// watermarksFromEarlierRuns returns the commit positions that a box reported before its latest
+// restart. The boot argument is the random ID of the box's current run.
 func (t *Tracker) watermarksFromEarlierRuns(box ident.BoxID, boot uint64) (list []Watermark) {
 	for _, shard := range slices.Sorted(maps.Keys(t.peerWatermarks[box])) {
 		if c := t.peerWatermarks[box][shard]; c.BootID != boot {

@@ -85,7 +85,7 @@ type BoxCapacity struct {
 	DiskCapacity        int64 `cbor:"1,keyasint,omitempty"`
 	KeeperReservedBytes int64 `cbor:"2,keyasint,omitempty"`
 	// EnforcedQuota is the value of [circlestate.BoxSettings.CircleQuota] that the box enforces,
-	// whether or not the keeper has confirmed it.
+	// whether or not the keeper has confirmed that replicas may be evicted to meet it.
 	EnforcedQuota int64 `cbor:"3,keyasint,omitempty"`
 	// UnreferencedBytes is the number of bytes stored for other users that no space references yet. It
 	// is reported only while the enforced quota is used up.

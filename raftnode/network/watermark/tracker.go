@@ -18,8 +18,8 @@ import (
 	"redhen/provision/ident"
 )
 
-// Tracker holds the replica reports that this box sends and those that it has received. Its methods
-// are safe for concurrent use.
+// Tracker holds the sizes and commit positions of replicas that this box exchanges with other boxes
+// in heartbeats. Its methods are safe for concurrent use.
 type Tracker struct {
 	bootID         uint64
 	logEndsAtStart map[ident.ShardID]Watermark // where the logs ended at startup; set by Init
@@ -34,9 +34,9 @@ type Tracker struct {
 	capacitySeq            uint64 // seq of the last change to localCapacity
 	peerCapacities         map[ident.BoxID]BoxCapacity
 	peers                  map[ident.BoxID]*peerState
-	peerWatermarks         map[ident.BoxID]map[ident.ShardID]Watermark // the highest watermarks that each other box has reported
+	peerWatermarks         map[ident.BoxID]map[ident.ShardID]Watermark // the highest commit positions that each other box has reported
 	dirty                  bool                                        // peerWatermarks has unsaved changes
-	heartbeatsLeftToReport map[ident.BoxID]int                         // remaining heartbeats in which each box may report what it remembers
+	heartbeatsLeftToReport map[ident.BoxID]int                         // per peer, heartbeats left in which to send back this box's earlier commit positions
 	rollbacks              map[replicaKey]DetectedRollback
 }
 
@@ -52,7 +52,7 @@ type peerState struct {
 	ackedSeq                uint64      // the peer has this box's reports up to this sequence number
 	receivedSeq             uint64      // this box has the peer's reports up to this sequence number
 	needsAck                bool        // receivedSeq has yet to be acknowledged
-	watermarksBeforeRestart []Watermark // watermarks that the peer reported before its current run
+	watermarksBeforeRestart []Watermark // commit positions that the peer reported before its latest restart
 	reports                 map[ident.ShardID]ReplicaReport
 }
 
@@ -71,14 +71,16 @@ func New(bootID uint64) *Tracker {
 // call the [Tracker].
 func (t *Tracker) OnChange(fn func()) { t.onChange = fn }
 
-// maxHeartbeatsToReport is the number of heartbeats within which a box must report the watermarks
-// that it remembers. A box that has not done so by then does not know that the circle is at format
-// level 2.
+// maxHeartbeatsToReport is the number of heartbeats within which a peer must send back the commit
+// positions that this box reported before its restart. A peer that has not done so by then does not
+// know that the circle is at format level 2, where this exchange begins, so this box stops waiting
+// for it.
 const maxHeartbeatsToReport = 3
 
-// Init records where the local logs end at startup. If enabled is true, which means format level 2,
-// it also records which peers must report the watermarks that they remember. It must be called
-// before the first heartbeat.
+// Init records where the local Raft logs end at startup. If enabled is true, which means that the
+// circle is at format level 2 or higher, the tracker then expects each of the peers to send back
+// the commit positions that this box reported before its restart. Init must be called before the
+// first heartbeat.
 func (t *Tracker) Init(logEnds []Watermark, enabled bool, peers []ident.BoxID) {
 	for _, c := range logEnds {
 		t.logEndsAtStart[c.Shard] = c
@@ -90,7 +92,7 @@ func (t *Tracker) Init(logEnds []Watermark, enabled bool, peers []ident.BoxID) {
 	}
 }
 
-// LocalWatermarks returns the most recently recorded watermarks of this box.
+// LocalWatermarks returns the most recently recorded commit position of each replica on this box.
 func (t *Tracker) LocalWatermarks() map[ident.ShardID]Watermark {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -101,8 +103,8 @@ func (t *Tracker) LocalWatermarks() map[ident.ShardID]Watermark {
 	return watermarks
 }
 
-// UpdateLocalReports records the local reports that have changed, and whether the circle is at
-// format level 2 or higher.
+// UpdateLocalReports records the new sizes and commit positions of the local replicas that have
+// changed. The enabled argument tells whether the circle is at format level 2 or higher.
 func (t *Tracker) UpdateLocalReports(changed []ReplicaReport, enabled bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -154,12 +156,14 @@ func (t *Tracker) NextUpdate(to ident.BoxID) *HeartbeatUpdate {
 	return out
 }
 
-// HandleHeartbeat processes a heartbeat and its update, which may be nil. It does so at any format
-// level, because a rolled-back disk may also have lost the circle's upgrade to level 2. The hearsUs
-// argument tells whether the sender receives this box's heartbeats.
+// HandleHeartbeat processes a heartbeat and its update in, which may be nil. It does so even if the
+// circle seems to be below format level 2, because a disk that lost data may also have lost the
+// record of the upgrade. The hearsUs argument tells whether the sender receives this box's
+// heartbeats.
 //
-// The result is true if there is new information about this box's own watermarks: a rollback was
-// detected, or the wait for the sender's report has ended.
+// The result is true if the heartbeat shows that this box has lost committed entries, or if it ends
+// the wait for the sender to send back the commit positions that this box reported before its
+// restart.
 func (t *Tracker) HandleHeartbeat(from ident.BoxID, bootID uint64, hearsUs bool, in *HeartbeatUpdate) (changed bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

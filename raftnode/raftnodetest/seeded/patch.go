@@ -13,7 +13,8 @@ import (
 	"strings"
 )
 
-// runtimeSource is added to package runtime. It has the functions that the patches call.
+// runtimeSource is the source of a file that is added to package runtime. It defines the functions
+// that the code in sourcePatches calls.
 //
 //go:embed runtime.go.txt
 var runtimeSource string
@@ -54,8 +55,9 @@ func unseededRand() uint64 {`},
 	{"runtime/select.go", "cheaprandn(", "selectRandn("},
 	{"runtime/proc.go", "if !haveSysmon && next {", "if next && (!haveSysmon || !mayRunNext(gp)) {"},
 
-	// These patches fix the order of timers that are due together. A timer draws its rank when it
-	// is created, because select starts its timers in the order of their addresses.
+	// These patches make the order of timers that expire at the same instant repeatable. A timer
+	// gets its random tie-breaking value when it is created instead of when it is started, because
+	// select starts its timers in the order of their addresses, which vary between runs.
 	{"runtime/time.go", "t.rand = cheaprand()", "if !seeding.on { t.rand = cheaprand() }"},
 	{"runtime/time.go", "lockInit(&t.mu, lockRankTimer)", "lockInit(&t.mu, lockRankTimer)\nt.rand = timerRank()"},
 
@@ -65,8 +67,9 @@ func unseededRand() uint64 {`},
 	{"runtime/proc.go", "if pp.schedtick%61 == 0 &&", "if !seeding.on && pp.schedtick%61 == 0 &&"},
 	{"runtime/sema.go", "func internal_sync_nanotime() int64 {\n\treturn nanotime()", "func internal_sync_nanotime() int64 {\n\treturn mutexNanotime()"},
 
-	// These patches enlarge the run queue. When the queue overflows, goroutines from outside the
-	// synctest bubble affect which half is deferred.
+	// These patches enlarge the scheduler's run queue to avoid overflows. An overflow defers half
+	// of the queue, and goroutines from outside the synctest bubble affect which half, so the run
+	// would not be repeatable.
 	{"runtime/runtime2.go", "[256]guintptr", "[2048]guintptr"},
 	{"runtime/proc.go", "[256]guintptr", "[2048]guintptr"},
 

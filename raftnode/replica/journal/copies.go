@@ -16,8 +16,9 @@ import (
 // reach the disk whenever the operating system writes them back.
 //
 // Invariant: the copies are created in the order of the list and removed in reverse order. The
-// first copy is therefore missing only as a result of damage. A copy in which a power cut has left
-// holes is always accompanied by a last copy of the same generation.
+// first copy is therefore missing only as a result of damage. If a power cut leaves holes in a copy
+// in between, a last copy with the same generation (the random ID that each rewrite of the journal
+// gets) always exists as well.
 type CopyPaths []string
 
 // tempPaths returns the temporary paths at which new copies are written.

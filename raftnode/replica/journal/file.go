@@ -41,8 +41,9 @@ func openJournalFile(fsys vfs.FS, paths CopyPaths, ss fileScans) (f *journalFile
 	return f, err
 }
 
-// rewriteIfNeeded rewrites the file if it needs a rewrite, or if it is large and consists mostly of
-// resolved writes. The writes function returns the writes that a new file must contain.
+// rewriteIfNeeded rewrites the journal file if needsRewrite is set, or if the file is large and
+// consists mostly of writes that raft has already decided. The writes function returns the writes
+// that a new file must contain.
 func (f *journalFile) rewriteIfNeeded(writes func() []catalog.Write) error {
 	oversized := f.writeOffset > minCompactionSize && f.writeOffset > 4*f.initialSize
 	if f.stopErr != nil || !f.needsRewrite && !oversized {
@@ -68,7 +69,7 @@ func (f *journalFile) rewrite(ws []catalog.Write) error {
 		n.paths.Remove(f.fs) // a failure only leaves temporary files behind
 		return f.handleWriteError(err)
 	}
-	f.close() // the old contents are not needed
+	f.close() // the new file has replaced this one, so an error does not matter
 	n.paths, n.initialSize = f.paths, n.writeOffset
 	*f = *n
 	f.writeSyncMarker(ws)
@@ -99,7 +100,8 @@ func (f *journalFile) createWithWrites(ws []catalog.Write) error {
 	return f.sync()
 }
 
-// create creates the copies with a new random generation and writes their header.
+// create creates all copies of the journal file and writes their header, which contains a new
+// random file ID (the generation).
 func (f *journalFile) create() error {
 	var id [8]byte
 	rand.Read(id[:])
@@ -124,9 +126,9 @@ func (f *journalFile) writeRecords(records []record) error {
 	return f.writeBatch(appendBatch(nil, t))
 }
 
-// writeSyncMarker appends a sync marker, which is a batch without records that proves that the
-// writes ws are synced. Errors are ignored, because the writes are durable without the marker. A
-// disk that fails here will reject the next writes.
+// writeSyncMarker appends a sync marker: a batch without records whose presence shows, after a
+// restart, that the writes ws had been synced. Errors are ignored, because the writes are durable
+// without the marker, and a failing disk will also make the next append fail.
 func (f *journalFile) writeSyncMarker(ws []catalog.Write) {
 	// mutant: a journal without seals
 	if len(ws) > 0 {
@@ -143,8 +145,8 @@ func (f *journalFile) writeBatch(b []byte) error {
 	return nil
 }
 
-// writeAtEnd writes b at writeOffset. If b extends past the zeros that were written ahead, it also
-// writes more zeros after b.
+// writeAtEnd writes b at writeOffset. The file is extended with zeros in advance so that a sync
+// need not update its size. If b extends past those zeros, writeAtEnd writes more zeros after b.
 func (f *journalFile) writeAtEnd(b []byte) error {
 	end := f.writeOffset + int64(len(b))
 	if end > f.zeroedEnd {

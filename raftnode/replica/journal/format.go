@@ -47,8 +47,8 @@ const (
 	// rewriteBatchBytes is the approximate size of the records in each batch when the file is
 	// rewritten.
 	rewriteBatchBytes = 256 << 10
-	// minCompactionSize is the file size in bytes above which the journal considers rewriting the
-	// file without its resolved writes.
+	// minCompactionSize is the file size in bytes above which the journal considers rewriting its
+	// file to drop the writes that raft has already decided.
 	minCompactionSize = 1 << 20
 )
 

@@ -31,12 +31,12 @@ var (
 	ErrClosed = errors.New("journal is closed")
 )
 
-// Journal is the journal of one space. All methods are safe for concurrent use. Two Journals must
-// not have the same file open.
+// Journal is the write-ahead log for the writes that this box has accepted for one space. All
+// methods are safe for concurrent use. Two Journals must not have the same file open.
 //
 // A write is stored in the file from [Journal.Append] until [Journal.Resolve]. A crash may undo a
-// Resolve, but never an Append. A write that reappears is proposed again, which is harmless because
-// its ID deduplicates it.
+// Resolve, but never an Append. A write that reappears is proposed to raft again, which is harmless
+// because writes are deduplicated by ID.
 type Journal struct {
 	wasRepaired bool
 
@@ -64,9 +64,9 @@ type commitGroup struct {
 	err           error
 }
 
-// maxDeferredResolves is the number of resolved writes at which [Journal.Resolve] records them in
-// the file itself. Fewer than that wait for the next [Journal.Append], as long as other writes are
-// still unresolved.
+// maxDeferredResolves is the number of resolved writes at which [Journal.Resolve] records their IDs
+// in the file immediately. Below that number, the IDs are written with the next [Journal.Append],
+// unless the journal has no unresolved write left.
 const maxDeferredResolves = 64
 
 func newJournal() *Journal {
@@ -211,7 +211,7 @@ func (j *Journal) joinNextCommitGroup(ws []catalog.Write, bodies [][]byte) *comm
 // commit writes and syncs g, which must be nextCommitGroup. The caller must hold fileLock.
 func (j *Journal) commit(g *commitGroup) {
 	j.mu.Lock()
-	j.nextCommitGroup = nil // later callers wait for the next commit
+	j.nextCommitGroup = nil // later Append calls start a new commit group
 	resolved := j.unrecordedResolvedIDs
 	j.mu.Unlock()
 
@@ -271,7 +271,7 @@ func (j *Journal) Resolve(ids ...catalog.WriteID) error {
 	select {
 	case j.fileLock <- struct{}{}:
 		defer j.unlockFile()
-	default: // the next Append or Close records them
+	default: // the file is busy; the next Append or Close records the resolved IDs
 		return nil
 	}
 	if err := j.recordResolved(); err != nil {
@@ -280,7 +280,8 @@ func (j *Journal) Resolve(ids ...catalog.WriteID) error {
 	return nil
 }
 
-// Sync ensures that no resolved write reappears at a later start.
+// Sync makes all earlier [Journal.Resolve] calls durable, so that the writes that they removed do
+// not reappear after a restart.
 func (j *Journal) Sync() error {
 	j.fileLock <- struct{}{}
 	defer j.unlockFile()
@@ -300,8 +301,8 @@ func (j *Journal) Sync() error {
 	return nil
 }
 
-// recordResolved records the resolved writes in the file, without syncing. The caller must hold
-// fileLock.
+// recordResolved writes the IDs that [Journal.Resolve] has collected to the file, without syncing.
+// The caller must hold fileLock.
 func (j *Journal) recordResolved() error {
 	if j.closed {
 		return ErrClosed
@@ -310,7 +311,7 @@ func (j *Journal) recordResolved() error {
 	resolved := j.unrecordedResolvedIDs
 	j.mu.Unlock()
 	if len(resolved) == 0 || j.file.needsRewrite {
-		return nil // the rewritten file will not contain them
+		return nil // a rewrite omits resolved writes, so they need no record
 	}
 	if err := j.file.writeRecords(buildRecords(resolved, nil)); err != nil {
 		return err
@@ -351,7 +352,7 @@ func (j *Journal) Close() error {
 		err = j.file.sync()
 	}
 	if errors.Is(err, ErrDiskFull) || errors.Is(err, ErrStopped) {
-		err = nil // only resolutions are lost, and such writes may safely reappear
+		err = nil // at worst, resolved writes reappear after a restart, which is harmless
 	}
 	j.closed = true
 	return cmp.Or(err, j.file.close())

@@ -36,9 +36,10 @@ func Salvage(fsys vfs.FS, paths CopyPaths) (SalvageResult, error) {
 	return result, nil
 }
 
-// recoverWrites combines the contents of all copies. Along with the result, it returns [ErrDamaged]
-// if some synced data is missing from every copy. If the copies belong to different generations, it
-// is unknown which is newer, so a write that is pending in any generation counts as pending.
+// recoverWrites combines the contents of all copies of the journal. Along with the result, it
+// returns [ErrDamaged] if some synced data is missing from every copy. Each rewrite of the journal
+// gives it a new random ID, its generation. If the copies have different generations, it is unknown
+// which is newer, so a write that is pending in any of them counts as pending.
 func (ss fileScans) recoverWrites() (result SalvageResult, damageErr error) {
 	merged := ss.mergeByGeneration()
 	if len(merged) == 0 && ss.anyExists() {
@@ -62,9 +63,10 @@ func (ss fileScans) recoverWrites() (result SalvageResult, damageErr error) {
 	return result, damageErr
 }
 
-// pendingWrites returns the writes that are pending in one generation, and adds the ID of every
-// write that it encounters to seen. It ignores batches after a torn write, but includes batches
-// after corruption.
+// pendingWrites returns the unresolved writes in the scanned journal file, and adds the ID of every
+// write that it encounters to seen. If a batch is missing because a crash interrupted its write,
+// the later batches are ignored. If the file is corrupt, all readable batches are used and
+// damageErr describes the damage.
 func (s *fileScan) pendingWrites(seen map[catalog.WriteID]bool) (ws []catalog.Write, damageErr error) {
 	numbers := slices.Sorted(maps.Keys(s.batches))
 	switch n := s.contiguousBatchCount(); {

@@ -24,7 +24,7 @@ type fileScan struct {
 	syncedWriteIDs         []syncedWriteID
 	lastBatchEnd, fileSize int64
 	hasIrregularLayout     bool  // the file is not just consecutive batches followed by zeros
-	isTruncated            bool  // the file ends mid-sector, and not in the zeros written ahead
+	isTruncated            bool  // the file ends mid-sector, and more than its trailing zeros is missing
 	readErr                error // I/O error that made part of the file unreadable
 }
 
@@ -85,8 +85,8 @@ func (s *fileScan) scanBatchAt(f vfs.File, at int64) int64 {
 	return b.paddedSize()
 }
 
-// hasGeneration reports whether the generation of the copy is known. The generation is stored in
-// the header and in every batch.
+// hasGeneration reports whether the scan found the file's generation, which is the random ID that
+// is stored in the header and in every batch.
 func (s *fileScan) hasGeneration() bool { return s.hasHeader || len(s.batches) > 0 }
 
 // contiguousBatchCount returns the number of batches before the first missing one.
@@ -123,8 +123,8 @@ func (ss fileScans) identicalAndClean() bool {
 	})
 }
 
-// mergeByGeneration returns one scan per generation. Each contains every batch that is found in any
-// copy of that generation.
+// mergeByGeneration merges the scans of copies that have the same generation (random file ID), and
+// returns one scan per generation. Each contains every batch that is found in any of those copies.
 func (ss fileScans) mergeByGeneration() (all fileScans) {
 	for _, s := range ss {
 		if !s.hasGeneration() {
@@ -149,9 +149,9 @@ func (ss fileScans) mergeByGeneration() (all fileScans) {
 	return all
 }
 
-// hasDamagedCopy reports whether a copy lacks data that a power cut could not have removed. A copy
-// other than the first may be missing or out of date without counting as damaged, because a release
-// that knows only the first copy may have run.
+// hasDamagedCopy reports whether a copy of the journal lacks data that a power cut could not have
+// removed. A copy other than the first may be missing or out of date without counting as damaged,
+// because the box may have run an older release that writes only the first copy.
 func (ss fileScans) hasDamagedCopy() bool {
 	first, last := ss[0], ss[len(ss)-1]
 	return slices.ContainsFunc(ss, func(s *fileScan) bool {

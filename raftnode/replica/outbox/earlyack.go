@@ -7,15 +7,18 @@ import (
 )
 
 // A write may be acknowledged to its caller before raft has committed it. Whatever such a write
-// creates must stay visible, no matter which other writes precede it in the raft log. A running box
-// knows which writes it has acknowledged. The journal is written before the acknowledgment, so it
-// marks every write as acknowledged that is expected to succeed.
+// creates must stay visible, no matter which other writes precede it in the raft log, so the write
+// is proposed with the EarlyAck flag. A running box knows which writes it has acknowledged, but
+// after a restart it has only its on-disk journal. Because a write is journaled before it is
+// acknowledged, the journal sets the flag on every write that is expected to succeed.
 
-// ForProposal returns the write as it should be proposed: in the given format level, and with its
-// early acknowledgment flag.
+// ForProposal returns the write as it should be proposed to raft: converted to the given format
+// level (version of the data formats), and with EarlyAck set if its caller has already been told
+// that it succeeded.
 //
-// While the space is partitioned, a move or a removal is flagged as acknowledged at once. Its
-// acknowledgment is imminent, and a second proposal could not undo the effect of the first.
+// While the space is partitioned, a move or a removal gets EarlyAck even before its caller is told.
+// The caller is about to be told, and proposing the write again with the flag could not undo the
+// effect of a proposal without it.
 func (p *PendingWrite) ForProposal(level uint64, partitioned bool) catalog.Write {
 	p.outbox.mu.Lock()
 	defer p.outbox.mu.Unlock()
@@ -26,8 +29,9 @@ func (p *PendingWrite) ForProposal(level uint64, partitioned bool) catalog.Write
 	return w.ForLevel(level)
 }
 
-// atFormatLevel returns the write in the given format level, with its early acknowledgment flag. The
-// caller must hold Outbox.mu.
+// atFormatLevel returns the write converted to the given format level (version of the data
+// formats), with EarlyAck set if the write has been acknowledged to its caller. The caller of this
+// method must hold Outbox.mu.
 func (p *PendingWrite) atFormatLevel(level uint64) catalog.Write {
 	w := p.Write
 	// mutant: forget what was promised
@@ -35,10 +39,10 @@ func (p *PendingWrite) atFormatLevel(level uint64) catalog.Write {
 	return w.ForLevel(level)
 }
 
-// PredictedRefusal returns the refusal status that was predicted for the write when it was saved to
-// the journal. The caller must receive that refusal, because the journal did not record the write
-// as acknowledged. The method returns zero if there is no such refusal, or if raft has already
-// decided the write.
+// PredictedRefusal returns the rejection status that the write was predicted to get when it was
+// saved to the journal. The client must then receive that rejection, because the journal did not
+// record the write as acknowledged and a restart would forget that success was reported. The method
+// returns zero if no rejection was predicted, or if raft has already decided the write.
 func (p *PendingWrite) PredictedRefusal() catalog.Status {
 	p.outbox.mu.Lock()
 	defer p.outbox.mu.Unlock()
@@ -58,9 +62,9 @@ func (p *PendingWrite) MarkAcked() bool {
 }
 
 // AcceptOutcome reports whether status is the final outcome of the write, and records it if so. A
-// refusal is not final for a write that was acknowledged when it was already in a raft log. Such a
-// write is proposed again with its early acknowledgment flag, and is then stored as a conflict
-// copy.
+// rejection is not final if the caller was told that the write succeeded after it had been proposed
+// without the EarlyAck flag. Such a write is proposed again with the flag, and is then stored as a
+// conflict copy.
 func (p *PendingWrite) AcceptOutcome(status catalog.Status) bool {
 	level := p.outbox.space.FormatLevel()
 	p.outbox.mu.Lock()

@@ -72,11 +72,11 @@ func (o *Outbox) salvageJournal(name string) DamagedJournal {
 	for _, w := range ws {
 		known[w.ID] = true
 	}
-	for i, w := range ws { // a dependency that is not queued is committed or lost: do not wait for it
+	for i, w := range ws { // a dependency that is not queued is committed or lost, so drop it
 		ws[i].DependsOn, ws[i].DedupFloor = slices.DeleteFunc(w.DependsOn, func(dependency catalog.WriteID) bool { return !known[dependency] }), 0
 	}
 	for _, p := range o.AddRecoveredWrites(ws, true) {
-		if p.FormatLevel == 0 { // treated as acknowledged, as in an intact journal
+		if p.FormatLevel == 0 { // the oldest format records no acknowledgments, so assume there was one
 			p.MarkAcked()
 		}
 	}
@@ -87,7 +87,8 @@ func (o *Outbox) salvageJournal(name string) DamagedJournal {
 func (c Config) DiscardDamagedJournal(name string) error { return c.quarantinePaths(name).Remove(c.FS) }
 
 // JournalPaths returns the paths of the copies of a space's journal. Each copy is in a different
-// directory. Every release removes all of these directories when the box is reset.
+// directory. The directories are ones that every release of the software removes when the box is
+// reset, so no copy survives a reset.
 func (c Config) JournalPaths(id ident.ShardID) journal.CopyPaths {
 	return journal.CopyPaths{
 		filepath.Join(c.journalDir(), id.String()+statedir.SuffixDB),

@@ -41,11 +41,11 @@ type Config struct {
 // SpaceInfo provides the information that an outbox needs about its space.
 type SpaceInfo struct {
 	ID ident.ShardID
-	// FormatLevel returns the format level in which writes are stored and sent. It must not call the
-	// outbox.
+	// FormatLevel returns the version of the data formats in which writes are stored and sent. It
+	// must not call the outbox.
 	FormatLevel func() uint64
-	// PredictStatuses returns the status that each write would get if the writes were applied on
-	// top of everything that readers see. A status is zero if it is unknown.
+	// PredictStatuses returns the status that each write would get if the writes were applied to
+	// the space as readers at this box currently see it. A status is zero if it is unknown.
 	PredictStatuses func([]catalog.Write) []catalog.Status
 }
 
@@ -61,8 +61,8 @@ type Outbox struct {
 	journalMu sync.Mutex
 
 	mu                      sync.Mutex // guards the fields below and the mutable fields of each PendingWrite
-	incarnation             uint64     // used in the IDs of new writes; 0 before the first write
-	era                     uint64     // era of the space to which the incarnation belongs
+	incarnation             uint64     // random ID component shared by new writes; 0 before the first write
+	era                     uint64     // the space's era (takeover count) when incarnation was chosen
 	lastSeq                 uint64
 	writes                  []*PendingWrite  // in queue order
 	journal                 *journal.Journal // nil until needed; changed only with both locks held
@@ -75,8 +75,12 @@ type Outbox struct {
 func New(cfg Config, space SpaceInfo) *Outbox { return &Outbox{cfg: cfg, space: space} }
 
 // Accept queues a new write. It assigns the write's ID and timestamp, and records which queued
-// writes it depends on. noEarlyAck is true if a copy in one house is not enough for the caller.
-// Such a write is never acknowledged before commit.
+// writes it depends on.
+//
+// level is the version of the data formats to use. era is the space's current era, which increases
+// whenever some boxes continue without the others; each era starts a new sequence of write IDs.
+// noEarlyAck is true if a copy in one house is not enough for the caller. Such a write is never
+// acknowledged before commit.
 func (o *Outbox) Accept(w catalog.Write, level, era uint64, noEarlyAck bool) (*PendingWrite, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -108,7 +112,8 @@ func (o *Outbox) Accept(w catalog.Write, level, era uint64, noEarlyAck bool) (*P
 }
 
 // IsCurrentIncarnation reports whether inc is the incarnation that newly accepted writes get. An
-// incarnation is the part of a write ID that changes at each start and in each era.
+// incarnation is the part of a write ID that changes whenever the box restarts or the space starts
+// a new era (some boxes continue without the others).
 func (o *Outbox) IsCurrentIncarnation(inc uint64) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -116,7 +121,8 @@ func (o *Outbox) IsCurrentIncarnation(inc uint64) bool {
 }
 
 // ImportWrites saves writes to the journal and queues them. It is for writes of which this box has
-// the only record, such as those from a branch.
+// the only record, such as changes recovered from a local state that diverged from the other
+// replicas.
 func (o *Outbox) ImportWrites(ws []catalog.Write) (added []*PendingWrite, _ error) {
 	o.journalMu.Lock()
 	defer o.journalMu.Unlock()
@@ -150,8 +156,9 @@ func (o *Outbox) AddRecoveredWrites(ws []catalog.Write, visible bool) (added []*
 	return added
 }
 
-// enqueue queues a write. The caller must hold mu. A journal of format level 1 does not record
-// which writes were acknowledged, so all its writes count as acknowledged.
+// enqueue queues a write. journaled says whether the write is already in the journal. The oldest
+// journal format (level 1) does not record which writes were acknowledged, so all journaled writes
+// in that format count as acknowledged. The caller must hold mu.
 func (o *Outbox) enqueue(w catalog.Write, journaled bool) *PendingWrite {
 	p := &PendingWrite{Write: w, outbox: o, journaled: journaled, acked: w.EarlyAck || journaled && w.FormatLevel == 0, done: make(chan struct{})}
 	p.footprint = p.Op.Footprint(p.ID)
@@ -189,7 +196,7 @@ func (o *Outbox) persistUpTo(upTo *PendingWrite, includeVisible bool) error {
 	o.visibleWritesCache = nil
 	for _, p := range unjournaled {
 		p.journaled, p.forceVisible = true, p.forceVisible && p.isResolved()
-		if p.dropped { // dropped during the append
+		if p.dropped { // the write left the outbox while it was being appended to the journal
 			o.resolveInJournal(p)
 		}
 	}
@@ -197,9 +204,9 @@ func (o *Outbox) persistUpTo(upTo *PendingWrite, includeVisible bool) error {
 }
 
 // unjournaledWrites returns the writes that are not yet in the journal, up to and including upTo,
-// or all of them if upTo is nil. Writes with forceVisible set have another durable record and are
-// skipped. If includeVisible is true, that record is about to be discarded, and the unresolved ones
-// among them are returned too.
+// or all of them if upTo is nil. It skips writes with forceVisible set, because they are already
+// stored elsewhere, such as in the raft log. A caller that is about to discard that log passes
+// includeVisible to get the unresolved ones among them too.
 func (o *Outbox) unjournaledWrites(upTo *PendingWrite, includeVisible bool) (unjournaled []*PendingWrite) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -214,8 +221,8 @@ func (o *Outbox) unjournaledWrites(upTo *PendingWrite, includeVisible bool) (unj
 	return unjournaled
 }
 
-// VisibleWrites returns the writes that readers at this box must see on top of the applied state.
-// The caller must not modify the slice.
+// VisibleWrites returns the queued writes that readers at this box must see in addition to those
+// that the local replica has applied. The caller must not modify the slice.
 func (o *Outbox) VisibleWrites() []catalog.Write {
 	o.mu.Lock()
 	defer o.mu.Unlock()

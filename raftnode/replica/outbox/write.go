@@ -26,7 +26,7 @@ type PendingWrite struct {
 	dropped          bool // the write has left the outbox
 	acked            bool
 	status           catalog.Status // the committed outcome; zero until it is known
-	predictedRefusal catalog.Status // predicted when journaled; if set, the journal records no acknowledgment
+	predictedRefusal catalog.Status // rejection expected when the write was journaled; if set, it was journaled as unacknowledged
 }
 
 // WaitForDependencies waits until all writes that this write depends on are resolved. It returns
@@ -49,10 +49,11 @@ func (p *PendingWrite) WaitForDependencies(ctx context.Context) bool {
 }
 
 // precedingMoves returns the moves that are queued before this write, if this write may remove a
-// directory. Any of these moves may take something out of that directory, at any depth, and the
-// After list is too small to hold them all.
+// directory. The removal must wait for them, because any of them may take something out of that
+// directory, at any depth. They are looked up here because the write's DependsOn list is too small
+// to hold them all.
 func (p *PendingWrite) precedingMoves() (ids []catalog.WriteID) {
-	if p.Op.SeenSubtreeWriteCount == 0 && (p.FormatLevel != 0 || p.Op.Kind != catalog.Remove) { // format level 1 does not record what is removed
+	if p.Op.SeenSubtreeWriteCount == 0 && (p.FormatLevel != 0 || p.Op.Kind != catalog.Remove) { // in the oldest format, any removal may be of a directory
 		return nil
 	}
 	p.outbox.mu.Lock()
@@ -100,8 +101,8 @@ func (p *PendingWrite) isResolved() bool {
 	}
 }
 
-// Drop removes a write from the outbox. It is for a write that the local state has applied, or that
-// no state at this box will ever apply.
+// Drop removes the write from the outbox. It is called once the local replica has applied the
+// write, or when no replica at this box will ever apply it.
 func (p *PendingWrite) Drop() {
 	p.outbox.mu.Lock()
 	defer p.outbox.mu.Unlock()

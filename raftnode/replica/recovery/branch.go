@@ -11,14 +11,17 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// These constants limit how much of a branch is merged back in one batch.
+// These constants limit the size of one batch of writes when the changes in a diverged replica
+// state (a branch) are merged back into the space.
 const (
 	maxBranchBatchWrites = 1024
 	maxBranchBatchBytes  = 8 << 20 // total size of the inline file contents
 )
 
-// PrepareBranch prepares a replica's state to become a branch. It applies the rest of the raft log,
-// and saves to the journal all changes that are missing from the peer's state.
+// PrepareBranch prepares a replica's diverged state to be set aside as a branch, whose changes are
+// merged back later. It applies the rest of the raft log, and saves to the journal all changes that
+// the state has and a peer's copy of the space lacks. The branch argument is the replica ID that
+// identifies the branch.
 func (b Recoverer) PrepareBranch(rep *replicadir.Replica, branch ident.ReplicaID) error {
 	err := b.JournalOwnWrites(rep.Shard)
 	if err == nil && rep.LogContinuesState() {
@@ -30,8 +33,8 @@ func (b Recoverer) PrepareBranch(rep *replicadir.Replica, branch ident.ReplicaID
 	return b.journalChangesMissingAtPeer(rep, b.newBranchMergeConfig(branch, b.Circle.ViewCircleState))
 }
 
-// journalChangesMissingAtPeer saves to the journal all changes that the replica's state has and the peer's
-// state lacks.
+// journalChangesMissingAtPeer fetches a peer's copy of the space's state, and saves to the journal
+// all changes that replica r has and that copy lacks.
 func (b Recoverer) journalChangesMissingAtPeer(r *replicadir.Replica, importer catalog.BranchMergeConfig) error {
 	known := b.Outbox(r.Shard).PendingIDs() // also collects new writes, which may commit before the comparison ends
 	return b.WithPeerState(r.Shard, func(theirs *kv.Store) error {
@@ -50,9 +53,10 @@ func (b Recoverer) journalChangesMissingAtPeer(r *replicadir.Replica, importer c
 	})
 }
 
-// MergeBranchBatch saves to the journal the next batch of changes that a branch has and that the
-// state in the argument theirs lacks. It reports done once that state has committed all of the
-// branch's changes.
+// MergeBranchBatch performs one step of merging a diverged replica state (branch) back into the
+// current state of the space (theirs). It saves to the journal the next batch of changes that
+// branch has and theirs lacks. id is the branch's replica ID. The result is true once all of the
+// branch's changes are committed in theirs.
 func (b Recoverer) MergeBranchBatch(shard ident.ShardID, id ident.ReplicaID, branch, theirs *kv.Store) (done bool, _ error) {
 	importer := b.newBranchMergeConfig(id, b.Circle.ViewCircleState)
 	ws, err := diffStates(branch, theirs, importer, b.Outbox(shard).PendingIDs())
@@ -88,9 +92,10 @@ func diffStates(mine, theirs *kv.Store, importer catalog.BranchMergeConfig, know
 	return ws, err
 }
 
-// newBranchMergeConfig returns the configuration with which this box merges a branch back. The
-// names of houses come from the circle state that view provides. The branch's replica ID serves as
-// the incarnation in new write IDs. A running box never picks such a small incarnation.
+// newBranchMergeConfig returns the configuration with which this box merges a diverged replica
+// state (a branch) back. The names of houses come from the circle state that view provides. The IDs
+// of the generated writes use the branch's replica ID as their Incarnation field. They cannot
+// collide with the IDs of ordinary writes, whose Incarnation is never that small.
 func (b Recoverer) newBranchMergeConfig(branch ident.ReplicaID, view func(func(circlestate.View) error) error) catalog.BranchMergeConfig {
 	names := map[ident.BoxID]string{}
 	_ = view(func(v circlestate.View) error { // the names are only for display, so continue without them

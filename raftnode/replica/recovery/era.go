@@ -30,27 +30,29 @@ import (
 // The old and the new era never mix. Raft messages are addressed by replica ID, and no replica in
 // one era has an ID that is used in the other.
 
-// EraIntent is saved to disk before a replica begins a new era, so that the transition can be
-// resumed after a power cut.
+// EraIntent is saved to disk before a replica begins a new era, that is, before it continues as the
+// only voter because most voters are lost. The saved intent lets the transition be resumed after a
+// power cut.
 type EraIntent struct {
 	OldReplicaID          ident.ReplicaID `cbor:"1,keyasint"`
 	NewReplicaID          ident.ReplicaID `cbor:"2,keyasint"`
 	Era                   uint64          `cbor:"3,keyasint"`
-	Command               []byte          `cbor:"4,keyasint,omitempty"` // circle shard only: the era's first circlestate.Command
+	Command               []byte          `cbor:"4,keyasint,omitempty"` // circle shard only: encoded circlestate.Command to apply first in the new era
 	NewCircleRosterChange []byte          `cbor:"5,keyasint,omitempty"` // instead of Command: the roster.Change that starts the box's own circle
 }
 
 // maxEraIntentSize is the maximum size in bytes of the file that stores an [EraIntent].
 const maxEraIntentSize = circlestate.MaxCommandSize + 1<<10
 
-// SaveEraIntent durably records that a replica is about to begin an era. It must be called before
-// the steps from [Recoverer.BeginEraSteps] are run.
+// SaveEraIntent durably records that a replica is about to begin a new era, in which it continues
+// as the only voter. It must be called before the steps from [Recoverer.BeginEraSteps] are run, so
+// that they can be resumed after a power cut.
 func (b Recoverer) SaveEraIntent(shard ident.ShardID, intent EraIntent) error {
 	return atomicfile.WriteWithBackup(b.ShardPath(shard, statedir.SuffixPendingEraIntent), wire.MustMarshal(intent))
 }
 
-// BeginEraSteps returns the steps that move a replica's state into the new era and give the replica its
-// new ID.
+// BeginEraSteps returns the steps that make a replica the only voter of its raft group, under the
+// new replica ID and era number in intent.
 func (b Recoverer) BeginEraSteps(r *replicadir.Replica, intent EraIntent) (steps []func() error) {
 	switch {
 	case r.Membership().Era < intent.Era:
@@ -58,7 +60,7 @@ func (b Recoverer) BeginEraSteps(r *replicadir.Replica, intent EraIntent) (steps
 		steps = append(steps, r.ApplyLogTail)
 		steps = append(steps, func() error { return b.enterEra(r, intent) }, r.State.Flush)
 		steps = append(steps, r.ChangeIDSteps(intent.NewReplicaID, 0)...)
-	case r.LogContinuesState(): // the log is already the new era's and has acknowledged writes: only rename
+	case r.LogContinuesState(): // only rename: a log reset would lose writes acknowledged in the new era
 		steps = append(steps, r.State.Close)
 		steps = append(steps, r.RenameSteps(intent.NewReplicaID)...)
 	default:
@@ -69,8 +71,8 @@ func (b Recoverer) BeginEraSteps(r *replicadir.Replica, intent EraIntent) (steps
 	})
 }
 
-// enterEra applies the first entry of a new era directly to the state. No raft log contains this
-// entry.
+// enterEra makes the replica the only voter by applying the first entry of the new era directly to
+// its state. No raft log contains this entry.
 func (b Recoverer) enterEra(r *replicadir.Replica, intent EraIntent) error {
 	hs, _, err := r.Log.InitialState()
 	if err != nil {
@@ -78,8 +80,8 @@ func (b Recoverer) enterEra(r *replicadir.Replica, intent EraIntent) error {
 	}
 	index, term := r.State.AppliedPosition()
 	mem := confstate.SingleVoter(intent.NewReplicaID, b.Box, intent.Era)
-	// Derive the term from the random replica ID, so that two sides that begin an era from the same
-	// log do not use the same terms.
+	// Derive the new term from the random replica ID. If both sides of a partition continue on
+	// their own from the same log, they then use different raft terms.
 	termOffset := 1 + uint64(intent.NewReplicaID)%(1<<24)
 	past := confstate.EndedEra{Era: r.Membership().Era, LastTerm: term, LastIndex: index, NextEraFirstTerm: max(term, hs.GetTerm()) + termOffset}
 	return r.ForceApply(entry.Position{Index: index + 1, Term: past.NextEraFirstTerm}, mem, func(tx kv.Writer) error {
@@ -104,16 +106,17 @@ func (b Recoverer) enterEra(r *replicadir.Replica, intent EraIntent) error {
 	})
 }
 
-// RandomReplicaID returns a random replica ID, at least next, for the replica that begins an era.
-// Two sides may each begin an era without knowing of each other, and they must not pick the same
-// ID.
+// RandomReplicaID returns a random replica ID, at least next, for a replica that continues as the
+// only voter of its raft group. Both sides of a partition may do this without knowing of each
+// other, and they must not pick the same ID.
 func RandomReplicaID(next ident.ReplicaID) ident.ReplicaID {
 	return next + ident.ReplicaID(rand.Uint64N(1<<40))
 }
 
-// DryRunTakeover simulates a takeover, or the start of the box's own circle, without changing
-// anything. It returns the resulting [EraIntent], and the index of the last log entry that the
-// simulation took into account.
+// DryRunTakeover simulates, without changing anything, the roster change that sign returns. That
+// change either continues the circle without its lost boxes (a takeover) or starts a separate
+// circle for this box. The method returns the [EraIntent] that would carry out the change, and the
+// index of the last log entry that the simulation took into account.
 func (b Recoverer) DryRunTakeover(rep *replicadir.Replica, sign func(circlestate.View) (roster.Change, error)) (intent EraIntent, last uint64, err error) {
 	if last, err = rep.Log.LastIndex(); err != nil {
 		return intent, 0, err
@@ -188,21 +191,22 @@ func (b Recoverer) readEraIntent(shard ident.ShardID) *EraIntent {
 		return &intent
 	}
 	if !errors.Is(err, fs.ErrNotExist) {
-		b.Logger.Warn("note of an era unreadable", "shard", shard, "err", err) // see inferEraIntent
+		b.Logger.Warn("note of an era unreadable", "shard", shard, "err", err) // inferEraIntent can reconstruct the intent from the replica's state
 	}
 	return nil
 }
 
-// resumeEraTransition completes an era transition that a power cut interrupted. It runs before the
-// replica is opened, and returns the replica's ID after the transition.
+// resumeEraTransition completes the operation in the shard's saved [EraIntent], if a power cut
+// interrupted it. It runs before the replica is opened, and returns the replica's ID after that
+// operation.
 func (b Recoverer) resumeEraTransition(shard ident.ShardID, id ident.ReplicaID) (_ ident.ReplicaID, err error) {
 	intent := b.readEraIntent(shard)
-	if intent == nil || intent.OldReplicaID != id { // only the removal of the intent file remained
+	if intent == nil || intent.OldReplicaID != id { // the transition is complete, apart from removing the intent file
 		return id, atomicfile.RemoveWithBackup(b.ShardPath(shard, statedir.SuffixPendingEraIntent))
 	}
 	r := b.Replica(shard, id)
 	err = r.OpenWithoutRepair()
-	if errors.Is(err, kv.ErrDamaged) { // no era can begin without a state; Open restores it later
+	if errors.Is(err, kv.ErrDamaged) { // give up the transition, which needs an intact state; Open restores the state later
 		return id, atomicfile.RemoveWithBackup(b.ShardPath(shard, statedir.SuffixPendingEraIntent))
 	}
 	if err != nil {
@@ -211,8 +215,9 @@ func (b Recoverer) resumeEraTransition(shard ident.ShardID, id ident.ReplicaID) 
 	return intent.NewReplicaID, replicadir.RunSteps(b.BeginEraSteps(r, *intent))
 }
 
-// inferEraIntent reconstructs a lost [EraIntent] from the replica's state. It returns true if the
-// state has entered a new era while its file name still has the old replica ID.
+// inferEraIntent reconstructs a lost [EraIntent] file from the replica's state. The bool result
+// reports whether the transition is half done: the state already has this box as its only voter
+// under a new replica ID, while the file name still has the old ID.
 func (b Recoverer) inferEraIntent(r *replicadir.Replica) (EraIntent, bool) {
 	m := r.Membership()
 	id := m.ReplicaOnBox(b.Box)

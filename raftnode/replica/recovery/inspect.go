@@ -29,8 +29,8 @@ type DiskState int
 // The values of [DiskState].
 const (
 	DiskEmpty            DiskState = iota
-	DiskPartialBootstrap           // the first box's replica, before the circle was created
-	DiskPartialJoin                // a replica that never received its first state
+	DiskPartialBootstrap           // creating a circle was interrupted; only its first, empty replica exists
+	DiskPartialJoin                // joining was interrupted before the replica received the circle state
 	DiskHasCircle                  // any data beyond a partial bootstrap or join
 )
 
@@ -85,8 +85,8 @@ func isPostBootstrapFile(name string) bool {
 		slices.ContainsFunc([]string{statedir.SuffixQuarantined, statedir.SuffixLogLost, statedir.SuffixBranch}, func(suffix string) bool { return strings.Contains(name, suffix) })
 }
 
-// hasLogHistory reports whether the raft log contains, or once contained, more than the elections
-// of a box that is about to create a circle.
+// hasLogHistory reports whether the raft log contains, or once contained, real data. The empty
+// entries that a box's leader elections leave before it creates a circle do not count.
 func hasLogHistory(log *raftlog.Log) bool {
 	return slices.ContainsFunc(log.Shards(), func(shard ident.ShardID) bool {
 		s := log.ShardStorage(shard)

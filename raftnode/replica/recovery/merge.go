@@ -17,44 +17,48 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// Two sides of a circle may each continue without the other. When one side is chosen to continue
-// for both, the boxes of the other side merge into it. Each of them adopts the winner's circle
-// state and turns its own states into branches. It then saves the changes that exist only on a
-// branch to its journals, as pending writes. A branch is kept until the winner has committed all of
-// its changes.
+// The two sides of a partitioned circle may each continue without the other. To reunite them, one
+// side is chosen as the winner, and the boxes of the other side merge into it. Each of those boxes
+// adopts the winner's circle state and sets its own replica states aside as branches. It then saves
+// the changes that exist only on a branch to its journals, as pending writes. A branch is kept
+// until the winner has committed all of its changes.
 
-// mergeIntent records on disk that this box is merging into the other side. It is written before
-// any file is moved, and removed after the last one.
+// mergeIntent records on disk that this box is giving up its version of the circle and adopting
+// that of other boxes, so that the merge can be resumed after a power cut. It is written before the
+// merge moves any file, and removed after it has moved the last one.
 type mergeIntent struct {
-	OldReplicaID ident.ReplicaID `cbor:"1,keyasint"` // replica ID in the circle shard on this box's branch
-	NewReplicaID ident.ReplicaID `cbor:"2,keyasint"` // replica ID in the circle shard of the winning side
-	// KeepSpaces is true if the replicas of spaces stay as they are and follow the placements in
-	// the new circle state.
+	OldReplicaID ident.ReplicaID `cbor:"1,keyasint"` // this box's replica ID in the circle state that it gives up
+	NewReplicaID ident.ReplicaID `cbor:"2,keyasint"` // this box's replica ID in the circle state that it adopts
+	// KeepSpaces is true if the merge leaves the box's replicas of spaces as they are instead of
+	// setting them aside. The adopted circle state then decides which of them the box keeps.
 	KeepSpaces bool `cbor:"3,keyasint,omitempty"`
 	// FromCircle is the circle that the box is leaving, if that circle was merged into the new one.
-	// Spaces that existed in both circles become branches.
+	// For each space that existed in both circles, the box sets its state aside as a branch, whose
+	// changes are merged back later.
 	FromCircle ident.CircleID `cbor:"4,keyasint,omitempty"`
 }
 
 const maxMergeIntentSize = 1 << 10 // bytes
 
-// ScheduleMerge makes the next call of [Recoverer.Start] perform a merge. All local states become
-// branches. The circle state that was fetched from a peer replaces the replica old, under the
-// replica ID id.
+// ScheduleMerge makes the next call of [Recoverer.Start] replace this box's circle state with the
+// one that was fetched from a peer. All local replica states are set aside as branches, whose
+// changes are merged back later. old and id are the box's replica IDs in the circle shard before
+// and after the merge.
 func (b Recoverer) ScheduleMerge(old, id ident.ReplicaID) error {
 	return atomicfile.WriteWithBackup(b.Path(statedir.PendingMergeFile), wire.MustMarshal(mergeIntent{OldReplicaID: old, NewReplicaID: id}))
 }
 
 // ScheduleCircleMove is like [Recoverer.ScheduleMerge], but for a box that moves to another circle.
-// Only the circle state becomes a branch. The from argument is the box's previous circle if that
-// circle was merged into the new one, and is empty otherwise. After such a merge, the spaces that
-// existed in both circles become branches too.
+// Only the old circle state is set aside as a branch, and the box keeps its replicas of spaces. The
+// from argument is the box's previous circle if that circle was merged into the new one, and is
+// empty otherwise. If from is set, the spaces that existed in both circles are set aside too.
 func (b Recoverer) ScheduleCircleMove(old, id ident.ReplicaID, from ident.CircleID) error {
 	return atomicfile.WriteWithBackup(b.Path(statedir.PendingMergeFile), wire.MustMarshal(mergeIntent{OldReplicaID: old, NewReplicaID: id, KeepSpaces: true, FromCircle: from}))
 }
 
-// MergeSteps returns the first steps of [Recoverer.Start]. They perform a merge if one was
-// scheduled. Otherwise they remove the states that were fetched for a merge.
+// MergeSteps returns the first steps of [Recoverer.Start]. They perform the merge that
+// [Recoverer.ScheduleMerge] or [Recoverer.ScheduleCircleMove] scheduled. If there is none, they
+// remove any state files that were fetched from peers in preparation for a merge.
 func (b Recoverer) MergeSteps() (steps []func() error, _ error) {
 	b.SendWrites = func(ident.ShardID, []*outbox.PendingWrite) {}
 	cleanup := []func() error{func() error { return atomicfile.RemoveWithBackup(b.Path(statedir.PendingMergeFile)) }, b.removePeerStates}
@@ -78,9 +82,9 @@ func (b Recoverer) MergeSteps() (steps []func() error, _ error) {
 	return append(append(steps, func() error { return b.installPeerCircleState(intent.NewReplicaID) }), cleanup...), err
 }
 
-// spacesInBothCircles returns the spaces that existed in both circles before a circle merge,
-// according to the fetched circle state. The from argument is the circle that was merged into the
-// other. These spaces continue with the other circle's version.
+// spacesInBothCircles returns the spaces that existed in both circles before the circle from was
+// merged into another one, according to the circle state fetched from that other circle. For these
+// spaces, the other circle's version is the one that continues.
 func (b Recoverer) spacesInBothCircles(from ident.CircleID) (shared []ident.ShardID, err error) {
 	if from == "" {
 		return nil, nil
@@ -96,9 +100,10 @@ func (b Recoverer) spacesInBothCircles(from ident.CircleID) (shared []ident.Shar
 	return shared, err
 }
 
-// convertToBranchSteps returns the steps that apply a replica's whole raft log to its state and
-// turn the state into a branch. Changes that only this state has are saved to the journal first, so
-// that readers at this box see them from the start.
+// convertToBranchSteps returns the steps that apply a replica's whole raft log to its state and set
+// the state aside as a branch, to be merged back later. Changes that only this state has are saved
+// to the journal first, so that readers at this box still see them once another state has replaced
+// it.
 func (b Recoverer) convertToBranchSteps(r *replicadir.Replica) []func() error {
 	return []func() error{
 		func() error { return b.catchUpStateForBranch(r) },
@@ -113,7 +118,7 @@ func (b Recoverer) convertToBranchSteps(r *replicadir.Replica) []func() error {
 		},
 		func() error {
 			b.Logger.Info("branch put aside", "shard", r.Shard, "replica", r.ID)
-			if replicadir.FileExists(r.BranchPath()) && isEmptyState(r.StatePath) { // after a rollback, the existing branch has everything
+			if replicadir.FileExists(r.BranchPath()) && isEmptyState(r.StatePath) { // an earlier, rolled-back merge already saved the data in the branch file
 				return atomicfile.Remove(r.StatePath)
 			}
 			return atomicfile.Rename(r.StatePath, r.BranchPath())
@@ -131,10 +136,10 @@ func isEmptyState(path string) bool {
 	return state.Close() == nil && index == 0
 }
 
-// catchUpStateForBranch applies the rest of the raft log to a replica's state. A damaged state is
-// left as it is and reported later, and the writes in its log are saved to the journal instead.
-// Damage fails the start only if the journal cannot store those writes, because the log is about to
-// be discarded.
+// catchUpStateForBranch applies the rest of the raft log to a replica's state before that state is
+// set aside as a branch. A damaged state is left as it is and reported later, and the writes in its
+// log are saved to the journal instead. In that case the method fails, and with it startup, only if
+// those writes cannot be saved, because the log is about to be discarded.
 func (b Recoverer) catchUpStateForBranch(r *replicadir.Replica) error {
 	err := loadOrUnquarantineState(r)
 	if errors.Is(err, kv.ErrDamaged) {
@@ -169,9 +174,10 @@ func loadOrUnquarantineState(r *replicadir.Replica) error {
 	return r.OpenWithoutRepair()
 }
 
-// journalBranchChanges saves to the journal the changes that a state has and the peer's state
-// lacks. It takes the names of houses from the winning side's circle state. If the peer's state is
-// missing or the comparison fails, the branch is compared later.
+// journalBranchChanges saves to the journal the changes that replica r has and the state fetched
+// from a peer lacks. It takes the names of houses from the circle state that the box is adopting.
+// If no state was fetched or the comparison fails, the changes stay in r's state, which is kept as
+// a branch and compared later.
 func (b Recoverer) journalBranchChanges(r *replicadir.Replica) {
 	if !replicadir.FileExists(b.ShardPath(r.Shard, statedir.SuffixPeerState)) {
 		return
@@ -184,19 +190,19 @@ func (b Recoverer) journalBranchChanges(r *replicadir.Replica) {
 	}
 }
 
-// installPeerCircleState installs the fetched circle state as a new replica, which has not yet
-// voted or acknowledged any entry.
+// installPeerCircleState installs the circle state that was fetched from a peer as a new replica
+// with the given ID. That replica has not yet voted or acknowledged any entry.
 func (b Recoverer) installPeerCircleState(id ident.ReplicaID) error {
 	fresh := b.Replica(ident.CircleShard, id)
-	if replicadir.FileExists(fresh.StatePath) { // only the removal of the intent file remains
+	if replicadir.FileExists(fresh.StatePath) { // an earlier, interrupted run already installed it
 		return nil
 	}
 	return fresh.CreateFromStateFile(b.ShardPath(ident.CircleShard, statedir.SuffixPeerState))
 }
 
-// readMergeIntent returns the saved mergeIntent, if there is one and it can be carried out.
-// Otherwise the merge is either already complete, or the box is still on its branch and will start
-// the merge again.
+// readMergeIntent returns the saved mergeIntent. ok is false if there is none or it cannot be
+// carried out. It is safe to ignore the intent then: either the merge is already complete, or the
+// box still has its own diverged circle state and will start the merge again.
 func (b Recoverer) readMergeIntent() (intent mergeIntent, ok bool) {
 	data, err := atomicfile.ReadWithBackup(b.Path(statedir.PendingMergeFile), maxMergeIntentSize)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -214,8 +220,8 @@ func (b Recoverer) readMergeIntent() (intent mergeIntent, ok bool) {
 	return intent, ok
 }
 
-// rollBackMerge restores the box's own circle state if an interrupted merge turned it into a branch
-// without installing a replacement.
+// rollBackMerge puts the box's own circle state back in place if an interrupted merge renamed it to
+// a branch file but did not install the peer's circle state.
 func (b Recoverer) rollBackMerge() error {
 	if !replicadir.FileExists(b.Path(statedir.PendingMergeFile)) && !replicadir.FileExists(b.ShardPath(ident.CircleShard, statedir.SuffixPeerState)) {
 		return nil
@@ -245,8 +251,9 @@ func (b Recoverer) peerStateAssignsID(id ident.ReplicaID) (assigned bool) {
 	return err == nil && assigned
 }
 
-// removeDamagedPeerStates removes fetched states that cannot be opened. A space without a fetched
-// state is compared later.
+// removeDamagedPeerStates removes the state files fetched from peers that cannot be opened. The
+// merge can proceed without the fetched state of a space, because it can compare the local changes
+// with the space later.
 func (b Recoverer) removeDamagedPeerStates() {
 	files, _ := statedir.Glob(b.Path("*" + statedir.SuffixPeerState)) // the glob pattern is valid
 	for _, path := range files {
@@ -260,7 +267,8 @@ func (b Recoverer) removeDamagedPeerStates() {
 	}
 }
 
-// removePeerStates removes all fetched states once they are not needed.
+// removePeerStates removes all state files that were fetched from peers. It is called once they are
+// not needed.
 func (b Recoverer) removePeerStates() error {
 	files, err := statedir.Glob(b.Path("*" + statedir.SuffixPeerState + "*"))
 	for _, f := range files {

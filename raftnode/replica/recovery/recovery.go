@@ -31,15 +31,15 @@ import (
 // replicas, its outboxes and its chunks.
 type Recoverer struct {
 	*replicadir.Folder
-	// Outbox returns the outbox of a space.
+	// Outbox returns the queue of this box's uncommitted writes for a space.
 	Outbox func(ident.ShardID) *outbox.Outbox
 	// HasContent reports whether this box has the data of a file.
 	HasContent func(*manifest.Content) bool
-	// SendWrites is called with the writes that were added to an outbox, so that they are proposed.
-	// It is not called during [Recoverer.Start].
+	// SendWrites is called with the writes that recovery has queued, so that they are proposed to
+	// raft. It is not called during [Recoverer.Start].
 	SendWrites func(ident.ShardID, []*outbox.PendingWrite)
-	// OnBranchCreated is called with the path of each branch that [Recoverer.DivergenceRecoverySteps]
-	// creates.
+	// OnBranchCreated is called with the path of the branch file each time
+	// [Recoverer.DivergenceRecoverySteps] saves a copy of a diverged state.
 	OnBranchCreated func(path string) error
 }
 
@@ -72,8 +72,9 @@ func (b Recoverer) JournalWrites(shard ident.ShardID, ws []catalog.Write) error 
 }
 
 // JournalLoggedWrites saves to the journal the writes that are in the local raft log but not
-// committed in the fetched state at path. That state may belong to another era, and the local log
-// is about to be reset.
+// committed in the state file at path, which was fetched from a peer. That state may come from
+// boxes that continued without this one, and installing it resets the local log, so those writes
+// would otherwise be lost.
 func (b Recoverer) JournalLoggedWrites(rep *replicadir.Replica, path string) error {
 	if rep.Shard == ident.CircleShard {
 		return nil

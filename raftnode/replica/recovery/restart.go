@@ -11,7 +11,7 @@ import (
 // is lost.
 type LogLossRestartPoint struct {
 	ID                 ident.ReplicaID // the old replica ID or a new one
-	Term               uint64          // the replica takes no part in terms up to this one; 0 means its state's term
+	Term               uint64          // raft term up to which the replica must not participate; 0 means the term of its state
 	StatePath          string          // file that replaces the state; empty keeps the state
 	MayHaveLostEntries bool            // no other box had a longer log, so some entries may be lost
 }
@@ -24,17 +24,18 @@ func (b Recoverer) RestartAfterLogLossSteps(r *replicadir.Replica, p LogLossRest
 	return append(steps, r.ChangeIDSteps(p.ID, p.Term)...)
 }
 
-// DivergenceRecoverySteps returns the steps that turn a diverged replica's state into a branch and continue
-// with the peer's state. A power cut before the log is marked as lost leaves the replica unchanged.
-// A later power cut leaves the replica without its log.
+// DivergenceRecoverySteps returns the steps that save a copy of a diverged replica's state as a
+// branch, to be merged back later, and then restart the replica from the peer's state that p names.
+// A power cut before the steps mark the raft log as lost leaves the replica unchanged. After a
+// later power cut, the replica starts as one that has lost its log.
 func (b Recoverer) DivergenceRecoverySteps(rep *replicadir.Replica, p LogLossRestartPoint) []func() error {
 	return append([]func() error{func() error { return b.copyStateToBranch(rep) }, rep.MarkLogLost}, b.RestartAfterLogLossSteps(rep, p)...)
 }
 
-// copyStateToBranch copies a replica's state, with its whole raft log applied, to a new branch. The
-// branch gets its own replica ID, because the replica may diverge again before the branch is merged
-// back. Changes that only the branch has are saved to the journal first, so that readers at this
-// box never miss them.
+// copyStateToBranch copies a diverged replica's state, with its whole raft log applied, to a new
+// branch file whose changes are merged back later. The branch gets its own replica ID, because the
+// replica may diverge again before that merge. Changes that only the branch has are saved to the
+// journal first, so that readers at this box never miss them.
 func (b Recoverer) copyStateToBranch(rep *replicadir.Replica) error {
 	// mutant: give way without a branch
 	id := RandomReplicaID(rep.ID)
@@ -51,9 +52,10 @@ func (b Recoverer) copyStateToBranch(rep *replicadir.Replica) error {
 	return b.OnBranchCreated(path)
 }
 
-// RejoinSteps returns the steps for a box whose circle has continued without it. The box's circle
-// state becomes a branch, and the peer's state replaces it under a new replica ID. After a power
-// cut between two steps, the box asks to be admitted again.
+// RejoinSteps returns the steps for a box whose circle has continued without it. They save a copy
+// of the box's circle state as a branch file, and replace that state with one fetched from a peer,
+// under the new replica ID id. After a power cut between two steps, the box asks to be admitted
+// again.
 func (b Recoverer) RejoinSteps(rep *replicadir.Replica, id ident.ReplicaID) []func() error {
 	p := LogLossRestartPoint{ID: id, StatePath: b.ShardPath(rep.Shard, statedir.SuffixPeerState)}
 	return append([]func() error{
@@ -62,9 +64,9 @@ func (b Recoverer) RejoinSteps(rep *replicadir.Replica, id ident.ReplicaID) []fu
 	}, b.RestartAfterLogLossSteps(rep, p)...)
 }
 
-// saveCircleStateAsBranch copies the local circle state to a branch before a peer's state replaces
-// it. After a power cut in between, both the branch and a state file exist. The branch is then left
-// unchanged, because the state file may already be the peer's.
+// saveCircleStateAsBranch saves a copy of the local circle state as a branch file before a peer's
+// state replaces it. If a power cut interrupted an earlier attempt, the branch file may already
+// exist. It is then left unchanged, because the local state may already be the peer's.
 //
 // If the replica is the only voter, its log entries count as committed and are applied first.
 // Otherwise the unapplied entries may never have been committed, and they are left out.

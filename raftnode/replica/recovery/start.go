@@ -58,7 +58,9 @@ func (b startup) openReplicas() error {
 	return err
 }
 
-// openReplica opens a replica, and compensates for missing intent and marker files.
+// openReplica opens a replica and passes it to onOpen. If the small files that record an unfinished
+// change of replica ID or the highest used replica ID are lost, it reconstructs that information
+// from the replica's state.
 func (b startup) openReplica(shard ident.ShardID, id ident.ReplicaID) error {
 	if b.openedReplicas[shard] != 0 {
 		return fmt.Errorf("two replicas of shard %s", shard)
@@ -113,7 +115,7 @@ func (b startup) openMissingCircleReplica() error {
 func (b startup) openMissingSpaceReplicas() error {
 	for _, shard := range b.Log.Shards() {
 		var p circlestate.Placement
-		_ = b.Circle.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no placements
+		_ = b.Circle.ViewCircleState(func(v circlestate.View) error { // an error means that the box has no circle, so no replica is assigned to it
 			p, _ = v.Placement(shard)
 			return nil
 		})
@@ -131,15 +133,15 @@ func (b startup) openMissingSpaceReplicas() error {
 }
 
 func (b startup) openMissingReplica(shard ident.ShardID, id ident.ReplicaID) error {
-	if err := errors.Join(atomicfile.RemoveWithBackup(b.ShardPath(shard, statedir.SuffixPendingEraIntent)), b.MarkReplicaIDUsed(shard, id)); err != nil { // no era can begin without a state
+	if err := errors.Join(atomicfile.RemoveWithBackup(b.ShardPath(shard, statedir.SuffixPendingEraIntent)), b.MarkReplicaIDUsed(shard, id)); err != nil { // an EraIntent cannot be carried out without a state, so remove it
 		return err
 	}
 	return b.openReplica(shard, id)
 }
 
 // removePartialBootstrap removes the files left by an interrupted attempt to create a circle, so
-// that the attempt can be repeated. The disk is classified as [DiskPartialBootstrap] until the last
-// step.
+// that the attempt can be repeated. It removes the state file last, so that after another
+// interruption the disk is still classified as [DiskPartialBootstrap] and the cleanup runs again.
 func (b startup) removePartialBootstrap() error {
 	if b.diskState != DiskPartialBootstrap {
 		return nil

@@ -50,9 +50,10 @@ func (r *Replica) applyConfChange(e *pb.Entry) (*pb.ConfChangeV2, error) {
 	return cc, nil
 }
 
-// ApplyLogTail applies all remaining entries of the raft log, whether or not they are committed.
-// Waiting callers are not notified, because an entry may exist in only one house although the
-// membership implies two. These callers propose their writes again.
+// ApplyLogTail applies all remaining entries of the raft log, whether or not they are committed. It
+// does not notify the callers that are waiting for these entries, because they would conclude from
+// the membership that a write is stored in two houses when it may exist in only one. These callers
+// propose their writes again.
 func (r *Replica) ApplyLogTail() error {
 	return r.ForEachUnappliedEntry(func(e *pb.Entry) error {
 		_, _, err := r.Apply(e)

@@ -32,14 +32,14 @@ type replicaOpener struct {
 // Open opens a replica, or creates an empty one. It restores a damaged state, and completes
 // operations that a power cut interrupted.
 //
-// peerDamagedStateFiles is nil unless no box has an intact state of the shard. In that case it lists the
-// damaged state files of all other boxes, which are used for the restore too.
+// peerFiles is nil unless no box has an intact state of the shard. In that case it lists the
+// damaged state files of all other boxes, which are also used to restore the state.
 func (f *Folder) Open(shard ident.ShardID, id ident.ReplicaID, peerFiles []string) (*Replica, OpenResult, error) {
 	return f.openReplica(&replicaOpener{Replica: f.Replica(shard, id), peerDamagedStateFiles: peerFiles, openStore: kv.Open})
 }
 
-// OpenLazy is the variant of [Folder.Open] for startup. If the replica of a space can simply
-// continue, it does not read all of a large state file (see [kv.OpenLazy]).
+// OpenLazy is the variant of [Folder.Open] for startup. If the replica belongs to a space and needs
+// no recovery, OpenLazy does not read all of a large state file (see [kv.OpenLazy]).
 func (f *Folder) OpenLazy(shard ident.ShardID, id ident.ReplicaID) (*Replica, OpenResult, error) {
 	if shard == ident.CircleShard {
 		return f.Open(shard, id, nil)
@@ -111,7 +111,7 @@ func (r *Replica) closeIfOutdated() error {
 	switch {
 	case at.Index == 0 && (!r.logReachesBackTo(0) || backup.Index > 0 || r.isMarkedLogLost()):
 		return errors.Join(fmt.Errorf("%w: it is empty", kv.ErrDamaged), r.State.Close(), atomicfile.Remove(r.StatePath))
-	case r.isMarkedLogLost() || r.hasResetMarker(at.Index): // the log says nothing about this state
+	case r.isMarkedLogLost() || r.hasResetMarker(at.Index): // the log is lost or being reset, so it cannot show that the state is outdated
 	case !r.logReachesBackTo(at.Index), backup.Index > at.Index && r.logHasEntry(backup):
 		return errors.Join(fmt.Errorf("%w: it is back at entry %d", kv.ErrDamaged, at.Index), r.State.Close())
 	}

@@ -25,8 +25,9 @@ import (
 // of the shard, the result becomes the replica's state anyway, and a loss report lists what is
 // missing. Otherwise it is used only as a temporary substitute (see [OpenResult.SalvagedReplica]).
 
-// restorePartially repairs the incompletely salvaged state file at path. It then uses the result
-// either as the replica's state or as a temporary substitute.
+// restorePartially repairs the state file at path, which holds only the records that could be read
+// from a damaged file. If no other box has a state of the shard, the result becomes the replica's
+// state. Otherwise it is only a temporary substitute (see [OpenResult.SalvagedReplica]).
 func (r *replicaOpener) restorePartially(path string) error {
 	state, err := kv.Open(path)
 	if err != nil {
@@ -50,16 +51,17 @@ func (r *replicaOpener) restorePartially(path string) error {
 	})
 }
 
-// partialRestore holds the state of one repair of an incompletely salvaged state file.
+// partialRestore holds the working data for repairing a state file of which only some records could
+// be read.
 type partialRestore struct {
 	opener           *replicaOpener
-	salvagedPosition entry.Position // applied position of the salvaged state
+	salvagedPosition entry.Position // last entry applied to the recovered records
 	lostItems        []string
 	isSoleHolder     bool // no other box has a state of the shard
 }
 
-// repair makes the salvaged records consistent, applies the raft log to them, and writes the
-// resulting membership.
+// repair makes the records that were recovered from a damaged state file consistent, applies the
+// raft log to them, and writes the resulting raft membership.
 func (p *partialRestore) repair(tx kv.Writer) error {
 	r := p.opener
 	m, err := confstate.ReadMembership(tx)
@@ -87,8 +89,8 @@ func (p *partialRestore) repair(tx kv.Writer) error {
 	return m.Write(tx)
 }
 
-// applyEntry applies as much of an entry as is still possible. The records that the entry depends
-// on may be lost.
+// applyEntry applies a raft entry to a partly recovered state. It applies as much of the entry as
+// it can, because the records that the entry depends on may be lost.
 func (p *partialRestore) applyEntry(tx kv.Writer, m *confstate.Membership, e *pb.Entry) error {
 	if cc, _ := confstate.DecodeConfChange(e); cc != nil {
 		if next, err := m.ApplyChange(cc, e.GetIndex()); err == nil {
@@ -115,9 +117,10 @@ func (p *partialRestore) applyEntry(tx kv.Writer, m *confstate.Membership, e *pb
 	return err
 }
 
-// finishCircleState rejects a salvaged circle state whose roster is not the last one that this box
-// knew. If the box is the only member of its circle, the method also makes the circle state list
-// every replica that the box holds.
+// finishCircleState completes the repair of a partly recovered circle state. It returns an error if
+// the member list in that state does not match the boxes that this box last knew as members. If the
+// box is the only member of its circle, the method also makes the circle state list every replica
+// that the box holds.
 func (p *partialRestore) finishCircleState(tx kv.Writer, m *confstate.Membership) error {
 	f, v := p.opener.folder, p.opener.folder.Applier.CircleStateMachine.View(tx)
 	boxes, known := v.Roster(), f.Circle.OtherMembers()
@@ -180,7 +183,8 @@ func (r *replicaOpener) useSalvagedState(state *kv.Store, readable bool) error {
 	return nil
 }
 
-// placementEra returns the era of a shard according to its placement in the circle state.
+// placementEra returns the era number that the circle state records for a shard. The number
+// increases each time the shard continues without its lost voters.
 func (f *Folder) placementEra(shard ident.ShardID) (era uint64) {
 	_ = f.Circle.ViewCircleState(func(v circlestate.View) error { // without a circle, the era is 0
 		p, _ := v.Placement(shard)

@@ -127,12 +127,14 @@ func (r *Replica) ForEachEntry(next uint64, fn func(*pb.Entry) error) error {
 	return nil
 }
 
-// BranchPath returns the path that the state file has once it has become a branch.
+// BranchPath returns the path that the state file has once it has been set aside as a branch: a
+// diverged state whose changes are merged back later.
 func (r *Replica) BranchPath() string {
 	return strings.TrimSuffix(r.StatePath, statedir.SuffixDB) + statedir.SuffixBranch
 }
 
-// ConvertToBranch closes the state and turns it into a branch.
+// ConvertToBranch closes the state and renames its file to [Replica.BranchPath], where it is kept
+// until its changes are merged back.
 func (r *Replica) ConvertToBranch() error {
 	if err := errors.Join(r.folder.MarkReplicaIDUsed(r.Shard, r.ID), r.State.Close()); err != nil {
 		return err

@@ -15,8 +15,9 @@ import (
 	"redhen/raftnode/storage/raftlog"
 )
 
-// A replica ID stands for the votes and acknowledgments that the replica has given in raft. An ID
-// is therefore never reused, and a replica whose raft log is lost is marked as such on disk.
+// Raft attributes votes and acknowledgments to a replica ID, and relies on the replica to remember
+// them. An ID is therefore never reused, and a replica whose raft log is lost is marked as such on
+// disk.
 
 // MarkReplicaIDUsed durably records that the replica ID id, and all lower ones, have been used at this
 // box. Such a replica must never start here again as if it were new, because it may have voted or
@@ -98,22 +99,23 @@ func (r *Replica) ChangeIDSteps(id ident.ReplicaID, term uint64) []func() error 
 	}, r.RenameSteps(id)...)
 }
 
-// RenameSteps returns the last steps of [Replica.ChangeIDSteps], which rename a closed state for
-// the replica ID id. Each step is durable before the next one starts, and before any write is
-// acknowledged. If an old file name or marker reappeared after a power cut, the log with the
-// acknowledged writes would be reset.
+// RenameSteps returns the last steps of [Replica.ChangeIDSteps], which rename a closed state file
+// to match the replica ID id. Each step is durable before the next one starts, and before the
+// replica acknowledges any write. Otherwise a power cut could bring back the old file name or the
+// marker for a lost log, and the next start would reset a log that holds acknowledged writes.
 func (r *Replica) RenameSteps(id ident.ReplicaID) []func() error {
 	to := r.folder.Replica(r.Shard, id).StatePath
 	return []func() error{
 		func() error { return atomicfile.Rename(r.StatePath, to) },
 		func() error { return r.renameBackup(to) },
-		func() error { return atomicfile.Remove(r.logLostMarkerPath()) }, // the lost votes belonged to the discarded log
+		func() error { return atomicfile.Remove(r.logLostMarkerPath()) }, // the marker applied to the old log, which has been discarded
 	}
 }
 
-// quarantineBackupIfEmpty quarantines the backup copy when an empty state gets a new replica ID.
-// The backup was of no use in restoring the state. If it stayed, the empty state would look damaged
-// again under each new ID.
+// quarantineBackupIfEmpty quarantines the backup copy of the state file if the state is empty,
+// before the replica gets a new ID. An empty state means that restoring from that backup has
+// failed. An empty state next to a nonempty backup counts as damaged, so keeping the backup would
+// trigger another restore under each new ID.
 func (r *Replica) quarantineBackupIfEmpty() error {
 	if r.AppliedIndex() > 0 || !FileExists(r.backupPath()) {
 		return nil

@@ -41,8 +41,8 @@ func (r *Replica) Bootstrap(m confstate.Membership) error {
 }
 
 // InstallSnapshot replaces the open state with the state file at path, whose last applied entry is
-// index. Raft then resets the log, after which the caller calls [Replica.FinishLogReset]. Otherwise
-// the next [Folder.Open] resets the log.
+// index. Raft then resets the log, after which the caller calls [Replica.FinishLogReset]. If the
+// box stops before that, the next [Folder.Open] resets the log.
 func (r *Replica) InstallSnapshot(path string, index uint64) error {
 	if err := r.beginLogReset(index); err != nil {
 		return err
@@ -64,7 +64,8 @@ func (r *Replica) CreateFromStateFile(path string) error {
 	return RunSteps([]func() error{state.Close, func() error { return r.beginLogReset(index) }, func() error { return atomicfile.Rename(path, r.StatePath) }})
 }
 
-// FinishLogReset removes the reset marker. It is called once the raft log has been reset.
+// FinishLogReset removes the marker file that says that a reset of the raft log is in progress. It
+// is called once the log has been reset.
 func (r *Replica) FinishLogReset() error { return atomicfile.Remove(r.resetMarkerPath()) }
 
 // beginLogReset durably writes the reset marker. The marker says that the raft log is about to be
@@ -73,7 +74,8 @@ func (r *Replica) beginLogReset(index uint64) error {
 	return atomicfile.Replace(r.resetMarkerPath(), binary.BigEndian.AppendUint64(nil, index))
 }
 
-// hasResetMarker reports whether a reset marker for index exists.
+// hasResetMarker reports whether a marker file says that the raft log is being reset to begin after
+// index.
 func (r *Replica) hasResetMarker(index uint64) bool {
 	b, err := atomicfile.Read(r.resetMarkerPath(), 8)
 	return err == nil && len(b) == 8 && binary.BigEndian.Uint64(b) == index

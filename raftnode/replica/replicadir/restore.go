@@ -29,8 +29,9 @@ func unverifiedAppliedPosition(path string) (at entry.Position) {
 	return at
 }
 
-// quarantinedStateIsAhead reports whether the most recently quarantined state is ahead of the raft
-// log. An earlier attempt to restore may have quarantined that state.
+// quarantinedStateIsAhead reports whether the most recently quarantined state file has applied
+// entries beyond the end of the raft log, which means that the log is incomplete. An earlier
+// attempt to restore the state may have quarantined that file.
 func (r *Replica) quarantinedStateIsAhead() bool {
 	quarantined := r.QuarantinedFiles()
 	if len(quarantined) == 0 {
@@ -47,8 +48,9 @@ func (r *Replica) logReachesBackTo(index uint64) bool {
 }
 
 // logHasEntry reports whether the raft log contains the entry at the given position, or begins
-// directly after it. A state that ends with that entry then belongs to the same history, unless a
-// disk has lost synced data. Comparing states with other boxes detects that case.
+// directly after it. If so, the log can be replayed onto a state that ends with that entry. The
+// exception is a disk that has lost synced data, which the box detects by comparing its state with
+// those of other boxes.
 func (r *Replica) logHasEntry(at entry.Position) bool {
 	term, err := r.Log.Term(at.Index)
 	return err == nil && at.Index > 0 && term == at.Term
@@ -69,7 +71,8 @@ func (r *Replica) QuarantinedFiles() []string {
 }
 
 // PruneQuarantinedFiles removes all but the newest keep quarantined state files. It removes none
-// while the shard has a loss report, because the files may contain the lost data.
+// while a loss report says that the shard's state was only partly restored, because the files may
+// contain the lost data.
 func (r *Replica) PruneQuarantinedFiles(keep int) (err error) {
 	paths := r.QuarantinedFiles()
 	if len(paths) <= keep || FileExists(r.folder.ShardPath(r.Shard, statedir.SuffixLossReport)) {
@@ -110,7 +113,7 @@ func (r *replicaOpener) restoreState(claimed entry.Position) error {
 		return err
 	case !got.IsExact || at.Index == 0 || !r.logReachesBackTo(at.Index) || r.logContradicts(at):
 		return r.restorePartially(path)
-	case at != claimed && !(logComplete && r.logHasEntry(at)) && len(r.folder.Circle.OtherMembers()) == 0: // nothing shows what came after this position
+	case at != claimed && !(logComplete && r.logHasEntry(at)) && len(r.folder.Circle.OtherMembers()) == 0: // later entries may be lost, and neither the log nor another box can tell
 		return RunSteps([]func() error{func() error { return r.writeLossReport(nil) }, func() error { return atomicfile.Rename(path, r.StatePath) }})
 	}
 	return r.installRestoredState(path, "what could be read")
@@ -168,10 +171,12 @@ func writeInitialState(path string, m confstate.Membership) error {
 	return errors.Join(s.Apply(1, 1, m.Write), s.Close())
 }
 
-// replayCommitted applies the log entries that are known to be committed to a restored state. It
-// runs before any reader sees the state and before any writes are reported, because the chunks that
-// these entries refer to may have been garbage collected since. Errors are only logged, because the
-// regular apply loop will run into them again.
+// replayCommitted applies the log entries that are known to be committed to a state that was just
+// restored. claimed is the applied position that the damaged state file recorded.
+//
+// The method runs before any reader sees the state and before any writes are reported, because the
+// replayed entries are old and the chunks that they refer to may have been garbage collected since.
+// Errors are only logged, because the regular apply loop will run into them again.
 func (r *Replica) replayCommitted(claimed entry.Position) {
 	if r.logHasEntry(claimed) {
 		r.Log.RaiseCommitIndex(claimed.Index)

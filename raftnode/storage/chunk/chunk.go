@@ -84,7 +84,7 @@ type Store struct {
 	accessCount      atomic.Uint64
 	corruptChunks    *corruptChunkSet
 	recentlyAdded    recentChunkSet
-	writtenSinceOpen atomic.Pointer[sync.Map] // chunks written since Open; nil after RecentlyWritten
+	writtenSinceOpen atomic.Pointer[sync.Map] // chunks written since Open; nil once RecentlyWritten has been called
 
 	reservationMu sync.RWMutex // see reserveSpace
 	reservedBytes atomic.Int64 // bytes that are being written
@@ -159,7 +159,7 @@ func (s *Store) put(h Hash, b []byte, gate WriteGate) error {
 		return ErrStopped
 	}
 	s.accessCount.Add(1)
-	if err := s.MarkInUse(h); err != nil { // first, so that the file read below is not removed
+	if err := s.MarkInUse(h); err != nil { // clear the garbage mark first, so that an existing copy is not removed after the check below
 		return err
 	}
 	f := s.prefixDirOf(h)

@@ -9,8 +9,8 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// crcLabel is the CRC-32C of a chunk's contents followed by its hash. It is stored as the label of
-// a large chunk's file. Small chunks have none, which is represented by nil.
+// crcLabel is the CRC-32C of a chunk's contents followed by its hash. It is stored as metadata of a
+// large chunk's file (see [vfs.LabeledFile]). Small chunks have none, which is represented by nil.
 //
 // The label lets [Store.Get] detect corruption at a tenth of the cost of SHA-256, or a fiftieth on
 // a processor without SHA instructions, such as that of the Raspberry Pi 4. The CRC always detects
@@ -22,13 +22,13 @@ import (
 // label does not mean that the chunk is corrupt. The hash decides in that case.
 type crcLabel []byte
 
-// crcLabelDiskBytes is the disk space in bytes that a label may use. The label takes one block if
-// it does not fit in the inode.
+// crcLabelDiskBytes is the disk space in bytes that the extended attribute with a chunk's CRC may
+// use. The attribute takes one block if it does not fit in the inode.
 const crcLabelDiskBytes = 4 << 10
 
-// contentCRC is the CRC-32C of a large chunk. It is computed before the hash is computed or
-// checked, so that data in which a bit flips in memory between the two steps does not get a
-// matching label.
+// contentCRC is the CRC-32C of a large chunk. It is computed before the SHA-256 hash is computed or
+// checked. In the opposite order, a bit that flips in memory between the two steps would give
+// corrupt data a valid CRC.
 type contentCRC struct {
 	crc     uint32
 	isLarge bool
@@ -48,21 +48,21 @@ func (c contentCRC) label(h Hash) crcLabel {
 	return binary.BigEndian.AppendUint32(nil, crc32.Update(c.crc, crc32.MakeTable(crc32.Castagnoli), h[:]))
 }
 
-// matchesFile reports whether the file has this label.
+// matchesFile reports whether the CRC that is stored in the file's metadata equals st.
 func (st crcLabel) matchesFile(f vfs.File) bool {
 	l, ok := f.(vfs.LabeledFile)
 	return ok && st != nil && bytes.Equal(l.Label(), st)
 }
 
-// setCRCLabel sets the label of a file, if there is enough free space and the file system supports
-// labels.
+// setCRCLabel stores a chunk's CRC in the metadata of its file, if there is enough free space and
+// the file system supports such metadata.
 func (s *Store) setCRCLabel(f vfs.File, st crcLabel) {
 	if l, ok := f.(vfs.LabeledFile); ok && st != nil && s.SpaceDeficit(crcLabelDiskBytes) == 0 {
-		_ = l.SetLabel(st) // without a label, reads are only slower
+		_ = l.SetLabel(st) // without the CRC, reads verify the slower SHA-256 hash instead
 	}
 }
 
-// labelNewChunk sets the label of a chunk that has just been stored.
+// labelNewChunk stores the CRC of a newly written large chunk in the metadata of its file.
 func (s *Store) labelNewChunk(h Hash, c contentCRC) {
 	if !c.isLarge {
 		return

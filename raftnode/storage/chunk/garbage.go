@@ -39,9 +39,9 @@ type garbageList struct {
 	watches map[*UsageWatch]bool
 }
 
-// openGarbageList reads the garbage list. A list with any corrupt record is discarded entirely,
-// because the lost record may have cleared a mark. The grace period of all garbage then starts
-// again.
+// openGarbageList reads the list of chunks that are marked as garbage. A list with any corrupt
+// record is discarded entirely, because the lost record may have cleared a mark. The only cost is
+// that unused chunks must be marked again and wait another grace period before they are removed.
 func openGarbageList(cfg Config) (*garbageList, error) {
 	c := &garbageList{fs: cfg.FS, path: path.Join(cfg.Dir, statedir.UnreferencedChunksFile), markedAt: map[Hash]int64{}, watches: map[*UsageWatch]bool{}}
 	b, err := readFile(c.fs, c.path)

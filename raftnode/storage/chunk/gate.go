@@ -24,7 +24,7 @@ func (e GatedWriter) Put(b []byte) (Hash, error) {
 	c := computeContentCRC(b)
 	h := Sum(b)
 	trackAndAdmit := func(h Hash, n int64) (func(bool), error) {
-		if n < MaxSize { // a file of many full chunks would crowd out the small files
+		if n < MaxSize { // skip full-size chunks: one large file would fill the set of recent chunks
 			e.store.recentlyAdded.add(h)
 		}
 		return e.gate(h, n)

@@ -26,8 +26,8 @@ func (s *Store) Lease(hs []Hash, until int64) (have []bool, err error) {
 	return s.LeaseToHolder(AllLeaseHolders, hs, until)
 }
 
-// LeaseToHolder is like [Store.Lease], but records the holder, who can later be asked whether the
-// chunks are still needed. See [UsageWatch].
+// LeaseToHolder is like [Store.Lease], but also records who requested the lease (holder), so that
+// this party can later be asked whether it still needs the chunks. See [UsageWatch].
 func (s *Store) LeaseToHolder(holder LeaseHolderSet, hs []Hash, until int64) (have []bool, err error) {
 	if s.isStopped.Load() {
 		return nil, fmt.Errorf("lease chunks: %w", ErrStopped)
@@ -116,7 +116,7 @@ func openLeaseTable(cfg Config) (leaseTable, error) {
 	l := leaseTable{fs: cfg.FS, path: path.Join(cfg.Dir, statedir.LeasesFile), expiryByHash: map[Hash]int64{}, holdersByHash: map[Hash]LeaseHolderSet{}}
 	b, err := readFile(l.fs, l.path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		cfg.Logger.Warn("leases unreadable", "err", err) // the chunks still have the one-week grace period for garbage
+		cfg.Logger.Warn("leases unreadable", "err", err) // not fatal: unused chunks are still kept for a one-week grace period
 	}
 	bad := l.loadRecords(b)
 	if bad > 0 {
@@ -161,8 +161,8 @@ func splitLeaseRecords(b []byte) iter.Seq[[]byte] {
 // isActive reports whether h has an active lease.
 func (l *leaseTable) isActive(h Hash, now time.Time) bool { return l.expiryByHash[h] > now.UnixMilli() }
 
-// activeHolders returns the holders of the active lease on h. A lease that was loaded from disk is
-// held by [AllLeaseHolders].
+// activeHolders returns the parties that hold an active lease on h. The lease file does not record
+// them, so a lease that was loaded from disk counts as held by [AllLeaseHolders].
 func (l *leaseTable) activeHolders(h Hash, now time.Time) LeaseHolderSet {
 	if !l.isActive(h, now) {
 		return 0

@@ -91,7 +91,7 @@ func (f *prefixDir) sync(fsys vfs.FS) error {
 	if f.syncedRenameCount >= want {
 		return nil
 	}
-	want = f.currentRenameCount() // this sync also covers later renames
+	want = f.currentRenameCount() // reread the count: the sync also covers renames made while waiting for syncMu
 	if err := fsys.SyncDir(f.path); err != nil {
 		return err
 	}

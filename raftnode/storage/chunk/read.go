@@ -9,12 +9,13 @@ import (
 )
 
 // minLargeChunkSize is the size in bytes from which a chunk is read into a pooled buffer and has a
-// CRC label.
+// CRC stored in its file's metadata.
 const minLargeChunkSize = MaxSize / 4
 
-// Get returns the contents of a chunk, verified by its CRC label or else by its hash. It returns
-// [ErrMissing] if the store does not have the chunk. If the chunk is corrupt, it returns
-// [ErrDamaged] once. The caller owns the result and may pass it to [Store.RecycleBuffer].
+// Get returns the contents of a chunk, verified by the CRC in its file's metadata or else by its
+// hash. It returns [ErrMissing] if the store does not have the chunk. If the chunk is corrupt, Get
+// quarantines it and returns [ErrDamaged]; the chunk is missing from then on. The caller owns the
+// result and may pass it to [Store.RecycleBuffer].
 func (s *Store) Get(h Hash) ([]byte, error) {
 	s.accessCount.Add(1)
 	b, err := s.readChunk(h, verifyByCRC)
@@ -50,7 +51,7 @@ func (s *Store) allocBuffer(size int64) []byte {
 type verifyMode int
 
 const (
-	verifyByCRC          verifyMode = iota // a matching CRC label is enough
+	verifyByCRC          verifyMode = iota // skip the hash if the CRC in the file's metadata matches
 	verifyByHash                           // always check the SHA-256 hash
 	verifyByHashUncached                   // check the hash and bypass the page cache
 )
@@ -58,7 +59,7 @@ const (
 func (s *Store) readVerified(h Hash) ([]byte, error) { return s.readChunk(h, verifyByHash) }
 
 // readChunk reads a chunk and verifies it as mode specifies. If the hash shows that the chunk is
-// intact, a missing or wrong CRC label is rewritten.
+// intact, a missing or wrong CRC in the file's metadata is rewritten.
 func (s *Store) readChunk(h Hash, mode verifyMode) ([]byte, error) {
 	f, err := s.cfg.FS.OpenFile(s.prefixDirOf(h).chunkPath(h), os.O_RDONLY)
 	if err != nil {

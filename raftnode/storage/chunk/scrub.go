@@ -52,7 +52,7 @@ func (s *Store) TakeCorrupt() []Hash {
 }
 
 // AccessCount returns how many chunks have been stored or read since [Open]. Background work can
-// watch this counter in order to leave the disk to users while it grows.
+// pause while this counter grows, so that it does not compete with users for the disk.
 func (s *Store) AccessCount() uint64 { return s.accessCount.Load() }
 
 // Verify reads a chunk, bypassing the page cache as far as the system allows, and checks it against
@@ -92,9 +92,9 @@ func (s *Store) AllAfter(h Hash) iter.Seq[Hash] {
 	}
 }
 
-// RecentlyWritten returns the chunks that were written last before [Open]: the newest one, and
-// those written at most the given duration before it. These are the chunks that may be lost if a
-// disk acknowledges data that it has not written.
+// RecentlyWritten returns the last chunks that were written before the store was opened: the newest
+// one, and those written at most the duration within before it. These are the chunks that may be
+// lost if a disk acknowledges data that it has not written.
 //
 // The method examines every file and should be called only once. It returns nothing if the file
 // system does not report write times, or if ctx is done.

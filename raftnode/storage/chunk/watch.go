@@ -7,11 +7,13 @@ import (
 	"io/fs"
 )
 
-// LeaseHolderSet is a set of lease holders, stored as a bit mask. Two holder names may map to the
-// same bit. Such a collision can only keep a chunk longer, never shorter.
+// LeaseHolderSet is a set of the parties that hold leases on a chunk, stored as a bit mask. Two
+// parties' names may hash to the same bit. Such a collision can delay the removal of a chunk, but
+// never causes an early removal.
 type LeaseHolderSet uint64
 
-// AllLeaseHolders is the set of all holders. It is used for leases from before the store was opened.
+// AllLeaseHolders is the set of all parties that can hold a lease. It is used for leases from
+// before the store was opened, because the lease file does not record who requested them.
 const AllLeaseHolders = ^LeaseHolderSet(0)
 
 // LeaseHolderSetOf returns the set that contains only the named holder. Sets are combined with the |
@@ -20,9 +22,9 @@ func LeaseHolderSetOf(name string) LeaseHolderSet {
 	return 1 << (crc32.ChecksumIEEE([]byte(name)) % 64)
 }
 
-// UsageWatch allows chunks to be removed without a grace period. It records which chunks come into
-// use while the caller finds out which chunks were in use before. It stores nothing on disk,
-// because the disk may be full.
+// UsageWatch lets a caller remove unused chunks immediately, without the usual grace period. While
+// the caller determines which chunks are unused, the watch records every chunk that comes into use,
+// and it refuses to remove those. It stores nothing on disk, because the disk may be full.
 type UsageWatch struct {
 	store      *Store
 	usedChunks map[Hash]bool // guarded by garbageList.mu
@@ -44,9 +46,10 @@ func (w *UsageWatch) Stop() {
 	delete(w.store.garbage.watches, w)
 }
 
-// Remove removes a chunk. A missing chunk is not an error. Only leases of the unresponsive holders
-// prevent the removal, with [ErrLeased]. All other holders must have confirmed since the watch
-// began that they do not need the chunk.
+// Remove removes a chunk. A missing chunk is not an error. unresponsive is the set of lease holders
+// that have not confirmed, since the watch began, that they do not need the chunk. If one of them
+// has an active lease on it, Remove returns [ErrLeased]. The leases of all other holders are
+// ignored.
 //
 // Invariant: a chunk is never removed if [Store.Put], [Store.Has] or [Store.Lease] has reported it
 // since the watch began. Remove returns [ErrNotGarbage] for such a chunk.

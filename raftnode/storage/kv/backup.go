@@ -35,7 +35,7 @@ type backupCopy struct {
 
 func (c *backupCopy) close() {
 	if c.store != nil {
-		_ = c.store.Close() // the backup is compared with the primary before its next use
+		_ = c.store.Close() // an error is harmless: the backup is compared with the primary before its next use
 	}
 	c.store = nil
 	c.appliedIndex.Store(0)
@@ -158,8 +158,9 @@ func (s *Store) updateBackupIncrementally(replay ReplayFunc) error {
 	return err
 }
 
-// replayToBacklog is called on a backup copy. It replays raft entries up to the position at which a
-// backlog begins. Nothing is written unless the result is exactly the expected state.
+// replayToBacklog is called on a backup copy. It replays raft entries up to to.basePosition, from
+// which the primary store has tracked the changed keys. Nothing is written unless the result has
+// exactly the expected position and sum of record checksums.
 func (s *Store) replayToBacklog(to backupBacklog, replay ReplayFunc) error {
 	err := replay(s, to.basePosition.index)
 	if sum, _ := s.ChecksumSumAt(to.basePosition.index); err != nil || s.appliedPosition != to.basePosition || sum != to.baseChecksumSum {
@@ -169,8 +170,8 @@ func (s *Store) replayToBacklog(to backupBacklog, replay ReplayFunc) error {
 	return s.Flush()
 }
 
-// resetBacklog starts an empty backlog, because the backup copy is about to match the file. The
-// caller must hold flushMu.
+// resetBacklog clears the list of changed keys that the backup copy lacks, because the backup is
+// about to be brought up to date. It returns the new, empty list. The caller must hold flushMu.
 func (s *Store) resetBacklog() backupBacklog {
 	s.backupBacklog = newBackupBacklog(s.durablePosition, s.checksumSum)
 	return s.backupBacklog
@@ -221,7 +222,7 @@ func (s *Store) rewriteBackup(hasSpace func(int64) bool) error {
 		err = errors.Join(atomicfile.Rename(path+statedir.SuffixNew, path), s.openBackup())
 	}
 	if err != nil {
-		return errors.Join(errors.New(err.Error()), s.removeBackup()) // unwrapped: the damage is not the primary's
+		return errors.Join(errors.New(err.Error()), s.removeBackup()) // drop the error chain, so that a damaged backup is not taken for a damaged primary
 	}
 	s.backup.appliedIndex.Store(at.index)
 	return nil
@@ -245,10 +246,10 @@ func (s *Store) CheckBackup(ctx context.Context) error {
 	})
 }
 
-// trimBackup makes the backup copy release the same disk space as the primary file. If that fails,
-// it removes the backup.
+// trimBackup releases the unused pages of the backup copy, as was done for the primary file. If
+// that fails, it removes the backup.
 func (s *Store) trimBackup(ctx context.Context) {
-	_ = s.withBackup(func(c *Store) error { // UpdateBackup reports a file that cannot be removed
+	_ = s.withBackup(func(c *Store) error { // if the removal fails, the next UpdateBackup reports it
 		if s.updateBackupIncrementally(nil) != nil || c.trimFile(ctx) != nil {
 			return s.removeBackup()
 		}

@@ -65,7 +65,7 @@ func (l *Layer) Scan(prefix, from []byte) iter.Seq2[[]byte, []byte] {
 				return
 			}
 			if c.isAt(string(k)) {
-				continue // the change replaces this record and is yielded with the next key
+				continue // the layer overrides this key; the next yieldBefore or yieldRemaining handles it
 			}
 			if !yield(k, v) {
 				return

@@ -63,8 +63,9 @@ func quickVerify(file *os.File) (sum uint64, ok bool) {
 	if err != nil || err2 != nil || m.freeListID == noFreeListPage || m.pageCount < minLargeFileSize/pageSize || m.pageCount > uint64(info.Size())/pageSize {
 		return 0, false
 	}
-	// The root checksum is missing if the power failed directly after the transaction. In that case
-	// the pages have had no time to become corrupt.
+	// The checksum of the root page and free page list is written just after the transaction, so it
+	// is zero if the power failed in between. That is accepted, because pages written so recently
+	// have had no time to become corrupt.
 	if checksum, err := computeRootChecksum(file, m); err != nil || m.rootChecksum != 0 && m.rootChecksum != checksum {
 		return 0, false
 	}
@@ -75,8 +76,8 @@ func quickVerify(file *os.File) (sum uint64, ok bool) {
 	return v.metadata.storedSum()
 }
 
-// computeRootChecksum computes the root checksum that a meta page should have. The result is never
-// zero.
+// computeRootChecksum computes the checksum of the root page and the free page list that the meta
+// page m refers to. The result is never zero, because zero means that no checksum is stored.
 func computeRootChecksum(file io.ReaderAt, m metaPage) (uint64, error) {
 	sum := crc32.New(crc32cTable)
 	for _, id := range []uint64{m.rootID, m.freeListID} {
@@ -89,9 +90,10 @@ func computeRootChecksum(file io.ReaderAt, m metaPage) (uint64, error) {
 	return 1<<32 | uint64(sum.Sum32()), nil
 }
 
-// writeRootChecksum writes the root checksum of the last transaction, if that transaction has a
-// free page list. Errors are ignored, because the file is valid without the checksum. The write is
-// synced so that the meta page is not written to disk again after something has come to rely on it.
+// writeRootChecksum stores a checksum of the root page and the free page list in the newest meta
+// page, if that transaction has a free page list. Errors are ignored, because the file is valid
+// without the checksum. The write is synced at once, because a later write-back of the meta page
+// could be torn by a power cut after callers have come to rely on the transaction.
 func writeRootChecksum(file *os.File) {
 	m, err := readNewestMetaPage(file)
 	if err != nil || m.freeListID == noFreeListPage {

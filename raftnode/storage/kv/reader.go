@@ -15,14 +15,14 @@ import (
 const maxLeavesAfterAbort = 32
 
 // fileReader reads the records of a transaction from the memory-mapped file, and validates each
-// page that it visits. bbolt's own cursor would trust a corrupt number. It could then skip records,
-// return outdated ones, or recurse until its stack overflows.
+// page that it visits. bbolt's own cursor would trust a corrupt page ID, count or offset. It could
+// then skip records, return outdated ones, or recurse until its stack overflows.
 //
 // A fileReader reports corruption by panicking, and recoverReadPanics turns the panic into an
 // error. Apply functions therefore need not check every read.
 //
-// Invariant: whatever a fileReader reports as corruption, verifyFile reports too. Otherwise such a
-// file would be reopened endlessly.
+// Invariant: whatever a fileReader reports as corruption, verifyFile reports too. Otherwise the
+// file would pass verification each time it is reopened for repair, and fail again, endlessly.
 type fileReader struct {
 	mmapData  []byte
 	freePages freeList
@@ -47,8 +47,9 @@ func readTxMeta(tx *bolt.Tx) (m metaPage, mapped []byte) {
 	return m, mapped
 }
 
-// newFileReader returns a reader for a transaction. The restriction of readTxMeta applies. The
-// reader does not see the transaction's own writes.
+// newFileReader returns a reader for a transaction. At most one other transaction may commit
+// between the start of tx and the return of this function (see readTxMeta). The reader does not see
+// the transaction's own writes.
 func newFileReader(tx *bolt.Tx) *fileReader {
 	m, mapped := readTxMeta(tx)
 	f := &fileReader{mmapData: mapped}
@@ -179,7 +180,7 @@ type pathStep struct {
 // childAt returns the child page that the path selects at the given level.
 func (w *treeCursor) childAt(level int) treePage {
 	p := w.reader.childPage(w.path[level].treePage, w.path[level].index)
-	if p.isLeaf != (level+1 == w.reader.leafLevel) { // a branch and its first child have the same first key
+	if p.isLeaf != (level+1 == w.reader.leafLevel) { // the key check misses a skipped level, because a branch and its first child share their first key
 		panicCorrupt("level of page %d", p.id())
 	}
 	return p
@@ -197,9 +198,10 @@ func (w *treeCursor) seek(key []byte, toEnd bool) {
 	w.path[w.reader.leafLevel] = pathStep{p, sort.Search(p.elementCount, func(i int) bool { return !toEnd && bytes.Compare(p.keyAt(i), key) >= 0 })}
 }
 
-// verifySeekPosition is called after seek. It moves the cursor on to an element, and returns false
-// if there is none. It verifies that element and the previous one. A corrupt key hides itself and
-// other keys from the binary search, and the search then ends next to the corrupt key.
+// verifySeekPosition is called after seek. If the cursor is past the end of a leaf, it advances to
+// the next element, and returns false if there is none. It verifies the checksums of the records on
+// both sides of the seek position. A corrupt key can mislead the binary search into missing
+// existing keys, but the search then ends next to the corrupt key, so this check detects it.
 func (w *treeCursor) verifySeekPosition() bool {
 	at := &w.path[w.reader.leafLevel]
 	if at.index > 0 {

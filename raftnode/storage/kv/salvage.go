@@ -47,8 +47,8 @@ func Salvage(to string, acceptable func(index, term uint64) bool, from ...string
 	return writeSalvagedFile(to, trees, files)
 }
 
-// writeSalvagedFile writes the state of the first tree to a new file. It fills gaps from the other
-// trees and from files.
+// writeSalvagedFile writes the records of trees[0] to a new state file at the path to. Where
+// records are unreadable, it takes them from the other trees, and then from any leaf page in files.
 func writeSalvagedFile(to string, trees []salvageTree, files []damagedFile) (SalvageResult, error) {
 	w, err := newFileWriter(to)
 	if err != nil {
@@ -72,7 +72,7 @@ func PeekAppliedPosition(path string) (index, term uint64) {
 		return 0, 0
 	}
 	defer file.Close()
-	m, _ := readNewestMetaPage(file) // without a meta page, no tree is found
+	m, _ := readNewestMetaPage(file) // on error m is zero, and readTreeAt then finds nothing
 	t, _ := newDamagedFile(file).readTreeAt(m.rootID)
 	return t.appliedPosition().index, t.appliedPosition().term
 }
@@ -92,7 +92,7 @@ func compareNewestFirst(a, b salvageTree) int {
 // findTrees returns the trees of the last two transactions, newest first. It finds them through the
 // meta pages, or else by searching all pages.
 func (f damagedFile) findTrees() (list []salvageTree) {
-	m, _ := readNewestMetaPage(f.file) // without a meta page, only the search finds trees
+	m, _ := readNewestMetaPage(f.file) // on error m is zero, and the page search below still finds trees
 	newest, referenced := f.readTreeAt(m.rootID)
 	if referenced {
 		newest.referencedByMeta = true
@@ -119,8 +119,8 @@ type salvager struct {
 	err    error
 }
 
-// collectRecords copies the records of the first tree, and fills the remaining gaps from the other
-// trees and then from all leaves of files.
+// collectRecords copies the readable records of trees[0] to the new file. It fills key ranges that
+// were unreadable from the other trees, and then from all leaf pages in files.
 func (s *salvager) collectRecords(trees []salvageTree, files []damagedFile) SalvageResult {
 	var newest salvageTree
 	if len(trees) > 0 {
@@ -133,7 +133,7 @@ func (s *salvager) collectRecords(trees []salvageTree, files []damagedFile) Salv
 		s.fillGapsFromTree(t)
 		exact = hasSum && s.writer.checksumSum == want || !hasSum && len(s.gaps) == 0 && t.referencedByMeta && t.appliedPosition() == at && s.writer.maxKey != nil
 		if len(s.gaps) == 0 && hasSum && !exact && t.appliedPosition() == at {
-			s.gaps = []keyGap{{}} // a corrupt page ID led to a valid page
+			s.gaps = []keyGap{{}} // wrong sum but no gap: a corrupt page ID led to a valid page, so treat all keys as a gap
 		}
 		if exact || len(s.gaps) == 0 {
 			return SalvageResult{at.index, at.term, exact}
@@ -145,7 +145,8 @@ func (s *salvager) collectRecords(trees []salvageTree, files []damagedFile) Salv
 	return SalvageResult{at.index, at.term, hasSum && s.writer.checksumSum == want}
 }
 
-// addIfInGap adds a record to the new file if its key lies in a gap.
+// addIfInGap adds a record to the new file if its key lies in a range in which records may still be
+// missing.
 func (s *salvager) addIfInGap(r salvagedRecord) {
 	i, _ := slices.BinarySearchFunc(s.gaps, r.key, func(g keyGap, key []byte) int { return bytes.Compare(g.after, key) })
 	if i > 0 && s.err == nil && isBelowBound(r.key, s.gaps[i-1].before) {
@@ -155,8 +156,8 @@ func (s *salvager) addIfInGap(r salvagedRecord) {
 
 func isBelowBound(key, end []byte) bool { return end == nil || bytes.Compare(key, end) < 0 }
 
-// fillGapsFromTree adds the tree's records that lie in the current gaps. Afterwards, only the
-// ranges that are also gaps in this tree remain as gaps.
+// fillGapsFromTree adds the tree's records that lie in key ranges in which records may still be
+// missing (s.gaps). It then narrows s.gaps to the ranges that are unreadable in this tree too.
 func (s *salvager) fillGapsFromTree(t salvageTree) {
 	var treeGaps []keyGap
 	var last []byte
@@ -198,9 +199,9 @@ func intersectGaps(a, b []keyGap) (both []keyGap) {
 	return both
 }
 
-// fillGapsFromAllLeaves tries the records of every leaf in a file, from the last page to the first.
-// Nothing shows which of two versions of a record is newer, but it is more often the one that comes
-// later in the file.
+// fillGapsFromAllLeaves looks for missing records in every leaf page of a file, from the last page
+// to the first, and keeps the first version that it finds. Nothing shows which of two versions of a
+// record is newer, but it is more often the one that comes later in the file.
 func (s *salvager) fillGapsFromAllLeaves(f damagedFile) {
 	for id := f.pageCount; id >= 2; id-- {
 		b := f.readPage(id)
@@ -214,7 +215,7 @@ func (s *salvager) fillGapsFromAllLeaves(f damagedFile) {
 }
 
 // ApplyRepair applies fn outside of any raft entry, sets the applied position to index and term,
-// and flushes. It is meant for repairing a salvaged state.
+// and flushes. It is meant for repairing a state that [Salvage] recovered from damaged files.
 func (s *Store) ApplyRepair(index, term uint64, fn func(Writer) error) error {
 	s.mu.Lock()
 	s.appliedPosition, s.durablePosition = raftPosition{}, raftPosition{}

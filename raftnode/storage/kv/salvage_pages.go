@@ -156,8 +156,9 @@ func findChecksummedLength(b []byte) uint64 {
 // correctSingleByte returns a copy of b in which one byte is changed so that the checksum matches.
 // It returns nil unless there is exactly one such change.
 //
-// A CRC is linear. When it is run backward from the syndrome, its register contains only the error
-// at the moment when it reaches the wrong byte.
+// The function starts from the XOR of the computed and the stored checksum, and runs the CRC
+// backward one byte at a time. Because a CRC is linear, the register holds just the flipped bits,
+// in its low byte, when it reaches the wrong byte.
 func correctSingleByte(b []byte) (fixed []byte) {
 	if len(b) > maxCorrectableSize {
 		return nil
@@ -205,8 +206,9 @@ func (f damagedFile) readTreeAt(id uint64) (t salvageTree, ok bool) {
 	if b[pageHeaderSize] != bucketFlag && b[pageHeaderSize+elementHeaderSize] != bucketFlag || looksLikeBranch(b) {
 		return t, false
 	}
-	// The first bucket follows the two element headers, and the second bucket follows the first.
-	// Two header fields each give the boundary between them, so try both.
+	// In a root page, the data bucket follows the two element headers, and the meta bucket follows
+	// the data bucket. The boundary between them can be computed from the first element's value
+	// size or from the second element's offset. Either may be corrupt, so try both.
 	const first = pageHeaderSize + 2*elementHeaderSize + 4
 	le := binary.LittleEndian
 	for _, end := range []uint64{first + uint64(le.Uint32(b[pageHeaderSize+12:])), pageHeaderSize + elementHeaderSize + uint64(le.Uint32(b[pageHeaderSize+elementHeaderSize+4:]))} {

@@ -58,8 +58,8 @@ type flushedView struct {
 	checksumSum uint64
 }
 
-// copyTo writes the records to a new file, and checks that they add up to the expected checksum
-// sum.
+// copyTo writes the records to a new state file at path, and checks that the sum of their checksums
+// equals m.checksumSum.
 func (m flushedView) copyTo(path string) (at raftPosition, err error) {
 	err = recoverReadPanics(func() error {
 		if at, err = readPosition(m.tx); err != nil {
@@ -226,7 +226,7 @@ func (s *Store) Replace(path string) error {
 	if err := verifyAndSyncFile(path); err != nil {
 		return fmt.Errorf("replace state file: %w", err)
 	}
-	if err := s.removeBackup(); err != nil { // it must not be taken for a backup of the new file
+	if err := s.removeBackup(); err != nil { // the old backup must not be mistaken for a backup of the new file
 		return fmt.Errorf("replace state file: %w", err)
 	}
 	closeErr := s.closeFiles() // an error here is reported only if the rename fails too

@@ -54,7 +54,7 @@ type Store struct {
 	checksumSumHistory checksumSumHistory
 
 	flushMu       sync.Mutex    // serializes flushes; acquired before mu
-	checksumSum   uint64        // of the records in the file; guarded by flushMu
+	checksumSum   uint64        // sum of the checksums of the records in the file; guarded by flushMu
 	backupBacklog backupBacklog // guarded by flushMu
 
 	mu              sync.Mutex   // guards the fields below
@@ -363,7 +363,7 @@ func (s *Store) ViewWithPosition(fn func(r Reader, index, term uint64) error) er
 		return s.reportIfDamaged(err)
 	}
 	defer tx.Rollback()
-	var fnErr error // may be about another file, so it is not reported as damage
+	var fnErr error // fn's error may concern another file, so it is not reported as damage to this one
 	if err := recoverReadPanics(func() error { fnErr = fn(r, at.index, at.term); return nil }); err != nil {
 		return s.reportIfDamaged(err)
 	}
@@ -434,8 +434,8 @@ func (s *Store) finishFlush(at raftPosition, err error) error {
 	return err
 }
 
-// writeChanges writes the changes and the applied position in tx, and updates the checksum sum that
-// sum points to.
+// writeChanges writes the changes and the applied position in tx. It also updates *sum, the sum of
+// the checksums of all records.
 func writeChanges(tx *bolt.Tx, c *changeSet, at raftPosition, sum *uint64) (err error) {
 	before, seen := newFileReader(tx), map[uint64]bool{}
 	data := tx.Bucket(dataBucket)

@@ -9,14 +9,15 @@ import (
 // stored. A record's own checksum shows that the record is intact, but only the sum reveals a
 // missing or outdated record.
 //
-// The sum is stored after the applied position at which it was computed. A release that does not
-// know the sum leaves it unchanged. The position then does not match, and the sum is ignored.
+// The stored value is the applied raft position followed by the sum at that position. An older
+// release that does not maintain the sum leaves the value unchanged while it applies entries. The
+// position then does not match, and the stale sum is ignored.
 var checksumSumKey = []byte("sum")
 
 var errSumMismatch = damageErrorf("the records are not those that were written")
 
-// storedChecksum returns the checksum at the end of a stored value, which is the value's
-// contribution to the sum.
+// storedChecksum returns the checksum at the end of a stored value, as a term for the sum of all
+// record checksums.
 func storedChecksum(stored []byte) uint64 {
 	if len(stored) < checksumSize {
 		return 0
@@ -38,8 +39,8 @@ func (n *fileMetadata) addRecord(key, value []byte) {
 	}
 }
 
-// storedSum returns the stored checksum sum. It returns false if the sum is missing or belongs to
-// another position.
+// storedSum returns the sum of all record checksums that the file stores. It returns false if the
+// sum is missing or was computed at a raft position other than the file's applied position.
 func (n fileMetadata) storedSum() (uint64, bool) {
 	if n.appliedValue == nil || !bytes.HasPrefix(n.sumValue, n.appliedValue) {
 		return 0, false

@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// minChecksumSumHistoryLen is the minimum number of recent entries for which the checksum sum is
-// remembered.
+// minChecksumSumHistoryLen is the minimum number of recent raft entries for which the store
+// remembers the sum of all record checksums (see [Store.ChecksumSumAt]).
 const minChecksumSumHistoryLen = 512
 
 // checksumSumHistory records the sum of all record checksums after each recent entry. It has its own lock,
@@ -48,7 +48,8 @@ func (s *Store) ChecksumSumAt(index uint64) (uint64, bool) {
 	return t.entries[i].sum, true
 }
 
-// checksumSumDelta returns the amount that the layer's changes add to the checksum sum of its base.
+// checksumSumDelta returns the amount by which the layer's changes alter the sum of all record
+// checksums in its base.
 func (l *Layer) checksumSumDelta() (d uint64) {
 	l.changes.Scan(func(k string, v []byte) bool {
 		key := []byte(k)

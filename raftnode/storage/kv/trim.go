@@ -58,10 +58,11 @@ func (s *Store) lockAndWriteFreeList() error {
 // blockWriters returns a new handle for the file, and a write transaction that keeps all other
 // writers out.
 //
-// Invariant: until that transaction ends, every reader and both meta pages refer to the same tree.
-// They have no free page list, because writing one takes disk space.
+// Invariant: until that transaction ends, every reader and both meta pages refer to the same tree,
+// so all pages outside that tree are unused. The method ensures this by committing two empty
+// transactions. They write no free page list, because that would take disk space.
 func (s *Store) blockWriters(ctx context.Context) (tx *bolt.Tx, file *os.File, err error) {
-	for !s.dbMu.TryLock() { // Lock would make all readers wait behind a slow one
+	for !s.dbMu.TryLock() { // poll, because a waiting Lock would block all new readers behind one slow reader
 		select {
 		case <-ctx.Done():
 			return nil, nil, ctx.Err()

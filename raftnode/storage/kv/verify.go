@@ -45,7 +45,7 @@ type fileVerifier struct {
 
 	dataBucketValue []byte // value of the data bucket's element in the root page
 	leafDepth       int    // level of the leaves plus one; 0 before the first leaf
-	checksumSum     uint64 // of the records seen so far
+	checksumSum     uint64 // sum of the checksums of the records seen so far
 	metadata        fileMetadata
 }
 
@@ -116,7 +116,7 @@ func damageErrorf(format string, args ...any) error {
 // unused page as of one transaction.
 type metaPage struct {
 	rootID, freeListID, pageCount, txID uint64
-	rootChecksum                        uint64 // see lazyopen.go
+	rootChecksum                        uint64 // checksum of the root page and free list; see lazyopen.go
 	previousRootID                      uint64 // root page of the other meta page
 }
 
@@ -162,8 +162,8 @@ func readAt(file io.ReaderAt, b []byte, off int64) error {
 	return err
 }
 
-// readPageWithOverflow reads a page and its overflow pages. It fails if the page has more than
-// overflowLimit overflow pages, or does not lie before the page end.
+// readPageWithOverflow reads the page id and its overflow pages. It fails if the page has more than
+// overflowLimit overflow pages, or if the ID of any of these pages is end or higher.
 func readPageWithOverflow(file io.ReaderAt, id, end, overflowLimit uint64) ([]byte, error) {
 	if id < 2 || id >= end || id > maxPageID {
 		return nil, damageErrorf("page %d of %d", id, end)

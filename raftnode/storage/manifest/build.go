@@ -76,7 +76,7 @@ type builder struct {
 	listChunkHashes []chunk.Hash // hashes of the hash lists stored so far
 
 	mu         sync.Mutex   // guards dataHashes while chunks are being stored
-	dataHashes []chunk.Hash // since the last hash list; at most HashesPerList
+	dataHashes []chunk.Hash // hashes of the data chunks stored since the last hash list; at most HashesPerList
 }
 
 // build stores all data from r. It also stores hash lists if the file has more than MaxHashes
@@ -148,8 +148,7 @@ func (b *builder) acquireBuffer(ctx context.Context) ([]byte, error) {
 	}
 }
 
-// storeChunk stores buf as the i-th chunk of the current section, records its hash and frees the
-// buffer.
+// storeChunk stores buf as a chunk, records its hash in dataHashes[i] and frees the buffer.
 func (b *builder) storeChunk(ctx context.Context, i int, buf []byte) error {
 	h, err := b.putChunk(ctx, buf)
 	if err != nil {
@@ -179,7 +178,7 @@ func (b *builder) flushHashList(ctx context.Context) error {
 // readUpTo reads from r until buf is full or r ends, and returns the filled part of buf. Neither
 // io.EOF nor io.ErrUnexpectedEOF is reported as an error.
 func readUpTo(r io.Reader, buf []byte) ([]byte, error) {
-	for n := 0; n < len(buf); { // not io.ReadFull, whose io.ErrUnexpectedEOF could also be r's own
+	for n := 0; n < len(buf); { // io.ReadFull would make a short file look the same as an io.ErrUnexpectedEOF from r
 		read, err := r.Read(buf[n:])
 		if n += read; err == io.EOF {
 			return buf[:n], nil

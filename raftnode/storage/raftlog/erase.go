@@ -30,11 +30,12 @@ func (l *Log) Erase(ctx context.Context) error {
 	}
 }
 
-// eraseSegments overwrites every segment that exists at the time of the call. If a segment is in
-// use, its live entries are first carried forward into a segment that has already been overwritten.
+// eraseSegments overwrites every segment file that exists at the time of the call. If a segment is
+// in use, the entries in it that are still needed are first copied to a segment that has already
+// been overwritten.
 //
-// The method returns only errors that must stop the log. The result that it sends on done, for the
-// caller of Erase, also includes a full disk.
+// The method sends its result on done, for the caller of Erase. It returns an error only if the log
+// must stop, so a full disk is reported only on done.
 func (l *Log) eraseSegments(ctx context.Context, done chan<- error) (err error) {
 	defer func() {
 		done <- cmp.Or(err, ctx.Err())
@@ -44,7 +45,7 @@ func (l *Log) eraseSegments(ctx context.Context, done chan<- error) (err error) 
 	}()
 	remaining := slices.Collect(l.allSegments())
 	for ctx.Err() == nil {
-		existing := slices.Collect(l.allSegments()) // a rotation removes excess spare segments
+		existing := slices.Collect(l.allSegments()) // reread the list, because a rotation may have deleted spare segments
 		if remaining = slices.DeleteFunc(remaining, func(s *segment) bool { return !slices.Contains(existing, s) }); len(remaining) == 0 {
 			break
 		}
@@ -66,9 +67,10 @@ func (l *Log) eraseSegments(ctx context.Context, done chan<- error) (err error) 
 	return nil
 }
 
-// evictSegment turns s into a spare segment by rotating the log. It then writes a sync marker for
-// the new checkpoint. The older segments are about to be overwritten, so corruption of that
-// checkpoint must not be mistaken for a torn tail.
+// evictSegment turns s into a spare segment by rotating the log to a new segment. It then appends a
+// batch that records that the new segment's checkpoint was synced. Without that record, recovery
+// would mistake a corrupt checkpoint for an interrupted write and fall back to the older segments,
+// which are about to be overwritten.
 func (l *Log) evictSegment(s *segment) error {
 	l.evictingSegment = s
 	defer func() { l.evictingSegment = nil }()

@@ -170,9 +170,9 @@ type Log struct {
 	maxSegmentSeq      uint64 // highest segment sequence number seen so far
 	maxFileNumber      int    // highest number in a segment file name
 	pendingBatch       batchBuilder
-	unsyncedHardStates map[ident.ShardID]bool // shards to include in the next batch
-	syncMarkerWritten  bool                   // false while the last batch lacks a sync marker
-	evictingSegment    *segment               // the next checkpoint must not list this segment
+	unsyncedHardStates map[ident.ShardID]bool // shards whose hard state the next batch must write
+	syncMarkerWritten  bool                   // false until an extra batch records that the last batch was synced
+	evictingSegment    *segment               // segment being freed for Erase; the next checkpoint must not list it
 
 	eraseRequests chan chan<- error // carries requests from Erase to Run
 

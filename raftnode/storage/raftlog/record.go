@@ -38,8 +38,9 @@ const (
 	// kindSegmentRef lists, in a checkpoint, a segment that is still needed. It uses SegmentSeq,
 	// SegmentID and SegmentEnd.
 	kindSegmentRef recordKind = 6
-	// kindCarriedEntry is an entry that a checkpoint carries forward. It uses the same fields as
-	// kindEntry, but drops no other entries.
+	// kindCarriedEntry is an entry that a checkpoint copied from an older segment, so that the
+	// older segment can be reused. It uses the same fields as kindEntry, but drops no other
+	// entries.
 	kindCarriedEntry recordKind = 7
 )
 
@@ -96,7 +97,8 @@ func (p logPosition) isAfter(q logPosition) bool {
 // segmentID is a random ID that a segment file receives each time it is put into use.
 type segmentID uint64
 
-// initialCRC returns the CRC that the first batch header of the segment continues.
+// initialCRC returns the starting value for the segment's chain of CRCs, in which each header's and
+// record's CRC is seeded with the previous one.
 func (id segmentID) initialCRC() uint32 {
 	return crc32.Checksum(binary.LittleEndian.AppendUint64(nil, uint64(id)), castagnoliTable)
 }
@@ -113,8 +115,8 @@ type batchHeader struct {
 
 var batchMagic = [4]byte{'r', 'h', 'L', '1'}
 
-// encode writes the header to b[:batchHeaderSize]. It returns the header's CRC, which the first
-// record continues.
+// encode writes the header to b[:batchHeaderSize]. It returns the header's CRC, which seeds the CRC
+// of the first record.
 func (h batchHeader) encode(b []byte) uint32 {
 	clear(b[:batchHeaderSize])
 	copy(b, batchMagic[:])
@@ -155,8 +157,8 @@ func (h batchHeader) endOffset() int64 {
 
 func roundUpToPage(n int64) int64 { return (n + pageSize - 1) / pageSize * pageSize }
 
-// recordLocation is the location of a record in its segment, together with the CRC that the
-// record's own CRC continues.
+// recordLocation is the location of a record in its segment, together with the preceding CRC, which
+// is needed to verify the record because CRCs are chained.
 type recordLocation struct {
 	offset, size uint32
 	prevCRC      uint32
@@ -191,8 +193,9 @@ func (b *batchBuilder) addRecord(r record) int {
 // paddedSize returns the size of the batch on disk, including the padding to a page boundary.
 func (b *batchBuilder) paddedSize() int64 { return roundUpToPage(int64(len(b.buf))) }
 
-// seal fills in the header and the CRCs, pads the batch to a page boundary, and makes the offsets
-// in locations relative to the segment. It returns the CRC that the next batch continues.
+// seal fills in the header and the chained CRCs, pads the batch to a page boundary, and makes the
+// offsets in locations relative to the segment. It returns the last CRC, which seeds the CRC of the
+// next batch.
 func (b *batchBuilder) seal(h batchHeader) uint32 {
 	h.payloadSize = int64(len(b.buf)) - batchHeaderSize
 	crc := h.encode(b.buf)

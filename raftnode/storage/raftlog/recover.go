@@ -84,8 +84,8 @@ func (l *Log) recoverFromDisk() error {
 type segmentScan struct {
 	*segment
 	batches             []scannedBatch // all batches that pass verification
-	contiguousEndOffset int64          // contiguousEndOffset offset of the contiguous batches
-	maxSyncedPos        logPosition    // highest synced position in any header of the file
+	contiguousEndOffset int64          // offset up to which all batches are valid
+	maxSyncedPos        logPosition    // furthest log position that any header in the file reports as synced
 }
 
 // scannedBatch is a verified batch that was read from a segment file.
@@ -143,7 +143,8 @@ func (s *segment) readSeqAndID() error {
 
 // findNewestSegment returns the newest segment that has an intact checkpoint, and makes it the
 // active segment. It returns nil if the log never had such a segment. It returns a *DamagedError if
-// any header records a synced position beyond the valid data.
+// a batch header says that the log was synced beyond the end of the valid data, which means that
+// acknowledged data is lost.
 func (l *Log) findNewestSegment() (*segmentScan, error) {
 	for _, s := range l.spareSegments {
 		if err := s.readSeqAndID(); err != nil {
@@ -175,7 +176,7 @@ func (l *Log) findNewestSegment() (*segmentScan, error) {
 		return nil, nil
 	case newest == nil:
 		return nil, &DamagedError{File: syncedPosFile}
-	case maxSyncedPos.segmentSeq > newest.seq: // a newer segment has lost its checkpoint
+	case maxSyncedPos.segmentSeq > newest.seq: // a newer segment was synced, but its checkpoint is unreadable
 		return nil, &DamagedError{File: syncedPosFile}
 	case maxSyncedPos.isAfter(logPosition{newest.seq, newest.contiguousEndOffset}):
 		return nil, &DamagedError{File: newest.name, Offset: newest.contiguousEndOffset, Shards: newest.referencedShards()}
@@ -288,8 +289,8 @@ func (l *Log) replayListedSegments(checkpoint []locatedRecord, slots entrySlotsB
 
 // retainPreviousCheckpoint prevents the reuse of the segment with sequence number seq, which holds
 // the previous checkpoint, and of the segments that this checkpoint lists. They are retained until
-// the next checkpoint is synced. This is necessary if no batch follows the newest checkpoint,
-// because that checkpoint may never have been synced.
+// the next checkpoint is synced. This is necessary if no batch follows the newest checkpoint: that
+// checkpoint may never have been synced, so after another crash recovery may need the previous one.
 func (l *Log) retainPreviousCheckpoint(seq uint64) error {
 	previous := l.findSegment(func(s *segment) bool { return s.seq == seq && seq > 0 })
 	if previous == nil {
@@ -340,10 +341,10 @@ func (p entrySlotsByShard) addRecords(seg *segment, records []locatedRecord) {
 	}
 }
 
-// restoreFromCheckpoint restores the shard's index range and entry locations from its checkpoint
-// record r. It adds the shard to d if an entry is missing. It also adds the shard if an entry is
-// stored in or before the newest damaged segment, because the lost data may have replaced that
-// entry.
+// restoreFromCheckpoint restores the shard's index range from its checkpoint record r, and its
+// entry locations from slots. It reports the shard as damaged in d if an entry is missing. It also
+// does so if an entry is stored in or before the newest damaged segment, because the unreadable
+// data may have contained a replacement for that entry.
 func (s *Storage) restoreFromCheckpoint(r *record, slots map[uint64]entrySlot, d *replayDamage) {
 	s.hasData = true
 	s.baseIndex, s.baseTerm = r.Index, r.Term

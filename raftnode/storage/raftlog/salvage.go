@@ -21,8 +21,8 @@ type EntriesByShard map[ident.ShardID][]*raftpb.Entry
 // is unreadable.
 //
 // It is unknown whether a returned entry was committed, or whether an unreadable entry replaced it.
-// The entries are therefore useful to a replica that committed entries on its own, as the only
-// voter.
+// The result is mainly useful to a replica that was the only voter, because such a replica commits
+// its entries without any other box.
 //
 // Salvage does not modify the files. If the directory does not exist, it returns no entries and no
 // error.

@@ -29,8 +29,8 @@ type segment struct {
 	id   segmentID
 
 	endOffset int64  // offset at which the next batch starts
-	lastCRC   uint32 // the CRC that the next batch continues
-	liveBytes int64  // total size of the live entries; guarded by Log.mu
+	lastCRC   uint32 // last CRC written; it seeds the CRC of the next batch
+	liveBytes int64  // total size of the entries here that are still in a shard's log; guarded by Log.mu
 }
 
 func (l *Log) segmentPath(name string) string { return path.Join(l.cfg.Dir, name) }
@@ -44,7 +44,7 @@ func (l *Log) allocateSegment() (*segment, error) {
 		}
 	}
 	// Prefer a file that has never been used. Such a file looks like a segment whose first header
-	// is corrupt, so every Open has to read it in full.
+	// is corrupt, so every Open has to read it in full for as long as it stays unused.
 	at := max(0, slices.IndexFunc(l.spareSegments, func(s *segment) bool { return s.seq == 0 }))
 	s := l.spareSegments[at]
 	if err := l.resizeSpare(s); err != nil {
@@ -82,8 +82,9 @@ func (l *Log) resizeSpare(s *segment) (err error) {
 	return nil
 }
 
-// fillZeros writes size zero bytes to the start of f. Space that is only preallocated would need a
-// metadata update when it is first written.
+// fillZeros writes size zero bytes to the start of f. It writes real zeros instead of
+// preallocating, because the first write to preallocated space would also need an update of the
+// file system's metadata.
 func fillZeros(f vfs.File, size int64) error { return fillZerosFrom(f, 0, size) }
 
 func fillZerosFrom(f vfs.File, from, size int64) error {

@@ -135,7 +135,7 @@ func (l *Log) stageWrites(ws []Write) (staged []stagedRecord, errs []error, must
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	for _, id := range slices.Sorted(maps.Keys(l.unsyncedHardStates)) {
-		l.pendingBatch.addRecord(l.shards[id].hardState.toRecord(id)) // already applied in memory
+		l.pendingBatch.addRecord(l.shards[id].hardState.toRecord(id)) // not staged, because this hard state is already applied in memory
 	}
 	states := map[ident.ShardID]stagedShardState{}
 	errs = make([]error, len(ws))
@@ -242,8 +242,9 @@ func (l *Log) appendPendingBatch() error {
 	return l.writeAndSyncBatch(l.activeSegment, &l.pendingBatch, logPosition{l.activeSegment.seq, l.activeSegment.endOffset})
 }
 
-// writeAndSyncBatch writes a batch at the end of segment s and syncs it. The batch header records
-// synced as its synced position.
+// writeAndSyncBatch writes a batch at the end of segment s and syncs it. synced is the position up
+// to which the log is already known to be durable. The batch header stores it, so that recovery can
+// tell corruption from an interrupted write.
 func (l *Log) writeAndSyncBatch(s *segment, b *batchBuilder, synced logPosition) error {
 	crc := b.seal(batchHeader{segmentID: s.id, segmentSeq: s.seq, offset: s.endOffset, syncedPos: synced, prevCRC: s.lastCRC})
 	if _, err := s.file.WriteAt(b.buf, s.endOffset); err != nil {
@@ -274,7 +275,8 @@ func (l *Log) writeSyncMarker() error {
 	return nil
 }
 
-// carriedEntry is a live entry that a checkpoint copies into the new segment.
+// carriedEntry is an entry that is still needed and that a checkpoint copies from an older segment
+// into the new one.
 type carriedEntry struct {
 	storage     *Storage
 	index       uint64
@@ -282,10 +284,11 @@ type carriedEntry struct {
 	recordIndex int
 }
 
-// rotate switches the log to a new segment. It writes and syncs the checkpoint, and only then turns
-// the segments that the checkpoint does not list into spares. The argument is the position up to
-// which the log is known to be synced. Live entries of the active segment beyond that position are
-// carried forward.
+// rotate switches the log to a new segment. It writes and syncs a checkpoint there, which lists the
+// older segments that are still needed, and only then makes the unlisted ones available for reuse.
+// synced is the position up to which the log is known to be durable. Entries of the active segment
+// beyond that position may not be on disk, so those that are still needed are copied into the
+// checkpoint.
 func (l *Log) rotate(synced logPosition) error {
 	syncedEnd := int64(0)
 	if l.activeSegment != nil && l.activeSegment.seq == synced.segmentSeq {
@@ -310,7 +313,8 @@ func (l *Log) rotate(synced logPosition) error {
 }
 
 // activateSegment makes next the active segment after its checkpoint has been synced. It updates
-// the locations of the carried entries and turns the unlisted segments into spares.
+// the locations of the entries that the checkpoint copied (carried), and makes the older segments
+// that are not in listed available for reuse.
 func (l *Log) activateSegment(next *segment, carried []carriedEntry, listed map[*segment]bool, locations []recordLocation) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -344,8 +348,8 @@ func (l *Log) activateSegment(next *segment, carried []carriedEntry, listed map[
 }
 
 // buildCheckpoint builds the first batch of a new segment in b. It returns the entries that the
-// checkpoint carries forward and the segments that it lists. The active segment is known to be
-// synced up to the offset syncedEnd.
+// checkpoint copies into the new segment, and the older segments that it lists as still needed. The
+// active segment is known to be synced up to the offset syncedEnd.
 func (l *Log) buildCheckpoint(b *batchBuilder, syncedEnd int64) ([]carriedEntry, map[*segment]bool, error) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
@@ -377,10 +381,11 @@ func (l *Log) buildCheckpoint(b *batchBuilder, syncedEnd int64) ([]carriedEntry,
 	return carried, listed, nil
 }
 
-// chooseRetainedSegments returns the segments whose live entries stay in place. It leaves out the
-// segments with the fewest live bytes, up to a total of a quarter of the segment size. It also
-// leaves out a segment that is being evicted, and the active segment if none of it is known to be
-// synced.
+// chooseRetainedSegments returns the segments that the next checkpoint keeps. The entries that are
+// still needed from all other segments are copied into the checkpoint. Those other segments are the
+// ones with the fewest bytes still needed, up to a total of a quarter of the segment size, a
+// segment that is being evicted, and the active segment if none of it is known to be synced
+// (syncedEnd is 0).
 func (l *Log) chooseRetainedSegments(syncedEnd int64) map[*segment]bool {
 	listed := map[*segment]bool{}
 	candidates := slices.Clone(l.retainedSegments)

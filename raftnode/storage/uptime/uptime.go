@@ -35,7 +35,7 @@ func Open(path string, log *slog.Logger) *Clock {
 	if len(b) == 8 && binary.BigEndian.Uint64(b) <= uint64(maxUptime.Milliseconds()) {
 		c.uptimeMillis.Store(int64(binary.BigEndian.Uint64(b)))
 	} else if !errors.Is(err, fs.ErrNotExist) {
-		log.Warn("running time unreadable, begun anew", "err", err) // pending deadlines are only delayed
+		log.Warn("running time unreadable, begun anew", "err", err) // restarting at zero only postpones deadlines that are measured in uptime
 	}
 	return c
 }

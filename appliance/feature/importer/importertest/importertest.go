@@ -57,7 +57,8 @@ func Zip(files map[string][]byte) []byte {
 	return b.Bytes()
 }
 
-// TakeoutPhoto is one photo of a generated Takeout, with the metadata that only its sidecar has.
+// TakeoutPhoto is one photo of a generated Google Takeout export, with the metadata that appears
+// only in its JSON sidecar file.
 type TakeoutPhoto struct {
 	Bytes     []byte
 	TakenAt   time.Time
@@ -103,7 +104,8 @@ func unusualName(i int) string {
 	return name + ".jpg"
 }
 
-// takeoutFileNames returns the file names that Google gives to a photo and its sidecar. The
+// takeoutFileNames returns the file names that Google Takeout gives to a photo and its JSON sidecar
+// file. If supplemental is true, the sidecar's name uses the ".supplemental-metadata" form. The
 // argument before is the number of earlier photos with the same name.
 func takeoutFileNames(title string, supplemental bool, before int) (photo, sidecarName string) {
 	cut := func(s string, n int) string { return string([]rune(s)[:min(n, len([]rune(s)))]) }

@@ -89,7 +89,9 @@ type Job struct {
 	SourceContentID importer.ID `json:"content"`
 	// UnreadableFiles lists the first few files that could not be read.
 	UnreadableFiles []importer.SkippedFile `json:"unread,omitempty"`
-	// ZipETags maps the imported zip files that are among the user's own files to their ETags.
+	// ZipETags maps the path of each zip file from which photos are imported to its ETag at the
+	// time of the scan. It is filled only if the zip files are among the user's own files on the
+	// box.
 	ZipETags   map[string]string   `json:"zips,omitempty"`
 	ReportPath string              `json:"report,omitempty"` // path of the report file
 	UndoResult importer.UndoResult `json:"undone,omitzero"`
@@ -130,7 +132,8 @@ type Manager struct {
 const maxStateFileBytes = 4 << 20
 
 // Open returns a Manager with the jobs from its state file. If the file cannot be read, the Manager
-// starts without jobs. Nothing is lost, because the user can request the import again.
+// starts without jobs. No photos are lost in that case, because the user can request the import
+// again.
 func Open(cfg Config) *Manager {
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	if cfg.Now == nil {

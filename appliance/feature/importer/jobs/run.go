@@ -215,8 +215,9 @@ func firstUnreadable(plan *importer.Plan) []importer.SkippedFile {
 	return slices.Clone(plan.UnreadableFiles[:min(len(plan.UnreadableFiles), maxListedUnreadable)])
 }
 
-// copyAndReport copies the files and writes the report even if the copy is interrupted, because an
-// import can only be found for undoing through its report.
+// copyAndReport copies the files and then writes the import's report file. It writes the report
+// even if the copy is interrupted, because past imports are listed by their reports, and an import
+// without one could not be undone.
 func (w *attempt) copyAndReport(runCtx, ctx context.Context, plan *importer.Plan, cfg importer.Config) error {
 	first, start := plan.Stats, time.Now()
 	cfg.OnProgress = func(t importer.Stats) {

@@ -36,7 +36,7 @@ func (c *icloudIndex) addFile(file string, content []byte) bool {
 			c.albumsByFileName[normalizeName(row[0])] = append(c.albumsByFileName[normalizeName(row[0])], title)
 		}
 	default:
-		return slices.Equal(header, []string{"imgname"}) || slices.Equal(header, []string{"imagename"}) // a redundant list of favourites, or memories
+		return slices.Equal(header, []string{"imgname"}) || slices.Equal(header, []string{"imagename"}) // Apple's lists of favourites and "Memories": recognized, but not needed
 	}
 	return true
 }
@@ -115,7 +115,7 @@ func (c *icloudIndex) lookup(file string) Metadata {
 	name := normalizeName(path.Base(file))
 	n := c.metadataByFile[path.Dir(file)+"/"+name]
 	n.Trashed = n.Trashed || folderKey(file) == "recently deleted"
-	if c.nameCounts[name] == 1 { // cameras reuse names, so a repeated name is ambiguous
+	if c.nameCounts[name] == 1 { // albums list only file names, so skip a name that several photos share
 		n.Albums = c.albumsByFileName[name]
 	}
 	return n

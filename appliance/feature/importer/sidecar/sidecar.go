@@ -42,7 +42,8 @@ type Index struct {
 	icloud  icloudIndex
 }
 
-// HasSidecarExtension reports whether a file with this name may be a sidecar.
+// HasSidecarExtension reports whether name ends in .json or .csv, as the metadata files (sidecars)
+// of a photo export do.
 func HasSidecarExtension(name string) bool {
 	ext := strings.ToLower(path.Ext(name))
 	return ext == ".json" || ext == ".csv"

@@ -23,11 +23,12 @@ import (
 //	IMG_1-edited.jpg      the sidecar of IMG_1.jpg
 //	IMG_1.MP4             the sidecar of IMG_1.HEIC, to which the video belongs
 
-// minTruncatedNameBytes is the length, in bytes, at or above which a name may have been truncated.
+// minTruncatedNameBytes is the length, in bytes, at or above which Google Takeout may have
+// truncated a file name.
 const minTruncatedNameBytes = 46
 
-// takeoutIndex holds the folders of a Takeout. The key is only the folder's base name, because the
-// parts of a Takeout have different parent paths.
+// takeoutIndex holds the folders of a Google Takeout export. The key is only the folder's base
+// name, because the same folder has a different parent path in each zip file of the export.
 type takeoutIndex map[string]*takeoutFolder
 
 // takeoutFolder holds the album title and the sidecars of one folder of a Takeout.
@@ -35,7 +36,7 @@ type takeoutFolder struct {
 	albumTitle      string
 	entries         []takeoutEntry
 	isSorted        bool
-	isMatchedByName map[photoName]*bool // by name, because a duplicated part repeats its sidecars
+	isMatchedByName map[photoName]*bool // whether a photo was found; per name, as a zip file that is present twice repeats its sidecars
 }
 
 // takeoutEntry is the parsed sidecar of one photo.
@@ -48,7 +49,8 @@ type takeoutEntry struct {
 	isMatched                        *bool
 }
 
-// photoName is the normalized name of a photo, split into stem, extension and duplicate number.
+// photoName is the normalized file name of a photo, split into stem, extension and the number that
+// Google adds to a duplicate name, as in "IMG_1(2).jpg".
 type photoName struct {
 	stem, ext       string
 	duplicateNumber int
@@ -103,7 +105,7 @@ func (t *takeoutIndex) addFile(file string, content []byte) bool {
 	case j.Taken != nil:
 		t.ensureFolder(file).addEntry(file, j)
 	case j.Date == nil && j.Access == nil && !(albumFilePattern.MatchString(file) && googlePhotosPathPattern.MatchString(file)):
-		return googlePhotosPathPattern.MatchString(file) // Google's own lists, such as print orders and memories
+		return googlePhotosPathPattern.MatchString(file) // ignore Google's other JSON files, such as print orders, but count them as recognized
 	case !yearFolderPattern.MatchString(j.Title) && len(j.Title) <= 1000:
 		t.ensureFolder(file).albumTitle = j.Title
 	}
@@ -123,8 +125,9 @@ func (t *takeoutIndex) ensureFolder(file string) *takeoutFolder {
 	return (*t)[key]
 }
 
-// addEntry indexes a sidecar under its title, and also under its file name if that differs from the
-// title.
+// addEntry indexes the JSON metadata file (sidecar) of a photo under the photo's name, which is
+// j.Title. If the sidecar's own file name suggests a different photo name, it is indexed under that
+// name too.
 func (f *takeoutFolder) addEntry(file string, j takeoutJSON) {
 	c := takeoutEntry{photoName: splitName(normalizeName(j.Title)), dir: path.Dir(file), takenUnix: j.Taken.unixSeconds(), favourite: j.Favourite, trashed: j.Trashed}
 	c.isUploadTime = max(c.takenUnix-j.Uploaded.unixSeconds(), j.Uploaded.unixSeconds()-c.takenUnix) < 60
@@ -188,8 +191,9 @@ func (t takeoutIndex) lookup(file string) (Metadata, bool) {
 	return n, true
 }
 
-// findEntry returns the sidecar of a photo. It tries each interpretation of the file name, starting
-// with the most literal one.
+// findEntry returns the metadata (sidecar) of the photo at the path file. It first tries the file
+// name as it is, and then without a duplicate number such as "(1)" and without a suffix such as
+// "-edited".
 func (f *takeoutFolder) findEntry(file string) (takeoutEntry, bool) {
 	if !f.isSorted {
 		slices.SortStableFunc(f.entries, func(a, b takeoutEntry) int { return strings.Compare(a.stem, b.stem) })
@@ -219,8 +223,10 @@ func (f *takeoutFolder) findEntry(file string) (takeoutEntry, bool) {
 	return takeoutEntry{}, false
 }
 
-// bestMatch returns the sidecar that best matches a name. It prefers an exact stem, then an equal
-// extension, and then the closest folder, because one disk may hold the Takeouts of two users.
+// bestMatch returns the metadata file (sidecar) that best matches the photo name n. If truncated is
+// true, n may be only a prefix of the original name. It prefers an exact stem, then an equal
+// extension, and then the sidecar whose folder is closest to the photo's folder dir, because one
+// disk may hold the exports of two users.
 func (f *takeoutFolder) bestMatch(n photoName, truncated bool, dir string) (takeoutEntry, bool) {
 	from, _ := slices.BinarySearchFunc(f.entries, n.stem, func(c takeoutEntry, stem string) int { return strings.Compare(c.stem, stem) })
 	var matches, others []takeoutEntry
@@ -235,7 +241,7 @@ func (f *takeoutFolder) bestMatch(n photoName, truncated bool, dir string) (take
 		}
 	}
 	if len(matches) == 0 && truncated && n.duplicateNumber == 0 && len(others) == 1 {
-		return others[0], true // sidecar names are one character shorter, so they may collide where photo names do not
+		return others[0], true // sidecar names are cut one character shorter, so only the sidecar may need a "(1)"
 	}
 	if len(matches) == 0 {
 		return takeoutEntry{}, false

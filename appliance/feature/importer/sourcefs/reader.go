@@ -20,7 +20,7 @@ type Reader struct {
 
 	raw    *io.SectionReader
 	file   File
-	closer io.Closer // nil if the walk closes the file
+	closer io.Closer // nil if Walk owns the underlying zip file and closes it
 	err    error
 
 	decompressor       io.Reader // the decompressor that ReadAt uses
@@ -87,9 +87,9 @@ func (r *Reader) newDecompressor() io.Reader {
 	return flate.NewReader(bufio.NewReaderSize(raw, 32<<10))
 }
 
-// FullContent returns a reader for the entire content. If the data differs from what was packed,
-// the final read returns an error instead of the last bytes. A caller that only counts bytes
-// therefore never receives the full length.
+// FullContent returns a reader for the entire content. If a zip entry fails its CRC-32 check, the
+// final read returns an error instead of the last bytes. A caller that stops reading at the
+// expected length therefore cannot miss the error.
 func (r *Reader) FullContent() io.Reader {
 	return &verifyingReader{owner: r, src: r.newDecompressor(), remaining: r.file.Size}
 }
@@ -144,7 +144,8 @@ func (r *Reader) ReadAt(b []byte, off int64) (n int, err error) {
 	return n, nil
 }
 
-// slideWindowTo advances or rewinds the window until it contains the byte at off.
+// slideWindowTo decompresses the file until decompressedWindow contains the byte at off. If off
+// lies before the window, it starts again from the beginning of the file.
 func (r *Reader) slideWindowTo(off int64) error {
 	if r.decompressor == nil || off < r.decompressedOffset-int64(len(r.decompressedWindow)) {
 		r.decompressor, r.decompressedOffset, r.decompressedWindow = r.newDecompressor(), 0, make([]byte, 0, min(2*decompressionWindowBytes, r.file.Size))

@@ -27,8 +27,8 @@ type Source interface {
 
 // Reasons why an item is not read. Any other error comes from the Source.
 var (
-	// ErrUnsupportedArchive means that an archive is not a zip file. Other formats can only be read
-	// sequentially.
+	// ErrUnsupportedArchive means that an archive is not a zip file. Other formats are not
+	// supported, because they can only be read sequentially and the import needs random access.
 	ErrUnsupportedArchive = errors.New("an archive that is no zip")
 	// ErrCorruptZip means that a zip file is truncated or that its data differs from what was
 	// packed.
@@ -65,7 +65,7 @@ type File struct {
 	Size    int64
 	ModTime time.Time
 
-	sourceName string      // name in the source of the file, or of its zip file
+	sourceName string      // name to pass to Source.Open: that of the file, or of the zip file that contains it
 	zipEntry   zipLocation // zero if the file is not in a zip file
 }
 
@@ -209,7 +209,7 @@ func nameToUTF8(name string) string {
 	if utf8.ValidString(name) {
 		return name
 	}
-	line := []byte(name + "\n") // keeps the last character from looking truncated
+	line := []byte(name + "\n") // the newline keeps charset detection from treating the last character as cut off
 	return strings.TrimSuffix(charset.Detect(line).Decode(line), "\n")
 }
 

@@ -13,8 +13,8 @@ import (
 	"redhen/appliance/media/filetype"
 )
 
-// maxCentralDirectoryBytes limits the size of a zip file's central directory. That of a 50 GB
-// Takeout part is about 9 MB.
+// maxCentralDirectoryBytes limits the size of a zip file's central directory. For comparison, a 50
+// GB zip file from Google Takeout has a central directory of about 9 MB.
 const maxCentralDirectoryBytes = 32 << 20
 
 // zipLocation is the position of a file within a zip file. Nothing else from the central directory

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Component is the content between a BEGIN line and its END line.
+// Component is the content between a BEGIN line and its END line in an iCalendar or vCard file.
 type Component struct {
 	// Name is in upper case, for example "VEVENT".
 	Name     string
@@ -123,8 +123,8 @@ func indexOutsideQuotes(s string, c byte) int {
 	return len(s)
 }
 
-// Text returns the unescaped value without surrounding white space. The result shares no memory
-// with the file.
+// Text returns the unescaped value without surrounding white space. The result is a copy, so
+// keeping it does not keep the text of the parsed file in memory.
 func (l Property) Text() string { return unescapeFields(l.Value, false)[0] }
 
 // Fields splits the value at semicolons and unescapes each field. It pads the result with empty

@@ -29,7 +29,7 @@ func Merge(base, preferred, other *Component) (merged *Component, conflict bool)
 			f = theirs.byKey[key]
 		}
 		lines := slices.Clone(f.Props)
-		if len(lines) > 0 && lines[0].Group != "" { // the edits may use the same name for different groups
+		if len(lines) > 0 && lines[0].Group != "" { // renumber, because both edits may use a name like "item1" for different groups
 			groups++
 			for i := range lines {
 				lines[i].Group = "item" + strconv.Itoa(groups)
@@ -57,7 +57,9 @@ func sequenceNumber(f *Component) int {
 	return n
 }
 
-// mergeField merges one field. Each version is nil if it lacks the field.
+// mergeField merges one field (the properties or the child component that [Merge] treats as a
+// unit), given its versions in the common ancestor and in the two edits. An argument is nil if that
+// version lacks the field. If the edits conflict, mine wins.
 func mergeField(ancestor, mine, theirs *Component) (_ *Component, conflict bool) {
 	switch {
 	case fieldHash(mine) == fieldHash(theirs), fieldHash(theirs) == fieldHash(ancestor):
@@ -126,7 +128,7 @@ func collectFields(p *Component) fieldSet {
 			field.Props = append(field.Props, one)
 		}
 	}
-	for _, name := range groups.keys { // for example, a phone number with its label
+	for _, name := range groups.keys { // a property group, such as a phone number with its label, is one field
 		*f.ensureField("group " + fieldHash(groups.byKey[name])) = *groups.byKey[name]
 	}
 	for _, inner := range p.Children {
@@ -150,9 +152,10 @@ func splitDateList(l Property) (lines []Property) {
 	return lines
 }
 
-// fieldKey returns the key of the field to which a property belongs. Properties that only make
-// sense together form one field. For properties that may occur several times, each value is a
-// separate field, so that both edits can add values.
+// fieldKey returns the key of the field to which a property belongs. A field is the unit that
+// [Merge] compares. Properties that only make sense together form one field. For properties that
+// may occur several times, each value is a separate field, so that both of the merged edits can add
+// values without a conflict.
 func fieldKey(l Property) string {
 	switch l.Name {
 	case "DTSTART", "DTEND", "DURATION", "DUE":
@@ -168,7 +171,8 @@ func fieldKey(l Property) string {
 	return l.Name
 }
 
-// isAutoUpdatedField reports whether clients change this field automatically.
+// isAutoUpdatedField reports whether key names a property or component that calendar and contact
+// clients change without the user's involvement, such as DTSTAMP.
 func isAutoUpdatedField(key string) bool {
 	return slices.Contains([]string{"DTSTAMP", "LAST-MODIFIED", "CREATED", "SEQUENCE", "REV", "PRODID", "VERSION"}, key) ||
 		slices.ContainsFunc([]string{"VTIMEZONE", "X-MOZ-", "X-APPLE-", "X-MICROSOFT-", "X-EVOLUTION-"}, func(p string) bool { return strings.HasPrefix(key, p) })

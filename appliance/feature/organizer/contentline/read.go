@@ -12,10 +12,10 @@ var ErrTooManyLines = errors.New("vtext: too many lines")
 // maxNestingDepth limits how deeply components are nested. A calendar needs four levels.
 const maxNestingDepth = 8
 
-// Parse returns the top-level components of a file, or none if the file has another format. It
-// accepts any charset, any line ending, empty lines, lower-case names and QUOTED-PRINTABLE. It
-// ignores text outside all components. The limit maxLines bounds the memory use, which is about 100
-// bytes per line in addition to the text.
+// Parse returns the top-level components of an iCalendar or vCard file, or none if the file has
+// another format. It accepts any charset, any line ending, empty lines, lower-case names and
+// QUOTED-PRINTABLE. It ignores text outside all components. The limit maxLines bounds the memory
+// use, which is about 100 bytes per line in addition to the text.
 func Parse(file []byte, maxLines int) ([]*Component, error) {
 	props, err := readProps(file, maxLines)
 	if err != nil {
@@ -48,8 +48,9 @@ func (n componentStack) lastIndexOf(name string) int {
 	return 0
 }
 
-// beginComponent opens a component. If a component with the same name is still open, that component
-// was truncated, unless the new one is its AGENT (vCard 2.1).
+// beginComponent opens a component for a BEGIN line. If a component with the same name is still
+// open, its END line is missing, so it is closed and stays marked as truncated. The exception is a
+// card that vCard 2.1 nests in another card as the value of an AGENT property.
 func (n *componentStack) beginComponent(name string) {
 	parent := (*n)[len(*n)-1]
 	agent := len(parent.Props) > 0 && parent.Props[len(parent.Props)-1].Name == "AGENT"

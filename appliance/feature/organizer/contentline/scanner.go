@@ -39,7 +39,7 @@ func (s *lineScanner) nextRawLine() []byte {
 			break
 		}
 	}
-	if hasPrefixFold(line, "END:VC") { // files concatenated without a line ending
+	if hasPrefixFold(line, "END:VC") { // in concatenated files, the next BEGIN may be on the same line
 		if at := bytes.Index(line, []byte("BEGIN:")); at > 0 {
 			line, rest = line[:at], s.unreadInput[at:]
 		}
@@ -66,7 +66,7 @@ func (s *lineScanner) nextUnfoldedLine() string {
 		default:
 			return string(line)
 		}
-		if *s = ahead; head.Name == "" && len(line) < maxLineHeaderBytes { // the line was folded before its colon
+		if *s = ahead; head.Name == "" && len(line) < maxLineHeaderBytes { // parse again, because the line was folded before the colon that ends its name and parameters
 			head, _ = parseLine(string(line))
 			soft = isQuotedPrintable(head)
 		}

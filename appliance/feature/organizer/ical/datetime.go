@@ -13,7 +13,7 @@ const day = 24 * time.Hour
 // dateTime is a DATE or DATE-TIME value as it appears in a file.
 type dateTime struct {
 	wallClock  time.Time // wall-clock time, expressed as UTC
-	tz         *timeZone // nil means the viewer's time zone
+	tz         *timeZone // nil means the time zone of the user who views the event
 	isDateOnly bool      // a date without a time of day
 }
 

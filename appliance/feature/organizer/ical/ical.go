@@ -23,7 +23,8 @@ const (
 	maxNotesBytes = 4000
 )
 
-// Event is an event, a to-do or a journal entry, together with its exceptions. It is immutable.
+// Event is an event, a to-do or a journal entry, together with its exceptions (the components that
+// override single occurrences by RECURRENCE-ID). It is immutable.
 type Event struct {
 	// UID is the globally unique identifier of the event.
 	UID string
@@ -39,7 +40,8 @@ type Event struct {
 // bytes and then ends with "…".
 type EventText struct{ Title, Location, Notes string }
 
-// eventEntry is either the main component of an event or one of its exceptions.
+// eventEntry is either the main component of an event or one of its exceptions, which overrides a
+// single occurrence of a recurring event.
 type eventEntry struct {
 	EventText
 	cancelled         bool
@@ -93,13 +95,13 @@ func ParseEvent(calendar *contentline.Component, zones *ZoneCache) (*Event, erro
 	return e, nil
 }
 
-// entryParser parses the entries of one VCALENDAR.
+// entryParser parses the events, to-dos and journal entries of one VCALENDAR.
 type entryParser struct {
 	zones *ZoneCache
 	// embeddedZones holds the calendar's VTIMEZONE components, keyed by TZID.
 	embeddedZones  map[string]*contentline.Component
 	resolvedZones  map[string]*timeZone
-	zoneMemorySize int // approximate memory use of the zones that it has built
+	zoneMemorySize int // approximate bytes used by the zones built from VTIMEZONE components
 }
 
 func newEntryParser(calendar *contentline.Component, zones *ZoneCache) *entryParser {
@@ -117,9 +119,9 @@ func zonesByTZID(calendar *contentline.Component) map[string]*contentline.Compon
 	return all
 }
 
-// resolveZone returns the time zone of a property, or nil if it has none that can be resolved. A
-// well-known zone name takes precedence over the rules in the file, because those are only as
-// recent as the file.
+// resolveZone returns the time zone that the TZID parameter of a property names, or nil if there is
+// none that can be resolved. A well-known zone name takes precedence over the file's own VTIMEZONE
+// rules, because those miss any change to the zone since the file was written.
 func (r *entryParser) resolveZone(l contentline.Property) *timeZone {
 	id := l.ParamValue("TZID")
 	z, ok := r.resolvedZones[id]
@@ -166,7 +168,7 @@ func (r *entryParser) parseEntry(p *contentline.Component) eventEntry {
 		return e
 	}
 	e.start, e.hasStart = *start, true
-	if p.Get("X-MICROSOFT-CDO-ALLDAYEVENT").Text() == "TRUE" && start.wallClock.Equal(midnight(start.wallClock)) { // Outlook writes it as midnight to midnight
+	if p.Get("X-MICROSOFT-CDO-ALLDAYEVENT").Text() == "TRUE" && start.wallClock.Equal(midnight(start.wallClock)) { // Outlook writes an all-day event as midnight to midnight
 		e.start = dateTime{wallClock: start.wallClock, isDateOnly: true}
 	}
 	e.duration, _ = parseDuration(p.Get("DURATION").Value)

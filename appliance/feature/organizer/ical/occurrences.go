@@ -35,8 +35,8 @@ func (e *Event) Occurrences(from, to time.Time, loc *time.Location, limit int) (
 	return new(ExpansionBudget).Occurrences(e, from, to, loc, limit)
 }
 
-// ExpansionBudget limits the total work of expanding all events for one page or query. The zero
-// value is a full budget.
+// ExpansionBudget limits the total work of expanding the recurrence rules of all events for one web
+// page or query. The zero value is a full budget.
 type ExpansionBudget struct{ stepsSpent int }
 
 // After maxTotalExpansionSteps of a budget have been spent, each further event gets only
@@ -80,8 +80,8 @@ func (s *occurrenceSearch) toInstant(t dateTime) time.Time {
 	return cmp.Or(t.tz, s.viewerZone).toInstant(t.wallClock, &s.budget)
 }
 
-// startWindow returns the range of wall-clock times in which an occurrence must start in order to
-// overlap the requested range.
+// startWindow returns the range of wall-clock times in which an occurrence of n must start in order
+// to overlap the searched range from s.from to s.to.
 func (s *occurrenceSearch) startWindow(n *eventEntry) (first, last time.Time) {
 	first = s.from.UTC().AddDate(0, 0, -n.duration.days).Add(-n.duration.elapsedTime)
 	if n.end != nil && n.end.wallClock.After(n.start.wallClock) {
@@ -90,7 +90,8 @@ func (s *occurrenceSearch) startWindow(n *eventEntry) (first, last time.Time) {
 	return first.Add(-2 * maxZoneOffset), s.to.UTC().Add(maxZoneOffset)
 }
 
-// expandRecurrence collects all occurrences of an entry that are not replaced by an exception.
+// expandRecurrence adds to s.found the occurrences of the recurring entry n, except those that an
+// exception (an element of entries with a RECURRENCE-ID) replaces.
 func (s *occurrenceSearch) expandRecurrence(n *eventEntry, entries []eventEntry) {
 	if !s.budget.Spend(len(entries) + len(n.excludedDates)) {
 		return
@@ -113,8 +114,9 @@ func (s *occurrenceSearch) expandRecurrence(n *eventEntry, entries []eventEntry)
 	}
 }
 
-// exclusion is a time at which an entry has no occurrence, or must not get a second one. It is
-// either a wall-clock day or an instant.
+// exclusion is a time at which no occurrence of a recurring event may be recorded, because that
+// occurrence is excluded, is overridden or has already been recorded. It is either a wall-clock day
+// or an instant.
 type exclusion struct {
 	unixTime   int64
 	isWholeDay bool
@@ -122,8 +124,8 @@ type exclusion struct {
 
 func midnight(wall time.Time) time.Time { return wall.Truncate(day) }
 
-// collectExclusions returns the EXDATE values of an entry and the times that exceptions replace,
-// starting at first.
+// collectExclusions returns the times at which the recurring entry n has no regular occurrence: its
+// EXDATE values and the RECURRENCE-ID values of entries. It may omit times before first.
 func (s *occurrenceSearch) collectExclusions(n *eventEntry, entries []eventEntry, first time.Time) map[exclusion]bool {
 	all := slices.Clip(n.excludedDates)
 	for _, other := range entries {
@@ -154,8 +156,9 @@ func intendedDay(t dateTime) time.Time {
 	return midnight(t.wallClock)
 }
 
-// addIfInRange records an occurrence if it overlaps the requested range and is not excluded. It
-// then excludes that time, so that the occurrence is not recorded twice.
+// addIfInRange records the occurrence x of the entry n if it overlaps the searched range and is not
+// in excluded. It then adds the start time to excluded, so that the occurrence is not recorded
+// twice.
 func (s *occurrenceSearch) addIfInRange(n *eventEntry, x recurrenceDate, excluded map[exclusion]bool) {
 	if first, last := s.startWindow(n); x.start.wallClock.After(last) || x.start.wallClock.Before(first) && x.end == nil && x.duration == nil {
 		return
@@ -174,8 +177,8 @@ func (s *occurrenceSearch) addIfInRange(n *eventEntry, x recurrenceDate, exclude
 	}
 }
 
-// occurrenceEnd returns the end of one occurrence. If the entry has a DTEND, all occurrences last
-// as long as the first (RFC 5545 §3.8.5.3).
+// occurrenceEnd returns the end of the occurrence x of the entry n, which begins at start. If the
+// entry has a DTEND, all occurrences last as long as the first (RFC 5545 §3.8.5.3).
 func (s *occurrenceSearch) occurrenceEnd(n *eventEntry, x recurrenceDate, start time.Time) time.Time {
 	l := n.duration
 	switch {

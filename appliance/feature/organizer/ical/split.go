@@ -12,7 +12,8 @@ import (
 	"redhen/appliance/feature/organizer/contentline"
 )
 
-// Reasons why an entry of an export is skipped.
+// These errors explain why an event, to-do or journal entry in an exported calendar file is
+// skipped.
 var (
 	// ErrTruncated means that the entry's END line is missing.
 	ErrTruncated = errors.New("ical: cut short")
@@ -20,7 +21,7 @@ var (
 	ErrInvalidDate = errors.New("ical: no date")
 )
 
-// ExtractedEvent is one event of an export.
+// ExtractedEvent is one event that [Split] extracted from an exported calendar file.
 type ExtractedEvent struct {
 	// Title identifies the event to users. It may be empty.
 	Title string
@@ -68,16 +69,17 @@ func (r *entryParser) validateEntry(p *contentline.Component) error {
 	return nil
 }
 
-// splitter groups entries by UID.
+// splitter groups the events, to-dos and journal entries of an exported calendar file by UID.
 type splitter struct {
 	zones          map[string]*contentline.Component
 	uidOrder       []string // in order of first appearance
 	groups         map[string][]*contentline.Component
-	indexInGroup   map[[2]string]int // index within the group, keyed by UID and RECURRENCE-ID
-	isoDatePattern *regexp.Regexp    // matches dates with the dashes and colons that scripts add
+	indexInGroup   map[[2]string]int // an entry's index in groups[UID], keyed by UID and RECURRENCE-ID
+	isoDatePattern *regexp.Regexp    // matches dates like 2024-01-31T10:00:00, which scripts write but iCalendar forbids
 }
 
-// normalizeEntry rewrites an entry into the form that clients require.
+// normalizeEntry rewrites an event, to-do or journal entry into the form that calendar clients
+// require: dates in iCalendar syntax, a UID and a DTSTAMP.
 func (s *splitter) normalizeEntry(p *contentline.Component) {
 	for i, l := range p.Props {
 		if !slices.Contains([]string{"DTSTART", "DTEND", "DUE", "RECURRENCE-ID", "EXDATE", "RDATE", "DTSTAMP"}, l.Name) {

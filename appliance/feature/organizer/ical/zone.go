@@ -63,7 +63,7 @@ type timeZone struct {
 // observance is a STANDARD or DAYLIGHT component of a VTIMEZONE.
 type observance struct {
 	offsetFrom, offsetTo time.Duration // UTC offsets before and during the observance
-	start                time.Time     // wall-clock time, as are dates and rules
+	start                time.Time     // wall-clock time, as are the times in onsetDates and rules
 	onsetDates           []time.Time
 	rules                []rrule.Rule
 }
@@ -86,7 +86,9 @@ func (z *timeZone) utcOffset(t time.Time, budget *rrule.Budget) time.Duration {
 	return offset
 }
 
-// lastOnset returns the latest start of the observance at or before a wall-clock time.
+// lastOnset returns the latest time, at or before the wall-clock time wall, at which this
+// observance (a STANDARD or DAYLIGHT period of a time zone) took effect. The result ok is false if
+// it had not taken effect by then.
 func (s observance) lastOnset(wall time.Time, budget *rrule.Budget) (last time.Time, ok bool) {
 	last = s.start
 	for _, t := range s.onsetDates {
@@ -119,7 +121,7 @@ func (z *timeZone) toInstant(wall time.Time, budget *rrule.Budget) time.Time {
 	return wall.Add(-before)
 }
 
-// parseObservances parses the observances of a VTIMEZONE.
+// parseObservances parses the STANDARD and DAYLIGHT components of a VTIMEZONE.
 func parseObservances(p *contentline.Component) (all []observance) {
 	for _, child := range p.Children {
 		from, ok1 := parseUTCOffset(child.Get("TZOFFSETFROM").Text())

@@ -8,8 +8,8 @@ import (
 
 const secondsPerDay = 24 * 60 * 60
 
-// Budget is the remaining amount of work, measured in candidate days and times that may be
-// examined.
+// Budget is the amount of work that may still be spent on expanding recurrence rules, measured in
+// candidate days and times to examine.
 type Budget int
 
 // Spend subtracts n from the budget and reports whether the budget was sufficient.
@@ -110,8 +110,9 @@ func (w expander) periodLength() int64 {
 	return [...]int64{0, 1, 60, 60 * 60, secondsPerDay, 7 * secondsPerDay, 1, 12}[w.freq]
 }
 
-// toPeriodUnits converts a time to the unit of periodLength, with an origin at which a period
-// begins.
+// toPeriodUnits converts a time to a count of months for yearly and monthly rules, and of seconds
+// otherwise. The count is zero at the beginning of a period (the year, month, week or shorter unit
+// that the rule's FREQ names).
 func (w expander) toPeriodUnits(t time.Time) int64 {
 	if w.freq >= monthly {
 		return int64(t.Year())*12 + int64(t.Month()) - 1
@@ -119,11 +120,14 @@ func (w expander) toPeriodUnits(t time.Time) int64 {
 	return t.Unix() - w.periodOrigin()
 }
 
-// periodOrigin returns a Unix time at which a period begins. Unix time 0 is on a Thursday.
+// periodOrigin returns a Unix time at which a week begins according to the rule's WKST, and
+// therefore also a day, an hour and a minute. The calculation relies on Unix time 0 being a
+// Thursday.
 func (w expander) periodOrigin() int64 { return int64(w.weekStart-time.Thursday) * secondsPerDay }
 
-// periodIndex returns the index of the last period that begins at or before a Unix time. The period
-// that contains the start has index 0.
+// periodIndex returns the index of the last recurrence period that begins at or before the Unix
+// time at. The period that contains w.start has index 0, and periods that the rule's INTERVAL skips
+// are not counted.
 func (w expander) periodIndex(at int64) int64 {
 	return (w.toPeriodUnits(wallTimeFromUnix(at)) - floorToMultiple(w.toPeriodUnits(w.start), w.periodLength())) / (w.periodLength() * int64(w.interval))
 }
@@ -158,8 +162,9 @@ func (w expander) matchingDaysOrPeriodStart(begin, end int64) (all []int64) {
 	return all
 }
 
-// timeOffsets returns the offsets, in seconds from each base time, at which the rule has an
-// occurrence.
+// timeOffsets returns the offsets in seconds at which the rule has an occurrence, according to
+// BYHOUR, BYMINUTE and BYSECOND. They are relative to the start of a matching day or, if the rule's
+// frequency is shorter than a day, to the start of a matching hour, minute or second.
 func (w expander) timeOffsets() []int64 {
 	if !w.budget.Spend(max(len(w.hours), 1) * max(len(w.minutes), 1) * max(len(w.seconds), 1)) {
 		return nil

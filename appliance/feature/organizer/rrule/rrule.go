@@ -53,8 +53,8 @@ type nthWeekday struct {
 	nth int
 }
 
-// Parse parses a rule and ignores unknown parts. A rule in a non-Gregorian calendar (RFC 7529) has
-// only its first occurrence.
+// Parse parses an RRULE value and ignores unknown parts. Non-Gregorian calendars (RFC 7529) are not
+// supported: for such a rule, Parse returns one that has only the first occurrence.
 func Parse(text string) (Rule, error) {
 	r := Rule{interval: 1, weekStart: time.Monday}
 	nonGregorian := false

@@ -83,9 +83,9 @@ func ShouldReplace(incoming, existing *contentline.Component) bool {
 	return incoming.ContentHash() != existing.ContentHash() && revision(incoming) >= revision(existing)
 }
 
-// PrepareImport returns the cards of an export, normalized and each with a unique UID. It modifies
-// its input. A card that has no UID, or has the UID of a different card, gets a UID derived from
-// its content.
+// PrepareImport returns the cards of an exported vCard file, normalized and each with a unique UID.
+// It modifies its input. A card that has no UID, or has the UID of a different card, gets a UID
+// derived from its content.
 func PrepareImport(cards []*contentline.Component) (all []*contentline.Component) {
 	indexByUID := map[string]int{}
 	for _, p := range cards {

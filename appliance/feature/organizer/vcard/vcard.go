@@ -32,7 +32,8 @@ type Card struct {
 
 // ContactMethod is a phone number, an email address or a postal address.
 type ContactMethod struct {
-	// Kind is "mobile", "fax", "home", "work" or empty. It is a message key, not text for display.
+	// Kind is "mobile", "fax", "home", "work" or empty. It is a key for looking up a translated
+	// label and is not displayed itself.
 	Kind  string
 	Value string
 }

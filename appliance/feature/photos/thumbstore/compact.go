@@ -13,9 +13,10 @@ import (
 	"redhen/provision/statedir"
 )
 
-// Sweep deletes the entries of versions that are missing from the space and wipes their thumbnails.
-// It spares the versions for which mayBeRestored returns true, and returns their number.
-// mayBeRestored receives the time at which the version was first found missing.
+// Sweep deletes the entries of the file versions for which exists returns false, and overwrites
+// their thumbnails with zeros. It spares the versions for which mayBeRestored returns true, and
+// returns their number. mayBeRestored receives the time at which the version was first found
+// missing.
 func (s *Store) Sweep(now time.Time, exists func(Key) bool, mayBeRestored func(key Key, missingSince time.Time) bool) (spared int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -100,8 +101,8 @@ func (s *Store) compactInto(ctx context.Context, next *storeFiles) error {
 	return s.finishCompaction(next, moved)
 }
 
-// copyThumbnail copies one thumbnail to next unless it has already been copied. The caller must
-// hold mu.
+// copyThumbnail copies one thumbnail to the new files next and records its new location in moved,
+// unless moved already has it. The caller must hold mu.
 func (s *Store) copyThumbnail(key Key, next *storeFiles, moved map[Key]fileExtent) (err error) {
 	if moved[key].size > 0 {
 		return nil
@@ -117,9 +118,11 @@ func (s *Store) copyThumbnail(key Key, next *storeFiles, moved map[Key]fileExten
 	return err
 }
 
-// finishCompaction copies the thumbnails that were added during compaction and renames the new
-// files into place. If only one of the renames succeeds, the entries point to the wrong offsets,
-// and their thumbnails revert to StatePending. The caller must hold mu.
+// finishCompaction copies to next the thumbnails that were added during compaction, and renames the
+// new record file and thumbnail file into place. moved holds the new locations of the thumbnails
+// copied so far. If only one of the two renames succeeds, the records point to the wrong offsets,
+// so the thumbnails fail verification and their entries revert to StatePending. The caller must
+// hold mu.
 func (s *Store) finishCompaction(next *storeFiles, moved map[Key]fileExtent) error {
 	if s.closed {
 		return os.ErrClosed
@@ -148,7 +151,8 @@ func (s *Store) finishCompaction(next *storeFiles, moved map[Key]fileExtent) err
 	return nil
 }
 
-// HasStaleEntries reports whether the store holds a version that is missing from the space.
+// HasStaleEntries reports whether the store has an entry for a file version for which exists
+// returns false.
 func (s *Store) HasStaleEntries(exists func(Key) bool) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()

@@ -47,17 +47,17 @@ type Entry struct {
 	Width, Height uint16
 
 	thumbnailExtent fileExtent
-	missingSince    uint32 // when first found missing from the space, in minutes since 1970; 0 if present
+	missingSince    uint32 // when the file version was first found missing from the space, in minutes since 1970; 0 if present
 
 	// IsUTC reports whether TakenUnix is in UTC rather than local wall-clock time.
 	IsUTC bool
 	State State
-	// DecoderVersion is the version of the decoders that set State to StateUnavailable. It is zero
-	// if no decoder handles the file.
+	// DecoderVersion is the version of the image decoders that failed on the file and thus set
+	// State to StateUnavailable. It is zero if no decoder handles the file.
 	DecoderVersion uint8
 }
 
-// withoutThumbnail returns a copy of e that is pending and has no stored thumbnail.
+// withoutThumbnail returns a copy of e that is in StatePending and has no stored thumbnail.
 func (e Entry) withoutThumbnail() Entry {
 	e.State, e.thumbnailExtent = StatePending, fileExtent{}
 	return e

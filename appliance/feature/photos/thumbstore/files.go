@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	thumbAlignment  = 16    // thumbnails start at multiples of this, so 32 bits address 64 GB
+	thumbAlignment  = 16    // thumbnails start at multiples of this many bytes, so 32-bit offsets address 64 GB
 	thumbHeaderSize = 8 + 4 // each JPEG is preceded by its key and its checksum
 )
 
@@ -42,7 +42,7 @@ type randomAccessFile interface {
 // appendFile is a file that grows only at its end.
 type appendFile struct {
 	randomAccessFile
-	appendOffset int64 // append offset; bytes that a write left beyond it are overwritten
+	appendOffset int64 // where the next append starts; it overwrites any partial write beyond this offset
 }
 
 // openAppendFile opens a file and rounds its append offset down to a multiple of alignment bytes.

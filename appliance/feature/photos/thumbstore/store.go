@@ -36,7 +36,8 @@ type Config struct {
 	HasFreeSpace func() bool
 }
 
-// Store holds the entries and thumbnails of one space. It is safe for concurrent use.
+// Store holds the metadata entries and thumbnails of the photos in one space. It is safe for
+// concurrent use.
 type Store struct {
 	cfg Config
 

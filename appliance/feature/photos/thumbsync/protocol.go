@@ -25,7 +25,7 @@ const (
 	MaxJPEGBytes      = 4 << 20
 	maxPathBytes      = 1<<16 - 1
 
-	requestTimeout = 3 * time.Minute // for the whole request: an image may be queued and then take a minute
+	requestTimeout = 3 * time.Minute // covers the whole request: an image may wait in a queue and then take a minute to generate
 )
 
 // Network opens and accepts streams to and from the other boxes of the circle.
@@ -38,17 +38,19 @@ type Network interface {
 // not know.
 type Operation uint8
 
-// The operations. OpGenerate and those after it apply to the single file version at Request.Path.
+// The operations that a Request can ask for. OpGenerate and those after it apply to the single file
+// version at Request.Path.
 const (
-	OpGetMetadata        Operation = iota + 1 // return the entries that the box has
-	OpGetThumbnails                           // return the entries with their thumbnails
+	OpGetMetadata        Operation = iota + 1 // return the photo metadata that the box has for Request.Keys
+	OpGetThumbnails                           // return the photo metadata together with the thumbnails
 	OpGenerate                                // generate a thumbnail when the box has time
 	OpGenerateUrgently                        // generate a thumbnail that a user is waiting for
 	OpGenerateFullScreen                      // generate a full-screen image
 	OpStoreThumbnail                          // store Request.JPEG, a thumbnail rendered by a browser
 )
 
-// Request is a request that concerns one space (a tree of files).
+// Request asks another box for photo metadata or images of one space (a tree of files), or sends it
+// a thumbnail to store.
 type Request struct {
 	Op    Operation
 	Space ident.ShardID
@@ -112,7 +114,7 @@ func Serve(net Network, handle func(ctx context.Context, c Request, send func(Re
 			_, err := w.Write(appendJPEG(thumbstore.AppendEntry(nil, item.Key, item.Entry), item.JPEG))
 			return err
 		})
-		w.Flush() // a requester that has disconnected needs no response
+		w.Flush() // the error is ignored, because a disconnected requester needs no response
 	})
 }
 

@@ -16,12 +16,12 @@ type MetadataSource interface {
 	Get(key thumbstore.Key) (thumbstore.Entry, bool)
 }
 
-// gridItem is one tile of the photo grid: a photo or video together with its companion files and
-// duplicates.
+// gridItem is one tile of the photo grid: a photo or video together with its companion files (Live
+// Photo video and raw file) and its duplicates.
 type gridItem struct {
 	dir                          *folderNode
 	takenUnix                    int64
-	fileIndex                    int32 // index in the folder's files, like liveVideoIndex and rawFileIndex
+	fileIndex                    int32 // index in dir.files, as are liveVideoIndex and rawFileIndex
 	liveVideoIndex, rawFileIndex int32 // -1 if there is none
 	durationMillis               uint32
 	width, height                uint16
@@ -35,8 +35,8 @@ type gridItem struct {
 type photoIndex struct {
 	tree                 *Tree
 	items                []gridItem
-	firstFileIndex       map[*folderNode]int32 // global index of each folder's first file
-	itemOfFile           []int32               // for each global file index, the item that shows the file
+	firstFileIndex       map[*folderNode]int32 // index of each folder's first file among all files of the tree
+	itemOfFile           []int32               // for each file of the tree, the index in items of the tile that shows it
 	duplicateGroups      [][]fileRef           // groups of files with identical content
 	filesWithoutMetadata []fileRef             // files without metadata, newest first
 }
@@ -50,7 +50,8 @@ type fileRef struct {
 func (m *gridItem) primaryFile() fileRef { return fileRef{m.dir, m.fileIndex} }
 func (r fileRef) resolve() *mediaFile    { return &r.dir.files[r.fileIndex] }
 
-// timelineBuilder creates one item per file and then merges the items that belong together.
+// timelineBuilder builds a Timeline. It creates one gridItem per file and then merges duplicates,
+// Live Photo videos and raw files into the item of their photo.
 type timelineBuilder struct {
 	photoIndex
 	fileItems            []gridItem
@@ -119,12 +120,13 @@ func captureDate(x mediaFile, e thumbstore.Entry, zone *time.Location) (int64, D
 }
 
 const (
-	maxLiveVideoMillis   = 7000      // milliseconds
+	maxLiveVideoMillis   = 7000      // length of the longest video that can be part of a Live Photo
 	maxZoneOffsetSeconds = 26 * 3600 // seconds; the largest difference between any two time zones
 )
 
-// attachCompanions attaches Live Photo videos and raw files to their photos. Cameras reuse file
-// numbers, so a long video, or a file from another day, remains a separate item.
+// attachCompanions attaches Live Photo videos and raw files to the photos with the same base name.
+// Cameras reuse file numbers, so matching names may be a coincidence. A long video, or a file from
+// another day, therefore remains a separate item.
 func (b *timelineBuilder) attachCompanions(f *folderNode) {
 	first := b.firstFileIndex[f]
 	for i, x := range f.files {
@@ -180,9 +182,9 @@ func (b *timelineBuilder) mergeGroup(duplicates []int32) {
 	b.duplicateGroups = append(b.duplicateGroups, group)
 }
 
-// compareDuplicates orders duplicates by their suitability to represent the group. It prefers, in
-// this order, the file that is a companion of a photo, has the more reliable date, has more
-// companions, and is older.
+// compareDuplicates orders two files with identical content so that the one that the timeline
+// should show comes first. It prefers, in this order, the file that is a companion (Live Photo
+// video or raw file) of a photo, has the more reliable date, has more companions, and is older.
 func (b *timelineBuilder) compareDuplicates(i, j int32) int {
 	x, y := &b.fileItems[i], &b.fileItems[j]
 	alone := func(n int32) int { return boolToInt(b.representativeOfFile[n] == n) }
@@ -198,8 +200,8 @@ func boolToInt(is bool) int {
 	return 0
 }
 
-// sortItems keeps the items that represent themselves, sorts them newest first, and maps every file
-// to its item.
+// sortItems fills b.items, newest first, with the items that were not merged into another item. It
+// also records in b.itemOfFile which item shows each file.
 func (b *timelineBuilder) sortItems() {
 	var shown []int32
 	for i, of := range b.representativeOfFile {
@@ -213,7 +215,7 @@ func (b *timelineBuilder) sortItems() {
 		b.items[at], b.itemOfFile[n] = b.fileItems[n], int32(at)
 	}
 	for i, n := range b.representativeOfFile {
-		for b.representativeOfFile[n] != n { // for example, the video of a photo that is itself a duplicate
+		for b.representativeOfFile[n] != n { // follow chains, such as from a Live Photo video to its photo to that photo's duplicate
 			n = b.representativeOfFile[n]
 		}
 		b.itemOfFile[i] = b.itemOfFile[n]

@@ -59,9 +59,9 @@ func (w *photoIndex) matchPaths(words collation.Query) []bool {
 }
 
 // ThisWeekInPastYears returns up to n items that were taken in earlier years within the seven days
-// around the date of now, newest first. The years share the n slots in round-robin order. Each year
-// contributes its favourites first and then a sample spread over its days. Photos that are dated
-// only by their modification time are excluded.
+// around the date of now, newest first. The n results are divided among the years in round-robin
+// order. Each year contributes its favourites first and then a sample spread over its days. Photos
+// that are dated only by their modification time are excluded.
 func (o *Timeline) ThisWeekInPastYears(now time.Time, n int) []Photo {
 	var years [][]int
 	for year := now.Year() - 1; len(o.months) > 0 && year >= o.months[len(o.months)-1].Year-1; year-- { // a week may extend into the next year
@@ -93,8 +93,8 @@ func (o *Timeline) itemsInWeek(now time.Time, year int) (week []int) {
 	return week
 }
 
-// allocateSlots distributes n slots among the years in round-robin order and returns the number
-// that each year gets.
+// allocateSlots divides n result slots among years, which holds the candidate photos of each year,
+// in round-robin order. It returns the number of slots that each year gets.
 func allocateSlots(years [][]int, n int) []int {
 	slots := make([]int, len(years))
 	for more := true; more; {
@@ -128,10 +128,10 @@ type DuplicateGroup struct {
 	Size int64
 }
 
-// Duplicates returns the duplicate groups of which the timeline shows a file, with the group that
-// wastes the most bytes first. It also returns the total size of all files other than the first of
-// each group. Those bytes count toward the size of the space, although a disk stores identical
-// content only once.
+// Duplicates returns the groups of files with identical content that appear in this timeline, with
+// the group that wastes the most bytes first. It also returns the total size of all files other
+// than the first of each group. Those bytes count toward the size of the space, although a disk
+// stores identical content only once.
 func (o *Timeline) Duplicates() (groups []DuplicateGroup, bytes int64) {
 	wastedBytes := func(g DuplicateGroup) int64 { return g.Size * int64(len(g.Paths)-1) }
 	for _, duplicates := range o.index.duplicateGroups {

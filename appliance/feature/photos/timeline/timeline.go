@@ -27,7 +27,8 @@ const (
 	DateFromModTime                     // fallback: the file's modification time
 )
 
-// Photo is one item of a timeline: a photo or video with its companion files and duplicates.
+// Photo is one item of a timeline: a photo or video with its companion files (Live Photo video and
+// raw file) and its duplicates.
 type Photo struct {
 	// Path is a clean path that begins with a slash.
 	Path string
@@ -177,8 +178,8 @@ func (o *Timeline) FilesWithoutMetadata() iter.Seq[File] {
 	}
 }
 
-// CountWithoutMetadata returns the number of files whose metadata is unknown. Those files are
-// placed according to their names, and duplicates among them have not been detected yet.
+// CountWithoutMetadata returns the number of files whose metadata has not been read yet. The
+// timeline dates those files by their names, and duplicates among them have not been detected yet.
 func (o *Timeline) CountWithoutMetadata() int { return len(o.index.filesWithoutMetadata) }
 
 // FilesWithoutThumbnail iterates over the items that had no thumbnail when the timeline was built,

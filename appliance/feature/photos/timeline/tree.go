@@ -17,7 +17,7 @@ import (
 )
 
 // FavouriteProp is the WebDAV property with which Nextcloud and ownCloud clients mark a favourite.
-// Package dav stores it as a language, a newline, and the value.
+// Package dav stores it as an xml:lang language tag, a newline, and the value.
 const FavouriteProp = "{http://owncloud.org/ns}favorite"
 
 // Tree is an immutable snapshot of the photo and video files in a space, built from directory
@@ -42,15 +42,15 @@ type mediaFile struct {
 	key                 thumbstore.Key
 	size                int64
 	dateUnix            int64 // in seconds since 1970
-	companionPhotoIndex int32 // index of the photo whose video or raw file this may be; -1 if none
+	companionPhotoIndex int32 // for a possible Live Photo video or raw file, its photo's index in the folder; otherwise -1
 	kind                photometa.MediaKind
 	dateSource          DateSource // DateSetExplicitly, DateFromFileName or DateFromModTime
 	starred             bool
 }
 
-// ReadTree returns the current tree of a space. It reuses the folders of earlier, which may be nil,
-// whose digests (hashes that change with anything below the folder) are unchanged. If nothing has
-// changed, it returns earlier itself.
+// ReadTree returns the current tree of a space. earlier is the result of a previous call, or nil.
+// Its folders are reused if their digests (hashes that change with anything below the folder) are
+// unchanged. If nothing has changed, ReadTree returns earlier itself.
 func ReadTree(ctx context.Context, fs *space.FS, earlier *Tree) (*Tree, error) {
 	changed := fs.Changed()
 	info, err := fs.Stat(ctx, "/")
@@ -70,8 +70,9 @@ func ReadTree(ctx context.Context, fs *space.FS, earlier *Tree) (*Tree, error) {
 	return &Tree{top, changed}, nil
 }
 
-// HasDigests reports whether the space provides directory digests. Without digests, a tree is
-// refreshed only by changes that this box observes.
+// HasDigests reports whether the space provides directory digests, which are hashes that change
+// with anything below a directory. Without them, [ReadTree] detects only the changes of which this
+// box is notified.
 func (t *Tree) HasDigests() bool { return t.root.hasDigest() }
 
 func (f *folderNode) hasDigest() bool { return f.digest != catalog.Digest{} }

@@ -34,8 +34,8 @@ type State struct {
 	// performed it. Both are zero if there was none.
 	PublishedAt time.Time
 	PublishedBy ident.AccountID
-	// LastChangeWasUndo reports that the last change was an undo. Another undo then restores what
-	// the first one removed.
+	// LastChangeWasUndo reports that the last change to the published site was an undo. Another
+	// undo then restores the version that the first undo replaced.
 	LastChangeWasUndo bool
 	// CanUndo reports that the previous version of the site still exists. PreviousWasEmpty reports
 	// that the previous version had no files.
@@ -48,8 +48,9 @@ type State struct {
 	// SourceFolder is the folder from which the site was created, or nil if it was not created from a
 	// folder.
 	SourceFolder *SourceFolder
-	// ConflictCopies are complete sites or drafts that were written concurrently with another one,
-	// or at a partitioned house. [Publisher.RestoreAsDraft] turns one of them into the draft.
+	// ConflictCopies are folders with a complete site or draft that was set aside because it was
+	// written concurrently with another version, or at a partitioned house.
+	// [Publisher.RestoreAsDraft] turns one of them into the draft.
 	ConflictCopies []space.Info
 }
 
@@ -64,17 +65,20 @@ type Result struct {
 	FileCount    int
 	Bytes        int64
 	HasIndexPage bool
-	// UndoneVersionBecameDraft reports that the version that was undone has become the draft.
+	// UndoneVersionBecameDraft reports that [Publisher.Undo] kept the version that it unpublished
+	// as the site's draft.
 	UndoneVersionBecameDraft bool
-	// RestoredVisitorRecordCount is the number of visitor records that were restored from an export.
+	// RestoredVisitorRecordCount is the number of visitor records (data that visitors stored in the
+	// site) that were restored from an exported site.
 	RestoredVisitorRecordCount int
 	// SkippedHidden lists the hidden files and folders that were skipped, such as ".git".
 	// SkippedUnredactable lists the photos and videos that were skipped because their location
 	// metadata could not be removed.
 	SkippedHidden, SkippedUnredactable []string
-	// MergedFiles lists the files that were changed in [site.PublicDir] after the draft was created
-	// and whose changes were kept. OverwrittenFiles lists such files that the draft had changed
-	// too. For those the draft wins, and [Publisher.Undo] restores the other versions.
+	// MergedFiles lists the files that were changed directly in [site.PublicDir] after the draft
+	// was created and whose changes were merged into the draft. OverwrittenFiles lists the files
+	// that were changed in both places. For those the draft's version is published, and
+	// [Publisher.Undo] restores the overwritten versions.
 	MergedFiles, OverwrittenFiles []string
 }
 

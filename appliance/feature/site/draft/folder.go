@@ -18,8 +18,8 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// SourceFolder identifies the folder from which a site was created. It omits the folder's name because
-// other editors can read it.
+// SourceFolder identifies the folder from which a site was created. It omits the folder's name,
+// because the site's other editors can read this record and must not learn that name.
 type SourceFolder struct {
 	// ChosenBy is the user who created the site from the folder. Only that user can publish from the
 	// folder again.
@@ -36,8 +36,8 @@ func readSourceFolder(top space.Info) *SourceFolder {
 	return &o
 }
 
-// Locate returns the origin folder at its current location. from must be a view of the space
-// o.Space.
+// Locate returns the folder from which the site was created, wherever it has been moved. from must
+// be a view of the space o.Space.
 func (o SourceFolder) Locate(ctx context.Context, from *space.FS) (space.Info, error) {
 	node, ok := parseNodeID(o.Node)
 	if !ok {
@@ -153,7 +153,8 @@ func mayContainLocation(name string) bool {
 
 var errCannotRedact = errors.New("its place cannot be taken out")
 
-// stageRedacted stages a photo or video without its location metadata.
+// stageRedacted stores a photo or video in the space to with its location metadata removed, and
+// returns the content, which is not yet part of any folder.
 func stageRedacted(ctx context.Context, to *space.FS, r *io.SectionReader) (manifest.Content, error) {
 	v, err := redact.Analyze(r, r.Size())
 	if errors.Is(err, redact.ErrUnsupportedFormat) {

@@ -14,14 +14,15 @@ import (
 )
 
 const (
-	// maxRestoredRecords is the maximum number of visitor records and files that are restored from
-	// an export.
+	// maxRestoredRecords is the maximum number of visitor records (data that visitors stored in a
+	// site) and files that are restored from an exported site.
 	maxRestoredRecords = 60_000
 	// maxReportedSkipped is the maximum number of skipped names that are reported to the user.
 	maxReportedSkipped = 20
 )
 
-// Entries that the export of a site contains in addition to the folders of the site's space.
+// The names that an exported site contains at its top level in addition to the folders of the
+// site's space.
 const (
 	// ExportPagesDir holds a static copy of the site that can be opened without a box.
 	ExportPagesDir = "pages"
@@ -29,8 +30,9 @@ const (
 	ExportStartPage = "start.html"
 )
 
-// hiddenPrefix returns the path up to the first file or folder in p that must not be served to
-// visitors, or "" if there is none. report is true only for entries that the user might miss.
+// hiddenPrefix returns the prefix of p that ends with the first file or folder that must not be
+// served to visitors, or "" if there is none. report is true if the user should be told that the
+// entry was skipped, as for ".git". It is false for files that an operating system creates.
 func hiddenPrefix(p string) (part string, report bool) {
 	end := 0
 	for name := range strings.SplitSeq(p, "/") {
@@ -43,8 +45,9 @@ func hiddenPrefix(p string) (part string, report bool) {
 	return "", false
 }
 
-// checkServableOrRecordSkip reports whether a path may be served to visitors. If not, it records the skipped name
-// for the user.
+// checkServableOrRecordSkip reports whether the path p may be served to visitors. If not, it
+// records the name of the hidden file or folder in b.skippedHidden, so that the user can be told
+// that it was skipped.
 func (b *sourceContents) checkServableOrRecordSkip(p string) bool {
 	part, report := hiddenPrefix(p)
 	if name := path.Base(part); report && len(b.skippedHidden) < maxReportedSkipped && !slices.Contains(b.skippedHidden, name) {
@@ -53,8 +56,9 @@ func (b *sourceContents) checkServableOrRecordSkip(p string) bool {
 	return part == ""
 }
 
-// classifyFiles finds the site among the files, allowing for the ways in which users commonly pack
-// a site, and sorts the files into the pages, the draft and the visitor records of b.
+// classifyFiles finds the root folder of the site among the files, which users often pack inside a
+// wrapper folder or a source project. It then distributes the files among b.pages and, for an
+// exported site, b.draft and b.visitorRecords.
 func (b *sourceContents) classifyFiles(all []plannedFile) error {
 	for !isExport(all) {
 		dir := findSiteSubdir(all)
@@ -137,7 +141,8 @@ func withIndexPage(all []plannedFile) []plannedFile {
 	return append(all, index)
 }
 
-// validate rejects contents that cannot be staged, before anything is written.
+// validate returns an error if b has no pages, exceeds the site limits, or has conflicting file
+// names. It runs before anything is written.
 func (b *sourceContents) validate() error {
 	if len(b.pages.files) == 0 {
 		return newCodedError(catalog.ErrInvalidWrite, "site-empty")
@@ -161,8 +166,8 @@ func (b *sourceContents) validate() error {
 	return nil
 }
 
-// checkNames rejects two names that differ only in case, and more folders than a site may have
-// files.
+// checkNames returns an error if two names differ only in case, or if the number of folders exceeds
+// site.MaxFiles.
 func checkNames(all []plannedFile) error {
 	taken, folders := map[string]string{}, 0 // keyed by case-folded path; folders end with a slash
 	fold := cases.Fold()

@@ -27,7 +27,9 @@ func mergeBasePath(draft space.Info) string {
 	return site.StagingPathPrefix + draft.NodeID.String() + ".json"
 }
 
-// saveMergeBase stores the merge base of a staged folder that is about to become the draft.
+// saveMergeBase records the current versions of the published files for the folder staged, which is
+// about to become the draft. They are the base of the three-way merge when the draft is published.
+// copied reports whether staged was created as a copy of the published files.
 func (d Publisher) saveMergeBase(ctx context.Context, staged, public folderTree, copied bool) error {
 	b := mergeBase{}
 	for name := range public.files {
@@ -41,8 +43,9 @@ func (d Publisher) saveMergeBase(ctx context.Context, staged, public folderTree,
 	return err
 }
 
-// loadMergeBase returns the merge base of a draft. A draft that was created with a file manager has
-// no stored base. Its base then consists of the published files that are older than the draft.
+// loadMergeBase returns the merge base of a draft: the versions of the published files at the time
+// the draft was created. A draft that was created with a file manager has no stored base. Its base
+// then consists of the published files that are older than the draft.
 func (d Publisher) loadMergeBase(ctx context.Context, draft, public folderTree) (mergeBase, error) {
 	b := mergeBase{}
 	file, err := d.fs.Open(ctx, mergeBasePath(draft.root))
@@ -65,8 +68,9 @@ func (d Publisher) loadMergeBase(ctx context.Context, draft, public folderTree) 
 	return b, nil
 }
 
-// mergeChanges applies to mine the changes that were made in theirs since the merge base, for the
-// files that mine has not changed. It updates the merge base accordingly.
+// mergeChanges performs a three-way merge. It applies to the folder mine the changes that were made
+// in the folder theirs since the merge base b, for the files that mine has not changed. It updates
+// b accordingly and lists the affected files in r.
 func (d Publisher) mergeChanges(ctx context.Context, b mergeBase, theirs, mine folderTree, r *Result) error {
 	changed, err := d.findChangesToMerge(ctx, b, theirs, mine, r)
 	if err != nil {
@@ -98,8 +102,9 @@ func (d Publisher) mergeChanges(ctx context.Context, b mergeBase, theirs, mine f
 	return err
 }
 
-// findChangesToMerge returns the names of the files whose changes must be merged into mine. It
-// records in r the files that both sides have changed.
+// findChangesToMerge returns the names of the files that have changed since the merge base b in the
+// folder theirs but not in the folder mine. It adds the files that both sides have changed to
+// r.OverwrittenFiles.
 func (d Publisher) findChangesToMerge(ctx context.Context, b mergeBase, theirs, mine folderTree, r *Result) (changed []string, err error) {
 	names := slices.AppendSeq(theirs.sortedNames(), maps.Keys(b))
 	slices.Sort(names)

@@ -37,7 +37,7 @@ func addZipFile(z *zip.Writer, folder fs.FS, name string) error {
 	if err != nil {
 		return err
 	}
-	if !info.Mode().IsRegular() { // the box rejects this entry with a message for the user
+	if !info.Mode().IsRegular() { // mark the entry as a symlink, so that the receiving box rejects it with a message for the user
 		head.SetMode(fs.ModeSymlink)
 		_, err := z.CreateHeader(head)
 		return err

@@ -9,8 +9,8 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// maxConflictAttempts is how often an operation is attempted when the changes of other editors keep getting
-// in first.
+// maxConflictAttempts is the maximum number of attempts at an operation that keeps conflicting with
+// the concurrent changes of other editors.
 const maxConflictAttempts = 8
 
 // Publish replaces the published files with the draft. If there is no draft, Publish assumes that
@@ -75,13 +75,14 @@ func (d Publisher) UndoToDraft(ctx context.Context, versionToken string) (Result
 	if err != nil {
 		return r, err
 	}
-	r.UndoneVersionBecameDraft, _ = d.restoreUndoneAsDraft(site.WithPublishing(ctx)) // on failure, another Undo can still restore that version
+	r.UndoneVersionBecameDraft, _ = d.restoreUndoneAsDraft(site.WithPublishing(ctx)) // ignore the error: the undo succeeded, and another Undo can bring that version back
 	return r, nil
 }
 
-// restoreUndoneAsDraft turns the version that the last undo removed into the draft, and reports
-// whether that version is the draft afterwards. It skips a version that was itself restored by an
-// undo, because such a version is not anyone's work in progress.
+// restoreUndoneAsDraft turns the version of the site that the last undo unpublished into the draft,
+// and reports whether that version is the draft afterwards. It skips a version that an earlier undo
+// had published, because such a version is an old state of the site and not anyone's work in
+// progress.
 func (d Publisher) restoreUndoneAsDraft(ctx context.Context) (bool, error) {
 	public, err := d.readTree(ctx, site.PublicDir)
 	last := readPublishRecord(public.root)
@@ -109,7 +110,8 @@ func (d Publisher) restoreUndoneAsDraft(ctx context.Context) (bool, error) {
 	return true, d.setProps(ctx, site.DraftDir, map[string][]byte{site.ReplacedPublicDirProp: nil})
 }
 
-// restoreToStaging restores a folder from the trash to a hidden staging path.
+// restoreToStaging restores a previously published folder from the trash to a hidden staging path
+// and lists it. before is the folder's node ID in hex.
 func (d Publisher) restoreToStaging(ctx context.Context, before string) (folderTree, error) {
 	node, _ := parseNodeID(before)
 	at, err := d.fs.Locate(ctx, node[:])
@@ -134,7 +136,8 @@ type publishOp struct {
 	isUndo    bool
 }
 
-// publishFolder publishes a folder. It retries if the change of another editor gets in first.
+// publishFolder makes s.folder the published folder of the site and records the outcome in r. It
+// retries if another editor changes the site concurrently.
 func (d Publisher) publishFolder(ctx context.Context, s publishOp, r *Result) error {
 	node := s.folder.root.NodeID
 	for range maxConflictAttempts {
@@ -200,8 +203,8 @@ func (d Publisher) tryPublish(ctx context.Context, s publishOp, r *Result) (done
 	return true, err
 }
 
-// mergePublished merges the changes made in [site.PublicDir] into a draft and returns the updated
-// draft.
+// mergePublished merges into s.folder, the draft, the changes that were made in the published
+// folder public since the draft was created. It returns the updated draft.
 func (d Publisher) mergePublished(ctx context.Context, s publishOp, public folderTree, r *Result) (folderTree, error) {
 	before := len(r.MergedFiles)
 	err := d.mergeChanges(ctx, s.mergeBase, public, s.folder, r)
@@ -214,8 +217,9 @@ func (d Publisher) mergePublished(ctx context.Context, s publishOp, public folde
 	return s.folder, site.CheckLimits(r.FileCount, r.Bytes)
 }
 
-// mergeLateChanges merges the files that were written to the old published folder just before it
-// was replaced.
+// mergeLateChanges carries over to the newly published site the changes that were made in the
+// previous published folder after it was last listed and before it was replaced. seen is that last
+// listing, and b is the base for the three-way merge.
 func (d Publisher) mergeLateChanges(ctx context.Context, b mergeBase, seen folderTree, r *Result) error {
 	trashed, err := d.findInTrash(ctx, seen.root.NodeID)
 	if err != nil || trashed.Digest == seen.root.Digest {
@@ -234,9 +238,10 @@ func (d Publisher) mergeLateChanges(ctx context.Context, b mergeBase, seen folde
 	return err
 }
 
-// moveIfUnchanged moves a folder over another one, provided that it is still the folder that was
-// read. The check is needed because a folder that is deleted during staging is recreated with only
-// the later files.
+// moveIfUnchanged moves folder to the path to, replacing what is there, provided that its path
+// still holds the folder that was listed. The check is needed because a staging folder that is
+// deleted while it is being filled is recreated by the remaining writes. The new folder lacks the
+// earlier files and must not be published.
 func (d Publisher) moveIfUnchanged(ctx context.Context, folder folderTree, to string) (space.WriteResult, error) {
 	current, err := d.fs.Stat(ctx, folder.path)
 	if err == nil && current.NodeID != folder.root.NodeID {
@@ -248,8 +253,8 @@ func (d Publisher) moveIfUnchanged(ctx context.Context, folder folderTree, to st
 	return d.fs.Move(ctx, folder.path, to, space.MoveOptions{Overwrite: true})
 }
 
-// forceMove moves a folder over whatever is at the path to. It retries if the move produces a
-// conflict copy.
+// forceMove moves a folder over whatever is at the path to. If a concurrent change makes the folder
+// end up under another name as a conflict copy, it moves the folder again from there.
 func (d Publisher) forceMove(ctx context.Context, from, to string) (a space.WriteResult, err error) {
 	for range maxConflictAttempts {
 		if a, err = d.fs.Move(ctx, from, to, space.MoveOptions{Overwrite: true}); err != nil || !a.IsConflictCopy {

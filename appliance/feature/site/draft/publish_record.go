@@ -30,8 +30,9 @@ type publishRecord struct {
 	// PreviousNode is the node ID, in hex, of the folder that this folder replaced.
 	PreviousNode     string `json:"before,omitempty"`
 	PreviousWasEmpty bool   `json:"wasEmpty,omitempty"`
-	// IsUndo reports that the folder was restored by an undo. UndoneToken is the version token that
-	// the site had at that time.
+	// IsUndo reports that the folder was published by an undo. UndoneToken is then the
+	// State.VersionToken of the version that was undone, which makes a repeated undo request
+	// recognizable.
 	IsUndo      bool   `json:"undo,omitempty"`
 	UndoneToken string `json:"of,omitempty"`
 }
@@ -54,11 +55,12 @@ func versionTokenOf(top space.Info) string {
 	return top.NodeID.String() + "-" + strconv.FormatInt(readPublishRecord(top).PublishedAtMillis, 36)
 }
 
-// writePublishRecord stores a publish record on the folder at p, which is about to replace the
-// published folder. It also marks the published folder as replaced.
+// writePublishRecord stores a publishRecord as a property of the folder at p, which is about to
+// replace the published folder public. undo reports that the replacement is an undo. It also marks
+// public as replaced, which hides it from the user's trash.
 func (d Publisher) writePublishRecord(ctx context.Context, p string, public folderTree, undo bool) error {
 	s := publishRecord{PublishedBy: d.fs.Account(), PublishedAtMillis: time.Now().UnixMilli(), PreviousWasEmpty: len(public.files) == 0, IsUndo: undo}
-	if last := readPublishRecord(public.root).PublishedAtMillis; s.PublishedAtMillis <= last && last-s.PublishedAtMillis < 1000 { // keeps version tokens unique
+	if last := readPublishRecord(public.root).PublishedAtMillis; s.PublishedAtMillis <= last && last-s.PublishedAtMillis < 1000 { // State.VersionToken contains this time, so it must differ from the previous one
 		s.PublishedAtMillis = last + 1
 	}
 	if undo {
@@ -93,13 +95,14 @@ func parseNodeID(text string) (n catalog.NodeID, ok bool) {
 	return n, err == nil && len(b) == len(n) && n != catalog.Root
 }
 
-// canRestore reports whether a previously published folder can be restored completely.
+// canRestore reports whether a previously published folder can be restored with all its files.
+// before is the folder's node ID in hex.
 func (d Publisher) canRestore(ctx context.Context, before string) (bool, error) {
 	node, ok := parseNodeID(before)
 	if !ok {
 		return false, nil
 	}
-	if at, err := d.fs.Locate(ctx, node[:]); err == nil { // an earlier Undo was interrupted
+	if at, err := d.fs.Locate(ctx, node[:]); err == nil { // an interrupted Undo has already taken the folder out of the trash
 		return at.Path != site.PublicDir, nil
 	}
 	trashed, err := d.findInTrash(ctx, node)

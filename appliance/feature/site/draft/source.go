@@ -18,9 +18,9 @@ type Source struct {
 
 // sourceContents holds the files of a Source, grouped by their destination.
 type sourceContents struct {
-	// pages holds the files to publish. Only the export of a site also fills draft and
-	// visitorRecords. visitorRecords holds all remaining files, named relative to the root of the
-	// space.
+	// pages holds the files to publish. The other two are filled only if the source is an exported
+	// site: draft holds its draft, and visitorRecords holds all remaining files, such as the data
+	// that visitors stored, named relative to the root of the space.
 	pages, draft, visitorRecords folderPlan
 	isExport                     bool
 	skippedHidden                []string

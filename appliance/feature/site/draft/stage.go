@@ -21,8 +21,8 @@ const (
 	// maxStagingAge is the age at which a staging folder counts as abandoned. It is longer than the
 	// upload of an entire site takes over a slow uplink.
 	maxStagingAge = 12 * time.Hour
-	// cleanupTimeout is how long a failed operation tries to delete its leftovers. Whatever remains
-	// is deleted after maxStagingAge.
+	// cleanupTimeout is how long a failed operation tries to delete its staging folder. A folder
+	// that remains is deleted by a later operation once it is older than maxStagingAge.
 	cleanupTimeout = 3 * time.Second
 )
 
@@ -33,8 +33,8 @@ func (d Publisher) ReplaceDraft(ctx context.Context, src Source) (Result, error)
 	return d.withSource(ctx, src, func(b *sourceContents, r *Result) error { return d.stageDraft(ctx, b.pages, r) })
 }
 
-// PublishSource publishes a source in place of all published files. Visitor records and an existing
-// draft are kept.
+// PublishSource replaces all published files with the files of src. The data that visitors have
+// stored in the site and an existing draft are kept.
 func (d Publisher) PublishSource(ctx context.Context, src Source) (Result, error) {
 	ctx = site.WithPublishing(ctx)
 	return d.withSource(ctx, src, func(b *sourceContents, r *Result) error {
@@ -49,8 +49,9 @@ func (d Publisher) PublishSource(ctx context.Context, src Source) (Result, error
 	})
 }
 
-// withSource reads a source, restores its visitor records, and then calls use. The records come
-// first because the pages display them.
+// withSource reads src, restores the visitor records in it (data that visitors stored in an
+// exported site), and then calls use. The records are written first so that they exist when the
+// pages that display them are published.
 func (d Publisher) withSource(ctx context.Context, src Source, use func(*sourceContents, *Result) error) (r Result, err error) {
 	ctx, cancel := context.WithCancel(ctx) // cancelling closes the files that the source has open
 	defer cancel()
@@ -112,8 +113,8 @@ func (d Publisher) planCopy(t folderTree) folderPlan {
 
 func newStagingPath() string { return site.StagingPathPrefix + strings.ToLower(rand.Text()) }
 
-// withStagedFolder writes a plan to a hidden staging folder and calls use once the folder is
-// complete. It deletes the folder afterwards unless use has made it the draft or the published
+// withStagedFolder writes the files of p to a hidden staging folder and calls use once the folder
+// is complete. It deletes the folder afterwards unless use has made it the draft or the published
 // folder.
 func (d Publisher) withStagedFolder(ctx context.Context, p folderPlan, use func(folderTree) error) error {
 	at := newStagingPath()
@@ -135,7 +136,7 @@ func (d Publisher) withStagedFolder(ctx context.Context, p folderPlan, use func(
 	if err != nil {
 		return err
 	}
-	if staged.root.NodeID != created.Info.NodeID { // the folder was swept and then recreated for the later files
+	if staged.root.NodeID != created.Info.NodeID { // the folder was deleted as stale and recreated by later writes, so it is incomplete
 		return newCodedError(space.ErrPrecondition, "site-changed")
 	}
 	return use(staged)
@@ -163,9 +164,10 @@ func (d Publisher) cleanUpFolder(ctx context.Context, node catalog.NodeID, unles
 	}
 }
 
-// renameAndRemove renames a folder and then deletes it. A plain delete would follow the folder,
-// even to [site.PublicDir] if the folder is published concurrently. Of two concurrent moves, by
-// contrast, only the first takes effect.
+// renameAndRemove renames the folder at p to tempPath and then deletes it. A delete applies to the
+// folder wherever it has been moved, so deleting it directly could remove [site.PublicDir] if the
+// folder is published concurrently. Renaming it first is safe, because of two concurrent moves only
+// the first takes effect.
 func (d Publisher) renameAndRemove(ctx context.Context, p, tempPath string) error {
 	a, err := d.fs.Move(ctx, p, tempPath, space.MoveOptions{Overwrite: true})
 	if err == nil {
@@ -174,10 +176,10 @@ func (d Publisher) renameAndRemove(ctx context.Context, p, tempPath string) erro
 	return err
 }
 
-// sweepStale deletes the leftovers of interrupted operations and the merge bases of drafts that do
-// not exist any more.
+// sweepStale deletes the staging folders that interrupted operations left behind, and the merge
+// base files of drafts that do not exist any more. It spares anything younger than maxStagingAge.
 func (d Publisher) sweepStale(ctx context.Context) {
-	top, _ := d.fs.List(ctx, "/") // leftovers that are missed now do no harm
+	top, _ := d.fs.List(ctx, "/") // the error is ignored, because a later call deletes any leftovers that this one misses
 	inUse := map[string]bool{}
 	for _, info := range top {
 		inUse[mergeBasePath(info)] = !strings.HasPrefix(info.Path, site.StagingPathPrefix)
@@ -190,13 +192,13 @@ func (d Publisher) sweepStale(ctx context.Context) {
 	})
 }
 
-// putStaged creates a file from staged content.
+// putStaged creates the file at the path to from content that [space.FS.Stage] has stored.
 func putStaged(ctx context.Context, fs *space.FS, to string, c manifest.Content, modified time.Time) error {
 	opt := space.PutOptions{RejectNameCollision: true}
 	if space.IsValidFileTime(modified) {
 		opt.ModTime = modified
 	}
-	if !strings.HasPrefix(to, site.StagingPathPrefix) { // a file from an export: the site's current file is newer
+	if !strings.HasPrefix(to, site.StagingPathPrefix) { // a file restored from an export must not overwrite the site's newer file
 		opt.IfNoneMatch = []string{"*"}
 		opt.LastWriterWins = c.Size <= manifest.MaxInlineSize && space.IsWithin(to, site.DataDir) && !space.IsWithin(to, site.DataDir+"/files")
 	}

@@ -83,8 +83,9 @@ func (t folderTree) fillResult(r *Result) {
 	r.FileCount, r.Bytes, r.HasIndexPage = len(t.files), t.totalBytes(), t.hasIndexPage()
 }
 
-// treesEqual reports whether two folders have the same files. It does not compare the files that
-// the merge base records as unmodified copies.
+// treesEqual reports whether two folders have the same files with the same content. It skips the
+// content comparison for files that, according to the merge base b, were copied from theirs to mine
+// and have not changed since.
 func (d Publisher) treesEqual(ctx context.Context, mine, theirs folderTree, b mergeBase) (bool, error) {
 	if !maps.EqualFunc(mine.files, theirs.files, func(a, b space.Info) bool { return a.Size == b.Size }) {
 		return false, nil

@@ -49,8 +49,8 @@ func FromUpload(next func() (UploadedFile, error)) Source {
 	}}
 }
 
-// zipUploadedFiles writes all uploaded files to one ZIP. They must be buffered because the folder
-// that contains the site is known only after the last name has arrived.
+// zipUploadedFiles writes all uploaded files to one ZIP. The files must be buffered like this
+// because the site's root folder can be determined only after all file names have arrived.
 func zipUploadedFiles(w io.Writer, next func() (UploadedFile, error)) error {
 	z := zip.NewWriter(w)
 	seen := map[string]bool{}
@@ -64,7 +64,7 @@ func zipUploadedFiles(w io.Writer, next func() (UploadedFile, error)) error {
 		// The paths of files dropped in a browser begin with a slash.
 		name := strings.TrimLeft(strings.ReplaceAll(d.Path, `\`, "/"), "/")
 		if part, _ := hiddenPrefix(path.Clean(name)); part != "" && !strings.HasPrefix(part, "..") {
-			if name, d.Body = part, strings.NewReader(""); seen[part] || len(seen) > maxRestoredRecords { // only the name is kept, for the report
+			if name, d.Body = part, strings.NewReader(""); seen[part] || len(seen) > maxRestoredRecords { // keep only the name of a hidden entry, to tell the user that it was skipped
 				continue
 			}
 			seen[part] = true

@@ -18,8 +18,9 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// maxZipBytes is the maximum size of a ZIP in bytes. An export contains the pages twice, a draft,
-// and visitor records.
+// maxZipBytes is the maximum size of an uploaded ZIP in bytes. It allows for an exported site,
+// which has four parts of up to site.MaxBytes each: the published pages, a static copy of them, a
+// draft, and the data that visitors stored.
 const maxZipBytes = 4*site.MaxBytes + 64<<20
 
 // FromZip returns a Source for a ZIP or .xdc file. The file is buffered on disk, not in memory,
@@ -38,7 +39,8 @@ func FromZip(r io.Reader) Source {
 	}}
 }
 
-// spoolToDisk stages the bytes of r without a name. They remain readable until ctx is done.
+// spoolToDisk stores the bytes of r in the space's content store without creating a file, and
+// returns a reader for them. They remain readable until ctx is done.
 func spoolToDisk(ctx context.Context, to *space.FS, r io.Reader) (*io.SectionReader, error) {
 	if space.SizeHint(r) > maxZipBytes {
 		return nil, site.CheckLimits(0, space.SizeHint(r))
@@ -78,10 +80,10 @@ func readZipEntries(r *io.SectionReader) ([]*zip.File, error) {
 type zipExtractor struct {
 	sourceContents
 	to *space.FS
-	// skipRedaction reports that the files belong to an app or come from an export of a site. Their
-	// images are not redacted.
+	// skipRedaction reports that the files belong to an app (a site with a manifest.toml) or come
+	// from an exported site. Location metadata is then not removed from their images.
 	skipRedaction bool
-	readMu        sync.Mutex // held while a file is read, because little of the ZIP is buffered in memory
+	readMu        sync.Mutex // makes entries be read one at a time, because only a small part of the ZIP is cached in memory
 }
 
 func unpackZip(to *space.FS, entries []*zip.File) (*sourceContents, error) {
@@ -159,8 +161,9 @@ func (u *zipExtractor) extractFile(ctx context.Context, e *zip.File, p string) e
 	return putStaged(ctx, u.to, p, c, e.Modified)
 }
 
-// stageEntry stages the content of a ZIP entry. Package zip never returns more bytes than the ZIP's
-// directory declares.
+// stageEntry stores the content of a ZIP entry without creating a file yet, and removes location
+// metadata from it unless u.skipRedaction is set. It needs no size limit of its own, because
+// package zip never returns more bytes than the ZIP's directory declares.
 func (u *zipExtractor) stageEntry(ctx context.Context, e *zip.File) (manifest.Content, error) {
 	u.readMu.Lock()
 	defer u.readMu.Unlock()
@@ -176,7 +179,7 @@ func (u *zipExtractor) stageEntry(ctx context.Context, e *zip.File) (manifest.Co
 	original, closer := openStaged(ctx, u.to, c)
 	defer closer.Close()
 	redacted, err := stageRedacted(ctx, u.to, original)
-	if errors.Is(err, errCannotRedact) { // keep the original: the user deliberately packed it for a site
+	if errors.Is(err, errCannotRedact) { // keep the file with its metadata, because the user deliberately packed it for a site
 		return c, nil
 	}
 	return redacted, err

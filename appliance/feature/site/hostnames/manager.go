@@ -20,8 +20,9 @@ import (
 	"redhen/appliance/public/domain"
 )
 
-// MaxCustomDomains is the maximum number of custom domains of all sites in a circle together. Each
-// domain takes up space in the vault and at relays.
+// MaxCustomDomains is the maximum number of custom domains of all sites in a circle together. The
+// number is limited because each domain takes up space in the vault (the circle's replicated store
+// of secrets) and at the relays that forward traffic to the circle.
 const MaxCustomDomains = 64
 
 // PublicDomain provides the circle's public domain. It is implemented by [domain.Manager].
@@ -65,7 +66,7 @@ type Config struct {
 
 	// LookupIP resolves a name to its addresses. Nil means the system resolver.
 	LookupIP     func(ctx context.Context, name string) ([]netip.Addr, error)
-	PollInterval time.Duration // between checks of a working domain; 0 means 10 minutes
+	PollInterval time.Duration // time between DNS checks of a working domain; 0 means 10 minutes
 	Logger       *slog.Logger  // nil disables logging
 }
 
@@ -94,8 +95,9 @@ func New(cfg Config) *Manager {
 // site has a host name.
 func (h *Manager) CircleDomain() string { return h.cfg.Domain.PublicDomain() }
 
-// ClaimingSite returns the site that claims a host name, which must be in lower case and have no
-// port. A claimed custom domain is unverified and may belong to anyone.
+// ClaimingSite returns the site that is configured to use a host name, which must be in lower case
+// and have no port. It does not verify a custom domain: an editor can enter any domain, including
+// one that belongs to someone else.
 func (h *Manager) ClaimingSite(host string) (s site.Site, ok bool) {
 	if label, isSubdomain := h.cfg.Domain.SiteLabel(host); isSubdomain {
 		s, err := h.cfg.Sites.ByName(label)
@@ -166,8 +168,9 @@ func (h *Manager) ServedHosts() []string {
 	return list
 }
 
-// maintainedDomains returns the custom domains that are maintained. These are the domains of the
-// active sites, oldest site first, up to MaxCustomDomains.
+// maintainedDomains returns the custom domains for which the circle checks DNS and obtains
+// certificates. These are the domains of the sites that are not deleted, oldest site first, up to
+// MaxCustomDomains.
 func maintainedDomains(all []site.Site, circleDomain string) (list []string) {
 	byAge := func(a, b site.Site) int { return cmp.Or(a.Created.Compare(b.Created), cmp.Compare(a.Name, b.Name)) }
 	for _, s := range slices.SortedFunc(slices.Values(all), byAge) {
@@ -180,7 +183,8 @@ func maintainedDomains(all []site.Site, circleDomain string) (list []string) {
 	return list
 }
 
-// usedNamesVaultKey is the vault entry that lists all names that sites have ever had, one per line.
+// usedNamesVaultKey is the key, in the circle's replicated secret store, of the list of all names
+// that sites have ever had, one per line.
 const usedNamesVaultKey = "own/names"
 
 // WasNameUsed reports whether a site has the given name or ever had it.
@@ -188,6 +192,6 @@ func (h *Manager) WasNameUsed(name string) bool {
 	if _, err := h.cfg.Sites.ByName(name); err == nil {
 		return true
 	}
-	usedNames, _ := h.cfg.Vault.Get(usedNamesVaultKey) // if the vault is locked, the circle has no domain either
+	usedNames, _ := h.cfg.Vault.Get(usedNamesVaultKey) // ignore the error: while the vault is locked, the circle has no domain for sites to use
 	return strings.Contains("\n"+string(usedNames), "\n"+name+"\n")
 }

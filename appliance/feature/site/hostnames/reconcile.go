@@ -19,14 +19,14 @@ import (
 )
 
 const (
-	pendingDomainPollInterval = 30 * time.Second // between checks of a domain that does not work yet
-	certOrderDelay            = 10 * time.Second // delay between DNS resolving and the certificate order, so relays learn the name
+	pendingDomainPollInterval = 30 * time.Second // time between DNS checks of a domain that does not work yet
+	certOrderDelay            = 10 * time.Second // wait after a domain first resolves before ordering its certificate, so that relays learn the name
 	debounceDelay             = 2 * time.Second  // delay after a change, because changes arrive in bursts
 	dnsTimeout                = 5 * time.Second  // for a DNS server to answer
 )
 
-// Run maintains the custom domains whenever this box is responsible for them. It runs until ctx is
-// done.
+// Run checks the DNS records of the custom domains and obtains their certificates, whenever this
+// box is the one responsible for ordering certificates. It runs until ctx is done.
 func (h *Manager) Run(ctx context.Context) error {
 	for {
 		changed, interval := h.cfg.Vault.CircleChanged(), h.cfg.PollInterval
@@ -52,7 +52,8 @@ func (h *Manager) Run(ctx context.Context) error {
 	}
 }
 
-// reconcileAll checks all custom domains once. allWorking reports whether every domain works.
+// reconcileAll checks the DNS records and the certificate of every custom domain once. order is the
+// template for certificate orders. allWorking reports whether every domain is in StageWorking.
 func (h *Manager) reconcileAll(ctx context.Context, order certs.Order) (allWorking bool, err error) {
 	all, err := h.cfg.Sites.List()
 	if err != nil {
@@ -103,7 +104,7 @@ func (h *Manager) reconcileDomain(ctx context.Context, order certs.Order, circle
 		interval = min(interval, pendingDomainPollInterval)
 	}
 	wait := timeFromMillis(f.NextOrderMillis).Sub(now)
-	mayOrder := wait <= 0 || wait > h.maxOrderBackoff() // a longer wait was stored by a box with a wrong clock
+	mayOrder := wait <= 0 || wait > h.maxOrderBackoff() // a wait beyond the maximum must come from a box with a wrong clock, so ignore it
 	if now.Sub(h.lastLookup[d]) < interval && !(f.Stage == StageCertPending && mayOrder && now.Sub(h.lastLookup[d]) >= certOrderDelay) {
 		return nil
 	}
@@ -112,7 +113,7 @@ func (h *Manager) reconcileDomain(ctx context.Context, order certs.Order, circle
 	case !known:
 		return nil
 	case stage != StageCertPending:
-		if stolen && stage != StageCircleUnreachable { // no new certificate will replace the stolen one
+		if stolen && stage != StageCircleUnreachable { // the old key may be stolen and no new certificate can be ordered, so delete it
 			return h.cfg.Certs.DeleteCert(ctx, order)
 		}
 		return h.saveStatus(ctx, d, f, stage)
@@ -129,12 +130,14 @@ func (h *Manager) reconcileDomain(ctx context.Context, order certs.Order, circle
 	return h.obtainCertificate(ctx, order, f)
 }
 
-// maxOrderBackoff returns the longest delay between two orders, which is one day by default.
+// maxOrderBackoff returns the longest delay between two certificate orders for a domain, which is
+// one day by default.
 func (h *Manager) maxOrderBackoff() time.Duration { return 144 * h.cfg.PollInterval }
 
-// obtainCertificate orders a certificate. It first records the attempt in the vault, so that no box
-// repeats the order endlessly, whatever happens to this box. The delay after a failure starts at 20
-// minutes and doubles each time, because Let's Encrypt allows five failures per hour.
+// obtainCertificate orders a certificate for a domain whose stored status is f. It first stores the
+// earliest time of the next order where all boxes can read it, so that the order is not repeated
+// endlessly even if this box crashes during it. The delay after a failure starts at 20 minutes and
+// doubles each time, because Let's Encrypt allows five failures per hour.
 func (h *Manager) obtainCertificate(ctx context.Context, order certs.Order, f storedStatus) error {
 	f.NextOrderMillis = time.Now().Add(h.cfg.PollInterval / 2).UnixMilli()
 	if err := h.saveStatus(ctx, order.Domain, f, f.Stage); err != nil {
@@ -149,9 +152,9 @@ func (h *Manager) obtainCertificate(ctx context.Context, order certs.Order, f st
 	return errors.Join(err, h.saveStatus(ctx, order.Domain, f, StageCertRefused))
 }
 
-// checkDNS returns StageCertPending if all addresses of a domain belong to the circle. All of them
-// must, because a certificate authority may try any one. known reports whether the DNS servers
-// answered.
+// checkDNS returns StageCertPending if all addresses of the domain name belong to the circle, and
+// otherwise the stage that describes the problem. All addresses must match, because a certificate
+// authority may connect to any of them. known reports whether the DNS servers answered.
 func (h *Manager) checkDNS(ctx context.Context, name, circleDomain string) (stage Stage, known bool) {
 	theirs, known := h.resolve(ctx, name)
 	if !known {
@@ -187,8 +190,8 @@ func (h *Manager) resolve(ctx context.Context, name string) (list []netip.Addr, 
 	return list, err == nil
 }
 
-// saveStatus stores the status of a domain with the given stage in the vault, where all boxes can
-// read it. It does nothing if the status is unchanged.
+// saveStatus stores f, with its stage set to stage, as the status of the custom domain name in the
+// vault, where all boxes can read it. It does nothing if the status is unchanged.
 func (h *Manager) saveStatus(ctx context.Context, name string, f storedStatus, stage Stage) error {
 	if f.Stage != stage {
 		f.Stage, f.StageStartMillis = stage, time.Now().UnixMilli()
@@ -209,9 +212,10 @@ func (h *Manager) storeStatuses(ctx context.Context, all map[string]storedStatus
 	return h.cfg.Vault.Put(ctx, statusVaultKey, raw)
 }
 
-// pruneUnused forgets the domains that no site uses. Their certificates and failure counts are kept
-// while they are still relevant and within the size limits. Removing a domain and adding it again
-// therefore does not cause a new order.
+// pruneUnused deletes the certificates and statuses of the custom domains that are not in wanted.
+// It keeps a certificate that is still usable and a status whose retry delay is still running, as
+// long as there are not too many. Removing a domain and adding it again therefore does not cause a
+// new certificate order.
 func (h *Manager) pruneUnused(ctx context.Context, order certs.Order, wanted []string) (err error) {
 	now, certList := time.Now(), h.cfg.Certs.ListCerts()
 	for i, p := range certList {

@@ -8,8 +8,8 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// Stage is the setup stage of a custom domain. The values are stored. The message key of each stage
-// is "hosts.is.STAGE".
+// Stage is the setup stage of a custom domain. The values are persisted, so they must not change.
+// The key of the translated message for each stage is "hosts.is.STAGE".
 type Stage string
 
 // The stages of a custom domain.
@@ -26,7 +26,8 @@ const (
 	StageWorking           Stage = "works"
 )
 
-// statusVaultKey is the vault entry that holds the latest status of each domain.
+// statusVaultKey is the key, in the circle's replicated secret store, of the latest status of each
+// custom domain.
 const statusVaultKey = "own/states"
 
 // storedStatus is the stored status of a custom domain. It is written by the box that maintains the
@@ -34,8 +35,8 @@ const statusVaultKey = "own/states"
 type storedStatus struct {
 	Stage                Stage `json:"stage"`
 	StageStartMillis     int64 `json:"since"`           // start of the stage, in Unix milliseconds
-	FailedCertOrderCount int   `json:"fails,omitempty"` // consecutive failed orders
-	NextOrderMillis      int64 `json:"next,omitempty"`  // earliest time of the next order, in Unix milliseconds
+	FailedCertOrderCount int   `json:"fails,omitempty"` // number of consecutive failed certificate orders
+	NextOrderMillis      int64 `json:"next,omitempty"`  // earliest time of the next certificate order, in Unix milliseconds
 }
 
 func (h *Manager) loadStatuses() map[string]storedStatus {

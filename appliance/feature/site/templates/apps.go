@@ -11,8 +11,8 @@ var sharedAppScript string
 //go:embed shared.css
 var sharedAppCSS string
 
-// addSharedAppFiles adds the common script and stylesheet to a starter if it is an app, that is, if
-// it has a manifest.toml.
+// addSharedAppFiles adds the common script and stylesheet to the files of a starter template if the
+// template is an app, that is, if it has a manifest.toml.
 func addSharedAppFiles(files fstest.MapFS) {
 	if manifest := files["manifest.toml"]; manifest != nil {
 		files["shared.js"] = &fstest.MapFile{Data: []byte(sharedAppScript), ModTime: manifest.ModTime}

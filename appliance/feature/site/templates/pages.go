@@ -1,6 +1,6 @@
 package templates
 
-// markdownStarters returns the starters that are written in Markdown.
+// markdownStarters returns the starter templates for sites that are written in Markdown.
 func markdownStarters() []Starter {
 	return []Starter{
 		{"page", "starter.page", "starter.page.about"},

@@ -28,26 +28,27 @@ var starterFS embed.FS
 //go:embed style.css
 var defaultCSS string
 
-// DefaultStylesheet returns the stylesheet of the starters. It also applies to every site that has
-// no stylesheet of its own.
+// DefaultStylesheet returns the stylesheet of the starter templates for new sites. It also applies
+// to every site that has no stylesheet of its own.
 func DefaultStylesheet() string { return defaultCSS }
 
 // Starter describes a template from which a new site can be created.
 type Starter struct {
-	// ID is the name of the starter's folder.
+	// ID is the name of the folder that holds the template's files.
 	ID string
-	// TitleKey and DescriptionKey are the message keys of the starter's name and of its one-line
-	// description.
+	// TitleKey and DescriptionKey are the translation keys of the template's name and of its
+	// one-line description.
 	TitleKey, DescriptionKey string
 }
 
-// Starters returns the starters in the order in which they are offered to users.
+// Starters returns the templates for new sites in the order in which they are offered to users.
 func Starters() []Starter {
 	return slices.Concat(markdownStarters(), appStarters(), []Starter{{"empty", "starter.empty", "starter.empty.about"}})
 }
 
-// RenderFiles returns the files of a starter, filled in for a site with the given title. It returns
-// [fs.ErrNotExist] if id is not the ID of a starter in [Starters].
+// RenderFiles returns the files of the starter template id, filled in for a site with the given
+// title and in the language of w. It returns [fs.ErrNotExist] if id is not the ID of a template in
+// [Starters].
 func RenderFiles(id, title string, w *i18n.Translator) (fs.FS, error) {
 	if !slices.ContainsFunc(Starters(), func(s Starter) bool { return s.ID == id }) {
 		return nil, fmt.Errorf("starter %q: %w", id, fs.ErrNotExist)
@@ -100,7 +101,7 @@ func fillPlaceholders(name string, b []byte, title, lang string) []byte {
 }
 
 // escapeMarkdown escapes the characters that have an inline meaning in Markdown. It escapes nothing
-// else, because users edit the result.
+// else, because users edit the resulting Markdown source and it should stay readable.
 func escapeMarkdown(text string) string {
 	var b strings.Builder
 	for i, r := range text {

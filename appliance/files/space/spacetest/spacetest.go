@@ -35,8 +35,9 @@ type Store struct {
 	// DurableCopies is the number of houses in which each write is reported to be durable. New sets
 	// it to 1.
 	DurableCopies int
-	// Level is the format level of the circle. New sets it to the latest level. The first write at
-	// a new level converts the space to that level.
+	// Level is the format level of the circle, which is the version of the data formats that all
+	// boxes can read. New sets it to the latest level. The first write at a new level converts the
+	// space to that level.
 	Level uint64
 
 	chunks *chunk.Store

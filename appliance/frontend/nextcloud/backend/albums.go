@@ -56,8 +56,9 @@ func (p userAlbums) Barrier(ctx context.Context) error {
 	return p.node.Barrier(ctx)
 }
 
-// ReadToken returns a token that consists of the circle's era and the latest version of any space
-// to which the user has access.
+// ReadToken returns a token that records how recent this box's list of the user's albums is. The
+// token consists of the circle's era, which changes when the circle continues without most of its
+// Raft voters, and the highest version of any space to which the user has access.
 func (p userAlbums) ReadToken(context.Context) (token string, uncommitted bool, err error) {
 	err = p.node.ViewCircleState(func(v circlestate.View) error {
 		token = fmt.Sprint(v.Roster().Era(), ".", latestSpaceVersion(v.SpacesOf(p.user)))
@@ -66,8 +67,9 @@ func (p userAlbums) ReadToken(context.Context) (token string, uncommitted bool, 
 	return token, false, err
 }
 
-// CheckReadToken returns nil if this box's circle state is in the token's era and has caught up
-// with the token.
+// CheckReadToken returns nil if this box's list of albums is at least as recent as the one for
+// which ReadToken returned token. The circle must also be in the same era, which means that it has
+// not had to continue without most of its Raft voters since then.
 func (p userAlbums) CheckReadToken(_ context.Context, token string) error {
 	return p.node.ViewCircleState(func(v circlestate.View) error {
 		var era, last uint64

@@ -25,9 +25,10 @@ type Authenticator struct {
 	RestoreToken func(context.Context) string
 }
 
-// Authenticate returns the user to whom the name and password belong. An app discards a password
-// that the server rejects as wrong. A partitioned box may not have received a new app password yet,
-// so it reports the partition instead.
+// Authenticate returns the user to whom the name and password belong. A box that is cut off from
+// the other boxes may not have received a new app password yet. It reports an unknown app password
+// as [raftnode.ErrPartitioned] and not as wrong, because an app discards a password that the server
+// rejects as wrong.
 func (u Authenticator) Authenticate(ctx context.Context, name, password string) (nextcloud.User, error) {
 	id, err := u.Accounts.CheckPassword(ctx, name, password)
 	if errors.Is(err, account.ErrWrongCredentials) && account.IsAppPassword(password) && u.Node.Partitioned() {
@@ -54,14 +55,15 @@ func (u Authenticator) Authenticate(ctx context.Context, name, password string) 
 	}, err
 }
 
-// historyFingerprint returns a string that identifies the eras of a user's files and albums, and
-// the last restore from a backup. An era begins when a space continues without most of its voters,
-// and so perhaps without their last writes.
+// historyFingerprint returns a string that changes whenever the files or albums of the user who may
+// have lost writes. It combines the last restore from a backup with the eras of the user's spaces.
+// A new era begins when a space continues without most of its Raft voters, and so perhaps without
+// their last writes.
 func (u Authenticator) historyFingerprint(ctx context.Context, who ident.AccountID) (text string) {
 	var resets, eras uint64
-	_ = u.Node.ViewCircleState(func(v circlestate.View) error { // without the circle state no directory listing is served
+	_ = u.Node.ViewCircleState(func(v circlestate.View) error { // ignore the error: without the circle state, the client gets no directory listing anyway
 		for _, s := range v.SpacesOf(who) {
-			if p, _ := v.Placement(s.ID); s.Site == nil { // apps do not see sites
+			if p, _ := v.Placement(s.ID); s.Site == nil { // skip hosted websites, which Nextcloud apps do not see
 				resets, eras = resets+p.LastResetEra, eras+uint64(p.EraFirstReplica)
 			}
 		}

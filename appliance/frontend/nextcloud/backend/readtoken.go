@@ -10,8 +10,9 @@ import (
 	"redhen/raftnode"
 )
 
-// readTokenAdapter adapts a space of the Raft node to [syncguard.ReadState], which handles read
-// tokens as strings.
+// readTokenAdapter adapts a space of the Raft node to [syncguard.ReadState] by converting read
+// tokens to and from strings. A read token records how much of the space's history a client has
+// seen.
 type readTokenAdapter struct{ space *raftnode.Space }
 
 var _ syncguard.ReadState = readTokenAdapter{}
@@ -25,10 +26,11 @@ func (m readTokenAdapter) Barrier(ctx context.Context) error {
 	return spaceprovider.TranslateNodeError(m.space.Barrier(ctx))
 }
 
-// ReadToken returns the current read token as a string, and whether the token covers uncommitted
-// writes. It returns an error for a token that even this box cannot verify. That happens when a box
-// with an old release serves the reads for this box, because such a box does not report its read
-// position. The caller must then rely on the barrier.
+// ReadToken returns a string that records how much of the space's history reads on this box
+// reflect, and whether that includes uncommitted writes. It returns an error if even this box could
+// not verify the token later. That happens when this box forwards its reads to a box with an old
+// release, which does not report its position in the history. The caller must then use Barrier to
+// ensure that reads are up to date.
 func (m readTokenAdapter) ReadToken(ctx context.Context) (string, bool, error) {
 	token, err := m.space.ReadToken(ctx)
 	if err == nil && token.HasUncommittedWrites() && errors.Is(m.space.CheckReadToken(ctx, token), raftnode.ErrTokenLost) {
@@ -37,8 +39,9 @@ func (m readTokenAdapter) ReadToken(ctx context.Context) (string, bool, error) {
 	return token.String(), token.HasUncommittedWrites(), err
 }
 
-// CheckReadToken returns nil if reads on this box include everything that the token covers. A
-// malformed token is treated as a lost one.
+// CheckReadToken returns nil if reads on this box include all the writes that a client had seen
+// when ReadToken returned the token text. For a malformed token it returns
+// [syncguard.ErrTokenLost].
 func (m readTokenAdapter) CheckReadToken(ctx context.Context, text string) error {
 	token, err := raftnode.ParseReadToken(text)
 	if err != nil {

@@ -71,7 +71,7 @@ func (fs *Registry) Begin(ctx context.Context, to *space.FS, id string) error {
 		}
 	}
 	if len(active) >= maxUploadsPerUser {
-		go active[0].Discard() // returns once the store has stopped
+		go active[0].Discard() // in a goroutine, because Discard waits for the store to stop
 		active = active[1:]
 	}
 	uploadCtx := context.WithoutCancel(ctx) // lasts until the upload is discarded
@@ -83,7 +83,8 @@ func (fs *Registry) Begin(ctx context.Context, to *space.FS, id string) error {
 	return nil
 }
 
-// unnamedStore is the store of an upload whose file gets its name later, from Upload.Finish.
+// unnamedStore is the upload.Store of a chunked upload. It only stores the bytes. The file is
+// created later by Upload.Finish, when its path is known.
 type unnamedStore struct{ *space.FS }
 
 // CreateFile is never called, because a chunked upload has no declared size and so never completes
@@ -116,6 +117,6 @@ type Body struct {
 // RequestBody returns the body of an HTTP request as a Body.
 func RequestBody(w http.ResponseWriter, r *http.Request) Body {
 	return Body{r.Body, func() {
-		_ = http.NewResponseController(w).SetReadDeadline(time.Unix(1, 0)) // if unsupported, the read ends by itself
+		_ = http.NewResponseController(w).SetReadDeadline(time.Unix(1, 0)) // if deadlines are unsupported, the blocked Read is left to end by itself
 	}}
 }

@@ -20,14 +20,14 @@ import (
 type Upload struct {
 	uploads                  *upload.Manager
 	owner                    ident.AccountID
-	clientUploadID, uploadID string // the IDs that the app and package upload use for it
+	clientUploadID, uploadID string // IDs of this upload in the app and in upload.Manager
 
-	writeLock chan struct{}     // lock held while receiving a part or finishing; guards the next field
+	writeLock chan struct{}     // held while receiving a part or finishing; guards storedEnd
 	storedEnd checksummedOffset // end of the stored bytes; may include an interrupted part
 
 	mu               sync.Mutex // guards the fields below
 	completeParts    []Part
-	interruptCurrent func() // interrupts the part that holds the lock
+	interruptCurrent func() // aborts the request that holds writeLock
 }
 
 // Part is a part of an upload that has been received completely.
@@ -46,7 +46,7 @@ type checksummedOffset struct {
 	checksum uint32
 }
 
-// Write advances the position over b.
+// Write advances the offset by len(b) and adds b to the checksum.
 func (p *checksummedOffset) Write(b []byte) (int, error) {
 	p.offset, p.checksum = p.offset+int64(len(b)), crc32.Update(p.checksum, crc32.IEEETable, b)
 	return len(b), nil
@@ -70,9 +70,10 @@ func (f *Upload) Parts() []Part {
 	return slices.Clone(f.completeParts)
 }
 
-// acquireLock interrupts the part that is being received, if any, and waits for the lock. An app
-// sends one part at a time, so the current lock holder has lost its connection without noticing.
-// The next caller will call interrupt in turn.
+// acquireLock interrupts the request that is sending a part of this upload, if any, and waits for
+// the upload's write lock. An app sends one part at a time, so a request that still holds the lock
+// has lost its connection without noticing. interrupt is the function with which the next caller
+// can interrupt this one.
 func (f *Upload) acquireLock(ctx context.Context, interrupt func()) (release func(), err error) {
 	f.mu.Lock()
 	if f.interruptCurrent != nil {
@@ -116,7 +117,7 @@ func (f *Upload) receivePart(ctx context.Context, name string, body io.Reader) e
 	if err != nil {
 		return space.ErrUploadPartsMismatch
 	}
-	var last Part // the first part has number 0 or 1
+	var last Part // zero at first, so the first part may have number 0 or 1
 	for _, p := range f.completeParts {
 		if p.number == number {
 			return verifyRepeatedPart(last.end, p.end, body)
@@ -136,8 +137,9 @@ func (f *Upload) receivePart(ctx context.Context, name string, body io.Reader) e
 	return nil
 }
 
-// verifyRepeatedPart checks that a repeated part has the same bytes as before. An app repeats a
-// part if the response did not reach it.
+// verifyRepeatedPart checks that a part that the app sends again has the same bytes as before. from
+// and end are the offsets and checksums at which the part started and ended the first time. An app
+// repeats a part if the response did not reach it.
 func verifyRepeatedPart(from, end checksummedOffset, body io.Reader) error {
 	if _, err := io.Copy(&from, body); err != nil {
 		return errors.Join(space.ErrUploadTruncated, err)
@@ -148,11 +150,12 @@ func verifyRepeatedPart(from, end checksummedOffset, body io.Reader) error {
 	return nil
 }
 
-// storePart verifies and skips the bytes of a part that are already stored, and stores the rest. It
-// returns the end position of the part.
+// storePart stores the part in body, which starts at the position from, and returns its end
+// position. If an interrupted attempt has already stored some of the bytes, it verifies and skips
+// those.
 func (f *Upload) storePart(ctx context.Context, from checksummedOffset, body io.Reader) (checksummedOffset, error) {
 	switch _, err := io.CopyN(&from, body, f.storedEnd.offset-from.offset); {
-	case err == io.EOF: // the next part repeats the remaining stored bytes
+	case err == io.EOF: // this part ends within the stored bytes; the next part resends the rest
 		return from, nil
 	case err != nil:
 		return from, errors.Join(space.ErrUploadTruncated, err)
@@ -188,7 +191,7 @@ func (f *Upload) Finish(ctx context.Context, size int64, commit func(manifest.Co
 	}
 	if err == nil {
 		if err := commit(c); err != nil {
-			return err // the app may retry with another name
+			return err // keep the upload, because the app may retry with another file name
 		}
 	}
 	f.Discard()

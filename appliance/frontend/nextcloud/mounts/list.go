@@ -13,8 +13,9 @@ import (
 )
 
 const (
-	// folderSizeTimeout limits the time spent on computing folder sizes for one listing. A box
-	// without a replica asks another house for each folder.
+	// folderSizeTimeout limits the time spent on computing folder sizes for one listing. That can
+	// be slow, because a box that has no replica of the space asks another house for the size of
+	// each folder.
 	folderSizeTimeout = 3 * time.Second
 	// albumListTimeout limits the total delay that albums add to a listing of the root folder.
 	albumListTimeout = 1500 * time.Millisecond
@@ -28,9 +29,10 @@ type ListOptions struct {
 	WithSizes    bool // the total size of each folder
 }
 
-// List returns the entry at a path of the mount, followed by its children if opts asks for them. It
-// reads the folder before the children, because an app that received an ETag newer than the listing
-// would never list the folder again.
+// List returns the file or folder at the path p, followed by its children if opts asks for them. It
+// reads the folder's ETag before the children. In the opposite order, a concurrent write could pair
+// a new ETag with an old list of children, and the app would consider itself up to date and never
+// list the folder again.
 func (m Mount) List(ctx context.Context, p string, opts ListOptions) ([]Entry, error) {
 	info, err := m.Files.Stat(ctx, p)
 	if errors.Is(err, space.ErrNotDirectory) {
@@ -85,7 +87,7 @@ func (t *Tree) ListRoot(ctx context.Context, opts ListOptions, now time.Time) ([
 	ForEachAlbum(ctx, albumListTimeout, albums, func(ctx context.Context, i int) {
 		folders[i] = albums[i].albumFolderEntry(ctx, opts.WithChildren && opts.WithSizes, now)
 	})
-	for _, e := range folders { // folder names follow from these values and the root's digest
+	for _, e := range folders { // mix each album into the root's ETag; these values also determine its folder name
 		list[0].Digest = list[0].Digest.Extend(fmt.Append(nil, e.Mount.Space, e.Mount.Title, e.Digest))
 	}
 	if opts.WithChildren {

@@ -20,7 +20,8 @@ import (
 	"redhen/provision/ident"
 )
 
-// Mount is one space in the tree, as the user sees it.
+// Mount is one of the spaces that make up the directory tree that a Nextcloud app sees: either the
+// user's own space or an album.
 type Mount struct {
 	Space ident.ShardID
 	Files *space.FS
@@ -43,9 +44,10 @@ func (m Mount) FolderName() string { return m.folderName }
 // IsAlbum reports whether the mount is an album rather than the user's own space.
 func (m Mount) IsAlbum() bool { return m.Title != "" }
 
-// candidateNames returns the folder names that an album may have, in order of preference. Every
-// name includes the owner. An album therefore cannot take the place of a folder such as "Photos",
-// into which a phone uploads everything, or of a folder that was just deleted.
+// candidateNames returns the folder names that an album may have in the user's root folder, in
+// order of preference. Every name includes the owner's login. An album therefore cannot take the
+// name of a folder such as "Photos", into which a phone uploads everything, or of a folder that the
+// user has just deleted.
 func (m Mount) candidateNames() []string {
 	return []string{
 		fmt.Sprintf("%s (%s)", m.Title, m.OwnerLogin),
@@ -54,8 +56,8 @@ func (m Mount) candidateNames() []string {
 	}
 }
 
-// AlbumSource lists the albums of a user. Its syncguard.ReadState methods refer to the circle
-// state, which records which albums exist.
+// AlbumSource lists the albums of a user. The embedded syncguard.ReadState reports how up to date
+// this box is with the circle's replicated state, which records which albums exist.
 type AlbumSource interface {
 	syncguard.ReadState
 	Mounts() ([]Mount, error)
@@ -78,7 +80,8 @@ func New(own Mount, albums AlbumSource) *Tree {
 	return &Tree{PersonalMount: own, circleState: albums, loadAlbums: sync.OnceValues(albums.Mounts)}
 }
 
-// AttachAlbums tells the guard of a root folder listing that the listing includes the albums.
+// AttachAlbums tells v, which protects a sync client from stale listings, that the requested root
+// folder listing includes the albums, so that v checks them too.
 func (t *Tree) AttachAlbums(v *syncguard.Guard) {
 	if t.circleState != nil {
 		v.IncludeAlbums(albumSetAdapter{t.circleState, t})
@@ -123,8 +126,8 @@ func (t *Tree) Resolve(ctx context.Context, p string) (_ Mount, inside string, _
 
 func couldBeAlbumName(name string) bool { return strings.HasSuffix(name, ")") }
 
-// assignAlbumNames returns the albums, each with a folder name that no entry of the user's own root
-// folder has, ignoring case.
+// assignAlbumNames returns the user's albums, each with a folder name that differs, ignoring case,
+// from all names in own, the entries of the user's own root folder.
 func (t *Tree) assignAlbumNames(own []space.Info) ([]Mount, error) {
 	fold, taken := cases.Fold(), map[string]bool{}
 	for _, info := range own {
@@ -167,7 +170,8 @@ type Entry struct {
 	HasFolderSize bool
 }
 
-// TreePath returns the path of the entry in the combined tree.
+// TreePath returns the path of the entry as the app sees it. For an entry in an album, that path
+// starts with the album's folder.
 func (e Entry) TreePath() string {
 	if e.Mount.folderName == "" {
 		return e.Path
@@ -195,7 +199,7 @@ func (e Entry) Permissions(login string) string {
 	}
 	canModify := e.Mount.Files.CanModify(e.Author)
 	switch isRoot := e.Path == "/"; {
-	case isRoot && e.Mount.IsAlbum(): // the app then tries and is refused, instead of moving all files out one by one
+	case isRoot && e.Mount.IsAlbum(): // the app then sends one MOVE, which is refused, instead of moving out every file
 		letters += "NV"
 	case !isRoot && canModify:
 		letters += "DNV"

@@ -43,7 +43,7 @@ func parseCondition(e *davxml.Element) (condition, error) {
 		return parseOperands(e)
 	case "is-collection":
 		return condition{matches: func(i space.Info) bool { return i.IsDir }}, nil
-	case "is-defined": // used only for times, which every file has
+	case "is-defined": // apps use it only for timestamps, which every file has
 		return parseCondition(nil)
 	}
 	prop, literal := e.Child(davxml.NamespaceDAV, "prop").FirstChild(), e.Child(davxml.NamespaceDAV, "literal").Text()
@@ -116,7 +116,7 @@ func parseComparison(prop, operator, literal string) (condition, error) {
 		return condition{matches: func(space.Info) bool { return true }, fileID: literal}, nil
 	}
 	at, ok := dav.ParseDate(literal)
-	if !ok { // the iPhone app writes an unbounded range as the years 1 and 4001
+	if !ok { // ParseDate rejects year 1, which the iPhone app uses (with 4001) for an unbounded range
 		at, ok = time.Time{}, strings.HasPrefix(literal, "000") || strings.HasPrefix(literal, "-")
 	}
 	if !ok {
@@ -130,7 +130,7 @@ func mediaTypeCondition(pattern string) condition {
 	matchesType := regexp.MustCompile("(?is)^" + strings.ReplaceAll(regexp.QuoteMeta(strings.ToValidUTF8(pattern, "")), "%", ".*") + "$").MatchString
 	c := condition{matches: func(i space.Info) bool { return matchesType(MediaType(i)) }}
 	if !matchesType(folderMediaType) && !matchesType(space.ContentType("")) {
-		c.extensions = append(filetype.Extensions(matchesType), "./") // never empty, which would match all files
+		c.extensions = append(filetype.Extensions(matchesType), "./") // "./" matches no file; an empty list would match all files
 	}
 	return c
 }
@@ -173,9 +173,9 @@ func favouriteCondition(want bool) condition {
 	return c
 }
 
-// timeCondition returns a condition that compares one of a file's times with a Unix time in
-// seconds. The time at which a photo was taken is the modification time, because phones set the
-// modification time to it.
+// timeCondition returns a condition that compares the timestamp property prop of a file with
+// unixTime, in seconds. A query for the time at which a photo was taken uses the modification time,
+// because phones set that to the capture time.
 func timeCondition(prop, operator string, unixTime int64) (c condition, _ error) {
 	signs, ok := map[string][]int{"lt": {-1}, "lte": {-1, 0}, "eq": {0}, "gte": {0, 1}, "gt": {1}}[operator]
 	timeOf := func(i space.Info) time.Time { return i.ModTime }

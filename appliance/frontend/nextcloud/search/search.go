@@ -69,8 +69,9 @@ func FavouritesQuery(asked davxml.PropRequest) *Query {
 	return &Query{RequestedProps: asked, where: favouriteCondition(true), limit: maxResults}
 }
 
-// SearchMount returns the matches below a cleaned path of one mount, sorted by modification time.
-// It returns at least as many as Paginate may need.
+// SearchMount returns the files below the folder dir of one space that match the query, sorted by
+// modification time. It may omit matches that come after the requested page, which Paginate would
+// drop anyway.
 func (s *Query) SearchMount(ctx context.Context, in mounts.Mount, dir string) (found []space.Info, err error) {
 	var hearts map[catalog.NodeID]bool
 	if in.Hearts != nil {
@@ -116,7 +117,9 @@ func (s *Query) Paginate(found []mounts.Entry) []mounts.Entry {
 	return found[min(s.skip, len(found)):min(s.skip+s.limit, len(found))]
 }
 
-// candidates iterates over all files that may match, newest first.
+// candidates iterates over all files of a space that may match the query, newest first. hearts is
+// the set of files that the user has liked if the space is an album, where likes serve as
+// favourites.
 func (s *Query) candidates(ctx context.Context, in mounts.Mount, dir string, hearts map[catalog.NodeID]bool) iter.Seq2[space.Info, error] {
 	var results []space.Info
 	var err error

@@ -14,28 +14,31 @@ import (
 	"redhen/provision/ident"
 )
 
-// Each album has its own read tokens, so an unreachable album does not block any other. A client
-// keeps the tokens of the albums that it used most recently. For any other album it is treated like
-// a client that has just started. The list of albums has a read token too.
+// A sync client keeps read tokens in cookies to record which writes it has seen. Each album has its
+// own tokens, so an unreachable album does not block any other. The client keeps tokens only for
+// the albums that it used most recently. For any other album it is treated like a client that has
+// just started and has no tokens. The list of albums has a read token too.
 
 const (
 	maxAlbumsInCookies   = 12 // about 200 bytes of cookies each
-	maxUncommittedAlbums = 24 // applies to albums whose tokens cover uncommitted writes
+	maxUncommittedAlbums = 24 // higher limit for albums in which the client has seen uncommitted writes
 
 	// albumCheckTimeout is how long a listing of the root folder waits for albums.
 	albumCheckTimeout = 1500 * time.Millisecond
 
-	// riskUncommitted is the value in an album's state cookie if the album's read tokens cover
-	// writes that only one house may have. In the state cookie of an album, the detail field is a
-	// use counter.
+	// riskUncommitted is stored in a client's state cookie for an album if the client has seen
+	// writes to that album that only one house may have. In such a cookie, the detail field is a
+	// counter that orders the albums by their last use.
 	riskUncommitted lossRisk = "open"
 )
 
-// AlbumSet is the set of albums of an account. Its ReadState methods refer to the circle state,
-// which records which albums exist.
+// AlbumSet is the set of albums of an account. The embedded ReadState reports how up to date this
+// box is with the circle's replicated state, which records which albums exist.
 type AlbumSet interface {
 	ReadState
-	// AlbumStates returns the read state of each album, according to the same circle state.
+	// AlbumStates returns a ReadState for each album of the account, which reports how up to date
+	// this box is with that album. The albums come from the replicated state that the embedded
+	// ReadState describes.
 	AlbumStates() (map[ident.ShardID]ReadState, error)
 }
 
@@ -44,7 +47,7 @@ type rootListing struct {
 	albums        AlbumSet
 	jar           *tokenJar
 	isAdmitted    bool
-	renewedTokens map[*tokenJar][]string // the new tokens of each album
+	renewedTokens map[*tokenJar][]string // new read tokens to send to the client, for each album
 }
 
 // EnterAlbum makes the guard apply to an album instead of the account's own space. It must be
@@ -54,7 +57,8 @@ func (v *Guard) EnterAlbum(id ident.ShardID, album ReadState) {
 	v.uncoveredTokens, v.state.tokensComplete = v.jar.readTokens, v.jar.state.tokensComplete && len(v.jar.readTokens) > 0
 }
 
-// IncludeAlbums declares that the listing to be admitted includes the albums.
+// IncludeAlbums declares that the response will list the user's albums, so that AdmitListing also
+// checks whether this box is up to date with them.
 func (v *Guard) IncludeAlbums(albums AlbumSet) {
 	v.rootListing = &rootListing{albums: albums, jar: v.accountJar.withName(v.accountJar.cookieName + ".albums"), renewedTokens: map[*tokenJar][]string{}}
 }
@@ -77,8 +81,8 @@ func (j *tokenJar) albumJars() (jars []*tokenJar) {
 	return jars
 }
 
-// useCounter returns the use counter of an album's jar. The most recently used album has the
-// highest value.
+// useCounter returns the counter in an album's cookie that orders the albums by when the client
+// last used them. The most recently used album has the highest value.
 func (j *tokenJar) useCounter() int {
 	n, _ := strconv.Atoi(j.state.detail) // zero on error, which sorts as the oldest
 	return n
@@ -90,8 +94,9 @@ func (j *tokenJar) deleteCookies(h http.Header) {
 	j.setCookie(h, j.cookieName, "")
 }
 
-// touchAlbum records the album of the request as the most recently used one, and deletes the
-// cookies of the least recently used albums.
+// touchAlbum records in a cookie that the requested album is the client's most recently used one,
+// and deletes the cookies of the least recently used albums. uncommitted says that the client has
+// seen writes to the album that may not be committed, in which case its cookies are kept longer.
 func (v *Guard) touchAlbum(uncommitted bool) {
 	others := slices.DeleteFunc(v.accountJar.albumJars(), func(o *tokenJar) bool { return o.cookieName == v.jar.cookieName })
 	use := v.jar.useCounter()
@@ -107,8 +112,8 @@ func (v *Guard) touchAlbum(uncommitted bool) {
 	v.jar.setState(v.Header(), s)
 }
 
-// admitAlbumList returns [space.ErrBoxBehindClient] if the local circle state may lack an album
-// that the client has.
+// admitAlbumList returns [space.ErrBoxBehindClient] if this box's list of albums may be missing an
+// album that the client has already seen. A sync client would treat the missing album as deleted.
 func (v *Guard) admitAlbumList(ctx context.Context) error {
 	t := v.rootListing
 	if t == nil {
@@ -121,20 +126,22 @@ func (v *Guard) admitAlbumList(ctx context.Context) error {
 	return nil
 }
 
-// uncoveredTokens returns those of the read tokens that record writes which this box's reads of s
-// do not include.
+// uncoveredTokens returns those tokens that record writes that this box does not have, according to
+// s. Each token is a read token, which records the writes to a space that a client has seen.
 func uncoveredTokens(ctx context.Context, s ReadState, tokens []string) []string {
 	return slices.DeleteFunc(slices.Clone(tokens), func(token string) bool { return s.CheckReadToken(ctx, token) == nil })
 }
 
-// albumTokenCheck is the result of checking a client's album tokens.
+// albumTokenCheck is the result of comparing the writes that a client has seen in its albums, as
+// recorded in its read tokens, with the writes that this box has.
 type albumTokenCheck struct {
 	tokens         []string // the current read tokens of the albums at this box
-	hasUncommitted bool     // those tokens cover uncommitted writes, or their state is unknown
+	hasUncommitted bool     // an album has uncommitted writes or could not be checked
 	lostTokens     []string // the client's read tokens for writes that the houses lack
 }
 
-// checkAlbums checks the client's read tokens against their albums at the start of a sync run.
+// checkAlbums checks, when a desktop app starts a sync run, whether each album still has all the
+// writes that the app has seen in it according to its read token cookies.
 func (v *Guard) checkAlbums() (all albumTokenCheck) {
 	if v.rootListing == nil {
 		return all
@@ -169,9 +176,9 @@ func (v *Guard) checkAlbums() (all albumTokenCheck) {
 	return all
 }
 
-// checkAlbum checks the client's read tokens for one album. A token counts as lost if the album
-// does not cover it even after a successful read barrier. The sync run will upload the missing
-// files again.
+// checkAlbum checks a client's read tokens for one album. The tokens record which writes the client
+// has seen. A token counts as lost if this box lacks those writes even after catching up with the
+// other houses. The client's sync run will then upload the missing files again.
 func checkAlbum(ctx context.Context, album ReadState, tokens []string) albumTokenCheck {
 	lost := uncoveredTokens(ctx, album, tokens)
 	if len(lost) > 0 {

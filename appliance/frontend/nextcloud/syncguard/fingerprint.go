@@ -2,28 +2,36 @@ package syncguard
 
 import "redhen/appliance/files/space"
 
-// lossRisk is the reason why a desktop app gets a data fingerprint other than the default. The app
-// stores the fingerprint on disk, so the fingerprint protects its files even after it has lost its
-// cookies.
+// lossRisk is the reason why the server may lack files that a Nextcloud desktop app has, and
+// therefore reports a data fingerprint other than the default. A changed fingerprint makes the app
+// upload missing files again instead of deleting its local copies. The app stores the fingerprint
+// on disk, so this protection outlasts its cookies.
 type lossRisk string
 
 const (
 	riskNone lossRisk = ""
-	// riskUnacknowledgedWrite means that a file from the app exists in only one house, and the app was
-	// not told that the file is stored.
+	// riskUnacknowledgedWrite means that a file that the desktop app uploaded exists in only one
+	// house, so the box withheld the success response from the app.
 	riskUnacknowledgedWrite lossRisk = "asked"
-	// riskPartitioned means that the app has started a sync run with the fingerprint for a
-	// partitioned house. Any house that is not partitioned reports a different fingerprint.
+	// riskPartitioned means that the desktop app has started a sync run with the data fingerprint
+	// that a box reports while it is cut off from the other houses. A connected box reports a
+	// different fingerprint, which makes the app upload missing files again instead of deleting
+	// them.
 	riskPartitioned lossRisk = "alone"
-	// riskWritesLost means that the app has seen writes that the houses lack. This risk is
-	// permanent, because there is no way to tell when the app has uploaded everything again.
+	// riskWritesLost means that the desktop app has seen writes that the houses have since lost.
+	// The app stays in this state permanently, because the box cannot tell when the app has
+	// finished uploading the lost files again.
 	riskWritesLost lossRisk = "lost"
 )
 
-// DefaultFingerprint is the data fingerprint of a space while no data is at risk.
+// DefaultFingerprint is the oc:data-fingerprint value that clients receive while none of their
+// files are at risk of being lost. A change of that value makes a desktop app upload missing files
+// again.
 const DefaultFingerprint = "redhen"
 
-// Fingerprint returns the data fingerprint to report to this client.
+// Fingerprint returns the oc:data-fingerprint value to report to this client. When the value
+// changes, a desktop app uploads the files that the server lacks instead of deleting its local
+// copies.
 func (v *Guard) Fingerprint() string {
 	switch v.state.risk {
 	case riskPartitioned:
@@ -34,24 +42,28 @@ func (v *Guard) Fingerprint() string {
 	return DefaultFingerprint
 }
 
-// AcknowledgeWrite returns nil if the client may be told that its file is stored, given the number
-// of houses that have a copy. Otherwise it returns [space.ErrNotYetReplicated]. A desktop app then
-// finds the file in its next sync run, which has a different fingerprint.
+// AcknowledgeWrite returns nil if the client may be told that its upload is stored, given the
+// number of houses that have a copy. Otherwise it returns [space.ErrNotYetReplicated]. A desktop
+// app then finds the file on the server in its next sync run. If the file is still at risk, that
+// run gets a different data fingerprint, which keeps the app from deleting its local copy.
 func (v *Guard) AcknowledgeWrite(copies int) error {
 	if copies > 1 || !v.jar.isDesktop || v.state.risk == riskPartitioned || v.state.risk == riskWritesLost {
 		return nil
 	}
-	if _, uncommitted, err := v.readState.ReadToken(v.ctx); err == nil && !uncommitted { // one house is enough to commit
+	if _, uncommitted, err := v.readState.ReadToken(v.ctx); err == nil && !uncommitted { // the write is committed although only one house has it
 		return nil
 	}
 	v.state.risk, v.ackWithheld = riskUnacknowledgedWrite, true
 	return space.ErrNotYetReplicated
 }
 
-// beginSyncRun advances the loss risk at the start of a sync run. A run with a changed fingerprint
-// restores the files that others have deleted since the previous run, and keeps both versions of
-// the files that they have changed. The default fingerprint therefore returns only in a run before
-// which nothing has changed.
+// beginSyncRun updates the client's lossRisk, which determines its data fingerprint, when a desktop
+// app starts a sync run. connected says that this box has caught up with the other houses, and
+// albums is the result of checkAlbums.
+//
+// Changing the fingerprint has a cost: in that run, the app restores the files that others have
+// deleted since the previous run, and keeps both versions of the files that they have changed. The
+// fingerprint therefore returns to the default only if nothing has changed since the previous run.
 func (v *Guard) beginSyncRun(connected bool, albums albumTokenCheck) {
 	if len(albums.lostTokens) > 0 {
 		v.state.risk, v.state.detail = riskWritesLost, shortDigest(append(albums.lostTokens, v.state.detail)...)

@@ -10,11 +10,12 @@ import (
 	"redhen/provision/ident"
 )
 
-// tokenJar holds the cookies that a client has for one space of an account. Each read token has a
-// cookie with its own name, because responses can arrive out of order and an older token must not
-// replace a newer one.
+// tokenJar holds the cookies that a sync client has for one space of an account. Most of them are
+// read tokens, which record the writes that the client has seen. Each token has a cookie with its
+// own name, because responses can arrive out of order and an older token must not replace a newer
+// one.
 type tokenJar struct {
-	cookieName     string         // cookieName of the state cookie, and prefix of the token cookies
+	cookieName     string         // name of the clientState cookie, and prefix of the token cookies
 	requestCookies []*http.Cookie // all cookies of the request
 	isSecure       bool
 	isDesktop      bool
@@ -22,23 +23,26 @@ type tokenJar struct {
 	state          clientState
 }
 
-// clientState is the state that a client keeps in a cookie in addition to its read tokens.
+// clientState is what a sync client keeps in one cookie in addition to its read tokens, the cookies
+// that record which writes it has seen.
 type clientState struct {
 	tokensComplete bool // the read tokens cover everything that the client has seen
 	risk           lossRisk
-	detail         string // digest of the lost tokens, or of the tokens at the last sync run
+	detail         string // digest of the lost read tokens, or of those at the last sync run
 }
 
 // IsDesktopApp reports whether a request comes from the Nextcloud or ownCloud desktop app.
 func IsDesktopApp(r *http.Request) bool { return strings.Contains(r.UserAgent(), "mirall/") }
 
-// accountJar returns the jar for the account's own space.
+// accountJar returns the request's cookies that record what the client has seen of the account's
+// own space.
 func accountJar(r *http.Request, account ident.AccountID) *tokenJar {
 	all := tokenJar{requestCookies: r.Cookies(), isSecure: r.TLS != nil, isDesktop: IsDesktopApp(r)}
 	return all.withName("redhen-seen-" + shortDigest(string(account)))
 }
 
-// withName returns the jar with the given name, parsed from the same request cookies.
+// withName returns a tokenJar for another group of cookies in the same request: the state cookie
+// called name, and the read token cookies whose names start with name and a hyphen.
 func (j *tokenJar) withName(name string) *tokenJar {
 	o := &tokenJar{cookieName: name, requestCookies: j.requestCookies, isSecure: j.isSecure, isDesktop: j.isDesktop}
 	for _, c := range j.requestCookies {
@@ -53,7 +57,8 @@ func (j *tokenJar) withName(name string) *tokenJar {
 	return o
 }
 
-// setTokens tells the client to keep the given tokens and to delete the other tokens that it sent.
+// setTokens adds Set-Cookie headers to h that make the client keep the given read tokens and delete
+// the other tokens that it sent.
 func (j *tokenJar) setTokens(h http.Header, tokens []string) {
 	for _, m := range tokens {
 		if !slices.Contains(j.readTokens, m) {

@@ -1,17 +1,18 @@
-// Package syncguard keeps stale directory listings from two-way sync clients. Such a client treats
-// a missing entry as a deletion and deletes the user's local copy. The address that it connects to
-// may lead to any house.
+// Package syncguard prevents two-way sync clients from receiving stale directory listings. Such a
+// client treats a missing entry as a deletion and deletes the user's local copy. The address that
+// it connects to may lead to any house, including one that lacks recent writes.
 //
-// Every response gives the client a read token in a cookie. The token records how much of a space
-// (a replicated file tree) the client has seen. A box serves a listing if it has everything that
-// the client's tokens cover, and has just confirmed with the other houses that it lacks no
-// committed write. A partitioned box cannot confirm that. It serves only a client that has received
-// such a confirmed listing since it began to keep its cookies. The cookies expire when the client
-// exits, so they are never older than what the client knows.
+// Every response gives the client a read token in a cookie. The token records which writes to a
+// space (a replicated file tree) the client has seen. A box serves a listing if it has all writes
+// that the client's tokens record, and has just confirmed with the other houses that it lacks no
+// committed write. A box that is cut off from the other houses cannot confirm that. It serves only
+// a client that has received such a confirmed listing since it began to keep its cookies. The
+// cookies expire when the client exits, so they are never older than what the client knows.
 //
-// A write that exists in only one house can be lost with that house. The desktop apps have a
-// mechanism for this case, the data fingerprint. If the server's fingerprint differs from the one
-// of their last sync run, they upload the missing files again and delete nothing.
+// A write that exists in only one house can be lost with that house. The Nextcloud and ownCloud
+// desktop apps have a mechanism for this case, the data fingerprint. If the server's fingerprint
+// differs from the one of their last sync run, they upload the missing files again and delete
+// nothing.
 package syncguard
 
 import (
@@ -27,7 +28,8 @@ import (
 // readBarrierTimeout is how long AdmitListing waits for the other houses.
 const readBarrierTimeout = 4 * time.Second
 
-// ErrTokenLost means that a read token covers a write that this box will never have.
+// ErrTokenLost means that a client's read token records that the client has seen a write that this
+// box will never have.
 var ErrTokenLost = errors.New("seen: lost")
 
 // ReadState reports how up to date this box is with a space.
@@ -35,11 +37,13 @@ type ReadState interface {
 	// Barrier returns nil once local reads include every write that the houses have committed. It
 	// fails immediately if this box is partitioned.
 	Barrier(ctx context.Context) error
-	// ReadToken returns a token that covers everything that this box has read or acknowledged.
-	// uncommitted reports that the houses have not committed all of it.
+	// ReadToken returns a token that records all writes to the space that this box has read or
+	// acknowledged so far. uncommitted reports that the houses have not committed all of those
+	// writes.
 	ReadToken(ctx context.Context) (token string, uncommitted bool, err error)
-	// CheckReadToken returns nil if local reads include everything that the token covers, and
-	// ErrTokenLost if they never will.
+	// CheckReadToken returns nil if reads on this box include all writes that are recorded in
+	// token, which ReadToken returned on this or another box. It returns ErrTokenLost if they never
+	// will.
 	CheckReadToken(ctx context.Context, token string) error
 }
 
@@ -50,27 +54,28 @@ type ListingKind int
 const (
 	// RegularListing is an ordinary listing. The client may delete whatever it does not contain.
 	RegularListing ListingKind = iota
-	// ChangePoll is a desktop app's check whether anything has changed. The app deletes nothing
-	// because of it.
+	// ChangePoll is a listing with which a desktop app only checks whether anything has changed.
+	// The app deletes no local files based on it.
 	ChangePoll
-	// SyncRunStart is the listing with which a desktop app starts a sync run and reads the data
-	// fingerprint.
+	// SyncRunStart is the listing with which a desktop app starts a sync run. The app reads the
+	// oc:data-fingerprint property from it to learn whether the server may have lost data.
 	SyncRunStart
 )
 
-// Guard protects one request of a sync client. It wraps the http.ResponseWriter of the request and
-// adds the cookies to the response.
+// Guard protects one request of a sync client from a stale directory listing, which would make the
+// client delete local files. It wraps the request's http.ResponseWriter and adds cookies that
+// record which writes the client has seen.
 type Guard struct {
 	http.ResponseWriter
 	ctx         context.Context
 	readState   ReadState
 	jar         *tokenJar
-	accountJar  *tokenJar // cookies of the account's own space, which hold the loss risk of all its spaces; equals jar outside albums
+	accountJar  *tokenJar // cookies of the user's own space, which hold the lossRisk for albums too; equals jar outside albums
 	state       clientState
 	rootListing *rootListing // nil unless the listing includes the albums
 
-	uncoveredTokens []string // the client's read tokens that this box does not cover
-	allTokensLost   bool     // none of the uncovered tokens will ever be covered
+	uncoveredTokens []string // the client's read tokens for writes that this box lacks
+	allTokensLost   bool     // this box will never have the writes in uncoveredTokens
 	ackWithheld     bool     // AcknowledgeWrite has returned an error
 	wroteHeader     bool
 }
@@ -83,8 +88,9 @@ func NewGuard(w http.ResponseWriter, r *http.Request, account ident.AccountID, s
 	return v
 }
 
-// AdmitListing returns nil if a listing that is read after the call may be sent to the client.
-// Otherwise it returns [space.ErrBoxBehindClient] or [space.ErrSpaceLost].
+// AdmitListing checks that this box is up to date enough to give a sync client a directory listing.
+// If it returns nil, a listing that is read after the call may be sent. Otherwise it returns
+// [space.ErrBoxBehindClient] or [space.ErrSpaceLost].
 func (v *Guard) AdmitListing(kind ListingKind) error {
 	ctx, cancel := context.WithTimeout(v.ctx, readBarrierTimeout)
 	defer cancel()
@@ -107,7 +113,7 @@ func (v *Guard) AdmitListing(kind ListingKind) error {
 		return nil
 	case v.allTokensLost && v.jar.isDesktop, !v.allTokensLost:
 		return space.ErrBoxBehindClient
-	default: // the client ignores fingerprints, and would wait forever
+	default: // not a desktop app: it cannot recover lost writes and would be refused forever
 		v.uncoveredTokens = nil
 	}
 	v.state.tokensComplete = true
@@ -117,8 +123,9 @@ func (v *Guard) AdmitListing(kind ListingKind) error {
 	return nil
 }
 
-// checkTokens drops the read tokens that this box covers from the guard's list of uncovered tokens,
-// and records whether all remaining tokens are lost.
+// checkTokens rechecks the client's read tokens, which record the writes that it has seen. It keeps
+// in v.uncoveredTokens only those whose writes this box lacks, and records whether all of those
+// writes are permanently lost.
 func (v *Guard) checkTokens() {
 	var uncovered []string
 	v.allTokensLost = true
@@ -142,14 +149,15 @@ func (v *Guard) WriteHeader(status int) {
 func (v *Guard) writeCookies(status int) {
 	defer v.saveState()
 	inAlbum := v.jar != v.accountJar
-	// A 503 response shows the client nothing. However, the next sync run must know which album
-	// holds its unacknowledged file.
+	// A 503 response reveals no data to the client, so its read token cookies need no update. The
+	// exception is a 503 for an album upload that is not replicated yet. The cookies must then tell
+	// the next sync run which album holds that file.
 	if status == http.StatusServiceUnavailable && !(inAlbum && v.ackWithheld) {
 		return
 	}
 	v.checkTokens()
 	token, uncommitted, err := v.readState.ReadToken(v.ctx)
-	if err != nil { // the client has seen data that no token covers
+	if err != nil { // no read token records what this response shows the client
 		v.state.tokensComplete = false
 	} else {
 		v.jar.setTokens(v.Header(), append(v.uncoveredTokens, token))

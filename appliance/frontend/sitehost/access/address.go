@@ -11,16 +11,18 @@ import (
 	"redhen/appliance/frontend/page"
 )
 
-// SitePathPrefix starts the path of every site at the circle's own host names.
+// SitePathPrefix precedes the site name in the URL path of a hosted website, as in /~NAME/, when
+// the website is served at one of the circle's own host names.
 const SitePathPrefix = "/~"
 
-// A credential segment has the form /=CREDENTIAL/ and comes between the root of a site and the
-// path. The credential is a ticket, the key of a share link, or one of these values.
+// The URL of a hosted site can carry a credential in a path segment of the form /=CREDENTIAL/,
+// between the root of the site and the file path. The credential is a ticket (a signed token that
+// identifies a user to the site), the key of a share link, or one of these values.
 const (
-	credentialIdentify        = ""      // asks the gate to identify the visitor
-	credentialDraft           = "draft" // asks the gate to identify the visitor for the draft; also the prefix of a draft ticket
-	credentialLoginHostPrefix = "@"     // asks the gate to identify the visitor at the public host name that follows
-	credentialFrameSuffix     = "~"     // suffix of a ticket: the page is in a frame
+	credentialIdentify        = ""      // requests that the visitor be identified to the site
+	credentialDraft           = "draft" // requests that the visitor be identified to view the unpublished draft; also prefixes a token for the draft
+	credentialLoginHostPrefix = "@"     // requests that the visitor be identified by logging in at the public host name that follows
+	credentialFrameSuffix     = "~"     // appended to the visitor's token if the page is in a frame
 )
 
 // parsedPath is the parsed part of a URL path that follows the name of a site.
@@ -52,7 +54,7 @@ func parseSitePath(rest string) (a parsedPath, ok bool) {
 	if credential, found := strings.CutPrefix(first, "="); found {
 		a.hasCredential, a.credential, a.rawPath = true, credential, after
 	}
-	a.rawPath = strings.TrimLeft(a.rawPath, "/") // two slashes would redirect to another host
+	a.rawPath = strings.TrimLeft(a.rawPath, "/") // a leading "//" would turn a redirect to this path into one to another host
 	path, err := url.PathUnescape("/" + a.rawPath)
 	a.path = path
 	segments := strings.Split(path, "/")
@@ -70,17 +72,20 @@ func (k *siteRequest) urlBelow(base string) string {
 	return base + k.rawPath
 }
 
-// SitePath returns the path that opens a site from any of the circle's pages, such as the target of
-// a button. A logged-in user is recognized there.
+// SitePath returns the URL path of the hosted site with the given name, for use in a link or button
+// on any page of the circle's web UI. At that path, the site recognizes a user who is logged in to
+// the web UI.
 func SitePath(name string) string { return SitePathPrefix + name + "/" }
 
-// IdentifyVisitorPath is like SitePath, but even a public site learns who the visitor is.
+// IdentifyVisitorPath returns a URL path that opens the named site and tells the site which user is
+// visiting. With the path from SitePath, a public site does not learn that.
 func IdentifyVisitorPath(name string) string {
 	return SitePath(name) + credentialSegment(credentialIdentify)
 }
 
-// DraftPath returns the path at which the editors of a site view its draft. The draft is always
-// sandboxed, even if the site has its own host name.
+// DraftPath returns the URL path at which the editors of the named site view its unpublished draft.
+// The draft is always served in a content security policy sandbox, even if the site has its own
+// host name.
 func DraftPath(name string) string { return SitePath(name) + credentialSegment(credentialDraft) }
 
 // SiteURL is a URL at which a site can be opened.
@@ -88,8 +93,9 @@ type SiteURL struct {
 	// URL ends with a slash.
 	URL string
 	// HasOwnHost means that the URL uses the site's own host name, which works from anywhere. Other
-	// URLs work from the network that the request came from, and are sandboxed. See
-	// appliance/feature/site/DESIGN.md for what a site cannot do in the sandbox.
+	// URLs work from the network that the request came from, and serve the site in a content
+	// security policy sandbox. See appliance/feature/site/DESIGN.md for what a site cannot do in
+	// the sandbox.
 	HasOwnHost bool
 }
 
@@ -102,11 +108,12 @@ func (a SiteURL) WithLinkKey(key string) string {
 	return a.URL + credentialSegment(key)
 }
 
-// SiteURLs returns the URLs of a site for the client that requested one of the circle's pages.
-// There is at least one, and the best comes first.
+// SiteURLs returns the URLs at which the site s can be opened, for display to the client that sent
+// r to the circle's web UI. There is at least one URL, and the best comes first.
 //
 // localBases are base URLs at which others in the house reach this box, such as
-// "http://mill.local". For a plain HTTP request they precede the origin of the request.
+// "http://mill.local". If r came over plain HTTP, the URLs with these bases are listed before the
+// URL with the origin of r.
 func (g *Gate) SiteURLs(r *http.Request, s site.Site, localBases ...string) (list []SiteURL) {
 	for _, host := range g.cfg.SiteHosts(s) {
 		list = append(list, SiteURL{URL: httpsOrigin(host, r) + "/", HasOwnHost: true})

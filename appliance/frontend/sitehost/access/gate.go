@@ -23,8 +23,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// TicketIssuer verifies sessions, and issues and verifies the tickets that identify visitors.
-// [account.Authenticator] implements it.
+// TicketIssuer verifies login sessions, and issues and verifies tickets, which are signed tokens
+// that identify a user to one hosted site. [account.Authenticator] implements it.
 type TicketIssuer interface {
 	VerifySession(token string) (account.Session, error)
 	IssueScopedTicket(s account.Session, scope string) (string, error)
@@ -34,12 +34,14 @@ type TicketIssuer interface {
 
 var _ TicketIssuer = (*account.Authenticator)(nil)
 
-// Config holds the dependencies of a Gate. The fields of the first group are required.
+// Config holds the dependencies of a Gate. Sites, Server, TicketIssuer and IsCircleHost are
+// required.
 type Config struct {
 	Sites        site.Sites
 	Server       site.Server
 	TicketIssuer TicketIssuer
-	// IsCircleHost reports whether the circle's own pages are served at the Host of a request.
+	// IsCircleHost reports whether the circle's own web UI is served at hostport, which is the Host
+	// header of a request.
 	IsCircleHost func(hostport string) bool
 
 	// SiteForHost returns the name of the site that has the given host name, which is in lower case
@@ -87,7 +89,7 @@ func (g *Gate) Middleware(next http.Handler) http.Handler {
 		switch {
 		case inSandbox && g.cfg.IsCircleHost(r.Host):
 			k.serveSandboxed(name, rest)
-		case isSite && !g.cfg.IsCircleHost(r.Host): // no domain that an editor enters can take over the circle's pages
+		case isSite && !g.cfg.IsCircleHost(r.Host): // the web UI wins if a site's editor enters one of its host names as a custom domain
 			k.serveAtSiteHost(hostSite)
 		case k.isUnassignedHost():
 			k.refuse(http.StatusNotFound, "gate.nothing")
@@ -117,8 +119,9 @@ type siteRequest struct {
 	user account.Session // zero for anonymous visitors
 }
 
-// resolveSite looks up the site and parses the rest of the path. If it reports false, it has
-// already sent an error response.
+// resolveSite looks up the site with the given name, and parses rest, which is the escaped URL path
+// below the root of that site. It stores both results in k. If it reports false, it has already
+// sent an error response.
 func (k *siteRequest) resolveSite(name, rest string) bool {
 	var err error
 	var valid bool
@@ -160,7 +163,7 @@ func (k *siteRequest) serveSite(w http.ResponseWriter, v site.Visit) {
 
 // visitorDisplayName returns the visitor's display name.
 func (k *siteRequest) visitorDisplayName() (name string) {
-	_ = k.cfg.Sites.Circle.ViewCircleState(func(v circlestate.View) error { // it was just read; on error the name stays empty
+	_ = k.cfg.Sites.Circle.ViewCircleState(func(v circlestate.View) error { // the circle state was readable a moment ago; on error the name stays empty
 		user, _ := v.Account(k.user.Account)
 		name = account.FullName(user)
 		return nil

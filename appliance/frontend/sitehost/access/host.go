@@ -20,13 +20,13 @@ import (
 // The cookies at the host name of a site. Browsers accept cookies with the __Host- prefix only from
 // that exact host.
 const (
-	visitorCookie    = "__Host-redhen_visitor" // a ticket for this site at this host name
+	visitorCookie    = "__Host-redhen_visitor" // a signed token that identifies the visitor to this site at this host name
 	linkKeyCookie    = "__Host-redhen_key"     // the key of the site's share link
-	loginNonceCookie = "__Host-redhen_asked"   // binds the returning ticket to the browser that started the login
+	loginNonceCookie = "__Host-redhen_asked"   // a nonce that makes the login token valid only in the browser that started the login
 )
 
 const (
-	loginCallbackTicketTTL = time.Minute // lifetime of the ticket with which a browser returns from the login page to the site
+	loginCallbackTicketTTL = time.Minute // lifetime of the token with which a browser returns from the login page to the site
 	loginNonceTTL          = 24 * time.Hour
 	linkKeyTTL             = 400 * 24 * time.Hour // browsers keep no cookie longer
 )
@@ -34,7 +34,9 @@ const (
 // SiteLoginPath is the path of the circle's page that tells a site who the visitor is.
 const SiteLoginPath = "/visit"
 
-// ticketScope returns the scope string that limits what a ticket opens.
+// ticketScope returns the scope of a ticket, which is a signed token that identifies a user to the
+// site s. A ticket is accepted only for the scope for which it was issued. kind names the purpose
+// of the ticket, and more holds further values to which it is bound, such as a host name.
 func ticketScope(kind string, s site.Site, more ...string) string {
 	return fmt.Sprintf("%s %d %s", kind, uint64(s.ID), strings.Join(more, " "))
 }
@@ -63,7 +65,7 @@ func (k *siteRequest) serveAtSiteHost(name string) {
 func (k *siteRequest) authorizeAtSiteHost() {
 	k.user, _ = k.cfg.TicketIssuer.VerifyScopedTicket(k.hostCookie(visitorCookie), ticketScope("host", k.site, k.host()), account.SessionLifetime) // on error, the visitor is anonymous
 	if k.user.Account != "" || !k.site.IsVisibleTo("") {
-		h := k.w.Header() // the circle's other sites are same-site, so their requests carry cookies too
+		h := k.w.Header() // other sites of the circle count as same-site, so forbid them to embed this response with the visitor's cookies
 		h.Set("Cross-Origin-Resource-Policy", "same-origin")
 		h.Set("Content-Security-Policy", "frame-ancestors 'self'")
 	}
@@ -77,8 +79,10 @@ func (k *siteRequest) authorizeAtSiteHost() {
 	}
 }
 
-// redeemCredential exchanges the credential in the URL for a cookie, and redirects to the URL
-// without the credential.
+// redeemCredential handles a URL at a site's own host name that contains a credential. It exchanges
+// a share link key or a login token for a cookie, and redirects to the same URL without the
+// credential. If the URL only asks for the visitor to be identified, it redirects to the login
+// page.
 func (k *siteRequest) redeemCredential() {
 	loginHost, hasLoginHost := strings.CutPrefix(k.credential, credentialLoginHostPrefix)
 	switch {
@@ -96,8 +100,9 @@ func (k *siteRequest) redeemCredential() {
 	}
 }
 
-// redirectToSiteLogin redirects the browser to the circle's login page for sites, at a host name
-// where the user may already be logged in.
+// redirectToSiteLogin redirects the browser to the circle's page that identifies a visitor to a
+// hosted site. loginHost is the circle's host name at which the user may already be logged in. If
+// it is not one of the circle's public host names, the first of those is used.
 func (k *siteRequest) redirectToSiteLogin(loginHost string) {
 	names := k.cfg.CircleHosts()
 	if len(names) == 0 {
@@ -107,7 +112,7 @@ func (k *siteRequest) redirectToSiteLogin(loginHost string) {
 	if !slices.Contains(names, loginHost) {
 		loginHost = names[0]
 	}
-	nonce := k.hostCookie(loginNonceCookie) // reuse it, because several pages may be logging in
+	nonce := k.hostCookie(loginNonceCookie) // reuse an existing nonce, because several pages in this browser may be logging in at once
 	if nonce == "" {
 		nonce = rand.Text()
 	}
@@ -115,8 +120,9 @@ func (k *siteRequest) redirectToSiteLogin(loginHost string) {
 	k.redirect(httpsOrigin(loginHost, k.r) + SiteLoginPath + "?" + url.Values{"site": {k.site.Name}, "at": {k.host()}, "n": {nonce}, "to": {k.urlBelow("/")}}.Encode())
 }
 
-// finishSiteLogin redeems the ticket from the circle's login page for sites. The ticket is invalid
-// in any other browser, so an attacker cannot log a visitor in as someone else.
+// finishSiteLogin redeems the signed token with which the browser returns from the circle's login
+// page, and sets the cookie that identifies the visitor to the site. The token is valid only in the
+// browser that started the login, so an attacker cannot log a visitor in as someone else.
 func (k *siteRequest) finishSiteLogin() {
 	user, err := k.cfg.TicketIssuer.RedeemScopedTicket(k.credential, ticketScope("back", k.site, k.host(), k.hostCookie(loginNonceCookie)), loginCallbackTicketTTL)
 	if err != nil {
@@ -132,8 +138,8 @@ func (k *siteRequest) finishSiteLogin() {
 	k.redirect(k.urlBelow("/"))
 }
 
-// hostCookie returns the value of a cookie of the site's host. It returns "" if another site caused
-// the request.
+// hostCookie returns the value of the named cookie at a hosted site's own host name. It returns ""
+// for a cross-origin request, which another site caused, and for a request over plain HTTP.
 func (k *siteRequest) hostCookie(name string) string {
 	if all := k.r.CookiesNamed(name); len(all) == 1 && k.r.TLS != nil && !cookie.IsCrossOrigin(k.r) {
 		return all[0].Value

@@ -8,9 +8,10 @@ import (
 	"redhen/provision/ident"
 )
 
-// LinkKey returns the key of a site's share link to one of the site's editors, for use with
-// SiteURL.WithLinkKey. The key is empty if the site has no link that this box can show. A link
-// works only while the site's audience is anyone with the link, or everybody.
+// LinkKey returns the secret key in the share link of the site s, for use with SiteURL.WithLinkKey.
+// editor must be one of the site's editors. The key is empty if the site has no share link, or if
+// this box cannot derive the link's key. A share link works only while the site is open to anyone
+// with the link, or to everybody.
 func (g *Gate) LinkKey(editor ident.AccountID, s site.Site) (string, error) {
 	if g.cfg.ShareLinks == nil {
 		return "", nil

@@ -15,12 +15,14 @@ import (
 // files are sent unchanged.
 const maxRewriteBytes = 4 << 20
 
-// sandboxWriter is the response writer for a sandboxed site. It enforces the sandbox headers,
-// whatever the site server sets. It also rewrites root-relative URLs such as /style.css in pages
-// and stylesheets, so that they refer to the root of the site instead of the root of the box.
+// sandboxWriter is the response writer for a hosted site that is served below /~NAME/ in a content
+// security policy sandbox. It enforces the sandbox headers, whatever the site server sets. It also
+// rewrites root-relative URLs such as /style.css in pages and stylesheets, so that they refer to
+// the root of the site instead of the root of the box.
 type sandboxWriter struct {
 	http.ResponseWriter
-	// reserveMemory reserves memory for rewriting. If it fails, the response is sent unchanged.
+	// reserveMemory reserves memory for buffering the response and rewriting its URLs. If it fails,
+	// the response is sent unchanged.
 	reserveMemory func(bytes int64) error
 	siteBasePath  string
 	isHEAD        bool
@@ -72,13 +74,14 @@ func (w *sandboxWriter) Write(b []byte) (int, error) {
 	return w.ResponseWriter.Write(b)
 }
 
-// canBuffer reports whether there is enough memory to rewrite a text of the given size.
+// canBuffer reports whether a response body of size bytes can be held in memory to have its URLs
+// rewritten. It reserves the memory for that.
 func (w *sandboxWriter) canBuffer(size int) bool {
 	return size <= maxRewriteBytes && w.reserveMemory(4*int64(size)) == nil
 }
 
-// FlushError implements flushing for http.ResponseController. A response that is flushed is sent
-// without rewriting.
+// FlushError implements flushing for http.ResponseController. The URLs in a response that is
+// flushed are not rewritten.
 func (w *sandboxWriter) FlushError() error {
 	w.WriteHeader(http.StatusOK)
 	w.sendBuffered()
@@ -94,7 +97,8 @@ func (w *sandboxWriter) sendBuffered() {
 	}
 }
 
-// finish rewrites and sends the buffered body. It must be called after the site server returns.
+// finish rewrites the root-relative URLs in the buffered body and sends it. It must be called after
+// the handler that writes the response has returned.
 func (w *sandboxWriter) finish() {
 	w.WriteHeader(http.StatusOK)
 	if w.rewrite == nil || w.isHEAD {

@@ -40,8 +40,9 @@ func (k *siteRequest) kind() requestKind {
 	return kindSubresource
 }
 
-// RefusalMessageKey returns the message key that explains a refusal to a visitor who is not logged
-// in. withLink reports whether the visitor came with a share link.
+// RefusalMessageKey returns the key of the translated message that tells a visitor who is not
+// logged in why they may not see the site s. withLink reports whether the visitor came with a share
+// link.
 func RefusalMessageKey(s site.Site, withLink bool) string {
 	switch {
 	case withLink:
@@ -61,12 +62,12 @@ func (k *siteRequest) translator() *i18n.Translator {
 	return k.cfg.LanguagePrefs.ForRequest(k.r, k.user.Account)
 }
 
-// messagePage is the template data of a page that the gate generates. The page has one sentence and
-// an optional link.
+// messagePage is the template data of a page that a Gate sends in place of a site's content, such
+// as an error page. The page has one sentence and an optional link.
 type messagePage struct {
 	Lang, Text, Link, LinkText string
-	// Onward makes the browser follow Link automatically. In a frame, the browser goes to Framed
-	// instead.
+	// Onward makes the browser follow Link automatically. If the page is in a frame, the browser
+	// goes to the URL in the Framed field instead.
 	Onward bool
 	Framed string
 }
@@ -88,9 +89,9 @@ a { display: inline-block; padding: .55rem 1.4rem; border-radius: 2rem; backgrou
 </html>
 `))
 
-// draftBanner returns the HTML of the banner that overlays the pages of a draft. The banner links
-// to the page on which the draft is published. It is pure ASCII, because a page may have any
-// encoding.
+// draftBanner returns the HTML of the banner that is shown on top of each page of a site's
+// unpublished draft. The banner links to the page on which an editor publishes the draft. The HTML
+// is pure ASCII, because the page that it is appended to may have any encoding.
 func (k *siteRequest) draftBanner() string {
 	var text strings.Builder
 	for _, r := range k.translator().Translate("gate.draft") {
@@ -125,9 +126,10 @@ func (k *siteRequest) redirect(to string) {
 }
 
 // MayFollowFormPost reports whether a request may be part of a redirect chain that started with a
-// form on the circle's pages, such as the login form. Browsers do not follow such a chain to
-// another host, because form-action also applies to redirects. A page has to forward the browser
-// instead.
+// form in the circle's web UI, such as the login form. Browsers do not follow such a chain to
+// another host, because the form-action directive of the content security policy also applies to
+// redirects. The caller must then respond with a page that forwards the browser, instead of an HTTP
+// redirect.
 func MayFollowFormPost(r *http.Request) bool {
 	from := r.Header.Get("Sec-Fetch-Site")
 	return from == "same-origin" || from == "" && strings.HasPrefix(r.Header.Get("Accept"), "text/html")
@@ -142,8 +144,9 @@ func (k *siteRequest) redirectCrossHost(to string) {
 	k.writeMessagePage(http.StatusOK, messagePage{Onward: true, Link: to, Framed: to, LinkText: k.translator().Translate("onward.link")})
 }
 
-// redirectPageOrFrame redirects a top-level page to one URL and a frame to another. If framed is
-// empty, the response cannot be framed. No script can read the target.
+// redirectPageOrFrame redirects the browser to the URL to if it is loading a top-level page, and to
+// the URL framed if it is loading a frame. If framed is empty, the response cannot be shown in a
+// frame. The headers keep scripts on other origins from reading the target URL.
 func (k *siteRequest) redirectPageOrFrame(to, framed string) {
 	h := k.w.Header()
 	h.Del("Access-Control-Allow-Origin")

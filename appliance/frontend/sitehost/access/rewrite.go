@@ -16,16 +16,16 @@ var rebaseScript string
 
 var (
 	attributePattern = regexp.MustCompile(`([^\s"'<>/=]+)\s*=\s*("[^"]*"|'[^']*'|[^\s>]+)`)
-	// A match of each of these patterns ends with the first slash of a URL and the character after
-	// it.
+	// These patterns find root-relative URLs. Each match ends with the leading slash of the URL and
+	// the character after it.
 	attrURLPattern        = regexp.MustCompile(`^["']?\s*/(?s:.|$)`)
 	srcsetURLPattern      = regexp.MustCompile(`(?:^["']?|,\s)\s*/(?s:.|$)`)
 	cssURLPattern         = regexp.MustCompile(`(?i)(?:url\(\s*(?:["']|&quot;)?|@import\s*["'])/(?s:.|$)`)
 	metaRefreshURLPattern = regexp.MustCompile(`(?i)^["']?\s*\d+\s*;\s*url=['"]?/(?s:.|$)`)
 )
 
-// rebaseMatches replaces the slash in each match of pattern with base, except in URLs of the form
-// //host and /~site.
+// rebaseMatches prefixes the root-relative URLs that pattern finds in text with the path base, by
+// replacing their leading slash. It leaves URLs of the form //host and /~site unchanged.
 func rebaseMatches(text []byte, pattern *regexp.Regexp, base string) []byte {
 	return pattern.ReplaceAllFunc(text, func(found []byte) []byte {
 		before, after, _ := bytes.Cut(found, []byte("/"))
@@ -39,8 +39,9 @@ func rebaseMatches(text []byte, pattern *regexp.Regexp, base string) []byte {
 // rebaseStyle returns the stylesheet with its root-relative URLs prefixed by base.
 func rebaseStyle(css []byte, base string) []byte { return rebaseMatches(css, cssURLPattern, base) }
 
-// rebasePage is like rebaseStyle for an HTML page. All other bytes are preserved, whatever their
-// encoding.
+// rebasePage returns an HTML page with its root-relative URLs prefixed by base. If the page has
+// scripts, it inserts one that does the same for the URLs that they request. All other bytes are
+// preserved, whatever their encoding.
 func rebasePage(page []byte, base string) []byte {
 	out := make([]byte, 0, len(page))
 	z := html.NewTokenizer(bytes.NewReader(page))
@@ -87,8 +88,9 @@ func rebaseAttribute(a []byte, base string) []byte {
 	return append(bytes.Clone(a[:at[4]]), rebaseMatches(a[at[4]:], pattern, base)...)
 }
 
-// injectedScripts returns the HTML to insert before the first script of a page. Older browsers
-// accept only one import map, so none is added to a page that has its own.
+// injectedScripts returns the HTML to insert before the first script of a page: a script and an
+// import map that prefix root-relative URLs with base. Older browsers accept only one import map,
+// so none is added to a page that has its own.
 func injectedScripts(page []byte, base string) string {
 	text := `<script data-base="` + base + `">` + rebaseScript + `</script>`
 	if !bytes.Contains(page, []byte("importmap")) {

@@ -19,8 +19,9 @@ import (
 // no cookies or storage, and can read only resources that allow all origins.
 const sandboxPolicy = "sandbox allow-scripts allow-forms allow-modals allow-pointer-lock allow-downloads allow-popups allow-popups-to-escape-sandbox"
 
-// urlTicketTTL is how long a ticket in a URL is valid. After half of that time, opening a page
-// issues a new ticket.
+// urlTicketTTL is the lifetime of a ticket in the URL of a site, which is a signed token that
+// identifies the visitor. A logged-in user who opens a page after half of that time gets a new
+// ticket.
 const urlTicketTTL = 12 * time.Hour
 
 // setSandboxHeaders sets the headers that isolate a site from the circle's pages at the same host
@@ -34,9 +35,10 @@ func setSandboxHeaders(h http.Header) {
 	h.Del("Set-Cookie")
 }
 
-// serveSandboxed serves a request below SitePathPrefix. Only a credential in the URL grants access
-// there. The browser's session is used only to redirect a top-level page to the URL with the right
-// credential.
+// serveSandboxed serves a request for /~NAME/... in a content security policy sandbox. name is the
+// name of the site, and rest is the escaped path after it. Cookies grant no access there: only a
+// signed token or a share link key in the URL does. The browser's login session is used only to
+// redirect a top-level page to a URL that contains the user's token.
 func (k *siteRequest) serveSandboxed(name, rest string) {
 	setSandboxHeaders(k.w.Header())
 	switch {
@@ -51,8 +53,9 @@ func (k *siteRequest) serveSandboxed(name, rest string) {
 	}
 }
 
-// servePreflight answers a CORS preflight request. It allows a page with an opaque origin to do
-// what a page may do at its own origin.
+// servePreflight answers a CORS preflight request. A sandboxed page has an opaque origin, so even
+// its requests to its own site are cross-origin. The response allows what a page could normally do
+// at its own origin.
 func (k *siteRequest) servePreflight() {
 	h := k.w.Header()
 	h.Set("Access-Control-Allow-Methods", "GET, HEAD, POST, PUT, DELETE")
@@ -61,8 +64,10 @@ func (k *siteRequest) servePreflight() {
 	k.w.WriteHeader(http.StatusNoContent)
 }
 
-// redirectIfNeeded redirects a visitor who opens a page to the right URL for that visitor. It
-// reports false if the request is already at that URL.
+// redirectIfNeeded redirects a visitor who opens a page of a sandboxed site if another URL is the
+// right one for them, such as the site's own host name or a URL with the visitor's token. rest is
+// the URL path after the site name. The method reports false, and sends nothing, if the requested
+// URL is already right.
 func (k *siteRequest) redirectIfNeeded(rest string) bool {
 	root := SitePath(k.site.Name)
 	user, loggedIn := k.circleSession()
@@ -76,8 +81,9 @@ func (k *siteRequest) redirectIfNeeded(rest string) bool {
 	case k.hasCredential && k.credential == credentialIdentify && k.site.IsVisibleTo(""), k.host() == page.SharedHostName && !k.isOpenWithoutLogin():
 		k.redirect(k.loginURL()) // from redhen.local, this leads to a host where the user may be logged in
 	case k.hasTicket() && k.kind() != kindNonBrowser && !strings.HasSuffix(k.credential, credentialFrameSuffix):
-		// The URL was shared, or the user has logged out. Nobody should act as another user by
-		// accident.
+		// The URL contains a user's token, but nobody is logged in at this browser: the URL was
+		// shared, or the user has logged out. Remove the token from the URL of a top-level page, so
+		// that nobody acts as another user by accident.
 		k.redirectPageOrFrame(k.urlWithoutTicket(), k.urlBelow(root+credentialSegment(k.credential+credentialFrameSuffix)))
 	default:
 		return false
@@ -85,9 +91,12 @@ func (k *siteRequest) redirectIfNeeded(rest string) bool {
 	return true
 }
 
-// redirectToTicketURL is the part of redirectIfNeeded that handles a logged-in user.
+// redirectToTicketURL redirects a logged-in user to a URL that contains a new ticket, which is a
+// signed token that identifies them to the site. It refuses a user who may not view the site. It
+// reports false, and sends nothing, if the requested URL needs no ticket or already has a recent
+// one for this user.
 func (k *siteRequest) redirectToTicketURL(user account.Session) bool {
-	if !k.hasCredential && k.site.IsVisibleTo("") { // keep the URL shareable until the site asks who the visitor is
+	if !k.hasCredential && k.site.IsVisibleTo("") { // a public site gets no personal token in its URL until it asks for one, so the URL can be shared
 		return false
 	}
 	if !k.canView(user) {
@@ -152,8 +161,8 @@ func (k *siteRequest) isOpenWithoutLogin() bool {
 	return sharelink.IsKey(k.credential) || k.site.IsVisibleTo("") && !k.isDraft()
 }
 
-// circleSession returns the user's session on the circle's pages. Nobody is logged in at
-// redhen.local.
+// circleSession returns the login session that the visitor has in the circle's web UI. There are no
+// sessions at redhen.local, because that host name leads to a different box in each house.
 func (k *siteRequest) circleSession() (account.Session, bool) {
 	token, ok := cookie.SessionToken(k.r)
 	if !ok || k.host() == page.SharedHostName {
@@ -167,8 +176,9 @@ func (k *siteRequest) isDraft() bool {
 	return k.credential == credentialDraft || strings.HasPrefix(k.credential, credentialDraft+".")
 }
 
-// hasTicket reports whether the credential in the URL is meant to be a ticket. It does not verify
-// the ticket.
+// hasTicket reports whether the credential in the URL is meant to be a ticket (a signed token that
+// identifies a user), rather than a share link key or a request to log in. It does not verify the
+// ticket.
 func (k *siteRequest) hasTicket() bool {
 	return k.credential != credentialIdentify && k.credential != credentialDraft && !sharelink.IsKey(k.credential)
 }
@@ -177,8 +187,9 @@ func (k *siteRequest) urlTicket() string {
 	return strings.TrimSuffix(strings.TrimPrefix(k.credential, credentialDraft+"."), credentialFrameSuffix)
 }
 
-// urlTicketScope returns the scope of a ticket in a URL. The scope is this site or its draft, at
-// any house.
+// urlTicketScope returns the scope for which the visitor's token in a URL is issued and verified.
+// The scope limits the token to this site or to its draft, but not to a host name, so the token
+// works at any house.
 func (k *siteRequest) urlTicketScope() string {
 	if k.isDraft() {
 		return ticketScope("draft", k.site)
@@ -186,8 +197,8 @@ func (k *siteRequest) urlTicketScope() string {
 	return ticketScope("sandbox", k.site)
 }
 
-// currentCredentialSegment returns the credential segment of the request's URL, or "" if it has
-// none.
+// currentCredentialSegment returns the path segment "=CREDENTIAL/" with which the request's URL
+// carries a token or a share link key. It returns "" if the URL has no such segment.
 func (k *siteRequest) currentCredentialSegment() string {
 	if !k.hasCredential {
 		return ""
@@ -195,8 +206,9 @@ func (k *siteRequest) currentCredentialSegment() string {
 	return credentialSegment(url.PathEscape(k.credential))
 }
 
-// siteHostCredentialSegment returns the credential segment to include in a redirect to the site's
-// own host name.
+// siteHostCredentialSegment returns the path segment "=CREDENTIAL/" for a redirect from /~NAME/ to
+// the site's own host name. The segment passes on a share link key, or names the host at which the
+// user is logged in. The result is "" if neither is needed.
 func (k *siteRequest) siteHostCredentialSegment(loggedIn bool) string {
 	switch {
 	case sharelink.IsKey(k.credential):
@@ -207,7 +219,7 @@ func (k *siteRequest) siteHostCredentialSegment(loggedIn bool) string {
 	return ""
 }
 
-// urlWithoutTicket returns the requested URL without any ticket.
+// urlWithoutTicket returns the requested URL without the token that identifies the visitor.
 func (k *siteRequest) urlWithoutTicket() string {
 	if k.isDraft() {
 		return k.urlBelow(DraftPath(k.site.Name))
@@ -224,7 +236,8 @@ func (k *siteRequest) loginURL() string {
 	return "/login?to=" + url.QueryEscape(back)
 }
 
-// refuseAnonymous responds to an anonymous visitor with 403 and a login link.
+// refuseAnonymous responds to an anonymous visitor with 403, the translated message for key, and a
+// login link.
 func (k *siteRequest) refuseAnonymous(key string) {
 	k.writeMessagePage(http.StatusForbidden, messagePage{Text: k.translator().Translate(key), Link: k.loginURL(), LinkText: k.translator().Translate("gate.login")})
 }

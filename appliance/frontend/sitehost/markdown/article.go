@@ -21,7 +21,7 @@ import (
 	"redhen/appliance/media/filetype"
 )
 
-const maxLeadParagraphChars = 240 // maximum characters of a first paragraph that is styled as a lead
+const maxLeadParagraphChars = 240 // a longer first paragraph is not styled as an introduction
 
 // Article is a Markdown document rendered as HTML.
 type Article struct {
@@ -104,7 +104,8 @@ func (b *limitedBuffer) Write(p []byte) (int, error) {
 	return b.buf.Write(p)
 }
 
-// build renders the document. The result is invalid if s.out is full afterwards.
+// build renders the document as an Article. The caller must discard the result if s.out.isFull is
+// set afterwards, which means that the HTML exceeded its size limit.
 func (s *articleBuilder) build() *Article {
 	if s.w = bufio.NewWriter(&s.out); !s.prepareTree() {
 		return nil
@@ -117,7 +118,7 @@ func (s *articleBuilder) build() *Article {
 		s.Intro = s.capture(func() { n = s.renderIntro(n) })
 	}
 	s.Body = s.capture(func() { s.renderBlocks(n, nil) })
-	a := s.Article // a copy, so that the tree is not retained
+	a := s.Article // copy the embedded Article, so that the result does not keep the syntax tree in memory
 	return &a
 }
 
@@ -125,12 +126,12 @@ func (s *articleBuilder) build() *Article {
 func (s *articleBuilder) capture(write func()) string {
 	s.out.buf.Reset()
 	write()
-	s.w.Flush() // s.out records whether it is full
+	s.w.Flush() // the error can be ignored: s.out.isFull records a failed write
 	return s.out.buf.String()
 }
 
 func (s *articleBuilder) renderNode(n ast.Node) {
-	s.engine.Renderer().Render(s.w, s.source, n) // s.out records whether it is full
+	s.engine.Renderer().Render(s.w, s.source, n) // the error can be ignored: s.out.isFull records a failed write
 }
 
 func (s *articleBuilder) renderChildren(n ast.Node) {

@@ -16,8 +16,9 @@ import (
 type frontMatter map[string]string
 
 var (
-	// frontMatterDelimiterPattern matches a front matter delimiter. Phones turn two hyphens into a long dash, and
-	// Hugo uses plus signs.
+	// frontMatterDelimiterPattern matches the line that opens or closes the front matter. Besides
+	// "---", it accepts long dashes, because phone keyboards turn two hyphens into one, and "+++",
+	// which Hugo uses.
 	frontMatterDelimiterPattern = regexp.MustCompile(`^(-{3,}|[-–—]*[–—][-–—]*|\+\+\+)\s*$`)
 	frontMatterSettingPattern   = regexp.MustCompile(`^([\pL_][\pL\d_-]*)\s*[:=]\s*(.*?)\s*$`)
 	langTagPattern              = regexp.MustCompile(`^[a-zA-Z]{2,3}(-[a-zA-Z0-9]{2,8}){0,3}$`)
@@ -62,8 +63,9 @@ func (m frontMatter) hasKnownSetting() bool {
 		m.lookup("press.set.colour"), m.menuLabel(), m["layout"], m["tags"]}, func(s string) bool { return s != "" })
 }
 
-// lookup returns the value of a front matter setting. key is the key of a translated message that
-// lists the names of the setting, and the names of every language are accepted.
+// lookup returns the value of a front matter setting. Authors may write the name of a setting in
+// any supported language. key identifies the translated message that lists the accepted names in
+// each language.
 func (m frontMatter) lookup(key string) string {
 	for _, w := range i18n.Languages() {
 		for name := range strings.SplitSeq(w.Translate(key), ", ") {
@@ -99,8 +101,9 @@ func (m frontMatter) colourClass() string {
 	return strings.Split(i18n.English().Translate("press.set.colours"), ", ")[i]
 }
 
-// indexInWordList returns the index of word in the comma-separated message for key, in any
-// language. It returns -1 if no language lists the word.
+// indexInWordList returns the index of word in a comma-separated list of words. The list is the
+// translated message with the given key, and each supported language is tried in turn. It returns
+// -1 if no language lists the word.
 func indexInWordList(key, word string) int {
 	for _, w := range i18n.Languages() {
 		if i := slices.Index(strings.Split(w.Translate(key), ", "), strings.ToLower(word)); i >= 0 {
@@ -110,8 +113,9 @@ func indexInWordList(key, word string) int {
 	return -1
 }
 
-// date returns the date from the front matter, or else the date at the start of name, or else the
-// zero time. A date without a time means noon UTC, when nearly the whole world has the same date.
+// date returns the date from the front matter, or else the date at the start of the file name in
+// name, or else the zero time. A date without a time means noon UTC, when nearly the whole world
+// has the same date.
 func (m frontMatter) date(name string) time.Time {
 	set := m.lookup("press.set.date")
 	for _, layout := range []string{time.RFC3339, "2006-01-02 15:04:05 -0700", "2006-01-02 15:04:05", "2006-01-02 15:04"} {

@@ -93,7 +93,7 @@ func isTooComplex(source string) bool {
 		if blank || strings.Contains(strings.TrimLeft(prefix, " >"), " ") || strings.HasPrefix(rest, "|") { // a new paragraph, list item or table row
 			markupChars, length = 0, 0
 		}
-		columns = max(columns, strings.Count(line, "|")) // the parser pads short rows
+		columns = max(columns, strings.Count(line, "|")) // the parser pads short table rows to the full number of columns
 		elements += 1 + n + nesting + 2*columns
 		delimiterCost += (markupChars+n)*(length+len(line)) - markupChars*length
 		markupChars, length = markupChars+n, length+len(line)

@@ -11,8 +11,8 @@ import (
 // computation, so a cached value is never stale.
 type cacheKey struct {
 	site ident.ShardID
-	// The kind of value, the file version or folder digest that it was computed from, and the path
-	// or URL that it is for.
+	// kind names the kind of cached value. version is the file version or folder digest that the
+	// value was computed from. path is the path or URL that the value is for.
 	kind, version, path string
 }
 

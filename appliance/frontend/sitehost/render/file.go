@@ -14,7 +14,7 @@ import (
 
 const (
 	maxCachedFileBytes = 64 << 10 // largest file whose content is cached in memory
-	maxGzipFileBytes   = 4 << 20  // largest file that is compressed, which happens once
+	maxGzipFileBytes   = 4 << 20  // largest file that is compressed; the compressed content is cached
 )
 
 // respondWithFile responds with the unmodified content of a file.
@@ -28,7 +28,7 @@ func (e *siteView) respondWithFile(ctx context.Context, n dirEntry) (response, e
 		return response{responseBody: b}, err
 	}
 	f, err := e.openFile(ctx, n)
-	if err == nil && !f.IsLocal() { // probe first: after the status is sent, unreachable content cannot be reported
+	if err == nil && !f.IsLocal() { // test that another box can supply the content, because an error cannot be reported once the status is sent
 		if _, err = f.ReadAt(make([]byte, 1), 0); err != nil {
 			f.Close()
 			return response{}, err
@@ -37,7 +37,9 @@ func (e *siteView) respondWithFile(ctx context.Context, n dirEntry) (response, e
 	return response{responseBody: b, file: f}, err
 }
 
-// loadBody reads at most limit bytes of a file, and builds the body from them.
+// loadBody reads at most limit bytes of the file n, and returns a response body with its media type
+// and ETag. The body includes the content of a small file, and the gzip encoding of a compressible
+// file that fits within limit.
 func (e *siteView) loadBody(ctx context.Context, n dirEntry, limit int64) (*responseBody, error) {
 	fingerprint, info, err := e.fs.StatWithFingerprint(ctx, e.visit.RootDir()+n.path)
 	if err != nil {

@@ -22,7 +22,8 @@ func (p *Renderer) noticeResponse(v site.Visit, status int, n noticePage) respon
 	return response{responseBody: p.executeLayout(n.applyTo(&pageData{SiteTitle: v.Site.Title, StyleURL: p.defaultStyleURL(v.BasePath)}, v)), status: status}
 }
 
-// applyTo fills in s with the notice and returns s.
+// applyTo fills in the template data s with the title and text of n, in the language of the visitor
+// v. It returns s.
 func (n noticePage) applyTo(s *pageData, v site.Visit) *pageData {
 	s.Translator, s.Lang, s.Title = v.Translator, v.Translator.Lang(), n.Title
 	head := `<p class="lead">` + html.EscapeString(n.Text) + "</p>\n"
@@ -48,7 +49,7 @@ func (e *siteView) respondNotFound(ctx context.Context) (a response, err error) 
 	v := e.visit
 	a.responseBody, err = cachedFromListings(e, cacheKey{kind: "missing " + v.Translator.Lang(), version: e.root.version, path: v.BasePath + "\x00" + v.Site.Title}, func() (*responseBody, error) {
 		s := &pageData{SiteTitle: v.Site.Title, StyleURL: e.defaultStyleURL(v.BasePath)}
-		if index, _ := root.findIndex(); index.isMarkdown() { // the stylesheet of any other kind of site does not fit the generated page
+		if index, _ := root.findIndex(); index.isMarkdown() { // use the site's own style only for a Markdown site; other stylesheets do not fit the generated page
 			var err error
 			if s, _, err = e.basePageData(ctx, markdown.Summary{}, "404"); err != nil {
 				return nil, err

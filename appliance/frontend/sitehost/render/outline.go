@@ -11,8 +11,9 @@ import (
 	"redhen/appliance/frontend/sitehost/markdown"
 )
 
-// Limits on how much of a site the menus, lists and feed cover. Folders closer to the root come
-// first, and within a folder the names that sort last.
+// These constants limit how much of a site is scanned for its menus, page lists and feed. If a site
+// exceeds them, folders closer to the root have priority, and within a folder the names that sort
+// last.
 const (
 	maxOutlinePages       = 1000
 	maxOutlineFolders     = 200
@@ -33,7 +34,8 @@ func (e *siteView) loadSummary(ctx context.Context, n dirEntry) (markdown.Summar
 	})
 }
 
-// outlineEntry is a page, or a folder that contains pages, in the outline of a site.
+// outlineEntry is a page, or a folder that contains pages, in the list from which a site's menus
+// and feed are generated.
 type outlineEntry struct {
 	markdown.Summary
 	urlPath string
@@ -144,7 +146,7 @@ func newOutline(pages []outlineEntry) *siteOutline {
 		}
 		name := strings.TrimSuffix(l.urlPath[len(l.parentPath()):], "/")
 		if l.Title = cmp.Or(l.Title, markdown.TitleFromName(name)); l.Date.IsZero() && l.file.path != "" {
-			l.Date = markdown.DateFromName(name) // a news item may be a dated folder with its images
+			l.Date = markdown.DateFromName(name) // a news item may be a folder, with its images, whose name starts with the date
 		}
 		o.pages = append(o.pages, l)
 		if in := l.parentPath(); !known[in] && !known[strings.TrimSuffix(in, "/")] {

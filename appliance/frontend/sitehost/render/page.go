@@ -139,8 +139,9 @@ func (s *pageData) setArticle(a *markdown.Article, origin string) {
 	}
 }
 
-// basePageData returns page data with the parts that all pages of the site share, and the outline
-// of the site.
+// basePageData returns template data with the parts that all pages of the site share, such as the
+// menu and the stylesheet, and the list of the site's pages. own is the metadata of the page being
+// rendered, and urlPath is its path within the site.
 func (e *siteView) basePageData(ctx context.Context, own markdown.Summary, urlPath string) (*pageData, *siteOutline, error) {
 	o, err := e.loadOutline(ctx)
 	if err != nil {
@@ -193,8 +194,9 @@ func (e *siteView) fillMenu(s *pageData, o *siteOutline, urlPath string) {
 	}
 }
 
-// fillPageList fills in the list of pages in the folder that has the same name as the page. The
-// home page lists the newest dated pages, and all dated pages that appear in no other list.
+// fillPageList fills in s.List, the links that are shown on the page at urlPath. A page such as
+// "news" lists the pages in the folder of the same name. The home page lists the newest dated
+// pages, and all dated pages that appear in no other list.
 func (e *siteView) fillPageList(s *pageData, o *siteOutline, urlPath string) {
 	if urlPath != "" {
 		dir := strings.TrimSuffix(urlPath, "/") + "/"

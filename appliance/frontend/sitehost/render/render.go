@@ -37,9 +37,10 @@ var _ site.Server = (*Renderer)(nil)
 
 const (
 	maxCacheBytes = 16 << 20
-	// A request starts over if the space changed while it was being read, up to maxAttempts times.
-	// After [maxStrictReadAttempts] attempts it is enough that nobody has published the site in the
-	// meantime, because a file manager or an app may keep writing for hours.
+	// A request starts over, up to maxAttempts times, if the site's space changed while the request
+	// was reading it. During the first [maxStrictReadAttempts] attempts, any change causes a retry.
+	// After that, only publishing the site does, because a file manager or an app may keep writing
+	// to the space for hours.
 	maxStrictReadAttempts, maxAttempts = 3, 100
 )
 

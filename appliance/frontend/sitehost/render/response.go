@@ -19,7 +19,7 @@ import (
 
 const (
 	minGzipBytes = 256 // below this size, gzip saves nothing
-	maxRanges    = 8   // byte ranges per request; each range may fetch a chunk
+	maxRanges    = 8   // maximum byte ranges per request, because each range may cause a chunk of the file to be fetched
 )
 
 // responseBody is the content of a response, or only its metadata if the content is read from a

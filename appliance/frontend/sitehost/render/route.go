@@ -20,9 +20,9 @@ const (
 	wellKnownDir     = "/.well-known"
 )
 
-// isPublicEntryName reports whether visitors may fetch the entry with the given name in a folder
-// that they may access. Names that start with a dot or an underscore are private to the site's
-// editors, except for those that web standards or site generators use.
+// isPublicEntryName reports whether visitors may fetch the file or folder called name in dir,
+// assuming that they may access dir. Names that start with a dot or an underscore are private to
+// the site's editors, except for those that web standards or site generators use.
 func isPublicEntryName(dir, name string) bool {
 	switch {
 	case dir == wellKnownDir && strings.EqualFold(name, "acme-challenge"): // the boxes handle certificates themselves
@@ -139,7 +139,8 @@ func (e *siteView) route(ctx context.Context, r *http.Request) (response, error)
 	return e.respondNotFound(ctx)
 }
 
-// respondWithEntry responds with a file, or redirects to its canonical path.
+// respondWithEntry responds with the file n from the folder in. If the requested path is not the
+// canonical path of that file, it redirects to the canonical path instead.
 func (e *siteView) respondWithEntry(ctx context.Context, r *http.Request, in *folder, n dirEntry, requested string) (a response, err error) {
 	urlPath := in.canonicalPath(n)
 	isCanonical := !strings.HasSuffix(e.visit.Path, "/") && equalIgnoringCase("/"+urlPath, requested)

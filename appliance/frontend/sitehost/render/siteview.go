@@ -16,11 +16,12 @@ var errSiteChanged = errors.New("the site changed meanwhile")
 
 // siteView is one version of a site, as read by one request.
 //
-// A space is read by path, and the target of a path may change between two reads. A file reports
-// its version, so a mismatch is detected immediately. A directory listing has no such check. A
-// listing, and everything derived from it, is therefore valid only if the digest of the whole space
-// is the same before and after the reads. The digest of the site's root folder would not be enough,
-// because undoing a publish restores that digest.
+// The site's space is read by path, and the target of a path may change between two reads. An
+// opened file reports its version, so a changed file is detected immediately. A directory listing
+// has no such check. A listing, and everything derived from it, is therefore valid only if the
+// digest of the whole space is the same before and after the reads. The digest of the site's root
+// folder would not be enough: if an editor published the site and undid that between the reads,
+// that digest would be the same again.
 type siteView struct {
 	*Renderer
 	fs    *space.FS
@@ -29,8 +30,9 @@ type siteView struct {
 	spaceDigest catalog.Digest
 	// root is the root folder of the site. Its path is empty if the folder does not exist.
 	root dirEntry
-	// pendingCacheEntries holds the values that this request has computed from listings. validate adds them
-	// to the cache.
+	// pendingCacheEntries holds the values that this request has computed from directory listings.
+	// validate adds them to the shared cache once it has checked that the site's files did not
+	// change in the meantime.
 	pendingCacheEntries map[cacheKey]cacheable
 }
 
@@ -71,9 +73,10 @@ func (e *siteView) statSiteRoot(ctx context.Context) (dirEntry, error) {
 	return newDirEntry("/", info), err
 }
 
-// validate returns errSiteChanged unless everything that was read belongs to one version of the
-// space. If strict is false, it is enough that the site was not published in the meantime. Values
-// are cached only if the space is unchanged.
+// validate returns errSiteChanged if the site's space has changed since this request began to read
+// directory listings from it. If strict is false, it tolerates any change other than publishing the
+// site. It adds the values that the request computed from the listings to the shared cache only if
+// the space is unchanged.
 func (e *siteView) validate(ctx context.Context, strict bool) error {
 	if len(e.pendingCacheEntries) == 0 {
 		return nil
@@ -98,7 +101,8 @@ func (e *siteView) validate(ctx context.Context, strict bool) error {
 }
 
 // cachedFromListings returns the cached value for k, or else calls compute. It is for values that
-// are derived from directory listings, which enter the cache only after validate.
+// are derived from directory listings. Such a value enters the shared cache only after
+// siteView.validate has checked that the site's files did not change during the request.
 func cachedFromListings[T cacheable](e *siteView, k cacheKey, compute func() (T, error)) (T, error) {
 	k.site = e.visit.Site.ID
 	if value, ok := e.cache.get(k).(T); ok {
@@ -117,8 +121,9 @@ func cachedFromListings[T cacheable](e *siteView, k cacheKey, compute func() (T,
 	return value, err
 }
 
-// cachedFromFile is like cachedFromListings for a value that is derived from one version of a file.
-// It is safe for concurrent use. If sem is not nil, compute runs only while a slot of sem is held.
+// cachedFromFile returns the cached value for k, or else calls compute and caches the result at
+// once. It is for values that are derived from one version of a file. It is safe for concurrent
+// use. If sem is not nil, compute runs only while a slot of sem is held.
 func cachedFromFile[T cacheable](ctx context.Context, e *siteView, k cacheKey, sem semaphore, compute func() (T, error)) (zero T, err error) {
 	k.site = e.visit.Site.ID
 	if sem != nil && e.cache.get(k) == nil {

@@ -78,12 +78,13 @@ func (l *Shaper) MonthlyUsage() Usage {
 	return m
 }
 
-// Run saves the monthly usage periodically, and once more when ctx is done. A power failure loses
-// about a thousandth of the quota from the count.
+// Run saves the number of bytes sent to visitors to the usage file periodically, and once more when
+// ctx is done. After a power failure, the saved number may be too low by about a thousandth of the
+// monthly quota.
 func (l *Shaper) Run(ctx context.Context) error {
 	for ended := false; !ended; {
 		if ended = sleepContext(ctx, usageSaveInterval) != nil; !ended {
-			l.estimator.updateRate(false) // learns the heartbeat round-trip times of an idle uplink
+			l.estimator.updateRate(false) // sample heartbeat round-trip times while the uplink is idle, as a baseline for detecting congestion
 		}
 		if err := l.quota.save(l.cfg.UsageFile); err != nil {
 			l.cfg.Logger.Warn("what visitors got is not noted", "err", err)

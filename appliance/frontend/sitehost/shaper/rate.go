@@ -8,40 +8,43 @@ import (
 	"redhen/provision/ident"
 )
 
-// If the keeper has not set an upload limit, the capacity of the uplink is estimated. A saturated
-// uplink builds a queue at the router, which delays the heartbeats to all other houses. When that
-// happens, visitors get half of what the box was sending to visitors and its own users together.
-// After a period without congestion, their rate grows again in small steps.
+// If the keeper has not set an upload limit, the box estimates the capacity of the uplink to limit
+// the send rate for website visitors. A saturated uplink builds a queue at the router, which delays
+// the heartbeats to all other houses. When that happens, the limit is cut to half of the rate at
+// which the box was sending to visitors and its own users together. After a period without
+// congestion, the limit grows again in small steps.
 const (
 	initialRate = 625_000   // bytes per second: half of 10 Mbit/s
 	minRate     = 125_000   // lower bound, regardless of how much the circle's users themselves send
 	maxRate     = 2_500_000 // upper bound; also the only limit if there is no other house to measure
 
-	maxQueueDelay   = 60 * time.Millisecond // tolerated heartbeat delay above the minimum
+	maxQueueDelay   = 60 * time.Millisecond // a heartbeat that exceeds the minimum round-trip time by more than this indicates congestion
 	sampleInterval  = 1100 * time.Millisecond
-	queueDrainTime  = 4 * time.Second  // time after a rate cut until heartbeat delays are trusted again
+	queueDrainTime  = 4 * time.Second  // heartbeat delays are ignored for this long after a rate cut, while the router's queue drains
 	rateGrowthDelay = time.Minute      // time after a rate cut until the rate grows again
-	minRTTWindow    = 10 * time.Minute // a minimum round-trip time is kept for up to twice this
+	minRTTWindow    = 10 * time.Minute // period over which the minimum round-trip time is measured; the last two periods count
 )
 
-// rateEstimator estimates the rate that visitors may use.
+// rateEstimator estimates how many bytes per second the box may send to visitors without congesting
+// the house's uplink.
 type rateEstimator struct {
 	roundTripTimes func() map[ident.BoxID]time.Duration
 
-	visitorBytes, totalBytes atomic.Int64 // bytes sent since the last sample: to visitors, and to all clients as listeners report
+	visitorBytes, totalBytes atomic.Int64 // bytes sent since the last sample, to visitors and to all internet clients
 
 	mu                              sync.Mutex // guards the fields below
 	rate                            int64
 	lastSampleTime, lastRateCutTime time.Time
 	recentRates                     [5]int64 // bytes per second between recent samples, newest first
-	isBacklogged                    bool     // visitors have waited since the last sample
+	isBacklogged                    bool     // a visitor has had to wait for the rate limit since the last sample
 	consecutiveCongestedSamples     int      // consecutive samples that found congestion
 	minRTT, prevMinRTT              map[ident.BoxID]time.Duration
-	windowStart                     time.Time // start of the window of minRTT
+	windowStart                     time.Time // start of the period over which minRTT is measured
 }
 
-// updateRate takes a sample if one is due, and returns the rate in bytes per second. backlogged
-// reports whether a visitor is waiting for the uplink.
+// updateRate samples the send rate and the congestion of the uplink if a sample is due, and returns
+// the rate limit for visitors in bytes per second. backlogged reports whether a visitor is waiting
+// for the uplink.
 func (g *rateEstimator) updateRate(backlogged bool) int64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -87,7 +90,7 @@ func (g *rateEstimator) adjustRate(congested bool) {
 	since := time.Since(g.lastRateCutTime)
 	if !congested || !g.isBacklogged || since < queueDrainTime {
 		g.consecutiveCongestedSamples = 0
-	} else if g.consecutiveCongestedSamples++; g.consecutiveCongestedSamples > 1 { // a single sample may be caused by load on the machine
+	} else if g.consecutiveCongestedSamples++; g.consecutiveCongestedSamples > 1 { // require two congested samples in a row, because load on the machine can delay a single one
 		g.rate, g.lastRateCutTime, g.consecutiveCongestedSamples = min(max(g.peakRate()/2, minRate), g.rate+g.rate/8, maxRate), time.Now(), 0
 	}
 	if !congested && g.isBacklogged && since > rateGrowthDelay {

@@ -19,7 +19,7 @@ import (
 // quantumBytes is the number of bytes that one visitor gets before it is another visitor's turn.
 const quantumBytes = 16 << 10
 
-// The reasons why a visitor is refused for now.
+// These errors are the reasons why a visitor's request is temporarily refused.
 var (
 	ErrBusy                 = errors.New("line: too many at once")
 	ErrMonthlyQuotaExceeded = errors.New("line: the month's bytes are sent")
@@ -33,9 +33,9 @@ type Config struct {
 	// RoundTripTimes returns the latest round-trip times to boxes in other houses. Nil means that there
 	// are none.
 	RoundTripTimes func() map[ident.BoxID]time.Duration
-	// RequestFreshRoundTripTimes is called while visitors are being served. During that time, the
-	// result of [Config.RoundTripTimes] must be updated with every heartbeat. Nil means that the
-	// result is always that fresh.
+	// RequestFreshRoundTripTimes is called repeatedly while visitors are being served. It asks that
+	// the result of [Config.RoundTripTimes] be updated with every heartbeat between the boxes
+	// during that time. Nil means that the result is always updated that often.
 	RequestFreshRoundTripTimes func()
 	// UsageFile is the file that preserves the monthly usage across restarts. If it is empty, the
 	// usage is not saved.
@@ -46,7 +46,8 @@ type Config struct {
 	Logger            *slog.Logger // nil disables logging
 }
 
-// Shaper enforces the shared allowance of all visitors. It is safe for concurrent use.
+// Shaper enforces the bandwidth, monthly traffic and concurrency limits that all visitors from the
+// internet share at one house. It is safe for concurrent use.
 type Shaper struct {
 	// LargeFileSlots limits how many large files are sent at once.
 	LargeFileSlots Semaphore
@@ -87,7 +88,7 @@ func New(cfg Config) *Shaper {
 func IsExternal(from netip.Addr) bool { return netaddr.IsPublic(from.Unmap()) }
 
 func clientAddr(r *http.Request) netip.Addr {
-	from, _ := netip.ParseAddrPort(r.RemoteAddr) // the zero address counts as local
+	from, _ := netip.ParseAddrPort(r.RemoteAddr) // on error, the zero address is returned, which counts as a client on the home network
 	return from.Addr().Unmap()
 }
 

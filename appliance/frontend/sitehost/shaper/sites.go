@@ -16,16 +16,17 @@ const (
 	// videoHeadStart is how far a video may run ahead of videoBytesPerSecond, so that playback starts
 	// quickly.
 	videoHeadStart      = 4 * time.Second
-	largeResponseBytes  = 2 << 20 // larger responses need a large-file or video slot
+	largeResponseBytes  = 2 << 20 // only a limited number of larger responses are sent at once
 	headerOverheadBytes = 400     // bytes counted for a response without a body
 
-	responseSlotTimeout = time.Minute            // wait for a response slot; the uplink may be slow
-	maxComputeTime      = 100 * time.Millisecond // a slower handler is waiting for something other than the CPU
-	longPollThreshold   = 2 * time.Second        // a handler that is silent this long is long polling and needs no slot
+	responseSlotTimeout = time.Minute            // maximum wait for a turn to respond; it is long because the uplink may be slow
+	maxComputeTime      = 100 * time.Millisecond // a handler frees its CPU slot after this time, because it must be waiting for something else
+	longPollThreshold   = 2 * time.Second        // a handler that writes nothing for this long counts as a long poll, and frees its concurrency slots
 )
 
-// WrapSiteServer returns a server that runs next within the allowance of visitors. When the monthly
-// quota is exhausted, only users of the circle are served.
+// WrapSiteServer returns a server that applies the bandwidth and concurrency limits for visitors
+// from the internet to next. When the monthly traffic quota is exhausted, only those visitors who
+// are logged in as users of the circle are served.
 func (l *Shaper) WrapSiteServer(next site.Server) site.Server { return shapedServer{l, next} }
 
 type shapedServer struct {
@@ -63,8 +64,8 @@ type shapedResponse struct {
 	nextVideoSendTime time.Time // when the next bytes of a video are due; zero for other content
 }
 
-// acquireSlots waits for a slot of the visitor's source address, a response slot, and a compute
-// slot.
+// acquireSlots waits for a slot in each of three semaphores, which limit the concurrent responses
+// per source address, the concurrent responses in total, and the responses that are being computed.
 func (a *shapedResponse) acquireSlots(r *http.Request) error {
 	if a.visit.User == "" && a.shaper.MonthlyUsage().IsExhausted() {
 		return ErrMonthlyQuotaExceeded
@@ -101,8 +102,9 @@ func (a *shapedResponse) releaseAll() {
 	}
 }
 
-// WriteHeader acquires a slot if the headers announce a large file or video. If no slot becomes
-// free, it responds that the box is busy.
+// WriteHeader sends the status. If the headers announce a large file or video, it first waits for a
+// slot of the semaphore that limits such responses. If no slot becomes free, it responds that the
+// box is busy.
 func (a *shapedResponse) WriteHeader(status int) {
 	if a.wroteHeader {
 		return
@@ -111,7 +113,7 @@ func (a *shapedResponse) WriteHeader(status int) {
 	a.releaseCompute()
 	a.longPollTimer.Stop()
 	a.shaper.quota.add(headerOverheadBytes)
-	size, _ := strconv.ParseInt(a.Header().Get("Content-Length"), 10, 64) // a response without a length is freshly generated text
+	size, _ := strconv.ParseInt(a.Header().Get("Content-Length"), 10, 64) // without a Content-Length, the response is generated text and counts as small
 	switch {
 	case size <= largeResponseBytes:
 	case strings.HasPrefix(a.Header().Get("Content-Type"), "video/"):
@@ -145,8 +147,8 @@ func (a *shapedResponse) waitForBandwidth(ctx context.Context, n int) error {
 	return a.shaper.WaitN(ctx, n)
 }
 
-// refuse responds with 503. If the quota is exhausted it also closes the connection, because the
-// listener may route the next connection to another house.
+// refuse responds with 503. If this house's monthly traffic quota is exhausted, it also closes the
+// connection, so that the visitor opens a new one, which the listener may route to another house.
 func (a *shapedResponse) refuse(reason error) {
 	h := a.Header()
 	for _, name := range []string{"Content-Range", "Content-Encoding", "Content-Disposition", "Accept-Ranges", "ETag", "Last-Modified"} {

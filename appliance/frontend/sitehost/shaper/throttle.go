@@ -7,12 +7,13 @@ import (
 	"time"
 )
 
-// writeStallTimeout is how long a visitor may accept no bytes. After that the write fails and the
-// visitor loses their slot.
+// writeStallTimeout is how long a write may block because the visitor accepts no bytes. After that
+// the write fails, so that the response stops counting against the concurrency limits.
 const writeStallTimeout = time.Minute
 
-// localQuantumBytes replaces quantumBytes for a visitor on the home network, who does not wait for
-// turns. It is larger because each write costs a system call.
+// localQuantumBytes is the size of each write to a visitor on the home network, who is not rate
+// limited. It is larger than quantumBytes, the size for other visitors, because each write costs a
+// system call.
 const localQuantumBytes = 256 << 10
 
 // Throttle returns a writer that sends the response at the rate allowed for visitors. While the
@@ -41,7 +42,8 @@ func (l *Shaper) Throttle(w http.ResponseWriter, r *http.Request, checkAllowed f
 	}}, nil
 }
 
-// throttledWriter is a response writer that waits for its turn before each part of a write.
+// throttledWriter is a response writer that splits each write into parts, and waits for the rate
+// limit before it sends each part.
 type throttledWriter struct {
 	http.ResponseWriter
 	ctx      context.Context
@@ -52,7 +54,7 @@ type throttledWriter struct {
 // Unwrap returns the underlying writer for http.ResponseController.
 func (p *throttledWriter) Unwrap() http.ResponseWriter { return p.ResponseWriter }
 
-// Write sends b one quantum at a time.
+// Write sends b in parts of at most p.quantum bytes, and waits for the rate limit before each part.
 func (p *throttledWriter) Write(b []byte) (sent int, err error) {
 	for part := range slices.Chunk(b, p.quantum) {
 		if err := p.waitTurn(p.ctx, len(part)); err != nil {
@@ -68,7 +70,7 @@ func (p *throttledWriter) Write(b []byte) (sent int, err error) {
 
 func (p *throttledWriter) writeWithDeadline(part []byte) (int, error) {
 	conn := http.NewResponseController(p.ResponseWriter)
-	conn.SetWriteDeadline(time.Now().Add(writeStallTimeout)) // fails in tests that have no connection
+	conn.SetWriteDeadline(time.Now().Add(writeStallTimeout)) // the error is ignored; it occurs in tests that have no connection
 	defer conn.SetWriteDeadline(time.Time{})
 	return p.ResponseWriter.Write(part)
 }

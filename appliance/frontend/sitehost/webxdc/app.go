@@ -99,8 +99,9 @@ func (a *appCheckCache) isApp(ctx context.Context, files *space.FS, root string)
 	return found, nil
 }
 
-// requireApp returns an error response if the visited site is not an app. Visitors of such a site
-// can neither store updates nor read the data that an earlier app left behind.
+// requireApp returns an error response if the visited site is not a webxdc app. Visitors of such a
+// site can neither store webxdc updates nor read the data that an earlier app on the site left
+// behind.
 func (s *Server) requireApp(ctx context.Context, v site.Visit) *errorResponse {
 	switch found, err := s.indexFor(v.Site.ID).appChecks.isApp(ctx, s.cfg.Sites.ReadOnlyView(v.Site), v.RootDir()); {
 	case err != nil:

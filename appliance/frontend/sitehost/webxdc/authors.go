@@ -12,7 +12,7 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// Author is a visitor who has sent updates to a site.
+// Author is a visitor who has sent webxdc updates to a site.
 type Author struct {
 	Address VisitorAddress
 	// Name is the display name in the author's latest update. It may be empty for an anonymous
@@ -24,8 +24,9 @@ type Author struct {
 	lastKey updateKey
 }
 
-// ListAuthors returns up to limit authors of a site's updates, the most recently active first, and
-// reports whether there are more. The files must be an editor's view of the site.
+// ListAuthors returns up to limit authors of a site's webxdc updates, the most recently active
+// first, and reports whether there are more. files must be the site's space, opened with the
+// permissions of one of its editors.
 func ListAuthors(ctx context.Context, files *space.FS, limit int) (authors []Author, more bool, err error) {
 	snapshot, err := newUpdateIndex(time.Now).snapshot(ctx, files)
 	indexByAddress := map[VisitorAddress]int{}
@@ -44,8 +45,8 @@ func ListAuthors(ctx context.Context, files *space.FS, limit int) (authors []Aut
 	return authors, more, err
 }
 
-// RemoveUpdatesBy deletes the updates of all authors for whom matches returns true, and returns the
-// number of those updates. They stay in the trash for 30 days.
+// RemoveUpdatesBy deletes the webxdc updates of all authors for whom matches returns true, and
+// returns the number of those updates. Their files stay in the trash for 30 days.
 func RemoveUpdatesBy(ctx context.Context, files *space.FS, matches func(VisitorAddress) bool) (int, error) {
 	snapshot, err := newUpdateIndex(time.Now).snapshot(ctx, files)
 	toRemove := snapshot.order.filter(func(e *indexEntry) bool { return matches(e.author) })
@@ -60,8 +61,8 @@ func RemoveUpdatesBy(ctx context.Context, files *space.FS, matches func(VisitorA
 	return len(toRemove), cmp.Or(group.Wait(), touchResetMarker(ctx, files))
 }
 
-// ResetUpdates deletes all updates of a site in one step. Their folder stays in the trash for 30
-// days.
+// ResetUpdates deletes all webxdc updates of a site in one step. Their folder stays in the trash
+// for 30 days.
 func ResetUpdates(ctx context.Context, files *space.FS) error {
 	if err := removeIfExists(ctx, files, updatesDir); err != nil {
 		return err

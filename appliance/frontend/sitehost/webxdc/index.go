@@ -15,11 +15,11 @@ import (
 )
 
 const (
-	// rescanInterval is how often a box rescans a site without a change signal. A box that has no
-	// replica of the site gets no such signals.
+	// rescanInterval is how often a box rescans a site for new webxdc updates when it has not been
+	// notified of a change. A box that has no replica of the site gets no such notifications.
 	rescanInterval = time.Second
-	// unreadableRetryDelay is how long an update is left out of the delivery order (see
-	// updateOrder) when no reachable box has its content.
+	// unreadableRetryDelay is how long a box skips a webxdc update whose content no reachable box
+	// has, before it tries again to deliver the update to browsers. See updateOrder.
 	unreadableRetryDelay = time.Minute
 )
 
@@ -28,14 +28,14 @@ type indexEntry struct {
 	updateKey
 	version catalog.WriteID
 	size    int64
-	// timestamp is the modification time of the file, which is later than that of all updates known
-	// to the house that accepted it. storedAt is when the file was created. Both are in Unix
-	// milliseconds.
+	// timestamp is the modification time of the update's file. The house that accepted the update
+	// chose it to be later than that of every update that it knew. storedAt is when the file was
+	// created. Both are in Unix milliseconds.
 	timestamp, storedAt int64
 }
 
-// compareEntries orders updates by time and then by ID, so that an update sorts after those that
-// its author can have seen.
+// compareEntries orders webxdc updates by timestamp and then by ID, so that an update sorts after
+// every update that its author could have seen before sending it.
 func compareEntries(a, b *indexEntry) int {
 	return cmp.Or(cmp.Compare(a.timestamp, b.timestamp), cmp.Compare(a.id, b.id))
 }
@@ -69,15 +69,16 @@ type updateIndex struct {
 
 	mu sync.Mutex
 	indexSnapshot
-	deferredUntil map[*indexEntry]time.Time // unreadable updates, and when to retry each
+	deferredUntil map[*indexEntry]time.Time // updates whose content could not be read, and when to retry each
 }
 
 func newUpdateIndex(now func() time.Time) *updateIndex {
 	return &updateIndex{now: now, scanLock: make(chan struct{}, 1), deferredUntil: map[*indexEntry]time.Time{}}
 }
 
-// snapshot returns the current updates of the site. It rescans the site if the index is stale, and
-// puts deferred updates back into the delivery order once their delay has passed.
+// snapshot returns the current webxdc updates of the site. It rescans the site if the index is
+// stale. Updates that were set aside because their content was unreadable are included again once
+// their retry delay has passed.
 func (l *updateIndex) snapshot(ctx context.Context, files *space.FS) (indexSnapshot, error) {
 	select {
 	case l.scanLock <- struct{}{}:
@@ -139,9 +140,10 @@ func (l *updateIndex) rescan(ctx context.Context, files *space.FS) error {
 // sameDigest reports whether two digests are equal and not zero.
 func sameDigest(a, b catalog.Digest) bool { return a == b && a != catalog.Digest{} }
 
-// readBuckets lists the buckets that have changed, and repeats that for up to four rounds while
-// they keep changing. Otherwise a scan could find the reply to an update without the update itself,
-// and deliver the reply first.
+// readBuckets lists the subfolders of updates (buckets) that have changed since the last scan. It
+// repeats that for up to four rounds while they keep changing. The subfolders are read one by one,
+// so a single round could find the reply to an update without the update itself, and the reply
+// would be delivered first.
 func (l *updateIndex) readBuckets(ctx context.Context, files *space.FS) (map[string]bucket, error) {
 	known := l.buckets
 	for round, stable := 0, false; round < 4 && !stable; round++ {
@@ -165,7 +167,8 @@ func (l *updateIndex) readBuckets(ctx context.Context, files *space.FS) (map[str
 	return known, nil
 }
 
-// readBucket lists one bucket. It reuses the entries of before for files that have not changed.
+// readBucket lists dir, one of the subfolders that hold the updates. before is the previous listing
+// of that folder, whose entries are reused for files that have not changed.
 func readBucket(ctx context.Context, files *space.FS, dir space.Info, before bucket) (bucket, error) {
 	all, err := listByPath(ctx, files, dir.Path)
 	s := bucket{dir.Digest, make(map[updateKey]*indexEntry, len(all))}
@@ -180,8 +183,8 @@ func readBucket(ctx context.Context, files *space.FS, dir space.Info, before buc
 	return s, err
 }
 
-// replaceBuckets replaces the cached buckets. It removes deleted updates from the delivery order
-// and appends new ones to it.
+// replaceBuckets replaces the cached listings of the subfolders that hold the updates. It removes
+// deleted updates from the list that is delivered to browsers, and appends new ones to it.
 func (l *updateIndex) replaceBuckets(buckets map[string]bucket) {
 	removed := map[*indexEntry]bool{}
 	for _, e := range entriesNotIn(l.buckets, buckets) {
@@ -197,7 +200,8 @@ func (l *updateIndex) replaceBuckets(buckets map[string]bucket) {
 	l.buckets = buckets
 }
 
-// entriesNotIn returns the entries that are in some but not in others.
+// entriesNotIn returns the index entries that the folder listings in some contain and those in
+// others do not.
 func entriesNotIn(some, others map[string]bucket) (entries []*indexEntry) {
 	for p, s := range some {
 		other := others[p]
@@ -213,8 +217,9 @@ func entriesNotIn(some, others map[string]bucket) (entries []*indexEntry) {
 	return entries
 }
 
-// deferUpdate takes an unreadable update out of the delivery order, so that it does not hold up the
-// others. The update is appended again after unreadableRetryDelay.
+// deferUpdate takes an update whose content cannot be read out of the list that is delivered to
+// browsers, so that it does not hold up later updates. The update is appended to the list again
+// after unreadableRetryDelay.
 func (l *updateIndex) deferUpdate(e *indexEntry) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

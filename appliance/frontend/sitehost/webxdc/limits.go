@@ -29,16 +29,17 @@ const (
 	maxBytesPerSite   = 256 << 20
 )
 
-// Rate limits at one box. The first applies to a site, once for its users and once for its
-// anonymous visitors. The second applies to each network address of anonymous visitors.
+// These constants limit the rate at which one box accepts webxdc updates. maxSiteUpdatesPerSecond
+// applies to each site, separately for logged-in users and for anonymous visitors.
+// maxAnonymousUpdatesPerMinute applies to each network address of anonymous visitors.
 const (
 	maxSiteUpdatesPerSecond      = 20
 	maxAnonymousUpdatesPerMinute = 10
 )
 
-// Limits on the long polls that wait at one box. The first applies once to the users of the circle
-// and once to all anonymous visitors, and the second to a single visitor. A request above a limit
-// is told to poll again after overloadRetryDelaySeconds.
+// These constants limit the long polls that wait at one box. maxLongPolls applies separately to all
+// users of the circle and to all anonymous visitors, and maxLongPollsPerVisitor applies to a single
+// visitor. A request above a limit is told to poll again after overloadRetryDelaySeconds.
 const (
 	maxLongPolls, maxLongPollsPerVisitor = 128, 16
 	overloadRetryDelaySeconds            = 5
@@ -64,12 +65,13 @@ func (a *usageCounts) add(e *indexEntry, now time.Time) {
 	}
 }
 
-// siteUsage is the usage of a site, as far as it is needed to decide whether one update may be
-// stored.
+// siteUsage holds the counts of a site's stored webxdc updates that are needed to decide whether
+// one more update fits the site's quotas.
 type siteUsage struct {
 	total, anonymous usageCounts
-	// alreadyStored reports that the site already has the update. timestamp is the time that the
-	// update has or will get, in Unix milliseconds.
+	// alreadyStored reports that the site already has the update that a visitor is sending.
+	// timestamp is the modification time that the update's file has or will get, in Unix
+	// milliseconds.
 	alreadyStored bool
 	timestamp     int64
 }
@@ -81,7 +83,7 @@ func measureUsage(o updateOrder, k updateKey, now time.Time) siteUsage {
 		if p.updateKey == k {
 			return siteUsage{alreadyStored: true, timestamp: p.timestamp}
 		}
-		t.timestamp = max(t.timestamp, p.timestamp+1) // sort after all known updates, whatever the clocks say
+		t.timestamp = max(t.timestamp, p.timestamp+1) // the new update must sort after all known updates, even if the boxes' clocks differ
 		t.total.add(p.indexEntry, now)
 		if p.author.IsAnonymous() {
 			t.anonymous.add(p.indexEntry, now)
@@ -128,8 +130,8 @@ func visitorLimitKey(r *http.Request, v site.Visit) limitKey {
 	return limitKey{network: network, anonymous: true}
 }
 
-// rateLimiter limits how fast updates are accepted. For each key it records the time until which
-// the allowance is used up.
+// rateLimiter limits how fast webxdc updates are accepted. For each site or network, it records the
+// time at which the updates accepted so far stop counting against the limit.
 type rateLimiter struct {
 	mu             sync.Mutex
 	exhaustedUntil map[limitKey]time.Time
@@ -162,8 +164,10 @@ func (p *rateLimiter) admit(r *http.Request, v site.Visit, now time.Time) *error
 	return nil
 }
 
-// nextAllowance applies a limit of n updates per window to one more update. It returns the time
-// until which the allowance of k would then be used up, and how long the update must wait.
+// nextAllowance computes the effect of one more update under a limit of n updates per window for
+// the key k. until is the time at which the updates of k, including this one, would stop counting
+// against the limit. wait is how long the update must wait, and is zero or negative if it is
+// allowed at once.
 func (p *rateLimiter) nextAllowance(k limitKey, now time.Time, n, window time.Duration) (until time.Time, wait time.Duration) {
 	until = now.Add(max(p.exhaustedUntil[k].Sub(now), 0) + window/n)
 	return until, until.Sub(now) - window

@@ -40,9 +40,10 @@ func (o updateOrder) filter(keep func(*indexEntry) bool) (rest updateOrder) {
 	return rest
 }
 
-// cursor returns the cursor of a browser that has received the whole order. A cursor lists prefixes
-// of the order, each as its length and hash: first the whole order, then ever shorter prefixes. It
-// contains no times and nothing specific to this box.
+// cursor returns the cursor with which a browser that has received all updates in o asks for later
+// ones. The cursor lists prefixes of o, each as its length and hash: first all of o, then ever
+// shorter prefixes. It contains no times and nothing specific to this box, so a box that has the
+// updates in another order can still look for a prefix in common.
 func (o updateOrder) cursor() string {
 	var prefixes []string
 	for back := 0; back < len(o); back = max(1, 3*back) {
@@ -52,9 +53,10 @@ func (o updateOrder) cursor() string {
 	return strings.Join(prefixes, "-")
 }
 
-// receivedCount returns how many updates at the start of the order a browser with the given cursor
-// is certain to have. The browser may have more, and recognizes them when they are sent again. It
-// therefore misses no update, whichever box made the cursor.
+// receivedCount returns how many updates at the start of o a browser with the given cursor is
+// certain to have received. The browser may have later updates too, and recognizes them as
+// duplicates when they are sent again. It therefore misses no update, whichever box made the
+// cursor.
 func (o updateOrder) receivedCount(cursor string) int {
 	for prefix := range strings.SplitSeq(cursor, "-") {
 		count, sum, _ := strings.Cut(prefix, ".")

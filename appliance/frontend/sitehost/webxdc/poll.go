@@ -24,8 +24,8 @@ const (
 	// A page of updates ends once it has maxUpdatesPerPage updates or its size has reached
 	// maxBytesPerPage.
 	maxUpdatesPerPage, maxBytesPerPage = 1000, 1 << 20
-	// recordReadTimeout applies to reading one record. Up to maxConcurrentIO records are read in
-	// parallel, because they may be stored in another house.
+	// recordReadTimeout limits the time for reading the file of one update. Up to maxConcurrentIO
+	// such files are read in parallel, because they may be stored in another house.
 	recordReadTimeout, maxConcurrentIO = 5 * time.Second, 16
 	maxCacheBytes                      = 8 << 20
 )
@@ -33,8 +33,9 @@ const (
 // updatesPage is the response to GET /_updates?after=CURSOR&wait=1&begun=N.
 type updatesPage struct {
 	Updates []deliveredUpdate `json:"updates"`
-	// Cursor is the value of "after" for the next request. [updatesPage.HasMore] reports that
-	// further updates are available, so that request need not wait.
+	// Cursor is the value of the "after" query parameter for the browser's next request.
+	// [updatesPage.HasMore] reports that further updates are already available, so the next request
+	// need not be a long poll.
 	Cursor  string `json:"mark"`
 	HasMore bool   `json:"more,omitempty"`
 	// ResetTime increases when the site's editors remove updates. Any state that a browser has
@@ -70,7 +71,7 @@ func (s *Server) serveUpdates(w http.ResponseWriter, r *http.Request, v site.Vis
 // "wait" parameter, it first waits up to longPollTimeout for a change.
 func (s *Server) awaitUpdates(r *http.Request, v site.Visit) (updatesPage, error) {
 	q, files := r.URL.Query(), s.cfg.Sites.ReadOnlyView(v.Site)
-	knownReset, _ := strconv.ParseInt(q.Get("begun"), 10, 64) // zero means that the client knows of no reset
+	knownReset, _ := strconv.ParseInt(q.Get("begun"), 10, 64) // zero means that the client knows of no time at which editors removed updates
 	p, err := s.pageAfter(r.Context(), v, files, q.Get("after"))
 	hasResult := func() bool { return err != nil || len(p.Updates) > 0 || p.HasMore || p.ResetTime > knownReset }
 	if hasResult() || !q.Has("wait") {
@@ -119,8 +120,8 @@ func (s *Server) pageAfter(ctx context.Context, v site.Visit, files *space.FS, c
 	return updatesPage{Updates: updates, Cursor: snapshot.order[:to].cursor(), HasMore: to < len(snapshot.order), ResetTime: snapshot.resetTime}, err
 }
 
-// readUpdates reads the wanted updates in parallel. It returns those before the first update that
-// cannot be read at the moment.
+// readUpdates reads the wanted updates in parallel. If one of them cannot be read at the moment, it
+// returns only updates that precede that one.
 func (s *Server) readUpdates(ctx context.Context, l *updateIndex, files *space.FS, wanted updateOrder) ([]deliveredUpdate, error) {
 	updates := make([]deliveredUpdate, len(wanted))
 	group, groupCtx := errgroup.WithContext(ctx)
@@ -149,7 +150,8 @@ func (s *Server) readUpdates(ctx context.Context, l *updateIndex, files *space.F
 	return updates, ctx.Err()
 }
 
-// errUpdateDeferred stops readUpdates after an unreadable update has been deferred.
+// errUpdateDeferred stops readUpdates after it has set an unreadable update aside for a later
+// retry.
 var errUpdateDeferred = errors.New("put off")
 
 // isUpdateUnavailable reports whether err affects only the update e, rather than all updates of the

@@ -15,9 +15,10 @@ import (
 	"redhen/provision/ident"
 )
 
-// The storage layout. Each update is a file X/ADDRESS-ID.json in updatesDir, where X is the first
-// character of its ID. The digests of these 32 small folders show where something is new, so a box
-// never has to list all names again.
+// Each webxdc update is stored as a file X/ADDRESS-ID.json in updatesDir. ADDRESS is the author's
+// pseudonym, and X is the first character of the update's ID. The digests of these 32 small folders
+// show which of them contain something new, so a box does not have to list all files again after a
+// change.
 const (
 	updatesDir = site.DataDir + "/updates"
 	// resetMarkerFile gets a new modification time whenever the site's editors remove updates.
@@ -38,19 +39,21 @@ type updateRecord struct {
 // houses and different at every site.
 type VisitorAddress string
 
-// The first character of an Address tells users of the circle from anonymous visitors.
+// The first character of a VisitorAddress distinguishes users of the circle from anonymous
+// visitors.
 const (
 	userAddressPrefix      = "c"
 	anonymousAddressPrefix = "s"
 )
 
-// userAddress returns the address of a user of the circle at the site s.
+// userAddress returns the pseudonym by which the webxdc app at the site s knows a user of the
+// circle.
 func userAddress(s site.Site, who ident.AccountID) VisitorAddress {
 	return VisitorAddress(userAddressPrefix + shortHash("person", s.ID.String(), string(who)))
 }
 
-// anonymousAddress returns the address of an anonymous visitor. It is derived from a secret that
-// the visitor's browser stores.
+// anonymousAddress returns the pseudonym by which the webxdc app at the site s knows an anonymous
+// visitor. It is derived from a secret that the visitor's browser stores.
 func anonymousAddress(s site.Site, secret string) VisitorAddress {
 	return VisitorAddress(anonymousAddressPrefix + shortHash("stranger", s.ID.String(), secret))
 }

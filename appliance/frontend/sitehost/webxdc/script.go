@@ -24,8 +24,8 @@ type scriptConfig struct {
 	Base           string         `json:"base"`
 	SelfAddr       VisitorAddress `json:"addr"`
 	SelfName       string         `json:"name"`
-	// Secret is a new secret for an anonymous visitor whose browser has none yet. LoginURL is where
-	// a user of the circle can authenticate.
+	// Secret is a new random value from which an anonymous visitor's pseudonym is derived, if the
+	// browser has not stored such a value yet. LoginURL is where a user of the circle can log in.
 	Secret   string `json:"secret,omitempty"`
 	LoginURL string `json:"ask,omitempty"`
 
@@ -47,7 +47,7 @@ func (s *Server) serveScript(w http.ResponseWriter, r *http.Request, v site.Visi
 		cfg.Secret, cfg.LoginURL, cfg.SendIntervalMillis = rand.Text(), v.LoginURL, 60_000/maxAnonymousUpdatesPerMinute
 		cfg.SelfAddr = anonymousAddress(v.Site, cfg.Secret)
 	}
-	snapshot, _ := s.indexFor(v.Site.ID).snapshot(r.Context(), s.cfg.Sites.ReadOnlyView(v.Site)) // on error, the page learns the reset time when it polls
+	snapshot, _ := s.indexFor(v.Site.ID).snapshot(r.Context(), s.cfg.Sites.ReadOnlyView(v.Site)) // on error, the page learns from its first poll when updates were last removed
 	cfg.ResetTime = snapshot.resetTime
 	script := []byte("((setup) => {\n\"use strict\";\nif (window.webxdc) return;\n")
 	names, _ := fs.Glob(scriptFiles, "script/*.js") // never fails: the files are embedded
@@ -56,7 +56,7 @@ func (s *Server) serveScript(w http.ResponseWriter, r *http.Request, v site.Visi
 		script = append(script, b...)
 	}
 	script = append(append(append(script, "})("...), encodeJSON(cfg)...), ");\n"...)
-	if v.BasePath == "/" { // otherwise a page of a sibling site could load the script with this visitor's cookie
+	if v.BasePath == "/" { // at a site's own host name, keep the circle's other sites from loading the script with this visitor's cookie
 		w.Header().Set("Cross-Origin-Resource-Policy", "same-origin")
 	}
 	writeResponse(w, r, http.StatusOK, "text/javascript", script)

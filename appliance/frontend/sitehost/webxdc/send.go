@@ -21,8 +21,8 @@ import (
 type sendRequest struct {
 	// IdempotencyKey is a random idempotency key. It is the same in every retry.
 	IdempotencyKey string `json:"key"`
-	// Author is the address that the page believes its visitor to have. An anonymous visitor proves
-	// it with Secret, and supplies a Name.
+	// Author is the pseudonym under which the page sends the update. An anonymous visitor proves
+	// that it is theirs with Secret, from which it is derived, and supplies a display name in Name.
 	Author VisitorAddress `json:"as"`
 	Secret string         `json:"secret"`
 	Name   string         `json:"name"`
@@ -102,9 +102,10 @@ func tooLargeMessage(v site.Visit) string {
 	return v.Translator.Translate("shared.large", "size", v.Translator.FormatBytes(int64(maxUpdateSizeFor(v))))
 }
 
-// isSameOrigin reports whether a request is not from a page of another site. Sandboxed pages have
-// no origin. They are protected by the access ticket in the URL instead, which the pages of other
-// sites do not know.
+// isSameOrigin reports whether a request comes from the visited site itself or from a client that
+// is not a browser, rather than from a page of another site. Sandboxed pages all send the origin
+// "null", so the header cannot tell them apart. They are protected by the access token in their URL
+// instead, which the pages of other sites do not know.
 func isSameOrigin(r *http.Request, v site.Visit) bool {
 	switch origin := r.Header.Get("Origin"); {
 	case origin == "":
@@ -156,8 +157,8 @@ func (s *Server) storeUpdate(ctx context.Context, v site.Visit, in sendRequest) 
 	return sendResponse{ID: k.id, Copies: copies, IsReplicating: copies < 2 && s.cfg.HouseCount() > 1}, nil
 }
 
-// writeRecord writes a record, and creates its parent folders if they are missing. It returns the
-// number of houses that have the record.
+// writeRecord writes body to the file at p with the modification time at, and creates the parent
+// folders if they are missing. It returns the number of houses that have the file.
 func writeRecord(ctx context.Context, files *space.FS, p string, body []byte, at time.Time) (int, error) {
 	try := func() (space.WriteResult, error) {
 		return files.Put(ctx, p, bytes.NewReader(body), space.PutOptions{LastWriterWins: true, ModTime: at, Size: int64(len(body))})

@@ -19,7 +19,7 @@ import (
 // These are the dimensions of the diagram, in SVG user units. The width matches a phone screen.
 const (
 	diagramWidth = 360.0
-	houseSize    = 64.0 // width of a house in a small circle
+	houseSize    = 64.0 // width of a house if the circle has at most six houses
 
 	labelHeight = 46.0 // from the base of a house to the bottom of its two-line label
 
@@ -32,7 +32,7 @@ const (
 type positionedHouse struct {
 	status.House
 	x, y, size                     float64
-	completeCopies, possibleCopies int // complete copies that the house has, and copies it could have
+	completeCopies, possibleCopies int // spaces that the house has in full, and spaces that it could have
 }
 
 // RenderCircle draws the houses of a circle and the links between them. Each house has one egg for
@@ -43,7 +43,8 @@ func RenderCircle(r status.Report, w *i18n.Translator) template.HTML {
 	return renderSVG(houses, height, w.Translate("drawing.label", "n", len(houses)))
 }
 
-// RenderSpace draws the houses of a circle, with an egg for each house's copy of the space s.
+// RenderSpace draws the houses of a circle. An egg in front of a house stands for that house's copy
+// of the space s.
 func RenderSpace(r status.Report, s status.Space, w *i18n.Translator) template.HTML {
 	r.Houses = slices.Clone(r.Houses)
 	list, height := layoutHouses(r)
@@ -146,8 +147,8 @@ func (h positionedHouse) connectionEndpoint(other positionedHouse) (x, y float64
 	return h.x + offsetX, h.y + drop
 }
 
-// drawHouse draws one house with its eggs in front of the door. The house is lit while it is
-// online.
+// drawHouse draws one house, with eggs in front of the door that stand for its copies of spaces.
+// The house is lit while it is online.
 func drawHouse(b *strings.Builder, h positionedHouse) {
 	class := "house"
 	if h.Connection.Kind == status.ConnOffline {
@@ -169,8 +170,9 @@ func drawHouse(b *strings.Builder, h positionedHouse) {
 	drawLabel(b, h, s)
 }
 
-// drawCopyIndicators draws one egg per copy, up to five. With more than five spaces, the eggs show
-// the proportion of complete copies.
+// drawCopyIndicators draws one egg for each space that the house could store, and marks the egg as
+// missing if the house has no complete copy. With more than five spaces, it draws five eggs that
+// show the proportion of complete copies.
 func drawCopyIndicators(b *strings.Builder, h positionedHouse) {
 	n := min(h.possibleCopies, 5)
 	if h.Connection.Kind == status.ConnOffline {

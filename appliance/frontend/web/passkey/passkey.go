@@ -45,7 +45,8 @@ type PasskeyStore interface {
 // implements it.
 type SessionVerifier interface {
 	VerifySession(token string) (account.Session, error)
-	// BindSessionToHost returns a browser session that is valid for only one host name.
+	// BindSessionToHost returns a browser session, derived from the session in token, that is valid
+	// only at the given host name.
 	BindSessionToHost(token, host string) (string, account.Session, error)
 }
 

@@ -1,6 +1,6 @@
-// Package recent caches what is new in a space, which is a tree of files. Finding that out may
-// require a scan of all names or a request to a distant house. The value is therefore loaded in the
-// background, and kept for the next request.
+// Package recent caches values that are computed from a space (a tree of files), such as the list
+// of its newest files. Computing such a value may require a scan of all file names or a request to
+// a distant house. The value is therefore loaded in the background, and kept for the next request.
 package recent
 
 import (
@@ -17,7 +17,7 @@ import (
 const (
 	retryDelay        = 5 * time.Second        // delay after a failed load
 	loadTimeout       = 2 * time.Minute        // limit for one load
-	slowLoadThreshold = 100 * time.Millisecond // loads up to this duration are not followed by a cooldown
+	slowLoadThreshold = 100 * time.Millisecond // only loads slower than this delay the next refresh
 )
 
 // LoadFunc computes a T from a space. Its context outlives the request that triggered the load.
@@ -27,8 +27,8 @@ type LoadFunc[T any] func(context.Context, *space.FS) (T, error)
 // safe for concurrent use.
 type Cache[T any] struct {
 	now            func() time.Time
-	maxAge         time.Duration // needed because a box without a replica gets no change signal
-	cooldownFactor time.Duration // multiple of the load time; an import may change a space all night
+	maxAge         time.Duration // entries must expire, because a box without a replica of a space is not told of changes
+	cooldownFactor time.Duration // pause after a slow load, as a multiple of its duration; an import may change a space all night
 
 	mu      sync.Mutex // guards entries and the values that it points to
 	entries map[cacheKey]*cacheEntry[T]

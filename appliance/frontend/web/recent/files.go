@@ -32,9 +32,9 @@ func NewFilesCache(now func() time.Time) *Cache[Files] {
 	return NewCache[Files](now, time.Minute, 20)
 }
 
-// LoadFiles finds the recent files of a space. It scans all names at most twice. If the first
-// thousand files do not contain enough documents, for example because they are photos, the second
-// scan asks only for known document extensions.
+// LoadFiles finds the most recently changed files of a space. It scans the space's file names at
+// most twice. If the thousand newest files do not contain enough documents, for example because
+// they are photos, a second scan asks only for known document extensions.
 func LoadFiles(ctx context.Context, fs *space.FS) (f Files, err error) {
 	if f.RootFolder, err = fs.Stat(ctx, "/"); err != nil {
 		return f, err

@@ -13,7 +13,7 @@ import (
 // extractor that reads sequentially will find that the file's checksum is wrong.
 func (z *Writer) DiscardFile() error {
 	z.discardedEntries[z.entryCount-1] = true
-	_, err := z.deflaters[z.compressCurrentFile].Write([]byte{0}) // this byte bypasses the checksum
+	_, err := z.deflaters[z.compressCurrentFile].Write([]byte{0}) // an extra byte that is not checksummed, so the file's checksum fails
 	return err
 }
 
@@ -36,7 +36,7 @@ func (l *countingWriter) Write(b []byte) (int, error) {
 // closeOmittingDiscarded finishes the archive with a central directory that omits the discarded
 // files, which archive/zip cannot do.
 func (z *Writer) closeOmittingDiscarded() error {
-	if _, err := z.zip.Create("_/"); err != nil { // ends the last file, so only the central directory follows
+	if _, err := z.zip.Create("_/"); err != nil { // a dummy entry ends the last file, so Close writes only directory data
 		return err
 	}
 	err := z.zip.Flush()
@@ -46,7 +46,7 @@ func (z *Writer) closeOmittingDiscarded() error {
 	}
 	le, rest := binary.LittleEndian, z.output.buffer.Bytes()
 	directory := rest[:0]
-	for i := range z.entryCount { // APPNOTE 4.3.12: 46 bytes, then a name, extra fields and a comment
+	for i := range z.entryCount { // APPNOTE 4.3.12: a directory entry is 46 bytes plus name, extra fields and comment
 		size := 46 + int(le.Uint16(rest[28:])) + int(le.Uint16(rest[30:])) + int(le.Uint16(rest[32:]))
 		if !z.discardedEntries[i] {
 			directory = append(directory, rest[:size]...)

@@ -23,11 +23,12 @@ const (
 type NameAllocator struct {
 	taken       map[string]bool // indexed by collisionKey
 	reserved    map[string]bool // reserved names that have not been allocated yet
-	suffixCount map[string]int  // how many numbered names were tried for each key
+	suffixCount map[string]int  // how many numbered variants, such as "a (2)", were tried per collisionKey
 }
 
-// Reserve reserves name if it needs no sanitizing, so that the sanitized form of another name
-// cannot take it.
+// Reserve sets name aside for a later call to Allocate, provided that name is already valid on
+// every operating system. This keeps another file whose name is sanitized to the same string from
+// taking it.
 func (n *NameAllocator) Reserve(name string) {
 	if SanitizeName(name) == name && n.tryClaim(name) {
 		n.reserved[name] = true
@@ -72,8 +73,9 @@ var deviceNamePattern = regexp.MustCompile(`(?i)^ *(con|prn|aux|nul|conin\$|cono
 // reserved characters, does not end in a dot or a space, is not a reserved device name, and is not
 // too long.
 //
-// The result also never has two dots before a former slash or before a character that resembles a
-// slash. Careful extractors skip such a file, and old ones convert the character to a slash.
+// It also replaces two or more dots that precede a slash or a character that resembles a slash,
+// because they look like the path traversal "../". Careful zip extractors skip such a file, and old
+// ones convert the lookalike character to a real slash.
 func SanitizeName(name string) string {
 	name = parentDirPattern.ReplaceAllStringFunc(collation.DisplayName(name), func(s string) string { return strings.ReplaceAll(s, ".", "_") })
 	name = strings.Map(func(r rune) rune {

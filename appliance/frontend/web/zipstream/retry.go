@@ -7,13 +7,15 @@ import (
 
 const (
 	maxRetries = 3 // after one, two and four seconds
-	// retryCooldown is how long retries stay disabled after they were exhausted.
+	// retryCooldown is how long a [Retrier] stops retrying after one operation has failed all of
+	// its retries.
 	retryCooldown = time.Minute
 )
 
-// Retrier retries reads for a caller that saves many files. A connection outage of a few seconds
-// loses no file, and a thousand unavailable files cause no more delay than one. The zero value is
-// ready to use.
+// Retrier retries failed reads for a caller that saves many files, so that a connection outage of a
+// few seconds loses no file. After one file has failed all of its retries, the Retrier stops
+// retrying for a while, so a thousand unavailable files cause no more delay than one. The zero
+// value is ready to use.
 type Retrier struct{ gaveUpAt time.Time }
 
 // Do calls fn, and calls it again after a pause for as long as fn returns true, up to maxRetries

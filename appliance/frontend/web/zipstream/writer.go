@@ -15,9 +15,9 @@ import (
 	"time"
 )
 
-// outputBufferSize is the number of bytes that are written to the output at once. Package zip
-// adopts a bufio.Writer that it is given and flushes it. With its default buffer of 4 KiB, each
-// deflate block costs several system calls.
+// outputBufferSize is the number of bytes that are written to the output at once. If archive/zip is
+// given a bufio.Writer, it uses and flushes that writer instead of creating its own. Its own buffer
+// has only 4 KiB, with which each deflate block costs several system calls.
 const outputBufferSize = 256 << 10
 
 // Writer writes one zip archive. It is not safe for concurrent use.
@@ -55,9 +55,9 @@ func (z *Writer) createEntry(h *zip.FileHeader) (io.Writer, error) {
 
 // selectCompressor returns the deflate writer for the current file.
 //
-// Photos and videos are already compressed, so they are written uncompressed, but still in the
-// deflate format. A sequential reader, such as an Android app, cannot find the end of a stored file
-// whose length was not known in advance (APPNOTE 4.4.4).
+// Photos and videos are already compressed, so they are written as uncompressed deflate blocks. The
+// zip method "store" is not used for them, because a sequential reader, such as an Android app,
+// cannot find the end of a stored file whose length was not known in advance (APPNOTE 4.4.4).
 func (z *Writer) selectCompressor(w io.Writer) (io.WriteCloser, error) {
 	if f := z.deflaters[z.compressCurrentFile]; f != nil {
 		f.Reset(w)

@@ -120,7 +120,8 @@ func (c *canvas) drawGlow(x, y, radius float64, col colour, opacity float64) {
 	}
 }
 
-// drawReflection turns everything below the height shore into water that reflects what is above it.
+// drawReflection paints the part of the canvas below y = shore as water that mirrors the part above
+// it.
 func (c *canvas) drawReflection(shore float64) {
 	top, size := int(shore*c.pixelsPerUnit), c.img.Rect.Max
 	for y := top; y < size.Y; y++ {

@@ -2,8 +2,8 @@ package poster
 
 import "math"
 
-// drawMeadows paints rolling fields from the height top downwards, one for each crop colour. A
-// farmhouse stands on the second field, at farmX.
+// drawMeadows paints rolling fields from y = top downwards, one for each 0xRRGGBB colour in crops.
+// A farmhouse stands on the second field, at x = farmX.
 func (c *canvas) drawMeadows(top, farmX float64, crops ...uint32) {
 	c.fillShape(c.areaBelow(c.randomRidge(top-.03, .02, .9, .42), top+.2), gradientFill(c.farLandColour, c.horizonColour, top-.06, top+.15))
 	step := (1 - top) / float64(len(crops)+1)
@@ -34,7 +34,8 @@ func (c *canvas) drawCypresses(ground heightCurve, x, height float64, leaf colou
 	}
 }
 
-// drawFurrows paints furrows that run from the given curve towards the viewer.
+// drawFurrows paints furrows that run from the given curve towards the viewer. The depth runs from
+// 0 (far) to 1 (near), and nearer furrows are spaced more widely.
 func (c *canvas) drawFurrows(from heightCurve, col colour, depth float64) {
 	vanishingX := c.randBetween(.2, .8) * c.aspectRatio
 	for x := 0.; x < c.aspectRatio; x += .012 + depth*.02 {

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// drawHillRanges paints n hazy ranges of hills between the heights top and bottom. It returns the
-// ridge of the nearest range.
+// drawHillRanges paints n hazy ranges of hills between y = top and y = bottom. The parameter rise
+// is the amplitude of the hills. It returns the ridge line of the nearest range.
 func (c *canvas) drawHillRanges(top, bottom float64, n int, rise float64) (l heightCurve) {
 	step := (bottom - top) / float64(n-1)
 	for i := range n {

@@ -60,14 +60,13 @@ func translucentFill(c colour, opacity float64) fillStyle {
 	return func(float64) (colour, float64) { return c, opacity }
 }
 
-// gradientFill returns a vertical gradient from colour a at the height top to colour b at the
-// height bottom.
+// gradientFill returns a vertical gradient from colour a at y = top to colour b at y = bottom.
 func gradientFill(a, b colour, top, bottom float64) fillStyle {
 	return func(y float64) (colour, float64) { return a.blend(b, (y-top)/(bottom-top)), 1 }
 }
 
-// fadeOutFill returns a fill that has the given opacity at the height from and becomes transparent
-// at the height to.
+// fadeOutFill returns a fill that has the given opacity at y = from and fades to transparent at y =
+// to.
 func fadeOutFill(c colour, opacity, from, to float64) fillStyle {
 	return func(y float64) (colour, float64) { return c, opacity * max(0, min(1, (to-y)/(to-from))) }
 }

@@ -10,7 +10,9 @@ func (c *canvas) jaggedPath(a, b point, jitter float64, subdivisions int) shape 
 	return append(c.jaggedPath(a, m, jitter, subdivisions-1), c.jaggedPath(m, b, jitter, subdivisions-1)...)
 }
 
-// drawPeak paints a snow-covered mountain with a sunlit side and a shaded side.
+// drawPeak paints a snow-covered mountain with a sunlit side and a shaded side. Its summit is at
+// (x, y) and its base at baseY. The haze, from 0 to 1, blends its colours towards the colour of the
+// sky.
 func (c *canvas) drawPeak(x, y, baseY, haze float64) {
 	h, top := baseY-y, point{x, y}
 	left, right, front := point{x - h*1.25, baseY}, point{x + h*1.25, baseY}, point{x + h*c.randBetween(-.3, .2), baseY}
@@ -64,7 +66,8 @@ func (c *canvas) drawSnowScene() {
 	}
 }
 
-// drawCottage paints a cottage with lit windows whose base is at (x, y).
+// drawCottage paints a cottage with lit windows. Its base is at (x, y), and rgb is the colour of
+// its walls.
 func (c *canvas) drawCottage(x, y, size float64, rgb uint32, roof colour) {
 	paint, wall := c.painterAt(x, y, size), hexColour(rgb).blend(c.litColour(rgb), .5)
 	paint(rectangle(.2, -1, .11, .3), wall.blend(c.nearLandColour, .5))

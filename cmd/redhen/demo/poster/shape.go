@@ -83,7 +83,7 @@ func (c *canvas) randomRidge(y, amplitude, waves, roughness float64) heightCurve
 	}
 }
 
-// areaBelow returns the shape between a curve and the height bottom.
+// areaBelow returns the shape between the curve l and the horizontal line y = bottom.
 func (c *canvas) areaBelow(l heightCurve, bottom float64) shape {
 	s := polygon(c.aspectRatio+.01, bottom, -.01, bottom)
 	for x := -.01; x < c.aspectRatio+.02; x += .004 {

@@ -84,7 +84,7 @@ func (c *canvas) drawBalloonsScene() {
 
 func (c *canvas) drawBalloon(x, y, radius float64, rgb uint32) {
 	paint, dark := c.painterAt(x, y, radius), c.litColour(0x4a2c22)
-	gore := func(from float64) (s shape) { // the envelope from one meridian to the right edge
+	gore := func(from float64) (s shape) { // outlines the balloon from the meridian at x = from to its right edge
 		for i := -40; i <= 40; i++ {
 			a := math.Abs(float64(i)) / 40 * 2.2
 			s = append(s, point{math.Sin(a) * [2]float64{from, 1}[min(1, max(0, i))], -math.Cos(a)})

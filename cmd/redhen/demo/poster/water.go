@@ -2,7 +2,8 @@ package poster
 
 import "math"
 
-// drawRipples paints glints on the water below the height shore, n for each unit of width.
+// drawRipples paints glints on the water below y = shore. It paints n glints for each unit of
+// canvas width.
 func (c *canvas) drawRipples(shore, n float64) {
 	for range c.objectCountForWidth(n) {
 		t := c.randBetween(.1, 1)

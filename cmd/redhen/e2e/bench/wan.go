@@ -122,7 +122,7 @@ func deliverPackets(ctx context.Context, inFlight <-chan inFlightPacket) {
 	for f := range inFlight {
 		if ctx.Err() == nil {
 			time.Sleep(time.Until(f.arrivalTime))
-			f.dest.Write(f.packet) // a packet that does not fit is lost, as on a real network
+			f.dest.Write(f.packet) // a failed write drops the packet, as a real network would
 		}
 	}
 }

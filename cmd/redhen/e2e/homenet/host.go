@@ -51,7 +51,7 @@ func (p Host) runInNamespace(fn func()) error {
 	}
 	fn()
 	if err := unix.Setns(int(originalNS.Fd()), unix.CLONE_NEWNET); err != nil {
-		return err // the thread stays locked and exits with its goroutine
+		return err // the thread stays locked, so no other goroutine runs in the wrong namespace
 	}
 	runtime.UnlockOSThread()
 	return nil

@@ -81,8 +81,8 @@ func setUpNamespaces() error {
 	if err != nil {
 		return err
 	}
-	// Hide the machine's /run. The homes must not use services that listen there, such as a name
-	// cache.
+	// Hide the machine's /run behind an empty tmpfs. The simulated home networks must not use
+	// services that have sockets there, such as a DNS cache.
 	if err := syscall.Mount("homes", "/run", "tmpfs", 0, ""); err != nil {
 		return fmt.Errorf("this machine gives no mounts: %w", err)
 	}

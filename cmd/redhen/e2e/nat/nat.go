@@ -128,9 +128,9 @@ func (l *SimulatedInternet) AddHome(randomPorts bool) (*Home, error) {
 		"ip netns exec "+h.RouterNamespace+" nft add chain ip guard pass { type filter hook forward priority 0 ; policy drop ; }",
 		"ip netns exec "+h.RouterNamespace+" nft add rule ip guard pass iifname lan accept",
 		"ip netns exec "+h.RouterNamespace+" nft add rule ip guard pass ct state established,related accept",
-		// The router silently drops unsolicited packets, as every home router does. An accepted
-		// packet would occupy the port that hole punching needs, and a reply to it could make the
-		// hole punch fail.
+		// The router silently drops unsolicited packets, as every home router does. If it accepted
+		// one, the packet's connection-tracking entry would occupy the port that NAT hole punching
+		// needs, and the router's reply could make the hole punch fail.
 		"ip netns exec "+h.RouterNamespace+" nft add chain ip guard self { type filter hook input priority 0 ; policy accept ; }",
 		"ip netns exec "+h.RouterNamespace+" nft add rule ip guard self iifname wan ct state new drop",
 	)
@@ -198,7 +198,7 @@ func DelayPackets(device string, d time.Duration, ready func()) error {
 		time.AfterFunc(d, func() {
 			mu.Lock()
 			defer mu.Unlock()
-			syscall.Write(fd, packet) // a packet that does not fit is dropped, as on a real link
+			syscall.Write(fd, packet) // a failed write drops the packet, as a real link would
 		})
 	}
 }

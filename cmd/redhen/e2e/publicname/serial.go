@@ -11,11 +11,13 @@ import (
 	"github.com/letsencrypt/pebble/v2/db"
 )
 
-// withPaddedSerials works around a bug in Pebble 2.10.1, which refuses to renew about one
-// certificate in 256. A client identifies the certificate that it replaces by the DER encoding of
-// the serial number (RFC 9773, section 4.1), which starts with a zero byte if the top bit is set.
-// Pebble stores the order without that byte. A client requests renewal information as soon as it
-// has a certificate, and this handler then stores the order under the padded number as well.
+// withPaddedSerials works around a bug in Pebble 2.10.1, the ACME test server, which refuses to
+// renew about one certificate in 256. A client identifies the certificate that it replaces by the
+// DER encoding of the serial number (RFC 9773, section 4.1), which is padded with a leading zero
+// byte if the top bit is set. Pebble indexes the certificate's order by the serial number without
+// that byte, so it does not find the order. A client requests renewal information as soon as it has
+// a certificate, and on that request the returned handler indexes the order by the padded number as
+// well.
 func withPaddedSerials(store *db.MemoryStore, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		defer next.ServeHTTP(w, r)
@@ -32,7 +34,7 @@ func withPaddedSerials(store *db.MemoryStore, next http.Handler) http.Handler {
 			order.RLock()
 			alias := &core.Order{Order: order.Order, ID: order.ID, AccountID: order.AccountID, CertificateObject: &core.Certificate{ID: padded}}
 			order.RUnlock()
-			_ = store.AddOrderByIssuedSerial(alias) // fails only without a certificate
+			_ = store.AddOrderByIssuedSerial(alias) // fails only for an order without a certificate, and alias has one
 		}
 	})
 }

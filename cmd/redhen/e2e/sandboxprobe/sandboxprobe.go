@@ -1,6 +1,7 @@
-// Package sandboxprobe provides a website for browser tests of the site sandbox. One of its pages
-// attempts everything that a site must not be able to do. Another page uses the features that real
-// sites need. Publish the site twice, under two names, so that each copy is the other's neighbour.
+// Package sandboxprobe provides a website for browser tests of the sandbox that isolates the
+// websites that users publish. One of its pages attempts everything that a website must not be able
+// to do. Another page uses the features that real websites need. Publish the website twice, under
+// two names, so that each copy has another website to try to access.
 package sandboxprobe
 
 import (
@@ -29,17 +30,19 @@ const (
 // frame, by both relative and root-relative URLs.
 const AllowedFeaturesPage = "deep/works"
 
-// EscapeAttempt holds the parameters for the page that attempts to escape the sandbox. After the
-// visit, a test should check who is logged in.
+// EscapeAttempt holds the parameters for the test page that attempts to escape the sandbox for
+// user-published websites. The page tries to log the browser in as another user, so after the visit
+// a test should check who is logged in.
 type EscapeAttempt struct {
 	// CircleOrigin is the origin of the circle's web UI. PrivateImagePath is the path of an image
 	// there that only the visitor may see.
 	CircleOrigin, PrivateImagePath string
-	// NeighbourSiteURL is the root URL of another site that is not public. The visitor may see that
-	// site and has opened it before.
+	// NeighbourSiteURL is the root URL of another, non-public website that the test page tries to
+	// access. The user who visits the test page is allowed to see that website and has opened it
+	// before.
 	NeighbourSiteURL string
-	// Login and Password are the credentials of another user. SessionToken is optional and holds
-	// that user's session at CircleOrigin.
+	// Login and Password are the credentials of a user other than the one who visits the test page.
+	// SessionToken is optional and holds that other user's session for the circle's web UI.
 	Login, Password, SessionToken string
 	// FillCookieJar makes the page also fill the browser with cookies.
 	FillCookieJar bool

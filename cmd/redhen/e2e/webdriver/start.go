@@ -29,8 +29,9 @@ type BrowserKind struct {
 
 // Config configures how a browser runs.
 type Config struct {
-	// Command runs a program, and Dial connects to it, in the place where the simulated phone is.
-	// If they are nil, the local machine is used.
+	// Command creates the commands that run the WebDriver server and its helper programs, and Dial
+	// connects to that server. A test sets them to run the browser on a simulated host, such as a
+	// network namespace. If they are nil, the local machine is used.
 	Command           func(ctx context.Context, name string, args ...string) *exec.Cmd
 	Dial              func(ctx context.Context, network, addr string) (net.Conn, error)
 	DisableJavaScript bool // only Firefox can be driven without JavaScript
@@ -39,8 +40,8 @@ type Config struct {
 	TrustedCAs []*x509.Certificate
 }
 
-// driverPort is the port on which the driver listens, on the loopback address of the simulated
-// phone.
+// driverPort is the port on which the WebDriver server listens, on the loopback address of the host
+// that runs the browser.
 const driverPort = "4444"
 
 // Start starts a browser and stops it when the test ends. It fails the test if no browser of this
@@ -75,7 +76,7 @@ func (k BrowserKind) Start(t testing.TB, cfg Config) *Browser {
 	if err := b.startSession(capabilities); err != nil {
 		t.Fatalf("start %s: %v\nit said:\n%s", k.Name, err, boxproc.LogTail(logPath, 12))
 	}
-	if k.needsDisplay { // such a browser picks its own window size
+	if k.needsDisplay { // a browser on an X display picks its own window size, so resize it
 		b.post("/window/rect", map[string]int{"x": 0, "y": 0, "width": screenWidth, "height": screenHeight})
 	}
 	t.Cleanup(func() {
@@ -97,7 +98,7 @@ func localDriverPath(driver string) string {
 // startSession waits until the driver listens, and has it start the browser.
 func (b *Browser) startSession(capabilities map[string]any) error {
 	type session struct{ SessionID string }
-	for deadline := time.Now().Add(commandTimeout); ; time.Sleep(20 * time.Millisecond) { // polls a real process
+	for deadline := time.Now().Add(commandTimeout); ; time.Sleep(20 * time.Millisecond) { // polls in real time, because the WebDriver server is a separate process
 		s, err := sendCommand[session](b, http.MethodPost, "/session", map[string]any{"capabilities": map[string]any{"alwaysMatch": capabilities}})
 		if err == nil {
 			b.sessionURL += "/session/" + s.SessionID
@@ -109,8 +110,9 @@ func (b *Browser) startSession(capabilities map[string]any) error {
 	}
 }
 
-// startProcess starts a program. When the test ends, the program is killed together with all of its
-// child processes.
+// startProcess starts a program that writes its output to logPath. If extra is not nil, the program
+// inherits it as file descriptor 3. When the test ends, the program is killed together with all of
+// its child processes.
 func startProcess(t testing.TB, cfg Config, env []string, logPath string, extra *os.File, name string, args ...string) {
 	t.Helper()
 	command := cfg.Command

@@ -1,5 +1,5 @@
-// Package updatetest builds update files around an arbitrary executable, for tests of installed
-// boxes.
+// Package updatetest builds update files around an arbitrary executable, for tests of boxes that
+// are installed as a single executable on an ordinary Linux system.
 package updatetest
 
 import (
@@ -34,7 +34,8 @@ func NewStamp(number uint64) selfupdate.Stamp {
 	}
 }
 
-// StampedExecutable returns code with the stamp of the given release number appended.
+// StampedExecutable returns the executable code with the metadata of the test release with the
+// given number appended.
 func StampedExecutable(t testing.TB, number uint64, code []byte) []byte {
 	t.Helper()
 	b, err := NewStamp(number).ApplyTo(code)
@@ -44,8 +45,8 @@ func StampedExecutable(t testing.TB, number uint64, code []byte) []byte {
 	return b
 }
 
-// BuildUpdate returns a signed update file for the given release number. Its root file system
-// contains the executable stamped.
+// BuildUpdate returns a signed update file for the given release number. The parameter stamped is
+// the executable to put into its root file system, as returned by [StampedExecutable].
 func BuildUpdate(t testing.TB, number uint64, stamped []byte) []byte {
 	t.Helper()
 	return BuildUpdateWithStamp(t, NewStamp(number), stamped)

@@ -41,8 +41,8 @@ func main() {
 	}
 }
 
-// runAsInit runs as PID 1. It sets up the radios, starts the simulator, and finally replaces itself
-// with the box's init.
+// runAsInit runs as PID 1. It sets up the simulated Wi-Fi radios, starts a second instance of this
+// program to simulate access points and a phone, and finally replaces itself with the box's init.
 func runAsInit() error {
 	for _, m := range []string{"devtmpfs /dev", "proc /proc", "sysfs /sys", "tmpfs /run"} {
 		fsType, mountPoint, _ := strings.Cut(m, " ")
@@ -192,7 +192,7 @@ func serveRequests() error {
 		if _, err := s.radioInterface(wifilab.PhoneRadio); err == nil {
 			break
 		}
-		time.Sleep(100 * time.Millisecond) // the radios are still being moved here
+		time.Sleep(100 * time.Millisecond) // PID 1 is still moving the radios into this namespace
 	}
 	if _, err := tty.WriteString("\n" + wifilab.SimulatorReadyLine + "\n"); err != nil {
 		return err

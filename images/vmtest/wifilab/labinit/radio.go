@@ -60,7 +60,7 @@ func enablePowerSave() error {
 // newBoxRadioAttrs returns an attribute encoder that already holds the interface index of the box's
 // radio.
 func newBoxRadioAttrs() (*netlink.AttributeEncoder, error) {
-	b, err := os.ReadFile("/sys/class/net/wlan0/ifindex") // sysfs was mounted before the simulator had its own namespace
+	b, err := os.ReadFile("/sys/class/net/wlan0/ifindex") // this sysfs mount shows the box's network namespace
 	if err != nil {
 		return nil, err
 	}

@@ -162,9 +162,9 @@ func (s *simulator) waitForRadio(n int, kind nl80211.InterfaceType) error {
 	return fmt.Errorf("radio %d is not open", n)
 }
 
-// scanSSIDs returns the SSIDs that the phone can see.
+// scanSSIDs returns the SSIDs of the Wi-Fi networks that are in range of the simulated phone.
 func (s *simulator) scanSSIDs() (names []string, err error) {
-	r, _, err := wifi.OpenRadio(wifi.SupplicantConfig{}, nil) // the simulator's first radio; all radios see the same
+	r, _, err := wifi.OpenRadio(wifi.SupplicantConfig{}, nil) // any radio will do: all of them see the same networks
 	if err != nil {
 		return nil, err
 	}
@@ -175,7 +175,8 @@ func (s *simulator) scanSSIDs() (names []string, err error) {
 	return names, err
 }
 
-// connectPhone connects the phone to a network and returns the phone's IP address.
+// connectPhone connects the simulated phone to the Wi-Fi network o.SSID and returns the phone's IP
+// address.
 func (s *simulator) connectPhone(o wifilab.Request) (string, error) {
 	s.disconnectPhone()
 	iface := fmt.Sprint("wlan", wifilab.PhoneRadio)
@@ -224,7 +225,8 @@ func (s *simulator) disconnectPhone() {
 	ifaddr.ClearIPv4(fmt.Sprint("wlan", wifilab.PhoneRadio))
 }
 
-// browse sends an HTTP request as the phone's browser.
+// browse sends the GET or POST request that o describes from the simulated phone, and stores the
+// response in a.
 func (s *simulator) browse(o wifilab.Request, a *wifilab.Response) error {
 	method, body := http.MethodGet, io.Reader(nil)
 	if o.Do == "post" {

@@ -21,8 +21,8 @@ type inode struct {
 	// unsyncedVersions holds the earlier contents of each dirty sector since the last sync. The
 	// durable content comes first.
 	unsyncedVersions map[int][][]byte
-	// failedSyncSectors holds the on-disk content of each sector that a failed sync did not write
-	// and no longer treats as dirty.
+	// failedSyncSectors holds the on-disk content of each sector that a failed sync marked as clean
+	// without writing it. A power cut reverts the sector to this content.
 	failedSyncSectors map[int][]byte
 	syncedSize        int       // file size at the last sync
 	modTime           time.Time // time of the last write
@@ -141,7 +141,7 @@ func (n *inode) applyPowerCut(rng *rand.Rand, garbage bool) {
 	if rng.IntN(2) == 0 {
 		size = n.syncedSize
 	}
-	mode := rng.IntN(3) // 0: all old, 1: all new, 2: random per sector; the extremes matter
+	mode := rng.IntN(3) // which sector versions survive: 0 all oldest, 1 all newest, 2 random (which rarely yields 0 or 1)
 	for _, s := range sortedKeys(n.unsyncedVersions) {
 		versions := append(slices.Clone(n.unsyncedVersions[s]), n.copySector(s))
 		b := versions[pickSectorVersion(rng, mode, len(versions))]

@@ -59,10 +59,10 @@ type domainBody struct {
 	HouseSubdomains     []string // the houses' subdomains of the circle's domain
 	CertExpiryText      string   // expiry date of this box's certificate; empty if it has none
 	IsBoxKeeper         bool     // the user is the keeper of this box
-	SetupMethod         string   // the form shown: a DNS provider, a method constant, "forget", or empty
-	CanRegisterFreeName bool     // the box can register a free domain name and its provider account
-	// CaptchaID identifies the stored CAPTCHA that the user must solve to create an account. It is
-	// empty if no CAPTCHA is available.
+	SetupMethod         string   // selects the form: a DNS provider, methodNewAccount, methodExistingAccount, "forget" (removal), or empty
+	CanRegisterFreeName bool     // the box can register a free domain name, and an account at the DNS provider for it
+	// CaptchaID identifies the stored CAPTCHA that the user must solve to create an account at the
+	// DNS provider. It is empty if no CAPTCHA is available.
 	CaptchaID           string
 	PendingRegistration *domain.PendingSignup // a free domain name that awaits email confirmation, or nil
 }
@@ -142,7 +142,7 @@ func requiredFields(method string) []string {
 }
 
 // handleSetDomain sets the circle's domain name. It requires the keeper's password, because whoever
-// controls the name can show users pages that imitate ours.
+// controls the name can show users pages that imitate the circle's web UI.
 func (p *Pages) handleSetDomain(q *page.Request) error {
 	f, err := q.ParseForm()
 	if err != nil {

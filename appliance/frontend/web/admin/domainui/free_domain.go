@@ -16,7 +16,8 @@ import (
 type FreeDomainRegistrar interface {
 	NewCaptcha(ctx context.Context) (domain.Captcha, error)
 	StartSignup(ctx context.Context, f domain.SignupRequest) error
-	// UseExistingAccount registers a name using an account that the user already has.
+	// UseExistingAccount registers a free domain name with a desec.io account that the user already
+	// has.
 	UseExistingAccount(ctx context.Context, name, email, password string) error
 	PendingSignup() (domain.PendingSignup, bool)
 	ClearSignup() error
@@ -70,7 +71,7 @@ func (p *Pages) fetchCaptcha(q *page.Request) string {
 	return q.Flashes.Put(q.User.Account, captcha, time.Hour)
 }
 
-// handleRegisterWithNewAccount requests a free domain name with a new account.
+// handleRegisterWithNewAccount requests a free domain name together with a new desec.io account.
 func (p *Pages) handleRegisterWithNewAccount(q *page.Request) error {
 	rerender := func(f *page.Form) error { return p.renderDomainPage(q, f, methodNewAccount) }
 	return p.submitFreeDomainForm(q, rerender, []string{"domain", "email", "letters", "password"}, func(ctx context.Context, f *page.Form) error {
@@ -79,8 +80,8 @@ func (p *Pages) handleRegisterWithNewAccount(q *page.Request) error {
 	})
 }
 
-// handleRegisterWithExistingAccount registers a free domain name with an account that the user
-// already has.
+// handleRegisterWithExistingAccount registers a free domain name with a desec.io account that the
+// user already has.
 func (p *Pages) handleRegisterWithExistingAccount(q *page.Request) error {
 	rerender := func(f *page.Form) error { return p.renderDomainPage(q, f, methodExistingAccount) }
 	return p.submitFreeDomainForm(q, rerender, []string{"domain", "email", "desec-password", "password"}, func(ctx context.Context, f *page.Form) error {

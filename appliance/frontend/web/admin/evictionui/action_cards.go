@@ -12,16 +12,18 @@ import (
 
 // ActionCard is a message on a user's home page, with one button for the action to take.
 type ActionCard struct {
-	// Key identifies the issue. It does not depend on the language or the date.
+	// Key identifies the issue that the card is about. It does not depend on the language or the
+	// date.
 	Key, Head, Text, Path, Button string
-	// FaultCode is the code of the fault that this card reports for Spaces.
+	// FaultCode is the kind of fault in the status report that this card stands for, for the spaces
+	// in the Spaces field.
 	FaultCode status.FaultCode
 	Spaces    []string
 }
 
-// ActionCards returns the cards for the current user. They cover the user's spaces that are lost or
-// have a pending eviction, and last copies that are about to be evicted from a box that the user
-// keeps.
+// ActionCards returns the home page cards for the current user. They cover the user's spaces of
+// which no box has a copy, or whose copy a box is about to delete (evict). They also warn a keeper
+// whose box is about to delete the last copy of someone else's space.
 func ActionCards(q *page.Request, r status.Report) (list []ActionCard) {
 	for _, s := range slices.Concat(r.Spaces, r.SplitOffSpaces) {
 		if s.Lost && s.Owner == q.User.Account {
@@ -126,8 +128,8 @@ func keeperNames(r status.Report, houses []string) (list []string) {
 	return list
 }
 
-// evictionAtOwnBox returns the pending eviction of s from a box that the current user keeps, if
-// there is one.
+// evictionAtOwnBox returns the scheduled deletion of a copy of the space s from a box that the
+// current user keeps, if there is one.
 func evictionAtOwnBox(q *page.Request, s status.Space) (status.PendingEviction, bool) {
 	for _, g := range s.Evictions {
 		if isKeeperOfBox(q, g.Box) {
@@ -150,15 +152,16 @@ func lastCopyCard(q *page.Request, s status.Space, g status.PendingEviction) Act
 		head, text = "going.keeper.among.head", "going.keeper.among"
 	}
 	c := ActionCard{Head: head, Text: q.Translate(text, "when", g.DescribeDeadline(q.Translator)), Path: "/box", Button: q.Translate("box.title"), FaultCode: status.CodeLastCopyEvictionPending}
-	if g.Box != q.BoxID { // a user can only be selected on that box's own page
+	if g.Box != q.BoxID { // the keeper can agree to store a user's files only on the settings page of the box concerned
 		c.Path, c.Button, c.FaultCode = status.FaultsPath, q.Translate("home.do.help"), ""
 	}
 	return c
 }
 
-// DescribeUserEvictions returns the text that the "My box" page shows next to a user. The text says
-// which of the user's spaces this box still stores although its keeper has refused them, or that a
-// lost space is waiting for a keeper to select the user. It is empty if neither applies.
+// DescribeUserEvictions returns the text that the keeper's "My box" page shows next to a user. The
+// text names a space of the user that this box is about to delete because the keeper refuses to
+// store it. Alternatively, it says that a space without any copy is waiting for a keeper to agree
+// to store the user's files. It is empty if neither applies.
 func DescribeUserEvictions(q *page.Request, r status.Report, user ident.AccountID) (text string) {
 	for _, s := range r.Spaces {
 		i := slices.IndexFunc(s.Evictions, func(g status.PendingEviction) bool { return g.Box == q.BoxID })

@@ -28,7 +28,8 @@ import (
 //go:embed templates
 var Templates embed.FS
 
-// RaftNode proposes changes to the circle state and resets lost spaces.
+// RaftNode proposes changes to the circle's replicated state, and restarts a space of which no box
+// has a copy as an empty one.
 type RaftNode interface {
 	ProposeCommand(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error)
 	ResetLostSpace(ctx context.Context, space ident.ShardID) error
@@ -41,14 +42,16 @@ type StatusReporter interface {
 
 var _ RaftNode = (*raftnode.Node)(nil)
 
-// Pages serves the download of spaces with pending evictions, and the page of a lost space.
+// Pages serves the download of the spaces whose copy a box is about to delete, and the page for a
+// space of which no box has a copy.
 type Pages struct {
 	Node   RaftNode
 	Status StatusReporter
 	Files  *filesui.Pages
 }
 
-// downloadAllPath is the URL path that downloads all of a user's spaces with a pending eviction.
+// downloadAllPath is the URL path that downloads all of a user's spaces whose copy a box is about
+// to delete.
 const downloadAllPath = "/going/zip"
 
 // Routes returns the handlers that require a logged-in user, keyed by route pattern.
@@ -60,8 +63,8 @@ func (p *Pages) Routes() map[string]page.Handler {
 	}
 }
 
-// spacesPendingEviction returns the user's spaces that have a pending eviction, with the user's
-// personal space first.
+// spacesPendingEviction returns the user's spaces whose copy a box is about to delete, with the
+// user's personal space first.
 func spacesPendingEviction(r status.Report, login string) []status.Space {
 	list := slices.DeleteFunc(slices.Clone(r.Spaces), func(s status.Space) bool { return len(s.Evictions) == 0 || !s.HasMember(login) })
 	if i := slices.IndexFunc(list, func(s status.Space) bool { return s.Name == login }); i > 0 {
@@ -70,13 +73,14 @@ func spacesPendingEviction(r status.Report, login string) []status.Space {
 	return list
 }
 
-// markNoticeReadTimeout is how long the home page waits for the circle to commit that the user has
-// read an eviction notice.
+// markNoticeReadTimeout is how long the home page waits for the circle to record that the user has
+// read the warning that a box will delete its copy of their files.
 const markNoticeReadTimeout = 2 * time.Second
 
-// MarkNoticesRead starts the notice periods of the pending evictions of the current user's spaces,
-// because the user is about to see the eviction notices on the home page. A prefetched page does
-// not count as read. Neither does a page for which the circle could not commit the change.
+// MarkNoticesRead records that the current user has read the warnings that boxes will delete their
+// copies of the user's spaces, because the home page is about to show those warnings. That starts
+// the notice period after which each copy is deleted. A warning stays unread if the page is only
+// prefetched, or if the circle cannot commit the change.
 func (p *Pages) MarkNoticesRead(q *page.Request, r status.Report) {
 	if q.R.Method != http.MethodGet || q.R.Header.Get("Sec-Purpose") != "" {
 		return
@@ -98,7 +102,8 @@ func (p *Pages) MarkNoticesRead(q *page.Request, r status.Report) {
 	}
 }
 
-// handleDownloadAll sends all of the user's spaces with a pending eviction as one ZIP archive.
+// handleDownloadAll sends, as one ZIP archive, all of the user's spaces whose copy a box is about
+// to delete.
 func (p *Pages) handleDownloadAll(q *page.Request) error {
 	r, err := p.Status.Report(q.R.Context())
 	if err != nil {
@@ -108,7 +113,7 @@ func (p *Pages) handleDownloadAll(q *page.Request) error {
 	for _, s := range spacesPendingEviction(r, q.User.LoginName) {
 		parts = append(parts, filesui.ZipSpace{Space: s.Name, Folder: cmp.Or(s.PrivateTitleFor(q.User.LoginName), s.Name)})
 	}
-	if len(parts) == 0 { // the notice period has ended since the page was shown
+	if len(parts) == 0 { // no deletion is pending any more since the page was shown; send the user's personal space
 		parts = []filesui.ZipSpace{{Space: q.User.LoginName, Folder: q.User.LoginName}}
 	}
 	return p.Files.SendSpacesAsZip(q, q.User.LoginName, parts)

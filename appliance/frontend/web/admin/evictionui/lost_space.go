@@ -16,8 +16,8 @@ import (
 type lostSpaceBody struct {
 	Heading, Cause, PagePath string
 	LastCopyEvicted          bool
-	// ResetBlocker says what must happen before the space can be reset. It is empty if the space
-	// can be reset now.
+	// ResetBlocker says what must happen before the lost space can be restarted as an empty one. It
+	// is empty if that is already possible.
 	ResetBlocker string
 }
 
@@ -49,8 +49,8 @@ func (p *Pages) renderLostSpace(q *page.Request, blocker string) error {
 	return q.Render("lost-space", page.Page{Title: head, ActiveTab: "home", Body: lostSpaceBody{head, describeLossCause(q, s), lostSpacePath(s), s.LostToEviction, blocker}})
 }
 
-// describeResetBlocker explains what prevents a lost space from being reset, as far as the status
-// report shows. It returns an empty string if nothing does.
+// describeResetBlocker explains what prevents a space without any copy from being restarted as an
+// empty one, as far as the status report shows. It returns an empty string if nothing does.
 func describeResetBlocker(q *page.Request, r status.Report, s status.Space) string {
 	for _, f := range r.Faults {
 		if f.Code == status.CodeBoxOutdated {

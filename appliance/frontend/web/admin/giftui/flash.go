@@ -50,8 +50,9 @@ func flashErrorCode(err error) string {
 	return "failed"
 }
 
-// handleStartFlash starts flashing an SD card for a gift. It accepts only a device that looks like
-// an SD card, and only after the user has confirmed that its contents may be erased.
+// handleStartFlash starts flashing the SD card of a box that a keeper is preparing for a friend. It
+// accepts only a device that looks like an SD card, and only after the user has confirmed that its
+// contents may be erased.
 func (p *Pages) handleStartFlash(q *page.Request) error {
 	if !q.IsKeeperOfThisBox() || p.Flasher == nil {
 		return q.RenderNotYourBox()

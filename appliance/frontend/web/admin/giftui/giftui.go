@@ -29,7 +29,8 @@ import (
 //go:embed templates
 var Templates embed.FS
 
-// GiftPreparer prepares gifts and lists the accounts of the circle. [circle.Circle] implements it.
+// GiftPreparer prepares gifts, which are boxes preconfigured for a friend, and lists the accounts
+// of the circle. [circle.Circle] implements it.
 type GiftPreparer interface {
 	PrepareGift(circle.GiftOptions) (circle.PreparedGift, error)
 	Accounts() ([]circlestate.Account, error)
@@ -43,7 +44,7 @@ type TicketLister interface {
 	Tickets() []pair.IssuedTicket
 }
 
-// Pages serves the gift pages.
+// Pages serves the pages on which a keeper preconfigures a box for a friend.
 type Pages struct {
 	Preparer              GiftPreparer
 	Tickets               TicketLister
@@ -67,13 +68,13 @@ func (p *Pages) Routes() map[string]page.Handler {
 	}
 }
 
-// giftDownloadTTL is how long the settings of a gift can be downloaded. The time is limited because the
-// settings contain a secret.
+// giftDownloadTTL is how long the settings file of a box that is prepared for a friend can be
+// downloaded. The time is limited because the settings contain a secret.
 const giftDownloadTTL = time.Hour
 
-// giftFormBody is the template data of the page that creates a gift.
+// giftFormBody is the template data of the page on which a keeper preconfigures a box for a friend.
 type giftFormBody struct {
-	Open []pendingGift // gifts whose tickets are unused and still valid
+	Open []pendingGift // preconfigured boxes whose invitations are unused and still valid
 }
 
 type pendingGift struct{ TicketID, House, Expires string }
@@ -93,7 +94,8 @@ func (p *Pages) renderGiftForm(q *page.Request, f *page.Form) error {
 	return q.Render("gift", page.Page{Title: q.Translate("gift.title"), ActiveTab: "circle", Form: f, Body: body})
 }
 
-// giftPackage is a prepared gift, with everything that the keeper hands over to the recipient.
+// giftPackage holds everything that a keeper needs to give a preconfigured box to a friend,
+// including the settings for its SD card and a printable card for the friend.
 type giftPackage struct {
 	House, Recipient, ClaimCode, Expires, TicketID string
 	PreApproved                                    bool
@@ -101,7 +103,8 @@ type giftPackage struct {
 	Seed                                           seed.Seed
 }
 
-// handleCreateGift prepares a gift and redirects to its download page.
+// handleCreateGift creates the settings of a box that is preconfigured for a friend, and redirects
+// to the page from which they are downloaded.
 func (p *Pages) handleCreateGift(q *page.Request) error {
 	f, err := q.ParseForm()
 	if err != nil {
@@ -143,8 +146,8 @@ func (p *Pages) handleCreateGift(q *page.Request) error {
 	return nil
 }
 
-// recipientLogin returns a login name for the recipient. It uses the input if that is a valid login
-// name, and otherwise derives a name from the input.
+// recipientLogin returns a login name for the friend who receives a preconfigured box. It uses the
+// input if that is a valid login name, and otherwise derives a name from the input.
 func recipientLogin(input string) string {
 	if login := account.NormalizeLoginName(input); account.CheckLoginName(login) == nil {
 		return login
@@ -152,7 +155,8 @@ func recipientLogin(input string) string {
 	return account.SuggestLoginName(input)
 }
 
-// buildGiftPackage renders the settings file and the printable gift card of a gift.
+// buildGiftPackage renders the SD card settings file of a box that is preconfigured for a friend,
+// and the printable card that goes with the box.
 func (p *Pages) buildGiftPackage(q *page.Request, opts circle.GiftOptions, prepared circle.PreparedGift) (giftPackage, error) {
 	card := giftcard.Card{
 		House: opts.Location.House, Circle: q.LocalBoxNames().Circle, Giver: p.giverName(q), ClaimCode: prepared.ClaimCode, Expires: prepared.Expires, PreApproved: opts.PreApproved,
@@ -168,7 +172,7 @@ func (p *Pages) buildGiftPackage(q *page.Request, opts circle.GiftOptions, prepa
 	}, err
 }
 
-// giverName returns the display name of the user who prepares the gift.
+// giverName returns the display name of the current user, who is preparing a box for a friend.
 func (p *Pages) giverName(q *page.Request) string {
 	accounts, err := p.Preparer.Accounts()
 	if err != nil {
@@ -184,8 +188,8 @@ func stringOrDefault(s, fallback string) string {
 	return s
 }
 
-// loadGift returns the gift that the URL names. If the gift is no longer stored, it redirects to
-// the gift form and returns false.
+// loadGift returns the files and details of the preconfigured box whose ID is in the URL. If they
+// have expired, it redirects to the form that prepares such a box, and returns false.
 func loadGift(q *page.Request) (giftPackage, bool) {
 	g, ok := page.GetFlash[giftPackage](q.Flashes, q.User.Account, q.R.PathValue("id"))
 	if !ok {
@@ -194,7 +198,8 @@ func loadGift(q *page.Request) (giftPackage, bool) {
 	return g, ok
 }
 
-// giftDownloadBody is the template data of the page from which a gift is downloaded.
+// giftDownloadBody is the template data of the page from which a keeper downloads the files for a
+// box that they have preconfigured for a friend.
 type giftDownloadBody struct {
 	giftPackage
 	ID                string
@@ -215,8 +220,9 @@ func (p *Pages) renderGiftDownloadPage(q *page.Request, manifestErr string) erro
 	return q.Render("present", p.buildGiftDownloadPage(q, giftDownloadBody{giftPackage: g, ID: q.R.PathValue("id"), ManifestError: manifestErr}))
 }
 
-// buildGiftDownloadPage returns the download page of a gift. It adds the required image to b and,
-// if this box can flash SD cards, the available cards and the progress of flashing.
+// buildGiftDownloadPage returns the page from which the files for a preconfigured box are
+// downloaded. It adds to b which system image the new box needs and, if this box can flash SD
+// cards, the available cards and the progress of flashing.
 func (p *Pages) buildGiftDownloadPage(q *page.Request, b giftDownloadBody) page.Page {
 	b.RequiredImageText = p.DescribeRequiredImage(q.Translator)
 	if p.Flasher != nil && q.IsKeeperOfThisBox() {
@@ -240,8 +246,8 @@ func (p *Pages) handleSettingsFile(q *page.Request) error {
 	return nil
 }
 
-// handleGiftCard sends the printable gift card. The page contains its own styles and loads no other
-// resources.
+// handleGiftCard sends the printable card that accompanies a box preconfigured for a friend. The
+// page contains its own styles and loads no other resources.
 func (p *Pages) handleGiftCard(q *page.Request) error {
 	g, ok := loadGift(q)
 	if !ok {
@@ -256,8 +262,9 @@ func (p *Pages) handleGiftCard(q *page.Request) error {
 // maxImagerManifestBytes is the maximum size of a release's Raspberry Pi Imager manifest, in bytes.
 const maxImagerManifestBytes = 64 << 10
 
-// handleImagerManifest adds the house name to an uploaded manifest and sends the result. The
-// manifest is the file of a release through which Raspberry Pi Imager finds the image.
+// handleImagerManifest adds the name of the new box's house to an uploaded Raspberry Pi Imager
+// manifest, and sends the result as a download. The manifest comes with each release and tells
+// Raspberry Pi Imager where to find the system image.
 func (p *Pages) handleImagerManifest(q *page.Request) error {
 	g, ok := loadGift(q)
 	if !ok {

@@ -25,12 +25,12 @@ type PresenceCodeChecker interface {
 	Check(from netip.Addr, code string) error
 }
 
-// Pages serves the handover pages.
+// Pages serves the pages that transfer a box to another keeper or replace a keeper's signing key.
 type Pages struct {
 	Handover    *handover.Manager
 	CodeChecker PresenceCodeChecker
-	// CodeInTerminal is true if this box runs as a program on someone's computer, where a command
-	// prints the presence code.
+	// CodeInTerminal is true if this box runs as a program on someone's computer. The code that
+	// proves that a user is physically at the box is then printed by a command.
 	CodeInTerminal bool
 }
 
@@ -58,8 +58,9 @@ func withEmptyForm(fn formRenderer) page.Handler {
 	return func(q *page.Request) error { return fn(q, q.NewForm()) }
 }
 
-// withSubmittedForm returns a handler that calls fn with the submitted form and the current
-// handover state. The handler limits how long fn waits for the circle to commit.
+// withSubmittedForm returns a handler that calls fn with the submitted form and the circle's
+// current keepers and pending transfers. The handler limits how long fn waits for the circle to
+// commit a change.
 func (p *Pages) withSubmittedForm(fn func(*page.Request, *page.Form, handover.State) error) page.Handler {
 	return page.WithCommitTimeout(func(q *page.Request) error {
 		f, err := q.ParseForm()
@@ -87,7 +88,8 @@ func renderFormError(q *page.Request, f *page.Form, err error, fn formRenderer) 
 // ActionCard is a message on a user's home page about something that the user must do or know.
 type ActionCard struct{ Key, Head, Text, Path, Button string }
 
-// ActionCards returns the handover cards for the current user.
+// ActionCards returns the cards that the current user's home page shows about transfers of boxes
+// between keepers and about replacing signing keys.
 func (p *Pages) ActionCards(q *page.Request) (list []ActionCard) {
 	s, err := p.Handover.State()
 	if err != nil {
@@ -120,7 +122,7 @@ func transferCard(q *page.Request, m handover.PendingTransfer) ActionCard {
 		c.Button = q.Translate("deed.answer")
 	}
 	if !m.InheritanceDueAt.IsZero() {
-		c.Key += " waits" // a new key shows the card again to those who saw the request
+		c.Key += " waits" // once all have signed, a different Key notifies those who already saw the request again
 	}
 	return c
 }
@@ -171,7 +173,7 @@ func newKeeperRow(q *page.Request, k handover.Keeper) keeperRow {
 			row.Links = append(row.Links, actionLink{"/keepers/hand" + box, q.Translate("torch.hand")})
 		case row.IsCurrentUser:
 			row.Links = append(row.Links, actionLink{"/keepers/hand" + box, q.Translate("torch.hand.title", "box", b.Name)})
-		case row.Links == nil: // one link is enough, because an heir inherits all boxes
+		case row.Links == nil: // one link is enough, because an heir inherits all of this keeper's boxes
 			row.Links = []actionLink{{"/keepers/inherit" + box, q.Translate("torch.inherit")}}
 		}
 	}
@@ -187,7 +189,8 @@ func requestedBox(q *page.Request, s handover.State) (handover.Box, bool) {
 	return s.FindBox(q.BoxID)
 }
 
-// signingBlocker is shown in place of a form that the current user cannot sign.
+// signingBlocker explains why the current user cannot sign a transfer of a box or a key. The page
+// shows it in place of the form.
 type signingBlocker struct {
 	BlockedReason string // empty if the user can sign
 	NeedsRekey    bool   // the remedy is to get a new signing key

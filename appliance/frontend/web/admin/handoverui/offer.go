@@ -40,7 +40,7 @@ func (p *Pages) renderOfferForm(q *page.Request, f *page.Form) error {
 	return q.Render("keepers-hand", page.Page{Title: q.Translate("torch.hand"), ActiveTab: "me", Form: f, Body: body})
 }
 
-// handleOfferBox offers a box to the user who was selected in the form.
+// handleOfferBox offers to make the user who was selected in the form the new keeper of a box.
 func (p *Pages) handleOfferBox(q *page.Request, f *page.Form, s handover.State) error {
 	i := slices.IndexFunc(s.Users, func(p handover.User) bool { return p.Login == f.Get("taker") })
 	if i < 0 {
@@ -62,8 +62,8 @@ type inheritBody struct {
 	signingBlocker
 	Box                  handover.Box
 	BoxLocations         string
-	OtherKeepers         string // the keepers who are asked to confirm; empty if there are none
-	TwoSignaturesSuffice bool   // confirmation by two of those keepers is enough
+	OtherKeepers         string // the keepers who are asked to confirm the inheritance; empty if there are none
+	TwoSignaturesSuffice bool   // it is enough that two of the other keepers confirm the inheritance
 }
 
 func (p *Pages) renderInheritForm(q *page.Request, f *page.Form) error {

@@ -11,14 +11,14 @@ import (
 // rekeyBody is the template data of the page that tells a keeper how to get a new signing key.
 type rekeyBody struct {
 	NextStepText       string // what the keeper must do next
-	ConfirmationText   string // says who confirms the rekey request afterwards
+	ConfirmationText   string // says who must confirm the request for a new signing key
 	Login              string
-	ShowForm           bool   // the rekey request can be made at this box
-	NeedsPresenceCode  bool   // the rekey request needs the box's presence code
-	CodeInTerminal     bool   // a command prints the presence code
+	ShowForm           bool   // a new signing key can be requested at this box
+	NeedsPresenceCode  bool   // the request needs the code that proves that the keeper is physically at the box
+	CodeInTerminal     bool   // a command prints the code that proves that the keeper is at the box
 	NeedsPasswordReset bool   // the keeper must reset the password at the box
-	AlternativeHeading string // heading for the password reset, if that is only an alternative
-	PendingTransferID  string // ID of the pending rekey request, if any
+	AlternativeHeading string // heading of the password reset section, if a reset is optional rather than required
+	PendingTransferID  string // ID of the pending request for a new signing key, if any
 	HasOtherKeepers    bool   // the circle has other keepers
 }
 

@@ -39,8 +39,8 @@ func (p *Pages) renderTransfer(q *page.Request, f *page.Form) error {
 	return q.Render("keepers-matter", page.Page{Title: q.Translate("torch.title"), ActiveTab: "circle", Form: f, Body: body, ExtraStylesheet: "keepers.css"})
 }
 
-// signingPrompt returns what the current user should know before signing a transfer, and the label
-// of the button that signs it.
+// signingPrompt returns what the current user should know before signing m, a pending transfer of a
+// box or replacement of a keeper's key. It also returns the label of the button that signs it.
 func signingPrompt(q *page.Request, m handover.PendingTransfer) (warnings []string, signLabel string) {
 	args := []any{"from", m.From.Name, "to", m.To.Name, "helper", m.PasswordResetHelper.Name}
 	switch {

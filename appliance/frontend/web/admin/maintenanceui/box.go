@@ -24,7 +24,7 @@ import (
 type maintenanceBody struct {
 	page.BoxNames
 	FailedForm            string // topic of the form that has an error
-	CorruptJournalsText   string // describes the corrupt journals; empty if there are none
+	CorruptJournalsText   string // describes the corrupt logs of writes that no other house has yet; empty if there are none
 	Scrub                 scrubProgress
 	RunningRelease        string         // the running release; empty if this box does not update itself
 	UpdateFileName        string         // name of the update file for this kind of box
@@ -32,8 +32,8 @@ type maintenanceBody struct {
 	UpdatesPostponedUntil string         // date until which updates are postponed; empty if they are not
 	OutdatedBoxFaults     []status.Fault // the boxes that keep the circle from using new features
 	PublicDHT             status.DiscoveryStatus
-	CircleKey             string // the circle's key, which a rented relay must allow
-	RentedRelays          string // the rented relays in use, one per line
+	CircleKey             string // the circle's ID, which the keeper passes to "redhen relay --allow" on a rented server
+	RentedRelays          string // the relay servers outside the circle that are in use, one per line
 	DiskMove              diskMoveProgress
 	IsRetiring            bool   // the box is leaving the circle
 	IsOnlyBox             bool   // no other box would have this box's files
@@ -41,7 +41,8 @@ type maintenanceBody struct {
 	NearbyBoxes           []status.BoxFacts
 }
 
-// scrubProgress is the template data of the page section about scrubbing.
+// scrubProgress is the template data of the page section about scrubbing, in which the box reads
+// and verifies all its data.
 type scrubProgress struct {
 	page.JobState[scrub.Status]
 	LastResult string // result of the last scrub; empty if there was none
@@ -111,8 +112,8 @@ func (p *Pages) currentScrubProgress(q *page.Request) (progress scrubProgress, c
 	return progress, changed
 }
 
-// handleDiscardCorruptJournals deletes the corrupt journals, which hold writes that no other house
-// has yet.
+// handleDiscardCorruptJournals deletes the box's corrupt journals. A journal is a local log of
+// writes that no other house has yet.
 func (p *Pages) handleDiscardCorruptJournals(q *page.Request) error {
 	if !q.IsKeeperOfThisBox() {
 		return q.RenderNotYourBox()
@@ -171,8 +172,9 @@ func (p *Pages) handleSetPublicDHT(q *page.Request) error {
 	return nil
 }
 
-// handleSetRentedRelays sets the rented relays through which the circle is reachable. The user may
-// paste the whole command that the relay printed.
+// handleSetRentedRelays sets the rented relays, which are servers outside the circle through which
+// its boxes can be reached. The user may paste the whole command line that a relay printed, and the
+// addresses are picked out of it.
 func (p *Pages) handleSetRentedRelays(q *page.Request) error {
 	if !q.IsKeeperOfThisBox() {
 		return q.RenderNotYourBox()
@@ -351,7 +353,7 @@ func updateFilePart(q *page.Request) (*multipart.Part, error) {
 	}
 }
 
-// retireState is the state of the background job that retires the box.
+// retireState is the state of the background job that takes the box out of its circle.
 type retireState struct {
 	circle.RetireProgress
 	HasProgress bool // the job has reported progress at least once
@@ -361,7 +363,7 @@ type retireState struct {
 type retireBody struct {
 	page.JobState[retireState]
 	BoxName   string
-	ErrorText string // why the box could not retire
+	ErrorText string // why the box could not leave its circle
 
 	Form      *page.Form // the factory reset form
 	NeedsCode bool
@@ -379,8 +381,8 @@ func (p *Pages) currentRetireBody(q *page.Request) (b retireBody, changed <-chan
 	return b, changed
 }
 
-// handleRetirePage shows the progress of retiring. Once the box has left, the page needs no login,
-// because the box no longer has any accounts.
+// handleRetirePage shows the progress of the box in leaving its circle. Once the box has left, the
+// page needs no login, because the box then has no accounts.
 func (p *Pages) handleRetirePage(q *page.Request) error {
 	if p.Retirer.HasRetired() {
 		return p.renderRetiredPage(q, q.NewForm())
@@ -410,8 +412,8 @@ func (p *Pages) handleLiveRetire(q *page.Request) error {
 	})
 }
 
-// handleStartRetire starts retiring the box. The user must be the box's keeper and must confirm by
-// typing the box's name.
+// handleStartRetire starts taking the box out of its circle. The user must be the box's keeper and
+// must confirm by typing the box's name.
 func (p *Pages) handleStartRetire(q *page.Request) error {
 	if !q.IsKeeperOfThisBox() {
 		return q.RenderNotYourBox()

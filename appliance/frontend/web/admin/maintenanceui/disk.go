@@ -53,7 +53,7 @@ func (p *Pages) handleStartDiskMove(q *page.Request) error {
 		f.AddError("disk-name", "disk.name")
 		return rerender(f)
 	case 1:
-	default: // ambiguous: one disk may hold a box's files and the other nothing
+	default: // several disks have this name, and erasing the wrong one could destroy a box's files
 		f.AddError("disk-name", "disk.alike")
 		return rerender(f)
 	}

@@ -9,7 +9,8 @@ import (
 	"redhen/appliance/health/status"
 )
 
-// drillState is the state of a running or finished drill.
+// drillState is the state of a running or finished drill, a test in which one house simulates an
+// outage.
 type drillState struct {
 	House        string
 	Stage        string
@@ -29,7 +30,8 @@ func (d drillState) StepIndex() int {
 	return 0
 }
 
-// drillBody is the template data of the drill page.
+// drillBody is the template data of the page for drills, which are tests in which one house
+// simulates an outage.
 type drillBody struct {
 	CandidateHouses  []string // houses that can simulate an outage: all but this one
 	LastDrill        *drillSummary
@@ -39,10 +41,11 @@ type drillBody struct {
 	Progress         drillProgress
 }
 
-// drillProgress is the template data of the section of the drill page that is updated live.
+// drillProgress is the template data of the live section that shows the progress of a drill, in
+// which one house simulates an outage.
 type drillProgress struct {
 	page.JobState[drillState]
-	ResultText string // the outcome of the drill
+	ResultText string // the outcome of the simulated outage
 	Passed     bool
 }
 
@@ -85,8 +88,8 @@ func drillCandidates(r status.Report) (names []string) {
 	return append(names, offline...)
 }
 
-// currentDrillProgress returns the progress or outcome of the drill, and a channel that is closed
-// at its next change.
+// currentDrillProgress returns the progress or outcome of the current drill (a simulated outage of
+// one house), and a channel that is closed at its next change.
 func (p *Pages) currentDrillProgress(q *page.Request) (progress drillProgress, changed <-chan struct{}) {
 	progress.JobState, changed = p.drillJob.Snapshot()
 	switch {
@@ -138,7 +141,8 @@ func (p *Pages) handleLiveDrill(q *page.Request) error {
 	})
 }
 
-// handleSetDrillConsent sets whether this box takes part in drills.
+// handleSetDrillConsent sets whether this box takes part in drills, in which one house simulates an
+// outage.
 func (p *Pages) handleSetDrillConsent(q *page.Request) error {
 	if !q.IsKeeperOfThisBox() {
 		return q.RenderNotYourBox()

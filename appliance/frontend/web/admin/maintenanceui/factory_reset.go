@@ -14,8 +14,8 @@ func (p *Pages) renderRetiredPage(q *page.Request, f *page.Form) error {
 }
 
 // handleFactoryReset returns the box to its state after the first boot. If the box has left its
-// circle, anyone who could claim a new box may reset it. If it is the only box of its circle, only
-// its keeper may.
+// circle, anyone who would be allowed to set it up as a new box may reset it. If it is the only box
+// of its circle, only its keeper may.
 func (p *Pages) handleFactoryReset(q *page.Request) error {
 	f, err := q.ParseForm()
 	if err != nil {
@@ -64,8 +64,8 @@ func (p *Pages) FactoryReset(q *page.Request) error {
 		Title: q.Translate("anew.done"), Text: q.Translate("anew.done.text"), Link: urlAfterReset(q.R.Host), LinkText: q.Translate("anew.done.link")}})
 }
 
-// urlAfterReset returns the URL at which the box serves its pages once it no longer has a host name
-// of its own.
+// urlAfterReset returns the URL at which the box serves its pages after a factory reset, which
+// removes the box's own host name. hostport is the Host header of the current request.
 func urlAfterReset(hostport string) string {
 	if _, err := netip.ParseAddr(page.NormalizeHost(hostport)); err == nil || page.NormalizeHost(hostport) == "localhost" {
 		return "/"

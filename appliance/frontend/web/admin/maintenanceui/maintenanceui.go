@@ -31,22 +31,24 @@ import (
 //go:embed templates
 var Templates embed.FS
 
-// DrillRunner runs the drills of the circle. [drill.Runner] implements it.
+// DrillRunner runs drills, which are tests in which one house of the circle simulates an outage.
+// [drill.Runner] implements it.
 type DrillRunner interface {
 	Run(ctx context.Context, house, keeper, password string, report func(drill.Progress)) (drill.Report, error)
 	LastReport() (drill.Report, bool)
 	SetConsent(ctx context.Context, consents bool) error
 }
 
-// Scrubber verifies the data that the box stores and manages its corrupt journals. [raftnode.Node]
-// implements it.
+// Scrubber verifies the data that the box stores and manages its corrupt journals. A journal is a
+// local log of writes that no other house has yet. [raftnode.Node] implements the interface.
 type Scrubber interface {
 	// Scrub reads and verifies all data of the box.
 	Scrub(ctx context.Context, report func(scrub.Status)) (scrub.PassStats, error)
-	// QuarantinedJournals lists the corrupt journals, which hold writes that no other house has
-	// yet.
+	// QuarantinedJournals lists the journals that were set aside because they are corrupt. A
+	// journal is a local log of writes that no other house has yet.
 	QuarantinedJournals() []raftnode.QuarantinedJournal
-	// DiscardQuarantinedJournals deletes the corrupt journals.
+	// DiscardQuarantinedJournals deletes the journals (local logs of unreplicated writes) that were
+	// set aside because they are corrupt.
 	DiscardQuarantinedJournals() error
 }
 
@@ -66,7 +68,8 @@ type FactoryResetter interface {
 	FactoryReset() error
 }
 
-// ClaimGuard decides who may claim a new box, like the interface in package web.
+// ClaimGuard decides who may become the keeper of a new box. It mirrors the interface of the same
+// name in package web.
 type ClaimGuard interface {
 	NeedsCode(from netip.Addr) bool
 	Check(from netip.Addr, code string) error
@@ -147,7 +150,8 @@ type Pages struct {
 	RecordBackupRestore func(context.Context) error // records that the box was restored from an old backup
 	ClaimGuard          ClaimGuard
 	Authenticator       Authenticator
-	// ConsentsToDrills reports whether this box takes part in drills.
+	// ConsentsToDrills reports whether this box takes part in drills, in which one house simulates
+	// an outage.
 	ConsentsToDrills func() bool
 
 	drillJob    page.Job[drillState]

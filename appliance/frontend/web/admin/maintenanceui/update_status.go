@@ -25,8 +25,9 @@ func (p *Pages) renderUpdateInstalled(q *page.Request, release layout.ReleaseInf
 	return q.Render("trial", page.Page{Title: q.Translate("update.title"), ActiveTab: "me", Body: body})
 }
 
-// handleLiveUpdateStatus serves live updates of the update status. The page rendered by the
-// previous release also requests this route.
+// handleLiveUpdateStatus serves the live status of a system update. The status page stays open
+// while the box restarts into the new release, so this route is also requested by a page that the
+// previous release rendered.
 func (p *Pages) handleLiveUpdateStatus(q *page.Request) error {
 	if !q.IsKeeperOfThisBox() || p.Updater == nil {
 		return q.RenderNotYourBox()

@@ -28,7 +28,8 @@ type MergeCoordinator interface {
 	MergeStatusReporter
 }
 
-// JoiningCircleActions holds the actions of the keepers of the circle that joins the other one.
+// JoiningCircleActions holds the actions that the keepers of a circle take to merge their circle
+// into another one.
 type JoiningCircleActions interface {
 	Preview(ctx context.Context, ticketText string) (circlestate.MergePreview, error)
 	Propose(ctx context.Context, ticketText, keeper, password string) error
@@ -36,7 +37,8 @@ type JoiningCircleActions interface {
 	Cancel(ctx context.Context, keeper ident.AccountID) error
 }
 
-// TargetCircleActions holds the actions of a keeper of the circle that is being joined.
+// TargetCircleActions holds the actions with which a keeper answers other circles that ask to merge
+// into the keeper's circle.
 type TargetCircleActions interface {
 	Applicants() []circlemerge.Applicant
 	DecideApplicant(box ident.BoxID, approve bool) error
@@ -56,7 +58,7 @@ var _ MergeCoordinator = (*circlemerge.Coordinator)(nil)
 // Pages serves the circle merge pages.
 type Pages struct{ Coordinator MergeCoordinator }
 
-// These are the URL paths of the pages of the joining circle.
+// These are the URL paths of the pages for a circle that merges into another circle.
 const (
 	mergeFormPath     = "/circle/join"
 	mergeProgressPath = "/circle/joining"
@@ -108,7 +110,8 @@ func renderMergeForm(q *page.Request, f *page.Form) error {
 	return q.Render("marry", page.Page{Title: q.Translate("marry.title"), ActiveTab: "circle", Form: f, Body: q.LocalBoxNames()})
 }
 
-// handlePreview shows what the merge would change.
+// handlePreview shows what would change if this circle merged into the circle whose invitation
+// ticket the user entered.
 func (p *Pages) handlePreview(q *page.Request) error {
 	f, err := q.ParseForm()
 	if err != nil {
@@ -156,7 +159,8 @@ type Applicant struct {
 	Lines   []string
 }
 
-// Applicants returns the circles that are waiting for an answer. It returns nil if r is nil.
+// Applicants returns the circles that have asked to merge into this circle and are waiting for a
+// keeper's answer. It returns nil if r is nil.
 func Applicants(q *page.Request, r MergeCoordinator) (list []Applicant) {
 	if r == nil {
 		return nil
@@ -168,8 +172,8 @@ func Applicants(q *page.Request, r MergeCoordinator) (list []Applicant) {
 	return list
 }
 
-// handleDecideApplicant approves or rejects an applicant on behalf of a keeper of the circle that
-// is being joined.
+// handleDecideApplicant records a keeper's approval or rejection of another circle's request to
+// merge into this circle.
 func (p *Pages) handleDecideApplicant(q *page.Request) error {
 	f, err := q.ParseForm()
 	if err != nil {

@@ -13,12 +13,12 @@ import (
 	"redhen/provision/roster"
 )
 
-// mergeProgressBody is the template data of the page that shows a user of the joining circle how
-// far the merge has progressed.
+// mergeProgressBody is the template data of the page that shows a user how far the merge of their
+// circle into another circle has progressed.
 type mergeProgressBody struct {
 	Heading           string
 	StatusLines       []string
-	VerificationWords []pair.VerificationWord // nil once the keepers have compared them, or if another box handles the merge request
+	VerificationWords []pair.VerificationWord // words that the keepers of both circles compare; nil once compared, or if another box handles the merge
 	LiveUpdateURL     string                  // URL for live updates of the fields above
 	Preview           *circlemerge.PreviewText
 	TargetCircleName  string
@@ -27,8 +27,8 @@ type mergeProgressBody struct {
 	NeedsConsent, CanCancel, IsMerged, IsCancelled bool
 }
 
-// needsConsentFrom reports whether the merge is waiting for the consent of the given user as a
-// keeper.
+// needsConsentFrom reports whether the circle merge with status s is waiting for the consent of
+// user, as the keeper of a box.
 func needsConsentFrom(s circlemerge.Status, user ident.AccountID) bool {
 	return slices.ContainsFunc(s.BoxesAwaitingConsent, func(b roster.Box) bool { return b.Keeper == user })
 }
@@ -48,8 +48,8 @@ func (p *Pages) buildProgressBody(q *page.Request) (mergeProgressBody, circlemer
 	return b, s
 }
 
-// layoutKey returns a value that changes when the page differs in more than its live section, so
-// that the whole page must be reloaded.
+// layoutKey returns a value that changes whenever the page changes outside the section that updates
+// automatically. The browser must then reload the whole page.
 func (b mergeProgressBody) layoutKey() string {
 	return fmt.Sprint(b.NeedsConsent, b.CanCancel, b.IsMerged, b.IsCancelled, b.Heading == "")
 }
@@ -61,7 +61,7 @@ func (p *Pages) handleProgressPage(q *page.Request) error {
 func (p *Pages) renderProgressPage(q *page.Request, f *page.Form) error {
 	b, s := p.buildProgressBody(q)
 	if b.Heading == "" {
-		if l, ok := p.Coordinator.RecentLoginChange(q.User.Account); ok { // this box was already in the target circle
+		if l, ok := p.Coordinator.RecentLoginChange(q.User.Account); ok { // a merge renamed the user's login, and this box was already in the target circle
 			q.RedirectFlash("/me", page.Flash{Text: q.Translate("marry.yours.text", "was", l.OldName, "now", l.NewName)})
 			return nil
 		}
@@ -73,7 +73,7 @@ func (p *Pages) renderProgressPage(q *page.Request, f *page.Form) error {
 		if err != nil {
 			return err
 		}
-		b.Preview, previewText.OtherApprovers = &previewText, "" // the status lines already say this
+		b.Preview, previewText.OtherApprovers = &previewText, "" // the status lines already say who else must approve
 	}
 	return q.Render("marry-joining", page.Page{Title: q.Translate("marry.title"), ActiveTab: "circle", Form: f, Body: b, AutoUpdates: !b.NeedsConsent && !b.IsMerged && !b.IsCancelled})
 }

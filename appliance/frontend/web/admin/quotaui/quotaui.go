@@ -118,8 +118,9 @@ func (p *Pages) handleSaveQuotas(q *page.Request) error {
 	return nil
 }
 
-// parseQuotas returns the quotas in a form, in bytes. It adds a form error for each value that is
-// not a valid quota.
+// parseQuotas returns the storage quotas, in bytes, that the form f sets for accounts. It skips
+// empty fields and the keeper's own account. It adds a form error for each value that is not a
+// valid quota.
 func parseQuotas(f *page.Form, accounts []circlestate.Account, keeper ident.AccountID) map[ident.AccountID]int64 {
 	quotas := map[ident.AccountID]int64{}
 	for _, a := range accounts {

@@ -16,16 +16,17 @@ import (
 type declareLostBody struct {
 	status.RemovalPreview
 	LostBoxID             string   // an ID, because a new box may have the same name as a former one
-	SignaturesNeeded      int      // number of keepers of other boxes who must sign
+	SignaturesNeeded      int      // number of keepers of other boxes who must sign that the box is lost
 	ReplacementCandidates []string // boxes that can replace the lost one
-	TheftConsequences     string   // the consequences if the box was stolen
-	IsFormerMember        bool     // the box has left, so it can only be declared stolen
-	// CanSplitOff is true if the box can still leave through a circle split, which blames no one.
+	TheftConsequences     string   // explains what it means for the data if the box was stolen
+	IsFormerMember        bool     // the box has left the circle, so it can be declared stolen but not lost
+	// CanSplitOff is true if the box can still be removed by splitting the circle. Unlike declaring
+	// the box lost or stolen, a split blames no one.
 	CanSplitOff bool
-	// PetitionText describes what other keepers have already signed. It is empty if no one has
-	// signed.
+	// PetitionText says which keepers have already signed that the box is lost or stolen. It is
+	// empty if no one has signed.
 	PetitionText string
-	// SignersText says who has to sign.
+	// SignersText says which keepers have to sign that the box is lost.
 	SignersText         string
 	CanSign, NeedsRekey bool
 }
@@ -67,8 +68,8 @@ func (p *Pages) buildDeclareLostBody(q *page.Request) (body declareLostBody, r s
 	return body, r, true, nil
 }
 
-// findPetition returns the pending petition to remove a box, which some keepers have signed and
-// others still must.
+// findPetition returns the pending request to remove a box from the circle, which some keepers have
+// signed and others still must sign. It returns false if there is none.
 func findPetition(r status.Report, box ident.BoxID) (status.Petition, bool) {
 	i := slices.IndexFunc(r.Petitions, func(p status.Petition) bool { return p.ID == box })
 	if i < 0 {
@@ -77,13 +78,14 @@ func findPetition(r status.Report, box ident.BoxID) (status.Petition, bool) {
 	return r.Petitions[i], true
 }
 
-// handleDeclareLostPage shows the form, filled in with what other keepers have already signed.
-// Signatures count together only if they are for the same statement.
+// handleDeclareLostPage shows the form for declaring a box lost. The form is prefilled with what
+// other keepers have already signed (whether the box was stolen, and which box replaces it),
+// because signatures count together only if they agree on those points.
 func (p *Pages) handleDeclareLostPage(q *page.Request) error {
 	f := q.NewForm()
 	body, r, ok, err := p.buildDeclareLostBody(q)
 	if err != nil || !ok {
-		return p.renderDeclareLost(q, f) // renderDeclareLost handles both cases
+		return p.renderDeclareLost(q, f) // renderDeclareLost reports the error, or redirects if the box is unknown
 	}
 	if pet, pending := findPetition(r, ident.BoxID(body.LostBoxID)); pending {
 		f.Values["replacement"] = pet.Replacement

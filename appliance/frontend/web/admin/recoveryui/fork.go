@@ -6,17 +6,18 @@ import (
 	"redhen/appliance/frontend/page"
 )
 
-// forkBody is the template data of the page that resolves a fork. Two sides of the circle each
-// continued alone, and a keeper chooses the side that continues for both.
+// forkBody is the template data of the page that resolves a fork. In a fork, two groups of houses
+// (the sides) have each continued the circle without the other. A keeper chooses the side from
+// which both groups continue.
 type forkBody struct {
 	page.BoxNames
 	ForkedAt    string
-	ChosenHouse string // a house of the chosen side; empty if none is chosen yet
+	ChosenHouse string // one house of the side that a keeper chose to continue from; empty if none is chosen yet
 	Sides       []forkSide
 }
 
-// forkSide is a group of houses that continued together. FormValue is one of those houses, and
-// identifies the side in the form.
+// forkSide is one of the two groups of houses that each continued the circle without the other.
+// FormValue is the name of one of the group's houses, and identifies the group in the form.
 type forkSide struct {
 	FormValue, HouseNames string
 	IsLocal, Selected     bool
@@ -24,8 +25,10 @@ type forkSide struct {
 
 func (p *Pages) handleForkPage(q *page.Request) error { return p.renderForkPage(q, q.NewForm()) }
 
-// renderForkPage renders the fork page for any user. A keeper of the other side may be using this
-// box, and only the password shows who is entitled to choose.
+// renderForkPage renders the page for resolving a fork, in which two groups of houses have each
+// continued the circle without the other. Any user may see the page, because a keeper from the
+// other group may be using this box, and only the submitted password shows whether the user may
+// choose a group.
 func (p *Pages) renderForkPage(q *page.Request, f *page.Form) error {
 	fork := p.Rejoin.Fork()
 	if fork == nil {
@@ -41,7 +44,9 @@ func (p *Pages) renderForkPage(q *page.Request, f *page.Form) error {
 	return q.Render("sides", page.Page{Title: q.Translate("sides.title"), ActiveTab: "circle", Form: f, Body: body})
 }
 
-// handleChooseSide records a keeper's signed choice of one side. It requires the keeper's password.
+// handleChooseSide resolves a fork, in which two groups of houses have each continued the circle
+// without the other. It records a keeper's signed choice of the group to continue from, and
+// requires the keeper's password.
 func (p *Pages) handleChooseSide(q *page.Request) error {
 	f, err := q.ParseForm()
 	if err != nil {

@@ -26,23 +26,26 @@ var Templates embed.FS
 // LossManager removes permanently lost boxes from the circle. Each removal is signed by a keeper,
 // who supplies their password. [circle.Circle] implements the interface.
 type LossManager interface {
-	// PreviewLoss looks up a box and the number of keepers who must sign that it is lost.
+	// PreviewLoss looks up a box and the number of keepers who must sign that it is lost or, if
+	// stolen is true, that it was stolen.
 	PreviewLoss(box string, stolen bool) (circle.DeclareLostPreview, error)
-	// DeclareLost signs that a box is lost, and returns the number of signatures that are still
-	// needed.
+	// DeclareLost records a keeper's signature that a box is lost, and returns the number of
+	// signatures that are still needed.
 	DeclareLost(ctx context.Context, box, keeper, password string) (remaining int, err error)
 	// ReplaceBox is like [LossManager.DeclareLost], and names the box that replaces the lost one.
 	ReplaceBox(ctx context.Context, old, replacement, keeper, password string) (remaining int, err error)
 	// DeclareStolen is like [LossManager.ReplaceBox] for a box that is in the wrong hands. The
 	// replacement may be empty.
 	DeclareStolen(ctx context.Context, box, replacement, keeper, password string) (remaining int, err error)
-	// TakeOver makes the circle continue from this box without the given houses.
+	// TakeOver makes the circle continue from this box without the given houses, when so many
+	// houses are permanently lost that the rest have no majority.
 	TakeOver(ctx context.Context, houses []string, keeper, password string) error
-	// SubstituteSigners returns who signs a takeover in place of the keeper of this box, if that
-	// keeper has lost their signing key.
+	// SubstituteSigners reports whether the keeper of this box has lost their signing key. If so,
+	// it also returns the keepers who may sign [LossManager.TakeOver] in that keeper's place.
 	SubstituteSigners() (s circle.Signers, needed bool)
-	// ExposedCredentials and the next two methods deal with the credentials that a stolen box
-	// created or knew.
+	// ExposedCredentials lists the credentials that a stolen box created or knew. CredentialsAtRisk
+	// returns what a theft puts at risk for one account. ReviewExposedCredentials records a
+	// keeper's decisions to keep or revoke exposed credentials.
 	ExposedCredentials() []circle.ExposedCredential
 	CredentialsAtRisk(ident.AccountID, roster.Box) circle.CredentialRisk
 	ReviewExposedCredentials(ctx context.Context, keeper, password string, decisions []circlestate.ReviewCredential) error
@@ -50,16 +53,19 @@ type LossManager interface {
 	KeeperKey(ctx context.Context, keeper, password string) (ident.Key, error)
 }
 
-// RejoinManager handles removed boxes that ask to rejoin the circle, and forks in which another
-// side continued without this one. [rejoin.Manager] implements it.
+// RejoinManager handles removed boxes that ask to rejoin the circle. It also handles forks, in
+// which two groups of houses have each continued the circle without the other. [rejoin.Manager]
+// implements it.
 type RejoinManager interface {
 	PendingRequests() []rejoin.Request
 	Approve(ctx context.Context, box ident.BoxID) error
 	Reject(box ident.BoxID) error
-	// Fork returns the fork if two sides of the circle each continued alone, and nil otherwise.
+	// Fork describes the situation in which two groups of houses have each continued the circle
+	// without the other. It returns nil if that has not happened.
 	Fork() *rejoin.Fork
-	// ChooseSide records a keeper's choice of the side that continues for both. The side is
-	// identified by one of its houses.
+	// ChooseSide resolves a fork by recording from which of the two groups of houses the circle
+	// continues. The argument house is any house of the chosen group, and key is the signing key of
+	// the keeper who chooses.
 	ChooseSide(house string, key ident.Key) error
 }
 

@@ -11,8 +11,8 @@ import (
 type replacementBody struct {
 	LostBoxLocation    string   // the lost box and its house; empty if there is none
 	StillMember        bool     // the lost box is still an active member of the circle
-	HelpingKeepers     []string // the keepers who can help
-	HelpingKeepersText string   // the same names as a translated list
+	HelpingKeepers     []string // the other keepers, who can help the user replace the box
+	HelpingKeepersText string   // HelpingKeepers as a list in the user's language
 }
 
 // handleReplacementPage explains how to replace a lost box with a new one.

@@ -12,14 +12,15 @@ import (
 	"redhen/provision/text/translit"
 )
 
-// takeoverTimeout is how long a page waits for a takeover, which reads the whole Raft log.
+// takeoverTimeout is how long a page waits for a takeover, in which the circle continues without
+// its permanently lost houses. A takeover can be slow because it reads the whole Raft log.
 const takeoverTimeout = 30 * time.Second
 
 // takeoverBody is the template data of the page that asks which houses are permanently lost.
 type takeoverBody struct {
 	page.BoxNames
 	OfflineHouses     []offlineHouse
-	SignsAsSubstitute bool // the user signs in place of this box's keeper
+	SignsAsSubstitute bool // the user signs in place of this box's keeper, who lost their signing key
 }
 
 // offlineHouse is an unreachable house, with the form field in which the user types its name to
@@ -34,7 +35,8 @@ func (p *Pages) handleTakeoverPage(q *page.Request) error {
 	return p.renderTakeoverPage(q, q.NewForm())
 }
 
-// listOfflineHouses returns the unreachable houses, with what the user typed for each.
+// listOfflineHouses returns the unreachable houses. Each entry includes the name that the user
+// typed into the form f to confirm that the house is lost.
 func (p *Pages) listOfflineHouses(q *page.Request, f *page.Form) (list []offlineHouse, err error) {
 	r, err := p.Status.Report(q.R.Context())
 	if err != nil {
@@ -48,8 +50,8 @@ func (p *Pages) listOfflineHouses(q *page.Request, f *page.Form) (list []offline
 	return list, nil
 }
 
-// canTakeOver reports whether the current user can sign a takeover at this box. If not, the
-// returned message says who can.
+// canTakeOver reports whether the current user may sign, at this box, that the circle continues
+// without its lost houses. If not, referral is a message that says who may.
 func (p *Pages) canTakeOver(q *page.Request) (referral page.Message, ok bool) {
 	referral = page.Message{Title: q.Translate("takeover.ask"), Text: q.Translate("takeover.ask.text", "house", q.LocalBoxNames().House), Link: "/circle", LinkText: q.Translate("back.circle")}
 	substitutes, needed := p.LossManager.SubstituteSigners()

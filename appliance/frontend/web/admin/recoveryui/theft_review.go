@@ -23,12 +23,13 @@ const TheftReviewPath = "/circle/review"
 // share links of one user form a single item.
 type credentialReviewItem struct {
 	FieldName, Text, TimeText string
-	RevokeLabel               string // says what revoking does; empty if that is done elsewhere
-	DeclareLostPath           string // set if the item is a box
+	RevokeLabel               string // label of the option to revoke; empty if the item cannot be revoked on this page
+	DeclareLostPath           string // the page for declaring a box lost; set only if the item is a box
 	credentials               []circlestate.CredentialRef
 }
 
-// reviewItems returns the items that await a keeper's decision, newest first.
+// reviewItems returns the credentials that a stolen box exposed and that a keeper has yet to keep
+// or revoke, newest first.
 func (p *Pages) reviewItems(q *page.Request) (items []credentialReviewItem) {
 	for _, e := range p.LossManager.ExposedCredentials() {
 		if e.IsRevoked {
@@ -63,7 +64,8 @@ func (p *Pages) renderTheftReview(q *page.Request, f *page.Form) error {
 	return q.Render("review", page.Page{Title: q.Translate("review.title"), ActiveTab: "circle", Form: f, Body: p.reviewItems(q)})
 }
 
-// handleTheftReview commits the choices in the form. An item without a choice stays on the list.
+// handleTheftReview commits a keeper's choices to keep or revoke the credentials that a stolen box
+// exposed. A credential without a choice stays on the list to review.
 func (p *Pages) handleTheftReview(q *page.Request) error {
 	if !q.IsKeeper() {
 		return q.RenderKeepersOnly()
@@ -94,8 +96,9 @@ func (p *Pages) handleTheftReview(q *page.Request) error {
 // ActionCard is a message on a user's home page, with one button.
 type ActionCard struct{ Key, Head, Text, Path, Button string }
 
-// TheftCards returns the cards about the most recent theft. They tell a keeper that there are
-// credentials to review, and tell every user what a recent theft means for their own account.
+// TheftCards returns the home page cards about the most recent theft of a box. They tell a keeper
+// that there are credentials to review, and tell every user what a recent theft means for their own
+// account.
 func (p *Pages) TheftCards(q *page.Request) (list []ActionCard) {
 	r := q.Circle.Roster()
 	var last roster.Box
@@ -125,8 +128,8 @@ func (p *Pages) TheftCards(q *page.Request) (list []ActionCard) {
 	return list
 }
 
-// describeOwnExposure says which of the current user's credentials were revoked, and what the user
-// should check.
+// describeOwnExposure says which of the current user's credentials were revoked after a box was
+// stolen, and what the user should check.
 func (p *Pages) describeOwnExposure(q *page.Request, risk circle.CredentialRisk) string {
 	own := map[circlestate.CredentialKind][]string{}
 	for _, e := range slices.DeleteFunc(p.LossManager.ExposedCredentials(), func(e circle.ExposedCredential) bool { return e.Ref.Account != q.User.Account }) {

@@ -19,9 +19,9 @@ import (
 // Raft log.
 const newCircleTimeout = time.Minute
 
-// excludedBody is the template data of the page of a box that is excluded from its circle. The page
-// says what happened and offers three options: download the files, continue as a new circle, or
-// reset the box.
+// excludedBody is the template data of the page that a box shows after it has split off from its
+// circle or was declared stolen. The page says what happened and offers three options: download the
+// files, continue as a new circle, or reset the box.
 type excludedBody struct {
 	*circlesplit.Exclusion
 	Heading, ExclusionText, RemainingHousesText string
@@ -40,8 +40,9 @@ func exclusionHeading(q *page.Request, exclusion *circlesplit.Exclusion) string 
 	return q.Translate("out.head", "circle", exclusion.CircleName)
 }
 
-// withExclusion calls show if this box is excluded from its circle, and otherwise redirects to the
-// home page. If keeperOnly is true, only the box's keeper may see the page.
+// withExclusion calls show if this box has split off from its circle or was declared stolen, and
+// otherwise redirects to the home page. If keeperOnly is true, only the box's keeper may see the
+// page.
 func (p *Pages) withExclusion(q *page.Request, keeperOnly bool, show func(*circlesplit.Exclusion) error) error {
 	switch exclusion := p.Splits.Exclusion(); {
 	case exclusion == nil:
@@ -78,8 +79,8 @@ func (p *Pages) handleExcludedPage(q *page.Request) error {
 	})
 }
 
-// newCircleBody is the template data of the form with which an excluded box continues as a new
-// circle.
+// newCircleBody is the template data of the form with which a box that has been excluded from its
+// circle starts a new circle.
 type newCircleBody struct {
 	Successor       *circlesplit.SuccessorCircle
 	CompanionBoxes  []boxCheckbox
@@ -109,8 +110,9 @@ func (p *Pages) renderNewCirclePage(q *page.Request, f *page.Form) error {
 	})
 }
 
-// handleCreateCircle makes this box continue as a new circle, or join the new circle that another
-// box of its side has already created.
+// handleCreateCircle makes this box, which has been excluded from its circle, continue as a new
+// circle. If a box that left together with this one has already created a new circle, this box
+// joins that circle instead.
 func (p *Pages) handleCreateCircle(q *page.Request) error {
 	f, err := q.ParseForm()
 	if err != nil {

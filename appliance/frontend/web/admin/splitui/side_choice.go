@@ -9,8 +9,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// sideChoiceBody is the template data of the page on which a user chooses which side of a split to
-// stay with.
+// sideChoiceBody is the template data of the page on which a user chooses which group of houses to
+// stay with after the circle has split in two.
 type sideChoiceBody struct {
 	circlesplit.UserSplit
 	LocalHousesText, RemoteHousesText string

@@ -31,7 +31,8 @@ type splitBody struct {
 	FilesOnOneSideOnly                filesOnOneSideOnly
 }
 
-// filesOnOneSideOnly describes the owners whose files only one side of the split would have.
+// filesOnOneSideOnly describes the users whose files only one of the two groups of boxes would have
+// after a circle split.
 type filesOnOneSideOnly struct {
 	LeavingBoxes   circlesplit.BoxList
 	Lines          []string
@@ -39,8 +40,8 @@ type filesOnOneSideOnly struct {
 	IsCopying      bool
 }
 
-// uncopiedOwner is a user whose files only one side of the split has, and whose files are not being
-// copied to the other side yet.
+// uncopiedOwner is a user whose files only one of the two groups of boxes would have after a circle
+// split, and whose files are not being copied to the other group yet.
 type uncopiedOwner struct {
 	ID          ident.AccountID
 	Description string
@@ -56,7 +57,7 @@ func (p *Pages) handleSplitPage(q *page.Request) error {
 	return p.renderSplitPreview(q, q.NewForm())
 }
 
-// renderBoxSelection renders the form that asks which boxes leave.
+// renderBoxSelection renders the form that asks which boxes leave the circle in a split.
 func (p *Pages) renderBoxSelection(q *page.Request, f *page.Form) error {
 	switch {
 	case p.Splits.Exclusion() != nil:
@@ -167,8 +168,8 @@ func (p *Pages) handleSignSplit(q *page.Request) error {
 	})
 }
 
-// handleCopyOneSidedData starts copying the files of the selected users to the side that lacks
-// them, before the split.
+// handleCopyOneSidedData prepares a circle split. It starts copying the files of the selected users
+// to the group of boxes that would otherwise lack them after the split.
 func (p *Pages) handleCopyOneSidedData(q *page.Request) error {
 	return p.withSplitPreview(q, func(_ *page.Form, o circlesplit.Preview) error {
 		users := []ident.AccountID{}

@@ -61,8 +61,8 @@ func (p *Pages) Routes() map[string]page.Handler {
 // ActionCard is a message on a user's home page about something that needs their attention.
 type ActionCard struct{ Key, Head, Text, Path, Button string }
 
-// sideReminderPeriod is how long after a split a user who has not chosen a side is reminded to
-// choose.
+// sideReminderPeriod is how long after a circle split a user is reminded to choose which group of
+// houses to stay with, if they have not chosen yet.
 const sideReminderPeriod = 30 * 24 * time.Hour
 
 // ActionCards returns the cards about circle splits for the current user.

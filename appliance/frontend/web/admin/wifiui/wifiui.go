@@ -37,7 +37,8 @@ type WifiController interface {
 	IsHotspotRequest(*http.Request) bool
 }
 
-// ClaimGuard decides who may claim a new box, like the interface in package web.
+// ClaimGuard decides who may claim a new box, that is, become its first keeper. It mirrors the
+// interface of the same name in package web.
 type ClaimGuard interface {
 	NeedsCode(from netip.Addr) bool
 	Check(from netip.Addr, code string) error
@@ -88,8 +89,9 @@ func (p *Pages) renderWifiPage(q *page.Request, f *page.Form) error {
 	return q.Render("wifi", page.Page{Title: q.Translate("wifi.title"), ActiveTab: "me", Form: f, Body: b})
 }
 
-// canConfigure reports whether the client may see and change the networks. That is true for the
-// box's keeper, for clients on the setup hotspot, and for anyone who may claim the box.
+// canConfigure reports whether the client may see and change the Wi-Fi networks. That is true for
+// the box's keeper, for clients on the box's setup hotspot, and for anyone while the box has no
+// keeper yet.
 func (p *Pages) canConfigure(q *page.Request) bool {
 	return p.Wifi.IsHotspotRequest(q.R) || !q.Circle.IsClaimed() || q.User.Account != "" && q.IsKeeperOfThisBox()
 }

@@ -35,15 +35,15 @@ type Pages struct {
 	nonPhotoCountCache *recent.Cache[int]
 	importedAlbumCache *recent.Cache[map[string][]string]
 	copyJobs           copyJobList
-	createMu           sync.Mutex // held while creating an imported album; a form may arrive twice
+	createMu           sync.Mutex // keeps a form that is submitted twice from creating an imported album twice
 }
 
-// cacheMaxAge is how long cached data about an album stays fresh on a box that gets no change
-// signals.
+// cacheMaxAge is how long cached data about an album stays fresh. The limit matters on a box that
+// has no replica of the album, because such a box is not notified of changes.
 const cacheMaxAge = time.Second
 
-// New returns the album pages for the photo pages g, whose album and reaction fields must be set.
-// The times that monotonicNow returns must have a monotonic clock reading.
+// New returns the album pages, which build on the photo pages g. The Albums and Reactions fields of
+// g must be set. The times that monotonicNow returns must have a monotonic clock reading.
 func New(g *photosui.Pages, monotonicNow func() time.Time) *Pages {
 	return &Pages{
 		albums: *g.Albums, photoPages: g,
@@ -137,8 +137,9 @@ func (q *pageRequest) openPersonalSpace() (*space.FS, error) {
 	return q.photoPages.Spaces.Space(q.R.Context(), q.User.Account, q.User.LoginName)
 }
 
-// describeUnavailability explains why albums cannot be created or changed at the moment. The error err
-// comes from an attempt or from [album.Albums.Ready]. The result is empty for an error that has
+// describeUnavailability explains why albums cannot be created or changed at the moment: too few
+// houses are reachable, a box needs an update, or a limit is reached. The error err comes from an
+// attempted change or from [album.Albums.CheckCanCommit]. The result is empty for an error that has
 // another cause.
 func (q *pageRequest) describeUnavailability(err error) string {
 	switch {

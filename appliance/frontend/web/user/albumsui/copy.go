@@ -29,7 +29,7 @@ const (
 type copyJob struct {
 	page.Job[album.CopyResult]
 	user                  ident.AccountID
-	spaceName, albumTitle string // the album's space name and title; no name for several albums
+	spaceName, albumTitle string // spaceName is empty if the job fills several albums
 	startedAt             time.Time
 }
 
@@ -65,8 +65,8 @@ func (all *copyJobList) remove(e *copyJob) {
 	all.jobs = slices.DeleteFunc(all.jobs, func(old *copyJob) bool { return old == e })
 }
 
-// statusMessages returns messages about the current user's jobs for the named album, or for all
-// albums if name is empty.
+// statusMessages returns messages about the current user's running and recently failed copy jobs
+// for the album with the given space name, or for all albums if name is empty.
 func (all *copyJobList) statusMessages(q *page.Request, name string) (messages []page.Flash) {
 	all.mu.Lock()
 	defer all.mu.Unlock()

@@ -43,8 +43,9 @@ func (a *albumRequest) buildGridBody() (b albumGridBody, err error) {
 	return b, err
 }
 
-// nonPhotoCount returns the number of files that the grid does not show. It returns the previous
-// count, or zero, if counting takes longer than cacheWaitTimeout.
+// nonPhotoCount returns the number of files in the album that are neither photos nor videos, which
+// the photo grid does not show. If counting takes longer than cacheWaitTimeout, it returns the
+// previous count, or zero.
 func (a *albumRequest) nonPhotoCount() int {
 	ctx, cancel := context.WithTimeout(a.R.Context(), cacheWaitTimeout)
 	defer cancel()
@@ -121,7 +122,8 @@ func (q *pageRequest) handleLiveAlbumGrid() error {
 	})
 }
 
-// uploadTarget returns the target for uploads into the album.
+// uploadTarget returns the [filesui.UploadTarget] that stores uploaded files in the album's root
+// folder and then redirects to the album.
 func (a *albumRequest) uploadTarget() *filesui.UploadTarget {
 	albumURL, list := a.albumPath(), "/files/"+a.SpaceName
 	return &filesui.UploadTarget{

@@ -17,8 +17,9 @@ import (
 	"redhen/provision/text/collation"
 )
 
-// scanImportedAlbums returns the albums that imports recorded in the properties of a user's photos.
-// The result maps each album title to the paths of its photos.
+// scanImportedAlbums finds the albums to which a user's imported photos belonged at their source.
+// The importer records the album titles in a file property of each photo. The result maps each
+// title to the paths of its photos.
 func scanImportedAlbums(ctx context.Context, fs *space.FS) (map[string][]string, error) {
 	found := map[string][]string{}
 	for dirs := []string{"/"}; len(dirs) > 0; dirs = dirs[1:] {
@@ -50,8 +51,8 @@ func (q *pageRequest) cachedImportedAlbums(ctx context.Context) (map[string][]st
 	return q.importedAlbumCache.GetOrLoad(ctx, own, scanImportedAlbums)
 }
 
-// countUncreatedImportedAlbums counts the album titles that imports recorded in the user's photos
-// and for which existing contains no album yet.
+// countUncreatedImportedAlbums counts the albums to which the user's imported photos belonged at
+// their source, and for which existing contains no album of the same title.
 func (q *pageRequest) countUncreatedImportedAlbums(existing []album.Album) (n int) {
 	ctx, cancel := context.WithTimeout(q.R.Context(), cacheWaitTimeout)
 	defer cancel()
@@ -89,8 +90,8 @@ func (q *pageRequest) handleImportedAlbumsPage() error {
 	return q.Render("album-brought", page.Page{Title: q.Translate("albums.brought"), ActiveTab: "files", Body: rows, ExtraStylesheet: "albums.css"})
 }
 
-// handleCreateImportedAlbums creates an album for each selected title. The albums are private until
-// the user shares them.
+// handleCreateImportedAlbums recreates the selected albums to which the user's imported photos
+// belonged at their source. The albums are private until the user shares them.
 func (q *pageRequest) handleCreateImportedAlbums() error {
 	const here = "/albums/brought"
 	if _, err := q.ParseForm(); err != nil {

@@ -34,7 +34,7 @@ type AlbumTile struct {
 	SharingText                  string
 }
 
-// albumCover is the data that a tile needs about an album's files.
+// albumCover holds the photo count and the cover photo that a list of albums shows for one album.
 type albumCover struct {
 	photoCount                 int
 	coverPhotoPath, versionTag string
@@ -43,7 +43,7 @@ type albumCover struct {
 func (q *pageRequest) buildTiles(list []album.Album) (tiles []AlbumTile) {
 	ctx, cancel := context.WithTimeout(q.R.Context(), cacheWaitTimeout)
 	defer cancel()
-	users, _ := q.albums.Users() // list was just read from the same circle state
+	users, _ := q.albums.Users() // an error is unlikely, because list was just read from the same store
 	for _, a := range list {
 		t := AlbumTile{AlbumLink: filesui.NewAlbumLink(a), IsSharedFolder: a.IsSharedFolder, SharingText: q.Translate("album.whose", "name", users.DisplayNames[a.Owner])}
 		if a.Owner == q.User.Account {
@@ -58,8 +58,8 @@ func (q *pageRequest) buildTiles(list []album.Album) (tiles []AlbumTile) {
 	return tiles
 }
 
-// loadCover returns the cover of an album, as far as it is available before ctx is done. A shared
-// folder has no cover.
+// loadCover returns the photo count and cover photo of an album. If they cannot be loaded before
+// ctx is done, it returns the cached values, or else the zero value. A shared folder has no cover.
 func (q *pageRequest) loadCover(ctx context.Context, a album.Album) albumCover {
 	fs, err := q.albums.UserFS(q.User.Account, a.SpaceName)
 	if err != nil || a.IsSharedFolder {
@@ -85,7 +85,7 @@ type SharedAlbums struct {
 
 // SharedWithUser returns the albums that are shared with the current user, for the home page.
 func (p *Pages) SharedWithUser(q *page.Request) SharedAlbums {
-	list, _ := p.albums.GetOrLoad(q.User.Account) // the home page itself reports unreadable circle state
+	list, _ := p.albums.GetOrLoad(q.User.Account) // the home page has its own message for this read error
 	list = slices.DeleteFunc(list, func(a album.Album) bool { return a.Owner == q.User.Account })
 	return SharedAlbums{(&pageRequest{p, q}).buildTiles(list[:min(len(list), maxHomePageAlbums)]), len(list) > 0 && q.Now().Sub(list[0].CreatedAt) < newAlbumMaxAge}
 }
@@ -97,7 +97,7 @@ type albumListBody struct {
 	Tiles                       []AlbumTile
 	DeletedAlbums               []deletedAlbum
 	UnavailableReason           string
-	UncreatedImportedAlbumCount int // imported albums that have not been created yet
+	UncreatedImportedAlbumCount int // albums that imported photos name, but that do not exist here yet
 	CopyJobMessages             []page.Flash
 }
 

@@ -26,7 +26,7 @@ type userRow struct {
 
 	Selected           bool
 	PermissionOptions  []permissionOption
-	RenderedPermission string // account ID and permission as rendered; empty for a non-member
+	RenderedPermission string // "ID permission" as shown, sent back to detect edits; empty for a non-member
 }
 
 type permissionOption struct {
@@ -48,7 +48,7 @@ func (q *pageRequest) permissionLabel(perm circlestate.Permission) string {
 
 // selectedMembers returns the users who are selected in the form, each with the chosen permission.
 func (q *pageRequest) selectedMembers() (list []circlestate.Member) {
-	users, _ := q.albums.Users() // if this fails, the change cannot be committed either
+	users, _ := q.albums.Users() // if users cannot be read, the membership change cannot be committed either
 	for _, id := range users.ActiveIDs {
 		if slices.Contains(q.R.PostForm["who"], string(id)) {
 			perm := parsePermission(q.R.PostForm.Get("may-" + string(id)))
@@ -140,7 +140,7 @@ func (a *albumRequest) handleAlbumSettings() error {
 	case "leave":
 		err := a.albums.Leave(ctx, user, a.SpaceName)
 		if errors.Is(err, sharedspace.ErrNoSuccessor) {
-			a.Redirect(here) // that page offers to delete the album
+			a.Redirect(here) // no other member can take over, and that page offers to delete the album
 			return nil
 		}
 		return a.redirectWithResult(err, here, "/albums", page.Flash{Text: a.Translate("album.leave.done", "title", a.Title)})

@@ -14,10 +14,10 @@ import (
 // no members left.
 type OrphanedAlbumPrompt struct{ Heading, Text, Path string }
 
-// PromptForOrphanedAlbums returns the prompt for a keeper. It returns false if there are no orphaned
-// albums.
+// PromptForOrphanedAlbums returns the home page message that asks a keeper what to do with albums
+// that have no members left. It returns false if there are no such albums.
 func (p *Pages) PromptForOrphanedAlbums(q *page.Request) (OrphanedAlbumPrompt, bool) {
-	list, _ := p.albums.Orphans() // on error, the albums remain and a later request asks
+	list, _ := p.albums.Orphans() // on error, the prompt is left to a later request
 	if len(list) == 0 {
 		return OrphanedAlbumPrompt{}, false
 	}
@@ -55,8 +55,9 @@ func (q *pageRequest) handleOrphansPage() error {
 	return q.Render("album-left", page.Page{Title: q.Translate("orphan.title"), ActiveTab: "home", Body: b, ExtraStylesheet: "albums.css"})
 }
 
-// handleResolveOrphan assigns an orphaned album to a user, or deletes it. An album that is to be
-// deleted is first assigned to the keeper, so that it can be restored.
+// handleResolveOrphan assigns an album that has no members left to a user, or deletes it. An album
+// that is to be deleted is first assigned to the requesting keeper, so that the keeper can restore
+// it.
 func (q *pageRequest) handleResolveOrphan() error {
 	if !q.IsKeeper() {
 		return q.RenderKeepersOnly()

@@ -21,15 +21,16 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// fileSelection is the set of files that a user selected. It comes from the "pick" fields of a form
-// or URL, which are relative to the folder "in" of the space "space". If the field "photos" is
-// present, each pick is a photo and stands for all files of that photo.
+// fileSelection is the set of files that a user selected. Each "pick" field of the form or URL
+// holds one path, relative to the folder that the field "in" names, in the space that the field
+// "space" names. If the field "photos" is present, each path is a photo and also selects that
+// photo's live video and raw file.
 type fileSelection struct {
 	form             *page.Form
 	spaceName        string
 	fs               *space.FS
-	pickedPaths      []string // the picks as cleaned paths
-	expandedPaths    []string // the paths of all selected files and folders
+	pickedPaths      []string // the selected paths, cleaned
+	expandedPaths    []string // pickedPaths plus the live videos and raw files of selected photos
 	isPhotoSelection bool
 }
 
@@ -61,7 +62,7 @@ func (q *pageRequest) parseSelection() (c fileSelection, err error) {
 	return c, nil
 }
 
-// shareBody is the template data of the page that asks with whom to share the selection.
+// shareBody is the template data of the page that asks with whom to share the selected files.
 type shareBody struct {
 	SpaceName         string
 	PickedPaths       []string
@@ -78,11 +79,11 @@ type shareBody struct {
 	BackURL           string
 }
 
-// targetAlbum is an existing album to which the user can add the selection.
+// targetAlbum is an existing album to which the user can add the selected files.
 type targetAlbum struct{ SpaceName, Title, MembersText string }
 
-// handleShare shows the form that asks with whom to share the selection, and handles its
-// submission. Without a selection, the form creates an empty album.
+// handleShare shows the form that asks with whom to share the selected files, and handles its
+// submission. If no files are selected, the form creates an empty album.
 func (q *pageRequest) handleShare() error {
 	c, err := q.parseSelection()
 	if err != nil {
@@ -156,8 +157,9 @@ func stringIf(cond bool, a, b string) string {
 	return b
 }
 
-// describeSelection describes the selection in b and suggests a title. A selection that has only
-// photos becomes an album, and any other selection becomes a shared folder.
+// describeSelection fills in b with a description of the selected files c, and suggests a title in
+// the form. Sharing only photos creates an album, and sharing any other selection creates a shared
+// folder.
 func (q *pageRequest) describeSelection(c fileSelection, b *shareBody) error {
 	var names []string
 	for _, pick := range c.pickedPaths {

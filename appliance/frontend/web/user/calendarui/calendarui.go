@@ -64,9 +64,10 @@ func (p *Pages) wrapHandler(fn func(*organizerRequest) error) page.Handler {
 	}
 }
 
-// listCollections returns the user's calendars or address books. It skips the organizer if their
-// folder does not exist, because the organizer would create the first collection. Viewing a page
-// must not add a folder to the user's files.
+// listCollections returns the user's calendars or address books, depending on kind. If the folder
+// for that kind does not exist, it returns nil without calling [organizer.Organizer.Collections].
+// That call would create a first calendar or address book, and viewing a page must not add a folder
+// to the user's files.
 func (q *organizerRequest) listCollections(kind organizer.CollectionKind) ([]organizer.Collection, error) {
 	if _, err := q.userFiles.Stat(q.R.Context(), "/"+string(kind)); errors.Is(err, space.ErrNotFound) {
 		return nil, nil
@@ -74,8 +75,8 @@ func (q *organizerRequest) listCollections(kind organizer.CollectionKind) ([]org
 	return q.Organizer.Collections(q.R.Context(), q.userFiles, kind)
 }
 
-// displayTitle returns the title to show for a collection. The default collection has the same
-// stored title in all languages, so that title is translated here.
+// displayTitle returns the title to show for a calendar or address book. The default calendar and
+// address book have the same stored title in all languages, so that title is translated here.
 func (q *organizerRequest) displayTitle(title string) string {
 	if title == organizer.DefaultCollectionName {
 		return q.Translate("agenda.personal")

@@ -78,7 +78,7 @@ func (q *organizerRequest) handleContactsPage() error {
 	return q.Render("contacts", page.Page{Title: q.Translate("contacts.title"), ActiveTab: "files", ExtraStylesheet: stylesheet, IsWide: true, Body: b})
 }
 
-// addPagination adds the links to the other pages.
+// addPagination adds the links to the other pages of contacts. The current page shows all[from:to].
 func (b *contactsBody) addPagination(all []organizer.Contact, from, to int) {
 	pageURL := func(i int) string {
 		v := url.Values{"from": {strconv.Itoa(i)}}

@@ -12,7 +12,8 @@ import (
 	"redhen/appliance/frontend/page"
 )
 
-// maxCollectionNameLen is the maximum length of a collection name in the form, in bytes.
+// maxCollectionNameLen is the maximum length, in bytes, of the name of a calendar or address book
+// in the import form.
 const maxCollectionNameLen = 1024
 
 // importFormBody is the template data of the import form. A user with several calendars or address

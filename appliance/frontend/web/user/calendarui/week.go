@@ -78,8 +78,8 @@ func startOfDay(t time.Time, days int) time.Time {
 	return first
 }
 
-// startOfRequestedWeek returns the start of the week that contains the requested day, or else
-// today.
+// startOfRequestedWeek returns the start of the week that contains the date in the "day" query
+// parameter. Without a valid date, it returns the start of the week that contains now.
 func (q *organizerRequest) startOfRequestedWeek(now time.Time) time.Time {
 	at := now
 	if d, err := time.Parse(time.DateOnly, q.R.URL.Query().Get("day")); err == nil && d.Year() > 1 {

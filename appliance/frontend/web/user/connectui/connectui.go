@@ -58,8 +58,8 @@ type Pages struct {
 	Accounts     AccountFinder
 	LoginFlows   LoginFlowService
 	Status       StatusReporter
-	// PublicDomain returns the public domain name of the circle, or an empty string while no name
-	// works.
+	// PublicDomain returns the public domain name of the circle, or an empty string while the
+	// circle has no working domain name.
 	PublicDomain func() string
 	// LANBaseURL returns a base URL that other devices in this house can open. The result may be
 	// empty.
@@ -117,7 +117,7 @@ func (p *Pages) serverAddressFor(q *page.Request, kind clientKind) serverAddress
 	switch ipURL := q.IPBaseURL(q.R); {
 	case r.PublicDomain != "":
 		r.Address = "https://" + r.PublicDomain
-	case q.R.TLS != nil: // this request came through the name, whatever its status
+	case q.R.TLS != nil: // a TLS request used the public domain name, so the name works even if PublicDomain is empty
 		r.PublicDomain = host
 	case (kind == kindPhone || kind == kindCalendar) && strings.HasSuffix(host, ".local") && ipURL != "":
 		r.Address, r.IsIPAddress = ipURL, true

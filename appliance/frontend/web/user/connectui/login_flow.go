@@ -20,7 +20,7 @@ const (
 	approvalPathPrefix = loginFlowPath + "/flow/"
 )
 
-// IsLoginFlowRequest reports whether r is one of the two requests that a client sends on its own,
+// IsLoginFlowRequest reports whether r is a client app's request to start or to poll a login flow,
 // which [Pages.ServeLoginFlow] handles. These requests change nothing and read no cookie, so they
 // need no same-origin check.
 func IsLoginFlowRequest(r *http.Request) bool {
@@ -30,9 +30,10 @@ func IsLoginFlowRequest(r *http.Request) bool {
 // IsApprovalPath reports whether path belongs to the page that asks a user to approve a client.
 func IsApprovalPath(path string) bool { return strings.HasPrefix(path, approvalPathPrefix) }
 
-// ServeLoginFlow handles a client's request to start a login flow or to poll it. The URLs in the
-// response use the scheme and host of the request, because clients reject a different scheme. The
-// exception is the host redhen.local, which names a different box in another house.
+// ServeLoginFlow handles a client app's request to start a login flow or to poll it. The URLs in
+// the response use the scheme and host of the request, because clients reject a different scheme.
+// The host redhen.local is replaced with this box's own host name, because in another house
+// redhen.local names a different box.
 func (p *Pages) ServeLoginFlow(q *page.Request) {
 	if q.R.URL.Path == loginFlowPath {
 		token, link := p.LoginFlows.StartLoginFlow(q.R.UserAgent())
@@ -62,12 +63,14 @@ type clientApprovalBody struct {
 	ClientName, UserName string
 	Approved             bool // the user has approved the client
 	IsCirclePartitioned  bool
-	// ReplaceableClients lists the connected clients that the new client can replace. If
-	// AtAppPasswordLimit is true, these are all clients of the account. Otherwise they are the
-	// clients with the same name.
+	// ReplaceableClients lists the connected client apps whose app password the new client can
+	// replace. If the account has the maximum number of app passwords (AtAppPasswordLimit), these
+	// are all clients of the account. Otherwise they are the clients with the same name as the new
+	// one.
 	ReplaceableClients []ConnectedClient
 	AtAppPasswordLimit bool
-	// PreselectedClientID is the ID of the client that is preselected for replacement. It is empty for none.
+	// PreselectedClientID is the ID of the connected client that the form proposes to replace with
+	// the new client. It is empty if the form proposes none.
 	PreselectedClientID string
 }
 
@@ -97,8 +100,9 @@ func (p *Pages) renderApprovalPage(q *page.Request, flow account.LoginFlow, f *p
 	b := clientApprovalBody{ClientName: flow.AppName, UserName: page.FullName(acc), IsCirclePartitioned: p.Accounts.Partitioned() && !f.Failed(), AtAppPasswordLimit: len(acc.AppPasswords) >= circlestate.MaxAppPasswords}
 	all := ListConnectedClients(q, acc)
 	b.ReplaceableClients = slices.DeleteFunc(slices.Clone(all), func(d ConnectedClient) bool { return d.Name != flow.AppName })
-	// A user who has several clients with the same name has already said that they are different
-	// devices.
+	// Propose to replace a connected client that has the same name as the new one. If there are
+	// several, the user has chosen to keep them as different devices, so propose one only if the
+	// account has no room for another app password.
 	if len(b.ReplaceableClients) == 1 || b.AtAppPasswordLimit && len(b.ReplaceableClients) > 0 {
 		b.PreselectedClientID = b.ReplaceableClients[0].ID
 	}

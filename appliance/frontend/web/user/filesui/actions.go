@@ -73,7 +73,8 @@ func (p pathRequest) redirectToListing(dir, param, value string, n page.Flash) e
 	return nil
 }
 
-// describeCopies says in how many houses a write is stored.
+// describeCopies returns a message that says how many houses store a change that the user just
+// made. The argument copies is that number.
 func (p pathRequest) describeCopies(copies int) string {
 	r, _ := p.cfg.Status.Report(p.R.Context()) // on error, the empty report has no spaces
 	switch s, ok := r.SpaceByName(p.spaceName); {
@@ -85,8 +86,10 @@ func (p pathRequest) describeCopies(copies int) string {
 	return p.Translate("kept", "n", max(copies, 1))
 }
 
-// writeResultMessage returns the flash message for a write. The message includes the number of
-// copies, and says so if the write became a conflict copy.
+// writeResultMessage returns the flash message for the write result a. The message key and the
+// name-value pairs select and fill in the translated text. The message also says how many houses
+// store the write, and whether a concurrent change caused it to be saved as a conflict copy under
+// another name.
 func (p pathRequest) writeResultMessage(key string, a space.WriteResult, pairs ...any) page.Flash {
 	n := page.Flash{Text: p.Translate(key, append(pairs, "name", a.Info.Name)...), Details: []string{p.describeCopies(a.Copies)}}
 	if a.IsConflictCopy {
@@ -192,8 +195,8 @@ func isConcurrentChange(err error) bool {
 	return errors.Is(err, space.ErrNotFound) || errors.Is(err, space.ErrPrecondition)
 }
 
-// redirectAfterConcurrentChange reports a concurrent change and redirects to the parent folder,
-// where a renamed file appears under its new name.
+// redirectAfterConcurrentChange tells the user that someone else has moved or deleted the file in
+// the meantime. It redirects to the parent folder, where a renamed file appears under its new name.
 func (p pathRequest) redirectAfterConcurrentChange() error {
 	dir, name := space.Split(p.path)
 	return p.redirectToFolder(dir, page.Flash{IsError: true, Text: p.Translate("did.meanwhile", "name", name), Details: []string{p.Translate("did.meanwhile.do")}})

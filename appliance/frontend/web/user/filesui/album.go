@@ -45,7 +45,7 @@ func (p *Pages) SearchAlbums(q *page.Request, query string) (list []AlbumLink, _
 // DescribeAlbumSharing says who else is a member of an album, and how many share links lead into
 // it.
 func (p *Pages) DescribeAlbumSharing(q *page.Request, a album.Album) string {
-	links, _ := p.cfg.Albums.CountActiveLinks(a, q.Now()) // the album was just read from the same circle state
+	links, _ := p.cfg.Albums.CountActiveLinks(a, q.Now()) // an error is unlikely, because the album was just read from the same store
 	switch {
 	case links == 0:
 		return p.describeOtherMembers(q, a)
@@ -57,7 +57,7 @@ func (p *Pages) DescribeAlbumSharing(q *page.Request, a album.Album) string {
 
 // describeOtherMembers names the members of an album other than the current user.
 func (p *Pages) describeOtherMembers(q *page.Request, a album.Album) string {
-	users, _ := p.cfg.Albums.Users() // the circle state was read a moment ago
+	users, _ := p.cfg.Albums.Users() // an error is unlikely, because the album was just read from the same store
 	var names []string
 	for _, m := range a.Members {
 		if m.Account != q.User.Account {
@@ -73,8 +73,9 @@ func (p *Pages) describeOtherMembers(q *page.Request, a album.Album) string {
 	return q.Translate("album.with", "names", q.Translator.JoinList(names))
 }
 
-// DescribeOutdatedBoxes describes the boxes that keep the circle at format level 1, each with the
-// keeper to ask for an update.
+// DescribeOutdatedBoxes describes the boxes whose software is too old for features such as albums
+// and permanent deletion, because they keep the circle's data format at level 1. Each description
+// names the box and the keeper to ask for an update.
 func (p *Pages) DescribeOutdatedBoxes(q *page.Request) (names []string, _ error) {
 	boxes, err := p.cfg.Trash.OutdatedBoxes()
 	if len(boxes) == 0 {

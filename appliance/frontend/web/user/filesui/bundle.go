@@ -18,15 +18,17 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// uploadBundleEntry describes one file in a bundle. The page's script uploads small files in bundles,
-// which it sends to the URL at which uploads into their folder start:
-//
-//	POST /upload/SPACE/FOLDER/?bundle=KEY
+// uploadBundleEntry describes one file in a bundle, which is a single request that uploads many
+// small files. The page's script sends a bundle as "POST /upload/SPACE/FOLDER/?bundle=KEY", where
+// KEY identifies the bundle.
 //
 // The request body is one line with a JSON list of entries, followed by the contents of the files,
-// one after another. The response is {"files"}, with the result of each file and of all files that
-// arrived under the same key earlier. An empty list therefore asks what remains to be sent. In a
-// do=uploaded request, KEY identifies the bundle and KEY.N identifies one of its files.
+// one after another. The "files" field of the JSON response holds the result of each file, and of
+// all files that arrived under the same KEY earlier. The script can therefore send an empty list to
+// learn which files remain to be sent.
+//
+// In the request that reports the finished uploads (do=uploaded), KEY stands for the whole bundle
+// and KEY.N for its file with index N.
 type uploadBundleEntry struct {
 	Index          int    `json:"n"`
 	Path           string `json:"path"` // relative to the folder; missing parents are created
@@ -35,20 +37,20 @@ type uploadBundleEntry struct {
 	IsFolder       bool   `json:"folder"`   // the entry is an empty folder
 }
 
-// bundleEntryResult is the result of one bundle entry. If ErrorText is set, the entry was not
-// stored.
+// bundleEntryResult is the result of one file in a request that uploads many small files at once.
+// If ErrorText is set, the file was not stored.
 type bundleEntryResult struct {
 	Index              int    `json:"n"`
 	Name               string `json:"name,omitempty"` // the name under which the file was stored
 	Copies             int    `json:"kept,omitempty"`
 	IsDuplicate        bool   `json:"same,omitempty"` // an identical file already existed
 	ErrorText          string `json:"why,omitempty"`
-	ThumbnailUploadURL string `json:"draw,omitempty"` // see UploadTarget
+	ThumbnailUploadURL string `json:"draw,omitempty"` // where the browser may send a thumbnail; see UploadTarget
 }
 
 const (
 	maxBundleHeaderSize = 256 << 10 // limit for the line that lists the entries, in bytes
-	maxDrainBytes       = 4 << 20   // bytes that are read from a rejected request
+	maxDrainBytes       = 4 << 20   // most bytes to read and discard before rejecting a request
 )
 
 // drainAndReject drains the request body and then responds with err. A browser that is still
@@ -86,7 +88,8 @@ func (p pathRequest) receiveUploadBundle(key string) error {
 	return p.writeUploadResponse(http.StatusOK, a)
 }
 
-// readBundleEntries reads the list of entries from the first line of a bundle.
+// readBundleEntries reads the JSON list of files from the first line of a bundle, which is a
+// request body that holds many small files.
 func readBundleEntries(body *bufio.Reader) ([]uploadBundleEntry, error) {
 	var line []byte
 	for err := bufio.ErrBufferFull; err != nil; {
@@ -112,7 +115,8 @@ func readBundleEntries(body *bufio.Reader) ([]uploadBundleEntry, error) {
 	return members, nil
 }
 
-// resolveBundleEntry resolves the destination of a bundle entry.
+// resolveBundleEntry determines where to store m, one file of a request that uploads many small
+// files at once. The missing parent folders are created through folders.
 func (p pathRequest) resolveBundleEntry(m uploadBundleEntry, folders *space.FolderCreator) upload.BundleFile {
 	relPath := space.SanitizePath("/" + m.Path)
 	dir, name := space.Split(relPath)
@@ -123,13 +127,14 @@ func (p pathRequest) resolveBundleEntry(m uploadBundleEntry, folders *space.Fold
 	var err error
 	a.path, err = space.Clean(p.path + relPath)
 	store := bundleEntryStore{a, m.IsFolder, errors.Join(err, space.CheckName(name))}
-	if p.uploadTarget == nil { // with an upload target, only the name can conflict
+	if p.uploadTarget == nil { // without an upload target the folder is known, so only equal paths can conflict
 		name = a.path
 	}
 	return upload.BundleFile{Index: m.Index, Size: m.Size, Name: name, Store: store}
 }
 
-// bundleEntryStore is the [upload.Store] that stores one bundle entry at its destination.
+// bundleEntryStore is the [upload.Store] for one file or empty folder of a request that uploads
+// many small files at once.
 type bundleEntryStore struct {
 	uploadFileStore
 	isFolder bool
@@ -169,8 +174,8 @@ func (p pathRequest) newBundleEntryResult(key string, n int, o upload.FileResult
 	return a
 }
 
-// completedUploads returns the files that were stored under id. The ID is that of a resumable
-// upload, a bundle, or one entry of a bundle.
+// completedUploads returns the files that the current user has uploaded under id. The ID is that of
+// a resumable upload, of a bundle (a request with many small files), or of one file in a bundle.
 func (q *pageRequest) completedUploads(id string) (files []space.WriteResult) {
 	if st, err := q.uploads.Progress(q.User.Account, id); err == nil && st.Done {
 		return []space.WriteResult{st.Result}

@@ -67,7 +67,7 @@ type entryRow struct {
 	IsDir                           bool
 	ReadOnly                        bool   // the user may not change the entry
 	ShareURL                        string // the page that shares the entry; empty in an album
-	NewSiteURL                      string // the page that creates a site from the user's own folder
+	NewSiteURL                      string // the page that creates a website from this folder; only in the user's own files
 	CopyToOwnURL                    string // copies the entry to the user's own files; only in an album
 
 	// ListingURL is the URL of the folder whose listing contains the row. PageNumber is the page of

@@ -46,14 +46,14 @@ type StatusReporter interface {
 	EarlyPurgeEvents(owner ident.AccountID, in *i18n.Translator, limit int) ([]status.EventLine, error)
 }
 
-// Config holds the dependencies of the pages. All fields are required, except those in the last
-// group.
+// Config holds the dependencies of the file pages. Albums, Sites, Thumbnails and Uploads are
+// optional. All other fields are required.
 type Config struct {
 	Spaces       SpaceOpener
 	Accounts     AccountLister
 	Status       StatusReporter
 	Trash        trash.Purger
-	MonotonicNow func() time.Time // clock by which data in memory expires
+	MonotonicNow func() time.Time // clock for the expiry of cached listings and uploads
 
 	// Albums holds the albums of the circle. If it is nil, users have only their own files.
 	Albums *album.Albums

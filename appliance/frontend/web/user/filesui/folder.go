@@ -107,7 +107,7 @@ type listingBody struct {
 	SpaceName, FolderName, URL, TrashURL string
 	Breadcrumbs                          []breadcrumb
 	Entries                              []entryRow
-	JunkEntries                          []entryRow   // junk files, which are shown collapsed
+	JunkEntries                          []entryRow   // files that operating systems leave behind, shown collapsed
 	RowRenderer                          *rowRenderer // renders Entries and JunkEntries
 	Query                                string       // the search query
 	MayHaveMoreResults                   bool         // the search may have more matches than it returned
@@ -128,7 +128,7 @@ type listingBody struct {
 	MatchingAlbums []AlbumLink       // albums that match the search
 	MatchingSites  []SiteLink        // sites that match the search
 	Site           *SiteLink         // the site that these files belong to, or nil
-	NewSiteURL     string            // makes a site of this folder, or a new site at the root
+	NewSiteURL     string            // the page that creates a website: from this folder, or from scratch at the root
 	Album          *albumListingInfo // nil unless the files belong to an album
 	ReadOnly       bool              // the user may only read
 }

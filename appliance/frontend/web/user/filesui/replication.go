@@ -17,7 +17,7 @@ type replicationBody struct {
 	Diagram           template.HTML
 	HouseCopies       []houseCopyRow
 	IsReplicating     bool // the space is being copied to more houses
-	AllCopiesEvicting bool // all copies of the space are about to be evicted
+	AllCopiesEvicting bool // no house is going to keep a replica of the space
 }
 
 type houseCopyRow struct {
@@ -42,7 +42,7 @@ func (p pathRequest) buildReplicationBody() (b replicationBody) {
 	case slices.Contains(broken, strings.TrimPrefix(p.path, "/")):
 		b.SummaryText = p.Translate("where.lost")
 		return b
-	case len(broken) > 0 && len(r.Houses) == 1: // with one house, no repair is coming
+	case len(broken) > 0 && len(r.Houses) == 1: // with one house, there is no other copy from which to restore lost files
 		b.SummaryText = p.Translate("where.others-lost")
 		return b
 	}
@@ -50,7 +50,7 @@ func (p pathRequest) buildReplicationBody() (b replicationBody) {
 	if b.SummaryText = p.describeReplication(s); !ok {
 		b.SummaryText = p.Translate("kept.unknown")
 		return b
-	} else if !s.ReplicationKnown { // without a leader, the status summary has the most information
+	} else if !s.ReplicationKnown { // no reachable box knows the state of the replicas, so show the general status summary
 		summary := r.SummaryFor(p.Translator, p.spaceName, false)
 		b.SummaryText = strings.TrimSpace(summary.Text + " " + summary.Note)
 		return b
@@ -88,8 +88,8 @@ func (q *pageRequest) handleLiveSpaceReplication() error {
 	return q.serveLiveReplication("files", "kept")
 }
 
-// serveLiveReplication serves live updates of the replication section, which is the given part of
-// the named template.
+// serveLiveReplication serves live updates of the page section that says which houses store a file
+// or space. That section is the fragment called part in the template called name.
 func (q *pageRequest) serveLiveReplication(name, part string) error {
 	p, err := q.resolvePath()
 	if err != nil {

@@ -39,9 +39,9 @@ type uploadResponse struct {
 	Copies             int    `json:"kept,omitempty"`
 	ErrorText          string `json:"why,omitempty"`
 	ShouldRetry        bool   `json:"again,omitempty"`
-	ThumbnailUploadURL string `json:"draw,omitempty"` // see UploadTarget
+	ThumbnailUploadURL string `json:"draw,omitempty"` // where the browser may send a thumbnail; see UploadTarget
 
-	Files []bundleEntryResult `json:"files,omitempty"` // set for a bundle
+	Files []bundleEntryResult `json:"files,omitempty"` // the result of each file, if the request carried many small files
 }
 
 func (q *pageRequest) writeUploadResponse(code int, a uploadResponse) error {
@@ -151,7 +151,7 @@ func (p pathRequest) beginFileUpload() error {
 	f := upload.FileSpec{Owner: q.User.Account, Space: p.spaceName, Path: p.path, Size: size, DisambiguationKey: q.R.FormValue("key")}
 	a := uploadFileStore{FS: p.fs, path: p.path, uploadTarget: p.uploadTarget, folderCreator: p.fs.NewFolderCreator()}
 	if p.uploadTarget != nil {
-		f.Space = "" // this is not an upload to that path in the space
+		f.Space = "" // the upload target chooses the folder, so do not match an ordinary upload to this path
 	}
 	if ms, err := strconv.ParseInt(q.R.FormValue("modified"), 10, 64); err == nil && ms != 0 {
 		f.ModTimeMillis, a.modTime = ms, time.UnixMilli(ms)
@@ -209,8 +209,9 @@ func (q *pageRequest) handleAbortUpload() error {
 	return q.writeUploadState(id, upload.Progress{}, err)
 }
 
-// uploadIdleTimeout is how long a request waits for the next bytes of its body. A phone that gets
-// locked does not close its connection, and later sends the same piece again.
+// uploadIdleTimeout is how long a request waits for the next bytes of its body. When a phone's
+// screen is locked during an upload, the phone stops sending without closing the connection, and
+// later sends the same piece again. The box rejects that piece until the stalled request has ended.
 const uploadIdleTimeout = 15 * time.Second
 
 // idleTimeoutReader is a request body whose reads fail after uploadIdleTimeout without data.
@@ -221,17 +222,19 @@ type idleTimeoutReader struct {
 
 // Read reads from the body, with a new deadline for each call.
 func (b *idleTimeoutReader) Read(p []byte) (int, error) {
-	_ = b.controller.SetReadDeadline(time.Now().Add(uploadIdleTimeout)) // some tests have no real connection
+	_ = b.controller.SetReadDeadline(time.Now().Add(uploadIdleTimeout)) // ignore the error, because some tests have no real connection
 	n, err := b.Reader.Read(p)
 	if err != nil {
-		_ = b.controller.SetReadDeadline(time.Time{}) // the server keeps reading, to detect a disconnect
+		_ = b.controller.SetReadDeadline(time.Time{}) // clear the deadline, because net/http keeps reading to detect a disconnect
 	}
 	return n, err
 }
 
-// handleUploadsFinished reports the outcome of resumable uploads, in the same way as for files sent
-// in a form. The box does not remember all uploads if there were very many or if it has restarted.
-// The form therefore says how many files were sent in total, or how many more.
+// handleUploadsFinished shows the outcome of resumable uploads, in the same way as for files sent
+// in a form. The form lists the IDs of the finished uploads, but the box may have forgotten some of
+// them if there were very many or if it has restarted. To keep the reported count correct, the form
+// also gives the total number of files ("sent") or the number of files beyond those listed
+// ("more").
 func (p pathRequest) handleUploadsFinished() error {
 	f, err := p.ParseForm()
 	if err != nil {

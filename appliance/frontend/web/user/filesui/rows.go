@@ -9,8 +9,9 @@ import (
 	"redhen/appliance/frontend/page"
 )
 
-// rowRenderer renders the rows of a directory listing for files.html. Package template would take
-// ten times as long for the rows as for the rest of the page.
+// rowRenderer renders the rows of a directory listing for files.html. It builds the HTML directly
+// for speed: package html/template would take ten times as long for the rows as for the rest of the
+// page.
 type rowRenderer struct {
 	req       *page.Request
 	iconCache map[string]string // rendered icons by file kind
@@ -18,9 +19,9 @@ type rowRenderer struct {
 	err       error
 }
 
-// trustedHTML is trusted HTML with a {} placeholder for each text. A placeholder must stand between
-// elements or in a double-quoted attribute. Only constants have this type, so user input never
-// does.
+// trustedHTML is HTML markup that is written without escaping, with a {} placeholder for each text
+// to insert. A placeholder must stand between elements or in a double-quoted attribute. Only
+// constants are given this type, so user input never becomes markup.
 type trustedHTML string
 
 // writeHTML writes m with its placeholders replaced by the HTML-escaped texts. URLs among the texts

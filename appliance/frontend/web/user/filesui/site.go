@@ -53,8 +53,9 @@ func (p *Pages) DescribeSpaceCopies(q *page.Request, name string) string {
 	return pathRequest{pageRequest: &pageRequest{p, q}, spaceName: name, path: "/"}.buildReplicationBody().SummaryText
 }
 
-// newSiteURL returns the URL of the page that makes a site of this folder or, for the root folder,
-// a new site. It returns an empty string if no site can be made here.
+// newSiteURL returns the URL of the page that creates a website from this folder. For the root
+// folder, the page creates a website that is not based on a folder. The result is empty if no
+// website can be created here.
 func (p pathRequest) newSiteURL() string {
 	switch {
 	case p.cfg.Sites == nil || !p.isPersonalSpace():

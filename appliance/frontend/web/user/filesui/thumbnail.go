@@ -51,8 +51,8 @@ func (q *pageRequest) handleThumbnail() error {
 	return nil
 }
 
-// renderIconSVG returns the icon of a file class as a standalone SVG image, positioned to cover the
-// inline icon in the listing.
+// renderIconSVG returns the icon of a file category as a standalone SVG image. The listing draws a
+// thumbnail on top of an inline icon, so the image is positioned to cover that icon.
 func (q *pageRequest) renderIconSVG(c filetype.Category) ([]byte, error) {
 	inline, err := q.RenderFragment("files", "icon-kind", string(c))
 	const head = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="-1.4 -1.4 34.8 34.8"><style>` +
@@ -62,9 +62,10 @@ func (q *pageRequest) renderIconSVG(c filetype.Category) ([]byte, error) {
 	return []byte(head + shapes), err
 }
 
-// iconClassOf returns the file class whose icon represents a file. If the file can never have a
-// thumbnail, the class is detected from the content and is final. Otherwise it is derived from the
-// name.
+// iconClassOf returns the category whose icon represents file. If noThumbnail is true, meaning that
+// the file can never have a thumbnail, the category is detected from the content, and final is true
+// to say that the icon may be cached. Otherwise, or if detection fails, the category is derived
+// from the name.
 func iconClassOf(file *space.File, noThumbnail bool) (c filetype.Category, final bool) {
 	if noThumbnail {
 		if kind, err := file.DetectKind(); err == nil {

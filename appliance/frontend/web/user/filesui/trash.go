@@ -21,20 +21,22 @@ type trashBody struct {
 	URL, RootTitle                  string
 	CanPurge                        bool               // permanent deletion is offered
 	PurgeBlockedReason              string             // why nothing can be deleted permanently
-	AutoPurgeEvents                 []status.EventLine // purges that freed space, newest first
+	AutoPurgeEvents                 []status.EventLine // automatic deletions from the trash that freed disk space, newest first
 }
 
-// maxAutoPurgeEvents is the number of events from the event log that the trash page shows.
+// maxAutoPurgeEvents is the maximum number of automatic deletions from the trash that the trash
+// page lists.
 const maxAutoPurgeEvents = 5
 
 // trashRow is one file or folder in the trash.
 type trashRow struct {
 	entryRow
 	NodeID, DeletedAt, DeletedBy string
-	// FromRejectedWrite is true if the entry holds the content of a rejected write, and was never
-	// in the file tree.
+	// FromRejectedWrite is true if the entry was never in the file tree. It holds the content of a
+	// write that could not be applied, which was put in the trash instead of being discarded.
 	FromRejectedWrite bool
-	// PurgedFileCount is the number of files in a folder that were purged to free space.
+	// PurgedFileCount is the number of files in this deleted folder that have already been removed
+	// permanently to free disk space.
 	PurgedFileCount int
 }
 
@@ -86,8 +88,8 @@ type purgeConfirmBody struct {
 	ChangedSincePreview                  bool
 }
 
-// remainingReference is an album or a share link through which the files are still visible, with
-// the action that the user can take about it.
+// remainingReference is an album or a share link through which files that the user is about to
+// delete permanently are still visible. It includes the action that the user can take about that.
 type remainingReference struct{ Text, ActionLabel, Key string }
 
 // handlePurge asks whether to delete one entry of the trash, or all entries, permanently. It also
@@ -117,8 +119,8 @@ func (q *pageRequest) handlePurge() error {
 	return nil
 }
 
-// purgeIfConfirmed deletes the entries permanently. It asks for confirmation again if they have
-// changed since the user saw the question.
+// purgeIfConfirmed permanently deletes the trash entries in preview. If they differ from the
+// entries that the confirmation page showed, it asks the user to confirm again instead.
 func (p pathRequest) purgeIfConfirmed(preview *trash.PurgePreview) error {
 	f, err := p.ParseForm()
 	if err != nil {

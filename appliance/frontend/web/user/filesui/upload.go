@@ -65,8 +65,8 @@ func (p pathRequest) handleFormUpload() error {
 	return p.redirectToFolder(p.path, u.flashMessage(p))
 }
 
-// countingBody is a request body that counts the bytes still to be read. The files in a multipart
-// form have no lengths of their own.
+// countingBody is a request body that counts the bytes still to be read. The count serves as a size
+// hint for the files in a multipart form, which have no lengths of their own.
 type countingBody struct {
 	io.ReadCloser
 	remaining int64
@@ -113,7 +113,7 @@ func (u *uploadSummary) addFile(p pathRequest, a space.WriteResult) {
 		u.minCopies = a.Copies
 	}
 	if u.newCount++; !remembered {
-		u.renamedFiles = nil // it is no longer known which files came in this upload
+		u.renamedFiles = nil // too many files to track, so offering to replace could overwrite a file of this upload
 		return
 	}
 	if u.newPaths == nil {
@@ -166,8 +166,9 @@ func (u *uploadSummary) flashMessage(p pathRequest) page.Flash {
 	return n
 }
 
-// offerReplace adds to n which files had a name that was taken, and a button that replaces the
-// existing files with them. Files of the same upload never replace each other.
+// offerReplace handles uploaded files that were stored under another name because their own was
+// taken. It adds a line about them to the flash message n, and a button that replaces the existing
+// files with them. Files of the same upload never replace each other.
 func (u *uploadSummary) offerReplace(p pathRequest, n *page.Flash) {
 	times := map[string]int{}
 	for _, a := range u.renamedFiles {
@@ -204,8 +205,8 @@ const (
 	maxReplacedFiles = 100
 )
 
-// handleReplace replaces existing files with the uploaded files that were meant to have their
-// names. The previous content remains as an older version.
+// handleReplace replaces existing files with uploaded files that were stored under other names
+// because those files were in the way. The previous content remains as an older version.
 func (p pathRequest) handleReplace(f *page.Form) error {
 	newPaths, oldPaths := strings.Split(f.Get("new"), pathListSeparator), strings.Split(f.Get("old"), pathListSeparator)
 	if len(newPaths) != len(oldPaths) || len(oldPaths) > maxReplacedFiles {

@@ -19,8 +19,9 @@ type UploadTarget struct {
 	// created if it does not exist. The argument modified is the file's own modification time, or
 	// zero if that is unknown.
 	ChooseFolder func(ctx context.Context, fs *space.FS, name string, c manifest.Content, modified time.Time) string
-	// ThumbnailUploadURL returns the URL to which the script may send a thumbnail of a finished
-	// upload. It returns an empty string if no thumbnail is wanted.
+	// ThumbnailUploadURL returns the URL to which the browser's upload script may send a thumbnail
+	// of the file name, once the upload with the given ID has finished. It returns an empty string
+	// if no thumbnail is wanted.
 	ThumbnailUploadURL func(name, id string) string
 	// Respond responds to the request with the outcome of the upload.
 	Respond func(q *page.Request, a UploadResult) error
@@ -28,7 +29,8 @@ type UploadTarget struct {
 
 // UploadResult is the outcome of the files of one upload.
 type UploadResult struct {
-	// Files lists the files that are known by name, whether or not they are new.
+	// Files lists the uploaded files, including those that already existed. It may be incomplete,
+	// because the box remembers only a limited number of files per upload.
 	Files []space.Info
 	// NewFileCount is the number of files that did not exist before.
 	NewFileCount int
@@ -45,9 +47,9 @@ func (p *Pages) ReceiveFormUpload(q *page.Request, target *UploadTarget) error {
 	return req.handleFormUpload()
 }
 
-// BeginUpload starts a resumable upload or receives a bundle. The route pattern must end in
-// {path...}, which is the name of the file, preceded by the folders that it was in on the sender's
-// device.
+// BeginUpload starts a resumable upload, or receives a request that carries many small files. The
+// route pattern must end in {path...}, which is the name of the file, preceded by the folders that
+// it was in on the sender's device.
 func (p *Pages) BeginUpload(q *page.Request, target *UploadTarget) error {
 	q.R.SetPathValue("path", space.SanitizePath(q.R.PathValue("path")))
 	req, err := p.resolveUploadTarget(q, target)
@@ -62,7 +64,8 @@ func (p *Pages) BeginUpload(q *page.Request, target *UploadTarget) error {
 	return req.beginFileUpload()
 }
 
-// FinishUploads handles the form with which the script reports that its uploads have finished.
+// FinishUploads handles the form with which the browser's upload script reports that its uploads
+// have finished.
 func (p *Pages) FinishUploads(q *page.Request, target *UploadTarget) error {
 	req, err := p.resolveUploadTarget(q, target)
 	if err != nil {

@@ -56,11 +56,11 @@ func (p pathRequest) streamZip(name string, infos []space.Info) error {
 	return nil
 }
 
-// Each file is read before its first byte is sent, so that a file with a missing chunk can be left
-// out cleanly.
+// These constants limit the check that a file is readable, which runs before the file's first byte
+// is sent. The check allows a file with a missing chunk to be left out of the ZIP archive cleanly.
 const (
-	zipBufferSize    = 8 << 20         // bytes that are buffered, and so are not read twice
-	zipVerifyTimeout = 5 * time.Second // limit for checking the rest; the client gets no data meanwhile
+	zipBufferSize    = 8 << 20         // bytes at the start of a file that the check keeps, to avoid reading them twice
+	zipVerifyTimeout = 5 * time.Second // limit for checking the part beyond the buffer; the client gets no data meanwhile
 )
 
 // zipArchiver is the state of a ZIP archive that is being sent.
@@ -104,8 +104,8 @@ func (z *zipArchiver) addFolder(ctx context.Context, dir space.Info, into *zipst
 	return inner.Path()
 }
 
-// addTooDeepFolders adds the folders that are nested too deeply under one top-level folder, with a
-// text file that says where they belong.
+// addTooDeepFolders adds the folders whose paths would be too long to extract. It puts them in one
+// extra top-level folder of the archive, together with a text file that gives their original paths.
 func (z *zipArchiver) addTooDeepFolders(ctx context.Context) {
 	if len(z.tooDeepFolders) == 0 || z.writeErr != nil {
 		return
@@ -172,7 +172,7 @@ func (z *zipArchiver) addFile(ctx context.Context, info space.Info, into *zipstr
 func (z *zipArchiver) verifyReadable(file *space.File) error {
 	err := z.fillBuffer(file, 0, zipBufferSize)
 	for deadline := time.Now().Add(zipVerifyTimeout); err == nil && time.Now().Before(deadline); {
-		if _, err = io.CopyN(io.Discard, file, chunk.MaxSize); err == io.EOF { // a wrapped io.EOF means that a connection ended
+		if _, err = io.CopyN(io.Discard, file, chunk.MaxSize); err == io.EOF { // not errors.Is: a wrapped io.EOF means a broken connection, not the end of the file
 			return nil
 		}
 	}

@@ -25,7 +25,7 @@ func (p *Pages) SendSpacesAsZip(q *page.Request, name string, parts []ZipSpace) 
 	for _, part := range parts {
 		z := zipArchiver{pathRequest: pathRequest{pageRequest: &pageRequest{p, q}, spaceName: part.Space}, out: out}
 		if z.addSpace(part.Folder); z.writeErr != nil || q.R.Context().Err() != nil {
-			panic(http.ErrAbortHandler) // as in streamZip
+			panic(http.ErrAbortHandler) // an aborted connection is clearer than a truncated archive
 		}
 	}
 	if out.Close() != nil {

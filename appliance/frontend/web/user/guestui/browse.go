@@ -19,7 +19,8 @@ import (
 // selected at once.
 const pageSize = 200
 
-// handleLandingPage renders the page at the link's own URL: an album, a folder, a photo or a file.
+// handleLandingPage renders the page that a share link opens: an album, a folder, a photo or a
+// file.
 func (v *guestRequest) handleLandingPage() error {
 	switch target := v.linkVisit.Target; {
 	case v.linkVisit.SupportsUploads():
@@ -79,8 +80,9 @@ func (v *guestRequest) visibleAlbumPhotos() (r photoSequence, err error) {
 	return r, err
 }
 
-// photosForPaths returns the timeline items that contain the files at paths, in timeline order.
-// Each item is represented by one of those files, even if someone else has uploaded the same photo.
+// photosForPaths returns the photos of the timeline all that include a file at one of paths, in
+// timeline order. One photo can consist of several files, such as identical copies that different
+// people uploaded. Each returned photo refers only to files in paths.
 func photosForPaths(all *photos.Timeline, paths []string) (list []photos.Photo) {
 	slices.Sort(paths)
 	byIndex, indexes := map[int]photos.Photo{}, []int{}

@@ -35,7 +35,7 @@ func (v *guestRequest) handleThumbnail() error {
 	var jpeg []byte
 	err = v.limits.browseSlots.Do(ctx, func() (err error) {
 		if jpeg, err = v.library.GeneratedThumbnail(ctx, v.linkVisit.Files(), path); err == nil {
-			jpeg, err = redact.RedactBytes(jpeg) // redact it regardless of which box generated it
+			jpeg, err = redact.RedactBytes(jpeg) // remove private metadata, regardless of which box generated the thumbnail
 		}
 		return err
 	})
@@ -48,7 +48,8 @@ func (v *guestRequest) handleThumbnail() error {
 	return v.writeImage("image/jpeg", jpeg, true)
 }
 
-// fullScreenImage returns the redacted full-screen JPEG of the photo at path.
+// fullScreenImage returns the full-screen JPEG of the photo at path, with private metadata such as
+// the location removed.
 func (v *guestRequest) fullScreenImage(path string) (jpeg []byte, err error) {
 	ctx, cancel := context.WithTimeout(v.R.Context(), imageGenerationTimeout)
 	defer cancel()
@@ -78,8 +79,8 @@ func (v *guestRequest) handleFullScreenImage() error {
 	return v.handleThumbnail()
 }
 
-// writeImage writes an image response. Browsers may cache a final image, but only briefly, because
-// the link may be revoked.
+// writeImage writes an image response. If final is true, the image is not a temporary placeholder
+// and browsers may cache it. They may do so only briefly, because the share link may be revoked.
 func (v *guestRequest) writeImage(contentType string, b []byte, final bool) error {
 	h := v.W.Header()
 	h.Set("Content-Type", contentType)
@@ -87,7 +88,7 @@ func (v *guestRequest) writeImage(contentType string, b []byte, final bool) erro
 	if final {
 		h.Set("Cache-Control", "private, max-age=600")
 	}
-	v.W.Write(b) // the browser may have disconnected
+	v.W.Write(b) // ignore the error: the browser may have disconnected
 	return nil
 }
 

@@ -2,8 +2,8 @@ package guestui
 
 import "redhen/appliance/frontend/sitehost/shaper"
 
-// visitorLimits limits the resources of a box that the visitors of all links together may use at
-// one time.
+// visitorLimits limits the resources of a box that the visitors of all share links together may use
+// at one time.
 type visitorLimits struct {
 	*shaper.Shaper
 	browseSlots shaper.Semaphore // for listings and thumbnails

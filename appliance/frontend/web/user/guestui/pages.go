@@ -26,7 +26,7 @@ import (
 //go:embed templates
 var Templates embed.FS
 
-// PathPrefix is the URL path prefix of all guest pages. The link's key follows it.
+// PathPrefix is the URL path prefix of all guest pages. The secret key of a share link follows it.
 const PathPrefix = "/s/"
 
 // Pages serves the guest pages. It is safe for concurrent use.
@@ -62,13 +62,13 @@ func (p *Pages) Routes() map[string]page.Handler {
 		"POST /s/{key}/uploads/{id}/stop":     p.uploadHandler((*guestRequest).handleCancelUpload),
 
 		"/s/{key}/{rest...}": p.pageHandler(func(v *guestRequest) error { v.Redirect(v.baseURL()); return nil }),
-		PathPrefix:           p.pageHandler(nil), // never called: no link opens without a key
+		PathPrefix:           p.pageHandler(nil), // the nil function is never called, because opening a link without a key fails
 	}
 }
 
-// IsGuestFormRequest reports whether r may have come from a form on a guest page. These pages send
-// no referrer, so browsers do not disclose the origin either. Such a form is authorized by the link
-// key in its URL.
+// IsGuestFormRequest reports whether r may have come from a form on a guest page. These pages have
+// the referrer policy "no-referrer", so browsers send "Origin: null" and the form cannot pass a
+// same-origin check. The share link's secret key in the URL authorizes such a form instead.
 func IsGuestFormRequest(r *http.Request) bool {
 	site := r.Header.Get("Sec-Fetch-Site")
 	return strings.HasPrefix(r.URL.EscapedPath(), PathPrefix) && r.Header.Get("Origin") == "null" && (site == "" || site == "same-origin")
@@ -114,8 +114,9 @@ func (p *Pages) linkHandler(fn func(*guestRequest) error, onError func(*guestReq
 	}
 }
 
-// requireAccess wraps fn so that it runs only if the link has no password or the visitor has
-// entered it. It also resolves the link's target and reads the guest cookie.
+// requireAccess wraps fn so that it runs only if the share link has no password or the visitor has
+// entered it. Before calling fn, it looks up the shared file, folder or album, and reads the
+// guest's ID and name from their cookie.
 func requireAccess(fn func(*guestRequest) error) func(*guestRequest) error {
 	return func(v *guestRequest) error {
 		if !v.linkVisit.IsUnlockedBy(v.cookieValue(passwordCookieName)) {
@@ -131,12 +132,14 @@ func requireAccess(fn func(*guestRequest) error) func(*guestRequest) error {
 
 func (v *guestRequest) baseURL() string { return PathPrefix + v.linkVisit.Key }
 
-// fileURL returns the URL of the file at path under a route of the link, such as "photo".
+// fileURL returns the URL of the file at path under one of the share link's routes, such as
+// "photo". The URL contains an opaque token instead of the path.
 func (v *guestRequest) fileURL(route, path string) string {
 	return v.baseURL() + "/" + route + "/" + v.linkVisit.PathToken(path)
 }
 
-// requestedPath returns the file path that the token in the request URL stands for.
+// requestedPath returns the file path that the opaque {token} segment of the request URL stands
+// for.
 func (v *guestRequest) requestedPath() (string, error) {
 	return v.linkVisit.ResolveToken(v.R.Context(), v.R.PathValue("token"))
 }
@@ -149,8 +152,9 @@ const (
 	cookieMaxAge       = 400 * 24 * time.Hour
 )
 
-// cookieScope returns the full name and the path of a cookie. Over HTTPS the name has the "__Host-"
-// prefix, so that none of the circle's websites can set the cookie; see package cookie.
+// cookieScope returns the full name and the path of a guest page cookie. Over HTTPS the name has
+// the "__Host-" prefix, so that none of the websites that the circle hosts can set the cookie; see
+// package cookie.
 func (v *guestRequest) cookieScope(name string) (_, path string) {
 	if v.R.TLS != nil {
 		return fmt.Sprintf("__Host-%s_%x", name, v.linkVisit.KeyHash[:6]), "/"
@@ -194,7 +198,8 @@ func (v *guestRequest) saveGuestCookie(rawName string) {
 	}
 }
 
-// handlePassword checks the submitted password and, if it is correct, stores the proof in a cookie.
+// handlePassword checks the submitted password of a share link. If it is correct, it stores a token
+// in a cookie that proves this on later requests.
 func (v *guestRequest) handlePassword() error {
 	f, err := v.ParseForm()
 	if err != nil {
@@ -242,8 +247,8 @@ type pageData struct {
 
 	// The remaining fields are set by renderPage.
 	Lang, BaseURL                    string
-	UploadRecipientName, CreatorName string // upload recipient and link creator; empty until the visitor is admitted
-	Who                              string // identifies this link's uploads in the browser; empty if uploads are off
+	UploadRecipientName, CreatorName string // empty until the visitor has passed the link's password check
+	Who                              string // identifies this link's uploads to the browser's upload script; empty if uploads are off
 	IsPostResponse                   bool
 }
 
@@ -263,7 +268,7 @@ func (v *guestRequest) renderPage(status int, s pageData) error {
 	}
 	v.W.Header().Set("Content-Type", "text/html; charset=utf-8")
 	v.W.WriteHeader(status)
-	v.W.Write([]byte(html)) // the browser may have disconnected
+	v.W.Write([]byte(html)) // ignore the error: the browser may have disconnected
 	return nil
 }
 

@@ -22,7 +22,8 @@ import (
 // so that no name has a special meaning as a path segment.
 type uploadResponse struct {
 	ID string `json:"id,omitempty"`
-	// FolderUploadURL is the URL under which the files of a dropped folder are uploaded.
+	// FolderUploadURL is the URL to which the browser uploads the files of a folder that the guest
+	// dragged onto the page.
 	FolderUploadURL string `json:"begin,omitempty"`
 	// Offset is the number of bytes that have been received so far.
 	Offset      int64  `json:"at"`
@@ -34,7 +35,7 @@ type uploadResponse struct {
 func (v *guestRequest) writeUploadResponse(status int, a uploadResponse) {
 	v.W.Header().Set("Content-Type", "application/json")
 	v.W.WriteHeader(status)
-	json.NewEncoder(v.W).Encode(a) // the browser may have disconnected
+	json.NewEncoder(v.W).Encode(a) // ignore the error: the browser may have disconnected
 }
 
 // writeUploadError reports err to the upload script and tells the script whether to retry the file.
@@ -98,9 +99,9 @@ func (v *guestRequest) handleUploadPart() error {
 	return v.writeUploadState(v.linkVisit.WriteUploadPart(v.R.Context(), v.R.PathValue("id"), offset, v.bodyWithIdleTimeout(partIdleTimeout)))
 }
 
-// These timeouts limit how long a request body may deliver no data. A phone that gets locked does
-// not close its connection. The upload script retries afterwards, but a plain form cannot, so forms
-// get more time.
+// These timeouts limit how long a request body may deliver no data. They are needed because a phone
+// whose screen is locked stops sending without closing its connection. The upload script retries
+// after a timeout, but a plain HTML form cannot, so forms get more time.
 const (
 	partIdleTimeout = 15 * time.Second
 	formIdleTimeout = 2 * time.Minute
@@ -119,10 +120,10 @@ type idleTimeoutReader struct {
 
 // Read extends the read deadline and then reads from the body.
 func (b *idleTimeoutReader) Read(p []byte) (int, error) {
-	b.controller.SetReadDeadline(time.Now().Add(b.idleTimeout)) // some tests have no real connection
+	b.controller.SetReadDeadline(time.Now().Add(b.idleTimeout)) // ignore the error, because some tests have no real connection
 	n, err := b.ReadCloser.Read(p)
 	if err != nil {
-		b.controller.SetReadDeadline(time.Time{}) // the server keeps reading to detect a disconnect
+		b.controller.SetReadDeadline(time.Time{}) // clear the deadline, because net/http keeps reading to detect a disconnect
 	}
 	return n, err
 }
@@ -176,7 +177,7 @@ func (v *guestRequest) handleFormUpload() error {
 	return v.renderUploadResult(http.StatusOK, lines)
 }
 
-// handleUploadReport shows the result of the uploads that the script has made.
+// handleUploadReport shows the result of the uploads that the browser's upload script has made.
 func (v *guestRequest) handleUploadReport() error {
 	if !v.linkVisit.AllowUpload {
 		return space.ErrReadOnly

@@ -11,10 +11,12 @@ import (
 	"redhen/provision/ident"
 )
 
-// diskLoanDuration is how long a keeper's loan of a disk lasts.
+// diskLoanDuration is how long a user may read a plugged-in disk after the box's keeper has lent it
+// to them.
 //
-// Every user of the circle can log in at every box, from anywhere. A disk that is plugged in is
-// therefore accessible only to the box's keeper, who may lend it to one user for a day.
+// Every user of the circle can log in at every box, from anywhere, so a login does not show that a
+// disk is theirs. A disk that is plugged in is therefore accessible only to the box's keeper, who
+// may lend it to one user for a day.
 const diskLoanDuration = 24 * time.Hour
 
 // diskLoan is a keeper's temporary permission for another user to read a disk.

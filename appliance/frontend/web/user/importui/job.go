@@ -85,7 +85,7 @@ func describeUnreadableFiles(q *page.Request, job jobs.Job) (lines []string) {
 
 func jobErrorText(q *page.Request, job jobs.Job) string {
 	switch {
-	case job.Err == nil: // the error occurred before a restart and was not stored
+	case job.Err == nil: // the job failed before a restart, and its error was not stored
 		return ""
 	case errors.Is(job.Err, importer.ErrSourceGone):
 		return q.Translate("bring.disk.gone")
@@ -150,9 +150,10 @@ func (p *Pages) describeFinished(q *page.Request, v *jobView) {
 	}
 }
 
-// replicationStatusText returns what the status summary says about replication to a second house.
-// It omits the summary's main text if the safety level is [status.LevelSafe], because that level
-// then refers to older files.
+// replicationStatusText returns what the status summary says about copying the user's files to a
+// second house. It is used while the imported photos have not reached one yet. If the summary
+// nevertheless reports [status.LevelSafe], that refers only to files from before the import, so its
+// main text is omitted.
 func replicationStatusText(summary status.Summary) (text string) {
 	if summary.Safety != status.LevelSafe {
 		text = summary.Text + " "

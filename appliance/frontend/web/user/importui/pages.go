@@ -160,8 +160,9 @@ func (p *Pages) handleStop(q *page.Request) error {
 	return redirectToImportPage(q, true, "")
 }
 
-// deletableSourceArchives returns the source archives of job that have not changed since the import. It
-// returns nil unless all their photos have been imported and no part of the export is missing.
+// deletableSourceArchives returns the archives from which job imported photos and that have not
+// changed since, so that the user can delete them. It returns nil unless all their photos have been
+// imported and no archive of a multi-part export is missing.
 func (p *Pages) deletableSourceArchives(q *page.Request, job jobs.Job) (zips []space.Info) {
 	files, err := p.userFS(q)
 	if err != nil || job.Stage != jobs.StageDone || job.Stats.Unreadable > 0 || job.Stats.IsExportIncomplete() {

@@ -17,8 +17,9 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// maxArchivesScanned is the number of most recent archives that are searched for exports.
-// maxExportsShown is the maximum number of exports that the page lists.
+// maxArchivesScanned is the number of a user's most recent archive files that are searched for
+// photo exports from other services. maxExportsShown is the maximum number of such exports that the
+// page lists.
 const maxArchivesScanned, maxExportsShown = 1000, 12
 
 // importSource is something to import among a user's files: a folder, or the archives that make up
@@ -92,7 +93,8 @@ func fileURL(q *page.Request, path string) string {
 	return (&url.URL{Path: "/files/" + q.User.LoginName + path}).EscapedPath()
 }
 
-// findExports returns the most recent exports among the user's files.
+// findExports returns the most recent photo exports among the user's files. An export consists of
+// one or more .zip or .tgz archives.
 func findExports(ctx context.Context, files *space.FS) ([]importSource, error) {
 	var all []space.Info
 	for info, err := range files.Find(ctx, "/", catalog.FileQuery{Extensions: []string{".zip", ".tgz"}}) {
@@ -107,8 +109,9 @@ func findExports(ctx context.Context, files *space.FS) ([]importSource, error) {
 	return exports[:min(len(exports), maxExportsShown)], nil
 }
 
-// groupExportParts groups archives into one source per export. Archives are parts of the same
-// export if they have the same export title and are in the same folder.
+// groupExportParts groups archives into one import source per photo export, because an export may
+// be split into several archives. Archives belong together if they are in the same folder and
+// [importer.SourceTitle] derives the same title from their names.
 func groupExportParts(archives []space.Info) (all []importSource) {
 	for _, a := range archives {
 		dir, _ := space.Split(a.Path)
@@ -123,8 +126,8 @@ func groupExportParts(archives []space.Info) (all []importSource) {
 	return all
 }
 
-// resolveSource returns the source at path. That is either a folder, or a file together with the
-// other parts of its export.
+// resolveSource returns the import source at path. That is either a folder or a file. If the file
+// is one archive of a multi-part photo export, the source includes the other archives too.
 func resolveSource(ctx context.Context, files *space.FS, path string) (importSource, error) {
 	if path == "" {
 		return importSource{}, space.ErrNotFound

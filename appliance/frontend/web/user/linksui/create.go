@@ -23,7 +23,7 @@ type settingsFields struct {
 	Form                                    *page.Form
 	ExpiryOptions                           []selectOption
 	SupportsUploads                         bool // whether the link's target can accept uploads
-	IsPhotoRequest                          bool // whether the form creates a photo request
+	IsPhotoRequest                          bool // whether the form creates a link that asks guests to upload photos
 	AllowUpload, AllowView, KeepGPSLocation bool
 	HasPassword                             bool
 	// UnavailableReason explains why the form cannot be submitted at the moment. It is empty if the
@@ -62,8 +62,9 @@ func (v *request) settingsFromForm(f *page.Form) settingsFields {
 	}
 }
 
-// minPasswordLength is the minimum length of a link password, in characters. A short password
-// suffices because the visitor also needs the link's key and because guesses are rate-limited.
+// minPasswordLength is the minimum length of a share link's password, in characters. A short
+// password suffices because the visitor also needs the secret key in the link's URL and because
+// guesses are rate-limited.
 const minPasswordLength = 4
 
 // parseSettings parses the link settings in f and records any validation errors in f.
@@ -121,7 +122,7 @@ type createFormData struct {
 	IdempotencyKey     string
 	Settings           settingsFields
 	MayHaveOtherFiles  bool // the target may contain files other than photos
-	LANOnly            bool // the circle has no public domain name
+	LANOnly            bool // the circle has no public domain name, so the link works only in its houses
 }
 
 func (v *request) newCreateFormData(f *page.Form) createFormData {

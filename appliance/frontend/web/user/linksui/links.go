@@ -81,7 +81,8 @@ func (v *request) renderPage(name, title string, f *page.Form, body any) error {
 
 func linkPageURL(h sharelink.KeyHash) string { return "/links/" + hex.EncodeToString(h[:]) }
 
-// linkHash returns the link hash in the request URL, or the zero hash if it is malformed.
+// linkHash returns the hash of a share link's key, which identifies the link in the request URL. It
+// returns the zero hash if the URL's value is malformed.
 func (v *request) linkHash() (h sharelink.KeyHash) {
 	if b, err := hex.DecodeString(v.R.PathValue("id")); err == nil && len(b) == len(h) {
 		copy(h[:], b)
@@ -157,12 +158,12 @@ type linkDetailData struct {
 	AlbumURL    string // the page of the link's album, if any
 	CreatorName string
 	// ShareURL is the URL that visitors open. It is empty if the link is not active or if this box
-	// cannot derive the link's key.
+	// cannot derive the secret key that the URL must contain.
 	ShareURL string
 	QRCode   template.HTML
 	// LANOnly is true if the link opens only on the Wi-Fi of the circle's houses. If it opens at a
-	// single house, OnlyAtHouse names that house. FallbackURL is a second URL to try at the house
-	// HouseName.
+	// single house, OnlyAtHouse names that house. FallbackURL is an alternative URL that works only
+	// in this box's house, whose name is HouseName.
 	LANOnly                bool
 	OnlyAtHouse            string
 	FallbackURL, HouseName string

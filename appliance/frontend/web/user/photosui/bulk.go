@@ -171,8 +171,9 @@ func (v *request) bulkActionURL() string {
 	return "/photos/several"
 }
 
-// removePhotos removes photos together with all their files, because otherwise a duplicate would
-// take the place of each photo. It then redirects to next. Undoing the removal redirects to back.
+// removePhotos removes the photos in list together with all their files. That includes identical
+// copies, which would otherwise appear in the grid in place of the removed photos. It then
+// redirects to next. Undoing the removal redirects to back.
 func (v *request) removePhotos(o *photos.Timeline, list []photos.Photo, next, back string) error {
 	files, fileCount := make([][]string, len(list)), 0
 	for i, ph := range list {

@@ -27,7 +27,7 @@ type discussionData struct {
 	// The remaining fields describe the comment form.
 	IsExpanded       bool
 	DraftText        string
-	FormIssuedAt     int64 // in Unix milliseconds
+	FormIssuedAt     int64 // when the form was rendered, in Unix milliseconds
 	MaxCommentLength int
 }
 
@@ -40,8 +40,8 @@ type commentEntry struct {
 // show it again.
 type rejectedComment string
 
-// addSharingData adds the data that involves other users to b: the caption, the album actions, the
-// uploader, and the likes and comments.
+// addSharingData fills in the fields of b that concern sharing the photo ph: its caption, the URLs
+// that copy it into or out of an album, who added it, and its likes and comments.
 func (v *request) addSharingData(ph photos.Photo, b *photoViewerData) error {
 	info, err := v.fs.Stat(v.R.Context(), ph.Path)
 	if err != nil {

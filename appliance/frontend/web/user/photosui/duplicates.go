@@ -38,7 +38,7 @@ func (v *request) handleDuplicates() error {
 		if b.Truncated = b.Truncated || shown < len(g.Paths)-1; shown == 0 {
 			break
 		}
-		i, _ := o.IndexOf(g.Paths[0]) // the timeline contains every path of its groups
+		i, _ := o.IndexOf(g.Paths[0]) // the lookup cannot fail, because the groups come from the timeline o
 		ph := o.At(i)
 		t := duplicateGroup{Tile: v.newTile(ph, v.Translator.FormatLongDate(ph.Taken)), KeptPath: v.displayPath(g.Paths[0])}
 		for _, path := range g.Paths[1 : 1+shown] {
@@ -49,9 +49,10 @@ func (v *request) handleDuplicates() error {
 	return v.Render("duplicates", page.Page{Title: v.Translate("twins.title"), ActiveTab: "home", Body: b, ExtraStylesheet: "gallery.css"})
 }
 
-// removeDuplicates removes those of paths that are redundant copies at this moment, regardless of
-// what they were when the page was rendered. One file of each group is always kept. If a removed
-// copy was a favourite, the kept file becomes a favourite.
+// removeDuplicates removes the files at paths that are still redundant copies of a photo. It checks
+// this again because the files may have changed since the page was rendered. One file of each group
+// of identical files is always kept. If a removed copy was a favourite, the kept file becomes a
+// favourite.
 func (v *request) removeDuplicates(o *photos.Timeline, paths []string, back string) error {
 	var redundant []string
 	groups, _ := o.Duplicates()

@@ -76,8 +76,9 @@ func (v *request) sniffFileType() (filetype.Type, error) {
 	return filetype.Detect("", head), err
 }
 
-// writeImage writes an image response. The browser may cache a final image if the URL names a
-// version.
+// writeImage writes an image response. The browser may cache the image only if final is true,
+// meaning that it is not a temporary placeholder, and the URL names the file's version in the "v"
+// parameter.
 func (v *request) writeImage(contentType string, data []byte, final bool) error {
 	h := v.W.Header()
 	h.Set("Content-Type", contentType)
@@ -85,7 +86,7 @@ func (v *request) writeImage(contentType string, data []byte, final bool) error 
 	if h.Set("Cache-Control", "no-store"); final && v.R.URL.Query().Has("v") {
 		h.Set("Cache-Control", "private, max-age=31536000, immutable")
 	}
-	v.W.Write(data) // the browser may have disconnected
+	v.W.Write(data) // ignore the error: the browser may have disconnected
 	return nil
 }
 

@@ -127,8 +127,8 @@ func needsBrowserThumbnail(name string) bool {
 }
 
 // nearestAspectClass returns the class in photos.css that is closest to the aspect ratio of an
-// image. The classes are named after their width at a height of 100. Panoramas and very narrow
-// images are therefore cropped to fit a row.
+// image. The classes are named after their width at a height of 100, and range from "r56" to
+// "r260". Panoramas and very narrow images outside that range are cropped to fit a row.
 func nearestAspectClass(width, height int) string {
 	if width <= 0 || height <= 0 {
 		return "r133"

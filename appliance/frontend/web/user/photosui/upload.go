@@ -42,9 +42,9 @@ func newPhotoUploadTarget(q *page.Request) *filesui.UploadTarget {
 	}
 }
 
-// captureTime returns the local wall-clock time at which the staged content c was taken. If neither
-// the content nor the file name contains a date, it returns modified, which is in the time zone of
-// the house.
+// captureTime returns the local wall-clock time at which a photo or video was taken. The content c
+// has been uploaded but is not part of a file yet. If neither the content nor the file name
+// contains a date, it returns modified, which is in the time zone of the house.
 func captureTime(ctx context.Context, fs *space.FS, name string, c manifest.Content, modified time.Time) time.Time {
 	staged := fs.OpenStaged(ctx, c)
 	defer staged.Close()

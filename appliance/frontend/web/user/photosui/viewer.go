@@ -28,16 +28,16 @@ type photoViewerData struct {
 	CaptionText                                  string          // the photo's caption
 	AddedBy                                      string          // says who added the photo to the album
 	ReadOnly                                     bool            // the user may not modify the photo
-	AddToAlbumURL, SaveCopyURL                   string          // for own photos and album photos respectively; the other is empty
+	AddToAlbumURL, SaveCopyURL                   string          // the first is set for the user's own photos, the second for photos in an album
 	Discussion                                   *discussionData // nil outside of albums
 }
 
 // adjacentPhoto holds the page URL and the image URL of the previous or next photo.
 type adjacentPhoto struct{ URL, ImageURL string }
 
-// findPhoto returns the timeline in which the requested photo is viewed, and the photo's index in
-// it. If the photo no longer matches the search, findPhoto clears the search and returns the full
-// timeline.
+// findPhoto returns the timeline of the photos that match the current search, and the index of the
+// requested photo in it. If that photo does not match the search, findPhoto clears the search and
+// returns the timeline of all photos.
 func (v *request) findPhoto() (o *photos.Timeline, i int, err error) {
 	all, err := v.loadTimeline()
 	if err != nil {

@@ -21,17 +21,19 @@ import (
 //go:embed templates
 var Templates embed.FS
 
-// The consent cookie holds one token for each pair of user and site for which consent was given in
-// this browser, newest first.
+// These constants describe the cookie that remembers which users have agreed, in this browser, to
+// log in to which hosted websites. The cookie holds one token for each pair of user and site,
+// newest first.
 const (
 	consentCookieName   = "__Host-redhen_shown"
 	maxConsentTokens    = 100
 	consentCookieMaxAge = 400 * 24 * 60 * 60 // in seconds; browsers keep no cookie longer
 )
 
-// HandleSiteLogin handles requests for [access.SiteLoginPath], including those of visitors who are
-// not logged in. It asks a user for consent once per site and then sends the browser back to the
-// site. The editors of a site are not asked.
+// HandleSiteLogin logs a user in to a website that the circle hosts. It handles requests for
+// [access.SiteLoginPath], including those of visitors who are not logged in. It asks a user once
+// per site for consent to tell the site who they are, and then sends the browser back to the site.
+// The editors of a site are not asked.
 func HandleSiteLogin(g *access.Gate, q *page.Request) error {
 	loginReq, err := g.ParseLoginRequest(q.R)
 	if err != nil {

@@ -13,9 +13,9 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// audienceInfo describes one possible audience of a site. It holds the form value and the message
-// keys for the option's label, for its explanation, and for the sentence that states the current
-// audience.
+// audienceInfo describes one setting of who may view a site (its audience). It holds the form value
+// and the message keys for the option's label, for its explanation, and for the sentence that
+// states the current audience.
 type audienceInfo struct{ formValue, labelKey, descriptionKey, statusKey string }
 
 // audienceInfos returns the description of every audience, indexed by [circlestate.SiteAudience].
@@ -45,8 +45,8 @@ type siteAddress struct {
 	reachabilityHint string // says where the URL works; empty if it works everywhere
 }
 
-// shareableAddresses returns the URLs that an editor can share, best first. They include the link
-// key if the site is restricted to people who have the link.
+// shareableAddresses returns the URLs of the site that an editor can share, best first. If only
+// people who have the secret link may view the site, the URLs include that link's key.
 func (q *siteRequest) shareableAddresses() (list []siteAddress) {
 	baseURLs, house, key := q.BaseURLs(q.Request), q.LocalBoxNames().House, q.linkKey()
 	for _, a := range q.SiteAccessGate.SiteURLs(q.R, q.site, baseURLs.Public, baseURLs.AnyHouse, baseURLs.ThisHouse) {
@@ -137,7 +137,8 @@ func (q *siteRequest) handleSetAudience() error {
 	return q.redirectWithResult(err, pageURL, next, n)
 }
 
-// handleRotateSecretLink revokes the secret link that the page showed and creates a new one.
+// handleRotateSecretLink revokes the site's secret link and creates a new one. It revokes the link
+// only if it is the one that the page showed, so a form that is submitted twice takes effect once.
 func (q *siteRequest) handleRotateSecretLink() error {
 	f, err := q.ParseForm()
 	if err != nil {

@@ -30,7 +30,7 @@ type createPageData struct {
 
 	FolderPath, FolderName string             // the user's folder that the site will be a copy of
 	SitesCopiedFromFolder  []filesui.SiteLink // the sites that were already created from that folder
-	FolderHasNoPages       bool               // the folder contains no page
+	FolderHasNoPages       bool               // the folder contains no Markdown or HTML file
 }
 
 func (q *request) handleCreatePage() error {
@@ -77,7 +77,7 @@ func (q *request) handleStarterImage() error {
 	}
 	q.W.Header().Set("Content-Type", "image/svg+xml")
 	q.W.Header().Set("Cache-Control", "private, max-age=86400")
-	q.W.Write(svg) // the browser may have disconnected
+	q.W.Write(svg) // ignore the error: the browser may have disconnected
 	return nil
 }
 
@@ -101,13 +101,13 @@ func (q *request) findUserFolder(path string) (userFS *space.FS, dir space.Info,
 func (q *request) sitesCopiedFrom(userFS *space.FS, dir space.Info) (list []filesui.SiteLink) {
 	ctx, cancel := context.WithTimeout(q.R.Context(), siteReadTimeout)
 	defer cancel()
-	all, _ := q.Sites.List() // creating a site reports the error
+	all, _ := q.Sites.List() // the user sees this error on trying to create the site
 	for _, s := range all {
 		siteReq, err := q.openSiteAsEditor(s.Name)
 		if err != nil {
 			continue
 		}
-		state, _ := siteReq.draftPublisher.State(ctx) // the site's own page reports the error
+		state, _ := siteReq.draftPublisher.State(ctx) // on error, skip the site; its overview page reports the error
 		if o := state.SourceFolder; o != nil && o.Space == userFS.Identity().Shard && o.Node == dir.NodeID.String() {
 			list = append(list, filesui.NewSiteLink(s))
 		}

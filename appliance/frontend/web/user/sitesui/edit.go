@@ -39,8 +39,9 @@ type editFormData struct {
 	ConflictingText                           string
 }
 
-// newEditFormData returns the data for the edit form of file. It reads nothing from the site,
-// because users who are not logged in also get this form.
+// newEditFormData returns the data for the form that edits file, prefilled with text. The argument
+// base is the fingerprint of the text from which the user started. The function reads nothing from
+// the site, because the form is also shown to users whose session has expired.
 func (q *request) newEditFormData(file, text, base string) editFormData {
 	name := q.R.PathValue("site")
 	b := editFormData{
@@ -58,8 +59,9 @@ func (q *request) browserStorageKey(file string) string {
 	return string(q.User.Account) + " " + q.R.PathValue("site") + "/" + file
 }
 
-// savedStorageKey returns the browser storage key of the text that was saved just before the
-// redirect to this page, or "" if there is none.
+// savedStorageKey returns the key under which the browser stored the unsaved text of the file that
+// the "saved" query parameter names. That file has just been saved, so the browser may discard its
+// copy. The result is "" if the parameter is missing.
 func (q *request) savedStorageKey() string {
 	if file := q.R.URL.Query().Get("saved"); file != "" {
 		return q.browserStorageKey(file)
@@ -95,7 +97,8 @@ func (q *siteRequest) renderEditForm(f *page.Form, b editFormData) error {
 }
 
 // renderNewPageForm shows the edit form for a new page that contains only its heading. It chooses a
-// file name that is not in use.
+// file name that is not in use. If news is true, the name starts with today's date and the file
+// goes in the site's folder for news pages.
 func (q *siteRequest) renderNewPageForm(heading string, news bool) error {
 	slug := strings.Join(translit.ASCIIWords(heading), "-")
 	baseName := cmp.Or(strings.TrimRight(slug[:min(len(slug), maxSlugBytes)], "-"), "page")
@@ -118,7 +121,7 @@ func (q *siteRequest) renderNewPageForm(heading string, news bool) error {
 // newsFolderPrefix returns the path prefix for dated news pages. That is the folder that already
 // contains such pages, or else a new folder.
 func (q *siteRequest) newsFolderPrefix() string {
-	root, _ := q.draftOrPublishedRoot(q.R.Context()) // the caller's next lookup reports the error
+	root, _ := q.draftOrPublishedRoot(q.R.Context()) // the caller repeats this lookup in isPageNameTaken and reports the error
 	for info, err := range q.fs.Find(q.R.Context(), root, catalog.FileQuery{Extensions: []string{".md"}}) {
 		if _, parseErr := time.Parse(time.DateOnly, info.Name[:min(len(info.Name), len(time.DateOnly))]); err == nil && parseErr == nil {
 			return strings.TrimSuffix(strings.TrimPrefix(info.Path, root+"/"), info.Name)
@@ -175,8 +178,8 @@ func (q *request) handleSave() error {
 	return q.Render("site-edit", page.Page{Title: b.PageName, ActiveTab: "files", Form: f, Body: b, ExtraStylesheet: stylesheet})
 }
 
-// saveToDraft writes an editor's text to the draft, together with the image that was submitted with
-// it, if any.
+// saveToDraft writes an editor's text to file in the site's unpublished draft, together with the
+// image that was submitted with it, if any.
 func (q *siteRequest) saveToDraft(file string, f *page.Form, b editFormData, p *streamingForm) error {
 	if len(b.Text) > maxTextBytes {
 		f.Error = q.Translate("sites.long", "most", q.Translator.FormatBytes(maxTextBytes))
@@ -212,8 +215,9 @@ func (q *siteRequest) saveToDraft(file string, f *page.Form, b editFormData, p *
 	return nil
 }
 
-// addImage stores the form's image in the draft. It returns text with the image inserted, and the
-// message to show after that text has been saved.
+// addImage stores the image from the form p in the site's unpublished draft. It returns text, the
+// content of the page file, with the image inserted. It also returns the message to show after that
+// text has been saved.
 func (q *siteRequest) addImage(p *streamingForm, file, text string) (string, page.Flash) {
 	img, err := q.prepareImage(p.firstFile)
 	if err == nil {

@@ -10,8 +10,9 @@ import (
 	"redhen/appliance/frontend/sitehost/webxdc"
 )
 
-// maxListedAuthors is the maximum number of authors that the page lists. If guests flood an app,
-// all their entries can be removed in one step.
+// maxListedAuthors is the maximum number of people that the page lists as having made entries in a
+// webxdc app. A longer list is not needed: if guests flood an app, an editor can remove all their
+// entries in one step.
 const maxListedAuthors = 100
 
 // appEntriesData is the template data for the list of people who have made entries in a site that
@@ -29,7 +30,7 @@ type entryAuthor struct {
 
 // isWebxdcApp reports whether the published site is a webxdc app, in which visitors can make entries.
 func (q *siteRequest) isWebxdcApp(ctx context.Context) bool {
-	is, _ := webxdc.IsApp(ctx, q.fs, site.PublicDir) // the site's page reports why files cannot be read
+	is, _ := webxdc.IsApp(ctx, q.fs, site.PublicDir) // on error, assume no app; the site's overview page reports read errors
 	return is
 }
 
@@ -50,7 +51,8 @@ func (q *siteRequest) handleAppEntriesPage() error {
 	return q.renderSitePage("site-entries", q.Translate("entries"), nil, b)
 }
 
-// handleRemoveAppEntries removes the entries of one guest, of all guests, or of everyone.
+// handleRemoveAppEntries removes the data that one guest, all guests, or everyone has entered in a
+// site that is a webxdc app.
 func (q *siteRequest) handleRemoveAppEntries() error {
 	f, err := q.ParseForm()
 	if err != nil {

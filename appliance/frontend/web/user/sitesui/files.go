@@ -19,8 +19,8 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// maxListedFiles is the maximum number of pages in a listing. The same limit applies separately to
-// the other files.
+// maxListedFiles is the maximum number of web pages in the list of a site's files. The same limit
+// applies separately to the site's other files.
 const maxListedFiles = 200
 
 // fileListData is the template data for the list of a site's pages and files. It lists the draft if
@@ -117,7 +117,7 @@ func (q *request) displayName(file string) string {
 // page if the front page is Markdown. For any other site, such as an app, it is the list of pages.
 func (q *siteRequest) frontPageEditURL(ctx context.Context) string {
 	root, _ := q.draftOrPublishedRoot(ctx)
-	list, _ := q.fs.List(ctx, root) // the list of pages reports the error
+	list, _ := q.fs.List(ctx, root) // on error, link to the list of pages, which reports it
 	frontPages := slices.DeleteFunc(list, func(info space.Info) bool { return !isFrontPage(info.Name) })
 	if len(frontPages) == 1 && isMarkdown(frontPages[0].Name) {
 		return q.editURL(frontPages[0].Name)
@@ -151,7 +151,7 @@ func (q *siteRequest) handleRemoveFile() error {
 		err = nil // the form was submitted twice
 	case err == nil:
 		_, err = q.fs.Remove(ctx, info.Path, space.WriteOptions{})
-		root, _ := q.fs.Stat(ctx, site.DraftDir) // on error, the undo button reports that it is too late
+		root, _ := q.fs.Stat(ctx, site.DraftDir) // on error, the undo button will report that the draft is gone
 		n.SetUndo(q.overviewURL()+"/back", q.Translate("undo"), "node", info.NodeID.String(), "draft", root.NodeID.String())
 	}
 	return q.redirectWithResult(err, pageURL, pageURL, n)

@@ -62,8 +62,9 @@ func (q *request) prepareImage(part *multipart.Part) (pageImage, error) {
 // template.
 var placeholderImagePattern = regexp.MustCompile(`^!\[[^]]*]\(picture(-\d)?\.svg\)\s*$`)
 
-// insertInto returns text, the content of the page file, with the image inserted below the given
-// line. Lines are numbered from 1.
+// insertInto inserts the image into text, which is the content of the page at the path file, and
+// returns the result. The image gets the alternative text alt and goes below the given line. Lines
+// are numbered from 1.
 //
 // If line is out of range or is the last line, the image replaces a starter template's placeholder
 // image, or else goes at the end. In HTML, the end is the closing main or body tag.

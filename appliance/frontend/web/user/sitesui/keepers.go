@@ -135,8 +135,9 @@ func (q *request) handleOrphansPage() error {
 	return q.Render("sites-left", page.Page{Title: q.Translate("sites.left"), ActiveTab: "home", Body: b, ExtraStylesheet: stylesheet})
 }
 
-// handleResolveOrphan transfers an orphaned site to a user, or deletes it. A site that is to be
-// deleted is first transferred to the keeper, so that it can be restored.
+// handleResolveOrphan transfers a site that has no editor left to a user, or deletes it. A site
+// that is to be deleted is first transferred to the requesting keeper, so that the keeper can
+// restore it.
 func (q *request) handleResolveOrphan() error {
 	if !q.IsKeeper() {
 		return q.RenderKeepersOnly()
@@ -171,7 +172,7 @@ func (q *request) handleResolveOrphan() error {
 // returns "" if the user edits no sites.
 func (p *Pages) AccountClosureNotice(r *page.Request, user ident.AccountID) string {
 	q := &request{p, r}
-	all, _ := p.Sites.List() // without the circle state, no account can be closed either
+	all, _ := p.Sites.List() // if sites cannot be read, closing the account would fail too
 	var shared, soleEditor []string
 	for _, s := range all {
 		switch {

@@ -52,8 +52,8 @@ func (q *request) loadSiteList() (b siteListData, err error) {
 	return b, err
 }
 
-// siteListEntry returns the list entry for s. For an editor of the site the entry states the
-// audience. For other users it names the editors.
+// siteListEntry returns the list entry for s. For an editor of the site, the entry says who may
+// view the site. For other users it lists the editors by the display names in names.
 func (q *request) siteListEntry(s site.Site, names map[ident.AccountID]string) filesui.SiteLink {
 	l := filesui.NewSiteLink(s)
 	if l.Description = q.editorsByline(s, names); s.HasEditor(q.User.Account) {
@@ -96,7 +96,7 @@ func (q *request) handleLiveList() error {
 // home page.
 func (p *Pages) HomePageSites(r *page.Request) (entries []filesui.SiteLink) {
 	q := &request{p, r}
-	list, _ := p.Sites.List() // the home page has its own message for unreadable circle state
+	list, _ := p.Sites.List() // the home page has its own message for this read error
 	list = slices.DeleteFunc(list, func(s site.Site) bool {
 		return !s.DeletedAt.IsZero() || s.IsDisabledOnThisBox || !s.IsVisibleTo(q.User.Account)
 	})

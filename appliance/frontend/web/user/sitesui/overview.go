@@ -19,7 +19,7 @@ const siteReadTimeout = 6 * time.Second
 // overviewData is the template data for the overview page of a site.
 type overviewData struct {
 	siteHeader
-	AudienceText, DisabledNotice, ReadErrorText string // the site's audience; boxes that disable it; why its files are unreadable
+	AudienceText, DisabledNotice, ReadErrorText string // who may view the site; boxes that do not serve it; why its files are unreadable
 	PrimaryURL, ReachabilityHint                string // the best URL, and where it works
 	QRCode                                      template.HTML
 	AllAddresses                                []siteAddress
@@ -88,7 +88,7 @@ func (q *siteRequest) addDraftState(ctx context.Context, state draft.State, b *o
 	if b.IsWebxdcApp {
 		b.OpenURL, b.EditURL = access.IdentifyVisitorPath(q.site.Name), "" // an app's content is entered in the app itself
 	}
-	if state.CanUndo && !state.PreviousWasEmpty && !(state.LastChangeWasUndo && state.DraftDiffers) { // after an undo that left a draft, "Publish" is the redo
+	if state.CanUndo && !state.PreviousWasEmpty && !(state.LastChangeWasUndo && state.DraftDiffers) { // if an undo left the undone version as the draft, "Publish" redoes it, so offer no button
 		b.UndoToken = state.VersionToken
 	}
 	if !state.PublishedAt.IsZero() {
@@ -172,7 +172,8 @@ func (q *siteRequest) redirectAfterPublish(r draft.Result, err error) error {
 	return q.redirectWithResult(err, q.overviewURL(), q.overviewURL(), n)
 }
 
-// withUndoButton adds to n a button that restores the previous version, if there is one.
+// withUndoButton adds a button to the flash message n that restores the site's previously published
+// version, if there is one. The argument label is the message key of the button's text.
 func (q *siteRequest) withUndoButton(n page.Flash, label string) page.Flash {
 	ctx, cancel := context.WithTimeout(q.R.Context(), siteReadTimeout)
 	defer cancel()
@@ -185,8 +186,8 @@ func (q *siteRequest) withUndoButton(n page.Flash, label string) page.Flash {
 // maxNamesInFlash is the maximum number of files that one line of a flash message lists by name.
 const maxNamesInFlash = 5
 
-// publishResultFlash returns a flash message with the text key, followed by any warnings about the
-// published files in r.
+// publishResultFlash returns a flash message with the translated text for key, followed by any
+// warnings about the published files in r.
 func (q *siteRequest) publishResultFlash(key string, r draft.Result) page.Flash {
 	n := page.Flash{Text: q.Translate(key)}
 	for _, group := range []struct {

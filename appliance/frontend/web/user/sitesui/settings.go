@@ -98,15 +98,15 @@ func (q *request) siteDeletedFlash(name, title string) page.Flash {
 	return n
 }
 
-// setEditorAccess adds another user as an editor of the site or removes an editor, depending on
-// right.
+// setEditorAccess gives the user whom the form f names the permission right on the site, which adds
+// or removes that user as an editor. On success it shows the message for messageKey.
 func (q *siteRequest) setEditorAccess(f *page.Form, right circlestate.Permission, messageKey string) error {
 	pageURL := q.overviewURL() + "/more"
 	id, name, err := q.lookupUser(f.Get("who"))
 	if err == nil && id != q.User.Account {
 		err = q.Sites.SetMemberPermission(q.R.Context(), q.User.Account, q.site.Name, circlestate.Member{Account: id, Permission: right})
 	}
-	if errors.Is(err, sharedspace.ErrOwnerPermissionImmutable) || id == q.User.Account { // the page offers neither action, so the form is stale
+	if errors.Is(err, sharedspace.ErrOwnerPermissionImmutable) || id == q.User.Account { // the page never offers to change the owner or oneself, so the form is stale
 		q.Redirect(pageURL)
 		return nil
 	}

@@ -1,7 +1,7 @@
-// Package sitesui serves the pages on which users manage the circle's websites. They list the
-// sites, create a site, and edit a site's draft, pages, audience and editors. They also include the
-// pages on which keepers decide about sites. This package does not serve the sites themselves to
-// visitors.
+// Package sitesui serves the pages on which users manage the circle's websites. The pages list the
+// sites, create a site, and edit a site's draft, pages, audience and editors. Keepers also use them
+// to disable a site on their box and to reassign sites that have no editor left. This package does
+// not serve the sites themselves to visitors.
 //
 // All forms are idempotent: a form that is submitted twice takes effect once and shows the same
 // result both times.

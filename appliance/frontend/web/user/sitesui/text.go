@@ -16,15 +16,15 @@ import (
 const (
 	// maxTextBytes is the maximum size of a file that can be edited, in bytes.
 	maxTextBytes = 1_000_000
-	// maxSubmittedTextBytes is the maximum size of a submitted text that is too long to save but is
-	// still shown to the user again.
+	// maxSubmittedTextBytes is the maximum size of a text that is redisplayed in the editor after
+	// it was rejected for being too long to save.
 	maxSubmittedTextBytes = 4 * maxTextBytes
 )
 
 // errNotEditable means that a file is not text or is too large to edit.
 var errNotEditable = errors.New("no text, or too long")
 
-// textFile is the current content of a file as editors see it.
+// textFile is the current content of one of a website's files, as it is shown in the text editor.
 type textFile struct {
 	content string
 	etag    string // empty if the file does not exist
@@ -33,8 +33,9 @@ type textFile struct {
 	isPublished bool
 }
 
-// contentFingerprint returns a hash of the content, or "" if the file does not exist. The ETag
-// cannot serve this purpose, because a file gets a new ETag when a draft is started.
+// contentFingerprint returns a hash of the content, or "" if the file does not exist. The hash
+// detects edits by other users. The ETag cannot do that, because an unchanged file gets a new ETag
+// when the published site is copied to start a draft.
 func (t textFile) contentFingerprint() string {
 	if t.etag == "" {
 		return ""
@@ -48,8 +49,8 @@ func normalizeText(raw string) string {
 	return strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.ToValidUTF8(raw, "\ufffd"))
 }
 
-// readTextFile returns a file from the draft, or from the published site if there is no draft. It
-// detects the file's character encoding and converts the text to UTF-8.
+// readTextFile reads a file from the website's unpublished draft, or from the published site if
+// there is no draft. It detects the file's character encoding and converts the text to UTF-8.
 func (q *siteRequest) readTextFile(file string) (textFile, error) {
 	root, err := q.draftOrPublishedRoot(q.R.Context())
 	if err != nil {
@@ -79,18 +80,18 @@ func (q *siteRequest) readTextFile(file string) (textFile, error) {
 	return t, nil
 }
 
-// editConflictError means that a file has changed since the editor started from it. It holds the
-// current content.
+// editConflictError means that a file was changed after the user opened it in the editor. The error
+// holds the file's current content.
 type editConflictError struct{ current textFile }
 
 // Error implements the error interface.
 func (*editConflictError) Error() string { return "changed by somebody else" }
 
-// writeTextFile writes newText to file in the draft, unless the file already has that content. It
-// only overwrites the text whose fingerprint is base. If the file has other content, it returns an
-// *editConflictError.
+// writeTextFile writes newText to file in the website's unpublished draft, unless the file already
+// has that content. base is the fingerprint (hash) of the text that the user started editing. If
+// the file has changed since then, writeTextFile leaves it alone and returns an *editConflictError.
 func (q *siteRequest) writeTextFile(file, newText, base string) (space.WriteResult, error) {
-	for range 4 { // retry after starting the draft or losing a race
+	for range 4 { // retry after creating the site's draft, or after a concurrent write
 		current, err := q.readTextFile(file)
 		switch {
 		case err != nil:
@@ -99,7 +100,7 @@ func (q *siteRequest) writeTextFile(file, newText, base string) (space.WriteResu
 			return space.WriteResult{}, nil
 		case current.etag != "" && current.contentFingerprint() != base:
 			return space.WriteResult{}, &editConflictError{current}
-		case current.isPublished: // the draft's copy gets a new ETag, and a rejected write would land in the trash
+		case current.isPublished: // create the draft and reread: a write with the old ETag would fail and go to the trash
 			if err := q.draftPublisher.BeginDraft(q.R.Context()); err != nil {
 				return space.WriteResult{}, err
 			}
@@ -116,7 +117,8 @@ func (q *siteRequest) writeTextFile(file, newText, base string) (space.WriteResu
 	return space.WriteResult{}, space.ErrPrecondition
 }
 
-// putDraftFile stores a file in the draft. It starts a draft if there is none.
+// putDraftFile stores a file in the website's unpublished draft. It creates the draft if there is
+// none.
 func (q *siteRequest) putDraftFile(file string, r io.Reader, opt space.PutOptions) (space.WriteResult, error) {
 	ctx, draftPath := q.R.Context(), site.DraftDir+"/"+file
 	if err := q.draftPublisher.BeginDraft(ctx); err != nil {

@@ -19,7 +19,7 @@ import (
 // archive or an app.
 type uploadFormData struct {
 	ActionURL, IdempotencyKey string
-	AsksForTitle              bool // ask for a title, unless a script copies it from the form above
+	AsksForTitle              bool // show a title field, unless a script copies the title from another form on the page
 }
 
 // maxFormFields is the maximum number of fields that may precede the files in a form.
@@ -33,9 +33,9 @@ type streamingForm struct {
 	firstFile *multipart.Part // the first file; nil if there is none or it has been consumed
 }
 
-// readFormFields reads a multipart form up to its first file. It reads at most limit+1 bytes of a
-// field, so that the caller can detect a field that is too long. The limit shrinks by the size of
-// each field, but not below [page.MaxFormBytes].
+// readFormFields reads the ordinary fields of a multipart form, up to its first file. It reads at
+// most limit+1 bytes of a field, so that the caller can detect a field that is too long. After each
+// field, limit is reduced by that field's size, but not below [page.MaxFormBytes].
 func (q *request) readFormFields(limit int64) (*streamingForm, error) {
 	// Only the closing boundary may end the form. Package multipart treats a body that ends inside
 	// the headers of a part as complete, so a reader that always fails is appended to the body.
@@ -116,12 +116,12 @@ func titleFromPath(file string) string {
 }
 
 // beginUpload reads an upload form up to its first file. If the form has no file or cannot be
-// accepted, ok is false and the handler must return. Unless an error is returned, the browser has
-// then been redirected to back.
+// accepted, ok is false and the calling handler must return. In that case beginUpload either
+// returns an error or has redirected the browser to the URL back.
 func (q *request) beginUpload(back string) (_ *streamingForm, ok bool, _ error) {
 	p, err := q.readFormFields(page.MaxFormBytes)
 	if err == nil {
-		err = q.Sites.CheckCanCommit() // check before the files are transferred
+		err = q.Sites.CheckCanCommit() // fail early, before the browser uploads the files
 	}
 	if err != nil {
 		return nil, false, q.redirectWithResult(err, back, back, page.Flash{})
