@@ -124,7 +124,7 @@ func openAppliance(cfg Config, releasePort func()) (_ *Appliance, err error) {
 	a := &Appliance{machine: newMachine(cfg), storage: storage{unlockStateDir: func() {}, stopNodeDependencies: func() {}}}
 	defer func() {
 		if p := recover(); p != nil { // data on the disk may cause a panic, and then does so at every start
-			a.log.Error("start panics", "stack", string(debug.Stack()))
+			a.log.Error("panic during startup", "stack", string(debug.Stack()))
 			err = fmt.Errorf("panic: %v", p)
 		}
 		if err != nil {
@@ -186,7 +186,7 @@ func openRaftLog(dir string, log *slog.Logger) (*raftlog.Log, error) {
 	quarantined := statedir.QuarantinePath(dir, time.Now())
 	log.Error("raft log damaged", "err", err, "kept", quarantined)
 	if err := os.Rename(dir, quarantined); err != nil {
-		return nil, fmt.Errorf("set damaged raft log aside: %w", err)
+		return nil, fmt.Errorf("quarantine corrupt raft log: %w", err)
 	}
 	return raftlog.Open(cfg)
 }
@@ -350,7 +350,7 @@ func (a *Appliance) openRestoreDetector() {
 			err = errors.Join(err, restore.MarkRestoredOffline(a.cfg.Dir))
 		}
 		if reported && err != nil {
-			a.log.Warn("card says that the box was restored", "err", err)
+			a.log.Warn("cannot process the restore marker on the card", "err", err)
 		}
 	}
 	a.restoreDetector = restore.Open(restore.Config{Box: a.self.ID, StateDir: a.cfg.Dir, RaftNode: a.node, Logger: a.log})
@@ -395,7 +395,7 @@ func (a *Appliance) close() {
 	}
 	if a.nodeDependencyGroup != nil {
 		if err := a.nodeDependencyGroup.Wait(); err != nil {
-			a.log.Error("box ends", "err", err)
+			a.log.Error("box stopped with an error", "err", err)
 		}
 	}
 	if a.node != nil {
@@ -406,7 +406,7 @@ func (a *Appliance) close() {
 	}
 	if a.chunks != nil {
 		if err := a.chunks.Close(); err != nil {
-			a.log.Warn("close chunks", "err", err)
+			a.log.Warn("cannot close chunk store", "err", err)
 		}
 	}
 	a.unlockStateDir()

@@ -116,7 +116,7 @@ func (a *Appliance) openFrontends() (err error) {
 	cfg.Sites = sitesui.Config{Sites: new(a.Sites()), Hostnames: a.gateway.SiteHosts, Thumbnailer: a.frontendServices.thumbnails}
 	a.webServer, err = web.New(cfg)
 	if err != nil {
-		return fmt.Errorf("open the pages: %w", err)
+		return fmt.Errorf("listen for the web UI: %w", err)
 	}
 	return nil
 }
@@ -200,7 +200,7 @@ func (a *Appliance) newNetworkHandler(ctx context.Context) http.Handler {
 	mux.Handle("/dav/", davHandler)
 	a.registerKeeperRoutes(mux)
 	if keys, err := passkey.New(a.passkeyConfig()); err != nil {
-		a.log.Error("passkeys", "err", err)
+		a.log.Error("cannot set up passkeys", "err", err)
 	} else {
 		mux.Handle("/passkey", keys)
 		mux.Handle("/passkey/", keys)
@@ -247,7 +247,7 @@ func (a *Appliance) delayUntilLogApplied(ctx context.Context, h http.Handler) ht
 	go func() { // ends at the timeout at the latest
 		defer cancel()
 		if err := a.node.WaitApplied(replayCtx); err != nil && ctx.Err() == nil {
-			a.log.Warn("the box serves before it knows all that its log has", "err", err)
+			a.log.Warn("serving requests before the raft log is fully applied", "err", err)
 		}
 	}()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -305,13 +305,13 @@ func (a *Appliance) BoxInfo() api.BoxInfo {
 }
 
 // errWebUINotServing means that the box's own web UI did not answer a health check.
-var errWebUINotServing = errors.New("the pages do not answer")
+var errWebUINotServing = errors.New("the web UI is not responding")
 
 // checkServing returns an error if the box is degraded or its web UI does not answer /healthz. It
 // uses the IP address, because not every Linux system resolves the name localhost.
 func (a *Appliance) checkServing(ctx context.Context) error {
 	if why := a.DegradedReason(); !why.IsZero() {
-		return fmt.Errorf("the box is stuck: %s", why.Code)
+		return fmt.Errorf("the box is degraded: %s", why.Code)
 	}
 	if a.httpListener == nil {
 		return nil

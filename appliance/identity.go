@@ -21,7 +21,7 @@ func (a *Appliance) maintainIdentityRecord(ctx context.Context) error {
 		changed := a.node.CircleChanged()
 		if r := a.circle.Roster(); r != nil {
 			if err := a.record.Write(a.cfg.Dir, a.self.Key, a.buildIdentityRecord(ctx, r)); err != nil {
-				a.log.Warn("name plate", "err", err) // the disk may be full; the record is needed only after a failure
+				a.log.Warn("cannot write identity record", "err", err) // the disk may be full; the record is needed only after a failure
 			}
 		}
 		select {
@@ -70,7 +70,7 @@ func (a *Appliance) reportPreviousHang(ctx context.Context) error {
 	if !hung || !a.waitForCircleState(ctx) || a.node.WaitApplied(ctx) != nil {
 		return nil
 	}
-	a.log.Warn("redhen did not answer any more and was started again", "at", at)
+	a.log.Warn("redhen stopped responding and was restarted", "at", at)
 	for {
 		info := a.BoxInfo()
 		if !info.IsClaimed {

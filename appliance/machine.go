@@ -65,7 +65,7 @@ func (m *machine) openFirstBoot(cfg firstboot.Config, mayHaveKeeper func() bool)
 func (m *machine) bootFaults() []layout.BootFault {
 	found, err := layout.ReadFaults(m.cfg.MachineFS)
 	if err != nil {
-		m.log.Warn("what the start found is not known", "err", err)
+		m.log.Warn("cannot read boot faults", "err", err)
 	}
 	return found
 }
@@ -94,7 +94,7 @@ func (m *machine) openHTTPListener() (err error) {
 		return nil
 	}
 	if m.httpListener, err = m.cfg.ListenHTTP("tcp", m.cfg.HTTPAddr); err != nil {
-		return permanentError{fmt.Errorf("open the pages: %w", err)}
+		return permanentError{fmt.Errorf("listen for the web UI: %w", err)}
 	}
 	return nil
 }

@@ -33,7 +33,7 @@ func (a *Appliance) openSharedServices() {
 		}
 		event := circlestate.FileEvent{Kind: circlestate.EditConflict, Owner: who, FileNames: []string{strings.ReplaceAll(title, "/", "-")}}
 		if _, err := a.node.ProposeCommand(ctx, circlestate.Command{LogEvent: event.ToEvent()}); err != nil {
-			a.log.Warn("conflict copy not in the event log", "err", err)
+			a.log.Warn("cannot record conflict copy in the event log", "err", err)
 		}
 	}
 	a.frontendServices.photos = a.newPhotoLibrary()

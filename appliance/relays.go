@@ -18,12 +18,12 @@ import (
 func loadRentedRelays(dir string, log *slog.Logger) (list []addrbook.RentedRelay) {
 	b, err := atomicfile.ReadWithBackup(filepath.Join(dir, statedir.RentedRelaysFile), 4<<10)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		log.Warn("list of relays unreadable, taken for empty", "err", err)
+		log.Warn("cannot read relay list, treating it as empty", "err", err)
 	}
 	for line := range strings.Lines(string(b)) {
 		r, err := addrbook.ParseRentedRelay(strings.TrimSpace(line))
 		if err != nil {
-			log.Warn("relay left out", "err", err)
+			log.Warn("skipped invalid relay entry", "err", err)
 			continue
 		}
 		list = append(list, r)

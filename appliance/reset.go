@@ -34,7 +34,7 @@ func (a *Appliance) FactoryReset() error {
 
 // signalReset makes Run return so that the box can be reset.
 func (m *machine) signalReset() {
-	m.log.Info("box begins anew")
+	m.log.Info("resetting box")
 	select {
 	case m.factoryResetSignal <- struct{}{}:
 	default: // a reset has already been signalled
@@ -57,7 +57,7 @@ func (m *machine) waitForReset(ctx context.Context) error {
 // what data the box still holds either, so the data is archived rather than deleted.
 
 // errResetNotNeeded means that the box has no problem that a reset would fix.
-var errResetNotNeeded = errors.New("the box need not begin anew")
+var errResetNotNeeded = errors.New("the box does not need a reset")
 
 // ArchiveAndReset orders a degraded box to move everything that it has from its circle into an
 // archive directory. Run then returns [raftnode.ErrRestartRequired], and the next start brings up
@@ -93,7 +93,7 @@ func (m *machine) handleSDCardResetRequest(ctx context.Context, reason func() de
 		err = m.archiveAndReset(reason())
 	}
 	if requested && err != nil {
-		m.log.Warn("card asks to begin anew, which is not done", "err", err)
+		m.log.Warn("cannot perform the reset requested on the card", "err", err)
 	}
 	return nil
 }

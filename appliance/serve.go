@@ -174,7 +174,7 @@ func (s *supervisor) waitInFallback(ctx context.Context, reason degraded.Reason)
 		reason = degraded.FromError(err, degraded.CodeStateDirUnusable)
 	}
 	if s.fallbackServer == nil || s.fallbackServer.DegradedReason() != reason {
-		s.cfg.Logger.Error("box is stuck, and tries again", "err", reason.Detail)
+		s.cfg.Logger.Error("box cannot start, retrying", "err", reason.Detail)
 	}
 	if s.fallbackServer == nil {
 		if err := s.startFallback(ctx, reason, locked, socket); err != nil {

@@ -104,7 +104,7 @@ func (a *Appliance) Run(ctx context.Context) error {
 		startServices(ctx, requestsCtx, group, append(a.servicesIn(modeKeyless), frontends, service{name: "key file", run: a.waitForKeyFileChange}))
 	default:
 		startServices(ctx, requestsCtx, group, append(a.services(), frontends))
-		a.log.Info("box runs", "box", a.self.ID, "port", a.host.Port())
+		a.log.Info("box started", "box", a.self.ID, "port", a.host.Port())
 	}
 	return group.Wait()
 }

@@ -9,7 +9,7 @@ import (
 func (a *Appliance) repairStateFiles() {
 	var err error
 	if a.repairedStateFiles, err = atomicfile.RepairStateFiles(a.cfg.Dir); err != nil {
-		a.log.Warn("notes", "err", err) // not fatal, because each component copes with a corrupt state file
+		a.log.Warn("cannot repair state files", "err", err) // not fatal, because each component copes with a corrupt state file
 	}
 	if len(a.repairedStateFiles) > 0 {
 		a.log.Warn("notes had gone bad, and are mended", "files", a.repairedStateFiles)

@@ -300,10 +300,10 @@ func (n *Node) AllowPeersFrom(ahead *roster.State) {
 func (n *Node) DiscardQuarantinedJournals() error {
 	for _, d := range n.health.QuarantinedJournals() {
 		if err := n.recovery.JournalOwnWrites(d.Space); err != nil {
-			return fmt.Errorf("give up damaged journal: %w", err)
+			return fmt.Errorf("discard corrupt journal: %w", err)
 		}
 		if err := n.spaces.deleteQuarantined(d); err != nil {
-			return fmt.Errorf("give up damaged journal: %w", err)
+			return fmt.Errorf("discard corrupt journal: %w", err)
 		}
 	}
 	return nil

@@ -128,7 +128,7 @@ func (bs *branchMerger) run(ctx context.Context, afterRound func(context.Context
 			case ctx.Err() != nil:
 				return false
 			case err != nil:
-				bs.log.Info("branch waits", "shard", b.shard, "err", err)
+				bs.log.Info("cannot merge branch back yet", "shard", b.shard, "err", err)
 			case done:
 				bs.removeMerged(b)
 			}

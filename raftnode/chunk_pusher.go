@@ -29,7 +29,7 @@ const (
 )
 
 // errTargetSlow means that a push was canceled because another box is likely to be faster.
-var errTargetSlow = errors.New("the box is slow or silent")
+var errTargetSlow = errors.New("the box is slow or not responding")
 
 // chunkPusher sends the chunks of large files to other boxes for all spaces, and tracks how fast
 // each box stores them.

@@ -26,7 +26,7 @@ type eraManager struct {
 // a file. If a later step fails, the box stops, and the next startup resumes from that file.
 func (e *eraManager) beginEra(g *raftGroup, era recovery.EraIntent, onDone func(error)) {
 	if err := e.recovery.SaveEraIntent(g.shard, era); err != nil {
-		onDone(fmt.Errorf("note of an era: %w", err))
+		onDone(fmt.Errorf("save era intent: %w", err))
 		return
 	}
 	e.log.Info("era begins", "shard", g.shard, "era", era.Era, "replica", era.NewReplicaID)

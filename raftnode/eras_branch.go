@@ -49,7 +49,7 @@ func (e *eraManager) leaveOldEra(g *raftGroup) {
 // fetched.
 func (e *eraManager) leaveOldEraWithoutLog(ctx context.Context, rep *replica) error {
 	if !rep.predatesEra(e.circle.placedEra(rep.Shard)) {
-		return errors.New("the circle's news is not here yet") // the outdated local circle state would start the same replica again
+		return errors.New("the local circle state does not have the new era yet") // the outdated local circle state would start the same replica again
 	}
 	if err := e.fetchNewerEraState(ctx, rep); err != nil {
 		return err
@@ -68,14 +68,14 @@ func (e *eraManager) fetchNewerEraState(ctx context.Context, rep *replica) error
 			return theirs.View(func(r kv.Reader) error {
 				m, err := confstate.ReadMembership(r)
 				if err == nil && m.Era <= rep.Membership().Era {
-					err = errors.New("it has not heard of the new era")
+					err = errors.New("the peer's state predates the new era")
 				}
 				return err
 			})
 		})
 	}
 	if err != nil {
-		e.log.Info("cannot compare yet", "shard", rep.Shard, "err", err)
+		e.log.Info("cannot compare with peer state yet", "shard", rep.Shard, "err", err)
 	}
 	return err
 }

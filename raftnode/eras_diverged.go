@@ -34,7 +34,7 @@ func (e *eraManager) handleDivergence(g *raftGroup, from ident.BoxID, term, minI
 			if _, err = e.stateTransfer.fetchToFile(rep.replicaCtx, from, stateRequest{Shard: rep.Shard, MinIndex: minIndex}, p.StatePath); err == nil {
 				break
 			}
-			e.log.Info("cannot compare yet", "shard", rep.Shard, "err", err)
+			e.log.Info("cannot compare with peer state yet", "shard", rep.Shard, "err", err)
 			sleepCtx(rep.replicaCtx, maxRetryDelay)
 		}
 		e.loopQueue.put(func() {
@@ -57,7 +57,7 @@ func (e *eraManager) adoptPeerState(rep *replica, p recovery.LogLossRestartPoint
 	e.lifecycle.endReplica(rep, endReplicaOptions{finalFileSteps: func() error {
 		err := replicadir.RunSteps(e.recovery.DivergenceRecoverySteps(rep.Replica, p))
 		if err == nil {
-			e.log.Info("goes on with the state of the others", "shard", rep.Shard)
+			e.log.Info("adopted the state of the other replicas", "shard", rep.Shard)
 			e.health.setError(rep.Shard, nil)
 			e.health.recordRepairs(rep.Shard, repairCounts{divergences: 1})
 		}

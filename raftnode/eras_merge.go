@@ -42,7 +42,7 @@ func (e *eraManager) fetchCommonSpaces(ctx context.Context, merge circleMergeInf
 			continue
 		}
 		if err := e.stateTransfer.fetchPeerState(ctx, shard, at, 0); err != nil {
-			e.log.Info("to be compared later", "shard", shard, "err", err)
+			e.log.Info("cannot fetch peer state, postponing comparison", "shard", shard, "err", err)
 		}
 	}
 }

@@ -53,7 +53,7 @@ func (e *eraManager) prepareMoveToCircle(ctx context.Context, id ident.ReplicaID
 		v := e.circleFSM.View(r)
 		merge = e.circleMergeInfoFrom(v)
 		if p, _ := v.Placement(ident.CircleShard); !v.Roster().IsActive(e.cfg.Box) || p.ReplicaIDOnBox(e.cfg.Box) != id {
-			return errors.New("they do not count this box yet")
+			return errors.New("the other circle does not list this box yet")
 		}
 		return v.Err()
 	})

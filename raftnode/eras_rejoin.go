@@ -11,7 +11,7 @@ import (
 
 // ErrSoleVoter is returned by [Node.Rejoin] if this box is the only voter of the circle shard. The
 // boxes that continued without it must rejoin this box instead.
-var ErrSoleVoter = errors.New("this box decides for the circle")
+var ErrSoleVoter = errors.New("this box is the only voter of the circle")
 
 // Rejoin implements [Node.Rejoin].
 func (e *eraManager) Rejoin(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
@@ -35,7 +35,7 @@ func (e *eraManager) checkRejoin(id ident.ReplicaID) (already bool, err error) {
 	case rep.ID == id: // a replica that lost its log may already have obtained this ID by itself
 		return true, nil
 	case id <= e.replicaDir.HighestUsedReplicaID(rep.Shard):
-		return false, fmt.Errorf("replica %d: that number was used here", id)
+		return false, fmt.Errorf("replica %d: that replica ID was already used on this box", id)
 	case rep.IsSoleVoter() && !rep.isLogLost():
 		return false, ErrSoleVoter
 	}
@@ -51,13 +51,13 @@ func (e *eraManager) rejoinOnLoop(id ident.ReplicaID, onDone func(error)) {
 	}
 	rep := e.replicas.get(ident.CircleShard)
 	if rep.currentPhase() == phaseNoState {
-		onDone(errors.New("the records of the circle are being healed"))
+		onDone(errors.New("the circle state is being repaired"))
 		return
 	}
 	steps := func() error { return replicadir.RunSteps(e.recovery.RejoinSteps(rep.Replica, id)) }
 	e.lifecycle.endReplica(rep, endReplicaOptions{newID: id, finalFileSteps: steps, stopOnError: rep.currentPhase() != phaseNoLog, onDone: func(err error) {
 		if err == nil {
-			e.log.Info("back in the circle", "replica", id)
+			e.log.Info("rejoined the circle", "replica", id)
 			err = e.branches.open(rep.BranchPath())
 		}
 		onDone(err)
@@ -66,7 +66,7 @@ func (e *eraManager) rejoinOnLoop(id ident.ReplicaID, onDone func(error)) {
 
 // ErrRestartRequired is returned by [Node.Run] if the box must be restarted. The pending work is
 // done during startup, before anything else runs.
-var ErrRestartRequired = errors.New("the box begins anew")
+var ErrRestartRequired = errors.New("the box must restart")
 
 // MergeInto implements [Node.MergeInto].
 func (e *eraManager) MergeInto(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {

@@ -19,9 +19,9 @@ import (
 // to be lost. Nothing was changed.
 var (
 	// ErrBoxStillOnline means that a box that should be declared lost is still online.
-	ErrBoxStillOnline = errors.New("that box can be heard")
+	ErrBoxStillOnline = errors.New("that box is still online")
 	// ErrQuorumRemains means that the remaining boxes still form a majority.
-	ErrQuorumRemains = errors.New("enough boxes are left")
+	ErrQuorumRemains = errors.New("a quorum of boxes remains")
 )
 
 // SurvivorError means that another surviving box prevents [Node.TakeOver] from continuing the
@@ -175,7 +175,7 @@ func (e *eraManager) proposeErasForSpaces() {
 		others := slices.DeleteFunc(g.survivingBoxes(nil), func(b ident.BoxID) bool { return !g.isMemberPresent(b) })
 		e.spawn(func(ctx context.Context) {
 			if err := e.proposeEra(ctx, g.localReplica, voters, others); err != nil && ctx.Err() == nil {
-				e.log.Info("space cannot go on yet", "shard", shard, "err", err)
+				e.log.Info("cannot begin a new era for space yet", "shard", shard, "err", err)
 			}
 			e.loopQueue.put(func() {
 				if g.memberStatus == statusProposingEra {
@@ -203,7 +203,7 @@ func (g *raftGroup) forgetStaleLeader() {
 	}
 	g.wake()
 	if err := g.rawNode.ForgetLeader(); err != nil {
-		g.log.Debug("leader not forgotten", "shard", g.shard, "err", err)
+		g.log.Debug("cannot forget raft leader", "shard", g.shard, "err", err)
 	}
 }
 

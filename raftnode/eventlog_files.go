@@ -71,7 +71,7 @@ func (dy *eventLogger) run(ctx context.Context) {
 			c := circlestate.Command{LogEvent: circlestate.FileEvent{Kind: t.outcome, Owner: t.account, FileNames: names}.ToEvent()}
 			rand.Read(c.ID[:])
 			for _, err := dy.proposer.ProposeCommand(ctx, c); err != nil && ctx.Err() == nil; _, err = dy.proposer.ProposeCommand(ctx, c) {
-				dy.log.Debug("diary", "err", err)
+				dy.log.Debug("cannot record connection flood in the event log", "err", err)
 				sleepCtx(ctx, maxRetryDelay)
 			}
 		}

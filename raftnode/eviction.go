@@ -81,7 +81,7 @@ func (ns *evictionManager) proposeOnce(ctx context.Context, c circlestate.Comman
 	defer cancel()
 	out, err := ns.proposer.ProposeCommand(ctx, c)
 	if done = err == nil && out.Code == circlestate.Done; !done {
-		ns.log.Debug("notice waits", "outcome", string(out.Code), "err", err)
+		ns.log.Debug("cannot commit eviction command yet", "outcome", string(out.Code), "err", err)
 	}
 	return done
 }

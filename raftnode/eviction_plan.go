@@ -170,6 +170,6 @@ func (ns *evictionManager) evictLastCopies(ctx context.Context, boxes []placemen
 		}
 	}
 	if ns.proposeOnce(ctx, circlestate.Command{MarkSpaceLost: &lose}) {
-		ns.log.Warn("last copy goes", "shard", s.ID)
+		ns.log.Warn("evicting the last copy of a space", "shard", s.ID)
 	}
 }

@@ -117,8 +117,8 @@ func (r *replica) visitCatalogChunks(ctx context.Context, visit func(chunk.Hash)
 
 // Reasons why no chunk may be removed now.
 var (
-	errNoReplica    = errors.New("no replica is here")
-	errRootsUnknown = errors.New("it is not settled what is needed")
+	errNoReplica    = errors.New("this box has no replica")
+	errRootsUnknown = errors.New("cannot determine which chunks are in use")
 )
 
 // checkGCAllowed returns an error if no chunk may be removed now. That is the case while:
@@ -172,7 +172,7 @@ func (r *replica) gcBlockReason() string {
 func (l *raftLoop) checkTransfers() error {
 	for shard, g := range l.groups {
 		if shard != ident.CircleShard && (g.snapshotPhase != snapshotNone || len(g.snapshotsInFlight) > 0) {
-			return fmt.Errorf("%w: a snapshot of shard %s is on its way", errRootsUnknown, shard)
+			return fmt.Errorf("%w: a snapshot of shard %s is being transferred", errRootsUnknown, shard)
 		}
 	}
 	for shard, rep := range l.replicas.all() {

@@ -47,7 +47,7 @@ func (rs *gcRoots) survey(ctx context.Context, visit func(chunk.Hash)) (silent c
 		return 0, err
 	}
 	if err := rs.syncResolvedWrites(reps); err != nil { // not fatal: a disk too full for this write needs garbage collection most
-		rs.log.Warn("settled writes may come back", "err", err)
+		rs.log.Warn("cannot sync resolved writes, they may be replayed", "err", err)
 	}
 	return silent, rs.checkReplicaSetComplete(ctx, reps)
 }
@@ -90,7 +90,7 @@ func (rs *gcRoots) waitUntilUpToDate(ctx context.Context, reps map[ident.ShardID
 	for shard, rep := range reps {
 		all.Go(func() error {
 			if rep.failure() != nil || !rep.Membership().IsMajority(rep.reachableMembers()) {
-				return fmt.Errorf("%w: shard %s is stopped or apart", errRootsUnknown, shard)
+				return fmt.Errorf("%w: shard %s is stopped or partitioned", errRootsUnknown, shard)
 			}
 			waitCtx, cancel := context.WithTimeout(ctx, gcSurveyTimeout)
 			defer cancel()
@@ -132,7 +132,7 @@ func (rs *gcRoots) checkReplicaSetComplete(ctx context.Context, reps map[ident.S
 		return fmt.Errorf("shard %s: %w", quarantined[0].Space, ErrJournalCorrupt)
 	}
 	if !maps.Equal(reps, rs.replicas.all()) {
-		return fmt.Errorf("%w: replicas came or went", errRootsUnknown)
+		return fmt.Errorf("%w: replicas were added or removed", errRootsUnknown)
 	}
 	if err := rs.loop.checkTransfersOnLoop(ctx); err != nil {
 		return err
@@ -142,7 +142,7 @@ func (rs *gcRoots) checkReplicaSetComplete(ctx context.Context, reps map[ident.S
 			p, _ := v.Placement(space.ID)
 			for _, r := range p.Replicas {
 				if r.Box == rs.cfg.Box && reps[space.ID] == nil {
-					return fmt.Errorf("%w: shard %s is yet to begin here", errRootsUnknown, space.ID)
+					return fmt.Errorf("%w: shard %s has not started on this box yet", errRootsUnknown, space.ID)
 				}
 			}
 		}

@@ -159,7 +159,7 @@ func (g *raftGroup) wake() {
 	g.idleTicks = 0
 	if g.asleep {
 		g.asleep = false
-		g.log.Debug("shard wakes", "shard", g.shard)
+		g.log.Debug("shard woke up", "shard", g.shard)
 	}
 	g.loop.dirtyGroups = append(g.loop.dirtyGroups, g)
 }
@@ -226,7 +226,7 @@ func (g *raftGroup) step(from ident.BoxID, m *pb.Message) {
 
 var (
 	errLocalMessageType = errors.New("not a message between boxes")
-	errWrongSender      = errors.New("the replica is another box's")
+	errWrongSender      = errors.New("the replica belongs to another box")
 )
 
 // validateMessage checks that a message is of a type that boxes send to each other, and that it
@@ -271,11 +271,11 @@ func (g *raftGroup) stepRemote(from ident.BoxID, m *pb.Message) {
 			panic(r)
 		}
 		if last, err := g.localReplica.Log.LastIndex(); err == nil && m.GetType() == pb.MsgHeartbeat && m.GetCommit() > last {
-			g.log.Error("the log ends before what it promised", "shard", g.shard, "last", last, "promised", m.GetCommit())
+			g.log.Error("raft log ends before an index that it acknowledged", "shard", g.shard, "last", last, "promised", m.GetCommit())
 			g.hooks.onLogLost(g)
 			return
 		}
-		g.localReplica.fail(fmt.Errorf("raft could not take a message of %s: %v", from.Short(), r))
+		g.localReplica.fail(fmt.Errorf("raft could not process a message from %s: %v", from.Short(), r))
 	}()
 	g.stepLocal(m)
 }
@@ -330,7 +330,7 @@ func (g *raftGroup) setLeader(id ident.ReplicaID) {
 	} else {
 		g.leaderlessSince, g.fastElection = time.Time{}, fastElection{}
 	}
-	g.log.Info("leader", "shard", g.shard, "replica", id, "box", g.boxOf(id).Short(), "term", g.rawNode.BasicStatus().GetTerm())
+	g.log.Info("leader changed", "shard", g.shard, "replica", id, "box", g.boxOf(id).Short(), "term", g.rawNode.BasicStatus().GetTerm())
 	moved := g.leaderChanged
 	g.leaderChanged = make(chan struct{})
 	g.localReplica.publishStatus(g)
@@ -393,7 +393,7 @@ func (g *raftGroup) writeToLog(m *pb.Message) {
 			}
 			if w.Snapshot != nil {
 				if err := g.localReplica.FinishLogReset(); err != nil {
-					g.log.Warn("end of log reset", "shard", g.shard, "err", err)
+					g.log.Warn("cannot finish raft log reset", "shard", g.shard, "err", err)
 				}
 			}
 			g.deliverResponses(m.GetResponses())

@@ -16,7 +16,7 @@ import (
 // Only the leader knows the state that its next entry will be applied to, so only it can do that
 // without undoing a concurrent change. All code in this file runs on the Raft loop.
 
-var errBoxLevelsUnconfirmed = errors.New("what the boxes read is not settled")
+var errBoxLevelsUnconfirmed = errors.New("the format levels of the boxes are not confirmed")
 
 // raiseLevelIfReady raises the circle's format level (data format version) once the last box that
 // cannot read the new level has left the circle. It does so by resubmitting this box's settings,
@@ -94,6 +94,6 @@ func (g *raftGroup) proposeSettings(c circlestate.Command) {
 		err = g.rawNode.Propose(entry.Entry{Kind: entry.KindCommand, Body: b}.Encode())
 	}
 	if err != nil {
-		g.log.Debug("settings not said again", "box", c.Proposer.Short(), "err", err)
+		g.log.Debug("cannot resubmit box settings", "box", c.Proposer.Short(), "err", err)
 	}
 }

@@ -58,7 +58,7 @@ func (r *replica) makeSnapshot() {
 	defer r.mu.Unlock()
 	r.snapshotInProgress = false
 	if err != nil {
-		r.log.Warn("make snapshot", "shard", r.Shard, "err", err)
+		r.log.Warn("cannot create snapshot", "shard", r.Shard, "err", err)
 		return
 	}
 	if old := r.snapshot; old != nil && old.path != s.path {
@@ -127,7 +127,7 @@ func (g *raftGroup) fetchSnapshot(from ident.BoxID, m *pb.Message) {
 	}
 	var ref snapshotRef
 	if err := wire.Unmarshal(m.GetSnapshot().GetData(), &ref); err != nil || ref.Box != from {
-		g.log.Warn("snapshot message", "shard", g.shard, "box", from.Short(), "err", err)
+		g.log.Warn("invalid snapshot message", "shard", g.shard, "box", from.Short(), "err", err)
 		return
 	}
 	if m.GetSnapshot().GetMetadata().GetIndex() <= g.localReplica.AppliedIndex() {
@@ -191,9 +191,9 @@ func (g *raftGroup) onSnapshotFetched(from ident.BoxID, m *pb.Message, err error
 		if g.snapshotPhase == snapshotInstalling || g.localReplica.AppliedIndex() >= m.GetSnapshot().GetMetadata().GetIndex() {
 			return
 		}
-		err = errors.New("raft has no use for it")
+		err = errors.New("raft ignored the snapshot")
 	}
-	g.log.Info("snapshot did not help", "shard", g.shard, "box", from.Short(), "err", err)
+	g.log.Info("snapshot was not installed", "shard", g.shard, "box", from.Short(), "err", err)
 	g.sendSnapshotFailure(from)
 }
 

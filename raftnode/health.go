@@ -50,7 +50,7 @@ func (h *healthTracker) setError(shard ident.ShardID, err error) {
 		delete(h.shardErrors, shard)
 		return
 	}
-	h.log.Warn("housekeeping", "shard", shard, "err", err)
+	h.log.Warn("shard maintenance failed", "shard", shard, "err", err)
 	h.shardErrors[shard] = err
 }
 

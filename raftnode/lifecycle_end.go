@@ -40,11 +40,11 @@ type endReplicaOptions struct {
 	stopOnError bool          // if finalFileSteps fails, stop the box; the next startup resumes the steps
 }
 
-var errReplicaNotActive = errors.New("the replica never began, or is ending already")
+var errReplicaNotActive = errors.New("the replica never started, or is already stopping")
 
 // errNotRepaired wraps an error that occurred while a replica's files were being changed or
 // reopened, for example because the disk is full. The operation will be retried.
-var errNotRepaired = errors.New("not healed yet")
+var errNotRepaired = errors.New("not repaired yet")
 
 // endReplica ends a replica as described by e. It runs on the Raft loop.
 func (lc *replicaLifecycle) endReplica(rep *replica, e endReplicaOptions) {
@@ -106,7 +106,7 @@ func (lc *replicaLifecycle) runFinalSteps(rep *replica, e endReplicaOptions) {
 // block the Raft loop.
 func (lc *replicaLifecycle) openSuccessor(rep *replica, id ident.ReplicaID, onDone func(error)) {
 	if err := rep.State.Close(); err != nil {
-		lc.log.Warn("close state", "shard", rep.Shard, "err", err)
+		lc.log.Warn("cannot close state file", "shard", rep.Shard, "err", err)
 	}
 	for wait := time.Duration(0); sleepCtx(lc.lifetimeCtx, wait); {
 		if rep.Shard != ident.CircleShard && errors.Is(lc.circle.ViewCircleState(func(circlestate.View) error { return nil }), kv.ErrClosed) {
@@ -161,10 +161,10 @@ func (lc *replicaLifecycle) convertToBranch(rep *replica) error {
 
 // remove releases a replica and deletes its files. It runs on the Raft loop.
 func (lc *replicaLifecycle) remove(rep *replica) {
-	lc.log.Info("replica ends", "shard", rep.Shard, "replica", rep.ID)
+	lc.log.Info("replica ended", "shard", rep.Shard, "replica", rep.ID)
 	lc.release(rep, func() {
 		if err := errors.Join(rep.State.Close(), rep.RemoveFiles(), rep.removeNameIndex()); err != nil {
-			lc.log.Warn("remove state", "shard", rep.Shard, "err", err)
+			lc.log.Warn("cannot remove state file", "shard", rep.Shard, "err", err)
 		}
 	})
 }

@@ -54,7 +54,7 @@ func (u *maintenanceRunner) start() {
 	for _, task := range []func(context.Context) error{u.countChunks, u.uptimeClock.Run, u.scrubber.Run, u.collector.Run, u.runChunkRepair, u.verifyRecentChunks} {
 		u.spawn(func(ctx context.Context) {
 			if err := task(ctx); err != nil {
-				u.log.Warn("upkeep", "err", err)
+				u.log.Warn("maintenance task failed", "err", err)
 			}
 		})
 	}
@@ -110,7 +110,7 @@ func (u *maintenanceRunner) verifyRecentChunks(ctx context.Context) error {
 		}
 	}
 	if bad > 0 {
-		u.log.Warn("the disk lost what it had confirmed", "chunks", bad)
+		u.log.Warn("the disk lost chunks that it had confirmed as written", "chunks", bad)
 	}
 	return nil
 }

@@ -50,7 +50,7 @@ func (r *replica) discardPurgedData(ctx context.Context) bool {
 		return false
 	}
 	if err := r.State.ReleaseUnusedPages(ctx); err != nil && !errors.Is(err, errors.ErrUnsupported) {
-		r.log.Warn("state not trimmed", "shard", r.Shard, "err", err)
+		r.log.Warn("cannot trim state file", "shard", r.Shard, "err", err)
 	}
 	compacted := make(chan struct{})
 	r.applyQueue.put(func() {

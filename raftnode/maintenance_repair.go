@@ -17,7 +17,7 @@ import (
 // ErrStateCorruptNoPeer is reported by boxes that use the older data formats (format level 1) if a
 // replica's state file is corrupt on disk and no other house with a copy is reachable. Such a box
 // uses the file as far as possible, and fetches it again when one of those houses is back.
-var ErrStateCorruptNoPeer = errors.New("the state file has rotted, and no other house has it now")
+var ErrStateCorruptNoPeer = errors.New("the state file is corrupt, and no other house can provide it now")
 
 const (
 	chunkRepairTimeout = time.Minute     // how long to try to fetch a corrupt chunk again before it counts as missing
@@ -94,7 +94,7 @@ func (u *maintenanceRunner) repairChunks(ctx context.Context, corrupt []chunk.Ha
 		still := slices.DeleteFunc(missing, u.cfg.Chunks.Has)
 		u.health.recordRepairs(shard, repairCounts{chunks: len(missing) - len(still)})
 		if err != nil || len(still) > 0 {
-			u.log.Warn("mend chunks", "shard", shard, "chunks", len(still), "err", err)
+			u.log.Warn("cannot repair chunks", "shard", shard, "chunks", len(still), "err", err)
 			rep.missingChunks.markIncomplete()
 			unrepaired = append(unrepaired, still...)
 		}
@@ -181,7 +181,7 @@ func (r *replica) verifyState(ctx context.Context) error {
 		err = r.PruneQuarantinedFiles(0)
 	}
 	if err != nil {
-		r.log.Warn("check state", "shard", r.Shard, "err", err)
+		r.log.Warn("cannot check state file", "shard", r.Shard, "err", err)
 	}
 	return err
 }

@@ -235,12 +235,12 @@ func (n *Node) abortStateScans() {
 func (n *Node) close() {
 	for _, rep := range n.replicas.all() {
 		if err := rep.State.Close(); err != nil {
-			n.log.Warn("close state", "shard", rep.Shard, "err", err)
+			n.log.Warn("cannot close state file", "shard", rep.Shard, "err", err)
 		}
 	}
 	for _, b := range n.branches.all() {
 		if err := b.state.Close(); err != nil {
-			n.log.Warn("close branch", "shard", b.shard, "err", err)
+			n.log.Warn("cannot close branch", "shard", b.shard, "err", err)
 		}
 	}
 	n.spaces.close()

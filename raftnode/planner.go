@@ -51,7 +51,7 @@ func (pl *placementPlanner) planIfLeader(ctx context.Context) (pending bool, err
 	pending, err = pl.plan(attemptCtx)
 	splitPending, splitErr := pl.commitPendingSplit(attemptCtx)
 	if err = errors.Join(err, splitErr); err != nil && ctx.Err() == nil {
-		pl.log.Debug("plan", "err", err)
+		pl.log.Debug("placement planning failed", "err", err)
 	}
 	return pending || splitPending, err
 }
@@ -90,7 +90,7 @@ func (pl *placementPlanner) plan(ctx context.Context) (pending bool, _ error) {
 		if err != nil {
 			return true, err
 		}
-		pl.log.Info("placement", "shard", c.Shard, "why", c.Reason, "outcome", string(out.Code))
+		pl.log.Info("proposed placement change", "shard", c.Shard, "why", c.Reason, "outcome", string(out.Code))
 		if out.Code != circlestate.Done {
 			refused = fmt.Errorf("placement of shard %s: %s", c.Shard, out.Code)
 		}
@@ -117,7 +117,7 @@ func (pl *placementPlanner) reassignClashingIDs(shard ident.ShardID, p circlesta
 		ctx, cancel := context.WithTimeout(nodeCtx, commitAttemptTimeout)
 		defer cancel()
 		if out, err := pl.proposer.ProposeCommand(ctx, circlestate.Command{SetPlacement: &set}); err == nil {
-			pl.log.Info("placement", "shard", shard, "why", "a number at two boxes", "outcome", string(out.Code))
+			pl.log.Info("proposed placement change", "shard", shard, "why", "a number at two boxes", "outcome", string(out.Code))
 		}
 	})
 }

@@ -65,7 +65,7 @@ func (pl *placementPlanner) commitPendingSplit(ctx context.Context) (pending boo
 	}
 	out, err := pl.proposer.ProposeCommand(ctx, circlestate.Command{RosterChange: &circlestate.RosterChange{Change: splits[0]}})
 	if err == nil {
-		pl.log.Info("boxes part", "outcome", string(out.Code))
+		pl.log.Info("proposed circle split", "outcome", string(out.Code))
 	}
 	return true, err
 }

@@ -34,7 +34,7 @@ const servicePropose = "redhen/settle/1"
 
 // ErrPartitioned means that no majority of a shard's houses was reachable in time. If the request
 // was sent, it may still take effect.
-var ErrPartitioned = errors.New("not enough houses are in reach")
+var ErrPartitioned = errors.New("not enough houses are reachable")
 
 // ErrCommitTimeout means that a commit timed out although this box needs no other house to commit,
 // so the cause is not an unreachable house. The request may still take effect.
@@ -97,7 +97,7 @@ func (s *entryProposer) proposeAndWait(ctx context.Context, shard ident.ShardID,
 		if ctx.Err() != nil {
 			return entry.Result{}, s.timeoutError(shard, err)
 		}
-		s.log.Debug("settle again", "shard", shard, "err", err)
+		s.log.Debug("retrying proposal", "shard", shard, "err", err)
 		if errors.Is(err, errLeaderChanged) {
 			wait = minRetryDelay
 			continue

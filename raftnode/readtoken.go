@@ -24,7 +24,7 @@ type ReadToken struct{ packed string }
 const maxReadTokenBytes = 300
 
 // errInvalidReadToken is the only error that [ParseReadToken] returns.
-var errInvalidReadToken = errors.New("not a mark")
+var errInvalidReadToken = errors.New("invalid read token")
 
 // String returns the token as at most 400 characters of base64url.
 func (m ReadToken) String() string { return base64.RawURLEncoding.EncodeToString([]byte(m.packed)) }

@@ -62,13 +62,13 @@ const (
 
 // ErrCannotReclaimNow means that no space can be reclaimed now, because houses are offline or
 // copies are being moved.
-var ErrCannotReclaimNow = errors.New("no room can be made now")
+var ErrCannotReclaimNow = errors.New("no disk space can be reclaimed now")
 
 // ErrReclaimedTooLittle means that files were purged from the trash for an upload that still did
 // not fit.
-var ErrReclaimedTooLittle = errors.New("the room that was made is too little")
+var ErrReclaimedTooLittle = errors.New("too little disk space was reclaimed")
 
-var errTrashTooSmall = errors.New("what was removed would not make enough room")
+var errTrashTooSmall = errors.New("purging the trash would not free enough space")
 
 // reclaimFailure records that the houses of a space had no free space for size bytes.
 type reclaimFailure struct {
@@ -178,7 +178,7 @@ func (s *Space) reclaimOnVoters(ctx context.Context, w catalog.Write) {
 		err = s.reclaimer.purge(ctx, w.Author, items)
 	}
 	if err != nil {
-		s.log.Debug("no room in other houses", "shard", s.id, "err", err)
+		s.log.Debug("cannot reclaim space in other houses", "shard", s.id, "err", err)
 		r.recentFailures[s.id] = reclaimFailure{size, time.Now()}
 	}
 }

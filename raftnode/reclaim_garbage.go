@@ -59,7 +59,7 @@ func (rm *diskReclaimer) trimStates(ctx context.Context) {
 		cancel()
 		if rep.trimFailed.Store(err != nil); err != nil {
 			rep.isTrimmed.Store(errors.Is(err, errors.ErrUnsupported))
-			rm.log.Info("state keeps its size", "shard", shard, "err", err)
+			rm.log.Info("cannot trim state file", "shard", shard, "err", err)
 		}
 	}
 }
@@ -99,7 +99,7 @@ func (rm *diskReclaimer) runGarbageClearing(ctx context.Context) {
 		again = nil
 		rm.gcRoots.surveyIncomplete.Store(false)
 		if err := rm.clearGarbageWhile(ctx, func() bool { return rm.quotas.isAnyUserShortOfSpace(lowDiskSpaceBytes) }); err != nil || rm.gcRoots.surveyIncomplete.Load() {
-			rm.log.Debug("garbage stays", "err", err)
+			rm.log.Debug("cannot collect garbage", "err", err)
 			again = time.After(wait)
 		}
 		sleepCtx(ctx, time.Since(began))

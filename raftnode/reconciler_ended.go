@@ -48,7 +48,7 @@ func (sw *replicaReconciler) watchEndedSpaces(ctx context.Context) {
 		})
 		for _, s := range ended {
 			if err := sw.purgeIfDue(ctx, s); err != nil && ctx.Err() == nil {
-				sw.log.Warn("ended space", "shard", s.ID, "err", err)
+				sw.log.Warn("cannot purge deleted space", "shard", s.ID, "err", err)
 			}
 		}
 	}

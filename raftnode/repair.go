@@ -64,7 +64,7 @@ func (h *replicaRepairer) recoverState(ctx context.Context, rep *replica) {
 			}
 			nextPooledRestore = time.Now().Add(rep.pooledRestoreDelay())
 		}
-		h.log.Info("state not to be had now", "shard", rep.Shard, "err", err)
+		h.log.Info("cannot fetch state from other houses yet", "shard", rep.Shard, "err", err)
 		sleepCtx(ctx, slowRetryDelay)
 	}
 }

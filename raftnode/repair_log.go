@@ -92,8 +92,8 @@ func unusedFutureTerm(term uint64) uint64 { return term + 1<<10 + rand.Uint64N(1
 
 // Reasons why a replica whose log is lost gets no new replica ID.
 var (
-	errOldEra    = errors.New("the shard goes on in a later era")
-	errNotMember = errors.New("the others do not count this box")
+	errOldEra    = errors.New("the shard has moved to a later era")
+	errNotMember = errors.New("the other replicas do not list this box as a member")
 )
 
 // requestNewReplicaID makes the circle assign a new replica ID to this box's replica, whose Raft
@@ -127,7 +127,7 @@ func (h *replicaRepairer) requestNewReplicaID(ctx context.Context, rep *replica)
 		Shard: rep.Shard, IfVersion: p.Version, Replicas: slices.SortedFunc(slices.Values(p.Replicas), compareReplicaIDs), NextReplicaID: next + 1,
 	}})
 	if err == nil && out.Code != circlestate.Done {
-		err = fmt.Errorf("new number refused: %s", out.Code)
+		err = fmt.Errorf("new replica ID rejected: %s", out.Code)
 	}
 	return next, err
 }

@@ -60,7 +60,7 @@ func (h *replicaRepairer) tryPooledRestore(ctx context.Context, rep *replica) bo
 	for i, ref := range remnants {
 		paths[i] = fmt.Sprintf("%s%sleft%d", rep.StatePath, statedir.SuffixSnapshot, i) // startup removes leftovers with this name
 		if err := h.chunkSync.FetchFile(ctx, ref.Box, ref.Name, paths[i], ref.Size, ref.Hash); err != nil {
-			h.log.Warn("fetch what is left of a state", "shard", rep.Shard, "err", err)
+			h.log.Warn("cannot fetch the remnant of a state file", "shard", rep.Shard, "err", err)
 			removeFiles(paths[:i+1])
 			return false
 		}

@@ -25,7 +25,7 @@ func (h *replicaRepairer) recoverCircleShard(ctx context.Context) {
 			h.hooks.onCircleChanged()
 			return
 		}
-		h.log.Debug("records of the circle not to be had now", "err", err)
+		h.log.Debug("cannot fetch circle state yet", "err", err)
 		if !sleepCtx(ctx, slowRetryDelay) {
 			return
 		}

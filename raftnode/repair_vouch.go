@@ -107,7 +107,7 @@ func (h *replicaRepairer) findResumePoint(ctx context.Context, rep *replica) (re
 		case err != nil:
 			all.unansweredErr = err
 		case r.Verdict == verdictUnknown:
-			all.unansweredErr = fmt.Errorf("%s cannot say now", box.Short())
+			all.unansweredErr = fmt.Errorf("%s cannot give a verdict now", box.Short())
 		case r.Verdict == verdictOthersHaveQuorum:
 			return recovery.LogLossRestartPoint{}, errOthersHaveQuorum
 		case r.Verdict == verdictResponderSawAll:
@@ -131,9 +131,9 @@ func (h *replicaRepairer) chooseFromAllReplies(ctx context.Context, rep *replica
 	case all.bestBox != "" && all.best.Verdict > verdictLogLostToo && ahead >= 0:
 		return h.resumeFromBox(ctx, rep, all.bestBox, all.maxTerm)
 	case all.bestBox != "" && (ahead > 0 || ahead == 0 && all.bestBox < h.cfg.Box):
-		return recovery.LogLossRestartPoint{}, fmt.Errorf("%s lost its log, too, and goes on first", all.bestBox.Short())
+		return recovery.LogLossRestartPoint{}, fmt.Errorf("%s also lost its log and restarts first", all.bestBox.Short())
 	case mine.Index == 0:
-		return recovery.LogLossRestartPoint{}, errors.New("nobody has a state of it")
+		return recovery.LogLossRestartPoint{}, errors.New("no box has a state of the shard")
 	}
 	return recovery.LogLossRestartPoint{ID: rep.ID, Term: unusedFutureTerm(max(all.maxTerm, mine.Term)), MayHaveLostEntries: true}, h.salvageLog(rep)
 }
@@ -151,7 +151,7 @@ func (h *replicaRepairer) requestVouch(ctx context.Context, box ident.BoxID, q v
 func (h *replicaRepairer) resumeFromBox(ctx context.Context, rep *replica, box ident.BoxID, term uint64) (recovery.LogLossRestartPoint, error) {
 	r, err := h.requestVouch(ctx, box, vouchRequest{Shard: rep.Shard, Replica: rep.ID, WantVouch: true, Term: term, Era: rep.Membership().Era})
 	if err == nil && !r.Vouched {
-		err = fmt.Errorf("%s does not vouch for it now", box.Short())
+		err = fmt.Errorf("%s does not vouch for the replica now", box.Short())
 	}
 	if err != nil {
 		return recovery.LogLossRestartPoint{}, err

@@ -86,7 +86,7 @@ func (r *replica) backupLogIndex() uint64 {
 func (r *replica) verifyBackup(ctx context.Context) error {
 	err := r.State.CheckBackup(ctx)
 	if errors.Is(err, kv.ErrDamaged) {
-		r.log.Error("second copy damaged", "shard", r.Shard, "err", err)
+		r.log.Error("backup copy of state file is corrupt", "shard", r.Shard, "err", err)
 		r.writeBackup()
 		r.health.recordRepairs(r.Shard, repairCounts{states: 1})
 	}

@@ -109,11 +109,11 @@ func (s *Space) getChunk(ctx context.Context, h chunk.Hash) ([]byte, error) {
 		return nil, fmt.Errorf("%w: %w", err, chunk.ErrNoOtherCopy)
 	}
 	if fetchErr != nil {
-		return nil, fmt.Errorf("%w; elsewhere: %w", err, fetchErr)
+		return nil, fmt.Errorf("%w; fetch from other boxes: %w", err, fetchErr)
 	}
 	if corrupt || s.replicas.get(s.id) != nil {
 		if err := s.quotas.storeChunk(s.id, h, b); err != nil && !errors.Is(err, chunk.ErrDiskFull) {
-			s.log.Warn("mend chunk", "chunk", h, "err", err)
+			s.log.Warn("cannot repair chunk", "chunk", h, "err", err)
 		} else if err == nil && corrupt {
 			s.health.recordRepairs(s.id, repairCounts{chunks: 1})
 		}
@@ -124,7 +124,7 @@ func (s *Space) getChunk(ctx context.Context, h chunk.Hash) ([]byte, error) {
 // close makes the space reject further writes.
 func (s *Space) close() {
 	if err := s.outbox.Close(); err != nil {
-		s.log.Warn("journal at the end", "shard", s.id, "err", err)
+		s.log.Warn("cannot close journal", "shard", s.id, "err", err)
 	}
 }
 

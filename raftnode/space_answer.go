@@ -175,7 +175,7 @@ func (s *Space) withPeerReadView(rep *replica, from ident.BoxID, q readRequest, 
 	for _, b := range q.RequesterPendingWrites {
 		w, err := catalog.DecodeWrite(b)
 		if err != nil || w.ID.Box != from {
-			return errors.New("read: not a write of the box that asks")
+			return errors.New("read: pending write is invalid or not from the requesting box")
 		}
 		pending.outboxWrites = append(pending.outboxWrites, w)
 	}

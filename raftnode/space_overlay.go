@@ -183,7 +183,7 @@ func (r *replica) unappliedLogWrites() ([]catalog.Write, entry.Position) {
 	if r.unappliedLogWritesCache.cancelReplicaCtx != end || r.unappliedLogWritesCache.applied != applied {
 		ws, err := r.readLogTailWrites()
 		if err != nil {
-			r.log.Warn("read the end of the log", "shard", r.Shard, "err", err)
+			r.log.Warn("cannot read the tail of the raft log", "shard", r.Shard, "err", err)
 			return nil, entry.Position{}
 		}
 		for i := range ws {

@@ -339,7 +339,7 @@ func (s *Space) readFromBox(ctx context.Context, q readRequest, box ident.BoxID)
 	defer cancel()
 	if s.circle.boxLevel(box) < 2 {
 		if q.ShownToken = nil; q.RequiredToken != nil {
-			return r, fmt.Errorf("%w at %s, for all it can tell", errReplicaBehind, box.Short())
+			return r, fmt.Errorf("%w at %s, which cannot check read tokens", errReplicaBehind, box.Short())
 		}
 	}
 	err = s.rpc.Call(ctx, box, serviceRead, q, &r)

@@ -19,10 +19,10 @@ import (
 var (
 	// ErrBehindToken means that this box lacks some of what a read token covers, and that it may
 	// still arrive.
-	ErrBehindToken = errors.New("this box has not all that was shown")
+	ErrBehindToken = errors.New("this box is behind the read token")
 	// ErrTokenLost means that this box will never have everything that a read token covers, or that
 	// no box can verify it.
-	ErrTokenLost = errors.New("what was shown cannot be vouched for")
+	ErrTokenLost = errors.New("the read token covers writes that are lost or cannot be verified")
 )
 
 // readTokenTracker remembers what recent reads of a space have shown, so that [Space.ReadToken] and

@@ -90,7 +90,7 @@ func (s *Space) awaitResult(ctx context.Context, p *outbox.PendingWrite, minCopi
 	out := catalog.Outcome{Status: catalog.Done, Version: p.ID}
 	switch {
 	case err != nil:
-		return out, 0, fmt.Errorf("keep write: %w", err)
+		return out, 0, fmt.Errorf("store write: %w", err)
 	case forwarded:
 		return out, 0, ErrCommitTimeout
 	case ctx.Err() != nil:
@@ -176,9 +176,9 @@ func (s *Space) sendUntilResolved(nodeCtx context.Context, p *outbox.PendingWrit
 		case errors.Is(err, chunksync.ErrPeerDiskFull):
 			s.reclaimOnVoters(nodeCtx, w)
 		case err != nil && nodeCtx.Err() == nil:
-			s.log.Debug("write waits", "shard", s.id, "write", w.ID, "err", err)
+			s.log.Debug("cannot commit write yet", "shard", s.id, "write", w.ID, "err", err)
 		case err == nil && res.WriteOutcome.Status == catalog.DependencyPending && time.Since(began) > writeDependencyTimeout:
-			s.log.Warn("what a write builds on was decided, and is lost", "shard", s.id, "write", w.ID)
+			s.log.Warn("a committed write that another write depends on is lost", "shard", s.id, "write", w.ID)
 			after = nil
 		}
 		sleepCtx(nodeCtx, wait)
@@ -224,7 +224,7 @@ func (s *Space) finishWrite(nodeCtx context.Context, p *outbox.PendingWrite, res
 	era := s.currentEra()
 	if lags {
 		if err := p.Persist(); err != nil {
-			s.log.Warn("journal", "shard", s.id, "err", err)
+			s.log.Warn("cannot persist write to journal", "shard", s.id, "err", err)
 		}
 	}
 	if rep == nil { // record the write before Resolve removes it from the pending writes, so that readers never miss it

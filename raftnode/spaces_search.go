@@ -66,7 +66,7 @@ func (ss *spaceRegistry) writeNameIndex(shard ident.ShardID) (written int64) {
 		return err
 	})
 	if err != nil && rep.replicaCtx.Err() == nil {
-		ss.log.Warn("search stays slow", "shard", shard, "err", err)
+		ss.log.Warn("cannot build name index, search stays slow", "shard", shard, "err", err)
 	}
 	return written
 }

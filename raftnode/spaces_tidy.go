@@ -50,7 +50,7 @@ func (ss *spaceRegistry) tidyAll(ctx context.Context, last map[ident.ShardID]cat
 		id.Seq++
 		last[shard] = id
 		if err := ss.proposeTidy(ctx, shard, id); err != nil {
-			ss.log.Debug("tidy", "shard", shard, "err", err)
+			ss.log.Debug("cannot propose catalog cleanup", "shard", shard, "err", err)
 			delete(last, shard) // start a new ID sequence, or the next write's DedupFloor would declare this one committed
 		} else {
 			stepped = true

@@ -126,7 +126,7 @@ func (c *stateTransfer) requestPlacement(ctx context.Context, shard ident.ShardI
 // fetchPeerState downloads a copy of a shard's state from one of the boxes. For the circle shard, a
 // nonzero wantID accepts only a state that assigns that replica ID to this box.
 func (c *stateTransfer) fetchPeerState(ctx context.Context, shard ident.ShardID, boxes []ident.BoxID, wantID ident.ReplicaID) error {
-	last := errors.New("nobody has it")
+	last := errors.New("no box has the state")
 	for _, box := range c.peers.SortByRTT(boxes) {
 		if box == c.cfg.Box {
 			continue
@@ -150,7 +150,7 @@ func (c *stateTransfer) fetchFromBox(ctx context.Context, shard ident.ShardID, b
 			return err
 		}
 		if r.Placement.ReplicaIDOnBox(c.cfg.Box) != wantID {
-			return fmt.Errorf("%s does not count this box yet", box.Short())
+			return fmt.Errorf("%s does not list this box yet", box.Short())
 		}
 		minIndex = r.Placement.Version
 	}
@@ -168,7 +168,7 @@ func (c *stateTransfer) fetchToFile(ctx context.Context, box ident.BoxID, q stat
 		return 0, err
 	}
 	if !r.Available {
-		return 0, fmt.Errorf("not at %s", box.Short())
+		return 0, fmt.Errorf("state is not available at %s", box.Short())
 	}
 	return r.Index, c.chunkSync.FetchFile(ctx, box, r.Snapshot.Name, path, r.Snapshot.Size, r.Snapshot.Hash)
 }
@@ -190,7 +190,7 @@ func (c *stateTransfer) fetchForMerge(ctx context.Context, id ident.ReplicaID, b
 	err = theirs.View(func(r kv.Reader) error {
 		v := c.circleFSM.View(r)
 		if p, _ := v.Placement(ident.CircleShard); !v.Roster().IsActive(c.cfg.Box) || p.ReplicaIDOnBox(c.cfg.Box) != id {
-			return errors.New("they do not count this box yet")
+			return errors.New("the other boxes do not list this box yet")
 		}
 		for shard, p := range v.Placements() {
 			for _, r := range p.Replicas {
@@ -207,7 +207,7 @@ func (c *stateTransfer) fetchForMerge(ctx context.Context, id ident.ReplicaID, b
 			continue
 		}
 		if err := c.fetchPeerState(ctx, shard, at, 0); err != nil {
-			c.log.Info("to be compared later", "shard", shard, "err", err)
+			c.log.Info("cannot fetch peer state, postponing comparison", "shard", shard, "err", err)
 		}
 	}
 	return nil

@@ -109,7 +109,7 @@ func (ct *watermarkUpdater) open() {
 
 func (ct *watermarkUpdater) save() {
 	if err := ct.watermarks.Save(ct.replicaDir.Path(statedir.WatermarksFile), ct.peers.OtherMembers()); err != nil {
-		ct.log.Warn("save counts", "err", err) // retried when a watermark changes
+		ct.log.Warn("cannot save commit watermarks", "err", err) // retried when a watermark changes
 	}
 }
 
@@ -125,7 +125,7 @@ func (ct *watermarkUpdater) watchLaggingReplicas(ctx context.Context) {
 			}
 			again = true
 			if mayLead, preserved := ct.probeHolders(ctx, rep, watermarkPos); !mayLead {
-				ct.log.Warn("nobody who could lead has what the disk forgot", "shard", rep.Shard, "index", watermarkPos.Index, "lost", !preserved)
+				ct.log.Warn("no box that could lead has the entries that the disk lost", "shard", rep.Shard, "index", watermarkPos.Index, "lost", !preserved)
 				ct.watermarks.AbandonRecoveryWait(rep.Shard, rep.ID, !preserved)
 			}
 		}

@@ -45,7 +45,7 @@ var (
 	ErrUnknownAccount = errors.New("account: no such account")
 	// ErrNoKeeperKey means that the account has no keeper key (the key with which a keeper signs
 	// membership changes), or lost the key when a forgotten password was reset.
-	ErrNoKeeperKey = errors.New("account: no keeper's key")
+	ErrNoKeeperKey = errors.New("account: no keeper key")
 )
 
 // ThrottledError means that a password was not checked because of too many wrong guesses. Wait is
@@ -130,7 +130,7 @@ type Authenticator struct {
 // New returns an Authenticator for the accounts in the circle state.
 func New(cfg Config) (*Authenticator, error) {
 	if cfg.Key.IsZero() || cfg.CircleState == nil || cfg.Hasher == nil {
-		return nil, errors.New("account: key, directory and hasher are required")
+		return nil, errors.New("account: key, circle state and hasher are required")
 	}
 	if cfg.Now == nil {
 		cfg.Now = time.Now

@@ -51,7 +51,7 @@ func (a *Authenticator) ChangePassword(ctx context.Context, id ident.AccountID, 
 	}
 	change.Account.SealedKeeperKey, err = a.cfg.Hasher.ReencryptKeeperKey(ctx, user.SealedKeeperKey, old, password)
 	if err != nil {
-		return circlestate.PutAccount{}, fmt.Errorf("account: seal the keeper's key again: %w", err)
+		return circlestate.PutAccount{}, fmt.Errorf("account: re-encrypt keeper key: %w", err)
 	}
 	return change, nil
 }

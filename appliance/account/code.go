@@ -21,18 +21,18 @@ import (
 // frontend can tell the user what to do.
 var (
 	// ErrCodeMalformed means that the text is not a code, or is only part of one.
-	ErrCodeMalformed = errors.New("account: no code")
+	ErrCodeMalformed = errors.New("account: malformed code")
 	// ErrCodeExpired means that the code has expired.
-	ErrCodeExpired = errors.New("account: the code is too old")
+	ErrCodeExpired = errors.New("account: the code has expired")
 	// ErrCodeUsed means that the code has been used, or that the password has changed since the
 	// code was issued.
 	ErrCodeUsed = errors.New("account: the code was used")
 	// ErrCodeNotSynced means that this box has not yet received the version of the account for
 	// which the code was issued.
-	ErrCodeNotSynced = errors.New("account: the code is newer than what this box knows")
+	ErrCodeNotSynced = errors.New("account: the code is newer than this box's circle state")
 	// ErrCodeIssuerUnauthorized means that the user who requested a password reset code may no
 	// longer authorize a reset. See CanAuthorizeReset.
-	ErrCodeIssuerUnauthorized = errors.New("account: the maker of the code has no say")
+	ErrCodeIssuerUnauthorized = errors.New("account: the issuer of the code is not authorized")
 	// ErrCodeFromOtherCircle means that no box of this circle issued the code.
 	ErrCodeFromOtherCircle = errors.New("account: the code was not made in this circle")
 )

@@ -25,9 +25,9 @@ var (
 	// ErrInvalidLoginName means that the text is not a valid login name.
 	ErrInvalidLoginName = errors.New("account: a login name has 1 to 32 of a–z, 0–9, dot, dash and underscore, and begins and ends with a letter or digit")
 	// ErrReservedLoginName means that the name has another meaning in URLs.
-	ErrReservedLoginName = errors.New("account: that name is not to be had")
+	ErrReservedLoginName = errors.New("account: that name is reserved")
 	// ErrWeakPassword means that a password is too short or too well known.
-	ErrWeakPassword = errors.New("account: a password needs 8 characters or more, and not the first ones that everybody tries")
+	ErrWeakPassword = errors.New("account: a password must have at least 8 characters and must not be a common password")
 )
 
 // CheckLoginName returns an error if name cannot be a login name. It applies the rules of the

@@ -18,7 +18,7 @@ import (
 
 // ErrInvalidPasskey means that the browser's response does not match a passkey of the account, or
 // arrived too late.
-var ErrInvalidPasskey = errors.New("account: that passkey does not fit")
+var ErrInvalidPasskey = errors.New("account: invalid passkey")
 
 const (
 	passkeySignaturePurpose = "redhen passkey"

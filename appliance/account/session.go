@@ -189,7 +189,7 @@ func (a *Authenticator) verifyClaims(c sessionClaims) (Session, error) {
 	case !c.isValidAt(now) && !misdated:
 		return Session{}, fmt.Errorf("%w: expired", ErrInvalidSession)
 	case !a.isTrustedIssuer(box, c, now):
-		return Session{}, fmt.Errorf("%w: issued by a box that may not", ErrInvalidSession)
+		return Session{}, fmt.Errorf("%w: issued by an untrusted box", ErrInvalidSession)
 	}
 	s := c.toSession(user.LoginName)
 	s.NeedsRenewal = misdated || now.Sub(s.Issued) > sessionRenewalAge || box.Status != roster.StatusActive

@@ -20,7 +20,7 @@ func (c *Circle) DeclareLost(ctx context.Context, box string, keeper, password s
 // one.
 func (c *Circle) ReplaceBox(ctx context.Context, old, replacement string, keeper, password string) (remaining int, err error) {
 	if replacement == "" {
-		return 0, fmt.Errorf("%w: a replacement has a name", ErrBoxNotFound)
+		return 0, fmt.Errorf("%w: the name of the replacement is empty", ErrBoxNotFound)
 	}
 	return c.signRemoval(ctx, roster.KindDeclareLost, old, replacement, keeper, password)
 }

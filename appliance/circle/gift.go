@@ -21,7 +21,7 @@ import (
 
 // ErrNotUnclaimedGift means that this box is not a gift (a box that a keeper has prepared for a
 // friend), or that the friend has already become its keeper.
-var ErrNotUnclaimedGift = errors.New("this box is no gift that waits for its keeper")
+var ErrNotUnclaimedGift = errors.New("this box is not an unclaimed gift")
 
 // GiftOptions describes a box that is prepared for a recipient who only has to plug it in.
 type GiftOptions struct {
@@ -218,7 +218,7 @@ func (c *Circle) ensureKeeperKey(ctx context.Context, acc circlestate.Account, p
 		return acc, key, err
 	}
 	if _, err := c.propose(ctx, circlestate.Command{PutAccount: &circlestate.PutAccount{Account: acc, IfVersion: acc.Version}}); err != nil {
-		return acc, key, fmt.Errorf("a key for the keeper: %w", err)
+		return acc, key, fmt.Errorf("store keeper key: %w", err)
 	}
 	key, err = c.cfg.Hasher.DecryptKeeperKey(ctx, acc.SealedKeeperKey, password)
 	return acc, key, err

@@ -95,7 +95,7 @@ func (c *Circle) describeCircle(login string) (g pair.CircleInfo) {
 		return nil
 	})
 	if err != nil {
-		c.log.Warn("guide a joiner", "err", err)
+		c.log.Warn("cannot collect circle information for a joining box", "err", err)
 	}
 	return g
 }

@@ -43,7 +43,7 @@ func (c *Circle) requestRekeyAfterReset(ctx context.Context, id ident.AccountID,
 		_, err = c.RequestRekey(ctx, id, key)
 	}
 	if err != nil {
-		c.log.Warn("ask for a keeper's word", "err", err)
+		c.log.Warn("cannot request a keeper's signature for a new key", "err", err)
 	}
 }
 

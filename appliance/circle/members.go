@@ -64,7 +64,7 @@ func (c *Circle) saveMembers(members []p2p.Member) error {
 func (c *Circle) SyncHostMembers(ctx context.Context) error {
 	last, err := LoadSavedMembers(c.cfg.Dir)
 	if err != nil {
-		c.log.Warn("members of last time", "err", err)
+		c.log.Warn("cannot load saved members", "err", err)
 	}
 	if len(last) == 0 && c.IsStateMissing() {
 		last = c.cfg.FallbackMembers
@@ -136,7 +136,7 @@ func (c *Circle) updateHostMembers() error {
 	}
 	if head := r.Head(); head != c.savedRosterHead {
 		if err := c.saveMembers(members); err != nil {
-			c.log.Warn("remember members", "err", err) // the disk may be full; the list is needed only for recovery
+			c.log.Warn("cannot save members", "err", err) // the disk may be full; the list is needed only for recovery
 			return nil
 		}
 		c.savedRosterHead = head

@@ -49,7 +49,7 @@ func (c *Circle) withQuotaConfirmation(change func(*circlestate.BoxSettings)) fu
 
 // ErrKeeperHasNoQuota means that a keeper tried to limit their own files, which have no quota on
 // their own box.
-var ErrKeeperHasNoQuota = errors.New("a keeper's own room has no bound")
+var ErrKeeperHasNoQuota = errors.New("a keeper has no quota on their own box")
 
 // SetUserQuota sets a user's quota on this box, in bytes. A negative value removes the quota. The
 // account by must be the keeper of this box.

@@ -11,7 +11,7 @@ import (
 )
 
 // ErrPartialRename means that the house was renamed but the box was not.
-var ErrPartialRename = errors.New("the house has its new name, the box has not")
+var ErrPartialRename = errors.New("the house was renamed, but the box was not")
 
 // NameError means that a new name for this box or its house is invalid or taken.
 type NameError struct {

@@ -14,9 +14,9 @@ import (
 // Errors that prevent a box from retiring, that is, from leaving its circle voluntarily.
 var (
 	// ErrUnreplicatedChanges means that this box has changes that no other house has.
-	ErrUnreplicatedChanges = errors.New("this box holds what no other house has")
+	ErrUnreplicatedChanges = errors.New("this box has changes that no other house has")
 	// ErrNoBoxForReplica means that no other box can take over the replica of a space.
-	ErrNoBoxForReplica = errors.New("no other box takes a space")
+	ErrNoBoxForReplica = errors.New("no other box can take over the replica of a space")
 )
 
 // RetireProgress reports what a retiring box still has to hand over.
@@ -77,7 +77,7 @@ func (c *Circle) ResumeRetire(ctx context.Context) error {
 			cancel()
 		}
 		if err != nil {
-			c.log.Debug("resume retirement", "err", err)
+			c.log.Debug("cannot resume retirement", "err", err)
 		}
 	}
 	return nil

@@ -10,7 +10,7 @@ import (
 )
 
 // ErrPreviewInProgress means that this box is already previewing a ticket or joining a circle.
-var ErrPreviewInProgress = errors.New("this box asks its friends already")
+var ErrPreviewInProgress = errors.New("this box is already previewing a ticket or joining a circle")
 
 // ticketPreviewLock allows only one [Circle.PreviewTicket] call at a time. An attempt to join a
 // circle takes priority and cancels the running preview.

@@ -99,7 +99,7 @@ func Parse(lang, file string) (*Translator, error) {
 		}
 		key, text, ok := strings.Cut(line, " = ")
 		if _, duplicate := tr.messages[key]; !ok || duplicate {
-			return nil, fmt.Errorf("words %s, line %d: %q", lang, i+1, line)
+			return nil, fmt.Errorf("i18n: messages for %s, line %d: %q", lang, i+1, line)
 		}
 		tr.messages[key] = text
 	}

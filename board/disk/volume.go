@@ -29,7 +29,7 @@ type Usage struct {
 func UsageOf(dir string) (Usage, error) {
 	var s unix.Statfs_t
 	if err := unix.Statfs(dir, &s); err != nil {
-		return Usage{}, fmt.Errorf("room of %s: %w", dir, err)
+		return Usage{}, fmt.Errorf("read free space of %s: %w", dir, err)
 	}
 	unit := int64(s.Bsize)
 	return Usage{

@@ -67,7 +67,7 @@ func (m *portManager) bringUpPorts(ports []Port) (anyDown bool) {
 		anyDown = true
 		if err := m.BringPortUp(p); err != nil && !m.failureLogged[p] {
 			m.failureLogged[p] = true
-			m.Logger.Warn("port stays off", "err", err)
+			m.Logger.Warn("cannot bring ethernet port up", "err", err)
 		}
 	}
 	return anyDown
@@ -82,7 +82,7 @@ func (m *portManager) reconcileDHCPClients(ctx context.Context, ports []Port) {
 		}
 		l.cancel()
 		<-l.done
-		m.Logger.Info("cable out", "port", l.port.Name)
+		m.Logger.Info("ethernet cable unplugged", "port", l.port.Name)
 		return true
 	})
 	for _, p := range ports {
@@ -110,12 +110,12 @@ func (m *portManager) startDHCPClient(ctx context.Context, p Port) {
 		l.priority++
 	}
 	m.dhcpClients = append(m.dhcpClients, l)
-	m.Logger.Info("cable in", "port", p.Name)
+	m.Logger.Info("ethernet cable plugged in", "port", p.Name)
 	go func() { // exits after l.cancel
 		defer close(l.done)
 		defer cancel()
 		if err := m.RunDHCP(leaseCtx, p.Name, l.priority); err != nil {
-			m.Logger.Warn("address by cable", "port", p.Name, "err", err)
+			m.Logger.Warn("dhcp failed on ethernet port", "port", p.Name, "err", err)
 		}
 	}()
 }

@@ -45,7 +45,7 @@ func ListPorts(root fs.FS) (ports []Port) {
 // BringPortUp brings the port's interface up.
 func BringPortUp(p Port) error {
 	if err := netlink.LinkSetUp(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: p.Index}}); err != nil {
-		return fmt.Errorf("switch on %s: %w", p.Name, err)
+		return fmt.Errorf("bring up %s: %w", p.Name, err)
 	}
 	return nil
 }

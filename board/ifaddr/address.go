@@ -67,7 +67,7 @@ func ClearIPv4(iface string) error {
 	}
 	for _, a := range all {
 		if err := netlink.AddrDel(link, &a); err != nil {
-			return fmt.Errorf("give up %s of %s: %w", a.IPNet, iface, err)
+			return fmt.Errorf("remove address %s from %s: %w", a.IPNet, iface, err)
 		}
 	}
 	return nil

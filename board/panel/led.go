@@ -112,7 +112,7 @@ func (l *ActivityLED) Show(state LEDState) error {
 	}
 	for _, s := range steps {
 		if err := l.files.Write(l.name+"/"+s[0], s[1]); err != nil {
-			return fmt.Errorf("light %s: %w", l.name, err)
+			return fmt.Errorf("set LED %s: %w", l.name, err)
 		}
 	}
 	return nil

@@ -59,12 +59,12 @@ func Watch(ctx context.Context, c Config) error {
 // reason is that the partition does not contain a FAT file system.
 func (c *Config) inspect(name string) {
 	if err := c.MountPartition(name); err != nil {
-		c.Logger.Debug("stick", "part", name, "err", err)
+		c.Logger.Debug("cannot inspect USB stick", "part", name, "err", err)
 		return
 	}
 	c.OnMount(c.MountDir)
 	if err := unix.Unmount(c.MountDir, unix.MNT_DETACH); err != nil {
-		c.Logger.Debug("stick", "part", name, "err", err)
+		c.Logger.Debug("cannot inspect USB stick", "part", name, "err", err)
 	}
 }
 

@@ -101,7 +101,7 @@ func (m *Manager) setState(s State) {
 	m.state = s
 	m.mu.Unlock()
 	if previous.Link.SSID != s.Link.SSID || previous.JoinFailure != s.JoinFailure || previous.LastTriedSSID != s.LastTriedSSID || previous.HotspotSSID != s.HotspotSSID {
-		m.cfg.Logger.Info("wifi", "joined", s.Link.SSID, "network", s.LastTriedSSID, "trouble", string(s.JoinFailure), "setup", s.HotspotSSID)
+		m.cfg.Logger.Info("wifi state changed", "joined", s.Link.SSID, "network", s.LastTriedSSID, "trouble", string(s.JoinFailure), "setup", s.HotspotSSID)
 	}
 }
 
@@ -135,7 +135,7 @@ func (m *Manager) checkAndConnect(ctx context.Context) time.Duration {
 		return maxRetryDelay
 	}
 	if err != nil {
-		m.cfg.Logger.Warn("wifi link", "err", err)
+		m.cfg.Logger.Warn("cannot read wifi link", "err", err)
 		return scanInterval
 	}
 	if link.SSID != "" && isKnownNetwork(networks, link.SSID) {
@@ -149,7 +149,7 @@ func (m *Manager) checkAndConnect(ctx context.Context) time.Duration {
 	}
 	visible, err := m.scan(ctx)
 	if err != nil {
-		m.cfg.Logger.Warn("wifi scan", "err", err) // hidden networks are tried anyway
+		m.cfg.Logger.Warn("wifi scan failed", "err", err) // hidden networks are tried anyway
 	}
 	failed := State{}
 	if len(networks) > 0 {
@@ -207,7 +207,7 @@ func (m *Manager) handleConnected(ctx context.Context, link Link) {
 	go func() { // exits after lease.release
 		defer close(done)
 		if err := m.cfg.RunDHCP(leaseCtx); err != nil {
-			m.cfg.Logger.Warn("wifi address", "err", err)
+			m.cfg.Logger.Warn("dhcp failed on wifi", "err", err)
 		}
 	}()
 	m.lease = dhcpLease{ssid: link.SSID, release: func() { cancel(); <-done }}
@@ -257,7 +257,7 @@ func (m *Manager) runHotspot(ctx context.Context, networks []Network, s State) t
 		select {
 		case err := <-done: // the hotspot stopped by itself, or ctx is done
 			if ctx.Err() == nil {
-				m.cfg.Logger.Warn("wifi setup", "err", err)
+				m.cfg.Logger.Warn("wifi setup hotspot failed", "err", err)
 			}
 			s.HotspotSSID = ""
 			m.setState(s)
@@ -268,7 +268,7 @@ func (m *Manager) runHotspot(ctx context.Context, networks []Network, s State) t
 	}
 	cancel()
 	if err := <-done; err != nil {
-		m.cfg.Logger.Warn("wifi setup", "err", err)
+		m.cfg.Logger.Warn("wifi setup hotspot failed", "err", err)
 	}
 	s.HotspotSSID = ""
 	m.setState(s)
@@ -298,7 +298,7 @@ func (m *Manager) setCountry(networks []Network) {
 		return
 	}
 	if err := m.cfg.Radio.SetCountry(country); err != nil {
-		m.cfg.Logger.Warn("wifi country", "country", country, "err", err)
+		m.cfg.Logger.Warn("cannot set wifi country", "country", country, "err", err)
 		return
 	}
 	m.regulatoryCountry = country
@@ -359,7 +359,7 @@ func (m *Manager) tryJoin(ctx context.Context, c joinCandidate) JoinFailure {
 	case errors.Is(err, ErrUnsupportedHandshake):
 		return FailureHandshakeUnsupported
 	case err != nil:
-		m.cfg.Logger.Warn("wifi join", "err", err)
+		m.cfg.Logger.Warn("cannot join wifi network", "err", err)
 		return m.recordJoinFailure(c)
 	}
 	if m.waitForLink(ctx, c.SSID) {
@@ -367,7 +367,7 @@ func (m *Manager) tryJoin(ctx context.Context, c joinCandidate) JoinFailure {
 		return NoFailure
 	}
 	if err := m.cfg.Radio.Leave(); err != nil {
-		m.cfg.Logger.Debug("wifi leave", "err", err) // there was no connection to end
+		m.cfg.Logger.Debug("cannot leave wifi network", "err", err) // there was no connection to end
 	}
 	if ctx.Err() != nil {
 		return FailureNotInRange

@@ -74,7 +74,7 @@ func OpenRadio(supplicantConfig SupplicantConfig, log *slog.Logger) (radio Radio
 	r := &nl80211Radio{supplicantConfig: supplicantConfig, log: cmp.Or(log, slog.New(slog.DiscardHandler)), client: c, iface: all[i], hiddenWPA3RSNInfo: map[string]nl80211.RSNInfo{}}
 	if err := r.ensureStationMode(); err != nil {
 		c.Close()
-		return nil, "", fmt.Errorf("switch on %s: %w", all[i].Name, err)
+		return nil, "", fmt.Errorf("bring up %s: %w", all[i].Name, err)
 	}
 	return r, all[i].Name, nil
 }
@@ -182,7 +182,7 @@ func (r *nl80211Radio) disablePowerSave() {
 	r.powerSaveDisabled = true
 	err := r.setAttribute(unix.NL80211_CMD_SET_POWER_SAVE, unix.NL80211_ATTR_PS_STATE, unix.NL80211_PS_DISABLED)
 	if err != nil && !errors.Is(err, unix.EOPNOTSUPP) {
-		r.log.Warn("wifi power saving stays on", "err", err)
+		r.log.Warn("cannot disable wifi power saving", "err", err)
 	}
 }
 
@@ -250,7 +250,7 @@ func (r *nl80211Radio) Join(n Network, security Security) error {
 
 func (r *nl80211Radio) joinLocked(n Network, security Security) error {
 	if err := r.leaveLocked(); err != nil { // the kernel cannot join a network while it is connected to another
-		r.log.Debug("wifi leave", "err", err)
+		r.log.Debug("cannot leave wifi network", "err", err)
 	}
 	if err := r.ensureStationMode(); err != nil {
 		return err

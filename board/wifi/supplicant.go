@@ -69,7 +69,7 @@ func (s *supplicant) attach(socket, localSocket string) error {
 	for deadline := time.Now().Add(supplicantStartTimeout); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
 		select {
 		case <-s.child.Exited():
-			return errors.New("wpa_supplicant ended at once")
+			return errors.New("wpa_supplicant exited immediately")
 		default:
 		}
 		os.Remove(localSocket) // left by a process that was killed
@@ -87,7 +87,7 @@ func (s *supplicant) attach(socket, localSocket string) error {
 		}
 		s.controlConn.Close()
 	}
-	return fmt.Errorf("talk with wpa_supplicant: %w", err)
+	return fmt.Errorf("communicate with wpa_supplicant: %w", err)
 }
 
 // readEvents handles messages from the control socket until the connection is closed.

@@ -37,7 +37,7 @@ func (n Network) PairwiseMasterKey() ([]byte, error) {
 	case n.PMK != "":
 		key, err := hex.DecodeString(n.PMK)
 		if err != nil || len(key) != 32 {
-			return nil, errors.New("wifi: a ready-made key is not 64 hex digits")
+			return nil, errors.New("wifi: the pre-shared key is not 64 hex digits")
 		}
 		return key, nil
 	case n.Passphrase != "":
@@ -87,7 +87,7 @@ type Radio interface {
 
 // ErrUnsupportedHandshake means that neither the chip nor an installed program can perform the
 // handshake.
-var ErrUnsupportedHandshake = errors.New("the radio needs help that is not here")
+var ErrUnsupportedHandshake = errors.New("neither the radio nor an installed program can perform the wifi handshake")
 
 // ErrNoFirmware means that the board has a Wi-Fi chip, but the chip does not start.
 var ErrNoFirmware = errors.New("the radio has no firmware")

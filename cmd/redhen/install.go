@@ -49,7 +49,7 @@ func (a *app) installCommand() *cobra.Command {
 // omitted to keep its previous value.
 func (a *app) installRelay(ctx context.Context, c install.Config, f relayFlags) error {
 	if c.HTTPAddr != "" {
-		return &usageError{fmt.Errorf("--http is for a box: a relay has no pages")}
+		return &usageError{fmt.Errorf("--http is for a box: a relay has no web UI")}
 	}
 	if len(f.allowedCircles) > 0 {
 		if _, err := f.config("", a.stderr); err != nil {

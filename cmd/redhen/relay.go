@@ -55,7 +55,7 @@ func (f relayFlags) config(dir string, logOutput io.Writer) (relay.Config, error
 	key := regexp.MustCompile(`^[0-9a-f]{32}$`)
 	for _, c := range f.allowedCircles {
 		if !key.MatchString(c) {
-			return cfg, &usageError{fmt.Errorf("--allow %q: want the 32 letters and digits that redhen doctor tells", c)}
+			return cfg, &usageError{fmt.Errorf("--allow %q: want the 32 letters and digits that redhen doctor prints", c)}
 		}
 		cfg.AllowedCircles = append(cfg.AllowedCircles, ident.CircleID(c))
 	}

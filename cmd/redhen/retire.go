@@ -25,7 +25,7 @@ func (a *app) retireCommand() *cobra.Command {
 				return a.printSuccess("This box stays in the circle.")
 			}
 			if request.TypedBoxName == "" {
-				return &usageError{fmt.Errorf("--confirm NAME is needed: the name of this box, which is to leave for good")}
+				return &usageError{fmt.Errorf("--confirm NAME is needed: the name of this box, which will leave the circle permanently")}
 			}
 			if r, err := a.apiClient().Status(cmd.Context()); err == nil && !a.jsonOutput {
 				if warning := r.DescribeLeaveRisk(i18n.English()); warning != "" {

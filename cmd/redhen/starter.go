@@ -22,10 +22,10 @@ import (
 func (a *app) selfUpdateConfig(log *slog.Logger) *update.Config {
 	s, err := selfupdate.ReadStamp(selfupdate.SelfExePath)
 	if err == nil && len(s.TrustedKeys) == 0 {
-		err = errors.New("the program knows no key that signs releases")
+		err = errors.New("the program has no trusted release signing keys")
 	}
 	if err != nil {
-		log.Warn("this box takes no updates", "err", err)
+		log.Warn("updates are disabled on this box", "err", err)
 		return nil
 	}
 	return &update.Config{InstallTarget: selfupdate.NewReleaseDir(a.stateDir, s.Number), RunningRelease: s.ReleaseInfo, TrustedKeys: s.TrustedKeys}
@@ -64,7 +64,7 @@ func (a *app) runChild(ctx context.Context, path string) error {
 	}
 	cmd.Stdout, cmd.Stderr, cmd.Cancel, cmd.WaitDelay = a.stdout, a.stderr, input.Close, childStopTimeout
 	if err := cmd.Run(); err != nil && !errors.Is(err, context.Canceled) {
-		return fmt.Errorf("the box ended: %w", err)
+		return fmt.Errorf("the box exited: %w", err)
 	}
 	return nil
 }

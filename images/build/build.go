@@ -68,7 +68,7 @@ func (c *Config) validate(ctx context.Context) error {
 		return err
 	}
 	if c.ModuleDir == "" || c.OutputDir == "" {
-		return errors.New("bake: folder of the module or of the results is missing")
+		return errors.New("build: module directory or output directory is missing")
 	}
 	if c.Log == nil {
 		c.Log = io.Discard
@@ -77,17 +77,17 @@ func (c *Config) validate(ctx context.Context) error {
 		c.DebianPackages = &debian.PackageStore{Log: c.Log}
 	}
 	if len(c.trustedKeys()) > layout.MaxTrustedKeys {
-		return fmt.Errorf("bake: more than %d keys are trusted", layout.MaxTrustedKeys)
+		return fmt.Errorf("build: more than %d keys are trusted", layout.MaxTrustedKeys)
 	}
 	if c.ReleaseName == "" || c.ReleaseNumber == 0 {
 		at, hash, err := LastCommit(ctx, c.ModuleDir)
 		if err != nil {
-			return fmt.Errorf("bake: no release was named: %w", err)
+			return fmt.Errorf("build: no release was named: %w", err)
 		}
 		c.ReleaseNumber, c.ReleaseName = cmp.Or(c.ReleaseNumber, at), cmp.Or(c.ReleaseName, hash)
 	}
 	if y := c.releaseTime().Year(); y < 1980 || y > 2107 { // FAT cannot represent other dates
-		return fmt.Errorf("bake: the number %d is no time of a release", c.ReleaseNumber)
+		return fmt.Errorf("build: release number %d is not a valid release time", c.ReleaseNumber)
 	}
 	return nil
 }

@@ -105,7 +105,7 @@ func (s *bootState) checkDiskFilesystem(part string, o datadisk.DiskAssignment) 
 	case state == datapart.StateHasErrors:
 		s.recordFault(layout.BootFault{Code: layout.FaultDiskErrors, DiskName: o.DiskName})
 	case state != datapart.StateReady:
-		return errors.New("what is on it is damaged, or not redhen's")
+		return errors.New("the disk's content is corrupt or does not belong to redhen")
 	}
 	return nil
 }

@@ -46,7 +46,7 @@ func (s *bootState) formatDataPartitionIfFresh() (formattedSize int64, err error
 		s.recordFault(layout.BootFault{Code: layout.FaultCardErrors})
 		return 0, nil
 	case state == datapart.StateUnrecognized:
-		return 0, fmt.Errorf("what is on it is damaged, or not redhen's")
+		return 0, fmt.Errorf("the partition's content is corrupt or does not belong to redhen")
 	case state == datapart.StateReady:
 		return 0, nil
 	}
@@ -100,7 +100,7 @@ func resizeKernelPartition(disk *os.File, part int, x layout.Extent) error {
 	p := blkpgPartition{start: x.Start, length: x.Size, number: int32(part)}
 	a := blkpgIoctlArg{op: opResizePartition, size: int32(unsafe.Sizeof(p)), data: unsafe.Pointer(&p)}
 	if _, _, e := syscall.Syscall(syscall.SYS_IOCTL, disk.Fd(), ioctlBLKPG, uintptr(unsafe.Pointer(&a))); e != 0 {
-		return fmt.Errorf("tell the kernel of the larger partition: %w", e)
+		return fmt.Errorf("register resized partition with the kernel: %w", e)
 	}
 	return nil
 }

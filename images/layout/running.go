@@ -36,10 +36,10 @@ const maxSmallFileSize = 64 << 10
 func ReadReleaseInfo(root fs.FS) (a ReleaseInfo, err error) {
 	b, err := ReadSmallFile(root, path.Join(ReleaseInfoDir[1:], ReleaseInfoFile))
 	if err != nil {
-		return a, fmt.Errorf("what runs here: %w", err)
+		return a, fmt.Errorf("read release info: %w", err)
 	}
 	if err := json.Unmarshal(b, &a); err != nil {
-		return a, fmt.Errorf("what runs here: %w", err)
+		return a, fmt.Errorf("read release info: %w", err)
 	}
 	return a, a.Board.Validate()
 }
@@ -134,7 +134,7 @@ func FindBootDisk(root fs.FS) (DevicePaths, error) {
 func diskFromSysfsPath(sysfsPath string) (DevicePaths, error) {
 	name := path.Base(path.Dir(sysfsPath))
 	if name == "block" || name == "." || name == "/" {
-		return DevicePaths{}, fmt.Errorf("find the disk: %s is no partition", sysfsPath)
+		return DevicePaths{}, fmt.Errorf("find the disk: %s is not a partition", sysfsPath)
 	}
 	d := DevicePaths{Disk: "/dev/" + name}
 	if last := name[len(name)-1]; last >= '0' && last <= '9' {

@@ -100,7 +100,7 @@ func hybridMBR() []byte {
 }
 
 // ErrNotRedhenCard is returned for a disk that does not have a redhen partition table.
-var ErrNotRedhenCard = errors.New("this is no redhen card")
+var ErrNotRedhenCard = errors.New("not a redhen card")
 
 // FindDataPartition returns the current position and size of a disk's data partition.
 func FindDataPartition(d backend.File) (Extent, error) {

@@ -70,7 +70,7 @@ func (m *Machine) Screenshot() ([]byte, error) {
 	}
 	b, err := os.ReadFile(path)
 	if err != nil {
-		return nil, fmt.Errorf("picture of the screen: %w: %s", err, output)
+		return nil, fmt.Errorf("take screenshot: %w: %s", err, output)
 	}
 	return b, nil
 }

@@ -97,7 +97,7 @@ func RepairStateFiles(dir string) (repaired []string, err error) {
 		for _, name := range stateFileNames(dir, k) {
 			changed, repairErr := repairFile(filepath.Join(dir, name), k.Backup)
 			if repairErr != nil {
-				err = errors.Join(err, fmt.Errorf("mend note: %w", repairErr))
+				err = errors.Join(err, fmt.Errorf("repair state file: %w", repairErr))
 			} else if changed {
 				repaired = append(repaired, name)
 			}

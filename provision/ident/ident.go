@@ -25,7 +25,7 @@ type BoxID string
 var peerIDPrefix = [...]byte{0x00, 0x24, 0x08, 0x01, 0x12, 0x20}
 
 // ErrInvalidBoxID is returned for a string or key that is not the BoxID of an Ed25519 key.
-var ErrInvalidBoxID = errors.New("not the name of a box")
+var ErrInvalidBoxID = errors.New("invalid box ID")
 
 // BoxIDFromPublicKey returns the BoxID of pub, which must be ed25519.PublicKeySize bytes long.
 func BoxIDFromPublicKey(pub ed25519.PublicKey) BoxID {
@@ -131,7 +131,7 @@ func NewKey(r io.Reader) (Key, error) {
 	}
 	var seed [ed25519.SeedSize]byte
 	if _, err := io.ReadFull(r, seed[:]); err != nil {
-		return Key{}, fmt.Errorf("draw key: %w", err)
+		return Key{}, fmt.Errorf("generate key: %w", err)
 	}
 	return Key{ed25519.NewKeyFromSeed(seed[:])}, nil
 }

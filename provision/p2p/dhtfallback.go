@@ -120,7 +120,7 @@ func (h *Host) runDHTFallback(ctx context.Context) {
 			h.dhtFallback.dhtUnreachable = err != nil && h.dhtFallback.client == nil
 			h.mu.Unlock()
 			if err != nil && ctx.Err() == nil {
-				h.log.Info("strangers do not help", "err", err)
+				h.log.Info("public DHT fallback failed", "err", err)
 				wait = dhtRetryDelay
 			} else {
 				wait = min(wait, h.nextLookupDelay())
@@ -176,7 +176,7 @@ func (h *Host) runDHTRound(ctx context.Context) error {
 		h.mu.Lock()
 		h.dhtFallback.client = dhtClient
 		h.mu.Unlock()
-		h.log.Info("strangers help", "why", "no house can be called from outside, or an invite is out")
+		h.log.Info("using the public DHT", "why", "no house can be called from outside, or an invite is out")
 		h.notifyChanged()
 	}
 	h.maintainPublicRelays(ctx, dhtClient)
@@ -202,7 +202,7 @@ func (h *Host) stopDHTFallback() {
 	dhtClient.Close()
 	h.accessPolicy.setPublicRelays(nil)
 	h.closeDisallowedConns()
-	h.log.Info("strangers are not needed any more")
+	h.log.Info("public DHT is no longer needed")
 	h.notifyChanged()
 }
 
@@ -258,7 +258,7 @@ func (h *Host) reserveAtPublicRelay(ctx context.Context, r peer.AddrInfo) {
 	reserveCtx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	if _, err := h.requestReservation(reserveCtx, r); err != nil {
-		h.log.Debug("a stranger does not relay", "peer", r.ID.String(), "err", err)
+		h.log.Debug("cannot use a public DHT peer as a relay", "peer", r.ID.String(), "err", err)
 		return
 	}
 	addrs := slices.DeleteFunc(slices.Clone(r.Addrs), func(a ma.Multiaddr) bool { return !netaddr.IsPublic(netaddr.AddrPort(a).Addr()) })
@@ -368,7 +368,7 @@ func (h *Host) lookUpBoxes(ctx context.Context, dhtClient *rendezvous.DHTClient)
 		h.mu.Unlock()
 		h.updateAllowedPublicRelays()
 		if len(found) > 0 {
-			h.log.Debug("strangers know where a box is", "box", b.Short(), "addrs", len(found))
+			h.log.Debug("found addresses of a box in the public DHT", "box", b.Short(), "addrs", len(found))
 			h.notifyNewRoute(b)
 			h.notifyChanged()
 		}
@@ -455,7 +455,7 @@ func (h *Host) upgradePublicRelayConn(ctx context.Context, l *memberLink, c netw
 func (h *Host) watchIdentifyEvents(ctx context.Context) {
 	sub, err := h.libp2pHost.EventBus().Subscribe(new(event.EvtPeerIdentificationCompleted))
 	if err != nil {
-		h.log.Warn("no events of identification", "err", err)
+		h.log.Warn("cannot subscribe to identify events", "err", err)
 		return
 	}
 	go func() { // exits when ctx is done

@@ -100,13 +100,13 @@ func (c *dialBackLimiter) release() {
 // be public.
 func decodeDialBackAddrs(req dialBackRequest) ([]netip.AddrPort, error) {
 	if len(req.Addrs) == 0 || len(req.Addrs) > maxDialBackAddrs {
-		return nil, fmt.Errorf("call: %d addresses", len(req.Addrs))
+		return nil, fmt.Errorf("dial-back request: %d addresses", len(req.Addrs))
 	}
 	var out []netip.AddrPort
 	for _, raw := range req.Addrs {
 		var a netip.AddrPort
 		if err := a.UnmarshalBinary(raw); err != nil || a.Port() == 0 || !netaddr.IsPublic(a.Addr()) || a.Addr().Is4In6() || a.Addr().Zone() != "" {
-			return nil, fmt.Errorf("call: bad address")
+			return nil, fmt.Errorf("dial-back request: bad address")
 		}
 		out = append(out, a)
 	}
@@ -116,7 +116,7 @@ func decodeDialBackAddrs(req dialBackRequest) ([]netip.AddrPort, error) {
 // handleDialBack is the stream handler for one dial-back request.
 func (h *Host) handleDialBack(ctx context.Context, from ident.BoxID, s Stream) {
 	if err := h.performDialBack(ctx, from, s); err != nil {
-		h.log.Debug("call back", "box", from.Short(), "err", err)
+		h.log.Debug("dial-back failed", "box", from.Short(), "err", err)
 		s.Reset()
 	}
 }
@@ -236,7 +236,7 @@ func (h *Host) requestDialBack(ctx context.Context, member ident.BoxID, addrs []
 		return result, false, err
 	}
 	if _, err := ident.ParseBoxID(string(offer.DialerID)); err != nil || h.accessPolicy.isMemberOrPartner(offer.DialerID) {
-		return result, false, fmt.Errorf("call from %q: not a fresh name", offer.DialerID)
+		return result, false, fmt.Errorf("dial-back from %q: not a fresh peer ID", offer.DialerID)
 	}
 	h.accessPolicy.addPairingPartner(offer.DialerID)
 	defer h.closeDisallowedConns()

@@ -54,7 +54,7 @@ func (h *Host) sendRecords(ctx context.Context, to ident.BoxID, records [][]byte
 		return err
 	}
 	if _, err := s.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
-		return fmt.Errorf("records not taken: %w", err)
+		return fmt.Errorf("address records not accepted: %w", err)
 	}
 	return nil
 }

@@ -162,7 +162,7 @@ func (h *Host) runHeartbeatLoop(ctx context.Context, c network.Conn, st *connSta
 		case ctx.Err() != nil || c.IsClosed():
 			return
 		case errors.Is(err, errOwnAddrChanged):
-			h.log.Info("own address changed, connecting anew", "box", box.Short())
+			h.log.Info("own address changed, reconnecting", "box", box.Short())
 			c.Close()
 			h.closeOverdueConns()
 			return

@@ -306,7 +306,7 @@ func (h *Host) updateLinkState(l *memberLink, state LinkState) {
 	if state == l.state {
 		return
 	}
-	h.log.Info("link", "box", l.box.Short(), "name", l.name, "state", state.String())
+	h.log.Info("link state changed", "box", l.box.Short(), "name", l.name, "state", state.String())
 	if l.state == LinkDown {
 		l.connectedAt = time.Now()
 	}

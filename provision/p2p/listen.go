@@ -163,7 +163,7 @@ func (h *Host) libp2pOptions() ([]libp2p.Option, error) {
 func (h *Host) newEphemeralHost(more ...libp2p.Option) (host.Host, error) {
 	limits, err := newResourceManager()
 	if err != nil {
-		return nil, fmt.Errorf("set limits of a scout: %w", err)
+		return nil, fmt.Errorf("set limits of ephemeral host: %w", err)
 	}
 	opts := []libp2p.Option{
 		libp2p.RandomIdentity,
@@ -185,7 +185,7 @@ func (h *Host) newEphemeralHost(more ...libp2p.Option) (host.Host, error) {
 	}
 	s, err := libp2p.New(append(opts, more...)...)
 	if err != nil {
-		return nil, fmt.Errorf("make a scout: %w", err)
+		return nil, fmt.Errorf("create ephemeral host: %w", err)
 	}
 	return s, nil
 }
@@ -273,7 +273,7 @@ func (h *Host) startHolePunching() {
 	}
 	s, err := holepunch.NewService(h.libp2pHost, h.identifyService, h.holePunchAddrs, holepunch.DirectDialTimeout(directDialTimeout))
 	if err != nil {
-		h.log.Warn("no hole punching", "err", err)
+		h.log.Warn("hole punching is unavailable", "err", err)
 		return
 	}
 	h.mu.Lock()

@@ -26,7 +26,7 @@ func (h *Host) runMDNSDiscovery(ctx context.Context) {
 		s := mdns.NewMdnsService(h.libp2pHost, mdnsServiceName, mdnsNotifee{h})
 		err := s.Start()
 		if err != nil && !errorLogged {
-			h.log.Info("no mdns on this network", "err", err)
+			h.log.Info("mdns is unavailable on this network", "err", err)
 		}
 		errorLogged = err != nil
 		startedAt := time.Now()

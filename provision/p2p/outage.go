@@ -11,7 +11,7 @@ const MaxSimulatedOutage = 2 * time.Minute
 // are then re-established.
 func (h *Host) SimulateOutage(d time.Duration) {
 	d = min(d, MaxSimulatedOutage)
-	h.log.Info("plays dead", "for", d)
+	h.log.Info("simulating an outage", "for", d)
 	h.accessPolicy.setOutageUntil(time.Now().Add(d))
 	h.closeDisallowedConns()
 	time.AfterFunc(d, func() {

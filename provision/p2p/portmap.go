@@ -20,7 +20,7 @@ func (h *Host) updatePortMapStatus(status portmap.Status, mapped []netip.AddrPor
 	h.portMapStatus, h.mappedAddrs = status, mapped
 	h.mu.Unlock()
 	if previous != status {
-		h.log.Info("router", "says", status.String(), "outside", mapped)
+		h.log.Info("port mapping status changed", "says", status.String(), "outside", mapped)
 		trySignal(h.reachabilitySignal)
 	}
 	trySignal(h.republishAddrsSignal)

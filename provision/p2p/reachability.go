@@ -80,7 +80,7 @@ func (h *Host) checkReachability(ctx context.Context) time.Duration {
 	for _, m := range h.dialBackCandidates(ownAddrs) {
 		result, ok, err := h.requestDialBack(ctx, m, ownAddrs)
 		if err != nil || !ok {
-			h.log.Debug("not called back", "box", m.Short(), "err", err)
+			h.log.Debug("dial-back request failed", "box", m.Short(), "err", err)
 			continue
 		}
 		v := dialBackOutcome{testedAddrs: ownAddrs, checkedAt: time.Now()}
@@ -103,7 +103,7 @@ func (h *Host) setDialBackOutcome(v dialBackOutcome) {
 	h.lastDialBack = v
 	h.mu.Unlock()
 	if !slices.Equal(previous.reachableAddrs, v.reachableAddrs) || previous.checkedAt.IsZero() != v.checkedAt.IsZero() {
-		h.log.Info("reached from outside", "at", v.reachableAddrs)
+		h.log.Info("external reachability changed", "at", v.reachableAddrs)
 		h.notifyChanged()
 	}
 	trySignal(h.republishAddrsSignal)

@@ -54,7 +54,7 @@ func (h *Host) redial(ctx context.Context, l *memberLink) time.Duration {
 		return 0
 	}
 	if l.dialFailures == 0 {
-		h.log.Debug("not reached", "box", l.box.Short(), "err", err)
+		h.log.Debug("cannot connect to box", "box", l.box.Short(), "err", err)
 	}
 	return l.recordDialFailure()
 }
@@ -273,7 +273,7 @@ func (h *Host) upgradeTCPToQUIC(ctx context.Context, l *memberLink, conns []netw
 	if !h.probeQUIC(ctx, l.peer, at) {
 		return
 	}
-	h.log.Info("UDP passes, connecting anew", "box", l.box.Short())
+	h.log.Info("UDP works, reconnecting", "box", l.box.Short())
 	for _, c := range conns {
 		c.Close()
 	}

@@ -164,10 +164,10 @@ func (h *Host) reserveAtRentedRelay(ctx context.Context, r addrbook.RentedRelay,
 	}
 	h.mu.Unlock()
 	if err != nil {
-		h.log.Info("relay does not take us", "relay", r.Box.Short(), "err", err)
+		h.log.Info("relay did not accept this box", "relay", r.Box.Short(), "err", err)
 		return
 	}
-	h.log.Debug("relay takes us", "relay", r.Box.Short())
+	h.log.Debug("relay accepted this box", "relay", r.Box.Short())
 	trySignal(h.republishAddrsSignal)
 }
 

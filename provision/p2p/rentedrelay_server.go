@@ -70,7 +70,7 @@ func (h *Host) handleRosterChain(_ context.Context, from ident.BoxID, s Stream) 
 		err = r.AddRosterChain(chain)
 	}
 	if err != nil {
-		h.log.Info("chain refused", "box", from.Short(), "err", err)
+		h.log.Info("rejected roster chain", "box", from.Short(), "err", err)
 	}
 	wire.Write(s, rosterChainReply{Authorized: err == nil && r.IsTenant(from)})
 }
@@ -89,7 +89,7 @@ func (h *Host) handleHostnames(_ context.Context, from ident.BoxID, s Stream) {
 		err = h.accessPolicy.relayTenants.RegisterHostnames(from, names, time.Now())
 	}
 	if err != nil {
-		h.log.Info("names refused", "box", from.Short(), "err", err)
+		h.log.Info("rejected host names", "box", from.Short(), "err", err)
 	}
 	wire.Write(s, hostnamesReply{OK: err == nil})
 }
@@ -130,7 +130,7 @@ func (h *Host) filterConnected(boxes []ident.BoxID) []ident.BoxID {
 }
 
 // errDailyQuotaExceeded indicates that a circle has used up its daily byte quota at the relay.
-var errDailyQuotaExceeded = errors.New("the circle has used up its day")
+var errDailyQuotaExceeded = errors.New("the circle has exceeded its daily relay quota")
 
 // meteredStream is a stream over which a relay server forwards web visitors' traffic to a box. That
 // traffic counts against the circle's daily byte quota, like traffic between boxes. Reads and

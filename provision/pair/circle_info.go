@@ -49,7 +49,7 @@ type ExistingAccount struct {
 
 func (g CircleInfo) validate() error {
 	if len(g.Houses) > p2p.MaxMembers || len(g.KeeperLogins) > p2p.MaxMembers {
-		return fmt.Errorf("guide: %w", wire.ErrTooLarge)
+		return fmt.Errorf("circle info: %w", wire.ErrTooLarge)
 	}
 	for _, h := range g.Houses {
 		if err := roster.ValidateName(h.Name); err != nil {
@@ -62,7 +62,7 @@ func (g CircleInfo) validate() error {
 		}
 	}
 	if k := g.RequestedAccount; k != nil && (len(k.KeeperKey) != 0 && len(k.KeeperKey) != ed25519.PublicKeySize || len(k.SealedKey) > maxSealedKeySize) {
-		return fmt.Errorf("guide: %w", wire.ErrTooLarge)
+		return fmt.Errorf("circle info: %w", wire.ErrTooLarge)
 	}
 	return nil
 }

@@ -36,7 +36,7 @@ func (d *Inviter) now() time.Time {
 	d.lastWallTime, d.lastClockCheck = now, time.Now()
 	if jump.Abs() > clockJumpThreshold {
 		if err := d.store.shiftTimestamps(jump.Milliseconds()); err != nil {
-			d.log.Warn("new dates of tickets not saved", "err", err)
+			d.log.Warn("cannot save ticket timestamps after a clock jump", "err", err)
 		}
 		d.updateJoinWindowLocked(now)
 	}

@@ -41,7 +41,7 @@ func (d *Inviter) Issue(opts TicketOptions) (ticket.Ticket, error) {
 	}
 	d.updateJoinWindow()
 	d.notifyChanged()
-	d.log.Info("ticket made", "ticket", t.ID(), "expires", time.UnixMilli(s.ExpiresAt))
+	d.log.Info("ticket issued", "ticket", t.ID(), "expires", time.UnixMilli(s.ExpiresAt))
 	return t, nil
 }
 

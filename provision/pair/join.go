@@ -357,7 +357,7 @@ func (j *Joiner) verifyWelcome(w Welcome, c challengeMessage) (Welcome, error) {
 		return Welcome{}, fmt.Errorf("verify welcome: %w", err)
 	}
 	if state == nil || state.Circle() != c.Circle || !state.IsActive(j.Host.Self()) || !state.IsActive(j.Ticket.Inviter) {
-		return Welcome{}, errors.New("verify welcome: the roster does not let this box in")
+		return Welcome{}, errors.New("verify welcome: the roster does not admit this box")
 	}
 	w.Circle, w.CircleName = state.Circle(), state.Name()
 	return w, nil

@@ -28,7 +28,7 @@ const (
 )
 
 // errRetryJoin aborts the stream so that the joiner starts a new attempt.
-var errRetryJoin = errors.New("the joiner is to ask again")
+var errRetryJoin = errors.New("the joining box must retry")
 
 // FormatLevel returns the version of the stored data formats that the joining box can read.
 func (a Application) FormatLevel() uint64 {
@@ -62,8 +62,8 @@ func (j *Joiner) receiveRelease(ctx context.Context, s p2p.Stream, c challengeMe
 	j.OnProgress(JoinProgress{Stage: StageUpdating, CircleName: c.CircleName, InviterName: c.InviterName})
 	s.SetDeadline(time.Time{})
 	if err := j.InstallRelease(ctx, s); err != nil {
-		j.Logger.Warn("release of the inviter", "err", err)
-		return fmt.Errorf("release of the inviter: %w", err)
+		j.Logger.Warn("cannot install the inviter's release", "err", err)
+		return fmt.Errorf("install the inviter's release: %w", err)
 	}
 	s.Close()
 	<-ctx.Done()
@@ -92,7 +92,7 @@ func (d *Inviter) handleOutdatedJoiner(ctx context.Context, v *joinRequest, s p2
 		}
 		return d.cfg.SendRelease(s)
 	}
-	d.log.Info("box is too old", "box", v.Box.Short(), "level", a.FormatLevel())
+	d.log.Info("release of the joining box is too old", "box", v.Box.Short(), "level", a.FormatLevel())
 	d.recordOutdatedBox(v, &OutdatedBox{BoxName: a.BoxName, HouseName: a.HouseName, IsGift: a.Gift, LastJoinAttemptAt: time.Now()})
 	if !a.Gift {
 		return &RefusalError{CodeBoxTooOld}

@@ -226,7 +226,7 @@ func writeWelcome(s p2p.Stream, w Welcome) error {
 func readWelcome(s p2p.Stream, head welcomeHeader) (Welcome, error) {
 	w := Welcome{ReplicaID: head.ReplicaID, Extra: head.Extra, Addrs: map[ident.BoxID][]netip.AddrPort{}}
 	if head.NumChanges < 0 || head.NumChanges > roster.MaxChanges || len(head.Addrs) > maxWelcomeBoxes {
-		return w, errors.New("welcome over the limits")
+		return w, errors.New("welcome message exceeds the limits")
 	}
 	for box, addrs := range head.Addrs {
 		if _, err := ident.ParseBoxID(string(box)); err != nil || len(addrs) > maxAddrsPerBox {

@@ -126,7 +126,7 @@ func (d *Inviter) awaitDecision(ctx context.Context, v *joinRequest, s p2p.Strea
 	d.mu.Unlock()
 	s.Reset()
 	<-disconnected
-	return fmt.Errorf("joiner %s went away", v.Box.Short())
+	return fmt.Errorf("joining box %s disconnected", v.Box.Short())
 }
 
 // sendWelcome sends w to a newly admitted box. For each member that has no addresses in w, it adds

@@ -119,7 +119,7 @@ func openTicketStore(dir string, log *slog.Logger) *ticketStore {
 		err = wire.Unmarshal(raw, &all)
 	}
 	if err != nil {
-		log.Warn("tickets unreadable, begun anew", "err", err)
+		log.Warn("cannot read tickets, starting with none", "err", err)
 		return b
 	}
 	for _, s := range all {
@@ -138,7 +138,7 @@ func (b *ticketStore) put(s ticketRecord, now time.Time) error {
 		return now.Sub(time.UnixMilli(s.validUntil())) > ticketRetention && (full || !unusedGift)
 	})
 	if len(next) > maxTickets {
-		return fmt.Errorf("keep ticket: more than %d", maxTickets)
+		return fmt.Errorf("store ticket: more than %d", maxTickets)
 	}
 	return b.replaceAll(next)
 }
@@ -163,7 +163,7 @@ func (b *ticketStore) shiftTimestamps(millis int64) error {
 func (b *ticketStore) replaceAll(next map[string]ticketRecord) error {
 	if b.path != "" {
 		if err := atomicfile.WriteWithBackup(b.path, wire.MustMarshal(sortedTickets(next))); err != nil {
-			return fmt.Errorf("keep ticket: %w", err)
+			return fmt.Errorf("store ticket: %w", err)
 		}
 	}
 	b.tickets = next

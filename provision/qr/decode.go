@@ -98,7 +98,7 @@ const maxFinderCandidates = 256
 
 // errTooManyCandidates is the panic value with which the counting callback aborts gozxing. There is
 // no other way to stop gozxing.
-var errTooManyCandidates = errors.New("too many corners")
+var errTooManyCandidates = errors.New("too many finder pattern candidates")
 
 // decodeBinarized makes one decoding attempt, and gives up after maxFinderCandidates candidate
 // finder patterns.

@@ -198,7 +198,7 @@ func decodeBodyAs[T any](c Change, kinds ...Kind) (T, error) {
 		return zero, fmt.Errorf("%w: body: %v", ErrMalformed, err)
 	}
 	if !bytes.Equal(wire.MustMarshal(b), c.Body) {
-		return zero, fmt.Errorf("%w: body is not in its one encoding", ErrMalformed)
+		return zero, fmt.Errorf("%w: body is not canonically encoded", ErrMalformed)
 	}
 	return b, nil
 }

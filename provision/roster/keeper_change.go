@@ -74,7 +74,7 @@ func (b keeperChange) validate() error {
 	case err != nil || b.ResetHelper == "":
 		return err
 	case b.kind != KindRekey || b.ResetHelper == b.Keeper:
-		return fmt.Errorf("%w: a helper where none can be", ErrMalformed)
+		return fmt.Errorf("%w: reset helper is not allowed here", ErrMalformed)
 	}
 	return validateAccountID(b.ResetHelper)
 }
@@ -91,7 +91,7 @@ func (b keeperChange) requiredSigners(s *State) (signaturePolicy, error) {
 	case box.KeeperRev() != b.Rev:
 		return signaturePolicy{}, ErrStaleRevision
 	case box.IsUnclaimedGift:
-		return signaturePolicy{}, fmt.Errorf("a gift: %w", ErrKeeperMismatch)
+		return signaturePolicy{}, fmt.Errorf("box is an unclaimed gift: %w", ErrKeeperMismatch)
 	case (b.Keeper == box.Keeper) != (b.kind == KindRekey):
 		return signaturePolicy{}, ErrKeeperMismatch
 	case b.kind == KindRekey:

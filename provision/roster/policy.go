@@ -60,7 +60,7 @@ func (r signaturePolicy) hasRoomFor(sigs []Signature, key ed25519.PublicKey) boo
 // checkSatisfiable returns an error if no set of signatures could satisfy the policy.
 func (r signaturePolicy) checkSatisfiable() error {
 	if len(r.eligibleKeys) < r.minEligibleSignatures || len(r.requiredKeys)+r.minEligibleSignatures > MaxSignatures {
-		return fmt.Errorf("%w: too few have a say, or too many must sign", ErrBadSignature)
+		return fmt.Errorf("%w: too few eligible signers, or too many required signatures", ErrBadSignature)
 	}
 	return nil
 }
@@ -70,7 +70,7 @@ func (r signaturePolicy) checkSatisfiable() error {
 func (r signaturePolicy) verifySignatures(c Change) error {
 	for _, s := range c.Sigs {
 		if !r.allowsSigner(s.Key) {
-			return fmt.Errorf("%w: signer has no say in this", ErrBadSignature)
+			return fmt.Errorf("%w: signer is not authorized for this change", ErrBadSignature)
 		}
 		if !c.isValidSignature(s) {
 			return fmt.Errorf("%w: signature does not verify", ErrBadSignature)
@@ -147,9 +147,9 @@ func (s *State) checkHouseName(id ident.HouseID, name string) error {
 	}
 	switch {
 	case !exists && name == "":
-		return fmt.Errorf("%w: a new house has none", ErrInvalidName)
+		return fmt.Errorf("%w: a new house needs a name", ErrInvalidName)
 	case len(h.Boxes) > 0 && name != h.Name:
-		return fmt.Errorf("%w: the house is called otherwise", ErrInvalidName)
+		return fmt.Errorf("%w: the house has a different name", ErrInvalidName)
 	}
 	return s.checkHouseNameFree(name, id)
 }
@@ -182,7 +182,7 @@ func (b ClaimGiftBody) requiredSigners(s *State) (signaturePolicy, error) {
 	case box.Status != StatusActive:
 		return signaturePolicy{}, ErrNotActive
 	case !box.IsUnclaimedGift:
-		return signaturePolicy{}, fmt.Errorf("no gift (any more): %w", ErrKeeperMismatch)
+		return signaturePolicy{}, fmt.Errorf("box is not an unclaimed gift: %w", ErrKeeperMismatch)
 	}
 	r := requireAllBoxes(b.Box)
 	r.eligibleKeys, r.minEligibleSignatures = append(r.eligibleKeys, b.KeeperKey), 2

@@ -50,21 +50,21 @@ const (
 // Errors returned by Apply, Validate and Decode. Every returned error wraps exactly one of them.
 var (
 	ErrMalformed          = errors.New("malformed change")
-	ErrBadSignature       = errors.New("signature missing, wrong, or of someone who has no say")
+	ErrBadSignature       = errors.New("signature is missing, invalid or from an unauthorized signer")
 	ErrWrongCircle        = errors.New("change of another circle")
 	ErrCircleExists       = errors.New("circle is already founded")
 	ErrUnknownBoxOrHouse  = errors.New("no such box or house")
 	ErrNotActive          = errors.New("box is not an active member")
 	ErrAlreadyMember      = errors.New("box is already a member")
 	ErrBoxStolen          = errors.New("box is marked as stolen")
-	ErrStaleRevision      = errors.New("change was signed for an earlier standing")
+	ErrStaleRevision      = errors.New("change was signed for an earlier revision")
 	ErrInvalidName        = errors.New("name must be 1 to 64 bytes of printable, composed Unicode without spaces at its ends")
 	ErrNameTaken          = errors.New("name is taken")
 	ErrKeeperMismatch     = errors.New("keeper and keeper's key do not belong together")
 	ErrInvalidReplacement = errors.New("replacement is not another active box")
 	ErrLastBox            = errors.New("circle's last box cannot leave it")
 	ErrCircleFull         = errors.New("circle is full")
-	ErrFork               = errors.New("chains have parted")
+	ErrFork               = errors.New("roster chains have diverged")
 )
 
 // Kind says what a membership change does. The values are stored and must never change.

@@ -91,7 +91,7 @@ func (b TakeoverBody) requiredSigners(s *State) (signaturePolicy, error) {
 	}
 	for _, l := range b.LostBoxes {
 		if l.Box == b.Box {
-			return signaturePolicy{}, fmt.Errorf("%w: a box gives itself up", ErrMalformed)
+			return signaturePolicy{}, fmt.Errorf("%w: a box declares itself lost", ErrMalformed)
 		}
 		if err := s.checkCanLeave(l.Box, l.Rev, ""); err != nil {
 			return signaturePolicy{}, err

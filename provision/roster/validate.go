@@ -32,7 +32,7 @@ func Decode(b []byte) (Change, error) {
 		return Change{}, err
 	}
 	if !bytes.Equal(Encode(c), b) {
-		return Change{}, fmt.Errorf("%w: not in its one encoding", ErrMalformed)
+		return Change{}, fmt.Errorf("%w: not canonically encoded", ErrMalformed)
 	}
 	return c, nil
 }
@@ -97,7 +97,7 @@ func (b AdmitBody) validate() error {
 
 func (b RenameBody) validate() error {
 	if (b.Box == "") == (b.House == "") {
-		return fmt.Errorf("%w: rename of not exactly one box or house", ErrMalformed)
+		return fmt.Errorf("%w: a rename must name exactly one box or house", ErrMalformed)
 	}
 	err := firstError(validateCircleID(b.Circle), ValidateName(b.Name), validateTime(b.Time))
 	switch {
@@ -161,7 +161,7 @@ func NormalizeName(typed string) string {
 func validateBoxID(id ident.BoxID) error {
 	pub := id.PublicKey()
 	if pub == nil || ident.BoxIDFromPublicKey(pub) != id {
-		return fmt.Errorf("%w: not the name of a box", ErrMalformed)
+		return fmt.Errorf("%w: invalid box ID", ErrMalformed)
 	}
 	return nil
 }
@@ -172,7 +172,7 @@ func validateAccountID(id ident.AccountID) error { return validateHexID("keeper"
 
 func validateHexID(what, s string, n int) error {
 	if len(s) != n || strings.Trim(s, "0123456789abcdef") != "" {
-		return fmt.Errorf("%w: not the name of a %s", ErrMalformed, what)
+		return fmt.Errorf("%w: invalid %s ID", ErrMalformed, what)
 	}
 	return nil
 }

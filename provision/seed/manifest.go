@@ -127,7 +127,7 @@ func DecodeManifest(b []byte) (ImageInfo, error) {
 	imageHash, imageHashErr := hex.DecodeString(s.ExtractSHA256)
 	downloadHash, err := hex.DecodeString(s.DownloadSHA256)
 	if imageHashErr != nil || err != nil || len(imageHash) != len(img.SHA256) || len(downloadHash) != len(img.DownloadSHA256) {
-		return ImageInfo{}, errors.New("imager manifest: a hash is not one")
+		return ImageInfo{}, errors.New("imager manifest: invalid hash")
 	}
 	copy(img.SHA256[:], imageHash)
 	copy(img.DownloadSHA256[:], downloadHash)

@@ -149,7 +149,7 @@ func decode(b []byte) (Ticket, error) {
 		case tagRelay | tagIPv4, tagRelay | tagIPv6:
 			relay = &Relay{Box: ident.BoxIDFromPublicKey(r.readBytes(ed25519.PublicKeySize)), Addr: r.readAddr(m &^ tagRelay)}
 		default:
-			return Ticket{}, fmt.Errorf("%w: mark %#x", ErrNotTicket, m)
+			return Ticket{}, fmt.Errorf("%w: unknown tag %#x", ErrNotTicket, m)
 		}
 	}
 	t, err := New(inviter, secret, addrs, relay)

@@ -58,7 +58,7 @@ func (b *Box) AdvanceCircleMerge(ctx context.Context, inviter *Box, keepers []*B
 	var preview circlestate.MergePreview
 	var code circlestate.ResultCode
 	if err := inviter.ViewCircleState(func(v circlestate.View) { preview, code = v.PreviewMerge(bundle.Redacted(), inviter.Key.BoxID(), 100) }); err != nil || code != circlestate.Done {
-		return false, fmt.Errorf("outlook: %q, %w", code, err)
+		return false, fmt.Errorf("merge preview: %q, %w", code, err)
 	}
 	step := circlestate.UpdatePendingMerge{Step: circlestate.MergeStepFreeze, Ticket: "ticket"}
 	switch {
@@ -84,7 +84,7 @@ func (b *Box) TransferMergeBundle(ctx context.Context, inviter *Box) error {
 	var bundle circlestate.MergeBundle
 	var pending circlestate.PendingMerge
 	if err := b.ViewCircleState(func(v circlestate.View) { bundle = v.MergeBundle(); pending, _ = v.PendingMerge() }); err != nil || pending.FrozenAt == 0 {
-		return fmt.Errorf("records at %s are not closed: %w", b.Name, err)
+		return fmt.Errorf("circle state at %s is not closed for the merge: %w", b.Name, err)
 	}
 	parts, merge, drop := bundle.Commands(inviter.Key, pending.Ticket, 100)
 	for _, c := range append(parts, merge, drop) {

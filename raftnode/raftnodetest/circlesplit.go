@@ -56,7 +56,7 @@ func (b *Box) SubmitCircleSplit(ctx context.Context, leaving, signers []*Box) er
 	}
 	out, err := n.ProposeCommand(ctx, circlestate.Command{SignPetition: &circlestate.SignPetition{Change: roster.NewSplit(body, keys...)}})
 	if err == nil && (out.Code != circlestate.PetitionPending || out.MissingSignatureCount > 0) {
-		err = fmt.Errorf("parting at %s: %q, %d more keepers", b.Name, out.Code, out.MissingSignatureCount)
+		err = fmt.Errorf("circle split at %s: %q, %d more keepers must sign", b.Name, out.Code, out.MissingSignatureCount)
 	}
 	return err
 }

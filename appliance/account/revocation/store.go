@@ -76,7 +76,7 @@ func Open(cfg Config) *Store {
 	b.fileContent, err = atomicfile.ReadWithBackup(cfg.File, maxLogoutEntries*encodedEntrySize)
 	b.localLogouts = decodeLogoutList(b.fileContent)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) || len(b.localLogouts)*encodedEntrySize != len(b.fileContent) {
-		cfg.Logger.Warn("the file of log-outs is damaged, the circle's list counts", "err", err)
+		cfg.Logger.Warn("logout file is corrupt, using the circle's list", "err", err)
 	}
 	return b
 }
@@ -124,7 +124,7 @@ func (b *Store) Run(ctx context.Context) error {
 		var retry <-chan time.Time
 		syncCtx, cancel := context.WithTimeout(ctx, backgroundSyncTimeout)
 		if err := b.syncWithCircle(syncCtx); err != nil && len(b.localList()) > 0 {
-			b.cfg.Logger.Debug("log-outs wait for the circle", "err", err)
+			b.cfg.Logger.Debug("cannot sync logouts with the circle yet", "err", err)
 			changed, retry = nil, time.After(syncRetryDelay)
 		}
 		cancel()
@@ -166,7 +166,7 @@ func (b *Store) syncWithCircle(ctx context.Context) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("share log-outs: %s: %w", out.Code, ctx.Err())
+			return fmt.Errorf("sync logouts with the circle: %s: %w", out.Code, ctx.Err())
 		case <-time.After(pause):
 		}
 	}
@@ -192,7 +192,7 @@ func (b *Store) updateLocalList(fn func(local logoutList) logoutList) []byte {
 		return raw
 	}
 	if err := atomicfile.WriteWithBackup(b.cfg.File, raw); err != nil {
-		b.cfg.Logger.Warn("write log-outs", "err", err)
+		b.cfg.Logger.Warn("cannot write logout file", "err", err)
 	} else {
 		b.fileContent = raw
 	}

@@ -36,7 +36,7 @@ func loadKnownAddrs(file string, log *slog.Logger) *knownAddrSet {
 	}
 	b, err := atomicfile.ReadWithBackup(file, maxKnownAddrs*knownAddrHashSize)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		log.Warn("addresses of earlier log-ins", "err", err)
+		log.Warn("cannot read or write known login addresses", "err", err)
 	}
 	for ; len(b) >= knownAddrHashSize; b = b[knownAddrHashSize:] {
 		k.hashes = append(k.hashes, string(b[:knownAddrHashSize]))
@@ -74,6 +74,6 @@ func (k *knownAddrSet) add(t Attempt) {
 		return
 	}
 	if err := atomicfile.WriteWithBackup(k.file, []byte(strings.Join(k.hashes, ""))); err != nil {
-		k.log.Warn("addresses of earlier log-ins", "err", err)
+		k.log.Warn("cannot read or write known login addresses", "err", err)
 	}
 }

@@ -129,7 +129,7 @@ func (g *Throttler) Begin(t Attempt) (*PendingAttempt, time.Duration) {
 	putBounded(g.failuresBySource, maxTrackedSources, c.callerSourceKey(), pending.prevTotalFailures.incremented(now))
 	if s.failures[c.callerSourceKey()].failures == undelayedAttemptsPerSecret || g.failuresBySource[c.callerSourceKey()].failures == undelayedAttemptsPerSource {
 		// Do not log the name of the secret, because users type passwords into the wrong field.
-		g.cfg.Logger.Warn("guessing is slowed", "address", t.ClientAddr.String())
+		g.cfg.Logger.Warn("throttling failed authentication attempts", "address", t.ClientAddr.String())
 	}
 	return pending, 0
 }

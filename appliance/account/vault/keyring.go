@@ -75,7 +75,7 @@ func parseSignedPublicKey(id ident.BoxID, raw []byte) (hpke.PublicKey, error) {
 		return nil, fmt.Errorf("vault: key of %s: %w", id.Short(), err)
 	}
 	if !ident.Verify(id.PublicKey(), keyPurposeLabel, p.PublicKey, p.Signature) {
-		return nil, fmt.Errorf("vault: key of %s is not signed by it", id.Short())
+		return nil, fmt.Errorf("vault: key of %s is not signed by that box", id.Short())
 	}
 	return hpke.DHKEM(ecdh.X25519()).NewPublicKey(p.PublicKey)
 }
@@ -93,7 +93,7 @@ func wrapSecret(n uint64, recipient ident.BoxID, key hpke.PublicKey, secret [32]
 func (k *boxKeyPair) unwrapSecret(n uint64, raw []byte) (secret [32]byte, err error) {
 	b, err := hpke.Open(k.privateKey, hpke.HKDFSHA256(), hpke.ChaCha20Poly1305(), hpkeInfo(n, k.identityKey.BoxID()), raw)
 	if err != nil || len(b) != len(secret) {
-		return secret, fmt.Errorf("vault: ring %d cannot be opened: %w", n, errors.Join(err, ErrSecretNotReceived))
+		return secret, fmt.Errorf("vault: decrypt key ring %d: %w", n, errors.Join(err, ErrSecretNotReceived))
 	}
 	return [32]byte(b), nil
 }
@@ -150,7 +150,7 @@ func (v *Vault) readRingState() (s keyRingState, err error) {
 			}
 			key, err := parseSignedPublicKey(b.ID, sealed.Value)
 			if err != nil {
-				v.cfg.Logger.Warn("key of a box", "box", b.ID.Short(), "err", err)
+				v.cfg.Logger.Warn("invalid vault key of a box", "box", b.ID.Short(), "err", err)
 				continue
 			}
 			s.publicKeys[b.ID] = key
@@ -304,7 +304,7 @@ func (v *Vault) Run(ctx context.Context) error {
 		changed := v.CircleChanged()
 		if v.isInUse() {
 			if err := errors.Join(v.publishKey(ctx), v.distributeSecret(ctx), v.finishRotation(ctx)); err != nil && ctx.Err() == nil {
-				v.cfg.Logger.Debug("secret not handed on", "err", err)
+				v.cfg.Logger.Debug("cannot distribute vault secret", "err", err)
 			}
 		}
 		select {

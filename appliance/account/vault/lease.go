@@ -90,7 +90,7 @@ func (l *Lease) renewLoop(ctx context.Context) {
 		}
 		attemptCtx, cancel := context.WithTimeout(ctx, leaseDuration/3)
 		if err := l.propose(attemptCtx, leaseDuration); err != nil && ctx.Err() == nil {
-			l.vault.cfg.Logger.Warn("lease not kept", "name", l.name, "err", err)
+			l.vault.cfg.Logger.Warn("cannot renew lease", "name", l.name, "err", err)
 		}
 		cancel()
 	}

@@ -38,7 +38,7 @@ var ErrSecretNotReceived = errors.New("vault: this box has not been given the ci
 
 // ErrRejected means that the circle rejected a change. The text of the returned error includes the
 // result code.
-var ErrRejected = errors.New("vault: the circle refused")
+var ErrRejected = errors.New("vault: the circle rejected the change")
 
 // errConflict means that another box changed the value first.
 var errConflict = fmt.Errorf("%w: %s", ErrRejected, circlestate.VersionConflict)

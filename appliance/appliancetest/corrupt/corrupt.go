@@ -54,7 +54,7 @@ func (c Disk) ApplyDamage(damage Damage, kinds []string) (changed bool, err erro
 				return false, err
 			}
 			if files = filesOfKind(c.Dir, kind); len(files) == 0 {
-				return false, fmt.Errorf("the card has no %q, and none can be planted", kind)
+				return false, fmt.Errorf("the card has no file of kind %q, and none can be created", kind)
 			}
 			if changed = true; damage == RevertedToEarlierCopy {
 				continue // the file just created already imitates an old one, so there is nothing to revert

@@ -156,7 +156,7 @@ func parseFileGroup(name string) (FileGroup, error) {
 			}
 		}
 		if len(s.Kinds) == before && name != "the whole card" {
-			return s, fmt.Errorf("%q is no kind of file", part)
+			return s, fmt.Errorf("%q is not a file kind", part)
 		}
 	}
 	return s, nil
@@ -185,7 +185,7 @@ func checkCoverage(rows []DamageTableRow) (err error) {
 	}
 	for _, k := range statedir.Kinds() {
 		if !slices.Equal(slices.Sorted(slices.Values(covered[k.Name])), slices.Sorted(slices.Values(AllDamages()))) {
-			err = errors.Join(err, fmt.Errorf("the table of damage tells of %q: %v; want each harm once", k.Name, covered[k.Name]))
+			err = errors.Join(err, fmt.Errorf("the damage table for %q covers %v; want each damage type once", k.Name, covered[k.Name]))
 		}
 	}
 	return err
@@ -203,7 +203,7 @@ func (c Expectation) CheckFaults(faults []status.Fault, baseline ...status.Fault
 	}
 	slices.Sort(reported)
 	if reported = slices.Compact(reported); !slices.Equal(reported, slices.Sorted(slices.Values(c.RequiredFaults))) {
-		return fmt.Errorf("said: %v; the table has %v", reported, c.RequiredFaults)
+		return fmt.Errorf("reported faults %v; the table requires %v", reported, c.RequiredFaults)
 	}
 	return nil
 }

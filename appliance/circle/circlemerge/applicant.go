@@ -66,7 +66,7 @@ type mergeResponse struct {
 }
 
 // errRequestNotAccepted means that the inviter was reachable but did not accept the request.
-var errRequestNotAccepted = errors.New("the call was not taken")
+var errRequestNotAccepted = errors.New("the inviter did not accept the request")
 
 // sendRequest sends one request to the box that issued the invitation ticket. It returns the
 // response and the verification words that both sides show to their users for comparison. A
@@ -179,7 +179,7 @@ func (r *Coordinator) transferBundle(ctx context.Context, s *inviterSession, e c
 	_, words, err := r.sendRequest(ctx, s.joiner, q)
 	r.recordContact(e, words, err)
 	if h, refused := errors.AsType[*RefusedError](err); refused {
-		r.log.Info("records are refused", "why", h.Reason)
+		r.log.Info("inviter rejected the merge request", "why", h.Reason)
 		return r.proposeStep(ctx, circlestate.UpdatePendingMerge{Step: circlestate.MergeStepCancel, Ticket: e.Ticket, CancelReason: h.Reason, ConfirmUnfreeze: true})
 	}
 	s.isBundleTransferred = err == nil
@@ -217,7 +217,7 @@ func (r *Coordinator) userVaultValues() map[string][]byte {
 	for _, name := range names {
 		value, err := r.cfg.Vault.Get(name)
 		if size += len(name) + len(value); err != nil || size > maxVaultValuesSize {
-			r.log.Warn("a sealed value stays behind", "name", name, "err", err)
+			r.log.Warn("skipped a vault value in the circle merge", "name", name, "err", err)
 			continue
 		}
 		opened[name] = value

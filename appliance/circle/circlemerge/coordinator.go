@@ -90,7 +90,7 @@ func (r *Coordinator) Run(ctx context.Context) error {
 		}
 		err := errors.Join(r.advanceMerge(ctx, &session), follower.poll(ctx, &session))
 		if err != nil && ctx.Err() == nil {
-			r.log.Debug("marriage", "err", err)
+			r.log.Debug("cannot advance circle merge", "err", err)
 		}
 	}
 }

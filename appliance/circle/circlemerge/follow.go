@@ -125,7 +125,7 @@ func (f *mergedCircleMover) poll(ctx context.Context, s *inviterSession) (err er
 		err = errors.Join(err, queryErr)
 		notMerged := !f.mergeSeen && (queryErr == nil || p2p.IsRemoteReset(queryErr)) // the inviter resets this box's streams until it has committed the merge
 		if notMerged && f.isApplicantLost() {
-			f.log.Info("merge is called off: the applicant is offline", "box", e.ContactBox.Short())
+			f.log.Info("merge canceled: the applicant is offline", "box", e.ContactBox.Short())
 			return f.proposeStep(ctx, circlestate.UpdatePendingMerge{Step: circlestate.MergeStepCancel, Ticket: e.Ticket, CancelReason: ReasonApplicantLost, ConfirmUnfreeze: true})
 		}
 	}
@@ -232,7 +232,7 @@ func (f *mergedCircleMover) fetchChain(ctx context.Context, box ident.BoxID, fro
 			chain = append(chain, c)
 		}
 	}
-	return nil, last, errors.New("the chain does not end")
+	return nil, last, errors.New("the roster chain is too long")
 }
 
 // errNoKeeperConsent means that the membership history of another circle contains no change, signed
@@ -245,7 +245,7 @@ var errNoKeeperConsent = errors.New("the keeper of this box has not agreed to th
 func verifyConsent(chain []roster.Change, mine *roster.State, self ident.BoxID) (*roster.State, error) {
 	theirs, err := roster.Replay(chain)
 	if err != nil {
-		return nil, fmt.Errorf("chain of the other circle: %w", err)
+		return nil, fmt.Errorf("roster chain of the other circle: %w", err)
 	}
 	me, _ := mine.Box(self)
 	commonLen := roster.CommonPrefixLen(mine, theirs) // if the circles were once one, consent in their shared history does not count
@@ -277,7 +277,7 @@ func (f *mergedCircleMover) moveToCircle(ctx context.Context, theirs *roster.Sta
 		return err
 	}
 	f.hasMovedToMergedCircle = true
-	f.log.Info("box follows its circle", "replica", at.Replica)
+	f.log.Info("box follows its circle into the merged circle", "replica", at.Replica)
 	return nil
 }
 

@@ -75,7 +75,7 @@ func (r *Coordinator) DecideApplicant(box ident.BoxID, approve bool) error {
 		return err
 	}
 	delete(r.applicants, box)
-	r.log.Info("circle may come", "box", box.Short())
+	r.log.Info("approved circle merge request", "box", box.Short())
 	return nil
 }
 
@@ -94,7 +94,7 @@ func (r *Coordinator) serveMergeRequest(ctx context.Context, from ident.BoxID, s
 		err = wire.Write(s, a)
 	}
 	if err != nil {
-		r.log.Debug("a circle that asks", "box", from.Short(), "err", err)
+		r.log.Debug("cannot answer circle merge request", "box", from.Short(), "err", err)
 		s.Reset()
 		return
 	}
@@ -113,7 +113,7 @@ func (r *Coordinator) handleMergeRequest(ctx context.Context, c pair.Authenticat
 	switch {
 	case err != nil || a.RefusalReason != "" || q.Step == stepPreview:
 	case q.Step != stepRequestApproval:
-		err = fmt.Errorf("step %d without a yes", q.Step)
+		err = fmt.Errorf("merge step %d without approval", q.Step)
 	case c.TicketReserved:
 		a.IsApproved, a.IsReadyToCommit = true, !r.cfg.Node.Partitioned()
 	case !r.queueApplicant(newApplicant(c, d, q.Proposer, a.Preview)):
@@ -208,11 +208,11 @@ func (r *Coordinator) acceptBundle(ctx context.Context, c pair.AuthenticatedBox,
 		return mergeResponse{RefusalReason: string(code)}, nil // the ticket stays valid, so a retry gets this refusal again
 	}
 	if err := r.cfg.Circle.Inviter().MarkTicketUsed(c); err != nil {
-		r.log.Warn("invite stays open", "err", err)
+		r.log.Warn("cannot mark ticket as used", "err", err)
 	}
-	r.log.Info("circle has come", "box", c.Box.Short())
+	r.log.Info("circle merge completed", "box", c.Box.Short())
 	if err := r.cfg.Host.ImportAddrRecords(q.AddressRecords, r.cfg.Circle.Roster().IsActive); err != nil {
-		r.log.Warn("addresses of the boxes that came", "err", err) // harmless: the merged boxes will dial this one
+		r.log.Warn("cannot import addresses of the merged boxes", "err", err) // harmless: the merged boxes will dial this one
 	}
 	return mergeResponse{}, r.storeVaultValues(ctx, d, q.VaultValues)
 }
@@ -251,7 +251,7 @@ func (r *Coordinator) storeVaultValues(ctx context.Context, d circlestate.MergeB
 			return cmp.Or(err, ctx.Err()) // the joining circle will retry and send the values again
 		}
 		if err != nil {
-			r.log.Warn("a sealed value stays behind", "name", name, "err", err)
+			r.log.Warn("skipped a vault value in the circle merge", "name", name, "err", err)
 		}
 	}
 	return nil

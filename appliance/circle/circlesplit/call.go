@@ -70,7 +70,7 @@ func (p *Manager) sendRequest(ctx context.Context, box ident.BoxID, c splitReque
 		return splitResponse{}, err
 	}
 	if r.Replica != 0 && (roster.ValidateName(r.CircleName) != nil || len(r.Boxes) > roster.MaxBoxes) {
-		return splitResponse{}, errors.New("no possible circle")
+		return splitResponse{}, errors.New("invalid circle in split response")
 	}
 	return r, nil
 }
@@ -94,7 +94,7 @@ func (p *Manager) serve(ctx context.Context, from ident.BoxID, s p2p.Stream) {
 		err = wire.Write(s, r)
 	}
 	if err != nil {
-		p.cfg.Logger.Debug("a box that has parted", "box", from.Short(), "err", err)
+		p.cfg.Logger.Debug("cannot answer a box that has split off", "box", from.Short(), "err", err)
 		s.Reset()
 	}
 }

@@ -33,9 +33,9 @@ import (
 // Errors that prevent a drill (a simulated outage of one house) from starting.
 var (
 	ErrOneHouse       = errors.New("the circle has one house only")
-	ErrOwnHouse       = errors.New("a house does not order its own boxes to play dead")
+	ErrOwnHouse       = errors.New("a house cannot order a drill outage of its own boxes")
 	ErrHouseNotFound  = errors.New("no house of that name")
-	ErrCircleDegraded = errors.New("the circle is not whole")
+	ErrCircleDegraded = errors.New("the circle is degraded")
 	ErrAlreadyRunning = errors.New("a drill is under way")
 )
 
@@ -155,12 +155,12 @@ func (d *Runner) serve(ctx context.Context, from ident.BoxID, s p2p.Stream) {
 	s.SetDeadline(time.Now().Add(probeTimeout + requestTimeout)) // if this fails, the read below fails too
 	var q drillRequest
 	if err := wire.Read(s, maxMessageSize, &q); err != nil {
-		d.cfg.Logger.Warn("drill: question refused", "box", from.Short(), "err", err)
+		d.cfg.Logger.Warn("cannot read drill request", "box", from.Short(), "err", err)
 		return
 	}
 	a := d.handleRequest(ctx, from, q)
 	if err := wire.Write(s, a); err != nil {
-		d.cfg.Logger.Debug("drill: answer", "err", err)
+		d.cfg.Logger.Debug("cannot send drill response", "err", err)
 	}
 	s.CloseWrite()
 }
@@ -178,7 +178,7 @@ func (d *Runner) handleRequest(ctx context.Context, from ident.BoxID, q drillReq
 		a.ProbeResult = d.probe(ctx, q)
 	case kindStoreReport:
 		if err := d.storeReport(q.Report); err != nil {
-			d.cfg.Logger.Warn("drill: report", "box", from.Short(), "err", err)
+			d.cfg.Logger.Warn("cannot store drill report", "box", from.Short(), "err", err)
 			a.RefusalReason = refusedInvalidOrder
 		}
 	default:
@@ -201,7 +201,7 @@ func (d *Runner) checkOrder(o OutageOrder) refusalReason {
 	d.mu.Unlock()
 	switch {
 	case err != nil || orderErr != nil:
-		d.cfg.Logger.Warn("drill: order refused", "err", errors.Join(err, orderErr))
+		d.cfg.Logger.Warn("rejected drill order", "err", errors.Join(err, orderErr))
 		return refusedInvalidOrder
 	case settings.NoDrills:
 		return refusedByKeeper
@@ -217,7 +217,7 @@ func (d *Runner) startOutage(by ident.BoxID) {
 	d.mu.Lock()
 	d.lastOutageStartedAt = time.Now()
 	d.mu.Unlock()
-	d.cfg.Logger.Info("fire drill: plays dead", "by", by.Short(), "for", OutageDuration)
+	d.cfg.Logger.Info("drill started, simulating an outage", "by", by.Short(), "for", OutageDuration)
 	time.AfterFunc(disconnectDelay, func() { d.cfg.Network.SimulateOutage(OutageDuration) })
 }
 

@@ -71,7 +71,7 @@ func (d *Runner) Run(ctx context.Context, house, keeper, password string, onProg
 		cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
 		defer cancel()
 		if _, err := p.fs.Remove(cleanupCtx, probePath, space.WriteOptions{}); err != nil {
-			d.cfg.Logger.Warn("drill: its file stays", "path", probePath, "err", err)
+			d.cfg.Logger.Warn("cannot remove drill probe file", "path", probePath, "err", err)
 		}
 	}()
 	onProgress(Progress{Stage: StageRequesting})
@@ -134,7 +134,7 @@ func (d *Runner) prepare(ctx context.Context, house, keeper, password string) (p
 // be online and every space must be fully replicated.
 func (d *Runner) checkHealthy(ctx context.Context, p drillPlan) error {
 	if n := len(d.offlineBoxes(ctx, slices.Concat(p.targetBoxes, p.otherBoxes))); n > 0 {
-		return fmt.Errorf("%w: %d boxes are silent", ErrCircleDegraded, n)
+		return fmt.Errorf("%w: %d boxes are not responding", ErrCircleDegraded, n)
 	}
 	r, err := d.cfg.StatusReporter.Report(ctx)
 	if err != nil {
@@ -169,7 +169,7 @@ func (d *Runner) sendOrder(ctx context.Context, p drillPlan, kind int) error {
 	for _, b := range p.targetBoxes {
 		a, err := d.sendRequest(ctx, b.ID, drillRequest{Kind: kind, Order: p.order}, requestTimeout)
 		if err != nil {
-			d.cfg.Logger.Info("drill: no answer", "box", b.ID.Short(), "err", err)
+			d.cfg.Logger.Info("box did not answer drill request", "box", b.ID.Short(), "err", err)
 			a.RefusalReason = refusedNoResponse
 		}
 		if a.RefusalReason != "" {
@@ -282,7 +282,7 @@ func (d *Runner) distributeReport(ctx context.Context, p drillPlan, r Report) er
 			continue
 		}
 		if a, err := d.sendRequest(ctx, box.ID, drillRequest{Kind: kindStoreReport, Report: b}, requestTimeout); err != nil || a.RefusalReason != "" {
-			d.cfg.Logger.Warn("drill: report not kept", "box", box.ID.Short(), "refused", string(a.RefusalReason), "err", err)
+			d.cfg.Logger.Warn("box did not store drill report", "box", box.ID.Short(), "refused", string(a.RefusalReason), "err", err)
 		}
 	}
 	minCopies := 0

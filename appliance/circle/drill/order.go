@@ -49,7 +49,7 @@ func (o *OutageOrder) sign(key ident.Key) {
 
 // Errors with which a box rejects an [OutageOrder], a keeper's request to simulate an outage.
 var (
-	errUnauthorizedOrder = errors.New("not an order of a keeper of this circle")
+	errUnauthorizedOrder = errors.New("the order is not from a keeper of this circle")
 	errStaleOrder        = errors.New("the order is old, or the clocks differ")
 	errWrongHouse        = errors.New("the order is for another house")
 )

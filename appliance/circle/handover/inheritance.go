@@ -113,7 +113,7 @@ func (t *Manager) advanceInheritances(ctx context.Context, elapsed, interval tim
 		if p := waiting[i]; elapsed > 0 && waited >= t.cfg.InheritanceDelay && now >= p.InheritanceDueAt {
 			cmd := circlestate.Command{Time: now, SignPetition: &circlestate.SignPetition{Change: p.Change, AwaitedInheritanceDueAt: p.InheritanceDueAt}}
 			if _, err := t.cfg.RaftNode.ProposeCommand(ctx, cmd); err != nil && ctx.Err() == nil {
-				t.cfg.Logger.Warn("complete an inheritance", "err", err) // the next call retries
+				t.cfg.Logger.Warn("cannot complete inheritance", "err", err) // the next call retries
 			}
 		}
 	}
@@ -138,7 +138,7 @@ func (t *Manager) revokeTicketsOnKeeperChange(previous roster.Box) roster.Box {
 			continue
 		}
 		if err := inviter.Revoke(issued.ID); err != nil {
-			t.cfg.Logger.Warn("take back an invite of the last keeper", "err", err)
+			t.cfg.Logger.Warn("cannot revoke an invitation of the previous keeper", "err", err)
 			return previous // retry at the next change of the circle state
 		}
 	}

@@ -49,7 +49,7 @@ func openStateStore(path string, log *slog.Logger) *stateStore {
 		err = wire.Unmarshal(b, &n.state)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		log.Warn("days of inheritances are counted anew", "err", err)
+		log.Warn("cannot read handover state, restarting inheritance waiting periods", "err", err)
 		n.state = storedState{}
 	}
 	return n
@@ -66,7 +66,7 @@ func (n *stateStore) save() {
 		err = atomicfile.WriteWithBackup(n.path, wire.MustMarshal(n.state))
 	}
 	if err != nil {
-		n.log.Warn("notes about keepers", "err", err)
+		n.log.Warn("cannot write handover state", "err", err)
 	}
 }
 

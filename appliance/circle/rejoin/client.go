@@ -21,12 +21,12 @@ const maxRequestsPerAttempt = 64
 const attemptTimeout = 5 * time.Minute
 
 var (
-	errForked            = errors.New("the circle has parted: both sides went on without each other")
+	errForked            = errors.New("the circle has forked: both sides continued independently")
 	errStolen            = errors.New("this box was marked as stolen")
 	errLeftCircle        = errors.New("this box has left the circle")
 	errUnreachable       = errors.New("not in reach")
-	errNoRelevantChanges = errors.New("no news")
-	errChainTooLong      = errors.New("the chain does not end")
+	errNoRelevantChanges = errors.New("no relevant roster changes")
+	errChainTooLong      = errors.New("the roster chain is too long")
 )
 
 // pollMembers queries the other members in turn until one of them shows how this box can rejoin.
@@ -99,7 +99,7 @@ func (h *Manager) tryRejoinVia(ctx context.Context, box ident.BoxID, mine *roste
 			h.setRemoval(&Removal{RemovedAt: time.UnixMilli(self.Until), Box: peerBox.Name, House: house.Name, IsReleaseTooOld: r.IsReleaseTooOld})
 			return nil
 		case admit != nil:
-			return errors.New("not admitted, and not told why")
+			return errors.New("not admitted, and no reason was given")
 		}
 		admit = roster.Encode(h.admissionRequest(latest, self, box))
 	}
@@ -154,14 +154,14 @@ func (h *Manager) admissionRequest(r *roster.State, self roster.Box, inviter ide
 // it.
 func (h *Manager) completeRejoin(ctx context.Context, r *roster.State, resp syncResponse) error {
 	if resp.Replica == 0 {
-		return errors.New("a member without a place")
+		return errors.New("the response assigns this box no replica ID")
 	}
 	h.cfg.SetPendingRoster(r)
 	if err := h.cfg.RaftNode.Rejoin(ctx, resp.Replica, resp.Members); err != nil {
 		return err
 	}
 	h.setRemoval(nil)
-	h.log.Info("home again", "era", r.Era())
+	h.log.Info("rejoined the circle", "era", r.Era())
 	return nil
 }
 
@@ -170,7 +170,7 @@ func (h *Manager) completeRejoin(ctx context.Context, r *roster.State, resp sync
 // roster is r. The Raft node then restarts.
 func (h *Manager) mergeIntoOtherSide(ctx context.Context, r *roster.State, resp syncResponse) error {
 	if resp.Replica == 0 {
-		return errors.New("a member without a place")
+		return errors.New("the response assigns this box no replica ID")
 	}
 	h.cfg.SetPendingRoster(r)
 	if err := h.cfg.RaftNode.MergeInto(ctx, resp.Replica, resp.Members); err != nil {
@@ -178,7 +178,7 @@ func (h *Manager) mergeIntoOtherSide(ctx context.Context, r *roster.State, resp 
 	}
 	h.setRemoval(nil)
 	h.setFork(nil)
-	h.log.Info("the other side goes on", "era", r.Era())
+	h.log.Info("yielding to the other side of the fork", "era", r.Era())
 	return nil
 }
 

@@ -28,7 +28,7 @@ var (
 	ErrHouseOnNeitherSide = errors.New("that house is on neither side")
 	// ErrNotKeeperBeforeFork means that the key does not belong to a user who was a keeper before
 	// the circle forked into two groups.
-	ErrNotKeeperBeforeFork = errors.New("not a keeper of the circle as it was")
+	ErrNotKeeperBeforeFork = errors.New("not a keeper of the circle before the fork")
 )
 
 // Explanation explains to a user why an operation failed. It has a stable code and an English text.
@@ -114,13 +114,13 @@ func (h *Manager) loadChoice() *signedChoice {
 	b, err := atomicfile.ReadWithBackup(h.choicePath(), maxChoiceFileSize)
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
-			h.log.Warn("pick", "err", err)
+			h.log.Warn("cannot load fork choice", "err", err)
 		}
 		return nil
 	}
 	var s signedChoice
 	if err := wire.Unmarshal(b, &s); err != nil {
-		h.log.Warn("pick", "err", err)
+		h.log.Warn("cannot load fork choice", "err", err)
 		return nil
 	}
 	return &s
@@ -154,7 +154,7 @@ func (h *Manager) ChooseSide(house string, key ident.Key) error {
 	if _, err := s.verify(p.commonRoster); err != nil {
 		return err
 	}
-	h.log.Info("picked", "house", house)
+	h.log.Info("chose a side of the fork", "house", house)
 	return atomicfile.WriteWithBackup(h.choicePath(), wire.MustMarshal(s))
 }
 
@@ -299,7 +299,7 @@ func (h *Manager) resolveChoice(p *Fork, received *signedChoice) chosenSide {
 		}
 		if s == received {
 			if err := atomicfile.WriteWithBackup(h.choicePath(), wire.MustMarshal(*s)); err != nil {
-				h.log.Warn("keep pick", "err", err)
+				h.log.Warn("cannot save fork choice", "err", err)
 			}
 		}
 		return c

@@ -136,7 +136,7 @@ func (h *Manager) Run(ctx context.Context) error {
 			poll = h.pollLostBoxes
 		}
 		if err := poll(ctx); err != nil && ctx.Err() == nil {
-			h.log.Debug("way home", "err", err)
+			h.log.Debug("rejoin poll failed", "err", err)
 		}
 	}
 }
@@ -183,7 +183,7 @@ func (h *Manager) Approve(ctx context.Context, box ident.BoxID) error {
 		return err
 	}
 	h.dropRequest(box)
-	h.log.Info("box comes home", "box", box.Short())
+	h.log.Info("approved rejoin request", "box", box.Short())
 	return nil
 }
 

@@ -69,7 +69,7 @@ func (h *Manager) serve(ctx context.Context, from ident.BoxID, s p2p.Stream) {
 		err = wire.Write(s, r)
 	}
 	if err != nil {
-		h.log.Debug("a box that asks for the way home", "box", from.Short(), "err", err)
+		h.log.Debug("cannot answer rejoin request", "box", from.Short(), "err", err)
 		s.Reset()
 	}
 }
@@ -118,7 +118,7 @@ func (h *Manager) handleRequest(from ident.BoxID, c syncRequest) (r syncResponse
 			ctx, cancel := context.WithTimeout(context.Background(), requestTimeout/2) // leave time to send the AwaitingApproval response if this times out
 			defer cancel()
 			if err := h.Approve(ctx, from); err != nil {
-				h.log.Debug("not let in yet", "box", from.Short(), "err", err)
+				h.log.Debug("cannot approve rejoin request yet", "box", from.Short(), "err", err)
 			}
 		}
 	}
@@ -189,12 +189,12 @@ func (h *Manager) recordRequest(from ident.BoxID, encoded []byte, level uint64, 
 	defer h.mu.Unlock()
 	known, ok := h.requests[from]
 	if !ok && len(h.requests) >= maxPendingRequests {
-		return errors.New("too many boxes ask to come home")
+		return errors.New("too many rejoin requests")
 	}
 	now := h.cfg.Now()
 	if !ok {
 		known.Since = now
-		h.log.Info("a box asks to come home", "box", from.Short())
+		h.log.Info("received rejoin request", "box", from.Short())
 	}
 	h.requests[from] = Request{Box: from, Name: body.BoxName, House: house.Name, Since: known.Since, IsReleaseTooOld: tooOld, formatLevel: level, lastSeen: now, admission: change}
 	return nil

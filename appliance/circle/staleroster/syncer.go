@@ -85,7 +85,7 @@ func (r *Syncer) Run(ctx context.Context) error {
 				continue
 			}
 			if err := r.sendRoster(ctx, l.Box); err != nil {
-				r.cfg.Logger.Debug("remind", "box", l.Box.Short(), "err", err)
+				r.cfg.Logger.Debug("cannot send roster to a box", "box", l.Box.Short(), "err", err)
 			}
 		}
 	}

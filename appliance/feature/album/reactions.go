@@ -40,7 +40,7 @@ const maxParallelReads = 8
 // Errors for a rejected heart or comment.
 var (
 	// ErrInvalidComment means that the comment is empty or too long.
-	ErrInvalidComment = errors.New("not a possible comment")
+	ErrInvalidComment = errors.New("invalid comment")
 	// ErrRateLimited means that the user has reached MaxReactionsPerHour.
 	ErrRateLimited = errors.New("too many hearts and comments in an hour")
 )

@@ -52,7 +52,7 @@ var (
 	ErrTooManyPhotos = errors.New("too many photos at once")
 
 	errEmptyFile = errors.New("an empty file")
-	errTrashed   = errors.New("it lay in the bin")
+	errTrashed   = errors.New("file is in the trash")
 	errNotMedia  = errors.New("no photo or film")
 )
 

@@ -110,7 +110,7 @@ func (l *Library) runPrefetcher(ctx context.Context) {
 			})
 		}
 		if err != nil && !errors.Is(err, ErrNoThumbnail) {
-			l.cfg.Logger.Debug("no picture ahead of time", "err", err)
+			l.cfg.Logger.Debug("cannot generate full-screen image in advance", "err", err)
 		}
 	}
 }

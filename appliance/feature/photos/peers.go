@@ -110,7 +110,7 @@ func (l *Library) sendFileVersionRequest(ctx context.Context, box ident.BoxID, j
 func (l *Library) sendRequest(ctx context.Context, box ident.BoxID, call thumbsync.Request, each func(thumbsync.ResponseItem)) bool {
 	err := thumbsync.SendRequest(ctx, l.cfg.Net, box, call, each)
 	if err != nil {
-		l.cfg.Logger.Debug("no prints from a box", "box", box, "err", err)
+		l.cfg.Logger.Debug("cannot fetch thumbnails from a box", "box", box, "err", err)
 	}
 	return err == nil
 }

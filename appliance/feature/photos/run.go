@@ -79,7 +79,7 @@ func (l *Library) removeStaleStores(held []ident.ShardID) {
 		l.evictSpace(l.spaces[space.Identity{Shard: id}])
 		l.mu.Unlock()
 		if err := os.Remove(filepath.Join(l.cfg.Dir, f.Name())); err != nil {
-			l.cfg.Logger.Warn("prints of another space stay", "shard", id, "err", err)
+			l.cfg.Logger.Warn("cannot remove thumbnails of another space", "shard", id, "err", err)
 		}
 	}
 }
@@ -117,7 +117,7 @@ func (l *Library) maintainSpace(ctx context.Context, fs *space.FS) {
 		case errors.Is(err, errRescanNeeded) || ctx.Err() != nil:
 			continue
 		case err != nil:
-			l.cfg.Logger.Debug("prints wait", "shard", fs.Identity().Shard, "err", err)
+			l.cfg.Logger.Debug("thumbnail sync postponed", "shard", fs.Identity().Shard, "err", err)
 			retry, retryDelay = time.After(retryDelay), min(2*retryDelay, maxRetryDelay)
 		default:
 			retryDelay = minRetryDelay

@@ -30,7 +30,7 @@ type imageKey struct {
 }
 
 // errPreempted cancels background work in favour of work for which a user is waiting.
-var errPreempted = errors.New("gave way")
+var errPreempted = errors.New("preempted by a user request")
 
 // priorityScheduler runs background work one task at a time, and only while no foreground work
 // (work for which a user is waiting) is running.

@@ -25,8 +25,8 @@ type syncPass struct {
 }
 
 var (
-	errRescanNeeded = errors.New("newer photos come first")
-	errNoFreeSpace  = errors.New("no room for prints")
+	errRescanNeeded = errors.New("rescan needed for newer photos")
+	errNoFreeSpace  = errors.New("no free space for thumbnails")
 )
 
 // The number of files that are requested from other boxes in one batch.
@@ -99,7 +99,7 @@ func (l *Library) scanSpace(ctx context.Context, c *spaceState, fs *space.FS, r 
 	r.scanDuration = time.Since(start)
 	if c.thumbStore().NeedsCompaction() && l.cfg.HasFreeSpace() {
 		if err := c.thumbStore().Compact(ctx); err != nil && ctx.Err() == nil {
-			l.cfg.Logger.Warn("prints stay as they are", "shard", c.id.Shard, "err", err)
+			l.cfg.Logger.Warn("cannot compact thumbnail store", "shard", c.id.Shard, "err", err)
 		}
 	}
 	return all, retained, nil

@@ -309,7 +309,7 @@ func (l *Library) UploadThumbnail(ctx context.Context, fs *space.FS, path string
 	}
 	uploaded, err := io.ReadAll(io.LimitReader(jpeg, maxUploadedThumbnailBytes+1))
 	if err != nil {
-		return fmt.Errorf("read a print: %w", err)
+		return fmt.Errorf("read thumbnail: %w", err)
 	}
 	if _, err := l.obtainThumbnail(ctx, j, thumbsync.OpGenerateUrgently); !errors.Is(err, ErrNoThumbnail) {
 		return err

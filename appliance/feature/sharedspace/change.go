@@ -17,10 +17,10 @@ import (
 var (
 	// ErrNoSuccessor indicates that no other member can take over the space. The owner can delete
 	// the space but cannot leave it.
-	ErrNoSuccessor = errors.New("nobody else is there to have it")
+	ErrNoSuccessor = errors.New("no other member can take over the space")
 	// ErrOwnerPermissionImmutable indicates an attempt to change the permission of a space's owner.
 	// The owner always has the right to manage the space while they are a member.
-	ErrOwnerPermissionImmutable = errors.New("that is the owner")
+	ErrOwnerPermissionImmutable = errors.New("the owner's permission cannot be changed")
 )
 
 // NewSpaceID returns the ID for a new space of the given kind. key is an idempotency key that is

@@ -22,7 +22,7 @@ const MinFormatLevel = 2
 const commitTimeout = 10 * time.Second
 
 // ErrPartitioned indicates that too few houses are reachable to commit a change.
-var ErrPartitioned = fmt.Errorf("decide: %w", space.ErrTooFewHouses)
+var ErrPartitioned = fmt.Errorf("commit shared space change: %w", space.ErrTooFewHouses)
 
 // CircleState provides access to the circle state. It is implemented by [raftnode.Node].
 type CircleState interface {
@@ -106,7 +106,7 @@ func (s Spaces) CommitCommand(ctx context.Context, c circlestate.Command) error 
 		circlestate.CircleLevelTooLow: space.ErrBoxOutdated,
 	}[out.Code]
 	if !known {
-		return fmt.Errorf("decide: %s", out.Code)
+		return fmt.Errorf("commit shared space change: %s", out.Code)
 	}
 	return outcomeErr
 }

@@ -12,7 +12,7 @@ import (
 const MaxTitleLength = 80
 
 // ErrInvalidTitle indicates that a title is empty or too long.
-var ErrInvalidTitle = errors.New("not a possible title")
+var ErrInvalidTitle = errors.New("invalid title")
 
 // CleanTitle returns title in the single-line form in which it is stored. It returns
 // [ErrInvalidTitle] if the title is empty or too long.

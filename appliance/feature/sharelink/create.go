@@ -191,5 +191,5 @@ func (l *Manager) commitCommand(ctx context.Context, c circlestate.Command) erro
 	case circlestate.LimitReached:
 		return space.ErrLimitExceeded
 	}
-	return fmt.Errorf("decide on a link: %s", out.Code)
+	return fmt.Errorf("commit share link change: %s", out.Code)
 }

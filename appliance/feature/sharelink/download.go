@@ -20,7 +20,7 @@ import (
 
 // ErrCannotRedactLocation indicates that a photo or video is in a format from which the location
 // metadata cannot be removed.
-var ErrCannotRedactLocation = errors.New("link: it may tell a place")
+var ErrCannotRedactLocation = errors.New("sharelink: cannot remove location metadata")
 
 // Download is a file in the form in which it is served to a visitor.
 type Download struct {

@@ -35,7 +35,7 @@ var (
 	// ErrNotPhotoOrVideo indicates that the file is neither a photo nor a video.
 	ErrNotPhotoOrVideo = errors.New("link: no photo or film")
 	// ErrUploadLimitReached indicates that the link has accepted as many files or bytes as it may.
-	ErrUploadLimitReached = errors.New("link: full")
+	ErrUploadLimitReached = errors.New("sharelink: upload limit reached")
 	// ErrGuestNameMissing indicates that the guest has not given a name.
 	ErrGuestNameMissing = errors.New("link: a guest without a name")
 )

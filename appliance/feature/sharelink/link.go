@@ -30,17 +30,17 @@ const DefaultLifetime = 30 * 24 * time.Hour
 var (
 	// ErrLinkGone indicates that the link does not exist, was revoked, or has expired. Visitors are
 	// not told which.
-	ErrLinkGone = errors.New("link: ended")
+	ErrLinkGone = errors.New("sharelink: link is no longer valid")
 	// ErrSuspended indicates that this box opens no links, because it has been out of contact with
 	// a majority of the circle for too long to know whether a link has been revoked.
-	ErrSuspended = errors.New("link: rests")
+	ErrSuspended = errors.New("sharelink: links are suspended while this box is out of contact with the circle")
 	// ErrTimeUnknown indicates that the link has an expiry time and that this box does not know the
 	// current time.
-	ErrTimeUnknown = errors.New("link: the time is not known")
+	ErrTimeUnknown = errors.New("sharelink: the current time is unknown")
 	// ErrNoPermissions indicates that the link would allow neither viewing nor uploading.
-	ErrNoPermissions = errors.New("link: allows nothing")
+	ErrNoPermissions = errors.New("sharelink: link grants no permissions")
 	// ErrPartitioned indicates that too few houses are reachable to create or change a link.
-	ErrPartitioned = fmt.Errorf("link: %w", space.ErrTooFewHouses)
+	ErrPartitioned = fmt.Errorf("sharelink: %w", space.ErrTooFewHouses)
 )
 
 // CircleState provides access to the circle state. It is implemented by [raftnode.Node].

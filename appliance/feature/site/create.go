@@ -21,7 +21,7 @@ const maxNameBytes = 32 // maximum length of a site name in bytes
 // Errors returned when a custom domain cannot be added.
 var (
 	// ErrInvalidDomain indicates that the domain is not a valid internet domain name.
-	ErrInvalidDomain = errors.New("not a possible domain")
+	ErrInvalidDomain = errors.New("invalid domain")
 	// ErrDomainTaken indicates that another site uses the domain.
 	ErrDomainTaken = errors.New("another site has that domain")
 )

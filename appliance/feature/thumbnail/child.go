@@ -56,7 +56,7 @@ func (m *Generator) decodeInChild(ctx context.Context, src *errorAndTimeTracking
 	cmd.Args[0], cmd.Env, cmd.Dir = "redhen", []string{}, "/"
 	stdin, stdout, err := startWithPipes(cmd)
 	if err != nil {
-		return nil, fmt.Errorf("start the maker of a picture: %w", err)
+		return nil, fmt.Errorf("start thumbnail process: %w", err)
 	}
 	jpeg, err := exchangeWithChild(stdin, stdout, src, size)
 	stdin.Close()
@@ -72,7 +72,7 @@ func (m *Generator) decodeInChild(ctx context.Context, src *errorAndTimeTracking
 	case src.wasRead && cmd.ProcessState.ExitCode() > 0:
 		return nil, nil
 	}
-	return nil, fmt.Errorf("make a picture: %w", errors.Join(err, waitErr)) // may be temporary: the box was low on memory, or the file was slow to read
+	return nil, fmt.Errorf("generate thumbnail: %w", errors.Join(err, waitErr)) // may be temporary: the box was low on memory, or the file was slow to read
 }
 
 func startWithPipes(cmd *exec.Cmd) (stdin io.WriteCloser, stdout io.ReadCloser, err error) {
@@ -99,7 +99,7 @@ func exchangeWithChild(stdin io.Writer, stdout io.Reader, src *errorAndTimeTrack
 		}
 		switch {
 		case m.Length < 0 || m.Length > maxMessageBytes || m.Offset < resultMarkerOffset || m.Offset != resultMarkerOffset && m.Offset > src.size-m.Length:
-			return nil, fmt.Errorf("the child wants %d bytes at %d", m.Length, m.Offset)
+			return nil, fmt.Errorf("thumbnail process requested %d bytes at offset %d", m.Length, m.Offset)
 		case m.Offset == resultMarkerOffset && m.Length == 0:
 			return nil, nil
 		case m.Offset == resultMarkerOffset:

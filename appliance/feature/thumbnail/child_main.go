@@ -56,7 +56,7 @@ func handleJob(in io.Reader, out io.Writer) error {
 	size := resample.Size{Width: int(min(max(j.Width, 1), MaxSidePixels)), Height: int(min(max(j.Height, 1), MaxSidePixels)), Crop: j.Crop}
 	jpeg, _ := downscale.Thumbnail(io.NewSectionReader(parentFileReader{in, out}, 0, j.FileSize), size) // the reason for a failure does not matter
 	if err := binary.Write(out, binary.BigEndian, childMessage{resultMarkerOffset, int64(len(jpeg))}); err != nil {
-		return fmt.Errorf("send a picture: %w", err)
+		return fmt.Errorf("send thumbnail: %w", err)
 	}
 	_, err := out.Write(jpeg)
 	return err

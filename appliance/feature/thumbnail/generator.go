@@ -24,7 +24,7 @@ import (
 
 // ErrNoThumbnail indicates that no thumbnail can be generated for this version of a file, because
 // it is not an image, is corrupt, or is too large.
-var ErrNoThumbnail = errors.New("no small picture can be made")
+var ErrNoThumbnail = errors.New("cannot generate a thumbnail")
 
 const (
 	defaultCacheBytes   = 16 << 20

@@ -32,7 +32,7 @@ const (
 
 var (
 	// ErrExhausted indicates that other requests are using the entire budget.
-	ErrExhausted = errors.New("memory budget is spent")
+	ErrExhausted = errors.New("memory budget exhausted")
 	// ErrBodyTooLarge indicates that a request body is longer than the limit.
 	ErrBodyTooLarge = errors.New("body is too large")
 )

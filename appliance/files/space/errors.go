@@ -18,14 +18,14 @@ var (
 	// ErrNotFound indicates that no entry has the given name.
 	ErrNotFound = errors.New("not found")
 	// ErrNoParent indicates that the parent directory does not exist.
-	ErrNoParent = errors.New("no such directory to put it into")
+	ErrNoParent = errors.New("parent directory not found")
 	// ErrExists indicates that an entry with the name already exists.
 	ErrExists = errors.New("exists already")
 	// ErrNameCollision indicates that an entry has an equivalent name, such as one that differs
 	// only in case.
-	ErrNameCollision = errors.New("a name that counts as the same is taken")
+	ErrNameCollision = errors.New("an equivalent name already exists")
 	// ErrPrecondition indicates that the entry does not have the version that the caller specified.
-	ErrPrecondition = errors.New("changed meanwhile")
+	ErrPrecondition = errors.New("changed concurrently")
 	// ErrLocked indicates that another client holds a lock on the entry.
 	ErrLocked = errors.New("locked")
 	// ErrNoLock indicates that the lock does not exist or has ended.
@@ -34,7 +34,7 @@ var (
 	ErrFull = errors.New("no room left")
 	// ErrFullAfterPurge indicates that no free space is left even though files were purged from the
 	// trash.
-	ErrFullAfterPurge = fmt.Errorf("%w still", ErrFull)
+	ErrFullAfterPurge = fmt.Errorf("%w even after purging the trash", ErrFull)
 	// ErrFullTemporarily indicates that no free space is left and that none can be freed until all
 	// houses are reachable again and no replica is being moved between boxes.
 	ErrFullTemporarily = fmt.Errorf("%w for now", ErrFull)
@@ -47,25 +47,25 @@ var (
 	ErrTooFewHouses = errors.New("needs one more house")
 	// ErrCatalogCorrupt indicates that the catalog (the index of a space's files) is corrupt on
 	// this box and that no other box can answer the request instead.
-	ErrCatalogCorrupt = errors.New("the list is damaged")
+	ErrCatalogCorrupt = errors.New("the catalog is corrupt")
 	// ErrUnreachable indicates that no box with a replica of the space responds.
-	ErrUnreachable = errors.New("no copy in reach")
+	ErrUnreachable = errors.New("no replica is reachable")
 	// ErrSpaceLost indicates that no house has a replica of the space, so waiting will not help. It
 	// never maps to an HTTP status from which a sync client would conclude that the files were
 	// deleted.
 	ErrSpaceLost = fmt.Errorf("%w: lost", ErrUnreachable)
 	// ErrSpaceOnOtherSideOfSplit indicates that the circle has split into two circles, and that
 	// only the other one has a replica of the space.
-	ErrSpaceOnOtherSideOfSplit = fmt.Errorf("%w here: with the other side", ErrSpaceLost)
+	ErrSpaceOnOtherSideOfSplit = fmt.Errorf("%w here: the other side of the circle split has a replica", ErrSpaceLost)
 	// ErrBoxBehindClient indicates that this box may lack changes that the client has already seen
 	// at another box.
-	ErrBoxBehindClient = errors.New("may be behind")
+	ErrBoxBehindClient = errors.New("this box may be behind the client")
 	// ErrNotYetReplicated indicates that the write is stored only in this house, so the client must
 	// not rely on it yet.
 	ErrNotYetReplicated = errors.New("in one house so far")
 	// ErrUploadPartsMismatch indicates that the parts of a file are not consecutive or do not add
 	// up to its size.
-	ErrUploadPartsMismatch = errors.New("parts do not fit")
+	ErrUploadPartsMismatch = errors.New("upload parts do not match")
 	// ErrTooManyUploads indicates that too many uploads are in progress.
 	ErrTooManyUploads = errors.New("too many uploads")
 	// ErrContentUnavailable indicates that no reachable box has the content of this file version.
@@ -78,15 +78,15 @@ var (
 	// ErrIsDirectory indicates that a directory was found where a file was expected.
 	ErrIsDirectory = errors.New("is a directory")
 	// ErrDirectoryIntoItself indicates an attempt to move or copy a directory into itself.
-	ErrDirectoryIntoItself = errors.New("would be inside itself")
+	ErrDirectoryIntoItself = errors.New("cannot put a directory inside itself")
 	// ErrBadName indicates that a name is not a valid file name.
-	ErrBadName = errors.New("not a possible name")
+	ErrBadName = errors.New("invalid name")
 	// ErrTooDeep indicates that a path has too many directory levels for a new entry.
 	ErrTooDeep = fmt.Errorf("%w: too deep", ErrBadName)
 	// ErrLimitExceeded indicates that a limit of a request, a file or a space was exceeded.
 	ErrLimitExceeded = errors.New("too many")
 	// ErrUploadTruncated indicates that an upload ended before its declared length.
-	ErrUploadTruncated = errors.New("upload cut short")
+	ErrUploadTruncated = errors.New("upload truncated")
 	// ErrReadOnly indicates that the account may read here but may not write.
 	ErrReadOnly = errors.New("read only")
 	// ErrNotAuthor is the form of ErrReadOnly for an account that may add files but may modify only

@@ -10,7 +10,7 @@ import (
 
 // ErrFullExceptKeeperReserve indicates that the disk has free space, but that the remaining space
 // is reserved for the box's keeper.
-var ErrFullExceptKeeperReserve = fmt.Errorf("%w for others than the keeper", ErrFull)
+var ErrFullExceptKeeperReserve = fmt.Errorf("%w outside the keeper's reserve", ErrFull)
 
 // ErrKeeperDiskLimit indicates that the disk has free space, but that the box's keeper does not
 // allow more of it to be used.
@@ -18,7 +18,7 @@ var ErrKeeperDiskLimit = fmt.Errorf("%w as far as the keeper gives it", ErrFull)
 
 // ErrQuotaExceeded indicates that the owner of the space has used up the quota that the circle
 // grants them.
-var ErrQuotaExceeded = fmt.Errorf("%w for the owner", ErrFull)
+var ErrQuotaExceeded = fmt.Errorf("%w within the owner's quota", ErrFull)
 
 // OwnerQuotaError is the form of [ErrQuotaExceeded] that the owner of the space receives. It
 // includes details that only the owner may see: the usage and the quota in bytes, and the keepers

@@ -166,10 +166,10 @@ func (t Purger) purgeFromAlbum(ctx context.Context, user ident.AccountID, a Affe
 func (t Purger) revokeLink(ctx context.Context, l AffectedLink) error {
 	out, err := t.Circle.ProposeCommand(ctx, circlestate.Command{DropShareLink: &l.revokeCommand})
 	if err != nil {
-		return fmt.Errorf("end link: %w: %w", space.ErrTooFewHouses, err)
+		return fmt.Errorf("revoke link: %w: %w", space.ErrTooFewHouses, err)
 	}
 	if out.Code != circlestate.Done {
-		return fmt.Errorf("end link: %s", out.Code)
+		return fmt.Errorf("revoke link: %s", out.Code)
 	}
 	return nil
 }

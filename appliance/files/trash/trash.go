@@ -175,7 +175,7 @@ func purgeItems(ctx context.Context, s Store, user ident.AccountID, rows []catal
 			return err
 		}
 		if out.Status != catalog.Done {
-			return fmt.Errorf("remove for good: %v", out.Status)
+			return fmt.Errorf("purge from trash: %v", out.Status)
 		}
 	}
 	return nil

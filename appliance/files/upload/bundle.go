@@ -27,7 +27,7 @@ const (
 )
 
 // ErrInvalidBundle indicates that a bundle's key or file list is invalid.
-var ErrInvalidBundle = errors.New("upload: no bundle")
+var ErrInvalidBundle = errors.New("upload: invalid bundle")
 
 // BundleFile describes one file of a bundle.
 type BundleFile struct {

@@ -51,9 +51,9 @@ const (
 // Errors that this package returns in addition to those of the store.
 var (
 	// ErrUnknownUpload indicates that the upload does not exist or was aborted.
-	ErrUnknownUpload = errors.New("upload: unknown")
+	ErrUnknownUpload = errors.New("upload: unknown upload")
 	// ErrBusy indicates that too many uploads are in progress.
-	ErrBusy = errors.New("upload: too many are under way")
+	ErrBusy = errors.New("upload: too many uploads in progress")
 	// ErrWrongOffset indicates that a piece does not start where the previous piece ended.
 	ErrWrongOffset = errors.New("upload: a piece from elsewhere")
 )

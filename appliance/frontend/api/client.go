@@ -47,13 +47,13 @@ func (c *Client) sendJSON(ctx context.Context, method, path string, in any) (*ht
 	if in != nil {
 		b, err := json.Marshal(in)
 		if err != nil {
-			return nil, fmt.Errorf("ask the box: %w", err)
+			return nil, fmt.Errorf("send request to the box: %w", err)
 		}
 		body = bytes.NewReader(b)
 	}
 	req, err := http.NewRequestWithContext(ctx, method, "http://redhen"+path, body)
 	if err != nil {
-		return nil, fmt.Errorf("ask the box: %w", err)
+		return nil, fmt.Errorf("send request to the box: %w", err)
 	}
 	return c.sendRequest(req)
 }

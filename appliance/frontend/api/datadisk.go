@@ -58,7 +58,7 @@ func (s *server) handleChooseDisk(r *http.Request) (any, error) {
 		return nil, &Error{CodeDataDisk, r.Message}
 	}
 	if err != nil {
-		s.Logger.Warn("data disk", "device", o.Device, "err", err)
+		s.Logger.Warn("data disk request failed", "device", o.Device, "err", err)
 		return nil, &Error{CodeDataDisk, "The disk could not be made ready. What was on it may be lost; what this box keeps is on its card as before. Try another disk."}
 	}
 	return dataDiskFromTarget(t), nil

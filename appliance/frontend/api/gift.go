@@ -72,7 +72,7 @@ func (s *server) handleCreateGift(r *http.Request) (any, error) {
 	}
 	if o.TargetDevice != "" {
 		if err := s.SDCardWriter.WriteCard(r.Context(), target, p.FirstBootSettings); err != nil {
-			s.Logger.Warn("bake card", "onto", target.Path, "err", err)
+			s.Logger.Warn("cannot write gift image to card", "onto", target.Path, "err", err)
 			return nil, &Error{CodeSDCard, flash.ExplainWriteError(errors.Join(err, s.Circle.Inviter().Revoke(p.TicketID)))} // the card was not written, so revoke the invitation meant for it
 		}
 	}

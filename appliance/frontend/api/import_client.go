@@ -62,7 +62,7 @@ func (p ImportClient) Fingerprint(ctx context.Context, path string) (manifest.Fi
 func (p ImportClient) Put(ctx context.Context, a importer.IncomingFile, content io.Reader) error {
 	metadata, err := json.Marshal(a)
 	if err != nil {
-		return fmt.Errorf("ask the box: %w", err)
+		return fmt.Errorf("send request to the box: %w", err)
 	}
 	return p.sendPut(ctx, "/photos?arrival="+url.QueryEscape(string(metadata)), content, a.Size, &struct{}{})
 }
@@ -71,7 +71,7 @@ func (p ImportClient) Put(ctx context.Context, a importer.IncomingFile, content 
 func (p ImportClient) AddMissingMetadata(ctx context.Context, a importer.IncomingFile) error {
 	metadata, err := json.Marshal(a)
 	if err != nil {
-		return fmt.Errorf("ask the box: %w", err)
+		return fmt.Errorf("send request to the box: %w", err)
 	}
 	return p.sendPut(ctx, "/notes", bytes.NewReader(metadata), int64(len(metadata)), &struct{}{})
 }
@@ -98,7 +98,7 @@ func (p ImportClient) sendPut(ctx context.Context, path string, content io.Reade
 	defer body.detach()
 	req, err := http.NewRequestWithContext(ctx, "PUT", "http://redhen"+p.spacePath+path, body)
 	if err != nil {
-		return fmt.Errorf("ask the box: %w", err)
+		return fmt.Errorf("send request to the box: %w", err)
 	}
 	req.ContentLength = size
 	req.Header.Set("Expect", "100-continue") // learn of a rejection before sending a large video

@@ -179,7 +179,7 @@ func (s *server) writeResponse(w http.ResponseWriter, out any, err error) {
 func (s *server) writeError(w http.ResponseWriter, err error) {
 	apiErr, code := toAPIError(err)
 	if apiErr.Code == CodeInternal {
-		s.Logger.Error("local request", "err", err)
+		s.Logger.Error("local API request failed", "err", err)
 	}
 	if account.SetRetryAfter(w.Header(), err) {
 		code = http.StatusTooManyRequests
@@ -274,7 +274,7 @@ func (s *server) handleDownloadFile(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/octet-stream")
 	w.Header().Set("Content-Length", strconv.FormatInt(f.Info().Size, 10))
 	if _, err := download.Copy(w, f, f.Info().Size); err != nil && r.Context().Err() == nil {
-		s.Logger.Warn("local read broke off", "err", err)
+		s.Logger.Warn("local API download interrupted", "err", err)
 	}
 }
 

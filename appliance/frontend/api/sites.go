@@ -224,7 +224,7 @@ func (c *Client) PublishZip(ctx context.Context, name, as string, zip io.Reader)
 	defer body.detach()
 	req, err := http.NewRequestWithContext(ctx, "PUT", "http://redhen"+siteURLPath(name, "", as), body)
 	if err != nil {
-		return out, fmt.Errorf("ask the box: %w", err)
+		return out, fmt.Errorf("send request to the box: %w", err)
 	}
 	req.Header.Set("Expect", "100-continue") // learn of a rejection before sending the pages
 	resp, err := c.sendRequest(req)

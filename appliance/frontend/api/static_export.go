@@ -34,7 +34,7 @@ func (c *Client) StaticExportSource(name string) staticexport.Source {
 		pageURL := url.URL{Scheme: "http", Host: "redhen", Path: sitePagesPath(name) + path}
 		req, err := http.NewRequestWithContext(ctx, method, pageURL.String(), nil)
 		if err != nil {
-			return nil, fmt.Errorf("ask the box: %w", err)
+			return nil, fmt.Errorf("send request to the box: %w", err)
 		}
 		req.Header.Set("Accept", "text/html")
 		resp, err := c.httpClient.Do(req)

@@ -266,7 +266,7 @@ func ExplainError(w *i18n.Translator, err error) space.UserError {
 func (q *requestState) writeError(err error) {
 	t := ExplainError(q.translator(), err)
 	if t.Status == http.StatusInternalServerError {
-		q.handler.cfg.Logger.Error("webdav request", "method", q.r.Method, "err", err)
+		q.handler.cfg.Logger.Error("webdav request failed", "method", q.r.Method, "err", err)
 	}
 	if t.Status == http.StatusServiceUnavailable {
 		q.w.Header().Set("Retry-After", "30")

@@ -51,13 +51,13 @@ func (f *connectionFloodReportLimiter) forgetReport(relay ident.BoxID) {
 // logLocalConnectionFlood records in the event log that a flood of connections has hit this box's public
 // listener.
 func (g *Gateway) logLocalConnectionFlood(f ingress.FloodReport) {
-	g.cfg.Logger.Warn("visitors turned away", "number", f.RefusedCount)
+	g.cfg.Logger.Warn("refused public connections during a flood", "number", f.RefusedCount)
 	ctx, done := context.WithTimeout(context.Background(), time.Minute)
 	defer done()
 	me, _ := g.cfg.Circle.Roster().Box(g.cfg.Box)
 	house, _ := g.cfg.Circle.Roster().House(me.House)
 	if err := g.recordConnectionFloodEvent(ctx, "visitors-flood", f, "box", me.Name, "house", house.Name); err != nil {
-		g.cfg.Logger.Warn("diary", "err", err)
+		g.cfg.Logger.Warn("cannot record connection flood in the event log", "err", err)
 	}
 }
 
@@ -81,7 +81,7 @@ func (g *Gateway) HandleRelayFloodReport(ctx context.Context, from ident.BoxID, 
 		return err
 	})
 	if err != nil {
-		g.cfg.Logger.Info("flood at a relay not noted", "relay", from.Short(), "err", err)
+		g.cfg.Logger.Info("cannot record a relay's connection flood", "relay", from.Short(), "err", err)
 	}
 }
 

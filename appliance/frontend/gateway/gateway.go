@@ -70,7 +70,7 @@ type Gateway struct {
 }
 
 // ErrListen means that the HTTPS listener for visitors could not be opened.
-var ErrListen = errors.New("open the public door")
+var ErrListen = errors.New("open public listener")
 
 // Open opens the public HTTPS listener and the components behind it.
 func Open(cfg Config) (*Gateway, error) {
@@ -113,7 +113,7 @@ func (g *Gateway) open() (err error) {
 	g.httpsListener, err = net.Listen("tcp", g.cfg.HTTPSAddr)
 	switch {
 	case err != nil && g.cfg.HTTPSOptional:
-		g.cfg.Logger.Info("no door for visitors", "err", err)
+		g.cfg.Logger.Info("cannot open public listener", "err", err)
 		return nil
 	case err != nil:
 		return fmt.Errorf("%w: %w", ErrListen, err)

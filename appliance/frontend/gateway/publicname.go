@@ -23,13 +23,13 @@ func (g *Gateway) maintainPublicName(ctx context.Context) error {
 	for {
 		changed := g.cfg.Node.CircleChanged()
 		if err := g.requestCertificates(ctx); err != nil {
-			g.cfg.Logger.Warn("certificates", "err", err)
+			g.cfg.Logger.Warn("cannot request certificates", "err", err)
 		}
 		if err := g.rotateSecretsAfterTheft(ctx); err != nil && ctx.Err() == nil {
-			g.cfg.Logger.Warn("secrets that a box outside knows are not changed yet", "err", err)
+			g.cfg.Logger.Warn("cannot rotate the secrets known to a stolen box yet", "err", err)
 		}
 		if err := g.publishTrafficExhausted(ctx); err != nil && ctx.Err() == nil {
-			g.cfg.Logger.Warn("the circle is not told whether this house rests", "err", err)
+			g.cfg.Logger.Warn("cannot publish whether this house's traffic quota is exhausted", "err", err)
 		}
 		select {
 		case <-ctx.Done():

@@ -165,7 +165,7 @@ func (q *request) route() func() error {
 }
 
 // errNotSupported is returned for Nextcloud endpoints and resources that redhen does not have.
-var errNotSupported = errors.New("cloud: not here")
+var errNotSupported = errors.New("nextcloud: not supported")
 
 // serveIndexPHP serves the paths below /index.php.
 func (q *request) serveIndexPHP() error {

@@ -77,7 +77,7 @@ func (q *request) writeError(err error) {
 	code, message := q.explainError(err)
 	switch code {
 	case http.StatusInternalServerError:
-		q.cfg.Logger.Error("app request", "method", q.r.Method, "err", err)
+		q.cfg.Logger.Error("nextcloud request failed", "method", q.r.Method, "err", err)
 	case http.StatusServiceUnavailable:
 		q.w.Header().Set("Retry-After", "5")
 	case http.StatusUnauthorized: // offer only Basic: clients would prefer Digest, which works only with app passwords

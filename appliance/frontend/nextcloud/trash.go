@@ -19,7 +19,7 @@ const maxTrashItems = 5000
 
 // errListTrashedFolder is returned for a request to list a folder in the trash. A deleted folder is
 // a single item until it is restored.
-var errListTrashedFolder = errors.New("cloud: a removed folder is not opened")
+var errListTrashedFolder = errors.New("nextcloud: cannot list a folder in the trash")
 
 // serveTrash serves the trash. PROPFIND on …/trash lists it, MOVE restores an item, and DELETE
 // deletes an item permanently.

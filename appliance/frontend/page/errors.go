@@ -23,12 +23,12 @@ import (
 var (
 	// ErrWrongClaimCode means that the code that a user must type to become the keeper of a box is
 	// wrong or missing.
-	ErrWrongClaimCode = errors.New("pages: wrong claim code")
+	ErrWrongClaimCode = errors.New("page: wrong claim code")
 	// ErrClaimWindowClosed means that the time in which a user can become the keeper of a new box
 	// has run out. Unplugging the box and plugging it in again restarts that time.
-	ErrClaimWindowClosed = errors.New("pages: the time to claim the box is over")
+	ErrClaimWindowClosed = errors.New("page: the time to claim the box is over")
 	// ErrFormTooLarge means that a submitted form is larger than any form of these pages.
-	ErrFormTooLarge = errors.New("pages: form too large")
+	ErrFormTooLarge = errors.New("page: form too large")
 )
 
 // FormErrorMessage returns the form field that an error refers to, and a user-facing message for
@@ -122,7 +122,7 @@ func (q *Request) ErrorMessage(err error) string {
 	}
 	userErr := space.ExplainErrorIn(q.Translator, err)
 	if userErr.Status == http.StatusInternalServerError {
-		q.Logger.Error("page", "err", err)
+		q.Logger.Error("page request failed", "err", err)
 	}
 	return userErr.String()
 }

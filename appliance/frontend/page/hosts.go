@@ -35,7 +35,7 @@ func (q *Request) Redirect(to string) {
 	}
 	q.W.Header().Set("Refresh", "0; url="+to)
 	if err := q.Render("message", Page{Title: q.Translate("onward.title"), Body: Message{Title: q.Translate("onward.title"), Link: to, LinkText: q.Translate("onward.link")}}); err != nil {
-		q.Logger.Error("page", "err", err)
+		q.Logger.Error("cannot render redirect page", "err", err)
 	}
 }
 

@@ -140,14 +140,14 @@ func New(cfg Config, folders ...fs.FS) (*Renderer, error) {
 	s := &Renderer{Config: cfg, Flashes: NewFlashStore(cfg.MonotonicNow), savedPasswords: NewFlashStore(cfg.MonotonicNow), templatesByLang: map[*i18n.Translator]templateSet{}, assets: map[string][]byte{}, jobQueue: make(chan func(context.Context))}
 	files, err := embeddedFiles.ReadDir("static")
 	if err != nil {
-		return nil, fmt.Errorf("pages: %w", err)
+		return nil, fmt.Errorf("page: %w", err)
 	}
 	s.gzippedAssets = map[string]func() []byte{}
 	sum := sha256.New() // one hash in the URLs of all static files, because scripts refer to each other
 	for _, f := range files {
 		data, err := embeddedFiles.ReadFile("static/" + f.Name())
 		if err != nil {
-			return nil, fmt.Errorf("pages: %w", err)
+			return nil, fmt.Errorf("page: %w", err)
 		}
 		if !strings.HasSuffix(f.Name(), ".png") {
 			data = commentLinePattern.ReplaceAll(data, nil)
@@ -159,7 +159,7 @@ func New(cfg Config, folders ...fs.FS) (*Renderer, error) {
 	s.assetHash = hex.EncodeToString(sum.Sum(nil)[:6])
 	for _, w := range cfg.Languages {
 		if s.templatesByLang[w], err = s.loadTemplates(w, folders); err != nil {
-			return nil, fmt.Errorf("pages: %w", err)
+			return nil, fmt.Errorf("page: %w", err)
 		}
 	}
 	return s, nil
@@ -321,12 +321,12 @@ func (q *Request) RenderError(err error) {
 		userErr.Status = http.StatusTooManyRequests
 	}
 	if userErr.Status == http.StatusInternalServerError && !errors.Is(err, q.R.Context().Err()) {
-		q.Logger.Error("page", "path", path.Clean(q.R.URL.Path), "err", err)
+		q.Logger.Error("cannot serve page", "path", path.Clean(q.R.URL.Path), "err", err)
 	}
 	q.W.WriteHeader(userErr.Status)
 	body := Message{Title: userErr.Problem, DataLossText: userErr.DataLoss, Text: userErr.Advice, Link: "/", LinkText: q.Translate("nothing.link")}
 	if err := q.Render("message", Page{Title: q.Translate("trouble.title"), Body: body}); err != nil {
-		q.Logger.Error("page", "err", err)
+		q.Logger.Error("cannot serve page", "err", err)
 	}
 }
 

@@ -99,7 +99,7 @@ func (p Presenter) Run(ctx context.Context) error {
 			}
 			if last = screen; err != nil {
 				last = panel.ScreenContent{}
-				p.Logger.Warn("screen", "err", err)
+				p.Logger.Warn("cannot update screen", "err", err)
 			}
 		}
 		if devices.Light != nil && light != lastLight {

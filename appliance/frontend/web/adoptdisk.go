@@ -76,7 +76,7 @@ func (q *request) handleAdoptDisk() error {
 		return q.renderAdoptDisk(f)
 	}
 	if err != nil {
-		q.cfg.Logger.Warn("go on with disk", "disk", t.Name, "err", err)
+		q.cfg.Logger.Warn("cannot adopt data disk", "disk", t.Name, "err", err)
 		f.Error = q.Translate("found.failed", "disk", t.Name)
 		return q.renderAdoptDisk(f)
 	}

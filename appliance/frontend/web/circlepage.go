@@ -151,7 +151,7 @@ func (s *Server) publicDomain() string {
 	}
 	n, err := s.cfg.DomainManager.PublicName()
 	if err != nil {
-		s.cfg.Logger.Warn("public name", "err", err)
+		s.cfg.Logger.Warn("cannot read public name", "err", err)
 	}
 	return n.Domain
 }

@@ -32,7 +32,7 @@ const maxEventLogLines = 30
 func (q *request) statusReport() (status.Report, bool) {
 	r, err := q.cfg.Status.Report(q.R.Context())
 	if err != nil {
-		q.cfg.Logger.Warn("report", "err", err)
+		q.cfg.Logger.Warn("cannot build status report", "err", err)
 	}
 	return r, err == nil
 }
@@ -75,7 +75,7 @@ func (q *request) spaceSortKey(s status.Space) int {
 func (q *request) recentEventsByDay(r status.Report) (days []eventLogDay) {
 	lines, err := q.cfg.Status.EventLogFor(q.User.Account, q.Translator, maxEventLogLines)
 	if err != nil {
-		q.cfg.Logger.Warn("diary", "err", err)
+		q.cfg.Logger.Warn("cannot record connection flood in the event log", "err", err)
 	}
 	for _, l := range lines {
 		if n := len(days); n == 0 || days[n-1].Day != l.Day {

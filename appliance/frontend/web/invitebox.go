@@ -185,7 +185,7 @@ func (q *request) handleJoinDecision() error {
 	if err != nil {
 		_, text, ok := page.FormErrorMessage(q.Translator, err)
 		if !ok {
-			q.cfg.Logger.Error("answer a box", "box", box.Short(), "err", err)
+			q.cfg.Logger.Error("cannot answer a box's join request", "box", box.Short(), "err", err)
 			text = q.Translate("answer.failed")
 		}
 		q.RedirectFlash("/invite/box", page.Flash{Text: text, IsError: true})

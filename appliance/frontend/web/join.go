@@ -84,7 +84,7 @@ func (s *Server) runJoin(ctx context.Context, a joinAttempt) {
 		p := s.withAccountNames(a.user)
 		s.pendingLogins.add(a.autoLoginCode, pendingLogin{login: p.Login, fullName: p.FullName, clientAddr: a.clientAddr})
 	} else {
-		s.cfg.Logger.Info("joining ended", "err", err)
+		s.cfg.Logger.Info("cannot join circle", "err", err)
 	}
 	s.joinTracker.update(func() {
 		if s.joinTracker.isRunning, s.joinTracker.err = false, err; err == nil {

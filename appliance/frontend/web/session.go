@@ -41,7 +41,7 @@ func (s *Server) setSessionCookie(q *page.Request, token string) {
 	}
 	bound, who, err := s.cfg.Sessions.BindSessionToHost(token, host)
 	if err != nil {
-		s.cfg.Logger.Warn("session", "err", err) // the session was just revoked; the next page asks for the password
+		s.cfg.Logger.Warn("cannot bind session to host", "err", err) // the session was just revoked; the next page asks for the password
 		return
 	}
 	page.SetSessionCookies(q.W, q.R, bound, who)

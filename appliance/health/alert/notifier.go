@@ -115,7 +115,7 @@ func (a *Notifier) Run(ctx context.Context) error {
 		case <-tick.C:
 		}
 		if err := a.poll(ctx); err != nil && ctx.Err() == nil {
-			a.cfg.Logger.Debug("alarm", "err", err)
+			a.cfg.Logger.Debug("alert poll failed", "err", err)
 		}
 	}
 }

@@ -202,7 +202,7 @@ func (r *pollRound) notifyUser(ctx context.Context, p recipient, before, sentEls
 		delete(r.sendFailures, p.ID)
 		return updated, nil
 	}
-	r.cfg.Logger.Warn("mail is not sent", "err", err)
+	r.cfg.Logger.Warn("cannot send alert mail", "err", err)
 	if !failing || before.MailFailure == "" && time.Since(f.lastAttemptAt) > r.delays.severeFaultDelay {
 		f.firstFailedAt = time.Now()
 	}

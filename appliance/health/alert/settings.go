@@ -17,10 +17,10 @@ import (
 )
 
 // ErrTooManyTestMails means that a user has requested too many test emails within the last hour.
-var ErrTooManyTestMails = errors.New("alarm: too many trials")
+var ErrTooManyTestMails = errors.New("alert: too many test mails")
 
 // ErrNoMailServer means that the circle has no mail server configured.
-var ErrNoMailServer = errors.New("alarm: no mail server")
+var ErrNoMailServer = errors.New("alert: no mail server")
 
 const (
 	mailSettingsVaultKey = "mail/server"

@@ -15,9 +15,9 @@ import (
 
 // These errors report invalid user input.
 var (
-	ErrInvalidAddress    = errors.New("mail: no address")
-	ErrInvalidServerName = errors.New("mail: no name of a server")
-	ErrInvalidRootCerts  = errors.New("mail: no certificate")
+	ErrInvalidAddress    = errors.New("mail: invalid address")
+	ErrInvalidServerName = errors.New("mail: invalid server name")
+	ErrInvalidRootCerts  = errors.New("mail: invalid root certificates")
 )
 
 // These are the ports for mail submission (RFC 8314).

@@ -249,7 +249,7 @@ func loadHistory(path string) (p History, err error) {
 		err = wire.Unmarshal(b, &s)
 	}
 	if err != nil {
-		return p, fmt.Errorf("how copies were: %w", err)
+		return p, fmt.Errorf("replication history file: %w", err)
 	}
 	p.replicas = map[replicaKey]replicaHistory{}
 	for _, c := range s.Replicas {
@@ -264,7 +264,7 @@ func (p History) save(path string) error {
 		s.Replicas = append(s.Replicas, storedReplica{k.Shard, k.Replica, c.House, c.LastComplete, c.StillComplete})
 	}
 	if err := atomicfile.WriteWithBackup(path, wire.MustMarshal(s)); err != nil {
-		return fmt.Errorf("how copies were: %w", err)
+		return fmt.Errorf("replication history file: %w", err)
 	}
 	return nil
 }

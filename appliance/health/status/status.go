@@ -177,7 +177,7 @@ func New(cfg Config) (*Monitor, error) {
 	if cfg.HistoryFile != "" {
 		var err error
 		if m.history, err = loadHistory(cfg.HistoryFile); err != nil {
-			cfg.Logger.Warn("begin without it", "err", err)
+			cfg.Logger.Warn("cannot load replication history, starting without it", "err", err)
 		}
 	}
 	m.savedHistory, m.historySavedAt = m.history, m.startedAt
@@ -243,7 +243,7 @@ func (m *Monitor) collectFacts(ctx context.Context, maxAge time.Duration) (f Fac
 	}
 	var queried bool
 	if f.BoxStatuses, queried, err = m.boxStatuses(ctx, maxAge); err != nil {
-		return f, fmt.Errorf("ask the boxes: %w", err)
+		return f, fmt.Errorf("query status of the boxes: %w", err)
 	}
 	if m.cfg.FreeBytes != nil && slices.ContainsFunc(f.BoxStatuses, hasPendingTransfers) {
 		f.FreeBytes = m.cfg.FreeBytes(ctx)
@@ -299,7 +299,7 @@ func (m *Monitor) collectFacts(ctx context.Context, maxAge time.Duration) (f Fac
 	}
 	if m.cfg.Disk != nil {
 		if f.Disk, err = m.cfg.Disk(); err != nil {
-			m.cfg.Logger.Warn("room of the disk is not known", "err", err)
+			m.cfg.Logger.Warn("cannot read free disk space", "err", err)
 		}
 	}
 	f.ReplicationHistory = m.updateHistory(f, queried)
@@ -334,7 +334,7 @@ func (m *Monitor) saveHistory(now time.Time) {
 		return
 	}
 	if err := m.history.save(m.cfg.HistoryFile); err != nil {
-		m.cfg.Logger.Warn("not stored", "err", err)
+		m.cfg.Logger.Warn("cannot save replication history", "err", err)
 		return
 	}
 	m.savedHistory = m.history
@@ -351,7 +351,7 @@ const (
 func ReadDiskSpace(dir string) (DiskSpace, error) {
 	var st syscall.Statfs_t
 	if err := syscall.Statfs(dir, &st); err != nil {
-		return DiskSpace{}, fmt.Errorf("room of %s: %w", dir, err)
+		return DiskSpace{}, fmt.Errorf("read free space of %s: %w", dir, err)
 	}
 	size := int64(st.Bsize)
 	return DiskSpace{Total: int64(st.Blocks) * size, Free: int64(st.Bavail) * size}, nil

@@ -121,7 +121,7 @@ func (m *tileStitcher) addTileRow(tiles []*hevc.Picture) error {
 	sameSize := func(a, b hevc.Plane) bool { return a.Width == b.Width && a.Height == b.Height }
 	for _, t := range tiles {
 		if !slices.EqualFunc(t.Planes, m.planeLayouts, sameSize) || !m.crop.In(m.gridBounds) {
-			return fmt.Errorf("%w: its tiles do not fit", heif.ErrNoPicture)
+			return fmt.Errorf("%w: tiles do not match the image", heif.ErrNoPicture)
 		}
 	}
 	for c, layout := range m.planeLayouts {

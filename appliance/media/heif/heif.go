@@ -93,7 +93,7 @@ func (t Tile) ReadNALUnits() (units [][]byte, err error) {
 		units = append(units, f.readBytes(f.readInt(lengthBytes)))
 	}
 	if f.truncated {
-		return nil, fmt.Errorf("%w: a tile is cut off", ErrNoPicture)
+		return nil, fmt.Errorf("%w: a tile is truncated", ErrNoPicture)
 	}
 	return units, nil
 }

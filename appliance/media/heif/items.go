@@ -158,7 +158,7 @@ func (all itemTable) buildPicture(it *item) (*Picture, error) {
 	for _, t := range tiles {
 		i := slices.IndexFunc(t.properties, func(p itemProperty) bool { return p.name == "hvcC" })
 		if t.itemType != "hvc1" || i < 0 {
-			return nil, fmt.Errorf("%w: it is of the kind %q", ErrNoPicture, t.itemType)
+			return nil, fmt.Errorf("%w: item type is %q", ErrNoPicture, t.itemType)
 		}
 		p.Tiles = append(p.Tiles, Tile{t.properties[i].body, t.extents})
 	}

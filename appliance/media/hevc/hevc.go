@@ -16,7 +16,7 @@ import (
 
 // Errors that [Decode] returns.
 var (
-	ErrMalformed   = errors.New("hevc: broken")
+	ErrMalformed   = errors.New("hevc: malformed data")
 	ErrUnsupported = errors.New("hevc: not supported")
 	ErrTooLarge    = errors.New("hevc: too large")
 )
@@ -69,7 +69,7 @@ func Decode(units [][]byte, maxBytes int) (*Picture, error) {
 			return d.finishPicture(), nil
 		}
 	}
-	return nil, fmt.Errorf("%w: the picture is not whole", ErrMalformed)
+	return nil, fmt.Errorf("%w: the picture is incomplete", ErrMalformed)
 }
 
 // streamState holds the state that the NAL units so far have established. Parameter sets are stored
@@ -113,7 +113,7 @@ func (s *streamState) handleSliceSegment(nalType int, r *bitReader) (err error) 
 		}
 	}
 	if id != s.pictureDecoder.pps.id {
-		return fmt.Errorf("%w: slices with parameters of their own", ErrUnsupported)
+		return fmt.Errorf("%w: slices with different picture parameter sets", ErrUnsupported)
 	}
 	return s.pictureDecoder.decodeSliceSegment(r, nalType, first)
 }

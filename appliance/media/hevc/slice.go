@@ -20,7 +20,7 @@ func (d *decoder) decodeSliceSegment(r *bitReader, nalType int, first bool) erro
 	r.invalidateUnless(first || r.readIndex(len(d.ctbs)) == d.ctbOrder[d.nextCTB])
 	if !dependent {
 		if r.skipBits(d.pps.extraSliceHeaderBits); r.readUE(2) != sliceTypeIntra && !r.invalid {
-			return fmt.Errorf("%w: a picture that needs others", ErrUnsupported)
+			return fmt.Errorf("%w: inter-predicted picture", ErrUnsupported)
 		}
 		d.header = d.parseSliceHeader(r, nalType)
 	}
@@ -96,7 +96,7 @@ func (d *decoder) decodeSegmentData(newSlice bool) error {
 		at := d.ctbOrder[d.nextCTB]
 		if newSlice || d.isTileStart() {
 			if d.regionID++; d.regionID == 0 {
-				return fmt.Errorf("%w: so many slices", ErrUnsupported)
+				return fmt.Errorf("%w: too many slices", ErrUnsupported)
 			}
 			d.models.reset(d.header.qp)
 			d.qp = d.header.qp

@@ -16,7 +16,7 @@ import (
 
 // Errors for images that the decoder rejects.
 var (
-	ErrCorrupt  = errors.New("jpeg: broken")
+	ErrCorrupt  = errors.New("jpeg: corrupt data")
 	ErrTooLarge = errors.New("jpeg: too large")
 	// ErrUnsupported is returned for JPEG variants that cameras do not produce: CMYK, RGB, 12-bit
 	// samples and arithmetic coding.
@@ -71,16 +71,16 @@ type Decoder struct {
 func Open(r io.Reader) (*Decoder, error) {
 	p := &Decoder{in: bitReader{r: bufio.NewReaderSize(r, 64<<10)}}
 	if head, _ := p.in.r.Peek(2); string(head) != "\xff\xd8" {
-		return nil, fmt.Errorf("%w: no start", ErrCorrupt)
+		return nil, fmt.Errorf("%w: missing start-of-image marker", ErrCorrupt)
 	}
 	if err := p.readToNextScan(); err != nil {
 		return nil, err
 	}
 	if p.nextScanHeader == nil || p.components == nil {
-		return nil, fmt.Errorf("%w: no picture", ErrCorrupt)
+		return nil, fmt.Errorf("%w: missing frame or scan header", ErrCorrupt)
 	}
 	if p.isRGB && len(p.components) == 3 {
-		return nil, fmt.Errorf("%w: red, green and blue", ErrUnsupported)
+		return nil, fmt.Errorf("%w: RGB color space", ErrUnsupported)
 	}
 	return p, nil
 }
@@ -161,7 +161,7 @@ func (p *Decoder) parseQuantTables(b []byte) error {
 	for len(b) > 0 {
 		wide, id := int(b[0]>>4), b[0]&15
 		if b = b[1:]; wide > 1 || id > 3 || len(b) < 64<<wide {
-			return fmt.Errorf("%w: quantizers", ErrCorrupt)
+			return fmt.Errorf("%w: quantization table", ErrCorrupt)
 		}
 		for i := range 64 {
 			p.quantTables[id][i] = uint16(b[i<<wide])<<(8*wide) | uint16(b[i<<wide+wide])
@@ -179,7 +179,7 @@ func (p *Decoder) parseHuffmanTables(b []byte) error {
 			n = p.huffmanTables[class][id].parse(b[1:])
 		}
 		if n == 0 {
-			return fmt.Errorf("%w: a table of codes", ErrCorrupt)
+			return fmt.Errorf("%w: Huffman table", ErrCorrupt)
 		}
 		b = b[1+n:]
 	}

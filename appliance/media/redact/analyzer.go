@@ -63,7 +63,7 @@ func (s *analyzer) peek(p byteSpan, n int64) []byte {
 		}
 		s.buf, s.bufOffset = s.buf[:want], p.start
 		if got, err := s.r.ReadAt(s.buf, p.start); int64(got) < want {
-			s.err = fmt.Errorf("veil: read: %w", err)
+			s.err = fmt.Errorf("redact: read: %w", err)
 		}
 		if !s.spendBudget(want) {
 			return nil

@@ -25,7 +25,7 @@ import (
 // ErrUnsupportedFormat means that a file has an unsupported format, or is so malformed that its
 // location data cannot be found reliably. If the file is an image or a video, it must not be
 // shared.
-var ErrUnsupportedFormat = errors.New("veil: not understood")
+var ErrUnsupportedFormat = errors.New("redact: unsupported format")
 
 // Plan describes how to redact one file: which bytes to keep and which to replace. It is immutable
 // and safe for concurrent use.
@@ -165,7 +165,7 @@ func (v *Plan) redactInPlace(b []byte, at int64) {
 func RedactBytes(file []byte) ([]byte, error) {
 	v, err := Analyze(bytes.NewReader(file), int64(len(file)))
 	if err != nil {
-		return nil, fmt.Errorf("picture in memory: %w", err)
+		return nil, fmt.Errorf("redact image in memory: %w", err)
 	}
 	out := bytes.Clone(file)
 	v.redactInPlace(out, 0)

@@ -33,7 +33,7 @@ func (c *Manager) deactivateAccounts(ctx context.Context, issuer *certmagic.ACME
 			continue
 		}
 		if err := c.deactivateAccount(ctx, issuer, base); err != nil {
-			c.cfg.Logger.Warn("old account at the authority not closed", "err", err)
+			c.cfg.Logger.Warn("cannot close old ACME account", "err", err)
 		}
 		err = errors.Join(err, c.storage.Delete(ctx, path.Dir(key)))
 	}

@@ -146,7 +146,7 @@ func (c *Manager) newCertmagicConfig(o Order) (*certmagic.Config, *certmagic.Cac
 	if o.RootCAs != "" {
 		roots = x509.NewCertPool()
 		if !roots.AppendCertsFromPEM([]byte(o.RootCAs)) {
-			return nil, nil, errors.New("no certificate of the authority")
+			return nil, nil, errors.New("no valid root CA certificate")
 		}
 	}
 	var configRef atomic.Pointer[certmagic.Config]

@@ -85,7 +85,7 @@ func (o *CustomDomainCerts) orderCertificate(ctx context.Context, order Order) (
 		return c, err
 	}
 	if len(chains) == 0 {
-		return c, errors.New("the authority sent none")
+		return c, errors.New("the certificate authority sent no certificate")
 	}
 	_, err = tls.X509KeyPair(chains[0].ChainPEM, keyPEM)
 	return customDomainCert{Domain: order.Domain, ChainPEM: string(chains[0].ChainPEM), KeyPEM: string(keyPEM), KeyGeneration: order.KeyGeneration}, err
@@ -149,7 +149,7 @@ func (o *CustomDomainCerts) loadAccount(ctx context.Context, order Order) (acme.
 	}
 	account.Status = acme.StatusDeactivated
 	if _, err := o.newACMEClient(order).UpdateAccount(ctx, account); err != nil {
-		o.cfg.Logger.Warn("old account at the authority not closed", "err", err)
+		o.cfg.Logger.Warn("cannot close old ACME account", "err", err)
 	}
 	return acme.Account{}, o.cfg.Vault.Delete(ctx, customDomainAccountVaultEntry)
 }

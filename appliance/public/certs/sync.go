@@ -59,7 +59,7 @@ func (c *Manager) reloadFromStorage(ctx context.Context) {
 				c.cfg.Logger.Debug("certificate of another box not taken over", "name", name, "err", err)
 				continue
 			}
-			c.cfg.Logger.Info("certificate taken over", "name", name)
+			c.cfg.Logger.Info("loaded a certificate obtained by another box", "name", name)
 			c.mu.Lock()
 			c.lastErr = nil
 			c.mu.Unlock()

@@ -151,7 +151,7 @@ func (d *desecProvider) doJSON(ctx context.Context, method, path string, in, out
 		return code, err
 	}
 	if err := json.Unmarshal(body, out); err != nil {
-		return code, fmt.Errorf("domain: answer of desec.io: %w", err)
+		return code, fmt.Errorf("domain: read response from desec.io: %w", err)
 	}
 	return code, nil
 }
@@ -165,13 +165,13 @@ func (d *desecProvider) doRequest(ctx context.Context, method, path string, in a
 	if in != nil {
 		b, err := json.Marshal(in)
 		if err != nil {
-			return 0, nil, fmt.Errorf("domain: ask desec.io: %w", err)
+			return 0, nil, fmt.Errorf("domain: send request to desec.io: %w", err)
 		}
 		body = bytes.NewReader(b)
 	}
 	req, err := http.NewRequestWithContext(ctx, method, d.baseURL+path, body)
 	if err != nil {
-		return 0, nil, fmt.Errorf("domain: ask desec.io: %w", err)
+		return 0, nil, fmt.Errorf("domain: send request to desec.io: %w", err)
 	}
 	if d.token != "" {
 		req.Header.Set("Authorization", "Token "+d.token)
@@ -179,7 +179,7 @@ func (d *desecProvider) doRequest(ctx context.Context, method, path string, in a
 	req.Header.Set("Content-Type", "application/json")
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
-		return 0, nil, fmt.Errorf("domain: ask desec.io: %w", err)
+		return 0, nil, fmt.Errorf("domain: send request to desec.io: %w", err)
 	}
 	defer resp.Body.Close()
 	switch resp.StatusCode {
@@ -189,7 +189,7 @@ func (d *desecProvider) doRequest(ctx context.Context, method, path string, in a
 		return resp.StatusCode, nil, fmt.Errorf("%w: %d", ErrTokenRejected, resp.StatusCode)
 	}
 	if respBody, err = io.ReadAll(io.LimitReader(resp.Body, maxResponseSize)); err != nil {
-		return resp.StatusCode, nil, fmt.Errorf("domain: answer of desec.io: %w", err)
+		return resp.StatusCode, nil, fmt.Errorf("domain: read response from desec.io: %w", err)
 	}
 	return resp.StatusCode, respBody, nil
 }

@@ -91,4 +91,4 @@ func (a desecAccountClient) createToken(ctx context.Context, email, password str
 	return created.Token, err
 }
 
-var errTwoFactorRequired = errors.New("domain: the account asks for a second proof")
+var errTwoFactorRequired = errors.New("domain: the account requires two-factor authentication")

@@ -246,6 +246,6 @@ func (d *Manager) publishReport(ctx context.Context, t Problem) {
 		err = d.cfg.Vault.Put(ctx, statusReportVaultEntry, raw)
 	}
 	if err != nil && ctx.Err() == nil {
-		d.cfg.Logger.Warn("trouble of the name not told", "trouble", string(t), "err", err)
+		d.cfg.Logger.Warn("cannot publish domain status", "trouble", string(t), "err", err)
 	}
 }

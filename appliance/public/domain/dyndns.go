@@ -182,7 +182,7 @@ func (d *Manager) probeEndpoint(ctx context.Context, target endpoint) bool {
 		}
 		reachable, err := d.requestProbe(ctx, l.Box, target)
 		if err != nil {
-			d.cfg.Logger.Debug("knock not asked for", "box", l.Box.Short(), "err", err)
+			d.cfg.Logger.Debug("cannot request reachability probe", "box", l.Box.Short(), "err", err)
 			continue
 		}
 		if reachable {
@@ -272,10 +272,10 @@ func (d *Manager) updateRecords(ctx context.Context, s Settings, hosts []HostRec
 	}
 	err := d.cfg.NewProvider(s).SetAddresses(ctx, slices.Concat(hosts, obsoleteHosts(last, s, hosts)), s.recordTTL())
 	if err != nil {
-		d.cfg.Logger.Warn("name not pointed", "name", s.Domain, "err", err)
+		d.cfg.Logger.Warn("cannot update DNS records", "name", s.Domain, "err", err)
 		return d.recordUpdateFailure(err, s, same)
 	}
-	d.cfg.Logger.Info("name pointed", "name", s.Domain, "at", hosts[0].Addrs)
+	d.cfg.Logger.Info("updated DNS records", "name", s.Domain, "at", hosts[0].Addrs)
 	d.mu.Lock()
 	d.lastUpdate, d.lastFailure = dnsUpdate{hosts, s, now}, updateFailure{}
 	d.mu.Unlock()

@@ -88,7 +88,7 @@ func (d *Manager) signupError(name string, err error) error {
 	if settingErr, ok := errors.AsType[*SettingError](err); ok {
 		return settingErr
 	}
-	d.cfg.Logger.Info("no free name", "name", name, "err", err)
+	d.cfg.Logger.Info("cannot sign up for a free domain", "name", name, "err", err)
 	if rateLimit, ok := errors.AsType[*RateLimitError](err); ok {
 		return newSettingError("slow", "provider", "desec.io", "minutes", int(rateLimit.RetryAfter.Minutes())+1)
 	}
@@ -135,7 +135,7 @@ func (d *Manager) saveSignup(w *PendingSignup) error {
 		err = atomicfile.WriteWithBackup(d.cfg.SignupFile, raw)
 	}
 	if err != nil {
-		return fmt.Errorf("domain: keep the wish for a name: %w", err)
+		return fmt.Errorf("domain: save pending signup: %w", err)
 	}
 	return nil
 }
@@ -146,7 +146,7 @@ func (d *Manager) ClearSignup() error {
 		return nil
 	}
 	if err := atomicfile.RemoveWithBackup(d.cfg.SignupFile); err != nil {
-		return fmt.Errorf("domain: end the wish for a name: %w", err)
+		return fmt.Errorf("domain: clear pending signup: %w", err)
 	}
 	return nil
 }
@@ -165,7 +165,7 @@ func (d *Manager) pollSignup(ctx context.Context) {
 	if w.Token == "" {
 		token, err := d.accountClient().createToken(ctx, w.Email, w.Password)
 		if err != nil {
-			d.cfg.Logger.Debug("the mail was not opened yet", "err", err)
+			d.cfg.Logger.Debug("cannot get a token, signup mail may not be confirmed yet", "err", err)
 			return
 		}
 		if now, ok := d.PendingSignup(); !ok || !now.StartedAt.Equal(w.StartedAt) {
@@ -173,7 +173,7 @@ func (d *Manager) pollSignup(ctx context.Context) {
 		}
 		w.Token = token
 		if err := d.saveSignup(&w); err != nil {
-			d.cfg.Logger.Warn("free name", "err", err)
+			d.cfg.Logger.Warn("cannot complete free domain signup", "err", err)
 		}
 	}
 	err := d.SetSettings(ctx, Settings{Domain: w.Domain, Provider: ProviderDeSEC, Token: w.Token, Email: w.Email})
@@ -181,6 +181,6 @@ func (d *Manager) pollSignup(ctx context.Context) {
 		err = d.ClearSignup()
 	}
 	if err != nil {
-		d.cfg.Logger.Warn("free name", "name", w.Domain, "err", err)
+		d.cfg.Logger.Warn("cannot complete free domain signup", "name", w.Domain, "err", err)
 	}
 }

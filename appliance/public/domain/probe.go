@@ -66,7 +66,7 @@ func (d *Manager) requestProbe(ctx context.Context, member ident.BoxID, target e
 		err = wire.Read(s, 16, &resp)
 	}
 	if err != nil {
-		return false, fmt.Errorf("ask %s to knock: %w", member.Short(), err)
+		return false, fmt.Errorf("request probe from %s: %w", member.Short(), err)
 	}
 	return resp.Reachable, nil
 }

@@ -19,10 +19,10 @@ var (
 	// ErrTokenRejected means that the provider rejects the token or key.
 	ErrTokenRejected = errors.New("domain: the provider refuses the token")
 	// ErrDomainUnavailable means that the provider does not grant the domain to this account.
-	ErrDomainUnavailable = errors.New("domain: the name is not to be had")
+	ErrDomainUnavailable = errors.New("domain: the name is not available")
 	// ErrCreateNotPermitted means that the token may manage existing domains but may not create a
 	// new one.
-	ErrCreateNotPermitted = errors.New("domain: the token may take no name")
+	ErrCreateNotPermitted = errors.New("domain: the token is not permitted to create domains")
 )
 
 // RateLimitError means that the provider has asked for a pause before the next request.
@@ -124,7 +124,7 @@ func (u *rfc2136Provider) sendUpdate(ctx context.Context, msg *dns.Msg) error {
 	case m != nil && (m.Rcode == dns.RcodeNotAuth || m.Rcode == dns.RcodeRefused):
 		return fmt.Errorf("%w: %s", ErrTokenRejected, dns.RcodeToString[m.Rcode])
 	case err != nil:
-		return fmt.Errorf("domain: ask %s: %w", u.settings.NameServer, err)
+		return fmt.Errorf("domain: query %s: %w", u.settings.NameServer, err)
 	case m.Rcode != dns.RcodeSuccess:
 		return fmt.Errorf("domain: %s answered %s", u.settings.NameServer, dns.RcodeToString[m.Rcode])
 	}

@@ -184,7 +184,7 @@ func (d *Manager) SetSettings(ctx context.Context, s Settings) error {
 	}
 	p := d.cfg.NewProvider(s)
 	if err := p.Prepare(ctx, &s); err != nil {
-		d.cfg.Logger.Info("name not taken", "name", s.Domain, "err", err)
+		d.cfg.Logger.Info("cannot set up domain at the provider", "name", s.Domain, "err", err)
 		return toSettingError(s, err)
 	}
 	s.CredentialsSetAt = d.cfg.Now().UnixMilli()

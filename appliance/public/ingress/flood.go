@@ -29,7 +29,7 @@ type refusedConnectionsMessage struct {
 
 // errFloodNotRecorded means that the box that received a relay's [FloodReport] did not record it in
 // the event log.
-var errFloodNotRecorded = errors.New("ingress: the box does not write it down")
+var errFloodNotRecorded = errors.New("ingress: the box did not record the flood report")
 
 // SendFloodReport tells a box that this relay has refused many connections. It returns nil if the
 // report was recorded in the event log of the box's circle. The function open has the same meaning
@@ -50,7 +50,7 @@ func SendFloodReport(ctx context.Context, open func(context.Context, ident.BoxID
 		err = errFloodNotRecorded
 	}
 	if err != nil {
-		return fmt.Errorf("tell %s: %w", to.Short(), err)
+		return fmt.Errorf("send flood report to %s: %w", to.Short(), err)
 	}
 	return nil
 }
@@ -64,7 +64,7 @@ func HandleFloodReport(ctx context.Context, s p2p.Stream, record func(context.Co
 	var f refusedConnectionsMessage
 	err := wire.Read(s, maxFloodMessageSize, &f)
 	if err == nil && (f.RefusedCount < 1 || f.RefusedCount > maxRefusedCount) {
-		err = fmt.Errorf("hear of a flood: %d turned away", f.RefusedCount)
+		err = fmt.Errorf("read flood report: invalid count of %d refused connections", f.RefusedCount)
 	}
 	if err == nil {
 		err = record(ctx, FloodReport(f))

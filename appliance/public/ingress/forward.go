@@ -81,7 +81,7 @@ func (d *Proxy) forward(ctx context.Context, c net.Conn, from netip.AddrPort, h 
 		s, err := d.openForwardStream(ctx, box, from, h)
 		if err != nil {
 			release()
-			d.cfg.Logger.Debug("visitor not taken", "box", box.Short(), "err", err)
+			d.cfg.Logger.Debug("cannot forward public connection", "box", box.Short(), "err", err)
 			continue
 		}
 		d.clientAffinity.record(from.Addr(), box)
@@ -117,7 +117,7 @@ func (d *Proxy) openForwardStream(ctx context.Context, box ident.BoxID, from net
 	}
 	if err != nil {
 		s.Reset()
-		return nil, fmt.Errorf("pass to %s: %w", box.Short(), err)
+		return nil, fmt.Errorf("forward connection to %s: %w", box.Short(), err)
 	}
 	s.SetDeadline(time.Time{})
 	return s, nil

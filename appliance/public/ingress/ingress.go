@@ -136,7 +136,7 @@ func (d *Proxy) Serve(ctx context.Context, l net.Listener) error {
 			return nil
 		}
 		if err != nil {
-			d.cfg.Logger.Warn("visitor not accepted", "err", err)
+			d.cfg.Logger.Warn("cannot accept public connection", "err", err)
 			select { // most likely out of file descriptors, so back off
 			case <-ctx.Done():
 			case <-time.After(100 * time.Millisecond):

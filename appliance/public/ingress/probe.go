@@ -24,7 +24,7 @@ const (
 )
 
 // ErrWrongServer means that a server other than the expected box answers at the address.
-var ErrWrongServer = errors.New("ingress: another one answers there")
+var ErrWrongServer = errors.New("ingress: a different server answers at that address")
 
 // probeServer answers reachability probes.
 type probeServer struct{ tlsConfig *tls.Config }
@@ -62,7 +62,7 @@ func Probe(ctx context.Context, addr netip.AddrPort, box ident.BoxID) error {
 	var d net.Dialer
 	c, err := d.DialContext(ctx, "tcp", addr.String())
 	if err != nil {
-		return fmt.Errorf("knock at %s: %w", addr, err)
+		return fmt.Errorf("probe %s: %w", addr, err)
 	}
 	defer c.Close()
 	client := tls.Client(c, &tls.Config{
@@ -77,7 +77,7 @@ func Probe(ctx context.Context, addr netip.AddrPort, box ident.BoxID) error {
 		},
 	})
 	if err := client.HandshakeContext(ctx); err != nil {
-		return fmt.Errorf("knock at %s: %w", addr, err)
+		return fmt.Errorf("probe %s: %w", addr, err)
 	}
 	return nil
 }

@@ -121,7 +121,7 @@ func (r *Relay) serveVisitors(ctx context.Context, group *errgroup.Group) {
 	group.Go(func() error {
 		defer context.AfterFunc(ctx, func() { srv.Close() })()
 		if err := srv.Serve(netutil.LimitListener(v.httpListener, maxRedirectConns)); !errors.Is(err, http.ErrServerClosed) {
-			return fmt.Errorf("lead visitors on: %w", err)
+			return fmt.Errorf("serve HTTP redirects: %w", err)
 		}
 		return nil
 	})
@@ -144,7 +144,7 @@ func (r *Relay) redirectHandler() http.Handler {
 // reportFlood records a connection flood in the event log of each circle that receives visitors
 // through this relay. It is enough to reach one box per circle.
 func (r *Relay) reportFlood(f ingress.FloodReport) {
-	r.cfg.Logger.Warn("visitors turned away", "number", f.RefusedCount)
+	r.cfg.Logger.Warn("refused public connections during a flood", "number", f.RefusedCount)
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
 	var wg sync.WaitGroup
@@ -155,7 +155,7 @@ func (r *Relay) reportFlood(f ingress.FloodReport) {
 				if err == nil {
 					return
 				}
-				r.cfg.Logger.Info("flood not told", "box", b.Short(), "err", err)
+				r.cfg.Logger.Info("cannot send flood report", "box", b.Short(), "err", err)
 			}
 		})
 	}

@@ -33,7 +33,7 @@ func (c Clock) Run(ctx context.Context, node *raftnode.Node, isClaimed func() bo
 		changed, wait := node.CircleChanged(), c.PollInterval
 		hasPeerClock, err := syncOnce(f, node, isClaimed(), log)
 		if err != nil && ctx.Err() == nil {
-			log.Debug("clocks of friends", "err", err)
+			log.Debug("cannot sync clock with peers", "err", err)
 		}
 		if hasPeerClock {
 			changed = nil // once a peer's clock is known, polling is enough
@@ -63,6 +63,6 @@ func syncOnce(f *clock.PeerSyncer, node *raftnode.Node, isClaimed bool, log *slo
 	if behind, err := f.Sync(peerClocks); !behind || err != nil {
 		return len(peerClocks) > 0, err
 	}
-	log.Info("clock set by friends", "to", f.Now().UTC(), "friends", len(peerClocks))
+	log.Info("clock set from peers", "to", f.Now().UTC(), "friends", len(peerClocks))
 	return true, nil
 }

@@ -42,7 +42,7 @@ func (s *Setup) joinCircle(ctx context.Context, sd seed.Seed) {
 			s.setStage(StageFailedPermanently, Message{key: "not-joined", reason: &why})
 			return
 		}
-		s.cfg.Logger.Warn("join by the card", "err", err)
+		s.cfg.Logger.Warn("cannot join circle from card settings", "err", err)
 		if !sleepContext(ctx, retryDelay) {
 			return
 		}
@@ -151,7 +151,7 @@ func (s *Setup) ResetKeeperPassword(ctx context.Context, password string) error 
 	}
 	s.updateImportedSettings(func(sd *seed.Seed) { sd.PasswordReset = seed.PasswordReset{} })
 	s.setStage(StageIdle, Message{})
-	s.cfg.Logger.Info("password set by the card", "account", login)
+	s.cfg.Logger.Info("password set from card settings", "account", login)
 	return nil
 }
 

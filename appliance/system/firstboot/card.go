@@ -41,7 +41,7 @@ func (s *Setup) runCardOperation(op func() []seed.Problem) {
 	problems := op()
 	s.mu.Unlock()
 	for _, p := range problems {
-		s.cfg.Logger.Warn("card", "problem", p.String())
+		s.cfg.Logger.Warn("problem with card settings", "problem", p.String())
 		s.addProblem(Problem{SeedProblem: p})
 	}
 }

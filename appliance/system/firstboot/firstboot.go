@@ -116,7 +116,7 @@ func Open(cfg Config) *Setup {
 	if cfg.BootPartition == nil {
 		var err error
 		if s.importedSettings, err = seed.Load(cfg.ImportedSettingsStore); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			cfg.Logger.Warn("settings of the card", "err", err)
+			cfg.Logger.Warn("cannot load stored card settings", "err", err)
 		}
 		s.state.PresetNames = s.presetNames()
 		return s
@@ -124,15 +124,15 @@ func Open(cfg Config) *Setup {
 	r, err := seed.Import(cfg.BootPartition, cfg.ImportedSettingsStore)
 	s.importedSettings = r.Seed
 	for _, p := range r.Problems {
-		cfg.Logger.Warn("card", "problem", p.String())
+		cfg.Logger.Warn("problem with card settings", "problem", p.String())
 		s.state.CardProblems = append(s.state.CardProblems, Problem{SeedProblem: p})
 	}
 	if err != nil {
-		cfg.Logger.Error("settings of the card are not kept", "err", err)
+		cfg.Logger.Error("cannot store card settings", "err", err)
 		s.state.CardProblems = append(s.state.CardProblems, Problem{messageKey: "not-stored"})
 	}
 	for _, name := range r.NewFiles {
-		cfg.Logger.Info("settings taken from the card", "file", name)
+		cfg.Logger.Info("imported settings from the card", "file", name)
 	}
 	s.state.PresetNames = s.presetNames()
 	return s
@@ -223,7 +223,7 @@ func (s *Setup) updateImportedSettings(fn func(*seed.Seed)) {
 		return
 	}
 	if err := seed.Save(s.cfg.ImportedSettingsStore, s.importedSettings); err != nil {
-		s.cfg.Logger.Warn("settings are not kept", "err", err)
+		s.cfg.Logger.Warn("cannot save imported settings", "err", err)
 	}
 }
 

@@ -49,12 +49,12 @@ func (s *Setup) ImportUSBStick(stick seed.Volume) (imported bool) {
 	if err == nil {
 		s.importedSettings = r.Seed
 	} else {
-		s.cfg.Logger.Warn("settings of a stick are not kept", "err", err)
+		s.cfg.Logger.Warn("cannot import settings from USB stick", "err", err)
 	}
 	s.mu.Unlock()
 	s.updateState(func(*State) {})
 	for _, p := range r.Problems {
-		s.cfg.Logger.Warn("stick", "problem", p.String())
+		s.cfg.Logger.Warn("problem with USB stick settings", "problem", p.String())
 		s.addProblem(Problem{SeedProblem: p, OnUSBStick: true})
 	}
 	return len(r.NewFiles) > 0

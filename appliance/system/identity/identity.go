@@ -82,7 +82,7 @@ func (self *Identity) loadExistingKey() (err error) {
 		self.log.Warn("box key was damaged, and is found again")
 	}
 	if err := self.KeyFiles.Store(self.Key); err != nil {
-		self.log.Warn("box key is not kept twice", "err", err) // not fatal: the next start recovers the key from the same files
+		self.log.Warn("cannot store both copies of the box key", "err", err) // not fatal: the next start recovers the key from the same files
 	}
 	return nil
 }
@@ -92,7 +92,7 @@ func (self *Identity) loadExistingKey() (err error) {
 // and no other box sees it.
 func (self *Identity) enterKeylessMode(lostErr error) (err error) {
 	for owner := range recovery.StateFileOwnerBoxes(self.dir) {
-		self.log.Error("box only shows its files", "err", lostErr)
+		self.log.Error("box key is lost, serving files read-only", "err", lostErr)
 		self.ID, self.IsKeyless = owner, true
 		self.Key, err = ident.NewKey(nil)
 		return err

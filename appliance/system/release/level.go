@@ -13,7 +13,7 @@ import (
 
 // ErrTooOld means that the circle uses formats that this release cannot read. The box does
 // not run, and its data is left untouched.
-var ErrTooOld = errors.New("this redhen is older than what its circle keeps")
+var ErrTooOld = errors.New("this redhen release is older than the circle's format level")
 
 // checkFormatLevel returns ErrTooOld if the circle has agreed on a higher format level than
 // this release supports.
@@ -21,7 +21,7 @@ func (m *Manager) checkFormatLevel() error {
 	agreed, _, err := m.box.Circle.FormatLevels()
 	switch {
 	case err != nil: // not fatal, because the box fetches a corrupt circle state again from its peers
-		m.cfg.Logger.Warn("formats of the circle are not known", "err", err)
+		m.cfg.Logger.Warn("cannot read the circle's format level", "err", err)
 	case agreed > layout.FormatLevel:
 		return fmt.Errorf("level %d, the circle has %d: %w", layout.FormatLevel, agreed, ErrTooOld)
 	}
@@ -44,7 +44,7 @@ func (m *Manager) WatchFormatLevel(ctx context.Context) error {
 		if done, err := m.reportFormatLevel(ctx); !done {
 			retry = time.After(formatLevelReportRetryDelay)
 			if err != nil {
-				m.cfg.Logger.Debug("formats not told", "err", err)
+				m.cfg.Logger.Debug("cannot report format level", "err", err)
 			}
 		}
 		select {
@@ -69,7 +69,7 @@ func (m *Manager) reportFormatLevel(ctx context.Context) (bool, error) {
 	if err := m.box.Circle.ReportFormatLevel(ctx, layout.FormatLevel); err != nil {
 		return false, err
 	}
-	m.cfg.Logger.Info("formats told", "level", uint64(layout.FormatLevel))
+	m.cfg.Logger.Info("reported format level", "level", uint64(layout.FormatLevel))
 	return true, nil
 }
 

@@ -31,7 +31,7 @@ func (m *Manager) saveUpdateAttempt(release string, number uint64) error {
 	t := updateAttempt{Release: release, ReleaseNumber: number, At: time.Now(), ReachablePeers: m.ReachablePeers()}
 	b, err := json.Marshal(t)
 	if err != nil {
-		return fmt.Errorf("remember update: %w", err)
+		return fmt.Errorf("save update attempt: %w", err)
 	}
 	m.attemptFileMu.Lock()
 	defer m.attemptFileMu.Unlock()
@@ -46,7 +46,7 @@ func (m *Manager) loadUpdateAttempt() (t updateAttempt, ok bool) {
 		err = json.Unmarshal(b, &t)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		m.cfg.Logger.Warn("last update is not known", "err", err)
+		m.cfg.Logger.Warn("cannot load last update attempt", "err", err)
 	}
 	return t, err == nil
 }
@@ -97,7 +97,7 @@ func (m *Manager) updateOutcomeEvent(t updateAttempt, info Identity, pinned bool
 	}
 	retryDelay, err := m.Updater.RecordReleaseFailure(t.ReleaseNumber, t.At)
 	if err != nil {
-		m.cfg.Logger.Warn("release that did not do well", "err", err)
+		m.cfg.Logger.Warn("cannot record failed release", "err", err)
 	}
 	if pinned {
 		retryDelay = 0
@@ -108,7 +108,7 @@ func (m *Manager) updateOutcomeEvent(t updateAttempt, info Identity, pinned bool
 // The reasons why a box is not yet healthy after an update.
 var (
 	errNotCaughtUp      = errors.New("this box has not caught up")
-	ErrPeersUnreachable = errors.New("no friend is in reach who was before the update")
+	ErrPeersUnreachable = errors.New("no peer that was reachable before the update is reachable")
 )
 
 // CheckHealth returns an error if the box does not yet work as well as it did before an update. A

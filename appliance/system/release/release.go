@@ -81,7 +81,7 @@ func New(config Config) *Manager {
 	cfg.CircleFormatLevel = func() uint64 {
 		agreed, _, err := m.box.Circle.FormatLevels()
 		if err != nil {
-			m.cfg.Logger.Warn("formats of the circle", "err", err)
+			m.cfg.Logger.Warn("cannot read the circle's format level", "err", err)
 			return layout.FormatLevel // the running release is assumed not to be too old
 		}
 		return agreed
@@ -103,7 +103,7 @@ func (m *Manager) Connect(box Box) {
 	m.lastAttempt = &t
 	if t.ReleaseNumber != m.cfg.Update.RunningRelease.Number { // another release is running, so the update was rolled back; record that without waiting for the event log
 		if _, err := m.Updater.RecordReleaseFailure(t.ReleaseNumber, t.At); err != nil {
-			m.cfg.Logger.Warn("release that did not do well", "err", err)
+			m.cfg.Logger.Warn("cannot record failed release", "err", err)
 		}
 	}
 }
@@ -129,7 +129,7 @@ func (m *Manager) SetUpdateLock(ctx context.Context, acquire bool) error {
 		return err
 	}
 	if err != nil {
-		m.cfg.Logger.Warn("turn to update", "take", acquire, "err", err)
+		m.cfg.Logger.Warn("cannot acquire or release update lease", "take", acquire, "err", err)
 	}
 	return nil
 }

@@ -18,7 +18,7 @@ import (
 // directory instead of being deleted.
 func RequestArchive(dir string) error {
 	if err := errors.Join(os.MkdirAll(filepath.Join(dir, archiveStagingDir), 0o700), atomicfile.SyncDir(dir)); err != nil {
-		return fmt.Errorf("set aside: %w", err)
+		return fmt.Errorf("archive old circle data: %w", err)
 	}
 	return nil
 }
@@ -46,7 +46,7 @@ func finishPendingArchivingReset(dir string, log *slog.Logger) error {
 			continue
 		}
 		if err := os.Rename(filepath.Join(dir, name), uniquePath(filepath.Join(to, name))); err != nil {
-			return fmt.Errorf("set aside: %w", err)
+			return fmt.Errorf("archive old circle data: %w", err)
 		}
 	}
 	archiveDir := uniquePath(filepath.Join(dir, statedir.PreResetDirPrefix+time.Now().UTC().Format(time.DateOnly)))
@@ -55,9 +55,9 @@ func finishPendingArchivingReset(dir string, log *slog.Logger) error {
 		err = atomicfile.Rename(to, archiveDir)
 	}
 	if err != nil {
-		return fmt.Errorf("set aside: %w", err)
+		return fmt.Errorf("archive old circle data: %w", err)
 	}
-	log.Info("all of the old circle is set aside", "kept", archiveDir)
+	log.Info("archived all data of the old circle", "kept", archiveDir)
 	return nil
 }
 

@@ -23,7 +23,7 @@ import (
 // Request orders the deletion of all circle data of the box whose state directory is dir.
 func Request(dir string, box ident.BoxID) error {
 	if err := atomicfile.Replace(filepath.Join(dir, statedir.PendingResetFile), resetMarker(box)); err != nil {
-		return fmt.Errorf("begin anew: %w", err)
+		return fmt.Errorf("reset box: %w", err)
 	}
 	return nil
 }
@@ -44,28 +44,28 @@ func finishPendingReset(dir string, log *slog.Logger) error {
 	if _, err := os.Stat(markerPath); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	} else if err != nil {
-		return fmt.Errorf("begin anew: %w", err)
+		return fmt.Errorf("reset box: %w", err)
 	}
 	if !isResetMarkerValid(dir) {
-		log.Warn("note to begin anew is not for this box", "err", atomicfile.Remove(markerPath))
+		log.Warn("reset marker is not valid for this box", "err", atomicfile.Remove(markerPath))
 		return nil
 	}
 	for _, name := range circleFileNames(dir) {
 		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
-			return fmt.Errorf("begin anew: %w", err)
+			return fmt.Errorf("reset box: %w", err)
 		}
 	}
 	if err := clearCircleSettings(seed.FileStore(filepath.Join(dir, statedir.SeedConfigFile))); err != nil {
-		return fmt.Errorf("begin anew: %w", err)
+		return fmt.Errorf("reset box: %w", err)
 	}
 	err := atomicfile.SyncDir(dir) // the deletions must be durable before the marker is removed
 	if err == nil {
 		err = atomicfile.Remove(markerPath)
 	}
 	if err != nil {
-		return fmt.Errorf("begin anew: %w", err)
+		return fmt.Errorf("reset box: %w", err)
 	}
-	log.Info("nothing of the old circle is left")
+	log.Info("deleted all data of the old circle")
 	return nil
 }
 

@@ -65,12 +65,12 @@ func LocalConfig() (Config, error) {
 func readTrustedKeys(root fs.FS) (keys []ed25519.PublicKey, err error) {
 	b, err := layout.ReadSmallFile(root, path.Join(layout.ReleaseInfoDir[1:], layout.TrustedKeysFile))
 	if err != nil {
-		return nil, fmt.Errorf("whose updates are installed: %w", err)
+		return nil, fmt.Errorf("read trusted update keys: %w", err)
 	}
 	for _, hexKey := range strings.Fields(string(b)) {
 		k, err := hex.DecodeString(hexKey)
 		if err != nil || len(k) != ed25519.PublicKeySize || len(keys) == layout.MaxTrustedKeys {
-			return nil, fmt.Errorf("whose updates are installed: %.80q is no key", hexKey)
+			return nil, fmt.Errorf("read trusted update keys: %.80q is not a key", hexKey)
 		}
 		keys = append(keys, k)
 	}

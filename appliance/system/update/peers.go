@@ -57,7 +57,7 @@ type AutoUpdateConfig struct {
 // HandleStream is the stream handler for [Protocol]. It answers a peer's request for a release.
 func (u *Updater) HandleStream(_ context.Context, _ ident.BoxID, s p2p.Stream) {
 	if err := u.ServeRelease(s); err != nil {
-		u.cfg.Logger.Debug("a friend asks for a release", "err", err)
+		u.cfg.Logger.Debug("cannot serve release to a peer", "err", err)
 		s.Reset()
 	}
 }
@@ -158,7 +158,7 @@ func (u *Updater) InstallFromURL(ctx context.Context, address string) (layout.Re
 }
 
 // ErrDownloadFailed means that no update could be downloaded from a URL.
-var ErrDownloadFailed = errors.New("no update is there")
+var ErrDownloadFailed = errors.New("cannot download update")
 
 // RunAutoUpdate installs newer releases from peers until ctx is done. It installs a release once
 // the release has run well on the first box for the canary period, unless the keeper approves each
@@ -177,7 +177,7 @@ func (u *Updater) RunAutoUpdate(ctx context.Context, f AutoUpdateConfig) error {
 		box, o, ok := u.findBestOffer(ctx, f)
 		if ok {
 			if err := u.installFromPeer(ctx, f, box, o); err != nil {
-				u.cfg.Logger.Warn("update from a friend", "box", box.Short(), "release", o.ReleaseName, "err", err)
+				u.cfg.Logger.Warn("cannot install update from a peer", "box", box.Short(), "release", o.ReleaseName, "err", err)
 			}
 		}
 		if !f.waitForNextPoll(ctx, ok) {
@@ -239,7 +239,7 @@ func (u *Updater) findBestOffer(ctx context.Context, f AutoUpdateConfig) (from i
 func (u *Updater) installFromPeer(ctx context.Context, f AutoUpdateConfig, box ident.BoxID, want ReleaseOffer) error {
 	_, err := requestRelease(ctx, f, box, releaseRequest{WantsUpdateFile: true}, func(o ReleaseOffer, r io.Reader) error {
 		if o.ReleaseNumber != want.ReleaseNumber {
-			return fmt.Errorf("it has release %d by now, and not %d", o.ReleaseNumber, want.ReleaseNumber)
+			return fmt.Errorf("the peer now has release %d instead of %d", o.ReleaseNumber, want.ReleaseNumber)
 		}
 		_, err := u.install(ctx, io.LimitReader(r, min(o.Size, MaxUpdateFileSize)), o.HealthySince)
 		return err
@@ -248,7 +248,7 @@ func (u *Updater) installFromPeer(ctx context.Context, f AutoUpdateConfig, box i
 }
 
 // errNoReleaseOffered means that a peer has no release that this box would install.
-var errNoReleaseOffered = errors.New("no release is to be had there")
+var errNoReleaseOffered = errors.New("the peer offers no release")
 
 // InstallFromStream immediately installs the release that [Updater.ServeRelease] offers at the
 // other end of a stream. It is meant for a box that is not in a circle yet. As always, trust

@@ -84,7 +84,7 @@ func (s releaseStore) commitTemp(f *os.File, release layout.ReleaseInfo, since i
 	}
 	if err != nil {
 		os.Remove(f.Name())
-		return fmt.Errorf("keep update: %w", err)
+		return fmt.Errorf("store update: %w", err)
 	}
 	return s.writeJSON(statedir.LastUpdateInfoFile, ReleaseOffer{release.Board, release.Release, release.Number, st.Size(), since})
 }

@@ -26,10 +26,10 @@ import (
 // [InstallTarget.CheckTrialSupport].
 var (
 	ErrWrongBoard        = errors.New("the update is for another kind of box")
-	ErrOlderRelease      = errors.New("the update is older than what runs")
-	ErrAlreadyInstalled  = errors.New("the update is what runs already")
-	ErrFormatLevelTooLow = errors.New("the update does not understand what the circle keeps")
-	ErrReleaseOnTrial    = errors.New("what runs is itself on trial")
+	ErrOlderRelease      = errors.New("the update is older than the running release")
+	ErrAlreadyInstalled  = errors.New("the update is already installed")
+	ErrFormatLevelTooLow = errors.New("the update does not support the circle's format level")
+	ErrReleaseOnTrial    = errors.New("the running release is still on trial")
 	ErrInstallInProgress = errors.New("another update is being installed")
 	ErrOtherBoxUpdating  = errors.New("another box is being updated")
 )
@@ -164,7 +164,7 @@ func (u *Updater) install(ctx context.Context, r io.Reader, since int64) (releas
 	}
 	if tempFile != nil && tempWriter.err == nil {
 		if err := u.store.commitTemp(tempFile, release, since); err != nil {
-			u.cfg.Logger.Warn("update is not kept for friends", "err", err)
+			u.cfg.Logger.Warn("cannot store update for peers", "err", err)
 		}
 	}
 	u.RequestRestart()
@@ -265,7 +265,7 @@ func (r *contextReader) Read(b []byte) (int, error) {
 // and nil when ctx is done.
 func (u *Updater) Run(ctx context.Context) error {
 	if err := u.confirmWhenHealthy(ctx); err != nil {
-		u.cfg.Logger.Error("update is not confirmed", "err", err) // the box keeps running and rolls back automatically
+		u.cfg.Logger.Error("cannot confirm update", "err", err) // the box keeps running and rolls back automatically
 	}
 	select {
 	case <-ctx.Done():

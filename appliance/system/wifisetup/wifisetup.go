@@ -76,7 +76,7 @@ func (c *Controller) Run(ctx context.Context) error {
 			return k.Run(ctx)
 		}
 		if !logged && !errors.Is(err, fs.ErrNotExist) {
-			c.cfg.Logger.Warn("no radio", "err", err)
+			c.cfg.Logger.Warn("cannot open wifi radio", "err", err)
 		}
 		t := time.NewTimer(radioPollInterval)
 		select {

@@ -41,7 +41,7 @@ func answerDNSQuery(query []byte) ([]byte, error) {
 		return nil, err
 	}
 	if h.Response {
-		return nil, errors.New("an answer was sent, not a question")
+		return nil, errors.New("DNS message is a response, not a query")
 	}
 	q, err := p.Question()
 	if err != nil {

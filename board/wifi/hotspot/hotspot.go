@@ -103,7 +103,7 @@ func (ap *AccessPoint) serve(ctx context.Context, c *subprocess.Child) error {
 		case <-ctx.Done():
 			return nil
 		case <-c.Exited():
-			return errors.New("setup network: hostapd ended")
+			return errors.New("setup network: hostapd exited")
 		}
 	})
 	return group.Wait()
@@ -122,11 +122,11 @@ func (ap *AccessPoint) waitUntilUp(ctx context.Context, c *subprocess.Child) err
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-c.Exited():
-			return errors.New("hostapd ended at once")
+			return errors.New("hostapd exited immediately")
 		case <-tick.C:
 		}
 	}
-	return errors.New("hostapd did not open it")
+	return errors.New("hostapd did not start the access point")
 }
 
 // NumClients implements wifi.Hotspot.

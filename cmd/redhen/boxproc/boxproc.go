@@ -104,7 +104,7 @@ func (b *Box) waitUntilReady(ctx context.Context) error {
 		}
 		select {
 		case <-b.exited:
-			return fmt.Errorf("box ended at once:\n%s", LogTail(b.LogFile, 8))
+			return fmt.Errorf("box exited immediately:\n%s", LogTail(b.LogFile, 8))
 		case <-ctx.Done():
 			return fmt.Errorf("box does not answer: %w; it said last:\n%s", ctx.Err(), LogTail(b.LogFile, 8))
 		case <-time.After(pollInterval):

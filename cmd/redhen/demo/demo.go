@@ -294,7 +294,7 @@ func (d *demoCircle) verifyAllBoxes(ctx context.Context) error {
 			return err
 		}
 		if got.String() != want.body {
-			return fmt.Errorf("demo: %s reads otherwise at %s", want.path, houseName(i))
+			return fmt.Errorf("demo: %s has different content at %s", want.path, houseName(i))
 		}
 		if err := d.verifySites(ctx, i); err != nil {
 			return err

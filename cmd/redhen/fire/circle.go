@@ -100,7 +100,7 @@ func checkVerificationWords(steps []byte, words []api.VerificationWord) error {
 		}
 		if step.Stage == api.StageWaiting {
 			if !slices.Equal(step.VerificationWords, words) || len(words) != 4 {
-				return fmt.Errorf("the boxes showed different words: %v and %v", step.VerificationWords, words)
+				return fmt.Errorf("the boxes showed different verification words: %v and %v", step.VerificationWords, words)
 			}
 			return nil
 		}
@@ -135,7 +135,7 @@ func (s *scenario) waitForStatus(ctx context.Context, box *boxproc.Box, cond fun
 			last = current
 		}
 		if pause(ctx, pollInterval) != nil {
-			return fmt.Errorf("not as it should be within %v at %s: %w\n%s", waitTimeout, box.StateDir, errors.Join(ctx.Err(), err), boxproc.FormatStatus(last))
+			return fmt.Errorf("expected state not reached within %v at %s: %w\n%s", waitTimeout, box.StateDir, errors.Join(ctx.Err(), err), boxproc.FormatStatus(last))
 		}
 	}
 }

@@ -98,7 +98,7 @@ func runScenario(ctx context.Context, cfg Config, phases ...scenarioPhase) (err 
 	}
 	for _, c := range phases {
 		if err := c.run(s, ctx); err != nil {
-			return fmt.Errorf("seed %d: %s: %.1f s after the story began: %w", cfg.Seed, c.title, time.Since(s.startTime).Seconds(), err)
+			return fmt.Errorf("seed %d: %s: %.1f s after the scenario began: %w", cfg.Seed, c.title, time.Since(s.startTime).Seconds(), err)
 		}
 	}
 	s.printSeconds("fire_whole_story", time.Since(s.startTime))

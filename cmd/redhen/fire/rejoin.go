@@ -76,7 +76,7 @@ func (s *scenario) partitionHouses(ctx context.Context) (cancelDrill func(), err
 		return cancelDrill, nil
 	case err := <-ended:
 		cancelDrill()
-		return nil, fmt.Errorf("cut the line by a drill: %w", err)
+		return nil, fmt.Errorf("disconnect the house with a drill: %w", err)
 	}
 }
 
@@ -141,7 +141,7 @@ func (s *scenario) waitForRejoinRequest(ctx context.Context, name string) error 
 			return nil
 		}
 		if pause(ctx, pollInterval) != nil {
-			return fmt.Errorf("%s never asked to come home: %w", name, errors.Join(ctx.Err(), err))
+			return fmt.Errorf("%s never asked to rejoin: %w", name, errors.Join(ctx.Err(), err))
 		}
 	}
 }
@@ -165,7 +165,7 @@ func (s *scenario) verifyConflictCopies(ctx context.Context) error {
 		}
 		for _, boxName := range []string{"hen", "finch"} {
 			if !texts[sha256.Sum256([]byte(conflictingContent(boxName, i)))] {
-				lost = append(lost, fmt.Errorf("what %s wrote to both %03d.txt is nowhere", boxName, i))
+				lost = append(lost, fmt.Errorf("the conflicting write of %s to both %03d.txt is missing", boxName, i))
 			}
 		}
 	}

@@ -49,7 +49,7 @@ func (s *scenario) resolveSplitBrain(ctx context.Context) error {
 		if err := s.waitForStatus(ctx, box, func(r status.Report) bool {
 			return slices.ContainsFunc(r.Faults, func(f status.Fault) bool { return f.Code == status.CodeSplitBrain })
 		}); err != nil {
-			return fmt.Errorf("the two sides have not met: %w", err)
+			return fmt.Errorf("the two sides have not reconnected: %w", err)
 		}
 	}
 	s.printSeconds("both_met_after", time.Since(start))

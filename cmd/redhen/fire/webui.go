@@ -62,7 +62,7 @@ func postForm(ctx context.Context, box *boxproc.Box, cookie *http.Cookie, path s
 func checkFilesPage(ctx context.Context, box *boxproc.Box, cookie *http.Cookie) error {
 	page, err := getPage(ctx, box, cookie, "/files/"+testUser)
 	if err == nil && !strings.Contains(string(page), "Album") {
-		err = fmt.Errorf("open files at %s: the page is without the albums", box.URL())
+		err = fmt.Errorf("open files at %s: the page lists no albums", box.URL())
 	}
 	return err
 }

@@ -43,7 +43,7 @@ var (
 	ErrNoSystemd              = errors.New("this machine has no systemd")
 	ErrDebianPackageInstalled = errors.New("the Debian package of redhen is installed")
 	ErrNotInstalled           = errors.New("no box is installed")
-	ErrPortInUse              = errors.New("another program uses the address of the pages")
+	ErrPortInUse              = errors.New("another program uses the address of the web UI")
 )
 
 // Config describes what to install. Zero values select the defaults, except that SourceBinary and

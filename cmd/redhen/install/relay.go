@@ -35,7 +35,7 @@ type RelayOptions struct {
 
 // ErrNoAllowedCircles means that neither the options nor the existing settings allow any circle to
 // use the relay.
-var ErrNoAllowedCircles = errors.New("the relay is for no circle")
+var ErrNoAllowedCircles = errors.New("the relay has no allowed circles")
 
 // InstallRelay installs a relay on this machine, or reconfigures an existing one. Existing settings
 // are preserved unless c or r overrides them. A box may be installed on the same machine, on

@@ -105,7 +105,7 @@ func (s *PackageStore) initCache() error {
 	if s.CacheDir == "" {
 		cache, err := os.UserCacheDir()
 		if err != nil {
-			return fmt.Errorf("keep Debian's packages: %w", err)
+			return fmt.Errorf("cache Debian packages: %w", err)
 		}
 		s.CacheDir = filepath.Join(cache, "redhen", "debian")
 	}
@@ -157,7 +157,7 @@ func (s *PackageStore) verifyAndCache(ctx context.Context, dir string, pins []Pi
 		i := slices.IndexFunc(pins, func(p Pin) bool { return p.Name == name })
 		sum := hashFileHex(path)
 		if i < 0 || pins[i].SHA256 != "" && pins[i].SHA256 != sum {
-			return fmt.Errorf("fetch %s: it has another content than the pinned one", name)
+			return fmt.Errorf("fetch %s: content differs from the pinned package", name)
 		}
 		cached[name] = s.cachePath(Pin{SHA256: sum})
 		if err := os.Rename(path, cached[name]); err != nil {

@@ -98,7 +98,7 @@ func parseFlags(ctx context.Context, args []string, stderr io.Writer) (c build.C
 		c.DebianPackages = &debian.PackageStore{Log: c.Log, RequirePinned: true} // a signed image uses exactly the pinned packages
 	}
 	if u, err := url.Parse(c.DownloadURL); c.DownloadURL != "" && (err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http") {
-		return c, nil, fmt.Errorf("%q is no address of a folder: it begins with https://", c.DownloadURL)
+		return c, nil, fmt.Errorf("%q is not a directory URL: it must begin with https://", c.DownloadURL)
 	}
 	if c.ReleaseNumber != 0 {
 		err = checkReleaseNumber(ctx, c.ReleaseNumber, time.Now())
@@ -117,12 +117,12 @@ func checkPinsUpToDate(ctx context.Context, s *debian.PackageStore, boards []str
 	for _, b := range boards {
 		outdated, err := s.OutdatedPins(ctx, layout.Board(b).Arch())
 		if err != nil {
-			return fmt.Errorf("whether the packages in the images are the newest is not known: %w. To release all the same, add STALE=yes", err)
+			return fmt.Errorf("cannot check whether the packages in the images are up to date: %w. To release anyway, add STALE=yes", err)
 		}
 		all = append(all, outdated...)
 	}
 	if len(all) > 0 {
-		return fmt.Errorf("packages that go into the images were mended by Debian:\n  %s\nRun make pins, look at what changed, and commit it. To release all the same, add STALE=yes", strings.Join(all, "\n  "))
+		return fmt.Errorf("Debian has fixed packages that go into the images:\n  %s\nRun make pins, review the changes, and commit them. To release anyway, add STALE=yes", strings.Join(all, "\n  "))
 	}
 	return nil
 }

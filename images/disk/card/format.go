@@ -80,7 +80,7 @@ func (d *fileNode) addFile(name string, content []byte) error {
 	}
 	e := d.children[i]
 	if e.name != head || e.isFile == isNested || !isNested && e.content != nil {
-		return fmt.Errorf("put %q beside %q: %w", name, e.name, fs.ErrExist)
+		return fmt.Errorf("put %q: conflicts with %q: %w", name, e.name, fs.ErrExist)
 	}
 	if isNested {
 		return e.addFile(rest, content)
@@ -151,7 +151,7 @@ type fatWriter struct {
 func (m *fatWriter) allocateChain(size int) (first uint32, err error) {
 	n := (size + clusterSize - 1) / clusterSize
 	if int64(len(m.allocTable)+n) > m.clusterCount+2 {
-		return 0, errors.New("it is full")
+		return 0, errors.New("the FAT file system is full")
 	}
 	if n == 0 {
 		return 0, nil

@@ -25,7 +25,7 @@ const (
 
 // Errors returned by [VerifySignature].
 var (
-	ErrUnsigned             = errors.New("nobody signed the image")
+	ErrUnsigned             = errors.New("the image is not signed")
 	ErrModifiedAfterSigning = errors.New("the image was changed after it was signed")
 )
 

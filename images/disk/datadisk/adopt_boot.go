@@ -37,7 +37,7 @@ func (o DiskAssignment) CompleteAdoption(card, diskDir string) (DiskAssignment, 
 		return o, err
 	}
 	if isInCircle(cardState) {
-		return o, errors.New("this box has got into a circle meanwhile")
+		return o, errors.New("this box has joined a circle in the meantime")
 	}
 	if err := copyWifiSettings(seed.FileStore(filepath.Join(cardState, settingsFileName)), seed.FileStore(filepath.Join(state, settingsFileName))); err != nil {
 		return o, err
@@ -59,7 +59,7 @@ func checkHasBoxData(dir string) error {
 		return fmt.Errorf("the data of that card has moved to “%s”", o.DiskName)
 	}
 	if !isInCircle(filepath.Join(dir, layout.DataDiskStateDir)) {
-		return errors.New("the disk has no box's data")
+		return errors.New("the disk contains no box data")
 	}
 	return nil
 }

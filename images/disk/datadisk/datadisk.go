@@ -63,7 +63,7 @@ func ReadAssignment(dir string) (o DiskAssignment, ok bool, err error) {
 		err = errors.New("no disk is named")
 	}
 	if err != nil {
-		return o, false, fmt.Errorf("where the data is: %w", err)
+		return o, false, fmt.Errorf("read data disk assignment: %w", err)
 	}
 	return o, true, nil
 }
@@ -142,7 +142,7 @@ func (b *Manager) FormatAndAssign(ctx context.Context, device, typed string) (Ca
 	}
 	part, err := FormatDisk(t.Device)
 	if err != nil {
-		return t, fmt.Errorf("make disk ready: %w", err)
+		return t, fmt.Errorf("prepare disk: %w", err)
 	}
 	if err := ctx.Err(); err != nil { // the caller has stopped waiting
 		return t, err

@@ -19,8 +19,8 @@ import (
 
 // Errors returned by [FindPartition].
 var (
-	ErrDiskNotFound  = errors.New("it is not plugged in")
-	ErrDuplicateDisk = errors.New("it is plugged in twice: one disk is a copy of the other")
+	ErrDiskNotFound  = errors.New("the data disk is not plugged in")
+	ErrDuplicateDisk = errors.New("the data disk is plugged in twice: one disk is a copy of the other")
 )
 
 // FindPartition returns the device path of the partition with the given ID, as stored in a

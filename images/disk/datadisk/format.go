@@ -77,7 +77,7 @@ func rereadPartitionTable(f *os.File) error {
 			return nil
 		}
 		if e != syscall.EBUSY || try == 20 { // EBUSY: something has the disk open for a moment
-			return fmt.Errorf("tell the kernel of the partition: %w", e)
+			return fmt.Errorf("register partition with the kernel: %w", e)
 		}
 		time.Sleep(100 * time.Millisecond)
 	}

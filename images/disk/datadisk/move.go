@@ -31,7 +31,7 @@ func DirSize(dir string) (bytes int64, err error) {
 // card has taken over that directory in the meantime.
 func CopyDir(from, to string, progress func(bytes int64)) error {
 	if _, err := os.Stat(to + adoptedMarkerSuffix); err == nil {
-		return errors.New("copy data: another card has gone on with this disk")
+		return errors.New("copy data: a box with another card has adopted this disk")
 	}
 	tempDir := to + ".part"
 	for _, leftover := range []string{tempDir, to} {

@@ -46,7 +46,7 @@ const (
 func Inspect(part io.ReaderAt) (PartitionState, error) {
 	b := make([]byte, unformattedZeroPrefixSize)
 	if _, err := part.ReadAt(b, 0); err != nil {
-		return StateUnrecognized, fmt.Errorf("look at the data partition: %w", err)
+		return StateUnrecognized, fmt.Errorf("inspect data partition: %w", err)
 	}
 	switch {
 	case bytes.HasPrefix(b, []byte(formattingInProgressMarker)):
@@ -127,7 +127,7 @@ func formatWithMarker(part *os.File, size int64) error {
 	}
 	state, err := inspectIgnoringMarker(part)
 	if err != nil || state != StateReady {
-		return errors.Join(err, fmt.Errorf("it does not read back"))
+		return errors.Join(err, fmt.Errorf("the data partition cannot be read back"))
 	}
 	return writeAndSync(part, make([]byte, len(formattingInProgressMarker)), 0)
 }

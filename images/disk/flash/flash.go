@@ -51,7 +51,7 @@ func decompressXZ(ctx context.Context, compressed io.Reader) (*os.File, error) {
 	os.Remove(f.Name()) // the data is deleted when the file is closed
 	n, err := io.Copy(f, io.LimitReader(&contextReader{ctx, r}, maxImageSize))
 	if err == nil && (n == 0 || n == maxImageSize) {
-		err = fmt.Errorf("it has %d bytes", n)
+		err = fmt.Errorf("the image has %d bytes", n)
 	}
 	if err != nil {
 		f.Close()

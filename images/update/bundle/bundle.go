@@ -130,7 +130,7 @@ func (h *Header) validate() error {
 		case isBoot && fs.ValidPath(name) && name != "." && !strings.ContainsAny(name, `\:*?"<>|`):
 			boot += f.Size
 		default:
-			return fmt.Errorf("%q is no file of a slot", f.Name)
+			return fmt.Errorf("%q is not a slot file", f.Name)
 		}
 		if boot > MaxBootFilesSize {
 			return errors.New("the files for the FAT are too large")
@@ -185,7 +185,7 @@ func copyFile(w io.Writer, f File, open func(name string) (io.ReadCloser, error)
 	sum := sha256.New()
 	n, err := io.Copy(io.MultiWriter(w, sum), r)
 	if err == nil && (n != f.Size || [32]byte(sum.Sum(nil)) != f.SHA256) {
-		err = errors.New("it is not what the list says")
+		err = errors.New("size or hash does not match the manifest")
 	}
 	return err
 }
@@ -271,7 +271,7 @@ func (d *Reader) ReadFiles(consume func(f File, data io.Reader) error) error {
 		}
 	}
 	if n, err := io.CopyN(io.Discard, z, 1); n > 0 || !errors.Is(err, io.EOF) {
-		return fmt.Errorf("%w: more follows its files", ErrCorrupt)
+		return fmt.Errorf("%w: trailing data after the last file", ErrCorrupt)
 	}
 	return nil
 }
@@ -290,7 +290,7 @@ func (c *hashingReader) Read(b []byte) (int, error) {
 	c.remaining -= int64(n)
 	switch {
 	case errors.Is(err, io.EOF) && c.remaining > 0, errors.Is(err, io.ErrUnexpectedEOF):
-		return n, fmt.Errorf("%w: it ends early", ErrCorrupt)
+		return n, fmt.Errorf("%w: truncated", ErrCorrupt)
 	case errors.Is(err, gzip.ErrChecksum) || errors.Is(err, gzip.ErrHeader):
 		return n, fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
@@ -303,7 +303,7 @@ func (c *hashingReader) drainAndVerify(want [32]byte) error {
 		return err
 	}
 	if [32]byte(c.hasher.Sum(nil)) != want {
-		return fmt.Errorf("%w: its hash is another", ErrCorrupt)
+		return fmt.Errorf("%w: hash mismatch", ErrCorrupt)
 	}
 	return nil
 }

@@ -123,7 +123,7 @@ func (f ReleaseDir) Confirm() error {
 func (f ReleaseDir) CheckTrialSupport() error {
 	var disk syscall.Statfs_t
 	if err := syscall.Statfs(filepath.Dir(f.Path), &disk); err != nil {
-		return fmt.Errorf("disk of the programs: %w", err)
+		return fmt.Errorf("disk of the release directory: %w", err)
 	}
 	if disk.Flags&syscall.MS_NOEXEC != 0 { // ST_NOEXEC has the same value
 		return ErrNoExec
@@ -136,7 +136,7 @@ func (f ReleaseDir) CheckTrialSupport() error {
 // verified against the signed header.
 func (f ReleaseDir) WriteRelease(d *bundle.Reader) error {
 	if err := f.removeAllButRunning(); err != nil {
-		return fmt.Errorf("make room for a program: %w", err)
+		return fmt.Errorf("free space for a release: %w", err)
 	}
 	root, staged := f.filePath("root"), f.filePath("new")
 	defer os.Remove(root)

@@ -44,7 +44,7 @@ const (
 
 // Errors returned by [ReadStamp].
 var (
-	ErrNoStamp = errors.New("the program is of no release")
+	ErrNoStamp = errors.New("the program has no release stamp")
 	ErrCorrupt = errors.New("the program is damaged")
 )
 

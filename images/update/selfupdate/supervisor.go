@@ -58,7 +58,7 @@ func (s Supervisor) Run(ctx context.Context) error {
 			return err
 		}
 		if s.isUnconfirmed(e) {
-			s.Log.Warn("release on trial ended", "number", e.releaseNumber, "err", err)
+			s.Log.Warn("release on trial exited", "number", e.releaseNumber, "err", err)
 		} else if err != nil || !s.hasPendingUpdate(e) {
 			return err
 		}
@@ -72,7 +72,7 @@ func (s Supervisor) Run(ctx context.Context) error {
 func (s Supervisor) selectRelease() (releaseFile, string) {
 	all, err := s.Releases.listReleases()
 	if err != nil {
-		s.Log.Error("releases are not known", "err", err)
+		s.Log.Error("cannot list releases", "err", err)
 	}
 	for _, e := range all {
 		if e.releaseNumber <= s.Releases.RunningReleaseNumber || e.onTrial && e.trialStartsLeft == 0 {
@@ -81,10 +81,10 @@ func (s Supervisor) selectRelease() (releaseFile, string) {
 		}
 		prepared, err := s.prepareStart(e)
 		if err == nil {
-			s.Log.Info("release starts", "number", e.releaseNumber, "trial", e.onTrial)
+			s.Log.Info("starting release", "number", e.releaseNumber, "trial", e.onTrial)
 			return prepared, s.Releases.filePath(prepared.fileName())
 		}
-		s.Log.Error("release is passed over", "number", e.releaseNumber, "err", err)
+		s.Log.Error("skipped release", "number", e.releaseNumber, "err", err)
 	}
 	return releaseFile{releaseNumber: s.Releases.RunningReleaseNumber}, s.InstalledPath
 }
@@ -138,6 +138,6 @@ func (s Supervisor) hasPendingUpdate(e releaseFile) bool {
 
 func (s Supervisor) removeRelease(e releaseFile) {
 	if err := atomicfile.Remove(s.Releases.filePath(e.fileName())); err != nil {
-		s.Log.Warn("release is not removed", "number", e.releaseNumber, "err", err)
+		s.Log.Warn("cannot remove release", "number", e.releaseNumber, "err", err)
 	}
 }

@@ -102,7 +102,7 @@ func (p *PiLoader) RunningSlot() layout.Slot { return p.runningSlot }
 func (p *PiLoader) OnTrial() (bool, error) {
 	b, err := fs.ReadFile(p, layout.ConfigTxt)
 	if err != nil {
-		return false, fmt.Errorf("look at the slots: %w", err)
+		return false, fmt.Errorf("inspect slots: %w", err)
 	}
 	for line := range strings.Lines(string(b)) {
 		if v, ok := strings.CutPrefix(strings.TrimSpace(line), osPrefixKey); ok {
@@ -116,7 +116,7 @@ func (p *PiLoader) OnTrial() (bool, error) {
 // after an update. While that file exists, every restart would boot the failed slot again.
 func (p *PiLoader) DiscardFailedTrial() error {
 	if err := p.remove(layout.TrybootTxt); err != nil {
-		return fmt.Errorf("forget the slot that was tried: %w", err)
+		return fmt.Errorf("discard failed trial slot: %w", err)
 	}
 	return nil
 }
@@ -127,7 +127,7 @@ func (p *PiLoader) DisableInactiveSlot() error {
 		return fmt.Errorf("clear slot: %w", err)
 	}
 	if trial, err := p.OnTrial(); err != nil || trial {
-		return errors.Join(errors.New("clear slot: it is the one that starts"), err)
+		return errors.Join(errors.New("clear slot: it is the default boot slot"), err)
 	}
 	return nil
 }

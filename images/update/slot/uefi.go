@@ -44,7 +44,7 @@ func (u *UEFILoader) CheckTrialSupport() error { return nil }
 func (u *UEFILoader) OnTrial() (bool, error) {
 	all, err := u.readEntries()
 	if err != nil {
-		return false, fmt.Errorf("look at the slots: %w", err)
+		return false, fmt.Errorf("inspect slots: %w", err)
 	}
 	return all.isOnTrial(u.runningSlot), nil
 }

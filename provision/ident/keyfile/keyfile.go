@@ -151,7 +151,7 @@ func (c FilePair) Store(key ident.Key) (err error) {
 	primaryPath := filepath.Join(c.dir, statedir.KeyFile)
 	err = os.Rename(primaryPath, fmt.Sprintf("%s%s%d", primaryPath, statedir.SuffixQuarantined, time.Now().UnixMilli()))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("set box key aside: %w", err)
+		return fmt.Errorf("quarantine box key: %w", err)
 	}
 	return atomicfile.Replace(primaryPath, Encode(key))
 }

@@ -143,7 +143,7 @@ func Open(dir string, key ident.Key, log *slog.Logger) (*Book, error) {
 		err = b.load(raw)
 	}
 	if err != nil {
-		log.Warn("address book unreadable, begun anew", "err", err)
+		log.Warn("cannot read address book, starting with an empty one", "err", err)
 	}
 	return b, nil
 }

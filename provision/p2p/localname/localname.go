@@ -77,7 +77,7 @@ func (n *Responder) Run(ctx context.Context) error {
 		network := AddrFingerprint()
 		server, err := n.startServer()
 		if err != nil && !errorLogged {
-			n.log.Info("no host names on this network", "err", err)
+			n.log.Info("cannot serve local host names on this network", "err", err)
 		}
 		errorLogged = err != nil
 		n.waitForChange(ctx, network, err != nil)
@@ -138,7 +138,7 @@ func (n *Responder) startServer() (*mdns.Conn, error) {
 				l.Close()
 			}
 		}
-		return nil, fmt.Errorf("answer for host names: %w", err)
+		return nil, fmt.Errorf("serve local host names: %w", err)
 	}
 	return c, nil
 }

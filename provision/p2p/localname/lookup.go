@@ -29,7 +29,7 @@ const (
 func Lookup(ctx context.Context, label string) ([]netip.Addr, error) {
 	c, err := net.ListenPacket("udp4", ":0")
 	if err != nil {
-		return nil, fmt.Errorf("ask for %s: %w", label, err)
+		return nil, fmt.Errorf("look up %s: %w", label, err)
 	}
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { c.SetReadDeadline(time.Unix(1, 0)) })() // an error here is harmless
@@ -61,16 +61,16 @@ func senderIP(a net.Addr) netip.Addr {
 func sendQueryOnAllInterfaces(c net.PacketConn, id uint16, label string) error {
 	name, err := dnsmessage.NewName(label + ".local.")
 	if err != nil {
-		return fmt.Errorf("ask for %s: %w", label, err)
+		return fmt.Errorf("look up %s: %w", label, err)
 	}
 	msg := dnsmessage.Message{Header: dnsmessage.Header{ID: id}, Questions: []dnsmessage.Question{{Name: name, Type: dnsmessage.TypeA, Class: dnsmessage.ClassINET}}}
 	b, err := msg.Pack()
 	if err != nil {
-		return fmt.Errorf("ask for %s: %w", label, err)
+		return fmt.Errorf("look up %s: %w", label, err)
 	}
 	networks, err := net.Interfaces()
 	if err != nil {
-		return fmt.Errorf("ask for %s: %w", label, err)
+		return fmt.Errorf("look up %s: %w", label, err)
 	}
 	p, to := ipv4.NewPacketConn(c), &net.UDPAddr{IP: net.IPv4(224, 0, 0, 251), Port: 5353}
 	sent := false

@@ -85,7 +85,7 @@ func (m mapMessage) encodePayload(b []byte) {
 	copy(b[44:60], external[:])
 }
 
-var errInvalidResponse = errors.New("no answer of PCP")
+var errInvalidResponse = errors.New("invalid PCP response")
 
 // decodeResponse decodes a MAP response. It ignores any options that follow the payload.
 func decodeResponse(b []byte) (m mapMessage, err error) {

@@ -20,7 +20,7 @@ const (
 )
 
 // ErrInvalidHostnames indicates that a box registered invalid hostnames or too many of them.
-var ErrInvalidHostnames = errors.New("not names of the internet")
+var ErrInvalidHostnames = errors.New("invalid public host names")
 
 // hostnameOwner records which circle registered a hostname first, and when the registration of each
 // of its boxes expires.

@@ -145,7 +145,7 @@ func (r *Registry) AddRosterChain(raw [][]byte) error {
 	for _, b := range raw {
 		c, err := roster.Decode(b)
 		if err != nil {
-			return fmt.Errorf("chain: %w", err)
+			return fmt.Errorf("roster chain: %w", err)
 		}
 		changes, circle = append(changes, c), cmp.Or(c.CreatedCircleID(), circle)
 	}
@@ -154,7 +154,7 @@ func (r *Registry) AddRosterChain(raw [][]byte) error {
 	}
 	s, err := roster.Replay(changes)
 	if err != nil {
-		return fmt.Errorf("chain: %w", err)
+		return fmt.Errorf("roster chain: %w", err)
 	}
 	if s == nil {
 		return ErrNotAllowed

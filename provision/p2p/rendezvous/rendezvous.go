@@ -74,7 +74,7 @@ func Connect(ctx context.Context, cfg Config) (*DHTClient, error) {
 	var err error
 	s.host, err = cfg.NewHost(libp2p.AddrsFactory(func([]ma.Multiaddr) []ma.Multiaddr { return *s.announcedAddrs.Load() }))
 	if err != nil {
-		return nil, fmt.Errorf("meet strangers: %w", err)
+		return nil, fmt.Errorf("join public DHT: %w", err)
 	}
 	s.dht, err = dht.New(s.host, dht.Mode(dht.ModeClient), dht.BootstrapPeers(s.cfg.BootstrapPeers...), dht.DisableAutoRefresh())
 	if err == nil {
@@ -82,7 +82,7 @@ func Connect(ctx context.Context, cfg Config) (*DHTClient, error) {
 	}
 	if err != nil {
 		s.Close()
-		return nil, fmt.Errorf("meet strangers: %w", err)
+		return nil, fmt.Errorf("join public DHT: %w", err)
 	}
 	return s, nil
 }

@@ -46,7 +46,7 @@ var (
 	// ErrNotDirectory means that a non-final element of a path is a file.
 	ErrNotDirectory = errors.New("catalog: not a directory")
 	// ErrBadName means that a name is not a valid file or directory name.
-	ErrBadName = errors.New("catalog: not a possible name")
+	ErrBadName = errors.New("catalog: invalid name")
 	// ErrInvalidWrite means that a write exceeds a limit or has inconsistent fields. Such a write
 	// is never proposed. If one appears in the log, the shard stops.
 	ErrInvalidWrite = errors.New("catalog: not a valid write")

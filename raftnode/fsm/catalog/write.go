@@ -98,11 +98,11 @@ func (id WriteID) checkOptional() error {
 func (w *Write) check() error {
 	switch {
 	case len(w.Author) > maxIDLen || len(w.HouseName) > maxHouseNameLen || !utf8.ValidString(w.HouseName):
-		return fmt.Errorf("%w: author or house", ErrInvalidWrite)
+		return fmt.Errorf("%w: invalid author or house name", ErrInvalidWrite)
 	case w.FormatLevel != Level && !w.fitsLevel1():
 		return fmt.Errorf("%w: not of level %d, or from a newer version", ErrInvalidWrite, max(w.FormatLevel, 1))
 	case w.Time < 0 || w.AcceptedAt < 0 || w.LeaderTime < 0 || w.DedupFloor > w.ID.Seq || len(w.DependsOn) > MaxWriteDependencies:
-		return fmt.Errorf("%w: time, floor or predecessors", ErrInvalidWrite)
+		return fmt.Errorf("%w: invalid time, deduplication floor or dependencies", ErrInvalidWrite)
 	}
 	if err := w.ID.check(); err != nil {
 		return err

@@ -119,15 +119,15 @@ func (t *txn) recordSplit(before *roster.State) {
 func (m *StateMachine) RefoundAsSeparateCircle(tx kv.Writer, index uint64, c roster.Change, id ident.ReplicaID) error {
 	body, err := c.BreakawayBody()
 	if err != nil {
-		return fmt.Errorf("refound: %w", err)
+		return fmt.Errorf("found separate circle: %w", err)
 	}
 	t := &txn{View: m.View(tx), cmd: Command{Proposer: body.InitiatingBox, Time: body.Time}, index: index}
 	t.meta, t.roster = t.readMeta(), t.Roster()
 	if code := t.refound(c, body, id); code != Done {
-		return fmt.Errorf("refound: refused: %s", code)
+		return fmt.Errorf("found separate circle: rejected: %s", code)
 	}
 	if err := t.Err(); err != nil {
-		return fmt.Errorf("refound: %w", err)
+		return fmt.Errorf("found separate circle: %w", err)
 	}
 	t.commit(tx)
 	return nil

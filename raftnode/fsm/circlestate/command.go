@@ -291,7 +291,7 @@ func (c *Command) check() error {
 		return err
 	}
 	if c.Proposer.PublicKey() == nil {
-		return fmt.Errorf("directory: command by %.80q: %w", c.Proposer, ident.ErrInvalidBoxID)
+		return fmt.Errorf("circlestate: command by %.80q: %w", c.Proposer, ident.ErrInvalidBoxID)
 	}
 	if err := act.check(); err != nil {
 		return fmt.Errorf("directory: command %T: %w", act, err)
@@ -307,7 +307,7 @@ func EncodeCommand(c Command) ([]byte, error) {
 	}
 	b, err := wire.Marshal(c)
 	if err != nil {
-		return nil, fmt.Errorf("directory: encode command: %w", err)
+		return nil, fmt.Errorf("circlestate: encode command: %w", err)
 	}
 	if len(b) > MaxCommandSize {
 		return nil, fmt.Errorf("directory: command of %d bytes: %w", len(b), wire.ErrTooLarge)

@@ -35,7 +35,7 @@ type BeginEra struct {
 
 func (k *Takeover) check() error {
 	if k.Replica == 0 {
-		return errors.New("a takeover without a replica")
+		return errors.New("takeover has no replica ID")
 	}
 	return nil // the roster validates its own changes
 }

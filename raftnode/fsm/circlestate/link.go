@@ -98,7 +98,7 @@ func linkHistoryKey(space ident.ShardID, hash [32]byte) []byte {
 func (p *PutShareLink) check() error {
 	l := p.Link
 	if l.KeyHash == ([32]byte{}) || !l.AllowView && !l.AllowUpload || l.ExpiresAt < 0 {
-		return errors.New("a link without a key, a right or a proper end")
+		return errors.New("share link lacks a key, a permission or a valid expiry")
 	}
 	return errors.Join(checkHexID(string(l.CreatedBy)), checkSecretSizes(l.PasswordRecord), p.BranchHistory.check())
 }

@@ -104,7 +104,7 @@ func (l *MarkSpaceLost) canEvict(t *txn, s Space, last []placement.Replica) bool
 
 func (b *ResetLostSpace) check() error {
 	if b.Space == ident.CircleShard {
-		return errors.New("the circle's records do not begin anew")
+		return errors.New("the circle state cannot be reset")
 	}
 	return placement.ValidateReplicas(b.initialReplicas(), b.Replica+1)
 }

@@ -104,7 +104,7 @@ func (s *Space) checkMembers() error {
 	}
 	for i, m := range s.Members {
 		if checkHexID(string(m.Account)) != nil || m.Permission == PermissionNone || m.Permission > PermissionManage || m.Account == s.Owner || s.memberIndex(m.Account) != i {
-			return fmt.Errorf("member %.32q with right %d", m.Account, m.Permission)
+			return fmt.Errorf("member %.32q with permission %d", m.Account, m.Permission)
 		}
 	}
 	return nil
@@ -112,7 +112,7 @@ func (s *Space) checkMembers() error {
 
 func (m *SetMember) check() error {
 	if m.Permission > PermissionManage {
-		return fmt.Errorf("right %d", m.Permission)
+		return fmt.Errorf("permission %d", m.Permission)
 	}
 	return errors.Join(checkHexID(string(m.Account)), m.BranchHistory.check())
 }

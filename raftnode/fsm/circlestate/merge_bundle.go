@@ -106,13 +106,13 @@ func (d MergeBundle) Redacted() MergeBundle {
 // DecodeMergeBundle decodes a merge bundle and validates it against all limits.
 func DecodeMergeBundle(b []byte) (d MergeBundle, err error) {
 	if len(b) > MaxMergeBundleSize {
-		return d, fmt.Errorf("directory: dowry of %d bytes: %w", len(b), wire.ErrTooLarge)
+		return d, fmt.Errorf("circlestate: merge bundle of %d bytes: %w", len(b), wire.ErrTooLarge)
 	}
 	if err = wire.Unmarshal(b, &d); err == nil {
 		err = d.check()
 	}
 	if err != nil {
-		return MergeBundle{}, fmt.Errorf("directory: dowry: %w", err)
+		return MergeBundle{}, fmt.Errorf("circlestate: merge bundle: %w", err)
 	}
 	return d, nil
 }
@@ -143,7 +143,7 @@ func (d *MergeBundle) check() error {
 		errs = append(errs, m.check())
 	}
 	if slices.ContainsFunc(d.PurgedSpaces, func(id ident.ShardID) bool { return id <= ident.CircleShard }) {
-		errs = append(errs, errors.New("no space was removed by that number"))
+		errs = append(errs, errors.New("invalid ID of a purged space"))
 	}
 	return errors.Join(errs...)
 }
@@ -161,7 +161,7 @@ func (s *MergeBundleSpace) check() error {
 
 func checkCircleID(id ident.CircleID) error {
 	if len(id) != 32 {
-		return fmt.Errorf("%.40q is no circle", id)
+		return fmt.Errorf("%.40q is not a circle ID", id)
 	}
 	return errors.Join(checkHexID(string(id[:16])), checkHexID(string(id[16:])))
 }

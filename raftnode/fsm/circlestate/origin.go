@@ -158,7 +158,7 @@ func (a Account) credentialRefs() (list []CredentialRef) {
 
 func (r CredentialRef) check() error {
 	if r.Kind < CredAccount || r.Kind > CredBox || len(r.ID) > 255 || r.Kind == CredLink && len(r.ID) != 32 {
-		return errors.New("no possible credential")
+		return errors.New("invalid credential reference")
 	}
 	return checkHexID(string(r.Account))
 }

@@ -135,7 +135,7 @@ func (t *txn) isFrozenFor(act commandPayload) bool {
 func (g *UpdatePendingMerge) check() error {
 	needsPreview := g.Step == MergeStepBegin || g.Step == MergeStepAccept
 	if g.Step < MergeStepBegin || g.Step > MergeStepCancel || needsPreview != (g.Preview != nil) {
-		return fmt.Errorf("step %d of an engagement", g.Step)
+		return fmt.Errorf("invalid step %d of a pending merge", g.Step)
 	}
 	if g.Ticket == "" || len(g.Ticket) > maxTicketSize || len(g.SignedAdmissions) > roster.MaxBoxes {
 		return errOutOfBounds

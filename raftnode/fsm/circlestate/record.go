@@ -278,7 +278,7 @@ func checkText(s string) error {
 // checkHexID requires the format of the IDs that package ident generates: 16 lower-case hex digits.
 func checkHexID(s string) error {
 	if len(s) != 16 || strings.Trim(s, "0123456789abcdef") != "" {
-		return fmt.Errorf("%.32q is no ID", s)
+		return fmt.Errorf("%.32q is not a valid ID", s)
 	}
 	return nil
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // ErrNoRoster means that the stored state does not show which boxes belong to the circle.
-var ErrNoRoster = errors.New("directory: the roster cannot be read")
+var ErrNoRoster = errors.New("circlestate: the roster cannot be read")
 
 // Repair makes the circle state consistent again after arbitrary records were lost or reverted to
 // older values. It rebuilds what can be derived from the remaining records, with index as their

@@ -77,7 +77,7 @@ func sideChoiceKey(id ident.AccountID) []byte { return textKey(tableSideChoices,
 
 func (c *ChooseSplitSide) check() error {
 	if c.Choice.ChosenSide < StayOnBothSides || c.Choice.ChosenSide > StayOnOtherSide || c.Choice.ChosenAt < 0 {
-		return errors.New("no side")
+		return errors.New("invalid choice of split side")
 	}
 	return errors.Join(checkHexID(string(c.Choice.Account)), checkSecretSizes(c.Choice.Signature))
 }

@@ -55,7 +55,7 @@ func domainKey(domain string) []byte { return textKey(tableDomains, domain) }
 // circle's domain.
 func CheckSiteName(s string) error {
 	if !isDNSLabel(s) || slices.Contains([]string{"www", "mail", "ns", "relay"}, s) {
-		return fmt.Errorf("%.32q is no name for a site", s)
+		return fmt.Errorf("%.32q is not a valid site name", s)
 	}
 	return CheckName(s)
 }
@@ -66,7 +66,7 @@ func CheckDomain(s string) error {
 	labels := strings.Split(s, ".")
 	numeric := strings.Trim(labels[len(labels)-1], "0123456789") == ""
 	if len(s) > 253 || len(labels) < 2 || numeric || slices.ContainsFunc(labels, func(l string) bool { return !isDNSLabel(l) }) {
-		return fmt.Errorf("%.64q is no domain", s)
+		return fmt.Errorf("%.64q is not a valid domain", s)
 	}
 	return nil
 }

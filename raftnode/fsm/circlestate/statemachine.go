@@ -40,11 +40,11 @@ import (
 var ErrUnknownCommand = errors.New("directory: command of an unknown kind")
 
 // ErrCorruptRecord means that a stored record cannot be decoded.
-var ErrCorruptRecord = errors.New("directory: damaged record")
+var ErrCorruptRecord = errors.New("circlestate: corrupt record")
 
 // ErrMalformedCommand means that a command cannot be encoded because one of its values is out of
 // bounds.
-var ErrMalformedCommand = errors.New("directory: no possible command")
+var ErrMalformedCommand = errors.New("circlestate: malformed command")
 
 // StateMachine applies commands and creates views. Its only state is a cache of verified rosters,
 // so that a roster chain is verified once instead of on every read. The zero value is ready to use.

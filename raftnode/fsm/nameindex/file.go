@@ -37,7 +37,7 @@ const (
 	maxTableSize   = 64 << 20
 )
 
-var errCorruptIndex = errors.New("not a whole file of names")
+var errCorruptIndex = errors.New("name index file is corrupt or incomplete")
 
 // tableChecksum returns the checksum of the table. The checksum also covers the format version and
 // the name folding rules, so a file in another format or with other rules fails the check.

@@ -20,12 +20,12 @@ import (
 // path. The file is not synced, because a file torn by a power failure fails its checksums.
 func Rebuild(ctx context.Context, path string, v catalog.View) (written int64, err error) {
 	if !v.FormatState().IsFullyUpgraded() {
-		return 0, errors.New("write names: the space has yet to switch")
+		return 0, errors.New("write name index: the space is not fully upgraded yet")
 	}
 	tmpPath := path + statedir.SuffixNew
 	raw, err := os.OpenFile(tmpPath, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
-		return 0, fmt.Errorf("write names: %w", err)
+		return 0, fmt.Errorf("write name index: %w", err)
 	}
 	defer os.Remove(tmpPath) // has no effect after a successful rename
 	defer raw.Close()        // deferred because reading a corrupt catalog panics below
@@ -34,7 +34,7 @@ func Rebuild(ctx context.Context, path string, v catalog.View) (written int64, e
 		err = os.Rename(tmpPath, path)
 	}
 	if err != nil {
-		return w.bytesWritten, fmt.Errorf("write names: %w", err)
+		return w.bytesWritten, fmt.Errorf("write name index: %w", err)
 	}
 	return w.bytesWritten, nil
 }

@@ -60,9 +60,9 @@ func ValidateReplicas(rs []Replica, next ident.ReplicaID) error {
 	for _, r := range rs {
 		switch {
 		case r.ID == 0 || r.ID >= next || ids[r.ID]:
-			return fmt.Errorf("placement: replica %d: number not to be used", r.ID)
+			return fmt.Errorf("placement: replica %d: invalid or duplicate replica ID", r.ID)
 		case r.Box == "" || boxes[r.Box]:
-			return fmt.Errorf("placement: replica %d: box %q not to be used", r.ID, r.Box)
+			return fmt.Errorf("placement: replica %d: invalid or duplicate box %q", r.ID, r.Box)
 		case r.Role != Voter && r.Role != Learner:
 			return fmt.Errorf("placement: replica %d: %v", r.ID, r.Role)
 		case r.Role == Voter:

@@ -26,11 +26,11 @@ func (c *Collector) CollectNow(ctx context.Context, survey ListChunksInUseFunc) 
 	needed := newBloomFilter(2*n + 4096) // oversized: space that a false positive keeps may be freed by purging a user's trash
 	unresponsive, err := survey(ctx, needed.add)
 	if err != nil {
-		return 0, fmt.Errorf("what is needed is not known: %w", err)
+		return 0, fmt.Errorf("determine chunks in use: %w", err)
 	}
 	removable, err := c.removableChunks(ctx, needed)
 	if err != nil {
-		return 0, fmt.Errorf("what other houses keep is not known: %w", err)
+		return 0, fmt.Errorf("determine chunks held by other houses: %w", err)
 	}
 	removed := 0
 	defer func() { c.recordRemoved(removed) }()

@@ -109,7 +109,7 @@ func (c *Collector) Run(ctx context.Context) error {
 		case <-tick.C:
 		}
 		if err := c.Sweep(ctx); err != nil && ctx.Err() == nil {
-			c.cfg.Logger.Info("garbage stays", "err", err)
+			c.cfg.Logger.Info("cannot collect garbage", "err", err)
 		}
 	}
 }
@@ -141,7 +141,7 @@ func (c *Collector) sweep(ctx context.Context) (removed, waiting int, err error)
 	grace := c.gracePeriod().Milliseconds()
 	needed := newBloomFilter(n)
 	if err := c.cfg.ListNeededChunks(ctx, needed.add); err != nil {
-		return 0, 0, fmt.Errorf("what is needed is not known: %w", err)
+		return 0, 0, fmt.Errorf("determine chunks in use: %w", err)
 	}
 	plan := c.classifyChunks(ctx, needed, now, grace)
 	if err := ctx.Err(); err != nil {

@@ -52,7 +52,7 @@ func (b LimitKind) IsQuota() bool { return b == LimitOthersQuota || b == LimitAc
 // These errors mean that the disk has free space, but not for this user. Each wraps
 // [chunk.ErrDiskFull].
 var (
-	ErrReservedForKeeper = fmt.Errorf("%w but for its keeper's part", chunk.ErrDiskFull)
+	ErrReservedForKeeper = fmt.Errorf("%w except for the keeper's reserve", chunk.ErrDiskFull)
 	ErrQuotaExceeded     = fmt.Errorf("%w as far as its keeper gives it", chunk.ErrDiskFull)
 )
 

@@ -136,7 +136,7 @@ func Open(cfg Config) *Scrubber {
 		s.progress, err = decodeCheckpoint(b)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		cfg.Logger.Warn("position of the scrub", "err", err)
+		cfg.Logger.Warn("cannot read or write scrub checkpoint", "err", err)
 	}
 	if s.progress.FirstStartedAt == 0 {
 		s.progress.FirstStartedAt = cfg.Now().UnixMilli()
@@ -306,7 +306,7 @@ func (s *Scrubber) lastVerifiedChunk() chunk.Hash {
 func (s *Scrubber) verifyChunk(h chunk.Hash) (size int64, corrupt bool) {
 	size, err := s.cfg.Chunks.Verify(h)
 	if err != nil && !errors.Is(err, chunk.ErrMissing) {
-		s.cfg.Logger.Warn("scrub", "err", err)
+		s.cfg.Logger.Warn("chunk failed verification during scrub", "err", err)
 		return 0, true
 	}
 	return size, false
@@ -341,7 +341,7 @@ func (s *Scrubber) finishPass(seq int) {
 	close(s.passEnded)
 	s.passEnded = make(chan struct{})
 	s.mu.Unlock()
-	s.cfg.Logger.Info("scrubbed", "chunks", last.ChunksRead, "bytes", last.BytesRead, "bad", last.CorruptChunks, "left", last.UnrepairedChunks, "lists", last.StateFilesRead)
+	s.cfg.Logger.Info("scrub finished", "chunks", last.ChunksRead, "bytes", last.BytesRead, "bad", last.CorruptChunks, "left", last.UnrepairedChunks, "lists", last.StateFilesRead)
 	s.saveCheckpoint()
 }
 
@@ -350,7 +350,7 @@ func (s *Scrubber) saveCheckpoint() {
 	b := wire.MustMarshal(s.progress)
 	s.mu.Unlock()
 	if err := atomicfile.WriteWithBackup(s.cfg.CheckpointPath, b); err != nil {
-		s.cfg.Logger.Warn("position of the scrub", "err", err) // at worst some chunks are verified again after a restart
+		s.cfg.Logger.Warn("cannot read or write scrub checkpoint", "err", err) // at worst some chunks are verified again after a restart
 	}
 }
 

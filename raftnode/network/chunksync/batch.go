@@ -14,7 +14,7 @@ import (
 
 // errUnconfirmedInBatch means that a batch ended without a response from the other side for a
 // chunk.
-var errUnconfirmedInBatch = errors.New("left out of its round")
+var errUnconfirmedInBatch = errors.New("the batch ended without a response for the chunk")
 
 // pushBatch is the sender's state for one batchPushService stream, which sends several chunks to
 // another box.

@@ -168,7 +168,7 @@ func (x *Syncer) serveFile(_ context.Context, _ ident.BoxID, s *watchedStream) e
 		return s.writeMessage(response{Code: codeMissing})
 	}
 	if err != nil {
-		x.cfg.Logger.Warn("open an offered file", "name", q.Name, "err", err)
+		x.cfg.Logger.Warn("cannot open an offered file", "name", q.Name, "err", err)
 		return s.writeMessage(response{Code: codeFailed})
 	}
 	defer f.Close()

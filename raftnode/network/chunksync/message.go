@@ -73,7 +73,7 @@ type chunkRequest struct {
 
 func (q chunkRequest) validate() error {
 	if len(q.Hashes) == 0 || len(q.Hashes) > maxHashesPerRequest {
-		return fmt.Errorf("%w: question for %d chunks", errProtocolViolation, len(q.Hashes))
+		return fmt.Errorf("%w: query for %d chunks", errProtocolViolation, len(q.Hashes))
 	}
 	if q.LeaseMillis < 0 || q.LeaseMillis > maxLeaseDuration.Milliseconds() {
 		return fmt.Errorf("%w: lease of %v ms", errProtocolViolation, q.LeaseMillis)

@@ -81,7 +81,7 @@ func (x *Syncer) answerHaveRequest(from ident.BoxID, f *watchedStream) (leased b
 	}
 	have, err := x.cfg.Chunks.LeaseToHolder(chunk.LeaseHolderSetOf(string(from)), q.Hashes, q.leaseExpiry(x.cfg.Now()))
 	if err != nil {
-		x.cfg.Logger.Warn("lease chunks for another box", "err", err)
+		x.cfg.Logger.Warn("cannot lease chunks for another box", "err", err)
 	}
 	return err == nil, f.writeMessage(response{Code: codeForError(err), Present: have})
 }
@@ -235,7 +235,7 @@ func (p *putSession) markConfirmed(h chunk.Hash) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if confirmed, sent := p.confirmed[h]; !sent || confirmed {
-		return permanentError{fmt.Errorf("%w: confirmed what was not sent", errProtocolViolation)}
+		return permanentError{fmt.Errorf("%w: peer confirmed a chunk that was not sent", errProtocolViolation)}
 	}
 	p.confirmed[h] = true
 	return nil

@@ -47,7 +47,7 @@ var (
 	ErrPeerDiskFull = errors.New("disk of the other box is full")
 	// ErrPeerFailed means that the request failed on the other box and that retrying now will not
 	// help.
-	ErrPeerFailed = errors.New("the other box could not do it")
+	ErrPeerFailed = errors.New("the request failed on the other box")
 	// ErrStalled means that the other side made no progress for [Config.StallTimeout].
 	ErrStalled = errors.New("no progress")
 	// ErrPeerBusy means that the other box is already serving the maximum number of streams for
@@ -57,9 +57,9 @@ var (
 	ErrFileNotOffered = errors.New("file not offered")
 	// ErrContentMismatch means that a file or chunk was transferred completely but does not match
 	// its expected hash or size.
-	ErrContentMismatch = errors.New("not the bytes that were named")
+	ErrContentMismatch = errors.New("content does not match the expected size or hash")
 	// errProtocolViolation means that the other side violated the protocol.
-	errProtocolViolation = errors.New("protocol broken")
+	errProtocolViolation = errors.New("protocol violation")
 )
 
 // ChunkStore is the part of the chunk store that this package uses. [chunk.Store] implements it.
@@ -99,13 +99,13 @@ type Config struct {
 
 func (c *Config) validate() error {
 	if c.Net == nil || c.Chunks == nil {
-		return errors.New("exchange: want a network and a chunk store")
+		return errors.New("chunksync: a network and a chunk store are required")
 	}
 	if c.StallTimeout == 0 {
 		c.StallTimeout = defaultStallTimeout
 	}
 	if c.StallTimeout < 0 {
-		return fmt.Errorf("exchange: patience of %v", c.StallTimeout)
+		return fmt.Errorf("chunksync: invalid stall timeout %v", c.StallTimeout)
 	}
 	if c.Now == nil {
 		c.Now = time.Now
@@ -164,7 +164,7 @@ func (x *Syncer) registerService(service string, fn func(context.Context, ident.
 		err := fn(ctx, from, f)
 		f.close(err)
 		if err != nil {
-			x.cfg.Logger.Debug("serve", "service", service, "box", from.Short(), "err", err)
+			x.cfg.Logger.Debug("cannot serve chunk sync request", "service", service, "box", from.Short(), "err", err)
 		}
 	})
 }

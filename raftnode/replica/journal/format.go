@@ -118,7 +118,7 @@ func appendRecords(b []byte, records []record) []byte {
 func forEachRecord(b []byte, visit func(record) error) error {
 	for len(b) > 0 {
 		if len(b) < 5 || int64(binary.BigEndian.Uint32(b[1:])) > int64(len(b)-5) {
-			return fmt.Errorf("%w: %d bytes are no record", ErrDamaged, len(b))
+			return fmt.Errorf("%w: %d bytes are not a valid record", ErrDamaged, len(b))
 		}
 		n := 5 + int(binary.BigEndian.Uint32(b[1:]))
 		if err := visit(record{b[0], b[5:n]}); err != nil {

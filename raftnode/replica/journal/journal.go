@@ -108,7 +108,7 @@ func (j *Journal) loadFromDisk(fsys vfs.FS, paths CopyPaths, logger *slog.Logger
 		j.add(w)
 	}
 	if j.wasRepaired = ss.hasDamagedCopy(); ss.anyExists() && !ss.identicalAndClean() {
-		logger.Info("journal is written anew", "path", paths[0], "harmed", j.wasRepaired)
+		logger.Info("rewriting journal", "path", paths[0], "harmed", j.wasRepaired)
 	}
 	j.file, err = openJournalFile(fsys, paths, ss)
 	return err

@@ -75,7 +75,7 @@ func (s *fileScan) pendingWrites(seen map[catalog.WriteID]bool) (ws []catalog.Wr
 	case n < s.syncedBatchCount:
 		damageErr = fmt.Errorf("%w: batch %d was synced and cannot be read", ErrDamaged, n)
 	case s.isTruncated:
-		damageErr = fmt.Errorf("%w: its end is cut off", ErrDamaged)
+		damageErr = fmt.Errorf("%w: the journal is truncated", ErrDamaged)
 	default:
 		numbers = numbers[:n]
 	}

@@ -47,7 +47,7 @@ func (o *Outbox) resolveInJournal(p *PendingWrite) {
 		return
 	}
 	if err := o.journal.Resolve(p.ID); err != nil {
-		o.cfg.Logger.Warn("journal", "shard", o.space.ID, "err", err)
+		o.cfg.Logger.Warn("cannot resolve write in journal", "shard", o.space.ID, "err", err)
 	}
 }
 

@@ -66,7 +66,7 @@ func (o *Outbox) loadJournal() error {
 func (o *Outbox) salvageJournal(name string) DamagedJournal {
 	salvaged, err := journal.Salvage(o.cfg.FS, o.cfg.quarantinePaths(name))
 	if err != nil { // the box must start anyway
-		o.cfg.Logger.Error("damaged journal", "space", o.space.ID, "err", err)
+		o.cfg.Logger.Error("cannot salvage corrupt journal", "space", o.space.ID, "err", err)
 	}
 	ws, known := salvaged.Writes, o.PendingIDs()
 	for _, w := range ws {

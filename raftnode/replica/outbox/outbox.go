@@ -27,7 +27,7 @@ import (
 )
 
 // ErrClosed means that the box is shutting down and the write was not stored.
-var ErrClosed = errors.New("box has ended")
+var ErrClosed = errors.New("outbox is closed")
 
 // Config holds the dependencies that all outboxes of a box share. All fields are required.
 type Config struct {

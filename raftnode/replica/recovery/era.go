@@ -191,7 +191,7 @@ func (b Recoverer) readEraIntent(shard ident.ShardID) *EraIntent {
 		return &intent
 	}
 	if !errors.Is(err, fs.ErrNotExist) {
-		b.Logger.Warn("note of an era unreadable", "shard", shard, "err", err) // inferEraIntent can reconstruct the intent from the replica's state
+		b.Logger.Warn("cannot read era intent file", "shard", shard, "err", err) // inferEraIntent can reconstruct the intent from the replica's state
 	}
 	return nil
 }

@@ -117,7 +117,7 @@ func (b Recoverer) convertToBranchSteps(r *replicadir.Replica) []func() error {
 			return nil
 		},
 		func() error {
-			b.Logger.Info("branch put aside", "shard", r.Shard, "replica", r.ID)
+			b.Logger.Info("converting state to a branch", "shard", r.Shard, "replica", r.ID)
 			if replicadir.FileExists(r.BranchPath()) && isEmptyState(r.StatePath) { // an earlier, rolled-back merge already saved the data in the branch file
 				return atomicfile.Remove(r.StatePath)
 			}
@@ -186,7 +186,7 @@ func (b Recoverer) journalBranchChanges(r *replicadir.Replica) {
 		return viewStateFile(b.ShardPath(ident.CircleShard, statedir.SuffixPeerState), func(r kv.Reader) error { return fn(b.Applier.CircleStateMachine.View(r)) })
 	})
 	if err := b.journalChangesMissingAtPeer(r, importer); err != nil {
-		b.Logger.Warn("to be compared later", "shard", r.Shard, "err", err)
+		b.Logger.Warn("cannot compare with peer state, postponing comparison", "shard", r.Shard, "err", err)
 	}
 }
 
@@ -215,7 +215,7 @@ func (b Recoverer) readMergeIntent() (intent mergeIntent, ok bool) {
 	old := replicadir.FileExists(b.Replica(ident.CircleShard, intent.OldReplicaID).StatePath) || replicadir.FileExists(b.Replica(ident.CircleShard, intent.OldReplicaID).BranchPath())
 	ok = err == nil && old && b.peerStateAssignsID(intent.NewReplicaID)
 	if !ok {
-		b.Logger.Warn("note of a merge is not followed", "err", err)
+		b.Logger.Warn("ignoring merge intent file", "err", err)
 	}
 	return intent, ok
 }
@@ -262,7 +262,7 @@ func (b Recoverer) removeDamagedPeerStates() {
 			err = theirs.Close()
 		}
 		if err != nil {
-			b.Logger.Warn("fetched state is given up", "err", errors.Join(err, atomicfile.Remove(path)))
+			b.Logger.Warn("discarding fetched state", "err", errors.Join(err, atomicfile.Remove(path)))
 		}
 	}
 }

@@ -183,7 +183,7 @@ func (b startup) removeSupersededReplicas() error {
 	}
 	for _, s := range states {
 		if s.ID < last[s.Shard] {
-			b.Logger.Info("replica given up earlier", "shard", s.Shard, "replica", s.ID)
+			b.Logger.Info("found state of a superseded replica", "shard", s.Shard, "replica", s.ID)
 			err = errors.Join(err, s.RemoveFiles())
 		}
 	}

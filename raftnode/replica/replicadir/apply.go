@@ -69,7 +69,7 @@ func (r *Replica) ReplayIntoBackup(ctx context.Context, backup *kv.Store, upTo u
 		return err
 	}
 	if !r.logHasEntry(o.AppliedPosition()) {
-		return errors.New("the log does not go on behind the second copy")
+		return errors.New("the raft log does not continue from the backup copy")
 	}
 	return o.ForEachUnappliedEntry(func(e *pb.Entry) (err error) {
 		if e.GetIndex() <= upTo {

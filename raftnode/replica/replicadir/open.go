@@ -74,7 +74,7 @@ func (f *Folder) openReplica(r *replicaOpener) (*Replica, OpenResult, error) {
 // local data. If that fails, the replica gets an empty state and IsStateMissing is set.
 func (r *replicaOpener) openState() (err error) {
 	missing := !FileExists(r.StatePath) && (r.ID <= r.folder.HighestUsedReplicaID(r.Shard) || r.LastLogPosition().Index > 0)
-	cause := errors.New("it is missing")
+	cause := errors.New("state file is missing")
 	if !missing {
 		if r.State, cause = r.openStore(r.StatePath); cause == nil {
 			cause = r.closeIfOutdated()
@@ -91,7 +91,7 @@ func (r *replicaOpener) openState() (err error) {
 		}
 	}
 	if r.RestoreErr = r.restoreState(claimed); r.RestoreErr != nil {
-		r.folder.Logger.Warn("restore state", "shard", r.Shard, "err", r.RestoreErr)
+		r.folder.Logger.Warn("cannot restore state", "shard", r.Shard, "err", r.RestoreErr)
 	}
 	if r.State, err = kv.Open(r.StatePath); err != nil {
 		return err
@@ -113,7 +113,7 @@ func (r *Replica) closeIfOutdated() error {
 		return errors.Join(fmt.Errorf("%w: it is empty", kv.ErrDamaged), r.State.Close(), atomicfile.Remove(r.StatePath))
 	case r.isMarkedLogLost() || r.hasResetMarker(at.Index): // the log is lost or being reset, so it cannot show that the state is outdated
 	case !r.logReachesBackTo(at.Index), backup.Index > at.Index && r.logHasEntry(backup):
-		return errors.Join(fmt.Errorf("%w: it is back at entry %d", kv.ErrDamaged, at.Index), r.State.Close())
+		return errors.Join(fmt.Errorf("%w: it was rolled back to entry %d", kv.ErrDamaged, at.Index), r.State.Close())
 	}
 	return nil
 }

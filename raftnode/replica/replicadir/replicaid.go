@@ -48,7 +48,7 @@ func (f *Folder) RepairHighestUsedReplicaID(r *Replica) {
 		return
 	}
 	if err := atomicfile.WriteWithBackup(path, binary.BigEndian.AppendUint64(nil, uint64(r.ID))); err != nil {
-		f.Logger.Warn("note of used numbers", "shard", r.Shard, "err", err) // probably a full disk; the next start retries
+		f.Logger.Warn("cannot record used replica ID", "shard", r.Shard, "err", err) // probably a full disk; the next start retries
 	}
 }
 

@@ -194,6 +194,6 @@ func (r *Replica) replayCommitted(claimed entry.Position) {
 		return err
 	})
 	if err = errors.Join(err, r.State.Flush()); err != nil {
-		r.folder.Logger.Warn("replay log", "shard", r.Shard, "err", err)
+		r.folder.Logger.Warn("cannot replay raft log", "shard", r.Shard, "err", err)
 	}
 }

@@ -28,10 +28,10 @@ import (
 
 var (
 	// ErrMissing means that the store does not have the chunk.
-	ErrMissing = errors.New("chunk is not here")
+	ErrMissing = errors.New("chunk is not stored on this box")
 	// ErrNoOtherCopy accompanies [ErrMissing] or [ErrDamaged] when a caller knows that no other
 	// store has the chunk.
-	ErrNoOtherCopy = errors.New("it was the only copy")
+	ErrNoOtherCopy = errors.New("no other copy of the chunk exists")
 	// ErrDamaged means that the chunk's file is corrupt. The file has been quarantined, so the
 	// chunk is missing from then on and may be stored again.
 	ErrDamaged = errors.New("chunk is damaged")
@@ -44,7 +44,7 @@ var (
 	ErrStopped = errors.New("chunk store is stopped")
 	// ErrInvalidContent means that data is empty, is larger than [MaxSize], or does not match the
 	// given hash.
-	ErrInvalidContent = errors.New("not the bytes of a chunk")
+	ErrInvalidContent = errors.New("invalid chunk content")
 )
 
 // Config configures a [Store].
@@ -306,7 +306,7 @@ func (s *Store) quarantine(h Hash) ([]byte, error) {
 // assumed to rely on the chunk from then on, so Has also clears the chunk's garbage mark.
 func (s *Store) Has(h Hash) bool {
 	if err := s.MarkInUse(h); err != nil {
-		s.cfg.Logger.Warn("rescue chunk", "chunk", h.String(), "err", err)
+		s.cfg.Logger.Warn("cannot clear garbage mark of chunk", "chunk", h.String(), "err", err)
 		return false
 	}
 	return s.fileExists(h)

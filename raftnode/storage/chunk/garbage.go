@@ -16,7 +16,7 @@ import (
 
 // ErrNotGarbage means that a chunk is not marked as garbage, or has lost its mark, because
 // something relies on it.
-var ErrNotGarbage = errors.New("chunk is not condemned")
+var ErrNotGarbage = errors.New("chunk is not marked as garbage")
 
 // garbageList records which chunks appear to be unused, and since when according to the caller's
 // clock. A caller that finds such a chunk through [Store.Put], [Store.Has] or [Store.Lease] comes
@@ -49,7 +49,7 @@ func openGarbageList(cfg Config) (*garbageList, error) {
 		return c, nil
 	}
 	if err != nil {
-		cfg.Logger.Warn("list of condemned chunks unreadable", "err", err)
+		cfg.Logger.Warn("cannot read list of garbage chunks", "err", err)
 		return c, c.discardAll(err)
 	}
 	bad := 0
@@ -65,7 +65,7 @@ func openGarbageList(cfg Config) (*garbageList, error) {
 		}
 	}
 	if bad > 0 {
-		cfg.Logger.Warn("list of condemned chunks unreadable", "records", bad)
+		cfg.Logger.Warn("cannot read list of garbage chunks", "records", bad)
 		clear(c.markedAt)
 	}
 	// A killed process may have left unsynced data in the file. Rewriting the file makes it
@@ -90,7 +90,7 @@ func (s *Store) MarkGarbage(hs []Hash, now int64) error {
 		if discardErr := c.discardAll(err); discardErr != nil {
 			err = discardErr
 		}
-		return fmt.Errorf("condemn chunks: %w", wrapDiskFull(err))
+		return fmt.Errorf("mark chunks as garbage: %w", wrapDiskFull(err))
 	}
 	for _, h := range unmarked {
 		c.markedAt[h] = now
@@ -123,7 +123,7 @@ func (s *Store) MarkInUse(hs ...Hash) error {
 	}
 	if err := c.appendRecords(marked, 0); err != nil {
 		if err = c.discardAll(err); err != nil {
-			return fmt.Errorf("rescue chunks: %w", err)
+			return fmt.Errorf("clear garbage marks: %w", err)
 		}
 	}
 	for _, h := range marked {
@@ -185,7 +185,7 @@ func (s *Store) PruneGarbageList() error {
 		return nil
 	}
 	if err := c.rewrite(); err != nil {
-		return fmt.Errorf("condemned chunks: %w", c.discardAll(err))
+		return fmt.Errorf("list of garbage chunks: %w", c.discardAll(err))
 	}
 	return nil
 }

@@ -16,7 +16,7 @@ const MaxSize = 1 << 20
 type Hash [sha256.Size]byte
 
 // errBadHash means that a text or CBOR value is not a valid [Hash].
-var errBadHash = errors.New("not the name of a chunk")
+var errBadHash = errors.New("invalid chunk hash")
 
 // Sum returns the hash of b.
 func Sum(b []byte) Hash { return sha256.Sum256(b) }

@@ -21,7 +21,7 @@ const maxBacklogKeys = 1 << 18
 
 // errBackupMismatch means that the backup copy cannot be updated incrementally, because it does not
 // match the primary file.
-var errBackupMismatch = errors.New("the second copy is not of this state")
+var errBackupMismatch = errors.New("the backup copy does not belong to this state")
 
 // backupCopy is the backup copy of a [Store]. It is an ordinary state file that holds a slightly
 // earlier state of the primary file.
@@ -98,7 +98,7 @@ func (s *Store) UpdateBackup(hasSpace func(bytes int64) bool, replay ReplayFunc)
 		err = s.rewriteBackup(hasSpace)
 	}
 	if err != nil {
-		return fmt.Errorf("second copy of state file: %w", s.reportIfDamaged(err))
+		return fmt.Errorf("backup copy of state file: %w", s.reportIfDamaged(err))
 	}
 	return nil
 }

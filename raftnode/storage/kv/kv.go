@@ -30,7 +30,7 @@ var (
 	// recovered from the backup copy, with [Salvage], or from another house.
 	ErrDamaged = errors.New("state file is damaged")
 	// ErrDiskFull means that the disk is full. No data is lost, and [Store.Flush] may be retried.
-	ErrDiskFull = errors.New("no room on the disk for the state file")
+	ErrDiskFull = errors.New("no free disk space for the state file")
 	// ErrInUse means that another process has locked the file.
 	ErrInUse = errors.New("state file is in use by another process")
 	// ErrClosed means that the store has been closed.

@@ -31,7 +31,7 @@ const (
 
 // ErrInvalidContent indicates a Content that Build cannot have produced. Callers must neither read
 // data through such a Content nor retain chunks for it.
-var ErrInvalidContent = errors.New("manifest: not a valid content")
+var ErrInvalidContent = errors.New("manifest: invalid content")
 
 // Content holds the bytes of one file version, or the hashes of the chunks that contain them. The
 // same bytes always produce the same Content. The zero value is the empty file.

@@ -52,7 +52,7 @@ func (l *Log) allocateSegment() (*segment, error) {
 	}
 	var id [8]byte
 	if _, err := io.ReadFull(l.cfg.Rand, id[:]); err != nil {
-		return nil, fmt.Errorf("draw a segment's ID: %w", err)
+		return nil, fmt.Errorf("generate segment ID: %w", err)
 	}
 	l.spareSegments = slices.Delete(l.spareSegments, at, at+1)
 	l.maxSegmentSeq++
@@ -166,7 +166,7 @@ func (l *Log) createSpareSegment() error {
 func (l *Log) maintainSpareSegments(n int) error {
 	for len(l.spareSegments) < n {
 		if err := l.createSpareSegment(); vfs.IsDiskFull(err) {
-			l.cfg.Logger.Warn("no room for a spare raft log segment", "err", err)
+			l.cfg.Logger.Warn("no free space for a spare raft log segment", "err", err)
 			break
 		} else if err != nil {
 			return err

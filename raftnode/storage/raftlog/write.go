@@ -70,7 +70,7 @@ func (l *Log) commitBatchWithRetry(ctx context.Context, ws []Write) error {
 			return err
 		}
 		if !l.diskFull.Swap(true) {
-			l.cfg.Logger.Warn("raft log waits for room", "err", err)
+			l.cfg.Logger.Warn("raft log is waiting for free disk space", "err", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -308,7 +308,7 @@ func (l *Log) rotate(synced logPosition) error {
 		return err
 	}
 	l.activateSegment(next, carried, listed, b.locations)
-	l.cfg.Logger.Debug("raft log goes on in a fresh segment", "segment", next.seq, "carried", len(carried), "listed", len(listed))
+	l.cfg.Logger.Debug("raft log switched to a new segment", "segment", next.seq, "carried", len(carried), "listed", len(listed))
 	return l.maintainSpareSegments(2)
 }
 

@@ -35,7 +35,7 @@ func Open(path string, log *slog.Logger) *Clock {
 	if len(b) == 8 && binary.BigEndian.Uint64(b) <= uint64(maxUptime.Milliseconds()) {
 		c.uptimeMillis.Store(int64(binary.BigEndian.Uint64(b)))
 	} else if !errors.Is(err, fs.ErrNotExist) {
-		log.Warn("running time unreadable, begun anew", "err", err) // restarting at zero only postpones deadlines that are measured in uptime
+		log.Warn("cannot read uptime file, restarting from zero", "err", err) // restarting at zero only postpones deadlines that are measured in uptime
 	}
 	return c
 }
@@ -68,6 +68,6 @@ func (c *Clock) Run(ctx context.Context) error {
 
 func (c *Clock) save() {
 	if err := atomicfile.WriteWithBackup(c.path, binary.BigEndian.AppendUint64(nil, uint64(c.UptimeMillis()))); err != nil {
-		c.log.Warn("running time", "err", err) // a few minutes may go uncounted
+		c.log.Warn("cannot save uptime", "err", err) // a few minutes may go uncounted
 	}
 }

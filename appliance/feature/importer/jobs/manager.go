@@ -146,7 +146,7 @@ func Open(cfg Config) *Manager {
 		err = json.Unmarshal(b, &jobs)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		cfg.Logger.Warn("imports are forgotten", "err", err)
+		cfg.Logger.Warn("cannot load import jobs", "err", err)
 		jobs = nil
 	}
 	for _, j := range jobs {
@@ -171,7 +171,7 @@ func (p *Manager) saveState() {
 		err = atomicfile.WriteWithBackup(p.cfg.StateFile, b)
 	}
 	if err != nil {
-		p.cfg.Logger.Warn("imports are not remembered", "err", err)
+		p.cfg.Logger.Warn("cannot save import jobs", "err", err)
 	}
 }
 

@@ -104,7 +104,7 @@ func (p *Manager) recordOutcome(j *scheduledJob, stage Stage, err error) {
 		j.Stage = StageWaitingToRetry
 	}
 	if j.retryAt = time.Now().Add(retryDelay); before == nil {
-		p.cfg.Logger.Info("import does not go on", "stage", j.Stage, "err", err)
+		p.cfg.Logger.Info("import interrupted", "stage", j.Stage, "err", err)
 	}
 }
 
@@ -171,7 +171,7 @@ func (w *attempt) openSource(ctx context.Context) (cfg importer.Config, done fun
 	}
 	return importer.Config{Source: disk, IsSourcePresent: disk.IsPluggedIn}, func() {
 		if err := disk.Close(); err != nil {
-			w.cfg.Logger.Warn("disk of an import", "err", err)
+			w.cfg.Logger.Warn("cannot close import disk", "err", err)
 		}
 	}, nil
 }

@@ -11,7 +11,7 @@ import (
 
 // ErrDecompressLimit means that ReadAt would have had to decompress more than
 // [Reader.DecompressLimit] bytes.
-var ErrDecompressLimit = errors.New("too far into a packed file")
+var ErrDecompressLimit = errors.New("read exceeds the decompression limit")
 
 // Reader reads one [File]. It is not safe for concurrent use.
 type Reader struct {

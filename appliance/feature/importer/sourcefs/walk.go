@@ -29,30 +29,30 @@ type Source interface {
 var (
 	// ErrUnsupportedArchive means that an archive is not a zip file. Other formats are not
 	// supported, because they can only be read sequentially and the import needs random access.
-	ErrUnsupportedArchive = errors.New("an archive that is no zip")
+	ErrUnsupportedArchive = errors.New("archive is not a zip file")
 	// ErrCorruptZip means that a zip file is truncated or that its data differs from what was
 	// packed.
-	ErrCorruptZip = errors.New("a damaged zip")
+	ErrCorruptZip = errors.New("corrupt zip file")
 	// ErrNestedArchive means that a zip file contains another archive.
-	ErrNestedArchive = errors.New("a zip in a zip")
+	ErrNestedArchive = errors.New("nested zip file")
 	// ErrEncrypted means that a zip entry is protected by a password.
-	ErrEncrypted = errors.New("locked by a password")
+	ErrEncrypted = errors.New("file is password-protected")
 	// ErrUnsupportedCompression means that a zip entry is compressed with a method other than
 	// deflate.
-	ErrUnsupportedCompression = errors.New("packed in an unknown way")
+	ErrUnsupportedCompression = errors.New("unsupported compression method")
 	// ErrTooManyZipEntries means that the central directory of a zip file would not fit into the
 	// memory of a small box.
 	ErrTooManyZipEntries = errors.New("too many files in one zip")
 	// ErrFileChanged means that the size of a file has changed since it was listed.
-	ErrFileChanged = errors.New("changed meanwhile")
+	ErrFileChanged = errors.New("file changed during the import")
 	// ErrTooDeep means that folders are nested implausibly deep. A corrupt disk may contain a
 	// directory cycle.
-	ErrTooDeep = errors.New("too deep")
+	ErrTooDeep = errors.New("folders are nested too deeply")
 	// ErrNotRegularFile means that an entry is neither a regular file nor a folder. Links are not
 	// followed.
-	ErrNotRegularFile = errors.New("a link")
+	ErrNotRegularFile = errors.New("not a regular file or folder")
 	// ErrApplicationFolder means that a folder is one in which applications store their own images.
-	ErrApplicationFolder = errors.New("a folder of programs")
+	ErrApplicationFolder = errors.New("folder belongs to an application")
 )
 
 const maxFolderDepth = 100

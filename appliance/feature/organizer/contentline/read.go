@@ -7,7 +7,7 @@ import (
 )
 
 // ErrTooManyLines means that a file has more lines than the caller allows.
-var ErrTooManyLines = errors.New("vtext: too many lines")
+var ErrTooManyLines = errors.New("contentline: too many lines")
 
 // maxNestingDepth limits how deeply components are nested. A calendar needs four levels.
 const maxNestingDepth = 8

@@ -15,7 +15,7 @@ import (
 
 // ErrNotSingleEvent means that a calendar does not consist of exactly one event, to-do or journal
 // entry with one UID.
-var ErrNotSingleEvent = errors.New("ical: not one event")
+var ErrNotSingleEvent = errors.New("ical: not a single event")
 
 // Limits in bytes on the text that is kept for an event.
 const (

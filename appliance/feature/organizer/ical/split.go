@@ -16,7 +16,7 @@ import (
 // skipped.
 var (
 	// ErrTruncated means that the entry's END line is missing.
-	ErrTruncated = errors.New("ical: cut short")
+	ErrTruncated = errors.New("ical: truncated input")
 	// ErrInvalidDate means that the entry's start, end or recurrence rule cannot be parsed.
 	ErrInvalidDate = errors.New("ical: no date")
 )

@@ -16,7 +16,7 @@ import (
 )
 
 // ErrInvalidRule means that a text is not a valid recurrence rule.
-var ErrInvalidRule = errors.New("recur: not a rule")
+var ErrInvalidRule = errors.New("rrule: invalid recurrence rule")
 
 type frequency int
 

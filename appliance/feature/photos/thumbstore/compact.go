@@ -66,7 +66,7 @@ func (s *Store) Compact(ctx context.Context) (err error) {
 	if err != nil {
 		next.close()
 		s.forEachFile(func(name string) error { return s.cfg.Disk.Remove(name + statedir.SuffixNew) })
-		return fmt.Errorf("compact prints: %w", err)
+		return fmt.Errorf("compact thumbnails: %w", err)
 	}
 	return nil
 }

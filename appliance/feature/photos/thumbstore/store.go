@@ -22,7 +22,7 @@ const MaxThumbnailBytes = 1 << 20
 
 // ErrNotStored indicates that a thumbnail was not written because the disk is full or the store is
 // closed.
-var ErrNotStored = errors.New("print not kept")
+var ErrNotStored = errors.New("thumbnail not stored")
 
 // Config specifies where a Store keeps its data. The zero Config describes an in-memory store.
 type Config struct {
@@ -211,7 +211,7 @@ func (s *Store) ensureWritable() (err error) {
 	case s.closed:
 		return os.ErrClosed
 	case !s.cfg.HasFreeSpace():
-		return errors.New("little room is left")
+		return errors.New("free space is low")
 	case s.files.records.randomAccessFile == nil:
 		s.files, err = s.openFiles("", os.O_CREATE|os.O_TRUNC)
 	}

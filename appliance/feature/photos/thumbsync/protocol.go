@@ -69,17 +69,17 @@ type ResponseItem struct {
 
 var (
 	bigEndian    = binary.BigEndian
-	errMalformed = errors.New("garbled")
+	errMalformed = errors.New("malformed message")
 )
 
 // SendRequest sends a request to a box and calls onItem for each item as it arrives.
 func SendRequest(ctx context.Context, net Network, box ident.BoxID, c Request, onItem func(ResponseItem)) error {
 	if len(c.Keys) > MaxKeysPerRequest || len(c.Path) > maxPathBytes {
-		return errors.New("ask for prints: too much")
+		return errors.New("request thumbnails: request too large")
 	}
 	s, err := net.Dial(ctx, box, serviceName)
 	if err != nil {
-		return fmt.Errorf("ask for prints: %w", err)
+		return fmt.Errorf("request thumbnails: %w", err)
 	}
 	defer s.Close()
 	defer context.AfterFunc(ctx, func() { s.Reset() })()
@@ -92,7 +92,7 @@ func SendRequest(ctx context.Context, net Network, box ident.BoxID, c Request, o
 		}
 	}
 	if err != io.EOF {
-		return fmt.Errorf("ask for prints: %w", errors.Join(err, errMalformed))
+		return fmt.Errorf("request thumbnails: %w", errors.Join(err, errMalformed))
 	}
 	return nil
 }

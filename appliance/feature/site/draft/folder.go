@@ -151,7 +151,7 @@ func mayContainLocation(name string) bool {
 	return (k.Category == filetype.Image || k.Category == filetype.Video) && !isDrawing || ext == ".xmp"
 }
 
-var errCannotRedact = errors.New("its place cannot be taken out")
+var errCannotRedact = errors.New("cannot remove location metadata")
 
 // stageRedacted stores a photo or video in the space to with its location metadata removed, and
 // returns the content, which is not yet part of any folder.

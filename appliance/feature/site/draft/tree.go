@@ -90,7 +90,7 @@ func (d Publisher) treesEqual(ctx context.Context, mine, theirs folderTree, b me
 	if !maps.EqualFunc(mine.files, theirs.files, func(a, b space.Info) bool { return a.Size == b.Size }) {
 		return false, nil
 	}
-	errDiffers := errors.New("differs")
+	errDiffers := errors.New("file contents differ")
 	err := forEachConcurrently(ctx, mine.sortedNames(), func(ctx context.Context, name string) error {
 		if b[name] == (publishedAndDraftVersions{theirs.fileVersion(name), mine.fileVersion(name)}) {
 			return nil

@@ -33,7 +33,7 @@ func (h *Manager) Run(ctx context.Context) error {
 		if order, responsible := h.cfg.OrderTemplate(ctx); responsible {
 			allWorking, err := h.reconcileAll(ctx, order)
 			if err != nil && ctx.Err() == nil {
-				h.cfg.Logger.Warn("domains of sites not looked after", "err", err)
+				h.cfg.Logger.Warn("cannot reconcile site domains", "err", err)
 			}
 			if !allWorking {
 				interval = min(interval, certOrderDelay)

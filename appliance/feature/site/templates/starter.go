@@ -51,7 +51,7 @@ func Starters() []Starter {
 // [Starters].
 func RenderFiles(id, title string, w *i18n.Translator) (fs.FS, error) {
 	if !slices.ContainsFunc(Starters(), func(s Starter) bool { return s.ID == id }) {
-		return nil, fmt.Errorf("starter %q: %w", id, fs.ErrNotExist)
+		return nil, fmt.Errorf("site template %q: %w", id, fs.ErrNotExist)
 	}
 	lang := w.Lang()
 	if _, err := fs.Stat(starterFS, path.Join(id, lang)); err != nil {
@@ -74,7 +74,7 @@ func RenderFiles(id, title string, w *i18n.Translator) (fs.FS, error) {
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("starter %s: %w", id, err)
+		return nil, fmt.Errorf("site template %s: %w", id, err)
 	}
 	if files["index.html"] != nil {
 		files["style.css"] = &fstest.MapFile{Data: []byte(defaultCSS), ModTime: now}

@@ -30,7 +30,7 @@ const readBarrierTimeout = 4 * time.Second
 
 // ErrTokenLost means that a client's read token records that the client has seen a write that this
 // box will never have.
-var ErrTokenLost = errors.New("seen: lost")
+var ErrTokenLost = errors.New("syncguard: read token covers a lost write")
 
 // ReadState reports how up to date this box is with a space.
 type ReadState interface {

@@ -115,7 +115,7 @@ func (k *siteRequest) refuse(status int, key string) {
 }
 
 func (k *siteRequest) writeUnavailable(err error) {
-	k.cfg.Logger.Warn("site", "err", err)
+	k.cfg.Logger.Warn("site is unavailable", "err", err)
 	k.refuse(http.StatusServiceUnavailable, "gate.later")
 }
 

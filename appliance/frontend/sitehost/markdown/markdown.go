@@ -33,7 +33,7 @@ const (
 
 // errTooComplex means that a document exceeds the limits on the cost of a page, such as
 // maxSyntaxElements.
-var errTooComplex = errors.New("too much for one page")
+var errTooComplex = errors.New("markdown is too complex for one page")
 
 // Renderer renders Markdown, with the quotation marks of each supported language. It is safe for
 // concurrent use.

@@ -92,7 +92,7 @@ func (p *Renderer) executeLayout(s *pageData) *responseBody {
 	s.Headline = cmp.Or(s.Headline, template.HTML(html.EscapeString(s.Title)))
 	var b bytes.Buffer
 	if err := p.layout.Execute(&b, s); err != nil {
-		panic(fmt.Errorf("press: the layout does not fit its sheet: %w", err))
+		panic(fmt.Errorf("render: execute page layout: %w", err))
 	}
 	return newGeneratedBody(mediaTypeHTML, b.Bytes())
 }

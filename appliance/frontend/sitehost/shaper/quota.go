@@ -87,7 +87,7 @@ func (l *Shaper) Run(ctx context.Context) error {
 			l.estimator.updateRate(false) // sample heartbeat round-trip times while the uplink is idle, as a baseline for detecting congestion
 		}
 		if err := l.quota.save(l.cfg.UsageFile); err != nil {
-			l.cfg.Logger.Warn("what visitors got is not noted", "err", err)
+			l.cfg.Logger.Warn("cannot save public traffic usage", "err", err)
 		}
 	}
 	return nil

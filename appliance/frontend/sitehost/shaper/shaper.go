@@ -21,8 +21,8 @@ const quantumBytes = 16 << 10
 
 // These errors are the reasons why a visitor's request is temporarily refused.
 var (
-	ErrBusy                 = errors.New("line: too many at once")
-	ErrMonthlyQuotaExceeded = errors.New("line: the month's bytes are sent")
+	ErrBusy                 = errors.New("shaper: too many concurrent requests")
+	ErrMonthlyQuotaExceeded = errors.New("shaper: monthly traffic quota exceeded")
 )
 
 // Config configures a Shaper.

@@ -95,7 +95,7 @@ func (w *exporter) fetchOK(ctx context.Context, method, name string) (*http.Resp
 	if resp.Body.Close(); resp.StatusCode == http.StatusNotFound {
 		return nil, os.ErrNotExist
 	}
-	return nil, fmt.Errorf("the box cannot give it just now (%s)", resp.Status)
+	return nil, fmt.Errorf("the box cannot serve the file now (%s)", resp.Status)
 }
 
 func responseMediaType(resp *http.Response) string {

@@ -152,7 +152,7 @@ func (s *Server) readUpdates(ctx context.Context, l *updateIndex, files *space.F
 
 // errUpdateDeferred stops readUpdates after it has set an unreadable update aside for a later
 // retry.
-var errUpdateDeferred = errors.New("put off")
+var errUpdateDeferred = errors.New("update deferred")
 
 // isUpdateUnavailable reports whether err affects only the update e, rather than all updates of the
 // site.

@@ -205,7 +205,7 @@ func (d *passkeyHandler) writeError(w http.ResponseWriter, r *http.Request, err 
 			http.Error(w, text, http.StatusConflict)
 			return
 		}
-		d.Logger.Warn("passkey", "err", err)
+		d.Logger.Warn("passkey request failed", "err", err)
 	}
 	http.Error(w, d.translator(r).Translate(key), code)
 }

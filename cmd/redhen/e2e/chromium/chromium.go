@@ -82,7 +82,7 @@ func startOnce(dir string, options ...chromedp.ExecAllocatorOption) (context.Con
 	}
 	if err != nil {
 		stop()
-		return nil, nil, fmt.Errorf("%w: it said: %s", err, strings.TrimSpace(output.String()))
+		return nil, nil, fmt.Errorf("%w: output: %s", err, strings.TrimSpace(output.String()))
 	}
 	return ctx, stop, nil
 }

@@ -74,7 +74,7 @@ func setUpNamespaces() error {
 		return errors.New("ip is not installed: make setup")
 	}
 	if err := syscall.Mount("", "/", "", syscall.MS_REC|syscall.MS_PRIVATE, ""); err != nil {
-		return fmt.Errorf("this machine gives no mounts: %w", err)
+		return fmt.Errorf("cannot mount on this machine: %w", err)
 	}
 	syscall.Mount("proc", "/proc", "proc", 0, "") // if this is not permitted, the machine's /proc will do
 	resolvConf, err := filepath.EvalSymlinks("/etc/resolv.conf")
@@ -84,7 +84,7 @@ func setUpNamespaces() error {
 	// Hide the machine's /run behind an empty tmpfs. The simulated home networks must not use
 	// services that have sockets there, such as a DNS cache.
 	if err := syscall.Mount("homes", "/run", "tmpfs", 0, ""); err != nil {
-		return fmt.Errorf("this machine gives no mounts: %w", err)
+		return fmt.Errorf("cannot mount on this machine: %w", err)
 	}
 	for path, text := range map[string]string{resolvConf: "nameserver 127.0.0.1\n", "/etc/nsswitch.conf": "hosts: files dns\n", "/etc/hosts": "127.0.0.1 localhost\n"} {
 		if err := overrideFile(path, text); err != nil {

@@ -171,7 +171,7 @@ func AddDNSRecord(record string) error {
 	msg.SetTsig(dns.Fqdn(TSIGKeyName), dns.HmacSHA256, 300, time.Now().Unix())
 	in, _, err := (&dns.Client{TsigSecret: map[string]string{dns.Fqdn(TSIGKeyName): TSIGKey}}).Exchange(msg, DNSServerAddr)
 	if err == nil && in.Rcode != dns.RcodeSuccess {
-		err = fmt.Errorf("enter %s: %s", record, dns.RcodeToString[in.Rcode])
+		err = fmt.Errorf("add DNS record %s: %s", record, dns.RcodeToString[in.Rcode])
 	}
 	return err
 }

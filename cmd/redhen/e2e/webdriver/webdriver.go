@@ -128,7 +128,7 @@ func (b *Browser) FindElement(xpath string) (Element, error) {
 	for _, id := range found { // the map has a single entry
 		return Element{b, id}, nil
 	}
-	return Element{}, fmt.Errorf("find %s: the browser names nothing", xpath)
+	return Element{}, fmt.Errorf("find %s: the browser returned no element", xpath)
 }
 
 // Click clicks the centre of the element.

@@ -108,7 +108,7 @@ func moveRadiosToNamespace(pid int) error {
 		a.Uint32(unix.NL80211_ATTR_WIPHY, uint32(i.PHY))
 		a.Uint32(unix.NL80211_ATTR_PID, uint32(pid))
 		if _, err := nl80211Request(unix.NL80211_CMD_SET_WIPHY_NETNS, a, netlink.Acknowledge); err != nil {
-			return fmt.Errorf("give %s away: %w", i.Name, err)
+			return fmt.Errorf("move %s to another network namespace: %w", i.Name, err)
 		}
 	}
 	return nil

@@ -90,7 +90,7 @@ func (s *simulator) handleRequest(o wifilab.Request) (a wifilab.Response) {
 	case "log":
 		err = fetchBoxLog(o.URL, &a)
 	default:
-		err = fmt.Errorf("no such order: %s", o.Do)
+		err = fmt.Errorf("unknown command: %s", o.Do)
 	}
 	if err != nil {
 		a.Err = err.Error()

@@ -130,7 +130,7 @@ func describeMailFailure(q *page.Request, t mail.FailureReason) string {
 func describeTestMailError(q *page.Request, err error) (text string, ok bool) {
 	switch t, is := errors.AsType[mail.FailureReason](err); {
 	case is:
-		q.Logger.Info("mail for trial is not sent", "err", err)
+		q.Logger.Info("cannot send test mail", "err", err)
 		return describeMailFailure(q, t), true
 	case errors.Is(err, alert.ErrTooManyTestMails):
 		return q.Translate("tell.often"), true

@@ -95,7 +95,7 @@ func (p *Pages) MarkNoticesRead(q *page.Request, r status.Report) {
 			}
 			marked[g.Box] = true
 			if _, err := p.Node.ProposeCommand(ctx, circlestate.Command{MarkEvictionNoticeRead: &circlestate.MarkEvictionNoticeRead{Box: g.Box, Account: s.Owner}}); err != nil {
-				q.Logger.Info("a notice has not begun", "box", g.Box.Short(), "err", err)
+				q.Logger.Info("cannot start eviction notice period", "box", g.Box.Short(), "err", err)
 				return
 			}
 		}

@@ -79,7 +79,7 @@ func (p *Pages) handleStartFlash(q *page.Request) error {
 	started := p.flashJob.Start(q, cardFlashState{q.R.PathValue("id"), g.House, target.Description}, func(ctx context.Context, _ func(func(*cardFlashState))) error {
 		err := p.Flasher.WriteCard(ctx, target, g.Seed)
 		if err != nil {
-			q.Logger.Warn("bake card", "onto", target.Path, "err", err)
+			q.Logger.Warn("cannot write gift image to card", "onto", target.Path, "err", err)
 		}
 		return err
 	})

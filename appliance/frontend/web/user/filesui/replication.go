@@ -31,7 +31,7 @@ func (p pathRequest) buildReplicationBody() (b replicationBody) {
 	b.LiveUpdateURL = p.urlFor("/live/where", p.path)
 	r, err := p.cfg.Status.Report(p.R.Context())
 	if err != nil {
-		p.Logger.Warn("report", "err", err)
+		p.Logger.Warn("cannot build status report", "err", err)
 		b.SummaryText = p.Translate("kept.unknown")
 		return b
 	}

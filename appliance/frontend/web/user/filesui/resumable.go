@@ -79,7 +79,7 @@ func (q *pageRequest) writeUploadState(id string, st upload.Progress, err error)
 func (q *pageRequest) explainUploadError(err error) space.UserError {
 	explanation := space.ExplainErrorIn(q.Translator, err)
 	if explanation.Status == http.StatusInternalServerError {
-		q.Logger.Error("upload", "err", err)
+		q.Logger.Error("upload failed", "err", err)
 	}
 	return explanation
 }

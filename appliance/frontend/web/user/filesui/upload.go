@@ -90,7 +90,7 @@ func (p pathRequest) newFormFileUpload(u *uploadSummary, filename string, folder
 			return
 		}
 		if p.R.Context().Err() == nil && !errors.Is(err, space.ErrBadName) {
-			p.Logger.Info("upload", "err", err)
+			p.Logger.Info("upload failed", "err", err)
 		}
 		u.addFailure(p, name, err)
 	}}

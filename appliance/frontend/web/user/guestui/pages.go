@@ -83,7 +83,7 @@ type guestRequest struct {
 
 // errPasswordRequired means that the link has a password and that the browser has not proved that
 // it knows the password.
-var errPasswordRequired = errors.New("visit: locked")
+var errPasswordRequired = errors.New("guestui: password required")
 
 func (p *Pages) pageHandler(fn func(*guestRequest) error) page.Handler {
 	return p.linkHandler(requireAccess(fn), (*guestRequest).renderError)
@@ -284,7 +284,7 @@ func (v *guestRequest) renderError(err error) {
 		}
 	}
 	if err := v.renderPage(status, s); err != nil {
-		v.Logger.Error("page of a link", "err", err)
+		v.Logger.Error("cannot serve share link page", "err", err)
 	}
 }
 
@@ -320,7 +320,7 @@ func (v *guestRequest) userError(err error) space.UserError {
 		}
 	}
 	if space.ExplainError(err).Status == http.StatusInternalServerError && v.R.Context().Err() == nil {
-		v.Logger.Error("page of a link", "route", v.R.Pattern, "err", err)
+		v.Logger.Error("cannot serve share link page", "route", v.R.Pattern, "err", err)
 	}
 	return space.UserError{Status: http.StatusServiceUnavailable, Problem: v.Translate("visit.away"), Advice: v.Translate("visit.away.do")}
 }

@@ -56,7 +56,7 @@ func (v *request) findPhoto() (o *photos.Timeline, i int, err error) {
 
 // errNotAPhoto means that a path is not in the timeline. The path may still exist as another kind
 // of file.
-var errNotAPhoto = fmt.Errorf("no photo: %w", space.ErrNotFound)
+var errNotAPhoto = fmt.Errorf("not a photo: %w", space.ErrNotFound)
 
 func (v *request) handlePhoto() error {
 	o, i, err := v.findPhoto()

@@ -22,7 +22,7 @@ const (
 )
 
 // errNotEditable means that a file is not text or is too large to edit.
-var errNotEditable = errors.New("no text, or too long")
+var errNotEditable = errors.New("file is not text, or is too long to edit")
 
 // textFile is the current content of one of a website's files, as it is shown in the text editor.
 type textFile struct {
