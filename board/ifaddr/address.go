@@ -62,6 +62,9 @@ func ClearIPv4(iface string) error {
 		return fmt.Errorf("give up the addresses of %s: %w", iface, err)
 	}
 	all, err := netlink.AddrList(link, netlink.FAMILY_V4)
+	for errors.Is(err, netlink.ErrDumpInterrupted) { // an address changed while the kernel was listing them
+		all, err = netlink.AddrList(link, netlink.FAMILY_V4)
+	}
 	if err != nil {
 		return fmt.Errorf("give up the addresses of %s: %w", iface, err)
 	}
