@@ -20,7 +20,7 @@ build: ## Build the program as out/redhen
 	$(GO) build -o $(REDHEN) ./cmd/redhen
 
 demo: build ## Run a circle of three houses on this machine, until Ctrl-C
-	$(REDHEN) demo --app cmd/redhen/demo/xdc/chess.xdc
+	$(REDHEN) demo
 
 deb: ## Build Debian packages for amd64 and arm64
 	@GO=$(GO) .ci/deb $(OUT)

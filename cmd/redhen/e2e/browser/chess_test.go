@@ -15,10 +15,10 @@ import (
 
 // TestWebxdc_ChessSurvivesHouseLoss has Anna and Ben play chess in a webxdc app that was written
 // for messengers. Each uses the IP address of their own box. Anna's house is lost, and Ben's next
-// move is still stored.
+// move is still stored. "make setup-night" installs the app.
 func TestWebxdc_ChessSurvivesHouseLoss(t *testing.T) {
 	mill, oak, anna, ben := setUpTwoLoggedInKeepers(t)
-	if _, err := boxproc.RunCommand(t.Context(), os.Getenv(boxproc.ProgramEnvVar), mill.StateDir, "", "site", "chess", "--from", "../../demo/xdc/chess.xdc", "--as", "anna"); err != nil {
+	if _, err := boxproc.RunCommand(t.Context(), os.Getenv(boxproc.ProgramEnvVar), mill.StateDir, "", "site", "chess", "--from", "../../../../out/chess.xdc", "--as", "anna"); err != nil {
 		t.Fatal(err)
 	}
 	anna.navigate(mill.URL() + "/~chess/")

@@ -24,8 +24,8 @@ import (
 // picture, compressed with pngquant.
 func TestDemo_ServesSitesAtThreeHouses(t *testing.T) {
 	siteURLs := startDemo(t)
-	choir, chess := siteURLs["choir"], siteURLs["chess"]
-	if len(choir) != 3 || len(chess) != 3 {
+	choir, shopping := siteURLs["choir"], siteURLs["shopping"]
+	if len(choir) != 3 || len(shopping) != 3 {
 		t.Fatalf("the demo told of %v", siteURLs)
 	}
 	anna, bela := newPhoneBrowser(t, "Anna", ""), newPhoneBrowser(t, "Bela", "")
@@ -36,15 +36,16 @@ func TestDemo_ServesSitesAtThreeHouses(t *testing.T) {
 	for i, p := range []*phoneBrowser{anna, bela} {
 		p.setDesktopMode(false)
 		p.checkedPages["login"] = true // the first-hour scenario checks this page
-		p.logInAtURL(strings.TrimSuffix(chess[i+1], "/~chess/"), strings.ToLower(p.name), "robin likes eggs")
-		p.navigate(chess[i+1])
-		p.waitForText([]string{"Start Game", "is waiting for opponent"}[i])
-		p.runActions("join", chromedp.Click("#join-btn"))
+		p.logInAtURL(strings.TrimSuffix(shopping[i+1], "/~shopping/"), strings.ToLower(p.name), "robin likes eggs")
+		p.navigate(shopping[i+1])
+		p.waitForText("Nothing to get just now.")
 	}
-	anna.movePiece("wP", "e2", "e4", bela)
-	bela.movePiece("bP", "e7", "e5", anna)
-	anna.movePiece("wN", "g1", "f3", bela)
-	gameShot := bela.screenshotDataURL()
+	anna.submitEntries("Milk", "Six brown eggs", "Bread")
+	bela.waitForText("Bread")
+	bela.submitEntries("Lemons")
+	bela.toggleListItem("Milk")
+	anna.waitForText("Lemons", "3 things to get")
+	listShot := bela.screenshotDataURL()
 	anna.setDarkMode(true)
 	anna.navigate(choir[1])
 	anna.waitForText("Nine voices")
@@ -52,7 +53,7 @@ func TestDemo_ServesSitesAtThreeHouses(t *testing.T) {
 
 	anna.runActions("screen", chromedp.EmulateViewport(1200, 620))
 	anna.navigate("about:blank")
-	evalJS[bool](anna, "document.write("+strconv.Quote(fmt.Sprintf(sideBySideHTML, desktopShot, darkShot, gameShot))+"), document.close(), "+waitForImagesJS)
+	evalJS[bool](anna, "document.write("+strconv.Quote(fmt.Sprintf(sideBySideHTML, desktopShot, darkShot, listShot))+"), document.close(), "+waitForImagesJS)
 	anna.saveScreenshot("demo-sites")
 }
 
@@ -61,7 +62,7 @@ const sideBySideHTML = `<body style="margin:0;height:620px;display:flex;gap:28px
 <style>figure{margin:0;text-align:center} img{display:block;height:520px;margin-bottom:14px;border:6px solid #2b2724;border-radius:22px}</style>
 <figure><img src="%s" style="border-radius:12px"><b>/~choir/</b> at Mill Lane</figure>
 <figure><img src="%s"><b>/~choir/</b> at Oak Street</figure>
-<figure><img src="%s"><b>/~chess/</b> at Elm Road</figure>`
+<figure><img src="%s"><b>/~shopping/</b> at Elm Road</figure>`
 
 // screenshotDataURL returns a screenshot as a data URL.
 func (p *phoneBrowser) screenshotDataURL() string {
@@ -77,7 +78,7 @@ func (p *phoneBrowser) screenshotDataURL() string {
 // startDemo starts the demo as the Makefile does. It returns the URLs that the demo prints, by site
 // name.
 func startDemo(t testing.TB) map[string][]string {
-	demo := exec.Command(os.Getenv(boxproc.ProgramEnvVar), "demo", "--app", "../../demo/xdc/chess.xdc")
+	demo := exec.Command(os.Getenv(boxproc.ProgramEnvVar), "demo")
 	demo.Stderr = os.Stderr
 	out, err := demo.StdoutPipe()
 	if err == nil {
