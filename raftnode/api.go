@@ -25,7 +25,7 @@ import (
 // circle's first command. It fills in the command's ID, proposer and time. It fails if the box is
 // already in a circle.
 func (n *Node) Bootstrap(ctx context.Context, found circlestate.CreateCircle) error {
-	first := confstate.SingleVoter(recovery.FirstReplicaID, n.cfg.Box, 0)
+	first := confstate.SingleVoter(recovery.FirstReplicaID, n.core.cfg.Box, 0)
 	if err := n.lifecycle.createAndWait(ctx, ident.CircleShard, recovery.FirstReplicaID, &first); err != nil && !n.isBootstrapIncomplete() {
 		return err
 	}
@@ -40,11 +40,11 @@ func (n *Node) Bootstrap(ctx context.Context, found circlestate.CreateCircle) er
 // circle shard on this box, but has not committed the command that creates the circle. That happens
 // if an earlier caller of Bootstrap gave up in between.
 func (n *Node) isBootstrapIncomplete() (incomplete bool) {
-	rep := n.replicas.get(ident.CircleShard)
-	if n.cfg.CircleTracesOnDisk == recovery.DiskHasCircle || rep == nil || rep.ID != recovery.FirstReplicaID || !rep.IsSoleVoter() {
+	rep := n.core.replicas.get(ident.CircleShard)
+	if n.core.cfg.CircleTracesOnDisk == recovery.DiskHasCircle || rep == nil || rep.ID != recovery.FirstReplicaID || !rep.IsSoleVoter() {
 		return false
 	}
-	err := n.circle.ViewCircleState(func(v circlestate.View) error {
+	err := n.core.circle.ViewCircleState(func(v circlestate.View) error {
 		incomplete = v.Roster() == nil
 		return nil
 	})
@@ -54,15 +54,15 @@ func (n *Node) isBootstrapIncomplete() (incomplete bool) {
 // Join creates this box's replica of the circle shard, with the replica ID that it was given on
 // admission. The replica gets its state from the other boxes.
 func (n *Node) Join(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
-	n.peers.AddMembers(boxes)
-	n.loopQueue.put(func() { n.lifecycle.removeIfNeverInitialized(ident.CircleShard, id) })
+	n.core.peers.AddMembers(boxes)
+	n.core.loopQueue.put(func() { n.lifecycle.removeIfNeverInitialized(ident.CircleShard, id) })
 	return n.lifecycle.createAndWait(ctx, ident.CircleShard, id, nil)
 }
 
 // ViewCircleState calls fn with this box's view of the circle state. It returns [ErrNoCircle] if
 // the box has not joined a circle.
 func (n *Node) ViewCircleState(fn func(circlestate.View) error) error {
-	return n.circle.ViewCircleState(fn)
+	return n.core.circle.ViewCircleState(fn)
 }
 
 // WaitApplied waits until the local circle state has applied every entry that is in its Raft log at
@@ -73,7 +73,7 @@ func (n *Node) ViewCircleState(fn func(circlestate.View) error) error {
 // WaitApplied returns the error of ctx if ctx ends first, for example when only the other boxes
 // know what is committed. It returns immediately on a box that is in no circle.
 func (n *Node) WaitApplied(ctx context.Context) error {
-	return n.circle.WaitApplied(ctx)
+	return n.core.circle.WaitApplied(ctx)
 }
 
 // Barrier waits until [Node.ViewCircleState] shows everything that the circle had committed at the
@@ -82,17 +82,17 @@ func (n *Node) Barrier(ctx context.Context) error { return n.loop.barrier(ctx, i
 
 // Activity returns a channel that is closed at the next activity in any local shard or in the chunk
 // store.
-func (n *Node) Activity() <-chan struct{} { return n.activity.next() }
+func (n *Node) Activity() <-chan struct{} { return n.core.activity.next() }
 
 // CircleChanged returns a channel that is closed at the next change of the circle shard.
 func (n *Node) CircleChanged() <-chan struct{} {
-	return n.circle.CircleChanged()
+	return n.core.circle.CircleChanged()
 }
 
 // Level returns the circle's format level as far as this box knows. The format level is the version
 // of the storage and wire formats that all boxes of the circle can read.
 func (n *Node) Level() uint64 {
-	return n.circle.Level()
+	return n.core.circle.Level()
 }
 
 // ProposeCommand proposes a command to the circle shard and waits for its outcome. It fills in the
@@ -115,12 +115,12 @@ func (n *Node) InitialReplicas(space ident.ShardID, owner ident.AccountID, copie
 // those of a session. It is the local time, unless the clocks of the other boxes overrule it (see
 // [clock.MajorityTime]). The result can jump, so it must not be used to measure durations.
 func (n *Node) AgreedTime() time.Time {
-	return clock.MajorityTime(n.now().Round(0), n.peers.PeerClocks())
+	return clock.MajorityTime(n.core.now().Round(0), n.core.peers.PeerClocks())
 }
 
 // PeerClocks returns the current time on the clock of each other reachable box, as derived from its
 // heartbeats.
-func (n *Node) PeerClocks() []time.Time { return n.peers.OnlinePeerClocks() }
+func (n *Node) PeerClocks() []time.Time { return n.core.peers.OnlinePeerClocks() }
 
 // Files.
 
@@ -131,7 +131,7 @@ func (n *Node) Space(id ident.ShardID) *Space {
 
 // UserQuotas returns the storage quota of each user. The result is empty until the circle has
 // upgraded its data formats to level 2.
-func (n *Node) UserQuotas() map[ident.AccountID]UserQuota { return n.quotas.UserQuotas() }
+func (n *Node) UserQuotas() map[ident.AccountID]UserQuota { return n.core.quotas.UserQuotas() }
 
 // CapacityShortfalls returns the boxes that would get a copy of a space if they had enough free
 // disk space. The result is empty until the circle has upgraded its data formats to level 2.
@@ -142,8 +142,8 @@ func (n *Node) CapacityShortfalls() []placement.CapacityShortage {
 // FreeBytesByBox returns the free disk space in bytes of this box, and of every other box that
 // answers in time.
 func (n *Node) FreeBytesByBox(ctx context.Context) map[ident.BoxID]int64 {
-	free := n.reclaimer.queryFreeSpace(ctx, n.peers.OtherMembers(), freeSpaceRequest{})
-	free[n.cfg.Box] = n.cfg.Chunks.AvailableBytes()
+	free := n.reclaimer.queryFreeSpace(ctx, n.core.peers.OtherMembers(), freeSpaceRequest{})
+	free[n.core.cfg.Box] = n.core.cfg.Chunks.AvailableBytes()
 	return free
 }
 
@@ -167,7 +167,7 @@ func (n *Node) CircleStatus(ctx context.Context) ([]Status, error) {
 // but does not learn the new replica ID under which it could take part. Finally, a box whose Raft
 // log is lost counts as partitioned.
 func (n *Node) Partitioned() bool {
-	return n.circle.Partitioned()
+	return n.core.circle.Partitioned()
 }
 
 // HasQuorumWithout reports whether this box has recently heard from a majority of the circle's
@@ -175,7 +175,7 @@ func (n *Node) Partitioned() bool {
 // is excluded because it may have continued the circle on its own. Unlike [Node.Partitioned], this
 // method counts only boxes from which a heartbeat has really arrived.
 func (n *Node) HasQuorumWithout(box ident.BoxID) bool {
-	rep := n.replicas.get(ident.CircleShard)
+	rep := n.core.replicas.get(ident.CircleShard)
 	return rep != nil && rep.failure() == nil && rep.Membership().IsMajority(rep.onlineMembersExcept(box))
 }
 
@@ -184,8 +184,8 @@ func (n *Node) HasQuorumWithout(box ident.BoxID) bool {
 // caught up. It leaves the list when it gets a new replica ID, because it has acknowledged nothing
 // under that ID that it could have lost.
 func (n *Node) DiskRollbacks() (list []watermark.DetectedRollback) {
-	for shard, rep := range n.replicas.all() {
-		if f, ok := n.watermarks.RollbackOf(shard, rep.ID); ok {
+	for shard, rep := range n.core.replicas.all() {
+		if f, ok := n.core.watermarks.RollbackOf(shard, rep.ID); ok {
 			list = append(list, f)
 		}
 	}
@@ -197,8 +197,8 @@ func (n *Node) DiskRollbacks() (list []watermark.DetectedRollback) {
 // missing chunks. If the circle has another box, the result keeps only the files that were reported
 // before that box joined. The caller must not modify the slices.
 func (n *Node) BrokenFiles() map[ident.ShardID][]string {
-	alone, all := n.peers.HasNoPeers(), map[ident.ShardID][]string{}
-	for shard, rep := range n.replicas.all() {
+	alone, all := n.core.peers.HasNoPeers(), map[ident.ShardID][]string{}
+	for shard, rep := range n.core.replicas.all() {
 		if shard == ident.CircleShard || rep.failure() != nil {
 			continue
 		}
@@ -213,13 +213,13 @@ func (n *Node) BrokenFiles() map[ident.ShardID][]string {
 // set aside. Garbage collection removes nothing while there is one, because the chunks that such a
 // journal needs are unknown.
 func (n *Node) QuarantinedJournals() []QuarantinedJournal {
-	return n.health.QuarantinedJournals()
+	return n.core.health.QuarantinedJournals()
 }
 
 // StateHash returns the hash of a shard's local state and the index of the last entry applied to
 // it. Replicas that have applied the same entries have the same hash.
 func (n *Node) StateHash(shard ident.ShardID) (index uint64, hash [32]byte, err error) {
-	rep := n.replicas.get(shard)
+	rep := n.core.replicas.get(shard)
 	if rep == nil {
 		return 0, hash, ErrSpaceNotFound
 	}
@@ -290,16 +290,16 @@ func (n *Node) ResetLostSpace(ctx context.Context, space ident.ShardID) error {
 // circle's roster (its list of boxes), until the local roster includes them too. Passing nil
 // cancels that.
 func (n *Node) AllowPeersFrom(ahead *roster.State) {
-	n.peers.SetNewerRoster(ahead)
-	n.hooks.onCircleChanged()
+	n.core.peers.SetNewerRoster(ahead)
+	n.core.hooks.onCircleChanged()
 }
 
 // DiscardQuarantinedJournals deletes the corrupt journals (files of uncommitted writes) that this
 // box has set aside. The writes that could be read from them are already in intact journals, or
 // have been committed or rejected. The unreadable writes are lost with the files.
 func (n *Node) DiscardQuarantinedJournals() error {
-	for _, d := range n.health.QuarantinedJournals() {
-		if err := n.recovery.JournalOwnWrites(d.Space); err != nil {
+	for _, d := range n.core.health.QuarantinedJournals() {
+		if err := n.core.recovery.JournalOwnWrites(d.Space); err != nil {
 			return fmt.Errorf("discard corrupt journal: %w", err)
 		}
 		if err := n.spaces.deleteQuarantined(d); err != nil {
@@ -315,7 +315,7 @@ func (n *Node) DiscardQuarantinedJournals() error {
 // If onProgress is not nil, it is called every second. If ctx ends, the scrub continues at its slow
 // background pace. Scrub also makes every replica flush its state to disk.
 func (n *Node) Scrub(ctx context.Context, onProgress func(scrub.Status)) (scrub.PassStats, error) {
-	n.loop.loopQueue.put(n.loop.flushAllNow)
+	n.loop.core.loopQueue.put(n.loop.flushAllNow)
 	return n.maintenance.scrubber.ScrubNow(ctx, onProgress)
 }
 

@@ -42,8 +42,8 @@ func newSpaceWithPendingWrites(tb testing.TB, n int) (*Space, *replica) {
 		tb.Fatal(err)
 	}
 	var running sync.WaitGroup
-	running.Go(func() { log.Run(node.lifetimeCtx) })
-	tb.Cleanup(func() { node.cancelLifetime(); running.Wait() })
+	running.Go(func() { log.Run(node.core.lifetimeCtx) })
+	tb.Cleanup(func() { node.core.cancelLifetime(); running.Wait() })
 	rep, err := node.lifecycle.open(5, 1)
 	if err == nil {
 		err = rep.Bootstrap(confstate.SingleVoter(1, key.BoxID(), 0))

@@ -28,7 +28,7 @@ import (
 // with the state of the other boxes, and proposes the difference as writes and commands until they
 // have all of it.
 type branchMerger struct {
-	*nodeCore
+	core          *nodeCore
 	proposer      *entryProposer
 	planner       *placementPlanner
 	stateTransfer *stateTransfer
@@ -53,7 +53,7 @@ type branch struct {
 // openAll opens the branch files on disk, which hold diverged replica states that await merging. It
 // reports those that were quarantined as corrupt to the health tracker.
 func (bs *branchMerger) openAll() error {
-	shards := bs.replicaDir.Dir
+	shards := bs.core.replicaDir.Dir
 	quarantined, err := statedir.Glob(filepath.Join(shards, "*"+statedir.SuffixBranch+statedir.SuffixQuarantined+"*"))
 	files, err2 := statedir.Glob(filepath.Join(shards, "*"+statedir.SuffixBranch))
 	if err := errors.Join(err, err2); err != nil {
@@ -80,8 +80,8 @@ func (bs *branchMerger) open(path string) error {
 	}
 	state, err := kv.Open(path)
 	if errors.Is(err, kv.ErrDamaged) {
-		bs.log.Error("branch damaged", "shard", shard, "err", err)
-		quarantined := statedir.QuarantinePath(path, bs.now())
+		bs.core.log.Error("branch damaged", "shard", shard, "err", err)
+		quarantined := statedir.QuarantinePath(path, bs.core.now())
 		err := atomicfile.Rename(path, quarantined)
 		if err == nil {
 			bs.recordQuarantined(quarantined)
@@ -92,11 +92,11 @@ func (bs *branchMerger) open(path string) error {
 		return err
 	}
 	index, term := state.AppliedPosition()
-	bs.health.recordBranchEnd(shard, entry.Position{Term: term, Index: index})
+	bs.core.health.recordBranchEnd(shard, entry.Position{Term: term, Index: index})
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
 	bs.pending = append(bs.pending, &branch{shard: shard, id: id, path: path, state: state})
-	bs.activity.raise()
+	bs.core.activity.raise()
 	return nil
 }
 
@@ -105,7 +105,7 @@ func (bs *branchMerger) open(path string) error {
 func (bs *branchMerger) recordQuarantined(path string) {
 	name, _, _ := strings.Cut(filepath.Base(path), statedir.SuffixBranch)
 	if shard, _, ok := replicadir.ParseStateFileName(name + statedir.SuffixDB); ok {
-		bs.health.addQuarantined(QuarantinedJournal{Space: shard, File: filepath.Base(path), inShardsDir: true})
+		bs.core.health.addQuarantined(QuarantinedJournal{Space: shard, File: filepath.Base(path), inShardsDir: true})
 	}
 }
 
@@ -121,14 +121,14 @@ func (bs *branchMerger) all() []*branch {
 // shards, until ctx ends. It calls afterRound after each pass over the branches, so no merge writes
 // to a journal while afterRound runs. afterRound reports whether it has work left.
 func (bs *branchMerger) run(ctx context.Context, afterRound func(context.Context) bool) {
-	bs.activity.poll(ctx, branchMergeInterval, func() bool {
+	bs.core.activity.poll(ctx, branchMergeInterval, func() bool {
 		for _, b := range bs.all() {
 			done, err := bs.mergeStep(ctx, b)
 			switch {
 			case ctx.Err() != nil:
 				return false
 			case err != nil:
-				bs.log.Info("cannot merge branch back yet", "shard", b.shard, "err", err)
+				bs.core.log.Info("cannot merge branch back yet", "shard", b.shard, "err", err)
 			case done:
 				bs.removeMerged(b)
 			}
@@ -141,7 +141,7 @@ func (bs *branchMerger) run(ctx context.Context, afterRound func(context.Context
 // result done is true when nothing is left to merge and none of the resulting writes is waiting to
 // be committed.
 func (bs *branchMerger) mergeStep(ctx context.Context, b *branch) (done bool, err error) {
-	rep := bs.replicas.get(b.shard)
+	rep := bs.core.replicas.get(b.shard)
 	if rep != nil && (rep.hasDiverged() || rep.currentPhase() == phaseEnding) { // the replica's state may be b itself, so comparing the two would show no difference
 		return false, errDiverged
 	}
@@ -149,23 +149,23 @@ func (bs *branchMerger) mergeStep(ctx context.Context, b *branch) (done bool, er
 		return bs.mergeCircleState(ctx, b)
 	}
 	switch {
-	case bs.circle.isSpacePurged(b.shard):
+	case bs.core.circle.isSpacePurged(b.shard):
 		return true, nil
 	case rep != nil && rep.failure() == nil && rep.AppliedIndex() > 0:
-		return bs.recovery.MergeBranchBatch(b.shard, b.id, b.state, rep.State)
-	case rep == nil && bs.circle.isSpaceLost(b.shard):
+		return bs.core.recovery.MergeBranchBatch(b.shard, b.id, b.state, rep.State)
+	case rep == nil && bs.core.circle.isSpaceLost(b.shard):
 		return bs.restartLostSpace(ctx, b)
-	case rep != nil || bs.circle.isPlacedHere(b.shard):
+	case rep != nil || bs.core.circle.isPlacedHere(b.shard):
 		return false, errNoReplica
-	case bs.now().Before(b.nextFetch) || len(bs.spaces.Space(b.shard).outbox.PendingIDs()) > 0:
+	case bs.core.now().Before(b.nextFetch) || len(bs.spaces.Space(b.shard).outbox.PendingIDs()) > 0:
 		return false, nil
 	}
-	b.nextFetch = bs.now().Add(snapshotMaxAge) // until then, the other boxes would serve the same snapshot again
-	if err := bs.stateTransfer.fetchPeerState(ctx, b.shard, bs.circle.holders(b.shard), 0); err != nil {
+	b.nextFetch = bs.core.now().Add(snapshotMaxAge) // until then, the other boxes would serve the same snapshot again
+	if err := bs.stateTransfer.fetchPeerState(ctx, b.shard, bs.core.circle.holders(b.shard), 0); err != nil {
 		return false, err
 	}
-	err = bs.recovery.WithPeerState(b.shard, func(theirs *kv.Store) (err error) {
-		done, err = bs.recovery.MergeBranchBatch(b.shard, b.id, b.state, theirs)
+	err = bs.core.recovery.WithPeerState(b.shard, func(theirs *kv.Store) (err error) {
+		done, err = bs.core.recovery.MergeBranchBatch(b.shard, b.id, b.state, theirs)
 		return err
 	})
 	return done, err
@@ -179,12 +179,12 @@ func (bs *branchMerger) restartLostSpace(ctx context.Context, b *branch) (done b
 		return true, nil
 	}
 	var loss *circlestate.LostSpace
-	err = bs.circle.ViewCircleState(func(v circlestate.View) error {
+	err = bs.core.circle.ViewCircleState(func(v circlestate.View) error {
 		p, _ := v.Placement(b.shard)
 		loss = p.LossRecord
 		return nil
 	})
-	if err != nil || loss == nil || slices.Contains(loss.RefusingBoxes, bs.cfg.Box) {
+	if err != nil || loss == nil || slices.Contains(loss.RefusingBoxes, bs.core.cfg.Box) {
 		return false, cmp.Or(err, ErrSpaceLost) // the loss is not recorded yet, or this box's keeper refused to store the space
 	}
 	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
@@ -197,15 +197,15 @@ func (bs *branchMerger) restartLostSpace(ctx context.Context, b *branch) (done b
 // mergeCircleState proposes the users and spaces that exist only in b, a diverged copy of the
 // circle state, to the current circle. It reports whether nothing was left to merge.
 func (bs *branchMerger) mergeCircleState(ctx context.Context, b *branch) (bool, error) {
-	if bs.circle.Partitioned() {
+	if bs.core.circle.Partitioned() {
 		return false, ErrPartitioned
 	}
 	var cs []circlestate.Command
 	err := b.state.View(func(r kv.Reader) error {
-		return bs.circle.ViewCircleState(func(theirs circlestate.View) error {
-			mine := bs.circleFSM.View(r)
+		return bs.core.circle.ViewCircleState(func(theirs circlestate.View) error {
+			mine := bs.core.circleFSM.View(r)
 			m, err := confstate.ReadMembership(r)
-			cs = circlestate.BranchMergeCommands(mine, theirs, bs.cfg.Box, m.IsSoleVoter(b.id))
+			cs = circlestate.BranchMergeCommands(mine, theirs, bs.core.cfg.Box, m.IsSoleVoter(b.id))
 			return errors.Join(err, mine.Err())
 		})
 	})
@@ -230,9 +230,9 @@ func (bs *branchMerger) mergeCommand(ctx context.Context, c circlestate.Command)
 		}
 		first, err := bs.planner.InitialReplicas(s.Space.ID, s.Space.Owner, s.Space.Copies)
 		if err != nil {
-			first = []placement.Replica{{ID: 1, Box: bs.cfg.Box, Role: placement.Voter}}
+			first = []placement.Replica{{ID: 1, Box: bs.core.cfg.Box, Role: placement.Voter}}
 		}
-		if bs.replicas.get(s.Space.ID) != nil && !slices.ContainsFunc(s.Space.InitialReplicas, func(r placement.Replica) bool { return !bs.peers.IsMember(r.Box) }) {
+		if bs.core.replicas.get(s.Space.ID) != nil && !slices.ContainsFunc(s.Space.InitialReplicas, func(r placement.Replica) bool { return !bs.core.peers.IsMember(r.Box) }) {
 			first = s.Space.InitialReplicas // the existing replicas keep their IDs
 		}
 		s.Replicas = first
@@ -265,10 +265,10 @@ func (bs *branchMerger) removeMerged(b *branch) {
 	}
 	bs.mu.Unlock()
 	if err := errors.Join(b.state.Close(), atomicfile.Remove(b.path)); err != nil {
-		bs.log.Warn("end of a branch", "shard", b.shard, "err", err)
+		bs.core.log.Warn("end of a branch", "shard", b.shard, "err", err)
 		return
 	}
-	bs.log.Info("branch is home", "shard", b.shard)
+	bs.core.log.Info("branch is home", "shard", b.shard)
 }
 
 // visitNeededChunks calls visit for each chunk that is referred to by a branch, that is, by a
@@ -278,7 +278,7 @@ func (bs *branchMerger) visitNeededChunks(ctx context.Context, visit func(chunk.
 		if b.shard == ident.CircleShard {
 			continue
 		}
-		err := bs.contents.walkStateChunks(ctx, b.state, visit)
+		err := bs.core.contents.walkStateChunks(ctx, b.state, visit)
 		merged := errors.Is(err, kv.ErrClosed) && !slices.Contains(bs.all(), b) // ErrClosed can also mean a shutdown, so check that b was really merged and removed
 		if err != nil && !merged {
 			return err

@@ -20,7 +20,7 @@ func TestBranch_InterruptedChunkWalkReturnsError(t *testing.T) {
 	if err := state.Close(); err != nil {
 		t.Fatal(err)
 	}
-	bs := &branchMerger{nodeCore: &nodeCore{contents: &contentStore{}}, pending: []*branch{{shard: ident.CircleShard + 1, state: state}}}
+	bs := &branchMerger{core: &nodeCore{contents: &contentStore{}}, pending: []*branch{{shard: ident.CircleShard + 1, state: state}}}
 	if err := bs.visitNeededChunks(t.Context(), func(chunk.Hash) {}); !errors.Is(err, kv.ErrClosed) {
 		t.Errorf("got %v, want ErrClosed", err)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode/network/chunksync"
+	"redhen/raftnode/network/peer"
 	"redhen/raftnode/storage/chunk"
 )
 
@@ -34,7 +35,12 @@ var errTargetSlow = errors.New("the box is slow or not responding")
 // chunkPusher sends the chunks of large files to other boxes for all spaces, and tracks how fast
 // each box stores them.
 type chunkPusher struct {
-	*nodeCore
+	cfg       *Config
+	peers     *peer.Tracker
+	rpc       peer.RPC
+	chunkSync *chunksync.Syncer
+	circle    *circleReader
+	spawn     spawnFunc
 
 	mu                sync.Mutex // guards the fields below and every pushTarget
 	targets           map[ident.BoxID]*pushTarget

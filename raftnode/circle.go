@@ -11,13 +11,19 @@ import (
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/fsm/confstate"
+	"redhen/raftnode/network/peer"
 	"redhen/raftnode/storage/kv"
 )
 
 // circleReader answers queries about the circle from the local circle state. It never modifies that
 // state.
 type circleReader struct {
-	*nodeCore
+	cfg       *Config
+	circleFSM *circlestate.StateMachine
+	peers     *peer.Tracker
+	rpc       peer.RPC
+	replicas  *replicaSet
+	activity  *activitySignal
 
 	mu       sync.Mutex
 	changeCh chan struct{} // closed and replaced when the circle state changes

@@ -41,10 +41,10 @@ func (c *circleReader) readLevel(read func(circlestate.View) uint64) (level uint
 // already been upgraded, the circle must have agreed on the new level, even if the local circle
 // state does not show that yet.
 func (s *Space) level() uint64 {
-	if rep := s.replicas.get(s.id); rep != nil && rep.level() == catalog.Level {
+	if rep := s.core.replicas.get(s.id); rep != nil && rep.level() == catalog.Level {
 		return catalog.Level
 	}
-	return min(s.circle.Level(), catalog.Level)
+	return min(s.core.circle.Level(), catalog.Level)
 }
 
 // canCallLevel2 reports whether a box may be reachable and runs a release that offers the RPC

@@ -8,6 +8,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/network/chunksync"
+	"redhen/raftnode/network/peer"
 	"redhen/raftnode/storage/chunk"
 	"redhen/raftnode/storage/kv"
 	"redhen/raftnode/storage/manifest"
@@ -16,7 +17,12 @@ import (
 // contentStore lists the chunks of a file's content, checks whether they are stored locally, and
 // fetches them.
 type contentStore struct {
-	*nodeCore
+	cfg         *Config
+	peers       *peer.Tracker
+	chunkSync   *chunksync.Syncer
+	circle      *circleReader
+	quotas      *quotaEnforcer
+	lifetimeCtx context.Context
 }
 
 func (cs *contentStore) hasAllChunks(hs []chunk.Hash) bool {

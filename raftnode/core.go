@@ -23,7 +23,13 @@ import (
 	"redhen/raftnode/replica/replicadir"
 )
 
-// nodeCore holds the dependencies that all components of a [Node] share. Each component embeds it.
+// nodeCore holds the dependencies that all components of a [Node] share. A component that uses
+// more than half of them, or creates components that do, has a core field. Every other component
+// has one field for each dependency that it uses.
+//
+// Those fields are copied when the component is built, so a dependency must be built before its
+// users. The exceptions are hooks and recovery, which [Node.wireComponents] sets last. Components
+// must refer to these two by pointer.
 type nodeCore struct {
 	interruptions interruptionCounter
 
@@ -87,9 +93,14 @@ func newNodeCore(cfg Config) (b *nodeCore, err error) {
 	b.watermarks = watermark.New(b.bootID)
 	b.watermarks.OnChange(b.activity.raise)
 	b.replicas.byShard = map[ident.ShardID]*replica{}
-	b.circle, b.contents = &circleReader{nodeCore: b, changeCh: make(chan struct{})}, &contentStore{b}
-	b.pusher = &chunkPusher{nodeCore: b, targets: map[ident.BoxID]*pushTarget{}}
-	b.quotas = &quotaEnforcer{b, quota.New(cfg.Chunks)}
+	b.circle = &circleReader{
+		cfg: &b.cfg, circleFSM: &b.circleFSM, peers: b.peers, rpc: b.rpc, replicas: &b.replicas, activity: &b.activity,
+		changeCh: make(chan struct{}),
+	}
+	b.quotas = &quotaEnforcer{
+		cfg: &b.cfg, peers: b.peers, watermarks: b.watermarks, replicas: &b.replicas, circle: b.circle, activity: &b.activity,
+		lifetimeCtx: b.lifetimeCtx, ledger: quota.New(cfg.Chunks),
+	}
 	b.health = &healthTracker{
 		log: b.log, shardErrors: map[ident.ShardID]error{}, repairs: map[ident.ShardID]repairCounts{}, branchEnds: map[ident.ShardID]entry.Position{},
 	}
@@ -101,10 +112,22 @@ func newNodeCore(cfg Config) (b *nodeCore, err error) {
 		Net: cfg.Net, Chunks: cfg.Chunks, Logger: cfg.Logger, Now: cfg.Now,
 		StoreReceived: b.quotas.storeChunk, SupportsSpaceID: func(box ident.BoxID) bool { return b.circle.boxLevel(box) >= 2 },
 	})
-	return b, err
+	if err != nil {
+		return nil, err
+	}
+	b.contents = &contentStore{
+		cfg: &b.cfg, peers: b.peers, chunkSync: b.chunkSync, circle: b.circle, quotas: b.quotas, lifetimeCtx: b.lifetimeCtx,
+	}
+	b.pusher = &chunkPusher{
+		cfg: &b.cfg, peers: b.peers, rpc: b.rpc, chunkSync: b.chunkSync, circle: b.circle, spawn: b.spawn, targets: map[ident.BoxID]*pushTarget{},
+	}
+	return b, nil
 }
 
 func (b *nodeCore) now() time.Time { return b.cfg.Now() }
+
+// spawnFunc is the type of [nodeCore.spawn].
+type spawnFunc func(task func(context.Context))
 
 // spawn runs task in a goroutine, with a context that ends when the Node stops. [Node.Run] waits
 // for the task.

@@ -12,7 +12,7 @@ import (
 // abandoned history adopt the continued one. The manager decides when to act, and package recovery
 // implements the steps.
 type eraManager struct {
-	*nodeCore
+	core          *nodeCore
 	loop          *raftLoop
 	proposer      *entryProposer
 	stateTransfer *stateTransfer
@@ -25,10 +25,10 @@ type eraManager struct {
 // begins a new era. It runs on the Raft loop, and onDone is called there too. It first saves era to
 // a file. If a later step fails, the box stops, and the next startup resumes from that file.
 func (e *eraManager) beginEra(g *raftGroup, era recovery.EraIntent, onDone func(error)) {
-	if err := e.recovery.SaveEraIntent(g.shard, era); err != nil {
+	if err := e.core.recovery.SaveEraIntent(g.shard, era); err != nil {
 		onDone(fmt.Errorf("save era intent: %w", err))
 		return
 	}
-	e.log.Info("era begins", "shard", g.shard, "era", era.Era, "replica", era.NewReplicaID)
-	e.lifecycle.endReplica(g.localReplica, endReplicaOptions{newID: era.NewReplicaID, finalFileSteps: func() error { return replicadir.RunSteps(e.recovery.BeginEraSteps(g.localReplica.Replica, era)) }, stopOnError: true, onDone: onDone})
+	e.core.log.Info("era begins", "shard", g.shard, "era", era.Era, "replica", era.NewReplicaID)
+	e.lifecycle.endReplica(g.localReplica, endReplicaOptions{newID: era.NewReplicaID, finalFileSteps: func() error { return replicadir.RunSteps(e.core.recovery.BeginEraSteps(g.localReplica.Replica, era)) }, stopOnError: true, onDone: onDone})
 }

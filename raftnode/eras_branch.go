@@ -32,14 +32,14 @@ func (e *eraManager) leaveOldEra(g *raftGroup) {
 		return
 	}
 	transition(&g.memberStatus, statusBecomingBranch)
-	e.spawn(func(context.Context) {
+	e.core.spawn(func(context.Context) {
 		replicaCtx := g.localReplica.replicaCtx // stop retrying when this replica ends; its successor makes its own check
 		for e.fetchNewerEraState(replicaCtx, g.localReplica) != nil {
 			if !sleepCtx(replicaCtx, slowRetryDelay) {
 				return
 			}
 		}
-		e.loopQueue.put(func() { e.endAsBranch(g.localReplica) })
+		e.core.loopQueue.put(func() { e.endAsBranch(g.localReplica) })
 	})
 }
 
@@ -48,13 +48,13 @@ func (e *eraManager) leaveOldEra(g *raftGroup) {
 // holds all that remains of its commits, and serves readers until a state of the new era has been
 // fetched.
 func (e *eraManager) leaveOldEraWithoutLog(ctx context.Context, rep *replica) error {
-	if !rep.predatesEra(e.circle.placedEra(rep.Shard)) {
+	if !rep.predatesEra(e.core.circle.placedEra(rep.Shard)) {
 		return errors.New("the local circle state does not have the new era yet") // the outdated local circle state would start the same replica again
 	}
 	if err := e.fetchNewerEraState(ctx, rep); err != nil {
 		return err
 	}
-	e.loopQueue.put(func() { e.endAsBranch(rep) })
+	e.core.loopQueue.put(func() { e.endAsBranch(rep) })
 	return nil
 }
 
@@ -62,9 +62,9 @@ func (e *eraManager) leaveOldEraWithoutLog(ctx context.Context, rep *replica) er
 // belongs to a later era than the local replica, that is, unless the shard has since been restarted
 // with new voters.
 func (e *eraManager) fetchNewerEraState(ctx context.Context, rep *replica) error {
-	err := e.stateTransfer.fetchPeerState(ctx, rep.Shard, e.circle.holders(rep.Shard), 0)
+	err := e.stateTransfer.fetchPeerState(ctx, rep.Shard, e.core.circle.holders(rep.Shard), 0)
 	if err == nil {
-		err = e.recovery.WithPeerState(rep.Shard, func(theirs *kv.Store) error {
+		err = e.core.recovery.WithPeerState(rep.Shard, func(theirs *kv.Store) error {
 			return theirs.View(func(r kv.Reader) error {
 				m, err := confstate.ReadMembership(r)
 				if err == nil && m.Era <= rep.Membership().Era {
@@ -75,7 +75,7 @@ func (e *eraManager) fetchNewerEraState(ctx context.Context, rep *replica) error
 		})
 	}
 	if err != nil {
-		e.log.Info("cannot compare with peer state yet", "shard", rep.Shard, "err", err)
+		e.core.log.Info("cannot compare with peer state yet", "shard", rep.Shard, "err", err)
 	}
 	return err
 }
@@ -84,7 +84,7 @@ func (e *eraManager) fetchNewerEraState(ctx context.Context, rep *replica) error
 // back into the shard. A crash before the last step is harmless, because the next startup would
 // redo all earlier changes on disk. It runs on the Raft loop.
 func (e *eraManager) endAsBranch(rep *replica) {
-	e.lifecycle.endReplica(rep, endReplicaOptions{disposition: dispositionBranch, finalFileSteps: func() error { return e.recovery.PrepareBranch(rep.Replica, rep.ID) }})
+	e.lifecycle.endReplica(rep, endReplicaOptions{disposition: dispositionBranch, finalFileSteps: func() error { return e.core.recovery.PrepareBranch(rep.Replica, rep.ID) }})
 }
 
 // compareAndLeave handles a replica that the circle state stopped assigning to this box while no
@@ -94,21 +94,21 @@ func (e *eraManager) endAsBranch(rep *replica) {
 func (e *eraManager) compareAndLeave(g *raftGroup) {
 	transition(&g.memberStatus, statusBecomingBranch)
 	rep := g.localReplica
-	e.spawn(func(context.Context) {
-		for e.stateTransfer.fetchPeerState(rep.replicaCtx, rep.Shard, e.circle.holders(rep.Shard), 0) != nil {
+	e.core.spawn(func(context.Context) {
+		for e.stateTransfer.fetchPeerState(rep.replicaCtx, rep.Shard, e.core.circle.holders(rep.Shard), 0) != nil {
 			if !sleepCtx(rep.replicaCtx, slowRetryDelay) {
 				return
 			}
 		}
-		err := rep.checkContainedIn(e.replicaDir.ShardPath(rep.Shard, statedir.SuffixPeerState))
-		e.loopQueue.put(func() {
+		err := rep.checkContainedIn(e.core.replicaDir.ShardPath(rep.Shard, statedir.SuffixPeerState))
+		e.core.loopQueue.put(func() {
 			if err != nil || rep.LastLogPosition() != rep.AppliedPosition() {
 				e.endAsBranch(rep)
 			} else if e.loop.groupOf(rep) != nil {
 				g.compareBeforeRemoval = false
 				transition(&g.memberStatus, statusRemoved)
-				_ = os.Remove(e.replicaDir.ShardPath(rep.Shard, statedir.SuffixPeerState)) // on error, the next startup removes the file
-				e.hooks.reconcile()
+				_ = os.Remove(e.core.replicaDir.ShardPath(rep.Shard, statedir.SuffixPeerState)) // on error, the next startup removes the file
+				e.core.hooks.reconcile()
 			}
 		})
 	})

@@ -24,20 +24,20 @@ func (e *eraManager) handleDivergence(g *raftGroup, from ident.BoxID, term, minI
 		return
 	}
 	rep := g.localReplica
-	e.log.Warn("states have parted", "shard", g.shard, "box", from.Short(), "index", rep.AppliedIndex())
+	e.core.log.Warn("states have parted", "shard", g.shard, "box", from.Short(), "index", rep.AppliedIndex())
 	transition(&g.memberStatus, statusDiverged)
 	rep.publishStatus(g)
-	p := recovery.LogLossRestartPoint{ID: g.id, Term: unusedFutureTerm(max(term, g.rawNode.BasicStatus().GetTerm())), StatePath: e.replicaDir.ShardPath(g.shard, statedir.SuffixPeerState)}
-	e.spawn(func(context.Context) {
+	p := recovery.LogLossRestartPoint{ID: g.id, Term: unusedFutureTerm(max(term, g.rawNode.BasicStatus().GetTerm())), StatePath: e.core.replicaDir.ShardPath(g.shard, statedir.SuffixPeerState)}
+	e.core.spawn(func(context.Context) {
 		var err error
 		for range 3 { // retry here, because a peer reports a rollback of the local disk only once
 			if _, err = e.stateTransfer.fetchToFile(rep.replicaCtx, from, stateRequest{Shard: rep.Shard, MinIndex: minIndex}, p.StatePath); err == nil {
 				break
 			}
-			e.log.Info("cannot compare with peer state yet", "shard", rep.Shard, "err", err)
+			e.core.log.Info("cannot compare with peer state yet", "shard", rep.Shard, "err", err)
 			sleepCtx(rep.replicaCtx, maxRetryDelay)
 		}
-		e.loopQueue.put(func() {
+		e.core.loopQueue.put(func() {
 			switch {
 			case e.loop.groupOf(rep) == nil:
 			case err == nil:
@@ -45,7 +45,7 @@ func (e *eraManager) handleDivergence(g *raftGroup, from ident.BoxID, term, minI
 			default: // resume; the divergence will be detected again unless the leader has changed
 				transition(&g.memberStatus, statusPlaced)
 				g.wake()
-				e.hooks.onCircleChanged()
+				e.core.hooks.onCircleChanged()
 			}
 		})
 	})
@@ -55,11 +55,11 @@ func (e *eraManager) handleDivergence(g *raftGroup, from ident.BoxID, term, minI
 // p.StatePath. It runs on the Raft loop.
 func (e *eraManager) adoptPeerState(rep *replica, p recovery.LogLossRestartPoint) {
 	e.lifecycle.endReplica(rep, endReplicaOptions{finalFileSteps: func() error {
-		err := replicadir.RunSteps(e.recovery.DivergenceRecoverySteps(rep.Replica, p))
+		err := replicadir.RunSteps(e.core.recovery.DivergenceRecoverySteps(rep.Replica, p))
 		if err == nil {
-			e.log.Info("adopted the state of the other replicas", "shard", rep.Shard)
-			e.health.setError(rep.Shard, nil)
-			e.health.recordRepairs(rep.Shard, repairCounts{divergences: 1})
+			e.core.log.Info("adopted the state of the other replicas", "shard", rep.Shard)
+			e.core.health.setError(rep.Shard, nil)
+			e.core.health.recordRepairs(rep.Shard, repairCounts{divergences: 1})
 		}
 		return err
 	}})

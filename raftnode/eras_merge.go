@@ -16,8 +16,8 @@ type circleMergeInfo struct {
 
 func (e *eraManager) circleMergeInfoFrom(theirs circlestate.View) (merge circleMergeInfo) {
 	var m circlestate.CompletedMerge
-	_ = e.circle.ViewCircleState(func(mine circlestate.View) error { // without a circle, there was no circle merge
-		m, _ = theirs.FindCompletedMerge(mine.Roster().Circle(), e.cfg.Box)
+	_ = e.core.circle.ViewCircleState(func(mine circlestate.View) error { // without a circle, there was no circle merge
+		m, _ = theirs.FindCompletedMerge(mine.Roster().Circle(), e.core.cfg.Box)
 		return nil
 	})
 	merge = circleMergeInfo{m.JoinedCircleID, map[ident.ShardID][]ident.BoxID{}}
@@ -38,11 +38,11 @@ func (e *eraManager) circleMergeInfoFrom(theirs circlestate.View) (merge circleM
 // compared later.
 func (e *eraManager) fetchCommonSpaces(ctx context.Context, merge circleMergeInfo) {
 	for shard, at := range merge.holders {
-		if e.replicas.get(shard) == nil {
+		if e.core.replicas.get(shard) == nil {
 			continue
 		}
 		if err := e.stateTransfer.fetchPeerState(ctx, shard, at, 0); err != nil {
-			e.log.Info("cannot fetch peer state, postponing comparison", "shard", shard, "err", err)
+			e.core.log.Info("cannot fetch peer state, postponing comparison", "shard", shard, "err", err)
 		}
 	}
 }
@@ -52,11 +52,11 @@ func (e *eraManager) fetchCommonSpaces(ctx context.Context, merge circleMergeInf
 // and the group has committed nothing since. It then lists replicas that their boxes gave up when
 // they returned.
 func (g *raftGroup) isMemberPresent(box ident.BoxID) bool {
-	if !g.peers.IsMember(box) || g.replacedVoters[g.membership.ReplicaOnBox(box)] {
+	if !g.core.peers.IsMember(box) || g.replacedVoters[g.membership.ReplicaOnBox(box)] {
 		return false
 	}
 	var minLiveID ident.ReplicaID
-	_ = g.circle.ViewCircleState(func(v circlestate.View) error { // on error, minLiveID stays zero, so every replica ID counts as live
+	_ = g.core.circle.ViewCircleState(func(v circlestate.View) error { // on error, minLiveID stays zero, so every replica ID counts as live
 		minLiveID = v.ReplicaIDFloor(g.shard, box)
 		return nil
 	})

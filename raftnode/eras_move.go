@@ -15,7 +15,7 @@ import (
 // Refound implements [Node.Refound].
 func (e *eraManager) Refound(ctx context.Context, sign func(circlestate.View) (roster.Change, error)) error {
 	return e.beginCircleEra(ctx, func() (*raftGroup, error) {
-		return callOn(ctx, e.loopQueue, func() (*raftGroup, error) {
+		return callOn(ctx, e.core.loopQueue, func() (*raftGroup, error) {
 			if g := e.loop.groups[ident.CircleShard]; g != nil {
 				return g, nil
 			}
@@ -29,30 +29,30 @@ func (e *eraManager) MoveToCircle(ctx context.Context, id ident.ReplicaID, boxes
 	if err := e.prepareMoveToCircle(ctx, id, boxes); err != nil {
 		return fmt.Errorf("move to another circle: %w", err)
 	}
-	e.log.Info("moves to another circle", "replica", id)
-	e.loopQueue.put(func() { e.loop.stopWith(ErrRestartRequired) })
+	e.core.log.Info("moves to another circle", "replica", id)
+	e.core.loopQueue.put(func() { e.loop.stopWith(ErrRestartRequired) })
 	return nil
 }
 
 // prepareMoveToCircle fetches the states of the new circle and records on disk that this box is
 // moving to that circle, so that the next startup completes the move.
 func (e *eraManager) prepareMoveToCircle(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
-	old := e.replicas.get(ident.CircleShard)
+	old := e.core.replicas.get(ident.CircleShard)
 	if old == nil {
 		return ErrNoCircle
 	}
 	if err := e.stateTransfer.fetchPeerState(ctx, ident.CircleShard, boxes, id); err != nil {
 		return err
 	}
-	theirs, err := kv.Open(e.replicaDir.ShardPath(ident.CircleShard, statedir.SuffixPeerState))
+	theirs, err := kv.Open(e.core.replicaDir.ShardPath(ident.CircleShard, statedir.SuffixPeerState))
 	if err != nil {
 		return err
 	}
 	var merge circleMergeInfo
 	err = theirs.View(func(r kv.Reader) error {
-		v := e.circleFSM.View(r)
+		v := e.core.circleFSM.View(r)
 		merge = e.circleMergeInfoFrom(v)
-		if p, _ := v.Placement(ident.CircleShard); !v.Roster().IsActive(e.cfg.Box) || p.ReplicaIDOnBox(e.cfg.Box) != id {
+		if p, _ := v.Placement(ident.CircleShard); !v.Roster().IsActive(e.core.cfg.Box) || p.ReplicaIDOnBox(e.core.cfg.Box) != id {
 			return errors.New("the other circle does not list this box yet")
 		}
 		return v.Err()
@@ -61,5 +61,5 @@ func (e *eraManager) prepareMoveToCircle(ctx context.Context, id ident.ReplicaID
 		return err
 	}
 	e.fetchCommonSpaces(ctx, merge)
-	return e.recovery.ScheduleCircleMove(old.ID, id, merge.fromCircle)
+	return e.core.recovery.ScheduleCircleMove(old.ID, id, merge.fromCircle)
 }

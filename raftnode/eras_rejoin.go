@@ -15,26 +15,26 @@ var ErrSoleVoter = errors.New("this box is the only voter of the circle")
 
 // Rejoin implements [Node.Rejoin].
 func (e *eraManager) Rejoin(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
-	e.peers.AddMembers(boxes)
+	e.core.peers.AddMembers(boxes)
 	if already, err := e.checkRejoin(id); already || err != nil {
 		return err
 	}
 	if err := e.stateTransfer.fetchPeerState(ctx, ident.CircleShard, boxes, id); err != nil {
 		return err
 	}
-	return callOnAndAwait(ctx, e.loopQueue, func(done func(error)) { e.rejoinOnLoop(id, done) })
+	return callOnAndAwait(ctx, e.core.loopQueue, func(done func(error)) { e.rejoinOnLoop(id, done) })
 }
 
 // checkRejoin reports whether the box already has the given replica ID. It returns an error if the
 // box cannot take that ID.
 func (e *eraManager) checkRejoin(id ident.ReplicaID) (already bool, err error) {
-	rep := e.replicas.get(ident.CircleShard)
+	rep := e.core.replicas.get(ident.CircleShard)
 	switch {
 	case rep == nil:
 		return false, ErrNoCircle
 	case rep.ID == id: // a replica that lost its log may already have obtained this ID by itself
 		return true, nil
-	case id <= e.replicaDir.HighestUsedReplicaID(rep.Shard):
+	case id <= e.core.replicaDir.HighestUsedReplicaID(rep.Shard):
 		return false, fmt.Errorf("replica %d: that replica ID was already used on this box", id)
 	case rep.IsSoleVoter() && !rep.isLogLost():
 		return false, ErrSoleVoter
@@ -49,15 +49,15 @@ func (e *eraManager) rejoinOnLoop(id ident.ReplicaID, onDone func(error)) {
 		onDone(err)
 		return
 	}
-	rep := e.replicas.get(ident.CircleShard)
+	rep := e.core.replicas.get(ident.CircleShard)
 	if rep.currentPhase() == phaseNoState {
 		onDone(errors.New("the circle state is being repaired"))
 		return
 	}
-	steps := func() error { return replicadir.RunSteps(e.recovery.RejoinSteps(rep.Replica, id)) }
+	steps := func() error { return replicadir.RunSteps(e.core.recovery.RejoinSteps(rep.Replica, id)) }
 	e.lifecycle.endReplica(rep, endReplicaOptions{newID: id, finalFileSteps: steps, stopOnError: rep.currentPhase() != phaseNoLog, onDone: func(err error) {
 		if err == nil {
-			e.log.Info("rejoined the circle", "replica", id)
+			e.core.log.Info("rejoined the circle", "replica", id)
 			err = e.branches.open(rep.BranchPath())
 		}
 		onDone(err)
@@ -70,7 +70,7 @@ var ErrRestartRequired = errors.New("the box must restart")
 
 // MergeInto implements [Node.MergeInto].
 func (e *eraManager) MergeInto(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
-	old := e.replicas.get(ident.CircleShard)
+	old := e.core.replicas.get(ident.CircleShard)
 	if old == nil {
 		return ErrNoCircle
 	}
@@ -80,10 +80,10 @@ func (e *eraManager) MergeInto(ctx context.Context, id ident.ReplicaID, boxes []
 	if err := e.stateTransfer.fetchForMerge(ctx, id, boxes); err != nil {
 		return fmt.Errorf("merge: %w", err)
 	}
-	if err := e.recovery.ScheduleMerge(old.ID, id); err != nil {
+	if err := e.core.recovery.ScheduleMerge(old.ID, id); err != nil {
 		return fmt.Errorf("merge: %w", err)
 	}
-	e.log.Info("gives way", "replica", id)
-	e.loopQueue.put(func() { e.loop.stopWith(ErrRestartRequired) })
+	e.core.log.Info("gives way", "replica", id)
+	e.core.loopQueue.put(func() { e.loop.stopWith(ErrRestartRequired) })
 	return nil
 }

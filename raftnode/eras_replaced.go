@@ -16,16 +16,16 @@ import (
 // box holds a newer replica instead, and records them in g.replacedVoters. It asks only the boxes
 // to which the circle state assigns a higher replica ID than the voter's. It runs on the Raft loop.
 func (e *eraManager) findReplacedVoters(g *raftGroup) {
-	p := e.loop.placements.current(e.circle)[g.shard]
+	p := e.loop.placements.current(e.core.circle)[g.shard]
 	for id, box := range g.membership.BoxByReplica {
 		successor := p.ReplicaIDOnBox(box)
-		if _, asked := g.replacedVoters[id]; asked || successor <= id || !g.membership.IsIncomingOrOutgoingVoter(id) || box == e.cfg.Box || !e.loop.heartbeats.isOnline(box) {
+		if _, asked := g.replacedVoters[id]; asked || successor <= id || !g.membership.IsIncomingOrOutgoingVoter(id) || box == e.core.cfg.Box || !e.loop.heartbeats.isOnline(box) {
 			continue
 		}
 		g.replacedVoters[id] = false
-		e.spawn(func(ctx context.Context) {
+		e.core.spawn(func(ctx context.Context) {
 			replaced := e.boxHoldsReplica(ctx, box, g.shard, successor)
-			e.loopQueue.put(func() {
+			e.core.loopQueue.put(func() {
 				// mutant: wait for a voter that was replaced
 				if g.replacedVoters[id] = replaced; !replaced {
 					delete(g.replacedVoters, id) // without an entry, findReplacedVoters asks the box again at the next heartbeat

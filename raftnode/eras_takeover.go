@@ -54,11 +54,11 @@ func (e *eraManager) beginCircleEra(ctx context.Context, check func() (*raftGrou
 		if err != nil {
 			return err
 		}
-		era, at, err := e.recovery.DryRunTakeover(g.localReplica.Replica, sign)
+		era, at, err := e.core.recovery.DryRunTakeover(g.localReplica.Replica, sign)
 		if err != nil {
 			return err
 		}
-		err = callOnAndAwait(ctx, e.loopQueue, func(done func(error)) {
+		err = callOnAndAwait(ctx, e.core.loopQueue, func(done func(error)) {
 			if last, err := g.localReplica.Log.LastIndex(); err != nil || last != at || e.loop.groups[g.shard] != g || g.isLeader() {
 				done(cmp.Or(err, errMembershipChanging))
 				return
@@ -81,7 +81,7 @@ func (e *eraManager) checkTakeover(ctx context.Context, lost []ident.BoxID) (*ra
 		g      *raftGroup
 		others []ident.BoxID
 	}
-	v, err := callOn(ctx, e.loopQueue, func() (survivors, error) {
+	v, err := callOn(ctx, e.core.loopQueue, func() (survivors, error) {
 		g := e.loop.groups[ident.CircleShard]
 		if g == nil {
 			return survivors{}, e.noGroupError(lost)
@@ -98,7 +98,7 @@ func (e *eraManager) checkTakeover(ctx context.Context, lost []ident.BoxID) (*ra
 // repair. If a box that is not in lost is online, the error tells the keeper to continue the circle
 // from that box instead.
 func (e *eraManager) noGroupError(lost []ident.BoxID) error {
-	for _, box := range e.peers.OtherMembers() {
+	for _, box := range e.core.peers.OtherMembers() {
 		if e.loop.heartbeats.isOnline(box) && !slices.Contains(lost, box) {
 			return &SurvivorError{box, true}
 		}
@@ -123,7 +123,7 @@ func (e *eraManager) checkQuorumLost(g *raftGroup, lost []ident.BoxID) error {
 // survivingBoxes returns the other boxes that have a replica of the shard and are not in lost.
 func (g *raftGroup) survivingBoxes(lost []ident.BoxID) []ident.BoxID {
 	boxes := slices.Compact(slices.Sorted(maps.Values(g.membership.BoxByReplica)))
-	return slices.DeleteFunc(boxes, func(b ident.BoxID) bool { return b == g.cfg.Box || slices.Contains(lost, b) })
+	return slices.DeleteFunc(boxes, func(b ident.BoxID) bool { return b == g.core.cfg.Box || slices.Contains(lost, b) })
 }
 
 // checkLongestLog returns an error unless every box in others answers that its log of the shard is
@@ -137,7 +137,7 @@ func (e *eraManager) checkLongestLog(ctx context.Context, rep *replica, others [
 		case err != nil:
 			return &SurvivorError{Box: box}
 		case !r.Available:
-		case r.LogEnd.Compare(mine) > 0, breakTies && r.LogEnd == mine && box < e.cfg.Box:
+		case r.LogEnd.Compare(mine) > 0, breakTies && r.LogEnd == mine && box < e.core.cfg.Box:
 			return &SurvivorError{box, true}
 		}
 	}
@@ -148,7 +148,7 @@ func (e *eraManager) checkLongestLog(ctx context.Context, rep *replica, others [
 // does not count replicas that cannot vote, for example because their disk has lost committed
 // entries.
 func (e *eraManager) survivorsCanElect(ctx context.Context, rep *replica, others []ident.BoxID) bool {
-	canVote := map[ident.BoxID]bool{e.cfg.Box: !rep.isBehindWatermark()}
+	canVote := map[ident.BoxID]bool{e.core.cfg.Box: !rep.isBehindWatermark()}
 	for _, box := range others {
 		r, err := e.stateTransfer.requestLogEnd(ctx, box, rep.Shard)
 		canVote[box] = err != nil || r.Available
@@ -173,14 +173,14 @@ func (e *eraManager) proposeErasForSpaces() {
 		transition(&g.memberStatus, statusProposingEra)
 		voters := g.voterBoxes()
 		others := slices.DeleteFunc(g.survivingBoxes(nil), func(b ident.BoxID) bool { return !g.isMemberPresent(b) })
-		e.spawn(func(ctx context.Context) {
+		e.core.spawn(func(ctx context.Context) {
 			if err := e.proposeEra(ctx, g.localReplica, voters, others); err != nil && ctx.Err() == nil {
-				e.log.Info("cannot begin a new era for space yet", "shard", shard, "err", err)
+				e.core.log.Info("cannot begin a new era for space yet", "shard", shard, "err", err)
 			}
-			e.loopQueue.put(func() {
+			e.core.loopQueue.put(func() {
 				if g.memberStatus == statusProposingEra {
 					transition(&g.memberStatus, statusPlaced)
-					e.hooks.onCircleChanged() // rechecks whether the circle state still assigns the replica to this box
+					e.core.hooks.onCircleChanged() // rechecks whether the circle state still assigns the replica to this box
 				}
 			})
 		})
@@ -203,7 +203,7 @@ func (g *raftGroup) forgetStaleLeader() {
 	}
 	g.wake()
 	if err := g.rawNode.ForgetLeader(); err != nil {
-		g.log.Debug("cannot forget raft leader", "shard", g.shard, "err", err)
+		g.core.log.Debug("cannot forget raft leader", "shard", g.shard, "err", err)
 	}
 }
 
@@ -238,7 +238,7 @@ func (e *eraManager) proposeEra(ctx context.Context, rep *replica, voters, other
 		return err
 	}
 	var p circlestate.Placement
-	err := e.circle.ViewCircleState(func(v circlestate.View) error {
+	err := e.core.circle.ViewCircleState(func(v circlestate.View) error {
 		p, _ = v.Placement(rep.Shard)
 		return nil
 	})
@@ -246,7 +246,7 @@ func (e *eraManager) proposeEra(ctx context.Context, rep *replica, voters, other
 		return err
 	}
 	out, err := e.proposer.ProposeCommand(ctx, circlestate.Command{BeginEra: &circlestate.BeginEra{
-		Shard: rep.Shard, IfVersion: p.Version, Box: e.cfg.Box, Replica: recovery.RandomReplicaID(p.NextReplicaID), Voters: voters,
+		Shard: rep.Shard, IfVersion: p.Version, Box: e.core.cfg.Box, Replica: recovery.RandomReplicaID(p.NextReplicaID), Voters: voters,
 	}})
 	if err == nil && out.Code != circlestate.Done {
 		err = fmt.Errorf("era refused: %s", out.Code)

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"log/slog"
+
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
 	"redhen/raftnode/fsm/catalog"
@@ -16,8 +18,14 @@ import (
 // eventLogger writes events to the circle's event log that tell users what happened to their files
 // on this box.
 type eventLogger struct {
-	*nodeCore
-	proposer *entryProposer
+	cfg        *Config
+	log        *slog.Logger
+	replicaDir *replicadir.Folder
+	circle     *circleReader
+	health     *healthTracker
+	started    <-chan struct{}
+	spawn      spawnFunc
+	proposer   *entryProposer
 
 	pendingFileEvents pendingFileEvents
 }

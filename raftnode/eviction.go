@@ -5,6 +5,8 @@ import (
 	"maps"
 	"time"
 
+	"log/slog"
+
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -14,7 +16,10 @@ import (
 // refusing box counts the hours of its notice periods (this file). The placement planner asks which
 // boxes have a complete copy of a space, and which have anything at all (eviction_plan.go).
 type evictionManager struct {
-	*nodeCore
+	cfg      *Config
+	log      *slog.Logger
+	circle   *circleReader
+	activity *activitySignal
 	proposer *entryProposer
 	reporter *statusReporter
 

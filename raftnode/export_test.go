@@ -24,7 +24,7 @@ import (
 // ProposeRaw proposes an entry of any kind and body. The node must be the shard's leader.
 func (n *Node) ProposeRaw(shard ident.ShardID, kind uint8, body []byte) error {
 	done := make(chan error, 1)
-	n.loopQueue.put(func() { done <- n.loop.propose(shard, n.cfg.Box, entry.Entry{Kind: entry.Kind(kind), Body: body}) })
+	n.core.loopQueue.put(func() { done <- n.loop.propose(shard, n.core.cfg.Box, entry.Entry{Kind: entry.Kind(kind), Body: body}) })
 	return <-done
 }
 
@@ -38,7 +38,7 @@ func (n *Node) CommitWriteDirectly(ctx context.Context, shard ident.ShardID, w c
 // CommitWriteWithHolders commits a write whose entry claims that the first holderCount voters hold
 // its chunks. It returns the number of houses in which the write is reported as durable.
 func (n *Node) CommitWriteWithHolders(ctx context.Context, shard ident.ShardID, w catalog.Write, holderCount int) (int, error) {
-	res, err := n.commitWriteForTest(ctx, shard, w, n.replicas.get(shard).Membership().Voters()[:holderCount])
+	res, err := n.commitWriteForTest(ctx, shard, w, n.core.replicas.get(shard).Membership().Voters()[:holderCount])
 	if err == nil && res.WriteOutcome.Status != catalog.Done {
 		err = fmt.Errorf("%v", res.WriteOutcome.Status)
 	}
@@ -54,19 +54,19 @@ func (n *Node) commitWriteForTest(ctx context.Context, shard ident.ShardID, w ca
 }
 
 // PauseLoop blocks the Raft loop for d, as if the whole box were suspended.
-func (n *Node) PauseLoop(d time.Duration) { n.loopQueue.put(func() { time.Sleep(d) }) }
+func (n *Node) PauseLoop(d time.Duration) { n.core.loopQueue.put(func() { time.Sleep(d) }) }
 
 // StallApply stops a replica from applying entries until the returned function is called.
 func (n *Node) StallApply(shard ident.ShardID) (resume func()) {
 	stalled := make(chan struct{})
-	n.replicas.get(shard).applyQueue.put(func() { <-stalled })
+	n.core.replicas.get(shard).applyQueue.put(func() { <-stalled })
 	return func() { close(stalled) }
 }
 
 // WakeReplicaSilently wakes the local replica without notifying its peers.
 func (n *Node) WakeReplicaSilently(shard ident.ShardID) {
 	done := make(chan struct{})
-	n.loopQueue.put(func() {
+	n.core.loopQueue.put(func() {
 		defer close(done)
 		if g := n.loop.groups[shard]; g != nil {
 			g.wake()
@@ -78,16 +78,16 @@ func (n *Node) WakeReplicaSilently(shard ident.ShardID) {
 // ProposeEraNow proposes to the circle that a space begin a new era from the local replica. It
 // skips the usual wait for the space to be leaderless.
 func (n *Node) ProposeEraNow(ctx context.Context, space ident.ShardID, voters []ident.BoxID) error {
-	return n.eras.proposeEra(ctx, n.replicas.get(space), voters, nil)
+	return n.eras.proposeEra(ctx, n.core.replicas.get(space), voters, nil)
 }
 
 // StopReplica stops the local replica with the given error.
-func (n *Node) StopReplica(shard ident.ShardID, why error) { n.replicas.get(shard).fail(why) }
+func (n *Node) StopReplica(shard ident.ShardID, why error) { n.core.replicas.get(shard).fail(why) }
 
 // IsInJointConfig reports whether the local replica has applied a joint configuration, in which the
 // outgoing voters are still needed for a quorum.
 func (n *Node) IsInJointConfig(shard ident.ShardID) bool {
-	rep := n.replicas.get(shard)
+	rep := n.core.replicas.get(shard)
 	return rep != nil && rep.Membership().IsJoint()
 }
 
@@ -98,7 +98,7 @@ func (n *Node) NeededChunks(ctx context.Context) (map[chunk.Hash]bool, error) {
 	visit := func(h chunk.Hash) { needed[h] = true }
 	n.spaces.uploads.forEachChunk(false, visit)
 	err := errors.Join(n.branches.visitNeededChunks(ctx, visit), n.gcRoots.visitPendingWriteChunks(ctx, visit))
-	for shard, rep := range n.replicas.all() {
+	for shard, rep := range n.core.replicas.all() {
 		if shard != ident.CircleShard {
 			err = errors.Join(err, rep.visitCatalogChunks(ctx, visit))
 		}
@@ -124,14 +124,14 @@ func (n *Node) InterruptTakeover(ctx context.Context, lost []ident.BoxID, sign f
 	if err != nil {
 		return 0, err
 	}
-	note, _, err := n.recovery.DryRunTakeover(g.localReplica.Replica, sign)
+	note, _, err := n.core.recovery.DryRunTakeover(g.localReplica.Replica, sign)
 	if err != nil {
 		return 0, err
 	}
-	if err := atomicfile.Replace(n.replicaDir.ShardPath(g.shard, statedir.SuffixPendingEraIntent), wire.MustMarshal(note)); err != nil {
+	if err := atomicfile.Replace(n.core.replicaDir.ShardPath(g.shard, statedir.SuffixPendingEraIntent), wire.MustMarshal(note)); err != nil {
 		return 0, err
 	}
-	return n.runStepsThenHang(ctx, g.localReplica, n.recovery.BeginEraSteps(g.localReplica.Replica, note), steps)
+	return n.runStepsThenHang(ctx, g.localReplica, n.core.recovery.BeginEraSteps(g.localReplica.Replica, note), steps)
 }
 
 // InterruptRejoin performs the given number of steps of a rejoin and then stops, as a power cut
@@ -140,8 +140,8 @@ func (n *Node) InterruptRejoin(ctx context.Context, id ident.ReplicaID, boxes []
 	if err := n.stateTransfer.fetchPeerState(ctx, ident.CircleShard, boxes, id); err != nil {
 		return 0, err
 	}
-	rep := n.replicas.get(ident.CircleShard)
-	return n.runStepsThenHang(ctx, rep, n.recovery.RejoinSteps(rep.Replica, id), steps)
+	rep := n.core.replicas.get(ident.CircleShard)
+	return n.runStepsThenHang(ctx, rep, n.core.recovery.RejoinSteps(rep.Replica, id), steps)
 }
 
 // StatePath returns the path of a replica's state file in the state directory dir.
@@ -162,7 +162,7 @@ func UndoTakeoverRenames(dir string, shard ident.ShardID, old, now ident.Replica
 
 // WouldVouchFor reports whether this box vouches for the replica id of the box from.
 func (n *Node) WouldVouchFor(ctx context.Context, shard ident.ShardID, from ident.BoxID, id ident.ReplicaID) bool {
-	rep, q := n.replicas.get(shard), vouchRequest{Shard: shard, Replica: id, WantVouch: true}
+	rep, q := n.core.replicas.get(shard), vouchRequest{Shard: shard, Replica: id, WantVouch: true}
 	done := make(chan vouchReply, 1)
 	rep.applyQueue.put(func() { done <- rep.assessQuorum(from, q) })
 	r := <-done
@@ -176,11 +176,11 @@ func InterruptMerge(cfg Config, steps int) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	defer n.cancelLifetime()
+	defer n.core.cancelLifetime()
 	if err := n.spaces.openJournals(); err != nil {
 		return 0, err
 	}
-	all, err := n.recovery.MergeSteps()
+	all, err := n.core.recovery.MergeSteps()
 	if err == nil {
 		err = replicadir.RunSteps(all[:min(steps, len(all))])
 	}
@@ -191,21 +191,21 @@ func InterruptMerge(cfg Config, steps int) (int, error) {
 // InterruptDivergenceRecovery performs the given number of steps of replacing a diverged state with
 // that of another box, and then stops. It returns the total number of steps.
 func (n *Node) InterruptDivergenceRecovery(ctx context.Context, shard ident.ShardID, from ident.BoxID, steps int) (int, error) {
-	rep := n.replicas.get(shard)
-	p := recovery.LogLossRestartPoint{ID: rep.ID, Term: unusedFutureTerm(rep.LastLogPosition().Term), StatePath: n.replicaDir.ShardPath(shard, statedir.SuffixPeerState)}
+	rep := n.core.replicas.get(shard)
+	p := recovery.LogLossRestartPoint{ID: rep.ID, Term: unusedFutureTerm(rep.LastLogPosition().Term), StatePath: n.core.replicaDir.ShardPath(shard, statedir.SuffixPeerState)}
 	if _, err := n.stateTransfer.fetchToFile(ctx, from, stateRequest{Shard: shard}, p.StatePath); err != nil {
 		return 0, err
 	}
-	return n.runStepsThenHang(ctx, rep, n.recovery.DivergenceRecoverySteps(rep.Replica, p), steps)
+	return n.runStepsThenHang(ctx, rep, n.core.recovery.DivergenceRecoverySteps(rep.Replica, p), steps)
 }
 
 // runStepsThenHang ends a replica, runs the given number of steps from all, and blocks the rest
 // until the node stops. It returns the total number of steps.
 func (n *Node) runStepsThenHang(ctx context.Context, rep *replica, all []func() error, steps int) (int, error) {
-	return len(all), callOnAndAwait(ctx, n.loopQueue, func(done func(error)) {
+	return len(all), callOnAndAwait(ctx, n.core.loopQueue, func(done func(error)) {
 		n.lifecycle.endReplica(rep, endReplicaOptions{finalFileSteps: func() error {
 			done(replicadir.RunSteps(all[:min(steps, len(all))]))
-			<-n.lifetimeCtx.Done()
+			<-n.core.lifetimeCtx.Done()
 			return nil
 		}})
 	})

@@ -6,9 +6,12 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"log/slog"
+
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
 	"redhen/raftnode/fsm/entry"
+	"redhen/raftnode/network/peer"
 	"redhen/raftnode/replica/recovery"
 	"redhen/raftnode/replica/replicadir"
 	"redhen/raftnode/storage/chunk"
@@ -17,10 +20,17 @@ import (
 // gcRoots determines which chunks are needed on this box, and when that cannot be determined. All
 // other chunks are garbage.
 type gcRoots struct {
-	*nodeCore
-	loop     *raftLoop
-	spaces   *spaceRegistry
-	branches *branchMerger
+	cfg        *Config
+	log        *slog.Logger
+	replicaDir *replicadir.Folder
+	peers      *peer.Tracker
+	replicas   *replicaSet
+	circle     *circleReader
+	contents   *contentStore
+	health     *healthTracker
+	loop       *raftLoop
+	spaces     *spaceRegistry
+	branches   *branchMerger
 
 	surveyIncomplete atomic.Bool                       // the last search for needed chunks lacked answers from other boxes, so a retry may free more
 	clearedReplicas  map[ident.ShardID]ident.ReplicaID // removed replicas of which no chunk is left; see unconfirmedChunks
@@ -94,7 +104,7 @@ func (r *replica) visitLogChunks(ctx context.Context, visit func(chunk.Hash)) er
 		}
 		for _, e := range entries {
 			w, _ := entry.ExtractWrite(e) // other entries need no chunks
-			if err := r.contents.walkChunks(ctx, w.Op.Content, visit); err != nil {
+			if err := r.core.contents.walkChunks(ctx, w.Op.Content, visit); err != nil {
 				return err
 			}
 		}
@@ -112,7 +122,7 @@ func (r *replica) visitCatalogChunks(ctx context.Context, visit func(chunk.Hash)
 			return err
 		}
 	}
-	return r.contents.walkStateChunks(ctx, r.State, visit)
+	return r.core.contents.walkStateChunks(ctx, r.State, visit)
 }
 
 // Reasons why no chunk may be removed now.
@@ -144,7 +154,7 @@ func (rs *gcRoots) checkGCAllowed(ctx context.Context) error {
 
 // checkTransfersOnLoop runs checkTransfers on the Raft loop and returns its result.
 func (l *raftLoop) checkTransfersOnLoop(ctx context.Context) error {
-	return callOnAndAwait(ctx, l.loopQueue, func(done func(error)) { done(l.checkTransfers()) })
+	return callOnAndAwait(ctx, l.core.loopQueue, func(done func(error)) { done(l.checkTransfers()) })
 }
 
 // gcBlockReason returns why the chunks that the replica needs are not known, or "" if they are.
@@ -175,7 +185,7 @@ func (l *raftLoop) checkTransfers() error {
 			return fmt.Errorf("%w: a snapshot of shard %s is being transferred", errRootsUnknown, shard)
 		}
 	}
-	for shard, rep := range l.replicas.all() {
+	for shard, rep := range l.core.replicas.all() {
 		if l.groupOf(rep) == nil {
 			return fmt.Errorf("%w: shard %s is between two replicas, or two eras", errRootsUnknown, shard)
 		}

@@ -17,7 +17,7 @@ import (
 // raftGroup is the Raft group of one local replica. It is owned by the Raft loop, and no other
 // goroutine may access it.
 type raftGroup struct {
-	*nodeCore
+	core         *nodeCore
 	loop         *raftLoop
 	localReplica *replica
 	shard        ident.ShardID
@@ -75,7 +75,7 @@ type writeStreak struct {
 // newGroup starts Raft on the state and log that the replica has on disk.
 func (l *raftLoop) newGroup(rep *replica) (*raftGroup, error) {
 	g := &raftGroup{
-		nodeCore: l.nodeCore, loop: l, localReplica: rep, shard: rep.Shard, id: rep.ID,
+		core: l.core, loop: l, localReplica: rep, shard: rep.Shard, id: rep.ID,
 		replacedVoters:    map[ident.ReplicaID]bool{},
 		senderBoxes:       map[ident.ReplicaID]ident.BoxID{},
 		snapshotsInFlight: map[ident.ReplicaID]time.Time{},
@@ -85,7 +85,7 @@ func (l *raftLoop) newGroup(rep *replica) (*raftGroup, error) {
 		pendingReads:      map[string]func(uint64){},
 	}
 	g.membership = *rep.Membership()
-	g.leaderlessSince, g.leaderChanged = l.now(), make(chan struct{})
+	g.leaderlessSince, g.leaderChanged = l.core.now(), make(chan struct{})
 	applied, _ := rep.State.AppliedPosition()
 	rn, err := raft.NewRawNode(&raft.Config{
 		ID:                        uint64(g.id),
@@ -103,7 +103,7 @@ func (l *raftLoop) newGroup(rep *replica) (*raftGroup, error) {
 		PreVote:                   true,
 		StepDownOnRemoval:         true,
 		DisableProposalForwarding: true,
-		Logger:                    raftLogger{l.log.With("shard", g.shard, "replica", g.id)},
+		Logger:                    raftLogger{l.core.log.With("shard", g.shard, "replica", g.id)},
 	})
 	if err != nil {
 		return nil, fmt.Errorf("start raft of shard %s: %w", g.shard, err)
@@ -159,7 +159,7 @@ func (g *raftGroup) wake() {
 	g.idleTicks = 0
 	if g.asleep {
 		g.asleep = false
-		g.log.Debug("shard woke up", "shard", g.shard)
+		g.core.log.Debug("shard woke up", "shard", g.shard)
 	}
 	g.loop.dirtyGroups = append(g.loop.dirtyGroups, g)
 }
@@ -205,7 +205,7 @@ func (g *raftGroup) step(from ident.BoxID, m *pb.Message) {
 		return
 	}
 	if err := g.validateMessage(from, m); err != nil {
-		g.log.Warn("raft message refused", "shard", g.shard, "box", from.Short(), "type", m.GetType(), "err", err)
+		g.core.log.Warn("raft message refused", "shard", g.shard, "box", from.Short(), "type", m.GetType(), "err", err)
 		return
 	}
 	if !g.admitElectionMessage(from, m) || !g.isConsistent(from, m) || g.wouldSplitVote(m) {
@@ -271,8 +271,8 @@ func (g *raftGroup) stepRemote(from ident.BoxID, m *pb.Message) {
 			panic(r)
 		}
 		if last, err := g.localReplica.Log.LastIndex(); err == nil && m.GetType() == pb.MsgHeartbeat && m.GetCommit() > last {
-			g.log.Error("raft log ends before an index that it acknowledged", "shard", g.shard, "last", last, "promised", m.GetCommit())
-			g.hooks.onLogLost(g)
+			g.core.log.Error("raft log ends before an index that it acknowledged", "shard", g.shard, "last", last, "promised", m.GetCommit())
+			g.core.hooks.onLogLost(g)
 			return
 		}
 		g.localReplica.fail(fmt.Errorf("raft could not process a message from %s: %v", from.Short(), r))
@@ -326,11 +326,11 @@ func (g *raftGroup) setLeader(id ident.ReplicaID) {
 	clear(g.stateComparisons)
 	g.indexAtLastHeartbeat, g.writeHold = g.lastIndex, voterRemovalWriteHold{}
 	if id == 0 {
-		g.leaderlessSince = g.now()
+		g.leaderlessSince = g.core.now()
 	} else {
 		g.leaderlessSince, g.fastElection = time.Time{}, fastElection{}
 	}
-	g.log.Info("leader changed", "shard", g.shard, "replica", id, "box", g.boxOf(id).Short(), "term", g.rawNode.BasicStatus().GetTerm())
+	g.core.log.Info("leader changed", "shard", g.shard, "replica", id, "box", g.boxOf(id).Short(), "term", g.rawNode.BasicStatus().GetTerm())
 	moved := g.leaderChanged
 	g.leaderChanged = make(chan struct{})
 	g.localReplica.publishStatus(g)
@@ -385,22 +385,22 @@ func (g *raftGroup) writeToLog(m *pb.Message) {
 		w.Snapshot = s.GetMetadata()
 	}
 	w.OnDone = func(err error) {
-		g.loopQueue.put(func() {
-			g.loop.logWatchdog.writeFinished(g.now())
+		g.core.loopQueue.put(func() {
+			g.loop.logWatchdog.writeFinished(g.core.now())
 			if err != nil {
 				g.loop.stopWith(fmt.Errorf("raft log: %w", err))
 				return
 			}
 			if w.Snapshot != nil {
 				if err := g.localReplica.FinishLogReset(); err != nil {
-					g.log.Warn("cannot finish raft log reset", "shard", g.shard, "err", err)
+					g.core.log.Warn("cannot finish raft log reset", "shard", g.shard, "err", err)
 				}
 			}
 			g.deliverResponses(m.GetResponses())
 		})
 	}
-	g.loop.logWatchdog.writeStarted(g.now())
-	g.cfg.RaftLog.Submit(w)
+	g.loop.logWatchdog.writeStarted(g.core.now())
+	g.core.cfg.RaftLog.Submit(w)
 }
 
 // deliverResponses delivers the messages that had to wait for a storage write.
@@ -425,8 +425,8 @@ func (g *raftGroup) send(m *pb.Message) {
 		return
 	}
 	if m.GetType() == pb.MsgSnap {
-		g.snapshotsInFlight[to] = g.now()
-		g.log.Info("sending snapshot", "shard", g.shard, "replica", to, "index", m.GetSnapshot().GetMetadata().GetIndex())
+		g.snapshotsInFlight[to] = g.core.now()
+		g.core.log.Info("sending snapshot", "shard", g.shard, "replica", to, "index", m.GetSnapshot().GetMetadata().GetIndex())
 	}
 	if g.loop.departed.shouldWithhold(box, g.shard, m) {
 		return // as if the network had dropped the message
@@ -454,7 +454,7 @@ func (g *raftGroup) onApplied(changes []*pb.ConfChangeV2, index uint64, response
 	}
 	if len(changes) > 0 {
 		g.membership = *g.localReplica.Membership()
-		g.log.Info("members changed", "shard", g.shard, "index", index, "members", g.membership.String())
+		g.core.log.Info("members changed", "shard", g.shard, "index", index, "members", g.membership.String())
 		g.wake()
 	}
 	g.deliverResponses(responses)
@@ -498,7 +498,7 @@ func (g *raftGroup) sleepIfIdle() {
 		}
 	}
 	g.asleep = true
-	g.log.Debug("shard sleeps", "shard", g.shard, "term", g.term, "index", last)
+	g.core.log.Debug("shard sleeps", "shard", g.shard, "term", g.term, "index", last)
 }
 
 // handleSleep stops the group's Raft ticks at the leader's request, provided that the local replica

@@ -35,7 +35,7 @@ func (g *raftGroup) isConsistent(from ident.BoxID, m *pb.Message) bool {
 	case pb.MsgApp, pb.MsgSnap:
 		index, sameTerm := g.firstDifference(m)
 		if sameTerm || index != 0 && index <= g.localReplica.AppliedIndex() {
-			g.hooks.onDiverged(g, from, m.GetTerm(), m.GetCommit())
+			g.core.hooks.onDiverged(g, from, m.GetTerm(), m.GetCommit())
 			return false
 		}
 		return index == 0 || index > st.GetCommit() // drop a conflict with a committed entry; it is resent and handled once that is applied
@@ -50,7 +50,7 @@ func (g *raftGroup) checkAppendResponse(m *pb.Message) bool {
 	if !g.isLeader() || m.GetTerm() != g.term || m.GetReject() || m.GetIndex() <= g.lastIndex {
 		return true
 	}
-	if g.watermarks.IsEnabled() { // only from format level 2: an older follower would force one election after another
+	if g.core.watermarks.IsEnabled() { // only from format level 2: an older follower would force one election after another
 		g.loop.jumpToUnusedFutureTerm(g.localReplica, vouchRequest{Replica: ident.ReplicaID(m.GetFrom())})
 	}
 	return false
@@ -156,7 +156,7 @@ func (r *replica) checkContainedIn(path string) error {
 	defer theirs.Close()
 	return r.State.View(func(m kv.Reader) error {
 		return theirs.View(func(t kv.Reader) error {
-			if !r.circleFSM.View(t).IsSuccessorOf(r.circleFSM.View(m)) || !(catalog.View{Reader: t}).IsSuccessorOf(catalog.View{Reader: m}) {
+			if !r.core.circleFSM.View(t).IsSuccessorOf(r.core.circleFSM.View(m)) || !(catalog.View{Reader: t}).IsSuccessorOf(catalog.View{Reader: m}) {
 				return errDiverged
 			}
 			return nil
@@ -192,14 +192,14 @@ func (g *raftGroup) compareChecksum(id ident.ReplicaID, reported stateChecksum) 
 // a lower level.
 func (g *raftGroup) isStateVerified(id ident.ReplicaID) bool {
 	// mutant: complete without comparing
-	return id == g.id || g.stateComparisons[id].equal || !g.watermarks.IsEnabled()
+	return id == g.id || g.stateComparisons[id].equal || !g.core.watermarks.IsEnabled()
 }
 
 // needsComparison reports whether a replica's state has not been found equal yet, or the local
 // state has changed since it was.
 func (g *raftGroup) needsComparison(id ident.ReplicaID) bool {
 	l := g.stateComparisons[id]
-	return g.watermarks.IsEnabled() && (!l.equal || l.reported.Index != g.localReplica.AppliedIndex())
+	return g.core.watermarks.IsEnabled() && (!l.equal || l.reported.Index != g.localReplica.AppliedIndex())
 }
 
 // expectedChecksum returns the leader's state checksum for the index at which replica id reported a
@@ -223,7 +223,7 @@ func (g *raftGroup) expectedChecksum(id ident.ReplicaID) stateChecksum {
 // diverged.
 func (g *raftGroup) handleExpectedChecksum(from ident.BoxID, v stateChecksum) {
 	if own := g.checksumAt(v.Index); own.Index != 0 && own != v && from == g.leaderBox() {
-		g.hooks.onDiverged(g, from, g.term, v.Index)
+		g.core.hooks.onDiverged(g, from, g.term, v.Index)
 	}
 }
 
@@ -247,6 +247,6 @@ func (g *raftGroup) reproposeDroppedWrites(m *pb.Message) {
 	})
 	// mutant: drop what raft takes back
 	if len(ws) > 0 {
-		g.spawn(func(context.Context) { g.hooks.onWritesDropped(g.shard, ws) })
+		g.core.spawn(func(context.Context) { g.core.hooks.onWritesDropped(g.shard, ws) })
 	}
 }

@@ -20,7 +20,7 @@ func (l *raftLoop) mayMissChunks(box ident.BoxID, shard ident.ShardID) bool {
 		return false
 	case g == nil:
 		return true
-	case box == l.cfg.Box:
+	case box == l.core.cfg.Box:
 		return g.localReplica.missingChunks.mayHaveMissing()
 	}
 	return !g.chunkProgress[g.membership.ReplicaOnBox(box)].isComplete()
@@ -72,7 +72,7 @@ func (g *raftGroup) handleChunkProgress(t progressReport) {
 	if !sending || !ok || t.ReceivingSnapshot {
 		return
 	}
-	if t.Applied >= pr.PendingSnapshot || g.now().Sub(since) > snapshotStartTimeout {
+	if t.Applied >= pr.PendingSnapshot || g.core.now().Sub(since) > snapshotStartTimeout {
 		g.handleSnapshotFailure(snapshotFailure{g.shard, t.From})
 	}
 }

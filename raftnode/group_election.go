@@ -45,7 +45,7 @@ func (b electionCandidate) isBetterThan(o electionCandidate) bool {
 func (l *raftLoop) replaceOverdueLeader(box ident.BoxID, attemptTime time.Duration) {
 	for _, g := range l.groups {
 		if g.leaderBox() == box && g.mayVote() && g.membership.IsMajority(g.membership.FilterReplicasByBox(l.heartbeats.isResponsive)) {
-			g.log.Info("leader is overdue", "shard", g.shard, "box", box.Short())
+			g.core.log.Info("leader is overdue", "shard", g.shard, "box", box.Short())
 			g.startFastElection(attemptTime)
 		}
 	}
@@ -61,7 +61,7 @@ func (g *raftGroup) mayVote() bool {
 func (g *raftGroup) startFastElection(attemptTime time.Duration) {
 	g.wake()
 	_ = g.rawNode.ForgetLeader() // otherwise Raft would reject other candidates; never fails on a follower
-	g.fastElection = fastElection{ticksLeft: raftElectionTicks, retryTicks: int(attemptTime/g.cfg.TickInterval) + 1}
+	g.fastElection = fastElection{ticksLeft: raftElectionTicks, retryTicks: int(attemptTime/g.core.cfg.TickInterval) + 1}
 	if !g.localReplica.isBehindWatermark() {
 		g.fastElection.bestCandidate = electionCandidate{g.id, g.localReplica.LastLogPosition()}
 	}

@@ -28,14 +28,14 @@ func (l *raftLoop) raiseLevelIfReady() {
 	}
 	var resubmit circlestate.SetBoxSettings
 	var ready, readsHigher bool
-	err := l.circle.ViewCircleState(func(v circlestate.View) error {
-		resubmit.Settings = v.BoxSettings(l.cfg.Box)
-		readsHigher = resubmit.Settings.SupportedLevel > v.Level() && v.Roster().IsActive(l.cfg.Box)
+	err := l.core.circle.ViewCircleState(func(v circlestate.View) error {
+		resubmit.Settings = v.BoxSettings(l.core.cfg.Box)
+		readsHigher = resubmit.Settings.SupportedLevel > v.Level() && v.Roster().IsActive(l.core.cfg.Box)
 		ready = readsHigher && v.CanRaiseLevel()
 		return nil
 	})
 	if err == nil && readsHigher && g.confirmBoxLevels() && ready {
-		c := circlestate.Command{Proposer: l.cfg.Box, SetBoxSettings: &resubmit}
+		c := circlestate.Command{Proposer: l.core.cfg.Box, SetBoxSettings: &resubmit}
 		rand.Read(c.ID[:])
 		g.proposeSettings(c)
 	}
@@ -46,7 +46,7 @@ func (l *raftLoop) raiseLevelIfReady() {
 // command that may raise the level, until it is certain which level each box supports.
 func (g *raftGroup) checkCommandLevel(body []byte) error {
 	c, err := circlestate.DecodeCommand(body)
-	switch level := g.circle.Level(); {
+	switch level := g.core.circle.Level(); {
 	case err != nil:
 		return err
 	case c.RequiredLevel() > level:
@@ -71,7 +71,7 @@ func (g *raftGroup) isFullyApplied() bool {
 // If there is such a record, the method proposes to clear it and returns false.
 func (g *raftGroup) confirmBoxLevels() bool {
 	var resets []circlestate.Command
-	err := g.circle.ViewCircleState(func(v circlestate.View) error {
+	err := g.core.circle.ViewCircleState(func(v circlestate.View) error {
 		resets = v.LevelResetCommands()
 		return v.Err()
 	})
@@ -87,13 +87,13 @@ func (g *raftGroup) confirmBoxLevels() bool {
 // proposeSettings proposes a SetBoxSettings command without waiting for it. If the command is lost, it is
 // proposed again at a later heartbeat.
 func (g *raftGroup) proposeSettings(c circlestate.Command) {
-	c.Time = max(g.now().UnixMilli(), c.SetBoxSettings.Settings.UpdatingUntil) // never before UpdatingUntil, so that clock skew cannot get the command rejected
+	c.Time = max(g.core.now().UnixMilli(), c.SetBoxSettings.Settings.UpdatingUntil) // never before UpdatingUntil, so that clock skew cannot get the command rejected
 	b, err := circlestate.EncodeCommand(c)
 	if err == nil {
 		g.wake()
 		err = g.rawNode.Propose(entry.Entry{Kind: entry.KindCommand, Body: b}.Encode())
 	}
 	if err != nil {
-		g.log.Debug("cannot resubmit box settings", "box", c.Proposer.Short(), "err", err)
+		g.core.log.Debug("cannot resubmit box settings", "box", c.Proposer.Short(), "err", err)
 	}
 }

@@ -17,7 +17,7 @@ import (
 // towards its placement, the set of replicas that the circle state assigns to it. It runs on the
 // Raft loop.
 func (l *raftLoop) reconcileMemberships() {
-	wanted := l.placements.current(l.circle)
+	wanted := l.placements.current(l.core.circle)
 	for shard, g := range l.groups {
 		if wanted == nil || !g.isLeader() {
 			continue
@@ -28,8 +28,8 @@ func (l *raftLoop) reconcileMemberships() {
 			g.reconcileMembership(p.Replicas)
 		}
 		// mutant: a number at two boxes stays so
-		if m := *g.localReplica.Membership(); p.ReplicaIDOnBox(l.cfg.Box) == g.id && slices.ContainsFunc(p.Replicas, m.HasReplicaIDConflict) {
-			l.hooks.onReplicaIDClash(shard, p, m)
+		if m := *g.localReplica.Membership(); p.ReplicaIDOnBox(l.core.cfg.Box) == g.id && slices.ContainsFunc(p.Replicas, m.HasReplicaIDConflict) {
+			l.core.hooks.onReplicaIDClash(shard, p, m)
 		}
 		g.indexAtLastHeartbeat = g.lastIndex
 	}
@@ -182,7 +182,7 @@ func (g *raftGroup) isPromotable(id ident.ReplicaID) bool {
 // hasStableContact reports whether a replica's box has been online without interruption for
 // [Config.SecondVoterDelay].
 func (g *raftGroup) hasStableContact(id ident.ReplicaID) bool {
-	return g.now().Sub(g.loop.heartbeats.onlineSince(g.boxOf(id))) >= g.cfg.SecondVoterDelay
+	return g.core.now().Sub(g.loop.heartbeats.onlineSince(g.boxOf(id))) >= g.core.cfg.SecondVoterDelay
 }
 
 // transferLeadership transfers leadership to one of the target replicas that is a voter and online.
@@ -215,12 +215,12 @@ func (g *raftGroup) proposeConfChange(boxes map[ident.ReplicaID]ident.BoxID, par
 	}
 	g.wake()
 	if err := g.rawNode.ProposeConfChange(cc); err != nil {
-		g.log.Debug("conf change not proposed", "shard", g.shard, "err", err)
+		g.core.log.Debug("conf change not proposed", "shard", g.shard, "err", err)
 		return false
 	}
 	g.hasUnloggedConfChange = true
 	g.writeHold = voterRemovalWriteHold{}
-	g.log.Info("conf change proposed", "shard", g.shard, "change", pb.ConfChangesToString(parts))
+	g.core.log.Info("conf change proposed", "shard", g.shard, "change", pb.ConfChangesToString(parts))
 	return true
 }
 

@@ -10,14 +10,14 @@ import "redhen/provision/ident"
 // failed earlier.
 func (l *raftLoop) queryMembership() {
 	if len(l.failedReplicaCreations) > 0 {
-		l.hooks.reconcile()
+		l.core.hooks.reconcile()
 	}
 	for shard, g := range l.groups {
 		if g.memberStatus != statusUnplaced {
 			continue
 		}
 		q := membershipQuery{shard, g.id, g.localReplica.AppliedIndex(), g.compareBeforeRemoval}
-		for _, box := range l.circle.holders(shard) {
+		for _, box := range l.core.circle.holders(shard) {
 			if l.heartbeats.isOnline(box) {
 				l.enqueueMessage(box, func(f *frame) { f.MembershipQueries = append(f.MembershipQueries, q) }, 32)
 			}
@@ -36,7 +36,7 @@ func (l *raftLoop) handleMembershipMessages(from ident.BoxID, f frame) {
 		g := l.groups[t.Shard]
 		if g != nil && g.id == t.To && g.memberStatus == statusUnplaced {
 			transition(&g.memberStatus, statusRemoved)
-			l.hooks.reconcile()
+			l.core.hooks.reconcile()
 		}
 	}
 }
@@ -55,6 +55,6 @@ func (g *raftGroup) setPlaced(isPlaced bool) {
 		transition(&g.memberStatus, statusPlaced)
 	case !isPlaced && g.memberStatus == statusPlaced:
 		transition(&g.memberStatus, statusUnplaced)
-		g.compareBeforeRemoval = g.watermarks.IsEnabled() && (g.leaderID == 0 || g.isLeaderless() || g.membership.IsSoleVoter(g.id))
+		g.compareBeforeRemoval = g.core.watermarks.IsEnabled() && (g.leaderID == 0 || g.isLeaderless() || g.membership.IsSoleVoter(g.id))
 	}
 }

@@ -41,7 +41,7 @@ type localSnapshot struct {
 func (r *replica) snapshotForRaft() (*pb.Snapshot, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if s := r.snapshot; s != nil && r.now().Sub(s.createdAt) < snapshotMaxAge && proto.Equal(s.meta.GetConfState(), r.Membership().RaftConf) {
+	if s := r.snapshot; s != nil && r.core.now().Sub(s.createdAt) < snapshotMaxAge && proto.Equal(s.meta.GetConfState(), r.Membership().RaftConf) {
 		return &pb.Snapshot{Metadata: s.meta, Data: wire.MustMarshal(s.ref)}, nil
 	}
 	if !r.snapshotInProgress {
@@ -58,14 +58,14 @@ func (r *replica) makeSnapshot() {
 	defer r.mu.Unlock()
 	r.snapshotInProgress = false
 	if err != nil {
-		r.log.Warn("cannot create snapshot", "shard", r.Shard, "err", err)
+		r.core.log.Warn("cannot create snapshot", "shard", r.Shard, "err", err)
 		return
 	}
 	if old := r.snapshot; old != nil && old.path != s.path {
 		r.withdrawSnapshot(old)
 	}
 	r.snapshot = s
-	r.chunkSync.OfferFile(s.ref.Name, s.path)
+	r.core.chunkSync.OfferFile(s.ref.Name, s.path)
 }
 
 // copyState copies a state to a file whose name starts with prefix.
@@ -79,9 +79,9 @@ func (r *replica) copyState(source *replicadir.Replica, prefix string) (*localSn
 		meta: &pb.SnapshotMetadata{
 			Index: proto.Uint64(c.Index), Term: proto.Uint64(c.Term), ConfState: source.Membership().RaftConf,
 		},
-		ref:       snapshotRef{r.cfg.Box, fmt.Sprintf("%s-%d", r.Shard, c.Index), c.Size, c.Hash},
+		ref:       snapshotRef{r.core.cfg.Box, fmt.Sprintf("%s-%d", r.Shard, c.Index), c.Size, c.Hash},
 		path:      path,
-		createdAt: r.now(),
+		createdAt: r.core.now(),
 	}, nil
 }
 
@@ -90,7 +90,7 @@ func (r *replica) copyState(source *replicadir.Replica, prefix string) (*localSn
 func (r *replica) expireSnapshots(sending bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if e := r.logEndSnapshot; e != nil && r.now().Sub(e.createdAt) > snapshotFetchTimeout {
+	if e := r.logEndSnapshot; e != nil && r.core.now().Sub(e.createdAt) > snapshotFetchTimeout {
 		r.withdrawSnapshot(e)
 		r.logEndSnapshot = nil
 	}
@@ -98,15 +98,15 @@ func (r *replica) expireSnapshots(sending bool) {
 	switch {
 	case s == nil:
 	case sending:
-		s.createdAt = r.now()
-	case r.now().Sub(s.createdAt) > 5*snapshotMaxAge:
+		s.createdAt = r.core.now()
+	case r.core.now().Sub(s.createdAt) > 5*snapshotMaxAge:
 		r.withdrawSnapshot(s)
 		r.snapshot = nil
 	}
 }
 
 func (r *replica) withdrawSnapshot(s *localSnapshot) {
-	r.chunkSync.StopOfferingFile(s.ref.Name)
+	r.core.chunkSync.StopOfferingFile(s.ref.Name)
 	os.Remove(s.path)
 }
 
@@ -127,25 +127,25 @@ func (g *raftGroup) fetchSnapshot(from ident.BoxID, m *pb.Message) {
 	}
 	var ref snapshotRef
 	if err := wire.Unmarshal(m.GetSnapshot().GetData(), &ref); err != nil || ref.Box != from {
-		g.log.Warn("invalid snapshot message", "shard", g.shard, "box", from.Short(), "err", err)
+		g.core.log.Warn("invalid snapshot message", "shard", g.shard, "box", from.Short(), "err", err)
 		return
 	}
 	if m.GetSnapshot().GetMetadata().GetIndex() <= g.localReplica.AppliedIndex() {
 		g.stepRemote(from, m) // the snapshot is not needed; Raft responds with the index that it already has
 		return
 	}
-	ctx, cancel := context.WithCancel(g.lifetimeCtx)
+	ctx, cancel := context.WithCancel(g.core.lifetimeCtx)
 	transition(&g.snapshotPhase, snapshotFetching)
 	g.snapshotFetch = snapshotFetch{from: from, term: m.GetTerm(), cancel: cancel}
 	dst := g.localReplica.receivedSnapshotPath(m.GetSnapshot().GetMetadata().GetIndex())
-	g.spawn(func(context.Context) {
+	g.core.spawn(func(context.Context) {
 		defer cancel()
 		g.localReplica.removeReceivedSnapshots(dst)
-		err := g.chunkSync.FetchFile(ctx, from, ref.Name, dst, ref.Size, ref.Hash)
+		err := g.core.chunkSync.FetchFile(ctx, from, ref.Name, dst, ref.Size, ref.Hash)
 		if err == nil {
 			err = g.localReplica.checkContainedIn(dst)
 		}
-		g.loopQueue.put(func() { g.onSnapshotFetched(from, m, err) })
+		g.core.loopQueue.put(func() { g.onSnapshotFetched(from, m, err) })
 	})
 }
 
@@ -182,8 +182,8 @@ func (g *raftGroup) onSnapshotFetched(from ident.BoxID, m *pb.Message, err error
 		return
 	}
 	if index := m.GetSnapshot().GetMetadata().GetIndex(); errors.Is(err, errDiverged) && index > g.localReplica.AppliedIndex() {
-		_ = os.Rename(g.localReplica.receivedSnapshotPath(index), g.replicaDir.ShardPath(g.shard, statedir.SuffixPeerState)) // on error, the state is fetched again
-		g.hooks.onDiverged(g, from, m.GetTerm(), index)
+		_ = os.Rename(g.localReplica.receivedSnapshotPath(index), g.core.replicaDir.ShardPath(g.shard, statedir.SuffixPeerState)) // on error, the state is fetched again
+		g.core.hooks.onDiverged(g, from, m.GetTerm(), index)
 	}
 	if err == nil {
 		g.stepRemote(from, m)
@@ -193,7 +193,7 @@ func (g *raftGroup) onSnapshotFetched(from ident.BoxID, m *pb.Message, err error
 		}
 		err = errors.New("raft ignored the snapshot")
 	}
-	g.log.Info("snapshot was not installed", "shard", g.shard, "box", from.Short(), "err", err)
+	g.core.log.Info("snapshot was not installed", "shard", g.shard, "box", from.Short(), "err", err)
 	g.sendSnapshotFailure(from)
 }
 
@@ -222,7 +222,7 @@ func (g *raftGroup) checkSnapshotsInFlight() {
 		switch {
 		case !ok || pr.PendingSnapshot == 0:
 			delete(g.snapshotsInFlight, id)
-		case !g.loop.heartbeats.isOnline(g.boxOf(id)) || g.now().Sub(since) > snapshotFetchTimeout:
+		case !g.loop.heartbeats.isOnline(g.boxOf(id)) || g.core.now().Sub(since) > snapshotFetchTimeout:
 			g.handleSnapshotFailure(snapshotFailure{g.shard, id})
 		}
 	}

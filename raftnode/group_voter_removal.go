@@ -39,7 +39,7 @@ func (g *raftGroup) shouldDelayWrite(holders []ident.ReplicaID) bool {
 }
 
 func (g *raftGroup) isHoldingWrites(target []ident.ReplicaID) bool {
-	return len(target) > 0 && slices.Equal(g.writeHold.futureVoters, target) && g.now().Sub(g.writeHold.startedAt) < writeHoldDuration
+	return len(target) > 0 && slices.Equal(g.writeHold.futureVoters, target) && g.core.now().Sub(g.writeHold.startedAt) < writeHoldDuration
 }
 
 // canShrinkTo reports whether the voters that are not in target may be removed. A majority of
@@ -60,9 +60,9 @@ func (g *raftGroup) canShrinkTo(target []ident.ReplicaID) bool {
 	if g.isHoldingWrites(target) {
 		return g.majorityHasAllChunks(target)
 	}
-	if now := g.now(); !slices.Equal(g.writeHold.futureVoters, target) || now.Sub(g.writeHold.startedAt) > g.writeHold.cooldown() {
+	if now := g.core.now(); !slices.Equal(g.writeHold.futureVoters, target) || now.Sub(g.writeHold.startedAt) > g.writeHold.cooldown() {
 		g.writeHold = voterRemovalWriteHold{futureVoters: slices.Clone(target), startIndex: g.lastIndex, startedAt: now}
-		g.log.Debug("a voter is to leave", "shard", g.shard, "stay", target, "tail", g.lastIndex)
+		g.core.log.Debug("a voter is to leave", "shard", g.shard, "stay", target, "tail", g.lastIndex)
 	}
 	return false
 }

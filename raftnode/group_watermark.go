@@ -17,7 +17,7 @@ import (
 // this replica having, if the local disk has lost that entry and the log has not caught up yet.
 // Otherwise it returns false.
 func (r *replica) unreachedWatermark() (entry.Position, bool) {
-	f, ok := r.watermarks.RollbackOf(r.Shard, r.ID)
+	f, ok := r.core.watermarks.RollbackOf(r.Shard, r.ID)
 	return f.LastKnownCommit, ok && !f.IsRecoveryAbandoned && !r.LastLogPosition().IsAtLeast(f.LastKnownCommit)
 }
 
@@ -36,7 +36,7 @@ func (g *raftGroup) admitElectionMessage(from ident.BoxID, m *pb.Message) bool {
 	default:
 		return true
 	}
-	if g.watermarks.IsAwaitingReportFrom(from) {
+	if g.core.watermarks.IsAwaitingReportFrom(from) {
 		g.deferredVotes[from] = m
 		return false
 	}
@@ -49,7 +49,7 @@ func (g *raftGroup) admitElectionMessage(from ident.BoxID, m *pb.Message) bool {
 // awaitsRollbackCheck reports whether this replica is the only voter, and so needed no votes, and
 // has yet to hear from the given box whether the local disk has lost data.
 func (g *raftGroup) awaitsRollbackCheck(to ident.BoxID) bool {
-	return g.membership.IsSoleVoter(g.id) && g.watermarks.IsAwaitingReportFrom(to)
+	return g.membership.IsSoleVoter(g.id) && g.core.watermarks.IsAwaitingReportFrom(to)
 }
 
 // onWatermarksReported resumes the election messages that waited for the box from. It is called
@@ -69,8 +69,8 @@ func (l *raftLoop) onWatermarksReported(from ident.BoxID) {
 // a committed entry that the local disk has lost. A sole voter resumes immediately at startup, but
 // it may only appear to be the sole voter because its disk was rolled back.
 func (g *raftGroup) checkSoleVoterRollback(from ident.BoxID) {
-	if f, ok := g.watermarks.RollbackOf(g.shard, g.id); ok && f.ReportedBy == from && g.membership.IsSoleVoter(g.id) {
-		g.hooks.onDiverged(g, from, f.LastKnownCommit.Term, f.LastKnownCommit.Index)
+	if f, ok := g.core.watermarks.RollbackOf(g.shard, g.id); ok && f.ReportedBy == from && g.membership.IsSoleVoter(g.id) {
+		g.core.hooks.onDiverged(g, from, f.LastKnownCommit.Term, f.LastKnownCommit.Index)
 	}
 }
 
@@ -82,7 +82,7 @@ func (g *raftGroup) handleOtherReplicaID(id ident.ReplicaID) {
 	if g.shard != ident.CircleShard || id < g.id || g.localReplica.timeWithoutLeader() < 2*partitionTimeout && !g.membership.IsSoleVoter(g.id) {
 		return
 	}
-	if _, was := g.watermarks.RollbackOf(g.shard, id); was {
-		g.hooks.onLogLost(g)
+	if _, was := g.core.watermarks.RollbackOf(g.shard, id); was {
+		g.core.hooks.onLogLost(g)
 	}
 }

@@ -66,8 +66,8 @@ func TestJournal_CorruptionBlocksGC(t *testing.T) {
 			if err := n.gcRoots.checkGCAllowed(t.Context()); !errors.Is(err, ErrJournalCorrupt) {
 				t.Errorf("garbage: %v, want %v", err, ErrJournalCorrupt)
 			}
-			n.health.setError(7, errors.New("the disk is full"))
-			n.health.setError(7, nil)
+			n.core.health.setError(7, errors.New("the disk is full"))
+			n.core.health.setError(7, nil)
 		}
 		if err := n.DiscardQuarantinedJournals(); err != nil {
 			t.Fatal(err)
@@ -84,7 +84,7 @@ func TestJournal_SalvagesReadableWrites(t *testing.T) {
 	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
 		setUpCorruptJournal(t, n, 7)
 		want := []string{"first", "third"}
-		if quarantined := n.health.QuarantinedJournals(); len(quarantined) != 1 || quarantined[0].RecoveredWriteCount != len(want) || !slices.Equal(quarantined[0].LostFileNames, []string{"second"}) {
+		if quarantined := n.core.health.QuarantinedJournals(); len(quarantined) != 1 || quarantined[0].RecoveredWriteCount != len(want) || !slices.Equal(quarantined[0].LostFileNames, []string{"second"}) {
 			t.Errorf("kept aside: %+v, want one of which %d writes were read", quarantined, len(want))
 		}
 		if got := n.listRootNames(7); !slices.Equal(got, want) {
@@ -115,12 +115,12 @@ func TestJournal_SurvivesLossOfItsDirectory(t *testing.T) {
 		n.createLearnerShard(7, keyFromName(t, "other").BoxID())
 		time.Sleep(partitionTimeout + time.Second)
 		_, _, err := n.spaces.Space(7).Write(t.Context(), "", catalog.Op{Kind: catalog.Mkdir, Name: "kept"}, 0)
-		if err := errors.Join(err, n.stopNode(), os.RemoveAll(filepath.Join(n.cfg.Dir, statedir.JournalsDir)), os.Remove(n.spaces.outboxConfig.JournalPaths(7)[2])); err != nil {
+		if err := errors.Join(err, n.stopNode(), os.RemoveAll(filepath.Join(n.core.cfg.Dir, statedir.JournalsDir)), os.Remove(n.spaces.outboxConfig.JournalPaths(7)[2])); err != nil {
 			t.Fatal(err)
 		}
 		n.startNode()
-		if got := n.listRootNames(7); len(got) != 1 || len(n.health.QuarantinedJournals()) != 0 {
-			t.Errorf("readers see %q; damaged: %v", got, n.health.QuarantinedJournals())
+		if got := n.listRootNames(7); len(got) != 1 || len(n.core.health.QuarantinedJournals()) != 0 {
+			t.Errorf("readers see %q; damaged: %v", got, n.core.health.QuarantinedJournals())
 		}
 	})
 }
@@ -131,14 +131,14 @@ func TestJournal_SurvivesLossOfItsDirectory(t *testing.T) {
 func TestJournal_OldEraWritesAreAddedOnce(t *testing.T) {
 	const numWrites = 2*1024 + 1 // more than two batches
 	s, rep := newSpaceWithPendingWrites(t, 0)
-	s.cancelLifetime() // nothing is proposed; the test resolves the writes below
+	s.core.cancelLifetime() // nothing is proposed; the test resolves the writes below
 	for i := range uint64(numWrites) {
 		mustApplyWrite(t, rep, i+2, catalog.Write{
-			ID: catalog.WriteID{Box: s.cfg.Box, Incarnation: 1, Seq: i + 1}, Time: 1,
+			ID: catalog.WriteID{Box: s.core.cfg.Box, Incarnation: 1, Seq: i + 1}, Time: 1,
 			Op: catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: fmt.Sprint(i), ModTime: 1},
 		})
 	}
-	theirs, err := kv.Open(s.replicaDir.ShardPath(rep.Shard, statedir.SuffixPeerState))
+	theirs, err := kv.Open(s.core.replicaDir.ShardPath(rep.Shard, statedir.SuffixPeerState))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -155,7 +155,7 @@ func TestJournal_OldEraWritesAreAddedOnce(t *testing.T) {
 	}
 	go func() {
 		defer close(ended)
-		if err := s.recovery.PrepareBranch(rep.Replica, 1); err != nil {
+		if err := s.core.recovery.PrepareBranch(rep.Replica, 1); err != nil {
 			t.Error(err)
 		}
 	}()

@@ -16,7 +16,7 @@ import (
 // replicaLifecycle starts replicas and ends them (lifecycle_end.go). Higher-level components decide
 // when.
 type replicaLifecycle struct {
-	*nodeCore
+	core     *nodeCore
 	loop     *raftLoop
 	eventLog *eventLogger
 	branches *branchMerger
@@ -25,24 +25,24 @@ type replicaLifecycle struct {
 // createAndWait creates a local replica and waits until it has started. The parameter first is the
 // initial Raft membership if the replica creates the shard, and nil if it joins an existing one.
 func (lc *replicaLifecycle) createAndWait(ctx context.Context, shard ident.ShardID, id ident.ReplicaID, first *confstate.Membership) error {
-	return callOnAndAwait(ctx, lc.loopQueue, func(done func(error)) { done(lc.create(shard, id, first)) })
+	return callOnAndAwait(ctx, lc.core.loopQueue, func(done func(error)) { done(lc.create(shard, id, first)) })
 }
 
 // create creates and starts a replica. It runs on the Raft loop.
 func (lc *replicaLifecycle) create(shard ident.ShardID, id ident.ReplicaID, first *confstate.Membership) error {
-	if lc.replicas.get(shard) != nil {
+	if lc.core.replicas.get(shard) != nil {
 		return fmt.Errorf("shard %s: this box holds a replica already", shard)
 	}
-	if lc.cfg.RaftLog.IsDiskFull() { // creating a replica waits for the log, and the loop must not block
+	if lc.core.cfg.RaftLog.IsDiskFull() { // creating a replica waits for the log, and the loop must not block
 		return fmt.Errorf("shard %s: %w", shard, chunk.ErrDiskFull)
 	}
-	if id <= lc.replicaDir.HighestUsedReplicaID(shard) {
+	if id <= lc.core.replicaDir.HighestUsedReplicaID(shard) {
 		return lc.recreate(shard, id)
 	}
-	if err := lc.replicaDir.DiscardLog(shard); err != nil { // discard log entries left over from a replica that was removed earlier
+	if err := lc.core.replicaDir.DiscardLog(shard); err != nil { // discard log entries left over from a replica that was removed earlier
 		return err
 	}
-	if err := atomicfile.Remove(lc.replicaDir.Replica(shard, id).StatePath + statedir.SuffixStateBackup); err != nil {
+	if err := atomicfile.Remove(lc.core.replicaDir.Replica(shard, id).StatePath + statedir.SuffixStateBackup); err != nil {
 		return err
 	}
 	rep, err := lc.open(shard, id)
@@ -53,7 +53,7 @@ func (lc *replicaLifecycle) create(shard ident.ShardID, id ident.ReplicaID, firs
 		err = rep.Bootstrap(*first)
 	}
 	if err == nil {
-		err = lc.replicaDir.MarkReplicaIDUsed(shard, id)
+		err = lc.core.replicaDir.MarkReplicaIDUsed(shard, id)
 	}
 	if err != nil {
 		return errors.Join(err, rep.State.Close())
@@ -84,11 +84,11 @@ func (lc *replicaLifecycle) recreate(shard ident.ShardID, id ident.ReplicaID) er
 // them.
 func (lc *replicaLifecycle) open(shard ident.ShardID, id ident.ReplicaID) (*replica, error) {
 	var pooled []string
-	if before := lc.replicas.get(shard); before != nil {
+	if before := lc.core.replicas.get(shard); before != nil {
 		pooled, before.pooledRestoreFiles = before.pooledRestoreFiles, nil
 		defer removeFiles(pooled)
 	}
-	files, found, err := lc.replicaDir.Open(shard, id, pooled)
+	files, found, err := lc.core.replicaDir.Open(shard, id, pooled)
 	if err != nil {
 		return nil, err
 	}
@@ -100,7 +100,7 @@ func (lc *replicaLifecycle) open(shard ident.ShardID, id ident.ReplicaID) (*repl
 // replicaFromFiles builds a replica from files that have been opened.
 func (lc *replicaLifecycle) replicaFromFiles(files *replicadir.Replica, found replicadir.OpenResult) *replica {
 	r := lc.newReplica(files)
-	r.replicaCtx, r.cancelReplicaCtx = context.WithCancel(lc.lifetimeCtx)
+	r.replicaCtx, r.cancelReplicaCtx = context.WithCancel(lc.core.lifetimeCtx)
 	r.restoreErr, r.Applier.OnWrite = found.RestoreErr, r.onWriteApplied
 	r.State.OnDamage(r.fail)
 	r.loadCatalogInfo()
@@ -111,7 +111,7 @@ func (lc *replicaLifecycle) replicaFromFiles(files *replicadir.Replica, found re
 		context.AfterFunc(r.replicaCtx, func() { found.SalvagedReplica.State.Close() })
 	}
 	if found.WasStateRestored {
-		lc.health.recordRepairs(r.Shard, repairCounts{states: 1})
+		lc.core.health.recordRepairs(r.Shard, repairCounts{states: 1})
 	}
 	switch {
 	case found.IsLogLost:
@@ -121,28 +121,28 @@ func (lc *replicaLifecycle) replicaFromFiles(files *replicadir.Replica, found re
 	default:
 		return r
 	}
-	lc.log.Error("shard stops", "shard", r.Shard, "replica", r.ID, "err", r.failure())
+	lc.core.log.Error("shard stops", "shard", r.Shard, "replica", r.ID, "err", r.failure())
 	return r
 }
 
 // newReplica returns a replica that can be read once loadCatalogInfo has been called.
 func (lc *replicaLifecycle) newReplica(files *replicadir.Replica) *replica {
-	r := &replica{Replica: files, nodeCore: lc.nodeCore, loop: lc.loop, applyQueue: newWorkQueue(), changeCh: make(chan struct{})}
+	r := &replica{Replica: files, core: lc.core, loop: lc.loop, applyQueue: newWorkQueue(), changeCh: make(chan struct{})}
 	r.missingChunks = newMissingChunks(r)
 	return r
 }
 
 // addAndStart adds a replica to this box's set and starts it.
 func (lc *replicaLifecycle) addAndStart(rep *replica) error {
-	lc.replicas.put(rep)
-	lc.log.Info("replica begins", "shard", rep.Shard, "replica", rep.ID)
+	lc.core.replicas.put(rep)
+	lc.core.log.Info("replica begins", "shard", rep.Shard, "replica", rep.ID)
 	return lc.start(rep)
 }
 
 // start starts running a replica. It is called on the Raft loop, or before the loop runs.
 func (lc *replicaLifecycle) start(rep *replica) error {
 	if rep.currentPhase().needsRepair() {
-		lc.hooks.onNeedsRepair(rep)
+		lc.core.hooks.onNeedsRepair(rep)
 		return nil
 	}
 	g, err := lc.loop.newGroup(rep)
@@ -159,9 +159,9 @@ func (lc *replicaLifecycle) start(rep *replica) error {
 	} else if len(voters) > 0 && voters[0] == g.id && rep.AppliedIndex() == 1 {
 		g.eagerCampaignTicks = raftElectionTicks
 	}
-	lc.spawn(rep.runApplier)
+	lc.core.spawn(rep.runApplier)
 	if rep.Shard != ident.CircleShard {
-		lc.spawn(func(context.Context) { rep.missingChunks.run(rep.replicaCtx) })
+		lc.core.spawn(func(context.Context) { rep.missingChunks.run(rep.replicaCtx) })
 		rep.missingChunks.wakeFetcher()
 	}
 	g.wake()
@@ -183,7 +183,7 @@ func (lc *replicaLifecycle) handleLostLog(g *raftGroup) {
 	rep := g.localReplica
 	rep.fail(ErrLogLost)
 	if err := rep.MarkLogLost(); err != nil {
-		lc.health.setError(g.shard, err)
+		lc.core.health.setError(g.shard, err)
 	}
 	lc.reopen(rep)
 }
@@ -192,12 +192,12 @@ func (lc *replicaLifecycle) handleLostLog(g *raftGroup) {
 // membership. The writes that this box accepted itself are not lost, because they are saved in the
 // journal file, which is kept.
 func (lc *replicaLifecycle) removeFormerMember(g *raftGroup) {
-	if err := lc.replicaDir.MarkReplicaIDUsed(g.shard, g.id); err != nil {
-		lc.health.setError(g.shard, err)
+	if err := lc.core.replicaDir.MarkReplicaIDUsed(g.shard, g.id); err != nil {
+		lc.core.health.setError(g.shard, err)
 		return
 	}
-	if err := lc.recovery.JournalOwnWrites(g.shard); err != nil {
-		lc.health.setError(g.shard, err)
+	if err := lc.core.recovery.JournalOwnWrites(g.shard); err != nil {
+		lc.core.health.setError(g.shard, err)
 		return
 	}
 	lc.endReplica(g.localReplica, endReplicaOptions{disposition: dispositionDelete})

@@ -56,7 +56,7 @@ func (lc *replicaLifecycle) endReplica(rep *replica, e endReplicaOptions) {
 		e.onDone(errReplicaNotActive)
 		return
 	case phase.needsRepair():
-		lc.spawn(rep.runApplier) // a replica that awaits repair has no applier yet
+		lc.core.spawn(rep.runApplier) // a replica that awaits repair has no applier yet
 	}
 	delete(lc.loop.groups, rep.Shard)
 	rep.setPhase(phaseEnding)
@@ -65,7 +65,7 @@ func (lc *replicaLifecycle) endReplica(rep *replica, e endReplicaOptions) {
 		e.onDone(nil)
 		return
 	}
-	lc.cfg.RaftLog.Submit(raftlog.Write{Shard: rep.Shard, OnDone: func(error) {
+	lc.core.cfg.RaftLog.Submit(raftlog.Write{Shard: rep.Shard, OnDone: func(error) {
 		rep.applyQueue.put(func() { lc.runFinalSteps(rep, e) })
 	}})
 }
@@ -80,13 +80,13 @@ func (lc *replicaLifecycle) runFinalSteps(rep *replica, e endReplicaOptions) {
 	next := cmp.Or(e.newID, rep.ID)
 	switch {
 	case err != nil && e.stopOnError:
-		lc.loopQueue.put(func() {
+		lc.core.loopQueue.put(func() {
 			lc.loop.stopWith(fmt.Errorf("move shard %s to replica %d: %w", rep.Shard, next, err))
 			e.onDone(err)
 		})
 	case err != nil: // the disk may be full
-		lc.health.setError(rep.Shard, fmt.Errorf("%w: %w", errNotRepaired, err))
-		lc.loopQueue.put(func() { e.onDone(err) })
+		lc.core.health.setError(rep.Shard, fmt.Errorf("%w: %w", errNotRepaired, err))
+		lc.core.loopQueue.put(func() { e.onDone(err) })
 		if replicadir.FileExists(rep.StatePath) {
 			next = rep.ID
 		}
@@ -94,7 +94,7 @@ func (lc *replicaLifecycle) runFinalSteps(rep *replica, e endReplicaOptions) {
 			lc.openSuccessor(rep, next, func(error) {})
 		}
 	case e.disposition == dispositionBranch:
-		lc.loopQueue.put(func() { e.onDone(lc.convertToBranch(rep)) })
+		lc.core.loopQueue.put(func() { e.onDone(lc.convertToBranch(rep)) })
 	default:
 		lc.openSuccessor(rep, next, e.onDone)
 	}
@@ -106,20 +106,20 @@ func (lc *replicaLifecycle) runFinalSteps(rep *replica, e endReplicaOptions) {
 // block the Raft loop.
 func (lc *replicaLifecycle) openSuccessor(rep *replica, id ident.ReplicaID, onDone func(error)) {
 	if err := rep.State.Close(); err != nil {
-		lc.log.Warn("cannot close state file", "shard", rep.Shard, "err", err)
+		lc.core.log.Warn("cannot close state file", "shard", rep.Shard, "err", err)
 	}
-	for wait := time.Duration(0); sleepCtx(lc.lifetimeCtx, wait); {
-		if rep.Shard != ident.CircleShard && errors.Is(lc.circle.ViewCircleState(func(circlestate.View) error { return nil }), kv.ErrClosed) {
+	for wait := time.Duration(0); sleepCtx(lc.core.lifetimeCtx, wait); {
+		if rep.Shard != ident.CircleShard && errors.Is(lc.core.circle.ViewCircleState(func(circlestate.View) error { return nil }), kv.ErrClosed) {
 			wait = minRetryDelay // restoring a space needs the circle state
 			continue
 		}
 		fresh, err := lc.open(rep.Shard, id)
 		if err != nil {
-			lc.health.setError(rep.Shard, fmt.Errorf("%w: %w", errNotRepaired, err))
+			lc.core.health.setError(rep.Shard, fmt.Errorf("%w: %w", errNotRepaired, err))
 			wait = restoreRetryDelay
 			continue
 		}
-		if callOnAndAwait(lc.lifetimeCtx, lc.loopQueue, func(done func(error)) { onDone(lc.replace(rep, fresh)); done(nil) }) != nil {
+		if callOnAndAwait(lc.core.lifetimeCtx, lc.core.loopQueue, func(done func(error)) { onDone(lc.replace(rep, fresh)); done(nil) }) != nil {
 			fresh.State.Close() // the loop has ended
 		}
 		return
@@ -128,17 +128,17 @@ func (lc *replicaLifecycle) openSuccessor(rep *replica, id ident.ReplicaID, onDo
 
 // replace puts fresh in the place of rep and starts it. It runs on the Raft loop.
 func (lc *replicaLifecycle) replace(rep, fresh *replica) error {
-	lc.replicas.put(fresh)
+	lc.core.replicas.put(fresh)
 	rep.setPhase(phaseEnded)
 	if err := lc.start(fresh); err != nil {
-		lc.health.setError(rep.Shard, err)
+		lc.core.health.setError(rep.Shard, err)
 		return err
 	}
 	for _, resolved := range []error{errNotRepaired, kv.ErrDamaged, kv.ErrClosed} {
-		lc.health.clearErrorIfIs(rep.Shard, resolved)
+		lc.core.health.clearErrorIfIs(rep.Shard, resolved)
 	}
 	rep.notifyChanged()
-	lc.hooks.reconcile() // apply the changes of replica assignments that were skipped during the replacement
+	lc.core.hooks.reconcile() // apply the changes of replica assignments that were skipped during the replacement
 	return nil
 }
 
@@ -149,22 +149,22 @@ func (lc *replicaLifecycle) convertToBranch(rep *replica) error {
 		lc.loop.stopWith(fmt.Errorf("make a branch of shard %s: %w", rep.Shard, err))
 		return err
 	}
-	lc.log.Info("old era put aside", "shard", rep.Shard, "replica", rep.ID)
+	lc.core.log.Info("old era put aside", "shard", rep.Shard, "replica", rep.ID)
 	lc.release(rep, func() {
 		if err := lc.branches.open(rep.BranchPath()); err != nil {
-			lc.health.setError(rep.Shard, err)
+			lc.core.health.setError(rep.Shard, err)
 		}
 	})
-	lc.hooks.reconcile()
+	lc.core.hooks.reconcile()
 	return nil
 }
 
 // remove releases a replica and deletes its files. It runs on the Raft loop.
 func (lc *replicaLifecycle) remove(rep *replica) {
-	lc.log.Info("replica ended", "shard", rep.Shard, "replica", rep.ID)
+	lc.core.log.Info("replica ended", "shard", rep.Shard, "replica", rep.ID)
 	lc.release(rep, func() {
 		if err := errors.Join(rep.State.Close(), rep.RemoveFiles(), rep.removeNameIndex()); err != nil {
-			lc.log.Warn("cannot remove state file", "shard", rep.Shard, "err", err)
+			lc.core.log.Warn("cannot remove state file", "shard", rep.Shard, "err", err)
 		}
 	})
 }
@@ -172,8 +172,8 @@ func (lc *replicaLifecycle) remove(rep *replica) {
 // release removes a replica from this box's set and deletes its Raft log. It queues cleanup to run
 // on the replica's applier goroutine.
 func (lc *replicaLifecycle) release(rep *replica, cleanup func()) {
-	lc.replicas.remove(rep.Shard)
-	lc.cfg.RaftLog.DeleteShard(rep.Shard)
+	lc.core.replicas.remove(rep.Shard)
+	lc.core.cfg.RaftLog.DeleteShard(rep.Shard)
 	rep.applyQueue.put(cleanup)
 	rep.setPhase(phaseEnded)
 }

@@ -12,7 +12,7 @@ import (
 // to that goroutine. The exceptions are receive and the methods that take a context, which go
 // through the loop's work queue.
 type raftLoop struct {
-	*nodeCore
+	core *nodeCore
 
 	groups                 map[ident.ShardID]*raftGroup
 	dirtyGroups            []*raftGroup           // groups with pending work
@@ -30,15 +30,18 @@ type raftLoop struct {
 
 func newRaftLoop(b *nodeCore) *raftLoop {
 	l := &raftLoop{
-		nodeCore: b, groups: map[ident.ShardID]*raftGroup{}, failedReplicaCreations: map[ident.ShardID]bool{},
+		core: b, groups: map[ident.ShardID]*raftGroup{}, failedReplicaCreations: map[ident.ShardID]bool{},
 		outgoingFrames: map[ident.BoxID]*frame{}, outgoingFrameBytes: map[ident.BoxID]int{},
 	}
-	l.heartbeats = &heartbeatTracker{b, l, newKeepaliveSender(b), map[ident.BoxID]*peerHeartbeatState{}}
+	l.heartbeats = &heartbeatTracker{
+		cfg: &b.cfg, log: b.log, bootID: b.bootID, peers: b.peers, watermarks: b.watermarks, interruptions: &b.interruptions,
+		loop: l, keepalive: newKeepaliveSender(b.cfg.Net, b.peers), peerStates: map[ident.BoxID]*peerHeartbeatState{},
+	}
 	return l
 }
 
 func (l *raftLoop) run(ctx context.Context) error {
-	tick := time.NewTicker(l.cfg.TickInterval)
+	tick := time.NewTicker(l.core.cfg.TickInterval)
 	defer tick.Stop()
 	heartbeatTicker := time.NewTicker(heartbeatInterval)
 	defer heartbeatTicker.Stop()
@@ -62,11 +65,11 @@ func (l *raftLoop) run(ctx context.Context) error {
 			l.raiseLevelIfReady()
 			l.reconcileMemberships()
 			l.queryMembership()
-			l.hooks.onHeartbeat()
+			l.core.hooks.onHeartbeat()
 		case <-flush.C:
 			l.flushAll()
-		case <-l.loopQueue.ready:
-			for _, f := range l.loopQueue.drain() {
+		case <-l.core.loopQueue.ready:
+			for _, f := range l.core.loopQueue.drain() {
 				f()
 			}
 		}
@@ -119,22 +122,22 @@ func (l *raftLoop) sendFrame(to ident.BoxID) {
 	delete(l.outgoingFrames, to)
 	delete(l.outgoingFrameBytes, to)
 	if f != nil && !f.isEmpty() {
-		l.cfg.Net.Send(to, encodeFrame(f))
+		l.core.cfg.Net.Send(to, encodeFrame(f))
 	}
 }
 
 // receive accepts a frame from the network and queues it for the loop.
 func (l *raftLoop) receive(from ident.BoxID, b []byte) {
 	if isShortHeartbeat(b) {
-		l.loopQueue.put(func() { l.heartbeats.handleShortHeartbeat(from, b) })
+		l.core.loopQueue.put(func() { l.heartbeats.handleShortHeartbeat(from, b) })
 		return
 	}
 	f, err := decodeFrame(b)
 	if err != nil {
-		l.log.Warn("frame refused", "box", from.Short(), "err", err)
+		l.core.log.Warn("frame refused", "box", from.Short(), "err", err)
 		return
 	}
-	l.loopQueue.put(func() { l.handleFrame(from, f) })
+	l.core.loopQueue.put(func() { l.handleFrame(from, f) })
 }
 
 func (l *raftLoop) handleFrame(from ident.BoxID, f frame) {
@@ -205,7 +208,7 @@ func (l *raftLoop) stopWith(err error) {
 // checkLogHealth hands leadership to other boxes while the local log is full or hangs, because they
 // can still make progress.
 func (l *raftLoop) checkLogHealth() {
-	if l.cfg.RaftLog.IsDiskFull() || l.logWatchdog.isHung(l.now()) {
+	if l.core.cfg.RaftLog.IsDiskFull() || l.logWatchdog.isHung(l.core.now()) {
 		l.transferAllLeadership()
 	}
 }

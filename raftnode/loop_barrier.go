@@ -17,8 +17,8 @@ func (l *raftLoop) readIndex(ctx context.Context, rep *replica) (uint64, error) 
 	ctx, cancel := context.WithTimeout(ctx, readIndexTimeout)
 	defer cancel()
 	got := make(chan uint64, 1)
-	key := string(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, l.bootID), l.readIndexSeq.Add(1)))
-	l.loopQueue.put(func() {
+	key := string(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, l.core.bootID), l.readIndexSeq.Add(1)))
+	l.core.loopQueue.put(func() {
 		if g := l.groups[shard]; g != nil {
 			g.wake()
 			g.pendingReads[key] = func(index uint64) { got <- index }
@@ -31,7 +31,7 @@ func (l *raftLoop) readIndex(ctx context.Context, rep *replica) (uint64, error) 
 	case <-leaderChanged: // Raft has dropped the request
 	case <-ctx.Done():
 	}
-	l.loopQueue.put(func() {
+	l.core.loopQueue.put(func() {
 		if g := l.groups[shard]; g != nil {
 			delete(g.pendingReads, key)
 		}
@@ -52,7 +52,7 @@ const readIndexTimeout = 2 * time.Second
 // barrier waits until local reads of the shard show everything that was committed at the time of
 // the call. It retries until ctx ends.
 func (l *raftLoop) barrier(ctx context.Context, shard ident.ShardID) error {
-	rep := l.replicas.get(shard)
+	rep := l.core.replicas.get(shard)
 	if rep == nil {
 		return ErrSpaceNotFound
 	}

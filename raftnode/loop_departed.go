@@ -47,7 +47,7 @@ func (o departedBoxes) shouldWithhold(box ident.BoxID, shard ident.ShardID, m *p
 func (l *raftLoop) setDeparted(out departedBoxes) {
 	before := l.departed
 	l.departed = out
-	if _, self := out[l.cfg.Box]; self {
+	if _, self := out[l.core.cfg.Box]; self {
 		return
 	}
 	for _, g := range l.groups {

@@ -7,16 +7,25 @@ import (
 	"slices"
 	"time"
 
+	"log/slog"
+
 	"redhen/provision/ident"
+	"redhen/raftnode/network/peer"
+	"redhen/raftnode/network/watermark"
 )
 
 // heartbeatTracker tracks which boxes are online. Each pair of boxes exchanges one heartbeat per
 // second, however many shards they share. It is owned by the Raft loop.
 type heartbeatTracker struct {
-	*nodeCore
-	loop       *raftLoop
-	keepalive  *keepaliveSender
-	peerStates map[ident.BoxID]*peerHeartbeatState
+	cfg           *Config
+	log           *slog.Logger
+	bootID        uint64
+	peers         *peer.Tracker
+	watermarks    *watermark.Tracker
+	interruptions *interruptionCounter
+	loop          *raftLoop
+	keepalive     *keepaliveSender
+	peerStates    map[ident.BoxID]*peerHeartbeatState
 }
 
 // peerHeartbeatState is what has been received from one other box.
@@ -39,7 +48,7 @@ func (b *heartbeatTracker) isOnline(box ident.BoxID) bool {
 		return true
 	}
 	p := b.peerStates[box]
-	return p != nil && !p.lastHeartbeat.IsZero() && b.now().Sub(p.lastHeartbeat) < offlineTimeout
+	return p != nil && !p.lastHeartbeat.IsZero() && b.cfg.Now().Sub(p.lastHeartbeat) < offlineTimeout
 }
 
 // onlineSince returns since when the box has been online without interruption, or zero if it is
@@ -55,9 +64,9 @@ func (b *heartbeatTracker) onlineSince(box ident.BoxID) time.Time {
 func (b *heartbeatTracker) sendAll() {
 	for _, box := range b.peers.OtherMembers() {
 		p := b.stateOf(box)
-		hb := &heartbeat{BootID: b.bootID, SleepingShardsHash: b.loop.sleepingShardsHash(b.cfg.Box, box), SentAt: b.now().UnixNano()}
+		hb := &heartbeat{BootID: b.bootID, SleepingShardsHash: b.loop.sleepingShardsHash(b.cfg.Box, box), SentAt: b.cfg.Now().UnixNano()}
 		if p.pendingEcho != 0 {
-			hb.EchoedSentAt, hb.EchoDelay = p.pendingEcho, b.now().Sub(p.arrivedAt).Nanoseconds()
+			hb.EchoedSentAt, hb.EchoDelay = p.pendingEcho, b.cfg.Now().Sub(p.arrivedAt).Nanoseconds()
 			p.pendingEcho = 0
 		}
 		if b.isOnline(box) {
@@ -78,7 +87,7 @@ func (b *heartbeatTracker) sendTo(to ident.BoxID, p *peerHeartbeatState, hb *hea
 	b.loop.enqueueMessage(to, func(f *frame) { f.Heartbeat = hb }, 64+hb.Watermarks.Size())
 	if p.shouldSendKeepalive() {
 		b.loop.sendFrame(to) // heartbeat first: a new boot ID would make the peer forget the keepalive's effect
-		b.sendKeepalive(to)
+		b.keepalive.send(to)
 	}
 }
 
@@ -113,7 +122,7 @@ func (l *raftLoop) wakeLeaderlessShards() {
 			continue
 		}
 		for _, box := range g.membership.BoxByReplica {
-			if box != l.cfg.Box && l.heartbeats.isOnline(box) {
+			if box != l.core.cfg.Box && l.heartbeats.isOnline(box) {
 				l.enqueueMessage(box, func(f *frame) { f.WakeRequests = append(f.WakeRequests, wakeRequest{shard}) }, 16)
 			}
 		}
@@ -133,7 +142,7 @@ func (b *heartbeatTracker) stateOf(box ident.BoxID) *peerHeartbeatState {
 // the sender if that box is new, back online or restarted. It does the same if the two boxes
 // disagree about which of the shards that the sender leads are idle.
 func (b *heartbeatTracker) handleHeartbeat(from ident.BoxID, hb heartbeat) {
-	p, now := b.stateOf(from), b.now()
+	p, now := b.stateOf(from), b.cfg.Now()
 	fresh := p.lastHeartbeat.IsZero() || p.bootID != hb.BootID
 	if fresh {
 		p.onlineSince = now

@@ -77,15 +77,15 @@ func TestShortHeartbeat_NotSentToOldBox(t *testing.T) {
 				sent.Store(f.Heartbeat.SentAt)
 			}
 		})
-		n.peers.AddMembers([]ident.BoxID{other})
+		n.core.peers.AddMembers([]ident.BoxID{other})
 		time.Sleep(heartbeatInterval / 2)
 		run := func(boot uint64, sendKeepalives bool) {
 			fullCount.Store(0)
 			shortCount.Store(0)
 			for range 10 {
-				net.Send(n.cfg.Box, encodeFrame(&frame{Heartbeat: &heartbeat{BootID: boot, SentAt: time.Now().UnixNano(), EchoedSentAt: sent.Load()}}))
+				net.Send(n.core.cfg.Box, encodeFrame(&frame{Heartbeat: &heartbeat{BootID: boot, SentAt: time.Now().UnixNano(), EchoedSentAt: sent.Load()}}))
 				if sendKeepalives {
-					net.Send(n.cfg.Box, encodeFrame(&frame{}))
+					net.Send(n.core.cfg.Box, encodeFrame(&frame{}))
 				}
 				time.Sleep(heartbeatInterval)
 			}

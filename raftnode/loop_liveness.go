@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/raftnode/network/peer"
+	"redhen/raftnode/network/transport"
 )
 
 // Every frame shows that its sender is alive. A box that sends none for a little longer than the
@@ -64,26 +66,28 @@ func (b *heartbeatTracker) isResponsive(box ident.BoxID) bool {
 	return box == b.cfg.Box || b.isOnline(box) && !b.peerStates[box].overdue
 }
 
-// sendKeepalive sends an empty frame, which shows that this box is alive. Every release accepts
-// one, but only releases that can read short heartbeats send them, so it also announces that
-// ability. It may be called from any goroutine.
-func (b *nodeCore) sendKeepalive(to ident.BoxID) { b.cfg.Net.Send(to, encodeFrame(&frame{})) }
-
 // keepaliveSender sends keepalives while the Raft loop is late with its heartbeats, for example
 // while it waits for the disk. It stops after a while, so that it does not cover for a loop that
 // hangs.
 type keepaliveSender struct {
-	*nodeCore
+	net   transport.Network
+	peers *peer.Tracker
+
 	timer               *time.Timer
 	remainingKeepalives atomic.Int32 // keepalives that may still be sent
 }
 
-func newKeepaliveSender(b *nodeCore) *keepaliveSender {
-	d := &keepaliveSender{nodeCore: b}
+func newKeepaliveSender(net transport.Network, peers *peer.Tracker) *keepaliveSender {
+	d := &keepaliveSender{net: net, peers: peers}
 	d.timer = time.AfterFunc(time.Hour, d.onTimer)
 	d.stop()
 	return d
 }
+
+// send sends an empty frame, which shows that this box is alive. Every release accepts one, but
+// only releases that can read short heartbeats send them, so it also announces that ability. It
+// may be called from any goroutine.
+func (d *keepaliveSender) send(to ident.BoxID) { d.net.Send(to, encodeFrame(&frame{})) }
 
 // reset restarts the timer. It is called at every heartbeat.
 func (d *keepaliveSender) reset() {
@@ -96,7 +100,7 @@ func (d *keepaliveSender) onTimer() {
 		return
 	}
 	for _, box := range d.peers.OtherMembers() {
-		d.sendKeepalive(box)
+		d.send(box)
 	}
 	d.timer.Reset(heartbeatGracePeriod)
 }

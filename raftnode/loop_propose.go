@@ -94,14 +94,14 @@ func (g *raftGroup) moveLeadershipToFrequentWriter(by ident.BoxID) {
 		g.writeStreak = writeStreak{box: by}
 	}
 	g.writeStreak.count++
-	now := g.now()
+	now := g.core.now()
 	to := g.membership.ReplicaOnBox(by)
-	if by == g.cfg.Box || g.writeStreak.count < writesBeforeLeaderTransfer || now.Sub(g.lastLeaderTransfer) < minLeaderTransferInterval ||
+	if by == g.core.cfg.Box || g.writeStreak.count < writesBeforeLeaderTransfer || now.Sub(g.lastLeaderTransfer) < minLeaderTransferInterval ||
 		!g.membership.IsVoter(to) || g.membership.IsJoint() || g.loop.mayMissChunks(by, g.shard) || !g.isCaughtUpToLead(to) {
 		return
 	}
 	g.lastLeaderTransfer = now
-	g.log.Info("leadership follows the writer", "shard", g.shard, "box", by.Short())
+	g.core.log.Info("leadership follows the writer", "shard", g.shard, "box", by.Short())
 	g.rawNode.TransferLeader(uint64(to))
 }
 

@@ -120,7 +120,7 @@ func TestLoop_RejectsOversizedProposal(t *testing.T) {
 			"too large":        {Kind: entry.KindWrite, Body: make([]byte, entry.MaxSize)},
 		} {
 			n.runOnLoopAndWait(func() {
-				if err := n.loop.propose(7, n.cfg.Box, e); err == nil {
+				if err := n.loop.propose(7, n.core.cfg.Box, e); err == nil {
 					t.Errorf("%s: proposed", name)
 				}
 			})
@@ -136,7 +136,7 @@ func TestLeaderHint_OmitsStoppedReplica(t *testing.T) {
 	other := keyFromName(t, "other").BoxID()
 	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
 		g := n.createLeaderShard(7, other)
-		if got := n.proposer.leaderHint(7); got != n.cfg.Box {
+		if got := n.proposer.leaderHint(7); got != n.core.cfg.Box {
 			t.Fatalf("it leads, and points to %q", got)
 		}
 		g.localReplica.fail(errors.New("for the test"))
@@ -163,7 +163,7 @@ func TestLoop_LeaderlessLearnerWakesPeers(t *testing.T) {
 		for range 10 {
 			time.Sleep(time.Second)
 			n.runOnLoopAndWait(func() {
-				n.loop.heartbeats.handleHeartbeat(other, heartbeat{BootID: 1, SleepingShardsHash: n.loop.sleepingShardsHash(other, n.cfg.Box)})
+				n.loop.heartbeats.handleHeartbeat(other, heartbeat{BootID: 1, SleepingShardsHash: n.loop.sleepingShardsHash(other, n.core.cfg.Box)})
 			})
 		}
 		select {
@@ -271,7 +271,7 @@ func (d blockingReadFS) OpenFile(name string, flag int) (vfs.File, error) {
 // is unreachable for its peers, and the status tells them that the box is alive.
 func TestStart_ChunkScanBlocksNothing(t *testing.T) {
 	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
-		if _, err := n.cfg.Chunks.Put([]byte("egg")); err != nil {
+		if _, err := n.core.cfg.Chunks.Put([]byte("egg")); err != nil {
 			t.Fatal(err)
 		}
 		if err := n.stopNode(); err != nil {
@@ -309,11 +309,11 @@ func TestLoop_CoalescesCircleChanges(t *testing.T) {
 		var queued int
 		n.runOnLoopAndWait(func() {
 			for range 1000 {
-				n.hooks.onCircleChanged()
+				n.core.hooks.onCircleChanged()
 			}
-			n.loopQueue.mu.Lock()
-			queued = len(n.loopQueue.pending)
-			n.loopQueue.mu.Unlock()
+			n.core.loopQueue.mu.Lock()
+			queued = len(n.core.loopQueue.pending)
+			n.core.loopQueue.mu.Unlock()
 		})
 		if queued > 1 {
 			t.Errorf("1000 entries of the circle shard: it is followed %d times", queued)
@@ -363,14 +363,14 @@ func TestWrite_StuckWritesDoNotBlockOthers(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			n.spawn(func(nodeCtx context.Context) { s.sendUntilResolved(nodeCtx, p) })
+			n.core.spawn(func(nodeCtx context.Context) { s.sendUntilResolved(nodeCtx, p) })
 		}
 		time.Sleep(10 * time.Second)
 		p, err := s.acceptWrite("", catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: "small"}, false)
 		if err != nil {
 			t.Fatal(err)
 		}
-		n.spawn(func(nodeCtx context.Context) { s.sendUntilResolved(nodeCtx, p) })
+		n.core.spawn(func(nodeCtx context.Context) { s.sendUntilResolved(nodeCtx, p) })
 		select {
 		case <-p.Resolved():
 		case <-time.After(20 * time.Second):
@@ -384,7 +384,7 @@ func TestRead_UnknownShardCreatesNoSpace(t *testing.T) {
 	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
 		net := n.mesh.Join(other)
 		for i := range 10 {
-			s, err := net.Dial(t.Context(), n.cfg.Box, serviceRead)
+			s, err := net.Dial(t.Context(), n.core.cfg.Box, serviceRead)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -408,10 +408,10 @@ func TestWrite_CommitsAfterDependencyIsLost(t *testing.T) {
 		s := n.spaces.Space(7)
 		lost := catalog.WriteID{Box: keyFromName(t, "gone").BoxID(), Incarnation: 1, Seq: 1}
 		w := catalog.Write{
-			ID: catalog.WriteID{Box: n.cfg.Box, Incarnation: 2, Seq: 1}, DependsOn: []catalog.WriteID{lost},
+			ID: catalog.WriteID{Box: n.core.cfg.Box, Incarnation: 2, Seq: 1}, DependsOn: []catalog.WriteID{lost},
 			Op: catalog.Op{Kind: catalog.Put, Node: catalog.NodeIDFor(lost), BaseWrite: lost, Name: "f", Content: &manifest.Content{Size: 1, Inline: []byte("x")}},
 		}
-		if err := n.recovery.JournalWrites(7, []catalog.Write{w}); err != nil {
+		if err := n.core.recovery.JournalWrites(7, []catalog.Write{w}); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(2 * writeDependencyTimeout)

@@ -6,9 +6,12 @@ import (
 	"path/filepath"
 	"time"
 
+	"log/slog"
+
 	"redhen/provision/statedir"
 	"redhen/raftnode/maintenance/gc"
 	"redhen/raftnode/maintenance/scrub"
+	"redhen/raftnode/network/peer"
 	"redhen/raftnode/storage/chunk"
 	"redhen/raftnode/storage/uptime"
 )
@@ -16,8 +19,16 @@ import (
 // maintenanceRunner runs the background maintenance of the data that a box stores. It scrubs the
 // data, repairs corruption, and removes what is no longer needed.
 type maintenanceRunner struct {
-	*nodeCore
-	gcRoots *gcRoots
+	cfg      *Config
+	log      *slog.Logger
+	peers    *peer.Tracker
+	replicas *replicaSet
+	circle   *circleReader
+	contents *contentStore
+	health   *healthTracker
+	activity *activitySignal
+	spawn    spawnFunc
+	gcRoots  *gcRoots
 
 	uptimeClock    *uptime.Clock
 	scrubber       *scrub.Scrubber
@@ -31,7 +42,7 @@ func (u *maintenanceRunner) open() {
 	u.uptimeClock = uptime.Open(filepath.Join(u.cfg.Dir, statedir.UptimeFile), u.log)
 	u.scrubber = scrub.Open(scrub.Config{
 		CheckpointPath: filepath.Join(u.cfg.Dir, statedir.ScrubProgressFile), Chunks: u.cfg.Chunks, VerifyStateFiles: u.verifyStates, Repair: u.repairNow,
-		Logger: u.log, Now: u.now, Interval: u.cfg.ScrubInterval,
+		Logger: u.log, Now: u.cfg.Now, Interval: u.cfg.ScrubInterval,
 	})
 	u.collector = gc.New(gc.Config{
 		Chunks: u.cfg.Chunks, ListNeededChunks: u.gcRoots.visitNeededChunks, CheckBlocked: u.gcRoots.checkGCAllowed, ChunksToRetain: u.gcRoots.unconfirmedChunks, RunningTimeMillis: u.uptimeClock.UptimeMillis,

@@ -50,7 +50,7 @@ func (r *replica) discardPurgedData(ctx context.Context) bool {
 		return false
 	}
 	if err := r.State.ReleaseUnusedPages(ctx); err != nil && !errors.Is(err, errors.ErrUnsupported) {
-		r.log.Warn("cannot trim state file", "shard", r.Shard, "err", err)
+		r.core.log.Warn("cannot trim state file", "shard", r.Shard, "err", err)
 	}
 	compacted := make(chan struct{})
 	r.applyQueue.put(func() {
@@ -73,7 +73,7 @@ func (r *replica) lastErasableIndex() uint64 {
 		if err != nil || len(entries) == 0 {
 			return 0 // the log was compacted in the meantime
 		}
-		if w, ok := entry.ExtractWrite(entries[0]); ok && (w.Op.Kind == catalog.Purge || r.now().Sub(time.UnixMilli(w.Time)) > maxLogEntryAge) {
+		if w, ok := entry.ExtractWrite(entries[0]); ok && (w.Op.Kind == catalog.Purge || r.core.now().Sub(time.UnixMilli(w.Time)) > maxLogEntryAge) {
 			return i
 		}
 	}

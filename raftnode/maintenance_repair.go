@@ -135,10 +135,10 @@ func (r *replica) forEachNeededChunk(ctx context.Context, visit func(chunk.Hash)
 		return nil
 	})
 	if err != nil {
-		r.health.setError(r.Shard, err)
+		r.core.health.setError(r.Shard, err)
 	}
 	for _, c := range indexed {
-		for h, err := range manifest.Walk(ctx, c, r.contents.getLocalChunk) {
+		for h, err := range manifest.Walk(ctx, c, r.core.contents.getLocalChunk) {
 			if err == nil {
 				visit(h)
 			}
@@ -181,7 +181,7 @@ func (r *replica) verifyState(ctx context.Context) error {
 		err = r.PruneQuarantinedFiles(0)
 	}
 	if err != nil {
-		r.log.Warn("cannot check state file", "shard", r.Shard, "err", err)
+		r.core.log.Warn("cannot check state file", "shard", r.Shard, "err", err)
 	}
 	return err
 }
@@ -200,14 +200,14 @@ func (m *missingChunks) audit(ctx context.Context) {
 		return nil
 	})
 	if err != nil {
-		m.rep.health.setError(m.rep.Shard, err)
+		m.rep.core.health.setError(m.rep.Shard, err)
 		return
 	}
 	for _, c := range contents {
 		if ctx.Err() != nil {
 			return
 		}
-		if !m.rep.contents.isFullyLocal(ctx, c) {
+		if !m.rep.core.contents.isFullyLocal(ctx, c) {
 			m.markIncomplete()
 			return
 		}
@@ -218,5 +218,5 @@ func (m *missingChunks) audit(ctx context.Context) {
 // missing.
 func (m *missingChunks) markIncomplete() {
 	m.rescan()
-	m.rep.loopQueue.put(func() { m.rep.loop.reportProgressToLeader(m.rep) })
+	m.rep.core.loopQueue.put(func() { m.rep.loop.reportProgressToLeader(m.rep) })
 }

@@ -52,7 +52,7 @@ func newMissingChunks(rep *replica) *missingChunks {
 // parameter index is that of the log entry that refers to c, and holders are boxes known to have
 // the chunks.
 func (m *missingChunks) enqueue(index uint64, c *manifest.Content, holders []ident.BoxID) {
-	if c == nil || len(c.Chunks) == 0 || m.rep.contents.hasAllChunks(c.Chunks) && c.HashListDepth == 0 {
+	if c == nil || len(c.Chunks) == 0 || m.rep.core.contents.hasAllChunks(c.Chunks) && c.HashListDepth == 0 {
 		return
 	}
 	m.mu.Lock()
@@ -61,7 +61,7 @@ func (m *missingChunks) enqueue(index uint64, c *manifest.Content, holders []ide
 	m.mu.Unlock()
 	m.wakeFetcher()
 	if first {
-		m.rep.loopQueue.put(func() { m.rep.loop.reportProgressToLeader(m.rep) })
+		m.rep.core.loopQueue.put(func() { m.rep.loop.reportProgressToLeader(m.rep) })
 	}
 }
 
@@ -187,14 +187,14 @@ func (m *missingChunks) scanIfDue() bool {
 	var found []missingContent
 	err := m.rep.State.View(func(r kv.Reader) error {
 		for c := range (catalog.View{Reader: r}).RetainedContents() {
-			if len(c.Chunks) > 0 && (c.HashListDepth > 0 || !m.rep.contents.hasAllChunks(c.Chunks)) {
+			if len(c.Chunks) > 0 && (c.HashListDepth > 0 || !m.rep.core.contents.hasAllChunks(c.Chunks)) {
 				found = append(found, missingContent{content: c})
 			}
 		}
 		return nil
 	})
 	if err != nil {
-		m.rep.health.setError(m.rep.Shard, err)
+		m.rep.core.health.setError(m.rep.Shard, err)
 		return false
 	}
 	m.mu.Lock()
@@ -218,7 +218,7 @@ func (m *missingChunks) fetchAll(ctx context.Context) bool {
 		o := queue[i]
 		if err := m.fetchContent(ctx, o); err != nil {
 			if errors.Is(err, chunk.ErrDiskFull) && !o.failedBefore {
-				m.rep.hooks.requestReclaim()
+				m.rep.core.hooks.requestReclaim()
 			}
 			o.failedBefore = true
 			left = append(left, o)
@@ -226,7 +226,7 @@ func (m *missingChunks) fetchAll(ctx context.Context) bool {
 				left = append(left, queue[i+1:]...)
 				break
 			}
-			m.rep.log.Debug("chunks missing", "shard", m.rep.Shard, "err", err)
+			m.rep.core.log.Debug("chunks missing", "shard", m.rep.Shard, "err", err)
 		}
 	}
 	m.mu.Lock()
@@ -235,10 +235,10 @@ func (m *missingChunks) fetchAll(ctx context.Context) bool {
 	done := len(m.queue) == 0
 	m.mu.Unlock()
 	if done && len(queue) > 0 {
-		m.rep.log.Info("chunks complete", "shard", m.rep.Shard, "contents", len(queue))
+		m.rep.core.log.Info("chunks complete", "shard", m.rep.Shard, "contents", len(queue))
 	}
 	m.rep.notifyChanged()
-	m.rep.loopQueue.put(func() { m.rep.loop.reportProgressToLeader(m.rep) })
+	m.rep.core.loopQueue.put(func() { m.rep.loop.reportProgressToLeader(m.rep) })
 	return len(left) == 0
 }
 
@@ -252,7 +252,7 @@ func (m *missingChunks) prefetchGroup(ctx context.Context, queue []missingConten
 		hs, holders = append(hs, queue[n].content.Chunks...), append(holders, queue[n].holders...)
 	}
 	if r := m.rep; n > 1 {
-		_ = r.contents.fetchMissing(ctx, r.Shard, r.circle.fetchSources(r.Shard, holders), hs) // fetchContent reports any error
+		_ = r.core.contents.fetchMissing(ctx, r.Shard, r.core.circle.fetchSources(r.Shard, holders), hs) // fetchContent reports any error
 	}
 	return max(n, 1)
 }
@@ -260,37 +260,37 @@ func (m *missingChunks) prefetchGroup(ctx context.Context, queue []missingConten
 // fetchContent fetches all chunks of a content.
 func (m *missingChunks) fetchContent(ctx context.Context, o missingContent) error {
 	r := m.rep
-	if o.failedBefore && r.hooks.isFreeSpaceReserved() {
+	if o.failedBefore && r.core.hooks.isFreeSpaceReserved() {
 		return chunk.ErrDiskFull
 	}
-	if o.failedBefore && r.contents.lacksFreeSpaceFor(r.Shard, o.content) { // without room to store the chunks, every retry would download them in vain
+	if o.failedBefore && r.core.contents.lacksFreeSpaceFor(r.Shard, o.content) { // without room to store the chunks, every retry would download them in vain
 		return chunk.ErrDiskFull
 	}
-	from := r.circle.fetchSources(m.rep.Shard, o.holders)
+	from := r.core.circle.fetchSources(m.rep.Shard, o.holders)
 	if o.content.HashListDepth > 0 { // fetch the index chunks first
-		if err := r.contents.fetchMissing(ctx, r.Shard, from, o.content.Chunks); err != nil {
+		if err := r.core.contents.fetchMissing(ctx, r.Shard, from, o.content.Chunks); err != nil {
 			return err
 		}
 	}
 	var batch []chunk.Hash
-	for h, err := range manifest.Walk(ctx, o.content, r.contents.getLocalChunk) {
+	for h, err := range manifest.Walk(ctx, o.content, r.core.contents.getLocalChunk) {
 		if err != nil {
 			return err
 		}
 		if batch = append(batch, h); len(batch) == fetchBatchSize {
-			if err := r.contents.fetchMissing(ctx, r.Shard, from, batch); err != nil {
+			if err := r.core.contents.fetchMissing(ctx, r.Shard, from, batch); err != nil {
 				return err
 			}
 			batch = batch[:0]
 		}
 	}
-	return r.contents.fetchMissing(ctx, r.Shard, from, batch)
+	return r.core.contents.fetchMissing(ctx, r.Shard, from, batch)
 }
 
 // onStateReplaced is called after a snapshot has replaced the replica's state.
 func (r *replica) onStateReplaced() {
 	if r.Shard == ident.CircleShard {
-		r.hooks.onCircleChanged()
+		r.core.hooks.onCircleChanged()
 		return
 	}
 	r.missingChunks.rescan()

@@ -108,7 +108,7 @@ var mutants = []mutant{
 	{name: "a twin waits for the voters of before", failingTest: "TestCircleMerge_SharedSpaceIgnoresFormerVoters", mutation: `return true`},
 	{name: "a refusal takes the copy at once", failingTest: "TestRandomRefusals", mutation: `return nil`},
 	{name: "a notice by the clock on the wall", failingTest: "TestRandomRefusals",
-		mutation: `if n.Said != 0 && !n.Over() { r.ran = time.Duration(ns.now().UnixMilli()-n.Said)*time.Millisecond - time.Duration(n.Hours)*ns.cfg.NoticeHour }`},
+		mutation: `if n.Said != 0 && !n.Over() { r.ran = time.Duration(ns.cfg.Now().UnixMilli()-n.Said)*time.Millisecond - time.Duration(n.Hours)*ns.cfg.NoticeHour }`},
 	{name: "a copy that has begun counts as whole", failingTest: "TestRefusal_KeepsCopyUntilReplacementIsComplete", mutation: forceCondition},
 	{name: "an old notice holds for the last copy", failingTest: "TestRefusal_HouseLossRestartsNoticePeriod", mutation: `told = true`},
 	{name: "a copy that comes back is thrown away", failingTest: "TestLostSpace_RestoredByReturningBox",

@@ -49,7 +49,7 @@ import (
 // Node is one box's participant in all of its shards. Its exported methods are safe for concurrent
 // use. They may be called from [Open] until [Node.Run] returns.
 type Node struct {
-	*nodeCore
+	core *nodeCore
 
 	// The components, from the lowest layer to the highest. Each has fields for the components that
 	// it needs, and none refers to the Node.
@@ -80,13 +80,13 @@ func Open(cfg Config) (*Node, error) {
 		return nil, err
 	}
 	if err := n.openAll(); err != nil {
-		n.cancelLifetime()
+		n.core.cancelLifetime()
 		n.close()
 		return nil, fmt.Errorf("open node: %w", err)
 	}
 	n.maintenance.open()
 	n.watermarkUpdater.open()
-	n.quotas.estimateUsage()
+	n.core.quotas.estimateUsage()
 	n.registerServices()
 	return n, nil
 }
@@ -97,23 +97,54 @@ func newNode(cfg Config) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &Node{nodeCore: b, loop: newRaftLoop(b), stateTransfer: &stateTransfer{b}}
-	n.proposer = &entryProposer{nodeCore: b, loop: n.loop, waiters: map[waiterKey][]chan entry.Result{}, knownLeaders: map[ident.ShardID]ident.BoxID{}}
-	n.eventLog = &eventLogger{b, n.proposer, pendingFileEvents{wake: make(chan struct{}, 1)}}
-	n.planner = &placementPlanner{nodeCore: b, proposer: n.proposer}
-	n.watermarkUpdater = &watermarkUpdater{b, n.stateTransfer}
-	n.prefetcher = &chunkPrefetcher{nodeCore: b, wake: make(chan struct{}, prefetchWorkers)}
+	n := &Node{core: b, loop: newRaftLoop(b), stateTransfer: &stateTransfer{b}}
+	n.proposer = &entryProposer{
+		cfg: &b.cfg, log: b.log, peers: b.peers, rpc: b.rpc, replicas: &b.replicas, circle: b.circle, loopQueue: b.loopQueue, hooks: &b.hooks,
+		spawn: b.spawn, loop: n.loop, waiters: map[waiterKey][]chan entry.Result{}, knownLeaders: map[ident.ShardID]ident.BoxID{},
+	}
+	n.eventLog = &eventLogger{
+		cfg: &b.cfg, log: b.log, replicaDir: b.replicaDir, circle: b.circle, health: b.health, started: b.started, spawn: b.spawn,
+		proposer: n.proposer, pendingFileEvents: pendingFileEvents{wake: make(chan struct{}, 1)},
+	}
+	n.planner = &placementPlanner{
+		cfg: &b.cfg, log: b.log, peers: b.peers, watermarks: b.watermarks, replicas: &b.replicas, circle: b.circle, activity: &b.activity,
+		spawn: b.spawn, proposer: n.proposer,
+	}
+	n.watermarkUpdater = &watermarkUpdater{
+		log: b.log, replicaDir: b.replicaDir, peers: b.peers, watermarks: b.watermarks, replicas: &b.replicas, circle: b.circle,
+		activity: &b.activity, stateTransfer: n.stateTransfer,
+	}
+	n.prefetcher = &chunkPrefetcher{
+		cfg: &b.cfg, peers: b.peers, replicas: &b.replicas, contents: b.contents, quotas: b.quotas, hooks: &b.hooks, spawn: b.spawn,
+		wake: make(chan struct{}, prefetchWorkers),
+	}
 	n.spaces = newSpaceRegistry(b, n.loop, n.proposer, n.eventLog)
-	n.branches = &branchMerger{nodeCore: b, proposer: n.proposer, planner: n.planner, stateTransfer: n.stateTransfer, spaces: n.spaces}
-	n.gcRoots = &gcRoots{nodeCore: b, loop: n.loop, spaces: n.spaces, branches: n.branches, clearedReplicas: map[ident.ShardID]ident.ReplicaID{}}
-	n.maintenance = &maintenanceRunner{nodeCore: b, gcRoots: n.gcRoots}
+	n.branches = &branchMerger{core: b, proposer: n.proposer, planner: n.planner, stateTransfer: n.stateTransfer, spaces: n.spaces}
+	n.gcRoots = &gcRoots{
+		cfg: &b.cfg, log: b.log, replicaDir: b.replicaDir, peers: b.peers, replicas: &b.replicas, circle: b.circle, contents: b.contents,
+		health: b.health, loop: n.loop, spaces: n.spaces, branches: n.branches, clearedReplicas: map[ident.ShardID]ident.ReplicaID{},
+	}
+	n.maintenance = &maintenanceRunner{
+		cfg: &b.cfg, log: b.log, peers: b.peers, replicas: &b.replicas, circle: b.circle, contents: b.contents, health: b.health,
+		activity: &b.activity, spawn: b.spawn, gcRoots: n.gcRoots,
+	}
 	n.reclaimer = newDiskReclaimer(b, n.eventLog, n.spaces, n.gcRoots, n.maintenance)
-	n.reporter = &statusReporter{nodeCore: b, loop: n.loop, spaces: n.spaces, branches: n.branches, maintenance: n.maintenance}
-	n.evictions = &evictionManager{nodeCore: b, proposer: n.proposer, reporter: n.reporter, stateSeenAtRosterLen: map[ident.ShardID]int{}}
+	n.reporter = &statusReporter{
+		peers: b.peers, rpc: b.rpc, watermarks: b.watermarks, replicas: &b.replicas, circle: b.circle, quotas: b.quotas, health: b.health,
+		loopQueue: b.loopQueue, loop: n.loop, spaces: n.spaces, branches: n.branches, maintenance: n.maintenance,
+	}
+	n.evictions = &evictionManager{
+		cfg: &b.cfg, log: b.log, circle: b.circle, activity: &b.activity,
+		proposer: n.proposer, reporter: n.reporter, stateSeenAtRosterLen: map[ident.ShardID]int{},
+	}
 	n.lifecycle = &replicaLifecycle{b, n.loop, n.eventLog, n.branches}
 	n.eras = &eraManager{b, n.loop, n.proposer, n.stateTransfer, n.branches, n.reporter, n.lifecycle}
 	n.repairer = &replicaRepairer{b, n.loop, n.proposer, n.stateTransfer, n.spaces, n.reporter, n.lifecycle, n.eras}
-	n.reconciler = &replicaReconciler{nodeCore: b, loop: n.loop, proposer: n.proposer, spaces: n.spaces, maintenance: n.maintenance, lifecycle: n.lifecycle, eras: n.eras}
+	n.reconciler = &replicaReconciler{
+		cfg: &b.cfg, log: b.log, replicaDir: b.replicaDir, peers: b.peers, replicas: &b.replicas, circle: b.circle, health: b.health,
+		loopQueue: b.loopQueue, loop: n.loop, proposer: n.proposer, spaces: n.spaces, maintenance: n.maintenance,
+		lifecycle: n.lifecycle, eras: n.eras,
+	}
 	n.wireComponents()
 	return n, nil
 }
@@ -122,7 +153,7 @@ func newNode(cfg Config) (*Node, error) {
 func (n *Node) wireComponents() {
 	n.spaces.reclaimer = n.reclaimer
 	n.planner.evictions = n.evictions
-	n.hooks = eventHooks{
+	n.core.hooks = eventHooks{
 		onHeartbeat:         n.eras.proposeErasForSpaces,
 		reconcile:           n.reconciler.reconcileAll,
 		onStateCorrupt:      n.lifecycle.reopen,
@@ -138,8 +169,8 @@ func (n *Node) wireComponents() {
 		requestReclaim:      n.reclaimer.requestReclaim,
 		isFreeSpaceReserved: n.reclaimer.isFreeSpaceReserved,
 	}
-	n.recovery = recovery.Recoverer{
-		Folder: n.replicaDir, HasContent: n.contents.hasContent, OnBranchCreated: n.branches.open,
+	n.core.recovery = recovery.Recoverer{
+		Folder: n.core.replicaDir, HasContent: n.core.contents.hasContent, OnBranchCreated: n.branches.open,
 		Outbox:     func(id ident.ShardID) *outbox.Outbox { return n.Space(id).outbox },
 		SendWrites: func(id ident.ShardID, ps []*outbox.PendingWrite) { n.Space(id).startSending(ps...) },
 	}
@@ -148,11 +179,11 @@ func (n *Node) wireComponents() {
 // openAll opens the replicas, journals and branches found on disk.
 func (n *Node) openAll() error {
 	return replicadir.RunSteps([]func() error{
-		func() error { return vfs.OS{}.MkdirAll(n.replicaDir.Dir) },
+		func() error { return vfs.OS{}.MkdirAll(n.core.replicaDir.Dir) },
 		n.spaces.openJournals,
 		func() error {
-			return n.recovery.Start(n.cfg.CircleTracesOnDisk, func(r *replicadir.Replica, found replicadir.OpenResult) {
-				n.replicas.put(n.lifecycle.replicaFromFiles(r, found))
+			return n.core.recovery.Start(n.core.cfg.CircleTracesOnDisk, func(r *replicadir.Replica, found replicadir.OpenResult) {
+				n.core.replicas.put(n.lifecycle.replicaFromFiles(r, found))
 			})
 		},
 		n.branches.openAll,
@@ -162,29 +193,29 @@ func (n *Node) openAll() error {
 
 // registerServices registers the frame handler and the RPC services of this box.
 func (n *Node) registerServices() {
-	n.cfg.Net.Receive(n.loop.receive)
-	peer.Serve(n.rpc, servicePropose, n.proposer.serve)
-	peer.Serve(n.rpc, serviceRead, n.spaces.serveRead)
-	peer.Serve(n.rpc, serviceState, n.stateTransfer.serve)
-	peer.Serve(n.rpc, serviceStatus, n.reporter.serve)
-	peer.Serve(n.rpc, serviceVouch, n.repairer.serveVouch)
-	peer.Serve(n.rpc, servicePrefetchHint, n.prefetcher.serve)
-	peer.ServeList(n.rpc, serviceInFlightChunks, n.gcRoots.serveInFlightChunks)
-	peer.ServeList(n.rpc, serviceListChunks, n.gcRoots.serveListChunks)
-	peer.ServeList(n.rpc, serviceFreeSpace, n.reclaimer.serveFreeSpace)
-	peer.ServeList(n.rpc, serviceReclaim, n.reclaimer.serve)
-	peer.ServeList(n.rpc, servicePurgeEstimate, n.spaces.servePurgeEstimate)
+	n.core.cfg.Net.Receive(n.loop.receive)
+	peer.Serve(n.core.rpc, servicePropose, n.proposer.serve)
+	peer.Serve(n.core.rpc, serviceRead, n.spaces.serveRead)
+	peer.Serve(n.core.rpc, serviceState, n.stateTransfer.serve)
+	peer.Serve(n.core.rpc, serviceStatus, n.reporter.serve)
+	peer.Serve(n.core.rpc, serviceVouch, n.repairer.serveVouch)
+	peer.Serve(n.core.rpc, servicePrefetchHint, n.prefetcher.serve)
+	peer.ServeList(n.core.rpc, serviceInFlightChunks, n.gcRoots.serveInFlightChunks)
+	peer.ServeList(n.core.rpc, serviceListChunks, n.gcRoots.serveListChunks)
+	peer.ServeList(n.core.rpc, serviceFreeSpace, n.reclaimer.serveFreeSpace)
+	peer.ServeList(n.core.rpc, serviceReclaim, n.reclaimer.serve)
+	peer.ServeList(n.core.rpc, servicePurgeEstimate, n.spaces.servePurgeEstimate)
 }
 
 // Run runs the Node until ctx ends. It then transfers leadership to other boxes and closes what
 // [Open] opened. If the Node stops by itself, Run returns the reason.
 func (n *Node) Run(ctx context.Context) error {
-	close(n.started)
+	close(n.core.started)
 	defer n.close()
-	defer n.tasks.Wait()
+	defer n.core.tasks.Wait()
 	defer n.abortStateScans()
-	defer n.cancelLifetime()
-	reps := n.replicas.all()
+	defer n.core.cancelLifetime()
+	reps := n.core.replicas.all()
 	n.spaces.resumePendingWrites() // first, so that writes which a repaired replica adds and sends are not sent twice
 	for _, rep := range reps {
 		if err := n.lifecycle.start(rep); err != nil {
@@ -192,19 +223,19 @@ func (n *Node) Run(ctx context.Context) error {
 		}
 	}
 	n.reconciler.reconcileAll()
-	n.spawn(n.repairer.recoverCircleShard)
-	n.spawn(n.planner.run)
-	n.spawn(n.watermarkUpdater.run)
-	n.spawn(n.watermarkUpdater.runSaver)
-	n.spawn(n.watermarkUpdater.watchLaggingReplicas)
-	n.spawn(func(ctx context.Context) { n.branches.run(ctx, n.reconciler.cleanUpPurgedSpaces) })
-	n.spawn(n.spaces.runCatalogTidy)
-	n.spawn(n.spaces.runNameIndexer)
-	n.spawn(n.reconciler.watchEndedSpaces)
-	n.spawn(n.evictions.runNoticeTimers)
-	n.spawn(n.reclaimer.runGarbageClearing)
-	n.spawn(n.reclaimer.runUsageCounter)
-	n.spawn(n.eventLog.run)
+	n.core.spawn(n.repairer.recoverCircleShard)
+	n.core.spawn(n.planner.run)
+	n.core.spawn(n.watermarkUpdater.run)
+	n.core.spawn(n.watermarkUpdater.runSaver)
+	n.core.spawn(n.watermarkUpdater.watchLaggingReplicas)
+	n.core.spawn(func(ctx context.Context) { n.branches.run(ctx, n.reconciler.cleanUpPurgedSpaces) })
+	n.core.spawn(n.spaces.runCatalogTidy)
+	n.core.spawn(n.spaces.runNameIndexer)
+	n.core.spawn(n.reconciler.watchEndedSpaces)
+	n.core.spawn(n.evictions.runNoticeTimers)
+	n.core.spawn(n.reclaimer.runGarbageClearing)
+	n.core.spawn(n.reclaimer.runUsageCounter)
+	n.core.spawn(n.eventLog.run)
 	n.prefetcher.start()
 	n.maintenance.start()
 	return n.loop.run(ctx)
@@ -213,17 +244,17 @@ func (n *Node) Run(ctx context.Context) error {
 // Close closes a Node whose Run method was never called. After Run it does nothing.
 func (n *Node) Close() {
 	select {
-	case <-n.started:
+	case <-n.core.started:
 	default:
-		n.cancelLifetime()
-		n.tasks.Wait()
+		n.core.cancelLifetime()
+		n.core.tasks.Wait()
 		n.close()
 	}
 }
 
 // abortStateScans aborts the scans of whole states, so that they do not delay the shutdown.
 func (n *Node) abortStateScans() {
-	for _, rep := range n.replicas.all() {
+	for _, rep := range n.core.replicas.all() {
 		rep.State.AbortLongScans()
 	}
 	for _, b := range n.branches.all() {
@@ -233,14 +264,14 @@ func (n *Node) abortStateScans() {
 
 // close closes what [Open] opened. No task may be running.
 func (n *Node) close() {
-	for _, rep := range n.replicas.all() {
+	for _, rep := range n.core.replicas.all() {
 		if err := rep.State.Close(); err != nil {
-			n.log.Warn("cannot close state file", "shard", rep.Shard, "err", err)
+			n.core.log.Warn("cannot close state file", "shard", rep.Shard, "err", err)
 		}
 	}
 	for _, b := range n.branches.all() {
 		if err := b.state.Close(); err != nil {
-			n.log.Warn("cannot close branch", "shard", b.shard, "err", err)
+			n.core.log.Warn("cannot close branch", "shard", b.shard, "err", err)
 		}
 	}
 	n.spaces.close()

@@ -6,17 +6,28 @@ import (
 	"fmt"
 	"slices"
 
+	"log/slog"
+
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/fsm/confstate"
 	"redhen/raftnode/fsm/placement"
+	"redhen/raftnode/network/peer"
+	"redhen/raftnode/network/watermark"
 )
 
 // placementPlanner decides which boxes should hold the replicas of each shard. It is active only
 // while this box leads the circle shard, the Raft group that stores the circle's configuration.
 // Package placement has the rules.
 type placementPlanner struct {
-	*nodeCore
+	cfg         *Config
+	log         *slog.Logger
+	peers       *peer.Tracker
+	watermarks  *watermark.Tracker
+	replicas    *replicaSet
+	circle      *circleReader
+	activity    *activitySignal
+	spawn       spawnFunc
 	proposer    *entryProposer
 	evictions   *evictionManager // a higher-level component, because it queries all boxes
 	rebalancing rebalanceSchedule

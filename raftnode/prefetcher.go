@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/raftnode/network/peer"
 	"redhen/raftnode/network/transport"
 	"redhen/raftnode/storage/chunk"
 )
@@ -59,8 +60,14 @@ func (c *chunkPusher) hintSender(t pushRoute) func(chunk.Hash) {
 // their file is committed. After that commit, the replica fetches any absent chunks as it does
 // other missing chunks.
 type chunkPrefetcher struct {
-	*nodeCore
-	wake chan struct{}
+	cfg      *Config
+	peers    *peer.Tracker
+	replicas *replicaSet
+	contents *contentStore
+	quotas   *quotaEnforcer
+	hooks    *eventHooks
+	spawn    spawnFunc
+	wake     chan struct{}
 
 	mu    sync.Mutex // guards hints
 	hints []prefetchHint

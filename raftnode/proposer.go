@@ -9,18 +9,29 @@ import (
 	"sync/atomic"
 	"time"
 
+	"log/slog"
+
 	"redhen/provision/ident"
 	"redhen/provision/wire"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/fsm/confstate"
 	"redhen/raftnode/fsm/entry"
+	"redhen/raftnode/network/peer"
 )
 
 // entryProposer gets an entry committed, on whichever box leads its shard, and returns the result.
 type entryProposer struct {
-	*nodeCore
-	loop *raftLoop
+	cfg       *Config
+	log       *slog.Logger
+	peers     *peer.Tracker
+	rpc       peer.RPC
+	replicas  *replicaSet
+	circle    *circleReader
+	loopQueue *workQueue
+	hooks     *eventHooks
+	spawn     spawnFunc
+	loop      *raftLoop
 
 	leaderGuessCounter atomic.Uint64 // round-robin counter for choosing a box when no leader is known
 

@@ -24,7 +24,7 @@ func (s *entryProposer) ProposeCommand(ctx context.Context, c circlestate.Comman
 		c.Proposer = s.cfg.Box
 	}
 	if c.Time == 0 {
-		c.Time = s.now().UnixMilli()
+		c.Time = s.cfg.Now().UnixMilli()
 	}
 	if c.AdmitBox != nil {
 		return s.admitBox(ctx, c)

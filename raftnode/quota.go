@@ -8,14 +8,22 @@ import (
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/maintenance/quota"
+	"redhen/raftnode/network/peer"
+	"redhen/raftnode/network/watermark"
 	"redhen/raftnode/storage/chunk"
 )
 
 // quotaEnforcer enforces the storage quotas that the keeper has set on this box, even for spaces
 // that the circle has assigned to the box. Every chunk is stored through it.
 type quotaEnforcer struct {
-	*nodeCore
-	ledger *quota.Ledger
+	cfg         *Config
+	peers       *peer.Tracker
+	watermarks  *watermark.Tracker
+	replicas    *replicaSet
+	circle      *circleReader
+	activity    *activitySignal
+	lifetimeCtx context.Context
+	ledger      *quota.Ledger
 }
 
 // exactUsageCountTimeout is how long storing a chunk waits for the exact count of disk usage, if

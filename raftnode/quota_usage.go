@@ -170,7 +170,7 @@ func (r *replica) visitLocalChunks(ctx context.Context, visit func(chunk.Hash)) 
 		}
 	})
 	for _, c := range chunked {
-		for h, err := range manifest.Walk(ctx, c, r.contents.getLocalChunk) {
+		for h, err := range manifest.Walk(ctx, c, r.core.contents.getLocalChunk) {
 			if err == nil {
 				visit(h)
 			}

@@ -128,12 +128,12 @@ func (e *QuotaExceededError) Unwrap() error { return chunk.ErrDiskFull }
 // ownerQuota returns the quota of the space's owner. No quota limits a keeper on their own box.
 func (s *Space) ownerQuota() (owner ident.AccountID, a UserQuota) {
 	var spaces []circlestate.Space
-	_ = s.circle.ViewCircleState(func(v circlestate.View) error { // without a circle, there is no limit
+	_ = s.core.circle.ViewCircleState(func(v circlestate.View) error { // without a circle, there is no limit
 		space, ok := v.Space(s.id)
 		if !ok || v.StoredLevel() < 2 {
 			return nil
 		}
-		if box, _ := v.Roster().Box(s.cfg.Box); box.Keeper != space.Owner {
+		if box, _ := v.Roster().Box(s.core.cfg.Box); box.Keeper != space.Owner {
 			owner, a = space.Owner, quotaLimitOf(v, space.Owner)
 		}
 		if a.HasLimit {
@@ -142,7 +142,7 @@ func (s *Space) ownerQuota() (owner ident.AccountID, a UserQuota) {
 		return nil
 	})
 	if a.HasLimit {
-		a.UsedBytes = s.quotas.usageByOwner(spaces)[owner]
+		a.UsedBytes = s.core.quotas.usageByOwner(spaces)[owner]
 		a.UsedBytes += s.uncommittedBytes()
 	}
 	return owner, a
@@ -150,7 +150,7 @@ func (s *Space) ownerQuota() (owner ident.AccountID, a UserQuota) {
 
 func (s *Space) quotaError(a UserQuota, authorIsOwner bool) error {
 	e := &QuotaExceededError{UsedBytes: a.UsedBytes, LimitBytes: a.LimitBytes, AuthorIsOwner: authorIsOwner}
-	_ = s.circle.ViewCircleState(func(v circlestate.View) error { // the error is useful without the names
+	_ = s.core.circle.ViewCircleState(func(v circlestate.View) error { // the error is useful without the names
 		for _, id := range a.LimitingKeepers {
 			if keeper, ok := v.Account(id); ok {
 				e.LimitingKeepers = append(e.LimitingKeepers, cmp.Or(keeper.FullName, keeper.LoginName))
@@ -233,7 +233,7 @@ const askPeersBelowFreeBytes = 16 << 20
 
 // FreeBytes returns how many more bytes the space can store, on this box or else in other houses.
 func (s *Space) FreeBytes(ctx context.Context) int64 {
-	remaining := s.quotas.remaining(s.id)
+	remaining := s.core.quotas.remaining(s.id)
 	free := max(0, remaining.Bytes)
 	if free < askPeersBelowFreeBytes || remaining.LimitedBy.IsQuota() {
 		free = max(free, s.RemoteFreeBytes(ctx))

@@ -56,7 +56,7 @@ func (v readView) position() historyPosition {
 func (v readView) toDecodedToken() decodedReadToken {
 	e := decodedReadToken{space: v.rep.Shard, position: v.position(), uncommittedWrites: v.uncommitted}
 	if !e.fitsInToken() {
-		e.uncommittedWrites, e.outboxBootID = v.uncommittedRanges(v.logTail), v.rep.bootID
+		e.uncommittedWrites, e.outboxBootID = v.uncommittedRanges(v.logTail), v.rep.core.bootID
 	}
 	return e
 }
@@ -79,7 +79,7 @@ func (v readView) uncommittedRanges(ws []catalog.Write) []writeRange {
 // ErrBehindToken, lacking lists the ranges that contain them. The callback has reports whether a
 // view contains a single write.
 func (v readView) checkCovers(e decodedReadToken, has func(catalog.View, catalog.WriteID) bool) (lacking []writeRange, _ error) {
-	if e.outboxBootID != 0 && e.outboxBootID != v.rep.bootID {
+	if e.outboxBootID != 0 && e.outboxBootID != v.rep.core.bootID {
 		return nil, ErrTokenLost
 	}
 	// mutant: Has ignores the index
@@ -228,7 +228,7 @@ func (r *replica) termInLog(index uint64) uint64 {
 // isSalvagedState reports whether r is a stand-in that was assembled from the readable parts of a
 // corrupt state file. Any of its records may be missing.
 func (r *replica) isSalvagedState() bool {
-	held := r.replicas.get(r.Shard)
+	held := r.core.replicas.get(r.Shard)
 	return held != nil && held.salvagedState == r
 }
 

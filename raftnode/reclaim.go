@@ -12,9 +12,12 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"log/slog"
+
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/network/watermark"
 	"redhen/raftnode/storage/chunk"
 	"redhen/raftnode/storage/manifest"
 )
@@ -22,7 +25,14 @@ import (
 // diskReclaimer frees space on full disks. It first removes garbage immediately, and then purges
 // files from the trash.
 type diskReclaimer struct {
-	*nodeCore
+	cfg         *Config
+	log         *slog.Logger
+	watermarks  *watermark.Tracker
+	replicas    *replicaSet
+	circle      *circleReader
+	contents    *contentStore
+	quotas      *quotaEnforcer
+	activity    *activitySignal
 	eventLog    *eventLogger
 	spaces      *spaceRegistry
 	gcRoots     *gcRoots
@@ -41,7 +51,8 @@ type diskReclaimer struct {
 
 func newDiskReclaimer(b *nodeCore, d *eventLogger, s *spaceRegistry, r *gcRoots, u *maintenanceRunner) *diskReclaimer {
 	return &diskReclaimer{
-		nodeCore: b, eventLog: d, spaces: s, gcRoots: r, maintenance: u,
+		cfg: &b.cfg, log: b.log, watermarks: b.watermarks, replicas: &b.replicas, circle: b.circle, contents: b.contents, quotas: b.quotas, activity: &b.activity,
+		eventLog: d, spaces: s, gcRoots: r, maintenance: u,
 		gcLock: semaphore.NewWeighted(1), localReclaimLock: semaphore.NewWeighted(1), remoteReclaimLock: semaphore.NewWeighted(1),
 		ledgerLock: semaphore.NewWeighted(1), usage: usageCache{chunkVersions: map[ident.AccountID]string{}, sharedVersions: map[ident.AccountID]string{}},
 		recentFailures: map[ident.ShardID]reclaimFailure{}, wake: make(chan struct{}, 1),
@@ -178,7 +189,7 @@ func (s *Space) reclaimOnVoters(ctx context.Context, w catalog.Write) {
 		err = s.reclaimer.purge(ctx, w.Author, items)
 	}
 	if err != nil {
-		s.log.Debug("cannot reclaim space in other houses", "shard", s.id, "err", err)
+		s.core.log.Debug("cannot reclaim space in other houses", "shard", s.id, "err", err)
 		r.recentFailures[s.id] = reclaimFailure{size, time.Now()}
 	}
 }
@@ -188,8 +199,8 @@ func (s *Space) reclaimOnVoters(ctx context.Context, w catalog.Write) {
 func (s *Space) planRemoteReclaim(ctx context.Context, call reclaimRequest) (items []purgeCandidate, err error) {
 	m := s.membership()
 	var holders []ident.ReplicaID
-	if s.contents.hasContent(&call.Content) {
-		holders = m.ReplicasOnBox(s.cfg.Box)
+	if s.core.contents.hasContent(&call.Content) {
+		holders = m.ReplicasOnBox(s.core.cfg.Box)
 	}
 	chosen := map[purgeCandidate]bool{}
 	for _, o := range s.reclaimer.collectOffers(ctx, s.otherVoterBoxes(m), call) {

@@ -69,7 +69,7 @@ func (rm *diskReclaimer) trimStates(ctx context.Context) {
 func (r *replica) onPurged() {
 	r.isTrimmed.Store(false)
 	r.missingChunks.schedulePrune()
-	r.hooks.requestReclaim()
+	r.core.hooks.requestReclaim()
 }
 
 // requestReclaim schedules the removal of garbage, which happens if the disk is low on space.

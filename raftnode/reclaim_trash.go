@@ -130,7 +130,7 @@ func (r *replica) dataUnder(ctx context.Context, node catalog.NodeID, visit func
 		return nil
 	})
 	for i := 0; i < len(chunked) && err == nil; i++ {
-		err = r.contents.walkChunks(ctx, &chunked[i], func(h chunk.Hash) { t.Chunks = append(t.Chunks, h) })
+		err = r.core.contents.walkChunks(ctx, &chunked[i], func(h chunk.Hash) { t.Chunks = append(t.Chunks, h) })
 	}
 	return t, err
 }

@@ -4,11 +4,14 @@ import (
 	"errors"
 	"sync/atomic"
 
+	"log/slog"
+
 	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/fsm/placement"
+	"redhen/raftnode/network/peer"
 	"redhen/raftnode/replica/recovery"
 	"redhen/raftnode/replica/replicadir"
 )
@@ -16,7 +19,14 @@ import (
 // replicaReconciler makes this box hold exactly the replicas that the circle's placements assign to
 // it.
 type replicaReconciler struct {
-	*nodeCore
+	cfg         *Config
+	log         *slog.Logger
+	replicaDir  *replicadir.Folder
+	peers       *peer.Tracker
+	replicas    *replicaSet
+	circle      *circleReader
+	health      *healthTracker
+	loopQueue   *workQueue
 	loop        *raftLoop
 	proposer    *entryProposer
 	spaces      *spaceRegistry

@@ -40,7 +40,7 @@ func (c *circleReader) isSpaceLost(shard ident.ShardID) (lost bool) {
 // errIfLost returns [ErrSpaceLost] if there is no copy to read from, and therefore none to write
 // to.
 func (s *Space) errIfLost() error {
-	if s.localReplica() == nil && s.fallbackReplica() == nil && s.circle.isSpaceLost(s.id) {
+	if s.localReplica() == nil && s.fallbackReplica() == nil && s.core.circle.isSpaceLost(s.id) {
 		return ErrSpaceLost
 	}
 	return nil

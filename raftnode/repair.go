@@ -14,7 +14,7 @@ import (
 // replicaRepairer recovers from other boxes what a replica has lost: its state (this file), or its
 // position in the group after a lost log (repair_log.go).
 type replicaRepairer struct {
-	*nodeCore
+	core          *nodeCore
 	loop          *raftLoop
 	proposer      *entryProposer
 	stateTransfer *stateTransfer
@@ -40,7 +40,7 @@ func (h *replicaRepairer) startRepair(rep *replica) {
 	if rep.currentPhase() == phaseNoLog {
 		repair = h.recoverFromLostLog
 	}
-	h.spawn(func(context.Context) { repair(rep.replicaCtx, rep) })
+	h.core.spawn(func(context.Context) { repair(rep.replicaCtx, rep) })
 }
 
 // recoverState fetches a state for a replica whose own state was corrupt. The replica's log and
@@ -51,11 +51,11 @@ func (h *replicaRepairer) recoverState(ctx context.Context, rep *replica) {
 	for began := time.Now(); ctx.Err() == nil; {
 		index, err := h.fetchState(ctx, rep, path)
 		if err == nil {
-			h.loopQueue.put(func() { h.installFetchedState(rep, path, index) })
+			h.core.loopQueue.put(func() { h.installFetchedState(rep, path, index) })
 			return
 		}
 		if time.Since(began) > restoreRetryDelay && rep.canRetryRestore() {
-			h.loopQueue.put(func() { h.lifecycle.reopen(rep) })
+			h.core.loopQueue.put(func() { h.lifecycle.reopen(rep) })
 			return
 		}
 		if time.Now().After(nextPooledRestore) {
@@ -64,7 +64,7 @@ func (h *replicaRepairer) recoverState(ctx context.Context, rep *replica) {
 			}
 			nextPooledRestore = time.Now().Add(rep.pooledRestoreDelay())
 		}
-		h.log.Info("cannot fetch state from other houses yet", "shard", rep.Shard, "err", err)
+		h.core.log.Info("cannot fetch state from other houses yet", "shard", rep.Shard, "err", err)
 		sleepCtx(ctx, slowRetryDelay)
 	}
 }
@@ -77,9 +77,9 @@ const restoreRetryDelay = time.Minute
 // that held the shard are gone permanently.
 func (r *replica) canRetryRestore() bool {
 	if r.restoreErr != nil {
-		return !errors.Is(r.restoreErr, circlestate.ErrNoRoster) && r.cfg.Chunks.SpaceDeficit(0) == 0
+		return !errors.Is(r.restoreErr, circlestate.ErrNoRoster) && r.core.cfg.Chunks.SpaceDeficit(0) == 0
 	}
-	return r.Shard != ident.CircleShard && r.circle.IsSoleHolder(r.Shard, *cmp.Or(r.salvagedState, r).Membership())
+	return r.Shard != ident.CircleShard && r.core.circle.IsSoleHolder(r.Shard, *cmp.Or(r.salvagedState, r).Membership())
 }
 
 // fetchState downloads another box's copy of the replica's state to path, and returns its applied
@@ -90,8 +90,8 @@ func (h *replicaRepairer) fetchState(ctx context.Context, rep *replica, path str
 		return 0, err
 	}
 	last := errors.New("no other house holds it")
-	for _, box := range h.peers.SortByRTT(h.circle.boxesToAsk(rep.Shard)) {
-		if h.circle.hasDeparted(box) { // a box that left the circle stays in the placement for a while, but its state has diverged
+	for _, box := range h.core.peers.SortByRTT(h.core.circle.boxesToAsk(rep.Shard)) {
+		if h.core.circle.hasDeparted(box) { // a box that left the circle stays in the placement for a while, but its state has diverged
 			continue
 		}
 		index, err := h.stateTransfer.fetchToFile(ctx, box, stateRequest{Shard: rep.Shard, MinIndex: first - 1}, path)
@@ -106,13 +106,13 @@ func (h *replicaRepairer) fetchState(ctx context.Context, rep *replica, path str
 // installFetchedState continues the replica with a fetched state. It runs on the Raft loop.
 func (h *replicaRepairer) installFetchedState(rep *replica, path string, index uint64) {
 	h.lifecycle.endReplica(rep, endReplicaOptions{retryDelay: restoreRetryDelay, finalFileSteps: func() error {
-		err := h.recovery.JournalLoggedWrites(rep.Replica, path)
+		err := h.core.recovery.JournalLoggedWrites(rep.Replica, path)
 		if err == nil {
 			err = rep.InstallSnapshot(path, index)
 		}
 		if err == nil {
-			h.log.Info("state fetched again", "shard", rep.Shard, "index", index)
-			h.health.recordRepairs(rep.Shard, repairCounts{states: 1})
+			h.core.log.Info("state fetched again", "shard", rep.Shard, "index", index)
+			h.core.health.recordRepairs(rep.Shard, repairCounts{states: 1})
 		}
 		return err
 	}})

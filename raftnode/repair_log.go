@@ -25,7 +25,7 @@ import (
 // (the file of pending writes), so that they do not vanish with the log.
 func (h *replicaRepairer) recoverFromLostLog(ctx context.Context, rep *replica) {
 	for ctx.Err() == nil {
-		err := h.recovery.JournalOwnWrites(rep.Shard)
+		err := h.core.recovery.JournalOwnWrites(rep.Shard)
 		var p recovery.LogLossRestartPoint
 		if err == nil {
 			p, err = h.findResumePoint(ctx, rep)
@@ -42,10 +42,10 @@ func (h *replicaRepairer) recoverFromLostLog(ctx context.Context, rep *replica) 
 			}
 		}
 		if err == nil {
-			h.loopQueue.put(func() { h.restartReplica(rep, p) })
+			h.core.loopQueue.put(func() { h.restartReplica(rep, p) })
 			return
 		}
-		h.log.Info("cannot begin anew yet", "shard", rep.Shard, "err", err)
+		h.core.log.Info("cannot begin anew yet", "shard", rep.Shard, "err", err)
 		sleepCtx(ctx, slowRetryDelay)
 	}
 }
@@ -69,7 +69,7 @@ func (h *replicaRepairer) raiseReadFloor(ctx context.Context, shard ident.ShardI
 // loop.
 func (h *replicaRepairer) restartReplica(rep *replica, p recovery.LogLossRestartPoint) {
 	h.lifecycle.endReplica(rep, endReplicaOptions{newID: p.ID, retryDelay: restoreRetryDelay, finalFileSteps: func() error {
-		err := replicadir.RunSteps(h.recovery.RestartAfterLogLossSteps(rep.Replica, p))
+		err := replicadir.RunSteps(h.core.recovery.RestartAfterLogLossSteps(rep.Replica, p))
 		if err == nil {
 			h.recordLogRepair(rep, p)
 		}
@@ -78,12 +78,12 @@ func (h *replicaRepairer) restartReplica(rep *replica, p recovery.LogLossRestart
 }
 
 func (h *replicaRepairer) recordLogRepair(rep *replica, p recovery.LogLossRestartPoint) {
-	h.log.Info("replica begins anew", "shard", rep.Shard, "replica", p.ID, "alone", p.MayHaveLostEntries)
+	h.core.log.Info("replica begins anew", "shard", rep.Shard, "replica", p.ID, "alone", p.MayHaveLostEntries)
 	m := repairCounts{logs: 1}
 	if p.MayHaveLostEntries {
 		m.salvagedLogs = 1
 	}
-	h.health.recordRepairs(rep.Shard, m)
+	h.core.health.recordRepairs(rep.Shard, m)
 }
 
 // unusedFutureTerm returns a Raft term that no replica can have reached if it has not heard of a
@@ -103,7 +103,7 @@ var (
 // readmitted (see [Node.Rejoin]).
 func (h *replicaRepairer) requestNewReplicaID(ctx context.Context, rep *replica) (ident.ReplicaID, error) {
 	p, err := h.stateTransfer.requestPlacement(ctx, rep.Shard)
-	switch placedID := p.ReplicaIDOnBox(h.cfg.Box); {
+	switch placedID := p.ReplicaIDOnBox(h.core.cfg.Box); {
 	case err != nil:
 		return 0, err
 	case rep.Shard != ident.CircleShard && rep.predatesEra(p.Era):
@@ -114,7 +114,7 @@ func (h *replicaRepairer) requestNewReplicaID(ctx context.Context, rep *replica)
 	next := max(p.NextReplicaID, rep.ID+1)
 	for i, r := range p.Replicas {
 		switch {
-		case r.Box != h.cfg.Box:
+		case r.Box != h.core.cfg.Box:
 		case r.ID != rep.ID:
 			return r.ID, nil // assigned by an earlier attempt; if it was used and the disk lost that, its recorded commit position reveals it (group_watermark.go)
 		default:

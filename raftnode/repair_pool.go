@@ -40,18 +40,18 @@ func (r *replica) pooledRestoreDelay() time.Duration {
 // all those boxes report that they have no usable state either, and rep has the longest Raft log
 // (ties go to the lowest box ID). It reports whether it did.
 func (h *replicaRepairer) tryPooledRestore(ctx context.Context, rep *replica) bool {
-	boxes, active := slices.AppendSeq(h.circle.boxesToAsk(rep.Shard), maps.Values(cmp.Or(rep.salvagedState, rep).Membership().BoxByReplica)), h.peers.OtherMembers()
+	boxes, active := slices.AppendSeq(h.core.circle.boxesToAsk(rep.Shard), maps.Values(cmp.Or(rep.salvagedState, rep).Membership().BoxByReplica)), h.core.peers.OtherMembers()
 	slices.Sort(boxes)
 	boxes = slices.DeleteFunc(slices.Compact(boxes), func(box ident.BoxID) bool { return !slices.Contains(active, box) })
-	if len(boxes) == 0 || h.circle.Level() < 2 {
+	if len(boxes) == 0 || h.core.circle.Level() < 2 {
 		return false
 	}
 	var remnants []snapshotRef
 	for _, box := range boxes {
 		var r stateReply
 		callCtx, cancel := context.WithTimeout(ctx, peer.CallTimeout)
-		err := h.rpc.Call(callCtx, box, serviceState, stateRequest{Shard: rep.Shard, WantRemnants: true}, &r)
-		if cancel(); err != nil || !r.Available || len(r.Remnants) > maxRemnantFiles || cmp.Or(r.LogEnd.Compare(rep.LastLogPosition()), cmp.Compare(h.cfg.Box, box)) > 0 {
+		err := h.core.rpc.Call(callCtx, box, serviceState, stateRequest{Shard: rep.Shard, WantRemnants: true}, &r)
+		if cancel(); err != nil || !r.Available || len(r.Remnants) > maxRemnantFiles || cmp.Or(r.LogEnd.Compare(rep.LastLogPosition()), cmp.Compare(h.core.cfg.Box, box)) > 0 {
 			return false
 		}
 		remnants = append(remnants, r.Remnants...)
@@ -59,13 +59,13 @@ func (h *replicaRepairer) tryPooledRestore(ctx context.Context, rep *replica) bo
 	paths := make([]string, len(remnants))
 	for i, ref := range remnants {
 		paths[i] = fmt.Sprintf("%s%sleft%d", rep.StatePath, statedir.SuffixSnapshot, i) // startup removes leftovers with this name
-		if err := h.chunkSync.FetchFile(ctx, ref.Box, ref.Name, paths[i], ref.Size, ref.Hash); err != nil {
-			h.log.Warn("cannot fetch the remnant of a state file", "shard", rep.Shard, "err", err)
+		if err := h.core.chunkSync.FetchFile(ctx, ref.Box, ref.Name, paths[i], ref.Size, ref.Hash); err != nil {
+			h.core.log.Warn("cannot fetch the remnant of a state file", "shard", rep.Shard, "err", err)
 			removeFiles(paths[:i+1])
 			return false
 		}
 	}
-	h.loopQueue.put(func() {
+	h.core.loopQueue.put(func() {
 		rep.pooledRestoreFiles = paths
 		h.lifecycle.reopen(rep)
 	})
@@ -91,9 +91,9 @@ func (r *replica) offerRemnants() stateReply {
 	for _, path := range paths[:min(len(paths), maxRemnantFiles)] {
 		if size, hash, err := kv.HashFile(path); err == nil {
 			name := filepath.Base(path)
-			r.chunkSync.OfferFile(name, path)
-			context.AfterFunc(r.replicaCtx, func() { r.chunkSync.StopOfferingFile(name) })
-			reply.Remnants = append(reply.Remnants, snapshotRef{r.cfg.Box, name, size, hash})
+			r.core.chunkSync.OfferFile(name, path)
+			context.AfterFunc(r.replicaCtx, func() { r.core.chunkSync.StopOfferingFile(name) })
+			reply.Remnants = append(reply.Remnants, snapshotRef{r.core.cfg.Box, name, size, hash})
 		}
 	}
 	return reply

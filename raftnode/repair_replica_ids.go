@@ -19,13 +19,13 @@ import (
 // recoverCircleShard keeps asking the other boxes until a box that was in a circle has a replica of
 // the circle shard again.
 func (h *replicaRepairer) recoverCircleShard(ctx context.Context) {
-	for h.cfg.CircleTracesOnDisk == recovery.DiskHasCircle && h.replicas.get(ident.CircleShard) == nil {
+	for h.core.cfg.CircleTracesOnDisk == recovery.DiskHasCircle && h.core.replicas.get(ident.CircleShard) == nil {
 		err := h.recreateCircleReplica(ctx)
 		if err == nil {
-			h.hooks.onCircleChanged()
+			h.core.hooks.onCircleChanged()
 			return
 		}
-		h.log.Debug("cannot fetch circle state yet", "err", err)
+		h.core.log.Debug("cannot fetch circle state yet", "err", err)
 		if !sleepCtx(ctx, slowRetryDelay) {
 			return
 		}
@@ -39,14 +39,14 @@ func (h *replicaRepairer) recreateCircleReplica(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	id := p.ReplicaIDOnBox(h.cfg.Box)
+	id := p.ReplicaIDOnBox(h.core.cfg.Box)
 	if id == 0 {
 		return errNotMember
 	}
 	if err := h.copyPeerCircleState(ctx, id, h.refreshStateOffers(ctx)); err != nil {
 		return err
 	}
-	if err := h.replicaDir.MarkReplicaIDUsed(ident.CircleShard, id); err != nil {
+	if err := h.core.replicaDir.MarkReplicaIDUsed(ident.CircleShard, id); err != nil {
 		return err
 	}
 	return h.lifecycle.createAndWait(ctx, ident.CircleShard, id, nil)
@@ -60,13 +60,13 @@ func (h *replicaRepairer) copyPeerCircleState(ctx context.Context, id ident.Repl
 	if len(from) == 0 {
 		return ErrPartitioned
 	}
-	if last, err := h.cfg.RaftLog.ShardStorage(ident.CircleShard).LastIndex(); err != nil || last > 0 {
+	if last, err := h.core.cfg.RaftLog.ShardStorage(ident.CircleShard).LastIndex(); err != nil || last > 0 {
 		return err
 	}
 	if err := h.stateTransfer.fetchPeerState(ctx, ident.CircleShard, from, id); err != nil {
 		return err
 	}
-	return atomicfile.Rename(h.replicaDir.ShardPath(ident.CircleShard, statedir.SuffixPeerState), h.replicaDir.Replica(ident.CircleShard, id).StatePath)
+	return atomicfile.Rename(h.core.replicaDir.ShardPath(ident.CircleShard, statedir.SuffixPeerState), h.core.replicaDir.Replica(ident.CircleShard, id).StatePath)
 }
 
 // refreshStateOffers makes the other boxes offer their current circle state, and returns the boxes
@@ -77,12 +77,12 @@ func (h *replicaRepairer) refreshStateOffers(ctx context.Context) (newest []iden
 	var maxIndex uint64
 	for _, st := range all {
 		i := slices.IndexFunc(st.Shards, func(s ShardStatus) bool { return s.Shard == ident.CircleShard })
-		if i < 0 || st.Box == h.cfg.Box {
+		if i < 0 || st.Box == h.core.cfg.Box {
 			continue
 		}
 		var r stateReply
 		callCtx, cancel := context.WithTimeout(ctx, peer.CallTimeout)
-		err := h.rpc.Call(callCtx, st.Box, serviceState, stateRequest{Shard: ident.CircleShard, MinIndex: st.Shards[i].AppliedIndex}, &r)
+		err := h.core.rpc.Call(callCtx, st.Box, serviceState, stateRequest{Shard: ident.CircleShard, MinIndex: st.Shards[i].AppliedIndex}, &r)
 		cancel()
 		switch {
 		case err != nil || !r.Available:

@@ -15,12 +15,12 @@ import (
 // salvageLog recovers the readable entries of the corrupt log. It does so once in the lifetime of a
 // replica.
 func (h *replicaRepairer) salvageLog(rep *replica) error {
-	if rep.logSalvaged || h.cfg.SalvageLog == nil {
+	if rep.logSalvaged || h.core.cfg.SalvageLog == nil {
 		return nil
 	}
 	rest, err := h.applySalvagedEntries(rep)
 	if err == nil {
-		err = h.recovery.JournalWrites(rep.Shard, rest)
+		err = h.core.recovery.JournalWrites(rep.Shard, rest)
 	}
 	if err != nil {
 		return fmt.Errorf("salvage: %w", err)
@@ -33,7 +33,7 @@ func (h *replicaRepairer) salvageLog(rep *replica) error {
 // applied index, up to the first gap and for as long as this replica was the only voter. It returns
 // the writes of the entries that it did not apply.
 func (h *replicaRepairer) applySalvagedEntries(rep *replica) (rest []catalog.Write, err error) {
-	all, err := h.cfg.SalvageLog()
+	all, err := h.core.cfg.SalvageLog()
 	if err != nil {
 		return nil, err
 	}

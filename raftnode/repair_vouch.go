@@ -101,7 +101,7 @@ func (h *replicaRepairer) findResumePoint(ctx context.Context, rep *replica) (re
 	}
 	var all vouchReplies
 	// mutant: go on without asking after a lost log
-	for _, box := range h.peers.SortByRTT(h.circle.allOtherBoxes()) {
+	for _, box := range h.core.peers.SortByRTT(h.core.circle.allOtherBoxes()) {
 		r, err := h.requestVouch(ctx, box, vouchRequest{Shard: rep.Shard, Replica: rep.ID, Era: rep.Membership().Era})
 		switch {
 		case err != nil:
@@ -130,7 +130,7 @@ func (h *replicaRepairer) chooseFromAllReplies(ctx context.Context, rep *replica
 	switch {
 	case all.bestBox != "" && all.best.Verdict > verdictLogLostToo && ahead >= 0:
 		return h.resumeFromBox(ctx, rep, all.bestBox, all.maxTerm)
-	case all.bestBox != "" && (ahead > 0 || ahead == 0 && all.bestBox < h.cfg.Box):
+	case all.bestBox != "" && (ahead > 0 || ahead == 0 && all.bestBox < h.core.cfg.Box):
 		return recovery.LogLossRestartPoint{}, fmt.Errorf("%s also lost its log and restarts first", all.bestBox.Short())
 	case mine.Index == 0:
 		return recovery.LogLossRestartPoint{}, errors.New("no box has a state of the shard")
@@ -141,7 +141,7 @@ func (h *replicaRepairer) chooseFromAllReplies(ctx context.Context, rep *replica
 func (h *replicaRepairer) requestVouch(ctx context.Context, box ident.BoxID, q vouchRequest) (r vouchReply, err error) {
 	ctx, cancel := context.WithTimeout(ctx, peer.CallTimeout)
 	defer cancel()
-	err = h.rpc.Call(ctx, box, serviceVouch, q, &r)
+	err = h.core.rpc.Call(ctx, box, serviceVouch, q, &r)
 	return r, err
 }
 
@@ -161,11 +161,11 @@ func (h *replicaRepairer) resumeFromBox(ctx context.Context, rep *replica, box i
 		return p, nil
 	}
 	p.StatePath = rep.StatePath + statedir.SuffixRebuiltState
-	return p, h.chunkSync.FetchFile(ctx, box, r.Snapshot.Name, p.StatePath, r.Snapshot.Size, r.Snapshot.Hash)
+	return p, h.core.chunkSync.FetchFile(ctx, box, r.Snapshot.Name, p.StatePath, r.Snapshot.Size, r.Snapshot.Hash)
 }
 
 func (h *replicaRepairer) serveVouch(ctx context.Context, from ident.BoxID, q vouchRequest) (vouchReply, error) {
-	rep := h.replicas.get(q.Shard)
+	rep := h.core.replicas.get(q.Shard)
 	switch {
 	case rep == nil:
 		return vouchReply{}, nil
@@ -229,7 +229,7 @@ func (r *replica) memberships() ([]confstate.Membership, error) {
 // local Raft group to a later term, so that no earlier response of that replica counts, and offers
 // a copy of the state with the whole local log applied. It returns r with both filled in.
 func (h *replicaRepairer) vouch(ctx context.Context, rep *replica, from ident.BoxID, q vouchRequest, r vouchReply) vouchReply {
-	r.Term, _ = callOn(ctx, h.loopQueue, func() (uint64, error) { return h.loop.jumpToUnusedFutureTerm(rep, q), nil })
+	r.Term, _ = callOn(ctx, h.core.loopQueue, func() (uint64, error) { return h.loop.jumpToUnusedFutureTerm(rep, q), nil })
 	if r.Term == 0 {
 		return vouchReply{Verdict: verdictUnknown}
 	}
@@ -237,7 +237,7 @@ func (h *replicaRepairer) vouch(ctx context.Context, rep *replica, from ident.Bo
 	if r.Vouched = err == nil; r.Vouched {
 		r.LogEnd, r.Snapshot = entry.Position{Index: s.meta.GetIndex(), Term: s.meta.GetTerm()}, s.ref
 	}
-	h.log.Info("vouches for a replica whose log is lost", "shard", q.Shard, "box", from.Short(), "term", r.Term, "index", r.LogEnd.Index, "err", err)
+	h.core.log.Info("vouches for a replica whose log is lost", "shard", q.Shard, "box", from.Short(), "term", r.Term, "index", r.LogEnd.Index, "err", err)
 	return r
 }
 
@@ -293,6 +293,6 @@ func (r *replica) snapshotAtLogEnd() (*localSnapshot, error) {
 	if old != nil && old.path != s.path {
 		r.withdrawSnapshot(old)
 	}
-	r.chunkSync.OfferFile(s.ref.Name, s.path)
+	r.core.chunkSync.OfferFile(s.ref.Name, s.path)
 	return s, nil
 }

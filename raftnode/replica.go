@@ -24,7 +24,7 @@ import (
 // use.
 type replica struct {
 	*replicadir.Replica
-	*nodeCore
+	core *nodeCore
 	loop *raftLoop
 
 	publishedRaftStatus atomic.Pointer[publishedStatus]
@@ -92,7 +92,7 @@ type publishedStatus struct {
 // state, after that state was opened or replaced by a snapshot.
 func (r *replica) loadCatalogInfo() {
 	_ = r.State.View(func(rd kv.Reader) error { // corruption stops the replica through its own callback
-		r.catalogInfo.update(catalog.View{Reader: rd}, r.now())
+		r.catalogInfo.update(catalog.View{Reader: rd}, r.core.now())
 		if r.Shard != ident.CircleShard {
 			r.loadLastWrite(rd)
 		}
@@ -108,8 +108,8 @@ func (r *replica) onWriteApplied(v catalog.View, index uint64, w *catalog.Write,
 	if res.IsCommitted() { // a rejected write's content goes to the trash, so its chunks are needed too
 		r.missingChunks.enqueue(index, w.Op.Content, holders)
 	}
-	if r.catalogInfo.update(v, r.now()) {
-		r.hooks.onLevelUpgraded(r.Shard, v)
+	if r.catalogInfo.update(v, r.core.now()) {
+		r.core.hooks.onLevelUpgraded(r.Shard, v)
 	}
 	if w.Op.Kind == catalog.Purge {
 		r.hasPurged.Store(true)
@@ -151,11 +151,11 @@ func (r *replica) fail(err error) {
 	}
 	r.mu.Unlock()
 	if first {
-		r.log.Error("shard stops", "shard", r.Shard, "replica", r.ID, "err", err)
+		r.core.log.Error("shard stops", "shard", r.Shard, "replica", r.ID, "err", err)
 		r.notifyChanged()
 	}
 	if first && errors.Is(err, kv.ErrDamaged) {
-		r.loopQueue.put(func() { r.hooks.onStateCorrupt(r) })
+		r.core.loopQueue.put(func() { r.core.hooks.onStateCorrupt(r) })
 	}
 }
 
@@ -167,7 +167,7 @@ func (r *replica) failure() error {
 
 // notifyChanged wakes all goroutines that wait for a change of this replica.
 func (r *replica) notifyChanged() {
-	r.activity.raise()
+	r.core.activity.raise()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	close(r.changeCh)
@@ -221,7 +221,7 @@ func (r *replica) applyEntries(m *pb.Message) {
 	if len(changes) > 0 {
 		r.flushNow() // after a restart, the replica must not lead with the old membership
 	}
-	r.loopQueue.put(func() {
+	r.core.loopQueue.put(func() {
 		if g := r.loop.groupOf(r); g != nil {
 			g.onApplied(changes, index, m.GetResponses())
 		}
@@ -236,7 +236,7 @@ func (r *replica) applyEntries(m *pb.Message) {
 func (r *replica) applyEntry(e *pb.Entry) (*pb.ConfChangeV2, error) {
 	cc, res, err := r.Apply(e)
 	if err == nil && res.Key != "" {
-		r.hooks.onApplied(r, res)
+		r.core.hooks.onApplied(r, res)
 	}
 	return cc, err
 }
@@ -256,7 +256,7 @@ func (r *replica) scheduleFlush() {
 // corrupted and no other house had them.
 func (r *replica) canDeferFlush() bool {
 	return time.Since(r.lastFlush) < maxFlushDeferral && r.Shard != ident.CircleShard && !r.IsSoleVoter() && !r.isPartitioned() &&
-		r.AppliedIndex() < r.State.DurableIndex()+r.cfg.CompactionThreshold
+		r.AppliedIndex() < r.State.DurableIndex()+r.core.cfg.CompactionThreshold
 }
 
 // flushNow makes the applied entries durable in the state, and then compacts the log.
@@ -266,13 +266,13 @@ func (r *replica) flushNow() {
 	}
 	if err := r.State.Flush(); err != nil {
 		r.flushFailed = true
-		r.health.setError(r.Shard, err)
+		r.core.health.setError(r.Shard, err)
 		return
 	}
 	r.lastFlush = time.Now()
 	if r.flushFailed { // there is free space again
 		r.flushFailed = false
-		r.health.setError(r.Shard, nil)
+		r.core.health.setError(r.Shard, nil)
 	}
 	if r.Shard == ident.CircleShard && r.isBackupDue() {
 		r.writeBackup()
@@ -288,10 +288,10 @@ func (r *replica) flushNow() {
 func (r *replica) compactLog() {
 	first, err := r.Log.FirstIndex()
 	durable := r.State.DurableIndex()
-	if err != nil || r.currentPhase() != phaseRunning || durable < first+r.cfg.CompactionThreshold+r.cfg.RetainedLogEntries {
+	if err != nil || r.currentPhase() != phaseRunning || durable < first+r.core.cfg.CompactionThreshold+r.core.cfg.RetainedLogEntries {
 		return
 	}
-	r.compactLogTo(durable - r.cfg.RetainedLogEntries)
+	r.compactLogTo(durable - r.core.cfg.RetainedLogEntries)
 }
 
 // compactLogTo compacts the log up to a durable index, as far as the invariant of compactLog
@@ -309,7 +309,7 @@ func (r *replica) compactLogTo(to uint64) {
 	}
 	r.mu.Unlock()
 	if to > first {
-		r.cfg.RaftLog.Compact(r.Shard, to)
+		r.core.cfg.RaftLog.Compact(r.Shard, to)
 	}
 }
 
@@ -318,7 +318,7 @@ func (r *replica) compactLogTo(to uint64) {
 func (r *replica) enqueueSnapshotInstall(snap *pb.Snapshot, onDone func(error)) {
 	r.applyQueue.put(func() {
 		err := r.installSnapshot(snap)
-		r.loopQueue.put(func() { onDone(err) })
+		r.core.loopQueue.put(func() { onDone(err) })
 		r.notifyChanged()
 	})
 }

@@ -56,18 +56,18 @@ func (r *replica) isBackupDue() bool {
 	case last.failed:
 		return time.Since(last.at) >= backupRetryDelay
 	}
-	return backup == 0 || r.Shard == ident.CircleShard || durable >= backup+r.cfg.CompactionThreshold || time.Since(last.at) >= minBackupInterval
+	return backup == 0 || r.Shard == ident.CircleShard || durable >= backup+r.core.cfg.CompactionThreshold || time.Since(last.at) >= minBackupInterval
 }
 
 func (r *replica) writeBackup() {
 	err := r.State.UpdateBackup(
-		func(bytes int64) bool { return bytes <= smallBackupBytes || r.cfg.Chunks.SpaceDeficit(bytes) == 0 },
+		func(bytes int64) bool { return bytes <= smallBackupBytes || r.core.cfg.Chunks.SpaceDeficit(bytes) == 0 },
 		func(backup *kv.Store, upTo uint64) error { return r.ReplayIntoBackup(r.replicaCtx, backup, upTo) })
 	if errors.Is(err, kv.ErrClosed) { // not recorded as a failure, which would let compaction drop entries that the old backup needs
 		return
 	}
 	if err != nil {
-		r.log.Warn("no second copy", "shard", r.Shard, "err", err)
+		r.core.log.Warn("no second copy", "shard", r.Shard, "err", err)
 	}
 	r.lastBackup.Store(&backupAttempt{time.Now(), err != nil})
 }
@@ -86,9 +86,9 @@ func (r *replica) backupLogIndex() uint64 {
 func (r *replica) verifyBackup(ctx context.Context) error {
 	err := r.State.CheckBackup(ctx)
 	if errors.Is(err, kv.ErrDamaged) {
-		r.log.Error("backup copy of state file is corrupt", "shard", r.Shard, "err", err)
+		r.core.log.Error("backup copy of state file is corrupt", "shard", r.Shard, "err", err)
 		r.writeBackup()
-		r.health.recordRepairs(r.Shard, repairCounts{states: 1})
+		r.core.health.recordRepairs(r.Shard, repairCounts{states: 1})
 	}
 	return err
 }

@@ -54,7 +54,7 @@ func (k *catalogInfo) setClock(c catalog.Clock, wall time.Time) {
 
 // catalogClock returns the current catalog time and the local wall-clock date.
 func (r *replica) catalogClock() catalog.Clock {
-	k, wall := &r.catalogInfo, r.now()
+	k, wall := &r.catalogInfo, r.core.now()
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	c := catalog.Clock{WallTime: wall.UnixMilli()}

@@ -16,14 +16,14 @@ func (r *replica) isPartitioned() bool {
 // startup, a box that has not been heard yet also counts, for as long as its first heartbeat could
 // take.
 func (r *replica) reachableMembers() []ident.ReplicaID {
-	return r.Membership().FilterReplicasByBox(r.peers.MayBeOnline)
+	return r.Membership().FilterReplicasByBox(r.core.peers.MayBeOnline)
 }
 
 // onlineMembersExcept returns the replicas whose boxes have sent a heartbeat recently, except for
 // the one on the excluded box. Unlike reachableMembers, it does not count boxes that have not been
 // heard since startup.
 func (r *replica) onlineMembersExcept(excluded ident.BoxID) []ident.ReplicaID {
-	return r.Membership().FilterReplicasByBox(func(box ident.BoxID) bool { return box != excluded && r.peers.IsOnline(box) })
+	return r.Membership().FilterReplicasByBox(func(box ident.BoxID) bool { return box != excluded && r.core.peers.IsOnline(box) })
 }
 
 // timeWithoutLeader returns how long the replica has known no leader.
@@ -32,7 +32,7 @@ func (r *replica) timeWithoutLeader() time.Duration {
 	if v == nil || v.leaderlessSince.IsZero() {
 		return 0
 	}
-	return r.now().Sub(v.leaderlessSince)
+	return r.core.now().Sub(v.leaderlessSince)
 }
 
 // isLeader reports whether this replica leads its shard, according to its last published status.
@@ -44,7 +44,7 @@ func (r *replica) isLeader() bool {
 // wakeGroup wakes the replica's Raft group if it has stopped its timers for being idle, so that it
 // finds a leader.
 func (r *replica) wakeGroup() {
-	r.loopQueue.put(func() {
+	r.core.loopQueue.put(func() {
 		if g := r.loop.groupOf(r); g != nil && g.asleep {
 			g.wake()
 		}

@@ -106,7 +106,7 @@ func (r *replica) setPhase(p replicaPhase) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	transition(&r.phase, p)
-	r.activity.raise()
+	r.core.activity.raise()
 	switch p {
 	case phaseNoState:
 		r.failErr = ErrStateCorrupt

@@ -10,11 +10,20 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/raftnode/network/peer"
+	"redhen/raftnode/network/watermark"
 )
 
 // statusReporter collects the [Status] of this box and of the other boxes.
 type statusReporter struct {
-	*nodeCore
+	peers       *peer.Tracker
+	rpc         peer.RPC
+	watermarks  *watermark.Tracker
+	replicas    *replicaSet
+	circle      *circleReader
+	quotas      *quotaEnforcer
+	health      *healthTracker
+	loopQueue   *workQueue
 	loop        *raftLoop
 	spaces      *spaceRegistry
 	branches    *branchMerger
@@ -49,8 +58,8 @@ func (rp *statusReporter) Status(ctx context.Context) (Status, error) {
 // status returns what the Raft loop knows about the boxes, and adds to shards what it knows about
 // the shards.
 func (l *raftLoop) status(shards map[ident.ShardID]ShardStatus) Status {
-	st := Status{Box: l.cfg.Box, Time: l.now().UnixMilli()}
-	for _, box := range l.peers.OtherMembers() {
+	st := Status{Box: l.core.cfg.Box, Time: l.core.now().UnixMilli()}
+	for _, box := range l.core.peers.OtherMembers() {
 		st.Boxes = append(st.Boxes, l.heartbeats.status(box))
 	}
 	for shard, g := range l.groups {
@@ -76,7 +85,7 @@ func (g *raftGroup) status() ShardStatus {
 	st := ShardStatus{
 		Shard: g.shard, Replica: g.id, Leader: g.leaderBox(), IsLeader: g.isLeader(), IsRaftGroupAsleep: g.asleep, Term: g.term,
 		AppliedIndex: g.localReplica.AppliedIndex(), Partitioned: g.localReplica.isPartitioned(),
-		HasMissingChunks: g.loop.mayMissChunks(g.cfg.Box, g.shard),
+		HasMissingChunks: g.loop.mayMissChunks(g.core.cfg.Box, g.shard),
 	}
 	if err := g.localReplica.failure(); err != nil {
 		st.FailureReason = err.Error()

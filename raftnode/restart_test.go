@@ -38,13 +38,13 @@ func TestSnapshot_IgnoresOlderConfChange(t *testing.T) {
 func TestRestart_RejectsEmptyStateWithCompactedLog(t *testing.T) {
 	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
 		n.createCompactedShard(7)
-		path := n.replicaDir.Replica(7, 1).StatePath
+		path := n.core.replicaDir.Replica(7, 1).StatePath
 		if err := n.stopNode(); err != nil {
 			t.Fatal(err)
 		}
 		// Simulate a power cut after a corrupt state was quarantined and before its replacement
 		// arrived.
-		if err := n.replicaDir.Replica(7, 1).RemoveFiles(); err != nil {
+		if err := n.core.replicaDir.Replica(7, 1).RemoveFiles(); err != nil {
 			t.Fatal(err)
 		}
 		s, err := kv.Open(path)
@@ -56,7 +56,7 @@ func TestRestart_RejectsEmptyStateWithCompactedLog(t *testing.T) {
 		}
 		for range 2 {
 			n.startNode()
-			if err := n.replicas.get(7).failure(); !errors.Is(err, ErrStateCorrupt) {
+			if err := n.core.replicas.get(7).failure(); !errors.Is(err, ErrStateCorrupt) {
 				t.Errorf("the replica: got %v, want ErrStateDamaged", err)
 			}
 			n.runOnLoopAndWait(func() {
@@ -75,10 +75,10 @@ func TestRestart_RejectsEmptyStateWithCompactedLog(t *testing.T) {
 func TestRestart_ReplicaWithoutLogAndStateNeverVotes(t *testing.T) {
 	for name, lose := range map[string]func(n *singleNodeFixture) error{
 		"both, by hand": func(n *singleNodeFixture) error {
-			return errors.Join(os.RemoveAll(filepath.Join(n.dir, "raftlog")), n.replicaDir.Replica(7, 1).RemoveFiles())
+			return errors.Join(os.RemoveAll(filepath.Join(n.dir, "raftlog")), n.core.replicaDir.Replica(7, 1).RemoveFiles())
 		},
 		"state, then log": func(n *singleNodeFixture) error {
-			return errors.Join(os.RemoveAll(filepath.Join(n.dir, "raftlog")), n.replicaDir.Replica(7, 1).RemoveFiles(), os.WriteFile(n.replicaDir.Replica(7, 1).StatePath, []byte("not a state"), 0o600))
+			return errors.Join(os.RemoveAll(filepath.Join(n.dir, "raftlog")), n.core.replicaDir.Replica(7, 1).RemoveFiles(), os.WriteFile(n.core.replicaDir.Replica(7, 1).StatePath, []byte("not a state"), 0o600))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -93,7 +93,7 @@ func TestRestart_ReplicaWithoutLogAndStateNeverVotes(t *testing.T) {
 				for range 2 {
 					n.startNode()
 					n.runOnLoopAndWait(func() { // the placement requests this at every start
-						if n.replicas.get(7) == nil {
+						if n.core.replicas.get(7) == nil {
 							if err := n.lifecycle.create(7, 1, confstate.InitialMembership(nil, 1)); err != nil {
 								t.Error(err)
 							}
@@ -102,7 +102,7 @@ func TestRestart_ReplicaWithoutLogAndStateNeverVotes(t *testing.T) {
 							t.Error("raft runs under a number whose votes are lost")
 						}
 					})
-					if err := n.replicas.get(7).failure(); !errors.Is(err, ErrLogLost) {
+					if err := n.core.replicas.get(7).failure(); !errors.Is(err, ErrLogLost) {
 						t.Errorf("the replica: got %v, want ErrLogLost", err)
 					}
 					if err := n.stopNode(); err != nil {
@@ -121,7 +121,7 @@ func TestRestart_LostStateKeepsRaftLog(t *testing.T) {
 		if err := n.stopNode(); err != nil {
 			t.Fatal(err)
 		}
-		if err := n.replicaDir.Replica(7, 1).RemoveFiles(); err != nil {
+		if err := n.core.replicaDir.Replica(7, 1).RemoveFiles(); err != nil {
 			t.Fatal(err)
 		}
 		n.startNode()
@@ -130,7 +130,7 @@ func TestRestart_LostStateKeepsRaftLog(t *testing.T) {
 				t.Error(err)
 			}
 		})
-		if err := n.replicas.get(7).failure(); !errors.Is(err, ErrStateCorrupt) {
+		if err := n.core.replicas.get(7).failure(); !errors.Is(err, ErrStateCorrupt) {
 			t.Errorf("the replica: got %v, want ErrStateDamaged", err)
 		}
 		if last, _ := n.testRaftLog.ShardStorage(7).LastIndex(); last < 20 {
@@ -142,7 +142,7 @@ func TestRestart_LostStateKeepsRaftLog(t *testing.T) {
 func TestRestart_FinishesSnapshotResetOfLongerLog(t *testing.T) {
 	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
 		n.createCompactedShard(7)
-		rep := n.replicas.get(7)
+		rep := n.core.replicas.get(7)
 		index, _ := rep.State.AppliedPosition()
 		if err := n.stopNode(); err != nil {
 			t.Fatal(err)
@@ -171,7 +171,7 @@ func TestRestart_FinishesSnapshotResetOfLongerLog(t *testing.T) {
 			t.Fatal(err)
 		}
 		n.startNode()
-		if err := n.replicas.get(7).failure(); err != nil {
+		if err := n.core.replicas.get(7).failure(); err != nil {
 			t.Fatal(err)
 		}
 		if term, err := n.testRaftLog.ShardStorage(7).Term(index + 1); err != nil || term != 500 {
@@ -217,7 +217,7 @@ func TestReopen_WaitsForPendingLogWrites(t *testing.T) {
 		slow := make(chan struct{})
 		n.testRaftLog.Submit(raftlog.Write{Shard: 99, OnDone: func(error) { <-slow }}) // simulates a slow disk
 		n.runOnLoopAndWait(func() {
-			rep := n.replicas.get(7)
+			rep := n.core.replicas.get(7)
 			n.testRaftLog.Submit(raftlog.Write{Shard: 7, HardState: &pb.HardState{Term: proto.Uint64(9), Vote: proto.Uint64(2), Commit: proto.Uint64(1)}})
 			n.lifecycle.reopen(rep)
 		})

@@ -98,7 +98,7 @@ func (n *singleNodeFixture) startNode() {
 func (n *singleNodeFixture) runOnLoopAndWait(fn func()) {
 	n.t.Helper()
 	done := make(chan struct{})
-	n.loopQueue.put(func() {
+	n.core.loopQueue.put(func() {
 		defer close(done)
 		fn()
 	})
@@ -113,7 +113,7 @@ func (n *singleNodeFixture) runOnLoopAndWait(fn func()) {
 // learners with the replica IDs 2, 3 and so on.
 func (n *singleNodeFixture) createLeaderShard(id ident.ShardID, others ...ident.BoxID) *raftGroup {
 	n.t.Helper()
-	m := confstate.Membership{RaftConf: &pb.ConfState{Voters: []uint64{1}}, BoxByReplica: map[ident.ReplicaID]ident.BoxID{1: n.cfg.Box}}
+	m := confstate.Membership{RaftConf: &pb.ConfState{Voters: []uint64{1}}, BoxByReplica: map[ident.ReplicaID]ident.BoxID{1: n.core.cfg.Box}}
 	for i, box := range others {
 		m.RaftConf.Learners = append(m.RaftConf.Learners, uint64(i+2))
 		m.BoxByReplica[ident.ReplicaID(i+2)] = box
@@ -159,7 +159,7 @@ func (n *singleNodeFixture) createLearnerShard(id ident.ShardID, voter ident.Box
 	n.t.Helper()
 	m := confstate.Membership{
 		RaftConf:     &pb.ConfState{Voters: []uint64{2}, Learners: []uint64{1}},
-		BoxByReplica: map[ident.ReplicaID]ident.BoxID{1: n.cfg.Box, 2: voter},
+		BoxByReplica: map[ident.ReplicaID]ident.BoxID{1: n.core.cfg.Box, 2: voter},
 	}
 	if err := n.lifecycle.createAndWait(n.t.Context(), id, 1, &m); err != nil {
 		n.t.Fatal(err)

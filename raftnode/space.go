@@ -22,7 +22,7 @@ var ErrSpaceNotFound = errors.New("no such space")
 // take the same path through the Raft leader, whether or not this box has a replica. Its methods
 // are safe for concurrent use.
 type Space struct {
-	*nodeCore
+	core      *nodeCore
 	loop      *raftLoop
 	proposer  *entryProposer
 	eventLog  *eventLogger
@@ -47,7 +47,7 @@ type Space struct {
 
 // Changed returns a channel that is closed at the next change of the space that this box sees.
 func (s *Space) Changed() <-chan struct{} {
-	if rep := s.replicas.get(s.id); rep != nil {
+	if rep := s.core.replicas.get(s.id); rep != nil {
 		return rep.changes()
 	}
 	s.mu.Lock()
@@ -56,7 +56,7 @@ func (s *Space) Changed() <-chan struct{} {
 }
 
 func (s *Space) notifyChanged() {
-	if rep := s.replicas.get(s.id); rep != nil {
+	if rep := s.core.replicas.get(s.id); rep != nil {
 		rep.notifyChanged()
 	}
 	s.mu.Lock()
@@ -69,7 +69,7 @@ func (s *Space) notifyChanged() {
 // or if the replica has stopped, has no state yet, or is behind what local readers have already
 // seen.
 func (s *Space) localReplica() *replica {
-	rep := s.replicas.get(s.id)
+	rep := s.core.replicas.get(s.id)
 	if rep == nil || rep.failure() != nil {
 		return nil
 	}
@@ -85,17 +85,17 @@ func (s *Space) localReplica() *replica {
 // Open returns a reader for a content. It reads the local chunks. A missing or corrupt chunk is
 // read from another house, which also repairs the local copy.
 func (s *Space) Open(ctx context.Context, c manifest.Content) *manifest.Reader {
-	return manifest.OpenWithRelease(ctx, c, s.getChunk, s.cfg.Chunks.RecycleBuffer)
+	return manifest.OpenWithRelease(ctx, c, s.getChunk, s.core.cfg.Chunks.RecycleBuffer)
 }
 
 // StartsLocally reports whether the first bytes of a content are stored on this box.
 func (s *Space) StartsLocally(c manifest.Content) bool {
-	return len(c.Chunks) == 0 || s.cfg.Chunks.Has(c.Chunks[0])
+	return len(c.Chunks) == 0 || s.core.cfg.Chunks.Has(c.Chunks[0])
 }
 
 // getChunk returns a chunk, from another box if necessary. The caller owns the returned bytes.
 func (s *Space) getChunk(ctx context.Context, h chunk.Hash) ([]byte, error) {
-	b, err := s.cfg.Chunks.Get(h)
+	b, err := s.core.cfg.Chunks.Get(h)
 	if err == nil {
 		return b, nil
 	}
@@ -104,18 +104,18 @@ func (s *Space) getChunk(ctx context.Context, h chunk.Hash) ([]byte, error) {
 		return nil, err
 	}
 	b, fetchErr := s.fetchChunk(ctx, h)
-	if fetchErr != nil && s.peers.HasNoPeers() {
+	if fetchErr != nil && s.core.peers.HasNoPeers() {
 		s.rescanForBrokenFiles()
 		return nil, fmt.Errorf("%w: %w", err, chunk.ErrNoOtherCopy)
 	}
 	if fetchErr != nil {
 		return nil, fmt.Errorf("%w; fetch from other boxes: %w", err, fetchErr)
 	}
-	if corrupt || s.replicas.get(s.id) != nil {
-		if err := s.quotas.storeChunk(s.id, h, b); err != nil && !errors.Is(err, chunk.ErrDiskFull) {
-			s.log.Warn("cannot repair chunk", "chunk", h, "err", err)
+	if corrupt || s.core.replicas.get(s.id) != nil {
+		if err := s.core.quotas.storeChunk(s.id, h, b); err != nil && !errors.Is(err, chunk.ErrDiskFull) {
+			s.core.log.Warn("cannot repair chunk", "chunk", h, "err", err)
 		} else if err == nil && corrupt {
-			s.health.recordRepairs(s.id, repairCounts{chunks: 1})
+			s.core.health.recordRepairs(s.id, repairCounts{chunks: 1})
 		}
 	}
 	return b, nil
@@ -124,13 +124,13 @@ func (s *Space) getChunk(ctx context.Context, h chunk.Hash) ([]byte, error) {
 // close makes the space reject further writes.
 func (s *Space) close() {
 	if err := s.outbox.Close(); err != nil {
-		s.log.Warn("cannot close journal", "shard", s.id, "err", err)
+		s.core.log.Warn("cannot close journal", "shard", s.id, "err", err)
 	}
 }
 
 // isReplicaPartitioned reports whether, as far as this box can know, no majority of the space's
 // houses has been reachable for [partitionTimeout].
 func (s *Space) isReplicaPartitioned() bool {
-	rep := s.replicas.get(s.id)
+	rep := s.core.replicas.get(s.id)
 	return rep != nil && (rep.isPartitioned() || s.fallbackIfIsolated() != nil)
 }

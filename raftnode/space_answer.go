@@ -20,7 +20,7 @@ func (s *Space) readLocal(rep *replica, q readRequest) (r readReply, err error) 
 	isLevel1, now := rep.level() < 2, rep.catalogClock()
 	var position []byte
 	err = s.withReadView(rep, func(v readView) error {
-		if now := s.now(); rep.isFallback() && !s.readTokens.allowsFallback(now) || !s.readTokens.admitView(now, v) {
+		if now := s.core.now(); rep.isFallback() && !s.readTokens.allowsFallback(now) || !s.readTokens.admitView(now, v) {
 			return fmt.Errorf("%w: %w", ErrPartitioned, errReplicaBehind)
 		}
 		applied, open := v.statePos.Index, v.pendingDigest
@@ -103,7 +103,7 @@ func (ss *spaceRegistry) serveRead(ctx context.Context, from ident.BoxID, q read
 	if q.Kind == readOutboxQuery {
 		return ss.serveOutboxQuery(q), nil
 	}
-	if ss.replicas.get(q.Shard) == nil || q.Shard == ident.CircleShard { // checked first, so that no Space is created for an arbitrary ID
+	if ss.core.replicas.get(q.Shard) == nil || q.Shard == ident.CircleShard { // checked first, so that no Space is created for an arbitrary ID
 		return readReply{ErrorCode: codeNoReplica}, nil
 	}
 	s := ss.Space(q.Shard)

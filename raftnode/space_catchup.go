@@ -58,8 +58,8 @@ func (s *Space) CatchUp(ctx context.Context, forRead bool) error {
 	if s.Partitioned() {
 		return ErrPartitioned
 	}
-	frozen := s.interruptions.isFrozen() // read before count, because tick counts a stall before isFrozen stops reporting it
-	rep, count := s.localReplica(), s.interruptions.count.Load()
+	frozen := s.core.interruptions.isFrozen() // read before count, because tick counts a stall before isFrozen stops reporting it
+	rep, count := s.localReplica(), s.core.interruptions.count.Load()
 	c := &s.lastBarrier
 	c.mu.Lock()
 	same := c.rep == rep && c.interruptionCount == count && !frozen
@@ -89,7 +89,7 @@ func (s *Space) hasUnappliedEntries(ctx context.Context, rep *replica) bool {
 	if rep == nil {
 		return false
 	}
-	trails, err := callOn(ctx, s.loopQueue, func() (bool, error) {
+	trails, err := callOn(ctx, s.core.loopQueue, func() (bool, error) {
 		g := s.loop.groupOf(rep)
 		return g != nil && !g.isLeader() && rep.AppliedIndex() < g.lastIndex, nil
 	})
@@ -102,7 +102,7 @@ func (s *Space) barrierUnlessPartitioned(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
 	go func() { // ends with ctx
-		for sleepCtx(ctx, s.cfg.TickInterval) && !s.Partitioned() {
+		for sleepCtx(ctx, s.core.cfg.TickInterval) && !s.Partitioned() {
 		}
 		cancel()
 	}()

@@ -22,7 +22,7 @@ import (
 // again.
 func (s *Space) acceptOutcome(p *outbox.PendingWrite, out catalog.Outcome) bool {
 	if out.Status.IsRejected() && s.level() < 2 && isBindingAck(p) { // the circle's level may have risen while this box was offline
-		ctx, cancel := context.WithTimeout(s.lifetimeCtx, commitAttemptTimeout)
+		ctx, cancel := context.WithTimeout(s.core.lifetimeCtx, commitAttemptTimeout)
 		defer cancel()
 		_ = s.loop.barrier(ctx, ident.CircleShard) // if this fails, restoreIfRejected still recovers the content
 	}
@@ -55,7 +55,7 @@ func (s *Space) restoreIfRejected(ctx context.Context, p *outbox.PendingWrite, r
 func (s *Space) reportUnexpectedOutcome(p *outbox.PendingWrite, out catalog.Outcome) {
 	w := p.ForProposal(catalog.Level, false)
 	switch op := w.Op; {
-	case !w.EarlyAck || w.Author == "" || s.circle.isSpacePurged(s.id):
+	case !w.EarlyAck || w.Author == "" || s.core.circle.isSpacePurged(s.id):
 	case out.Status == catalog.ConflictCopy:
 		s.eventLog.pendingFileEvents.add(fileEventKey{circlestate.ConflictCopyCreated, w.Author}, s.pathOf(out.Dir, out.Name))
 	case out.Status.IsRejected() && (op.Kind == catalog.Move || op.Kind == catalog.Remove || op.Kind == catalog.Put && w.MustSucceed()):
@@ -79,7 +79,7 @@ func (s *Space) pathOf(dir catalog.NodeID, name string) string {
 func (s *Space) seenArrivals(rep *replica, op catalog.Op) (seen uint64) {
 	if op.Kind == catalog.Remove || op.Overwrite {
 		_ = s.withView(rep, func(v catalog.View) error { // an unreadable state must not block the write
-			seen = v.SeenSubtreeWriteCount(op, s.cfg.Box)
+			seen = v.SeenSubtreeWriteCount(op, s.core.cfg.Box)
 			return nil
 		})
 	}

@@ -61,7 +61,7 @@ func (r *replica) estimatePurge(ctx context.Context, nodes []catalog.NodeID) (li
 	if err := r.visitCatalogChunks(ctx, estimator.RecordReference); err != nil {
 		return nil, err
 	}
-	_, freed := estimator.SelectCandidates(0, r.cfg.Chunks.SizeOf)
+	_, freed := estimator.SelectCandidates(0, r.core.cfg.Chunks.SizeOf)
 	return append(list, purgeEstimateRow{FreedBytes: freed}), nil
 }
 
@@ -71,8 +71,8 @@ func (s *Space) estimatePurgeRemotely(ctx context.Context, nodes []catalog.NodeI
 	for part := range slices.Chunk(nodes, maxEstimateNodes) {
 		var list []purgeEstimateRow
 		err = ErrSpaceNotFound
-		for _, box := range s.peers.SortByRTT(s.circle.holders(s.id)) {
-			if list, err = callList[purgeEstimateRow](ctx, s.circle, box, servicePurgeEstimate, purgeEstimateRequest{s.id, part}); err == nil {
+		for _, box := range s.core.peers.SortByRTT(s.core.circle.holders(s.id)) {
+			if list, err = callList[purgeEstimateRow](ctx, s.core.circle, box, servicePurgeEstimate, purgeEstimateRequest{s.id, part}); err == nil {
 				break
 			}
 		}
@@ -85,7 +85,7 @@ func (s *Space) estimatePurgeRemotely(ctx context.Context, nodes []catalog.NodeI
 }
 
 func (ss *spaceRegistry) servePurgeEstimate(ctx context.Context, _ ident.BoxID, call purgeEstimateRequest) ([]purgeEstimateRow, error) {
-	rep := ss.replicas.get(call.Shard)
+	rep := ss.core.replicas.get(call.Shard)
 	if rep == nil || call.Shard == ident.CircleShard || ss.Space(call.Shard).localReplica() != rep {
 		return nil, errNoReplica
 	}

@@ -22,18 +22,18 @@ func isFailFast(ctx context.Context) bool { return ctx.Value(failFastKey{}) != n
 // fetchChunk gets a chunk from the other boxes that have a replica of the space.
 func (s *Space) fetchChunk(ctx context.Context, h chunk.Hash) ([]byte, error) {
 	if isFailFast(ctx) {
-		return s.chunkSync.TryGet(ctx, s.onlineSources(), h)
+		return s.core.chunkSync.TryGet(ctx, s.onlineSources(), h)
 	}
-	return s.chunkSync.Get(ctx, s.circle.fetchSources(s.id, nil), h)
+	return s.core.chunkSync.Get(ctx, s.core.circle.fetchSources(s.id, nil), h)
 }
 
 // shouldFailFast reports whether ctx is from [WithFailFast] and the read has no box to ask, because
 // there is no usable local replica and all other boxes with a replica are offline. It returns false
 // if no other box has a replica, because the local one may be about to start.
 func (s *Space) shouldFailFast(ctx context.Context) bool {
-	return isFailFast(ctx) && s.localReplica() == nil && len(s.circle.fetchSources(s.id, nil)) > 0 && len(s.onlineSources()) == 0
+	return isFailFast(ctx) && s.localReplica() == nil && len(s.core.circle.fetchSources(s.id, nil)) > 0 && len(s.onlineSources()) == 0
 }
 
 func (s *Space) onlineSources() []ident.BoxID {
-	return slices.DeleteFunc(s.circle.fetchSources(s.id, nil), func(b ident.BoxID) bool { return !s.peers.IsOnline(b) })
+	return slices.DeleteFunc(s.core.circle.fetchSources(s.id, nil), func(b ident.BoxID) bool { return !s.core.peers.IsOnline(b) })
 }

@@ -26,7 +26,7 @@ func (r *replica) readableState() *kv.Store {
 // fallbackReplica returns the replica that can answer reads in place of one that awaits repair, or
 // nil if there is none.
 func (s *Space) fallbackReplica() *replica {
-	switch rep := s.replicas.get(s.id); {
+	switch rep := s.core.replicas.get(s.id); {
 	case rep == nil:
 	case rep.salvagedState != nil:
 		return rep.salvagedState
@@ -45,7 +45,7 @@ func (r *replica) isFallback() bool { return r.isLogLost() || r.isSalvagedState(
 // Otherwise it returns nil.
 func (s *Space) fallbackIfIsolated() *replica {
 	rep := s.fallbackReplica()
-	if rep == nil || s.peers.HasNoPeers() || slices.ContainsFunc(s.circle.holders(s.id), s.peers.MayBeOnline) {
+	if rep == nil || s.core.peers.HasNoPeers() || slices.ContainsFunc(s.core.circle.holders(s.id), s.core.peers.MayBeOnline) {
 		return nil
 	}
 	return rep
@@ -65,10 +65,10 @@ func (s *Space) servingReplica() *replica {
 // replica has not applied. The slice has no spare capacity, so callers may append to it.
 func (r *replica) salvagedLogWrites() []catalog.Write {
 	r.salvagedLogWritesCache.Do(func() {
-		if r.cfg.SalvageLog == nil {
+		if r.core.cfg.SalvageLog == nil {
 			return
 		}
-		all, _ := r.cfg.SalvageLog() // on error, only the state is shown
+		all, _ := r.core.cfg.SalvageLog() // on error, only the state is shown
 		at := r.AppliedPosition()
 		for _, e := range all[r.Shard] {
 			if e.GetIndex() > at.Index && e.GetTerm() >= at.Term {

@@ -183,7 +183,7 @@ func (r *replica) unappliedLogWrites() ([]catalog.Write, entry.Position) {
 	if r.unappliedLogWritesCache.cancelReplicaCtx != end || r.unappliedLogWritesCache.applied != applied {
 		ws, err := r.readLogTailWrites()
 		if err != nil {
-			r.log.Warn("cannot read the tail of the raft log", "shard", r.Shard, "err", err)
+			r.core.log.Warn("cannot read the tail of the raft log", "shard", r.Shard, "err", err)
 			return nil, entry.Position{}
 		}
 		for i := range ws {
@@ -197,7 +197,7 @@ func (r *replica) unappliedLogWrites() ([]catalog.Write, entry.Position) {
 // ownLogTailWrites returns this box's own writes that are in the log but not in the state.
 func (r *replica) ownLogTailWrites() ([]catalog.Write, error) {
 	ws, err := r.readLogTailWrites()
-	return slices.DeleteFunc(ws, func(w catalog.Write) bool { return w.ID.Box != r.cfg.Box }), err
+	return slices.DeleteFunc(ws, func(w catalog.Write) bool { return w.ID.Box != r.core.cfg.Box }), err
 }
 
 // readLogTailWrites reads the writes that are in the log but not in the state, in log order.

@@ -60,7 +60,7 @@ func TestRemoteRead_HedgesToNextHolder(t *testing.T) {
 			s, _ := newSpaceWithPendingWrites(t, 0)
 			mesh := transport.NewMemNetwork(1)
 			defer mesh.Close()
-			s.rpc.Net = mesh.Join(s.cfg.Box)
+			s.core.rpc.Net = mesh.Join(s.core.cfg.Box)
 			var holders []ident.BoxID
 			for i, kind := range boxes {
 				box := ident.BoxID(fmt.Sprint("box ", i))
@@ -99,7 +99,7 @@ func TestRemoteRead_OmitsTokenFieldsForLevel1Holder(t *testing.T) {
 		s, _ := newSpaceWithPendingWrites(t, 0)
 		mesh := transport.NewMemNetwork(1)
 		defer mesh.Close()
-		s.rpc.Net = mesh.Join(s.cfg.Box)
+		s.core.rpc.Net = mesh.Join(s.core.cfg.Box)
 		mesh.Join("old").Handle(serviceRead, func(_ context.Context, _ ident.BoxID, st transport.Stream) {
 			var fields map[int]any
 			if err := wire.Read(st, 0, &fields); err != nil || len(fields) != 2 {
@@ -107,12 +107,12 @@ func TestRemoteRead_OmitsTokenFieldsForLevel1Holder(t *testing.T) {
 			}
 			wire.Write(st, readReply{AppliedIndex: 9})
 		})
-		q, _ := s.readTokens.prepareRequest(s.now(), readRequest{Shard: s.id, Kind: readStats, needsBarrier: true})
+		q, _ := s.readTokens.prepareRequest(s.core.now(), readRequest{Shard: s.id, Kind: readStats, needsBarrier: true})
 		if _, err := s.readFromBox(t.Context(), q, "old"); err != nil {
 			t.Error(err)
 		}
-		s.readTokens.guarantee(s.now(), decodedReadToken{uncommittedWrites: []writeRange{{first: 1, last: 1}}}, viewSource{})
-		q, _ = s.readTokens.prepareRequest(s.now(), readRequest{Shard: s.id, Kind: readStats})
+		s.readTokens.guarantee(s.core.now(), decodedReadToken{uncommittedWrites: []writeRange{{first: 1, last: 1}}}, viewSource{})
+		q, _ = s.readTokens.prepareRequest(s.core.now(), readRequest{Shard: s.id, Kind: readStats})
 		if _, err := s.readFromBox(t.Context(), q, "old"); !errors.Is(err, errReplicaBehind) {
 			t.Errorf("after a yes to a mark: %v", err)
 		}

@@ -227,7 +227,7 @@ func (s *Space) readStale(ctx context.Context, q readRequest, err error) (readRe
 	if rep := s.fallbackReplica(); rep != nil && !errors.Is(err, errReplicaBehind) {
 		return s.readLocal(rep, q)
 	}
-	if rep := s.replicas.get(s.id); rep != nil && rep.failure() != nil && !errors.Is(err, ErrPartitioned) && (rep.isLogLost() || errors.Is(rep.failure(), ErrStateCorrupt) || errors.Is(rep.failure(), kv.ErrDamaged)) {
+	if rep := s.core.replicas.get(s.id); rep != nil && rep.failure() != nil && !errors.Is(err, ErrPartitioned) && (rep.isLogLost() || errors.Is(rep.failure(), ErrStateCorrupt) || errors.Is(rep.failure(), kv.ErrDamaged)) {
 		return readReply{}, ErrStateCorrupt // the cause is the damaged local replica, not an unreachable house
 	}
 	if !errors.Is(err, errReplicaBehind) || ctx.Err() != nil {
@@ -250,17 +250,17 @@ func (s *Space) readRemote(ctx context.Context, q readRequest) (readReply, error
 	if err := s.errIfLost(); err != nil {
 		return readReply{}, err
 	}
-	holders := s.circle.holders(s.id)
+	holders := s.core.circle.holders(s.id)
 	if len(holders) == 0 {
 		return readReply{}, ErrSpaceNotFound
 	}
-	if holders = s.circle.boxesSupporting(holders, q.Kind); len(holders) == 0 {
+	if holders = s.core.circle.boxesSupporting(holders, q.Kind); len(holders) == 0 {
 		return readReply{}, ErrOutdatedBox
 	}
 	if s.level() >= 2 {
-		q.RequesterWallTime = s.now().UnixMilli()
+		q.RequesterWallTime = s.core.now().UnixMilli()
 	}
-	q, updateCount := s.readTokens.prepareRequest(s.now(), q)
+	q, updateCount := s.readTokens.prepareRequest(s.core.now(), q)
 	q.MinIndex, q.RequesterPendingWrites = s.readRequirements(q.AllowStale)
 	seen := q.MinIndex
 	// mutant: a holder that lags passes the barrier
@@ -273,7 +273,7 @@ func (s *Space) readRemote(ctx context.Context, q readRequest) (readReply, error
 	}
 	s.recordSeenIndex(seen, r.AppliedIndex)
 	if r.ErrorCode != codeTokenLost && (!q.needsBarrier || r.ShownToken != nil) {
-		s.readTokens.recordReply(s.now(), r, updateCount, r.AppliedIndex >= seen)
+		s.readTokens.recordReply(s.core.now(), r, updateCount, r.AppliedIndex >= seen)
 	}
 	r.fillRandomDigests()
 	return r, replyCodeErrors()[r.ErrorCode]
@@ -284,8 +284,8 @@ func (s *Space) readRemote(ctx context.Context, q readRequest) (readReply, error
 // Within each group, the nearest is first.
 func (s *Space) rankHolders(holders []ident.BoxID) []ident.BoxID {
 	var first, rest []ident.BoxID
-	for _, box := range s.peers.SortByRTT(holders) {
-		if s.circle.canCallLevel2(box) {
+	for _, box := range s.core.peers.SortByRTT(holders) {
+		if s.core.circle.canCallLevel2(box) {
 			first = append(first, box)
 		} else {
 			rest = append(rest, box)
@@ -337,14 +337,14 @@ func (s *Space) hedgedRead(ctx context.Context, q readRequest, boxes []ident.Box
 func (s *Space) readFromBox(ctx context.Context, q readRequest, box ident.BoxID) (r readReply, err error) {
 	ctx, cancel := context.WithTimeout(ctx, commitAttemptTimeout)
 	defer cancel()
-	if s.circle.boxLevel(box) < 2 {
+	if s.core.circle.boxLevel(box) < 2 {
 		if q.ShownToken = nil; q.RequiredToken != nil {
 			return r, fmt.Errorf("%w at %s, which cannot check read tokens", errReplicaBehind, box.Short())
 		}
 	}
-	err = s.rpc.Call(ctx, box, serviceRead, q, &r)
+	err = s.core.rpc.Call(ctx, box, serviceRead, q, &r)
 	if err == nil && q.ShownToken != nil && r.ErrorCode != codeNoReplica {
-		s.readTokens.recordHolderStatus(s.now(), r.Partitioned)
+		s.readTokens.recordHolderStatus(s.core.now(), r.Partitioned)
 	}
 	switch {
 	case err != nil:

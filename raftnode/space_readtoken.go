@@ -113,7 +113,7 @@ func (s *Space) ReadToken(ctx context.Context) (ReadToken, error) {
 	for _, w := range s.outbox.VisibleWrites() { // read before recentlyShown, which includes any write that completes in between
 		ids = append(ids, w.ID)
 	}
-	local, remote := s.readTokens.recentlyShown(s.now(), true)
+	local, remote := s.readTokens.recentlyShown(s.core.now(), true)
 	return decodedReadToken{space: s.id, uncommittedWrites: rangesOf(ids)}.union(local).unionAcrossHistories(remote).toReadToken(), nil
 }
 
@@ -121,7 +121,7 @@ func (s *Space) ReadToken(ctx context.Context) (ReadToken, error) {
 // to readers recently and v lacks.
 func (s *Space) shownToken(v readView) decodedReadToken {
 	e := v.toDecodedToken()
-	local, remote := s.readTokens.recentlyShown(s.now(), false)
+	local, remote := s.readTokens.recentlyShown(s.core.now(), false)
 	if v.hasRegressed(local) {
 		e = e.unionAcrossHistories(local)
 	}
@@ -168,8 +168,8 @@ func (s *Space) CheckReadToken(ctx context.Context, m ReadToken) error {
 				return ErrBehindToken
 			}
 			if lacking, err = v.checkCovers(e, catalog.View.IsWriteVisible); err == nil {
-				s.readTokens.recordView(s.now(), v)
-				s.readTokens.guarantee(s.now(), e, v.source())
+				s.readTokens.recordView(s.core.now(), v)
+				s.readTokens.guarantee(s.core.now(), e, v.source())
 			}
 			return err
 		})
@@ -204,14 +204,14 @@ func (s *Space) checkWithBarrier(ctx context.Context, rep *replica, covers func(
 // either here or on the box that accepted it. A box that has left the circle does not count.
 // Neither does a box that is online but whose software is too old to answer the question.
 func (s *Space) mayBePending(ctx context.Context, ranges []writeRange) bool {
-	return s.outboxHasAny(ranges) || slices.ContainsFunc(s.peers.OtherMembers(), func(box ident.BoxID) bool {
+	return s.outboxHasAny(ranges) || slices.ContainsFunc(s.core.peers.OtherMembers(), func(box ident.BoxID) bool {
 		tag := boxIDHashPrefixOf(box)
 		switch {
 		case !slices.ContainsFunc(ranges, func(s writeRange) bool { return s.writer.boxIDHashPrefix == tag }):
 			return false
-		case !s.peers.IsOnline(box):
+		case !s.core.peers.IsOnline(box):
 			return true
-		case s.circle.boxLevel(box) < 2:
+		case s.core.circle.boxLevel(box) < 2:
 			return false
 		}
 		_, err := s.readFromBox(ctx, readRequest{Shard: s.id, Kind: readOutboxQuery, RequiredToken: decodedReadToken{uncommittedWrites: ranges}.encode()}, box)

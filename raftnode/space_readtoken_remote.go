@@ -29,7 +29,7 @@ func (s *Space) Barrier(ctx context.Context) error {
 		switch err := s.remoteBarrier(ctx); {
 		case err == nil:
 			return nil
-		case errors.Is(err, ErrSpaceNotFound) && s.replicas.get(s.id) == nil, errors.Is(err, ErrSpaceLost):
+		case errors.Is(err, ErrSpaceNotFound) && s.core.replicas.get(s.id) == nil, errors.Is(err, ErrSpaceLost):
 			return err
 		case !sleepCtx(ctx, minRetryDelay):
 			return fmt.Errorf("%w: %w", ErrPartitioned, ctx.Err())
@@ -48,8 +48,8 @@ func (s *Space) remoteBarrier(ctx context.Context) error {
 	r, err := s.readRemote(ctx, readRequest{Shard: s.id, Kind: readStats, needsBarrier: true})
 	if err == nil {
 		shown, _ := decodeReadToken(r.ShownToken)
-		s.readTokens.guarantee(s.now(), decodedReadToken{position: shown.position}, viewSource{})
-		s.readTokens.lastRemoteBarrier.Store(new(s.now()))
+		s.readTokens.guarantee(s.core.now(), decodedReadToken{position: shown.position}, viewSource{})
+		s.readTokens.lastRemoteBarrier.Store(new(s.core.now()))
 	}
 	return err
 }
@@ -69,23 +69,23 @@ func (s *Space) Partitioned() bool {
 	if rep := s.localReplica(); rep != nil {
 		return rep.isPartitioned()
 	}
-	if holders := s.circle.holders(s.id); !slices.ContainsFunc(holders, s.peers.MayBeOnline) {
-		return len(holders) > 0 && !s.circle.isSpaceLost(s.id) // for a lost space, Barrier fails with ErrSpaceLost instead
+	if holders := s.core.circle.holders(s.id); !slices.ContainsFunc(holders, s.core.peers.MayBeOnline) {
+		return len(holders) > 0 && !s.core.circle.isSpaceLost(s.id) // for a lost space, Barrier fails with ErrSpaceLost instead
 	}
 	s.readTokens.mu.Lock()
 	partitioned, answeredAt := s.readTokens.holderPartitioned, s.readTokens.holderAnsweredAt
 	s.readTokens.mu.Unlock()
-	return partitioned && (s.now().Sub(answeredAt) < partitionTimeout || !s.reachesMostVoters())
+	return partitioned && (s.core.now().Sub(answeredAt) < partitionTimeout || !s.reachesMostVoters())
 }
 
 // reachesMostVoters reports whether a majority of the voters in the placement may be reachable.
 func (s *Space) reachesMostVoters() bool {
-	p, _ := s.circle.placement(s.id)
+	p, _ := s.core.circle.placement(s.id)
 	margin := 0
 	for _, r := range p.Replicas {
 		switch {
 		case r.Role != placement.Voter:
-		case s.peers.MayBeOnline(r.Box):
+		case s.core.peers.MayBeOnline(r.Box):
 			margin++
 		default:
 			margin--
@@ -105,7 +105,7 @@ func (s *Space) checkTokenRemotely(ctx context.Context, e decodedReadToken) erro
 	_, err := s.readRemote(ctx, readRequest{Shard: s.id, Kind: readCheckToken, RequiredToken: e.encode()})
 	switch {
 	case err == nil:
-		s.readTokens.guarantee(s.now(), e, viewSource{})
+		s.readTokens.guarantee(s.core.now(), e, viewSource{})
 		return nil
 	case errors.Is(err, ErrTokenLost), errors.Is(err, ErrOutdatedBox):
 		return ErrTokenLost

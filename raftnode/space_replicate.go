@@ -33,9 +33,9 @@ func (s *Space) replicateChunks(ctx context.Context, c *manifest.Content) ([]ide
 	m := s.membership()
 	var holders []ident.ReplicaID
 	// mutant: the name before the bytes
-	isLocal := s.contents.hasAllChunks(hs) // this box may lack the chunks of a copied file
+	isLocal := s.core.contents.hasAllChunks(hs) // this box may lack the chunks of a copied file
 	if isLocal {
-		holders = m.ReplicasOnBox(s.cfg.Box)
+		holders = m.ReplicasOnBox(s.core.cfg.Box)
 	}
 	push, small := s.largeContentPush(m, hs, s.getChunk), c.Size <= chunksync.MaxBatchedChunkSize
 	if small {
@@ -45,8 +45,8 @@ func (s *Space) replicateChunks(ctx context.Context, c *manifest.Content) ([]ide
 	if err == nil {
 		return holders, nil
 	}
-	if len(holders) > 0 && !s.contents.lacksFreeSpaceFor(s.id, *c) { // fetch the chunks, so that this box can complete the majority in the next attempt
-		_ = s.contents.fetchMissing(ctx, s.id, s.circle.fetchSources(s.id, m.BoxesOfReplicas(holders)), hs)
+	if len(holders) > 0 && !s.core.contents.lacksFreeSpaceFor(s.id, *c) { // fetch the chunks, so that this box can complete the majority in the next attempt
+		_ = s.core.contents.fetchMissing(ctx, s.id, s.core.circle.fetchSources(s.id, m.BoxesOfReplicas(holders)), hs)
 	}
 	if !isLocal && err == ErrPartitioned { // there was no other box to ask
 		err = fmt.Errorf("%w: %w", ErrPartitioned, chunk.ErrMissing)
@@ -61,7 +61,7 @@ type pushFunc func(ctx context.Context, to ident.BoxID, alternatives []ident.Box
 // smallContentPush returns the pushFunc for a small file, whose chunk is sent in a batch with those
 // of other small files to save round trips.
 func (s *Space) smallContentPush(c manifest.Content) pushFunc {
-	p := chunksync.SmallChunk{Hash: c.Chunks[0], Size: c.Size, SendEagerly: s.cfg.Chunks.TakeRecentlyAdded(c.Chunks[0])}
+	p := chunksync.SmallChunk{Hash: c.Chunks[0], Size: c.Size, SendEagerly: s.core.cfg.Chunks.TakeRecentlyAdded(c.Chunks[0])}
 	return func(ctx context.Context, to ident.BoxID, _ []ident.BoxID) error {
 		return s.chunkBatchPusher.Push(ctx, to, p)
 	}
@@ -72,12 +72,12 @@ func (s *Space) smallContentPush(c manifest.Content) pushFunc {
 func (s *Space) largeContentPush(m confstate.Membership, hs []chunk.Hash, get chunksync.ChunkSource) pushFunc {
 	var learners []ident.BoxID
 	for id, box := range m.BoxByReplica {
-		if box != s.cfg.Box && !m.IsIncomingOrOutgoingVoter(id) {
+		if box != s.core.cfg.Box && !m.IsIncomingOrOutgoingVoter(id) {
 			learners = append(learners, box)
 		}
 	}
 	return func(ctx context.Context, to ident.BoxID, alternatives []ident.BoxID) error {
-		return s.pusher.push(ctx, pushRoute{s.id, to, alternatives, slices.Concat(alternatives, learners), get}, hs)
+		return s.core.pusher.push(ctx, pushRoute{s.id, to, alternatives, slices.Concat(alternatives, learners), get}, hs)
 	}
 }
 
@@ -88,14 +88,14 @@ func (s *Space) largeContentPush(m confstate.Membership, hs []chunk.Hash, get ch
 func (s *Space) pushToMajority(ctx context.Context, m confstate.Membership, holders []ident.ReplicaID, all bool, push pushFunc) ([]ident.ReplicaID, error) {
 	ctx, cancel := context.WithCancel(chunksync.WithSpace(ctx, s.id))
 	defer cancel()
-	if s.circle.isKeeperSpace(s.id) {
+	if s.core.circle.isKeeperSpace(s.id) {
 		ctx = transport.WithKeeperTraffic(ctx)
 	}
 	type pushResult struct {
 		box ident.BoxID
 		err error
 	}
-	to, last := s.pusher.rankTargets(s.otherVoterBoxes(m)), ErrPartitioned
+	to, last := s.core.pusher.rankTargets(s.otherVoterBoxes(m)), ErrPartitioned
 	var sending []ident.ReplicaID
 	results := make(chan pushResult, len(to))
 	for !m.IsMajority(holders) {
@@ -105,7 +105,7 @@ func (s *Space) pushToMajority(ctx context.Context, m confstate.Membership, hold
 		}
 		targets, alternatives := to[:n], to[n:]
 		for _, box := range targets {
-			s.spawn(func(context.Context) { results <- pushResult{box, push(ctx, box, alternatives)} })
+			s.core.spawn(func(context.Context) { results <- pushResult{box, push(ctx, box, alternatives)} })
 		}
 		if to = alternatives; len(sending) == 0 {
 			return holders, last
@@ -116,7 +116,7 @@ func (s *Space) pushToMajority(ctx context.Context, m confstate.Membership, hold
 		case p.err == nil:
 			holders = append(holders, m.ReplicasOnBox(p.box)...)
 		case errors.Is(p.err, errTargetSlow): // the slow box may turn out to be the only option
-			to = s.pusher.rankTargets(slices.Concat(to, []ident.BoxID{p.box}))
+			to = s.core.pusher.rankTargets(slices.Concat(to, []ident.BoxID{p.box}))
 		case !errors.Is(last, chunksync.ErrPeerDiskFull): // keep a disk-full error, because that can be remedied
 			last = fmt.Errorf("%w: %w", ErrPartitioned, p.err)
 		}
@@ -129,12 +129,12 @@ func (s *Space) pushToMajority(ctx context.Context, m confstate.Membership, hold
 func (s *Space) otherVoterBoxes(m confstate.Membership) []ident.BoxID {
 	var boxes []ident.BoxID
 	for id, box := range m.BoxByReplica {
-		if box != s.cfg.Box && m.IsIncomingOrOutgoingVoter(id) {
+		if box != s.core.cfg.Box && m.IsIncomingOrOutgoingVoter(id) {
 			boxes = append(boxes, box)
 		}
 	}
 	slices.Sort(boxes)
-	return s.peers.SortByRTT(slices.Compact(boxes))
+	return s.core.peers.SortByRTT(slices.Compact(boxes))
 }
 
 // membership returns the space's replicas as this box knows them, from the local replica or else
@@ -144,7 +144,7 @@ func (s *Space) membership() confstate.Membership {
 		return *rep.Membership()
 	}
 	m := confstate.EmptyMembership()
-	p, _ := s.circle.placement(s.id)
+	p, _ := s.core.circle.placement(s.id)
 	for _, r := range p.Replicas {
 		m.BoxByReplica[r.ID] = r.Box
 		if r.Role == placement.Voter {

@@ -36,13 +36,13 @@ var ErrShuttingDown = outbox.ErrClosed
 // the local disk and was uploaded to other boxes instead, this box cannot acknowledge the write
 // alone, so the write is either committed or fails with [ErrCommitTimeout].
 func (s *Space) Write(ctx context.Context, author ident.AccountID, op catalog.Op, minCopies int) (out catalog.Outcome, copies int, err error) {
-	if s.cfg.RaftLog.IsDiskFull() {
+	if s.core.cfg.RaftLog.IsDiskFull() {
 		return out, 0, fmt.Errorf("write: %w", chunk.ErrDiskFull)
 	}
 	if err := s.errIfLost(); err != nil {
 		return out, 0, err
 	}
-	if minCopies > 1 && (s.isReplicaPartitioned() || s.membership().MinQuorumHouses(s.peers.HouseOf) < minCopies) {
+	if minCopies > 1 && (s.isReplicaPartitioned() || s.membership().MinQuorumHouses(s.core.peers.HouseOf) < minCopies) {
 		return out, 0, ErrNotEnoughHouses // before anything is stored
 	}
 	if err := s.checkQuotaForCopy(author, op.Content); err != nil {
@@ -82,7 +82,7 @@ func (s *Space) awaitResult(ctx context.Context, p *outbox.PendingWrite, minCopi
 			waiting = forwarded || !s.isReplicaPartitioned()
 		case <-ctx.Done():
 			waiting = false
-		case <-s.lifetimeCtx.Done():
+		case <-s.core.lifetimeCtx.Done():
 			waiting = false
 		}
 	}
@@ -138,14 +138,14 @@ func (s *Space) acceptWrite(author ident.AccountID, op catalog.Op, needsCommit b
 	if rep := s.servingReplica(); rep != nil {
 		now, op.SeenSubtreeWriteCount = rep.catalogClock().CatalogTime, s.seenArrivals(rep, op)
 	}
-	w := catalog.Write{Author: author, HouseName: s.circle.houseName(), Op: op, AcceptedAt: now}
+	w := catalog.Write{Author: author, HouseName: s.core.circle.houseName(), Op: op, AcceptedAt: now}
 	return s.outbox.Accept(w, level, s.currentEra(), needsCommit)
 }
 
 // startSending starts sending the given pending writes to the leader, each in its own goroutine.
 func (s *Space) startSending(ps ...*outbox.PendingWrite) {
 	for _, p := range ps {
-		s.spawn(func(nodeCtx context.Context) { s.sendUntilResolved(nodeCtx, p) })
+		s.core.spawn(func(nodeCtx context.Context) { s.sendUntilResolved(nodeCtx, p) })
 	}
 }
 
@@ -167,7 +167,7 @@ func (s *Space) sendUntilResolved(nodeCtx context.Context, p *outbox.PendingWrit
 		w.DependsOn = after
 		res, err := s.proposeWrite(nodeCtx, w)
 		s.sendWindow.release(err == nil && !res.NeedsRetry())
-		if err == nil && !res.NeedsRetry() && (s.acceptOutcome(p, res.WriteOutcome) && s.restoreIfRejected(nodeCtx, p, &res) || s.circle.isSpacePurged(s.id)) {
+		if err == nil && !res.NeedsRetry() && (s.acceptOutcome(p, res.WriteOutcome) && s.restoreIfRejected(nodeCtx, p, &res) || s.core.circle.isSpacePurged(s.id)) {
 			s.finishWrite(nodeCtx, p, res)
 			s.reportUnexpectedOutcome(p, res.WriteOutcome)
 			return
@@ -176,9 +176,9 @@ func (s *Space) sendUntilResolved(nodeCtx context.Context, p *outbox.PendingWrit
 		case errors.Is(err, chunksync.ErrPeerDiskFull):
 			s.reclaimOnVoters(nodeCtx, w)
 		case err != nil && nodeCtx.Err() == nil:
-			s.log.Debug("cannot commit write yet", "shard", s.id, "write", w.ID, "err", err)
+			s.core.log.Debug("cannot commit write yet", "shard", s.id, "write", w.ID, "err", err)
 		case err == nil && res.WriteOutcome.Status == catalog.DependencyPending && time.Since(began) > writeDependencyTimeout:
-			s.log.Warn("a committed write that another write depends on is lost", "shard", s.id, "write", w.ID)
+			s.core.log.Warn("a committed write that another write depends on is lost", "shard", s.id, "write", w.ID)
 			after = nil
 		}
 		sleepCtx(nodeCtx, wait)
@@ -194,7 +194,7 @@ func (s *Space) sendUntilResolved(nodeCtx context.Context, p *outbox.PendingWrit
 // remembers the write, it reports the original outcome. Otherwise it does not apply the write,
 // because no replica has the chunks.
 func (s *Space) proposeWrite(ctx context.Context, w catalog.Write) (entry.Result, error) {
-	if s.circle.isSpacePurged(s.id) {
+	if s.core.circle.isSpacePurged(s.id) {
 		return entry.Result{WriteOutcome: catalog.Outcome{Status: catalog.NotFound}}, nil
 	}
 	holders, err := s.replicateChunks(ctx, w.Op.Content)
@@ -224,7 +224,7 @@ func (s *Space) finishWrite(nodeCtx context.Context, p *outbox.PendingWrite, res
 	era := s.currentEra()
 	if lags {
 		if err := p.Persist(); err != nil {
-			s.log.Warn("cannot persist write to journal", "shard", s.id, "err", err)
+			s.core.log.Warn("cannot persist write to journal", "shard", s.id, "err", err)
 		}
 	}
 	if rep == nil { // record the write before Resolve removes it from the pending writes, so that readers never miss it
@@ -232,7 +232,7 @@ func (s *Space) finishWrite(nodeCtx context.Context, p *outbox.PendingWrite, res
 		s.seenIndex = max(s.seenIndex, res.WriteOutcome.Index)
 		s.recentWrites = append(s.recentWrites[max(0, len(s.recentWrites)-maxRecentWrites+1):], p.Write)
 		s.mu.Unlock()
-		s.readTokens.recordResolvedWrite(s.now(), p.ID, res.WriteOutcome)
+		s.readTokens.recordResolvedWrite(s.core.now(), p.ID, res.WriteOutcome)
 	}
 	p.Resolve(res, lags)
 	s.notifyChanged()
@@ -245,7 +245,7 @@ func (s *Space) finishWrite(nodeCtx context.Context, p *outbox.PendingWrite, res
 		}
 	default:
 		if s.localReplica() == nil {
-			s.readTokens.recordResolvedWrite(s.now(), p.ID, res.WriteOutcome)
+			s.readTokens.recordResolvedWrite(s.core.now(), p.ID, res.WriteOutcome)
 		}
 		p.Drop()
 	}
@@ -283,7 +283,7 @@ func (s *Space) uncommittedBytes() (bytes int64) {
 // in which case readers ask other boxes. It returns false if the Node stops first.
 func (s *Space) waitForLocalApply(nodeCtx context.Context, index uint64) bool {
 	for nodeCtx.Err() == nil {
-		rep := s.replicas.get(s.id)
+		rep := s.core.replicas.get(s.id)
 		if rep == nil {
 			s.mu.Lock()
 			s.seenIndex = max(s.seenIndex, index)
@@ -295,7 +295,7 @@ func (s *Space) waitForLocalApply(nodeCtx context.Context, index uint64) bool {
 		if cancel(); err == nil || errors.Is(waitCtx.Err(), context.DeadlineExceeded) && s.localReplica() == rep { // an index from a diverged history may never be reached
 			return true
 		}
-		if s.replicas.get(s.id) != rep {
+		if s.core.replicas.get(s.id) != rep {
 			continue
 		}
 		sleepCtx(nodeCtx, maxRetryDelay) // the replica has stopped and is being repaired
@@ -307,15 +307,15 @@ func (s *Space) waitForLocalApply(nodeCtx context.Context, index uint64) bool {
 // a majority of its voters. It takes the era from the local replica, or from the circle state if
 // there is no such replica.
 func (s *Space) currentEra() uint64 {
-	if rep := s.replicas.get(s.id); rep != nil && rep.AppliedIndex() > 0 {
+	if rep := s.core.replicas.get(s.id); rep != nil && rep.AppliedIndex() > 0 {
 		return rep.Membership().Era
 	}
-	return s.circle.placedEra(s.id)
+	return s.core.circle.placedEra(s.id)
 }
 
 // proposeRecoveredWrites proposes recovered writes that no local caller has seen or is waiting for.
 // It skips those whose file content is not stored locally.
 func (s *Space) proposeRecoveredWrites(ws []catalog.Write) {
-	ws = slices.DeleteFunc(ws, func(w catalog.Write) bool { return !s.contents.hasContent(w.Op.Content) })
+	ws = slices.DeleteFunc(ws, func(w catalog.Write) bool { return !s.core.contents.hasContent(w.Op.Content) })
 	s.startSending(s.outbox.AddRecoveredWrites(ws, false)...)
 }

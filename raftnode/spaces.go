@@ -15,7 +15,7 @@ import (
 // components, it is part of a dependency cycle, with diskReclaimer: an upload may need disk space
 // to be reclaimed, and reclaiming writes to spaces to purge their trash.
 type spaceRegistry struct {
-	*nodeCore
+	core      *nodeCore
 	loop      *raftLoop
 	proposer  *entryProposer
 	eventLog  *eventLogger
@@ -32,7 +32,7 @@ type spaceRegistry struct {
 
 func newSpaceRegistry(b *nodeCore, l *raftLoop, s *entryProposer, d *eventLogger) *spaceRegistry {
 	return &spaceRegistry{
-		nodeCore: b, loop: l, proposer: s, eventLog: d, byID: map[ident.ShardID]*Space{}, uploads: uploadRegistry{active: map[*upload]bool{}},
+		core: b, loop: l, proposer: s, eventLog: d, byID: map[ident.ShardID]*Space{}, uploads: uploadRegistry{active: map[*upload]bool{}},
 		outboxConfig:      outbox.Config{Box: b.cfg.Box, Dir: b.cfg.Dir, FS: b.cfg.FS, Logger: b.log, Now: b.cfg.Now},
 		nameIndexRequests: make(chan ident.ShardID, 1),
 	}
@@ -45,10 +45,10 @@ func (ss *spaceRegistry) Space(id ident.ShardID) *Space {
 	s := ss.byID[id]
 	if s == nil {
 		s = &Space{
-			nodeCore: ss.nodeCore, loop: ss.loop, proposer: ss.proposer, eventLog: ss.eventLog, reclaimer: ss.reclaimer, uploads: &ss.uploads,
+			core: ss.core, loop: ss.loop, proposer: ss.proposer, eventLog: ss.eventLog, reclaimer: ss.reclaimer, uploads: &ss.uploads,
 			id: id, changeCh: make(chan struct{}),
 		}
-		s.chunkBatchPusher = ss.chunkSync.NewBatchPusher(s.getChunk, s.spawn)
+		s.chunkBatchPusher = ss.core.chunkSync.NewBatchPusher(s.getChunk, s.core.spawn)
 		s.outbox = outbox.New(ss.outboxConfig, outbox.SpaceInfo{ID: id, FormatLevel: s.level, PredictStatuses: s.predictStatuses})
 		if ss.closed {
 			s.close()
@@ -68,10 +68,10 @@ func (ss *spaceRegistry) all() map[ident.ShardID]*Space {
 // openJournals loads the journals, the files in which this box stores each space's pending writes,
 // and reports those that are corrupt.
 func (ss *spaceRegistry) openJournals() error {
-	quarantined, err := outbox.LoadJournals(ss.outboxConfig, ss.recovery.Outbox)
+	quarantined, err := outbox.LoadJournals(ss.outboxConfig, ss.core.recovery.Outbox)
 	for _, j := range quarantined {
 		d := QuarantinedJournal{Space: j.Space, File: j.FileName, RecoveredWriteCount: j.RecoveredWriteCount, LostFileNames: j.LostFileNames}
-		ss.health.addQuarantined(d)
+		ss.core.health.addQuarantined(d)
 		ss.eventLog.retryUntilReported(func(ctx context.Context) error { return ss.eventLog.reportUnsentWrites(ctx, d) })
 	}
 	return err
@@ -83,7 +83,7 @@ func (ss *spaceRegistry) openJournals() error {
 // are committed until it has found a leader. The writes are proposed again, which is harmless
 // because writes are deduplicated by ID.
 func (ss *spaceRegistry) adoptLogTails() error {
-	for shard, rep := range ss.replicas.all() {
+	for shard, rep := range ss.core.replicas.all() {
 		if shard == ident.CircleShard || rep.failure() != nil {
 			continue
 		}
@@ -112,12 +112,12 @@ func (ss *spaceRegistry) resumePendingWrites() {
 // deleteQuarantined deletes a quarantined file.
 func (ss *spaceRegistry) deleteQuarantined(d QuarantinedJournal) (err error) {
 	if d.inShardsDir {
-		err = atomicfile.Remove(ss.replicaDir.Path(d.File))
+		err = atomicfile.Remove(ss.core.replicaDir.Path(d.File))
 	} else {
 		err = ss.outboxConfig.DiscardDamagedJournal(d.File)
 	}
 	if err == nil {
-		ss.health.removeQuarantined(d)
+		ss.core.health.removeQuarantined(d)
 	}
 	return err
 }

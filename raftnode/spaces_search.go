@@ -23,9 +23,9 @@ func (s *Space) queryOrSearch(v catalog.View, q readRequest, now catalog.Clock) 
 	if q.Kind != readSearch {
 		return queryCatalog(v, q, now)
 	}
-	found, scanned := nameindex.Search(s.replicaDir.ShardPath(s.id, statedir.SuffixNameIndex), v, q.Path, q.Limit)
-	if scanned >= s.cfg.NameIndexThreshold {
-		s.hooks.onSlowSearch(s.id)
+	found, scanned := nameindex.Search(s.core.replicaDir.ShardPath(s.id, statedir.SuffixNameIndex), v, q.Path, q.Limit)
+	if scanned >= s.core.cfg.NameIndexThreshold {
+		s.core.hooks.onSlowSearch(s.id)
 	}
 	return readReply{SearchResults: found}, nil
 }
@@ -57,8 +57,8 @@ func (ss *spaceRegistry) runNameIndexer(ctx context.Context) {
 }
 
 func (ss *spaceRegistry) writeNameIndex(shard ident.ShardID) (written int64) {
-	rep, path := ss.Space(shard).localReplica(), ss.replicaDir.ShardPath(shard, statedir.SuffixNameIndex)
-	if rep == nil || ss.cfg.Chunks.SpaceDeficit(nameIndexMinFreeBytes) > 0 {
+	rep, path := ss.Space(shard).localReplica(), ss.core.replicaDir.ShardPath(shard, statedir.SuffixNameIndex)
+	if rep == nil || ss.core.cfg.Chunks.SpaceDeficit(nameIndexMinFreeBytes) > 0 {
 		return 0
 	}
 	err := rep.State.View(func(r kv.Reader) (err error) {
@@ -66,7 +66,7 @@ func (ss *spaceRegistry) writeNameIndex(shard ident.ShardID) (written int64) {
 		return err
 	})
 	if err != nil && rep.replicaCtx.Err() == nil {
-		ss.log.Warn("cannot build name index, search stays slow", "shard", shard, "err", err)
+		ss.core.log.Warn("cannot build name index, search stays slow", "shard", shard, "err", err)
 	}
 	return written
 }
@@ -74,5 +74,5 @@ func (ss *spaceRegistry) writeNameIndex(shard ident.ShardID) (written int64) {
 // removeNameIndex deletes the file name search index of a replica that is being removed and not
 // replaced. It must be called after the replica's state is closed, when no index is being written.
 func (r *replica) removeNameIndex() error {
-	return atomicfile.Remove(r.replicaDir.ShardPath(r.Shard, statedir.SuffixNameIndex))
+	return atomicfile.Remove(r.core.replicaDir.ShardPath(r.Shard, statedir.SuffixNameIndex))
 }

@@ -18,9 +18,9 @@ import (
 func TestSearch_BuildsNameIndexForLargeSpace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, rep := newSpaceWithPendingWrites(t, 0)
-		ss := &spaceRegistry{nodeCore: s.nodeCore, byID: map[ident.ShardID]*Space{s.id: s}, nameIndexRequests: make(chan ident.ShardID, 1)}
-		s.replicas.put(rep)
-		s.hooks.onSlowSearch = ss.requestNameIndex
+		ss := &spaceRegistry{core: s.core, byID: map[ident.ShardID]*Space{s.id: s}, nameIndexRequests: make(chan ident.ShardID, 1)}
+		s.core.replicas.put(rep)
+		s.core.hooks.onSlowSearch = ss.requestNameIndex
 		go ss.runNameIndexer(t.Context())
 		index := rep.AppliedIndex()
 		mkdir := func() {
@@ -34,13 +34,13 @@ func TestSearch_BuildsNameIndexForLargeSpace(t *testing.T) {
 				t.Fatalf("got %v, %v; want %d", r.SearchResults, err, want)
 			}
 			synctest.Wait()
-			file, _ = os.ReadFile(s.replicaDir.ShardPath(s.id, statedir.SuffixNameIndex))
+			file, _ = os.ReadFile(s.core.replicaDir.ShardPath(s.id, statedir.SuffixNameIndex))
 			return file
 		}
 		if mkdir(); search(1) != nil {
 			t.Error("a small space has a file")
 		}
-		s.cfg.NameIndexThreshold = 1
+		s.core.cfg.NameIndexThreshold = 1
 		first := search(1)
 		mkdir()
 		addPendingWrite(t, s, 1)

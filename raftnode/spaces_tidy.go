@@ -16,7 +16,7 @@ import (
 // one write each, and users' writes are interleaved with them.
 func (ss *spaceRegistry) runCatalogTidy(ctx context.Context) {
 	last := map[ident.ShardID]catalog.WriteID{}
-	ss.activity.poll(ctx, catalogTidyInterval, func() bool {
+	ss.core.activity.poll(ctx, catalogTidyInterval, func() bool {
 		for ss.tidyAll(ctx, last) {
 		}
 		return ss.hasPendingTidy()
@@ -26,7 +26,7 @@ func (ss *spaceRegistry) runCatalogTidy(ctx context.Context) {
 // hasPendingTidy reports whether a space that this box leads still needs a Cleanup write, so that
 // the caller must try again later.
 func (ss *spaceRegistry) hasPendingTidy() bool {
-	for shard, rep := range ss.replicas.all() {
+	for shard, rep := range ss.core.replicas.all() {
 		if shard != ident.CircleShard && rep.isLeader() && rep.needsTidy() {
 			return true
 		}
@@ -37,20 +37,20 @@ func (ss *spaceRegistry) hasPendingTidy() bool {
 // tidyAll proposes one Cleanup write in each space that this box leads and that needs one, and
 // reports whether any was committed. last holds the ID of the previous Cleanup write of each space.
 func (ss *spaceRegistry) tidyAll(ctx context.Context, last map[ident.ShardID]catalog.WriteID) (stepped bool) {
-	reps := ss.replicas.all()
+	reps := ss.core.replicas.all()
 	delete(reps, ident.CircleShard)
 	for _, shard := range slices.Sorted(maps.Keys(reps)) {
 		rep, id := reps[shard], last[shard]
-		if !rep.isLeader() || !rep.needsTidy() || rep.isPartitioned() || rep.failure() != nil || ss.cfg.RaftLog.IsDiskFull() || ss.Space(shard).level() < catalog.Level {
+		if !rep.isLeader() || !rep.needsTidy() || rep.isPartitioned() || rep.failure() != nil || ss.core.cfg.RaftLog.IsDiskFull() || ss.Space(shard).level() < catalog.Level {
 			continue
 		}
 		if era := rep.Membership().Era; id.IsZero() || !entry.IsIncarnationOfEra(id.Incarnation, era) {
-			id = catalog.WriteID{Box: ss.cfg.Box, Incarnation: entry.NewIncarnation(era)}
+			id = catalog.WriteID{Box: ss.core.cfg.Box, Incarnation: entry.NewIncarnation(era)}
 		}
 		id.Seq++
 		last[shard] = id
 		if err := ss.proposeTidy(ctx, shard, id); err != nil {
-			ss.log.Debug("cannot propose catalog cleanup", "shard", shard, "err", err)
+			ss.core.log.Debug("cannot propose catalog cleanup", "shard", shard, "err", err)
 			delete(last, shard) // start a new ID sequence, or the next write's DedupFloor would declare this one committed
 		} else {
 			stepped = true
@@ -62,7 +62,7 @@ func (ss *spaceRegistry) tidyAll(ctx context.Context, last map[ident.ShardID]cat
 // proposeTidy commits one Cleanup write with the given ID. Unlike a user's write, it is not saved
 // for a retry after a crash, because the next leader sees what remains to be done.
 func (ss *spaceRegistry) proposeTidy(ctx context.Context, shard ident.ShardID, id catalog.WriteID) error {
-	w := catalog.Write{ID: id, DedupFloor: id.Seq, Time: max(ss.now().UnixMilli(), 0), Op: catalog.Op{Kind: catalog.Cleanup}}
+	w := catalog.Write{ID: id, DedupFloor: id.Seq, Time: max(ss.core.now().UnixMilli(), 0), Op: catalog.Op{Kind: catalog.Cleanup}}
 	body, err := catalog.EncodeWrite(w.ForLevel(catalog.Level))
 	if err != nil {
 		return err

@@ -16,7 +16,7 @@ import (
 // stateTransfer serves copies of the local replicas' state files to other boxes, and fetches
 // theirs. A fetched state is compared with the local one, or replaces it.
 type stateTransfer struct {
-	*nodeCore
+	core *nodeCore
 }
 
 // serviceState is the RPC service through which a box requests a shard's state from another box.
@@ -49,24 +49,24 @@ type stateReply struct {
 }
 
 func (c *stateTransfer) serve(ctx context.Context, from ident.BoxID, q stateRequest) (r stateReply, _ error) {
-	if q.WantLogEnd && c.watermarks.IsEnabled() {
-		r.BranchEnd = c.health.branchEnd(q.Shard)
+	if q.WantLogEnd && c.core.watermarks.IsEnabled() {
+		r.BranchEnd = c.core.health.branchEnd(q.Shard)
 	}
-	switch rep := c.replicas.get(q.Shard); {
+	switch rep := c.core.replicas.get(q.Shard); {
 	case q.WantPlacement:
-		if circleRep := c.replicas.get(ident.CircleShard); circleRep != nil && circleRep.salvagedState == nil {
-			r.Placement, r.Available = c.circle.placement(q.Shard)
+		if circleRep := c.core.replicas.get(ident.CircleShard); circleRep != nil && circleRep.salvagedState == nil {
+			r.Placement, r.Available = c.core.circle.placement(q.Shard)
 		}
 	case rep == nil:
-	case q.WantRemnants && c.circle.mayFetchState(rep, from):
+	case q.WantRemnants && c.core.circle.mayFetchState(rep, from):
 		r = rep.offerRemnants()
 	case q.WantLogEnd && rep.isLogLost():
 		r.LogEnd = rep.AppliedPosition()
 	case q.WantLogEnd:
 		r.Available, r.LogEnd = rep.failure() == nil && !rep.isBehindWatermark(), rep.LastLogPosition()
 	case rep.failure() != nil || rep.currentPhase() == phaseEnding || rep.AppliedIndex() < max(q.MinIndex, 1):
-	case !c.circle.mayFetchState(rep, from):
-		c.log.Warn("call refused", "service", serviceState, "box", from.Short(), "shard", q.Shard, "err", "holds no replica")
+	case !c.core.circle.mayFetchState(rep, from):
+		c.core.log.Warn("call refused", "service", serviceState, "box", from.Short(), "shard", q.Shard, "err", "holds no replica")
 	default:
 		return callOn(ctx, rep.applyQueue, func() (stateReply, error) { return rep.offerState(q.MinIndex), nil })
 	}
@@ -81,7 +81,7 @@ func (r *replica) offerState(minIndex uint64) stateReply {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		own := r.snapshot
-		if own == nil || own.meta.GetIndex() < minIndex || r.now().Sub(own.createdAt) >= snapshotMaxAge {
+		if own == nil || own.meta.GetIndex() < minIndex || r.core.now().Sub(own.createdAt) >= snapshotMaxAge {
 			return stateReply{}, false
 		}
 		return stateReply{Available: true, Snapshot: own.ref, Index: own.meta.GetIndex()}, true
@@ -100,7 +100,7 @@ func (r *replica) offerState(minIndex uint64) stateReply {
 func (c *stateTransfer) requestLogEnd(ctx context.Context, box ident.BoxID, shard ident.ShardID) (r stateReply, err error) {
 	ctx, cancel := context.WithTimeout(ctx, commitAttemptTimeout)
 	defer cancel()
-	err = c.rpc.Call(ctx, box, serviceState, stateRequest{Shard: shard, WantLogEnd: true}, &r)
+	err = c.core.rpc.Call(ctx, box, serviceState, stateRequest{Shard: shard, WantLogEnd: true}, &r)
 	return r, err
 }
 
@@ -110,9 +110,9 @@ func (c *stateTransfer) requestPlacement(ctx context.Context, shard ident.ShardI
 	ctx, cancel := context.WithTimeout(ctx, commitAttemptTimeout)
 	defer cancel()
 	best, found := circlestate.Placement{}, false
-	for _, box := range c.peers.OtherMembers() {
+	for _, box := range c.core.peers.OtherMembers() {
 		var r stateReply
-		if c.rpc.Call(ctx, box, serviceState, stateRequest{Shard: shard, WantPlacement: true}, &r) == nil && r.Available &&
+		if c.core.rpc.Call(ctx, box, serviceState, stateRequest{Shard: shard, WantPlacement: true}, &r) == nil && r.Available &&
 			(!found || r.Placement.Version > best.Version) {
 			best, found = r.Placement, true
 		}
@@ -127,8 +127,8 @@ func (c *stateTransfer) requestPlacement(ctx context.Context, shard ident.ShardI
 // nonzero wantID accepts only a state that assigns that replica ID to this box.
 func (c *stateTransfer) fetchPeerState(ctx context.Context, shard ident.ShardID, boxes []ident.BoxID, wantID ident.ReplicaID) error {
 	last := errors.New("no box has the state")
-	for _, box := range c.peers.SortByRTT(boxes) {
-		if box == c.cfg.Box {
+	for _, box := range c.core.peers.SortByRTT(boxes) {
+		if box == c.core.cfg.Box {
 			continue
 		}
 		if err := c.fetchFromBox(ctx, shard, box, wantID); err == nil {
@@ -146,15 +146,15 @@ func (c *stateTransfer) fetchFromBox(ctx context.Context, shard ident.ShardID, b
 	minIndex := uint64(1)
 	if wantID != 0 { // the box may still be offering an older copy
 		var r stateReply
-		if err := c.rpc.Call(ctx, box, serviceState, stateRequest{Shard: shard, WantPlacement: true}, &r); err != nil {
+		if err := c.core.rpc.Call(ctx, box, serviceState, stateRequest{Shard: shard, WantPlacement: true}, &r); err != nil {
 			return err
 		}
-		if r.Placement.ReplicaIDOnBox(c.cfg.Box) != wantID {
+		if r.Placement.ReplicaIDOnBox(c.core.cfg.Box) != wantID {
 			return fmt.Errorf("%s does not list this box yet", box.Short())
 		}
 		minIndex = r.Placement.Version
 	}
-	_, err := c.fetchToFile(ctx, box, stateRequest{Shard: shard, MinIndex: minIndex}, c.replicaDir.ShardPath(shard, statedir.SuffixPeerState))
+	_, err := c.fetchToFile(ctx, box, stateRequest{Shard: shard, MinIndex: minIndex}, c.core.replicaDir.ShardPath(shard, statedir.SuffixPeerState))
 	return err
 }
 
@@ -164,13 +164,13 @@ func (c *stateTransfer) fetchToFile(ctx context.Context, box ident.BoxID, q stat
 	var r stateReply
 	callCtx, cancel := context.WithTimeout(ctx, peer.CallTimeout)
 	defer cancel()
-	if err := c.rpc.Call(callCtx, box, serviceState, q, &r); err != nil {
+	if err := c.core.rpc.Call(callCtx, box, serviceState, q, &r); err != nil {
 		return 0, err
 	}
 	if !r.Available {
 		return 0, fmt.Errorf("state is not available at %s", box.Short())
 	}
-	return r.Index, c.chunkSync.FetchFile(ctx, box, r.Snapshot.Name, path, r.Snapshot.Size, r.Snapshot.Hash)
+	return r.Index, c.core.chunkSync.FetchFile(ctx, box, r.Snapshot.Name, path, r.Snapshot.Size, r.Snapshot.Hash)
 }
 
 // fetchForMerge prepares this box for joining the circle of the given boxes, whose history
@@ -181,15 +181,15 @@ func (c *stateTransfer) fetchForMerge(ctx context.Context, id ident.ReplicaID, b
 	if err := c.fetchPeerState(ctx, ident.CircleShard, boxes, id); err != nil {
 		return err
 	}
-	theirs, err := kv.Open(c.replicaDir.ShardPath(ident.CircleShard, statedir.SuffixPeerState))
+	theirs, err := kv.Open(c.core.replicaDir.ShardPath(ident.CircleShard, statedir.SuffixPeerState))
 	if err != nil {
 		return err
 	}
 	defer theirs.Close()
 	holders := map[ident.ShardID][]ident.BoxID{}
 	err = theirs.View(func(r kv.Reader) error {
-		v := c.circleFSM.View(r)
-		if p, _ := v.Placement(ident.CircleShard); !v.Roster().IsActive(c.cfg.Box) || p.ReplicaIDOnBox(c.cfg.Box) != id {
+		v := c.core.circleFSM.View(r)
+		if p, _ := v.Placement(ident.CircleShard); !v.Roster().IsActive(c.core.cfg.Box) || p.ReplicaIDOnBox(c.core.cfg.Box) != id {
 			return errors.New("the other boxes do not list this box yet")
 		}
 		for shard, p := range v.Placements() {
@@ -203,11 +203,11 @@ func (c *stateTransfer) fetchForMerge(ctx context.Context, id ident.ReplicaID, b
 		return err
 	}
 	for shard, at := range holders {
-		if c.replicas.get(shard) == nil || shard == ident.CircleShard {
+		if c.core.replicas.get(shard) == nil || shard == ident.CircleShard {
 			continue
 		}
 		if err := c.fetchPeerState(ctx, shard, at, 0); err != nil {
-			c.log.Info("cannot fetch peer state, postponing comparison", "shard", shard, "err", err)
+			c.core.log.Info("cannot fetch peer state, postponing comparison", "shard", shard, "err", err)
 		}
 	}
 	return nil

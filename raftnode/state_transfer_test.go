@@ -39,7 +39,7 @@ func TestSnapshot_DoesNotExpireWhileInFlight(t *testing.T) {
 		g.localReplica.applyQueue.put(func() { made <- g.localReplica.offerState(1) })
 		<-made
 		n.runOnLoopAndWait(func() {
-			g.localReplica.snapshot.createdAt = n.now().Add(-time.Hour)
+			g.localReplica.snapshot.createdAt = n.core.now().Add(-time.Hour)
 			g.localReplica.expireSnapshots(true)
 		})
 		if _, err := g.localReplica.snapshotForRaft(); err != nil {
@@ -53,7 +53,7 @@ func TestStateTransfer_RefusedToNonHolder(t *testing.T) {
 	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
 		n.createLeaderShard(7, other)
 		net := n.mesh.Join(third)
-		s, err := net.Dial(t.Context(), n.cfg.Box, serviceState)
+		s, err := net.Dial(t.Context(), n.core.cfg.Box, serviceState)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -72,7 +72,7 @@ func TestSnapshot_NewLeaderSupersedesStalledFetch(t *testing.T) {
 	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
 		n.mesh.Join(old)
 		n.mesh.Join(fresh)
-		n.mesh.CutLink(old, n.cfg.Box)
+		n.mesh.CutLink(old, n.core.cfg.Box)
 		if err := n.lifecycle.createAndWait(t.Context(), 7, 4, nil); err != nil {
 			t.Fatal(err)
 		}

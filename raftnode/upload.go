@@ -56,7 +56,7 @@ func (s *Space) UploadFor(ctx context.Context, author ident.AccountID, r io.Read
 		u.prePusher.abort()
 		s.uploads.unregister(u)
 	} else {
-		s.uploads.holdUntilWritten(ctx, u, c, cmp.Or(s.cfg.GCGracePeriod, gc.DefaultGracePeriod))
+		s.uploads.holdUntilWritten(ctx, u, c, cmp.Or(s.core.cfg.GCGracePeriod, gc.DefaultGracePeriod))
 	}
 	if errors.Is(err, chunk.ErrDiskFull) && u.storedBytes.Load() > 0 || forwarded && (err != nil || u.readFailed) { // the failed upload has filled disks
 		s.reclaimer.requestReclaim()
@@ -109,7 +109,7 @@ func (u *upload) storeBody(ctx context.Context) (c manifest.Content, err error) 
 		return c, err
 	}
 	u.expectedSize = c.Size
-	return c, u.storeWithReclaim(ctx, c.Size, func() error { return u.space.quotas.remaining(u.space.id).CheckFits(0) }, func() bool { return u.space.acceptsSmallFile(ctx, c.Size) })
+	return c, u.storeWithReclaim(ctx, c.Size, func() error { return u.space.core.quotas.remaining(u.space.id).CheckFits(0) }, func() bool { return u.space.acceptsSmallFile(ctx, c.Size) })
 }
 
 // Read reads from the body, and records the byte count and any failure.
@@ -125,12 +125,12 @@ func (u *upload) putChunk(ctx context.Context, b []byte) (h chunk.Hash, err erro
 		return h, err
 	}
 	err = u.storeWithReclaim(ctx, int64(len(b)), func() error {
-		if h, err = u.space.quotas.chunkWriter(u.space.id).Put(b); err != nil {
+		if h, err = u.space.core.quotas.chunkWriter(u.space.id).Put(b); err != nil {
 			return err
 		}
 		u.space.uploads.pinChunk(u, h)
-		if !u.space.cfg.Chunks.Has(h) { // collected as garbage before it was pinned
-			if err := u.space.quotas.storeChunk(u.space.id, h, b); err != nil {
+		if !u.space.core.cfg.Chunks.Has(h) { // collected as garbage before it was pinned
+			if err := u.space.core.quotas.storeChunk(u.space.id, h, b); err != nil {
 				return err
 			}
 		}

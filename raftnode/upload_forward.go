@@ -86,13 +86,13 @@ func (s *Space) isVoterMajority(boxes []ident.BoxID) bool {
 // voterFreeSpace returns the free bytes of the other reachable voters, or nil if those are not a
 // majority. A voter that has fewer than want bytes free collects its garbage first.
 func (s *Space) voterFreeSpace(ctx context.Context, want int64) map[ident.BoxID]int64 {
-	boxes := slices.DeleteFunc(s.otherVoterBoxes(s.membership()), func(box ident.BoxID) bool { return !s.peers.MayBeOnline(box) })
+	boxes := slices.DeleteFunc(s.otherVoterBoxes(s.membership()), func(box ident.BoxID) bool { return !s.core.peers.MayBeOnline(box) })
 	if !s.isVoterMajority(boxes) {
 		return nil
 	}
 	free := s.reclaimer.queryFreeSpace(ctx, boxes, freeSpaceRequest{s.id, want})
 	for _, box := range boxes {
-		if s.circle.boxLevel(box) < 2 {
+		if s.core.circle.boxLevel(box) < 2 {
 			free[box] = assumedLevel1FreeBytes
 		}
 	}
@@ -132,7 +132,7 @@ func (s *Space) CheckFits(ctx context.Context, author ident.AccountID, size int6
 	if err := s.checkQuota(author, size); err != nil || size <= chunk.MaxSize { // for a single chunk, trying is no slower than checking
 		return err
 	}
-	full := s.quotas.remaining(s.id).CheckFits(size)
+	full := s.core.quotas.remaining(s.id).CheckFits(size)
 	if full == nil || s.forwardingTargets(ctx, size) != nil || s.hasContentOfSize(size) {
 		return nil
 	}
@@ -162,7 +162,7 @@ func (s *Space) acceptsSmallFile(ctx context.Context, size int64) bool {
 	if s.forwardingTargets(ctx, size+smallFileOverhead) == nil {
 		return false
 	}
-	if s.cfg.Chunks.SpaceDeficit(0) <= smallFileReserveBytes {
+	if s.core.cfg.Chunks.SpaceDeficit(0) <= smallFileReserveBytes {
 		s.reclaimer.smallFileGraceUsed.Store(0)
 		return true
 	}
@@ -184,14 +184,14 @@ type chunkForwarder struct {
 // picks boxes that have that much free.
 func (p *chunkForwarder) forward(ctx context.Context, h chunk.Hash, b []byte, rest int64) bool {
 	p.initOnce.Do(func() { p.targets = p.space.forwardingTargets(ctx, rest) })
-	if ctx = chunksync.WithSpace(ctx, p.space.id); p.space.circle.isKeeperSpace(p.space.id) {
+	if ctx = chunksync.WithSpace(ctx, p.space.id); p.space.core.circle.isKeeperSpace(p.space.id) {
 		ctx = transport.WithKeeperTraffic(ctx)
 	}
 	var all sync.WaitGroup
 	p.mu.Lock()
 	for _, box := range p.targets {
 		all.Go(func() {
-			if p.space.chunkSync.PushFrom(ctx, box, []chunk.Hash{h}, func(context.Context, chunk.Hash) ([]byte, error) { return b, nil }) != nil {
+			if p.space.core.chunkSync.PushFrom(ctx, box, []chunk.Hash{h}, func(context.Context, chunk.Hash) ([]byte, error) { return b, nil }) != nil {
 				p.dropTarget(box)
 			}
 		})
@@ -225,7 +225,7 @@ func (p *chunkForwarder) dropTarget(box ident.BoxID) {
 
 // clearGarbageOnVoters makes the other voters remove the chunks that a failed upload left on them.
 func (s *Space) clearGarbageOnVoters() {
-	s.spawn(func(nodeCtx context.Context) {
+	s.core.spawn(func(nodeCtx context.Context) {
 		s.reclaimer.queryFreeSpace(nodeCtx, s.otherVoterBoxes(s.membership()), freeSpaceRequest{s.id, lowDiskSpaceBytes})
 	})
 }

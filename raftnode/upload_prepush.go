@@ -30,9 +30,9 @@ func (a *prePusher) add(h chunk.Hash) {
 		return
 	}
 	if a.queue = append(a.queue, h); a.cancel == nil {
-		ctx, cancel := context.WithCancel(a.space.lifetimeCtx)
+		ctx, cancel := context.WithCancel(a.space.core.lifetimeCtx)
 		a.cancel = cancel
-		a.space.spawn(func(context.Context) {
+		a.space.core.spawn(func(context.Context) {
 			defer cancel()
 			a.run(ctx)
 		})
@@ -42,7 +42,7 @@ func (a *prePusher) add(h chunk.Hash) {
 func (a *prePusher) run(ctx context.Context) {
 	for hs := a.nextBatch(); len(hs) > 0; hs = a.nextBatch() {
 		m := a.space.membership()
-		if _, err := a.space.pushToMajority(ctx, m, m.ReplicasOnBox(a.space.cfg.Box), false, a.space.largeContentPush(m, hs, a.space.contents.getLocalChunk)); err != nil {
+		if _, err := a.space.pushToMajority(ctx, m, m.ReplicasOnBox(a.space.core.cfg.Box), false, a.space.largeContentPush(m, hs, a.space.core.contents.getLocalChunk)); err != nil {
 			a.finish() // replicateChunks will report the error if it persists
 		}
 	}

@@ -4,11 +4,15 @@ import (
 	"context"
 	"slices"
 
+	"log/slog"
+
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/entry"
+	"redhen/raftnode/network/peer"
 	"redhen/raftnode/network/watermark"
+	"redhen/raftnode/replica/replicadir"
 	"redhen/raftnode/storage/kv"
 )
 
@@ -17,7 +21,13 @@ import (
 // disk. The updater also monitors replicas that are behind their watermark because their disk lost
 // data.
 type watermarkUpdater struct {
-	*nodeCore
+	log           *slog.Logger
+	replicaDir    *replicadir.Folder
+	peers         *peer.Tracker
+	watermarks    *watermark.Tracker
+	replicas      *replicaSet
+	circle        *circleReader
+	activity      *activitySignal
 	stateTransfer *stateTransfer
 }
 
