@@ -48,9 +48,9 @@ func quotaLimitOf(v circlestate.View, who ident.AccountID) (a UserQuota) {
 		return UserQuota{}
 	}
 	account, _ := v.Account(who)
-	authorIsOwner, _ := v.Space(account.PersonalSpace)
+	personalSpace, _ := v.Space(account.PersonalSpace)
 	limits := slices.Sorted(maps.Values(maxByHouse))
-	if a.LimitBytes = limits[len(limits)-min(2, len(limits), authorIsOwner.WantedCopies())]; a.LimitBytes == math.MaxInt64 {
+	if a.LimitBytes = limits[len(limits)-min(2, len(limits), personalSpace.WantedCopies())]; a.LimitBytes == math.MaxInt64 {
 		return UserQuota{}
 	}
 	a.HasLimit = true

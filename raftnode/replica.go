@@ -58,9 +58,9 @@ type replica struct {
 
 	unappliedLogWritesCache struct { // cached result of unappliedLogWrites
 		sync.Mutex
-		cancelReplicaCtx entry.Position
-		applied          uint64
-		writes           []catalog.Write
+		logEnd  entry.Position
+		applied uint64
+		writes  []catalog.Write
 	}
 
 	mu                 sync.Mutex

@@ -165,10 +165,10 @@ func applyToLayer(layer *kv.Layer, index uint64, ws []catalog.Write) (unresolved
 func (r *replica) stillVisibleTail() ([]catalog.Write, entry.Position) {
 	r.unappliedLogWritesCache.Lock()
 	defer r.unappliedLogWritesCache.Unlock()
-	if index, term := r.State.AppliedPosition(); index >= r.unappliedLogWritesCache.cancelReplicaCtx.Index || term > r.unappliedLogWritesCache.cancelReplicaCtx.Term {
-		r.unappliedLogWritesCache.cancelReplicaCtx, r.unappliedLogWritesCache.writes = entry.Position{}, nil
+	if index, term := r.State.AppliedPosition(); index >= r.unappliedLogWritesCache.logEnd.Index || term > r.unappliedLogWritesCache.logEnd.Term {
+		r.unappliedLogWritesCache.logEnd, r.unappliedLogWritesCache.writes = entry.Position{}, nil
 	}
-	return r.unappliedLogWritesCache.writes, r.unappliedLogWritesCache.cancelReplicaCtx
+	return r.unappliedLogWritesCache.writes, r.unappliedLogWritesCache.logEnd
 }
 
 // unappliedLogWrites returns the writes that are in the log but not in the state, and the end of
@@ -180,7 +180,7 @@ func (r *replica) unappliedLogWrites() ([]catalog.Write, entry.Position) {
 	}
 	r.unappliedLogWritesCache.Lock()
 	defer r.unappliedLogWritesCache.Unlock()
-	if r.unappliedLogWritesCache.cancelReplicaCtx != end || r.unappliedLogWritesCache.applied != applied {
+	if r.unappliedLogWritesCache.logEnd != end || r.unappliedLogWritesCache.applied != applied {
 		ws, err := r.readLogTailWrites()
 		if err != nil {
 			r.core.log.Warn("cannot read the tail of the raft log", "shard", r.Shard, "err", err)
@@ -189,9 +189,9 @@ func (r *replica) unappliedLogWrites() ([]catalog.Write, entry.Position) {
 		for i := range ws {
 			ws[i].DedupFloor = 0 // otherwise this box's pending writes, which are applied next, could be skipped as duplicates
 		}
-		r.unappliedLogWritesCache.cancelReplicaCtx, r.unappliedLogWritesCache.applied, r.unappliedLogWritesCache.writes = end, applied, slices.Clip(ws)
+		r.unappliedLogWritesCache.logEnd, r.unappliedLogWritesCache.applied, r.unappliedLogWritesCache.writes = end, applied, slices.Clip(ws)
 	}
-	return r.unappliedLogWritesCache.writes, r.unappliedLogWritesCache.cancelReplicaCtx
+	return r.unappliedLogWritesCache.writes, r.unappliedLogWritesCache.logEnd
 }
 
 // ownLogTailWrites returns this box's own writes that are in the log but not in the state.
