@@ -14,7 +14,7 @@ import (
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/confstate"
 	"redhen/raftnode/fsm/entry"
-	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/replica/outbox"
 	"redhen/raftnode/storage/chunk"
 	"redhen/raftnode/storage/raftlog"
@@ -36,7 +36,7 @@ func newSpaceWithPendingWrites(tb testing.TB, n int) (*Space, *replica) {
 	}
 	chunks, err := chunk.Open(chunk.Config{Dir: dir + "/chunks"})
 	log, err2 := raftlog.Open(raftlog.Config{Dir: dir + "/raftlog", SegmentBytes: 64 << 10})
-	mesh := transport.NewMemNetwork(1)
+	mesh := transporttest.NewMemNetwork(1)
 	node, err3 := newNode(Config{Box: key.BoxID(), Dir: dir, RaftLog: log, Chunks: chunks, Net: mesh.Join(key.BoxID()), Logger: slog.New(slog.DiscardHandler)})
 	if err := errors.Join(err, err2, err3); err != nil {
 		tb.Fatal(err)

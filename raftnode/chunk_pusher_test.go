@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/raftnodetest"
 	"redhen/raftnode/storage/chunk"
 )
@@ -33,8 +33,8 @@ func withChainFixture(t *testing.T, fn func(w chainFixture)) {
 		if err := c.RaiseFormatLevel(ctx, 2); err != nil {
 			t.Fatal(err)
 		}
-		c.Network.SetDefaultLink(transport.LinkConfig{Latency: 10 * time.Millisecond})
-		c.Network.SetLink(w.writerBox.Key.BoxID(), w.farBox.Key.BoxID(), transport.LinkConfig{Latency: 30 * time.Millisecond})
+		c.Network.SetDefaultLink(transporttest.LinkConfig{Latency: 10 * time.Millisecond})
+		c.Network.SetLink(w.writerBox.Key.BoxID(), w.farBox.Key.BoxID(), transporttest.LinkConfig{Latency: 30 * time.Millisecond})
 		for _, b := range c.AllBoxes() {
 			c.Network.SetUploadRate(b.Key.BoxID(), uplinkBytesPerSecond)
 		}
@@ -81,7 +81,7 @@ func TestChunkPush_BypassesFailingTarget(t *testing.T) {
 	}{
 		"silent": {2, func(w chainFixture) { w.circle.Network.SetFailureDetectionDelay(time.Hour); w.nearBox.Crash() }, 8 * time.Second},
 		"slow": {9, func(w chainFixture) {
-			w.circle.Network.SetLink(w.writerBox.Key.BoxID(), w.nearBox.Key.BoxID(), transport.LinkConfig{Latency: 5 * time.Second}) // a stream carries one chunk in that time
+			w.circle.Network.SetLink(w.writerBox.Key.BoxID(), w.nearBox.Key.BoxID(), transporttest.LinkConfig{Latency: 5 * time.Second}) // a stream carries one chunk in that time
 		}, 14 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
-	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/raftnodetest"
 	"redhen/raftnode/storage/chunk"
 )
@@ -189,12 +189,12 @@ func TestEarlyAck_OverridesUndeliveredRejection(t *testing.T) {
 		f.must(f.spaceAt(leader).Barrier(f.ctx)) // the conflicting write must replace "first", which the leader may not have applied yet
 		op := f.conditionalPutOp(deaf, "f", "yes")
 		from, to := f.circle.Box(leader).Key.BoxID(), f.circle.Box(deaf).Key.BoxID()
-		f.circle.Network.SetLink(from, to, transport.LinkConfig{Latency: 20 * time.Second})
+		f.circle.Network.SetLink(from, to, transporttest.LinkConfig{Latency: 20 * time.Second})
 		f.put(leader, "f", "rival")
 		if got := f.writeOp(deaf, op); got != catalog.Done || len(f.trashAt(leader)) != 1 {
 			f.Fatalf("got %v, and the leader has refused %d", got, len(f.trashAt(leader)))
 		}
-		f.circle.Network.SetLink(from, to, transport.LinkConfig{})
+		f.circle.Network.SetLink(from, to, transporttest.LinkConfig{})
 		f.healAndSync()
 		f.checkContents(leader, "rival", "yes")
 		if rows := f.trashAt(leader); len(rows) != 0 {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -27,7 +27,7 @@ func withWANFixture(t *testing.T, houses, copies int, test func(*wanFixture)) {
 		space, err := c.Box("a").CreateSpaceWithCopies(ctx, "files", copies)
 		requireNoErrors(t, err)
 		waitForVoterCount(t, ctx, c, space, copies)
-		c.Network.SetDefaultLink(transport.LinkConfig{Latency: 50 * time.Millisecond})
+		c.Network.SetDefaultLink(transporttest.LinkConfig{Latency: 50 * time.Millisecond})
 		c.Network.SetFailureDetectionDelay(4250 * time.Millisecond)
 		time.Sleep(5 * time.Second)
 		test(&wanFixture{T: t, ctx: ctx, circle: c, space: space})
@@ -203,7 +203,7 @@ func TestFailover_ReachableLeaderIsNotReplaced(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		for queue := time.Duration(0); queue <= 3*time.Second; queue += 100 * time.Millisecond {
 			for _, b := range others {
-				f.circle.Network.SetLink(leader.Key.BoxID(), b.Key.BoxID(), transport.LinkConfig{Latency: 50*time.Millisecond + queue})
+				f.circle.Network.SetLink(leader.Key.BoxID(), b.Key.BoxID(), transporttest.LinkConfig{Latency: 50*time.Millisecond + queue})
 			}
 			time.Sleep(250 * time.Millisecond)
 		}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -22,7 +22,7 @@ func TestFlappingLink_ListedFilesNeverDisappear(t *testing.T) {
 		waitUntilAllVote(t, ctx, c.AllBoxes(), ident.CircleShard)
 		space := createSpace(t, ctx, c, 2)
 		waitUntilAllVote(t, ctx, c.AllBoxes(), space)
-		c.Network.SetDefaultLink(transport.LinkConfig{Latency: 150 * time.Millisecond, Jitter: 100 * time.Millisecond, LossRate: 0.2})
+		c.Network.SetDefaultLink(transporttest.LinkConfig{Latency: 150 * time.Millisecond, Jitter: 100 * time.Millisecond, LossRate: 0.2})
 		stop := make(chan struct{})
 		var users sync.WaitGroup
 		for _, at := range c.AllBoxes() {

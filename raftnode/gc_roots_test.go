@@ -14,7 +14,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/catalog"
-	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/raftnodetest"
 	"redhen/raftnode/storage/chunk"
 )
@@ -112,7 +112,7 @@ func TestGC_BlockedBySnapshotsAndMissingChunks(t *testing.T) {
 		}
 		time.Sleep(10 * time.Second) // lets the log be compacted
 		c.Logs.Reset()
-		c.Network.SetDefaultLink(transport.LinkConfig{Latency: 300 * time.Millisecond})
+		c.Network.SetDefaultLink(transporttest.LinkConfig{Latency: 300 * time.Millisecond})
 		if err := late.Start(); err != nil {
 			t.Fatal(err)
 		}

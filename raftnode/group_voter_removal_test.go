@@ -14,7 +14,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
-	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -127,9 +127,9 @@ func TestVoterSwap_LosesNothingUnderLoad(t *testing.T) {
 		}
 		// A large file goes to the nearest voter first. Make that c, and put b and d far from all
 		// other boxes.
-		c.Network.SetDefaultLink(transport.LinkConfig{Latency: 150 * time.Millisecond})
-		c.Network.SetLink(a.Key.BoxID(), c.Box("c").Key.BoxID(), transport.LinkConfig{Latency: 5 * time.Millisecond})
-		c.Network.SetLink(c.Box("c").Key.BoxID(), a.Key.BoxID(), transport.LinkConfig{Latency: 5 * time.Millisecond})
+		c.Network.SetDefaultLink(transporttest.LinkConfig{Latency: 150 * time.Millisecond})
+		c.Network.SetLink(a.Key.BoxID(), c.Box("c").Key.BoxID(), transporttest.LinkConfig{Latency: 5 * time.Millisecond})
+		c.Network.SetLink(c.Box("c").Key.BoxID(), a.Key.BoxID(), transporttest.LinkConfig{Latency: 5 * time.Millisecond})
 		var mu sync.Mutex
 		durable := map[string][]byte{}
 		began := time.Now()

@@ -13,7 +13,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/catalog"
-	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -98,7 +98,7 @@ func TestPromotion_SucceedsUnderLoad(t *testing.T) {
 	withCircleConfig(t, raftnodetest.Config{Seed: 2}, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
 		sp := createSpace(t, ctx, c, 2)
-		c.Network.SetDefaultLink(transport.LinkConfig{Latency: 60 * time.Millisecond})
+		c.Network.SetDefaultLink(transporttest.LinkConfig{Latency: 60 * time.Millisecond})
 		var stop atomic.Bool
 		var writes atomic.Int64
 		var wg sync.WaitGroup

@@ -16,7 +16,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
-	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/raftnodetest"
 	"redhen/raftnode/storage/chunk"
 )
@@ -25,7 +25,7 @@ import (
 func withThreeHouses(t *testing.T, cfg raftnodetest.Config, fn func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID)) {
 	withCircleConfig(t, cfg, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 3)
-		c.Network.SetDefaultLink(transport.LinkConfig{Latency: 10 * time.Millisecond})
+		c.Network.SetDefaultLink(transporttest.LinkConfig{Latency: 10 * time.Millisecond})
 		fn(t, ctx, c, createSpace(t, ctx, c, 3))
 	})
 }
@@ -200,7 +200,7 @@ func TestPromotion_RequiresAllChunks(t *testing.T) {
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
 		space := createSpace(t, ctx, c, 2)
 		mustPut(t, ctx, c.Box("a"), space, "large", patternBytes(5<<20))
-		c.Network.SetDefaultLink(transport.LinkConfig{Latency: 10 * time.Millisecond}) // ensures that no chunk arrives before the disk is full
+		c.Network.SetDefaultLink(transporttest.LinkConfig{Latency: 10 * time.Millisecond}) // ensures that no chunk arrives before the disk is full
 		third, err := c.AddBox(ctx, "c", "c house")
 		if err != nil {
 			t.Fatal(err)

@@ -9,7 +9,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/roster"
 	"redhen/raftnode/fsm/circlestate"
-	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -27,7 +27,7 @@ func TestStolenLeader_IsReplaced(t *testing.T) {
 			}
 		}
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 3)
-		c.Network.SetDefaultLink(transport.LinkConfig{Latency: 5 * time.Millisecond})
+		c.Network.SetDefaultLink(transporttest.LinkConfig{Latency: 5 * time.Millisecond})
 		waitUntilOK(t, ctx, "a leads", func() (bool, error) { return c.IsLeader(ctx, ident.CircleShard, "a") })
 		if err := c.DeclareStolen(ctx, "a"); err != nil {
 			t.Fatal(err)

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -17,7 +17,7 @@ func TestPartition_DurableWriteIsReadableAtLastHouse(t *testing.T) {
 	withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
 		space := createSpace(t, ctx, c, 2)
-		c.Network.SetDefaultLink(transport.LinkConfig{Latency: 50 * time.Millisecond})
+		c.Network.SetDefaultLink(transporttest.LinkConfig{Latency: 50 * time.Millisecond})
 		leader := waitForLeader(t, ctx, c, space)
 		for _, other := range c.AllBoxes() {
 			if other == leader {

@@ -24,7 +24,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/testtier"
 	"redhen/raftnode"
-	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/raftnodetest"
 	"redhen/raftnode/storage/vfs"
 	"redhen/raftnode/storage/vfs/vfstest"
@@ -140,7 +140,7 @@ func TestPowerCutWorkload(t *testing.T) {
 		t.Fatal(err)
 	}
 	waitForVoterCount(t, ctx, c, space, 2)
-	c.Network.SetDefaultLink(transport.LinkConfig{Latency: time.Millisecond})
+	c.Network.SetDefaultLink(transporttest.LinkConfig{Latency: time.Millisecond})
 	acks, err := os.Create(filepath.Join(dir, "acks"))
 	if err != nil {
 		t.Fatal(err)

@@ -8,7 +8,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/roster"
 	"redhen/raftnode/fsm/circlestate"
-	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -111,7 +111,7 @@ func (w *testEnv) ensureRunning(b *raftnodetest.Box) {
 // destroyed.
 func (w *testEnv) healAll() {
 	w.c.Network.Heal()
-	w.c.Network.SetDefaultLink(transport.LinkConfig{Latency: 5 * time.Millisecond})
+	w.c.Network.SetDefaultLink(transporttest.LinkConfig{Latency: 5 * time.Millisecond})
 	for _, b := range w.remainingBoxes() {
 		b.Disk.CutPowerAtOperation(0)
 		b.Disk.SetFull(false)
@@ -158,7 +158,7 @@ func flapLink(w *testEnv, b, o *raftnodetest.Box) {
 }
 
 func degradeLinks(w *testEnv, _, _ *raftnodetest.Box) {
-	w.c.Network.SetDefaultLink(transport.LinkConfig{
+	w.c.Network.SetDefaultLink(transporttest.LinkConfig{
 		Latency: w.randomDuration(100 * time.Millisecond), Jitter: w.randomDuration(50 * time.Millisecond),
 		LossRate: w.rng.Float64() / 5, DuplicateRate: w.rng.Float64() / 5,
 	})

@@ -15,7 +15,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
-	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -164,7 +164,7 @@ func (w *testEnv) setUp() {
 		w.Fatal(err)
 	}
 	waitForVoterCount(w.T, w.ctx, w.c, w.space, 3)
-	w.c.Network.SetDefaultLink(transport.LinkConfig{Latency: 5 * time.Millisecond, Jitter: 20 * time.Millisecond})
+	w.c.Network.SetDefaultLink(transporttest.LinkConfig{Latency: 5 * time.Millisecond, Jitter: 20 * time.Millisecond})
 }
 
 // remainingBoxes returns the boxes that have been neither destroyed nor retired.

@@ -9,7 +9,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
-	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -36,7 +36,7 @@ func runTwoHousesScenario(t *testing.T, seed uint64) *testEnv {
 		t.Fatal(err)
 	}
 	w.waitUntilBothVote()
-	w.c.Network.SetDefaultLink(transport.LinkConfig{Latency: 5 * time.Millisecond, Jitter: 20 * time.Millisecond})
+	w.c.Network.SetDefaultLink(transporttest.LinkConfig{Latency: 5 * time.Millisecond, Jitter: 20 * time.Millisecond})
 	w.startWorkers(seed, 4, 20, 3*time.Minute)
 	w.workers.Go(func() { w.runSiteVisitor(rand.New(rand.NewPCG(seed, 400))) })
 	for range 3 + w.rng.IntN(3) {

@@ -16,7 +16,7 @@ import (
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
-	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/raftnodetest"
 	"redhen/raftnode/storage/chunk"
 )
@@ -373,7 +373,7 @@ func TestImmediateGC_KeepsChunksOfPendingWrite(t *testing.T) {
 // other boxes purge their files and collect the garbage.
 func TestImmediateGC_ConcurrentWithWrites(t *testing.T) {
 	withFreeSpaceFixture(t, "a b c", func(w freeSpaceFixture) {
-		w.circle.Network.SetDefaultLink(transport.LinkConfig{Latency: 10 * time.Millisecond})
+		w.circle.Network.SetDefaultLink(transporttest.LinkConfig{Latency: 10 * time.Millisecond})
 		data := randomBytes(1, smallFileSize)
 		var all sync.WaitGroup
 		for i, b := range w.circle.AllBoxes() {

@@ -18,7 +18,7 @@ import (
 	"redhen/provision/statedir"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/confstate"
-	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/storage/chunk"
 	"redhen/raftnode/storage/kv"
 	"redhen/raftnode/storage/raftlog"
@@ -242,7 +242,7 @@ func TestWrite_BeforeRunIsAccepted(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		mesh := transport.NewMemNetwork(1)
+		mesh := transporttest.NewMemNetwork(1)
 		box := keyFromName(t, "here").BoxID()
 		n, err := Open(Config{Box: box, Dir: t.TempDir(), RaftLog: log, Chunks: chunks, Net: mesh.Join(box), Logger: slog.New(slog.DiscardHandler)})
 		if err != nil {

@@ -16,7 +16,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/confstate"
-	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/storage/chunk"
 	"redhen/raftnode/storage/manifest"
 	"redhen/raftnode/storage/raftlog"
@@ -29,7 +29,7 @@ type singleNodeFixture struct {
 	*Node
 	t           *testing.T
 	dir         string
-	mesh        *transport.MemNetwork
+	mesh        *transporttest.MemNetwork
 	testRaftLog *raftlog.Log
 	chunkFS     vfs.FS       // holds the chunks; nil means the OS file system
 	stopNode    func() error // stops the node and returns the error of Run
@@ -47,7 +47,7 @@ func keyFromName(t *testing.T, name string) ident.Key {
 // withSingleNode runs fn with a started node in simulated time.
 func withSingleNode(t *testing.T, fn func(t *testing.T, n *singleNodeFixture)) {
 	synctest.Test(t, func(t *testing.T) {
-		n := &singleNodeFixture{t: t, dir: t.TempDir(), mesh: transport.NewMemNetwork(1)}
+		n := &singleNodeFixture{t: t, dir: t.TempDir(), mesh: transporttest.NewMemNetwork(1)}
 		n.startNode()
 		fn(t, n)
 		if err := n.stopNode(); err != nil {

@@ -13,6 +13,7 @@ import (
 	"redhen/provision/wire"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/storage/kv"
 )
 
@@ -58,7 +59,7 @@ func TestRemoteRead_HedgesToNextHolder(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s, _ := newSpaceWithPendingWrites(t, 0)
-			mesh := transport.NewMemNetwork(1)
+			mesh := transporttest.NewMemNetwork(1)
 			defer mesh.Close()
 			s.core.rpc.Net = mesh.Join(s.core.cfg.Box)
 			var holders []ident.BoxID
@@ -97,7 +98,7 @@ func TestRemoteRead_HedgesToNextHolder(t *testing.T) {
 func TestRemoteRead_OmitsTokenFieldsForLevel1Holder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, _ := newSpaceWithPendingWrites(t, 0)
-		mesh := transport.NewMemNetwork(1)
+		mesh := transporttest.NewMemNetwork(1)
 		defer mesh.Close()
 		s.core.rpc.Net = mesh.Join(s.core.cfg.Box)
 		mesh.Join("old").Handle(serviceRead, func(_ context.Context, _ ident.BoxID, st transport.Stream) {

@@ -11,7 +11,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
-	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -323,7 +323,7 @@ func TestBarrier_AtBoxWithoutReplica(t *testing.T) {
 		}
 		for _, name := range holders { // makes the lagging holder the first to be asked
 			if b := f.circle.Box(name); b != late {
-				f.circle.Network.SetLink(f.circle.Box(nonHolder).Key.BoxID(), b.Key.BoxID(), transport.LinkConfig{Latency: 50 * time.Millisecond})
+				f.circle.Network.SetLink(f.circle.Box(nonHolder).Key.BoxID(), b.Key.BoxID(), transporttest.LinkConfig{Latency: 50 * time.Millisecond})
 			}
 		}
 		time.Sleep(3 * time.Second)
@@ -408,7 +408,7 @@ func TestRead_MonotonicWhenLogIsTruncated(t *testing.T) {
 		f.healAndSync()
 		old := waitForLeader(f.T, f.ctx, f.circle, f.space)
 		author := slices.DeleteFunc(f.circle.AllBoxes(), func(b *raftnodetest.Box) bool { return b == old })[0]
-		f.circle.Network.SetDefaultLink(transport.LinkConfig{Latency: 50 * time.Millisecond})
+		f.circle.Network.SetDefaultLink(transporttest.LinkConfig{Latency: 50 * time.Millisecond})
 		op, err := author.PreparePutFile(f.ctx, f.space, "shown", []byte("1"))
 		f.must(err)
 		f.circle.Network.SetFrameFilter(func(from, _ ident.BoxID, frame []byte) bool {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -18,9 +18,9 @@ func TestChunkPush_LargeFileIsUploadedOnce(t *testing.T) {
 	withCircle(t, []string{"oak", "mill", "hill"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		space := createSpace(t, ctx, c, 3)
 		oak, mill, hill := c.Box("oak"), c.Box("mill"), c.Box("hill")
-		c.Network.SetDefaultLink(transport.LinkConfig{Latency: 5 * time.Millisecond})
+		c.Network.SetDefaultLink(transporttest.LinkConfig{Latency: 5 * time.Millisecond})
 		for _, from := range []*raftnodetest.Box{oak, mill} {
-			c.Network.SetLink(from.Key.BoxID(), hill.Key.BoxID(), transport.LinkConfig{Latency: 40 * time.Millisecond})
+			c.Network.SetLink(from.Key.BoxID(), hill.Key.BoxID(), transporttest.LinkConfig{Latency: 40 * time.Millisecond})
 		}
 		c.Network.SetUploadRate(oak.Key.BoxID(), 1<<20)
 		time.Sleep(5 * time.Second) // lets heartbeats measure the round-trip times

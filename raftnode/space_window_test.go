@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -43,7 +43,7 @@ func TestWrite_SmallFilesShareRoundTrips(t *testing.T) {
 	withCircle(t, []string{"oak", "mill", "hill"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		const trip = 100 * time.Millisecond
 		space, oak, mill := createSpace(t, ctx, c, 3), c.Box("oak"), c.Box("mill")
-		c.Network.SetDefaultLink(transport.LinkConfig{Latency: trip / 2})
+		c.Network.SetDefaultLink(transporttest.LinkConfig{Latency: trip / 2})
 		putConcurrently(t, ctx, oak, space, 5, 10, 1) // makes oak the leader
 		for _, row := range []struct {
 			n, size, concurrency int

@@ -26,7 +26,7 @@ import (
 	"redhen/provision/statedir"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
-	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/raftnodetest/seeded"
 )
 
@@ -53,7 +53,7 @@ type Config struct {
 // Circle is a set of boxes that run in one process.
 type Circle struct {
 	T       testing.TB
-	Network *transport.MemNetwork
+	Network *transporttest.MemNetwork
 	Logs    *LogRecorder // log records of all boxes
 	cfg     Config
 	dir     string
@@ -68,7 +68,7 @@ func New(t testing.TB, cfg Config) *Circle {
 	if cfg.SecondVoterDelay == 0 {
 		cfg.SecondVoterDelay = time.Second
 	}
-	c := &Circle{T: t, Network: transport.NewMemNetwork(cfg.Seed), Logs: &LogRecorder{}, cfg: cfg, dir: t.TempDir(), boxes: map[string]*Box{}}
+	c := &Circle{T: t, Network: transporttest.NewMemNetwork(cfg.Seed), Logs: &LogRecorder{}, cfg: cfg, dir: t.TempDir(), boxes: map[string]*Box{}}
 	if cfg.Dir != "" {
 		c.dir = cfg.Dir
 	}

@@ -15,7 +15,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
-	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 )
 
 // RunScript runs a test script. A script consists of blocks. Each block has commands, a line
@@ -191,7 +191,7 @@ func (s *scriptRunner) createCircle(l commandLine) error {
 	}
 	s.circle, s.writeLoads = New(s.t, s.cfg), map[string]*backgroundWriteLoad{}
 	latency, _ := time.ParseDuration(l.opts["latency"])
-	s.circle.Network.SetDefaultLink(transport.LinkConfig{Latency: latency, Jitter: latency / 4})
+	s.circle.Network.SetDefaultLink(transporttest.LinkConfig{Latency: latency, Jitter: latency / 4})
 	return nil
 }
 

@@ -22,7 +22,7 @@ import (
 	"redhen/appliance/media/phototest"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/catalog"
-	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/storage/chunk"
 	"redhen/raftnode/storage/manifest"
 )
@@ -33,7 +33,7 @@ const testShard ident.ShardID = 7
 // [spacetest.BoxID].
 type testCluster struct {
 	*testEnv
-	mesh *transport.MemNetwork
+	mesh *transporttest.MemNetwork
 
 	mu            sync.Mutex
 	holders       []ident.BoxID
@@ -42,8 +42,8 @@ type testCluster struct {
 
 func withTestCluster(t *testing.T, holders []ident.BoxID, fn func(*testing.T, *testCluster)) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &testCluster{testEnv: newTestEnv(t), mesh: transport.NewMemNetwork(1), holders: holders, circleChanged: make(chan struct{})}
-		s.mesh.SetDefaultLink(transport.LinkConfig{Latency: 20 * time.Millisecond})
+		s := &testCluster{testEnv: newTestEnv(t), mesh: transporttest.NewMemNetwork(1), holders: holders, circleChanged: make(chan struct{})}
+		s.mesh.SetDefaultLink(transporttest.LinkConfig{Latency: 20 * time.Millisecond})
 		t.Cleanup(s.mesh.Close)
 		fn(t, s)
 	})

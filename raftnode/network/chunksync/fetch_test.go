@@ -9,6 +9,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/storage/chunk"
 )
 
@@ -419,7 +420,7 @@ func TestFetch_SplitsWorkByHolderThroughput(t *testing.T) {
 	runWithBoxes(t, []ident.BoxID{annaBox, bertBox, carlBox}, func(t *testing.T, b *testEnv) {
 		bs, hs := makeChunks(100, 50_000)
 		b.addChunks(bs, bertBox, carlBox)
-		b.SetDefaultLink(transport.LinkConfig{Latency: 100 * time.Millisecond})
+		b.SetDefaultLink(transporttest.LinkConfig{Latency: 100 * time.Millisecond})
 		b.SetUploadRate(bertBox, 200_000)
 		b.SetUploadRate(carlBox, 800_000)
 		begin := time.Now()

@@ -15,6 +15,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/storage/chunk"
 )
 
@@ -238,7 +239,7 @@ func testDiskStoreTransfer(t *testing.T, boxes []ident.BoxID, nets []transport.N
 }
 
 func TestSyncer_WithDiskStores(t *testing.T) {
-	m := transport.NewMemNetwork(1)
+	m := transporttest.NewMemNetwork(1)
 	defer m.Close()
 	boxes := []ident.BoxID{annaBox, bertBox, carlBox}
 	var nets []transport.Network

@@ -14,6 +14,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/storage/chunk"
 )
 
@@ -134,7 +135,7 @@ func makeChunks(n, size int) (bs [][]byte, hs []chunk.Hash) {
 
 // testEnv is an in-memory network of boxes, each with its own [Syncer].
 type testEnv struct {
-	*transport.MemNetwork
+	*transporttest.MemNetwork
 	t       *testing.T
 	stores  map[ident.BoxID]*memStore
 	syncers map[ident.BoxID]*Syncer
@@ -143,10 +144,10 @@ type testEnv struct {
 
 func newTestEnv(t *testing.T, boxes ...ident.BoxID) *testEnv {
 	b := &testEnv{
-		transport.NewMemNetwork(1), t, make(map[ident.BoxID]*memStore),
+		transporttest.NewMemNetwork(1), t, make(map[ident.BoxID]*memStore),
 		make(map[ident.BoxID]*Syncer), make(map[ident.BoxID]transport.Network),
 	}
-	b.SetDefaultLink(transport.LinkConfig{Latency: 20 * time.Millisecond})
+	b.SetDefaultLink(transporttest.LinkConfig{Latency: 20 * time.Millisecond})
 	for _, box := range boxes {
 		b.stores[box] = newMemStore()
 		b.startBox(box)
@@ -189,9 +190,9 @@ func runWithBoxes(t *testing.T, boxes []ident.BoxID, fn func(t *testing.T, b *te
 func TestNew_RejectsInvalidConfig(t *testing.T) {
 	for name, cfg := range map[string]Config{
 		"nothing":    {},
-		"no chunks":  {Net: transport.NewMemNetwork(1).Join(annaBox)},
+		"no chunks":  {Net: transporttest.NewMemNetwork(1).Join(annaBox)},
 		"no network": {Chunks: newMemStore()},
-		"impatient":  {Net: transport.NewMemNetwork(1).Join(annaBox), Chunks: newMemStore(), StallTimeout: -1},
+		"impatient":  {Net: transporttest.NewMemNetwork(1).Join(annaBox), Chunks: newMemStore(), StallTimeout: -1},
 	} {
 		if _, err := New(cfg); err == nil {
 			t.Errorf("%s: accepted", name)

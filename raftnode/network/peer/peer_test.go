@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 )
 
 func TestTracker_TracksLivenessAndRTT(t *testing.T) {
@@ -33,7 +33,7 @@ func TestTracker_TracksLivenessAndRTT(t *testing.T) {
 
 func TestCallList_ReturnsCompleteListOrError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		mesh, open := transport.NewMemNetwork(1), make(chan struct{})
+		mesh, open := transporttest.NewMemNetwork(1), make(chan struct{})
 		defer mesh.Close()
 		close(open)
 		ServeList(RPC{mesh.Join("b"), slog.New(slog.DiscardHandler), open}, "count", func(_ context.Context, _ ident.BoxID, n int) ([]int, error) {

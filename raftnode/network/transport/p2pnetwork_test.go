@@ -1,4 +1,4 @@
-package transport
+package transport_test
 
 import (
 	"context"
@@ -16,18 +16,32 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
+	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 )
 
-// memHost implements [Host] on top of a [MemNetwork].
+const (
+	annaBox = ident.BoxID("box-anna")
+	bertBox = ident.BoxID("box-bert")
+	carlBox = ident.BoxID("box-carl")
+)
+
+// advanceTime advances virtual time by d and waits until all resulting events have been handled.
+func advanceTime(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait()
+}
+
+// memHost implements [transport.Host] on top of a [transporttest.MemNetwork].
 type memHost struct {
-	net Network
+	net transport.Network
 	mu  sync.Mutex
 	// frameStreamsOpened counts the frame streams that were opened.
 	frameStreamsOpened int
 	changed            chan struct{}
 }
 
-var _ Host = (*memHost)(nil)
+var _ transport.Host = (*memHost)(nil)
 
 func (h *memHost) Open(ctx context.Context, to ident.BoxID, protocol string) (p2p.Stream, error) {
 	s, err := h.net.Dial(ctx, to, protocol)
@@ -36,7 +50,7 @@ func (h *memHost) Open(ctx context.Context, to ident.BoxID, protocol string) (p2
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if protocol == protocolForService(frameService) {
+	if protocol == transport.ProtocolForService(transport.FrameService) {
 		h.frameStreamsOpened++
 	}
 	return s, nil
@@ -46,7 +60,7 @@ func (h *memHost) Handle(protocol string, who p2p.Access, fn func(context.Contex
 	if who != p2p.AllowMembers {
 		panic("our services are for members")
 	}
-	h.net.Handle(protocol, func(ctx context.Context, from ident.BoxID, s Stream) { fn(ctx, from, s) })
+	h.net.Handle(protocol, func(ctx context.Context, from ident.BoxID, s transport.Stream) { fn(ctx, from, s) })
 }
 
 func (h *memHost) RecordActivity(p2p.Stream) {}
@@ -65,10 +79,10 @@ func (h *memHost) signalChange() {
 	h.changed = make(chan struct{})
 }
 
-// startP2PNetwork runs a [P2PNetwork] on the given host until stop is called.
-func startP2PNetwork(t *testing.T, h Host) (p *P2PNetwork, stop func()) {
+// startP2PNetwork runs a [transport.P2PNetwork] on the given host until stop is called.
+func startP2PNetwork(t *testing.T, h transport.Host) (p *transport.P2PNetwork, stop func()) {
 	t.Helper()
-	p, err := New(Config{Host: h, Logger: slog.New(slog.DiscardHandler)})
+	p, err := transport.New(transport.Config{Host: h, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,27 +98,27 @@ func startP2PNetwork(t *testing.T, h Host) (p *P2PNetwork, stop func()) {
 	}
 }
 
-func startOnMemNetwork(t *testing.T, m *MemNetwork, box ident.BoxID) (p *P2PNetwork, stop func()) {
+func startOnMemNetwork(t *testing.T, m *transporttest.MemNetwork, box ident.BoxID) (p *transport.P2PNetwork, stop func()) {
 	return startP2PNetwork(t, newMemHost(m, box))
 }
 
-func newMemHost(m *MemNetwork, box ident.BoxID) *memHost {
+func newMemHost(m *transporttest.MemNetwork, box ident.BoxID) *memHost {
 	return &memHost{net: m.Join(box), changed: make(chan struct{})}
 }
 
 func TestNew_RequiresHost(t *testing.T) {
-	if _, err := New(Config{}); err == nil {
+	if _, err := transport.New(transport.Config{}); err == nil {
 		t.Error("accepted")
 	}
 }
 
 func TestP2PNetwork_Conformance(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := NewMemNetwork(1)
-		m.SetDefaultLink(LinkConfig{Latency: 30 * time.Millisecond})
+		m := transporttest.NewMemNetwork(1)
+		m.SetDefaultLink(transporttest.LinkConfig{Latency: 30 * time.Millisecond})
 		a, stopA := startOnMemNetwork(t, m, annaBox)
 		b, stopB := startOnMemNetwork(t, m, bertBox)
-		testNetworkConformance(t, a, annaBox, b, bertBox)
+		transporttest.CheckConformance(t, a, annaBox, b, bertBox)
 		m.Close()
 		stopA()
 		stopB()
@@ -115,12 +129,12 @@ func TestP2PNetwork_Conformance(t *testing.T) {
 // order, and that the stream is reopened after the link was cut.
 func TestP2PNetwork_ReopensFrameStreamAfterCut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := NewMemNetwork(1)
-		m.SetDefaultLink(LinkConfig{Latency: 10 * time.Millisecond})
+		m := transporttest.NewMemNetwork(1)
+		m.SetDefaultLink(transporttest.LinkConfig{Latency: 10 * time.Millisecond})
 		ha, hb := newMemHost(m, annaBox), newMemHost(m, bertBox)
 		a, stopA := startP2PNetwork(t, ha)
 		b, stopB := startP2PNetwork(t, hb)
-		in := recordFrames(b)
+		in := transporttest.RecordFrames(b)
 		var want []string
 		send := func(n int, arrives bool) {
 			for i := range n {
@@ -134,14 +148,14 @@ func TestP2PNetwork_ReopensFrameStreamAfterCut(t *testing.T) {
 		}
 		send(100, true)
 		m.CutLink(annaBox, bertBox)
-		send(1, false)                     // this frame breaks the stream
-		send(1, false)                     // this frame is queued
-		advanceTime(2 * maxQueuedFrameAge) // the queued frame expires
-		send(3, true)                      // these frames do not expire
+		send(1, false)                               // this frame breaks the stream
+		send(1, false)                               // this frame is queued
+		advanceTime(2 * transport.MaxQueuedFrameAge) // the queued frame expires
+		send(3, true)                                // these frames do not expire
 		m.Heal()
 		ha.signalChange()
 		send(10, true)
-		if got := in.receivedFrames(); !slices.Equal(got, want) {
+		if got := in.Frames(); !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 		if ha.frameStreamsOpened != 2 {
@@ -153,40 +167,16 @@ func TestP2PNetwork_ReopensFrameStreamAfterCut(t *testing.T) {
 	})
 }
 
-// TestFrameQueue_DropsOldestFrames checks that the queue for an offline box uses bounded memory and
-// keeps the newest frames.
-func TestFrameQueue_DropsOldestFrames(t *testing.T) {
-	l := &frameQueue{ready: make(chan struct{}, 1)}
-	for i := range maxQueuedFrames + 5 {
-		l.enqueue([]byte{byte(i), byte(i >> 8)})
-	}
-	if frame, ok := l.dequeue(); !ok || frame[0] != 5 || len(l.frames) != maxQueuedFrames-1 {
-		t.Errorf("got frame %v of %d, want the sixth", frame, len(l.frames))
-	}
-	for range 10 {
-		l.enqueue(make([]byte, MaxFrameSize))
-	}
-	if l.queuedBytes > maxQueuedBytes || len(l.frames) != maxQueuedBytes/MaxFrameSize {
-		t.Errorf("%d frames of %d bytes wait", len(l.frames), l.queuedBytes)
-	}
-	for range len(l.frames) {
-		l.dequeue()
-	}
-	if _, ok := l.dequeue(); ok || l.queuedBytes != 0 {
-		t.Errorf("an empty queue has %d bytes", l.queuedBytes)
-	}
-}
-
 func TestP2PNetwork_DropsOversizedFrame(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := NewMemNetwork(1)
+		m := transporttest.NewMemNetwork(1)
 		a, stopA := startOnMemNetwork(t, m, annaBox)
 		b, stopB := startOnMemNetwork(t, m, bertBox)
-		in := recordFrames(b)
-		a.Send(bertBox, make([]byte, MaxFrameSize+1))
+		in := transporttest.RecordFrames(b)
+		a.Send(bertBox, make([]byte, transport.MaxFrameSize+1))
 		a.Send(bertBox, []byte("small"))
 		advanceTime(time.Second)
-		if got, want := in.receivedFrames(), []string{"box-anna small"}; !slices.Equal(got, want) {
+		if got, want := in.Frames(), []string{"box-anna small"}; !slices.Equal(got, want) {
 			t.Errorf("got %d frames", len(got))
 		}
 		m.Close()
@@ -199,10 +189,10 @@ func TestP2PNetwork_DropsOversizedFrame(t *testing.T) {
 // starts.
 func TestP2PNetwork_QueuesFramesBeforeRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := NewMemNetwork(1)
+		m := transporttest.NewMemNetwork(1)
 		b, stopB := startOnMemNetwork(t, m, bertBox)
-		in := recordFrames(b)
-		a, err := New(Config{Host: newMemHost(m, annaBox)})
+		in := transporttest.RecordFrames(b)
+		a, err := transport.New(transport.Config{Host: newMemHost(m, annaBox)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -215,7 +205,7 @@ func TestP2PNetwork_QueuesFramesBeforeRun(t *testing.T) {
 		a.Send(bertBox, []byte("late"))
 		a.Send(carlBox, []byte("late"))
 		advanceTime(time.Second)
-		if got, want := in.receivedFrames(), []string{"box-anna early"}; !slices.Equal(got, want) {
+		if got, want := in.Frames(), []string{"box-anna early"}; !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 		m.Close()
@@ -227,21 +217,21 @@ func TestP2PNetwork_QueuesFramesBeforeRun(t *testing.T) {
 // previous stream, so that only one is read.
 func TestP2PNetwork_NewFrameStreamReplacesOld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := NewMemNetwork(1)
+		m := transporttest.NewMemNetwork(1)
 		raw := m.Join(annaBox)
 		b, stopB := startOnMemNetwork(t, m, bertBox)
-		in := recordFrames(b)
-		first := mustDial(t, raw, bertBox, protocolForService(frameService))
+		in := transporttest.RecordFrames(b)
+		first := transporttest.MustDial(t, raw, bertBox, transport.ProtocolForService(transport.FrameService))
 		first.Write([]byte("\x00\x00\x00\x01a"))
 		advanceTime(time.Second)
-		second := mustDial(t, raw, bertBox, protocolForService(frameService))
+		second := transporttest.MustDial(t, raw, bertBox, transport.ProtocolForService(transport.FrameService))
 		second.Write([]byte("\x00\x00\x00\x01b\xff\xff\xff\xff"))
 		advanceTime(time.Second)
-		if got, want := in.receivedFrames(), []string{"box-anna a", "box-anna b"}; !slices.Equal(got, want) {
+		if got, want := in.Frames(), []string{"box-anna a", "box-anna b"}; !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
-		for name, s := range map[string]Stream{"replaced": first, "with a frame over the limit": second} {
-			if _, err := s.Read(make([]byte, 1)); !errors.Is(err, ErrStreamReset) {
+		for name, s := range map[string]transport.Stream{"replaced": first, "with a frame over the limit": second} {
+			if _, err := s.Read(make([]byte, 1)); !errors.Is(err, transport.ErrStreamReset) {
 				t.Errorf("stream %s: %v", name, err)
 			}
 		}
@@ -310,11 +300,11 @@ func TestP2PNetwork_OverLibp2pHosts(t *testing.T) {
 	defer stopB()
 	runHost(t, ha)
 	runHost(t, hb)
-	if _, err := a.Dial(t.Context(), hb.Self(), "echo"); !errors.Is(err, ErrUnreachable) {
+	if _, err := a.Dial(t.Context(), hb.Self(), "echo"); !errors.Is(err, transport.ErrUnreachable) {
 		t.Errorf("before they know each other: got %v, want ErrUnreachable", err)
 	}
 	connectHosts(t, ha, hb)
-	testNetworkConformance(t, a, ha.Self(), b, hb.Self())
+	transporttest.CheckConformance(t, a, ha.Self(), b, hb.Self())
 
 	s, err := a.Dial(t.Context(), hb.Self(), "no such")
 	if err == nil {

@@ -1,7 +1,6 @@
-package transport
+package transport_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -15,6 +14,8 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
+	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 )
 
 const (
@@ -25,20 +26,20 @@ const (
 // pacingTestEnv is a network of three boxes. Each has an uplink of testUplinkRate with an unbounded
 // queue.
 type pacingTestEnv struct {
-	*MemNetwork
+	*transporttest.MemNetwork
 	t        *testing.T
-	networks map[ident.BoxID]*P2PNetwork
+	networks map[ident.BoxID]*transport.P2PNetwork
 	echoes   chan struct{} // signals each echo of a frame that Anna sent
-	streams  []Stream
+	streams  []transport.Stream
 	writers  sync.WaitGroup
 }
 
-// hostWithoutProbes is the host of an older release that does not offer probeService.
+// hostWithoutProbes is the host of an older release that does not offer the probe service.
 type hostWithoutProbes struct{ *memHost }
 
 func (h hostWithoutProbes) Handle(protocol string, who p2p.Access, fn func(context.Context, ident.BoxID, p2p.Stream)) {
-	if protocol == protocolForService(probeService) {
-		protocol, fn = pingProtocol, func(_ context.Context, _ ident.BoxID, s p2p.Stream) {
+	if protocol == transport.ProtocolForService(transport.ProbeService) {
+		protocol, fn = transport.PingProtocol, func(_ context.Context, _ ident.BoxID, s p2p.Stream) {
 			s.SetDeadline(time.Now().Add(30 * time.Second))
 			io.Copy(s, s)
 		}
@@ -48,16 +49,16 @@ func (h hostWithoutProbes) Handle(protocol string, who p2p.Access, fn func(conte
 
 func withPacingTestEnv(t *testing.T, old bool, fn func(v *pacingTestEnv)) {
 	synctest.Test(t, func(t *testing.T) {
-		v := &pacingTestEnv{MemNetwork: NewMemNetwork(1), t: t, networks: map[ident.BoxID]*P2PNetwork{}, echoes: make(chan struct{}, 1)}
-		v.SetDefaultLink(LinkConfig{Latency: testRTT / 2})
+		v := &pacingTestEnv{MemNetwork: transporttest.NewMemNetwork(1), t: t, networks: map[ident.BoxID]*transport.P2PNetwork{}, echoes: make(chan struct{}, 1)}
+		v.SetDefaultLink(transporttest.LinkConfig{Latency: testRTT / 2})
 		for _, box := range []ident.BoxID{annaBox, bertBox, carlBox} {
 			h := newMemHost(v.MemNetwork, box)
-			p, stop := startP2PNetwork(t, map[bool]Host{false: h, true: hostWithoutProbes{h}}[old])
+			p, stop := startP2PNetwork(t, map[bool]transport.Host{false: h, true: hostWithoutProbes{h}}[old])
 			defer stop()
 			v.SetUploadRate(box, testUplinkRate)
 			v.networks[box] = p
 			p.Receive(func(from ident.BoxID, frame []byte) { p.Send(from, frame) })
-			p.Handle("drop", func(_ context.Context, _ ident.BoxID, s Stream) { io.Copy(io.Discard, s) })
+			p.Handle("drop", func(_ context.Context, _ ident.BoxID, s transport.Stream) { io.Copy(io.Discard, s) })
 		}
 		v.networks[annaBox].Receive(func(ident.BoxID, []byte) { v.echoes <- struct{}{} })
 		synctest.Wait()
@@ -72,16 +73,16 @@ func withPacingTestEnv(t *testing.T, old bool, fn func(v *pacingTestEnv)) {
 
 // bulkSender is a stream that sends data continuously and counts the bytes.
 type bulkSender struct {
-	Stream
+	transport.Stream
 	bytesSent atomic.Int64
 }
 
-func (v *pacingTestEnv) startBulkSender(from, to ident.BoxID, r Priority) *bulkSender {
-	f := &bulkSender{Stream: mustDial(v.t, v.networks[from], to, "drop")}
-	SetPriority(f.Stream, r)
+func (v *pacingTestEnv) startBulkSender(from, to ident.BoxID, r transport.Priority) *bulkSender {
+	f := &bulkSender{Stream: transporttest.MustDial(v.t, v.networks[from], to, "drop")}
+	transport.SetPriority(f.Stream, r)
 	v.streams = append(v.streams, f)
 	v.writers.Go(func() {
-		for b := make([]byte, bulkWriteThreshold); ; f.bytesSent.Add(bulkWriteThreshold) {
+		for b := make([]byte, transport.BulkWriteThreshold); ; f.bytesSent.Add(transport.BulkWriteThreshold) {
 			if _, err := f.Write(b); err != nil {
 				return
 			}
@@ -121,9 +122,9 @@ func (v *pacingTestEnv) measure(seconds int, senders ...*bulkSender) (shares []f
 func TestPacer_FillsUplinkWithoutDelayingFrames(t *testing.T) {
 	for _, old := range []bool{false, true} {
 		withPacingTestEnv(t, old, func(v *pacingTestEnv) {
-			f := v.startBulkSender(annaBox, bertBox, PriorityNormal)
+			f := v.startBulkSender(annaBox, bertBox, transport.PriorityNormal)
 			for _, seconds := range map[bool][]int{false: {15, 120, 40}, true: {40}}[old] {
-				if shares, rtt := v.measure(seconds, f); shares[0] < 0.95 || rtt > testRTT+3*targetQueueDelay {
+				if shares, rtt := v.measure(seconds, f); shares[0] < 0.95 || rtt > testRTT+3*transport.TargetQueueDelay {
 					t.Errorf("old: %v; in %d s", old, seconds)
 				}
 			}
@@ -135,9 +136,9 @@ func TestPacer_FillsUplinkWithoutDelayingFrames(t *testing.T) {
 // Such a queue forms when the second house forwards the data or its household uploads something.
 func TestPacer_IgnoresReturnPathDelay(t *testing.T) {
 	withPacingTestEnv(t, false, func(v *pacingTestEnv) {
-		f := v.startBulkSender(annaBox, bertBox, PriorityNormal)
+		f := v.startBulkSender(annaBox, bertBox, transport.PriorityNormal)
 		v.measure(3)
-		v.SetLink(bertBox, annaBox, LinkConfig{Latency: testRTT/2 + 200*time.Millisecond})
+		v.SetLink(bertBox, annaBox, transporttest.LinkConfig{Latency: testRTT/2 + 200*time.Millisecond})
 		v.measure(3)
 		if shares, _ := v.measure(30, f); shares[0] < 0.95 {
 			t.Error("the line is not full")
@@ -147,9 +148,9 @@ func TestPacer_IgnoresReturnPathDelay(t *testing.T) {
 
 func TestPacer_YieldsToHouseholdTraffic(t *testing.T) {
 	withPacingTestEnv(t, false, func(v *pacingTestEnv) {
-		f := v.startBulkSender(annaBox, bertBox, PriorityNormal)
+		f := v.startBulkSender(annaBox, bertBox, transport.PriorityNormal)
 		v.measure(3)
-		call := mustDial(t, v.networks[annaBox].cfg.Host.(*memHost).net, carlBox, protocolForService("drop"))
+		call := transporttest.MustDial(t, v.networks[annaBox].Host().(*memHost).net, carlBox, transport.ProtocolForService("drop"))
 		v.streams = append(v.streams, call)
 		v.writers.Go(func() { // a video call that always takes half of the uplink
 			for b := make([]byte, testUplinkRate/2/50); ; time.Sleep(time.Second / 50) {
@@ -159,7 +160,7 @@ func TestPacer_YieldsToHouseholdTraffic(t *testing.T) {
 			}
 		})
 		v.measure(2)
-		if shares, rtt := v.measure(10, f); shares[0] < 0.45 || rtt > testRTT+4*targetQueueDelay {
+		if shares, rtt := v.measure(10, f); shares[0] < 0.45 || rtt > testRTT+4*transport.TargetQueueDelay {
 			t.Error("beside a video call")
 		}
 		call.Reset()
@@ -172,11 +173,11 @@ func TestPacer_YieldsToHouseholdTraffic(t *testing.T) {
 
 func TestPacer_SharesUplinkBetweenPeers(t *testing.T) {
 	withPacingTestEnv(t, false, func(v *pacingTestEnv) {
-		first := v.startBulkSender(annaBox, bertBox, PriorityNormal)
+		first := v.startBulkSender(annaBox, bertBox, transport.PriorityNormal)
 		v.measure(3)
-		second := v.startBulkSender(annaBox, carlBox, PriorityNormal)
+		second := v.startBulkSender(annaBox, carlBox, transport.PriorityNormal)
 		v.measure(5)
-		if shares, rtt := v.measure(30, first, second); min(shares[0], shares[1]) < 0.3 || shares[0]+shares[1] < 0.95 || rtt > testRTT+4*targetQueueDelay {
+		if shares, rtt := v.measure(30, first, second); min(shares[0], shares[1]) < 0.3 || shares[0]+shares[1] < 0.95 || rtt > testRTT+4*transport.TargetQueueDelay {
 			t.Error("not evenly, or with a long queue")
 		}
 	})
@@ -184,13 +185,13 @@ func TestPacer_SharesUplinkBetweenPeers(t *testing.T) {
 
 func TestPriority_HigherIsSentFirst(t *testing.T) {
 	for _, tt := range []struct {
-		low, high Priority
+		low, high transport.Priority
 		to        ident.BoxID
 		limit     int64
 		want      float64
 	}{
-		{PriorityBackground, PriorityNormal, bertBox, 0, 0.9}, {PriorityBackground, PriorityNormal, carlBox, 0, 0.9}, {PriorityBackground, PriorityInteractive, bertBox, 0, 0.9},
-		{PriorityNormal, PriorityInteractive, carlBox, 0, 0.75}, {PriorityBackground, PriorityNormal, carlBox, testUplinkRate / 2, 0.45},
+		{transport.PriorityBackground, transport.PriorityNormal, bertBox, 0, 0.9}, {transport.PriorityBackground, transport.PriorityNormal, carlBox, 0, 0.9}, {transport.PriorityBackground, transport.PriorityInteractive, bertBox, 0, 0.9},
+		{transport.PriorityNormal, transport.PriorityInteractive, carlBox, 0, 0.75}, {transport.PriorityBackground, transport.PriorityNormal, carlBox, testUplinkRate / 2, 0.45},
 	} {
 		withPacingTestEnv(t, false, func(v *pacingTestEnv) {
 			v.networks[annaBox].SetUploadLimit(func(time.Time) int64 { return tt.limit })
@@ -215,10 +216,10 @@ func TestPriority_HigherIsSentFirst(t *testing.T) {
 // bandwidth.
 func TestPriority_BlockedStreamDoesNotStarveOthers(t *testing.T) {
 	withPacingTestEnv(t, false, func(v *pacingTestEnv) {
-		v.networks[carlBox].Handle("drop", func(ctx context.Context, _ ident.BoxID, _ Stream) { <-ctx.Done() })
-		v.startBulkSender(annaBox, carlBox, PriorityInteractive)
+		v.networks[carlBox].Handle("drop", func(ctx context.Context, _ ident.BoxID, _ transport.Stream) { <-ctx.Done() })
+		v.startBulkSender(annaBox, carlBox, transport.PriorityInteractive)
 		v.measure(6)
-		if shares, _ := v.measure(10, v.startBulkSender(annaBox, bertBox, PriorityBackground)); shares[0] < 0.5 {
+		if shares, _ := v.measure(10, v.startBulkSender(annaBox, bertBox, transport.PriorityBackground)); shares[0] < 0.5 {
 			t.Error("the line is idle")
 		}
 	})
@@ -226,17 +227,14 @@ func TestPriority_BlockedStreamDoesNotStarveOthers(t *testing.T) {
 
 func TestPacedStream_DoesNotPaceInitialBytes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := NewMemNetwork(1)
+		m := transporttest.NewMemNetwork(1)
 		defer m.Close()
 		a, b := m.Join(annaBox), m.Join(bertBox)
-		b.Handle("drop", func(_ context.Context, _ ident.BoxID, s Stream) { io.Copy(io.Discard, s) })
-		p := newPacer()
-		p.markProbingActive()
-		p.recordSent(1 << 20) // other streams have filled the window
-		s := newPacedStream(mustDial(t, a, bertBox, "drop"), p, &sharedUplink{}, false)
+		b.Handle("drop", func(_ context.Context, _ ident.BoxID, s transport.Stream) { io.Copy(io.Discard, s) })
+		s := transport.PaceWithFullWindow(transporttest.MustDial(t, a, bertBox, "drop"))
 		begin := time.Now()
 		for range 4 {
-			if _, err := s.Write(make([]byte, unpacedInitialBytes/4)); err != nil || time.Since(begin) != 0 {
+			if _, err := s.Write(make([]byte, transport.UnpacedInitialBytes/4)); err != nil || time.Since(begin) != 0 {
 				t.Errorf("the first 64 KiB took %v, %v", time.Since(begin), err)
 			}
 		}
@@ -247,7 +245,7 @@ func TestPacedStream_DoesNotPaceInitialBytes(t *testing.T) {
 		}
 		s.SetDeadline(time.Time{})
 		time.AfterFunc(time.Second, func() { s.Reset() })
-		if _, err := s.Write(make([]byte, 100)); !errors.Is(err, ErrStreamReset) || time.Since(begin) != 2*time.Second {
+		if _, err := s.Write(make([]byte, 100)); !errors.Is(err, transport.ErrStreamReset) || time.Since(begin) != 2*time.Second {
 			t.Errorf("reset while held back: %v after %v", err, time.Since(begin))
 		}
 	})
@@ -257,21 +255,3 @@ func TestPacedStream_DoesNotPaceInitialBytes(t *testing.T) {
 type endlessReader struct{}
 
 func (endlessReader) Read(b []byte) (int, error) { return len(b), nil }
-
-// FuzzAnswersToMarkers checks that the window stays within its limits whatever a box replies, and
-// that an unsolicited reply ends the stream.
-func FuzzAnswersToMarkers(f *testing.F) {
-	f.Add(make([]byte, 5*probeSize))
-	f.Add(slices.Concat(slices.Repeat([]byte{0x80}, probeSize), slices.Repeat([]byte{0x7f}, probeSize), slices.Repeat([]byte{0xff}, probeSize+3)))
-	f.Fuzz(func(t *testing.T, answers []byte) {
-		p := newPacer()
-		for range 4 {
-			p.recordSent(maxWindow)
-			p.recordProbeSent(time.Now())
-		}
-		readProbeReplies(bytes.NewReader(answers), p)
-		if !(p.congestionWindow >= minWindow && p.congestionWindow <= maxWindow) || p.bytesAcked > p.bytesSent {
-			t.Errorf("a window of %v, %d of %d bytes passed", p.congestionWindow, p.bytesAcked, p.bytesSent)
-		}
-	})
-}

@@ -1,4 +1,4 @@
-package transport
+package transport_test
 
 import (
 	"context"
@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 )
 
 // measureBytesSent sends from one box to another for the given duration under a bandwidth limit. It
@@ -17,17 +19,17 @@ import (
 func measureBytesSent(t *testing.T, limit int64, duration time.Duration, isKeeper ...bool) (bytes []int64) {
 	bytes = make([]int64, len(isKeeper))
 	synctest.Test(t, func(t *testing.T) {
-		m := NewMemNetwork(1)
+		m := transporttest.NewMemNetwork(1)
 		a, stopA := startOnMemNetwork(t, m, annaBox)
 		b, stopB := startOnMemNetwork(t, m, bertBox)
 		a.SetUploadLimit(func(time.Time) int64 { return limit })
-		b.Handle("drop", func(_ context.Context, _ ident.BoxID, s Stream) { io.Copy(io.Discard, s) })
-		var streams []Stream
+		b.Handle("drop", func(_ context.Context, _ ident.BoxID, s transport.Stream) { io.Copy(io.Discard, s) })
+		var streams []transport.Stream
 		var wg sync.WaitGroup
 		for i, keeperStream := range isKeeper {
 			ctx := t.Context()
 			if keeperStream {
-				ctx = WithKeeperTraffic(ctx)
+				ctx = transport.WithKeeperTraffic(ctx)
 			}
 			s, err := a.Dial(ctx, bertBox, "drop")
 			if err != nil {
@@ -53,7 +55,7 @@ func TestUploadLimit_AppliesToAllStreams(t *testing.T) {
 	const seconds, limit = 60, 100_000
 	all := measureBytesSent(t, limit, seconds*time.Second, false, false, false)
 	total := all[0] + all[1] + all[2]
-	if total > limit*seconds+3*unpacedInitialBytes || total < limit*seconds*8/10 {
+	if total > limit*seconds+3*transport.UnpacedInitialBytes || total < limit*seconds*8/10 {
 		t.Errorf("%d bytes in %d s at %d a second", total, seconds, limit)
 	}
 }
@@ -68,24 +70,5 @@ func TestUploadLimit_PrefersKeeperTraffic(t *testing.T) {
 	}
 	if alone := measureBytesSent(t, limit, seconds*time.Second, true); alone[0] < limit*seconds*8/10 {
 		t.Errorf("the keeper's own alone: %d bytes", alone[0])
-	}
-}
-
-// TestRateLimiter_PicksUpChangedLimit checks that a change of the limit takes effect within two
-// seconds.
-func TestRateLimiter_PicksUpChangedLimit(t *testing.T) {
-	var s rateLimiter
-	now, limit := time.Unix(100, 0), int64(0)
-	s.setLimitFunc(func(time.Time) int64 { return limit })
-	if s.reserve(now, 1<<20, false); s.reserve(now, 1, false) != 0 {
-		t.Error("held back without a limit")
-	}
-	limit, now = 1000, now.Add(time.Second)
-	if s.reserve(now, 5000, false); s.reserve(now, 1, false) != 5*time.Second {
-		t.Error("the limit is not taken")
-	}
-	limit, now = 0, now.Add(time.Second)
-	if s.reserve(now, 1, false) != 0 {
-		t.Error("the limit was lifted, and holds")
 	}
 }

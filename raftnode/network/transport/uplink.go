@@ -16,7 +16,7 @@ const (
 )
 
 // SetPriority sets the priority of the data that is written to s from now on. It has no effect on
-// the streams of a [MemNetwork].
+// the in-memory streams of package transporttest.
 func SetPriority(s Stream, r Priority) {
 	if s, ok := s.(*pacedStream); ok {
 		s.mu.Lock()

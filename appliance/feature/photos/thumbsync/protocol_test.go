@@ -12,11 +12,12 @@ import (
 	"redhen/appliance/feature/photos/thumbstore"
 	"redhen/provision/ident"
 	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/transporttest"
 )
 
 func TestSendRequest_ReturnsWithinTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		mesh := transport.NewMemNetwork(1)
+		mesh := transporttest.NewMemNetwork(1)
 		defer mesh.Close()
 		me, request := mesh.Join("me"), Request{Op: OpStoreThumbnail, Space: 7, Keys: []thumbstore.Key{1, 2}, Path: "/ä.jpg", JPEG: []byte("\xff\xd8x")}
 		Serve(mesh.Join("friend"), func(_ context.Context, c Request, send func(ResponseItem) error) {

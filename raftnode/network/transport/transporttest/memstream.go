@@ -1,4 +1,4 @@
-package transport
+package transporttest
 
 import (
 	"io"
@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"redhen/raftnode/network/transport"
 )
 
 // memStreamWindow is the number of unread bytes that one direction of a stream can hold. A write
@@ -32,7 +34,7 @@ type memStreamEnd struct {
 	in, out  *memPipe
 }
 
-var _ Stream = (*memStreamEnd)(nil)
+var _ transport.Stream = (*memStreamEnd)(nil)
 
 func newMemStream(from, to *memEndpoint) *memStream {
 	out, in := newMemPipe(from, to), newMemPipe(to, from)
@@ -79,16 +81,16 @@ func (p *memStream) resume() {
 func (p *memStream) crashEndpoint(box *memEndpoint, detectionDelay time.Duration) {
 	for _, end := range []*memStreamEnd{p.dialerEnd, p.handlerEnd} {
 		if end.endpoint == box {
-			end.in.fail(ErrStreamReset, nil)
-			end.out.fail(nil, ErrStreamReset)
+			end.in.fail(transport.ErrStreamReset, nil)
+			end.out.fail(nil, transport.ErrStreamReset)
 		}
 	}
 	p.stall(detectionDelay)
 }
 
 func (p *memStream) reset() {
-	p.dialerEnd.in.fail(ErrStreamReset, ErrStreamReset)
-	p.dialerEnd.out.fail(ErrStreamReset, ErrStreamReset)
+	p.dialerEnd.in.fail(transport.ErrStreamReset, transport.ErrStreamReset)
+	p.dialerEnd.out.fail(transport.ErrStreamReset, transport.ErrStreamReset)
 	p.unregister()
 }
 
@@ -98,19 +100,19 @@ func (p *memStream) unregister() {
 	p.network.streams = slices.DeleteFunc(p.network.streams, func(o *memStream) bool { return o == p })
 }
 
-// Read implements [Stream].
+// Read implements [transport.Stream].
 func (e *memStreamEnd) Read(b []byte) (int, error) { return e.in.read(b) }
 
-// Write implements [Stream].
+// Write implements [transport.Stream].
 func (e *memStreamEnd) Write(b []byte) (int, error) { return e.out.write(b) }
 
-// CloseWrite implements [Stream].
+// CloseWrite implements [transport.Stream].
 func (e *memStreamEnd) CloseWrite() error {
 	e.out.closeWrite()
 	return nil
 }
 
-// Close implements [Stream].
+// Close implements [transport.Stream].
 func (e *memStreamEnd) Close() error {
 	e.out.closeWrite()
 	e.in.closeRead()
@@ -120,25 +122,25 @@ func (e *memStreamEnd) Close() error {
 	return nil
 }
 
-// Reset implements [Stream].
+// Reset implements [transport.Stream].
 func (e *memStreamEnd) Reset() error {
 	e.stream.reset()
 	return nil
 }
 
-// SetDeadline implements [Stream].
+// SetDeadline implements [transport.Stream].
 func (e *memStreamEnd) SetDeadline(t time.Time) error {
 	e.SetReadDeadline(t)
 	return e.SetWriteDeadline(t)
 }
 
-// SetReadDeadline implements [Stream].
+// SetReadDeadline implements [transport.Stream].
 func (e *memStreamEnd) SetReadDeadline(t time.Time) error {
 	e.in.update(func(p *memPipe) { p.readDeadline = t })
 	return nil
 }
 
-// SetWriteDeadline implements [Stream].
+// SetWriteDeadline implements [transport.Stream].
 func (e *memStreamEnd) SetWriteDeadline(t time.Time) error {
 	e.out.update(func(p *memPipe) { p.writeDeadline = t })
 	return nil
@@ -285,7 +287,7 @@ func (p *memPipe) write(b []byte) (int, error) {
 		case p.writeClosed:
 			return written, io.ErrClosedPipe
 		case p.readClosed:
-			return written, ErrStreamReset
+			return written, transport.ErrStreamReset
 		case isDeadlineExceeded(p.writeDeadline):
 			return written, os.ErrDeadlineExceeded
 		case written == len(b):

@@ -1,4 +1,4 @@
-package transport
+package transporttest
 
 import (
 	"bytes"
@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/raftnode/network/transport"
 )
 
 // Limits on the frames and bytes in flight on one directed link of a [MemNetwork]. Further frames
@@ -78,9 +79,9 @@ func NewMemNetwork(seed uint64) *MemNetwork {
 	}
 }
 
-// Join adds a box to the network and returns its [Network]. Joining again simulates a restart: the
-// previous endpoint of the box is removed as by [MemNetwork.Leave].
-func (m *MemNetwork) Join(box ident.BoxID) Network {
+// Join adds a box to the network and returns its [transport.Network]. Joining again simulates a
+// restart: the previous endpoint of the box is removed as by [MemNetwork.Leave].
+func (m *MemNetwork) Join(box ident.BoxID) transport.Network {
 	m.Leave(box)
 	ctx, cancel := context.WithCancel(context.Background())
 	e := &memEndpoint{
@@ -294,10 +295,10 @@ func (m *MemNetwork) scheduleArrival(e *memEndpoint, l *memLink, n int) time.Tim
 	return due
 }
 
-type streamHandler = func(context.Context, ident.BoxID, Stream)
+type streamHandler = func(context.Context, ident.BoxID, transport.Stream)
 
-// memEndpoint is the [Network] of one box in a [MemNetwork]. The mutex of the MemNetwork guards its
-// fields.
+// memEndpoint is the [transport.Network] of one box in a [MemNetwork]. The mutex of the MemNetwork
+// guards its fields.
 type memEndpoint struct {
 	network *MemNetwork
 	id      ident.BoxID
@@ -314,13 +315,13 @@ type memEndpoint struct {
 	wake           chan struct{}
 }
 
-var _ Network = (*memEndpoint)(nil)
+var _ transport.Network = (*memEndpoint)(nil)
 
-// Send implements [Network]. It panics if the frame is larger than [MaxFrameSize], which is a bug
-// in the caller.
+// Send implements [transport.Network]. It panics if the frame is larger than
+// [transport.MaxFrameSize], which is a bug in the caller.
 func (e *memEndpoint) Send(to ident.BoxID, frame []byte) {
-	if len(frame) > MaxFrameSize {
-		panic(fmt.Sprintf("frame of %d bytes: limit %d", len(frame), MaxFrameSize))
+	if len(frame) > transport.MaxFrameSize {
+		panic(fmt.Sprintf("frame of %d bytes: limit %d", len(frame), transport.MaxFrameSize))
 	}
 	m := e.network
 	m.mu.Lock()
@@ -403,23 +404,23 @@ func (e *memEndpoint) sleep(d time.Duration) {
 	}
 }
 
-// Receive implements [Network]. A single goroutine calls fn for all senders.
+// Receive implements [transport.Network]. A single goroutine calls fn for all senders.
 func (e *memEndpoint) Receive(fn func(from ident.BoxID, frame []byte)) {
 	e.network.mu.Lock()
 	defer e.network.mu.Unlock()
 	e.onFrame = fn
 }
 
-// Handle implements [Network].
-func (e *memEndpoint) Handle(service string, fn func(context.Context, ident.BoxID, Stream)) {
+// Handle implements [transport.Network].
+func (e *memEndpoint) Handle(service string, fn func(context.Context, ident.BoxID, transport.Stream)) {
 	e.network.mu.Lock()
 	defer e.network.mu.Unlock()
 	e.handlers[service] = fn
 }
 
-// Dial implements [Network]. A successful call returns immediately, like opening a libp2p stream on
-// an existing connection. The handler starts after the link's latency.
-func (e *memEndpoint) Dial(ctx context.Context, to ident.BoxID, service string) (Stream, error) {
+// Dial implements [transport.Network]. A successful call returns immediately, like opening a libp2p
+// stream on an existing connection. The handler starts after the link's latency.
+func (e *memEndpoint) Dial(ctx context.Context, to ident.BoxID, service string) (transport.Stream, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -434,7 +435,7 @@ func (e *memEndpoint) Dial(ctx context.Context, to ident.BoxID, service string) 
 	defer m.mu.Unlock()
 	fn := dst.handlers[service]
 	if fn == nil {
-		return nil, fmt.Errorf("dial %s at %s: %w", service, to.Short(), ErrServiceNotOffered)
+		return nil, fmt.Errorf("dial %s at %s: %w", service, to.Short(), transport.ErrServiceNotOffered)
 	}
 	p := newMemStream(e, dst)
 	m.streams = append(m.streams, p)
@@ -449,7 +450,7 @@ func (e *memEndpoint) Dial(ctx context.Context, to ident.BoxID, service string) 
 	return p.dialerEnd, nil
 }
 
-// failDial returns [ErrUnreachable] after the time that it takes to detect a cut link.
+// failDial returns [transport.ErrUnreachable] after the time that it takes to detect a cut link.
 func (e *memEndpoint) failDial(ctx context.Context, to ident.BoxID, detectionDelay time.Duration) error {
 	timer := time.NewTimer(detectionDelay)
 	defer timer.Stop()
@@ -458,7 +459,7 @@ func (e *memEndpoint) failDial(ctx context.Context, to ident.BoxID, detectionDel
 	case <-ctx.Done():
 	case <-e.ctx.Done():
 	}
-	return fmt.Errorf("dial %s: %w", to.Short(), ErrUnreachable)
+	return fmt.Errorf("dial %s: %w", to.Short(), transport.ErrUnreachable)
 }
 
 // sleepUntil waits until t or until the box leaves.
