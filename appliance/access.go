@@ -10,6 +10,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/apiserver"
 	"redhen/appliance/frontend/dav"
 	"redhen/appliance/frontend/web/passkey"
 	"redhen/appliance/health/status"
@@ -42,7 +43,7 @@ func (a *Appliance) registerKeeperRoutes(mux *http.ServeMux) {
 		b.ClaimCode = "" // hidden from app passwords: with this code, the keeper's password can be reset
 		return b
 	}
-	withoutCode := api.NewHandler(monitoring)
+	withoutCode := apiserver.NewHandler(monitoring)
 	mux.Handle("GET /v1/box", guardKeeperRoute(read, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if usesAppPassword(r) {
 			withoutCode.ServeHTTP(w, r)

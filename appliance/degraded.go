@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/apiserver"
 	"redhen/appliance/frontend/gateway"
 	"redhen/appliance/frontend/web"
 	"redhen/appliance/health/degraded"
@@ -91,9 +91,9 @@ func (a *Appliance) gateWhenDegraded(open http.Handler, whenDegraded func(degrad
 }
 
 // gateLocalAPI wraps open, the normal handler of the local API, so that the restricted
-// [api.DegradedAPI] answers instead while the box is degraded (see DegradedReason).
+// [apiserver.DegradedAPI] answers instead while the box is degraded (see DegradedReason).
 func (a *Appliance) gateLocalAPI(open http.Handler) http.Handler {
-	return a.gateWhenDegraded(open, api.DegradedAPI{BoxInfo: a.BoxInfo, Reset: a.ArchiveAndReset, FullAPI: open, Logger: a.log}.Handler)
+	return a.gateWhenDegraded(open, apiserver.DegradedAPI{BoxInfo: a.BoxInfo, Reset: a.ArchiveAndReset, FullAPI: open, Logger: a.log}.Handler)
 }
 
 // gateNetworkHandler wraps open, the normal handler for users and their clients. While the box is

@@ -3,7 +3,7 @@ package appliance
 import (
 	"context"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/apiserver"
 	"redhen/appliance/system/update"
 	"redhen/images/disk/datadisk"
 	"redhen/images/disk/flash"
@@ -11,7 +11,7 @@ import (
 
 // sdCardWriter returns the writer that makes SD cards for other boxes by copying the system image
 // from which this box has booted. It returns nil if the box does not run from an SD card.
-func (a *Appliance) sdCardWriter() api.SDCardWriter {
+func (a *Appliance) sdCardWriter() apiserver.SDCardWriter {
 	card, ok := a.cfg.Update.SDCardInstallTarget()
 	if !ok {
 		return nil
@@ -27,9 +27,9 @@ type dataDiskManager struct {
 	updater *update.Updater
 }
 
-var _ api.DataDiskManager = (*dataDiskManager)(nil)
+var _ apiserver.DataDiskManager = (*dataDiskManager)(nil)
 
-// FormatAndAssign implements [api.DataDiskManager]. It restarts the box, and therefore refuses
+// FormatAndAssign implements [apiserver.DataDiskManager]. It restarts the box, and therefore refuses
 // while a newly installed release is not yet confirmed, because the restart might roll that release
 // back.
 func (d *dataDiskManager) FormatAndAssign(ctx context.Context, device, confirmation string) (datadisk.CandidateDisk, error) {

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/apiserver"
 	"redhen/appliance/frontend/screen"
 	"redhen/appliance/health/degraded"
 	"redhen/appliance/system/firstboot"
@@ -81,7 +82,7 @@ func (f *fallbackServer) services() []service {
 		list = append(list, f.httpService(f.httpListener, f.networkHandler()))
 	}
 	if f.socketListener != nil {
-		local := api.DegradedAPI{BoxInfo: f.BoxInfo, Reset: func() error { return f.archiveAndReset(f.DegradedReason()) }, Logger: f.log}
+		local := apiserver.DegradedAPI{BoxInfo: f.BoxInfo, Reset: func() error { return f.archiveAndReset(f.DegradedReason()) }, Logger: f.log}
 		list = append(list, f.httpService(f.socketListener, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			local.Handler(f.DegradedReason()).ServeHTTP(w, r)
 		})))

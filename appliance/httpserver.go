@@ -20,6 +20,7 @@ import (
 	"redhen/appliance/feature/importer/jobs"
 	"redhen/appliance/feature/sharelink"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/apiserver"
 	"redhen/appliance/frontend/dav"
 	"redhen/appliance/frontend/nextcloud"
 	"redhen/appliance/frontend/sitehost/access"
@@ -261,10 +262,10 @@ func (a *Appliance) delayUntilLogApplied(ctx context.Context, h http.Handler) ht
 
 // localAPIHandler returns the API for clients on this machine that have permission to open the
 // socket.
-func (a *Appliance) localAPIHandler() http.Handler { return api.NewHandler(a.apiConfig()) }
+func (a *Appliance) localAPIHandler() http.Handler { return apiserver.NewHandler(a.apiConfig()) }
 
-func (a *Appliance) apiConfig() api.Config {
-	cfg := api.Config{
+func (a *Appliance) apiConfig() apiserver.Config {
+	cfg := apiserver.Config{
 		MarkRestoredFromBackup: func(ctx context.Context) error { return a.restoreDetector.MarkRestored(ctx) },
 		SetPublicDHT:           a.SetPublicDHTEnabled, CircleMergeCoordinator: a.mergeCoordinator, Domain: a.gateway, CircleSplitManager: a.splitManager, Handover: a.handover,
 		BoxInfo: a.BoxInfo, Circle: a.circle, Rejoin: a.rejoiner, Status: a.statusMonitor, Spaces: a.spaces, Maintenance: a.node, Drills: a.drills, Logger: a.log,

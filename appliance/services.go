@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/apiserver"
 	"redhen/appliance/frontend/gateway"
 	"redhen/appliance/frontend/web/updateonly"
 )
@@ -111,7 +111,7 @@ func (a *Appliance) Run(ctx context.Context) error {
 
 // updateOnlyFrontends returns the frontends of a box that waits for an update.
 func (a *Appliance) updateOnlyFrontends() []service {
-	list := []service{a.httpService(a.socketListener, api.UpdateOnlyHandler(a.localAPIHandler()))}
+	list := []service{a.httpService(a.socketListener, apiserver.UpdateOnlyHandler(a.localAPIHandler()))}
 	if a.httpListener != nil {
 		pages := updateonly.NewHandler(a.releases.Updater, a.keeperAuthCheck(keeperWriteAccess), a.log)
 		list = append(list, a.httpService(a.httpListener, gateway.RejectInternetPlaintext(a.withCaptivePortal(pages, a.circle.WasEverClaimed))))

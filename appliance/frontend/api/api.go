@@ -1,5 +1,6 @@
-// Package api implements the local HTTP API of a box and its Go client. The API exchanges JSON over
-// a Unix socket in the box's state directory.
+// Package api defines the requests and responses of a box's local HTTP API, and implements its Go
+// client. The API exchanges JSON over a Unix socket in the box's state directory. Package apiserver
+// implements the handlers.
 //
 // Anyone who can open the socket is treated as the machine's administrator, so no request requires
 // a login. Only requests that are signed with a keeper's key require the keeper's password.
@@ -28,6 +29,7 @@ import (
 	"redhen/appliance/i18n"
 	"redhen/appliance/system/firstboot"
 	"redhen/provision/ident"
+	"redhen/provision/pair"
 )
 
 // BoxInfo is a box's description of itself.
@@ -82,7 +84,7 @@ func (s FirstBootStatus) IsZero() bool {
 // NewFirstBootStatus converts a first boot state to its API form, with messages in the language of
 // w.
 func NewFirstBootStatus(w *i18n.Translator, s firstboot.State) FirstBootStatus {
-	return FirstBootStatus{s.Stage, cmp.Or(s.Message.Translate(w), s.EnglishMessage), s.CircleName, toVerificationWords(s.VerificationWords), s.TranslateProblems(w)}
+	return FirstBootStatus{s.Stage, cmp.Or(s.Message.Translate(w), s.EnglishMessage), s.CircleName, NewVerificationWords(s.VerificationWords), s.TranslateProblems(w)}
 }
 
 // KeeperCredentials describes the keeper of the box that is being set up.
@@ -140,11 +142,25 @@ type ToggleRequest struct {
 	On bool `json:"on"`
 }
 
+// RenameRequest holds new names for this box and for its house. An empty name is left unchanged.
+type RenameRequest struct {
+	House string `json:"house,omitempty"`
+	Box   string `json:"box,omitempty"`
+}
+
 // VerificationWord is one of the four words that both sides display during pairing, so that users
 // can compare them.
 type VerificationWord struct {
 	Picture string `json:"picture"`
 	Text    string `json:"text"`
+}
+
+// NewVerificationWords converts the verification words of a pairing to their API form.
+func NewVerificationWords(words []pair.VerificationWord) (list []VerificationWord) {
+	for _, w := range words {
+		list = append(list, VerificationWord{w.Emoji, w.Text})
+	}
+	return list
 }
 
 // InviteBoxRequest is a request for a ticket, which is an invitation that lets one box join the

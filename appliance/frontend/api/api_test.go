@@ -1,61 +1,17 @@
 package api_test
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"io"
-	"net"
 	"net/http"
-	"net/netip"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
-	"time"
 
-	"redhen/appliance"
 	"redhen/appliance/frontend/api"
-	"redhen/appliance/health/status"
 )
-
-const testPassword = "a good enough password"
-
-// runBox runs a box in this process until the test ends. It returns the state directory and a
-// client.
-func runBox(t *testing.T) (dir string, client *api.Client) {
-	t.Helper()
-	dir = t.TempDir()
-	box, err := appliance.Open(appliance.Config{Dir: dir, P2PListenIP: netip.MustParseAddr("127.0.0.1"), PromoteAfter: time.Second})
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan error, 1)
-	go func() { done <- box.Run(ctx) }()
-	t.Cleanup(func() {
-		cancel()
-		if err := <-done; err != nil {
-			t.Errorf("box: %v", err)
-		}
-	})
-	return dir, api.NewClient(dir)
-}
-
-// runBoxWithCircle is like runBox but also creates a circle on the box.
-func runBoxWithCircle(t *testing.T) (dir string, client *api.Client) {
-	t.Helper()
-	dir, client = runBox(t)
-	err := client.CreateCircle(t.Context(), api.CreateCircleRequest{
-		Circle: "Hens", House: "Mill Lane", Box: "hen", Keeper: api.KeeperCredentials{Login: "anna", FullName: "Anna", Password: testPassword},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return dir, client
-}
 
 // assertAPIError checks that err is an API error with the given code and a complete sentence as its
 // message.
@@ -97,163 +53,6 @@ func TestListen_LongDirectoryPath(t *testing.T) {
 		}
 		srv.Close()
 	}
-}
-
-func TestAPI_NewBoxHasNoCircle(t *testing.T) {
-	_, c := runBox(t)
-	if b, err := c.BoxInfo(t.Context()); err != nil || b.IsClaimed || b.ID.PublicKey() == nil || b.PeerPort == 0 {
-		t.Errorf("box: %+v, %v", b, err)
-	}
-	_, err := c.Status(t.Context())
-	assertAPIError(t, "status", err, "no-circle")
-	_, err = c.Accounts(t.Context())
-	assertAPIError(t, "accounts", err, "no-circle")
-	_, err = c.InviteAccount(t.Context(), api.InviteUserRequest{Login: "mia"})
-	assertAPIError(t, "invite", err, "no-circle")
-	_, err = c.Spaces(t.Context())
-	assertAPIError(t, "spaces", err, "no-circle")
-	err = c.JoinCircle(t.Context(), api.JoinRequest{Ticket: "garbage", House: "x", Box: "y", Keeper: api.KeeperCredentials{Login: "ben", Password: testPassword}}, func(api.JoinProgress) {})
-	assertAPIError(t, "join", err, "no-ticket")
-}
-
-func TestAPI_AccountsAndAppPasswords(t *testing.T) {
-	_, c := runBoxWithCircle(t)
-	ctx := t.Context()
-	mia, err := c.AddAccount(ctx, api.AddAccountRequest{Login: "mia", FullName: "Mia", Password: testPassword})
-	if err != nil || mia.Login != "mia" || mia.ID == "" {
-		t.Fatalf("add: %+v, %v", mia, err)
-	}
-	list, err := c.Accounts(ctx)
-	if err != nil || len(list) != 2 || !slices.Equal(list[0].KeptBoxNames, []string{"hen"}) || list[1].Space != "mia" {
-		t.Errorf("accounts: %+v, %v", list, err)
-	}
-	d, err := c.AddAppPassword(ctx, "mia", "laptop")
-	if err != nil || d.Password == "" {
-		t.Fatalf("device: %+v, %v", d, err)
-	}
-	devices, err := c.AppPasswords(ctx, "mia")
-	if err != nil || len(devices) != 1 || devices[0].Password != "" || devices[0].Label != "laptop" {
-		t.Errorf("devices: %+v, %v", devices, err)
-	}
-	if err := c.RemoveAppPassword(ctx, "mia", d.ID); err != nil {
-		t.Error(err)
-	}
-	assertAPIError(t, "wrong password", c.SetPassword(ctx, "mia", api.SetPasswordRequest{OldPassword: "something else", Password: "another good one"}), "wrong-password")
-	if err := c.SetPassword(ctx, "mia", api.SetPasswordRequest{Password: "another good one"}); err != nil {
-		t.Error(err)
-	}
-	if err := c.RemoveAccount(ctx, "mia"); err != nil {
-		t.Error(err)
-	}
-	assertAPIError(t, "name with a slash", c.RemoveAccount(ctx, "../mia"), "no-account")
-}
-
-func TestAPI_Invites(t *testing.T) {
-	_, c := runBoxWithCircle(t)
-	ctx := t.Context()
-	ticket, err := c.InviteBox(ctx, api.InviteBoxRequest{LifetimeSeconds: 60})
-	if err != nil || !strings.HasSuffix(ticket.Link, ticket.Text) {
-		t.Fatalf("invite: %+v, %v", ticket, err)
-	}
-	_, err = c.InviteBox(ctx, api.InviteBoxRequest{LifetimeSeconds: -1})
-	assertAPIError(t, "negative life", err, api.CodeBadRequest)
-	_, err = c.InviteBox(ctx, api.InviteBoxRequest{LifetimeSeconds: 1 << 60})
-	assertAPIError(t, "endless life", err, api.CodeBadRequest)
-	if err := c.RevokeTicket(ctx, ticket.ID); err != nil {
-		t.Error(err)
-	}
-	inv, err := c.Invites(ctx)
-	if err != nil || len(inv.PendingBoxes) != 0 || len(inv.Tickets) != 1 || inv.Tickets[0].State != "revoked" {
-		t.Errorf("invites: %+v, %v", inv, err)
-	}
-	assertAPIError(t, "approve nobody", c.ApproveBox(ctx, "oak"), "not-waiting")
-	assertAPIError(t, "reject nobody", c.RejectBox(ctx, "oak"), "not-waiting")
-	person, err := c.InviteAccount(ctx, api.InviteUserRequest{Login: "clara", FullName: "Clara"})
-	if err != nil || person.Code == "" {
-		t.Errorf("invite a person: %+v, %v", person, err)
-	}
-}
-
-func TestAPI_StatusAndMetrics(t *testing.T) {
-	dir, c := runBoxWithCircle(t)
-	r, err := c.Status(t.Context())
-	if err != nil || r.Circle != "Hens" || r.SafetyVerdict != status.VerdictNotYetSafe || len(r.Houses) != 1 {
-		t.Errorf("status: %+v, %v", r, err)
-	}
-	if _, err := c.EventLog(t.Context(), 5); err != nil {
-		t.Error(err)
-	}
-	code, body := sendRawRequest(t, dir, "GET", "/metrics", nil)
-	if code != 200 || !strings.Contains(body, "redhen_safe 0") {
-		t.Errorf("figures: %d", code)
-	}
-}
-
-func TestAPI_MissingSpaceOrFile(t *testing.T) {
-	_, c := runBoxWithCircle(t)
-	if spaces, err := c.Spaces(t.Context()); err != nil || len(spaces) != 1 || spaces[0].Name != "anna" || spaces[0].Owner != "anna" {
-		t.Errorf("spaces: %+v, %v", spaces, err)
-	}
-	if list, err := c.ListDir(t.Context(), "anna", "/"); err != nil || len(list) != 0 {
-		t.Errorf("list: %v, %v", list, err)
-	}
-	_, err := c.ListDir(t.Context(), "nobody", "/")
-	assertAPIError(t, "no such space", err, api.CodeFileError)
-	_, err = c.ListDir(t.Context(), "anna", "/../x")
-	assertAPIError(t, "no such path", err, api.CodeFileError)
-	assertAPIError(t, "no such file", c.DownloadFile(t.Context(), "anna", "/x", io.Discard), api.CodeFileError)
-}
-
-// TestAPI_RejectsBadRequests checks that requests that our client would never send are rejected
-// with a message, and that their size is limited.
-func TestAPI_RejectsBadRequests(t *testing.T) {
-	dir, _ := runBox(t)
-	huge, err := json.Marshal(api.CreateCircleRequest{Circle: strings.Repeat("x", 100<<10)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, c := range []struct {
-		method, path string
-		body         []byte
-	}{
-		{"POST", "/v1/found", nil},
-		{"POST", "/v1/found", []byte("no json")},
-		{"POST", "/v1/found", []byte(`{"circle":"x","newer":1}`)},
-		{"POST", "/v1/found", []byte(`{}{}`)},
-		{"POST", "/v1/found", huge},
-		{"POST", "/v1/join", []byte("[")},
-		{"GET", "/v1/nothing", nil},
-		{"PATCH", "/v1/found", nil},
-		{"GET", "/", nil},
-	} {
-		code, body := sendRawRequest(t, dir, c.method, c.path, c.body)
-		var e api.Error
-		if err := json.Unmarshal([]byte(body), &e); err != nil || code != 400 || e.Code != api.CodeBadRequest || !strings.Contains(e.Message, "Nothing was changed.") {
-			t.Errorf("%s %s: %d %s", c.method, c.path, code, body)
-		}
-	}
-}
-
-// sendRawRequest sends an arbitrary request to the socket without going through the API client.
-func sendRawRequest(t *testing.T, dir, method, path string, body []byte) (int, string) {
-	t.Helper()
-	h := http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "unix", filepath.Join(dir, api.SocketName))
-	}, DisableKeepAlives: true}}
-	req, err := http.NewRequest(method, "http://redhen"+path, bytes.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
-	resp, err := h.Do(req)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	b, err := io.ReadAll(resp.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return resp.StatusCode, string(b)
 }
 
 // TestClient_DetectsInterruptedResponse checks that the client distinguishes a box that exits

@@ -2,12 +2,8 @@ package api
 
 import (
 	"context"
-	"errors"
-	"net/http"
 
 	"redhen/appliance/circle/circlesplit"
-	"redhen/appliance/i18n"
-	"redhen/provision/ident"
 )
 
 // SplitRequest is a keeper's request concerning a circle split, in which the listed boxes leave to
@@ -49,84 +45,6 @@ type RecreateCircleRequest struct {
 type RecreateCircleResult struct {
 	Circle              string `json:"circle"`
 	JoinsExistingCircle bool   `json:"moves,omitempty"`
-}
-
-func (s *server) registerSplitRoutes(handle func(string, func(*http.Request) (any, error))) {
-	handle("POST /v1/part/look", s.splitHandler(s.previewSplit))
-	handle("POST /v1/part", s.splitHandler(s.signSplit))
-	handle("POST /v1/part/copy", s.splitHandler(func(ctx context.Context, p SplitRequest, keeper ident.AccountID) (any, error) {
-		return nil, s.CircleSplitManager.CopyOneSidedData(ctx, p.LeavingBoxes, keeper, nil)
-	}))
-	handle("POST /v1/part/withdraw", s.splitHandler(func(ctx context.Context, p SplitRequest, keeper ident.AccountID) (any, error) {
-		return nil, s.CircleSplitManager.Withdraw(ctx, p.LeavingBoxes, keeper)
-	}))
-	handle("POST /v1/refound", s.handleRecreateCircle)
-}
-
-// splitHandler returns a handler that decodes a SplitRequest, looks up its keeper and calls do.
-func (s *server) splitHandler(do func(context.Context, SplitRequest, ident.AccountID) (any, error)) func(*http.Request) (any, error) {
-	return func(r *http.Request) (any, error) {
-		var p SplitRequest
-		if err := decodeRequest(r, &p); err != nil {
-			return nil, err
-		}
-		keeper, err := s.Circle.Account(p.Keeper)
-		if err != nil {
-			return nil, err
-		}
-		out, err := do(r.Context(), p, keeper.ID)
-		return out, toSplitAPIError(err)
-	}
-}
-
-// toSplitAPIError converts a refusal of package circlesplit to an Error. It returns other errors
-// unchanged.
-func toSplitAPIError(err error) error {
-	if refusal, ok := errors.AsType[*circlesplit.RefusedError](err); ok {
-		return &Error{refusal.Code(), refusal.Error()}
-	}
-	return err
-}
-
-func (s *server) previewSplit(ctx context.Context, p SplitRequest, keeper ident.AccountID) (any, error) {
-	w := i18n.FromContext(ctx)
-	o, err := s.CircleSplitManager.Preview(ctx, p.LeavingBoxes, keeper)
-	if err != nil {
-		return nil, err
-	}
-	return SplitPreview{o.LeavingBoxes.Translate(w), o.StayingBoxes.Translate(w), o.DescribeOneSidedData(w), o.HasOneSidedData(), o.DescribeSigners(w)}, o.CheckCanSign(w)
-}
-
-func (s *server) signSplit(ctx context.Context, p SplitRequest, keeper ident.AccountID) (any, error) {
-	o, err := s.CircleSplitManager.Preview(ctx, p.LeavingBoxes, keeper)
-	if err != nil {
-		return nil, err
-	}
-	if o.HasOneSidedData() && !p.AllowOneSidedFiles {
-		return nil, &Error{"lopsided", "Some files would be on one side only. Nothing was changed. Have them copied first with --copy, or part all the same with --anyway."}
-	}
-	return s.CircleSplitManager.Sign(ctx, p.LeavingBoxes, p.Keeper, p.Password)
-}
-
-func (s *server) handleRecreateCircle(r *http.Request) (any, error) {
-	var req RecreateCircleRequest
-	if err := decodeRequest(r, &req); err != nil {
-		return nil, err
-	}
-	var with []ident.BoxID
-	if out := s.CircleSplitManager.Exclusion(); out != nil && !req.ExcludeOtherBoxes {
-		for _, b := range out.CoDepartedBoxes {
-			with = append(with, b.ID)
-		}
-	}
-	existing, err := s.CircleSplitManager.ContinueAsNewCircle(r.Context(), req.Name, with, req.Keeper, req.Password)
-	switch {
-	case err != nil:
-		return nil, toSplitAPIError(err)
-	case existing != nil:
-		return RecreateCircleResult{existing.Name, true}, nil
-	}
-	return RecreateCircleResult{Circle: s.Circle.Roster().Name()}, nil
 }
 
 // PreviewSplit describes what would happen if the boxes in p.LeavingBoxes left the circle to form

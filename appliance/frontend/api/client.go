@@ -17,6 +17,10 @@ import (
 	"redhen/appliance/health/status"
 )
 
+// MaxBodyBytes is the maximum size in bytes of a JSON request body. The client applies the same
+// limit to short responses, such as errors.
+const MaxBodyBytes = 64 << 10
+
 // maxResponseBytes is the maximum size in bytes of a response that is not a file.
 const maxResponseBytes = 64 << 20
 
@@ -69,7 +73,7 @@ func (c *Client) sendRequest(req *http.Request) (*http.Response, error) {
 	}
 	defer resp.Body.Close()
 	var apiErr Error
-	if err := json.NewDecoder(io.LimitReader(resp.Body, maxBodyBytes)).Decode(&apiErr); err != nil || apiErr.Message == "" {
+	if err := json.NewDecoder(io.LimitReader(resp.Body, MaxBodyBytes)).Decode(&apiErr); err != nil || apiErr.Message == "" {
 		return nil, &Error{CodeInternal, "The box answered something that this program does not understand. Nothing more was done. Use a redhen of the same version as the box."}
 	}
 	return nil, &apiErr
@@ -126,6 +130,11 @@ func (c *Client) Status(ctx context.Context) (status.Report, error) {
 func (c *Client) SetPublicDHT(ctx context.Context, on bool) error {
 	_, err := fetchJSON[struct{}](ctx, c, "PUT", "/v1/strangers", ToggleRequest{on})
 	return err
+}
+
+// Rename renames the box and its house.
+func (c *Client) Rename(ctx context.Context, to RenameRequest) error {
+	return c.call(ctx, "PUT", "/v1/names", to, nil)
 }
 
 // EventLog returns up to limit of the most recent events in the event log.

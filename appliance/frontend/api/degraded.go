@@ -6,9 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
-	"net/http"
 	"path/filepath"
 	"slices"
 	"time"
@@ -16,36 +14,6 @@ import (
 	"redhen/appliance/health/degraded"
 	"redhen/appliance/i18n"
 )
-
-// DegradedAPI is the API of a box that cannot operate. It describes the box and resets it on
-// request. It answers all other requests with the reason for the failure. All fields except FullAPI
-// are required.
-type DegradedAPI struct {
-	BoxInfo func() BoxInfo
-	Reset   func() error
-	FullAPI http.Handler // serves read requests if the box's files are still readable
-	Logger  *slog.Logger
-}
-
-// Handler returns the HTTP handler for a box that is degraded for the given reason.
-func (s DegradedAPI) Handler(reason degraded.Reason) http.Handler {
-	mux, srv := http.NewServeMux(), &server{Config{Logger: s.Logger}}
-	mux.HandleFunc("GET /v1/box", func(w http.ResponseWriter, _ *http.Request) { srv.writeResponse(w, s.BoxInfo(), nil) })
-	if reason.IsFixedByReset() {
-		mux.HandleFunc("POST /v1/anew", func(w http.ResponseWriter, _ *http.Request) { srv.writeResponse(w, nil, s.Reset()) })
-	}
-	if reason.CanReadFiles() {
-		mux.Handle("GET /v1/spaces", s.FullAPI)
-		mux.Handle("GET /v1/spaces/", s.FullAPI)
-		mux.Handle("GET /v1/accounts", s.FullAPI)
-	}
-	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		w.WriteHeader(http.StatusServiceUnavailable)
-		json.NewEncoder(w).Encode(DegradedError(reason))
-	})
-	return mux
-}
 
 // DegradedError returns the error that a command line user sees when the box is degraded.
 func DegradedError(reason degraded.Reason) *Error {
@@ -61,12 +29,6 @@ func DegradedError(reason degraded.Reason) *Error {
 		text += fmt.Sprintf(" %s: %q", w.Translate("home.fault.details"), reason.Detail)
 	}
 	return &Error{string(reason.Code), text}
-}
-
-// handleResetWhenHealthy rejects a request to reset a working box to its initial state. The
-// endpoint is only for a degraded box, which is one that cannot operate.
-func handleResetWhenHealthy(*http.Request) (any, error) {
-	return nil, &Error{"not-stuck", i18n.English().Translate("stuck.command.not")}
 }
 
 // Reset makes a degraded box (one that cannot operate) set its data aside and start as a new box.
@@ -119,6 +81,6 @@ func readDegradedReason(dir string) (reason degraded.Reason, ok bool) {
 	}
 	defer c.Close()
 	c.SetDeadline(time.Now().Add(degradedReasonSocketTimeout))
-	err = json.NewDecoder(io.LimitReader(c, maxBodyBytes)).Decode(&reason)
+	err = json.NewDecoder(io.LimitReader(c, MaxBodyBytes)).Decode(&reason)
 	return reason, err == nil && slices.Contains(degraded.AllCodes(), reason.Code)
 }

@@ -2,8 +2,6 @@ package api
 
 import (
 	"context"
-	"errors"
-	"net/http"
 	"time"
 
 	"redhen/appliance/public/domain"
@@ -36,29 +34,6 @@ type DomainManager interface {
 	// SetServeVisitors sets whether this box serves visitors of the circle's public domain itself
 	// or only forwards their connections.
 	SetServeVisitors(on bool) error
-}
-
-func (s *server) registerDomainRoutes(handle func(string, func(*http.Request) (any, error))) {
-	handle("GET /v1/name", func(*http.Request) (any, error) { return s.Domain.PublicName() })
-	handle("PUT /v1/name", func(r *http.Request) (any, error) {
-		var in domain.Settings
-		if err := decodeRequest(r, &in); err != nil {
-			return nil, err
-		}
-		err := s.Domain.SetPublicName(r.Context(), in)
-		if e, ok := errors.AsType[*domain.SettingError](err); ok {
-			err = &Error{"name", e.Error()}
-		}
-		return nil, err
-	})
-	handle("DELETE /v1/name", func(r *http.Request) (any, error) { return nil, s.Domain.RemovePublicName(r.Context()) })
-	handle("PUT /v1/name/here", func(r *http.Request) (any, error) {
-		var in ToggleRequest
-		if err := decodeRequest(r, &in); err != nil {
-			return nil, err
-		}
-		return nil, s.Domain.SetServeVisitors(in.On)
-	})
 }
 
 // DomainStatus returns the status of the circle's public domain name.

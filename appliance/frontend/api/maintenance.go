@@ -2,30 +2,9 @@ package api
 
 import (
 	"context"
-	"net/http"
-	"time"
 
-	"redhen/appliance/circle"
 	"redhen/appliance/health/status"
-	"redhen/appliance/i18n"
-	"redhen/provision/ident"
-	"redhen/raftnode"
-	"redhen/raftnode/maintenance/scrub"
 )
-
-// Maintenance provides the maintenance operations on the data that this box stores. [raftnode.Node]
-// implements it.
-type Maintenance interface {
-	// Scrub rereads all stored data immediately. It calls onProgress once per second.
-	Scrub(ctx context.Context, onProgress func(scrub.Status)) (scrub.PassStats, error)
-	// QuarantinedJournals lists the journal files that were set aside because they are corrupt. A
-	// journal holds writes that no other house has yet. [raftnode.Node.DiscardQuarantinedJournals]
-	// deletes those files.
-	QuarantinedJournals() []raftnode.QuarantinedJournal
-	DiscardQuarantinedJournals() error
-}
-
-var _ Maintenance = (*raftnode.Node)(nil)
 
 // ScrubProgress is one line of the progress stream of a scrub. The last line has Result or Error
 // set.
@@ -38,26 +17,6 @@ type ScrubProgress struct {
 	Error   *Error `json:"error,omitempty"`
 }
 
-// handleScrub runs a scrub, which rereads all stored data to detect corruption, and streams its
-// progress, one line per update. If the client disconnects, the scrub continues at its slower
-// background pace.
-func (s *server) handleScrub(w http.ResponseWriter, r *http.Request) {
-	if !s.Circle.IsClaimed() {
-		s.writeResponse(w, nil, circle.ErrNoCircle)
-		return
-	}
-	send := startProgressStream[ScrubProgress](w)
-	last, err := s.Maintenance.Scrub(r.Context(), func(st scrub.Status) {
-		send(ScrubProgress{ReadBytes: st.CurrentPass.BytesRead, TotalBytes: st.TotalBytes})
-	})
-	if err != nil {
-		send(ScrubProgress{Error: s.streamError("scrub", err)})
-		return
-	}
-	check := status.NewScrubResult(i18n.English(), scrub.Status{LastPass: last}, time.Now())
-	send(ScrubProgress{ReadBytes: last.BytesRead, TotalBytes: last.BytesRead, Result: &check, Message: check.FullDescription(i18n.English())})
-}
-
 // CorruptJournalsInfo describes the corrupt journals of the box. A journal holds writes that no
 // other house has yet.
 type CorruptJournalsInfo struct {
@@ -65,19 +24,6 @@ type CorruptJournalsInfo struct {
 	// Message describes what happened to the corrupt journals (files of writes that no other house
 	// has yet) and what is lost if they are discarded. It is empty if there are none.
 	Message string `json:"sentence,omitempty"`
-}
-
-func (s *server) handleCorruptJournals(r *http.Request) (any, error) {
-	quarantined := s.Maintenance.QuarantinedJournals()
-	if len(quarantined) == 0 {
-		return CorruptJournalsInfo{}, nil
-	}
-	anyShard := func(ident.ShardID) bool { return true } // hide nothing: whoever can open the socket can read the disk anyway
-	return CorruptJournalsInfo{len(quarantined), status.DescribeQuarantined(i18n.FromContext(r.Context()), quarantined, anyShard)}, nil
-}
-
-func (s *server) handleDiscardCorruptJournals(*http.Request) (any, error) {
-	return nil, s.Maintenance.DiscardQuarantinedJournals()
 }
 
 // CorruptJournals describes the box's corrupt journals. A journal is a file that holds writes that

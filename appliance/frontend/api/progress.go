@@ -3,7 +3,6 @@ package api
 import (
 	"context"
 	"encoding/json"
-	"net/http"
 )
 
 // progressLine is one line of a streamed response.
@@ -17,26 +16,6 @@ func (s JoinProgress) finalStatus() (bool, *Error)   { return s.Done, s.Error }
 func (r RetireProgress) finalStatus() (bool, *Error) { return r.Done, r.Error }
 func (s ScrubProgress) finalStatus() (bool, *Error)  { return s.Result != nil, s.Error }
 func (d DrillProgress) finalStatus() (bool, *Error)  { return d.Report != nil, d.Error }
-
-// startProgressStream starts a newline-delimited JSON response and returns a function that sends
-// one line. Write errors are ignored, because a disconnected client cancels the request's context.
-func startProgressStream[S progressLine](w http.ResponseWriter) func(S) {
-	w.Header().Set("Content-Type", "application/x-ndjson")
-	lines, controller := json.NewEncoder(w), http.NewResponseController(w)
-	return func(line S) {
-		lines.Encode(line)
-		controller.Flush()
-	}
-}
-
-// streamError converts err for the last line of a streamed response. It also logs internal errors.
-func (s *server) streamError(operation string, err error) *Error {
-	apiErr, _ := toAPIError(err)
-	if apiErr.Code == CodeInternal {
-		s.Logger.Error(operation, "err", err)
-	}
-	return apiErr
-}
 
 // callWithProgress sends a POST request and reads the streamed response. It calls onProgress for
 // each line except the last, which it returns.

@@ -1,4 +1,4 @@
-package api
+package apiserver
 
 import (
 	"fmt"
@@ -6,54 +6,55 @@ import (
 	"time"
 
 	"redhen/appliance/circle"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/pair"
 )
 
-func (k KeeperCredentials) toPerson() circle.UserDetails {
+func toUserDetails(k api.KeeperCredentials) circle.UserDetails {
 	return circle.UserDetails{Login: k.Login, FullName: k.FullName, Password: k.Password}
 }
 
 func (s *server) handleCreateCircle(r *http.Request) (any, error) {
-	var f CreateCircleRequest
+	var f api.CreateCircleRequest
 	if err := decodeRequest(r, &f); err != nil {
 		return nil, err
 	}
-	err := s.Circle.Create(r.Context(), f.Circle, circle.BoxLocation{House: f.House, Box: f.Box}, f.Keeper.toPerson())
+	err := s.Circle.Create(r.Context(), f.Circle, circle.BoxLocation{House: f.House, Box: f.Box}, toUserDetails(f.Keeper))
 	return nil, err
 }
 
 // handleJoin joins a circle and streams the progress, one line per update, until the box is
 // admitted or rejected.
 func (s *server) handleJoin(w http.ResponseWriter, r *http.Request) {
-	r.Body = http.MaxBytesReader(w, r.Body, maxBodyBytes)
-	var j JoinRequest
+	r.Body = http.MaxBytesReader(w, r.Body, api.MaxBodyBytes)
+	var j api.JoinRequest
 	if err := decodeRequest(r, &j); err != nil {
 		s.writeResponse(w, nil, err)
 		return
 	}
-	send := startProgressStream[JoinProgress](w)
-	err := s.Circle.Join(r.Context(), j.Ticket, circle.BoxLocation{House: j.House, Box: j.Box, IsExistingHouse: j.JoinsExistingHouse}, j.Keeper.toPerson(),
+	send := startProgressStream[api.JoinProgress](w)
+	err := s.Circle.Join(r.Context(), j.Ticket, circle.BoxLocation{House: j.House, Box: j.Box, IsExistingHouse: j.JoinsExistingHouse}, toUserDetails(j.Keeper),
 		func(p pair.JoinProgress) { send(newJoinProgress(p)) })
 	if err != nil {
-		send(JoinProgress{Error: s.streamError("join", err)})
+		send(api.JoinProgress{Error: s.streamError("join", err)})
 		return
 	}
-	send(JoinProgress{Done: true})
+	send(api.JoinProgress{Done: true})
 }
 
-func newJoinProgress(p pair.JoinProgress) JoinProgress {
-	step := JoinProgress{Stage: StageConnecting, Circle: p.CircleName, InvitingBoxName: p.InviterName, VerificationWords: toVerificationWords(p.VerificationWords)}
+func newJoinProgress(p pair.JoinProgress) api.JoinProgress {
+	step := api.JoinProgress{Stage: api.StageConnecting, Circle: p.CircleName, InvitingBoxName: p.InviterName, VerificationWords: api.NewVerificationWords(p.VerificationWords)}
 	switch p.Stage {
 	case pair.StageWaiting:
-		step.Stage, step.CircleKeepers, step.KeeperHasAccount = StageWaiting, p.CircleInfo.KeeperLogins, p.CircleInfo.RequestedAccount != nil
+		step.Stage, step.CircleKeepers, step.KeeperHasAccount = api.StageWaiting, p.CircleInfo.KeeperLogins, p.CircleInfo.RequestedAccount != nil
 		for _, h := range p.CircleInfo.Houses {
 			step.CircleHouses = append(step.CircleHouses, h.Name)
 		}
 	case pair.StageAdmitted:
-		step.Stage = StageAdmitted
+		step.Stage = api.StageAdmitted
 	}
 	if p.Err != nil {
 		step.LastConnectError = p.Err.Error()
@@ -61,21 +62,14 @@ func newJoinProgress(p pair.JoinProgress) JoinProgress {
 	return step
 }
 
-func toVerificationWords(words []pair.VerificationWord) (list []VerificationWord) {
-	for _, w := range words {
-		list = append(list, VerificationWord{w.Emoji, w.Text})
-	}
-	return list
-}
-
 func (s *server) handleInviteBox(r *http.Request) (any, error) {
-	var req InviteBoxRequest
+	var req api.InviteBoxRequest
 	if err := decodeRequest(r, &req); err != nil {
 		return nil, err
 	}
 	ttl := time.Duration(req.LifetimeSeconds) * time.Second
 	if req.LifetimeSeconds < 0 || req.LifetimeSeconds > int64(pair.GiftTicketTTL/time.Second) {
-		return nil, &Error{CodeBadRequest, "An invite lives 30 days at most. Nothing was changed. Choose a shorter time."}
+		return nil, &api.Error{Code: api.CodeBadRequest, Message: "An invite lives 30 days at most. Nothing was changed. Choose a shorter time."}
 	}
 	if ttl == 0 {
 		ttl = pair.ScreenTicketTTL
@@ -84,7 +78,13 @@ func (s *server) handleInviteBox(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return Ticket{t.ID(), t.Text(), t.Link(), time.Now().Add(ttl), s.versionHint()}, nil
+	return api.Ticket{
+		ID:          t.ID(),
+		Text:        t.Text(),
+		Link:        t.Link(),
+		Expires:     time.Now().Add(ttl),
+		VersionHint: s.versionHint(),
+	}, nil
 }
 
 // versionHint returns a sentence on the redhen version that a new box needs, or "" if any version
@@ -97,7 +97,7 @@ func (s *server) versionHint() string {
 }
 
 func (s *server) handleInviteAccount(r *http.Request) (any, error) {
-	var req InviteUserRequest
+	var req api.InviteUserRequest
 	if err := decodeRequest(r, &req); err != nil {
 		return nil, err
 	}
@@ -106,7 +106,7 @@ func (s *server) handleInviteAccount(r *http.Request) (any, error) {
 		return nil, err
 	}
 	inv, err := s.Circle.InviteUser(r.Context(), by, req.Login, req.FullName)
-	return UserInvitation{inv.Code, inv.Expires}, err
+	return api.UserInvitation{Code: inv.Code, Expires: inv.Expires}, err
 }
 
 // keeperAccountID returns the account of this box's keeper. Actions taken through the socket are
@@ -121,18 +121,26 @@ func (s *server) keeperAccountID() (ident.AccountID, error) {
 }
 
 func (s *server) handleListInvites(*http.Request) (any, error) {
-	list := InviteList{PendingBoxes: []PendingBox{}, Tickets: []IssuedTicket{}, OutdatedBoxes: status.OutdatedJoinerFaults(i18n.English(), s.Circle.Inviter().Tickets())}
+	list := api.InviteList{PendingBoxes: []api.PendingBox{}, Tickets: []api.IssuedTicket{}, OutdatedBoxes: status.OutdatedJoinerFaults(i18n.English(), s.Circle.Inviter().Tickets())}
 	for _, p := range s.Circle.Inviter().PendingJoins() {
-		list.PendingBoxes = append(list.PendingBoxes, PendingBox{
+		list.PendingBoxes = append(list.PendingBoxes, api.PendingBox{
 			Box: p.Application.BoxName, ID: p.Box, House: p.Application.HouseName, Keeper: p.Application.KeeperName,
-			Ticket: p.TicketID, IsGift: p.Application.Gift, VerificationWords: toVerificationWords(p.VerificationWords), WaitingSince: p.WaitingSince, KeeperHasAccount: p.HasExistingAccount, JoinsExistingHouse: p.JoinsExistingHouse,
+			Ticket: p.TicketID, IsGift: p.Application.Gift, VerificationWords: api.NewVerificationWords(p.VerificationWords), WaitingSince: p.WaitingSince, KeeperHasAccount: p.HasExistingAccount, JoinsExistingHouse: p.JoinsExistingHouse,
 		})
 	}
 	for _, r := range s.Rejoin.PendingRequests() {
-		list.PendingBoxes = append(list.PendingBoxes, PendingBox{Box: r.Name, ID: r.Box, House: r.House, WaitingSince: r.Since, VerificationWords: []VerificationWord{}, IsRejoining: true, NeedsUpdate: r.IsReleaseTooOld})
+		list.PendingBoxes = append(list.PendingBoxes, api.PendingBox{Box: r.Name, ID: r.Box, House: r.House, WaitingSince: r.Since, VerificationWords: []api.VerificationWord{}, IsRejoining: true, NeedsUpdate: r.IsReleaseTooOld})
 	}
 	for _, t := range s.Circle.Inviter().Tickets() {
-		list.Tickets = append(list.Tickets, IssuedTicket{t.ID, ticketStateName(t), t.IssuedAt, t.ExpiresAt, t.AutoApprove, t.WrongProofCount, t.GiftRecipient})
+		list.Tickets = append(list.Tickets, api.IssuedTicket{
+			ID:             t.ID,
+			State:          ticketStateName(t),
+			CreatedAt:      t.IssuedAt,
+			Expires:        t.ExpiresAt,
+			AutoApprove:    t.AutoApprove,
+			FailedAttempts: t.WrongProofCount,
+			GiftHouse:      t.GiftRecipient,
+		})
 	}
 	return list, nil
 }
@@ -198,7 +206,7 @@ func (s *server) findPendingBox(name string) (found ident.BoxID, rejoining bool,
 			continue
 		}
 		if found != "" {
-			return "", false, &Error{CodeBadRequest, fmt.Sprintf("Two boxes that call themselves %q are waiting. Nobody was let in. Name the right one by its ID.", name)}
+			return "", false, &api.Error{Code: api.CodeBadRequest, Message: fmt.Sprintf("Two boxes that call themselves %q are waiting. Nobody was let in. Name the right one by its ID.", name)}
 		}
 		found, rejoining = p.box, p.rejoining
 	}
@@ -209,7 +217,7 @@ func (s *server) findPendingBox(name string) (found ident.BoxID, rejoining bool,
 }
 
 func (s *server) handleChooseSide(r *http.Request) (any, error) {
-	var k ChooseSideRequest
+	var k api.ChooseSideRequest
 	if err := decodeRequest(r, &k); err != nil {
 		return nil, err
 	}

@@ -17,6 +17,23 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
+// CodeDiskFull is the error code for a photo that would use up the last free space.
+const CodeDiskFull = "full"
+
+// ImportTarget holds what a client needs to know before it imports photos into a space.
+type ImportTarget struct {
+	FreeBytes int64 `json:"room"` // free space available to the import
+	// Language is the language that the owner of the space chose. It is empty if the owner chose
+	// none.
+	Language string `json:"language,omitempty"`
+}
+
+// PastImport describes an import that can be undone.
+type PastImport struct {
+	ID         importer.ID `json:"id"`
+	ReportPath string      `json:"report"` // path of the report file in the space
+}
+
 // ImportClient imports photos into one space of the box. It implements [importer.Store] on top of
 // the API.
 type ImportClient struct {
@@ -110,7 +127,7 @@ func (p ImportClient) sendPut(ctx context.Context, path string, content io.Reade
 		return err
 	}
 	defer resp.Body.Close()
-	if err := json.NewDecoder(io.LimitReader(resp.Body, maxBodyBytes)).Decode(out); err != nil {
+	if err := json.NewDecoder(io.LimitReader(resp.Body, MaxBodyBytes)).Decode(out); err != nil {
 		return p.client.connectionError(ctx, err)
 	}
 	return nil

@@ -1,14 +1,18 @@
-package api
+// Package apiserver serves the local HTTP API of a box. Package [api] defines the requests and
+// responses, the socket, the client, and the terms used here.
+//
+// The handlers require no login, because anyone who can open the API socket is treated as the
+// machine's administrator. [NewHandler] serves a working box, [UpdateOnlyHandler] a box whose
+// software is too old for its circle, and [DegradedAPI] a box that cannot operate.
+package apiserver
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"log/slog"
 	"net/http"
 	"strconv"
 
-	"redhen/appliance/account"
 	"redhen/appliance/account/langpref"
 	"redhen/appliance/circle"
 	"redhen/appliance/circle/circlemerge"
@@ -17,6 +21,7 @@ import (
 	"redhen/appliance/circle/rejoin"
 	"redhen/appliance/feature/site"
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/download"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
@@ -24,9 +29,6 @@ import (
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
 )
-
-// maxBodyBytes is the maximum size of a request body, in bytes.
-const maxBodyBytes = 64 << 10
 
 // StatusSource reports the status and the event log of the circle. [status.Monitor] implements it.
 type StatusSource interface {
@@ -48,7 +50,7 @@ type SpaceProvider interface {
 // Config holds the dependencies of the API. All fields are required unless their comment says what
 // nil means.
 type Config struct {
-	BoxInfo            func() BoxInfo
+	BoxInfo            func() api.BoxInfo
 	Circle             *circle.Circle
 	Rejoin             RejoinManager
 	CircleSplitManager *circlesplit.Manager
@@ -68,7 +70,7 @@ type Config struct {
 	SetPublicDHT func(on bool) error
 	// MarkRestoredFromBackup records that the box's data was restored from an old backup.
 	MarkRestoredFromBackup func(context.Context) error
-	Domain                 DomainManager
+	Domain                 api.DomainManager
 	CircleMergeCoordinator *circlemerge.Coordinator // nil disables circle merges
 	LanguagePrefs          *langpref.Store          // nil means that no user has chosen a language
 	Logger                 *slog.Logger
@@ -93,7 +95,7 @@ func NewHandler(cfg Config) http.Handler {
 	mux := http.NewServeMux()
 	handle := func(pattern string, handler func(*http.Request) (any, error)) {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
-			r.Body = http.MaxBytesReader(w, r.Body, maxBodyBytes)
+			r.Body = http.MaxBytesReader(w, r.Body, api.MaxBodyBytes)
 			out, err := handler(r)
 			s.writeResponse(w, out, err)
 		})
@@ -153,56 +155,9 @@ func NewHandler(cfg Config) http.Handler {
 	s.registerSiteRoutes(mux, handle)
 	mux.Handle("GET /metrics", status.MetricsHandler(cfg.Status))
 	handle("/", func(*http.Request) (any, error) {
-		return nil, &Error{CodeBadRequest, "This box does not know that request. Nothing was changed. Use a redhen of the same version as the box."}
+		return nil, &api.Error{Code: api.CodeBadRequest, Message: "This box does not know that request. Nothing was changed. Use a redhen of the same version as the box."}
 	})
 	return mux
-}
-
-// writeResponse writes out as JSON, or writes a user-facing error if err is not nil.
-func (s *server) writeResponse(w http.ResponseWriter, out any, err error) {
-	w.Header().Set("Content-Type", "application/json")
-	if err != nil {
-		s.writeError(w, err)
-		return
-	}
-	if out == nil {
-		out = struct{}{}
-	}
-	b, err := json.Marshal(out)
-	if err != nil {
-		s.writeError(w, err)
-		return
-	}
-	w.Write(append(b, '\n'))
-}
-
-func (s *server) writeError(w http.ResponseWriter, err error) {
-	apiErr, code := toAPIError(err)
-	if apiErr.Code == CodeInternal {
-		s.Logger.Error("local API request failed", "err", err)
-	}
-	if account.SetRetryAfter(w.Header(), err) {
-		code = http.StatusTooManyRequests
-	}
-	w.WriteHeader(code)
-	json.NewEncoder(w).Encode(apiErr)
-}
-
-// decodeRequest decodes the JSON body of a request. It rejects unknown fields and trailing values.
-func decodeRequest(r *http.Request, into any) error {
-	d := json.NewDecoder(r.Body)
-	d.DisallowUnknownFields()
-	err := d.Decode(into)
-	if err == nil && d.More() {
-		err = errors.New("more than one value")
-	}
-	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
-		return &Error{CodeBadRequest, "That request is too long. Nothing was changed. Use shorter names."}
-	}
-	if err != nil && !errors.Is(err, context.Canceled) {
-		return &Error{CodeBadRequest, "This box could not read the request. Nothing was changed. Use a redhen of the same version as the box."}
-	}
-	return err
 }
 
 func (s *server) handleStatus(r *http.Request) (any, error) {
@@ -213,11 +168,23 @@ func (s *server) handleStatus(r *http.Request) (any, error) {
 }
 
 func (s *server) handleSetPublicDHT(r *http.Request) (any, error) {
-	var in ToggleRequest
+	var in api.ToggleRequest
 	if err := decodeRequest(r, &in); err != nil {
 		return nil, err
 	}
 	return nil, s.SetPublicDHT(in.On)
+}
+
+func (s *server) handleRename(r *http.Request) (any, error) {
+	var to api.RenameRequest
+	if err := decodeRequest(r, &to); err != nil {
+		return nil, err
+	}
+	by, err := s.keeperAccountID()
+	if err != nil {
+		return nil, err
+	}
+	return nil, s.Circle.Rename(r.Context(), by, to.House, to.Box)
 }
 
 func (s *server) handleEventLog(r *http.Request) (any, error) {
@@ -238,9 +205,15 @@ func (s *server) handleListSpaces(*http.Request) (any, error) {
 		return nil, err
 	}
 	owners, err := s.loginNamesByID()
-	list := []Space{}
+	list := []api.Space{}
 	for _, sp := range all {
-		list = append(list, Space{sp.Name, sp.Title, owners[sp.Owner], sp.WantedCopies(), sp.Site != nil})
+		list = append(list, api.Space{
+			Name:   sp.Name,
+			Title:  sp.Title,
+			Owner:  owners[sp.Owner],
+			Copies: sp.WantedCopies(),
+			IsSite: sp.Site != nil,
+		})
 	}
 	return list, err
 }
@@ -255,9 +228,9 @@ func (s *server) handleListDir(r *http.Request) (any, error) {
 		return nil, err
 	}
 	infos, err := fs.List(readContext(r), p)
-	list := []FileEntry{}
+	list := []api.FileEntry{}
 	for _, i := range infos {
-		list = append(list, FileEntry{i.Path, i.Name, i.IsDir, i.Size, i.ModTime, i.ETag()})
+		list = append(list, api.FileEntry{Path: i.Path, Name: i.Name, IsDir: i.IsDir, Size: i.Size, ModTime: i.ModTime, Version: i.ETag()})
 	}
 	return list, err
 }

@@ -1,4 +1,4 @@
-package api
+package apiserver
 
 import (
 	"encoding/json"
@@ -9,28 +9,12 @@ import (
 
 	"redhen/appliance/feature/importer"
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/api"
 	"redhen/provision/ident"
 )
 
-// CodeDiskFull is the error code for a photo that would use up the last free space.
-const CodeDiskFull = "full"
-
 // maxImportReportBytes is the maximum size of an import report, in bytes.
 const maxImportReportBytes = 64 << 20
-
-// ImportTarget holds what a client needs to know before it imports photos into a space.
-type ImportTarget struct {
-	FreeBytes int64 `json:"room"` // free space available to the import
-	// Language is the language that the owner of the space chose. It is empty if the owner chose
-	// none.
-	Language string `json:"language,omitempty"`
-}
-
-// PastImport describes an import that can be undone.
-type PastImport struct {
-	ID         importer.ID `json:"id"`
-	ReportPath string      `json:"report"` // path of the report file in the space
-}
 
 // importStoreCache holds one [importer.SpaceStore] per space. Concurrent photo import requests
 // share it, so that they count their bytes against the same amount of free storage.
@@ -54,7 +38,7 @@ func (s *server) registerImportRoutes(mux *http.ServeMux) {
 				out, err = handler(r, fs, cache.storeFor(r.PathValue("space"), fs))
 			}
 			if errors.Is(err, space.ErrFull) {
-				err = &Error{CodeDiskFull, space.ExplainError(err).String()}
+				err = &api.Error{Code: api.CodeDiskFull, Message: space.ExplainError(err).String()}
 			}
 			s.writeResponse(w, out, err)
 		})
@@ -85,7 +69,7 @@ func (d *importStoreCache) storeFor(name string, fs *space.FS) *importer.SpaceSt
 }
 
 func (s *server) handleImportTarget(r *http.Request, fs *space.FS, f *importer.SpaceStore) (_ any, err error) {
-	var d ImportTarget
+	var d api.ImportTarget
 	if s.LanguagePrefs != nil {
 		if w := s.LanguagePrefs.Preferred(r.Context(), fs.Account()); w != nil {
 			d.Language = w.Lang()
@@ -112,7 +96,7 @@ func handlePutPhoto(r *http.Request, _ *space.FS, f *importer.SpaceStore) (any, 
 
 func handleAddPhotoMetadata(r *http.Request, _ *space.FS, f *importer.SpaceStore) (any, error) {
 	var a importer.IncomingFile
-	if json.NewDecoder(io.LimitReader(r.Body, maxBodyBytes)).Decode(&a) != nil {
+	if json.NewDecoder(io.LimitReader(r.Body, api.MaxBodyBytes)).Decode(&a) != nil {
 		return nil, badImportRequestError()
 	}
 	return nil, f.AddMissingMetadata(r.Context(), a)
@@ -121,14 +105,14 @@ func handleAddPhotoMetadata(r *http.Request, _ *space.FS, f *importer.SpaceStore
 // badImportRequestError returns the error for an unreadable or invalid description of an imported
 // file.
 func badImportRequestError() error {
-	return &Error{CodeBadRequest, "This box could not read the request. Nothing was changed. Use a redhen of the same version as the box."}
+	return &api.Error{Code: api.CodeBadRequest, Message: "This box could not read the request. Nothing was changed. Use a redhen of the same version as the box."}
 }
 
 func handleListImports(r *http.Request, _ *space.FS, f *importer.SpaceStore) (any, error) {
 	all, err := f.ListImports(r.Context())
-	list := []PastImport{}
+	list := []api.PastImport{}
 	for _, i := range all {
-		list = append(list, PastImport{i.ID, i.ReportFile.Path})
+		list = append(list, api.PastImport{ID: i.ID, ReportPath: i.ReportFile.Path})
 	}
 	return list, err
 }
@@ -140,5 +124,5 @@ func handleWriteImportReport(r *http.Request, _ *space.FS, f *importer.SpaceStor
 	}
 	id := importer.ID(r.PathValue("id"))
 	reportPath, err := f.WriteReport(r.Context(), id, r.URL.Query().Get("name"), string(text))
-	return PastImport{id, reportPath}, err
+	return api.PastImport{ID: id, ReportPath: reportPath}, err
 }

@@ -1,4 +1,4 @@
-package api
+package apiserver
 
 import (
 	"net/http"
@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"redhen/appliance/circle"
+	"redhen/appliance/frontend/api"
 	"redhen/provision/ident"
 )
 
@@ -22,9 +23,9 @@ func (s *server) handleListAccounts(*http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	list := []Account{}
+	list := []api.Account{}
 	for _, a := range all {
-		item := Account{
+		item := api.Account{
 			Login: a.LoginName, ID: a.ID, FullName: a.FullName, KeptBoxNames: boxes[a.ID],
 			AppPasswordCount: len(a.AppPasswords), Created: time.UnixMilli(a.CreatedAt),
 		}
@@ -49,7 +50,7 @@ func (s *server) loginNamesByID() (map[ident.AccountID]string, error) {
 }
 
 func (s *server) handleAddAccount(r *http.Request) (any, error) {
-	var n AddAccountRequest
+	var n api.AddAccountRequest
 	if err := decodeRequest(r, &n); err != nil {
 		return nil, err
 	}
@@ -58,7 +59,7 @@ func (s *server) handleAddAccount(r *http.Request) (any, error) {
 		return nil, err
 	}
 	a, err := s.Circle.AddAccount(r.Context(), by, circle.UserDetails{Login: n.Login, FullName: n.FullName, Password: n.Password})
-	return Account{Login: a.LoginName, ID: a.ID, FullName: a.FullName, Space: a.LoginName, Created: time.UnixMilli(a.CreatedAt)}, err
+	return api.Account{Login: a.LoginName, ID: a.ID, FullName: a.FullName, Space: a.LoginName, Created: time.UnixMilli(a.CreatedAt)}, err
 }
 
 func (s *server) handleRemoveAccount(r *http.Request) (any, error) {
@@ -66,7 +67,7 @@ func (s *server) handleRemoveAccount(r *http.Request) (any, error) {
 }
 
 func (s *server) handleSetPassword(r *http.Request) (any, error) {
-	var p SetPasswordRequest
+	var p api.SetPasswordRequest
 	if err := decodeRequest(r, &p); err != nil {
 		return nil, err
 	}
@@ -79,21 +80,21 @@ func (s *server) handleSetPassword(r *http.Request) (any, error) {
 
 func (s *server) handleListAppPasswords(r *http.Request) (any, error) {
 	a, err := s.Circle.Account(r.PathValue("login"))
-	list := []AppPassword{}
+	list := []api.AppPassword{}
 	for _, d := range a.AppPasswords {
-		list = append(list, AppPassword{ID: d.ID, Label: d.Name, Created: time.UnixMilli(d.CreatedAt)})
+		list = append(list, api.AppPassword{ID: d.ID, Label: d.Name, Created: time.UnixMilli(d.CreatedAt)})
 	}
-	slices.SortFunc(list, func(a, b AppPassword) int { return a.Created.Compare(b.Created) })
+	slices.SortFunc(list, func(a, b api.AppPassword) int { return a.Created.Compare(b.Created) })
 	return list, err
 }
 
 func (s *server) handleAddAppPassword(r *http.Request) (any, error) {
-	var d AppPassword
+	var d api.AppPassword
 	if err := decodeRequest(r, &d); err != nil {
 		return nil, err
 	}
 	id, password, err := s.Circle.AddAppPassword(r.Context(), r.PathValue("login"), d.Label)
-	return AppPassword{ID: id, Label: d.Label, Created: time.Now(), Password: password}, err
+	return api.AppPassword{ID: id, Label: d.Label, Created: time.Now(), Password: password}, err
 }
 
 func (s *server) handleRemoveAppPassword(r *http.Request) (any, error) {

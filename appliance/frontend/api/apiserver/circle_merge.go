@@ -1,0 +1,114 @@
+package apiserver
+
+import (
+	"errors"
+	"net/http"
+	"slices"
+
+	"redhen/appliance/circle/circlemerge"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
+	"redhen/provision/pair"
+)
+
+func (s *server) registerMergeRoutes(handle func(string, func(*http.Request) (any, error))) {
+	if s.CircleMergeCoordinator == nil {
+		return
+	}
+	for pattern, handler := range map[string]func(*http.Request) (any, error){
+		"GET /v1/marriage":                     s.handleMergeStatus,
+		"POST /v1/marriage/look":               s.handlePreviewMerge,
+		"POST /v1/marriage":                    s.handleSignMerge,
+		"DELETE /v1/marriage":                  s.handleCancelMerge,
+		"POST /v1/marriage/suitors/{circle}":   s.handleDecideApplicant,
+		"DELETE /v1/marriage/suitors/{circle}": s.handleDecideApplicant,
+	} {
+		handle(pattern, func(r *http.Request) (any, error) {
+			out, err := handler(r)
+			if h, ok := errors.AsType[*circlemerge.RefusedError](err); ok {
+				err = &api.Error{Code: h.Reason, Message: h.Translate(i18n.English())}
+			}
+			return out, err
+		})
+	}
+}
+
+func (s *server) handleMergeStatus(*http.Request) (any, error) {
+	keeper, err := s.keeperAccountID()
+	if err != nil {
+		return nil, err
+	}
+	w, state := i18n.English(), s.CircleMergeCoordinator.Status()
+	m := api.MergeStatus{Stage: state.Stage, TargetCircle: state.PendingMerge.Preview.InvitingCircleID}
+	if head, lines := s.CircleMergeCoordinator.DescribeStatus(w, state, keeper); head != "" {
+		m.Messages = append([]string{head}, lines...)
+	}
+	if state.Stage == circlemerge.StageAwaitingApproval {
+		m.VerificationWords = api.NewVerificationWords(state.VerificationWords)
+	}
+	for _, applicant := range s.CircleMergeCoordinator.Applicants() {
+		head, lines := applicant.Describe(w)
+		m.Applicants = append(m.Applicants, api.MergeApplicant{
+			Circle:            applicant.CircleName,
+			Box:               applicant.Box,
+			Messages:          append([]string{head}, lines...),
+			VerificationWords: api.NewVerificationWords(applicant.VerificationWords),
+		})
+	}
+	if len(state.BoxesAwaitingConsent) > 0 {
+		preview, err := s.CircleMergeCoordinator.DescribePreview(w, state.PendingMerge.Preview, keeper)
+		m.Preview = &preview
+		return m, err
+	}
+	return m, nil
+}
+
+func (s *server) handlePreviewMerge(r *http.Request) (any, error) {
+	var m api.MergeRequest
+	keeper, err := s.keeperAccountID()
+	if err = errors.Join(err, decodeRequest(r, &m)); err != nil {
+		return nil, err
+	}
+	preview, err := s.CircleMergeCoordinator.Preview(r.Context(), m.Ticket)
+	if err != nil {
+		return nil, err
+	}
+	return s.CircleMergeCoordinator.DescribePreview(i18n.English(), preview, keeper)
+}
+
+func (s *server) handleSignMerge(r *http.Request) (any, error) {
+	var m api.MergeRequest
+	if err := decodeRequest(r, &m); err != nil {
+		return nil, err
+	}
+	if m.Ticket == "" {
+		return nil, s.CircleMergeCoordinator.Agree(r.Context(), m.TargetCircle, m.Keeper, m.Password)
+	}
+	return nil, s.CircleMergeCoordinator.Propose(r.Context(), m.Ticket, m.Keeper, m.Password)
+}
+
+func (s *server) handleCancelMerge(r *http.Request) (any, error) {
+	keeper, err := s.keeperAccountID()
+	if err != nil {
+		return nil, err
+	}
+	return nil, s.CircleMergeCoordinator.Cancel(r.Context(), keeper)
+}
+
+// handleDecideApplicant accepts or rejects a circle that has applied to merge into this one. The
+// request identifies that circle by its name or by the ID of the box that sent the application.
+func (s *server) handleDecideApplicant(r *http.Request) (any, error) {
+	name := r.PathValue("circle")
+	matches := slices.DeleteFunc(s.CircleMergeCoordinator.Applicants(), func(c circlemerge.Applicant) bool { return c.CircleName != name && string(c.Box) != name })
+	switch {
+	case len(matches) == 0:
+		return nil, &api.Error{Code: "not-waiting", Message: "No such circle is waiting to be let in. Nothing was changed. Look who waits with redhen merge."}
+	case len(matches) > 1:
+		return nil, &api.Error{Code: "not-waiting", Message: "Two circles of that name are waiting. Nothing was changed. Name the one whose words are right by its ID."}
+	}
+	err := s.CircleMergeCoordinator.DecideApplicant(matches[0].Box, r.Method == http.MethodPost)
+	if errors.Is(err, pair.ErrNotPending) {
+		return nil, &api.Error{Code: "not-waiting", Message: "That circle waits no more. Nothing was changed. Look who waits with redhen merge."}
+	}
+	return nil, err
+}

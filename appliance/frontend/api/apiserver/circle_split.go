@@ -1,0 +1,96 @@
+package apiserver
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"redhen/appliance/circle/circlesplit"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
+	"redhen/provision/ident"
+)
+
+func (s *server) registerSplitRoutes(handle func(string, func(*http.Request) (any, error))) {
+	handle("POST /v1/part/look", s.splitHandler(s.previewSplit))
+	handle("POST /v1/part", s.splitHandler(s.signSplit))
+	handle("POST /v1/part/copy", s.splitHandler(func(ctx context.Context, p api.SplitRequest, keeper ident.AccountID) (any, error) {
+		return nil, s.CircleSplitManager.CopyOneSidedData(ctx, p.LeavingBoxes, keeper, nil)
+	}))
+	handle("POST /v1/part/withdraw", s.splitHandler(func(ctx context.Context, p api.SplitRequest, keeper ident.AccountID) (any, error) {
+		return nil, s.CircleSplitManager.Withdraw(ctx, p.LeavingBoxes, keeper)
+	}))
+	handle("POST /v1/refound", s.handleRecreateCircle)
+}
+
+// splitHandler returns a handler that decodes a SplitRequest, looks up its keeper and calls do.
+func (s *server) splitHandler(do func(context.Context, api.SplitRequest, ident.AccountID) (any, error)) func(*http.Request) (any, error) {
+	return func(r *http.Request) (any, error) {
+		var p api.SplitRequest
+		if err := decodeRequest(r, &p); err != nil {
+			return nil, err
+		}
+		keeper, err := s.Circle.Account(p.Keeper)
+		if err != nil {
+			return nil, err
+		}
+		out, err := do(r.Context(), p, keeper.ID)
+		return out, toSplitAPIError(err)
+	}
+}
+
+// toSplitAPIError converts a refusal of package circlesplit to an Error. It returns other errors
+// unchanged.
+func toSplitAPIError(err error) error {
+	if refusal, ok := errors.AsType[*circlesplit.RefusedError](err); ok {
+		return &api.Error{Code: refusal.Code(), Message: refusal.Error()}
+	}
+	return err
+}
+
+func (s *server) previewSplit(ctx context.Context, p api.SplitRequest, keeper ident.AccountID) (any, error) {
+	w := i18n.FromContext(ctx)
+	o, err := s.CircleSplitManager.Preview(ctx, p.LeavingBoxes, keeper)
+	if err != nil {
+		return nil, err
+	}
+	return api.SplitPreview{
+		LeavingSideMessage:     o.LeavingBoxes.Translate(w),
+		StayingSideMessage:     o.StayingBoxes.Translate(w),
+		CopyMessages:           o.DescribeOneSidedData(w),
+		HasOneSidedFiles:       o.HasOneSidedData(),
+		RequiredSignersMessage: o.DescribeSigners(w),
+	}, o.CheckCanSign(w)
+}
+
+func (s *server) signSplit(ctx context.Context, p api.SplitRequest, keeper ident.AccountID) (any, error) {
+	o, err := s.CircleSplitManager.Preview(ctx, p.LeavingBoxes, keeper)
+	if err != nil {
+		return nil, err
+	}
+	if o.HasOneSidedData() && !p.AllowOneSidedFiles {
+		return nil, &api.Error{Code: "lopsided", Message: "Some files would be on one side only. Nothing was changed. Have them copied first with --copy, or part all the same with --anyway."}
+	}
+	return s.CircleSplitManager.Sign(ctx, p.LeavingBoxes, p.Keeper, p.Password)
+}
+
+func (s *server) handleRecreateCircle(r *http.Request) (any, error) {
+	var req api.RecreateCircleRequest
+	if err := decodeRequest(r, &req); err != nil {
+		return nil, err
+	}
+	var with []ident.BoxID
+	if out := s.CircleSplitManager.Exclusion(); out != nil && !req.ExcludeOtherBoxes {
+		for _, b := range out.CoDepartedBoxes {
+			with = append(with, b.ID)
+		}
+	}
+	existing, err := s.CircleSplitManager.ContinueAsNewCircle(r.Context(), req.Name, with, req.Keeper, req.Password)
+	switch {
+	case err != nil:
+		return nil, toSplitAPIError(err)
+	case existing != nil:
+		return api.RecreateCircleResult{Circle: existing.Name, JoinsExistingCircle: true}, nil
+	}
+	return api.RecreateCircleResult{Circle: s.Circle.Roster().Name()}, nil
+}

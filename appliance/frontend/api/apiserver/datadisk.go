@@ -1,0 +1,53 @@
+package apiserver
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"redhen/appliance/frontend/api"
+	"redhen/images/disk/datadisk"
+	"redhen/images/disk/flash"
+)
+
+// DataDiskManager moves the data of a box from its SD card to a more durable disk. FormatAndAssign
+// erases the chosen disk, provided that the user has confirmed by typing its name. The box then
+// restarts and moves its data there.
+type DataDiskManager interface {
+	CandidateDisks() []datadisk.CandidateDisk
+	FormatAndAssign(ctx context.Context, device, typed string) (datadisk.CandidateDisk, error)
+}
+
+func (s *server) handleListDataDisks(*http.Request) (any, error) {
+	list := []api.DataDisk{}
+	if s.DataDisks == nil {
+		return list, nil
+	}
+	for _, t := range s.DataDisks.CandidateDisks() {
+		list = append(list, dataDiskFromTarget(t))
+	}
+	return list, nil
+}
+
+func (s *server) handleChooseDisk(r *http.Request) (any, error) {
+	var o api.ChooseDiskRequest
+	if err := decodeRequest(r, &o); err != nil {
+		return nil, err
+	}
+	if s.DataDisks == nil {
+		return nil, &api.Error{Code: api.CodeDataDisk, Message: "This box does not run from a card, so there is nothing to move. Nothing was changed. Use redhen with a state directory on the disk."}
+	}
+	t, err := s.DataDisks.FormatAndAssign(r.Context(), o.Device, o.TypedName)
+	if r, ok := errors.AsType[*flash.RefusedError](err); ok {
+		return nil, &api.Error{Code: api.CodeDataDisk, Message: r.Message}
+	}
+	if err != nil {
+		s.Logger.Warn("data disk request failed", "device", o.Device, "err", err)
+		return nil, &api.Error{Code: api.CodeDataDisk, Message: "The disk could not be made ready. What was on it may be lost; what this box keeps is on its card as before. Try another disk."}
+	}
+	return dataDiskFromTarget(t), nil
+}
+
+func dataDiskFromTarget(t datadisk.CandidateDisk) api.DataDisk {
+	return api.DataDisk{Device: t.Device, Name: t.Name, Description: t.Description, MayHoldBoxData: t.HasDataPartition}
+}

@@ -1,0 +1,47 @@
+package apiserver
+
+import (
+	"encoding/json"
+	"log/slog"
+	"net/http"
+
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/degraded"
+	"redhen/appliance/i18n"
+)
+
+// DegradedAPI is the API of a box that cannot operate. It describes the box and resets it on
+// request. It answers all other requests with the reason for the failure. All fields except FullAPI
+// are required.
+type DegradedAPI struct {
+	BoxInfo func() api.BoxInfo
+	Reset   func() error
+	FullAPI http.Handler // serves read requests if the box's files are still readable
+	Logger  *slog.Logger
+}
+
+// Handler returns the HTTP handler for a box that is degraded for the given reason.
+func (s DegradedAPI) Handler(reason degraded.Reason) http.Handler {
+	mux, srv := http.NewServeMux(), &server{Config{Logger: s.Logger}}
+	mux.HandleFunc("GET /v1/box", func(w http.ResponseWriter, _ *http.Request) { srv.writeResponse(w, s.BoxInfo(), nil) })
+	if reason.IsFixedByReset() {
+		mux.HandleFunc("POST /v1/anew", func(w http.ResponseWriter, _ *http.Request) { srv.writeResponse(w, nil, s.Reset()) })
+	}
+	if reason.CanReadFiles() {
+		mux.Handle("GET /v1/spaces", s.FullAPI)
+		mux.Handle("GET /v1/spaces/", s.FullAPI)
+		mux.Handle("GET /v1/accounts", s.FullAPI)
+	}
+	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(http.StatusServiceUnavailable)
+		json.NewEncoder(w).Encode(api.DegradedError(reason))
+	})
+	return mux
+}
+
+// handleResetWhenHealthy rejects a request to reset a working box to its initial state. The
+// endpoint is only for a degraded box, which is one that cannot operate.
+func handleResetWhenHealthy(*http.Request) (any, error) {
+	return nil, &api.Error{Code: "not-stuck", Message: i18n.English().Translate("stuck.command.not")}
+}

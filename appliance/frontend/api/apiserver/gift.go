@@ -1,0 +1,115 @@
+package apiserver
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"redhen/appliance/circle"
+	"redhen/appliance/circle/giftcard"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
+	"redhen/images/disk/flash"
+	"redhen/provision/seed"
+)
+
+func (s *server) handleCreateGift(r *http.Request) (any, error) {
+	var o api.GiftRequest
+	if err := decodeRequest(r, &o); err != nil {
+		return nil, err
+	}
+	order := circle.GiftOptions{Location: circle.BoxLocation{House: o.House, Box: o.Box}, RecipientLogin: o.RecipientLogin, PreApproved: o.AutoApprove}
+	for _, w := range o.WifiNetworks {
+		n, problem := seed.NewWifi(w.SSID, w.Password, w.Country)
+		if problem != "" || len(order.Wifi) == seed.MaxNetworks {
+			return nil, &api.Error{Code: api.CodeBadRequest, Message: i18n.English().Translate("wifi.wrong." + stringOrDefault(string(problem), "many"))}
+		}
+		n.Hidden = w.Hidden
+		order.Wifi = append(order.Wifi, n)
+	}
+	target, err := s.checkTargetDevice(o)
+	if err != nil {
+		return nil, err
+	}
+	p, err := s.Circle.PrepareGift(order)
+	if err != nil {
+		return nil, err
+	}
+	if o.TargetDevice != "" {
+		if err := s.SDCardWriter.WriteCard(r.Context(), target, p.FirstBootSettings); err != nil {
+			s.Logger.Warn("cannot write gift image to card", "onto", target.Path, "err", err)
+			return nil, &api.Error{Code: api.CodeSDCard, Message: flash.ExplainWriteError(errors.Join(err, s.Circle.Inviter().Revoke(p.TicketID)))} // the card was not written, so revoke the invitation meant for it
+		}
+	}
+	card := giftcard.Card{
+		House: o.House, Circle: s.Circle.Roster().Name(), Giver: s.keeperDisplayName(), ClaimCode: p.ClaimCode, Expires: p.Expires, PreApproved: o.AutoApprove,
+		HotspotName: p.FirstBootSettings.HotspotSSID(), HotspotPassword: string(p.FirstBootSettings.HotspotPassword),
+	}
+	if len(order.Wifi) > 0 {
+		card.WifiName = order.Wifi[0].SSID
+	}
+	page, err := giftcard.RenderHTML(card, i18n.English())
+	g := api.GiftResponse{WrittenDevice: target.Description, ClaimCode: p.ClaimCode, Ticket: p.TicketID, Expires: p.Expires, GiftCardHTML: string(page)}
+	if o.TargetDevice == "" {
+		g.SeedTOML, g.VersionHint = string(seed.EncodeTOML(p.FirstBootSettings)), s.versionHint()
+	}
+	return g, err
+}
+
+// SDCardWriter writes SD cards on this box. [flash.CardWriter] implements it.
+type SDCardWriter interface {
+	ListCards() []flash.Target
+	CheckTarget(path string, anyDisk bool) (flash.Target, error)
+	WriteCard(ctx context.Context, onto flash.Target, s seed.Seed) error
+}
+
+var _ SDCardWriter = flash.CardWriter{}
+
+// checkTargetDevice checks that the device named in o may be overwritten with the SD card image for
+// a friend's box. It runs before anything is changed.
+func (s *server) checkTargetDevice(o api.GiftRequest) (flash.Target, error) {
+	if o.TargetDevice == "" {
+		return flash.Target{}, nil
+	}
+	if s.SDCardWriter == nil {
+		return flash.Target{}, &api.Error{Code: api.CodeSDCard, Message: "This box does not run from a card, so it cannot make another from itself. Nothing was changed. Use redhen flash with an image."}
+	}
+	t, err := s.SDCardWriter.CheckTarget(o.TargetDevice, o.AllowAnyDisk)
+	if err != nil {
+		return t, &api.Error{Code: api.CodeSDCard, Message: err.Error()}
+	}
+	return t, nil
+}
+
+func (s *server) handleListSDCards(*http.Request) (any, error) {
+	list := []api.SDCardTarget{}
+	if s.SDCardWriter == nil {
+		return list, nil
+	}
+	for _, t := range s.SDCardWriter.ListCards() {
+		list = append(list, api.SDCardTarget{Device: t.Path, Description: t.Description, LooksLikeSDCard: t.LooksLikeSDCard})
+	}
+	return list, nil
+}
+
+// keeperDisplayName returns the display name of this box's keeper, or "" if it is unknown.
+func (s *server) keeperDisplayName() string {
+	id, err := s.keeperAccountID()
+	if err != nil {
+		return ""
+	}
+	all, _ := s.Circle.Accounts() // on error, the name is unknown
+	for _, a := range all {
+		if a.ID == id {
+			return stringOrDefault(a.FullName, a.LoginName)
+		}
+	}
+	return ""
+}
+
+func stringOrDefault(s, fallback string) string {
+	if s == "" {
+		return fallback
+	}
+	return s
+}

@@ -1,0 +1,83 @@
+package apiserver
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"redhen/appliance/account"
+	"redhen/appliance/circle"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+func (s *server) handleGetQuota(r *http.Request) (any, error) {
+	report, err := s.Status.Report(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	settings, err := s.Circle.BoxSettings()
+	if err != nil {
+		return nil, err
+	}
+	accounts, err := s.Circle.Accounts()
+	w, box, names := i18n.English(), report.BoxByID(s.BoxInfo().ID), account.DisplayNames(accounts)
+	quota := api.BoxQuota{LimitBytes: box.QuotaBytes, BytesUsedByNonKeepers: box.OthersBytes, LimitUnconfirmed: box.QuotaUnconfirmed, Users: []api.UserQuota{}}
+	quota.Message = stringOrDefault(report.DescribeBoxQuota(w, box.ID), w.Translate("room.given.all"))
+	for _, a := range accounts {
+		if p, known := report.Quotas.Users[a.ID]; known {
+			userQuota := api.UserQuota{Login: a.LoginName, Name: names[a.ID], UsedBytes: p.Used, CircleLimitBytes: p.Limit, Message: report.Quotas.DescribeUsage(w, a.ID)}
+			if limit, bounded := settings.AccountQuotas[a.ID]; bounded {
+				userQuota.BoxLimitBytes = &limit
+			}
+			quota.Users = append(quota.Users, userQuota)
+		}
+	}
+	return quota, err
+}
+
+func (s *server) handleSetQuota(r *http.Request) (any, error) {
+	var g api.SetQuotaRequest
+	if err := decodeRequest(r, &g); err != nil {
+		return nil, err
+	}
+	by, err := s.keeperAccountID()
+	if err != nil {
+		return nil, err
+	}
+	bytes := int64(-1)
+	if g.Bytes != nil {
+		if bytes = *g.Bytes; bytes < 0 {
+			return nil, &api.Error{Code: api.CodeBadRequest, Message: "Room cannot be less than none. Nothing was changed. Give 0 or more."}
+		}
+	}
+	if g.Login == "" {
+		err = s.Circle.UpdateBoxSettings(r.Context(), by, func(w *circlestate.BoxSettings) { w.CircleQuota, w.IsQuotaConfirmed = max(0, bytes), true })
+	} else {
+		err = s.setUserQuota(r.Context(), by, g.Login, bytes)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s.handleGetQuota(r)
+}
+
+func (s *server) setUserQuota(ctx context.Context, by ident.AccountID, login string, bytes int64) error {
+	user, err := s.Circle.Account(login)
+	if err != nil {
+		return err
+	}
+	report, err := s.Status.Report(ctx)
+	if err != nil {
+		return err
+	}
+	if waiting := report.Quotas.DescribePendingUpdates(i18n.English()); waiting != "" {
+		return &api.Error{Code: api.CodeBadRequest, Message: "Nothing was changed. " + waiting}
+	}
+	if err = s.Circle.SetUserQuota(ctx, by, user.ID, bytes); errors.Is(err, circle.ErrKeeperHasNoQuota) {
+		return &api.Error{Code: api.CodeBadRequest, Message: "A keeper’s own files have no limit at their box. Nothing was changed. Name somebody else."}
+	}
+	return err
+}

@@ -1,0 +1,191 @@
+package apiserver
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"redhen/appliance/feature/sharedspace"
+	"redhen/appliance/feature/site"
+	"redhen/appliance/feature/site/draft"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/sitehost/access"
+	"redhen/appliance/frontend/sitehost/render"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+func (s *server) registerSiteRoutes(mux *http.ServeMux, handle func(string, func(*http.Request) (any, error))) {
+	handle("GET /v1/sites", s.handleListSites)
+	mux.HandleFunc("PUT /v1/sites/{site}", func(w http.ResponseWriter, r *http.Request) {
+		out, err := s.handlePublishSite(r)
+		s.writeResponse(w, out, err)
+	})
+	mux.HandleFunc("GET "+api.SitePagesPath("{site}")+"{path...}", s.sitePagesHandler())
+	handle("POST /v1/sites/{site}/undo", s.handleUndoSitePublish)
+	handle("PUT /v1/sites/{site}/audience", s.handleSetSiteAudience)
+}
+
+func (s *server) handleListSites(*http.Request) (any, error) {
+	all, err := s.Sites.List()
+	list := []api.Site{}
+	for _, st := range all {
+		if st.DeletedAt.IsZero() {
+			list = append(list, s.toAPISite(st))
+		}
+	}
+	return list, err
+}
+
+func (s *server) toAPISite(st site.Site) api.Site {
+	logins, _ := s.loginNamesByID() // unlikely to fail: st was just read from the same replicated state
+	out := api.Site{Name: st.Name, Title: st.Title, Audience: api.AudienceNames()[min(st.Audience, circlestate.AudiencePublic)], EditorLogins: []string{}, Path: access.SitePath(st.Name)}
+	for _, id := range st.Editors {
+		if logins[id] != "" {
+			out.EditorLogins = append(out.EditorLogins, logins[id])
+		}
+	}
+	return out
+}
+
+func siteNotFoundError(nameOrTitle string) error {
+	return &api.Error{Code: "no-site", Message: fmt.Sprintf("The circle has no site %q. Nothing was changed. See which there are with redhen site.", nameOrTitle)}
+}
+
+// findSite returns the site that a request refers to by name or title, and the user on whose behalf
+// the request acts. That user is the one in the "as" query parameter, or otherwise the site's first
+// editor. If there is no such site, the returned site's ID is zero.
+func (s *server) findSite(r *http.Request) (found site.Site, user ident.AccountID, err error) {
+	nameOrTitle := r.PathValue("site")
+	if as := r.URL.Query().Get("as"); as != "" {
+		acc, err := s.Circle.Account(as)
+		if user = acc.ID; err != nil {
+			return found, "", err
+		}
+	}
+	all, err := s.Sites.List()
+	all = slices.DeleteFunc(all, func(st site.Site) bool { return !st.DeletedAt.IsZero() })
+	i := slices.IndexFunc(all, func(st site.Site) bool { return st.Name == nameOrTitle })
+	if i < 0 {
+		i = slices.IndexFunc(all, func(st site.Site) bool {
+			return strings.EqualFold(st.Title, nameOrTitle) && (user == "" || st.HasEditor(user))
+		})
+	}
+	if i < 0 {
+		return found, user, err
+	}
+	if found, user = all[i], cmp.Or(user, all[i].Editors[0]); !found.HasEditor(user) {
+		err = &api.Error{Code: "no-maker", Message: fmt.Sprintf("Only its makers change the site %s. Nothing was changed. Name one of them with --as, or choose another name for a new site.", found.Name)}
+	}
+	return found, user, err
+}
+
+// findExistingSite is like findSite but returns an error if the site does not exist.
+func (s *server) findExistingSite(r *http.Request) (site.Site, ident.AccountID, error) {
+	found, user, err := s.findSite(r)
+	if err == nil && found.ID == 0 {
+		err = siteNotFoundError(r.PathValue("site"))
+	}
+	return found, user, err
+}
+
+// handlePublishSite replaces the pages of a site with the ZIP archive in the request body. It first
+// creates the site if necessary.
+func (s *server) handlePublishSite(r *http.Request) (any, error) {
+	found, user, err := s.findSite(r)
+	if err != nil {
+		return nil, err
+	}
+	body := bufio.NewReader(r.Body)
+	if head, _ := body.Peek(2); string(head) != "PK" && found.ID == 0 { // do not create an empty site for a file that is not a ZIP
+		return nil, &space.CodedError{Cause: catalog.ErrInvalidWrite, Code: "site-no-zip"}
+	}
+	if found.ID == 0 {
+		if found, err = s.createSite(r.Context(), user, r.PathValue("site")); err == nil {
+			user = found.Editors[0]
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s.applySiteChange(found, user, func(d draft.Publisher) (draft.Result, error) {
+		return d.PublishSource(r.Context(), draft.FromZip(space.WithSizeHint(body, r.ContentLength)))
+	})
+}
+
+func (s *server) createSite(ctx context.Context, user ident.AccountID, title string) (site.Site, error) {
+	if _, err := sharedspace.CleanTitle(title); err != nil {
+		return site.Site{}, &api.Error{Code: api.CodeBadRequest, Message: fmt.Sprintf("The name of a site has 1 to %d letters. Nothing was changed. Choose another.", sharedspace.MaxTitleLength)}
+	}
+	if user == "" {
+		all, err := s.Circle.Accounts()
+		if err != nil || len(all) != 1 {
+			return site.Site{}, cmp.Or[error](err, &api.Error{Code: api.CodeBadRequest, Message: "A new site needs a maker. Nothing was changed. Say whose it is with --as LOGIN."})
+		}
+		user = all[0].ID
+	}
+	return s.Sites.Create(ctx, user, site.CreateOptions{Title: title})
+}
+
+func (s *server) handleUndoSitePublish(r *http.Request) (any, error) {
+	found, user, err := s.findExistingSite(r)
+	if err != nil {
+		return nil, err
+	}
+	return s.applySiteChange(found, user, func(d draft.Publisher) (draft.Result, error) { return d.Undo(r.Context(), "") })
+}
+
+func (s *server) applySiteChange(found site.Site, user ident.AccountID, change func(draft.Publisher) (draft.Result, error)) (any, error) {
+	files, err := s.Sites.EditorView(user, found.Name)
+	if err != nil {
+		return nil, err
+	}
+	r, err := change(draft.NewPublisher(files))
+	return api.PublishResult{
+		Site:                       s.toAPISite(found),
+		Unchanged:                  r.Unchanged,
+		Copies:                     r.Copies,
+		FileCount:                  r.FileCount,
+		Bytes:                      r.Bytes,
+		HasFrontPage:               r.HasIndexPage,
+		RestoredVisitorRecordCount: r.RestoredVisitorRecordCount,
+		SkippedFiles:               r.SkippedHidden,
+	}, err
+}
+
+func (s *server) handleSetSiteAudience(r *http.Request) (any, error) {
+	var to api.SetAudienceRequest
+	if err := decodeRequest(r, &to); err != nil {
+		return nil, err
+	}
+	audience := slices.Index(api.AudienceNames(), to.Audience)
+	if audience < 0 {
+		return nil, &api.Error{Code: api.CodeBadRequest, Message: fmt.Sprintf("A site cannot be for %q. Nothing was changed. Choose one of: %s.", to.Audience, strings.Join(api.AudienceNames(), ", "))}
+	}
+	found, user, err := s.findExistingSite(r)
+	if err != nil {
+		return nil, err
+	}
+	found.Audience = circlestate.SiteAudience(audience)
+	return s.toAPISite(found), s.Sites.SetAudience(r.Context(), user, found.Name, found.Audience)
+}
+
+// sitePagesHandler returns a handler that serves the pages of a site as an authorized visitor would
+// see them.
+func (s *server) sitePagesHandler() http.HandlerFunc {
+	pages := render.New(s.Sites)
+	return func(w http.ResponseWriter, r *http.Request) {
+		found, err := s.Sites.ByName(r.PathValue("site"))
+		if err != nil {
+			s.writeResponse(w, nil, err)
+			return
+		}
+		pages.ServeSite(w, r, site.Visit{Site: found, Path: "/" + r.PathValue("path"), BasePath: api.SitePagesPath(found.Name)})
+	}
+}
