@@ -12,17 +12,12 @@ import (
 	"golang.org/x/net/webdav"
 
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/davxml"
 )
 
-// propRequest describes the properties that a PROPFIND requests for each entry (RFC 4918 §14.20).
-type propRequest struct {
-	names     []xml.Name // empty means all properties of the entry
-	onlyNames bool
-}
-
-// parsePropRequest parses the body of a PROPFIND. It ignores the include element, because allprop
-// already returns every property.
-func parsePropRequest(body []byte) (q propRequest, ok bool) {
+// parsePropRequest parses the body of a PROPFIND (RFC 4918 §14.20). It ignores the include element,
+// because allprop already returns every property.
+func parsePropRequest(body []byte) (q davxml.PropRequest, ok bool) {
 	if len(body) == 0 {
 		return q, true
 	}
@@ -39,9 +34,9 @@ func parsePropRequest(body []byte) (q propRequest, ok bool) {
 	case err != nil, doc.Include != nil && doc.All == nil:
 		return q, false
 	case doc.Prop != nil:
-		return propRequest{names: doc.Prop.Names}, len(doc.Prop.Names) > 0 && doc.All == nil && doc.Names == nil
+		return davxml.PropRequest{Names: doc.Prop.Names}, len(doc.Prop.Names) > 0 && doc.All == nil && doc.Names == nil
 	}
-	return propRequest{onlyNames: doc.Names != nil}, (doc.All == nil) != (doc.Names == nil)
+	return davxml.PropRequest{OnlyNames: doc.Names != nil}, (doc.All == nil) != (doc.Names == nil)
 }
 
 // flushThresholdBytes is the number of bytes of a response that are buffered before they are
@@ -51,17 +46,21 @@ const flushThresholdBytes = 60 << 10
 // multistatusWriter writes the response to a PROPFIND. It uses the XML prefix D for the DAV:
 // namespace and gives empty elements an end tag, because WebDAV clients were tested against that
 // form.
+//
+// [davxml.MultistatusWriter] writes a different form for Nextcloud, CalDAV and CardDAV clients. It
+// uses other prefixes and escapes, declares all namespaces on the root element, writes a propstat
+// with status 200 even if it is empty, and cannot write xml:lang.
 type multistatusWriter struct {
 	*propfindListing
-	propRequest
+	requested davxml.PropRequest
 	out       bytes.Buffer
 	liveProps []xml.Name
 }
 
 // writeMultistatus writes the PROPFIND response, with the requested properties of every file and
 // folder in the listing.
-func (l *propfindListing) writeMultistatus(requested propRequest) {
-	m, w := multistatusWriter{propfindListing: l, propRequest: requested, liveProps: livePropNames()}, l.req.w
+func (l *propfindListing) writeMultistatus(requested davxml.PropRequest) {
+	m, w := multistatusWriter{propfindListing: l, requested: requested, liveProps: livePropNames()}, l.req.w
 	w.Header().Set("Content-Type", "text/xml; charset=utf-8")
 	w.WriteHeader(http.StatusMultiStatus)
 	m.write(`<?xml version="1.0" encoding="UTF-8"?><D:multistatus xmlns:D="DAV:">`)
@@ -107,7 +106,7 @@ func (m *multistatusWriter) writeResponse(r listingRow) {
 // writeFoundProps writes the requested properties that the entry has. It returns the explicitly
 // named properties that the entry lacks.
 func (m *multistatusWriter) writeFoundProps(info *space.Info) (missing []xml.Name) {
-	stored, names := deadProps(info), m.names
+	stored, names := deadProps(info), m.requested.Names
 	if names == nil {
 		names = slices.Clip(m.liveProps)
 		for _, p := range stored {
@@ -121,7 +120,7 @@ func (m *multistatusWriter) writeFoundProps(info *space.Info) (missing []xml.Nam
 			m.writeElement(n, "", value)
 		} else if i := slices.IndexFunc(stored, func(p webdav.Property) bool { return p.XMLName == n }); i >= 0 {
 			m.writeElement(n, stored[i].Lang, string(stored[i].InnerXML))
-		} else if m.names != nil {
+		} else if m.requested.Names != nil {
 			missing = append(missing, n)
 		}
 	}
@@ -130,7 +129,7 @@ func (m *multistatusWriter) writeFoundProps(info *space.Info) (missing []xml.Nam
 
 // writeElement writes a property whose value is XML.
 func (m *multistatusWriter) writeElement(n xml.Name, lang, value string) {
-	if m.onlyNames {
+	if m.requested.OnlyNames {
 		lang, value = "", ""
 	}
 	prefix := ""
