@@ -10,6 +10,7 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
 	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/roster"
 	"redhen/raftnode/fsm/circlestate"
@@ -118,7 +119,7 @@ func (p *Manager) MissingAndSoleCopyOwners(ctx context.Context) (missing, onlyHe
 	}
 	out := p.Exclusion()
 	if out == nil {
-		return nil, nil, refuse("part.no.not-out")
+		return nil, nil, i18n.NewError("part.no.not-out")
 	}
 	err = p.readState(func(v circlestate.View) error {
 		names := account.DisplayNames(v.Accounts())
@@ -162,7 +163,7 @@ func (p *Manager) ContinueAsNewCircle(ctx context.Context, name string, with []i
 	defer p.transitionMu.Unlock()
 	out := p.Exclusion()
 	if out == nil {
-		return nil, refuse("part.no.not-out")
+		return nil, i18n.NewError("part.no.not-out")
 	}
 	companions := slices.DeleteFunc(out.CoDepartedBoxes, func(b BoxInfo) bool { return !slices.Contains(with, b.ID) })
 	p.setCreating(true)
@@ -204,13 +205,13 @@ func (p *Manager) checkCompanions(ctx context.Context, companions BoxList) (_ *S
 	for _, b := range companions {
 		switch r, reqErr := p.sendRequest(ctx, b.ID, splitRequest{}); {
 		case reqErr != nil:
-			err = refuse("part.no.away", "house", b.House)
+			err = i18n.NewError("part.no.away", "house", b.House)
 		case r.Replica != 0:
 			return r.successorAt(b), nil
 		case r.RequesterExcluded:
-			err = refuse("part.no.without", "house", b.House)
+			err = i18n.NewError("part.no.without", "house", b.House)
 		case r.CreatingCircle:
-			err = refuse("part.no.same-moment", "house", b.House)
+			err = i18n.NewError("part.no.same-moment", "house", b.House)
 		}
 	}
 	return nil, err
@@ -221,7 +222,7 @@ func (p *Manager) createCircle(ctx context.Context, name string, companions BoxL
 		return err
 	}
 	if p.cfg.SupportedFormatLevel() < roster.KindBreakaway.Level() {
-		return refuse("part.no.on-trial")
+		return i18n.NewError("part.no.on-trial")
 	}
 	err := p.cfg.RaftNode.Refound(ctx, func(v circlestate.View) (roster.Change, error) {
 		r := v.Roster()

@@ -5,6 +5,9 @@
 // as a new circle, alone or with the boxes that left with it, which are called its companions. Each
 // user then chooses one side or stays on both.
 //
+// An operation that is refused returns an [*i18n.Error] that says why. Nothing has been changed in
+// that case.
+//
 // DESIGN.md has the rules.
 package circlesplit
 
@@ -14,7 +17,6 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -124,25 +126,6 @@ func (p *Manager) Run(ctx context.Context) error {
 		}
 	}
 }
-
-// RefusedError says why an operation was refused. Nothing has been changed.
-type RefusedError struct {
-	messageKey string // selects the translated message
-	args       []any
-}
-
-func refuse(key string, args ...any) error { return &RefusedError{key, args} }
-
-// Code returns a stable code for clients.
-func (r *RefusedError) Code() string { return strings.TrimPrefix(r.messageKey, "part.no.") }
-
-// Translate tells a user what happened and what to do next.
-func (r *RefusedError) Translate(w *i18n.Translator) string {
-	return w.Translate(r.messageKey, r.args...)
-}
-
-// Error returns the message in English.
-func (r *RefusedError) Error() string { return r.Translate(i18n.English()) }
 
 // readState calls fn with a view of the circle state. It returns [circle.ErrNoCircle] if this box
 // is not in a circle.

@@ -144,11 +144,11 @@ func (o Preview) CheckCanSign(w *i18n.Translator) error {
 	}
 	switch {
 	case len(old) > 0:
-		return refuse("part.no.old-box", "boxes", w.JoinList(old))
+		return i18n.NewError("part.no.old-box", "boxes", w.JoinList(old))
 	case o.Partitioned:
-		return refuse("part.no.apart")
+		return i18n.NewError("part.no.apart")
 	case o.SignaturesNeeded > len(o.PendingSigners):
-		return refuse("part.no.too-few")
+		return i18n.NewError("part.no.too-few")
 	}
 	return nil
 }
@@ -176,7 +176,7 @@ func (p *Manager) Preview(ctx context.Context, boxes []string, keeper ident.Acco
 			return circle.ErrNotKeeper
 		}
 		if len(o.StayingBoxes) == 0 {
-			return refuse("part.no.all")
+			return i18n.NewError("part.no.all")
 		}
 		o.OutdatedBoxes, o.Partitioned = newBoxList(r, v.BoxesBelowLevel(roster.KindSplit.Level())), partitioned
 		o.OwnersOnlyOnLeavingSide, o.OwnersOnlyOnStayingSide = ownersOnlyOnSide(v, report, o.LeavingBoxes, o.StayingBoxes), ownersOnlyOnSide(v, report, o.StayingBoxes, o.LeavingBoxes)
@@ -192,12 +192,12 @@ func (p *Manager) resolveBoxes(names []string) (boxes []ident.BoxID, _ error) {
 			return nil, err
 		}
 		if b.Status != roster.StatusActive && b.Status != roster.StatusLost {
-			return nil, refuse("part.no.left", "box", b.Name)
+			return nil, i18n.NewError("part.no.left", "box", b.Name)
 		}
 		boxes = append(boxes, b.ID)
 	}
 	if len(boxes) == 0 || len(boxes) > roster.MaxSplitBoxes {
-		return nil, refuse("part.no.which", "n", roster.MaxSplitBoxes)
+		return nil, i18n.NewError("part.no.which", "n", roster.MaxSplitBoxes)
 	}
 	return boxes, nil
 }

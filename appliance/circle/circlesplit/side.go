@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"redhen/appliance/circle"
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/roster"
 	"redhen/provision/wire"
@@ -96,7 +97,7 @@ func (p *Manager) ChooseSide(ctx context.Context, login string, stay circlestate
 	}
 	s, ok := p.SplitForUser(acc.ID)
 	if !ok || !s.CanChoose(stay) {
-		return refuse("part.no.no-choice")
+		return i18n.NewError("part.no.no-choice")
 	}
 	side := circlestate.SideChoice{Account: acc.ID, SplitRev: s.splitRev, ChosenSide: stay, ChosenAt: max(p.cfg.Now().UnixMilli(), s.chosenAt+1)}
 	if stay != circlestate.StayOnBothSides {

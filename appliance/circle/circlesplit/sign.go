@@ -76,7 +76,7 @@ func (p *Manager) Withdraw(ctx context.Context, boxes []string, keeper ident.Acc
 		return err
 	}
 	if !o.IsSignedBy(keeper) {
-		return refuse("part.no.not-signed")
+		return i18n.NewError("part.no.not-signed")
 	}
 	for err == nil && o.IsSignedBy(keeper) { // keepers who signed at the same time may have opened duplicate split requests
 		if _, err = p.propose(ctx, circlestate.Command{DropPetition: &circlestate.DropPetition{ID: o.petitionID, Account: keeper}}); err == nil {
@@ -127,7 +127,7 @@ func (p *Manager) placeReplica(ctx context.Context, space ident.ShardID, owner A
 			return err
 		}
 	}
-	return refuse("part.no.nobody-takes", "name", owner.Name)
+	return i18n.NewError("part.no.nobody-takes", "name", owner.Name)
 }
 
 // nextPlacementCommand returns the next command needed to get a replica of a space onto one of the
@@ -141,7 +141,7 @@ func nextPlacementCommand(v circlestate.View, space ident.ShardID, owner Affecte
 		return v.Roster().IsActive(b.ID) && !settings.IsRetiring && !slices.Contains(settings.RefusedAccounts, s.Owner)
 	})
 	if i < 0 {
-		return c, refuse("part.no.nobody-takes", "name", owner.Name)
+		return c, i18n.NewError("part.no.nobody-takes", "name", owner.Name)
 	}
 	if s.WantedCopies() == 1 {
 		s.Copies = 2

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/i18n"
 	"redhen/appliance/public/domain"
 )
 
@@ -19,14 +20,14 @@ type fakeFreeDomainProvider struct {
 
 func (g *fakeFreeDomainProvider) NewCaptcha(context.Context) (domain.Captcha, error) {
 	if g.offline {
-		return domain.Captcha{}, &domain.SettingError{}
+		return domain.Captcha{}, i18n.NewError("domain.")
 	}
 	return domain.Captcha{ID: "p1", PNG: []byte("\x89PNG\r\n\x1a\n")}, nil
 }
 
 func (g *fakeFreeDomainProvider) StartSignup(_ context.Context, f domain.SignupRequest) error {
 	if f.CaptchaID != "p1" || f.CaptchaSolution != "12H45" {
-		return &domain.SettingError{}
+		return i18n.NewError("domain.")
 	}
 	g.pendingRequest = &domain.PendingSignup{Domain: f.Domain + ".dedyn.io", Email: f.Email, StartedAt: time.Now()}
 	return nil

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
 	"redhen/appliance/public/domain"
 )
 
@@ -30,7 +31,7 @@ func (n *fakePublicDomain) PublicName() (api.DomainStatus, error) {
 
 func (n *fakePublicDomain) SetPublicName(_ context.Context, s domain.Settings) error {
 	if s.Provider == domain.ProviderDeSEC && s.Token != "right" {
-		return &domain.SettingError{}
+		return i18n.NewError("domain.")
 	}
 	n.settings = &s
 	return nil

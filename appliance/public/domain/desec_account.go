@@ -47,7 +47,7 @@ type captchaSolution struct {
 
 // register requests a new account together with a domain. The account becomes active when the user
 // opens the link in the confirmation email. A user who already has an account gets no email, and
-// desec.io does not report that. The error is a *SettingError if the user can correct the input.
+// desec.io does not report that. The error is an *i18n.Error if the user can correct the input.
 func (a desecAccountClient) register(ctx context.Context, r registrationRequest) error {
 	code, body, err := a.withToken("").doRequest(ctx, "POST", "/auth/", r)
 	if err != nil || code < 300 {

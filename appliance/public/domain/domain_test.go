@@ -20,6 +20,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/miekg/dns"
 
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/provision/roster"
@@ -429,7 +430,7 @@ func TestSettings_RejectsInvalidValues(t *testing.T) {
 		change(&s)
 		s.normalize()
 		err := s.validate()
-		if e, ok := errors.AsType[*SettingError](err); !ok || !strings.HasSuffix(e.Error(), "Nothing was changed.") {
+		if e, ok := errors.AsType[*i18n.Error](err); !ok || !strings.HasSuffix(e.Error(), "Nothing was changed.") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -443,7 +444,7 @@ func TestSetSettings_StoresNothingIfTokenRejected(t *testing.T) {
 	w := newTestEnv(t)
 	w.providerErr = ErrTokenRejected
 	err := w.newManager(w.boxes[0]).SetSettings(t.Context(), Settings{Domain: "hens.dedyn.io", Provider: ProviderDeSEC, Token: "t"})
-	if e, ok := errors.AsType[*SettingError](err); !ok || !strings.Contains(e.Error(), "desec.io refuses") {
+	if e, ok := errors.AsType[*i18n.Error](err); !ok || !strings.Contains(e.Error(), "desec.io refuses") {
 		t.Errorf("%v", err)
 	}
 	if len(w.vault.entries) != 0 {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"redhen/appliance/i18n"
 	"redhen/provision/atomicfile"
 )
 
@@ -67,7 +68,7 @@ func expandFreeDomain(typed string) string {
 
 // StartSignup registers a desec.io account with a free domain. Provided that [Manager.Run] is
 // running, the domain becomes the circle's soon after the user opens the link in the confirmation
-// email. Invalid input and provider failures are returned as *SettingError.
+// email. Invalid input and provider failures are returned as *i18n.Error.
 func (d *Manager) StartSignup(ctx context.Context, f SignupRequest) error {
 	name := expandFreeDomain(f.Domain)
 	if !isValidDomain(name) {
@@ -83,9 +84,9 @@ func (d *Manager) StartSignup(ctx context.Context, f SignupRequest) error {
 	return d.saveSignup(&w)
 }
 
-// signupError converts an error from the provider to a *SettingError that can be shown to the user.
+// signupError converts an error from the provider to an *i18n.Error that can be shown to the user.
 func (d *Manager) signupError(name string, err error) error {
-	if settingErr, ok := errors.AsType[*SettingError](err); ok {
+	if settingErr, ok := errors.AsType[*i18n.Error](err); ok {
 		return settingErr
 	}
 	d.cfg.Logger.Info("cannot sign up for a free domain", "name", name, "err", err)

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"redhen/appliance/i18n"
 )
 
 // fakeDeSEC imitates desec.io as its documentation describes it. It has one account, which becomes
@@ -118,8 +120,8 @@ func TestSignup_CompletesAfterConfirmation(t *testing.T) {
 		{SignupRequest{"foxes", "anna@example.org", "p1", "12H45"}, "taken"},
 		{SignupRequest{"the hens", "anna@example.org", "p1", "12H45"}, "no-name"},
 	} {
-		var got *SettingError
-		if err := d.StartSignup(t.Context(), c.f); !errors.As(err, &got) || got.code != c.want {
+		var got *i18n.Error
+		if err := d.StartSignup(t.Context(), c.f); !errors.As(err, &got) || got.Code() != c.want {
 			t.Errorf("%+v: %v, want %q", c.f, err, c.want)
 		}
 	}
@@ -175,12 +177,12 @@ func TestUseExistingAccount_CreatesToken(t *testing.T) {
 	srv := httptest.NewServer(o)
 	defer srv.Close()
 	d := newTestEnv(t).newSignupManager(srv.URL)
-	var got *SettingError
-	if err := d.UseExistingAccount(t.Context(), "hens", o.email, "wrong"); !errors.As(err, &got) || got.code != "login" {
+	var got *i18n.Error
+	if err := d.UseExistingAccount(t.Context(), "hens", o.email, "wrong"); !errors.As(err, &got) || got.Code() != "login" {
 		t.Errorf("a wrong password: %v", err)
 	}
 	o.requiresTwoFactor = true
-	if err := d.UseExistingAccount(t.Context(), "hens", o.email, "w"); !errors.As(err, &got) || got.code != "two-steps" {
+	if err := d.UseExistingAccount(t.Context(), "hens", o.email, "w"); !errors.As(err, &got) || got.Code() != "two-steps" {
 		t.Errorf("an account with a second proof: %v", err)
 	}
 	o.requiresTwoFactor = false

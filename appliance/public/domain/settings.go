@@ -50,21 +50,9 @@ type Settings struct {
 	CredentialsSetAt int64 `json:"since,omitempty"`  // when Token and TSIGSecret were set, in Unix milliseconds
 }
 
-// SettingError describes a problem with the settings in a form that can be shown to a user.
-type SettingError struct {
-	code string // selects the translated message with the key "domain." + code
-	args []any
-}
-
-// Error returns the message in English.
-func (e *SettingError) Error() string { return e.Translate(nil) }
-
-// Translate returns the message in the user's language.
-func (e *SettingError) Translate(w *i18n.Translator) string {
-	return w.Translate("domain."+e.code, e.args...)
-}
-
-func newSettingError(code string, args ...any) error { return &SettingError{code, args} }
+// newSettingError returns an [*i18n.Error] that describes a problem with the settings. Its message
+// has the key "domain." + code.
+func newSettingError(code string, args ...any) error { return i18n.NewError("domain."+code, args...) }
 
 const (
 	settingsVaultEntry     = "domain/settings"
@@ -105,7 +93,7 @@ func (s *Settings) normalize() {
 	}
 }
 
-// validate returns a [SettingError] if the settings are invalid.
+// validate returns an [i18n.Error] if the settings are invalid.
 func (s *Settings) validate() error {
 	for _, f := range append([]string{s.Token, s.NameServer, s.TSIGKeyName, s.TSIGSecret, s.ACMEDirectoryURL, s.Email}, s.Resolvers...) {
 		if len(f) > maxFieldLength || strings.ContainsAny(f, "\r\n\x00") {
@@ -175,7 +163,7 @@ func (d *Manager) Settings() (s Settings, ok bool, err error) {
 }
 
 // SetSettings verifies the credentials with the provider and stores the settings. If the provider
-// offers the domain for free, the domain is registered. The error is a *SettingError or an error
+// offers the domain for free, the domain is registered. The error is an *i18n.Error or an error
 // from writing the circle state.
 func (d *Manager) SetSettings(ctx context.Context, s Settings) error {
 	s.normalize()

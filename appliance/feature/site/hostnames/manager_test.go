@@ -222,8 +222,8 @@ func domainInputCases() map[string]string {
 func TestNormalizeDomain_UserInput(t *testing.T) {
 	for input, want := range domainInputCases() {
 		got, err := normalizeDomain(input, testCircleDomain)
-		if r, ok := errors.AsType[*InvalidDomainError](err); ok {
-			got = strings.TrimPrefix(r.MessageKey, "hosts.typed.")
+		if r, ok := errors.AsType[*i18n.Error](err); ok {
+			got = strings.TrimPrefix(r.Key, "hosts.typed.")
 		}
 		if got != want {
 			t.Errorf("%q: %q, want %q", input, got, want)

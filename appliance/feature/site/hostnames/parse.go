@@ -15,25 +15,9 @@ import (
 
 const maxInputBytes = 2048 // maximum length of user input in bytes
 
-// InvalidDomainError explains why user input cannot be the domain of a site.
-type InvalidDomainError struct {
-	// MessageKey and MessageArgs specify the message, in the form that [i18n.Translator.Translate]
-	// accepts.
-	MessageKey  string
-	MessageArgs []any
-}
-
-// Error returns the message in English.
-func (r *InvalidDomainError) Error() string { return r.Translate(nil) }
-
-// Translate returns the message in the language of w.
-func (r *InvalidDomainError) Translate(w *i18n.Translator) string {
-	return w.Translate(r.MessageKey, r.MessageArgs...)
-}
-
 // ParseDomain converts user input to a domain in the form that [site.Sites.AddDomain] accepts. For
 // example, "https://WWW.Eggs.example/" yields www.eggs.example. Any error is an
-// [InvalidDomainError].
+// [i18n.Error].
 func (h *Manager) ParseDomain(input string) (string, error) {
 	circleDomain := h.CircleDomain()
 	name, err := normalizeDomain(input, circleDomain)
@@ -41,7 +25,7 @@ func (h *Manager) ParseDomain(input string) (string, error) {
 		return "", err
 	}
 	if h.isOverDomainLimit(name, circleDomain) {
-		return "", &InvalidDomainError{"hosts.typed.many", []any{"most", MaxCustomDomains}}
+		return "", i18n.NewError("hosts.typed.many", "most", MaxCustomDomains)
 	}
 	return name, nil
 }
@@ -52,13 +36,13 @@ func normalizeDomain(input, circleDomain string) (string, error) {
 	suffix, official := publicsuffix.PublicSuffix(name)
 	switch {
 	case circleDomain == "":
-		return "", &InvalidDomainError{MessageKey: "hosts.typed.no-circle"}
+		return "", i18n.NewError("hosts.typed.no-circle")
 	case err != nil || circlestate.CheckDomain(name) != nil || official && suffix == name:
-		return "", &InvalidDomainError{MessageKey: "hosts.typed.no-name"}
+		return "", i18n.NewError("hosts.typed.no-name")
 	case isWithinDomain(name, circleDomain):
-		return "", &InvalidDomainError{"hosts.typed.circle", []any{"name", DisplayDomain(name), "circle", circleDomain}}
+		return "", i18n.NewError("hosts.typed.circle", "name", DisplayDomain(name), "circle", circleDomain)
 	case slices.ContainsFunc([]string{"local", "localhost", "lan", "home", "internal", "arpa", "onion", "fritz.box"}, func(top string) bool { return isWithinDomain(name, top) }):
-		return "", &InvalidDomainError{"hosts.typed.home", []any{"name", DisplayDomain(name)}}
+		return "", i18n.NewError("hosts.typed.home", "name", DisplayDomain(name))
 	}
 	return name, nil
 }

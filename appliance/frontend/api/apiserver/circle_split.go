@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/http"
 
-	"redhen/appliance/circle/circlesplit"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
@@ -42,7 +41,7 @@ func (s *server) splitHandler(do func(context.Context, api.SplitRequest, ident.A
 // toSplitAPIError converts a refusal of package circlesplit to an Error. It returns other errors
 // unchanged.
 func toSplitAPIError(err error) error {
-	if refusal, ok := errors.AsType[*circlesplit.RefusedError](err); ok {
+	if refusal, ok := errors.AsType[*i18n.Error](err); ok {
 		return &api.Error{Code: refusal.Code(), Message: refusal.Error()}
 	}
 	return err

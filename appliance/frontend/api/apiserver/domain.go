@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
 	"redhen/appliance/public/domain"
 )
 
@@ -16,7 +17,7 @@ func (s *server) registerDomainRoutes(handle func(string, func(*http.Request) (a
 			return nil, err
 		}
 		err := s.Domain.SetPublicName(r.Context(), in)
-		if e, ok := errors.AsType[*domain.SettingError](err); ok {
+		if e, ok := errors.AsType[*i18n.Error](err); ok {
 			err = &api.Error{Code: "name", Message: e.Error()}
 		}
 		return nil, err

@@ -13,6 +13,7 @@ import (
 
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/i18n"
 	"redhen/appliance/public/domain"
 	"redhen/provision/ident"
 )
@@ -159,7 +160,7 @@ func (p *Pages) handleSetDomain(q *page.Request) error {
 	defer cancel()
 	s := settingsFromForm(f)
 	err = p.DomainManager.SetPublicName(ctx, s)
-	if settingErr, ok := errors.AsType[*domain.SettingError](err); ok {
+	if settingErr, ok := errors.AsType[*i18n.Error](err); ok {
 		f.Error = settingErr.Translate(q.Translator)
 		return rerender(f)
 	}

@@ -7,11 +7,12 @@ import (
 	"time"
 
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/i18n"
 	"redhen/appliance/public/domain"
 )
 
 // FreeDomainRegistrar registers a free domain name at desec.io, together with the account that the
-// name needs. [domain.Manager] implements it. Its methods return a *[domain.SettingError] for input
+// name needs. [domain.Manager] implements it. Its methods return an *[i18n.Error] for input
 // that the user can correct.
 type FreeDomainRegistrar interface {
 	NewCaptcha(ctx context.Context) (domain.Captcha, error)
@@ -105,7 +106,7 @@ func (p *Pages) submitFreeDomainForm(q *page.Request, rerender func(*page.Form) 
 	ctx, cancel := context.WithTimeout(q.R.Context(), dnsProviderTimeout)
 	defer cancel()
 	err = action(ctx, f)
-	if settingErr, ok := errors.AsType[*domain.SettingError](err); ok {
+	if settingErr, ok := errors.AsType[*i18n.Error](err); ok {
 		f.Error = settingErr.Translate(q.Translator)
 		return rerender(f)
 	}

@@ -89,7 +89,7 @@ func (p *Pages) renderSplitPreview(q *page.Request, f *page.Form) error {
 		Preview: o, LeavingText: o.LeavingBoxes.Translate(q.Translator), StayingText: o.StayingBoxes.Translate(q.Translator), SignersText: o.DescribeSigners(q.Translator),
 		NeedsUserSignature: o.NeedsSignatureFrom(q.User.Account), UserHasSigned: o.IsSignedBy(q.User.Account), FilesOnOneSideOnly: newFilesOnOneSideOnly(q, o),
 	}
-	if refusal, ok := errors.AsType[*circlesplit.RefusedError](o.CheckCanSign(q.Translator)); ok {
+	if refusal, ok := errors.AsType[*i18n.Error](o.CheckCanSign(q.Translator)); ok {
 		body.BlockedReason = refusal.Translate(q.Translator)
 	}
 	if o.HasSignatures() {

@@ -9,6 +9,7 @@ import (
 	"redhen/appliance/feature/site/hostnames"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -118,7 +119,7 @@ func (q *siteRequest) addDomain(f *page.Form) error {
 	if err == nil {
 		err = q.Sites.AddDomain(q.R.Context(), q.User.Account, q.site.Name, name)
 	}
-	switch refusal, refused := errors.AsType[*hostnames.InvalidDomainError](err); {
+	switch refusal, refused := errors.AsType[*i18n.Error](err); {
 	case refused:
 		f.Errors["domain"] = refusal.Translate(q.Translator)
 	case errors.Is(err, site.ErrDomainTaken):
