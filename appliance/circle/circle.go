@@ -30,6 +30,7 @@ import (
 	"redhen/appliance/account"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
+	"redhen/provision/p2p/sleep"
 	"redhen/provision/pair"
 	"redhen/provision/roster"
 	"redhen/provision/text/translit"
@@ -227,10 +228,8 @@ func (c *Circle) waitForQuorum(ctx context.Context) error {
 		if time.Now().After(deadline) {
 			return ErrNoQuorum
 		}
-		select {
-		case <-time.After(commitTimeout / 50):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := sleep.For(ctx, commitTimeout/50); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/p2p/sleep"
 	"redhen/provision/roster"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -65,11 +66,11 @@ func (c *Circle) Retire(ctx context.Context, onProgress func(RetireProgress)) er
 // has retired, when it is not retiring or the retirement is cancelled, and when ctx is done.
 func (c *Circle) ResumeRetire(ctx context.Context) error {
 	for c.IsClaimed() && !c.isCaughtUp(ctx) { // the local state may not show yet that the retirement has begun
-		if sleepPollInterval(ctx) != nil {
+		if sleep.For(ctx, retirePollInterval) != nil {
 			return nil
 		}
 	}
-	for !c.retireCalled.Load() && c.isRetiring() && sleepPollInterval(ctx) == nil {
+	for !c.retireCalled.Load() && c.isRetiring() && sleep.For(ctx, retirePollInterval) == nil {
 		l, err := c.retireProgress(ctx)
 		if err == nil && l == (RetireProgress{}) && c.findSpacePlacedOnThisBox() == "" && c.isRetiring() {
 			attemptCtx, cancel := context.WithTimeout(ctx, commitTimeout)
@@ -197,7 +198,7 @@ func (c *Circle) waitForPendingChanges(ctx context.Context, onProgress func(Reti
 		if onProgress(l); time.Now().After(deadline) {
 			return fmt.Errorf("%w: %d changes", ErrUnreplicatedChanges, l.PendingChanges)
 		}
-		if err := sleepPollInterval(ctx); err != nil {
+		if err := sleep.For(ctx, retirePollInterval); err != nil {
 			return err
 		}
 	}
@@ -216,7 +217,7 @@ func (c *Circle) waitForReplicasToMove(ctx context.Context, onProgress func(Reti
 		if space := c.findSpacePlacedOnThisBox(); space != "" && time.Now().After(deadline) {
 			return fmt.Errorf("%w: %s", ErrNoBoxForReplica, space)
 		}
-		if err := sleepPollInterval(ctx); err != nil {
+		if err := sleep.For(ctx, retirePollInterval); err != nil {
 			return err
 		}
 	}
@@ -236,15 +237,6 @@ func (c *Circle) findSpacePlacedOnThisBox() (name string) {
 		return nil
 	})
 	return name
-}
-
-func sleepPollInterval(ctx context.Context) error {
-	select {
-	case <-time.After(retirePollInterval):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 func (c *Circle) setRetiring(ctx context.Context, retiring bool) error {

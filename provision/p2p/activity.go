@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
+
+	"redhen/provision/p2p/sleep"
 )
 
 // A connection that receives data in every heartbeat interval is known to be alive, so most of its
@@ -41,7 +43,7 @@ func (h *Host) ForceHeartbeats() {
 // ctx is done first.
 func (h *Host) waitForNextHeartbeat(ctx context.Context, st *connState) bool {
 	last := time.Now()
-	for wait, skipped := h.cfg.HeartbeatInterval, false; sleepCtx(ctx, wait); skipped = true {
+	for wait, skipped := h.cfg.HeartbeatInterval, false; sleep.For(ctx, wait) == nil; skipped = true {
 		h.mu.Lock()
 		wait = time.Until(st.lastActivity.Add(h.cfg.HeartbeatInterval + h.cfg.HeartbeatInterval/4))
 		forced := time.Since(h.heartbeatsForcedAt) < forcedHeartbeatCount*h.cfg.HeartbeatInterval || time.Since(st.startedAt) < warmupHeartbeatCount*h.cfg.HeartbeatInterval

@@ -15,6 +15,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p/netaddr"
+	"redhen/provision/p2p/sleep"
 	"redhen/provision/wire"
 )
 
@@ -174,7 +175,7 @@ func (h *Host) runHeartbeatLoop(ctx context.Context, c network.Conn, st *connSta
 		}
 		// The peer refused or ended the heartbeat stream. It may not know yet that this box is a
 		// member, so keep the connection and retry.
-		sleepCtx(ctx, h.cfg.HeartbeatInterval)
+		_ = sleep.For(ctx, h.cfg.HeartbeatInterval)
 	}
 }
 
@@ -300,16 +301,4 @@ func remoteQUICAddr(s Stream) netip.AddrPort {
 func isTimeout(err error) bool {
 	e, ok := errors.AsType[net.Error](err)
 	return ok && e.Timeout() || errors.Is(err, context.DeadlineExceeded)
-}
-
-// sleepCtx waits for d. It returns false if ctx is done first.
-func sleepCtx(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"redhen/provision/p2p/localname"
 	"redhen/provision/p2p/netaddr"
+	"redhen/provision/p2p/sleep"
 )
 
 const (
@@ -30,7 +31,7 @@ func (h *Host) runMDNSDiscovery(ctx context.Context) {
 		}
 		errorLogged = err != nil
 		startedAt := time.Now()
-		for localname.AddrFingerprint() == network && (err == nil || time.Since(startedAt) < mdnsRetryDelay) && sleepCtx(ctx, localname.AddrPollInterval) {
+		for localname.AddrFingerprint() == network && (err == nil || time.Since(startedAt) < mdnsRetryDelay) && sleep.For(ctx, localname.AddrPollInterval) == nil {
 		}
 		s.Close()
 	}

@@ -11,6 +11,7 @@ import (
 	"redhen/provision/p2p/addrbook"
 	"redhen/provision/p2p/netaddr"
 	"redhen/provision/p2p/portmap"
+	"redhen/provision/p2p/sleep"
 )
 
 // Reachability describes what a box knows about its own connectivity to and from the internet.
@@ -48,7 +49,7 @@ func (h *Host) runReachabilityChecks(ctx context.Context) {
 		case <-ctx.Done():
 		case <-t.C:
 		case <-h.reachabilitySignal:
-			sleepCtx(ctx, time.Second) // wait for the rest of a burst of changes
+			_ = sleep.For(ctx, time.Second) // wait for the rest of a burst of changes
 		}
 		t.Stop()
 	}

@@ -15,6 +15,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p/relayauth"
+	"redhen/provision/p2p/sleep"
 	"redhen/provision/roster"
 	"redhen/provision/wire"
 )
@@ -164,7 +165,7 @@ func (m meteredStream) chargeBytes(n int) error {
 // that have not proved membership of an allowed circle, and resets the relayed connections of
 // circles that have used up their daily byte quota.
 func (h *Host) enforceRelayLimits(ctx context.Context) {
-	for sleepCtx(ctx, relayAuthTimeout/3) {
+	for sleep.For(ctx, relayAuthTimeout/3) == nil {
 		for _, c := range h.libp2pHost.Network().Conns() {
 			box := toBoxID(c.RemotePeer())
 			switch {

@@ -3,6 +3,8 @@ package pair
 import (
 	"context"
 	"time"
+
+	"redhen/provision/p2p/sleep"
 )
 
 const (
@@ -15,10 +17,8 @@ const (
 // is done.
 func (d *Inviter) Run(ctx context.Context) error {
 	for {
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, clockCheckInterval) != nil {
 			return nil
-		case <-time.After(clockCheckInterval):
 		}
 		d.mu.Lock()
 		d.now()

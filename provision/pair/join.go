@@ -13,6 +13,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
+	"redhen/provision/p2p/sleep"
 	"redhen/provision/roster"
 	"redhen/provision/ticket"
 	"redhen/provision/wire"
@@ -181,10 +182,7 @@ func (j *Joiner) joinWithRetry(ctx context.Context, targets []p2p.PairingTarget)
 		} else if (n+1)%len(targets) > 0 {
 			continue // try the next route without delay
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(wait):
-		}
+		_ = sleep.For(ctx, wait)
 		wait = min(2*wait, maxRetryDelay)
 	}
 }

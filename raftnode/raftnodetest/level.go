@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"redhen/provision/p2p/sleep"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -47,10 +48,8 @@ func (c *Circle) RaiseFormatLevel(ctx context.Context, level uint64) error {
 	}
 	for _, b := range c.RunningBoxes() {
 		for b.Node.Level() < level {
-			select {
-			case <-time.After(50 * time.Millisecond):
-			case <-ctx.Done():
-				return fmt.Errorf("level %d at %s: %w", level, b.Name, ctx.Err())
+			if err := sleep.For(ctx, 50*time.Millisecond); err != nil {
+				return fmt.Errorf("level %d at %s: %w", level, b.Name, err)
 			}
 		}
 	}

@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/p2p/sleep"
 	"redhen/provision/roster"
 	"redhen/provision/statedir"
 	"redhen/raftnode"
@@ -327,10 +328,8 @@ func (b *Box) waitUntilDrained(ctx context.Context, all bool) error {
 		if !busy {
 			return nil
 		}
-		select {
-		case <-time.After(time.Second):
-		case <-ctx.Done():
-			return fmt.Errorf("%s retires: %w", b.Name, ctx.Err())
+		if err := sleep.For(ctx, time.Second); err != nil {
+			return fmt.Errorf("%s retires: %w", b.Name, err)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/p2p/sleep"
 	"redhen/provision/statedir"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
@@ -203,10 +204,8 @@ func (s *scriptRunner) waitUntil(ctx context.Context, l commandLine, ok func() (
 		if good && err == nil {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, 200*time.Millisecond) != nil {
 			return fmt.Errorf("not in time: %s (%v)", strings.Join(l.words, " "), err)
-		case <-time.After(200 * time.Millisecond):
 		}
 	}
 }

@@ -24,6 +24,7 @@ import (
 
 	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
+	"redhen/provision/p2p/sleep"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -164,10 +165,8 @@ func (b *Store) syncWithCircle(ctx context.Context) error {
 		if out.Code != circlestate.VersionConflict {
 			pause = backgroundSyncTimeout
 		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("sync logouts with the circle: %s: %w", out.Code, ctx.Err())
-		case <-time.After(pause):
+		if err := sleep.For(ctx, pause); err != nil {
+			return fmt.Errorf("sync logouts with the circle: %s: %w", out.Code, err)
 		}
 	}
 }

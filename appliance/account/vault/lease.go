@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"redhen/provision/p2p/sleep"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -42,10 +43,8 @@ func (v *Vault) AcquireLease(ctx context.Context, name string) (*Lease, error) {
 			abandoned := Lease{vault: v, name: leaseNamePrefix + name, holderID: held.Holder}
 			_ = abandoned.propose(ctx, 0) // the next attempt shows whether this worked
 		}
-		select {
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		case <-time.After(leasePollInterval):
+		if err := sleep.For(ctx, leasePollInterval); err != nil {
+			return nil, err
 		}
 	}
 }
@@ -83,10 +82,8 @@ func (l *Lease) propose(ctx context.Context, d time.Duration) error {
 // renewLoop renews the lease periodically until ctx is done.
 func (l *Lease) renewLoop(ctx context.Context) {
 	for {
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, leaseDuration/3) != nil {
 			return
-		case <-time.After(leaseDuration / 3):
 		}
 		attemptCtx, cancel := context.WithTimeout(ctx, leaseDuration/3)
 		if err := l.propose(attemptCtx, leaseDuration); err != nil && ctx.Err() == nil {

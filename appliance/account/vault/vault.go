@@ -27,6 +27,7 @@ import (
 	"golang.org/x/crypto/chacha20poly1305"
 
 	"redhen/provision/ident"
+	"redhen/provision/p2p/sleep"
 	"redhen/provision/wire"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
@@ -198,10 +199,8 @@ func retryOnConflict(ctx context.Context, attempt func() error) error {
 		if err := attempt(); !errors.Is(err, errConflict) || wait > 10*time.Second {
 			return err
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(wait):
+		if err := sleep.For(ctx, wait); err != nil {
+			return err
 		}
 	}
 }

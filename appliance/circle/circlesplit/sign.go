@@ -9,6 +9,7 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
+	"redhen/provision/p2p/sleep"
 	"redhen/provision/roster"
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/fsm/placement"
@@ -61,10 +62,8 @@ func (p *Manager) waitForSplit(ctx context.Context, box ident.BoxID) bool {
 		if b, _ := p.cfg.Circle.LatestRoster().Box(box); b.Status == roster.StatusSplitOff {
 			return true
 		}
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, splitPollInterval) != nil {
 			return false
-		case <-time.After(splitPollInterval):
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"
+	"redhen/provision/p2p/sleep"
 )
 
 // Run generates and fetches the thumbnails of the spaces that this box holds, and prefetches the
@@ -31,7 +32,7 @@ func (l *Library) Run(ctx context.Context) error {
 		}
 		select {
 		case <-circleChanged:
-			sleepContext(ctx, debounceDelay)
+			_ = sleep.For(ctx, debounceDelay)
 		case <-ctx.Done():
 		}
 	}
@@ -108,7 +109,7 @@ const (
 // notifications.
 func (l *Library) maintainSpace(ctx context.Context, fs *space.FS) {
 	var last syncPass
-	for wait, retryDelay := debounceDelay, minRetryDelay; sleepContext(ctx, wait); {
+	for wait, retryDelay := debounceDelay, minRetryDelay; sleep.For(ctx, wait) == nil; {
 		circleChanged := l.cfg.SpaceLocator.CircleChanged()
 		r, err := l.runSyncPass(ctx, fs, last)
 		last, wait = r, max(debounceDelay, scanPauseFactor*r.scanDuration)
@@ -128,17 +129,5 @@ func (l *Library) maintainSpace(ctx context.Context, fs *space.FS) {
 		case <-retry:
 		case <-ctx.Done():
 		}
-	}
-}
-
-// sleepContext waits for d. It returns false if ctx is done first.
-func sleepContext(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"redhen/appliance/feature/photos/thumbstore"
+	"redhen/provision/p2p/sleep"
 )
 
 func TestScheduler_ForegroundPreemptsBackground(t *testing.T) {
@@ -15,7 +16,7 @@ func TestScheduler_ForegroundPreemptsBackground(t *testing.T) {
 		work := func(ctx context.Context) error {
 			acquireSem(context.Background(), decoder)
 			defer releaseSem(decoder)
-			sleepContext(ctx, 10*time.Second)
+			_ = sleep.For(ctx, 10*time.Second)
 			return ctx.Err()
 		}
 		scheduler, start, done := newPriorityScheduler(), time.Now(), make(chan error)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"redhen/board/clock"
+	"redhen/provision/p2p/sleep"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -112,12 +113,7 @@ func (c *quorumTracker) recordConfirmation(startedAt time.Time) {
 // catch up with a majority of the circle again before it admits a visitor, so it sees any change to
 // a link that was committed before this call.
 func waitForQuorumCacheExpiry(ctx context.Context) error {
-	select {
-	case <-time.After(quorumCacheTTL):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return sleep.For(ctx, quorumCacheTTL)
 }
 
 // trustedNow returns the current time and whether it is reliable enough to decide if a share link

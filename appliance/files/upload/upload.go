@@ -26,6 +26,7 @@ import (
 
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"
+	"redhen/provision/p2p/sleep"
 	"redhen/raftnode/storage/manifest"
 )
 
@@ -236,10 +237,8 @@ func (u *Manager) ensureWorker(ctx context.Context, e *session) (*storeWorker, e
 		if candidate != nil && candidate.trySuspend() {
 			continue
 		}
-		select {
-		case <-time.After(MinIdleBeforeSuspend / 4):
-		case <-ctx.Done():
-			return nil, ctx.Err()
+		if err := sleep.For(ctx, MinIdleBeforeSuspend/4); err != nil {
+			return nil, err
 		}
 	}
 	return nil, ErrBusy

@@ -3,6 +3,8 @@ package page
 import (
 	"context"
 	"time"
+
+	"redhen/provision/p2p/sleep"
 )
 
 // commitTimeout is how long a page waits for the circle to commit a change. After that, the page
@@ -32,10 +34,8 @@ func (q *Request) WaitUntilVisible(isVisible func(context.Context) bool) {
 	ctx, cancel := context.WithTimeout(q.R.Context(), commitVisibilityTimeout)
 	defer cancel()
 	for !isVisible(ctx) {
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, commitVisibilityPollInterval) != nil {
 			return
-		case <-time.After(commitVisibilityPollInterval):
 		}
 	}
 }

@@ -14,6 +14,8 @@ import (
 
 	"github.com/mholt/acmez/v3"
 	"github.com/mholt/acmez/v3/acme"
+
+	"redhen/provision/p2p/sleep"
 )
 
 // The names under which [CustomDomainCerts] stores its data in the vault. The entries in the two
@@ -146,12 +148,7 @@ func (p vaultALPNSolver) Present(ctx context.Context, c acme.Challenge) error {
 	if err := p.vault.Put(ctx, domainEntryName(customDomainChallengesVaultDir, c.Identifier.Value), []byte(c.KeyAuthorization)); err != nil {
 		return err
 	}
-	select {
-	case <-time.After(challengePropagationDelay):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return sleep.For(ctx, challengePropagationDelay)
 }
 
 // CleanUp implements acmez.Solver. It deletes all challenge responses, including those left by a

@@ -8,6 +8,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
+	"redhen/provision/p2p/sleep"
 	"redhen/provision/pair"
 	"redhen/provision/seed"
 )
@@ -43,7 +44,7 @@ func (s *Setup) joinCircle(ctx context.Context, sd seed.Seed) {
 			return
 		}
 		s.cfg.Logger.Warn("cannot join circle from card settings", "err", err)
-		if !sleepContext(ctx, retryDelay) {
+		if sleep.For(ctx, retryDelay) != nil {
 			return
 		}
 	}
@@ -96,7 +97,7 @@ func (s *Setup) createCircle(ctx context.Context, sd seed.Seed) {
 			return
 		}
 		s.cfg.Logger.Warn("begin a circle by the card", "err", err)
-		if !sleepContext(ctx, retryDelay) {
+		if sleep.For(ctx, retryDelay) != nil {
 			return
 		}
 	}
@@ -133,7 +134,7 @@ func (s *Setup) handlePasswordResetRequest(ctx context.Context) {
 			s.setStage(StageAwaitingNewPassword, Message{key: "weak-reset"})
 			return
 		}
-		if !sleepContext(ctx, retryDelay) {
+		if sleep.For(ctx, retryDelay) != nil {
 			return
 		}
 	}

@@ -13,7 +13,6 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
-	"time"
 
 	"redhen/appliance/circle"
 	"redhen/appliance/i18n"
@@ -311,16 +310,4 @@ func (s *Setup) cancelWhenClaimed(ctx context.Context) (context.Context, context
 		}
 	}()
 	return ctx, cancel
-}
-
-// sleepContext waits for d. It returns false if ctx is done first.
-func sleepContext(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-t.C:
-		return true
-	}
 }

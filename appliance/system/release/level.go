@@ -9,6 +9,7 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/i18n"
 	"redhen/images/layout"
+	"redhen/provision/p2p/sleep"
 )
 
 // ErrTooOld means that the circle uses formats that this release cannot read. The box does
@@ -102,10 +103,8 @@ func (m *Manager) GuaranteedFormatLevel() uint64 {
 // box that is in no circle, a release is confirmed as soon as its web UI responds.
 func (m *Manager) waitForConfirmedFormatLevel(ctx context.Context) (uint64, error) {
 	for m.isReleaseOnTrial() {
-		select {
-		case <-ctx.Done():
-			return 0, fmt.Errorf("release on trial: %w", ctx.Err())
-		case <-time.After(time.Second):
+		if err := sleep.For(ctx, time.Second); err != nil {
+			return 0, fmt.Errorf("release on trial: %w", err)
 		}
 	}
 	return layout.FormatLevel, nil

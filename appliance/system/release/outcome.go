@@ -13,6 +13,7 @@ import (
 	"redhen/appliance/health/status"
 	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
+	"redhen/provision/p2p/sleep"
 	"redhen/provision/statedir"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -58,10 +59,8 @@ func (m *Manager) reportUpdateOutcome(ctx context.Context) {
 		return
 	}
 	for !m.tryReportUpdateOutcome(ctx, *m.lastAttempt) {
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, status.EventRetryDelay) != nil {
 			return
-		case <-time.After(status.EventRetryDelay):
 		}
 	}
 	m.attemptFileMu.Lock()

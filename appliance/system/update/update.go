@@ -20,6 +20,7 @@ import (
 	"redhen/images/layout"
 	"redhen/images/update/bundle"
 	"redhen/images/update/selfupdate"
+	"redhen/provision/p2p/sleep"
 )
 
 // Errors that [Updater.Install] returns, in addition to those of images/update/bundle and of
@@ -292,10 +293,8 @@ func (u *Updater) confirmWhenHealthy(ctx context.Context) error {
 			lastLogged = err.Error()
 			u.cfg.Logger.Info("update is not healthy yet", "err", err)
 		}
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, u.cfg.HealthCheckInterval) != nil {
 			return nil
-		case <-time.After(u.cfg.HealthCheckInterval):
 		}
 	}
 	if err := u.cfg.InstallTarget.Confirm(); err != nil {

@@ -19,6 +19,7 @@ import (
 	"redhen/appliance/system/firstboot"
 	"redhen/board/wifi"
 	"redhen/board/wifi/hotspot"
+	"redhen/provision/p2p/sleep"
 	"redhen/provision/seed"
 )
 
@@ -78,12 +79,8 @@ func (c *Controller) Run(ctx context.Context) error {
 		if !logged && !errors.Is(err, fs.ErrNotExist) {
 			c.cfg.Logger.Warn("cannot open wifi radio", "err", err)
 		}
-		t := time.NewTimer(radioPollInterval)
-		select {
-		case <-ctx.Done():
-			t.Stop()
+		if sleep.For(ctx, radioPollInterval) != nil {
 			return nil
-		case <-t.C:
 		}
 	}
 }

@@ -25,6 +25,7 @@ import (
 	"redhen/appliance/i18n"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/provision/atomicfile"
+	"redhen/provision/p2p/sleep"
 	"redhen/provision/qr"
 )
 
@@ -242,9 +243,7 @@ func (d *demoCircle) waitForReplication(ctx context.Context) error {
 			!slices.ContainsFunc(r.Spaces, func(s status.Space) bool { return !s.IsComplete() }) {
 			return nil
 		}
-		select {
-		case <-time.After(100 * time.Millisecond):
-		case <-ctx.Done():
+		if sleep.For(ctx, 100*time.Millisecond) != nil {
 			return fmt.Errorf("demo: the copies are not complete: %w\n%s", errors.Join(ctx.Err(), err), boxproc.FormatStatus(last))
 		}
 	}

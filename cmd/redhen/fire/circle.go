@@ -13,6 +13,7 @@ import (
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
 	"redhen/cmd/redhen/boxproc"
+	"redhen/provision/p2p/sleep"
 )
 
 // Timing of the scenarios. The timeouts are generous enough for slow machines.
@@ -79,7 +80,7 @@ func (s *scenario) approveJoin(ctx context.Context, inviter *boxproc.Box, name s
 				return w.VerificationWords, s.runCLI(ctx, inviter, "", nil, "invite", "--approve", name)
 			}
 		}
-		if err := pause(ctx, pollInterval); err != nil {
+		if err := sleep.For(ctx, pollInterval); err != nil {
 			return nil, fmt.Errorf("%s did not ask to join within %v: %w", name, pairingTimeout, err)
 		}
 	}
@@ -134,7 +135,7 @@ func (s *scenario) waitForStatus(ctx context.Context, box *boxproc.Box, cond fun
 		if err == nil {
 			last = current
 		}
-		if pause(ctx, pollInterval) != nil {
+		if sleep.For(ctx, pollInterval) != nil {
 			return fmt.Errorf("expected state not reached within %v at %s: %w\n%s", waitTimeout, box.StateDir, errors.Join(ctx.Err(), err), boxproc.FormatStatus(last))
 		}
 	}
@@ -154,14 +155,4 @@ func isFullyReplicated(r status.Report, houses []string) bool {
 		}
 	}
 	return len(r.Houses) == len(houses) && len(r.Spaces) > len(houses)
-}
-
-// pause waits for the duration d. It returns the context's error if ctx is done first.
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

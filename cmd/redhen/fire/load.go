@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"redhen/cmd/redhen/boxproc"
+	"redhen/provision/p2p/sleep"
 )
 
 // workload repeats an operation in the background until it is stopped, and collects statistics.
@@ -34,7 +35,7 @@ func startWorkload(ctx context.Context, interval time.Duration, step func(ctx co
 	l := &workload{cancel: cancel, done: make(chan struct{})}
 	go func() { // returns when ctx is done
 		defer close(l.done)
-		for i := 0; pause(ctx, interval) == nil; i++ {
+		for i := 0; sleep.For(ctx, interval) == nil; i++ {
 			l.runStep(ctx, i, step)
 		}
 	}()
@@ -148,7 +149,7 @@ func timeFirstWrites(ctx context.Context, client *davClient, ledger *writeLedger
 		if err == nil && copies >= 2 {
 			durable = time.Since(since)
 		}
-		if ctxErr := pause(ctx, 20*time.Millisecond); ctxErr != nil {
+		if ctxErr := sleep.For(ctx, 20*time.Millisecond); ctxErr != nil {
 			return 0, 0, fmt.Errorf("no write after the fire: %w", errors.Join(ctxErr, err))
 		}
 	}

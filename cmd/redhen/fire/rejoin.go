@@ -14,6 +14,7 @@ import (
 	"redhen/appliance/circle/drill"
 	"redhen/appliance/frontend/api"
 	"redhen/cmd/redhen/boxproc"
+	"redhen/provision/p2p/sleep"
 )
 
 // partitionedWriteCount is how many files each of two houses writes while it is partitioned from
@@ -140,7 +141,7 @@ func (s *scenario) waitForRejoinRequest(ctx context.Context, name string) error 
 		if slices.ContainsFunc(inv.PendingBoxes, func(w api.PendingBox) bool { return w.Box == name && w.IsRejoining }) {
 			return nil
 		}
-		if pause(ctx, pollInterval) != nil {
+		if sleep.For(ctx, pollInterval) != nil {
 			return fmt.Errorf("%s never asked to rejoin: %w", name, errors.Join(ctx.Err(), err))
 		}
 	}

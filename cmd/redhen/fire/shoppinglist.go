@@ -19,6 +19,7 @@ import (
 	"redhen/appliance/feature/site/templates"
 	"redhen/appliance/frontend/sitehost/access"
 	"redhen/cmd/redhen/boxproc"
+	"redhen/provision/p2p/sleep"
 )
 
 const (
@@ -89,7 +90,7 @@ func startShoppingList(ctx context.Context, keepers []keeperSession, survivor *b
 	for i, v := range sh.clients {
 		next := sh.clients[(i+1)%len(sh.clients)]
 		sh.group.Go(func() (err error) {
-			for err == nil && pause(runCtx, addItemInterval) == nil {
+			for err == nil && sleep.For(runCtx, addItemInterval) == nil {
 				select {
 				case <-v.turnToken:
 					err = sh.addNextItem(ctx, v)
@@ -230,7 +231,7 @@ func (v *shoppingListClient) fetchUpdates(ctx context.Context) (map[string]int, 
 // box was killed, is durable in two houses. It prints how soon after fireTime the list worked at
 // the surviving houses. It returns an error if any page load or write failed.
 func (sh *shoppingList) stopAndReport(ctx context.Context, s *scenario, fireTime time.Time) error {
-	for sh.lastDurableAddNanos.Load() < fireTime.UnixNano() && time.Since(fireTime) < time.Minute && pause(ctx, addItemInterval) == nil {
+	for sh.lastDurableAddNanos.Load() < fireTime.UnixNano() && time.Since(fireTime) < time.Minute && sleep.For(ctx, addItemInterval) == nil {
 	}
 	sh.stopClients()
 	if err := sh.group.Wait(); err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"redhen/appliance/health/status"
 	"redhen/cmd/redhen/boxproc"
+	"redhen/provision/p2p/sleep"
 )
 
 // survivorWriteCount is how many files the two-house scenario writes at the surviving house after
@@ -164,7 +165,7 @@ func (s *scenario) declareHouseLost(ctx context.Context, box *boxproc.Box, house
 	start := time.Now()
 	for {
 		err := s.runCLI(ctx, box, password, nil, "takeover", house, "--keeper", keeper)
-		if err == nil || time.Since(start) > pairingTimeout || pause(ctx, time.Second) != nil {
+		if err == nil || time.Since(start) > pairingTimeout || sleep.For(ctx, time.Second) != nil {
 			return err
 		}
 	}

@@ -7,13 +7,14 @@ import (
 	"strings"
 	"sync"
 	"syscall"
-	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/transport"
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
+
+	"redhen/provision/p2p/sleep"
 )
 
 // simTCPTransport is a libp2p TCP transport on top of the simulated internet. libp2p's own upgrade
@@ -157,7 +158,7 @@ func (l *tcpListener) Addr() net.Addr { return net.TCPAddrFromAddrPort(l.local) 
 func (s *Machine) dialTCP(ctx context.Context, dst netip.AddrPort) (net.Conn, error) {
 	l, seenAs, p := s.resolveTCPRoute(dst)
 	if l == nil && p != nil {
-		if !sleepCtx(ctx, 2*p.latency()) {
+		if sleep.For(ctx, 2*p.latency()) != nil {
 			return nil, ctx.Err()
 		}
 		return nil, syscall.ECONNREFUSED
@@ -168,7 +169,7 @@ func (s *Machine) dialTCP(ctx context.Context, dst netip.AddrPort) (net.Conn, er
 	}
 	local := netip.AddrPortFrom(s.addr, s.net.randomPort())
 	forward, reverse := newTCPFlow(p, false), newTCPFlow(p, true)
-	if !sleepCtx(ctx, p.latency()) {
+	if sleep.For(ctx, p.latency()) != nil {
 		return nil, ctx.Err()
 	}
 	server := &tcpConn{local: l.local, remote: seenAs, in: forward, out: reverse}
@@ -181,7 +182,7 @@ func (s *Machine) dialTCP(ctx context.Context, dst netip.AddrPort) (net.Conn, er
 		return nil, ctx.Err()
 	}
 	client := &tcpConn{local: local, remote: dst, in: reverse, out: forward}
-	if !sleepCtx(ctx, p.latency()) {
+	if sleep.For(ctx, p.latency()) != nil {
 		client.Close()
 		return nil, ctx.Err()
 	}
@@ -226,16 +227,4 @@ func (s *Machine) resolveTCPRoute(dst netip.AddrPort) (*tcpListener, netip.AddrP
 	p.to = l.machine
 	p.recordWANAddrs()
 	return l, seenAs, p
-}
-
-// sleepCtx waits for d. It returns false if ctx is done first.
-func sleepCtx(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return ctx.Err() == nil
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -13,6 +13,8 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"redhen/provision/p2p/sleep"
 )
 
 // ServerPort is the UDP port on which routers listen for PCP requests.
@@ -75,12 +77,8 @@ func (c *Client) AddMapping(ctx context.Context, protocol string, port int) erro
 	renewDelay, err := c.renewMapping(ctx, want)
 	c.renewalWaitGroup.Go(func() { // exits on Close
 		for {
-			t := time.NewTimer(renewDelay)
-			select {
-			case <-c.ctx.Done():
-				t.Stop()
+			if sleep.For(c.ctx, renewDelay) != nil {
 				return
-			case <-t.C:
 			}
 			renewDelay, _ = c.renewMapping(c.ctx, want)
 		}

@@ -11,6 +11,7 @@ import (
 
 	"redhen/provision/p2p/netaddr"
 	"redhen/provision/p2p/pcp"
+	"redhen/provision/p2p/sleep"
 )
 
 // Mapper is a client for a router that forwards ports on request (UPnP, NAT-PMP or PCP).
@@ -70,7 +71,7 @@ func (k Manager) Run(ctx context.Context) {
 		cancel()
 		if err != nil {
 			k.OnStatus(StatusNoRouter, nil)
-			sleepCtx(ctx, rediscoveryInterval)
+			_ = sleep.For(ctx, rediscoveryInterval)
 			continue
 		}
 		k.maintainMappings(ctx, r)
@@ -112,7 +113,7 @@ func (k Manager) maintainMappings(ctx context.Context, r Mapper) {
 		if status != StatusRefused {
 			refusedFor = 0
 		}
-		if !sleepCtx(ctx, statusPollInterval) {
+		if sleep.For(ctx, statusPollInterval) != nil {
 			return
 		}
 		if p, ok := r.(discoveredMapper); ok && p.routeChanged() || k.wantsExtraPorts() != wantExtra {
@@ -136,16 +137,4 @@ func (k Manager) mappingStatus(r Mapper) (status Status, mapped []netip.AddrPort
 		}
 	}
 	return status, mapped
-}
-
-// sleepCtx waits for d. It returns false if ctx is done first.
-func sleepCtx(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

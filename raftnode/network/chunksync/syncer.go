@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/p2p/sleep"
 	"redhen/raftnode/network/transport"
 	"redhen/raftnode/storage/chunk"
 )
@@ -282,19 +283,8 @@ func (x *Syncer) retryWithBackoff(ctx context.Context, try func() (progress bool
 		if n == len(delays) {
 			return err
 		}
-		if err := sleepContext(ctx, delays[n]); err != nil {
+		if err := sleep.For(ctx, delays[n]); err != nil {
 			return err
 		}
-	}
-}
-
-func sleepContext(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	bolt "go.etcd.io/bbolt"
+
+	"redhen/provision/p2p/sleep"
 )
 
 // ReleaseUnusedPages returns the file's unused pages to the file system by punching holes, because
@@ -63,10 +65,8 @@ func (s *Store) lockAndWriteFreeList() error {
 // transactions. They write no free page list, because that would take disk space.
 func (s *Store) blockWriters(ctx context.Context) (tx *bolt.Tx, file *os.File, err error) {
 	for !s.dbMu.TryLock() { // poll, because a waiting Lock would block all new readers behind one slow reader
-		select {
-		case <-ctx.Done():
-			return nil, nil, ctx.Err()
-		case <-time.After(5 * time.Millisecond):
+		if err := sleep.For(ctx, 5*time.Millisecond); err != nil {
+			return nil, nil, err
 		}
 	}
 	defer s.dbMu.Unlock()

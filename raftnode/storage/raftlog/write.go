@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"redhen/provision/ident"
+	"redhen/provision/p2p/sleep"
 )
 
 // stagedRecord is a record that has been added to the pending batch but not yet applied to its
@@ -72,10 +73,7 @@ func (l *Log) commitBatchWithRetry(ctx context.Context, ws []Write) error {
 		if !l.diskFull.Swap(true) {
 			l.cfg.Logger.Warn("raft log is waiting for free disk space", "err", err)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(diskFullRetryInterval):
-		}
+		_ = sleep.For(ctx, diskFullRetryInterval)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"redhen/appliance/feature/site"
 	"redhen/appliance/public/certs"
 	"redhen/appliance/public/domain"
+	"redhen/provision/p2p/sleep"
 )
 
 const (
@@ -44,10 +45,8 @@ func (h *Manager) Run(ctx context.Context) error {
 		case <-changed:
 		case <-time.After(interval):
 		}
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, debounceDelay) != nil {
 			return nil
-		case <-time.After(debounceDelay):
 		}
 	}
 }

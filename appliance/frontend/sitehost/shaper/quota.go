@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"redhen/provision/atomicfile"
+	"redhen/provision/p2p/sleep"
 )
 
 const (
@@ -83,7 +84,7 @@ func (l *Shaper) MonthlyUsage() Usage {
 // monthly quota.
 func (l *Shaper) Run(ctx context.Context) error {
 	for ended := false; !ended; {
-		if ended = sleepContext(ctx, usageSaveInterval) != nil; !ended {
+		if ended = sleep.For(ctx, usageSaveInterval) != nil; !ended {
 			l.estimator.updateRate(false) // sample heartbeat round-trip times while the uplink is idle, as a baseline for detecting congestion
 		}
 		if err := l.quota.save(l.cfg.UsageFile); err != nil {

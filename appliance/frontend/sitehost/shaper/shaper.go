@@ -14,6 +14,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p/netaddr"
+	"redhen/provision/p2p/sleep"
 )
 
 // quantumBytes is the number of bytes that one visitor gets before it is another visitor's turn.
@@ -113,7 +114,7 @@ func (l *Shaper) WaitN(ctx context.Context, n int) error {
 	wait := max(l.uplinkFreeAt.Sub(now), 0)
 	l.uplinkFreeAt = now.Add(wait + time.Duration(n)*time.Second/time.Duration(rate))
 	l.mu.Unlock()
-	if err := sleepContext(ctx, wait); err != nil {
+	if err := sleep.For(ctx, wait); err != nil {
 		return err
 	}
 	l.quota.add(int64(n))
@@ -126,17 +127,5 @@ func (l *Shaper) WaitN(ctx context.Context, n int) error {
 func (l *Shaper) RecordSentBytes(to netip.Addr, n int) {
 	if IsExternal(to) {
 		l.estimator.totalBytes.Add(int64(n))
-	}
-}
-
-func sleepContext(ctx context.Context, d time.Duration) error {
-	if d <= 0 {
-		return ctx.Err()
-	}
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"redhen/appliance/feature/site"
+	"redhen/provision/p2p/sleep"
 )
 
 const (
@@ -139,7 +140,7 @@ func (a *shapedResponse) Write(b []byte) (int, error) {
 
 func (a *shapedResponse) waitForBandwidth(ctx context.Context, n int) error {
 	if !a.nextVideoSendTime.IsZero() {
-		if err := sleepContext(ctx, time.Until(a.nextVideoSendTime)); err != nil {
+		if err := sleep.For(ctx, time.Until(a.nextVideoSendTime)); err != nil {
 			return err
 		}
 		a.nextVideoSendTime = time.Now().Add(max(time.Until(a.nextVideoSendTime), -videoHeadStart) + time.Duration(n)*time.Second/videoBytesPerSecond)

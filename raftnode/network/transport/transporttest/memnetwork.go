@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/p2p/sleep"
 	"redhen/raftnode/network/transport"
 )
 
@@ -464,12 +465,7 @@ func (e *memEndpoint) failDial(ctx context.Context, to ident.BoxID, detectionDel
 
 // sleepUntil waits until t or until the box leaves.
 func (e *memEndpoint) sleepUntil(t time.Time) {
-	timer := time.NewTimer(time.Until(t))
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-e.ctx.Done():
-	}
+	_ = sleep.For(e.ctx, time.Until(t))
 }
 
 // frameDelivery is a frame that is in flight.
