@@ -145,15 +145,7 @@ func (c *Circle) RunningBoxes() []*Box {
 // AddBox starts a new box. The first box creates the circle. Each later box is admitted by the
 // first box that is up.
 func (c *Circle) AddBox(ctx context.Context, name, house string) (*Box, error) {
-	inviter := c.anyRunningBox()
-	b, err := c.StartBoxFromDisk(name, house)
-	switch {
-	case err != nil:
-		return nil, err
-	case inviter == nil:
-		return b, b.createCircle(ctx)
-	}
-	return b, b.joinCircle(ctx, inviter)
+	return c.AddBoxVia(ctx, c.anyRunningBox(), name, house)
 }
 
 // StartBoxFromDisk starts a box from the existing contents of its state directory, without creating

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 	"unicode"
-	"unicode/utf8"
 
 	"golang.org/x/text/unicode/norm"
 
@@ -171,7 +170,7 @@ func NumberedName(name string, n int) string {
 		ext = ""
 	}
 	suffix := " (" + strconv.Itoa(n) + ")"
-	return truncateUTF8(strings.TrimSuffix(name, ext), maxNameBytes-len(suffix)-len(ext)) + suffix + ext
+	return catalog.TruncateName(strings.TrimSuffix(name, ext), maxNameBytes-len(suffix)-len(ext)) + suffix + ext
 }
 
 // EnsureFolder creates a directory and all its parents, unless they exist. If a file has one of the
@@ -230,20 +229,9 @@ func SanitizePath(p string) string {
 			if len(ext) > 16 {
 				ext = ""
 			}
-			name = truncateUTF8(strings.TrimSuffix(name, ext), maxNameBytes-len(ext)) + ext
+			name = catalog.TruncateName(strings.TrimSuffix(name, ext), maxNameBytes-len(ext)) + ext
 		}
 		names[i] = name
 	}
 	return strings.Join(names, "/")
-}
-
-// truncateUTF8 shortens s to at most n bytes without splitting a character.
-func truncateUTF8(s string, n int) string {
-	if len(s) <= n {
-		return s
-	}
-	for n > 0 && !utf8.RuneStart(s[n]) {
-		n--
-	}
-	return s[:n]
 }

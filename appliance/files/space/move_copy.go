@@ -12,15 +12,8 @@ import (
 
 // Move renames or moves a file or directory. No content is copied.
 func (f *FS) Move(ctx context.Context, from, to string, opt MoveOptions) (WriteResult, error) {
-	src, err := f.resolveExisting(ctx, from)
+	src, dst, err := f.resolveSourceAndDest(ctx, from, to, opt.Overwrite)
 	if err != nil {
-		return WriteResult{}, err
-	}
-	dst, err := f.resolvePath(ctx, to)
-	if err != nil {
-		return WriteResult{}, err
-	}
-	if err := checkSourceAndDest(src, dst, opt.Overwrite); err != nil {
 		return WriteResult{}, err
 	}
 	if dst.collidingEntry != nil && dst.collidingEntry.Node == src.entry.Node { // only the letter case changes
@@ -35,6 +28,17 @@ func (f *FS) Move(ctx context.Context, from, to string, opt MoveOptions) (WriteR
 		op.OverwriteVersion = &dst.entry.Version
 	}
 	return f.writeAndRebindLocks(ctx, dst, op, opt.MinCopies, src.path, dst.path)
+}
+
+// resolveSourceAndDest resolves and checks the two paths of a move or copy. The source must exist.
+func (f *FS) resolveSourceAndDest(ctx context.Context, from, to string, overwrite bool) (src, dst resolvedPath, err error) {
+	if src, err = f.resolveExisting(ctx, from); err != nil {
+		return src, dst, err
+	}
+	if dst, err = f.resolvePath(ctx, to); err != nil {
+		return src, dst, err
+	}
+	return src, dst, checkSourceAndDest(src, dst, overwrite)
 }
 
 // checkSourceAndDest returns an error for a source and destination that make no sense for a move or
@@ -54,15 +58,8 @@ func checkSourceAndDest(src, dst resolvedPath, overwrite bool) error {
 // Copy copies a file, or a directory with all its files. The copies share the stored content, so no
 // bytes are copied. Copy is not atomic: if it is interrupted, a part of the directory may exist.
 func (f *FS) Copy(ctx context.Context, from, to string, opt CopyOptions) (WriteResult, error) {
-	src, err := f.resolveExisting(ctx, from)
+	src, dst, err := f.resolveSourceAndDest(ctx, from, to, opt.Overwrite)
 	if err != nil {
-		return WriteResult{}, err
-	}
-	dst, err := f.resolvePath(ctx, to)
-	if err != nil {
-		return WriteResult{}, err
-	}
-	if err := checkSourceAndDest(src, dst, opt.Overwrite); err != nil {
 		return WriteResult{}, err
 	}
 	return f.copyReplacing(ctx, src.path, *src.entry, dst, opt)

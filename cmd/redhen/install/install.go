@@ -248,21 +248,29 @@ func Uninstall(ctx context.Context, c Config) error {
 	case !c.fileExists(UnitPath):
 		return ErrNotInstalled
 	}
+	files := []string{"/etc/systemd/system/multi-user.target.wants/redhen.service", UnitPath, SysusersPath, SettingsPath, BinaryPath}
+	if err := c.removeService(ctx, "redhen.service", files); err != nil {
+		return err
+	}
+	c.printLine("The box is not installed any more. What it kept is still in %s: install it again, and it goes on. To give up its place in the circle, its friends say that it is gone.", StateDir)
+	return nil
+}
+
+// removeService stops and disables a systemd unit, removes the given files and reloads systemd. If
+// systemd is not running, it only removes the files.
+func (c *Config) removeService(ctx context.Context, unit string, files []string) error {
 	if c.fileExists(systemdRuntimeDir) {
-		if err := c.RunCommand(ctx, "systemctl", "disable", "--now", "redhen.service"); err != nil {
+		if err := c.RunCommand(ctx, "systemctl", "disable", "--now", unit); err != nil {
 			return err
 		}
 	}
-	for _, p := range []string{"/etc/systemd/system/multi-user.target.wants/redhen.service", UnitPath, SysusersPath, SettingsPath, BinaryPath} {
+	for _, p := range files {
 		if err := os.Remove(c.rootedPath(p)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("uninstall: %w", err)
 		}
 	}
 	if c.fileExists(systemdRuntimeDir) {
-		if err := c.RunCommand(ctx, "systemctl", "daemon-reload"); err != nil {
-			return err
-		}
+		return c.RunCommand(ctx, "systemctl", "daemon-reload")
 	}
-	c.printLine("The box is not installed any more. What it kept is still in %s: install it again, and it goes on. To give up its place in the circle, its friends say that it is gone.", StateDir)
 	return nil
 }

@@ -118,24 +118,12 @@ func UninstallRelay(ctx context.Context, c Config) error {
 	case !c.fileExists(RelayUnitPath):
 		return ErrNotInstalled
 	}
-	if c.fileExists(systemdRuntimeDir) {
-		if err := c.RunCommand(ctx, "systemctl", "disable", "--now", "redhen-relay.service"); err != nil {
-			return err
-		}
-	}
 	files := []string{RelayUnitPath, RelaySettingsPath}
 	if !c.fileExists(UnitPath) && !c.fileExists(debianUnitPath) {
 		files = append(files, SysusersPath, BinaryPath)
 	}
-	for _, p := range files {
-		if err := os.Remove(c.rootedPath(p)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("uninstall: %w", err)
-		}
-	}
-	if c.fileExists(systemdRuntimeDir) {
-		if err := c.RunCommand(ctx, "systemctl", "daemon-reload"); err != nil {
-			return err
-		}
+	if err := c.removeService(ctx, "redhen-relay.service", files); err != nil {
+		return err
 	}
 	c.printLine("The relay is not installed any more. Its key is still in %s: install it again, and the boxes know it.", RelayStateDir)
 	return nil

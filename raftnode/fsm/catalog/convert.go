@@ -103,7 +103,7 @@ func (v View) RenumberedPaths(limit int) (paths []string, more int) {
 func numberedName(name string, n int) string {
 	stem, ext := splitExt(name)
 	suffix := " (" + strconv.Itoa(n) + ")"
-	return truncateName(stem, MaxNameLen-len(suffix)-len(ext)) + suffix + ext
+	return TruncateName(stem, MaxNameLen-len(suffix)-len(ext)) + suffix + ext
 }
 
 // convertLockExpiries converts the expiry times of locks from wall-clock dates, which format level

@@ -26,7 +26,7 @@ func conflictCopyName(name, houseName string, at int64, attempt int) string {
 		suffix.WriteString(", " + strconv.Itoa(attempt))
 	}
 	suffix.WriteString(")")
-	return truncateName(stem, MaxNameLen-suffix.Len()-len(ext)) + suffix.String() + ext
+	return TruncateName(stem, MaxNameLen-suffix.Len()-len(ext)) + suffix.String() + ext
 }
 
 // conflictCopyMarker starts the suffix that marks a file name as a conflict copy.
@@ -54,8 +54,8 @@ func splitExt(name string) (stem, ext string) {
 	return name[:i], name[i:]
 }
 
-// truncateName shortens s to at most n bytes without splitting a character.
-func truncateName(s string, n int) string {
+// TruncateName shortens s to at most n bytes without splitting a character.
+func TruncateName(s string, n int) string {
 	if len(s) <= n {
 		return s
 	}

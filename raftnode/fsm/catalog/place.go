@@ -88,7 +88,7 @@ func (t *txn) findFreeName(dir NodeID, name string, same func(Entry) bool) (stri
 		}
 		if i > maxConflictNameAttempts {
 			sum := NodeIDFor(t.w.ID)
-			return truncateName(name, MaxNameLen-33) + " " + hex.EncodeToString(sum[:]), nil
+			return TruncateName(name, MaxNameLen-33) + " " + hex.EncodeToString(sum[:]), nil
 		}
 		candidate = conflictCopyName(name, t.w.HouseName, t.writeDate, i)
 	}
