@@ -106,7 +106,7 @@ func TestImports_FollowTheOrderWithinALayer(t *testing.T) {
 }
 
 func TestLayout_HasSmallFoldersAndUniqueNames(t *testing.T) {
-	const maxChildren = 13
+	const maxChildren = 12
 	children, named := map[string]map[string]bool{}, map[string]string{}
 	forEachGoFile(t, func(pkg, _ string, _ *ast.File) {
 		if other := named[path.Base(pkg)]; other != "" && other != pkg {

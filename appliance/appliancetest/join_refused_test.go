@@ -20,7 +20,7 @@ import (
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/pair"
-	"redhen/provision/ticket"
+	"redhen/provision/pair/ticket"
 	"redhen/provision/wire"
 )
 

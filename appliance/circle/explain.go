@@ -9,8 +9,8 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/i18n"
 	"redhen/provision/pair"
+	"redhen/provision/pair/ticket"
 	"redhen/provision/roster"
-	"redhen/provision/ticket"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
 )

@@ -13,9 +13,9 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p/netaddr"
 	"redhen/provision/pair"
+	"redhen/provision/pair/ticket"
 	"redhen/provision/roster"
 	"redhen/provision/seed"
-	"redhen/provision/ticket"
 	"redhen/raftnode/fsm/circlestate"
 )
 

@@ -11,8 +11,8 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/provision/pair"
+	"redhen/provision/pair/ticket"
 	"redhen/provision/roster"
-	"redhen/provision/ticket"
 	"redhen/provision/wire"
 	"redhen/raftnode/fsm/circlestate"
 )

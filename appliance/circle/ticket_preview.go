@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"redhen/provision/pair"
-	"redhen/provision/ticket"
+	"redhen/provision/pair/ticket"
 )
 
 // ErrPreviewInProgress means that this box is already previewing a ticket or joining a circle.

@@ -22,8 +22,8 @@ import (
 
 	"redhen/images/disk/card"
 	"redhen/images/layout"
+	"redhen/provision/pair/ticket"
 	"redhen/provision/seed"
-	"redhen/provision/ticket"
 )
 
 // unsetClockArgs holds the QEMU arguments for a PC whose clock is earlier than every release, as a

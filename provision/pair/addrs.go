@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"redhen/provision/p2p/netaddr"
-	"redhen/provision/ticket"
+	"redhen/provision/pair/ticket"
 )
 
 // prioritizeAddrs moves one public address and one LAN address to the front. An invitation (ticket)

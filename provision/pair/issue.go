@@ -3,7 +3,7 @@ package pair
 import (
 	"time"
 
-	"redhen/provision/ticket"
+	"redhen/provision/pair/ticket"
 )
 
 // TicketOptions sets the lifetime and the permissions of a new ticket, which is an invitation to

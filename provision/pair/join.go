@@ -14,8 +14,8 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/sleep"
+	"redhen/provision/pair/ticket"
 	"redhen/provision/roster"
-	"redhen/provision/ticket"
 	"redhen/provision/wire"
 )
 

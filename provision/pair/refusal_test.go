@@ -16,8 +16,8 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/p2ptest"
+	"redhen/provision/pair/ticket"
 	"redhen/provision/roster"
-	"redhen/provision/ticket"
 	"redhen/provision/wire"
 )
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/pair/ticket"
 	"redhen/provision/roster"
-	"redhen/provision/ticket"
 	"redhen/provision/wire"
 )
 

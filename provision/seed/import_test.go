@@ -16,7 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"redhen/provision/ident"
-	"redhen/provision/ticket"
+	"redhen/provision/pair/ticket"
 )
 
 var updateGolden = flag.Bool("update", false, "write testdata/cards/*.want")

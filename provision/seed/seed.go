@@ -28,9 +28,9 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"redhen/provision/ident"
+	"redhen/provision/pair/ticket"
 	"redhen/provision/roster"
 	"redhen/provision/text/translit"
-	"redhen/provision/ticket"
 )
 
 // Limits on the input. Anything that exceeds a limit is omitted and reported as a Problem.

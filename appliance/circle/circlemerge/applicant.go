@@ -11,7 +11,7 @@ import (
 	"redhen/appliance/account"
 	"redhen/provision/ident"
 	"redhen/provision/pair"
-	"redhen/provision/ticket"
+	"redhen/provision/pair/ticket"
 	"redhen/provision/wire"
 	"redhen/raftnode/fsm/circlestate"
 )

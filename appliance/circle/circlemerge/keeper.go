@@ -8,8 +8,8 @@ import (
 	"redhen/appliance/circle"
 	"redhen/provision/ident"
 	"redhen/provision/pair"
+	"redhen/provision/pair/ticket"
 	"redhen/provision/roster"
-	"redhen/provision/ticket"
 	"redhen/provision/wire"
 	"redhen/raftnode/fsm/circlestate"
 )

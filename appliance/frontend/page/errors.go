@@ -12,9 +12,9 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/i18n"
 	"redhen/provision/pair"
+	"redhen/provision/pair/ticket"
 	"redhen/provision/qr"
 	"redhen/provision/roster"
-	"redhen/provision/ticket"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
 )

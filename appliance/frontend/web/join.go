@@ -11,7 +11,7 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/page"
 	"redhen/provision/pair"
-	"redhen/provision/ticket"
+	"redhen/provision/pair/ticket"
 )
 
 // joinTracker tracks this box's attempt to join a circle. Only one attempt runs at a time.

@@ -13,9 +13,9 @@ import (
 	"redhen/appliance/files/budget"
 	"redhen/appliance/frontend/page"
 	"redhen/provision/pair"
+	"redhen/provision/pair/ticket"
 	"redhen/provision/qr"
 	"redhen/provision/roster"
-	"redhen/provision/ticket"
 )
 
 // joinFormBody is the template data of the form with which a new box accepts an invitation to a

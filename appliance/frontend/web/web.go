@@ -74,8 +74,8 @@ import (
 	"redhen/images/disk/datadisk"
 	"redhen/provision/ident"
 	"redhen/provision/pair"
+	"redhen/provision/pair/ticket"
 	"redhen/provision/roster"
-	"redhen/provision/ticket"
 	"redhen/raftnode/fsm/circlestate"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"redhen/appliance/circle"
 	"redhen/provision/pair"
+	"redhen/provision/pair/ticket"
 	"redhen/provision/qr"
-	"redhen/provision/ticket"
 )
 
 // assertContains reports an error for each of wants that the page does not contain.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"redhen/provision/ident"
-	"redhen/provision/ticket"
+	"redhen/provision/pair/ticket"
 )
 
 // fakeTicketText returns the text of a well-formed ticket that no real box issued.

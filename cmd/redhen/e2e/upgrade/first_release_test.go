@@ -14,7 +14,7 @@ import (
 	"redhen/appliance/health/status"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/images/layout"
-	"redhen/provision/ticket"
+	"redhen/provision/pair/ticket"
 )
 
 // Boxes with the first release and with the current one form one circle, regardless of which of
