@@ -371,15 +371,25 @@ func TestIssue_RequiresCircle(t *testing.T) {
 
 func TestRefusalError_HasMessageForEveryCode(t *testing.T) {
 	seen := map[string]RefusalCode{}
-	for c := CodeMalformed; c <= CodeKeeperKeyMismatch; c++ {
+	for c := CodeMalformed; c <= CodeBoxTooOld; c++ {
 		s := (&RefusalError{c}).UserMessage()
 		if other, twice := seen[s]; twice || !strings.HasSuffix(s, ".") {
 			t.Errorf("code %d and %d: %q", c, other, s)
 		}
 		seen[s] = c
 		counted := c == CodeWrongProof || c == CodeTicketLocked // the inviter counts wrong proofs
-		if strings.Contains(s, "Nothing was changed.") == counted {
+		unchanged := "Nothing was changed."
+		if c == CodeBoxTooOld {
+			unchanged = "Nothing was changed, and the invite is not used up."
+		}
+		if strings.Contains(s, unchanged) == counted {
 			t.Errorf("code %d does not say truly whether something was changed: %q", c, s)
+		}
+	}
+	tooOld := (&RefusalError{CodeBoxTooOld}).UserMessage()
+	for _, want := range []string{"new box is too old", "Put the newest redhen on that box"} {
+		if !strings.Contains(tooOld, want) {
+			t.Errorf("the message for CodeBoxTooOld lacks %q: %q", want, tooOld)
 		}
 	}
 }

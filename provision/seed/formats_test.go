@@ -101,8 +101,11 @@ func TestHotspot_SSIDAndPassword(t *testing.T) {
 	if _, code := checkHotspotPassword(string(a.HotspotPassword)); code != "" || a.HotspotPassword == NewHotspotPassword() {
 		t.Errorf("drawn %q: %s", string(a.HotspotPassword), code)
 	}
-	if got := (Seed{HotspotPassword: "hens23cluck"}).HotspotSSID(); got != "redhen-B9A7" && len(got) != len("redhen-B9A7") {
-		t.Errorf("name %q", got)
+	// The name is printed on gift cards, so its derivation must not change between releases.
+	for password, want := range map[Secret]string{"hens23cluck": "redhen-6568", "correct horse": "redhen-45D9"} {
+		if got := (Seed{HotspotPassword: password}).HotspotSSID(); got != want {
+			t.Errorf("SSID for %q is %q, want %q", string(password), got, want)
+		}
 	}
 	if a.HotspotSSID() != (Seed{HotspotPassword: a.HotspotPassword, HouseName: "x"}).HotspotSSID() {
 		t.Error("the name hangs on more than the password")
