@@ -20,7 +20,7 @@ import (
 	"redhen/images/layout"
 	"redhen/images/update/bundle"
 	"redhen/images/update/selfupdate"
-	"redhen/provision/seed"
+	"redhen/provision/seed/imager"
 )
 
 // outputPath returns the path of the board's output file with the given extension.
@@ -249,7 +249,7 @@ func (c *Config) writeImagerManifest(artifacts []Artifact) error {
 	if err != nil {
 		return err
 	}
-	img := seed.ImageInfo{Version: c.ReleaseName, URL: at, Released: c.releaseTime()}
+	img := imager.ImageInfo{Version: c.ReleaseName, URL: at, Released: c.releaseTime()}
 	for _, l := range artifacts {
 		switch filepath.Ext(l.Name) {
 		case ".img":
@@ -258,11 +258,11 @@ func (c *Config) writeImagerManifest(artifacts []Artifact) error {
 			img.DownloadSize, img.DownloadSHA256 = l.Size, l.SHA256
 		}
 	}
-	b, err := seed.EncodeManifest(img)
+	b, err := imager.EncodeManifest(img)
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(c.outputPath(seed.ManifestExt), b, 0o644)
+	return os.WriteFile(c.outputPath(imager.ManifestExt), b, 0o644)
 }
 
 // artifactURL returns the URL at which users get an output file.

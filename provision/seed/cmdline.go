@@ -3,21 +3,17 @@ package seed
 import (
 	"bytes"
 	"strings"
+
+	"redhen/provision/seed/imager"
 )
 
 // cmdlineFile is the file that holds the kernel command line on a Raspberry Pi.
 const cmdlineFile = "cmdline.txt"
 
-// cmdlineCountry returns the Wi-Fi regulatory country from a kernel command line, or "" if there is
-// none. Imager writes the country there if no Wi-Fi network is configured.
+// cmdlineCountry returns the Wi-Fi country of a kernel command line, or "" if it has no valid one.
 func cmdlineCountry(b []byte) string {
-	for _, word := range strings.Fields(string(b)) {
-		if v, ok := strings.CutPrefix(word, "cfg80211.ieee80211_regdom="); ok {
-			c, _ := checkCountry(v)
-			return c
-		}
-	}
-	return ""
+	country, _ := checkCountry(imager.CmdlineCountry(b))
+	return country
 }
 
 // readCmdlineCountry takes the country from the kernel command line if no other file has set one.

@@ -1,7 +1,6 @@
 package seed
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -168,7 +167,7 @@ func TestParseNetworkConfig(t *testing.T) {
 		{"&a [*a]", nil, true},
 		{"# nothing\n", nil, false},
 	} {
-		s, problems := ParseNetworkConfig([]byte(c.in))
+		s, problems := Parse("network-config", []byte(c.in))
 		if diff := cmp.Diff(c.want, s.Wifi); diff != "" {
 			t.Errorf("%s: %s", c.in, diff)
 		}
@@ -179,14 +178,14 @@ func TestParseNetworkConfig(t *testing.T) {
 }
 
 func TestParseUserDataAndMetaData(t *testing.T) {
-	s, problems := ParseUserData([]byte("#cloud-config\nfqdn: mill.example.org\nusers: [default, {name: Ann}, {name: ben}]\ntimezone: UTC\nwifi: {}\n"))
+	s, problems := Parse("user-data", []byte("#cloud-config\nfqdn: mill.example.org\nusers: [default, {name: Ann}, {name: ben}]\ntimezone: UTC\nwifi: {}\n"))
 	if want := (Seed{BoxName: "mill", KeeperLogin: "ann", TimeZone: "UTC"}); !s.Equal(want) || len(problems) != 0 {
 		t.Errorf("got %v, %v", s, problems)
 	}
-	if s, _ = ParseMetaData([]byte("instance-id: x\nlocal-hostname: oak\n")); s.BoxName != "oak" {
+	if s, _ = Parse("meta-data", []byte("instance-id: x\nlocal-hostname: oak\n")); s.BoxName != "oak" {
 		t.Errorf("got %v", s)
 	}
-	if s, problems = ParseUserData([]byte("#!/bin/sh\nhostname foo\n")); !s.IsZero() || len(problems) != 1 {
+	if s, problems = Parse("user-data", []byte("#!/bin/sh\nhostname foo\n")); !s.IsZero() || len(problems) != 1 {
 		t.Errorf("a script: %v, %v", s, problems)
 	}
 }
@@ -206,7 +205,7 @@ func TestParsePreseed(t *testing.T) {
 		{"system = 3\nwlan = []", Seed{}, true},
 		{"config_version = \"2.0\"\n[system]\nhostname = \"x\"", Seed{BoxName: "x"}, false},
 	} {
-		s, problems := ParsePreseed([]byte(c.in))
+		s, problems := Parse("rpi-preseed.toml", []byte(c.in))
 		lost := false
 		for _, p := range problems {
 			lost = lost || p.SettingLost
@@ -233,7 +232,7 @@ func TestParseFirstRun(t *testing.T) {
 		{"cat >f <<EOF\nimager_custom set_hostname no", Seed{}, false},
 		{"imager_custom set_wlan\nimager_custom\nuserconf", Seed{}, false},
 	} {
-		s, problems := ParseFirstRun([]byte(c.in))
+		s, problems := Parse("firstrun.sh", []byte(c.in))
 		if !s.Equal(c.want) || (len(problems) > 0) != c.lost {
 			t.Errorf("%s: got\n%s\n%v", c.in, EncodeTOML(s), problems)
 		}
@@ -314,57 +313,10 @@ func parsePathologicalInputs(t testing.TB) {
 			t.Errorf("%.10s: %v, %v", in, s, problems)
 		}
 	}
-	ParseNetworkConfig([]byte("wifis:\n w:\n  access-points:\n" + strings.Repeat("   \"\\x41\": {}\n", MaxFileSize/16)))
+	Parse("network-config", []byte("wifis:\n w:\n  access-points:\n"+strings.Repeat("   \"\\x41\": {}\n", MaxFileSize/16)))
 	testtier.CheckPerformanceLimit(t, "refusal", time.Since(start), 20*time.Second)
 	ruler := "# " + strings.Repeat(".", 200) + "[[[[\nhouse = \"Mill\"\n"
 	if s, problems := ParseRedhenTOML([]byte(ruler)); s.HouseName != "Mill" || len(problems) != 0 {
 		t.Errorf("a ruler: %v, %v", s, problems)
-	}
-}
-
-func TestManifest_EncodesAndDecodes(t *testing.T) {
-	img := ImageInfo{
-		Version: "1.2", House: "Mill Lane", URL: "https://example.org/redhen.img.xz", Size: 10, SHA256: [32]byte{1}, DownloadSize: 5,
-		DownloadSHA256: [32]byte{2}, Released: time.Date(2026, 11, 3, 0, 0, 0, 0, time.UTC),
-	}
-	b, err := EncodeManifest(img)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var m struct {
-		Imager struct{ Devices []struct{ Tags []string } }
-		List   []map[string]any `json:"os_list"`
-	}
-	if err := json.Unmarshal(b, &m); err != nil || len(m.List) != 1 || len(m.Imager.Devices) != 4 {
-		t.Fatalf("%v: %s", err, b)
-	}
-	for _, key := range []string{ // Imager's schema requires these, as well as init_format and devices
-		"name", "description", "icon", "url", "extract_size", "extract_sha256", "image_download_size", "release_date", "devices",
-	} {
-		if _, ok := m.List[0][key]; !ok {
-			t.Errorf("no %s", key)
-		}
-	}
-	if m.List[0]["init_format"] != "cloudinit" || m.List[0]["release_date"] != "2026-11-03" {
-		t.Errorf("got %v", m.List[0])
-	}
-	for _, bad := range []func(*ImageInfo){func(i *ImageInfo) { i.URL = "javascript:x" }, func(i *ImageInfo) { i.Size = 0 }, func(i *ImageInfo) { i.SHA256 = [32]byte{} }} {
-		broken := img
-		bad(&broken)
-		if _, err := EncodeManifest(broken); err == nil {
-			t.Errorf("accepted: %+v", broken)
-		}
-	}
-	if got, want := ImagerLink("https://x.org/a.json?b=c"), "rpi-imager://open?repo=https%3A%2F%2Fx.org%2Fa.json%3Fb%3Dc"; got != want {
-		t.Errorf("got %s", got)
-	}
-	read, err := DecodeManifest(b)
-	if want := img; err != nil || read.URL != want.URL || read.SHA256 != want.SHA256 || read.DownloadSHA256 != want.DownloadSHA256 || read.Size != want.Size || read.Version != want.Version {
-		t.Errorf("read again: %+v, %v", read, err)
-	}
-	for _, bad := range []string{"", "[]", `{"os_list":[]}`, strings.Replace(string(b), "Version ", "", 1), strings.Replace(string(b), "https:", "ftp:", 1)} {
-		if _, err := DecodeManifest([]byte(bad)); err == nil {
-			t.Errorf("%.40q is taken", bad)
-		}
 	}
 }

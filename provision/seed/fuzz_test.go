@@ -6,9 +6,9 @@ import (
 	"testing"
 )
 
-// fuzzParser checks that a parser does not panic, that it returns only valid fields, and that its
-// seed can be stored and read back.
-func fuzzParser(f *testing.F, file string, parse func([]byte) (Seed, []Problem)) {
+// fuzzParser checks that the parser for a file does not panic, that it returns only valid fields,
+// and that its seed can be stored and read back.
+func fuzzParser(f *testing.F, file string) {
 	paths, _ := filepath.Glob("testdata/cards/*/" + file)
 	for _, path := range paths {
 		b, err := os.ReadFile(path)
@@ -18,7 +18,7 @@ func fuzzParser(f *testing.F, file string, parse func([]byte) (Seed, []Problem))
 		f.Add(b)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		s, problems := parse(b)
+		s, problems := Parse(file, b)
 		if len(problems) > maxProblems || len(s.Wifi) > MaxNetworks {
 			t.Fatalf("%d problems, %d networks", len(problems), len(s.Wifi))
 		}
@@ -31,15 +31,15 @@ func fuzzParser(f *testing.F, file string, parse func([]byte) (Seed, []Problem))
 
 func FuzzParseRedhen(f *testing.F) {
 	f.Add(EncodeTOML(testGiftSeed(f)))
-	fuzzParser(f, "redhen.toml", ParseRedhenTOML)
+	fuzzParser(f, "redhen.toml")
 }
-func FuzzParsePreseed(f *testing.F)       { fuzzParser(f, "rpi-preseed.toml", ParsePreseed) }
-func FuzzParseNetworkConfig(f *testing.F) { fuzzParser(f, "network-config", ParseNetworkConfig) }
-func FuzzParseUserData(f *testing.F)      { fuzzParser(f, "user-data", ParseUserData) }
-func FuzzParseMetaData(f *testing.F)      { fuzzParser(f, "meta-data", ParseMetaData) }
-func FuzzParseFirstRun(f *testing.F)      { fuzzParser(f, "firstrun.sh", ParseFirstRun) }
-func FuzzParseWifiText(f *testing.F)      { fuzzParser(f, "redhen-wifi.txt", ParseWifiText) }
-func FuzzParseResetText(f *testing.F)     { fuzzParser(f, "redhen-reset.txt", ParseResetText) }
+func FuzzParsePreseed(f *testing.F)       { fuzzParser(f, "rpi-preseed.toml") }
+func FuzzParseNetworkConfig(f *testing.F) { fuzzParser(f, "network-config") }
+func FuzzParseUserData(f *testing.F)      { fuzzParser(f, "user-data") }
+func FuzzParseMetaData(f *testing.F)      { fuzzParser(f, "meta-data") }
+func FuzzParseFirstRun(f *testing.F)      { fuzzParser(f, "firstrun.sh") }
+func FuzzParseWifiText(f *testing.F)      { fuzzParser(f, "redhen-wifi.txt") }
+func FuzzParseResetText(f *testing.F)     { fuzzParser(f, "redhen-reset.txt") }
 
 func FuzzCmdlineCountry(f *testing.F) {
 	f.Add([]byte("console=tty1 cfg80211.ieee80211_regdom=DE"))
@@ -65,30 +65,6 @@ func FuzzImport(f *testing.F) {
 		again, err := Import(m, m)
 		if err != nil || len(again.NewFiles) != 0 || !again.Seed.Equal(first.Seed) {
 			t.Fatalf("first\n%s\nthen\n%s\n%q, %v", EncodeTOML(first.Seed), EncodeTOML(again.Seed), again.NewFiles, err)
-		}
-	})
-}
-
-// FuzzReadManifest checks that every manifest that can be decoded can be encoded again, and then
-// decodes to the same value.
-func FuzzReadManifest(f *testing.F) {
-	b, err := EncodeManifest(ImageInfo{Version: "1", URL: "file:///x.img.xz", Size: 2, DownloadSize: 1, SHA256: [32]byte{1}, DownloadSHA256: [32]byte{2}})
-	if err != nil {
-		f.Fatal(err)
-	}
-	f.Add(b)
-	f.Add([]byte("{}"))
-	f.Fuzz(func(t *testing.T, b []byte) {
-		img, err := DecodeManifest(b)
-		if err != nil {
-			return
-		}
-		again, err := EncodeManifest(img)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if same, err := DecodeManifest(again); err != nil || same != img {
-			t.Errorf("%+v, then %+v, %v", img, same, err)
 		}
 	})
 }

@@ -218,7 +218,7 @@ func TestRecordUptimeDay_WipesAfterMaxDays(t *testing.T) {
 // TestParseUserData_ReadsSingleUserKey checks the single "user" key that Imager 2.0.10 and later
 // write instead of a list.
 func TestParseUserData_ReadsSingleUserKey(t *testing.T) {
-	s, problems := ParseUserData([]byte("#cloud-config\nhostname: oak\nuser:\n  name: bob\n  lock_passwd: false\n  passwd: \"$y$j9T$x\"\n  sudo: null\n"))
+	s, problems := Parse("user-data", []byte("#cloud-config\nhostname: oak\nuser:\n  name: bob\n  lock_passwd: false\n  passwd: \"$y$j9T$x\"\n  sudo: null\n"))
 	if s.KeeperLogin != "bob" || len(problems) != 1 || problems[0].Code != CodePasswordHashIgnored {
 		t.Errorf("got %v, %v", s, problems)
 	}

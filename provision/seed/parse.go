@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/text/encoding/charmap"
 
+	"redhen/provision/seed/imager"
 	"redhen/provision/text/charset"
 )
 
@@ -22,10 +23,10 @@ type fileFormat struct {
 // of redhen follow, and those that repair a box override the one that set it up.
 func knownFormats() []fileFormat {
 	return []fileFormat{
-		{name: "firstrun.sh", read: readFirstRun},
-		{name: "meta-data", read: readMetaData},
-		{name: "user-data", read: readUserData},
-		{name: "network-config", read: readNetworkConfig},
+		{name: "firstrun.sh", read: fromImager(imager.ParseFirstRun)},
+		{name: "meta-data", read: fromImager(imager.ParseMetaData)},
+		{name: "user-data", read: fromImager(imager.ParseUserData)},
+		{name: "network-config", read: fromImager(imager.ParseNetworkConfig)},
 		{name: "rpi-preseed.toml", read: readPreseed},
 		{name: settingsFile, read: func(b []byte, p *problemList) Seed { return parseImportedSettings(b, p).Seed }},
 		{name: wifiFile, read: readWifiText},
@@ -43,33 +44,6 @@ func Parse(name string, content []byte) (Seed, []Problem) {
 		}
 	}
 	return parseWith(name, content, func(b []byte, p *problemList) Seed { return parseImportedSettings(b, p).Seed })
-}
-
-// ParseFirstRun extracts the settings from a firstrun.sh, as Raspberry Pi Imager 1.x writes it. The
-// script is never run.
-func ParseFirstRun(content []byte) (Seed, []Problem) {
-	return parseWith("firstrun.sh", content, readFirstRun)
-}
-
-// ParseMetaData parses cloud-init's meta-data file.
-func ParseMetaData(content []byte) (Seed, []Problem) {
-	return parseWith("meta-data", content, readMetaData)
-}
-
-// ParseUserData parses cloud-init's user-data file, as Imager writes it. It reads the host name,
-// the first user and the time zone from the cloud-config, and ignores the rest.
-func ParseUserData(content []byte) (Seed, []Problem) {
-	return parseWith("user-data", content, readUserData)
-}
-
-// ParseNetworkConfig parses the Wi-Fi networks in cloud-init's network-config file, version 2.
-func ParseNetworkConfig(content []byte) (Seed, []Problem) {
-	return parseWith("network-config", content, readNetworkConfig)
-}
-
-// ParsePreseed parses the rpi-preseed.toml of Imager 2.0.11 and later.
-func ParsePreseed(content []byte) (Seed, []Problem) {
-	return parseWith("rpi-preseed.toml", content, readPreseed)
 }
 
 // ParseWifiText parses a hand-written redhen-wifi.txt.

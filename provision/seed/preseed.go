@@ -4,7 +4,8 @@ import "strings"
 
 // readPreseed parses the rpi-preseed.toml of Imager 2.0.11 and later, which follows the schema of
 // the rpi-preseed package in versions 1.0 and 1.1. It skips the sections that do not apply to
-// redhen, such as ssh, interfaces and packages.
+// redhen, such as ssh, interfaces and packages. It is not in package imager because it shares the
+// TOML parser and the Wi-Fi keys of redhen.toml.
 func readPreseed(b []byte, p *problemList) (s Seed) {
 	t, ok := parseLenientTOML(b, p, false)
 	if !ok {

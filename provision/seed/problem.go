@@ -145,3 +145,18 @@ func (p *problemList) add(x Problem) {
 		p.list = append(p.list, x)
 	}
 }
+
+// parseField validates a value with check and stores the result in *to, like tomlTable.takeString.
+// It reports whether a value was stored, and records a problem if the value is invalid.
+func (p *problemList) parseField(line int, field, value string, check func(string) (string, ProblemCode), to *string) bool {
+	if value == "" {
+		return false
+	}
+	v, code := check(value)
+	if code != "" {
+		p.addLostSetting(Problem{Line: line, Field: field, Code: code})
+		return false
+	}
+	*to = v
+	return true
+}

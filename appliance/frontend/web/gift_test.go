@@ -12,6 +12,7 @@ import (
 	onto "redhen/images/disk/card"
 	"redhen/images/disk/flash"
 	"redhen/provision/seed"
+	"redhen/provision/seed/imager"
 )
 
 // TestGift_CreatesPrivateSettingsAndCard checks that a keeper can prepare a box for a friend. The
@@ -74,8 +75,8 @@ func TestGift_CustomizesImagerManifest(t *testing.T) {
 	_, b := newTwoHouseEnv(t)
 	b.post("/invite/gift", "invitee", "Dora", "house", "Quay Cottage")
 	at := b.path
-	img := seed.ImageInfo{Version: "1", URL: "https://example.org/redhen.img.xz", Size: 2, DownloadSize: 1, SHA256: [32]byte{1}, DownloadSHA256: [32]byte{2}, Released: time.Unix(0, 0)}
-	manifest, err := seed.EncodeManifest(img)
+	img := imager.ImageInfo{Version: "1", URL: "https://example.org/redhen.img.xz", Size: 2, DownloadSize: 1, SHA256: [32]byte{1}, DownloadSHA256: [32]byte{2}, Released: time.Unix(0, 0)}
+	manifest, err := imager.EncodeManifest(img)
 	if err != nil {
 		t.Fatal(err)
 	}

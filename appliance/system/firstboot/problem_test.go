@@ -73,32 +73,14 @@ func TestDescribeSeedProblem_IncludesDetails(t *testing.T) {
 		{"firstrun.sh", "imager_custom set_wlan a short GB", []string{"firstrun.sh, line 1: Wi-Fi “a”: a Wi-Fi password has 8 to 63 characters"}},
 	} {
 		var got []string
-		for _, p := range parseProblems(t, c.file, []byte(c.in)) {
+		_, problems := seed.Parse(c.file, []byte(c.in))
+		for _, p := range problems {
 			got = append(got, DescribeSeedProblem(i18n.English(), p))
 		}
 		if diff := cmp.Diff(c.want, got); diff != "" {
 			t.Errorf("%.60q: %s", c.in, diff)
 		}
 	}
-}
-
-func parseProblems(t *testing.T, file string, b []byte) (list []seed.Problem) {
-	t.Helper()
-	switch file {
-	case "redhen-wifi.txt":
-		_, list = seed.ParseWifiText(b)
-	case "network-config":
-		_, list = seed.ParseNetworkConfig(b)
-	case "user-data":
-		_, list = seed.ParseUserData(b)
-	case "redhen.toml":
-		_, list = seed.ParseRedhenTOML(b)
-	case "firstrun.sh":
-		_, list = seed.ParseFirstRun(b)
-	default:
-		t.Fatal(file)
-	}
-	return list
 }
 
 // TestProblem_IsTranslated checks that a problem is described in the language of the page rather

@@ -21,6 +21,7 @@ import (
 	"redhen/provision/pair"
 	"redhen/provision/roster"
 	"redhen/provision/seed"
+	"redhen/provision/seed/imager"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -280,16 +281,16 @@ func (p *Pages) handleImagerManifest(q *page.Request) error {
 	if _, err := b.ReadFrom(file); err != nil {
 		return p.renderGiftDownloadPage(q, q.Translate("present.imager.wrong"))
 	}
-	img, err := seed.DecodeManifest(b.Bytes())
+	img, err := imager.DecodeManifest(b.Bytes())
 	if err != nil {
 		return p.renderGiftDownloadPage(q, q.Translate("present.imager.wrong"))
 	}
 	img.House = g.House
-	out, err := seed.EncodeManifest(img)
+	out, err := imager.EncodeManifest(img)
 	if err != nil {
 		return err
 	}
-	sendAttachment(q, "redhen"+seed.ManifestExt, out)
+	sendAttachment(q, "redhen"+imager.ManifestExt, out)
 	return nil
 }
 

@@ -1,4 +1,4 @@
-package seed
+package imager
 
 import (
 	"encoding/hex"
@@ -27,7 +27,7 @@ type ImageInfo struct {
 	Released       time.Time
 }
 
-type imagerManifest struct {
+type manifest struct {
 	Imager struct {
 		Devices []manifestDevice `json:"devices"`
 	} `json:"imager"`
@@ -79,7 +79,7 @@ func EncodeManifest(img ImageInfo) ([]byte, error) {
 		DownloadSize: img.DownloadSize, DownloadSHA256: hex.EncodeToString(img.DownloadSHA256[:]),
 		ReleaseDate: img.Released.UTC().Format(time.DateOnly), InitFormat: "cloudinit", Architecture: "armv8",
 	}
-	var m imagerManifest
+	var m manifest
 	for _, d := range []struct{ name, tag string }{
 		{"Raspberry Pi 5", "pi5-64bit"}, {"Raspberry Pi 4", "pi4-64bit"}, {"Raspberry Pi 3", "pi3-64bit"}, {"Raspberry Pi Zero 2 W", "pi3-64bit"},
 	} {
@@ -93,8 +93,8 @@ func EncodeManifest(img ImageInfo) ([]byte, error) {
 	return append(b, '\n'), err
 }
 
-// ImagerLink returns a link that opens Imager with the manifest at the given http or https URL.
-func ImagerLink(manifestURL string) string {
+// Link returns a link that opens Imager with the manifest at the given http or https URL.
+func Link(manifestURL string) string {
 	return "rpi-imager://open?repo=" + url.QueryEscape(manifestURL)
 }
 
@@ -104,7 +104,7 @@ const maxManifestSize = 64 << 10
 // DecodeManifest parses a manifest that [EncodeManifest] wrote, and returns the image without its
 // House. It returns an error for any other input.
 func DecodeManifest(b []byte) (ImageInfo, error) {
-	var m imagerManifest
+	var m manifest
 	if len(b) > maxManifestSize {
 		return ImageInfo{}, errors.New("imager manifest: too large")
 	}

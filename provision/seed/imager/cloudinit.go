@@ -1,4 +1,4 @@
-package seed
+package imager
 
 import (
 	"regexp"
@@ -14,102 +14,83 @@ import (
 // and cloudinit-rpi. The layouts were taken from its customization generator in versions 1.8 to
 // 2.0.11.
 
-func readMetaData(b []byte, p *problemList) (s Seed) {
-	root := parseYAML(b, p)
-	if v, ok := root.getScalar("local-hostname"); ok {
-		p.parseField(v.Line, "local-hostname", v.Value, boxNameFromHostname, &s.BoxName)
-	}
-	return s
+// MaxAccessPoints is the number of Wi-Fi networks that ParseNetworkConfig reads for one device.
+const MaxAccessPoints = 64
+
+// ParseMetaData extracts the host name from cloud-init's meta-data file.
+func ParseMetaData(b []byte) []Entry {
+	root, entries := parseYAML(b)
+	return append(entries, root.entry(Hostname, "local-hostname"))
 }
 
-func readUserData(b []byte, p *problemList) (s Seed) {
-	root := parseYAML(b, p)
-	for _, key := range []string{"hostname", "fqdn"} {
-		if v, ok := root.getScalar(key); ok && s.BoxName == "" {
-			p.parseField(v.Line, key, v.Value, boxNameFromHostname, &s.BoxName)
-		}
-	}
-	if v, ok := root.getScalar("timezone"); ok {
-		p.parseField(v.Line, "timezone", v.Value, checkTimeZone, &s.TimeZone)
-	}
+// ParseUserData extracts the host name, the time zone and the first user from the cloud-config in
+// cloud-init's user-data file. It ignores the rest.
+func ParseUserData(b []byte) []Entry {
+	root, entries := parseYAML(b)
+	entries = append(entries, root.entry(Hostname, "hostname"), root.entry(FallbackHostname, "fqdn"), root.entry(TimeZone, "timezone"))
 	users, _ := root.get("users")
 	list := users.sequenceItems()
 	if one, ok := root.get("user"); ok { // Imager 2.0.10 and later write one "user" instead of a "users" list
 		list = append([]yamlNode{one}, list...)
 	}
 	for _, u := range list {
-		name, ok := u.getScalar("name")
-		if !ok {
+		if _, ok := u.getScalar("name"); !ok {
 			continue // an entry without a name is the string "default" or a group
 		}
-		p.parseField(name.Line, "name", name.Value, checkLogin, &s.KeeperLogin)
+		entries = append(entries, u.entry(Login, "name"))
 		if pw, ok := u.get("passwd"); ok {
-			p.add(Problem{Line: pw.Line, Code: CodePasswordHashIgnored})
+			entries = append(entries, Entry{Kind: PasswordHash, Line: pw.Line})
 		}
 		break // the first user becomes the keeper of the box
 	}
-	return s
+	return entries
 }
 
-func readNetworkConfig(b []byte, p *problemList) (s Seed) {
-	root := parseYAML(b, p)
+// ParseNetworkConfig extracts the Wi-Fi networks from cloud-init's network-config file, version 2.
+func ParseNetworkConfig(b []byte) []Entry {
+	root, entries := parseYAML(b)
 	if inner, ok := root.get("network"); ok {
 		root = inner
 	}
 	ethernets, _ := root.get("ethernets")
 	for _, dev := range ethernets.mappingPairs() {
 		if a, ok := dev.value.get("addresses"); ok {
-			p.add(Problem{Line: a.Line, Code: CodeStaticAddressIgnored})
+			entries = append(entries, Entry{Kind: StaticAddress, Line: a.Line})
 		}
 	}
 	wifis, _ := root.get("wifis")
 	for _, dev := range wifis.mappingPairs() {
-		country := ""
-		if v, ok := dev.value.getScalar("regulatory-domain"); ok {
-			p.parseField(v.Line, "regulatory-domain", v.Value, checkCountry, &country)
-		}
+		entries = append(entries, dev.value.entry(DeviceCountry, "regulatory-domain"))
 		aps, _ := dev.value.get("access-points")
 		for n, ap := range aps.mappingPairs() {
-			if n == 4*MaxNetworks {
-				p.addLostSetting(Problem{Line: ap.key.Line, Code: CodeTooManyNetworks, LimitOrIndex: n})
+			if n == MaxAccessPoints {
+				entries = append(entries, Entry{Kind: TooManyNetworks, Line: ap.key.Line})
 				break
 			}
-			if w, ok := readAccessPoint(ap, b, p); ok {
-				w.Country = country
-				s.addWifi(w, p, ap.key.Line)
-			}
-		}
-		if s.Country == "" {
-			s.Country = country
+			entries = append(entries, parseAccessPoint(ap, b))
 		}
 	}
-	return s
+	return entries
 }
 
-func readAccessPoint(ap yamlPair, source []byte, p *problemList) (w Wifi, ok bool) {
-	line := ap.key.Line
-	if !p.parseField(line, "access-points", ssidBytes(ap.key, source), checkSSID, &w.SSID) {
-		return w, false
-	}
+func parseAccessPoint(ap yamlPair, source []byte) Entry {
+	e := Entry{Kind: Network, Line: ap.key.Line, Key: "access-points", Value: ssidBytes(ap.key, source)}
 	auth, _ := ap.value.get("auth")
 	if m, ok := auth.getScalar("key-management"); ok && !slices.Contains([]string{"none", "psk", "sae", "owe"}, m.Value) {
-		p.addLostSetting(Problem{Line: m.Line, SSID: w.SSID, Code: CodeEnterpriseWifi})
-		return w, false
+		e.Kind, e.AuthLine = EnterpriseNetwork, m.Line
+		return e
 	}
 	key, ok := ap.value.getScalar("password")
 	if !ok {
-		key, _ = auth.getScalar("password")
+		key, ok = auth.getScalar("password")
 	}
-	if key.Node != nil {
-		if code := w.setPassword(key.Value); code != "" {
-			p.addLostSetting(Problem{Line: key.Line, SSID: w.SSID, Code: code})
-			return w, false
-		}
+	if ok {
+		e.Password, e.AuthLine = key.Value, key.Line
 	}
 	if h, ok := ap.value.getScalar("hidden"); ok {
-		w.Hidden, _ = strconv.ParseBool(h.Value)
+		e.Hidden, _ = strconv.ParseBool(h.Value)
 	}
-	return w, true
+	return e
 }
 
 // ssidBytes returns an SSID as the raw bytes that the access point broadcasts. Imager writes each
@@ -137,27 +118,6 @@ func lineAt(b []byte, n int) string {
 	return ""
 }
 
-// boxNameFromHostname converts a host name to a box name by taking its first label.
-func boxNameFromHostname(s string) (string, ProblemCode) {
-	s, _, _ = strings.Cut(s, ".")
-	return checkName(s)
-}
-
-// parseField validates a value with check and stores the result in *to, like tomlTable.takeString.
-// It reports whether a value was stored, and records a problem if the value is invalid.
-func (p *problemList) parseField(line int, field, value string, check func(string) (string, ProblemCode), to *string) bool {
-	if value == "" {
-		return false
-	}
-	v, code := check(value)
-	if code != "" {
-		p.addLostSetting(Problem{Line: line, Field: field, Code: code})
-		return false
-	}
-	*to = v
-	return true
-}
-
 // yamlNode is a YAML node that may be absent, so that a path can be followed without a check at
 // each step. The parser walks the nodes instead of decoding them. This preserves their order, keeps
 // an SSID such as 1234 or "yes" a string, and never expands aliases.
@@ -165,25 +125,33 @@ type yamlNode struct{ *yaml.Node }
 
 type yamlPair struct{ key, value yamlNode }
 
-func parseYAML(b []byte, p *problemList) yamlNode {
+// parseYAML returns the root mapping of a file. If there is none, it returns an absent node and the
+// defect, if any.
+func parseYAML(b []byte) (yamlNode, []Entry) {
 	var doc yaml.Node
 	if err := yaml.Unmarshal(b, &doc); err != nil {
 		line := 0
 		if m := regexp.MustCompile(`line (\d+)`).FindStringSubmatch(err.Error()); m != nil {
 			line, _ = strconv.Atoi(m[1])
 		}
-		p.addLostSetting(Problem{Line: line, Code: CodeInvalidYAML})
-		return yamlNode{}
+		return yamlNode{}, []Entry{{Kind: InvalidYAML, Line: line}}
 	}
 	if len(doc.Content) == 0 {
-		return yamlNode{} // the file is empty or has only comments
+		return yamlNode{}, nil // the file is empty or has only comments
 	}
 	root := yamlNode{doc.Content[0]}
 	if root.Kind != yaml.MappingNode {
-		p.addLostSetting(Problem{Line: root.Line, Code: CodeUnrelatedYAML})
-		return yamlNode{}
+		return yamlNode{}, []Entry{{Kind: UnrelatedYAML, Line: root.Line}}
 	}
-	return root
+	return root, nil
+}
+
+// entry returns the scalar under key as an Entry, whose value is empty if there is no such scalar.
+func (n yamlNode) entry(kind Kind, key string) Entry {
+	if v, ok := n.getScalar(key); ok {
+		return Entry{Kind: kind, Line: v.Line, Key: key, Value: v.Value}
+	}
+	return Entry{Kind: kind, Key: key}
 }
 
 // get returns the value of a key in a mapping. If the key occurs twice, the last value wins.

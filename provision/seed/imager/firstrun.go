@@ -1,4 +1,4 @@
-package seed
+package imager
 
 import (
 	"path"
@@ -6,18 +6,18 @@ import (
 	"strings"
 )
 
-// readFirstRun extracts the settings from the firstrun.sh that Raspberry Pi Imager 1.x writes. It
+// ParseFirstRun extracts the settings from the firstrun.sh that Raspberry Pi Imager 1.x writes. It
 // reads the arguments of the script's imager_custom and userconf commands. In scripts without those
 // commands, it reads the wpa_supplicant.conf that the script would write. It runs nothing and
 // expands no variables.
-func readFirstRun(b []byte, p *problemList) (s Seed) {
+func ParseFirstRun(b []byte) (entries []Entry) {
 	lines := strings.Split(string(b), "\n")
-	var supplicant Wifi
+	var supplicant Entry
 	for i := 0; i < len(lines); i++ {
 		words, ok := splitShellWords(lines[i])
 		if !ok {
 			if strings.Contains(lines[i], "set_wlan") {
-				p.addLostSetting(Problem{Line: i + 1, Code: CodeInvalidScriptLine})
+				entries = append(entries, Entry{Kind: InvalidScriptLine, Line: i + 1})
 			}
 			continue
 		}
@@ -27,73 +27,64 @@ func readFirstRun(b []byte, p *problemList) (s Seed) {
 				body = body[:n]
 			}
 			if strings.Contains(lines[i], "wpa_supplicant.conf") {
-				supplicant = readWPASupplicant(body)
+				supplicant = parseWPASupplicant(body)
 			}
 			i += len(body)
 			continue
 		}
-		readScriptCommand(words, i+1, &s, p)
+		entries = append(entries, parseCommand(words, i+1)...)
 	}
-	if len(s.Wifi) == 0 && supplicant.SSID != "" {
-		s.addWifi(supplicant, p, 0)
-		s.Country = supplicant.Country
+	if supplicant.Value != "" {
+		entries = append(entries, supplicant)
 	}
-	return s
+	return entries
 }
 
-func readScriptCommand(words []string, line int, s *Seed, p *problemList) {
+// parseCommand returns the settings that one command of the script makes.
+func parseCommand(words []string, line int) []Entry {
 	if len(words) < 2 {
-		return
+		return nil
 	}
-	arg := func(n int) string {
-		if n < len(words) {
-			return words[n]
-		}
-		return ""
+	program, arg := path.Base(words[0]), ""
+	if len(words) > 2 {
+		arg = words[2]
 	}
-	switch path.Base(words[0]) + " " + words[1] {
+	switch program + " " + words[1] {
 	case "imager_custom set_hostname":
-		p.parseField(line, "set_hostname", arg(2), boxNameFromHostname, &s.BoxName)
-		return
+		return []Entry{{Kind: Hostname, Line: line, Key: words[1], Value: arg}}
 	case "imager_custom set_timezone":
-		p.parseField(line, "set_timezone", arg(2), checkTimeZone, &s.TimeZone)
-		return
+		return []Entry{{Kind: TimeZone, Line: line, Key: words[1], Value: arg}}
 	case "imager_custom set_wlan":
-		readSetWLAN(words[2:], line, s, p)
-		return
+		return parseSetWLAN(words[2:], line)
 	}
-	if path.Base(words[0]) == "userconf" {
-		p.parseField(line, "userconf", arg(1), checkLogin, &s.KeeperLogin)
-		if arg(2) != "" {
-			p.add(Problem{Line: line, Code: CodePasswordHashIgnored})
-		}
+	if program != "userconf" {
+		return nil
 	}
+	entries := []Entry{{Kind: Login, Line: line, Key: program, Value: words[1]}}
+	if arg != "" {
+		entries = append(entries, Entry{Kind: PasswordHash, Line: line})
+	}
+	return entries
 }
 
-// readSetWLAN parses the arguments "[-h] [-p] SSID KEY COUNTRY" of an "imager_custom set_wlan"
-// command, and adds the Wi-Fi network to s.
-func readSetWLAN(args []string, line int, s *Seed, p *problemList) {
-	var w Wifi
+// parseSetWLAN parses the arguments "[-h] [-p] SSID KEY COUNTRY" of an "imager_custom set_wlan"
+// command.
+func parseSetWLAN(args []string, line int) []Entry {
+	hidden := false
 	for len(args) > 0 && len(args[0]) == 2 && args[0][0] == '-' {
-		w.Hidden = w.Hidden || args[0] == "-h"
+		hidden = hidden || args[0] == "-h"
 		args = args[1:]
 	}
 	args = append(slices.Clone(args), "", "", "")
-	p.parseField(line, "set_wlan", args[2], checkCountry, &w.Country)
-	s.Country = w.Country
-	if !p.parseField(line, "set_wlan", args[0], checkSSID, &w.SSID) {
-		return
+	return []Entry{
+		{Kind: Country, Line: line, Key: "set_wlan", Value: args[2]},
+		{Kind: Network, Line: line, Key: "set_wlan", Value: args[0], Password: args[1], AuthLine: line, Hidden: hidden},
 	}
-	if code := w.setPassword(args[1]); code != "" {
-		p.addLostSetting(Problem{Line: line, SSID: w.SSID, Code: code})
-		return
-	}
-	s.addWifi(w, p, line)
 }
 
-// readWPASupplicant parses the single network in a wpa_supplicant.conf, as Imager writes it.
-func readWPASupplicant(lines []string) (w Wifi) {
-	var code ProblemCode
+// parseWPASupplicant parses the single network in a wpa_supplicant.conf, as Imager writes it.
+func parseWPASupplicant(lines []string) Entry {
+	e := Entry{Kind: FallbackNetwork}
 	for _, line := range lines {
 		key, value, ok := strings.Cut(strings.TrimSpace(line), "=")
 		if !ok {
@@ -102,19 +93,16 @@ func readWPASupplicant(lines []string) (w Wifi) {
 		unquoted := strings.NewReplacer(`\\`, `\`, `\"`, `"`).Replace(strings.TrimSuffix(strings.TrimPrefix(value, `"`), `"`))
 		switch key {
 		case "country":
-			w.Country, _ = checkCountry(value)
+			e.Country = value
 		case "ssid":
-			w.SSID, _ = checkSSID(unquoted)
+			e.Value = unquoted
 		case "psk":
-			code = w.setPassword(unquoted)
+			e.Password = unquoted
 		case "scan_ssid":
-			w.Hidden = value == "1"
+			e.Hidden = value == "1"
 		}
 	}
-	if code != "" {
-		return Wifi{}
-	}
-	return w
+	return e
 }
 
 // heredocDelimiter returns the delimiter of the here-document that a command starts, or "" if it

@@ -1,0 +1,81 @@
+package seed
+
+import (
+	"strings"
+
+	"redhen/provision/seed/imager"
+)
+
+// fromImager turns a parser of package imager into one that returns a validated Seed.
+func fromImager(parse func([]byte) []imager.Entry) func([]byte, *problemList) Seed {
+	return func(b []byte, p *problemList) (s Seed) {
+		country := "" // applies to the networks that follow
+		for _, e := range parse(b) {
+			s.applyImagerEntry(e, &country, p)
+		}
+		return s
+	}
+}
+
+// applyImagerEntry stores a valid setting in s, and records anything else as a problem.
+func (s *Seed) applyImagerEntry(e imager.Entry, country *string, p *problemList) {
+	switch e.Kind {
+	case imager.Hostname, imager.FallbackHostname:
+		if e.Kind == imager.Hostname || s.BoxName == "" {
+			p.parseField(e.Line, e.Key, e.Value, boxNameFromHostname, &s.BoxName)
+		}
+	case imager.TimeZone:
+		p.parseField(e.Line, e.Key, e.Value, checkTimeZone, &s.TimeZone)
+	case imager.Login:
+		p.parseField(e.Line, e.Key, e.Value, checkLogin, &s.KeeperLogin)
+	case imager.Country, imager.DeviceCountry:
+		*country = ""
+		p.parseField(e.Line, e.Key, e.Value, checkCountry, country)
+		if e.Kind == imager.Country || s.Country == "" {
+			s.Country = *country
+		}
+	case imager.Network, imager.EnterpriseNetwork:
+		s.addImagerNetwork(e, *country, p)
+	case imager.FallbackNetwork:
+		if w, invalid := NewWifi(e.Value, e.Password, ""); invalid == "" && len(s.Wifi) == 0 {
+			s.Country, _ = checkCountry(e.Country)
+			w.Hidden, w.Country = e.Hidden, s.Country
+			s.addWifi(w, p, e.Line)
+		}
+	case imager.PasswordHash:
+		p.add(Problem{Line: e.Line, Code: CodePasswordHashIgnored})
+	case imager.StaticAddress:
+		p.add(Problem{Line: e.Line, Code: CodeStaticAddressIgnored})
+	case imager.TooManyNetworks:
+		p.addLostSetting(Problem{Line: e.Line, Code: CodeTooManyNetworks, LimitOrIndex: imager.MaxAccessPoints})
+	case imager.InvalidYAML:
+		p.addLostSetting(Problem{Line: e.Line, Code: CodeInvalidYAML})
+	case imager.UnrelatedYAML:
+		p.addLostSetting(Problem{Line: e.Line, Code: CodeUnrelatedYAML})
+	case imager.InvalidScriptLine:
+		p.addLostSetting(Problem{Line: e.Line, Code: CodeInvalidScriptLine})
+	}
+}
+
+// addImagerNetwork adds the Wi-Fi network that e describes, unless the box cannot join it.
+func (s *Seed) addImagerNetwork(e imager.Entry, country string, p *problemList) {
+	w := Wifi{Hidden: e.Hidden, Country: country}
+	if !p.parseField(e.Line, e.Key, e.Value, checkSSID, &w.SSID) {
+		return
+	}
+	code := CodeEnterpriseWifi
+	if e.Kind == imager.Network {
+		code = w.setPassword(e.Password)
+	}
+	if code != "" {
+		p.addLostSetting(Problem{Line: e.AuthLine, SSID: w.SSID, Code: code})
+		return
+	}
+	s.addWifi(w, p, e.Line)
+}
+
+// boxNameFromHostname converts a host name to a box name by taking its first label.
+func boxNameFromHostname(s string) (string, ProblemCode) {
+	s, _, _ = strings.Cut(s, ".")
+	return checkName(s)
+}
