@@ -26,16 +26,12 @@ import (
 	"redhen/appliance/frontend/sitehost/access"
 	"redhen/appliance/frontend/web"
 	"redhen/appliance/frontend/web/passkey"
-	"redhen/appliance/frontend/web/user/sitesui"
 	"redhen/appliance/health/alert"
 	"redhen/appliance/i18n"
 	"redhen/appliance/system/firstboot"
 	"redhen/board/panel"
 	"redhen/images/disk/datadisk"
 	"redhen/images/layout"
-	"redhen/provision/ident"
-	"redhen/provision/p2p/lan"
-	"redhen/provision/p2p/localname"
 )
 
 // Timeouts and limits of the HTTP servers. There is no timeout for a whole request body, because an
@@ -86,56 +82,11 @@ func (a *Appliance) openFrontends() (err error) {
 	if a.cfg.HTTPAddr == "" {
 		return nil
 	}
-	cfg := web.Config{
-		Organizer: a.frontendServices.organizer, Photos: a.frontendServices.photos, Thumbnails: a.frontendServices.thumbnails, Uploads: a.frontendServices.uploads,
-		BoxID: a.self.ID, Circle: a.circle, Inviter: a.circle.Inviter(), Sessions: a.accounts, Status: a.statusMonitor, EvictionNode: a.node,
-		Spaces: a.spaces, TrashPurger: a.spaces.Trash(a.localTime), Albums: new(a.Albums()), LanguagePrefs: a.languagePrefs, ClaimGuard: web.NewClaimPolicy("", a.codelessClaimWindow(), nil).WithAltCode(a.isValidClaimCode),
-		SetupCodeGuard: web.NewClaimPolicy("", 0, nil).WithAltCode(a.isValidClaimCode), FirstBoot: a.firstBoot, HostNames: a.allowedHostNames, Now: a.localTime, MonotonicNow: time.Now, Logger: a.log,
-		NearbyBoxes: func() []ident.BoxID { return lanPeers(a.host.Links(), lan.CurrentInterfaces()) }, Rejoins: a.rejoiner, Maintenance: a.maintenanceConfig(), DomainManager: a.gateway, RequiredImageText: a.releases.RequiredReleaseHint, Alerts: a.alerter,
-		CircleSplits: a.splitManager, Handover: a.handover,
-	}
-	if a.self.IsKeyless {
-		cfg.ReadOnlyReason = a.DegradedReason
-	} else {
-		cfg.PhotoImport = a.openImporter()
-		cfg.ShareLinks = a.newShareLinkConfig()
-		a.shareLinks = cfg.ShareLinks.Links
-		cfg.CircleMerge = a.mergeCoordinator
-	}
-	if a.dataDisks != nil {
-		cfg.DiskAdopter = a.dataDisks
-	}
-	if a.wifi != nil {
-		cfg.Wifi = a.wifi
-	}
-	if a.cfg.EnableLAN {
-		cfg.FreeDomainRegistrar = a.gateway.Domain
-		cfg.UnclaimedBoxes = (&unclaimedBoxFinder{queryMDNS: localname.Lookup, now: time.Now}).list
-	}
-	a.siteGate = a.newSiteGate()
-	cfg.SiteAccess = a.siteGate
-	cfg.Sites = sitesui.Config{Sites: new(a.Sites()), Hostnames: a.gateway.SiteHosts, Thumbnailer: a.frontendServices.thumbnails}
-	a.webServer, err = web.New(cfg)
-	if err != nil {
+	cfg := a.webConfig()
+	if a.webServer, err = web.New(cfg, a.openWebFeatures(cfg.ClaimGuard)); err != nil {
 		return fmt.Errorf("listen for the web UI: %w", err)
 	}
 	return nil
-}
-
-// maintenanceConfig returns the maintenance operations for the circle and this box that the web UI
-// offers.
-func (a *Appliance) maintenanceConfig() web.MaintenanceConfig {
-	c := web.MaintenanceConfig{Drills: a.drills, Scrubber: a.node, ExternalPeers: a, FactoryReset: a, RecordBackupRestore: a.restoreDetector.MarkRestored}
-	if a.releases.Updater != nil {
-		c.Updates = a.releases.Updater
-	}
-	if a.dataDisks != nil {
-		c.Disks = a.dataDisks
-	}
-	if b := a.sdCardWriter(); b != nil {
-		c.CardWriter = b
-	}
-	return c
 }
 
 // isValidClaimCode reports whether code proves ownership of the box. A gift (a box that a keeper

@@ -68,7 +68,7 @@ func TestUpdate_InstalledBoxFetchesFromCardBox(t *testing.T) {
 		c.Update.InstallTarget = selfupdate.NewReleaseDir(c.Dir, c.Update.RunningRelease.Number)
 	}
 	oak := startBoxFromSlot(t, t.TempDir(), "", "", 10, installed)
-	if c := oak.maintenanceConfig(); c.Updates == nil || c.Disks != nil || c.CardWriter != nil {
+	if c := oak.newMaintenancePages(nil); c.Updater == nil || c.Disks != nil || oak.sdCardWriter() != nil {
 		t.Errorf("its keeper is offered %+v", c)
 	}
 	if err := oak.releases.Updater.Postpone(time.Now().Add(time.Hour)); err != nil {

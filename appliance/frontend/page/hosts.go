@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"redhen/provision/p2p/localname"
 )
 
 // SharedHostName is the host name that resolves to the box of the local house, whatever that box is
@@ -150,4 +152,26 @@ func NormalizeHost(hostport string) string {
 		host = hostport
 	}
 	return strings.ToLower(strings.TrimSuffix(strings.Trim(host, "[]"), "."))
+}
+
+// LocalBaseURL returns the base of URLs that other devices on this house's network can open, or ""
+// if none is known. It is the address that the user is using, unless that is a loopback address or
+// the request came over HTTPS.
+func (q *Request) LocalBaseURL() string {
+	host := NormalizeHost(q.R.Host)
+	addr, _ := netip.ParseAddr(host) // a host name yields the zero address, which is not loopback
+	isLoopback := host == "localhost" || addr.IsLoopback()
+	if q.R.TLS == nil && !isLoopback {
+		return q.BaseURL()
+	}
+	if label, local := strings.CutSuffix(q.BoxHostName(), ".local"); local && slices.Contains(localname.LabelsFor(q.Circle.Roster()).BoxLabels(q.BoxID), label) {
+		if isLoopback {
+			return q.BoxBaseURL(q.R)
+		}
+		return "http://" + q.BoxHostName()
+	}
+	if isLoopback {
+		return q.BaseURL() // no .local names are served here, as in a demo circle on one machine
+	}
+	return ""
 }

@@ -6,8 +6,6 @@ import (
 
 	"redhen/appliance/frontend/web/admin/alertui"
 	"redhen/appliance/frontend/web/admin/evictionui"
-	"redhen/appliance/frontend/web/admin/mergeui"
-	"redhen/appliance/frontend/web/admin/recoveryui"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
@@ -56,8 +54,8 @@ func (q *request) actionCards(r status.Report) (list []actionCard) {
 	if q.IsKeeper() {
 		list = slices.Concat(list, q.joinRequestCards(), q.orphanedAlbumCards(), q.orphanedSiteCards(), q.unconfirmedQuotaCards(r))
 	}
-	if q.cfg.CircleMerge != nil {
-		for _, c := range (&mergeui.Pages{Coordinator: q.cfg.CircleMerge}).ActionCards(q.Request) {
+	if q.features.Merge != nil {
+		for _, c := range q.features.Merge.ActionCards(q.Request) {
 			list = append(list, actionCard{Key: c.Key, Head: c.Head, Text: c.Text, Path: c.Path, Button: c.Button})
 		}
 	}
@@ -69,7 +67,7 @@ func (q *request) actionCards(r status.Report) (list []actionCard) {
 			list = append(list, q.petitionCard(p))
 		}
 	}
-	for _, n := range (&recoveryui.Pages{LossManager: q.cfg.Circle}).TheftCards(q.Request) {
+	for _, n := range q.features.Recovery.TheftCards(q.Request) {
 		list = append(list, actionCard{Key: n.Key, Head: i18n.Capitalize(n.Head), Text: n.Text, Path: n.Path, Button: n.Button})
 	}
 	if d, ok := q.mailErrorCard(); ok {
@@ -85,8 +83,8 @@ func (q *request) actionCards(r status.Report) (list []actionCard) {
 // mailErrorCard returns a card for the home page if alert emails cannot be sent, or if the password
 // of the sending mailbox is known outside the circle.
 func (q *request) mailErrorCard() (d actionCard, ok bool) {
-	if q.cfg.Alerts != nil {
-		d.Head, d.Text, ok = alertui.DescribeMailProblem(q.Request, q.cfg.Alerts)
+	if q.features.Alerts != nil {
+		d.Head, d.Text, ok = alertui.DescribeMailProblem(q.Request, q.features.Alerts.Alerts)
 	}
 	d.Key, d.Path, d.Button = "mail", alertui.Path, q.Translate("tell.mend")
 	return d, ok
@@ -100,7 +98,7 @@ func (q *request) joinRequestCards() (list []actionCard) {
 		list = append(list, actionCard{Key: "joins " + string(p.Box), Path: "/invite/box", Button: buttonText,
 			Head: q.Translate("home.waiting"), Text: q.Translate("home.waiting.text", "box", a.BoxName, "house", a.HouseName, "keeper", a.KeeperName)})
 	}
-	for _, b := range q.cfg.Rejoins.PendingRequests() {
+	for _, b := range q.features.Recovery.Rejoin.PendingRequests() {
 		if b.IsReleaseTooOld {
 			continue // the box must be updated before it can be approved; the status report mentions it
 		}

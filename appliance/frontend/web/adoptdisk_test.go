@@ -30,7 +30,7 @@ func (d *fakeDiskAdopter) AdoptDisk(device string) (datadisk.CandidateDisk, erro
 // may claim the box, and only while the box is unclaimed.
 func TestAdoptDisk_RequiresUnclaimedBoxAndCode(t *testing.T) {
 	disks := &fakeDiskAdopter{}
-	w := newTestEnvWith(t, func(c *Config) { c.DiskAdopter = disks })
+	w := newTestEnvWith(t, func(c *testConfig) { c.DiskAdopter = disks })
 	b := w.newBrowser()
 	if body, _ := b.get("/"); strings.Contains(body, "/found") {
 		t.Error("a disk is offered that is not there")

@@ -10,13 +10,9 @@ import (
 
 func TestAlbums_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	cfg := w.server.cfg
+	cfg := w.cfg
 	cfg.Albums = new(album.New(w.node, nil))
-	server, err := New(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	*w.server = *server
+	*w.server = *w.newServer(cfg)
 	w.admitBox(2, "Oak Street", "oak", "ben", "Ben Miller")
 	w.mustCommit(circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
 	b.upload("/files/ada?do=upload", "files", "a.txt", "x")

@@ -48,11 +48,11 @@ func (q *request) renderBoxSettings(f *page.Form) error {
 	if !q.IsKeeperOfThisBox() {
 		return q.RenderNotYourBox()
 	}
-	settings, err := q.cfg.Circle.BoxSettings()
+	settings, err := q.cfg.Settings.BoxSettings()
 	if err != nil {
 		return err
 	}
-	accounts, err := q.cfg.Circle.Accounts()
+	accounts, err := q.cfg.Accounts.Accounts()
 	if err != nil {
 		return err
 	}
@@ -116,7 +116,7 @@ func (q *request) handleSaveBoxSettings() error {
 	if err != nil {
 		return err
 	}
-	err = q.cfg.Circle.UpdateBoxSettings(q.R.Context(), q.User.Account, func(s *circlestate.BoxSettings) {
+	err = q.cfg.Settings.UpdateBoxSettings(q.R.Context(), q.User.Account, func(s *circlestate.BoxSettings) {
 		s.CircleQuota, s.RefusedAccounts = quotaBytes, refuses
 		s.IsQuotaConfirmed = s.IsQuotaConfirmed || f.Get("confirm") != ""
 		s.UploadKBps, s.UploadLimitStartMinute, s.UploadLimitEndMinute = upload, from, to
@@ -163,7 +163,7 @@ func (q *request) settingsSavedFlash() page.Flash {
 // uncheckedAccounts returns the accounts whose checkboxes the keeper has cleared, which are those
 // whose login names are not in checked. The keeper's own account is never included.
 func (q *request) uncheckedAccounts(checked []string) (list []ident.AccountID, err error) {
-	accounts, err := q.cfg.Circle.Accounts()
+	accounts, err := q.cfg.Accounts.Accounts()
 	for _, a := range accounts {
 		if a.ID != q.User.Account && !slices.Contains(checked, a.LoginName) {
 			list = append(list, a.ID)
@@ -223,9 +223,27 @@ func (q *request) handleSetCopies() error {
 		f.AddError("copies", "need.copies")
 		return rerender(f)
 	}
-	if err := q.cfg.Circle.SetWantedCopies(q.R.Context(), q.User.LoginName, n); err != nil {
+	if err := q.cfg.Settings.SetWantedCopies(q.R.Context(), q.User.LoginName, n); err != nil {
 		return q.RenderFormError(f, err, rerender)
 	}
 	q.RedirectFlash("/me", page.Flash{Text: q.Translate("me.copies.done", "n", n)})
 	return nil
+}
+
+// visitorBandwidthText describes for a keeper how much of the monthly traffic quota the visitors of
+// sites and share links have used. Once the quota is used up, usage is empty and limitNotice says
+// when visitors are served again.
+func (q *request) visitorBandwidthText() (usage, limitNotice string) {
+	if q.cfg.Shaper == nil {
+		return "", ""
+	}
+	m := q.cfg.Shaper.MonthlyUsage()
+	if m.IsExhausted() {
+		return "", q.Translate("line.rests", "limit", q.Translator.FormatBytes(m.LimitBytes), "until", q.Translator.FormatRelativeTime(m.ResumesAt, q.Now()))
+	}
+	text := q.Translate("line.share", "limit", q.Translator.FormatBytes(m.LimitBytes))
+	if m.SentBytes > 0 {
+		text += " " + q.Translate("line.used", "sent", q.Translator.FormatBytes(m.SentBytes))
+	}
+	return text, ""
 }

@@ -107,13 +107,13 @@ func (q *request) handleLiveCircle() error {
 }
 
 func (q *request) loadCircleBody() (body circleBody, err error) {
-	accounts, err := q.cfg.Circle.Accounts()
+	accounts, err := q.cfg.Accounts.Accounts()
 	if err != nil {
 		return body, err
 	}
 	names := page.DisplayNames(accounts)
 	body = circleBody{StatusPanel: q.loadCircleStatus(), IsKeeper: q.IsKeeper(), UserCount: len(accounts), MaxUsers: circle.MaxUsers}
-	body.CanMerge = q.cfg.CircleMerge != nil
+	body.CanMerge = q.features.Merge != nil
 	body.CanChooseSplitSide = q.canChooseSplitSide()
 	body.CanHaveDomain, body.Domain = q.cfg.DomainManager != nil, q.publicDomain()
 	if body.IsKeeper {
@@ -198,7 +198,7 @@ func (q *request) handleInviteUser() error {
 			return q.renderInviteUserWithMatches(f, b)
 		}
 	}
-	inv, err := q.cfg.Circle.InviteUser(q.R.Context(), q.User.Account, "", name) // the invited user chooses the login name
+	inv, err := q.cfg.Invitations.InviteUser(q.R.Context(), q.User.Account, "", name) // the invited user chooses the login name
 	if err != nil {
 		return q.RenderFormError(f, err, q.renderInviteUser, "person")
 	}
@@ -234,7 +234,7 @@ type acceptInvitationBody struct {
 // already responded with a page that explains why the invitation is invalid.
 func (q *request) validateInvitation() (inv circlestate.Invite, ok bool, err error) {
 	code := q.R.PathValue("code")
-	inv, ok = q.cfg.Circle.LookupInvitation(code)
+	inv, ok = q.cfg.Invitations.LookupInvitation(code)
 	switch {
 	case ok:
 		return inv, true, nil
@@ -242,7 +242,7 @@ func (q *request) validateInvitation() (inv circlestate.Invite, ok bool, err err
 		return inv, false, q.renderInvalidInvitation(http.StatusNotFound, "code.part")
 	case inv.InvitedBy != "":
 		return inv, false, q.renderInvalidInvitation(http.StatusGone, "code.invite-late")
-	case q.cfg.Circle.Partitioned():
+	case q.cfg.Invitations.Partitioned():
 		return inv, false, q.renderInvalidInvitation(http.StatusServiceUnavailable, "code.invite-apart")
 	}
 	return inv, false, q.renderInvalidInvitation(http.StatusGone, "code.invite-over")
@@ -254,14 +254,14 @@ func (q *request) handleAcceptInvitationPage() error {
 		return err
 	}
 	f := q.NewForm()
-	f.Values["person"], f.Values["login"] = inv.FullName, cmp.Or(inv.LoginName, q.cfg.Circle.SuggestLogin(inv.FullName))
+	f.Values["person"], f.Values["login"] = inv.FullName, cmp.Or(inv.LoginName, q.cfg.Invitations.SuggestLogin(inv.FullName))
 	return q.renderAcceptInvitation(f, inv)
 }
 
 func (q *request) renderAcceptInvitation(f *page.Form, inv circlestate.Invite) error {
 	body := acceptInvitationBody{BoxNames: q.LocalBoxNames(), Code: q.R.PathValue("code"), Name: cmp.Or(inv.FullName, inv.LoginName), CurrentUser: q.otherLoggedInUser("")}
 	body.MayBeSameUser = account.MayBeSamePerson(body.Name, body.CurrentUser)
-	if accounts, err := q.cfg.Circle.Accounts(); err == nil {
+	if accounts, err := q.cfg.Accounts.Accounts(); err == nil {
 		for _, a := range accounts {
 			if a.ID == inv.InvitedBy {
 				body.InviterName = page.FullName(a)
@@ -285,7 +285,7 @@ func (q *request) handleAcceptInvitation() error {
 	if err != nil {
 		return err
 	}
-	if _, valid := q.cfg.Circle.LookupInvitation(q.R.PathValue("code")); !valid && q.handleResubmittedSetup(f) {
+	if _, valid := q.cfg.Invitations.LookupInvitation(q.R.PathValue("code")); !valid && q.handleResubmittedSetup(f) {
 		return nil
 	}
 	inv, ok, err := q.validateInvitation()
@@ -295,13 +295,13 @@ func (q *request) handleAcceptInvitation() error {
 	if inv.LoginName != "" {
 		f.Values["login"] = inv.LoginName // the inviter chose the login name
 	} else if f.Get("login") == "" {
-		f.Values["login"] = q.cfg.Circle.SuggestLogin(f.Get("person"))
+		f.Values["login"] = q.cfg.Invitations.SuggestLogin(f.Get("person"))
 	}
 	p, ok := q.parseUser(f)
 	if !ok {
 		return q.renderAcceptInvitation(f, inv)
 	}
-	if _, err := q.cfg.Circle.RedeemInvitation(q.R.Context(), q.R.PathValue("code"), circle.UserDetails(p)); err != nil {
+	if _, err := q.cfg.Invitations.RedeemInvitation(q.R.Context(), q.R.PathValue("code"), circle.UserDetails(p)); err != nil {
 		rerender := func(f *page.Form) error { return q.renderAcceptInvitation(f, inv) }
 		return q.RenderFormError(f, err, rerender, "login", "password")
 	}
@@ -310,7 +310,7 @@ func (q *request) handleAcceptInvitation() error {
 
 // userDisplayNames returns the display name of each account.
 func (q *request) userDisplayNames() map[ident.AccountID]string {
-	accounts, err := q.cfg.Circle.Accounts()
+	accounts, err := q.cfg.Accounts.Accounts()
 	if err != nil {
 		return nil // callers can still show their lists without names
 	}

@@ -92,17 +92,13 @@ func (a *fakeApp) wantPending(srv *Server, when string) {
 // its in-memory state.
 func (w *testEnv) newServerAtOtherHouse() *Server {
 	w.t.Helper()
-	cfg := w.server.cfg
+	cfg := w.cfg
 	accounts, err := account.New(account.Config{Now: cfg.Now, Key: testBoxKey(2), CircleState: w.node, Hasher: account.NewHasher(account.HashCost{Passes: 1, MemoryKiB: 64})})
 	if err != nil {
 		w.t.Fatal(err)
 	}
 	cfg.Sessions = accounts
-	s, err := New(cfg)
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	return s
+	return w.newServer(cfg)
 }
 
 // acceptsPassword reports whether the password is valid for the login name.

@@ -122,7 +122,7 @@ func (o *fakeCardWriter) WriteCard(ctx context.Context, to flash.Target, s seed.
 // result.
 func TestGift_BoxWritesSDCard(t *testing.T) {
 	o := &fakeCardWriter{writeResults: make(chan error), startedWrites: make(chan string, 1), cards: []flash.Target{{Path: "/dev/sdb", Description: "card SD32G, 29.7 GiB", LooksLikeSDCard: true, HasBoxData: true}, {Path: "/dev/sda", Description: "disk"}}}
-	w := newTestEnvWith(t, func(c *Config) { c.Maintenance.CardWriter = o })
+	w := newTestEnvWith(t, func(c *testConfig) { c.CardWriter = o })
 	w.createCircle()
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	w.runInBackground()

@@ -6,25 +6,16 @@ import (
 
 	"redhen/appliance/circle/handover"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/frontend/web/admin/handoverui"
 	"redhen/provision/ident"
 )
-
-// mountHandover registers the pages on which a box is handed over to another keeper.
-func (s *Server) mountHandover() {
-	if s.cfg.Handover != nil {
-		s.handoverPages = &handoverui.Pages{Handover: s.cfg.Handover, CodeChecker: NewClaimPolicy("", 0, nil).WithAltCode(s.cfg.Handover.CheckPresenceCode), CodeInTerminal: s.cfg.Maintenance.Updates == nil}
-		s.mountAuthenticated(s.handoverPages.Routes())
-	}
-}
 
 // handoverCards returns the cards that tell the current user what to do or know about the handover
 // of a box.
 func (q *request) handoverCards() (list []actionCard) {
-	if q.handoverPages == nil {
+	if q.features.Handover == nil {
 		return nil
 	}
-	for _, c := range q.handoverPages.ActionCards(q.Request) {
+	for _, c := range q.features.Handover.ActionCards(q.Request) {
 		list = append(list, actionCard{Key: c.Key, Head: c.Head, Text: c.Text, Path: c.Path, Button: c.Button})
 	}
 	return list
@@ -35,15 +26,15 @@ func (q *request) handoverCards() (list []actionCard) {
 // not count.
 func (s *Server) recordUserActivity(q *page.Request) {
 	opened := strings.Contains(q.R.Header.Get("Accept"), "text/html") && q.R.Method != http.MethodHead
-	if s.cfg.Handover != nil && opened {
-		s.cfg.Handover.RecordSignOfLife(q.User.Account)
+	if s.features.Handover != nil && opened {
+		s.features.Handover.Handover.RecordSignOfLife(q.User.Account)
 	}
 }
 
 // lacksSigningKey reports whether the current user is a keeper whose account has no private key for
 // signing changes to the circle, such as declaring a box lost.
 func (q *request) lacksSigningKey() bool {
-	acc, err := q.cfg.Circle.Account(q.User.LoginName)
+	acc, err := q.cfg.Accounts.Account(q.User.LoginName)
 	return err == nil && q.IsKeeper() && len(acc.SealedKeeperKey) == 0
 }
 
@@ -51,15 +42,15 @@ func (q *request) lacksSigningKey() bool {
 // boolean reports whether a keeper who has lost their signing key can get a new one in this circle.
 // It is false if some box must be updated first, or if the state is unavailable.
 func (q *request) handoverState() (handover.State, bool) {
-	if q.cfg.Handover == nil {
+	if q.features.Handover == nil {
 		return handover.State{}, false
 	}
-	s, err := q.cfg.Handover.State()
+	s, err := q.features.Handover.Handover.State()
 	return s, err == nil && len(s.OutdatedBoxes) == 0
 }
 
 // canIssueResetLink reports whether a reset link from the current user would let target set a new
 // password.
 func (q *request) canIssueResetLink(target ident.AccountID) bool {
-	return q.cfg.Handover == nil || q.cfg.Handover.CanIssueResetLink(q.User.Account, target)
+	return q.features.Handover == nil || q.features.Handover.Handover.CanIssueResetLink(q.User.Account, target)
 }

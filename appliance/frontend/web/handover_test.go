@@ -15,7 +15,7 @@ import (
 // stored, and that the pages name the box that needs an update. A password that was reset at that
 // level must be reset again afterwards, because there is no record of who assisted with it.
 func TestHandover_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
-	w := newTestEnvWith(t, func(c *Config) {
+	w := newTestEnvWith(t, func(c *testConfig) {
 		w := c.Circle.(*testEnv)
 		c.Handover = handover.New(handover.Config{
 			Key: w.key, StateFile: filepath.Join(t.TempDir(), "torch"), RaftNode: w.node, Circle: w.Circle, Accounts: c.Sessions.(*account.Authenticator), Logger: slog.New(slog.DiscardHandler),

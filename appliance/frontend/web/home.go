@@ -94,8 +94,8 @@ func (q *request) loadHomeStatus() homeStatus {
 }
 
 func (q *request) renderHome() error {
-	if r, ok := q.statusReport(); ok && q.cfg.EvictionNode != nil && !q.isOutOfCircle() {
-		q.evictionPages.MarkNoticesRead(q.Request, r)
+	if r, ok := q.statusReport(); ok && q.features.Eviction != nil && !q.isOutOfCircle() {
+		q.features.Eviction.MarkNoticesRead(q.Request, r)
 	}
 	body := homeBody{q.loadHomeStatus(), q.loadHomeContent(homePageContentTimeout)}
 	return q.Render("home", page.Page{Title: q.Translate("nav.home"), ActiveTab: "home", Body: body, AutoUpdates: true, IsWide: true, ExtraStylesheet: "home.css"})

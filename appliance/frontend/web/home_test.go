@@ -137,7 +137,7 @@ func (f unreachableSpace) Space(_ context.Context, who ident.AccountID, _ string
 // and that an unreachable space is not presented as empty.
 func TestHome_RendersWhileSpaceIsUnreachable(t *testing.T) {
 	unblock := make(chan struct{})
-	w := newTestEnvWith(t, func(c *Config) { c.Spaces = unreachableSpace{spacetest.New(t), unblock} })
+	w := newTestEnvWith(t, func(c *testConfig) { c.Spaces = unreachableSpace{spacetest.New(t), unblock} })
 	w.createCircle()
 	b := w.newLoggedInBrowser("ada")
 	body, _ := b.get("/")

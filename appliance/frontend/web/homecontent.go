@@ -49,21 +49,21 @@ type recentFileRow struct{ Name, URL, Kind, FolderName, ModifiedAt string }
 
 func (q *request) loadHomeContent(timeout time.Duration) homeContent {
 	t := q.loadOwnContent(timeout)
-	if q.albumPages != nil {
-		t.SharedAlbums = q.albumPages.SharedWithUser(q.Request)
+	if q.features.Albums != nil {
+		t.SharedAlbums = q.features.Albums.SharedWithUser(q.Request)
 	}
-	if q.sitePages != nil {
-		t.Sites = q.sitePages.HomePageSites(q.Request)
+	if q.features.Sites != nil {
+		t.Sites = q.features.Sites.HomePageSites(q.Request)
 	}
 	return t
 }
 
 // orphanedAlbumCards returns a card that asks a keeper about albums that have no members left.
 func (q *request) orphanedAlbumCards() []actionCard {
-	if q.albumPages == nil {
+	if q.features.Albums == nil {
 		return nil
 	}
-	if ask, ok := q.albumPages.PromptForOrphanedAlbums(q.Request); ok {
+	if ask, ok := q.features.Albums.PromptForOrphanedAlbums(q.Request); ok {
 		return []actionCard{{Key: "orphans", Head: ask.Heading, Text: ask.Text, Path: ask.Path, Button: q.Translate("deed.answer")}}
 	}
 	return nil
@@ -104,7 +104,7 @@ func (q *request) loadOwnContent(timeout time.Duration) (t homeContent) {
 // photoOverviewLoader returns a function that loads the user's photo overview. The function may
 // outlive the request, so it uses a copy of the request that has no response writer.
 func (q *request) photoOverviewLoader() recent.LoadFunc[photosui.PhotoSummary] {
-	detached, pages := *q.Request, q.photoPages
+	detached, pages := *q.Request, q.features.Photos
 	detached.W, detached.R = nil, q.R.WithContext(q.R.Context())
 	return func(ctx context.Context, _ *space.FS) (photosui.PhotoSummary, error) {
 		detached.R = detached.R.WithContext(ctx)
@@ -114,7 +114,7 @@ func (q *request) photoOverviewLoader() recent.LoadFunc[photosui.PhotoSummary] {
 
 func (q *request) loadOnboardingProgress(t homeContent) onboardingProgress {
 	b := onboardingProgress{PhotoCount: t.Count, HasNonPhotoFiles: len(t.RecentFiles) > 0, IsKeeper: q.IsKeeper(), HasSecondHouse: len(q.cfg.Circle.Roster().Houses()) > 1}
-	if own, err := q.cfg.Circle.Account(q.User.LoginName); err == nil {
+	if own, err := q.cfg.Accounts.Account(q.User.LoginName); err == nil {
 		b.AccountAge = q.cfg.Now().Sub(fromUnixMilli(own.CreatedAt))
 	}
 	if r, ok := q.statusReport(); ok {

@@ -110,7 +110,7 @@ func (s *ticketView) addQRCode() error {
 // addInviteMessage fills in s with the link and the message that send the invitation t to a friend.
 // They say who is inviting, to which circle, and in which house.
 func (q *request) addInviteMessage(t ticket.Ticket, s *ticketView) error {
-	acc, err := q.cfg.Circle.Account(q.User.LoginName)
+	acc, err := q.cfg.Accounts.Account(q.User.LoginName)
 	if err != nil {
 		return err
 	}

@@ -134,7 +134,7 @@ func (q *request) renderAlreadyJoined() error {
 		return nil
 	}
 	body := alreadyJoinedBody{BoxNames: q.LocalBoxNames(), LoginURL: q.BaseURL() + "/login", UnclaimedBoxURLs: q.unclaimedBoxURLs()}
-	if q.cfg.CircleMerge != nil {
+	if q.features.Merge != nil {
 		body.MergeURL = q.BaseURL() + "/circle/join"
 	}
 	return q.Render("taken", page.Page{Title: q.Translate("taken.title"), AutoUpdates: true, Body: body})

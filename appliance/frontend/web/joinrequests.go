@@ -24,14 +24,14 @@ func (q *request) listJoinRequests() (list []joinRequest, err error) {
 	for _, f := range status.OutdatedJoinerFaults(q.Translator, q.cfg.Inviter.Tickets()) {
 		list = append(list, joinRequest{TooOldFault: &f})
 	}
-	for _, s := range mergeui.Applicants(q.Request, q.cfg.CircleMerge) {
+	for _, s := range q.features.Merge.Applicants(q.Request) {
 		list = append(list, joinRequest{MergeApplicant: &s})
 	}
 	waiting := q.cfg.Inviter.PendingJoins()
 	if len(waiting) == 0 {
 		return list, nil
 	}
-	accounts, err := q.cfg.Circle.Accounts()
+	accounts, err := q.cfg.Accounts.Accounts()
 	if err != nil {
 		return nil, err
 	}

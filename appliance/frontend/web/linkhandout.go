@@ -25,7 +25,7 @@ type linkHandout struct {
 // valid. The message begins with the translation of messageKey.
 func (q *request) newLinkHandout(name, path, messageKey string, ttl time.Duration) (linkHandout, error) {
 	h := linkHandout{Name: name, Until: q.FormatTime(q.cfg.Now().Add(ttl)), House: q.LocalBoxNames().House, HasOtherHouses: len(q.otherHouseNames()) > 0}
-	localBase, publicBase := q.localBaseURL(), q.publicBaseURL()
+	localBase, publicBase := q.LocalBaseURL(), q.publicBaseURL()
 	if localBase != "" {
 		h.ShortURL = localBase + "/c/" + q.shortLinks.add(path, q.cfg.MonotonicNow().Add(ttl))
 	}

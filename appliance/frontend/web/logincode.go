@@ -117,7 +117,7 @@ func (q *request) otherLoggedInUser(except ident.AccountID) string {
 	if q.User.Account == "" || q.User.Account == except {
 		return ""
 	}
-	if acc, err := q.cfg.Circle.Account(q.User.LoginName); err == nil {
+	if acc, err := q.cfg.Accounts.Account(q.User.LoginName); err == nil {
 		return q.displayName(acc)
 	}
 	return q.User.LoginName

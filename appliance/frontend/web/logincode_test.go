@@ -29,11 +29,9 @@ func (w *testEnv) atBox(n int) *testEnv {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	cfg := w.server.cfg
+	cfg := w.cfg
 	cfg.BoxID, cfg.Sessions = testBoxKey(n).BoxID(), accounts
-	if other.server, err = New(cfg); err != nil {
-		w.t.Fatal(err)
-	}
+	other.server = w.newServer(cfg)
 	return other
 }
 
@@ -71,7 +69,7 @@ func TestDeviceLogin_WorksOnceAtEachHouse(t *testing.T) {
 // TestLinkHandout_ListsOnlyReachableURLs checks that the message has the public URL if the circle
 // has a public domain. It never has a URL that works only for the user who created it.
 func TestLinkHandout_ListsOnlyReachableURLs(t *testing.T) {
-	w := newTestEnvWith(t, func(c *Config) { c.HostNames = func() []string { return []string{"mabel.local"} } })
+	w := newTestEnvWith(t, func(c *testConfig) { c.HostNames = func() []string { return []string{"mabel.local"} } })
 	w.createCircle()
 	b := w.newBrowser()
 	b.host = "localhost:8080"
@@ -303,7 +301,7 @@ func TestForms_ExplainPartition(t *testing.T) {
 // TestForgotPassword_ShowsTerminalStepsWithoutSDCard checks that a box installed on Linux, which
 // takes updates but has no SD card, shows the instructions for the terminal.
 func TestForgotPassword_ShowsTerminalStepsWithoutSDCard(t *testing.T) {
-	w := newTestEnvWith(t, func(c *Config) { c.Maintenance.Disks = nil })
+	w := newTestEnvWith(t, func(c *testConfig) { c.BootsFromSDCard = false })
 	w.createCircle()
 	body, _ := w.newBrowser().get("/forgot")
 	assertContains(t, body, "<details open><summary>A computer on which")

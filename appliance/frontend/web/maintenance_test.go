@@ -523,7 +523,7 @@ func TestFactoryReset_RetiredBoxFollowsClaimPolicy(t *testing.T) {
 		{0, "", "That is not the code of this box.", 0},
 		{0, "hen-and-egg", "The box begins again.", 1},
 	} {
-		w := newTestEnvWith(t, func(cfg *Config) { cfg.ClaimGuard = NewClaimPolicy("hen-and-egg", c.gracePeriod, nil) })
+		w := newTestEnvWith(t, func(cfg *testConfig) { cfg.ClaimGuard = NewClaimPolicy("hen-and-egg", c.gracePeriod, nil) })
 		w.createCircle()
 		w.hasLeft.Store(true)
 		if body, _ := w.newBrowser().post("/box/anew", "code", c.code); !strings.Contains(body, c.want) || w.maintenance.resetCount != c.resetCount {

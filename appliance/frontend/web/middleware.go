@@ -34,7 +34,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case !s.IsOwnHost(r.Host):
 		q.PlainError(http.StatusMisdirectedRequest, "refuse.host")
 	case connectui.IsLoginFlowRequest(r): // exempt from the origin check, because an app is not a browser and sends no cookie
-		s.connectPages.ServeLoginFlow(q)
+		s.features.Connect.ServeLoginFlow(q)
 	case r.Method != http.MethodGet && r.Method != http.MethodHead && !isSameOrigin(r) && !guestui.IsGuestFormRequest(r):
 		q.PlainError(http.StatusForbidden, "refuse.origin")
 	case page.NormalizeHost(r.Host) == page.SharedHostName && !page.IsServedAtSharedHost(r.URL.Path) && s.cfg.Circle.IsClaimed() && s.renderer.BoxBaseURL(r) != "":
@@ -54,19 +54,6 @@ func setSecurityHeaders(h http.Header) {
 	h.Set("Cache-Control", "no-store")
 }
 
-// Routes returns the sorted patterns of all page routes.
-func (s *Server) Routes() []string { return slices.Sorted(slices.Values(s.routePatterns)) }
-
-// routePublic registers a handler that does not require a login.
-func (s *Server) routePublic(pattern string, fn pageHandler) {
-	s.routePatterns = append(s.routePatterns, pattern)
-	s.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
-		q := s.renderer.NewRequest(w, r)
-		s.authenticate(q)
-		q.Serve(func(q *page.Request) error { return fn(&request{s, q}) })
-	})
-}
-
 // authenticate loads the session of the request and switches to the user's language. It returns
 // false if nobody is logged in.
 func (s *Server) authenticate(q *page.Request) (ok bool) {
@@ -75,25 +62,6 @@ func (s *Server) authenticate(q *page.Request) (ok bool) {
 		s.recordUserActivity(q)
 	}
 	return ok
-}
-
-// routeAuthenticated registers a handler that requires a login. Other clients are redirected to the
-// login page.
-func (s *Server) routeAuthenticated(pattern string, fn pageHandler) {
-	s.routeAuthenticatedPage(pattern, func(q *page.Request) error { return fn(&request{s, q}) })
-}
-
-// routeAuthenticatedPage is like routeAuthenticated, for a handler of another package.
-func (s *Server) routeAuthenticatedPage(pattern string, fn page.Handler) {
-	s.routePatterns = append(s.routePatterns, pattern)
-	s.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
-		q := s.renderer.NewRequest(w, r)
-		if !s.authenticate(q) {
-			q.RedirectToLogin()
-			return
-		}
-		q.Serve(fn)
-	})
 }
 
 // IsOwnHost reports whether the web UI is served under the given host. The check guards against DNS

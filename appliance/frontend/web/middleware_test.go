@@ -158,7 +158,11 @@ func TestClaimPolicy_GracePeriodAndThrottling(t *testing.T) {
 
 func TestTemplates_AllParse(t *testing.T) {
 	w, _ := newSingleBoxEnv(t)
-	if err := w.server.renderer.CheckTemplates(); err != nil {
+	renderer, err := page.New(w.server.renderer.Config, allTemplates()...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := renderer.CheckTemplates(); err != nil {
 		t.Error(err)
 	}
 }

@@ -27,7 +27,7 @@ type forgotPasswordBody struct {
 }
 
 func (q *request) handleForgotPasswordPage() error {
-	body := forgotPasswordBody{BoxNames: q.LocalBoxNames(), BootsFromSDCard: q.cfg.Maintenance.Disks != nil, Reset: q.firstBootState().Stage == firstboot.StageAwaitingNewPassword}
+	body := forgotPasswordBody{BoxNames: q.LocalBoxNames(), BootsFromSDCard: q.cfg.BootsFromSDCard, Reset: q.firstBootState().Stage == firstboot.StageAwaitingNewPassword}
 	return q.Render("forgot", page.Page{Title: q.Translate("forgot.title"), Body: body})
 }
 
@@ -48,7 +48,7 @@ type accountAdminBody struct {
 // targetAccount returns the account named by the "who" parameter. It returns false if the account
 // does not exist or belongs to the current user.
 func (q *request) targetAccount() (acc circlestate.Account, ok bool) {
-	acc, err := q.cfg.Circle.Account(q.R.FormValue("who"))
+	acc, err := q.cfg.Accounts.Account(q.R.FormValue("who"))
 	return acc, err == nil && acc.ID != q.User.Account
 }
 
@@ -83,7 +83,7 @@ func (q *request) keepsBox(id ident.AccountID) bool {
 // that a box is lost. Keepers who have lost their signing key do not count. That happens when they
 // forget the password that unlocks the key.
 func (q *request) otherKeeperCanSign(except ident.AccountID) bool {
-	accounts, err := q.cfg.Circle.Accounts()
+	accounts, err := q.cfg.Accounts.Accounts()
 	r := q.cfg.Circle.Roster()
 	return err == nil && slices.ContainsFunc(accounts, func(a circlestate.Account) bool {
 		key, keeps := r.KeeperKey(a.ID)
@@ -169,7 +169,7 @@ func (q *request) handleResetPassword() error {
 	if !ok {
 		return err
 	}
-	who, err := q.cfg.Circle.ResetPasswordWithCode(q.R.Context(), q.R.PathValue("code"), f.Get("password"))
+	who, err := q.cfg.Accounts.ResetPasswordWithCode(q.R.Context(), q.R.PathValue("code"), f.Get("password"))
 	if slices.ContainsFunc(codeErrorPages(), func(f codeErrorPage) bool { return errors.Is(err, f.err) }) {
 		return q.renderCodeError(c, err)
 	}

@@ -30,7 +30,7 @@ func (fakeUSBStick) Close() error      { return nil }
 func newImportEnv(t *testing.T) (*testEnv, *testBrowser) {
 	stick := fakeUSBStick{fstest.MapFS{"DCIM/<i>.jpg": {}, "DCIM/a.jpg": {Data: importertest.FakeJPEG(1, 100, importertest.ZipModTime())}}}
 	var p *jobs.Manager
-	w := newTestEnvWith(t, func(c *Config) {
+	w := newTestEnvWith(t, func(c *testConfig) {
 		p = jobs.Open(jobs.Config{StateFile: filepath.Join(t.TempDir(), "imports"), OpenSpace: c.Spaces.Space, OpenDisk: func(string) (jobs.Disk, error) { return stick, nil }})
 		c.PhotoImport = importui.Config{Jobs: p, ListVolumes: func() []removable.Volume {
 			return []removable.Volume{{ID: "s", Name: "HOLIDAY", Size: 16e9, FileSystem: removable.FAT, IsFileSystemSupported: true}, {ID: "m", Name: "Backup", Size: 1e12, FileSystem: removable.APFS}}

@@ -22,7 +22,7 @@ func (q *request) handleRename() error {
 		return q.renderBoxSettings(f)
 	}
 	old := q.BoxHostName()
-	if err := q.cfg.Circle.Rename(q.R.Context(), q.User.Account, to.House, to.Box); err != nil {
+	if err := q.cfg.Settings.Rename(q.R.Context(), q.User.Account, to.House, to.Box); err != nil {
 		return q.RenderFormError(f, err, q.renderBoxSettings, "house", "box")
 	}
 	q.WaitUntilVisible(func(context.Context) bool { b := q.LocalBoxNames(); return b.House == to.House && b.Box == to.Box })

@@ -45,7 +45,7 @@ func TestRename_ValidatesAndAppliesNames(t *testing.T) {
 // TestRename_LinksBrowserToNewHostName checks that the host name of a box follows its name. A
 // browser at the old host name gets a link to the new one, which logs it in there.
 func TestRename_LinksBrowserToNewHostName(t *testing.T) {
-	w := newTestEnvWith(t, func(c *Config) {
+	w := newTestEnvWith(t, func(c *testConfig) {
 		c.HostNames = func() (names []string) {
 			for _, label := range localname.LabelsFor(c.Circle.Roster()).BoxLabels(c.BoxID) {
 				names = append(names, label+".local")

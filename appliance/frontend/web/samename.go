@@ -29,7 +29,7 @@ type matchingAccount struct {
 // findNameMatches finds the accounts and pending invitations that a name may refer to.
 func (q *request) findNameMatches(name string) (inviteUserBody, error) {
 	b := inviteUserBody{Name: name}
-	accounts, err := q.cfg.Circle.Accounts()
+	accounts, err := q.cfg.Accounts.Accounts()
 	if err != nil {
 		return b, err
 	}
@@ -48,10 +48,10 @@ func (q *request) findNameMatches(name string) (inviteUserBody, error) {
 
 // revokeInvitation revokes the pending invitation with the given invitationID, if there is one.
 func (q *request) revokeInvitation(id string) error {
-	open, err := q.cfg.Circle.Invitations()
+	open, err := q.cfg.Invitations.Invitations()
 	for _, i := range open {
 		if err == nil && invitationID(i) == id {
-			err = q.cfg.Circle.RevokeInvitation(q.R.Context(), i.Hash, q.User.Account)
+			err = q.cfg.Invitations.RevokeInvitation(q.R.Context(), i.Hash, q.User.Account)
 		}
 	}
 	return err

@@ -100,7 +100,7 @@ func (q *request) handleLogin() error {
 	}
 	login := f.Get("login")
 	if err := q.logInWithPassword(login, f.Get("password")); err != nil {
-		if a, lookupErr := q.cfg.Circle.Account(login); lookupErr == nil {
+		if a, lookupErr := q.cfg.Accounts.Account(login); lookupErr == nil {
 			q.failedLogins.recordFailure(a.LoginName, err)
 		}
 		if !f.SetError(err, "login", "password") {

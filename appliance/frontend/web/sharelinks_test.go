@@ -21,14 +21,10 @@ func (shareLinkNode) Barrier(context.Context) error { return nil }
 
 func TestShareLinks_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	cfg := w.server.cfg
+	cfg := w.cfg
 	cfg.Albums = new(album.New(w.node, nil))
-	cfg.ShareLinks.Links = sharelink.New(sharelink.Config{Node: shareLinkNode{w.node}, RevocationsFile: filepath.Join(t.TempDir(), "ended"), Logger: slog.New(slog.DiscardHandler)})
-	server, err := New(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	*w.server = *server
+	cfg.Links = sharelink.New(sharelink.Config{Node: shareLinkNode{w.node}, RevocationsFile: filepath.Join(t.TempDir(), "ended"), Logger: slog.New(slog.DiscardHandler)})
+	*w.server = *w.newServer(cfg)
 	w.admitBox(2, "Oak Street", "oak", "ben", "Ben Miller")
 	w.mustCommit(circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
 	asked, _ := b.get("/links/ask")

@@ -5,20 +5,15 @@ import (
 	"testing"
 
 	"redhen/appliance/feature/site"
-	"redhen/appliance/frontend/sitehost/access"
 	"redhen/raftnode/fsm/circlestate"
 )
 
 func TestSites_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	cfg := w.server.cfg
+	cfg := w.cfg
 	all := site.New(site.Config{Circle: w.node, Box: cfg.BoxID})
-	cfg.Sites.Sites, cfg.SiteAccess = &all, access.New(access.Config{Sites: all})
-	server, err := New(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	*w.server = *server
+	cfg.Sites = &all
+	*w.server = *w.newServer(cfg)
 	w.admitBox(2, "Oak Street", "oak", "ben", "Ben Miller")
 	w.mustCommit(circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
 	list, _ := b.get("/sites")

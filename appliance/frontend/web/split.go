@@ -4,16 +4,16 @@ import "redhen/appliance/health/status"
 
 // isOutOfCircle reports whether this box has split from its circle, or has been declared stolen.
 func (s *Server) isOutOfCircle() bool {
-	return s.splitPages != nil && s.cfg.CircleSplits.Exclusion() != nil
+	return s.features.Split != nil && s.features.Split.Splits.Exclusion() != nil
 }
 
 // splitCards returns the cards that the current user's home page shows about a split of the circle
 // into two circles.
 func (q *request) splitCards() (list []actionCard) {
-	if q.splitPages == nil {
+	if q.features.Split == nil {
 		return nil
 	}
-	for _, c := range q.splitPages.ActionCards(q.Request) {
+	for _, c := range q.features.Split.ActionCards(q.Request) {
 		list = append(list, actionCard{Key: c.Key, Head: c.Head, Text: c.Text, Path: c.Path, Button: c.Button, replacedFaultCode: status.CodeDeparted})
 	}
 	return list
@@ -22,9 +22,9 @@ func (q *request) splitCards() (list []actionCard) {
 // canChooseSplitSide reports whether the circle has split in two and the user can choose which of
 // the two parts to belong to.
 func (q *request) canChooseSplitSide() bool {
-	if q.splitPages == nil {
+	if q.features.Split == nil {
 		return false
 	}
-	s, ok := q.cfg.CircleSplits.SplitForUser(q.User.Account)
+	s, ok := q.features.Split.Splits.SplitForUser(q.User.Account)
 	return ok && len(s.OtherSideBoxes) > 0
 }

@@ -18,12 +18,38 @@ import (
 	"testing"
 	"time"
 
+	"io/fs"
+	"os"
+	"path/filepath"
+
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
+	"redhen/appliance/circle/handover"
+	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/organizer"
+	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/sharelink"
+	"redhen/appliance/feature/site"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/sitehost/access"
+	"redhen/appliance/frontend/web/admin/domainui"
+	"redhen/appliance/frontend/web/admin/giftui"
+	"redhen/appliance/frontend/web/admin/handoverui"
+	"redhen/appliance/frontend/web/admin/maintenanceui"
+	"redhen/appliance/frontend/web/admin/quotaui"
+	"redhen/appliance/frontend/web/admin/recoveryui"
+	"redhen/appliance/frontend/web/user/albumsui"
+	"redhen/appliance/frontend/web/user/calendarui"
+	"redhen/appliance/frontend/web/user/connectui"
+	"redhen/appliance/frontend/web/user/filesui"
+	"redhen/appliance/frontend/web/user/importui"
+	"redhen/appliance/frontend/web/user/linksui"
+	"redhen/appliance/frontend/web/user/photosui"
+	"redhen/appliance/frontend/web/user/sitesui"
 	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/provision/pair"
@@ -43,6 +69,8 @@ type testEnv struct {
 	t              testing.TB
 	key            ident.Key
 	node           *fakeNode
+	cfg            testConfig
+	monitor        *status.Monitor
 	server         *Server
 	inviter        *fakeInviter
 	stores         map[string]*spacetest.Store
@@ -179,10 +207,10 @@ func testBoxKey(n int) ident.Key {
 	return k
 }
 
-func newTestEnv(t testing.TB) *testEnv { return newTestEnvWith(t, func(*Config) {}) }
+func newTestEnv(t testing.TB) *testEnv { return newTestEnvWith(t, func(*testConfig) {}) }
 
-// newTestEnvWith is like newTestEnv, but calls change to adjust the Config first.
-func newTestEnvWith(t testing.TB, change func(*Config)) *testEnv {
+// newTestEnvWith is like newTestEnv, but calls change to adjust the configuration first.
+func newTestEnvWith(t testing.TB, change func(*testConfig)) *testEnv {
 	t.Helper()
 	w := &testEnv{t: t, key: testBoxKey(1), stores: map[string]*spacetest.Store{}, now: time.Now, offlineBoxes: map[ident.BoxID]bool{}}
 	w.node = &fakeNode{key: w.key, state: kv.NewLayer(kv.EmptyReader{})}
@@ -206,34 +234,97 @@ func newTestEnvWith(t testing.TB, change func(*Config)) *testEnv {
 	w.accounts = accounts
 	w.maintenance, w.publicDomain, w.freeDomain = &fakeMaintenance{env: w}, &fakePublicDomain{}, &fakeFreeDomainProvider{}
 	w.inviter = &fakeInviter{Inviter: w.Circle.Inviter()}
-	monitor, err := status.New(status.Config{Box: w.key.BoxID(), RaftNode: w.node, ReportMaxAge: time.Nanosecond, PeerLinks: func() []p2p.Link { return w.peerLinks }, LANBoxes: func() []ident.BoxID { return w.nearbyBoxes }})
+	w.monitor, err = status.New(status.Config{Box: w.key.BoxID(), RaftNode: w.node, ReportMaxAge: time.Nanosecond, PeerLinks: func() []p2p.Link { return w.peerLinks }, LANBoxes: func() []ident.BoxID { return w.nearbyBoxes }})
 	if err != nil {
 		t.Fatal(err)
 	}
-	cfg := Config{
-		BoxID: w.key.BoxID(), Circle: w, Inviter: w.inviter, Sessions: accounts, Status: monitor, Spaces: w, TrashPurger: w.newTrash(),
-		Rejoins: w.maintenance, Maintenance: MaintenanceConfig{Drills: w.maintenance, Scrubber: w.maintenance, Updates: w.maintenance, Disks: &w.maintenance.disks, ExternalPeers: w.maintenance, FactoryReset: w.maintenance}, DomainManager: w.publicDomain, FreeDomainRegistrar: w.freeDomain, UnclaimedBoxes: func(context.Context) []netip.Addr { return w.unclaimedBoxes },
+	w.cfg.Config = Config{
+		BoxID: w.key.BoxID(), Circle: w, Accounts: w, Invitations: w, Settings: w, Inviter: w.inviter, Sessions: accounts, Status: w.monitor, Spaces: w,
+		BootsFromSDCard: true, DomainManager: w.publicDomain, UnclaimedBoxes: func(context.Context) []netip.Addr { return w.unclaimedBoxes },
 		ClaimGuard: NewClaimPolicy("hen-and-egg", 15*time.Minute, nil), HostNames: func() []string { return []string{"mill-lane.local"} }, Now: clock, Logger: log,
 	}
-	change(&cfg)
-	w.server, err = New(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
+	change(&w.cfg)
+	w.server = w.newServer(w.cfg)
 	return w
 }
 
-// Join implements EnrollmentService without a network.
+// testConfig is a Config together with the dependencies of the features that only some tests use.
+type testConfig struct {
+	Config
+	Albums      *album.Albums
+	Sites       *site.Sites
+	Links       *sharelink.Manager // requires Albums
+	Handover    *handover.Manager
+	CardWriter  giftui.CardFlasher
+	PhotoImport importui.Config
+}
+
+// newServer returns a Server whose features are connected as package appliance connects them.
+func (w *testEnv) newServer(c testConfig) *Server {
+	w.t.Helper()
+	m, workingDomain := w.maintenance, func() string { return domainui.WorkingStatus(c.DomainManager).Domain }
+	files := filesui.New(filesui.Config{Spaces: c.Spaces, Accounts: w, Status: w.monitor, Trash: w.newTrash(), Albums: c.Albums, Sites: c.Sites, MonotonicNow: c.Now})
+	f := Features{
+		Files:    files,
+		Photos:   &photosui.Pages{Library: photos.New(photos.Config{Now: c.Now}), Spaces: c.Spaces, Files: files, Albums: c.Albums},
+		Connect:  &connectui.Pages{AppPasswords: w, Accounts: w, LoginFlows: c.Sessions.(connectui.LoginFlowService), Status: w.monitor, PublicDomain: workingDomain},
+		Recovery: &recoveryui.Pages{LossManager: w, Rejoin: m, Status: w.monitor},
+		Others: []page.Routes{
+			(&calendarui.Pages{Spaces: c.Spaces, Organizer: organizer.New()}).Routes(),
+			(&giftui.Pages{Preparer: w, Tickets: w.inviter, Flasher: c.CardWriter, DescribeRequiredImage: func(*i18n.Translator) string { return "" }}).Routes(),
+			(&domainui.Pages{DomainManager: c.DomainManager, Registrar: w.freeDomain, KeeperKeys: w}).Routes(),
+			(&quotaui.Pages{Circle: w, Status: w.monitor}).Routes(),
+			(&maintenanceui.Pages{
+				Drills: m, Scrubber: m, Retirer: w, Updater: m, Disks: &m.disks, ExternalPeers: m, NearbyBoxes: w.monitor, BoxSettings: w, Status: w.monitor,
+				Resetter: m, ClaimGuard: c.ClaimGuard, Authenticator: c.Sessions,
+			}).Routes(),
+		},
+	}
+	if c.Albums != nil {
+		f.Photos.Reactions = album.NewReactionStore(*c.Albums, c.Now)
+		f.Albums = albumsui.New(f.Photos, c.Now)
+	}
+	if c.Sites != nil {
+		gate := access.New(access.Config{Sites: *c.Sites})
+		f.Sites = sitesui.New(sitesui.Config{Sites: c.Sites}, sitesui.FrontendDeps{SiteAccessGate: gate, Files: files, Spaces: c.Spaces, BoxSettings: w, WorkingDomain: workingDomain})
+	}
+	if c.Links != nil {
+		f.Others = append(f.Others, (&linksui.Pages{Links: c.Links, Albums: *c.Albums, OutdatedBoxes: files.DescribeOutdatedBoxes, WorkingDomain: workingDomain}).Routes())
+	}
+	if c.Handover != nil {
+		f.Handover = &handoverui.Pages{Handover: c.Handover, CodeChecker: NewClaimPolicy("", 0, nil).WithAltCode(c.Handover.CheckPresenceCode)}
+	}
+	if c.PhotoImport.Jobs != nil {
+		f.Others = append(f.Others, (&importui.Pages{Config: c.PhotoImport, Spaces: c.Spaces, Users: w, Status: w.monitor}).Routes())
+	}
+	s, err := New(c.Config, f)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return s
+}
+
+// allTemplates returns the templates of this package and of all its features, enabled or not.
+func allTemplates() []fs.FS {
+	all := []fs.FS{templates}
+	dirs, _ := filepath.Glob("*/*ui") // the pattern is valid
+	for _, dir := range dirs {
+		all = append(all, os.DirFS(dir))
+	}
+	return all
+}
+
+// Join implements CircleService without a network.
 func (w *testEnv) Join(ctx context.Context, _ string, _ circle.BoxLocation, _ circle.UserDetails, progress func(pair.JoinProgress)) error {
 	return w.joinFunc(ctx, progress)
 }
 
-// PreviewTicket implements EnrollmentService without a network.
+// PreviewTicket implements CircleService without a network.
 func (w *testEnv) PreviewTicket(context.Context, string) (pair.TicketPreview, error) {
 	return w.previewFunc()
 }
 
-// Partitioned implements AccountService. While the fake node commits nothing, the box learns
+// Partitioned implements InvitationService. While the fake node commits nothing, the box learns
 // nothing new either.
 func (w *testEnv) Partitioned() bool { return w.node.partitioned }
 

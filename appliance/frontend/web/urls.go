@@ -3,13 +3,11 @@ package web
 import (
 	"cmp"
 	"encoding/hex"
-	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
-	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/web/admin/domainui"
 	"redhen/provision/p2p/localname"
 	"redhen/provision/text/collation"
 	"redhen/raftnode/fsm/circlestate"
@@ -27,7 +25,7 @@ func (q *request) reachableURLs(path string) (list []labeledURL) {
 		list = append(list, labeledURL{q.Translate("door.world"), publicBase + path})
 	}
 	here := q.LocalBoxNames().House
-	if localBase := q.localBaseURL(); localBase != "" {
+	if localBase := q.LocalBaseURL(); localBase != "" {
 		list = append(list, labeledURL{q.Translate("door.house", "house", here), localBase + path})
 	}
 	if others := q.otherHouseNames(); len(others) > 0 {
@@ -56,7 +54,7 @@ func (q *request) otherHouseNames() (names []string) {
 // prefers this house's subdomain of the circle's domain. That name leads to this box, which created
 // the link and so already knows its target, and falls back to other boxes when this one is offline.
 func (q *request) publicBaseURL() string {
-	n := q.workingDomainStatus()
+	n := domainui.WorkingStatus(q.cfg.DomainManager)
 	if n.Domain == "" {
 		return ""
 	}
@@ -72,49 +70,11 @@ func (q *request) publicBaseURL() string {
 	return "https://" + n.Domain
 }
 
-// workingDomainStatus returns the status of the circle's public domain name. The result is zero if
-// the circle has no such name, or if the name does not work.
-func (s *Server) workingDomainStatus() api.DomainStatus {
-	if s.cfg.DomainManager == nil {
-		return api.DomainStatus{}
-	}
-	n, err := s.cfg.DomainManager.PublicName()
-	if err != nil || n.CertExpiry.IsZero() || n.ProblemCode != "" {
-		return api.DomainStatus{}
-	}
-	return n
-}
-
-// workingPublicDomain returns the public domain of the circle, or "" if it has none that works.
-func (s *Server) workingPublicDomain() string { return s.workingDomainStatus().Domain }
-
-// localBaseURL returns the base of URLs that other devices on this house's network can open, or ""
-// if none is known. It is the address that the user is using, unless that is a loopback address or
-// the request came over HTTPS.
-func (q *request) localBaseURL() string {
-	host := page.NormalizeHost(q.R.Host)
-	addr, _ := netip.ParseAddr(host) // a host name yields the zero address, which is not loopback
-	isLoopback := host == "localhost" || addr.IsLoopback()
-	if q.R.TLS == nil && !isLoopback {
-		return q.BaseURL()
-	}
-	if label, local := strings.CutSuffix(q.BoxHostName(), ".local"); local && slices.Contains(localname.LabelsFor(q.cfg.Circle.Roster()).BoxLabels(q.cfg.BoxID), label) {
-		if isLoopback {
-			return q.BoxBaseURL(q.R)
-		}
-		return "http://" + q.BoxHostName()
-	}
-	if isLoopback {
-		return q.BaseURL() // no .local names are served here, as in a demo circle on one machine
-	}
-	return ""
-}
-
 // pendingInvitation is the template data for an invitation to a user that is still valid.
 type pendingInvitation struct{ ID, Name, InviterName, Until string }
 
 func (q *request) listPendingInvitations() (list []pendingInvitation, err error) {
-	open, err := q.cfg.Circle.Invitations()
+	open, err := q.cfg.Invitations.Invitations()
 	userNames := q.userDisplayNames()
 	for _, i := range open {
 		list = append(list, pendingInvitation{invitationID(i), cmp.Or(i.FullName, i.LoginName), userNames[i.InvitedBy], q.FormatTime(fromUnixMilli(i.ExpiresAt))})

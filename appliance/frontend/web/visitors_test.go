@@ -11,7 +11,7 @@ import (
 // used, and that the house stops serving them once their allowance is used up.
 func TestBoxSettings_ShowVisitorBandwidth(t *testing.T) {
 	limiter := shaper.New(shaper.Config{MonthlyQuotaBytes: 2000})
-	w := newTestEnvWith(t, func(c *Config) { c.ShareLinks.Shaper = limiter })
+	w := newTestEnvWith(t, func(c *testConfig) { c.Shaper = limiter })
 	w.createCircle()
 	b := w.newLoggedInBrowser("ada")
 	for _, want := range []string{"Of that, 1.0 kB are used", "it sends those of sites to the other houses"} {

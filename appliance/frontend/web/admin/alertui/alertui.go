@@ -35,16 +35,16 @@ type Pages struct {
 	Accounts AccountLister
 }
 
-// Routes returns the handlers that require a logged-in user, keyed by route pattern.
-func (p *Pages) Routes() map[string]page.Handler {
-	return map[string]page.Handler{
+// Routes returns the handlers and templates of the pages.
+func (p *Pages) Routes() page.Routes {
+	return page.Routes{Templates: Templates, Authenticated: map[string]page.Handler{
 		"GET " + Path:               func(q *page.Request) error { return p.renderSettings(q, q.NewForm(), settingsBody{}) },
 		"POST " + Path:              page.WithCommitTimeout(p.handleSetEmailAddress),
 		"POST " + Path + "/try":     p.handleSendTestMail,
 		"POST " + Path + "/server":  requireKeeper(p.handleSetMailServer),
 		"POST " + Path + "/stop":    requireKeeper(page.WithCommitTimeout(p.handleRemoveMailServer)),
 		"POST " + Path + "/figures": requireKeeper(page.WithCommitTimeout(p.handleMetricsPassword)),
-	}
+	}}
 }
 
 // requireKeeper wraps fn so that only keepers can call it.

@@ -36,8 +36,8 @@ type Pages struct {
 	KeeperKeys    KeeperKeyOpener
 }
 
-// Routes returns the handlers that require a logged-in user, keyed by route pattern.
-func (p *Pages) Routes() map[string]page.Handler {
+// Routes returns the handlers and templates of the pages.
+func (p *Pages) Routes() page.Routes {
 	routes := map[string]page.Handler{
 		"GET /circle/name":           p.handleDomainPage,
 		"POST /circle/name":          p.handleSetDomain,
@@ -47,7 +47,7 @@ func (p *Pages) Routes() map[string]page.Handler {
 	if p.Registrar != nil {
 		maps.Copy(routes, p.freeDomainRoutes())
 	}
-	return routes
+	return page.Routes{Templates: Templates, Authenticated: routes}
 }
 
 // dnsProviderTimeout is how long a page waits for the DNS provider.
@@ -214,4 +214,17 @@ func (p *Pages) handleSetServesVisitors(q *page.Request) error {
 	messageKey := map[bool]string{true: "name.serves.on", false: "name.serves.off"}[on]
 	q.RedirectFlash("/circle/name", page.Flash{Text: q.Translate(messageKey, "box", q.LocalBoxNames().Box)})
 	return nil
+}
+
+// WorkingStatus returns the status of the circle's public domain name. The result is zero if m is
+// nil, if the circle has no such name, or if the name does not work.
+func WorkingStatus(m api.DomainManager) api.DomainStatus {
+	if m == nil {
+		return api.DomainStatus{}
+	}
+	n, err := m.PublicName()
+	if err != nil || n.CertExpiry.IsZero() || n.ProblemCode != "" {
+		return api.DomainStatus{}
+	}
+	return n
 }

@@ -54,13 +54,13 @@ type Pages struct {
 // to delete.
 const downloadAllPath = "/going/zip"
 
-// Routes returns the handlers that require a logged-in user, keyed by route pattern.
-func (p *Pages) Routes() map[string]page.Handler {
-	return map[string]page.Handler{
+// Routes returns the handlers and templates of the pages.
+func (p *Pages) Routes() page.Routes {
+	return page.Routes{Templates: Templates, Authenticated: map[string]page.Handler{
 		"GET " + downloadAllPath: p.handleDownloadAll,
 		"GET /lost/{space}":      p.handleLostSpacePage,
 		"POST /lost/{space}":     page.WithCommitTimeout(p.handleResetSpace),
-	}
+	}}
 }
 
 // spacesPendingEviction returns the user's spaces whose copy a box is about to delete, with the

@@ -55,9 +55,9 @@ type Pages struct {
 	flashJob page.Job[cardFlashState]
 }
 
-// Routes returns the handlers that require a logged-in user, keyed by route pattern.
-func (p *Pages) Routes() map[string]page.Handler {
-	return map[string]page.Handler{
+// Routes returns the handlers and templates of the pages.
+func (p *Pages) Routes() page.Routes {
+	return page.Routes{Templates: Templates, Authenticated: map[string]page.Handler{
 		"GET /invite/gift":                  p.handleGiftForm,
 		"POST /invite/gift":                 p.handleCreateGift,
 		"GET /invite/gift/{id}":             p.handleGiftDownloadPage,
@@ -66,7 +66,7 @@ func (p *Pages) Routes() map[string]page.Handler {
 		"POST /invite/gift/{id}/imager":     p.handleImagerManifest,
 		"POST /invite/gift/{id}/bake":       p.handleStartFlash,
 		"GET /live/bake":                    p.handleLiveFlash,
-	}
+	}}
 }
 
 // giftDownloadTTL is how long the settings file of a box that is prepared for a friend can be

@@ -34,9 +34,9 @@ type Pages struct {
 	CodeInTerminal bool
 }
 
-// Routes returns the handlers that require a logged-in user, keyed by route pattern.
-func (p *Pages) Routes() map[string]page.Handler {
-	return map[string]page.Handler{
+// Routes returns the handlers and templates of the pages.
+func (p *Pages) Routes() page.Routes {
+	return page.Routes{Templates: Templates, Authenticated: map[string]page.Handler{
 		"GET /keepers":          p.handleKeeperList,
 		"GET /keepers/hand":     withEmptyForm(p.renderOfferForm),
 		"POST /keepers/hand":    p.withSubmittedForm(p.handleOfferBox),
@@ -47,7 +47,7 @@ func (p *Pages) Routes() map[string]page.Handler {
 		"GET /keepers/matter":   withEmptyForm(p.renderTransfer),
 		"POST /keepers/matter":  p.withSubmittedForm(p.handleSignTransfer),
 		"POST /keepers/end":     p.withSubmittedForm(p.handleCancelTransfer),
-	}
+	}}
 }
 
 // formRenderer responds with a page that contains the given form.

@@ -65,7 +65,7 @@ func (p *Pages) renderDrillPage(q *page.Request, f *page.Form) error {
 	if err != nil {
 		return err
 	}
-	body := drillBody{CandidateHouses: drillCandidates(r), IsBoxKeeper: q.IsKeeperOfThisBox(), ConsentsToDrills: p.ConsentsToDrills(), BoxName: q.LocalBoxNames().Box}
+	body := drillBody{CandidateHouses: drillCandidates(r), IsBoxKeeper: q.IsKeeperOfThisBox(), ConsentsToDrills: p.consentsToDrills(), BoxName: q.LocalBoxNames().Box}
 	body.Progress, _ = p.currentDrillProgress(q)
 	if last, ok := p.Drills.LastReport(); ok && !body.Progress.Started {
 		body.LastDrill = &drillSummary{q.FormatTime(time.UnixMilli(last.EndedAt)), last.Summary(q.Translator), last.Passed(), last.ProbeResults}
@@ -173,4 +173,11 @@ func lastScrubResult(r status.Report, q *page.Request) (c *status.ScrubResult) {
 		}
 	}
 	return c
+}
+
+// consentsToDrills reports whether this box takes part in drills, in which one house simulates
+// an outage.
+func (p *Pages) consentsToDrills() bool {
+	settings, err := p.BoxSettings.BoxSettings()
+	return err == nil && !settings.NoDrills
 }

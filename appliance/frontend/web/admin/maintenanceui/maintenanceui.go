@@ -150,9 +150,6 @@ type Pages struct {
 	RecordBackupRestore func(context.Context) error // records that the box was restored from an old backup
 	ClaimGuard          ClaimGuard
 	Authenticator       Authenticator
-	// ConsentsToDrills reports whether this box takes part in drills, in which one house simulates
-	// an outage.
-	ConsentsToDrills func() bool
 
 	drillJob    page.Job[drillState]
 	scrubJob    page.Job[scrub.Status]
@@ -162,9 +159,11 @@ type Pages struct {
 	pendingRelease atomic.Pointer[layout.ReleaseInfo] // the release that the box is about to boot, or nil
 }
 
-// Routes returns the handlers that require a logged-in user, keyed by route pattern.
-func (p *Pages) Routes() map[string]page.Handler {
-	return map[string]page.Handler{
+// Routes returns the handlers and templates of the pages. Two of them need no login, because a box
+// that has left its circle has no accounts to log in with.
+func (p *Pages) Routes() page.Routes {
+	public := map[string]page.Handler{"GET /box/retire": p.handleRetirePage, "POST /box/anew": p.handleFactoryReset}
+	return page.Routes{Templates: Templates, Public: public, Authenticated: map[string]page.Handler{
 		"GET /circle/drill":          p.handleDrillPage,
 		"POST /circle/drill":         p.handleStartDrill,
 		"POST /circle/drill/consent": page.WithCommitTimeout(p.handleSetDrillConsent),
@@ -186,13 +185,7 @@ func (p *Pages) Routes() map[string]page.Handler {
 		"POST /box/stay":             page.WithCommitTimeout(p.handleCancelRetire),
 		"GET /live/retire":           p.handleLiveRetire,
 		"GET /box/care":              p.handleMaintenancePage,
-	}
-}
-
-// PublicRoutes returns the handlers that need no login. A box that has left its circle has no
-// accounts to log in with.
-func (p *Pages) PublicRoutes() map[string]page.Handler {
-	return map[string]page.Handler{"GET /box/retire": p.handleRetirePage, "POST /box/anew": p.handleFactoryReset}
+	}}
 }
 
 // handleRecordBackupRestore records the keeper's statement that this box was restored from an old

@@ -64,9 +64,9 @@ const (
 	mergeProgressPath = "/circle/joining"
 )
 
-// Routes returns the handlers that require a logged-in user, keyed by route pattern.
-func (p *Pages) Routes() map[string]page.Handler {
-	return map[string]page.Handler{
+// Routes returns the handlers and templates of the pages.
+func (p *Pages) Routes() page.Routes {
+	return page.Routes{Templates: Templates, Authenticated: map[string]page.Handler{
 		"GET " + mergeFormPath:               requireKeeper(p.handleMergeForm),
 		"POST " + mergeFormPath:              requireKeeper(p.handlePreview),
 		"POST " + mergeFormPath + "/ask":     requireKeeper(p.handleProposeMerge),
@@ -75,7 +75,7 @@ func (p *Pages) Routes() map[string]page.Handler {
 		"POST " + mergeProgressPath + "/yes": requireKeeper(p.handleConsent),
 		"POST " + mergeProgressPath + "/no":  requireKeeper(p.handleCancelMerge),
 		"POST /invite/circle/answer":         requireKeeper(p.handleDecideApplicant),
-	}
+	}}
 }
 
 // requireKeeper wraps fn so that only keepers can call it.
@@ -160,12 +160,12 @@ type Applicant struct {
 }
 
 // Applicants returns the circles that have asked to merge into this circle and are waiting for a
-// keeper's answer. It returns nil if r is nil.
-func Applicants(q *page.Request, r MergeCoordinator) (list []Applicant) {
-	if r == nil {
+// keeper's answer. It returns nil if p is nil.
+func (p *Pages) Applicants(q *page.Request) (list []Applicant) {
+	if p == nil {
 		return nil
 	}
-	for _, s := range r.Applicants() {
+	for _, s := range p.Coordinator.Applicants() {
 		head, lines := s.Describe(q.Translator)
 		list = append(list, Applicant{s.AuthenticatedBox, head, lines})
 	}

@@ -125,7 +125,7 @@ type ActionCard struct{ Key, Head, Text, Path, Button string }
 func (p *Pages) ActionCards(q *page.Request) (list []ActionCard) {
 	viewLabel := q.Translate("home.waiting.link")
 	if q.IsKeeper() {
-		for _, s := range Applicants(q, p.Coordinator) {
+		for _, s := range p.Applicants(q) {
 			list = append(list, ActionCard{"suitor " + string(s.Box), s.Heading, s.Lines[0], "/invite/box", viewLabel})
 		}
 	}

@@ -40,12 +40,12 @@ type Pages struct {
 
 const quotaPagePath = "/box/room"
 
-// Routes returns the handlers that require a logged-in user, keyed by route pattern.
-func (p *Pages) Routes() map[string]page.Handler {
-	return map[string]page.Handler{
+// Routes returns the handlers and templates of the pages.
+func (p *Pages) Routes() page.Routes {
+	return page.Routes{Templates: Templates, Authenticated: map[string]page.Handler{
 		"GET " + quotaPagePath:  func(q *page.Request) error { return p.renderQuotaPage(q, q.NewForm()) },
 		"POST " + quotaPagePath: page.WithCommitTimeout(p.handleSaveQuotas),
-	}
+	}}
 }
 
 // quotaBody is the template data of the quota page.

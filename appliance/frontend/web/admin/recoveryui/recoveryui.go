@@ -86,9 +86,9 @@ type Pages struct {
 	Status      StatusReporter
 }
 
-// Routes returns the handlers that require a logged-in user, keyed by route pattern.
-func (p *Pages) Routes() map[string]page.Handler {
-	return map[string]page.Handler{
+// Routes returns the handlers and templates of the pages.
+func (p *Pages) Routes() page.Routes {
+	return page.Routes{Templates: Templates, Authenticated: map[string]page.Handler{
 		"GET /circle/gone":        p.handleDeclareLostPage,
 		"POST /circle/gone":       page.WithCommitTimeout(p.handleDeclareLost),
 		"GET " + TheftReviewPath:  func(q *page.Request) error { return p.renderTheftReview(q, q.NewForm()) },
@@ -100,7 +100,7 @@ func (p *Pages) Routes() map[string]page.Handler {
 		"POST /circle/home":       page.WithCommitTimeout(p.handleDecideRejoin),
 		"GET /circle/sides":       p.handleForkPage,
 		"POST /circle/sides":      p.handleChooseSide,
-	}
+	}}
 }
 
 // isPartitioned reports whether too few houses are reachable for the circle to commit anything.

@@ -40,9 +40,9 @@ const ExcludedPagePath = "/box/out"
 
 const sideChoicePath = "/me/side"
 
-// Routes returns the handlers that require a logged-in user, keyed by route pattern.
-func (p *Pages) Routes() map[string]page.Handler {
-	return map[string]page.Handler{
+// Routes returns the handlers and templates of the pages.
+func (p *Pages) Routes() page.Routes {
+	return page.Routes{Templates: Templates, Authenticated: map[string]page.Handler{
 		"GET /circle/part":           p.handleSplitPage,
 		"POST /circle/part":          p.handleSignSplit,
 		"GET /live/part":             p.handleLiveOneSidedData,
@@ -55,7 +55,7 @@ func (p *Pages) Routes() map[string]page.Handler {
 		"POST /box/out/anew":         p.handleFactoryReset,
 		"GET " + sideChoicePath:      p.handleSideChoicePage,
 		"POST " + sideChoicePath:     p.handleChooseSide,
-	}
+	}}
 }
 
 // ActionCard is a message on a user's home page about something that needs their attention.

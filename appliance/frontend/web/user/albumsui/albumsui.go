@@ -54,9 +54,9 @@ func New(g *photosui.Pages, monotonicNow func() time.Time) *Pages {
 	}
 }
 
-// Routes returns the handlers that require a logged-in user, keyed by route pattern.
-func (p *Pages) Routes() map[string]page.Handler {
-	return map[string]page.Handler{
+// Routes returns the handlers and templates of the pages.
+func (p *Pages) Routes() page.Routes {
+	return page.Routes{Templates: Templates, Authenticated: map[string]page.Handler{
 		"GET /albums":          p.wrapHandler((*pageRequest).handleAlbumList),
 		"GET /live/albums":     p.wrapHandler((*pageRequest).handleLiveAlbumList),
 		"POST /albums/back":    p.wrapHandler((*pageRequest).handleRestoreAlbum),
@@ -78,7 +78,7 @@ func (p *Pages) Routes() map[string]page.Handler {
 		"POST /albums/{space}/add":           p.withAlbum(func(a *albumRequest) error { return p.photoPages.Files.ReceiveFormUpload(a.Request, a.uploadTarget()) }),
 		"POST /albums/{space}/add/{path...}": p.withAlbum(func(a *albumRequest) error { return p.photoPages.Files.BeginUpload(a.Request, a.uploadTarget()) }),
 		"POST /albums/{space}/added":         p.withAlbum(func(a *albumRequest) error { return p.photoPages.Files.FinishUploads(a.Request, a.uploadTarget()) }),
-	}
+	}}
 }
 
 // pageRequest is one request to the album pages.

@@ -18,10 +18,15 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/album"
 	"redhen/appliance/files/trash"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web"
-	"redhen/appliance/frontend/web/admin/maintenanceui"
+	"redhen/appliance/frontend/web/admin/recoveryui"
+	"redhen/appliance/frontend/web/user/albumsui"
+	"redhen/appliance/frontend/web/user/connectui"
+	"redhen/appliance/frontend/web/user/filesui"
+	"redhen/appliance/frontend/web/user/photosui"
 	"redhen/appliance/media/phototest"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2ptest"
@@ -55,19 +60,18 @@ type testHouse struct {
 	server *web.Server
 }
 
-// unusedDependencies stands in for dependencies that the album pages never call.
-type unusedDependencies struct {
-	maintenanceui.ExternalPeerConfig
-	maintenanceui.FactoryResetter
-}
-
 func newTestHouse(t *testing.T, b *appliancetest.Box) *testHouse {
 	h := &testHouse{Box: b, t: t}
+	c, albums, monitor := b.Circle(), b.Albums(), b.StatusMonitor()
+	files := filesui.New(filesui.Config{Spaces: h, Accounts: c, Status: monitor, Trash: trash.Purger{Circle: b.Node()}, Albums: &albums, MonotonicNow: time.Now})
+	photos := &photosui.Pages{Library: b.Photos(), Spaces: h, Files: files, Albums: &albums, Reactions: album.NewReactionStore(albums, time.Now)}
 	var err error
 	h.server, err = web.New(web.Config{
-		BoxID: b.ID(), Circle: b.Circle(), Inviter: b.Circle().Inviter(), Sessions: b.Accounts(), Status: b.StatusMonitor(), Spaces: h, Rejoins: b.Rejoiner(),
-		TrashPurger: trash.Purger{Circle: b.Node()}, Albums: new(b.Albums()), Photos: b.Photos(), ClaimGuard: web.NewClaimPolicy("", 0, nil),
-		Maintenance: web.MaintenanceConfig{Drills: b.Drills(), Scrubber: b.Node(), ExternalPeers: unusedDependencies{}, FactoryReset: unusedDependencies{}},
+		BoxID: b.ID(), Circle: c, Accounts: c, Invitations: c, Settings: c, Inviter: c.Inviter(), Sessions: b.Accounts(), Status: monitor, Spaces: h, ClaimGuard: web.NewClaimPolicy("", 0, nil),
+	}, web.Features{
+		Files: files, Photos: photos, Albums: albumsui.New(photos, time.Now),
+		Connect:  &connectui.Pages{}, // no test opens these pages
+		Recovery: &recoveryui.Pages{LossManager: c, Rejoin: b.Rejoiner(), Status: monitor},
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -36,15 +36,15 @@ type Pages struct {
 	Organizer *organizer.Organizer
 }
 
-// Routes returns the handlers that require a logged-in user, keyed by route pattern.
-func (p *Pages) Routes() map[string]page.Handler {
-	return map[string]page.Handler{
+// Routes returns the handlers and templates of the pages.
+func (p *Pages) Routes() page.Routes {
+	return page.Routes{Templates: Templates, Authenticated: map[string]page.Handler{
 		"GET /calendar":    p.wrapHandler((*organizerRequest).handleWeekPage),
 		"GET /contacts":    p.wrapHandler((*organizerRequest).handleContactsPage),
 		"GET /import":      p.wrapHandler((*organizerRequest).handleImportPage),
 		"POST /import":     p.wrapHandler((*organizerRequest).handleImport),
 		"GET /import/{id}": p.wrapHandler((*organizerRequest).handleImportResultPage),
-	}
+	}}
 }
 
 // organizerRequest is one request to these pages, together with the current user's own files.

@@ -61,14 +61,10 @@ type Pages struct {
 	// PublicDomain returns the public domain name of the circle, or an empty string while the
 	// circle has no working domain name.
 	PublicDomain func() string
-	// LANBaseURL returns a base URL that other devices in this house can open. The result may be
-	// empty.
-	LANBaseURL func(*page.Request) string
 }
 
-// Routes returns the handlers that require a logged-in user, keyed by route pattern. See also
-// [Pages.ServeLoginFlow].
-func (p *Pages) Routes() map[string]page.Handler {
+// Routes returns the handlers and templates of the pages. See also [Pages.ServeLoginFlow].
+func (p *Pages) Routes() page.Routes {
 	routes := map[string]page.Handler{
 		"POST /me/devices":                      page.WithCommitTimeout(p.handleCreateAppPassword),
 		"GET /me/devices/{id}":                  p.handleNewPasswordPage,
@@ -79,7 +75,7 @@ func (p *Pages) Routes() map[string]page.Handler {
 	for _, kind := range []clientKind{kindPhone, kindComputer, kindCalendar, kindNetworkFolder} {
 		routes["GET "+kind.pagePath()] = func(q *page.Request) error { return p.renderConnectPage(q, kind, q.NewForm()) }
 	}
-	return routes
+	return page.Routes{Templates: Templates, Authenticated: routes}
 }
 
 // clientKind is the kind of client to connect. Each kind has its own section of the page.
@@ -123,7 +119,7 @@ func (p *Pages) serverAddressFor(q *page.Request, kind clientKind) serverAddress
 		r.Address, r.IsIPAddress = ipURL, true
 	default:
 		if kind == kindPhone { // "localhost" would not work from a phone
-			r.Address = cmp.Or(p.LANBaseURL(q), r.Address)
+			r.Address = cmp.Or(q.LocalBaseURL(), r.Address)
 		}
 		_, err := netip.ParseAddr(page.NormalizeHost(strings.TrimPrefix(r.Address, "http://")))
 		r.IsIPAddress = err == nil

@@ -89,9 +89,9 @@ func New(cfg Config) *Pages {
 // Close aborts the uploads that are in progress.
 func (p *Pages) Close() { p.uploads.Close() }
 
-// Routes returns the handlers that require a logged-in user, keyed by route pattern.
-func (p *Pages) Routes() map[string]page.Handler {
-	return map[string]page.Handler{
+// Routes returns the handlers and templates of the pages.
+func (p *Pages) Routes() page.Routes {
+	return page.Routes{Templates: Templates, Authenticated: map[string]page.Handler{
 		"GET /files":                        p.wrapHandler((*pageRequest).handleOwnFilesRedirect),
 		"GET /files/{space}":                p.wrapHandler((*pageRequest).handleFilesPage),
 		"GET /files/{space}/{path...}":      p.wrapHandler((*pageRequest).handleFilesPage),
@@ -112,7 +112,7 @@ func (p *Pages) Routes() map[string]page.Handler {
 		"GET /uploads/{id}":              p.wrapHandler((*pageRequest).handleUploadStatus),
 		"PUT /uploads/{id}":              p.wrapHandler((*pageRequest).handleUploadPiece),
 		"POST /uploads/{id}/stop":        p.wrapHandler((*pageRequest).handleAbortUpload),
-	}
+	}}
 }
 
 // pageRequest is one request to the file pages.

@@ -95,7 +95,7 @@ type testBrowser struct {
 
 func (w *testEnv) newBrowser(login string) *testBrowser {
 	b := &testBrowser{t: w.t, server: http.NewServeMux(), cookies: map[string]string{}}
-	for pattern, fn := range w.pages.Routes() {
+	for pattern, fn := range w.pages.Routes().Authenticated {
 		b.server.HandleFunc(pattern, func(rw http.ResponseWriter, r *http.Request) {
 			q := w.site.NewRequest(rw, r)
 			q.User = account.Session{Account: testAccountID(login), LoginName: login}

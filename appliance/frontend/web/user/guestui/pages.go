@@ -41,9 +41,10 @@ func New(links *sharelink.Manager, library *photos.Library, l *shaper.Shaper) *P
 	return &Pages{links, library, newVisitorLimits(l)}
 }
 
-// Routes returns the handlers by URL pattern. None of them requires a login.
-func (p *Pages) Routes() map[string]page.Handler {
-	return map[string]page.Handler{
+// Routes returns the handlers and templates of the pages. They are served without a session, even
+// if a user is logged in.
+func (p *Pages) Routes() page.Routes {
+	return page.Routes{Templates: Templates, Anonymous: map[string]page.Handler{
 		"GET /s/{key}":                p.pageHandler((*guestRequest).handleLandingPage),
 		"POST /s/{key}/password":      p.linkHandler((*guestRequest).handlePassword, (*guestRequest).renderError),
 		"GET /s/{key}/folder/{token}": p.pageHandler((*guestRequest).handleFolder),
@@ -63,7 +64,7 @@ func (p *Pages) Routes() map[string]page.Handler {
 
 		"/s/{key}/{rest...}": p.pageHandler(func(v *guestRequest) error { v.Redirect(v.baseURL()); return nil }),
 		PathPrefix:           p.pageHandler(nil), // the nil function is never called, because opening a link without a key fails
-	}
+	}}
 }
 
 // IsGuestFormRequest reports whether r may have come from a form on a guest page. These pages have

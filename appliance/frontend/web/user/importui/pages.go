@@ -49,9 +49,9 @@ type Pages struct {
 	diskLoans diskLoanTable
 }
 
-// Routes returns the handlers by URL pattern. All of them require a login.
-func (p *Pages) Routes() map[string]page.Handler {
-	return map[string]page.Handler{
+// Routes returns the handlers and templates of the pages.
+func (p *Pages) Routes() page.Routes {
+	return page.Routes{Templates: Templates, Authenticated: map[string]page.Handler{
 		"GET " + basePath:                 p.handleImportPage,
 		"GET /live/bring":                 p.handleLiveJob,
 		"GET /live/bring/disks":           p.handleLiveDisks,
@@ -62,7 +62,7 @@ func (p *Pages) Routes() map[string]page.Handler {
 		"POST " + basePath + "/zips":      p.handleRemoveZips,
 		"GET " + basePath + "/undo/{id}":  p.handleUndoPage,
 		"POST " + basePath + "/undo/{id}": p.handleUndo,
-	}
+	}}
 }
 
 func (p *Pages) userFS(q *page.Request) (*space.FS, error) {

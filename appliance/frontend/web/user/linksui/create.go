@@ -126,7 +126,7 @@ type createFormData struct {
 }
 
 func (v *request) newCreateFormData(f *page.Form) createFormData {
-	return createFormData{IdempotencyKey: cmp.Or(f.Get("once"), rand.Text()), Settings: v.settingsFromForm(f), LANOnly: v.BaseURLs(v.Request).Public == ""}
+	return createFormData{IdempotencyKey: cmp.Or(f.Get("once"), rand.Text()), Settings: v.settingsFromForm(f), LANOnly: v.WorkingDomain() == ""}
 }
 
 func (v *request) handleCreatePage() error {

@@ -11,11 +11,16 @@ import (
 	"html/template"
 	"time"
 
+	"net"
+	"slices"
+	"strings"
+
 	"redhen/appliance/feature/album"
 	"redhen/appliance/feature/sharelink"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/user/guestui"
+	"redhen/provision/p2p/localname"
 	"redhen/provision/qr"
 	"redhen/provision/text/collation"
 )
@@ -35,17 +40,18 @@ type BaseURLs struct {
 
 // Pages serves the link pages. All fields are required. It is safe for concurrent use.
 type Pages struct {
-	Links    *sharelink.Manager
-	Albums   album.Albums
-	BaseURLs func(*page.Request) BaseURLs
+	Links  *sharelink.Manager
+	Albums album.Albums
+	// WorkingDomain returns the public domain of the circle, or "" while it has none that works.
+	WorkingDomain func() string
 	// OutdatedBoxes lists the boxes that must be updated before links can be used, each with the
 	// person to ask.
 	OutdatedBoxes func(*page.Request) ([]string, error)
 }
 
-// Routes returns the handlers by URL pattern. All of them require a login.
-func (p *Pages) Routes() map[string]page.Handler {
-	return map[string]page.Handler{
+// Routes returns the handlers and templates of the pages.
+func (p *Pages) Routes() page.Routes {
+	return page.Routes{Templates: Templates, Authenticated: map[string]page.Handler{
 		"GET /links":            p.handler((*request).handleList),
 		"GET /links/new":        p.handler((*request).handleCreatePage),
 		"POST /links/new":       p.handler((*request).handleCreate),
@@ -55,7 +61,7 @@ func (p *Pages) Routes() map[string]page.Handler {
 		"POST /links/{id}":      p.handler((*request).handleUpdate),
 		"POST /links/{id}/end":  p.handler((*request).handleRevoke),
 		"GET /links/{id}/cards": p.handler((*request).handlePrintCards),
-	}
+	}}
 }
 
 // request is one request to a link page.
@@ -142,7 +148,7 @@ func (v *request) handleList() error {
 	if err != nil {
 		return err
 	}
-	b := linkListData{BaseURLs: v.BaseURLs(v.Request), LinksSuspended: len(all) > 0 && v.Links.IsSuspended(v.R.Context())}
+	b := linkListData{BaseURLs: NewBaseURLs(v.Request, v.WorkingDomain()), LinksSuspended: len(all) > 0 && v.Links.IsSuspended(v.R.Context())}
 	ctx, cancel := context.WithTimeout(v.R.Context(), targetLookupTimeout)
 	defer cancel()
 	for _, link := range all {
@@ -182,7 +188,7 @@ func (v *request) loadLinkDetail() (b linkDetailData, err error) {
 		b.AlbumURL = "/albums/" + link.SpaceName
 	}
 	key, known := v.Links.URLKey(link)
-	baseURLs := v.BaseURLs(v.Request)
+	baseURLs := NewBaseURLs(v.Request, v.WorkingDomain())
 	if !known || !b.IsActive {
 		return b, nil
 	}
@@ -236,4 +242,26 @@ func (v *request) handleRevoke() error {
 	}
 	v.RedirectFlash("/links", n)
 	return nil
+}
+
+// NewBaseURLs returns the base URLs for share links. Where possible, they lead to any box of
+// the circle rather than only to this one, so that a link keeps working if this house is lost.
+// publicDomain is the working public domain of the circle, or "" if it has none.
+func NewBaseURLs(q *page.Request, publicDomain string) BaseURLs {
+	d := BaseURLs{ThisHouse: q.LocalBaseURL()}
+	if publicDomain != "" {
+		d.Public = "https://" + publicDomain
+	}
+	label, local := strings.CutSuffix(q.BoxHostName(), ".local")
+	if !local || !slices.Contains(localname.LabelsFor(q.Circle.Roster()).BoxLabels(q.BoxID), label) {
+		return d // no .local names are served here
+	}
+	d.AnyHouse = "http://" + page.SharedHostName
+	if _, port, err := net.SplitHostPort(q.R.Host); err == nil && q.R.TLS == nil {
+		d.AnyHouse += ":" + port
+	}
+	if at := q.IPBaseURL(q.R); q.R.TLS == nil && at != "" && !strings.HasPrefix(at, "http://127.") {
+		d.ThisHouse = at // for phones that cannot resolve .local names
+	}
+	return d
 }

@@ -42,9 +42,9 @@ type Pages struct {
 	Reactions *album.ReactionStore
 }
 
-// Routes returns the handlers by URL pattern. All of them require a login.
-func (p *Pages) Routes() map[string]page.Handler {
-	return map[string]page.Handler{
+// Routes returns the handlers and templates of the pages.
+func (p *Pages) Routes() page.Routes {
+	return page.Routes{Templates: Templates, Authenticated: map[string]page.Handler{
 		"GET /photos":            p.handler((*request).handleGrid),
 		"POST /photos/several":   p.handler((*request).handleBulkAction),
 		"GET /photos/duplicates": p.handler((*request).handleDuplicates),
@@ -60,7 +60,7 @@ func (p *Pages) Routes() map[string]page.Handler {
 		"POST /photos/add/{path...}": func(q *page.Request) error { return p.Files.BeginUpload(q, newPhotoUploadTarget(q)) },
 		"POST /photos/added":         func(q *page.Request) error { return p.Files.FinishUploads(q, newPhotoUploadTarget(q)) },
 		"POST /photos/drawn/{id}":    p.handler((*request).handleThumbnailForUploadID),
-	}
+	}}
 }
 
 // request is one request to a photo page, together with the user's view of the space that it refers

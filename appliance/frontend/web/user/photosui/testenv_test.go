@@ -98,8 +98,8 @@ type testBrowser struct {
 
 func (w *testEnv) newBrowser(login string) *testBrowser {
 	b := &testBrowser{t: w.t, server: http.NewServeMux()}
-	routes := w.pages.Routes()
-	maps.Copy(routes, w.pages.Files.Routes())
+	routes := w.pages.Routes().Authenticated
+	maps.Copy(routes, w.pages.Files.Routes().Authenticated)
 	for pattern, fn := range routes {
 		b.server.HandleFunc(pattern, func(rec http.ResponseWriter, r *http.Request) {
 			q := w.site.NewRequest(rec, r)

@@ -30,6 +30,12 @@ const (
 	consentCookieMaxAge = 400 * 24 * 60 * 60 // in seconds; browsers keep no cookie longer
 )
 
+// Routes returns the handlers and templates with which users log in to the websites behind g.
+func Routes(g *access.Gate) page.Routes {
+	login := func(q *page.Request) error { return HandleSiteLogin(g, q) }
+	return page.Routes{Templates: Templates, Public: map[string]page.Handler{"GET " + access.SiteLoginPath: login, "POST " + access.SiteLoginPath: login}}
+}
+
 // HandleSiteLogin logs a user in to a website that the circle hosts. It handles requests for
 // [access.SiteLoginPath], including those of visitors who are not logged in. It asks a user once
 // per site for consent to tell the site who they are, and then sends the browser back to the site.

@@ -9,6 +9,7 @@ import (
 
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/web/user/linksui"
 	"redhen/provision/qr"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -33,7 +34,7 @@ func audienceInfos() []audienceInfo {
 type noDomainNotice struct{ IsKeeper bool }
 
 func (q *siteRequest) missingDomainNotice() *noDomainNotice {
-	if q.BaseURLs(q.Request).Public != "" || len(q.Hostnames.HostsForSite(q.site)) > 0 {
+	if q.WorkingDomain() != "" || len(q.Hostnames.HostsForSite(q.site)) > 0 {
 		return nil
 	}
 	return &noDomainNotice{q.IsKeeper()}
@@ -48,7 +49,7 @@ type siteAddress struct {
 // shareableAddresses returns the URLs of the site that an editor can share, best first. If only
 // people who have the secret link may view the site, the URLs include that link's key.
 func (q *siteRequest) shareableAddresses() (list []siteAddress) {
-	baseURLs, house, key := q.BaseURLs(q.Request), q.LocalBoxNames().House, q.linkKey()
+	baseURLs, house, key := linksui.NewBaseURLs(q.Request, q.WorkingDomain()), q.LocalBoxNames().House, q.linkKey()
 	for _, a := range q.SiteAccessGate.SiteURLs(q.R, q.site, baseURLs.Public, baseURLs.AnyHouse, baseURLs.ThisHouse) {
 		addr := siteAddress{q.Translate("door.house", "house", house), a.WithLinkKey(key), q.Translate("sites.only", "house", house)}
 		switch {

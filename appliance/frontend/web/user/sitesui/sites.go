@@ -23,7 +23,6 @@ import (
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/sitehost/access"
 	"redhen/appliance/frontend/web/user/filesui"
-	"redhen/appliance/frontend/web/user/linksui"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -53,8 +52,8 @@ type FrontendDeps struct {
 	Files          *filesui.Pages
 	Spaces         filesui.SpaceOpener
 	BoxSettings    BoxSettingsUpdater
-	// BaseURLs returns the base URLs at which others can reach the circle.
-	BaseURLs func(*page.Request) linksui.BaseURLs
+	// WorkingDomain returns the public domain of the circle, or "" while it has none that works.
+	WorkingDomain func() string
 }
 
 // BoxSettingsUpdater stores the settings that the keeper of this box chooses. [circle.Circle]
@@ -75,9 +74,11 @@ func New(cfg Config, deps FrontendDeps) *Pages {
 	return &Pages{cfg, deps, make(chan struct{}, maxConcurrentImages)}
 }
 
-// Routes returns the handlers that require a login, by URL pattern.
-func (p *Pages) Routes() map[string]page.Handler {
-	return map[string]page.Handler{
+// Routes returns the handlers and templates of the pages. Saving a page needs no login, so that a
+// user whose session expired while typing gets the text back.
+func (p *Pages) Routes() page.Routes {
+	public := map[string]page.Handler{"POST /site/{site}/edit": p.handler((*request).handleSave)}
+	return page.Routes{Templates: Templates, Public: public, Authenticated: map[string]page.Handler{
 		"GET /sites":               p.handler((*request).handleList),
 		"GET /live/sites":          p.handler((*request).handleLiveList),
 		"POST /sites/back":         p.handler((*request).handleRestoreSite),
@@ -106,13 +107,7 @@ func (p *Pages) Routes() map[string]page.Handler {
 
 		"GET /site/{site}/entries":  p.siteHandler((*siteRequest).handleAppEntriesPage),
 		"POST /site/{site}/entries": p.siteHandler((*siteRequest).handleRemoveAppEntries),
-	}
-}
-
-// PublicRoutes returns the handlers that do not require a login. Saving a page is among them, so
-// that a user whose session expired while typing gets the text back.
-func (p *Pages) PublicRoutes() map[string]page.Handler {
-	return map[string]page.Handler{"POST /site/{site}/edit": p.handler((*request).handleSave)}
+	}}
 }
 
 // request is one request to a site management page.

@@ -1,0 +1,12 @@
+package page
+
+import "io/fs"
+
+// Routes is what a package of pages adds to the web UI. The handlers are keyed by their
+// [http.ServeMux] pattern.
+type Routes struct {
+	Templates     fs.FS              // holds the templates that the handlers render
+	Authenticated map[string]Handler // require a login; other clients are sent to the login page
+	Public        map[string]Handler // require no login, but get the session if there is one
+	Anonymous     map[string]Handler // are served without a session, even if a user is logged in
+}

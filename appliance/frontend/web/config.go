@@ -1,0 +1,103 @@
+package web
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/netip"
+	"time"
+
+	"redhen/appliance/account/langpref"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/sitehost/shaper"
+	"redhen/appliance/frontend/web/admin/wifiui"
+	"redhen/appliance/health/degraded"
+	"redhen/appliance/i18n"
+	"redhen/provision/ident"
+)
+
+// Config holds the dependencies of this package's own pages. The fields up to ClaimGuard are
+// required.
+type Config struct {
+	BoxID       ident.BoxID
+	Circle      CircleService
+	Accounts    AccountService
+	Invitations InvitationService
+	Settings    SettingsService
+	Inviter     BoxInviter
+	Sessions    SessionService
+	Status      StatusReporter
+	Spaces      SpaceOpener
+	ClaimGuard  ClaimGuard
+
+	// LanguagePrefs holds each user's language. If it is nil, the preferences are stored in Spaces.
+	LanguagePrefs *langpref.Store
+	// SetupCodeGuard guards the actions that always need the box's setup code: becoming the keeper
+	// of a box that was preconfigured for the user, and resetting the keeper's password. If it is
+	// nil, nobody may perform them.
+	SetupCodeGuard ClaimGuard
+	// ReadOnlyReason returns the reason why the box only shows its files and does nothing else. It
+	// is nil if the box is fully operational.
+	ReadOnlyReason func() degraded.Reason
+	// FirstBoot is the setup that the SD card requests. It is nil if the box has no SD card.
+	FirstBoot FirstBootSetup
+	// BootsFromSDCard selects the instructions for a keeper who has forgotten their password.
+	BootsFromSDCard bool
+
+	// HostNames returns the host names of this box, such as "mill-lane.local", with the preferred
+	// name first. In addition, every box answers to redhen.local, localhost and any IP address.
+	HostNames func() []string
+	// RequiredImageText returns the text, shown with an invitation, that says which redhen image
+	// the new box needs. If it is nil or returns "", any image will do.
+	RequiredImageText func(*i18n.Translator) string
+	// DiskAdopter finds the disks with an earlier box's data that a box without a keeper may take
+	// over. It is nil if there can be no such disks.
+	DiskAdopter DiskAdopter
+	// Wifi controls the Wi-Fi adapter of the box. It is nil if something else manages the Wi-Fi.
+	Wifi wifiui.WifiController
+	// DomainManager manages the public domain of the circle. If it is nil, no domain can be set up
+	// here.
+	DomainManager api.DomainManager
+	// Shaper limits the bandwidth that all visitors of sites and share links share. It may be nil.
+	Shaper *shaper.Shaper
+	// NearbyBoxes returns the other boxes of the circle that are on this house's network.
+	NearbyBoxes func() []ident.BoxID
+	// UnclaimedBoxes returns the addresses of the boxes on this house's network that have no keeper
+	// yet. It takes at most one second. If it is nil, the Server does not look for such boxes.
+	UnclaimedBoxes func(context.Context) []netip.Addr
+	Logger         *slog.Logger     // nil disables logging
+	Now            func() time.Time // nil means time.Now; its location is the time zone of the pages
+	MonotonicNow   func() time.Time // monotonic clock for expiring in-memory state; nil means Now
+}
+
+// validate checks that the required fields are set, and fills in defaults for optional ones.
+func (c *Config) validate() error {
+	if c.BoxID == "" || c.Circle == nil || c.Accounts == nil || c.Invitations == nil || c.Settings == nil || c.Inviter == nil || c.Sessions == nil || c.Status == nil || c.Spaces == nil || c.ClaimGuard == nil {
+		return errors.New("web: incomplete config")
+	}
+	if c.HostNames == nil {
+		c.HostNames = func() []string { return nil }
+	}
+	if c.RequiredImageText == nil {
+		c.RequiredImageText = func(*i18n.Translator) string { return "" }
+	}
+	if c.NearbyBoxes == nil {
+		c.NearbyBoxes = func() []ident.BoxID { return nil }
+	}
+	if c.UnclaimedBoxes == nil {
+		c.UnclaimedBoxes = func(context.Context) []netip.Addr { return nil }
+	}
+	if c.Logger == nil {
+		c.Logger = slog.New(slog.DiscardHandler)
+	}
+	if c.Now == nil {
+		c.Now = time.Now
+	}
+	if c.MonotonicNow == nil {
+		c.MonotonicNow = c.Now
+	}
+	if c.LanguagePrefs == nil {
+		c.LanguagePrefs = langpref.New(c.Spaces, c.MonotonicNow)
+	}
+	return nil
+}

@@ -1,0 +1,145 @@
+package web
+
+import (
+	"net/http"
+	"slices"
+
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/web/admin/wifiui"
+)
+
+// registerRoutes registers the pages of this package.
+func (s *Server) registerRoutes() {
+	s.routePublic("GET /wifi", wifiHandler((*wifiui.Pages).HandlePage))
+	s.routePublic("POST /wifi", wifiHandler((*wifiui.Pages).HandleChange))
+	s.routePublic("GET /manifest.webmanifest", func(q *request) error { return q.ServeWebAppManifest() })
+	s.mux.Handle("GET /static/{hash}/{name}", http.HandlerFunc(s.renderer.ServeStatic))
+
+	// These routes set up a box that has no keeper, take over a preconfigured box, and reset a
+	// forgotten password.
+	s.routePublic("GET /live/start", (*request).handleLiveSetup)
+	s.routePublic("GET /receive", (*request).handleReceiveGiftPage)
+	s.routePublic("POST /receive", (*request).handleReceiveGift)
+	s.routePublic("GET /reset", (*request).handleKeeperPasswordResetPage)
+	s.routePublic("POST /reset", (*request).handleKeeperPasswordReset)
+	s.routePublic("GET /claim", (*request).handleClaimPage)
+	s.routePublic("POST /claim", (*request).handleClaim)
+	s.routePublic("GET /found", (*request).handleAdoptDiskPage)
+	s.routePublic("POST /found", (*request).handleAdoptDisk)
+	s.routePublic("GET /p", (*request).handleJoinPage)
+	s.routePublic("POST /p/photo", (*request).handleTicketPhoto)
+	s.routePublic("POST /p/look", (*request).handleInvitePreview)
+	s.routePublic("POST /join", (*request).handleStartJoin)
+	s.routePublic("POST /join/stop", (*request).handleCancelJoin)
+	s.routePublic("GET /joining", (*request).handleJoinProgressPage)
+	s.routePublic("GET /live/joining", (*request).handleLiveJoinProgress)
+
+	s.routePublic("GET /arrive/{code}", (*request).handleAutoLoginPage)
+	s.routePublic("POST /arrive/{code}", (*request).handleAutoLogin)
+	s.routePublic("GET /login", (*request).handleLoginPage)
+	s.routePublic("POST /login", (*request).handleLogin)
+	s.routePublic("POST /logout", (*request).handleLogout)
+	s.routePublic("GET /welcome/{code}", (*request).handleAcceptInvitationPage)
+	s.routePublic("POST /welcome/{code}", withCommitTimeout((*request).handleAcceptInvitation))
+	s.routePublic("GET /enter/{code}", (*request).handleCodeLoginPage)
+	s.routePublic("POST /enter/{code}", (*request).handleCodeLogin)
+	s.routePublic("GET /c/{short}", (*request).handleShortLink)
+	s.routePublic("GET /forgot", (*request).handleForgotPasswordPage)
+	s.routePublic("GET /reset/{code}", (*request).handleResetPasswordPage)
+	s.routePublic("POST /reset/{code}", withCommitTimeout((*request).handleResetPassword))
+
+	s.routePublic("GET /{$}", (*request).handleRoot)
+	s.routeAuthenticated("GET /live/home", (*request).handleLiveHomeStatus)
+	s.routeAuthenticated("GET /live/home/things", (*request).handleLiveHomeContent)
+
+	s.routeAuthenticated("GET /circle", (*request).handleCirclePage)
+	s.routeAuthenticated("GET /live/circle", (*request).handleLiveCircle)
+	s.routeAuthenticated("GET /circle/help", (*request).handleIssueResetLinkPage)
+	s.routeAuthenticated("POST /circle/help", (*request).handleIssueResetLink)
+	s.routeAuthenticated("GET /circle/help/{id}", (*request).handleResetLinkPage)
+	s.routeAuthenticated("GET /circle/end", (*request).handleRemoveAccountPage)
+	s.routeAuthenticated("POST /circle/end", (*request).handleRemoveAccount)
+	s.routeAuthenticated("POST /circle/uninvite", withCommitTimeout((*request).handleRevokeInvitation))
+	s.routeAuthenticated("GET /invite/box", (*request).handleInviteBoxPage)
+	s.routeAuthenticated("POST /invite/box", (*request).handleInviteBox)
+	s.routeAuthenticated("GET /invite/box/{id}", (*request).handleTicketPage)
+	s.routeAuthenticated("POST /invite/box/answer", withCommitTimeout((*request).handleJoinDecision))
+	s.routeAuthenticated("POST /invite/box/revoke", (*request).handleRevokeTicket)
+	s.routeAuthenticated("GET /live/waiting", (*request).handleLiveJoinRequests)
+	s.routeAuthenticated("GET /invite/person", (*request).handleInviteUserPage)
+	s.routeAuthenticated("POST /invite/person", withCommitTimeout((*request).handleInviteUser))
+	s.routeAuthenticated("GET /invite/person/{id}", (*request).handleInvitationPage)
+
+	s.routeAuthenticated("GET /me", (*request).handleAccountPage)
+	s.routeAuthenticated("GET /me/card", (*request).handleEmergencyCardPage)
+	s.routeAuthenticated("POST /me/card", (*request).handleEmergencyCardOfferAnswer)
+	s.routeAuthenticated("POST /me/password", withCommitTimeout((*request).handleChangePassword))
+	s.routeAuthenticated("POST /me/elsewhere", withCommitTimeout((*request).handleLogoutElsewhere))
+	s.routeAuthenticated("POST /me/another", (*request).handleIssueDeviceCode)
+	s.routeAuthenticated("GET /me/another/{id}", (*request).handleDeviceCodePage)
+	s.routePublic("POST /language", (*request).handleSetBrowserLanguage)
+	s.routeAuthenticated("POST /me/language", withCommitTimeout((*request).handleSetUserLanguage))
+	s.routeAuthenticated("POST /me/copies", withCommitTimeout((*request).handleSetCopies))
+	s.routeAuthenticated("GET /box", (*request).handleBoxSettingsPage)
+	s.routeAuthenticated("POST /box", withCommitTimeout((*request).handleSaveBoxSettings))
+	s.routeAuthenticated("POST /box/names", withCommitTimeout((*request).handleRename))
+	s.routePublic("/", (*request).renderNotFound)
+}
+
+// wifiHandler wraps a handler of the Wi-Fi pages. The result responds with 404 if the box does not
+// manage a Wi-Fi adapter.
+func wifiHandler(fn func(*wifiui.Pages, *page.Request) error) pageHandler {
+	return func(q *request) error {
+		if q.cfg.Wifi == nil {
+			return q.renderNotFound()
+		}
+		return fn(&wifiui.Pages{Wifi: q.cfg.Wifi, ClaimGuard: q.cfg.ClaimGuard}, q.Request)
+	}
+}
+
+// Routes returns the sorted patterns of all page routes.
+func (s *Server) Routes() []string { return slices.Sorted(slices.Values(s.routePatterns)) }
+
+// routePublic registers a handler that does not require a login.
+func (s *Server) routePublic(pattern string, fn pageHandler) {
+	s.mount(page.Routes{Public: map[string]page.Handler{pattern: s.bind(fn)}})
+}
+
+// routeAuthenticated registers a handler that requires a login. Other clients are redirected to the
+// login page.
+func (s *Server) routeAuthenticated(pattern string, fn pageHandler) {
+	s.mount(page.Routes{Authenticated: map[string]page.Handler{pattern: s.bind(fn)}})
+}
+
+// bind converts a handler of this package to a [page.Handler].
+func (s *Server) bind(fn pageHandler) page.Handler {
+	return func(q *page.Request) error { return fn(&request{s, q}) }
+}
+
+// mount registers the handlers of routes, each behind the login check that it asks for.
+func (s *Server) mount(routes page.Routes) {
+	for pattern, fn := range routes.Authenticated {
+		s.handle(pattern, func(q *page.Request) {
+			if !s.authenticate(q) {
+				q.RedirectToLogin()
+				return
+			}
+			q.Serve(fn)
+		})
+	}
+	for pattern, fn := range routes.Public {
+		s.handle(pattern, func(q *page.Request) {
+			s.authenticate(q)
+			q.Serve(fn)
+		})
+	}
+	for pattern, fn := range routes.Anonymous {
+		s.handle(pattern, func(q *page.Request) { q.Serve(fn) })
+	}
+}
+
+// handle registers fn with the mux, and records the pattern for [Server.Routes].
+func (s *Server) handle(pattern string, fn func(*page.Request)) {
+	s.routePatterns = append(s.routePatterns, pattern)
+	s.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { fn(s.renderer.NewRequest(w, r)) })
+}

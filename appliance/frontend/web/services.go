@@ -1,0 +1,159 @@
+package web
+
+import (
+	"context"
+	"net/netip"
+	"time"
+
+	"redhen/appliance/account"
+	"redhen/appliance/circle"
+	"redhen/appliance/files/space"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
+	"redhen/appliance/system/firstboot"
+	"redhen/images/disk/datadisk"
+	"redhen/provision/ident"
+	"redhen/provision/pair"
+	"redhen/provision/roster"
+	"redhen/provision/ticket"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// CircleService brings a box that has no keeper yet into a circle, and invites other boxes to that
+// circle. [circle.Circle] implements it, and the three interfaces that follow.
+type CircleService interface {
+	IsClaimed() bool
+	HasRetired() bool
+	Roster() *roster.State
+	Create(ctx context.Context, name string, place circle.BoxLocation, keeper circle.UserDetails) error
+	Join(ctx context.Context, ticket string, place circle.BoxLocation, keeper circle.UserDetails, progress func(pair.JoinProgress)) error
+	// PreviewTicket reports which circle a ticket (an invitation for a box) leads to, without
+	// asking to join it.
+	PreviewTicket(ctx context.Context, ticket string) (pair.TicketPreview, error)
+	InviteBox(ttl time.Duration) (ticket.Ticket, error)
+	// IsUnclaimedGift reports whether the box was preconfigured for a friend who has not yet become
+	// its keeper. [CircleService.ClaimGift] makes that friend the keeper.
+	IsUnclaimedGift() bool
+	ClaimGift(ctx context.Context, keeper circle.UserDetails) error
+}
+
+// AccountService manages the accounts of the circle.
+type AccountService interface {
+	Accounts() ([]circlestate.Account, error)
+	Account(login string) (circlestate.Account, error)
+	SetPassword(ctx context.Context, login, old, password string) error
+	// EndSessions logs a user out of every browser.
+	EndSessions(ctx context.Context, login string) error
+	RemovePasskey(ctx context.Context, id ident.AccountID, key []byte) error
+	// ResetPasswordWithCode sets a new password with a reset code.
+	ResetPasswordWithCode(ctx context.Context, code, password string) (circlestate.Account, error)
+	RemoveAccount(ctx context.Context, login string) error
+}
+
+// InvitationService manages the invitations with which new users create their accounts.
+type InvitationService interface {
+	InviteUser(ctx context.Context, by ident.AccountID, login, fullName string) (circle.Invitation, error)
+	// LookupInvitation returns the invitation with the given code. The boolean is false if the
+	// invitation is not valid, and the invitation is zero if this box does not know it.
+	LookupInvitation(code string) (circlestate.Invite, bool)
+	// Partitioned reports whether this box is cut off from the rest of the circle, and so may not
+	// know yet what other boxes know.
+	Partitioned() bool
+	RedeemInvitation(ctx context.Context, code string, p circle.UserDetails) (circlestate.Account, error)
+	SuggestLogin(person string) string
+	Invitations() ([]circlestate.Invite, error)
+	RevokeInvitation(ctx context.Context, hash [32]byte, by ident.AccountID) error
+}
+
+// SettingsService stores a keeper's settings for this box, and a user's settings for their files.
+type SettingsService interface {
+	BoxSettings() (circlestate.BoxSettings, error)
+	UpdateBoxSettings(ctx context.Context, by ident.AccountID, change func(*circlestate.BoxSettings)) error
+	// Rename changes the names of this box and its house. See [circle.Circle].
+	Rename(ctx context.Context, by ident.AccountID, house, box string) error
+	WantedCopies(login string) (int, error)
+	SetWantedCopies(ctx context.Context, login string, n int) error
+}
+
+// BoxInviter manages the tickets that invite boxes to the circle, and the boxes that are waiting
+// for approval to join. [pair.Inviter] implements it.
+type BoxInviter interface {
+	PendingJoins() []pair.PendingJoin
+	Tickets() []pair.IssuedTicket
+	Approve(ctx context.Context, box ident.BoxID) error
+	Reject(box ident.BoxID) error
+	Revoke(ticket string) error
+}
+
+// SessionService authenticates users and manages their sessions. [account.Authenticator] implements
+// it.
+type SessionService interface {
+	Login(ctx context.Context, name, password string) (token string, s account.Session, err error)
+	VerifySession(token string) (account.Session, error)
+	RenewSession(token string) (string, account.Session, error)
+	// Logout ends a session. If it returns false, the session ends at other boxes only once they
+	// are reachable.
+	Logout(ctx context.Context, token string) (everywhere bool)
+	// BindSessionToHost returns a session for a browser that is valid at one host name only.
+	BindSessionToHost(token, host string) (string, account.Session, error)
+	// IssueSession creates a session for a user who has authenticated in some other way than by
+	// password.
+	IssueSession(id ident.AccountID) (token string, s account.Session, err error)
+	LoginCodeService
+}
+
+// StatusReporter reports whether the data of the circle is safe. [status.Monitor] implements it.
+type StatusReporter interface {
+	Report(ctx context.Context) (status.Report, error)
+	EventLogFor(reader ident.AccountID, in *i18n.Translator, limit int) ([]status.EventLine, error)
+	EarlyPurgeEvents(whose ident.AccountID, in *i18n.Translator, limit int) ([]status.EventLine, error)
+}
+
+// SpaceOpener finds the spaces that an account may access.
+type SpaceOpener interface {
+	// SpaceNames returns the names of the spaces that the account may access. An account's own
+	// space is named after the account's login name.
+	SpaceNames(ctx context.Context, account ident.AccountID) ([]string, error)
+	// Space returns the account's view of a space. It returns [space.ErrNotFound] if the account
+	// has no space of that name.
+	Space(ctx context.Context, account ident.AccountID, name string) (*space.FS, error)
+}
+
+// ClaimGuard decides who may claim a box that has no keeper yet. ClaimPolicy implements it.
+type ClaimGuard interface {
+	// NeedsCode reports whether a client at this address must supply the setup code.
+	NeedsCode(from netip.Addr) bool
+	// Check returns nil if the box may be claimed from this address with this code. Otherwise it
+	// returns [page.ErrWrongClaimCode], [page.ErrClaimWindowClosed] or a *[account.ThrottledError].
+	Check(from netip.Addr, code string) error
+}
+
+// DiskAdopter finds disks that hold the data of a box that ran from another SD card, and lets this
+// box continue as that box.
+type DiskAdopter interface {
+	AdoptableDisks() []datadisk.CandidateDisk
+	// AdoptDisk makes this box continue as the box on the given disk, after a restart.
+	AdoptDisk(device string) (datadisk.CandidateDisk, error)
+}
+
+// FirstBootSetup is the setup that the box's SD card requests, and its progress. [firstboot.Setup]
+// implements it.
+type FirstBootSetup interface {
+	State() firstboot.State
+	Changed() <-chan struct{}
+	// ClearClaimCode forgets the printed code with which the recipient of a preconfigured box
+	// becomes its keeper.
+	ClearClaimCode()
+	// KeeperLogin returns the login name of this box's keeper. [FirstBootSetup.ResetKeeperPassword]
+	// sets a new password for that keeper.
+	KeeperLogin() (string, error)
+	ResetKeeperPassword(ctx context.Context, password string) error
+}
+
+var (
+	_ FirstBootSetup = (*firstboot.Setup)(nil)
+	_ CircleService  = (*circle.Circle)(nil)
+	_ BoxInviter     = (*pair.Inviter)(nil)
+	_ SessionService = (*account.Authenticator)(nil)
+	_ StatusReporter = (*status.Monitor)(nil)
+)
