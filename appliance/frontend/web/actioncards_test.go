@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"redhen/appliance/circle"
+	"redhen/appliance/frontend/web/webtest"
 )
 
 // assertNotContains checks that a page contains none of the texts.
@@ -27,31 +28,31 @@ func TestActionCards_AfterBoxIsLost(t *testing.T) {
 	w.admitBox(3, "Hill Farm", "Hilda", "cleo", "Cleo Dunn")
 	w.offlineBoxes[testBoxKey(3).BoxID()] = true
 	ada, ben, cleo := w.newLoggedInBrowser("ada"), w.newLoggedInBrowser("ben"), w.newLoggedInBrowser("cleo")
-	body, _ := cleo.get("/")
-	assertContains(t, body, "Hilda at Hill Farm does not answer.", `href="/circle/new"`)
-	body, _ = cleo.get("/circle/new")
-	assertContains(t, body, "Have the old one given up", "Call Ada Brown and Ben Carter.", "Log in as before", "“cleo”")
+	body, _ := cleo.Get("/")
+	webtest.AssertContains(t, body, "Hilda at Hill Farm does not answer.", `href="/circle/new"`)
+	body, _ = cleo.Get("/circle/new")
+	webtest.AssertContains(t, body, "Have the old one given up", "Call Ada Brown and Ben Carter.", "Log in as before", "“cleo”")
 
-	ada.post("/circle/gone", "box", "Hilda", "fate", "stolen", "confirm", "Hill Farm", "password", testPassword)
-	body, _ = ada.get("/circle")
-	assertContains(t, body, "Ada Brown said that Hilda at Hill Farm was stolen.", "Call whoever can say so: Ben Carter.")
+	ada.Post("/circle/gone", "box", "Hilda", "fate", "stolen", "confirm", "Hill Farm", "password", testPassword)
+	body, _ = ada.Get("/circle")
+	webtest.AssertContains(t, body, "Ada Brown said that Hilda at Hill Farm was stolen.", "Call whoever can say so: Ben Carter.")
 	assertNotContains(t, body, "Was Hilda at Hill Farm stolen?")
-	body, _ = ben.get("/circle")
+	body, _ = ben.Get("/circle")
 	assertNotContains(t, body, "Call whoever can say so")
-	body, _ = ben.get("/")
-	assertContains(t, body, "Was Hilda at Hill Farm stolen?", "Ada Brown said so", "It counts as soon as you say so, too.")
+	body, _ = ben.Get("/")
+	webtest.AssertContains(t, body, "Was Hilda at Hill Farm stolen?", "Ada Brown said so", "It counts as soon as you say so, too.")
 	assertNotContains(t, body, "Call whoever can say so")
 	hilda := string(testBoxKey(3).BoxID())
-	assertContains(t, body, `href="/circle/gone?box=`+hilda+`"`)
-	body, _ = ben.get("/circle/gone?box=" + hilda)
-	assertContains(t, body, "Ada Brown said so", "Your word is enough.", `value="stolen" aria-describedby="h-fate" checked`)
-	ben.post("/circle/gone", "box", hilda, "fate", "stolen", "confirm", "Hill Farm", "password", testPassword)
+	webtest.AssertContains(t, body, `href="/circle/gone?box=`+hilda+`"`)
+	body, _ = ben.Get("/circle/gone?box=" + hilda)
+	webtest.AssertContains(t, body, "Ada Brown said so", "Your word is enough.", `value="stolen" aria-describedby="h-fate" checked`)
+	ben.Post("/circle/gone", "box", hilda, "fate", "stolen", "confirm", "Hill Farm", "password", testPassword)
 
-	body, _ = w.newLoggedInBrowser("cleo").get("/")
-	assertContains(t, body, "Hilda at Hill Farm is gone. Your files are not.", "How to get a new box")
-	body, _ = cleo.get("/circle/new")
+	body, _ = w.newLoggedInBrowser("cleo").Get("/")
+	webtest.AssertContains(t, body, "Hilda at Hill Farm is gone. Your files are not.", "How to get a new box")
+	body, _ = cleo.Get("/circle/new")
 	assertNotContains(t, body, "Have the old one given up")
-	body, _ = ben.get("/")
+	body, _ = ben.Get("/")
 	assertNotContains(t, body, "stolen?", "/circle/new")
 }
 
@@ -64,12 +65,12 @@ func TestHome_NeverAsksNonKeeperToInviteBox(t *testing.T) {
 		t.Fatal(err)
 	}
 	keeper, robin := w.newLoggedInBrowser("ada"), w.newLoggedInBrowser("robin")
-	body, _ := keeper.get("/")
-	assertContains(t, body, "A friend’s house makes it safe.", `href="/invite/box"`)
+	body, _ := keeper.Get("/")
+	webtest.AssertContains(t, body, "A friend’s house makes it safe.", `href="/invite/box"`)
 	checkHome := func(line string) {
 		t.Helper()
-		body, _ := robin.get("/")
-		assertContains(t, body, line)
+		body, _ := robin.Get("/")
+		webtest.AssertContains(t, body, line)
 		assertNotContains(t, body, "/invite/", "nvite a friend", "A friend’s house makes")
 	}
 	checkHome("All yours is here")

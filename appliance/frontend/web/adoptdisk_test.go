@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/frontend/web/webtest"
 	"redhen/images/disk/datadisk"
 	"redhen/images/disk/flash"
 )
@@ -32,39 +33,39 @@ func TestAdoptDisk_RequiresUnclaimedBoxAndCode(t *testing.T) {
 	disks := &fakeDiskAdopter{}
 	w := newTestEnvWith(t, func(c *testConfig) { c.DiskAdopter = disks })
 	b := w.newBrowser()
-	if body, _ := b.get("/"); strings.Contains(body, "/found") {
+	if body, _ := b.Get("/"); strings.Contains(body, "/found") {
 		t.Error("a disk is offered that is not there")
 	}
 	disks.disks = []datadisk.CandidateDisk{{Device: "/dev/sda", Name: "Extreme 55AE", Size: 1000204886016, HasDataPartition: true}}
-	body, _ := b.get("/")
-	assertContains(t, body, "Or go on with what is on the disk", "“Extreme 55AE” has the data of a box.")
-	body, _ = b.get("/found")
-	assertContains(t, body, "Nothing on the disk is erased.", "Go on with “Extreme 55AE”, 1.0 TB", "Code of the box")
+	body, _ := b.Get("/")
+	webtest.AssertContains(t, body, "Or go on with what is on the disk", "“Extreme 55AE” has the data of a box.")
+	body, _ = b.Get("/found")
+	webtest.AssertContains(t, body, "Nothing on the disk is erased.", "Go on with “Extreme 55AE”, 1.0 TB", "Code of the box")
 	twin := disks.disks[0]
 	twin.Device, twin.UsedBytes, twin.LastUsedAt = "/dev/sdb", 5e9, time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	disks.disks = append(disks.disks, twin)
-	body, _ = b.get("/found")
-	assertContains(t, body, "More than one disk", "It holds 5.0 GB, and was last used on 1 March 2026.")
+	body, _ = b.Get("/found")
+	webtest.AssertContains(t, body, "More than one disk", "It holds 5.0 GB, and was last used on 1 March 2026.")
 	r := httptest.NewRequest("POST", "/found", strings.NewReader("disk=/dev/sda&code=guess")) // from outside the home network
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	r.Header.Set("Origin", "http://"+b.host)
-	body = b.readBody(b.do(r))
-	if assertContains(t, body, "That is not the code of this box."); disks.adoptedDevice != "" {
+	r.Header.Set("Origin", "http://"+b.Host)
+	body = b.ReadBody(b.Do(r))
+	if webtest.AssertContains(t, body, "That is not the code of this box."); disks.adoptedDevice != "" {
 		t.Fatal("taken without the code")
 	}
 	disks.adoptErr = &flash.RefusedError{Code: string(datadisk.CodeDiskNotFound), Details: []any{"device", "/dev/sda"}}
-	body, _ = b.post("/found", "disk", "/dev/sda", "code", "hen-and-egg")
-	assertContains(t, body, "The disk /dev/sda is not there any more.")
+	body, _ = b.Post("/found", "disk", "/dev/sda", "code", "hen-and-egg")
+	webtest.AssertContains(t, body, "The disk /dev/sda is not there any more.")
 	disks.adoptErr = nil
-	body, _ = b.post("/found", "disk", "/dev/sda", "code", "hen-and-egg")
-	if assertContains(t, body, "The box restarts now and goes on with “Extreme 55AE”."); disks.adoptedDevice != "/dev/sda" {
+	body, _ = b.Post("/found", "disk", "/dev/sda", "code", "hen-and-egg")
+	if webtest.AssertContains(t, body, "The box restarts now and goes on with “Extreme 55AE”."); disks.adoptedDevice != "/dev/sda" {
 		t.Errorf("%q was taken", disks.adoptedDevice)
 	}
 
 	disks.adoptedDevice = ""
 	w.createCircle()
-	body, _ = b.post("/found", "disk", "/dev/sda", "code", "hen-and-egg")
-	if assertContains(t, body, "This box is taken."); disks.adoptedDevice != "" {
+	body, _ = b.Post("/found", "disk", "/dev/sda", "code", "hen-and-egg")
+	if webtest.AssertContains(t, body, "This box is taken."); disks.adoptedDevice != "" {
 		t.Error("a box that belongs to somebody goes on with another's disk")
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"redhen/appliance/feature/album"
+	"redhen/appliance/frontend/web/webtest"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -15,12 +16,12 @@ func TestAlbums_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
 	*w.server = *w.newServer(cfg)
 	w.admitBox(2, "Oak Street", "oak", "ben", "Ben Miller")
 	w.mustCommit(circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
-	b.upload("/files/ada?do=upload", "files", "a.txt", "x")
-	asked, _ := b.get("/albums/show?pick=/a.txt")
-	sent, _ := b.post("/albums/show", "pick", "/a.txt", "title", "Notes")
-	all, _ := b.get("/albums")
+	b.Upload("/files/ada?do=upload", "files", "a.txt", "x")
+	asked, _ := b.Get("/albums/show?pick=/a.txt")
+	sent, _ := b.Post("/albums/show", "pick", "/a.txt", "title", "Notes")
+	all, _ := b.Get("/albums")
 	for _, body := range []string{asked, sent, all} {
-		assertContains(t, body, "until this box is updated", "Oak Street", "ask Ben Miller")
+		webtest.AssertContains(t, body, "until this box is updated", "Oak Street", "ask Ben Miller")
 		if strings.Contains(body, `name="title"`) {
 			t.Error("an album is offered")
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redhen/appliance/circle"
+	"redhen/appliance/frontend/web/webtest"
 	"redhen/appliance/system/firstboot"
 	"redhen/provision/pair"
 )
@@ -17,7 +18,7 @@ import (
 // browserAtSharedName returns a browser on the home network that is at redhen.local.
 func (w *testEnv) browserAtSharedName() *testBrowser {
 	b := w.newBrowser()
-	b.host, b.remoteAddr = "redhen.local", homeClientAddr
+	b.Host, b.RemoteAddr = "redhen.local", webtest.HomeClientAddr
 	return b
 }
 
@@ -39,14 +40,14 @@ func TestAutoLogin_LogsInAfterSetup(t *testing.T) {
 		"begin": func(t *testing.T) (*testEnv, *testBrowser, string) {
 			w := newTestEnv(t)
 			b := w.browserAtSharedName()
-			body, _ := b.post("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "login", "ada", "password", testPassword)
+			body, _ := b.Post("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "login", "ada", "password", testPassword)
 			return w, b, body
 		},
 		"gift": func(t *testing.T) (*testEnv, *testBrowser, string) {
 			w, _ := newEnvWithSDCard(t, firstboot.State{})
 			w.admitAsGift()
 			b := w.browserAtSharedName()
-			body, _ := b.post("/receive", "code", "ABCD-2345", "person", "Ada Brown", "login", "ada", "password", testPassword)
+			body, _ := b.Post("/receive", "code", "ABCD-2345", "person", "Ada Brown", "login", "ada", "password", testPassword)
 			return w, b, body
 		},
 		"join": func(t *testing.T) (*testEnv, *testBrowser, string) {
@@ -54,25 +55,25 @@ func TestAutoLogin_LogsInAfterSetup(t *testing.T) {
 			w.joinFunc = func(context.Context, func(pair.JoinProgress)) error { w.createCircle(); return nil }
 			go w.server.Run(t.Context())
 			b := w.browserAtSharedName()
-			b.post("/join", "house", "Mill Lane", "person", "Ada Brown", "login", "ada", "password", testPassword, "ticket", newTestTicket(t, w).Text())
+			b.Post("/join", "house", "Mill Lane", "person", "Ada Brown", "login", "ada", "password", testPassword, "ticket", newTestTicket(t, w).Text())
 			w.waitForJoinEnd()
-			if body, _ := w.newBrowser().get("/joining"); strings.Contains(body, "/arrive/") {
+			if body, _ := w.newBrowser().Get("/joining"); strings.Contains(body, "/arrive/") {
 				t.Error("whoever opens the page of somebody’s joining is let in as them")
 			}
-			body, _ := b.get(b.path) // reload the page
+			body, _ := b.Get(b.Path) // reload the page
 			return w, b, body
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, b, body := setUp(t)
-			assertContains(t, body, "Welcome, Ada Brown.", ">ada</dd>", ">mill-lane.local</dd>")
-			if len(b.cookies) != 0 || b.host != "redhen.local" {
-				t.Errorf("at %s with %v", b.host, b.cookies)
+			webtest.AssertContains(t, body, "Welcome, Ada Brown.", ">ada</dd>", ">mill-lane.local</dd>")
+			if len(b.Cookies) != 0 || b.Host != "redhen.local" {
+				t.Errorf("at %s with %v", b.Host, b.Cookies)
 			}
-			body, _ = b.get(extractAutoLoginLink(t, body))
-			assertContains(t, body, "Is everything safe?")
-			if b.host != "mill-lane.local" || b.path != "/" {
-				t.Errorf("at %s%s", b.host, b.path)
+			body, _ = b.Get(extractAutoLoginLink(t, body))
+			webtest.AssertContains(t, body, "Is everything safe?")
+			if b.Host != "mill-lane.local" || b.Path != "/" {
+				t.Errorf("at %s%s", b.Host, b.Path)
 			}
 			if _, err := w.Account("ada"); err != nil {
 				t.Error(err)
@@ -87,42 +88,42 @@ func TestAutoLogin_LogsInAfterSetup(t *testing.T) {
 func TestAutoLogin_WorksOnlyOnce(t *testing.T) {
 	w := newTestEnv(t)
 	b := w.browserAtSharedName()
-	body, _ := b.post("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword)
-	greeted, link := b.path, extractAutoLoginLink(t, body)
+	body, _ := b.Post("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword)
+	greeted, link := b.Path, extractAutoLoginLink(t, body)
 	path := link[strings.Index(link, "/arrive"):]
-	b.host = "mill-lane.local"
+	b.Host = "mill-lane.local"
 	for _, makePrefetch := range []func(*http.Request){
 		func(r *http.Request) { r.Method = "HEAD" },
 		func(r *http.Request) { r.Header.Set("Sec-Purpose", "prefetch;prerender") },
 		func(r *http.Request) { r.Header.Set("X-Moz", "prefetch") },
 	} {
 		r := httptest.NewRequest("GET", path, nil)
-		r.RemoteAddr = homeClientAddr
+		r.RemoteAddr = webtest.HomeClientAddr
 		makePrefetch(r)
-		if res := b.do(r); len(res.Cookies()) != 0 {
+		if res := b.Do(r); len(res.Cookies()) != 0 {
 			t.Errorf("%s %v logs in", r.Method, r.Header)
 		}
 	}
 	phone := w.newBrowser()
-	phone.host, phone.remoteAddr = "mill-lane.local", "192.168.1.77:4711"
-	body, _ = phone.get(link)
-	assertContains(t, body, "Log in as Ada Brown?")
-	if len(phone.cookies) != 0 {
+	phone.Host, phone.RemoteAddr = "mill-lane.local", "192.168.1.77:4711"
+	body, _ = phone.Get(link)
+	webtest.AssertContains(t, body, "Log in as Ada Brown?")
+	if len(phone.Cookies) != 0 {
 		t.Error("somebody else’s browser is logged in without a question")
 	}
-	b.get(link)
-	body, _ = b.get(link)
-	assertContains(t, body, "Is everything safe?")
-	body, _ = phone.post(path)
-	assertContains(t, body, `value="ada.brown"`, "Log in")
-	if len(phone.cookies) != 0 {
+	b.Get(link)
+	body, _ = b.Get(link)
+	webtest.AssertContains(t, body, "Is everything safe?")
+	body, _ = phone.Post(path)
+	webtest.AssertContains(t, body, `value="ada.brown"`, "Log in")
+	if len(phone.Cookies) != 0 {
 		t.Error("it opens twice")
 	}
-	b.host = "redhen.local"
-	body, _ = b.get(greeted)
-	assertContains(t, body, "Welcome, Ada Brown.")
-	body, _ = b.get("/arrive/GUESS")
-	assertContains(t, body, "The box of this house")
+	b.Host = "redhen.local"
+	body, _ = b.Get(greeted)
+	webtest.AssertContains(t, body, "Welcome, Ada Brown.")
+	body, _ = b.Get("/arrive/GUESS")
+	webtest.AssertContains(t, body, "The box of this house")
 }
 
 // TestAutoLogin_Expires checks that the link expires after some minutes. It then leads to the login
@@ -130,10 +131,10 @@ func TestAutoLogin_WorksOnlyOnce(t *testing.T) {
 func TestAutoLogin_Expires(t *testing.T) {
 	w := newTestEnv(t)
 	b := w.browserAtSharedName()
-	body, _ := b.post("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword)
+	body, _ := b.Post("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword)
 	w.now = func() time.Time { return time.Now().Add(autoLoginTTL + time.Second) }
-	body, _ = b.get(extractAutoLoginLink(t, body))
-	assertContains(t, body, `value="ada.brown"`, `action="/login"`)
+	body, _ = b.Get(extractAutoLoginLink(t, body))
+	webtest.AssertContains(t, body, `value="ada.brown"`, `action="/login"`)
 }
 
 // TestClaim_DoubleSubmitGreetsAgain checks that a user who submits the claim form twice is greeted
@@ -141,14 +142,14 @@ func TestAutoLogin_Expires(t *testing.T) {
 func TestClaim_DoubleSubmitGreetsAgain(t *testing.T) {
 	w := newTestEnv(t)
 	form := []string{"circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword}
-	w.browserAtSharedName().post("/claim", form...)
-	body, _ := w.browserAtSharedName().post("/claim", form...)
-	assertContains(t, body, "Welcome, Ada Brown.")
-	body, _ = w.newBrowser().post("/claim", form...)
-	assertContains(t, body, "Is everything safe?")
+	w.browserAtSharedName().Post("/claim", form...)
+	body, _ := w.browserAtSharedName().Post("/claim", form...)
+	webtest.AssertContains(t, body, "Welcome, Ada Brown.")
+	body, _ = w.newBrowser().Post("/claim", form...)
+	webtest.AssertContains(t, body, "Is everything safe?")
 	form[7] = "three white hens"
-	body, _ = w.browserAtSharedName().post("/claim", form...)
-	assertContains(t, body, "This box is taken.")
+	body, _ = w.browserAtSharedName().Post("/claim", form...)
+	webtest.AssertContains(t, body, "This box is taken.")
 }
 
 // TestForms_NeverRedirectToAnotherHost checks that a form whose result is at another host name
@@ -159,10 +160,10 @@ func TestForms_NeverRedirectToAnotherHost(t *testing.T) {
 		t.Fatal(err)
 	}
 	b := w.browserAtSharedName()
-	body, code := b.post("/box/anew", "box-name", "Mabel", "password", testPassword)
-	assertContains(t, body, `href="http://mill-lane.local/login"`)
-	if code != http.StatusOK || b.host != "redhen.local" {
-		t.Errorf("%d at %s", code, b.host)
+	body, code := b.Post("/box/anew", "box-name", "Mabel", "password", testPassword)
+	webtest.AssertContains(t, body, `href="http://mill-lane.local/login"`)
+	if code != http.StatusOK || b.Host != "redhen.local" {
+		t.Errorf("%d at %s", code, b.Host)
 	}
 }
 
@@ -184,8 +185,8 @@ func TestPendingLoginStore_IsBounded(t *testing.T) {
 func TestClaim_OnSetupHotspotLeadsToWifiPage(t *testing.T) {
 	w, a := newEnvWithWifi(t)
 	a.onSetupHotspot = true
-	body, _ := w.newBrowser().post("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword)
-	assertContains(t, body, "Welcome, Ada Brown.", ">ada.brown</dd>", `href="/wifi"`, ">mill-lane.local</dd>")
+	body, _ := w.newBrowser().Post("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword)
+	webtest.AssertContains(t, body, "Welcome, Ada Brown.", ">ada.brown</dd>", `href="/wifi"`, ">mill-lane.local</dd>")
 	if strings.Contains(body, "/arrive/") {
 		t.Error("there is a way that leads nowhere")
 	}

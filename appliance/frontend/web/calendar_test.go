@@ -14,6 +14,8 @@ import (
 	_ "time/tzdata"
 
 	"github.com/google/go-cmp/cmp"
+
+	"redhen/appliance/frontend/web/webtest"
 )
 
 // buildICalendar returns an iCalendar file. Each event is given as its title followed by its
@@ -39,7 +41,7 @@ func buildVCards(cards ...string) string {
 // importOrganizerFile uploads a file to the import page for calendars and contacts, and returns the
 // resulting page.
 func (b *testBrowser) importOrganizerFile(file string) string {
-	body, _ := b.upload("/import", "export", "export", file)
+	body, _ := b.Upload("/import", "export", "export", file)
 	return body
 }
 
@@ -68,8 +70,8 @@ func TestCalendar_ShowsEachEventOnItsDays(t *testing.T) {
 		"Clocks|DTSTART:20260329T000000",
 		"Too late|DTSTART:20260330T000000",
 	))
-	b.cookies["redhen_zone"] = "Europe/Berlin" // in this zone, the Sunday of that week has 23 hours
-	body, _ := b.get("/calendar?day=2026-03-29")
+	b.Cookies["redhen_zone"] = "Europe/Berlin" // in this zone, the Sunday of that week has 23 hours
+	body, _ := b.Get("/calendar?day=2026-03-29")
 	want := []string{
 		"23 All day Visit", "24 All day Visit", "24 19:00–20:30 Choir", "25 22:00–00:00 Late film",
 		"26 from 22:00 Ferry", "27 All day Ferry", "28 until 06:30 Ferry", "29 00:00 Clocks",
@@ -77,12 +79,12 @@ func TestCalendar_ShowsEachEventOnItsDays(t *testing.T) {
 	if diff := cmp.Diff(want, parseWeekEvents(body)); diff != "" {
 		t.Error(diff)
 	}
-	assertContains(t, body, "23 to 29 March", "22 Mar to 24 Mar", "?day=2026-03-16", "?day=2026-03-30", `fill="#B5402A"`)
-	file, _ := b.get(html.UnescapeString(textBetween(textBetween(body, "In the calendar", "</p>"), `href="`, `"`)))
-	assertContains(t, file, "SUMMARY:Visit", "Where is this file?")
+	webtest.AssertContains(t, body, "23 to 29 March", "22 Mar to 24 Mar", "?day=2026-03-16", "?day=2026-03-30", `fill="#B5402A"`)
+	file, _ := b.Get(html.UnescapeString(textBetween(textBetween(body, "In the calendar", "</p>"), `href="`, `"`)))
+	webtest.AssertContains(t, file, "SUMMARY:Visit", "Where is this file?")
 	for _, day := range []string{"", "nonsense", "0000-01-01"} {
-		body, _ = b.get("/calendar?day=" + day)
-		assertContains(t, body, `<li aria-current="date"`, `datetime="`+w.now().In(mustLoadLocation(t, "Europe/Berlin")).Format(time.DateOnly))
+		body, _ = b.Get("/calendar?day=" + day)
+		webtest.AssertContains(t, body, `<li aria-current="date"`, `datetime="`+w.now().In(mustLoadLocation(t, "Europe/Berlin")).Format(time.DateOnly))
 	}
 }
 
@@ -103,8 +105,8 @@ func TestCalendar_UsesBrowserTimeZone(t *testing.T) {
 		"": "06 03:00 Call", "../../etc/passwd": "06 03:00 Call", "America/New_York": "05 22:00 Call",
 		"America/Santiago": "05 22:00 Call", // in this zone, that Sunday has no midnight
 	} {
-		b.cookies["redhen_zone"] = cookie
-		body, _ := b.get("/calendar?day=2026-09-06")
+		b.Cookies["redhen_zone"] = cookie
+		body, _ := b.Get("/calendar?day=2026-09-06")
 		if got := parseWeekEvents(body); len(got) != 1 || got[0] != want || strings.Count(body, `datetime="2026-09-06"`) != 1 {
 			t.Errorf("%q: %q, want %q", cookie, got, want)
 		}
@@ -114,24 +116,24 @@ func TestCalendar_UsesBrowserTimeZone(t *testing.T) {
 func TestOrganizerPages_ViewingCreatesNoFolders(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	for path, want := range map[string]string{"/calendar": "No appointments yet.", "/contacts": "No contacts yet.", "/import": "Where do I get the file?"} {
-		body, _ := b.get(path)
-		assertContains(t, body, want)
+		body, _ := b.Get(path)
+		webtest.AssertContains(t, body, want)
 	}
-	body, _ := b.get("/files")
-	assertContains(t, body, "Nothing is here yet", `href="/calendar"`, `href="/contacts"`)
+	body, _ := b.Get("/files")
+	webtest.AssertContains(t, body, "Nothing is here yet", `href="/calendar"`, `href="/contacts"`)
 }
 
 func TestContacts_SortSearchAndLink(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	b.importOrganizerFile(buildVCards("Zoe", "Jürgen Müller|TEL;TYPE=CELL:+49 (0)170 123-456|TEL;TYPE=FAX:030 999|EMAIL:j@example.org|BDAY:--02-29", "Änne|ORG:Bakery"))
-	body, _ := b.get("/contacts")
+	body, _ := b.Get("/contacts")
 	if a, j, z := strings.Index(body, "Änne"), strings.Index(body, "Jürgen"), strings.Index(body, "Zoe"); a < 0 || a > j || j > z {
 		t.Errorf("their order: %d, %d, %d", a, j, z)
 	}
-	assertContains(t, html.UnescapeString(body), `href="tel:+49170123456"`, `href="mailto:j@example.org"`, "29 February")
+	webtest.AssertContains(t, html.UnescapeString(body), `href="tel:+49170123456"`, `href="mailto:j@example.org"`, "29 February")
 	for query, want := range map[string]string{"muller": "Jürgen", "0170+1234": "Jürgen", "bakery": "Änne", "nobody": "Nobody is found"} {
-		body, _ = b.get("/contacts?q=" + query)
-		if assertContains(t, body, want); strings.Contains(body, "Zoe") {
+		body, _ = b.Get("/contacts?q=" + query)
+		if webtest.AssertContains(t, body, want); strings.Contains(body, "Zoe") {
 			t.Errorf("%s finds Zoe", query)
 		}
 	}
@@ -142,10 +144,10 @@ func TestOrganizerPages_EscapeImportedText(t *testing.T) {
 	const bad = `<script>"x`
 	imported := b.importOrganizerFile(buildICalendar(bad+"|DTSTART:20260303T190000|LOCATION:"+bad+"|DESCRIPTION:"+bad, bad+"|DTSTART:never") +
 		buildVCards(bad+"|TEL:javascript:alert(1)|TEL:*21*0900#|EMAIL:a@example.org?bcc=b@example.org"))
-	week, _ := b.get("/calendar?day=2026-03-03")
-	contacts, _ := b.get("/contacts")
+	week, _ := b.Get("/calendar?day=2026-03-03")
+	contacts, _ := b.Get("/contacts")
 	for _, body := range []string{imported, week, contacts} {
-		assertContains(t, body, "&lt;script&gt;")
+		webtest.AssertContains(t, body, "&lt;script&gt;")
 		for _, never := range []string{"<script>", `href="javascript`, `href="tel:`, `href="mailto:a@example.org?`} {
 			if strings.Contains(body, never) {
 				t.Errorf("a page has %s", never)
@@ -160,11 +162,11 @@ func TestContacts_Paginate(t *testing.T) {
 	for i := range 260 {
 		cards = append(cards, fmt.Sprintf("%c person %d", 'A'+i/10, i))
 	}
-	assertContains(t, b.importOrganizerFile(buildVCards(cards...)), "260 contacts are here.")
+	webtest.AssertContains(t, b.importOrganizerFile(buildVCards(cards...)), "260 contacts are here.")
 	seen := 0
 	for next := "/contacts"; next != ""; {
-		body, _ := b.get(next)
-		assertContains(t, body, `href="/contacts?from=250">Z<`)
+		body, _ := b.Get(next)
+		webtest.AssertContains(t, body, `href="/contacts?from=250">Z<`)
 		seen += strings.Count(body, " person ")
 		next = textBetween(body, `rel="next" href="`, `"`)
 	}
@@ -172,7 +174,7 @@ func TestContacts_Paginate(t *testing.T) {
 		t.Errorf("%d are on the pages", seen)
 	}
 	for _, from := range []string{"-5", "99999", "x"} {
-		if body, code := b.get("/contacts?from=" + from); code != http.StatusOK || !strings.Contains(body, " person ") {
+		if body, code := b.Get("/contacts?from=" + from); code != http.StatusOK || !strings.Contains(body, " person ") {
 			t.Errorf("from %s: %d", from, code)
 		}
 	}
@@ -181,13 +183,13 @@ func TestContacts_Paginate(t *testing.T) {
 func TestOrganizerImport_ReportsResult(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	const choir = "Choir|DTSTART:20260303T190000"
-	assertContains(t, b.importOrganizerFile(buildICalendar(choir, "Dentist|DTSTART:soon")), "One appointment is here.", "One could not be read", "Dentist", "Its date")
-	assertContains(t, b.importOrganizerFile(buildICalendar(choir, "Market|DTSTART:20260304T090000")), "2 appointments are here.", "One is new.", "One was here already.")
+	webtest.AssertContains(t, b.importOrganizerFile(buildICalendar(choir, "Dentist|DTSTART:soon")), "One appointment is here.", "One could not be read", "Dentist", "Its date")
+	webtest.AssertContains(t, b.importOrganizerFile(buildICalendar(choir, "Market|DTSTART:20260304T090000")), "2 appointments are here.", "One is new.", "One was here already.")
 	for file, want := range map[string]string{"Name,Phone\nClara,123\n": "It is a table", "\x89PNG\x00": "neither a calendar nor contacts", "PK\x03\x04 cut": "cannot be unpacked"} {
-		assertContains(t, b.importOrganizerFile(file), want, "Save it once more")
+		webtest.AssertContains(t, b.importOrganizerFile(file), want, "Save it once more")
 	}
-	body, _ := b.upload("/import", "export")
-	assertContains(t, body, "Please choose a file first.")
+	body, _ := b.Upload("/import", "export")
+	webtest.AssertContains(t, body, "Please choose a file first.")
 }
 
 func TestOrganizerImport_KeepsCalendarsOfGoogleZipSeparate(t *testing.T) {
@@ -199,9 +201,9 @@ func TestOrganizerImport_KeepsCalendarsOfGoogleZipSeparate(t *testing.T) {
 		io.WriteString(f, strings.Replace(buildICalendar(name+" day|DTSTART:20260303T190000"), "VERSION", "X-WR-CALNAME:"+name+"\nVERSION", 1))
 	}
 	z.Close()
-	assertContains(t, b.importOrganizerFile(file.String()), "They are in “Family” and “Garden”.")
-	b.uploadFields = []string{"calendar", "Garden"}
+	webtest.AssertContains(t, b.importOrganizerFile(file.String()), "They are in “Family” and “Garden”.")
+	b.UploadFields = []string{"calendar", "Garden"}
 	b.importOrganizerFile(buildICalendar("Weeding|DTSTART:20260304T090000"))
-	body, _ := b.get("/calendar?day=2026-03-03")
-	assertContains(t, textBetween(body, "Weeding", "</details>"), "In the calendar “Garden”.")
+	body, _ := b.Get("/calendar?day=2026-03-03")
+	webtest.AssertContains(t, textBetween(body, "Weeding", "</details>"), "In the calendar “Garden”.")
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/frontend/web/webtest"
 	"redhen/provision/ident"
 	"redhen/provision/pair"
 	"redhen/provision/roster"
@@ -20,30 +21,30 @@ var invitationLinkPattern = regexp.MustCompile(`http://[^<"\s]+/welcome/[a-z0-9]
 
 func TestInviteUser_CreatesAccount(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	body, _ := b.post("/invite/person", "person", "")
-	assertContains(t, body, "Please write a name.")
-	body, _ = b.post("/invite/person", "person", "Granny Mo")
+	body, _ := b.Post("/invite/person", "person", "")
+	webtest.AssertContains(t, body, "Please write a name.")
+	body, _ = b.Post("/invite/person", "person", "Granny Mo")
 	link := invitationLinkPattern.FindString(body)
 	if link == "" {
 		t.Fatalf("no link: %s", body)
 	}
-	assertContains(t, body, "An invitation for Granny Mo", "<svg")
+	webtest.AssertContains(t, body, "An invitation for Granny Mo", "<svg")
 	granny := w.newBrowser()
 	path := link[strings.Index(link, "/welcome"):]
-	body, _ = granny.get(path)
-	assertContains(t, body, "Ada Brown invites you.", `value="granny.mo"`, "could read what is stored")
-	body, _ = granny.post(path, "person", "Granny Mo", "login", "ada", "password", testPassword)
-	assertContains(t, body, "That name is taken.")
-	body, _ = granny.post(path, "person", "Granny Mo", "login", "granny", "password", testPassword)
-	assertContains(t, body, "You log in as “granny”.")
-	body, _ = w.newBrowser().get(path)
-	assertContains(t, body, "This invitation does not hold any more.")
-	body, _ = b.get("/circle")
-	assertContains(t, body, "Granny Mo", "invited by Ada Brown", "keeps Mabel", "Mill Lane")
-	body, _ = granny.get("/invite/person")
-	assertContains(t, body, "Ask somebody who keeps a box.")
-	body, _ = granny.post("/invite/box")
-	assertContains(t, body, "Ask somebody who keeps a box.")
+	body, _ = granny.Get(path)
+	webtest.AssertContains(t, body, "Ada Brown invites you.", `value="granny.mo"`, "could read what is stored")
+	body, _ = granny.Post(path, "person", "Granny Mo", "login", "ada", "password", testPassword)
+	webtest.AssertContains(t, body, "That name is taken.")
+	body, _ = granny.Post(path, "person", "Granny Mo", "login", "granny", "password", testPassword)
+	webtest.AssertContains(t, body, "You log in as “granny”.")
+	body, _ = w.newBrowser().Get(path)
+	webtest.AssertContains(t, body, "This invitation does not hold any more.")
+	body, _ = b.Get("/circle")
+	webtest.AssertContains(t, body, "Granny Mo", "invited by Ada Brown", "keeps Mabel", "Mill Lane")
+	body, _ = granny.Get("/invite/person")
+	webtest.AssertContains(t, body, "Ask somebody who keeps a box.")
+	body, _ = granny.Post("/invite/box")
+	webtest.AssertContains(t, body, "Ask somebody who keeps a box.")
 }
 
 // TestJoinRequest_ShowsKeeperName checks that a join request shows the keeper under the name that
@@ -78,50 +79,50 @@ func TestJoinRequest_ShowsKeeperName(t *testing.T) {
 	} {
 		c.app.BoxName, c.app.HouseName = "Quentin", "Quay Cottage"
 		w.inviter.pending = []pair.PendingJoin{{Box: testBoxKey(9).BoxID(), VerificationWords: sampleVerificationWords(), WaitingSince: time.Now(), HasExistingAccount: c.known, Application: c.app}}
-		body, _ := b.get("/invite/box")
-		assertContains(t, body, "It stands at Quay Cottage and "+c.want)
+		body, _ := b.Get("/invite/box")
+		webtest.AssertContains(t, body, "It stands at Quay Cottage and "+c.want)
 	}
 }
 
 func TestInviteBox_CreateApproveAndRevoke(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	body, _ := b.post("/invite/box")
-	assertContains(t, body, "http://redhen.local/p#", "<svg", "Waiting for your friend’s box to call", "It holds until")
-	shown := b.path
-	linkPage, _ := w.newLoggedInBrowser("ada").post("/invite/box", "friend", "home")
-	assertContains(t, linkPage, "Ada Brown invites you to Riverside.", "http://redhen.local/p?at=Mill&#43;Lane&amp;by=Ada&#43;Brown&amp;circle=Riverside#", `href="sms:?&amp;body=Ada%20Brown`, "It holds until")
+	body, _ := b.Post("/invite/box")
+	webtest.AssertContains(t, body, "http://redhen.local/p#", "<svg", "Waiting for your friend’s box to call", "It holds until")
+	shown := b.Path
+	linkPage, _ := w.newLoggedInBrowser("ada").Post("/invite/box", "friend", "home")
+	webtest.AssertContains(t, linkPage, "Ada Brown invites you to Riverside.", "http://redhen.local/p?at=Mill&#43;Lane&amp;by=Ada&#43;Brown&amp;circle=Riverside#", `href="sms:?&amp;body=Ada%20Brown`, "It holds until")
 	if strings.Contains(linkPage, "<svg viewBox") {
 		t.Error("a line has a code, too")
 	}
 	other := w.newBrowser()
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
-	other.post("/login", "login", "ben", "password", testPassword)
-	if body, _ := other.get(shown); strings.Contains(body, "redhen.local/p#") {
+	other.Post("/login", "login", "ben", "password", testPassword)
+	if body, _ := other.Get(shown); strings.Contains(body, "redhen.local/p#") {
 		t.Error("somebody else sees the ticket")
 	}
 	waiting := pair.PendingJoin{Box: testBoxKey(9).BoxID(), VerificationWords: sampleVerificationWords(), WaitingSince: time.Now(),
 		Application: pair.Application{BoxName: "Quentin", HouseName: "Quay Cottage", KeeperName: "dora"}}
 	w.inviter.pending = []pair.PendingJoin{waiting}
-	body, _ = b.get(shown)
-	assertContains(t, body, "Quentin asks to join", "Quay Cottage", "bicycle", "Yes, that is my friend")
-	assertContains(t, body, "It stands at Quay Cottage and belongs to dora.")
-	body, _ = b.get("/")
-	assertContains(t, body, "A box asks to join.")
-	body, _ = b.post("/invite/box/answer", "which", string(testBoxKey(8).BoxID()), "say", "yes")
-	assertContains(t, body, "That box waits no more.")
-	body, _ = b.post("/invite/box/answer", "which", string(waiting.Box), "say", "yes")
-	assertContains(t, body, "Quentin is in.")
+	body, _ = b.Get(shown)
+	webtest.AssertContains(t, body, "Quentin asks to join", "Quay Cottage", "bicycle", "Yes, that is my friend")
+	webtest.AssertContains(t, body, "It stands at Quay Cottage and belongs to dora.")
+	body, _ = b.Get("/")
+	webtest.AssertContains(t, body, "A box asks to join.")
+	body, _ = b.Post("/invite/box/answer", "which", string(testBoxKey(8).BoxID()), "say", "yes")
+	webtest.AssertContains(t, body, "That box waits no more.")
+	body, _ = b.Post("/invite/box/answer", "which", string(waiting.Box), "say", "yes")
+	webtest.AssertContains(t, body, "Quentin is in.")
 	w.inviter.pending = []pair.PendingJoin{waiting}
-	body, _ = b.post("/invite/box/answer", "which", string(waiting.Box), "say", "no")
-	assertContains(t, body, "Quentin was not let in.")
+	body, _ = b.Post("/invite/box/answer", "which", string(waiting.Box), "say", "no")
+	webtest.AssertContains(t, body, "Quentin was not let in.")
 	if got := strings.Join(w.inviter.decisions, " "); got != "yes no" {
 		t.Errorf("said %q", got)
 	}
 	if open := w.inviter.Tickets(); len(open) != 2 {
 		t.Fatalf("%d tickets", len(open))
 	}
-	body, _ = b.post("/invite/box/revoke", "ticket", w.inviter.Tickets()[0].ID)
-	assertContains(t, body, "The invite is taken back.")
+	body, _ = b.Post("/invite/box/revoke", "ticket", w.inviter.Tickets()[0].ID)
+	webtest.AssertContains(t, body, "The invite is taken back.")
 	if w.inviter.Tickets()[0].State != pair.TicketRevoked {
 		t.Error("the ticket is open still")
 	}
@@ -129,19 +130,19 @@ func TestInviteBox_CreateApproveAndRevoke(t *testing.T) {
 
 func TestAppPassword_CreateAndRevoke(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	body, _ := b.post("/me/devices", "device", "")
-	assertContains(t, body, "Please write what it is for.")
-	body, _ = b.post("/me/devices", "device", "laptop")
-	assertContains(t, body, "http://192.168.1.20/dav/ada/", "hen-", "Map network drive", "not your own", "FileSizeLimitInBytes")
+	body, _ := b.Post("/me/devices", "device", "")
+	webtest.AssertContains(t, body, "Please write what it is for.")
+	body, _ = b.Post("/me/devices", "device", "laptop")
+	webtest.AssertContains(t, body, "http://192.168.1.20/dav/ada/", "hen-", "Map network drive", "not your own", "FileSizeLimitInBytes")
 	acc, err := w.Account("ada")
 	if err != nil || len(acc.AppPasswords) != 1 {
 		t.Fatalf("%+v, %v", acc, err)
 	}
-	body, _ = b.get("/me")
-	assertContains(t, body, "laptop", "Shut out")
-	body, _ = b.post("/me/devices/remove", "which", acc.AppPasswords[0].ID)
-	assertContains(t, body, "is shut out")
-	if body, _ = b.get("/me/devices/anything"); !strings.Contains(body, "shown only once") {
+	body, _ = b.Get("/me")
+	webtest.AssertContains(t, body, "laptop", "Shut out")
+	body, _ = b.Post("/me/devices/remove", "which", acc.AppPasswords[0].ID)
+	webtest.AssertContains(t, body, "is shut out")
+	if body, _ = b.Get("/me/devices/anything"); !strings.Contains(body, "shown only once") {
 		t.Error("a password of nothing")
 	}
 }
@@ -149,13 +150,13 @@ func TestAppPassword_CreateAndRevoke(t *testing.T) {
 func TestChangePassword_EndsOtherSessions(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	elsewhere := w.newLoggedInBrowser("ada")
-	body, _ := b.post("/me/password", "old-password", "wrong", "password", "four black hens")
-	assertContains(t, body, "That is not your password.")
-	body, _ = b.post("/me/password", "old-password", testPassword, "password", "hen")
-	assertContains(t, body, "easy to guess")
-	body, _ = b.post("/me/password", "old-password", testPassword, "password", "four black hens")
-	assertContains(t, body, "Your password is changed.")
-	if res := elsewhere.do(httptest.NewRequest("GET", "/me", nil)); res.StatusCode == 200 {
+	body, _ := b.Post("/me/password", "old-password", "wrong", "password", "four black hens")
+	webtest.AssertContains(t, body, "That is not your password.")
+	body, _ = b.Post("/me/password", "old-password", testPassword, "password", "hen")
+	webtest.AssertContains(t, body, "easy to guess")
+	body, _ = b.Post("/me/password", "old-password", testPassword, "password", "four black hens")
+	webtest.AssertContains(t, body, "Your password is changed.")
+	if res := elsewhere.Do(httptest.NewRequest("GET", "/me", nil)); res.StatusCode == 200 {
 		t.Error("the other session goes on")
 	}
 }
@@ -163,27 +164,27 @@ func TestChangePassword_EndsOtherSessions(t *testing.T) {
 func TestDeclareLost_RemovesBox(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
-	body, _ := b.get("/circle")
-	assertContains(t, body, "/circle/gone?box=Olive")
+	body, _ := b.Get("/circle")
+	webtest.AssertContains(t, body, "/circle/gone?box=Olive")
 	if strings.Contains(body, "box=Mabel") {
 		t.Error("this box can be said to be gone")
 	}
-	body, _ = b.get("/circle/gone?box=Olive")
-	assertContains(t, body, "Is Olive gone for good?", "is in reach just now: it is not gone", "Mabel", "Your word is enough.")
+	body, _ = b.Get("/circle/gone?box=Olive")
+	webtest.AssertContains(t, body, "Is Olive gone for good?", "is in reach just now: it is not gone", "Mabel", "Your word is enough.")
 	w.offlineBoxes[testBoxKey(2).BoxID()] = true
-	body, _ = b.get("/circle/gone?box=Olive")
-	assertContains(t, body, "Olive at Oak Street has not been in reach since", "What was written at Oak Street alone since then is gone")
-	body, _ = b.post("/circle/gone", "box", "Olive", "confirm", "Oak Lane", "password", testPassword)
-	assertContains(t, body, "That is not the name of the house where that box stands.")
-	body, _ = b.post("/circle/gone", "box", "Olive", "confirm", "Oak Street", "password", "wrong")
-	assertContains(t, body, "That is not your password.")
-	body, _ = b.post("/circle/gone", "box", "Olive", "confirm", "Oak Street", "password", testPassword)
-	assertContains(t, body, "Olive is out of the circle.")
+	body, _ = b.Get("/circle/gone?box=Olive")
+	webtest.AssertContains(t, body, "Olive at Oak Street has not been in reach since", "What was written at Oak Street alone since then is gone")
+	body, _ = b.Post("/circle/gone", "box", "Olive", "confirm", "Oak Lane", "password", testPassword)
+	webtest.AssertContains(t, body, "That is not the name of the house where that box stands.")
+	body, _ = b.Post("/circle/gone", "box", "Olive", "confirm", "Oak Street", "password", "wrong")
+	webtest.AssertContains(t, body, "That is not your password.")
+	body, _ = b.Post("/circle/gone", "box", "Olive", "confirm", "Oak Street", "password", testPassword)
+	webtest.AssertContains(t, body, "Olive is out of the circle.")
 	if w.Roster().IsActive(testBoxKey(2).BoxID()) {
 		t.Error("it is a member still")
 	}
-	if b.get("/circle/gone?box=Mabel"); b.path != "/circle" {
-		t.Errorf("this box: at %s", b.path)
+	if b.Get("/circle/gone?box=Mabel"); b.Path != "/circle" {
+		t.Errorf("this box: at %s", b.Path)
 	}
 }
 
@@ -193,27 +194,27 @@ func TestDeclareLost_RemovesBox(t *testing.T) {
 func TestDeclareStolen_MarksActiveOrLostBox(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
-	body, _ := b.get("/circle/gone?box=Olive")
-	assertContains(t, body, "What happened to it?", "say so even while it is in reach", "Whoever has it can read the files on it", "App passwords that were made there stop working")
-	body, _ = b.post("/circle/gone", "box", "Olive", "fate", "stolen", "confirm", "Oak Street", "password", "wrong")
-	assertContains(t, body, "That is not your password.", `value="stolen" aria-describedby="h-fate" checked`)
-	body, _ = b.post("/circle/gone", "box", "Olive", "fate", "stolen", "confirm", "Oak Street", "password", testPassword)
-	assertContains(t, body, "Olive is shut out of the circle for good.", "Olive at Oak Street was marked as stolen on", `href="/me"`)
+	body, _ := b.Get("/circle/gone?box=Olive")
+	webtest.AssertContains(t, body, "What happened to it?", "say so even while it is in reach", "Whoever has it can read the files on it", "App passwords that were made there stop working")
+	body, _ = b.Post("/circle/gone", "box", "Olive", "fate", "stolen", "confirm", "Oak Street", "password", "wrong")
+	webtest.AssertContains(t, body, "That is not your password.", `value="stolen" aria-describedby="h-fate" checked`)
+	body, _ = b.Post("/circle/gone", "box", "Olive", "fate", "stolen", "confirm", "Oak Street", "password", testPassword)
+	webtest.AssertContains(t, body, "Olive is shut out of the circle for good.", "Olive at Oak Street was marked as stolen on", `href="/me"`)
 	w.admitBox(3, "Hill Farm", "Hilda", "cleo", "Cleo Hill")
-	b.post("/circle/gone", "box", "Hilda", "fate", "burnt", "confirm", "Hill Farm", "password", testPassword)
+	b.Post("/circle/gone", "box", "Hilda", "fate", "burnt", "confirm", "Hill Farm", "password", testPassword)
 	if h, _ := w.Roster().Box(testBoxKey(3).BoxID()); h.Status != roster.StatusLost {
 		t.Errorf("Hilda is %v", h.Status)
 	}
-	body, _ = b.get("/circle/gone?box=Hilda")
-	assertContains(t, body, "Was Hilda stolen?", "Hilda at Hill Farm is in the circle no more.", "Whoever has it can read the files on it")
-	b.post("/circle/gone", "box", "Hilda", "confirm", "Hill Farm", "password", testPassword)
+	body, _ = b.Get("/circle/gone?box=Hilda")
+	webtest.AssertContains(t, body, "Was Hilda stolen?", "Hilda at Hill Farm is in the circle no more.", "Whoever has it can read the files on it")
+	b.Post("/circle/gone", "box", "Hilda", "confirm", "Hill Farm", "password", testPassword)
 	for _, n := range []int{2, 3} {
 		if box, _ := w.Roster().Box(testBoxKey(n).BoxID()); box.Status != roster.StatusStolen {
 			t.Errorf("%s is %v", box.Name, box.Status)
 		}
 	}
-	if b.get("/circle/gone?box=Olive"); b.path != "/circle" {
-		t.Errorf("of a stolen one, more can be said at %s", b.path)
+	if b.Get("/circle/gone?box=Olive"); b.Path != "/circle" {
+		t.Errorf("of a stolen one, more can be said at %s", b.Path)
 	}
 }
 
@@ -223,24 +224,24 @@ func TestDeclareStolen_MarksActiveOrLostBox(t *testing.T) {
 func TestDeclareStolen_AfterTakeoverInTwoHouseCircle(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	olive := testBoxKey(2).BoxID()
-	if body, _ := b.get("/circle"); strings.Contains(body, "No longer in the circle") {
+	if body, _ := b.Get("/circle"); strings.Contains(body, "No longer in the circle") {
 		t.Error("boxes are said to have left, and none has")
 	}
 	w.offlineBoxes[olive] = true
 	w.node.takeOver = w.node.commitTakeover
-	body, _ := b.post("/circle/takeover", "house1", "Oak Street", "password", testPassword)
-	assertContains(t, body, "The circle goes on without Oak Street.", `href="/circle#left">Was a box stolen there?`)
-	body, _ = b.get("/circle")
+	body, _ := b.Post("/circle/takeover", "house1", "Oak Street", "password", testPassword)
+	webtest.AssertContains(t, body, "The circle goes on without Oak Street.", `href="/circle#left">Was a box stolen there?`)
+	body, _ = b.Get("/circle")
 	page := "/circle/gone?box=" + string(olive)
-	assertContains(t, body, `id="left"`, "Olive, since ", `href="`+page+`"`)
-	body, _ = b.get(page)
-	assertContains(t, body, "Was Olive stolen?", "Your word is enough.", `name="box" value="`+string(olive)+`"`)
-	body, _ = b.post("/circle/gone", "box", string(olive), "fate", "stolen", "confirm", "Oak Street", "password", testPassword)
-	assertContains(t, body, "Olive is shut out of the circle for good.")
+	webtest.AssertContains(t, body, `id="left"`, "Olive, since ", `href="`+page+`"`)
+	body, _ = b.Get(page)
+	webtest.AssertContains(t, body, "Was Olive stolen?", "Your word is enough.", `name="box" value="`+string(olive)+`"`)
+	body, _ = b.Post("/circle/gone", "box", string(olive), "fate", "stolen", "confirm", "Oak Street", "password", testPassword)
+	webtest.AssertContains(t, body, "Olive is shut out of the circle for good.")
 	if box, _ := w.Roster().Box(olive); box.Status != roster.StatusStolen {
 		t.Errorf("it is %v", box.Status)
 	}
-	if body, _ = b.get("/circle"); strings.Contains(body, page) {
+	if body, _ = b.Get("/circle"); strings.Contains(body, page) {
 		t.Error("it is asked again")
 	}
 }
@@ -253,7 +254,7 @@ func TestDeclareStolen_WithoutQuorum(t *testing.T) {
 	olive, hilda := "/circle/gone?box=Olive", "/circle/gone?box=Hilda"
 	w.offlineBoxes[testBoxKey(3).BoxID()] = true
 	w.node.takeOver = w.node.commitTakeover
-	b.post("/circle/takeover", "house1", "Hill Farm", "password", testPassword)
+	b.Post("/circle/takeover", "house1", "Hill Farm", "password", testPassword)
 	w.offlineBoxes[testBoxKey(2).BoxID()], w.node.partitioned = true, true
 	w.node.statusesFunc = func() []raftnode.Status {
 		list := w.simulatedStatuses()
@@ -262,13 +263,13 @@ func TestDeclareStolen_WithoutQuorum(t *testing.T) {
 		}
 		return list
 	}
-	if b.get(olive); b.path != "/circle/takeover" {
-		t.Errorf("of a house that is dark: at %s", b.path)
+	if b.Get(olive); b.Path != "/circle/takeover" {
+		t.Errorf("of a house that is dark: at %s", b.Path)
 	}
-	body, _ := b.get(hilda)
-	assertContains(t, body, "Was Hilda stolen?")
-	body, _ = b.post("/circle/gone", "box", "Hilda", "confirm", "Hill Farm", "password", testPassword)
-	assertContains(t, body, "Too few houses are in reach to decide that just now.")
+	body, _ := b.Get(hilda)
+	webtest.AssertContains(t, body, "Was Hilda stolen?")
+	body, _ = b.Post("/circle/gone", "box", "Hilda", "confirm", "Hill Farm", "password", testPassword)
+	webtest.AssertContains(t, body, "Too few houses are in reach to decide that just now.")
 }
 
 // TestJoinPage_ListsUnclaimedBoxesWhenClaimed checks that a claimed box that receives an invitation
@@ -276,16 +277,16 @@ func TestDeclareStolen_WithoutQuorum(t *testing.T) {
 // network are never listed.
 func TestJoinPage_ListsUnclaimedBoxesWhenClaimed(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	body, _ := w.newBrowser().get("/p")
-	assertContains(t, body, "It belongs to Riverside, at Mill Lane.", "No new box is to be seen", "Look again")
+	body, _ := w.newBrowser().Get("/p")
+	webtest.AssertContains(t, body, "It belongs to Riverside, at Mill Lane.", "No new box is to be seen", "Look again")
 	w.unclaimedBoxes = []netip.Addr{netip.MustParseAddr("192.168.1.41"), netip.MustParseAddr("203.0.113.9")}
-	body, _ = w.newBrowser().get("/p")
-	assertContains(t, body, "<h1>Is the invite for this box?</h1>", `href="http://192.168.1.41/p" data-ticket`, "paste the line")
+	body, _ = w.newBrowser().Get("/p")
+	webtest.AssertContains(t, body, "<h1>Is the invite for this box?</h1>", `href="http://192.168.1.41/p" data-ticket`, "paste the line")
 	if strings.Contains(body, "203.0.113.9") {
 		t.Error("somebody far is offered")
 	}
-	body, _ = b.post("/invite/box")
-	assertContains(t, body, "Is it here already?", `href="http://192.168.1.41/p#`)
+	body, _ = b.Post("/invite/box")
+	webtest.AssertContains(t, body, "Is it here already?", `href="http://192.168.1.41/p#`)
 	if ticket := textBetween(body, `href="http://192.168.1.41/p#`, `"`); len(ticket) < 38 {
 		t.Errorf("%q has no invite", ticket)
 	}

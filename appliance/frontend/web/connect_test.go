@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"redhen/appliance/account"
+	"redhen/appliance/frontend/web/webtest"
 	"redhen/appliance/public/domain"
 	"redhen/provision/qr"
 	"redhen/raftnode/fsm/circlestate"
@@ -120,21 +121,21 @@ func (w *testEnv) devices(login string) []circlestate.AppPassword {
 func connectApp(t *testing.T, b *testBrowser, agent string, pairs ...string) string {
 	t.Helper()
 	a := startAppLogin(t, b.env, agent)
-	b.post(a.loginPath(), pairs...)
+	b.Post(a.loginPath(), pairs...)
 	return a.fetchCredentials(b.env.server).AppPassword
 }
 
 func TestAppLogin_WorksAcrossTwoHouses(t *testing.T) {
 	w, _ := newSingleBoxEnv(t)
 	a, otherServer, b := startAppLogin(t, w, pixelUserAgent), w.newServerAtOtherHouse(), w.newBrowser()
-	body, _ := b.get(a.Login)
-	assertContains(t, body, "Log in first.")
-	body, _ = b.post("/login", "login", "ada", "password", testPassword, "to", html.UnescapeString(textBetween(body, `name="to" value="`, `"`)))
-	assertContains(t, body, "Nextcloud (Pixel 8)", "read and write your files?", "Ada Brown", "If somebody sent you this link")
+	body, _ := b.Get(a.Login)
+	webtest.AssertContains(t, body, "Log in first.")
+	body, _ = b.Post("/login", "login", "ada", "password", testPassword, "to", html.UnescapeString(textBetween(body, `name="to" value="`, `"`)))
+	webtest.AssertContains(t, body, "Nextcloud (Pixel 8)", "read and write your files?", "Ada Brown", "If somebody sent you this link")
 	a.wantPending(otherServer, "before the yes")
 	for range 2 {
-		body, _ = b.post(a.loginPath())
-		assertContains(t, body, "Now go back to the app")
+		body, _ = b.Post(a.loginPath())
+		webtest.AssertContains(t, body, "Now go back to the app")
 	}
 	c := a.fetchCredentials(otherServer)
 	if c.Server != "http://192.168.1.20" || c.LoginName != "ada" || !w.acceptsPassword("ada", c.AppPassword) || len(w.devices("ada")) != 1 {
@@ -168,14 +169,14 @@ func TestAppLogin_PasskeyLinkKeepsRedirect(t *testing.T) {
 	w, _ := newSingleBoxEnv(t)
 	w.publicDomain.settings = &domain.Settings{Domain: "hens.example"}
 	b := w.newBrowser()
-	body := b.readBody(b.do(httptest.NewRequest("GET", "https://mill-lane.local/login?to=%2Findex.php%2Flogin%2Fv2%2Fflow%2Fx", nil)))
-	assertContains(t, body, `href="/passkey?to=%2findex.php%2flogin%2fv2%2fflow%2fx"`)
+	body := b.ReadBody(b.Do(httptest.NewRequest("GET", "https://mill-lane.local/login?to=%2Findex.php%2Flogin%2Fv2%2Fflow%2Fx", nil)))
+	webtest.AssertContains(t, body, `href="/passkey?to=%2findex.php%2flogin%2fv2%2fflow%2fx"`)
 }
 
 func TestAppLogin_PollRequiresValidToken(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	a := startAppLogin(t, w, pixelUserAgent)
-	b.post(a.loginPath())
+	b.Post(a.loginPath())
 	for _, token := range []string{"", a.Poll.Token[1:], startAppLogin(t, w, pixelUserAgent).Poll.Token, strings.TrimPrefix(a.loginPath(), "/index.php/login/v2/flow/")} {
 		other := *a
 		other.Poll.Token = token
@@ -188,12 +189,12 @@ func TestAppLogin_PollRequiresValidToken(t *testing.T) {
 func TestAppLogin_RejectsTruncatedOrExpiredLink(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	a := startAppLogin(t, w, pixelUserAgent)
-	body, _ := b.post(a.loginPath()[:len(a.loginPath())-40])
-	assertContains(t, body, "This link is not whole.")
+	body, _ := b.Post(a.loginPath()[:len(a.loginPath())-40])
+	webtest.AssertContains(t, body, "This link is not whole.")
 	w.now = func() time.Time { return time.Now().Add(account.LoginFlowLifetime + time.Minute) }
-	body, _ = b.get(a.loginPath())
-	assertContains(t, body, "This link is too old.", "log in there once more")
-	b.post(a.loginPath())
+	body, _ = b.Get(a.loginPath())
+	webtest.AssertContains(t, body, "This link is too old.", "log in there once more")
+	b.Post(a.loginPath())
 	if list := w.devices("ada"); len(list) > 0 {
 		t.Errorf("devices: %+v", list)
 	}
@@ -202,15 +203,15 @@ func TestAppLogin_RejectsTruncatedOrExpiredLink(t *testing.T) {
 func TestAppLogin_LinkWorksOnlyOnce(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	a, ben := startAppLogin(t, w, pixelUserAgent), w.newLoggedInBrowser("ben")
-	b.post(a.loginPath())
+	b.Post(a.loginPath())
 	secret := a.fetchCredentials(w.server).AppPassword
-	body, _ := ben.post(a.loginPath())
-	assertContains(t, body, "This link was used already.")
-	body, _ = b.post("/me/devices/remove", "which", w.devices("ada")[0].ID)
-	assertContains(t, body, "Nextcloud (Pixel 8)", "is shut out.")
+	body, _ := ben.Post(a.loginPath())
+	webtest.AssertContains(t, body, "This link was used already.")
+	body, _ = b.Post("/me/devices/remove", "which", w.devices("ada")[0].ID)
+	webtest.AssertContains(t, body, "Nextcloud (Pixel 8)", "is shut out.")
 	for _, who := range []*testBrowser{b, ben} {
-		body, _ = who.post(a.loginPath())
-		assertContains(t, body, "This link was used already.")
+		body, _ = who.Post(a.loginPath())
+		webtest.AssertContains(t, body, "This link was used already.")
 	}
 	// A house that has not seen the first approval proposes the device again. The circle state
 	// remembers that the link was used.
@@ -228,30 +229,30 @@ func TestAppLogin_ApprovalRequiresSameOrigin(t *testing.T) {
 	for _, origin := range []string{"", "null", "http://stranger.example"} {
 		r := httptest.NewRequest("POST", a.loginPath(), nil)
 		r.Header.Set("Origin", origin)
-		if code := b.do(r).StatusCode; code != http.StatusForbidden {
+		if code := b.Do(r).StatusCode; code != http.StatusForbidden {
 			t.Errorf("from %q: %d", origin, code)
 		}
 	}
-	b.get(a.loginPath())
-	w.newBrowser().post(a.loginPath())
+	b.Get(a.loginPath())
+	w.newBrowser().Post(a.loginPath())
 	a.wantPending(w.server, "after all that")
 }
 
 func TestAppLogin_EscapesAppName(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	a := startAppLogin(t, w, "<script>x</script>\"{name}\u202e (Android)")
-	asked, _ := b.get(a.loginPath())
-	done, _ := b.post(a.loginPath())
-	me, _ := b.get("/me")
+	asked, _ := b.Get(a.loginPath())
+	done, _ := b.Post(a.loginPath())
+	me, _ := b.Get("/me")
 	for _, body := range []string{asked, done, me} {
-		if assertContains(t, body, "&lt;script&gt;x"); strings.Contains(body, "<script>") || strings.Contains(body, "\u202e") {
+		if webtest.AssertContains(t, body, "&lt;script&gt;x"); strings.Contains(body, "<script>") || strings.Contains(body, "\u202e") {
 			t.Errorf("it is more than text: %s", body)
 		}
 	}
 	dir, link, _ := strings.Cut(startAppLogin(t, w, pixelUserAgent).loginPath(), "flow/")
 	raw, _ := base64.RawURLEncoding.DecodeString(link)
 	for _, more := range []string{"\u202e", "\n", "\xff", strings.Repeat("x", 300)} {
-		if _, code := b.get(dir + "flow/" + base64.RawURLEncoding.EncodeToString(append(raw, more...))); code != http.StatusNotFound {
+		if _, code := b.Get(dir + "flow/" + base64.RawURLEncoding.EncodeToString(append(raw, more...))); code != http.StatusNotFound {
 			t.Errorf("a link whose name ends in %.9q: %d", more, code)
 		}
 	}
@@ -261,28 +262,28 @@ func TestAppLogin_ReplacesOldDeviceOnlyOnRequest(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	first := connectApp(t, b, pixelUserAgent)
 	old := w.devices("ada")[0].ID
-	body, _ := b.get(startAppLogin(t, w, pixelUserAgent).loginPath())
-	assertContains(t, body, `value="`+old+`" checked`, "The old one, connected since", "It is another one")
+	body, _ := b.Get(startAppLogin(t, w, pixelUserAgent).loginPath())
+	webtest.AssertContains(t, body, `value="`+old+`" checked`, "The old one, connected since", "It is another one")
 	second := connectApp(t, b, pixelUserAgent, "instead", old)
 	twin := connectApp(t, b, pixelUserAgent, "instead", "")
 	if w.acceptsPassword("ada", first) || !w.acceptsPassword("ada", second) || !w.acceptsPassword("ada", twin) {
 		t.Errorf("devices: %+v", w.devices("ada"))
 	}
-	body, _ = b.get(startAppLogin(t, w, pixelUserAgent).loginPath())
-	assertContains(t, body, `value="" checked`)
+	body, _ = b.Get(startAppLogin(t, w, pixelUserAgent).loginPath())
+	webtest.AssertContains(t, body, `value="" checked`)
 }
 
 func TestAppLogin_OffersReplacementAtDeviceLimit(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	for i := range circlestate.MaxAppPasswords {
-		b.post("/me/devices", "device", fmt.Sprint("laptop ", i))
+		b.Post("/me/devices", "device", fmt.Sprint("laptop ", i))
 	}
-	body, _ := b.post("/me/devices", "device", "one more")
-	assertContains(t, body, "Shut out one that you no longer use")
+	body, _ := b.Post("/me/devices", "device", "one more")
+	webtest.AssertContains(t, body, "Shut out one that you no longer use")
 	a := startAppLogin(t, w, pixelUserAgent)
-	body, _ = b.post(a.loginPath())
-	assertContains(t, body, "Which one is shut out for it?", "laptop 31")
-	b.post(a.loginPath(), "instead", w.devices("ada")[0].ID)
+	body, _ = b.Post(a.loginPath())
+	webtest.AssertContains(t, body, "Which one is shut out for it?", "laptop 31")
+	b.Post(a.loginPath(), "instead", w.devices("ada")[0].ID)
 	if !w.acceptsPassword("ada", a.fetchCredentials(w.server).AppPassword) || w.devices("ada")[0].Name != "laptop 1" {
 		t.Errorf("devices: %+v", w.devices("ada"))
 	}
@@ -292,29 +293,29 @@ func TestAppLogin_StaysPendingWhilePartitioned(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	a := startAppLogin(t, w, pixelUserAgent)
 	w.node.partitioned = true
-	body, _ := b.get(a.loginPath())
-	assertContains(t, body, "Too few houses are in reach just now")
-	body, _ = b.post(a.loginPath())
-	assertContains(t, body, "Too few houses are in reach to decide that", "Yes, let it in")
+	body, _ := b.Get(a.loginPath())
+	webtest.AssertContains(t, body, "Too few houses are in reach just now")
+	body, _ = b.Post(a.loginPath())
+	webtest.AssertContains(t, body, "Too few houses are in reach to decide that", "Yes, let it in")
 	a.wantPending(w.server, "meanwhile")
 	w.node.partitioned = false
-	b.post(a.loginPath())
+	b.Post(a.loginPath())
 	a.fetchCredentials(w.server)
 }
 
 func TestAppPassword_QRCodeWorksAndIsShownOnce(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	if body, _ := b.get("/connect"); strings.Contains(body, "nc://") || len(w.devices("ada")) > 0 {
+	if body, _ := b.Get("/connect"); strings.Contains(body, "nc://") || len(w.devices("ada")) > 0 {
 		t.Error("there is a password before the press")
 	}
-	body, _ := b.post("/me/devices", "way", "phone", "device", "My phone")
+	body, _ := b.Post("/me/devices", "way", "phone", "device", "My phone")
 	code := decodeQRCode(t, body)
 	secret := textBetween(code, "&password:", "&")
 	if want := "nc://login/user:ada&password:" + secret + "&server:http://192.168.1.20"; code != want || !w.acceptsPassword("ada", secret) {
 		t.Errorf("the code is %q", code)
 	}
-	assertContains(t, body, `href="`+html.EscapeString(code)+`"`)
-	if body, _ = b.get(b.path); strings.Contains(body, secret) || !strings.Contains(body, "shown only once") {
+	webtest.AssertContains(t, body, `href="`+html.EscapeString(code)+`"`)
+	if body, _ = b.Get(b.Path); strings.Contains(body, secret) || !strings.Contains(body, "shown only once") {
 		t.Error("it is shown again")
 	}
 }
@@ -322,36 +323,36 @@ func TestAppPassword_QRCodeWorksAndIsShownOnce(t *testing.T) {
 func TestConnectPage_ChoosesServerAddress(t *testing.T) {
 	w, _ := newSingleBoxEnv(t)
 	b := w.newBrowser()
-	b.host = "mill-lane.local"
-	b.post("/login", "login", "ada", "password", testPassword)
+	b.Host = "mill-lane.local"
+	b.Post("/login", "login", "ada", "password", testPassword)
 	fetch := func(path string, tlsState *tls.ConnectionState) string {
 		r := httptest.NewRequest("GET", path, nil)
 		r.TLS = tlsState
-		return b.readBody(b.do(r.WithContext(context.WithValue(r.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.IPv4(192, 168, 1, 20), Port: 80}))))
+		return b.ReadBody(b.Do(r.WithContext(context.WithValue(r.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.IPv4(192, 168, 1, 20), Port: 80}))))
 	}
-	assertContains(t, fetch("/connect", nil), ">http://192.168.1.20<", "Works at home only", `href="/circle/name"`)
-	assertContains(t, fetch("/connect/computer", nil), ">http://mill-lane.local<", "Works at home only")
-	assertContains(t, fetch("/connect", &tls.ConnectionState{}), ">https://mill-lane.local<")
+	webtest.AssertContains(t, fetch("/connect", nil), ">http://192.168.1.20<", "Works at home only", `href="/circle/name"`)
+	webtest.AssertContains(t, fetch("/connect/computer", nil), ">http://mill-lane.local<", "Works at home only")
+	webtest.AssertContains(t, fetch("/connect", &tls.ConnectionState{}), ">https://mill-lane.local<")
 	w.publicDomain.settings = &domain.Settings{Domain: "hens.example"}
 	for _, path := range []string{"/connect", "/connect/computer"} {
-		assertContains(t, fetch(path, nil), ">https://hens.example<", "Works at home and away")
+		webtest.AssertContains(t, fetch(path, nil), ">https://hens.example<", "Works at home and away")
 	}
 }
 
 func TestConnectPage_ShowsBackupStatus(t *testing.T) {
 	_, alone := newSingleBoxEnv(t)
-	body, _ := alone.get("/connect")
-	assertContains(t, body, "as soon as one house has the photo", "So keep your photos on the phone")
+	body, _ := alone.Get("/connect")
+	webtest.AssertContains(t, body, "as soon as one house has the photo", "So keep your photos on the phone")
 	_, b := newTwoHouseEnv(t)
-	body, _ = b.get("/connect")
-	assertContains(t, body, "Backed up in 2 houses.", "The safe way")
+	body, _ = b.Get("/connect")
+	webtest.AssertContains(t, body, "Backed up in 2 houses.", "The safe way")
 }
 
 func TestChangePassword_KeepsAppPasswordsAndWarns(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	secret := connectApp(t, b, pixelUserAgent)
-	body, _ := b.post("/me/password", "old-password", testPassword, "password", "four speckled hens")
-	assertContains(t, body, "One connected app or computer goes on", `href="/me#connected"`, `id="connected"`)
+	body, _ := b.Post("/me/password", "old-password", testPassword, "password", "four speckled hens")
+	webtest.AssertContains(t, body, "One connected app or computer goes on", `href="/me#connected"`, `id="connected"`)
 	if !w.acceptsPassword("ada", secret) {
 		t.Error("it does not go on")
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"redhen/appliance/frontend/web/webtest"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -13,9 +14,9 @@ func TestEventLog_ShowsRenumberedFilesOnlyToOwner(t *testing.T) {
 	w.admitBox(2, "Oak Street", "oak", "ben", "Ben Miller")
 	paths := slices.Repeat([]string{"Haus/Masse (2).txt", strings.Repeat("ß", 200)}, 8)
 	w.mustCommit(circlestate.Command{LogEvent: circlestate.RenumberedFilesEvent{Owner: w.accountID("ben"), Paths: paths, OmittedCount: 1}.ToEvent()})
-	body, _ := w.newLoggedInBrowser("ben").get("/circle")
-	assertContains(t, body, "got a number: “Haus/Masse (2).txt”", "and 3 more")
-	if body, _ = b.get("/circle"); strings.Contains(body, "Masse") {
+	body, _ := w.newLoggedInBrowser("ben").Get("/circle")
+	webtest.AssertContains(t, body, "got a number: “Haus/Masse (2).txt”", "and 3 more")
+	if body, _ = b.Get("/circle"); strings.Contains(body, "Masse") {
 		t.Error("the keeper reads it")
 	}
 }

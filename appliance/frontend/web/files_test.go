@@ -5,6 +5,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"redhen/appliance/frontend/web/webtest"
 )
 
 // Most tests of the file pages are in package filesui. The tests here need accounts or houses.
@@ -15,15 +17,15 @@ func TestFiles_RejectInvalidAndForeignPaths(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	for _, path := range []string{"/files/ben", "/get/ben/x", "/files/nobody", "/files/ada/%2e%2e/%2e%2e/etc", "/get/ada/..%2f..%2fetc/passwd", "/get/ada/%00", "/removed/ben", "/files/ada/nothing"} {
-		res := b.do(httptest.NewRequest("GET", path, nil))
-		if body := b.readBody(res); res.StatusCode < 300 || res.StatusCode >= 500 || strings.Contains(body, "root:") {
+		res := b.Do(httptest.NewRequest("GET", path, nil))
+		if body := b.ReadBody(res); res.StatusCode < 300 || res.StatusCode >= 500 || strings.Contains(body, "root:") {
 			t.Errorf("%s: %d %s", path, res.StatusCode, body)
 		}
 	}
-	if _, code := b.post("/files/ben?do=mkdir", "folder", "mine"); code != http.StatusNotFound {
+	if _, code := b.Post("/files/ben?do=mkdir", "folder", "mine"); code != http.StatusNotFound {
 		t.Errorf("a folder at ben's: %d", code)
 	}
-	if _, code := b.post("/files/ada?do=anything"); code != http.StatusNotFound {
+	if _, code := b.Post("/files/ada?do=anything"); code != http.StatusNotFound {
 		t.Errorf("an unknown wish: %d", code)
 	}
 }
@@ -32,29 +34,29 @@ func TestFiles_ShowHousesThatHaveFile(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	w.admitBox(3, "Hill Farm", "Hilda", "cleo", "Cleo Dunn")
-	b.upload("/files/ada?do=upload", "files", "hens.txt", "red hens")
-	body, _ := b.get("/files/ada/hens.txt")
-	assertContains(t, body, "Where is this file?", "Everything here is in 3 houses", "<strong>Oak Street</strong><span>has it</span>", `class="egg"`, `data-live="/live/where/ada/hens.txt"`)
+	b.Upload("/files/ada?do=upload", "files", "hens.txt", "red hens")
+	body, _ := b.Get("/files/ada/hens.txt")
+	webtest.AssertContains(t, body, "Where is this file?", "Everything here is in 3 houses", "<strong>Oak Street</strong><span>has it</span>", `class="egg"`, `data-live="/live/where/ada/hens.txt"`)
 	w.offlineBoxes[testBoxKey(3).BoxID()] = true
-	body, _ = b.get("/files/ada/hens.txt")
-	assertContains(t, body, "Everything here is in 2 houses", "Offline houses are not counted.", "Hill Farm", "is not in reach")
+	body, _ = b.Get("/files/ada/hens.txt")
+	webtest.AssertContains(t, body, "Everything here is in 2 houses", "Offline houses are not counted.", "Hill Farm", "is not in reach")
 }
 
 func TestChunkedUpload_RejectsCrossOrigin(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	r := httptest.NewRequest("PUT", "/uploads/"+b.startChunkedUpload("/upload/ada/x.txt?size=5")+"?at=0", strings.NewReader("hello"))
 	r.Header.Set("Origin", "http://evil.example")
-	if res := b.do(r); res.StatusCode != http.StatusForbidden {
+	if res := b.Do(r); res.StatusCode != http.StatusForbidden {
 		t.Errorf("from another page: %d", res.StatusCode)
 	}
 }
 
 // startChunkedUpload starts a chunked upload and returns its ID.
 func (b *testBrowser) startChunkedUpload(path string) string {
-	b.t.Helper()
-	body, code := b.post(path)
+	b.T.Helper()
+	body, code := b.Post(path)
 	if code != http.StatusOK {
-		b.t.Fatalf("%s: %d %s", path, code, body)
+		b.T.Fatalf("%s: %d %s", path, code, body)
 	}
 	return textBetween(body, `"id":"`, `"`)
 }
@@ -64,14 +66,14 @@ func (b *testBrowser) startChunkedUpload(path string) string {
 func TestDownload_NeverServesActiveContent(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	for _, name := range []string{"page.html", "picture.svg", "code.js", "x.xhtml", "data.xml", "old.pdf"} {
-		b.upload("/files/ada?do=upload", "files", name, "<script>alert(1)</script>")
-		h := b.do(httptest.NewRequest("GET", "/get/ada/"+name, nil)).Header
+		b.Upload("/files/ada?do=upload", "files", name, "<script>alert(1)</script>")
+		h := b.Do(httptest.NewRequest("GET", "/get/ada/"+name, nil)).Header
 		if !strings.HasPrefix(h.Get("Content-Disposition"), "attachment") || strings.Contains(h.Get("Content-Type"), "html") ||
 			h.Get("X-Content-Type-Options") != "nosniff" || !strings.Contains(h.Get("Content-Security-Policy"), "sandbox") {
 			t.Errorf("%s: %v", name, h)
 		}
 	}
-	body, _ := b.upload("/files/ada?do=upload", "files", `"><img src=x onerror=alert(1)>.txt`, "x")
+	body, _ := b.Upload("/files/ada?do=upload", "files", `"><img src=x onerror=alert(1)>.txt`, "x")
 	if strings.Contains(body, "<img src=x") {
 		t.Error("a name stands in the page as it is")
 	}

@@ -11,6 +11,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/web/webtest"
 	"redhen/appliance/system/firstboot"
 	"redhen/provision/ident"
 	"redhen/provision/pair"
@@ -51,20 +52,20 @@ func TestSetupPage_ShowsSDCardProgress(t *testing.T) {
 		PresetNames:  firstboot.PresetNames{Circle: "Hens", House: "Mill Lane", Box: "mill", Keeper: "ada"},
 	})
 	b := w.newBrowser()
-	body, _ := b.get("/")
-	assertContains(t, body, "set up by its card", "The box has found oak.", "bicycle", "redhen.toml, line 3: &lt;b&gt;this&lt;/b&gt;: this has the wrong kind of value", "Begin a circle of my own", "Look again")
-	body, _ = b.get("/claim")
-	assertContains(t, body, `value="Hens"`, `value="Mill Lane"`, `value="ada"`)
-	body, _ = b.get("/p")
-	assertContains(t, body, `value="Mill Lane"`, `value="mill"`)
+	body, _ := b.Get("/")
+	webtest.AssertContains(t, body, "set up by its card", "The box has found oak.", "bicycle", "redhen.toml, line 3: &lt;b&gt;this&lt;/b&gt;: this has the wrong kind of value", "Begin a circle of my own", "Look again")
+	body, _ = b.Get("/claim")
+	webtest.AssertContains(t, body, `value="Hens"`, `value="Mill Lane"`, `value="ada"`)
+	body, _ = b.Get("/p")
+	webtest.AssertContains(t, body, `value="Mill Lane"`, `value="mill"`)
 	c.state = firstboot.State{}
-	body, _ = b.get("/")
-	assertContains(t, body, "belongs to nobody yet")
+	body, _ = b.Get("/")
+	webtest.AssertContains(t, body, "belongs to nobody yet")
 	if strings.Contains(body, "refresh") {
 		t.Error("looks again though nothing happens")
 	}
 	for _, path := range []string{"/reset", "/receive"} {
-		if body, _ = b.get(path); strings.Contains(body, "Code of the box") {
+		if body, _ = b.Get(path); strings.Contains(body, "Code of the box") {
 			t.Errorf("%s asks for a code", path)
 		}
 	}
@@ -76,37 +77,37 @@ func TestSetupPage_ShowsSDCardProgress(t *testing.T) {
 func TestPendingGift_CannotBeClaimedByAccident(t *testing.T) {
 	w, c := newEnvWithSDCard(t, firstboot.State{Stage: firstboot.StageAwaitingApproval, IsGift: true, HasClaimCode: true, VerificationWords: []pair.VerificationWord{{Emoji: "x", Text: "bicycle"}}})
 	b := w.newBrowser()
-	body, _ := b.get("/")
-	assertContains(t, body, "This box is a present for you.", "Your friend says yes, once", "bicycle", "Your code is on the paper", "Look again")
+	body, _ := b.Get("/")
+	webtest.AssertContains(t, body, "This box is a present for you.", "Your friend says yes, once", "bicycle", "Your code is on the paper", "Look again")
 	for _, other := range []string{"Begin a circle of my own", "A friend invited me", `href="/claim"`} {
 		if strings.Contains(body, other) {
 			t.Errorf("offers %s", other)
 		}
 	}
 	form := []string{"circle", "Hens", "house", "Mill Lane", "person", "Gil", "login", "gil", "password", testPassword, "code", "ABCD-2345"}
-	for _, try := range []func(){func() { b.get("/claim") }, func() { b.post("/claim", form...) }} {
-		if try(); b.path != "/" || w.IsClaimed() {
-			t.Errorf("the gift is gone: %s", b.path)
+	for _, try := range []func(){func() { b.Get("/claim") }, func() { b.Post("/claim", form...) }} {
+		if try(); b.Path != "/" || w.IsClaimed() {
+			t.Errorf("the gift is gone: %s", b.Path)
 		}
 	}
-	body, _ = b.get("/claim?instead=yes") // for when the giver is permanently gone
-	assertContains(t, body, `name="instead" value="yes"`)
+	body, _ = b.Get("/claim?instead=yes") // for when the giver is permanently gone
+	webtest.AssertContains(t, body, `name="instead" value="yes"`)
 	c.state = firstboot.State{Stage: firstboot.StageFailedPermanently, IsGift: true, HasClaimCode: true, EnglishMessage: "The invite is too old."}
-	body, _ = b.get("/")
-	assertContains(t, body, "The invite is too old. Ask whoever gave you the box", "Begin a circle of my own")
+	body, _ = b.Get("/")
+	webtest.AssertContains(t, body, "The invite is too old. Ask whoever gave you the box", "Begin a circle of my own")
 	c.state = firstboot.State{IsGift: true, CardProblems: []firstboot.Problem{{SeedProblem: seed.Problem{File: "redhen.toml", Line: 3, Code: seed.CodeInvalidTicket}}}}
-	body, _ = b.get("/")
-	assertContains(t, body, "Its memory card is not right", "redhen.toml, line 3")
+	body, _ = b.Get("/")
+	webtest.AssertContains(t, body, "Its memory card is not right", "redhen.toml, line 3")
 	if strings.Contains(body, "/claim") {
 		t.Error("a gift that nobody can read is offered to whoever finds it")
 	}
-	if _, code := b.post("/claim", form...); code == http.StatusOK && w.IsClaimed() {
+	if _, code := b.Post("/claim", form...); code == http.StatusOK && w.IsClaimed() {
 		t.Error("it is claimed")
 	}
 	w.admitAsGift()
 	poll := httptest.NewRequest("GET", "/live/start", nil)
 	poll.Header.Set("Accept", "text/html")
-	if res := b.do(poll); res.StatusCode != http.StatusSeeOther {
+	if res := b.Do(poll); res.StatusCode != http.StatusSeeOther {
 		t.Errorf("the page does not go on when the friend has said yes: %d", res.StatusCode)
 	}
 }
@@ -145,33 +146,33 @@ func TestReceiveGift_RequiresCode(t *testing.T) {
 	w, c := newEnvWithSDCard(t, firstboot.State{PresetNames: firstboot.PresetNames{Keeper: "gil"}})
 	w.admitAsGift()
 	b := w.newBrowser()
-	body, _ := b.get("/")
-	assertContains(t, body, "This box is yours now.", "The box stands at Mill Lane and belongs to the circle Riverside.", "It is on the paper", `value="gil"`, `value="Gil"`)
+	body, _ := b.Get("/")
+	webtest.AssertContains(t, body, "This box is yours now.", "The box stands at Mill Lane and belongs to the circle Riverside.", "It is on the paper", `value="gil"`, `value="Gil"`)
 	if strings.Contains(body, "unplug the box") {
 		t.Error("whoever plugs it in again is told to need no code: this box always asks for it")
 	}
-	body, code := b.post("/receive", "code", "ABCD-2346", "person", "Gil", "login", "gil", "password", testPassword)
-	assertContains(t, body, "That is not the code of this box.")
+	body, code := b.Post("/receive", "code", "ABCD-2346", "person", "Gil", "login", "gil", "password", testPassword)
+	webtest.AssertContains(t, body, "That is not the code of this box.")
 	if code != http.StatusUnprocessableEntity || c.giftReceived || !w.IsUnclaimedGift() {
 		t.Errorf("taken without the code: %d", code)
 	}
-	body, _ = b.post("/receive", "code", "ABCD-2345", "person", "Gil", "login", "gil", "password", "short")
-	assertContains(t, body, "easy to guess")
-	body, _ = b.post("/receive", "code", "ABCD-2345", "person", "Zoe", "login", "zoe", "password", "not hers at all")
-	assertContains(t, body, "logs in as zoe already, with another password")
-	body, code = b.post("/receive", "code", "ABCD-2345", "person", "Gil Smith", "login", "gil", "password", testPassword)
+	body, _ = b.Post("/receive", "code", "ABCD-2345", "person", "Gil", "login", "gil", "password", "short")
+	webtest.AssertContains(t, body, "easy to guess")
+	body, _ = b.Post("/receive", "code", "ABCD-2345", "person", "Zoe", "login", "zoe", "password", "not hers at all")
+	webtest.AssertContains(t, body, "logs in as zoe already, with another password")
+	body, code = b.Post("/receive", "code", "ABCD-2345", "person", "Gil Smith", "login", "gil", "password", testPassword)
 	if code != http.StatusOK || !c.giftReceived || w.IsUnclaimedGift() {
 		t.Fatalf("%d: %s", code, body)
 	}
-	assertContains(t, body, "You log in as “gil”.")
+	webtest.AssertContains(t, body, "You log in as “gil”.")
 	me, _ := w.Roster().Box(w.key.BoxID())
 	if gil, err := w.Account("gil"); err != nil || me.Keeper != gil.ID || gil.InvitedBy == "" {
 		t.Errorf("kept by %v, %v", me.Keeper, err)
 	}
-	body, _ = w.newBrowser().get("/receive")
-	assertContains(t, body, "This box is taken.")
-	body, _ = w.newBrowser().post("/receive", "code", "ABCD-2345", "person", "Eve", "login", "eve", "password", testPassword)
-	assertContains(t, body, "This box is taken.")
+	body, _ = w.newBrowser().Get("/receive")
+	webtest.AssertContains(t, body, "This box is taken.")
+	body, _ = w.newBrowser().Post("/receive", "code", "ABCD-2345", "person", "Eve", "login", "eve", "password", testPassword)
+	webtest.AssertContains(t, body, "This box is taken.")
 }
 
 // TestReceiveGift_ThrottlesWrongCodes checks that guesses at the code of a gift are throttled like
@@ -182,31 +183,31 @@ func TestReceiveGift_ThrottlesWrongCodes(t *testing.T) {
 	b := w.newBrowser()
 	var body string
 	for range 7 {
-		body, _ = b.post("/receive", "code", "AAAA-AAAA", "person", "Gil", "login", "gil", "password", testPassword)
+		body, _ = b.Post("/receive", "code", "AAAA-AAAA", "person", "Gil", "login", "gil", "password", testPassword)
 	}
-	assertContains(t, body, "That was tried too often.")
+	webtest.AssertContains(t, body, "That was tried too often.")
 }
 
 func TestKeeperReset_RequiresBoxCode(t *testing.T) {
 	w, c := newEnvWithSDCard(t, firstboot.State{Stage: firstboot.StageAwaitingNewPassword, EnglishMessage: "The card asks for a new password."})
 	w.createCircle()
 	b := w.newBrowser()
-	body, _ := b.get("/login")
-	assertContains(t, body, `href="/reset"`)
-	body, _ = b.get("/reset")
-	assertContains(t, body, "A new password", "for ada")
-	body, _ = b.post("/reset", "code", "nonsense", "new-password", "five white hens")
-	assertContains(t, body, "That is not the code of this box.")
-	body, _ = b.post("/reset", "code", "ABCD-2345", "new-password", "short")
-	assertContains(t, body, "easy to guess")
+	body, _ := b.Get("/login")
+	webtest.AssertContains(t, body, `href="/reset"`)
+	body, _ = b.Get("/reset")
+	webtest.AssertContains(t, body, "A new password", "for ada")
+	body, _ = b.Post("/reset", "code", "nonsense", "new-password", "five white hens")
+	webtest.AssertContains(t, body, "That is not the code of this box.")
+	body, _ = b.Post("/reset", "code", "ABCD-2345", "new-password", "short")
+	webtest.AssertContains(t, body, "easy to guess")
 	if c.newPassword != "" {
 		t.Fatalf("set to %q", c.newPassword)
 	}
-	b.post("/reset", "code", "ABCD-2345", "new-password", "five white hens")
-	if c.newPassword != "five white hens" || b.path != "/login" {
-		t.Errorf("set to %q, at %s", c.newPassword, b.path)
+	b.Post("/reset", "code", "ABCD-2345", "new-password", "five white hens")
+	if c.newPassword != "five white hens" || b.Path != "/login" {
+		t.Errorf("set to %q, at %s", c.newPassword, b.Path)
 	}
-	body, _ = b.post("/reset", "code", "ABCD-2345", "new-password", "six black hens")
+	body, _ = b.Post("/reset", "code", "ABCD-2345", "new-password", "six black hens")
 	if c.newPassword != "five white hens" {
 		t.Errorf("set again: %s", body)
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"redhen/appliance/frontend/web/webtest"
 	"redhen/appliance/public/domain"
 )
 
@@ -17,28 +18,28 @@ var passwordTokenPattern = regexp.MustCompile(`name="(typed-[a-z-]+)" value="([A
 func TestFormError_IsFocusedAndSummarized(t *testing.T) {
 	w := newTestEnv(t)
 	b := w.newBrowser()
-	body, code := b.post("/claim", "circle", "Riverside", "house", "", "person", "", "password", testPassword)
+	body, code := b.Post("/claim", "circle", "Riverside", "house", "", "person", "", "password", testPassword)
 	if code != http.StatusUnprocessableEntity || strings.Count(body, " autofocus") != 1 {
 		t.Errorf("%d, %d fields have the focus", code, strings.Count(body, " autofocus"))
 	}
-	assertContains(t, body, "<title>Please look again: Begin a circle", `<a href="#f-house">Name of this house</a>: Please give this house a name.`,
+	webtest.AssertContains(t, body, "<title>Please look again: Begin a circle", `<a href="#f-house">Name of this house</a>: Please give this house a name.`,
 		`<a href="#f-person">`, `aria-describedby="e-house h-house" autofocus>`)
 	if strings.Index(body, `href="#f-house"`) > strings.Index(body, `href="#f-person"`) {
 		t.Error("not in the order of the page")
 	}
 	_, b = newSingleBoxEnv(t)
-	body, _ = b.post("/circle/sides") // there is nothing to choose, so the page has no form
-	assertContains(t, body, "<title>Circle")
-	body, _ = b.post("/invite/person", "person", "")
-	assertContains(t, body, `id="f-person" name="person" type="text" value="" autocomplete="off" aria-invalid="true"`)
+	body, _ = b.Post("/circle/sides") // there is nothing to choose, so the page has no form
+	webtest.AssertContains(t, body, "<title>Circle")
+	body, _ = b.Post("/invite/person", "person", "")
+	webtest.AssertContains(t, body, `id="f-person" name="person" type="text" value="" autocomplete="off" aria-invalid="true"`)
 }
 
 // TestFormError_OfHiddenFieldShownAtTop checks that an error in a field that the page does not show
 // appears at the top of the page.
 func TestFormError_OfHiddenFieldShownAtTop(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
-	b.post("/files/ada?do=mkdir", "folder", "Garden")
-	body, _ := b.post("/files/ada/Garden?do=move", "to", "/Garden")
+	b.Post("/files/ada?do=mkdir", "folder", "Garden")
+	body, _ := b.Post("/files/ada/Garden?do=move", "to", "/Garden")
 	if i := strings.Index(body, `class="note bad"`); i < 0 || i > strings.Index(body, "<h1") {
 		t.Errorf("nobody sees why: %s", body[strings.Index(body, "<main"):][:900])
 	}
@@ -48,11 +49,11 @@ func TestFormError_OfHiddenFieldShownAtTop(t *testing.T) {
 // field that has the focus and keeps its typed value.
 func TestFormError_ShownOnceOnFilePages(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	w.newLoggedInBrowser("ada").upload("/files/ada?do=upload", "files", "hens.txt", "x")
-	b.post("/files/ada?do=mkdir", "folder", "Garden")
+	w.newLoggedInBrowser("ada").Upload("/files/ada?do=upload", "files", "hens.txt", "x")
+	b.Post("/files/ada?do=mkdir", "folder", "Garden")
 	focused := regexp.MustCompile(`<input [^>]*value="2023/24"[^>]* autofocus>`)
 	for path, field := range map[string]string{"?do=mkdir": "folder", "/Garden?do=rename": "name", "/hens.txt?do=rename": "name"} {
-		body, _ := b.post("/files/ada"+path, field, "2023/24")
+		body, _ := b.Post("/files/ada"+path, field, "2023/24")
 		if count := strings.Count(body, "No file can have that name"); count != 1 || !focused.MatchString(body) {
 			t.Errorf("%s: said %d times; typed and in focus: %v", path, count, focused.MatchString(body))
 		}
@@ -65,18 +66,18 @@ func TestFormError_ShownOnceOnFilePages(t *testing.T) {
 func TestForm_RemembersPasswordAsToken(t *testing.T) {
 	w := newTestEnv(t)
 	b := w.newBrowser()
-	body, _ := b.post("/claim", "circle", "Riverside", "house", "", "person", "Ada Brown", "login", "ada", "password", testPassword)
+	body, _ := b.Post("/claim", "circle", "Riverside", "house", "", "person", "Ada Brown", "login", "ada", "password", testPassword)
 	m := passwordTokenPattern.FindStringSubmatch(body)
 	if m == nil || m[1] != "typed-password" || strings.Contains(body, testPassword) {
 		t.Fatalf("%v; or the password is shown", m)
 	}
-	assertContains(t, body, "Kept as you typed it.")
+	webtest.AssertContains(t, body, "Kept as you typed it.")
 	other := w.newBrowser()
-	other.formRemoteAddr = "192.168.1.77:4711"
-	body, _ = other.post("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Eve", "typed-password", m[2])
-	assertContains(t, body, "Please type a password.")
-	body, _ = b.post("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "login", "ada", "password", "", "typed-password", m[2])
-	assertContains(t, body, "You log in as “ada”.")
+	other.FormRemoteAddr = "192.168.1.77:4711"
+	body, _ = other.Post("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Eve", "typed-password", m[2])
+	webtest.AssertContains(t, body, "Please type a password.")
+	body, _ = b.Post("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "login", "ada", "password", "", "typed-password", m[2])
+	webtest.AssertContains(t, body, "You log in as “ada”.")
 	w.newLoggedInBrowser("ada")
 }
 
@@ -85,7 +86,7 @@ func TestForm_RemembersPasswordAsToken(t *testing.T) {
 func TestForm_ForgetsConfirmationPassword(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
-	body, _ := b.post("/circle/end", "who", "ben", "login-name", "", "password", testPassword)
+	body, _ := b.Post("/circle/end", "who", "ben", "login-name", "", "password", testPassword)
 	if passwordTokenPattern.MatchString(body) || strings.Contains(body, testPassword) {
 		t.Error("it is kept")
 	}
@@ -95,22 +96,22 @@ func TestForm_ForgetsConfirmationPassword(t *testing.T) {
 // with its stored value.
 func TestForm_KeepsClearedFieldEmpty(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
-	b.post("/box", "given", "500", "upload", "", "from", "", "until", "")
-	body, _ := b.post("/box", "given", "", "upload", "many", "from", "", "until", "")
-	assertContains(t, body, `name="given" type="text" value=""`, `name="upload" type="text" value="many"`)
+	b.Post("/box", "given", "500", "upload", "", "from", "", "until", "")
+	body, _ := b.Post("/box", "given", "", "upload", "many", "from", "", "until", "")
+	webtest.AssertContains(t, body, `name="given" type="text" value=""`, `name="upload" type="text" value="many"`)
 }
 
 // TestForm_ReturnsAfterExpiredSession checks that a user who submits a form after the session has
 // ended is sent back to that form after logging in.
 func TestForm_ReturnsAfterExpiredSession(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
-	delete(b.cookies, sessionCookieName)
-	b.referer = "http://192.168.1.20/invite/person"
-	body, _ := b.post("/invite/person", "person", "Granny Mo")
-	assertContains(t, body, `name="to" value="/invite/person"`)
-	b.referer = "http://evil.example/me"
-	body, _ = b.post("/invite/person", "person", "Granny Mo")
-	assertContains(t, body, `name="to" value=""`)
+	delete(b.Cookies, sessionCookieName)
+	b.Referer = "http://192.168.1.20/invite/person"
+	body, _ := b.Post("/invite/person", "person", "Granny Mo")
+	webtest.AssertContains(t, body, `name="to" value="/invite/person"`)
+	b.Referer = "http://evil.example/me"
+	body, _ = b.Post("/invite/person", "person", "Granny Mo")
+	webtest.AssertContains(t, body, `name="to" value=""`)
 }
 
 // TestLogin_ExplainsNotSecureWarning checks that the browser's "not secure" warning is explained
@@ -119,13 +120,13 @@ func TestLogin_ExplainsNotSecureWarning(t *testing.T) {
 	w := newTestEnv(t)
 	w.createCircle()
 	b := w.newBrowser()
-	body, _ := b.get("/login")
-	assertContains(t, body, "Your browser says “not secure”?", "A name in the world changes that")
+	body, _ := b.Get("/login")
+	webtest.AssertContains(t, body, "Your browser says “not secure”?", "A name in the world changes that")
 	w.publicDomain.settings = &domain.Settings{Domain: "hens.example"}
-	body, _ = b.get("/login")
-	assertContains(t, body, `href="https://hens.example/"`)
-	b.host = "localhost"
-	if body, _ = b.get("/login"); strings.Contains(body, "not secure") {
+	body, _ = b.Get("/login")
+	webtest.AssertContains(t, body, `href="https://hens.example/"`)
+	b.Host = "localhost"
+	if body, _ = b.Get("/login"); strings.Contains(body, "not secure") {
 		t.Error("no browser warns of this machine")
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/frontend/web/webtest"
 	"redhen/appliance/i18n"
 	"redhen/appliance/public/domain"
 )
@@ -52,40 +53,40 @@ func (g *fakeFreeDomainProvider) ClearSignup() error { g.pendingRequest = nil; r
 // says what to do next.
 func TestFreeDomain_RegistersWithCaptcha(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	body, _ := b.get("/circle/name")
-	assertContains(t, body, `href="/circle/name?way=free"`)
+	body, _ := b.Get("/circle/name")
+	webtest.AssertContains(t, body, `href="/circle/name?way=free"`)
 	w.freeDomain.offline = true
-	body, _ = b.get("/circle/name?way=free")
-	assertContains(t, body, "desec.io does not answer just now", "I have an account at desec.io")
+	body, _ = b.Get("/circle/name?way=free")
+	webtest.AssertContains(t, body, "desec.io does not answer just now", "I have an account at desec.io")
 	w.freeDomain.offline = false
-	body, _ = b.get("/circle/name?way=free")
+	body, _ = b.Get("/circle/name?way=free")
 	_, captchaPath, _ := strings.Cut(body, `img src="`)
 	captchaPath, _, _ = strings.Cut(captchaPath, `"`)
-	if pic, code := b.get(captchaPath); code != http.StatusOK || !strings.HasPrefix(pic, "\x89PNG") {
+	if pic, code := b.Get(captchaPath); code != http.StatusOK || !strings.HasPrefix(pic, "\x89PNG") {
 		t.Errorf("the picture: %d %q", code, pic)
 	}
-	if _, code := w.newLoggedInBrowser("ben").get(captchaPath); code != http.StatusNotFound {
+	if _, code := w.newLoggedInBrowser("ben").Get(captchaPath); code != http.StatusNotFound {
 		t.Errorf("somebody else sees it: %d", code)
 	}
 	pic := strings.TrimPrefix(captchaPath, "/circle/name/letters/")
-	body, code := b.post("/circle/name/free", "domain", "hens", "email", "anna@example.org", "picture", pic, "letters", "12H4S", "password", testPassword)
-	if assertContains(t, body, `value="hens"`, `value="anna@example.org"`); code != http.StatusUnprocessableEntity || strings.Contains(body, "12H4S") || w.freeDomain.pendingRequest != nil {
+	body, code := b.Post("/circle/name/free", "domain", "hens", "email", "anna@example.org", "picture", pic, "letters", "12H4S", "password", testPassword)
+	if webtest.AssertContains(t, body, `value="hens"`, `value="anna@example.org"`); code != http.StatusUnprocessableEntity || strings.Contains(body, "12H4S") || w.freeDomain.pendingRequest != nil {
 		t.Errorf("misread letters: %d", code)
 	}
-	body, _ = b.post("/circle/name/free", "domain", "hens", "email", "anna@example.org", "picture", pic, "letters", "12H45", "password", "wrong horse")
-	if assertContains(t, body, "That is not your password."); w.freeDomain.pendingRequest != nil {
+	body, _ = b.Post("/circle/name/free", "domain", "hens", "email", "anna@example.org", "picture", pic, "letters", "12H45", "password", "wrong horse")
+	if webtest.AssertContains(t, body, "That is not your password."); w.freeDomain.pendingRequest != nil {
 		t.Error("wished without the password")
 	}
-	body, _ = b.post("/circle/name/free", "domain", "hens", "email", "anna@example.org", "picture", pic, "letters", "12H45", "password", testPassword)
-	assertContains(t, body, "Now open the link in the mail to anna@example.org.", "hens.dedyn.io", `data-live="/live/name"`)
+	body, _ = b.Post("/circle/name/free", "domain", "hens", "email", "anna@example.org", "picture", pic, "letters", "12H45", "password", testPassword)
+	webtest.AssertContains(t, body, "Now open the link in the mail to anna@example.org.", "hens.dedyn.io", `data-live="/live/name"`)
 	w.freeDomain.pendingRequest.Expired = true
-	body, _ = b.get("/circle/name")
-	assertContains(t, body, "not opened in time")
-	body, _ = b.post("/circle/name/free/end")
-	if assertContains(t, body, "The letters in the picture"); w.freeDomain.pendingRequest != nil {
+	body, _ = b.Get("/circle/name")
+	webtest.AssertContains(t, body, "not opened in time")
+	body, _ = b.Post("/circle/name/free/end")
+	if webtest.AssertContains(t, body, "The letters in the picture"); w.freeDomain.pendingRequest != nil {
 		t.Error("the wish stands")
 	}
-	b.post("/circle/name/account", "domain", "hens", "email", "a@b.c", "desec-password", "theirs", "password", testPassword)
+	b.Post("/circle/name/account", "domain", "hens", "email", "a@b.c", "desec-password", "theirs", "password", testPassword)
 	if w.freeDomain.enteredCredentials != "hens a@b.c theirs" {
 		t.Errorf("entered %q", w.freeDomain.enteredCredentials)
 	}

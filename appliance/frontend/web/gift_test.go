@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/frontend/web/webtest"
 	onto "redhen/images/disk/card"
 	"redhen/images/disk/flash"
 	"redhen/provision/seed"
@@ -20,33 +21,33 @@ import (
 // download either.
 func TestGift_CreatesPrivateSettingsAndCard(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	body, code := b.post("/invite/gift", "invitee", "", "house", "Quay Cottage")
-	if assertContains(t, body, "Please write their name."); code != http.StatusUnprocessableEntity {
+	body, code := b.Post("/invite/gift", "invitee", "", "house", "Quay Cottage")
+	if webtest.AssertContains(t, body, "Please write their name."); code != http.StatusUnprocessableEntity {
 		t.Errorf("%d", code)
 	}
-	body, _ = b.post("/invite/gift", "invitee", "Dora", "house", "Oak Street")
-	assertContains(t, body, "That name is taken in this circle.")
-	body, _ = b.post("/invite/gift", "invitee", "Dora", "house", "Quay Cottage", "wifi", "Quay", "wifi-password", "short")
-	assertContains(t, body, "That Wi-Fi cannot be put onto the card")
+	body, _ = b.Post("/invite/gift", "invitee", "Dora", "house", "Oak Street")
+	webtest.AssertContains(t, body, "That name is taken in this circle.")
+	body, _ = b.Post("/invite/gift", "invitee", "Dora", "house", "Quay Cottage", "wifi", "Quay", "wifi-password", "short")
+	webtest.AssertContains(t, body, "That Wi-Fi cannot be put onto the card")
 	if strings.Contains(body, `value="short"`) {
 		t.Error("the Wi-Fi's password is sent back")
 	}
 	if len(w.inviter.Tickets()) != 0 {
 		t.Error("a ticket was made for a gift that was not")
 	}
-	body, _ = b.post("/invite/gift", "invitee", "Dora Finch", "house", "Quay Cottage", "wifi", "Quay", "wifi-password", "a long password", "country", "gb")
-	assertContains(t, body, "The box for Quay Cottage", "you say yes once", "Take the gift back")
-	at := b.path
-	get := func(b *testBrowser, path string) *http.Response { return b.do(httptest.NewRequest("GET", path, nil)) }
+	body, _ = b.Post("/invite/gift", "invitee", "Dora Finch", "house", "Quay Cottage", "wifi", "Quay", "wifi-password", "a long password", "country", "gb")
+	webtest.AssertContains(t, body, "The box for Quay Cottage", "you say yes once", "Take the gift back")
+	at := b.Path
+	get := func(b *testBrowser, path string) *http.Response { return b.Do(httptest.NewRequest("GET", path, nil)) }
 	res := get(b, at+"/redhen.toml")
-	settings := b.readBody(res)
+	settings := b.ReadBody(res)
 	if res.Header.Get("Content-Disposition") != `attachment; filename="redhen.toml"` {
 		t.Errorf("%v", res.Header)
 	}
-	assertContains(t, settings, "Quay Cottage", "dora.finch", "a long password", "ticket")
+	webtest.AssertContains(t, settings, "Quay Cottage", "dora.finch", "a long password", "ticket")
 	res = get(b, at+"/card")
-	card := b.readBody(res)
-	assertContains(t, card, "A box for Quay Cottage", "present from Ada Brown", "It joins the Wi-Fi Quay by itself", "opens a Wi-Fi of its own, redhen-")
+	card := b.ReadBody(res)
+	webtest.AssertContains(t, card, "A box for Quay Cottage", "present from Ada Brown", "It joins the Wi-Fi Quay by itself", "opens a Wi-Fi of its own, redhen-")
 	ticket := w.inviter.Tickets()[0]
 	if strings.Contains(card, "a long password") || ticket.GiftRecipient != "Quay Cottage" || strings.Contains(card, settings[strings.Index(settings, "ticket"):][10:60]) {
 		t.Errorf("the card says too much, or the ticket is another's: %+v", ticket)
@@ -60,11 +61,11 @@ func TestGift_CreatesPrivateSettingsAndCard(t *testing.T) {
 			t.Errorf("somebody else fetches %s: %d", path, res.StatusCode)
 		}
 	}
-	body, _ = b.get("/invite/gift")
-	assertContains(t, body, "On their way", "Quay Cottage")
-	body, _ = b.post("/invite/box/revoke", "ticket", ticket.ID)
-	assertContains(t, body, "The invite is taken back.")
-	if body, _ = b.get("/invite/gift"); strings.Contains(body, "On their way") {
+	body, _ = b.Get("/invite/gift")
+	webtest.AssertContains(t, body, "On their way", "Quay Cottage")
+	body, _ = b.Post("/invite/box/revoke", "ticket", ticket.ID)
+	webtest.AssertContains(t, body, "The invite is taken back.")
+	if body, _ = b.Get("/invite/gift"); strings.Contains(body, "On their way") {
 		t.Error("a gift that was taken back is on its way")
 	}
 }
@@ -73,17 +74,17 @@ func TestGift_CreatesPrivateSettingsAndCard(t *testing.T) {
 // returned with the name of the house added, and that any other file is rejected.
 func TestGift_CustomizesImagerManifest(t *testing.T) {
 	_, b := newTwoHouseEnv(t)
-	b.post("/invite/gift", "invitee", "Dora", "house", "Quay Cottage")
-	at := b.path
+	b.Post("/invite/gift", "invitee", "Dora", "house", "Quay Cottage")
+	at := b.Path
 	img := imager.ImageInfo{Version: "1", URL: "https://example.org/redhen.img.xz", Size: 2, DownloadSize: 1, SHA256: [32]byte{1}, DownloadSHA256: [32]byte{2}, Released: time.Unix(0, 0)}
 	manifest, err := imager.EncodeManifest(img)
 	if err != nil {
 		t.Fatal(err)
 	}
-	body, _ := b.upload(at+"/imager", "manifest", "redhen.rpi-imager-manifest", string(manifest))
-	assertContains(t, body, `"name": "redhen for Quay Cottage"`, "https://example.org/redhen.img.xz")
+	body, _ := b.Upload(at+"/imager", "manifest", "redhen.rpi-imager-manifest", string(manifest))
+	webtest.AssertContains(t, body, `"name": "redhen for Quay Cottage"`, "https://example.org/redhen.img.xz")
 	for _, bad := range []string{"", "{}", `{"os_list":[{"url":"javascript:x"}]}`, strings.Repeat("x", 1<<20)} {
-		if body, _ := b.upload(at+"/imager", "manifest", "x", bad); !strings.Contains(body, "That is not the file of a redhen release") && !strings.Contains(body, "Please choose a file first.") {
+		if body, _ := b.Upload(at+"/imager", "manifest", "x", bad); !strings.Contains(body, "That is not the file of a redhen release") && !strings.Contains(body, "Please choose a file first.") {
 			t.Errorf("%.30q: %s", bad, body)
 		}
 	}
@@ -127,29 +128,29 @@ func TestGift_BoxWritesSDCard(t *testing.T) {
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	w.runInBackground()
 	b := w.newLoggedInBrowser("ada")
-	body, _ := b.post("/invite/gift", "invitee", "Dora", "house", "Quay Cottage")
-	at := b.path
-	assertContains(t, body, "This box can write the card itself", "A box has kept its data on the card SD32G, 29.7 GiB")
+	body, _ := b.Post("/invite/gift", "invitee", "Dora", "house", "Quay Cottage")
+	at := b.Path
+	webtest.AssertContains(t, body, "This box can write the card itself", "A box has kept its data on the card SD32G, 29.7 GiB")
 	if strings.Contains(body, "/dev/sda") {
 		t.Error("the disk of the box is offered")
 	}
-	body, _ = b.post(at+"/bake", "onto", "/dev/sdb")
-	assertContains(t, body, "Please say first")
-	body, _ = b.post(at+"/bake", "onto", "/dev/sda", "gone", "yes")
-	assertContains(t, body, "That card is not there any more")
+	body, _ = b.Post(at+"/bake", "onto", "/dev/sdb")
+	webtest.AssertContains(t, body, "Please say first")
+	body, _ = b.Post(at+"/bake", "onto", "/dev/sda", "gone", "yes")
+	webtest.AssertContains(t, body, "That card is not there any more")
 	ben := w.newLoggedInBrowser("ben")
-	body, _ = ben.post(at+"/bake", "onto", "/dev/sdb", "gone", "yes")
-	assertContains(t, body, "This is somebody else’s box.")
-	body, _ = b.post(at+"/bake", "onto", "/dev/sdb", "gone", "yes")
-	assertContains(t, body, "SD32G, 29.7 GiB is being written for Quay Cottage", "Look again")
+	body, _ = ben.Post(at+"/bake", "onto", "/dev/sdb", "gone", "yes")
+	webtest.AssertContains(t, body, "This is somebody else’s box.")
+	body, _ = b.Post(at+"/bake", "onto", "/dev/sdb", "gone", "yes")
+	webtest.AssertContains(t, body, "SD32G, 29.7 GiB is being written for Quay Cottage", "Look again")
 	if got := <-o.startedWrites; got != "/dev/sdb for Quay Cottage" {
 		t.Errorf("bakes %s", got)
 	}
-	body, _ = b.post(at+"/bake", "onto", "/dev/sdb", "gone", "yes")
-	assertContains(t, body, "Another card is being written.")
+	body, _ = b.Post(at+"/bake", "onto", "/dev/sdb", "gone", "yes")
+	webtest.AssertContains(t, body, "Another card is being written.")
 	o.writeResults <- fmt.Errorf("verify: %w", onto.ErrReadBackMismatch)
 	b.waitForText(at, "worn out or a fake")
-	b.post(at+"/bake", "onto", "/dev/sdb", "gone", "yes")
+	b.Post(at+"/bake", "onto", "/dev/sdb", "gone", "yes")
 	<-o.startedWrites
 	o.writeResults <- nil
 	b.waitForText(at, "is written for Quay Cottage, with all settings")

@@ -43,21 +43,21 @@ func TestHandover_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
 	markUpdated(3)
 	const old = "Not updated yet: Otto at Oak Street (ask Ben Carter)."
 	b := w.newLoggedInBrowser("ada")
-	wants(old)(b.get("/keepers/hand"))
-	wants(old)(b.post("/keepers/hand", "box", string(w.key.BoxID()), "taker", "ben", "password", testPassword))
-	wants(old)(b.post("/keepers/inherit", "box", string(testBoxKey(2).BoxID()), "password", testPassword))
+	wants(old)(b.Get("/keepers/hand"))
+	wants(old)(b.Post("/keepers/hand", "box", string(w.key.BoxID()), "taker", "ben", "password", testPassword))
+	wants(old)(b.Post("/keepers/inherit", "box", string(testBoxKey(2).BoxID()), "password", testPassword))
 
 	if err := w.ResetPassword(t.Context(), "ada", testPassword); err != nil {
 		t.Fatal(err)
 	}
 	b = w.newLoggedInBrowser("ada")
-	wants(old)(b.get("/"))
-	wants("invite one more friend")(w.newLoggedInBrowser("cleo").get("/circle/gone?box=Otto"))
+	wants(old)(b.Get("/"))
+	wants("invite one more friend")(w.newLoggedInBrowser("cleo").Get("/circle/gone?box=Otto"))
 
 	markUpdated(2)
-	wants("cannot tell who helped you")(b.get("/"))
+	wants("cannot tell who helped you")(b.Get("/"))
 	if err := w.ResetPassword(t.Context(), "ada", testPassword); err != nil {
 		t.Fatal(err)
 	}
-	wants("Call one of these")(w.newLoggedInBrowser("ada").get("/"))
+	wants("Call one of these")(w.newLoggedInBrowser("ada").Get("/"))
 }

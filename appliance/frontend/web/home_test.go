@@ -11,6 +11,7 @@ import (
 	"redhen/appliance/circle/rejoin"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
+	"redhen/appliance/frontend/web/webtest"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/appliance/public/domain"
@@ -31,7 +32,7 @@ func newThreeHouseEnv(t *testing.T) (*testEnv, *testBrowser) {
 func (b *testBrowser) fetchHomeContent() string {
 	r := httptest.NewRequest("GET", "/live/home/things", nil)
 	r.Header.Set("Accept", "text/html")
-	return b.readBody(b.do(r))
+	return b.ReadBody(b.Do(r))
 }
 
 // TestHome_SummarizesHousesInOneLine checks that the home page has a one-line summary of the
@@ -39,11 +40,11 @@ func (b *testBrowser) fetchHomeContent() string {
 func TestHome_SummarizesHousesInOneLine(t *testing.T) {
 	w, b := newThreeHouseEnv(t)
 	w.offlineBoxes[testBoxKey(3).BoxID()] = true
-	body, _ := b.get("/")
-	assertContains(t, textBetween(body, `class="calmline`, "</section>"), `href="/circle"`, "Backed up in ")
-	assertContains(t, body, "Hill Farm has been offline since")
+	body, _ := b.Get("/")
+	webtest.AssertContains(t, textBetween(body, `class="calmline`, "</section>"), `href="/circle"`, "Backed up in ")
+	webtest.AssertContains(t, body, "Hill Farm has been offline since")
 	assertNotContains(t, body, `class="houses"`, "joined the circle", `class="fault`, `class="note call"`)
-	assertContains(t, b.firstLiveEvent("/live/circle"), `class="house away"`, "joined the circle", "Ben Carter", "last seen")
+	webtest.AssertContains(t, b.firstLiveEvent("/live/circle"), `class="house away"`, "joined the circle", "Ben Carter", "last seen")
 }
 
 // TestHome_CombinesSevereFaultsInOneCard checks that all severe faults are shown as one card with
@@ -56,14 +57,14 @@ func TestHome_CombinesSevereFaultsInOneCard(t *testing.T) {
 		return list
 	}
 	notices := w.noticesFor("ada", i18n.English())
-	body, _ := b.get("/")
+	body, _ := b.Get("/")
 	if len(notices) < 2 || strings.Count(body, `class="note call"`) != 1 {
 		t.Fatalf("%d faults, %d notes", len(notices), strings.Count(body, `class="note call"`))
 	}
-	assertContains(t, textBetween(body, `class="note call"`, "</a>"), "more thing", `href="`+notices[0].Path+`"`)
+	webtest.AssertContains(t, textBetween(body, `class="note call"`, "</a>"), "more thing", `href="`+notices[0].Path+`"`)
 	path, anchor, _ := strings.Cut(notices[0].Path, "#")
-	body, _ = b.get(path)
-	assertContains(t, textBetween(body, `id="`+anchor+`"`, `id="houses"`), "The one thing to do")
+	body, _ = b.Get(path)
+	webtest.AssertContains(t, textBetween(body, `id="`+anchor+`"`, `id="houses"`), "The one thing to do")
 }
 
 func (w *testEnv) noticesFor(login string, in *i18n.Translator) []status.Notification {
@@ -80,7 +81,7 @@ func (w *testEnv) noticesFor(login string, in *i18n.Translator) []status.Notific
 func TestNotices_HaveUniqueStableKeys(t *testing.T) {
 	w, ada := newThreeHouseEnv(t)
 	w.offlineBoxes[testBoxKey(3).BoxID()] = true
-	ada.post("/circle/gone", "box", "Hilda", "fate", "stolen", "confirm", "Hill Farm", "password", testPassword)
+	ada.Post("/circle/gone", "box", "Hilda", "fate", "stolen", "confirm", "Hill Farm", "password", testPassword)
 	keys := func(login string, in *i18n.Translator) (list []string) {
 		for _, n := range w.noticesFor(login, in) {
 			list = append(list, n.Key)
@@ -104,8 +105,8 @@ func TestNotices_HaveUniqueStableKeys(t *testing.T) {
 func TestHome_ShowsRecentFiles(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	assertNotContains(t, b.fetchHomeContent(), "Changed last")
-	b.upload("/files/ada?do=upload", "files", "<b>100% #1.txt", "hens")
-	assertContains(t, b.fetchHomeContent(), "Changed last", `href="/files/ada/%3Cb%3E100%25%20%231.txt"`, "&lt;b&gt;100% #1.txt")
+	b.Upload("/files/ada?do=upload", "files", "<b>100% #1.txt", "hens")
+	webtest.AssertContains(t, b.fetchHomeContent(), "Changed last", `href="/files/ada/%3Cb%3E100%25%20%231.txt"`, "&lt;b&gt;100% #1.txt")
 }
 
 // unreachableSpace is a space in a house that does not respond. Its reads block until the test
@@ -140,28 +141,28 @@ func TestHome_RendersWhileSpaceIsUnreachable(t *testing.T) {
 	w := newTestEnvWith(t, func(c *testConfig) { c.Spaces = unreachableSpace{spacetest.New(t), unblock} })
 	w.createCircle()
 	b := w.newLoggedInBrowser("ada")
-	body, _ := b.get("/")
-	assertContains(t, body, "All yours is here.", "come in a moment")
-	assertContains(t, b.firstLiveEvent("/live/home"), "All yours is here.")
+	body, _ := b.Get("/")
+	webtest.AssertContains(t, body, "All yours is here.", "come in a moment")
+	webtest.AssertContains(t, b.firstLiveEvent("/live/home"), "All yours is here.")
 	close(unblock)
-	assertContains(t, b.fetchHomeContent(), "are not in reach just now")
+	webtest.AssertContains(t, b.fetchHomeContent(), "are not in reach just now")
 	assertNotContains(t, body+b.fetchHomeContent(), "eggs to hatch")
 }
 
 func TestEmergencyCard_ListsAddressesAndContacts(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	for _, path := range []string{"/me", "/circle"} {
-		body, _ := b.get(path)
-		assertContains(t, body, `href="/me/card"`)
+		body, _ := b.Get(path)
+		webtest.AssertContains(t, body, `href="/me/card"`)
 	}
-	body, _ := b.get("/me/card")
-	assertContains(t, body, "There is only one house so far.")
+	body, _ := b.Get("/me/card")
+	webtest.AssertContains(t, body, "There is only one house so far.")
 	assertNotContains(t, body, "in the other houses", "at my friends’", `class="qr"`)
 
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben <Carter>")
 	w.publicDomain.settings = &domain.Settings{Domain: "hens.example.org"}
-	body, _ = b.get("/me/card")
-	assertContains(t, body, "<strong>ada</strong>", "join the Wi\u2011Fi, open", "redhen.local", "<strong>hens.example.org</strong>", `class="qr"`,
+	body, _ = b.Get("/me/card")
+	webtest.AssertContains(t, body, "<strong>ada</strong>", "join the Wi\u2011Fi, open", "redhen.local", "<strong>hens.example.org</strong>", `class="qr"`,
 		"Oak Street", "Ben &lt;Carter&gt;", "my own box", "After a fire")
 	assertNotContains(t, body, testPassword, "only one house", "mill-lane")
 	if n := strings.Count(body, `class="number"`); n != 1 {

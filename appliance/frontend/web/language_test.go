@@ -59,21 +59,21 @@ func TestPages_HaveNoUntranslatedText(t *testing.T) {
 	}
 	w.server.renderer = site
 	b := w.newLoggedInBrowser("ada")
-	b.upload("/files/ada?do=upload", "files", "hens.txt", "…", "eggs.txt", "…")
-	b.post("/files/ada/eggs.txt?do=remove")
-	invite, _ := b.post("/invite/box")
-	wrong, _ := b.post("/circle/sides")
-	silly, _ := b.post("/circle/sides", "house", "Nowhere", "password", testPassword)
-	gone, _ := b.post("/circle/takeover", "house1", "Oak Street", "password", testPassword)
+	b.Upload("/files/ada?do=upload", "files", "hens.txt", "…", "eggs.txt", "…")
+	b.Post("/files/ada/eggs.txt?do=remove")
+	invite, _ := b.Post("/invite/box")
+	wrong, _ := b.Post("/circle/sides")
+	silly, _ := b.Post("/circle/sides", "house", "Nowhere", "password", testPassword)
+	gone, _ := b.Post("/circle/takeover", "house1", "Oak Street", "password", testPassword)
 	bodies := map[string]string{"invite": invite, "sides, empty": wrong, "sides, no house": silly, "takeover": gone}
 	for _, path := range []string{
 		"/", "/files/ada", "/files/ada?pick", "/files/ada/hens.txt", "/files/ada/nothing", "/removed/ada", "/circle", "/circle/help?who=ben", "/circle/end?who=ben", "/circle/drill", "/circle/home",
 		"/circle/sides", "/circle/takeover", "/circle/name?way=desec", "/circle/gone?box=Olive", "/me", "/box", "/box/care", "/invite/box", "/invite/person", "/invite/gift", "/forgot", "/p", "/nothing",
 		"/connect", "/connect/computer", "/connect/calendar", "/connect/folder", "/calendar", "/contacts", "/import",
 	} {
-		bodies[path], _ = b.get(path)
+		bodies[path], _ = b.Get(path)
 	}
-	bodies["/login"], _ = w.newBrowser().get("/login")
+	bodies["/login"], _ = w.newBrowser().Get("/login")
 	names := strings.Fields("Ada Brown ada Ben Carter ben Riverside Mill Lane Mabel Oak Street Olive Hilda Hill Farm hens eggs txt update redhen http local dav kB GB MB Files")
 	for path, body := range bodies {
 		body = untranslatedElementPattern.ReplaceAllString(body, " ")
@@ -95,18 +95,18 @@ func TestPages_HaveNoUntranslatedText(t *testing.T) {
 func TestLanguage_UserChoiceAppliesEverywhere(t *testing.T) {
 	w, _ := newTwoHouseEnv(t)
 	here, there := w.newLoggedInBrowser("ada"), w.newLoggedInBrowser("ada")
-	body, _ := here.get("/me")
+	body, _ := here.Get("/me")
 	if !strings.Contains(body, "Change my password") || !strings.Contains(body, ">Deutsch<") {
 		t.Fatal("English by itself, and German to choose")
 	}
-	if body, code := here.post("/me/language", "language", "de"); code != 200 || !strings.Contains(body, "Gespeichert.") || !strings.Contains(body, `<html lang="de">`) {
+	if body, code := here.Post("/me/language", "language", "de"); code != 200 || !strings.Contains(body, "Gespeichert.") || !strings.Contains(body, `<html lang="de">`) {
 		t.Errorf("the answer: %d %s", code, body)
 	}
-	if body, _ := there.get("/me"); !strings.Contains(body, "Mein Passwort ändern") {
+	if body, _ := there.Get("/me"); !strings.Contains(body, "Mein Passwort ändern") {
 		t.Error("the other phone still speaks English")
 	}
 	ben := w.newLoggedInBrowser("ben")
-	if body, _ := ben.get("/me"); !strings.Contains(body, "Change my password") {
+	if body, _ := ben.Get("/me"); !strings.Contains(body, "Change my password") {
 		t.Error("Ben speaks as Ada chose")
 	}
 	ada, err := w.Account("ada")
@@ -117,8 +117,8 @@ func TestLanguage_UserChoiceAppliesEverywhere(t *testing.T) {
 	if chosen := other.Preferred(t.Context(), ada.ID); chosen == nil || chosen.Lang() != "de" {
 		t.Errorf("another box has %v", chosen)
 	}
-	here.post("/me/language", "language", "")
-	if body, _ := here.get("/me"); !strings.Contains(body, "Change my password") {
+	here.Post("/me/language", "language", "")
+	if body, _ := here.Get("/me"); !strings.Contains(body, "Change my password") {
 		t.Error("the choice was taken back")
 	}
 }
@@ -128,15 +128,15 @@ func TestLanguage_UserChoiceAppliesEverywhere(t *testing.T) {
 func TestLanguage_CanBeChosenBeforeLogin(t *testing.T) {
 	w, _ := newTwoHouseEnv(t)
 	b := w.newBrowser()
-	if body, _ := b.get("/login"); !strings.Contains(body, ">Deutsch<") || strings.Contains(body, ">English<") {
+	if body, _ := b.Get("/login"); !strings.Contains(body, ">Deutsch<") || strings.Contains(body, ">English<") {
 		t.Error("the other language is not offered")
 	}
-	b.post("/language", "language", "de")
-	if body, _ := b.get("/login"); !strings.Contains(body, "Passwort vergessen?") || !strings.Contains(body, ">English<") {
+	b.Post("/language", "language", "de")
+	if body, _ := b.Get("/login"); !strings.Contains(body, "Passwort vergessen?") || !strings.Contains(body, ">English<") {
 		t.Error("the choice does not hold")
 	}
-	b.post("/language", "language", "xx")
-	if body, _ := b.get("/login"); !strings.Contains(body, "Passwort vergessen?") {
+	b.Post("/language", "language", "xx")
+	if body, _ := b.Get("/login"); !strings.Contains(body, "Passwort vergessen?") {
 		t.Error("a language that there is not changes something")
 	}
 }

@@ -7,16 +7,17 @@ import (
 	"strings"
 	"testing"
 
+	"redhen/appliance/frontend/web/webtest"
 	"redhen/provision/pair"
 )
 
 // firstLiveEvent returns the first server-sent event of a live update endpoint.
 func (b *testBrowser) firstLiveEvent(path string) string {
-	ctx, end := context.WithCancel(b.t.Context())
+	ctx, end := context.WithCancel(b.T.Context())
 	recorder := disconnectingRecorder{httptest.NewRecorder(), end}
 	r := httptest.NewRequest("GET", path, nil).WithContext(ctx)
-	r.Host = b.host
-	r.AddCookie(&http.Cookie{Name: sessionCookieName, Value: b.cookies[sessionCookieName]})
+	r.Host = b.Host
+	r.AddCookie(&http.Cookie{Name: sessionCookieName, Value: b.Cookies[sessionCookieName]})
 	b.env.server.ServeHTTP(recorder, r) // returns when the client disconnects after the first event
 	return recorder.Body.String()
 }
@@ -26,12 +27,12 @@ func (b *testBrowser) firstLiveEvent(path string) string {
 func TestLiveUpdates_CountHousesWithCopies(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
-	b.upload("/files/ada?do=upload", "files", "hens.txt", "red hens")
+	b.Upload("/files/ada?do=upload", "files", "hens.txt", "red hens")
 	w.offlineBoxes[testBoxKey(2).BoxID()] = true
-	assertContains(t, b.firstLiveEvent("/live/kept/ada"), "data: ", "Everything here is in one house: Mill Lane. Offline houses are not counted.")
-	assertContains(t, b.firstLiveEvent("/live/where/ada/hens.txt"), "is not in reach", `class="egg"`)
+	webtest.AssertContains(t, b.firstLiveEvent("/live/kept/ada"), "data: ", "Everything here is in one house: Mill Lane. Offline houses are not counted.")
+	webtest.AssertContains(t, b.firstLiveEvent("/live/where/ada/hens.txt"), "is not in reach", `class="egg"`)
 	clear(w.offlineBoxes)
-	assertContains(t, b.firstLiveEvent("/live/kept/ada"), "Everything here is in 2 houses")
+	webtest.AssertContains(t, b.firstLiveEvent("/live/kept/ada"), "Everything here is in 2 houses")
 	if body := b.firstLiveEvent("/live/kept/ben"); len(body) == 0 || w.server.renderer.OpenStreamCount() != 0 {
 		t.Errorf("somebody else’s: %q", body)
 	}
@@ -45,11 +46,11 @@ func TestLiveUpdates_PollUsesETag(t *testing.T) {
 		r := httptest.NewRequest("GET", "/live/home", nil)
 		r.Header.Set("Accept", "text/html")
 		r.Header.Set("If-None-Match", tag)
-		return b.do(r)
+		return b.Do(r)
 	}
 	res := poll("")
 	tag := res.Header.Get("ETag")
-	if body := b.readBody(res); res.StatusCode != http.StatusOK || tag == "" || strings.Contains(body, "data: ") || !strings.Contains(body, "<section") {
+	if body := b.ReadBody(res); res.StatusCode != http.StatusOK || tag == "" || strings.Contains(body, "data: ") || !strings.Contains(body, "<section") {
 		t.Fatalf("%d, tag %s: %s", res.StatusCode, tag, body)
 	}
 	if again := poll(tag); again.StatusCode != http.StatusNotModified {
@@ -66,11 +67,11 @@ func BenchmarkHome(b *testing.B) {
 	person := w.newLoggedInBrowser("ada")
 	size := 0
 	for b.Loop() {
-		body, _ := person.get("/")
+		body, _ := person.Get("/")
 		size = len(body)
 	}
 	for _, path := range w.server.renderer.AssetURLs() {
-		body, _ := person.get(path)
+		body, _ := person.Get(path)
 		size += len(body)
 	}
 	b.ReportMetric(float64(size), "bytes")
@@ -96,10 +97,10 @@ func TestLiveUpdates_RedirectWhenJoinEnds(t *testing.T) {
 		poll := func(live string) *http.Response {
 			r := httptest.NewRequest("GET", live, nil)
 			r.Header.Set("Accept", "text/html")
-			return b.do(r)
+			return b.Do(r)
 		}
-		b.post("/join", "house", "Oak Street", "person", "Ben", "password", testPassword, "ticket", newTestTicket(t, w).Text())
-		at := b.path
+		b.Post("/join", "house", "Oak Street", "person", "Ben", "password", testPassword, "ticket", newTestTicket(t, w).Text())
+		at := b.Path
 		if res := poll("/live" + at); res.StatusCode != http.StatusOK {
 			t.Errorf("%s, before: %d", name, res.StatusCode)
 		}
@@ -108,8 +109,8 @@ func TestLiveUpdates_RedirectWhenJoinEnds(t *testing.T) {
 		if res := poll("/live" + at); res.StatusCode != http.StatusSeeOther {
 			t.Errorf("%s: %d", name, res.StatusCode)
 		}
-		body, _ := b.get(at)
-		assertContains(t, body, end.want)
+		body, _ := b.Get(at)
+		webtest.AssertContains(t, body, end.want)
 		if strings.Contains(body, "data-live") {
 			t.Errorf("%s: the page goes on looking", name)
 		}

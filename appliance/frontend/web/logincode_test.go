@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"redhen/appliance/account"
+	"redhen/appliance/frontend/web/webtest"
 	"redhen/appliance/public/domain"
 )
 
@@ -40,30 +41,30 @@ func (w *testEnv) atBox(n int) *testEnv {
 func TestDeviceLogin_WorksOnceAtEachHouse(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
-	body, _ := b.post("/me/another")
-	assertContains(t, body, "<svg", "At Mill Lane, on its Wi-Fi:\nhttp://192.168.1.20/enter/", "At Oak Street, on its Wi-Fi:\nhttp://redhen.local/enter/")
+	body, _ := b.Post("/me/another")
+	webtest.AssertContains(t, body, "<svg", "At Mill Lane, on its Wi-Fi:\nhttp://192.168.1.20/enter/", "At Oak Street, on its Wi-Fi:\nhttp://redhen.local/enter/")
 	path := extractLinkPath(t, body, "/enter/")
 	for _, house := range []*testEnv{w, w.atBox(2)} {
 		other := house.newBrowser()
-		body, _ = other.get(path)
-		assertContains(t, body, "Log in as Ada Brown?")
-		if len(other.cookies) != 0 {
+		body, _ = other.Get(path)
+		webtest.AssertContains(t, body, "Log in as Ada Brown?")
+		if len(other.Cookies) != 0 {
 			t.Error("looking at it logs in")
 		}
-		body, _ = other.post(path)
-		assertContains(t, body, "Is everything safe?")
-		if body, code := house.newBrowser().post(path); code != 410 || !strings.Contains(body, "This code is used up.") {
+		body, _ = other.Post(path)
+		webtest.AssertContains(t, body, "Is everything safe?")
+		if body, code := house.newBrowser().Post(path); code != 410 || !strings.Contains(body, "This code is used up.") {
 			t.Errorf("a second time: %d", code)
 		}
-		if other.get(path); other.path != "/" {
-			t.Errorf("back to the code that logged in here: at %s", other.path)
+		if other.Get(path); other.Path != "/" {
+			t.Errorf("back to the code that logged in here: at %s", other.Path)
 		}
 	}
 	ben := w.newLoggedInBrowser("ben")
-	body, _ = b.post("/me/another")
-	assertContains(t, body, "enter")
-	body, _ = ben.get(extractLinkPath(t, body, "/enter/"))
-	assertContains(t, body, "Log in as Ada Brown?", "Ben Carter is logged in here now. That ends.")
+	body, _ = b.Post("/me/another")
+	webtest.AssertContains(t, body, "enter")
+	body, _ = ben.Get(extractLinkPath(t, body, "/enter/"))
+	webtest.AssertContains(t, body, "Log in as Ada Brown?", "Ben Carter is logged in here now. That ends.")
 }
 
 // TestLinkHandout_ListsOnlyReachableURLs checks that the message has the public URL if the circle
@@ -72,15 +73,15 @@ func TestLinkHandout_ListsOnlyReachableURLs(t *testing.T) {
 	w := newTestEnvWith(t, func(c *testConfig) { c.HostNames = func() []string { return []string{"mabel.local"} } })
 	w.createCircle()
 	b := w.newBrowser()
-	b.host = "localhost:8080"
-	b.post("/login", "login", "ada", "password", testPassword)
-	body, _ := b.post("/me/another")
-	if assertContains(t, body, "and nowhere else:", "At Mill Lane, on its Wi-Fi:\nhttp://mabel.local:8080/enter/"); strings.Contains(body, "From everywhere") || strings.Contains(body, "http://localhost") {
+	b.Host = "localhost:8080"
+	b.Post("/login", "login", "ada", "password", testPassword)
+	body, _ := b.Post("/me/another")
+	if webtest.AssertContains(t, body, "and nowhere else:", "At Mill Lane, on its Wi-Fi:\nhttp://mabel.local:8080/enter/"); strings.Contains(body, "From everywhere") || strings.Contains(body, "http://localhost") {
 		t.Errorf("addresses that nobody else can open: %s", textBetween(body, "<textarea", "</textarea>"))
 	}
 	w.publicDomain.settings = &domain.Settings{Domain: "hens.dedyn.io"}
-	body, _ = b.post("/me/another")
-	if assertContains(t, body, "From everywhere:\nhttps://mill-lane.hens.dedyn.io/enter/"); strings.Contains(body, "and nowhere else") {
+	body, _ = b.Post("/me/another")
+	if webtest.AssertContains(t, body, "From everywhere:\nhttps://mill-lane.hens.dedyn.io/enter/"); strings.Contains(body, "and nowhere else") {
 		t.Error("an address for everywhere opens on one Wi-Fi only")
 	}
 }
@@ -89,17 +90,17 @@ func TestLinkHandout_ListsOnlyReachableURLs(t *testing.T) {
 // the house that shows it.
 func TestShortLink_RedirectsUntilExpiry(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	body, _ := b.post("/me/another")
+	body, _ := b.Post("/me/another")
 	short := extractLinkPath(t, body, "/c/")
 	other := w.newBrowser()
-	body, _ = other.get("/c/" + strings.ReplaceAll(strings.ToUpper(short[3:]), "0", "O"))
-	assertContains(t, body, "Log in as Ada Brown?")
-	body, code := other.get("/c/hxk4-92mf-7qdt")
-	if assertContains(t, body, "This short address leads nowhere.", "Mill Lane"); code != 404 {
+	body, _ = other.Get("/c/" + strings.ReplaceAll(strings.ToUpper(short[3:]), "0", "O"))
+	webtest.AssertContains(t, body, "Log in as Ada Brown?")
+	body, code := other.Get("/c/hxk4-92mf-7qdt")
+	if webtest.AssertContains(t, body, "This short address leads nowhere.", "Mill Lane"); code != 404 {
 		t.Errorf("nobody made it: %d", code)
 	}
 	w.now = func() time.Time { return time.Now().Add(time.Hour) }
-	if _, code := other.get(short); code != 404 {
+	if _, code := other.Get(short); code != 404 {
 		t.Errorf("an hour later: %d", code)
 	}
 }
@@ -121,7 +122,7 @@ func TestShortLinkStore_EvictsEarliestExpiry(t *testing.T) {
 func TestLoginCode_ExplainsWhyInvalid(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
-	body, _ := b.post("/circle/help", "who", "ben", "password", testPassword)
+	body, _ := b.Post("/circle/help", "who", "ben", "password", testPassword)
 	path := extractLinkPath(t, body, "/reset/")
 	for _, c := range []struct {
 		path, want string
@@ -134,17 +135,17 @@ func TestLoginCode_ExplainsWhyInvalid(t *testing.T) {
 		{"/welcome/" + path[len("/reset/"):], "That is not the whole address.", 404},
 		{"/welcome/abcdefghabcdefghabcdefgh", "This invitation does not hold any more.", 410},
 	} {
-		if body, code := w.newBrowser().get(c.path); code != c.code || !strings.Contains(body, c.want) {
+		if body, code := w.newBrowser().Get(c.path); code != c.code || !strings.Contains(body, c.want) {
 			t.Errorf("%s: %d, want %q: %s", c.path, code, c.want, body[strings.Index(body, "<main"):])
 		}
 	}
 	w.node.partitioned = true // a partitioned house may not know of the invitation yet
-	if body, code := w.newBrowser().get("/welcome/abcdefghabcdefghabcdefgh"); code != 503 || !strings.Contains(body, "This house does not know this invitation.") {
+	if body, code := w.newBrowser().Get("/welcome/abcdefghabcdefghabcdefgh"); code != 503 || !strings.Contains(body, "This house does not know this invitation.") {
 		t.Errorf("at a house without a line to the others: %d", code)
 	}
 	w.node.partitioned = false
 	w.now = func() time.Time { return time.Now().Add(25 * time.Hour) }
-	if body, code := w.newBrowser().get(path); code != 410 || !strings.Contains(body, "Ask whoever made it for Ben Carter") {
+	if body, code := w.newBrowser().Get(path); code != 410 || !strings.Contains(body, "Ask whoever made it for Ben Carter") {
 		t.Errorf("a day later: %d", code)
 	}
 }
@@ -155,44 +156,44 @@ func TestPasswordReset_WithKeeperLink(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	ben := w.newLoggedInBrowser("ben")
-	body, _ := w.newBrowser().get("/login")
-	assertContains(t, body, `href="/forgot"`)
-	body, _ = w.newBrowser().get("/forgot")
-	assertContains(t, body, "Nothing of yours is lost.", "redhen-reset.txt", "sudo redhen account password NAME --reset")
+	body, _ := w.newBrowser().Get("/login")
+	webtest.AssertContains(t, body, `href="/forgot"`)
+	body, _ = w.newBrowser().Get("/forgot")
+	webtest.AssertContains(t, body, "Nothing of yours is lost.", "redhen-reset.txt", "sudo redhen account password NAME --reset")
 	assertNotContains(t, body, "Ada", "Ben Carter", "Oak Street") // the page is public
-	body, _ = b.get("/circle")
-	assertContains(t, body, `href="/circle/help?who=ben"`)
+	body, _ = b.Get("/circle")
+	webtest.AssertContains(t, body, `href="/circle/help?who=ben"`)
 	if strings.Contains(body, "who=ada") {
 		t.Error("ada helps herself")
 	}
-	body, _ = b.post("/circle/help", "who", "ben", "password", "not hers at all")
-	assertContains(t, body, "That is not your password.")
-	body, _ = b.post("/circle/help", "who", "ben", "password", testPassword)
-	assertContains(t, body, "Let Ben Carter point")
+	body, _ = b.Post("/circle/help", "who", "ben", "password", "not hers at all")
+	webtest.AssertContains(t, body, "That is not your password.")
+	body, _ = b.Post("/circle/help", "who", "ben", "password", testPassword)
+	webtest.AssertContains(t, body, "Let Ben Carter point")
 	path := extractLinkPath(t, body, "/reset/")
 	friend := w.atBox(2).newBrowser()
-	body, _ = b.get(path)
-	assertContains(t, body, "This is for Ben Carter, and Ada Brown is logged in here.")
-	body, _ = friend.get(path)
-	assertContains(t, body, "you log in as “ben”.", "Another keeper can still say so.")
-	body, _ = friend.post(path, "password", "short")
-	assertContains(t, body, "easy to guess")
-	body, _ = friend.post(path, "password", "a new one for ben")
-	assertContains(t, body, "Your new password holds.")
-	circlePage, _ := friend.get("/circle")
-	assertContains(t, circlePage, "Ben Carter has a new password, set with the help of Ada Brown.")
+	body, _ = b.Get(path)
+	webtest.AssertContains(t, body, "This is for Ben Carter, and Ada Brown is logged in here.")
+	body, _ = friend.Get(path)
+	webtest.AssertContains(t, body, "you log in as “ben”.", "Another keeper can still say so.")
+	body, _ = friend.Post(path, "password", "short")
+	webtest.AssertContains(t, body, "easy to guess")
+	body, _ = friend.Post(path, "password", "a new one for ben")
+	webtest.AssertContains(t, body, "Your new password holds.")
+	circlePage, _ := friend.Get("/circle")
+	webtest.AssertContains(t, circlePage, "Ben Carter has a new password, set with the help of Ada Brown.")
 	if strings.Contains(body, "in hand") {
 		t.Error("the diary says that somebody had a box in hand")
 	}
-	if _, code := w.newBrowser().post(path, "password", "one more for ben"); code != 410 {
+	if _, code := w.newBrowser().Post(path, "password", "one more for ben"); code != 410 {
 		t.Errorf("a second time: %d", code)
 	}
-	if res := ben.do(httptest.NewRequest("GET", "/files/ben", nil)); res.StatusCode != 303 {
+	if res := ben.Do(httptest.NewRequest("GET", "/files/ben", nil)); res.StatusCode != 303 {
 		t.Errorf("his old session still holds: %d", res.StatusCode)
 	}
-	body, _ = ben.get("/files/ben")
-	assertContains(t, body, "You were logged out here.")
-	if body, _ = w.newBrowser().get("/files/ben"); strings.Contains(body, "logged out") {
+	body, _ = ben.Get("/files/ben")
+	webtest.AssertContains(t, body, "You were logged out here.")
+	if body, _ = w.newBrowser().Get("/files/ben"); strings.Contains(body, "logged out") {
 		t.Error("somebody was logged out who never was logged in")
 	}
 }
@@ -202,25 +203,25 @@ func TestPasswordReset_WithKeeperLink(t *testing.T) {
 func TestRemoveAccount_RequiresKeeperAndConfirmation(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
-	body, _ := b.post("/invite/person", "person", "Clara")
+	body, _ := b.Post("/invite/person", "person", "Clara")
 	clara := w.newBrowser()
-	clara.post(extractLinkPath(t, body, "/welcome/"), "person", "Clara", "login", "clara", "password", testPassword)
-	body, _ = b.get("/circle/help?who=clara")
-	assertContains(t, body, `href="/circle/end?who=clara"`)
-	body, _ = b.post("/circle/end", "who", "clara", "login-name", "ada", "password", testPassword)
-	assertContains(t, body, "That is not “clara”. Nothing was changed.")
-	body, _ = b.post("/circle/end", "who", "clara", "login-name", "clara", "password", "not hers at all")
-	assertContains(t, body, "That is not your password.")
-	if body, _ = clara.post("/circle/end", "who", "ada", "login-name", "ada", "password", testPassword); !strings.Contains(body, "Ask somebody who keeps a box.") {
+	clara.Post(extractLinkPath(t, body, "/welcome/"), "person", "Clara", "login", "clara", "password", testPassword)
+	body, _ = b.Get("/circle/help?who=clara")
+	webtest.AssertContains(t, body, `href="/circle/end?who=clara"`)
+	body, _ = b.Post("/circle/end", "who", "clara", "login-name", "ada", "password", testPassword)
+	webtest.AssertContains(t, body, "That is not “clara”. Nothing was changed.")
+	body, _ = b.Post("/circle/end", "who", "clara", "login-name", "clara", "password", "not hers at all")
+	webtest.AssertContains(t, body, "That is not your password.")
+	if body, _ = clara.Post("/circle/end", "who", "ada", "login-name", "ada", "password", testPassword); !strings.Contains(body, "Ask somebody who keeps a box.") {
 		t.Error("clara may end an account")
 	}
-	body, _ = b.post("/circle/end", "who", "clara", "login-name", "clara", "password", testPassword)
-	assertContains(t, body, "The account of Clara is ended. Its files are kept.")
-	if res := clara.do(httptest.NewRequest("GET", "/files/clara", nil)); res.StatusCode != 303 {
+	body, _ = b.Post("/circle/end", "who", "clara", "login-name", "clara", "password", testPassword)
+	webtest.AssertContains(t, body, "The account of Clara is ended. Its files are kept.")
+	if res := clara.Do(httptest.NewRequest("GET", "/files/clara", nil)); res.StatusCode != 303 {
 		t.Errorf("her session still holds: %d", res.StatusCode)
 	}
-	body, _ = b.post("/circle/end", "who", "ben", "login-name", "ben", "password", testPassword)
-	assertContains(t, body, "Nothing was changed")
+	body, _ = b.Post("/circle/end", "who", "ben", "login-name", "ben", "password", testPassword)
+	webtest.AssertContains(t, body, "Nothing was changed")
 	if _, err := w.Account("ben"); err != nil {
 		t.Errorf("the account of a keeper: %v", err)
 	}
@@ -228,20 +229,20 @@ func TestRemoveAccount_RequiresKeeperAndConfirmation(t *testing.T) {
 
 func TestNonKeeper_CannotResetPasswordsOrConfigureBox(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	body, _ := b.post("/invite/person", "person", "Clara")
+	body, _ := b.Post("/invite/person", "person", "Clara")
 	path := extractLinkPath(t, body, "/welcome/")
-	assertContains(t, body, "At Mill Lane, on its Wi-Fi:", "http://192.168.1.20"+path)
+	webtest.AssertContains(t, body, "At Mill Lane, on its Wi-Fi:", "http://192.168.1.20"+path)
 	clara := w.newBrowser()
-	clara.post(path, "person", "Clara", "login", "clara", "password", testPassword)
-	body, _ = clara.get("/circle/help?who=ada")
-	assertContains(t, body, "Ask somebody who keeps a box.")
-	if body, _ := clara.post("/circle/help", "who", "ada", "password", testPassword); strings.Contains(body, "/reset/") {
+	clara.Post(path, "person", "Clara", "login", "clara", "password", testPassword)
+	body, _ = clara.Get("/circle/help?who=ada")
+	webtest.AssertContains(t, body, "Ask somebody who keeps a box.")
+	if body, _ := clara.Post("/circle/help", "who", "ada", "password", testPassword); strings.Contains(body, "/reset/") {
 		t.Error("clara got a link to ada's account")
 	}
-	body, _ = clara.get("/box")
-	assertContains(t, body, "This is somebody else’s box.")
-	body, _ = clara.post("/box", "given", "1")
-	assertContains(t, body, "This is somebody else’s box.")
+	body, _ = clara.Get("/box")
+	webtest.AssertContains(t, body, "This is somebody else’s box.")
+	body, _ = clara.Post("/box", "given", "1")
+	webtest.AssertContains(t, body, "This is somebody else’s box.")
 	if settings, err := w.BoxSettings(); err != nil || settings.CircleQuota != 0 {
 		t.Errorf("%+v, %v", settings, err)
 	}
@@ -249,13 +250,13 @@ func TestNonKeeper_CannotResetPasswordsOrConfigureBox(t *testing.T) {
 
 func TestInvitations_ListedAndRevoked(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	body, _ := b.post("/invite/person", "person", "Clara")
+	body, _ := b.Post("/invite/person", "person", "Clara")
 	path := extractLinkPath(t, body, "/welcome/")
-	body, _ = b.get("/circle")
-	assertContains(t, body, "Invited", "<strong>Clara</strong>", "by Ada Brown, until", "People: 1. Invited: 1. Together at most 100.")
-	body, _ = b.post("/circle/uninvite", "which", textBetween(body, `name="which" value="`, `"`))
-	assertContains(t, body, "The invite is taken back.", "1 of at most 100 people.")
-	if _, code := w.newBrowser().get(path); code != 410 {
+	body, _ = b.Get("/circle")
+	webtest.AssertContains(t, body, "Invited", "<strong>Clara</strong>", "by Ada Brown, until", "People: 1. Invited: 1. Together at most 100.")
+	body, _ = b.Post("/circle/uninvite", "which", textBetween(body, `name="which" value="`, `"`))
+	webtest.AssertContains(t, body, "The invite is taken back.", "1 of at most 100 people.")
+	if _, code := w.newBrowser().Get(path); code != 410 {
 		t.Errorf("it still holds: %d", code)
 	}
 }
@@ -263,25 +264,25 @@ func TestInvitations_ListedAndRevoked(t *testing.T) {
 func TestSettings_SaveQuotaAndCopies(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
-	body, _ := b.get("/me")
-	assertContains(t, body, "My box: Mabel", `<option selected>3</option>`)
-	body, _ = b.get("/box")
-	assertContains(t, body, "It stands at Mill Lane", "Ben Carter", `value="ben" checked`)
+	body, _ := b.Get("/me")
+	webtest.AssertContains(t, body, "My box: Mabel", `<option selected>3</option>`)
+	body, _ = b.Get("/box")
+	webtest.AssertContains(t, body, "It stands at Mill Lane", "Ben Carter", `value="ben" checked`)
 	for _, bad := range []string{"much", "-3", "NaN", "1e99"} {
-		body, _ = b.post("/box", "given", bad, "hold", "ben")
-		assertContains(t, body, "such as 500")
+		body, _ = b.Post("/box", "given", bad, "hold", "ben")
+		webtest.AssertContains(t, body, "such as 500")
 	}
-	body, _ = b.post("/box", "given", "0,5")
-	assertContains(t, body, "Your box does as you say.", `value="0.5"`, `value="ben">`)
+	body, _ = b.Post("/box", "given", "0,5")
+	webtest.AssertContains(t, body, "Your box does as you say.", `value="0.5"`, `value="ben">`)
 	settings, err := w.BoxSettings()
 	ben, _ := w.Account("ben")
 	if err != nil || settings.CircleQuota != 500_000_000 || len(settings.RefusedAccounts) != 1 || settings.RefusedAccounts[0] != ben.ID {
 		t.Errorf("%+v, %v", settings, err)
 	}
-	body, _ = b.post("/me/copies", "copies", "2")
-	assertContains(t, body, "2 copies are kept from now on", `<option selected>2</option>`)
-	body, _ = b.post("/me/copies", "copies", "99")
-	assertContains(t, body, "Please choose a number.")
+	body, _ = b.Post("/me/copies", "copies", "2")
+	webtest.AssertContains(t, body, "2 copies are kept from now on", `<option selected>2</option>`)
+	body, _ = b.Post("/me/copies", "copies", "99")
+	webtest.AssertContains(t, body, "Please choose a number.")
 }
 
 // TestForms_ExplainPartition checks that a form explains in plain words when the circle cannot
@@ -290,11 +291,11 @@ func TestForms_ExplainPartition(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.node.partitioned = true
 	for _, form := range [][]string{{"/box", "given", "5"}, {"/me/copies", "copies", "2"}, {"/me/devices", "device", "laptop"}, {"/invite/person", "person", "Clara"}} {
-		body, code := b.post(form[0], form[1:]...)
+		body, code := b.Post(form[0], form[1:]...)
 		if code != 422 && code != 503 {
 			t.Errorf("%s: %d", form[0], code)
 		}
-		assertContains(t, body, "Too few houses are in reach to decide that just now. Nothing is lost")
+		webtest.AssertContains(t, body, "Too few houses are in reach to decide that just now. Nothing is lost")
 	}
 }
 
@@ -303,6 +304,6 @@ func TestForms_ExplainPartition(t *testing.T) {
 func TestForgotPassword_ShowsTerminalStepsWithoutSDCard(t *testing.T) {
 	w := newTestEnvWith(t, func(c *testConfig) { c.BootsFromSDCard = false })
 	w.createCircle()
-	body, _ := w.newBrowser().get("/forgot")
-	assertContains(t, body, "<details open><summary>A computer on which")
+	body, _ := w.newBrowser().Get("/forgot")
+	webtest.AssertContains(t, body, "<details open><summary>A computer on which")
 }

@@ -1,27 +1,31 @@
 package web
 
-import "testing"
+import (
+	"testing"
+
+	"redhen/appliance/frontend/web/webtest"
+)
 
 // TestLogoutElsewhere_EndsSessionOfStolenPhone checks that a user who revokes the app password of a
 // lost phone is offered to end the phone's browser session too.
 func TestLogoutElsewhere_EndsSessionOfStolenPhone(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	phone, ben := w.newLoggedInBrowser("ada"), w.newLoggedInBrowser("ben")
-	phone.post("/me/devices", "device", "My phone")
-	body, _ := b.post("/me/devices/remove", "which", w.devices("ada")[0].ID)
-	assertContains(t, textBetween(body, "is shut out.", "<h1>"), "its browser may still be logged in", `action="/me/elsewhere"`, "Log out everywhere else")
-	phone.post("/me/devices", "device", "made in between")
+	phone.Post("/me/devices", "device", "My phone")
+	body, _ := b.Post("/me/devices/remove", "which", w.devices("ada")[0].ID)
+	webtest.AssertContains(t, textBetween(body, "is shut out.", "<h1>"), "its browser may still be logged in", `action="/me/elsewhere"`, "Log out everywhere else")
+	phone.Post("/me/devices", "device", "made in between")
 
-	body, _ = b.post("/me/elsewhere")
-	assertContains(t, body, "You are logged out everywhere else.", "change your password", "See what is connected", "You log in as")
-	phone.post("/me/devices", "device", "made too late")
+	body, _ = b.Post("/me/elsewhere")
+	webtest.AssertContains(t, body, "You are logged out everywhere else.", "change your password", "See what is connected", "You log in as")
+	phone.Post("/me/devices", "device", "made too late")
 	if got := w.devices("ada"); len(got) != 1 {
 		t.Errorf("the phone's browser still makes passwords: %d are there", len(got))
 	}
 	for who, want := range map[*testBrowser]string{b: `action="/me/elsewhere"`, ben: "You log in as", w.newLoggedInBrowser("ada"): "You log in as", phone: `action="/login"`} {
-		body, _ = who.get("/me")
-		assertContains(t, body, want)
+		body, _ = who.Get("/me")
+		webtest.AssertContains(t, body, want)
 	}
-	body, _ = b.get("/me/card")
-	assertContains(t, body, "Log out everywhere else")
+	body, _ = b.Get("/me/card")
+	webtest.AssertContains(t, body, "Log out everywhere else")
 }

@@ -15,6 +15,7 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/circle/drill"
 	"redhen/appliance/circle/rejoin"
+	"redhen/appliance/frontend/web/webtest"
 	"redhen/appliance/system/update"
 	"redhen/images/disk/datadisk"
 	"redhen/images/disk/flash"
@@ -200,15 +201,15 @@ func (w *testEnv) runInBackground() {
 
 // waitForText polls a page until it contains want, and returns it.
 func (b *testBrowser) waitForText(path, want string) string {
-	b.t.Helper()
+	b.T.Helper()
 	for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); {
-		if body, _ := b.get(path); strings.Contains(body, want) {
+		if body, _ := b.Get(path); strings.Contains(body, want) {
 			return body
 		}
 		time.Sleep(5 * time.Millisecond)
 	}
-	body, _ := b.get(path)
-	b.t.Fatalf("%s does not come to say %q: %s", path, want, body)
+	body, _ := b.Get(path)
+	b.T.Fatalf("%s does not come to say %q: %s", path, want, body)
 	return ""
 }
 
@@ -224,48 +225,48 @@ func TestDrill_RunsAndShowsProgress(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	w.runInBackground()
 	w.maintenance.blocker = make(chan struct{})
-	body, _ := b.get("/circle/drill")
-	assertContains(t, body, "plays dead for a minute", "<option>Oak Street</option>", "Does Mabel take part?")
+	body, _ := b.Get("/circle/drill")
+	webtest.AssertContains(t, body, "plays dead for a minute", "<option>Oak Street</option>", "Does Mabel take part?")
 	if strings.Contains(body, "<option>Mill Lane</option>") {
 		t.Error("a house plays dead by its own word")
 	}
-	body, code := b.post("/circle/drill", "house", "Oak Street")
-	if assertContains(t, body, "Please type a password."); code != http.StatusUnprocessableEntity {
+	body, code := b.Post("/circle/drill", "house", "Oak Street")
+	if webtest.AssertContains(t, body, "Please type a password."); code != http.StatusUnprocessableEntity {
 		t.Errorf("%d", code)
 	}
-	b.post("/circle/drill", "house", "Oak Street", "password", testPassword)
+	b.Post("/circle/drill", "house", "Oak Street", "password", testPassword)
 	body = b.waitForText("/circle/drill", "kept in one house")
-	assertContains(t, body, "Oak Street is silent, and the others carry on", "log in, read and write, kept in one house", "Look again")
-	b.post("/circle/drill", "house", "Nowhere", "password", testPassword) // ignored, because only one drill runs at a time
+	webtest.AssertContains(t, body, "Oak Street is silent, and the others carry on", "log in, read and write, kept in one house", "Look again")
+	b.Post("/circle/drill", "house", "Nowhere", "password", testPassword) // ignored, because only one drill runs at a time
 	close(w.maintenance.blocker)
 	body = b.waitForText("/circle/drill", "It is back by itself.")
 	if w.maintenance.lastDrill != "Oak Street by ada" {
 		t.Errorf("%q", w.maintenance.lastDrill)
 	}
-	assertContains(t, body, "Begin the drill")
-	b.post("/circle/drill", "house", "Nowhere", "password", testPassword)
+	webtest.AssertContains(t, body, "Begin the drill")
+	b.Post("/circle/drill", "house", "Nowhere", "password", testPassword)
 	b.waitForText("/circle/drill", "The circle has no house of that name.")
-	body, _ = b.post("/circle/drill/consent", "part", "no")
-	assertContains(t, body, "Mabel takes no part in fire drills.", "Take part")
-	body, _ = b.post("/circle/drill/consent", "part", "yes")
-	assertContains(t, body, "Mabel takes part in fire drills.", "Take no part")
+	body, _ = b.Post("/circle/drill/consent", "part", "no")
+	webtest.AssertContains(t, body, "Mabel takes no part in fire drills.", "Take part")
+	body, _ = b.Post("/circle/drill/consent", "part", "yes")
+	webtest.AssertContains(t, body, "Mabel takes part in fire drills.", "Take no part")
 }
 
 func TestScrub_ReportsResult(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	w.runInBackground()
-	b.post("/box/scrub")
+	b.Post("/box/scrub")
 	b.waitForText("/box/care", "Read everything again that this box keeps, 100 MB. All is good.")
 }
 
 func TestPublicDHT_CanBeSwitchedOffAndOn(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	body, _ := b.post("/box/strangers", "may", "no")
-	if assertContains(t, body, "No strangers are asked any more."); w.maintenance.publicDHTEnabled == nil || *w.maintenance.publicDHTEnabled {
+	body, _ := b.Post("/box/strangers", "may", "no")
+	if webtest.AssertContains(t, body, "No strangers are asked any more."); w.maintenance.publicDHTEnabled == nil || *w.maintenance.publicDHTEnabled {
 		t.Error("not switched off")
 	}
-	body, _ = b.post("/box/strangers", "may", "yes")
-	if assertContains(t, body, "Strangers may help the boxes"); !*w.maintenance.publicDHTEnabled {
+	body, _ = b.Post("/box/strangers", "may", "yes")
+	if webtest.AssertContains(t, body, "Strangers may help the boxes"); !*w.maintenance.publicDHTEnabled {
 		t.Error("not switched on")
 	}
 }
@@ -274,35 +275,35 @@ func TestPublicDHT_CanBeSwitchedOffAndOn(t *testing.T) {
 // printed.
 func TestRentedRelay_AcceptsPastedLine(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	body, _ := b.get("/box/care")
-	assertContains(t, body, "redhen relay --allow ")
+	body, _ := b.Get("/box/care")
+	webtest.AssertContains(t, body, "redhen relay --allow ")
 	for _, wrong := range []string{"example.org", "someone@example.org", string(testBoxKey(7).BoxID()) + "@ADDRESS:4717"} {
-		if body, _ = b.post("/box/relays", "relays", wrong); w.maintenance.rentedRelays != nil {
+		if body, _ = b.Post("/box/relays", "relays", wrong); w.maintenance.rentedRelays != nil {
 			t.Errorf("%q: %v", wrong, w.maintenance.rentedRelays)
 		}
-		assertContains(t, body, "That is not what a relay prints")
+		webtest.AssertContains(t, body, "That is not what a relay prints")
 	}
 	relay := string(testBoxKey(7).BoxID()) + "@192.0.2.7:4717"
-	body, _ = b.post("/box/relays", "relays", "redhen run --relay "+relay)
-	if assertContains(t, body, "The boxes use that server from now on", relay); len(w.maintenance.rentedRelays) != 1 || w.maintenance.rentedRelays[0].String() != relay {
+	body, _ = b.Post("/box/relays", "relays", "redhen run --relay "+relay)
+	if webtest.AssertContains(t, body, "The boxes use that server from now on", relay); len(w.maintenance.rentedRelays) != 1 || w.maintenance.rentedRelays[0].String() != relay {
 		t.Errorf("%v", w.maintenance.rentedRelays)
 	}
-	body, _ = b.post("/box/relays", "relays", "")
-	if assertContains(t, body, "do without a rented server"); len(w.maintenance.rentedRelays) != 0 {
+	body, _ = b.Post("/box/relays", "relays", "")
+	if webtest.AssertContains(t, body, "do without a rented server"); len(w.maintenance.rentedRelays) != 0 {
 		t.Errorf("%v", w.maintenance.rentedRelays)
 	}
 }
 
 func TestUpdate_InstallsUploadedFile(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	body, code := b.upload("/box/update", "update", "x.update", "not signed")
-	if assertContains(t, body, "This update is not signed", "Nothing was changed", "release 2026-11"); code != http.StatusUnprocessableEntity {
+	body, code := b.Upload("/box/update", "update", "x.update", "not signed")
+	if webtest.AssertContains(t, body, "This update is not signed", "Nothing was changed", "release 2026-11"); code != http.StatusUnprocessableEntity {
 		t.Errorf("%d", code)
 	}
-	body, _ = b.upload("/box/update", "update")
-	assertContains(t, body, "Please choose a file first.")
-	body, _ = b.upload("/box/update", "update", "x.update", "signed system")
-	if assertContains(t, body, "Release 2026-12 is installed.", "The box restarts now."); w.maintenance.installedUpdate != "signed system" {
+	body, _ = b.Upload("/box/update", "update")
+	webtest.AssertContains(t, body, "Please choose a file first.")
+	body, _ = b.Upload("/box/update", "update", "x.update", "signed system")
+	if webtest.AssertContains(t, body, "Release 2026-12 is installed.", "The box restarts now."); w.maintenance.installedUpdate != "signed system" {
 		t.Errorf("%q", w.maintenance.installedUpdate)
 	}
 }
@@ -315,28 +316,28 @@ func TestUpdate_PageShowsEachStage(t *testing.T) {
 	pollStatus := func() string {
 		r := httptest.NewRequest("GET", live, nil)
 		r.Header.Set("Accept", "text/html")
-		return b.readBody(b.do(r))
+		return b.ReadBody(b.Do(r))
 	}
-	assertContains(t, pollStatus(), "went back to release 2026-11", `href="/"`) // the box has restarted and runs the old release
-	body, _ := b.upload("/box/update", "update", "x.update", "signed system")
-	assertContains(t, body, `data-live="`+live)
-	assertContains(t, pollStatus(), "Release 2026-12 is installed.", "Please wait")
+	webtest.AssertContains(t, pollStatus(), "went back to release 2026-11", `href="/"`) // the box has restarted and runs the old release
+	body, _ := b.Upload("/box/update", "update", "x.update", "signed system")
+	webtest.AssertContains(t, body, `data-live="`+live)
+	webtest.AssertContains(t, pollStatus(), "Release 2026-12 is installed.", "Please wait")
 	w.maintenance.runningRelease, w.maintenance.onTrialBoot = layout.ReleaseInfo{Release: "2026-12", Number: 5}, true
-	assertContains(t, pollStatus(), "Release 2026-12 has started.", "Please wait")
+	webtest.AssertContains(t, pollStatus(), "Release 2026-12 has started.", "Please wait")
 	w.maintenance.onTrialBoot = false
-	assertContains(t, pollStatus(), "The box runs release 2026-12.", "All is well.", `href="/"`)
+	webtest.AssertContains(t, pollStatus(), "The box runs release 2026-12.", "All is well.", `href="/"`)
 }
 
 func TestUpdate_InstallsFromURL(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	body, _ := b.post("/box/update/from", "update-from", "")
-	assertContains(t, body, "Please type the address of an update file.")
-	body, code := b.post("/box/update/from", "update-from", "https://example.org/nothing")
-	if assertContains(t, body, "No update came from that address.", `value="https://example.org/nothing"`); code != http.StatusUnprocessableEntity {
+	body, _ := b.Post("/box/update/from", "update-from", "")
+	webtest.AssertContains(t, body, "Please type the address of an update file.")
+	body, code := b.Post("/box/update/from", "update-from", "https://example.org/nothing")
+	if webtest.AssertContains(t, body, "No update came from that address.", `value="https://example.org/nothing"`); code != http.StatusUnprocessableEntity {
 		t.Errorf("%d", code)
 	}
-	body, _ = b.post("/box/update/from", "update-from", "https://example.org/redhen.update")
-	if assertContains(t, body, "Release 2026-12 is installed.", "The box restarts now."); w.maintenance.installedUpdate == "" {
+	body, _ = b.Post("/box/update/from", "update-from", "https://example.org/redhen.update")
+	if webtest.AssertContains(t, body, "Release 2026-12 is installed.", "The box restarts now."); w.maintenance.installedUpdate == "" {
 		t.Error("nothing was fetched")
 	}
 }
@@ -354,8 +355,8 @@ func TestUpdate_DrainsRejectedUpload(t *testing.T) {
 	}
 	part.Write(make([]byte, 1<<20))
 	mw.Close()
-	body, _ := b.submit("/box/update", mw.FormDataContentType(), &form)
-	if assertContains(t, body, "This update is not signed"); form.Len() > 0 {
+	body, _ := b.Submit("/box/update", mw.FormDataContentType(), &form)
+	if webtest.AssertContains(t, body, "This update is not signed"); form.Len() > 0 {
 		t.Errorf("%d bytes were not read when the answer came", form.Len())
 	}
 }
@@ -389,30 +390,30 @@ func (d *fakeDataDisks) FormatAndAssign(_ context.Context, device, typed string)
 func TestDataDisk_EraseRequiresTypedName(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	w.runInBackground()
-	if body, _ := b.get("/box/care"); strings.Contains(body, "Keep it on a disk") {
+	if body, _ := b.Get("/box/care"); strings.Contains(body, "Keep it on a disk") {
 		t.Error("a disk is offered that is not there")
 	}
 	d := &w.maintenance.disks
 	d.available = []datadisk.CandidateDisk{{Device: "/dev/sda", Name: "Extreme 55AE", Description: "in English", Size: 1000204886016}}
-	body, _ := b.get("/box/care")
-	assertContains(t, body, "Keep it on a disk", "“Extreme 55AE”, 1.0 TB")
+	body, _ := b.Get("/box/care")
+	webtest.AssertContains(t, body, "Keep it on a disk", "“Extreme 55AE”, 1.0 TB")
 	if strings.Contains(body, "has the data of a box") {
 		t.Error("an empty disk is said to have files")
 	}
 	d.available[0].HasDataPartition = true
-	body, _ = b.get("/box/care")
-	assertContains(t, body, "This disk has the data of a box. What no other house keeps of that is lost when it is erased.")
+	body, _ = b.Get("/box/care")
+	webtest.AssertContains(t, body, "This disk has the data of a box. What no other house keeps of that is lost when it is erased.")
 	d.available = append(d.available, datadisk.CandidateDisk{Device: "/dev/sdb", Name: "Extreme 55AE"})
-	body, _ = b.post("/box/disk", "disk-name", "Extreme 55AE")
-	if assertContains(t, body, "More than one disk here is called so. Nothing was changed."); d.erasedDisk != "" {
+	body, _ = b.Post("/box/disk", "disk-name", "Extreme 55AE")
+	if webtest.AssertContains(t, body, "More than one disk here is called so. Nothing was changed."); d.erasedDisk != "" {
 		t.Errorf("%q was erased, one of two alike", d.erasedDisk)
 	}
 	d.available = d.available[:1]
 	for typed, want := range map[string]string{"": "Please type the name of the disk.", "yes": "No disk here is called so. Nothing was changed."} {
-		body, _ := b.post("/box/disk", "disk-name", typed)
-		assertContains(t, body, want)
+		body, _ := b.Post("/box/disk", "disk-name", typed)
+		webtest.AssertContains(t, body, want)
 	}
-	if body, _ := w.newLoggedInBrowser("ben").post("/box/disk", "disk-name", "Extreme 55AE"); !strings.Contains(body, "This is somebody else’s box.") || d.erasedDisk != "" {
+	if body, _ := w.newLoggedInBrowser("ben").Post("/box/disk", "disk-name", "Extreme 55AE"); !strings.Contains(body, "This is somebody else’s box.") || d.erasedDisk != "" {
 		t.Errorf("%q was erased\n%s", d.erasedDisk, body)
 	}
 	for err, want := range map[error]string{
@@ -422,13 +423,13 @@ func TestDataDisk_EraseRequiresTypedName(t *testing.T) {
 		d.mu.Lock()
 		d.chooseErr = err
 		d.mu.Unlock()
-		b.post("/box/disk", "disk-name", "Extreme 55AE")
+		b.Post("/box/disk", "disk-name", "Extreme 55AE")
 		b.waitForText("/box/care", want)
 	}
 	d.mu.Lock()
 	d.chooseErr = nil
 	d.mu.Unlock()
-	b.post("/box/disk", "disk-name", "extreme 55ae")
+	b.Post("/box/disk", "disk-name", "extreme 55ae")
 	b.waitForText("/box/care", "Leave its power on.")
 	if d.erasedDisk != "/dev/sda extreme 55ae" {
 		t.Errorf("%q was erased", d.erasedDisk)
@@ -439,19 +440,19 @@ func TestDataDisk_EraseRequiresTypedName(t *testing.T) {
 // or follow the other boxes.
 func TestUpdate_CanBePostponedOrPinned(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	body, _ := b.get("/box/care")
-	assertContains(t, body, "it takes by itself", "Not this week", "Stay with this release")
-	body, _ = b.post("/box/update/when", "when", "later")
-	if assertContains(t, body, "takes nothing newer for a week", "Take what the others have"); time.Until(w.maintenance.postponedUntil) < 6*24*time.Hour {
+	body, _ := b.Get("/box/care")
+	webtest.AssertContains(t, body, "it takes by itself", "Not this week", "Stay with this release")
+	body, _ = b.Post("/box/update/when", "when", "later")
+	if webtest.AssertContains(t, body, "takes nothing newer for a week", "Take what the others have"); time.Until(w.maintenance.postponedUntil) < 6*24*time.Hour {
 		t.Errorf("until %v", w.maintenance.postponedUntil)
 	}
-	b.post("/box/update/when", "when", "never")
+	b.Post("/box/update/when", "when", "never")
 	if settings, err := w.BoxSettings(); err != nil || !settings.NoAutoUpdate || !w.maintenance.postponedUntil.IsZero() {
 		t.Errorf("%+v, %v", settings, err)
 	}
-	body, _ = w.newLoggedInBrowser("ben").post("/box/update/when", "when", "now")
-	assertContains(t, body, "This is somebody else’s box.")
-	b.post("/box/update/when", "when", "now")
+	body, _ = w.newLoggedInBrowser("ben").Post("/box/update/when", "when", "now")
+	webtest.AssertContains(t, body, "This is somebody else’s box.")
+	b.Post("/box/update/when", "when", "now")
 	if settings, err := w.BoxSettings(); err != nil || settings.NoAutoUpdate {
 		t.Errorf("%+v, %v", settings, err)
 	}
@@ -463,21 +464,21 @@ func TestMaintenance_RequiresKeeper(t *testing.T) {
 	w, _ := newTwoHouseEnv(t)
 	ben := w.newLoggedInBrowser("ben")
 	for _, path := range []string{"/box/scrub", "/box/strangers", "/box/update", "/box/retire", "/box/stay", "/circle/drill/consent"} {
-		if body, _ := ben.post(path, "may", "no", "box-name", "Mabel"); !strings.Contains(body, "This is somebody else’s box.") {
+		if body, _ := ben.Post(path, "may", "no", "box-name", "Mabel"); !strings.Contains(body, "This is somebody else’s box.") {
 			t.Errorf("%s: %s", path, body)
 		}
 	}
 	if w.maintenance.publicDHTEnabled != nil || w.maintenance.installedUpdate != "" {
 		t.Error("it was done all the same")
 	}
-	body, _ := ben.get("/circle/takeover")
-	assertContains(t, body, "Ask the keeper of this box.")
+	body, _ := ben.Get("/circle/takeover")
+	webtest.AssertContains(t, body, "Ask the keeper of this box.")
 	b := w.newLoggedInBrowser("ada")
-	page, _ := b.post("/invite/person", "person", "Clara")
+	page, _ := b.Post("/invite/person", "person", "Clara")
 	clara := w.newBrowser()
-	clara.post(extractLinkPath(t, page, "/welcome/"), "person", "Clara", "login", "clara", "password", testPassword)
+	clara.Post(extractLinkPath(t, page, "/welcome/"), "person", "Clara", "login", "clara", "password", testPassword)
 	for _, path := range []string{"/circle/drill", "/invite/gift", "/circle/home", "/circle/gone?box=Olive"} {
-		if body, _ := clara.get(path); !strings.Contains(body, "Ask somebody who keeps a box.") {
+		if body, _ := clara.Get(path); !strings.Contains(body, "Ask somebody who keeps a box.") {
 			t.Errorf("%s: %s", path, body)
 		}
 	}
@@ -487,24 +488,24 @@ func TestRetire_BoxLeavesCircle(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	w.runInBackground()
 	w.maintenance.blocker = make(chan struct{})
-	body, _ := b.post("/box/retire", "box-name", "Olive")
-	assertContains(t, body, "That is not “Mabel”.")
-	b.post("/box/retire", "box-name", "Mabel")
+	body, _ := b.Post("/box/retire", "box-name", "Olive")
+	webtest.AssertContains(t, body, "That is not “Mabel”.")
+	b.Post("/box/retire", "box-name", "Mabel")
 	b.waitForText("/box/retire", "2 changes are still to go.")
 	w.maintenance.blocker <- struct{}{}
 	b.waitForText("/box/retire", `<li class="now">The others learn to decide without this box`)
-	body, _ = b.post("/box/stay")
-	assertContains(t, body, "Mabel stays in the circle.")
+	body, _ = b.Post("/box/stay")
+	webtest.AssertContains(t, body, "Mabel stays in the circle.")
 	b.waitForText("/box/retire", "stopped on the way")
 	w.maintenance.retireErr = circle.ErrUnreplicatedChanges
 	close(w.maintenance.blocker)
-	b.post("/box/retire", "box-name", "Mabel")
+	b.Post("/box/retire", "box-name", "Mabel")
 	b.waitForText("/box/retire", "This box holds changes that no other house has")
 	w.maintenance.retireErr = nil
-	b.post("/box/retire", "box-name", "Mabel")
+	b.Post("/box/retire", "box-name", "Mabel")
 	b.waitForText("/box/retire", "It may be switched off.")
 	for _, path := range []string{"/box/retire", "/", "/login", "/claim", "/p"} { // the box has no accounts any more
-		if body, _ := w.newBrowser().get(path); !strings.Contains(body, "It has left the circle.") || !strings.Contains(body, "Use the box anew") {
+		if body, _ := w.newBrowser().Get(path); !strings.Contains(body, "It has left the circle.") || !strings.Contains(body, "Use the box anew") {
 			t.Errorf("%s does not say that it is done, and what next", path)
 		}
 	}
@@ -526,7 +527,7 @@ func TestFactoryReset_RetiredBoxFollowsClaimPolicy(t *testing.T) {
 		w := newTestEnvWith(t, func(cfg *testConfig) { cfg.ClaimGuard = NewClaimPolicy("hen-and-egg", c.gracePeriod, nil) })
 		w.createCircle()
 		w.hasLeft.Store(true)
-		if body, _ := w.newBrowser().post("/box/anew", "code", c.code); !strings.Contains(body, c.want) || w.maintenance.resetCount != c.resetCount {
+		if body, _ := w.newBrowser().Post("/box/anew", "code", c.code); !strings.Contains(body, c.want) || w.maintenance.resetCount != c.resetCount {
 			t.Errorf("%+v: %d times, %s", c, w.maintenance.resetCount, body)
 		}
 	}
@@ -536,24 +537,24 @@ func TestFactoryReset_RetiredBoxFollowsClaimPolicy(t *testing.T) {
 // circle, and that the page says what the reset erases.
 func TestFactoryReset_OnlyBoxRequiresKeeper(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	body, _ := b.get("/box/care")
-	assertContains(t, body, "erases the files and accounts of everybody here", "Download first")
+	body, _ := b.Get("/box/care")
+	webtest.AssertContains(t, body, "erases the files and accounts of everybody here", "Download first")
 	for _, c := range []struct{ name, password, want string }{
 		{"", testPassword, "Please type the name of the box."},
 		{"Olive", testPassword, "That is not “Mabel”."},
 		{"Mabel", "", "Please type a password."},
 		{"Mabel", "wrong horse", "That is not your password."},
 	} {
-		if body, _ := b.post("/box/anew", "box-name", c.name, "password", c.password); !strings.Contains(body, c.want) {
+		if body, _ := b.Post("/box/anew", "box-name", c.name, "password", c.password); !strings.Contains(body, c.want) {
 			t.Errorf("%+v: %s", c, body)
 		}
 	}
-	w.newBrowser().post("/box/anew", "box-name", "Mabel", "password", testPassword)
+	w.newBrowser().Post("/box/anew", "box-name", "Mabel", "password", testPassword)
 	if w.maintenance.resetCount != 0 {
 		t.Fatal("everything is erased")
 	}
-	body, _ = b.post("/box/anew", "box-name", "Mabel", "password", testPassword)
-	if assertContains(t, body, "The box begins again."); w.maintenance.resetCount != 1 {
+	body, _ = b.Post("/box/anew", "box-name", "Mabel", "password", testPassword)
+	if webtest.AssertContains(t, body, "The box begins again."); w.maintenance.resetCount != 1 {
 		t.Errorf("%d times", w.maintenance.resetCount)
 	}
 }
@@ -562,11 +563,11 @@ func TestFactoryReset_OnlyBoxRequiresKeeper(t *testing.T) {
 // what may be lost, and that the keeper must type the name of the lost house.
 func TestTakeover_RequiresHouseNameAndPassword(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	body, _ := b.get("/circle/takeover")
-	assertContains(t, body, "All houses are in reach.")
+	body, _ := b.Get("/circle/takeover")
+	webtest.AssertContains(t, body, "All houses are in reach.")
 	w.offlineBoxes[testBoxKey(2).BoxID()] = true
-	body, _ = b.get("/circle/takeover")
-	assertContains(t, body, "Oak Street has not been in reach since", "What was written at Oak Street alone since then is gone", "You sign as the keeper of the box at Mill Lane", `name="house1"`)
+	body, _ = b.Get("/circle/takeover")
+	webtest.AssertContains(t, body, "Oak Street has not been in reach since", "What was written at Oak Street alone since then is gone", "You sign as the keeper of the box at Mill Lane", `name="house1"`)
 	for _, c := range []struct {
 		typed, password, want string
 	}{
@@ -576,7 +577,7 @@ func TestTakeover_RequiresHouseNameAndPassword(t *testing.T) {
 		{"Oak Street", "wrong horse", "That is not your password."},
 		{" oak  street ", testPassword, "Enough houses are left to decide together"}, // the default response of the fake node
 	} {
-		if body, code := b.post("/circle/takeover", "house1", c.typed, "password", c.password); code != http.StatusUnprocessableEntity || !strings.Contains(body, c.want) {
+		if body, code := b.Post("/circle/takeover", "house1", c.typed, "password", c.password); code != http.StatusUnprocessableEntity || !strings.Contains(body, c.want) {
 			t.Errorf("%+v: %d %s", c, code, body)
 		}
 	}
@@ -586,13 +587,13 @@ func TestTakeover_RequiresHouseNameAndPassword(t *testing.T) {
 		}
 		return nil
 	}
-	body, _ = b.post("/circle/takeover", "house1", "Oak Street", "password", testPassword)
-	assertContains(t, body, "The circle goes on without Oak Street.")
+	body, _ = b.Post("/circle/takeover", "house1", "Oak Street", "password", testPassword)
+	webtest.AssertContains(t, body, "The circle goes on without Oak Street.")
 	w.node.takeOver = func([]ident.BoxID, func(circlestate.View) (roster.Change, error)) error {
 		return raftnode.ErrBoxStillOnline
 	}
-	body, _ = b.post("/circle/takeover", "house1", "Oak Street", "password", testPassword)
-	assertContains(t, body, "That house answers: it is not lost.")
+	body, _ = b.Post("/circle/takeover", "house1", "Oak Street", "password", testPassword)
+	webtest.AssertContains(t, body, "That house answers: it is not lost.")
 }
 
 func TestRejoin_CanBeApprovedOrRefused(t *testing.T) {
@@ -600,36 +601,36 @@ func TestRejoin_CanBeApprovedOrRefused(t *testing.T) {
 	back := rejoin.Request{Box: testBoxKey(3).BoxID(), Name: "Hilda", House: "Hill Farm"}
 	w.maintenance.rejoinRequests = []rejoin.Request{back}
 	for _, path := range []string{"/", "/circle"} {
-		body, _ := b.get(path)
-		assertContains(t, body, "Hilda is back, and asks to come home.", `href="/circle/home"`)
+		body, _ := b.Get(path)
+		webtest.AssertContains(t, body, "Hilda is back, and asks to come home.", `href="/circle/home"`)
 	}
-	body, _ := b.get("/circle/home")
-	assertContains(t, body, "never in strange hands", "What only Hilda has comes along")
-	body, _ = b.post("/circle/home", "which", string(back.Box), "say", "yes")
-	assertContains(t, body, "Hilda is home again.")
-	body, _ = b.post("/circle/home", "which", string(back.Box), "say", "yes")
-	assertContains(t, body, "That box waits no more.")
+	body, _ := b.Get("/circle/home")
+	webtest.AssertContains(t, body, "never in strange hands", "What only Hilda has comes along")
+	body, _ = b.Post("/circle/home", "which", string(back.Box), "say", "yes")
+	webtest.AssertContains(t, body, "Hilda is home again.")
+	body, _ = b.Post("/circle/home", "which", string(back.Box), "say", "yes")
+	webtest.AssertContains(t, body, "That box waits no more.")
 	w.maintenance.rejoinRequests = []rejoin.Request{back}
-	body, _ = b.post("/circle/home", "which", string(back.Box), "say", "no")
-	assertContains(t, body, "Hilda stays outside for now.")
+	body, _ = b.Post("/circle/home", "which", string(back.Box), "say", "no")
+	webtest.AssertContains(t, body, "Hilda stays outside for now.")
 }
 
 // TestDivergedCircle_KeeperPicksSide checks that an authorized user, with their password, picks
 // which side of a diverged circle continues. The page identifies both sides by their houses.
 func TestDivergedCircle_KeeperPicksSide(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	body, _ := b.get("/circle/sides")
-	assertContains(t, body, "There is nothing to pick.")
+	body, _ := b.Get("/circle/sides")
+	webtest.AssertContains(t, body, "There is nothing to pick.")
 	w.maintenance.diverged = &rejoin.Fork{Since: time.Now().Add(-time.Hour), ThisSideHouses: []string{"Mill Lane", "Hill Farm"}, OtherSideHouses: []string{"Oak Street"}}
-	body, _ = b.get("/circle/sides")
-	assertContains(t, body, "the circle is in two", "Mill Lane, Hill Farm", "this side", `value="Oak Street"`)
+	body, _ = b.Get("/circle/sides")
+	webtest.AssertContains(t, body, "the circle is in two", "Mill Lane, Hill Farm", "this side", `value="Oak Street"`)
 	for _, c := range []struct{ house, password, want string }{
 		{"", testPassword, `id="e-house">Which side`},
 		{"Oak Street", "", "Please type a password."},
 		{"Oak Street", "wrong horse", "That is not your password."},
 		{"Nowhere", testPassword, "That house is on neither side."},
 	} {
-		body, code := b.post("/circle/sides", "house", c.house, "password", c.password)
+		body, code := b.Post("/circle/sides", "house", c.house, "password", c.password)
 		if code != http.StatusUnprocessableEntity || !strings.Contains(body, c.want) || w.maintenance.pickedSide != "" {
 			t.Errorf("%+v: %d %s", c, code, body)
 		}
@@ -638,33 +639,33 @@ func TestDivergedCircle_KeeperPicksSide(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	body, _ = b.post("/circle/sides", "house", "Oak Street", "password", testPassword)
-	if assertContains(t, body, "The side of Oak Street goes on for both."); w.maintenance.pickedSide != "Oak Street by "+string(acc.KeeperKey) {
+	body, _ = b.Post("/circle/sides", "house", "Oak Street", "password", testPassword)
+	if webtest.AssertContains(t, body, "The side of Oak Street goes on for both."); w.maintenance.pickedSide != "Oak Street by "+string(acc.KeeperKey) {
 		t.Errorf("%q", w.maintenance.pickedSide)
 	}
 	w.maintenance.diverged.ChosenHouse = "Oak Street"
-	body, _ = b.get("/circle/sides")
-	assertContains(t, body, "The side of Oak Street was picked.", "The other one after all?")
+	body, _ = b.Get("/circle/sides")
+	webtest.AssertContains(t, body, "The side of Oak Street was picked.", "The other one after all?")
 }
 
 // TestSameNetworkWarning_ShownUntilAnswered checks that the pages ask about a box that is on the
 // same network but is registered in another house, until the keeper has answered.
 func TestSameNetworkWarning_ShownUntilAnswered(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	if body, _ := b.get("/box/care"); strings.Contains(body, "Same house?") {
+	if body, _ := b.Get("/box/care"); strings.Contains(body, "Same house?") {
 		t.Error("a box that is far is asked about")
 	}
 	w.nearbyBoxes = []ident.BoxID{testBoxKey(2).BoxID(), w.key.BoxID()}
-	body, _ := b.get("/circle")
-	assertContains(t, body, "Olive is on the same network as this box, as if Oak Street and Mill Lane were one house.")
-	body, _ = b.get("/box/care")
-	assertContains(t, body, "Same house?", "No, in another house", "Have one of the two leave the circle")
-	body, _ = b.post("/box/elsewhere", "which", "somebody else")
-	assertContains(t, body, "Same house?")
-	body, _ = b.post("/box/elsewhere", "which", string(testBoxKey(2).BoxID()))
-	assertContains(t, body, "Olive stands in another house, by your word.")
+	body, _ := b.Get("/circle")
+	webtest.AssertContains(t, body, "Olive is on the same network as this box, as if Oak Street and Mill Lane were one house.")
+	body, _ = b.Get("/box/care")
+	webtest.AssertContains(t, body, "Same house?", "No, in another house", "Have one of the two leave the circle")
+	body, _ = b.Post("/box/elsewhere", "which", "somebody else")
+	webtest.AssertContains(t, body, "Same house?")
+	body, _ = b.Post("/box/elsewhere", "which", string(testBoxKey(2).BoxID()))
+	webtest.AssertContains(t, body, "Olive stands in another house, by your word.")
 	for _, path := range []string{"/circle", "/box/care"} {
-		if body, _ := b.get(path); strings.Contains(body, "Same house?") || strings.Contains(body, "on the same network") {
+		if body, _ := b.Get(path); strings.Contains(body, "Same house?") || strings.Contains(body, "on the same network") {
 			t.Errorf("%s asks again", path)
 		}
 	}
@@ -674,14 +675,14 @@ func TestSameNetworkWarning_ShownUntilAnswered(t *testing.T) {
 // journal, and can discard it.
 func TestDamagedJournal_CanBeDiscarded(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	if body, _ := b.get("/box/care"); strings.Contains(body, "A damaged note") {
+	if body, _ := b.Get("/box/care"); strings.Contains(body, "A damaged note") {
 		t.Error("a note that is whole is told of")
 	}
 	w.maintenance.damagedJournals = []raftnode.QuarantinedJournal{{RecoveredWriteCount: 2}, {RecoveredWriteCount: 3}}
-	body, _ := b.get("/box/care")
-	assertContains(t, body, "A damaged note", "5 changes could be read of it", "lost for good once it is given up")
-	body, _ = b.post("/box/unsent")
-	assertContains(t, body, "The damaged note is given up.")
+	body, _ := b.Get("/box/care")
+	webtest.AssertContains(t, body, "A damaged note", "5 changes could be read of it", "lost for good once it is given up")
+	body, _ = b.Post("/box/unsent")
+	webtest.AssertContains(t, body, "The damaged note is given up.")
 	if w.maintenance.damagedJournals != nil || strings.Contains(body, "A damaged note") {
 		t.Error("the note is still there")
 	}

@@ -16,11 +16,11 @@ import (
 func TestWebManifest_HasNameAndIcons(t *testing.T) {
 	w, _ := newTwoHouseEnv(t)
 	b := w.newBrowser()
-	page, _ := b.get("/login")
+	page, _ := b.Get("/login")
 	if !strings.Contains(page, `<link rel="manifest" href="/manifest.webmanifest">`) {
 		t.Error("no page names the manifest")
 	}
-	text, _ := b.get("/manifest.webmanifest")
+	text, _ := b.Get("/manifest.webmanifest")
 	var m struct {
 		Name  string
 		Start string `json:"start_url"`
@@ -34,7 +34,7 @@ func TestWebManifest_HasNameAndIcons(t *testing.T) {
 		icons[i.Src] = i.Sizes
 	}
 	for src, size := range icons {
-		data, code := b.get(src)
+		data, code := b.Get(src)
 		c, err := png.DecodeConfig(bytes.NewReader([]byte(data)))
 		if got := fmt.Sprintf("%dx%d", c.Width, c.Height); err != nil || code != 200 || got != size || len(data) > 5000 {
 			t.Errorf("%s: %d, %v, %s of %s, %d bytes", src, code, err, got, size, len(data))

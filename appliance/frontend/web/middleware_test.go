@@ -24,8 +24,8 @@ func TestServer_RejectsUnknownHosts(t *testing.T) {
 		"evil.example": 421, "mill-lane.local.evil.example": 421, "": 421, "192.168.1.20.evil.example": 421,
 	} {
 		b := w.newBrowser()
-		b.host = host
-		if res := b.do(httptest.NewRequest("GET", "/login", nil)); res.StatusCode != want {
+		b.Host = host
+		if res := b.Do(httptest.NewRequest("GET", "/login", nil)); res.StatusCode != want {
 			t.Errorf("%q: %d, want %d", host, res.StatusCode, want)
 		}
 	}
@@ -43,7 +43,7 @@ func TestServer_RejectsCrossOriginForms(t *testing.T) {
 		if origin != "" {
 			r.Header.Set("Origin", origin)
 		}
-		if res := b.do(r); res.StatusCode != http.StatusForbidden {
+		if res := b.Do(r); res.StatusCode != http.StatusForbidden {
 			t.Errorf("%q: %d", origin, res.StatusCode)
 		}
 	}
@@ -56,34 +56,34 @@ func TestSharedHostName_RedirectsAndHasNoSessions(t *testing.T) {
 	w := newTestEnv(t)
 	w.createCircle()
 	b := w.newBrowser()
-	b.host = "redhen.local"
-	res := b.do(httptest.NewRequest("GET", "/login?to=/me", nil))
+	b.Host = "redhen.local"
+	res := b.Do(httptest.NewRequest("GET", "/login?to=/me", nil))
 	if got := res.Header.Get("Location"); got != "http://mill-lane.local/login?to=/me" {
 		t.Errorf("leads to %q", got)
 	}
 	r := httptest.NewRequest("POST", "/login", strings.NewReader(url.Values{"login": {"ada"}, "password": {testPassword}}.Encode()))
 	r.Header.Set("Origin", "http://redhen.local")
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	if res := b.do(r); len(res.Cookies()) != 0 {
+	if res := b.Do(r); len(res.Cookies()) != 0 {
 		t.Error("redhen.local set a cookie")
 	}
-	if body, _ := b.get("/"); !strings.Contains(body, `href="http://mill-lane.local"`) || !strings.Contains(body, "Riverside") {
+	if body, _ := b.Get("/"); !strings.Contains(body, `href="http://mill-lane.local"`) || !strings.Contains(body, "Riverside") {
 		t.Errorf("landing: %s", body)
 	}
 	w.admitBox(2, "Mill Lane Annexe", "Olive Tree", "ben", "Ben Carter")
 	w.server.cfg.NearbyBoxes = func() []ident.BoxID { return []ident.BoxID{testBoxKey(2).BoxID(), "nobody"} }
-	if body, _ := b.get("/"); !strings.Contains(body, `href="http://olive-tree.local/"`) {
+	if body, _ := b.Get("/"); !strings.Contains(body, `href="http://olive-tree.local/"`) {
 		t.Errorf("the other box of the house is not listed: %s", body)
 	}
-	b.cookies = w.newLoggedInBrowser("ada").cookies
-	if body, _ := b.get("/"); strings.Contains(body, "Is everything safe?") {
+	b.Cookies = w.newLoggedInBrowser("ada").Cookies
+	if body, _ := b.Get("/"); strings.Contains(body, "Is everything safe?") {
 		t.Error("a cookie counts at redhen.local")
 	}
 }
 
 func TestServer_SetsSecurityHeaders(t *testing.T) {
 	w := newTestEnv(t)
-	h := w.newBrowser().do(httptest.NewRequest("GET", "/", nil)).Header
+	h := w.newBrowser().Do(httptest.NewRequest("GET", "/", nil)).Header
 	for name, want := range map[string]string{
 		"Content-Security-Policy": "default-src 'none'", "X-Frame-Options": "DENY", "X-Content-Type-Options": "nosniff",
 		"Referrer-Policy": "same-origin", "Cache-Control": "no-store",
@@ -100,12 +100,12 @@ func TestServer_SetsSecurityHeaders(t *testing.T) {
 func TestStaticAssets_AreImmutable(t *testing.T) {
 	w := newTestEnv(t)
 	for _, name := range w.server.renderer.AssetURLs() {
-		res := w.newBrowser().do(httptest.NewRequest("GET", name, nil))
+		res := w.newBrowser().Do(httptest.NewRequest("GET", name, nil))
 		if res.StatusCode != 200 || !strings.Contains(res.Header.Get("Cache-Control"), "immutable") || res.Header.Get("Content-Type") == "" {
 			t.Errorf("%s: %d %v", name, res.StatusCode, res.Header)
 		}
 	}
-	if res := w.newBrowser().do(httptest.NewRequest("GET", "/static/0/redhen.css", nil)); res.StatusCode != 404 {
+	if res := w.newBrowser().Do(httptest.NewRequest("GET", "/static/0/redhen.css", nil)); res.StatusCode != 404 {
 		t.Errorf("an old address: %d", res.StatusCode)
 	}
 }

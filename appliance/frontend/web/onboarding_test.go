@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/web/webtest"
 	"redhen/appliance/i18n"
 )
 
@@ -54,7 +55,7 @@ func (b *testBrowser) uploadPhotos(n int, day time.Time) {
 		name := fmt.Sprintf("IMG_%s_1200%02d.jpg", day.Format("20060102"), i)
 		pairs = append(pairs, name, name)
 	}
-	b.upload("/photos/add", "files", pairs...)
+	b.Upload("/photos/add", "files", pairs...)
 }
 
 // wantHomeContent checks that Ada's home content contains wants, and returns it. It clears the
@@ -64,7 +65,7 @@ func (b *testBrowser) wantHomeContent(t *testing.T, wants ...string) string {
 	b.env.server.recentPhotos.InvalidateUser(b.env.accountID("ada"))
 	b.env.server.recentFiles.InvalidateUser(b.env.accountID("ada"))
 	body := b.fetchHomeContent()
-	assertContains(t, body, wants...)
+	webtest.AssertContains(t, body, wants...)
 	return body
 }
 
@@ -76,13 +77,13 @@ func TestOnboarding_EndsWithEmergencyCardOffer(t *testing.T) {
 	body = b.wantHomeContent(t, "7 more, and it hatches.", "This week in other years", "All photos")
 	assertNotContains(t, body, "Three eggs to hatch", "Changed last")
 	top, _, _ := strings.Cut(body, "<img")
-	assertContains(t, top, `href="/photos"`, `href="/photos/bring"`)
+	webtest.AssertContains(t, top, `href="/photos"`, `href="/photos/bring"`)
 	b.uploadPhotos(maxNewestPhotos, time.Now().AddDate(0, 0, -30))
 	body = b.wantHomeContent(t, "1 of 3 eggs hatched", `href="/connect"`)
 	if n := strings.Count(textBetween(body, `class="months"`, "All photos"), "<img"); n != maxNewestPhotos {
 		t.Errorf("%d of the newest photos", n)
 	}
-	b.post("/me/devices", "device", "phone")
+	b.Post("/me/devices", "device", "phone")
 	b.wantHomeContent(t, "1 of 3 eggs hatched", `href="/connect"`) // an app password alone uploads no photo
 	fs, err := w.server.cfg.Spaces.Space(t.Context(), w.accountID("ada"), "ada")
 	if err == nil {
@@ -95,8 +96,8 @@ func TestOnboarding_EndsWithEmergencyCardOffer(t *testing.T) {
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	assertNotContains(t, b.wantHomeContent(t, `action="/me/card"`), "hatch")
 
-	body, _ = b.post("/me/card", "answer", "show")
-	assertContains(t, body, "After a fire")
+	body, _ = b.Post("/me/card", "answer", "show")
+	webtest.AssertContains(t, body, "After a fire")
 	assertNotContains(t, w.newLoggedInBrowser("ada").fetchHomeContent(), "/me/card")
 	assertNotContains(t, w.newLoggedInBrowser("ben").fetchHomeContent(), "<img")
 }
@@ -109,15 +110,15 @@ func TestEmergencyCard_OfferedAfterOnboardingPeriod(t *testing.T) {
 	assertNotContains(t, b.wantHomeContent(t, "All photos"), "hatch", "/me/card") // with one house, there is nobody to call
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	b.wantHomeContent(t, `action="/me/card"`)
-	body, _ := b.post("/me/card", "answer", "no")
-	assertContains(t, body, "stays under “Me”")
+	body, _ := b.Post("/me/card", "answer", "no")
+	webtest.AssertContains(t, body, "stays under “Me”")
 	assertNotContains(t, b.fetchHomeContent(), "/me/card")
 }
 
 func TestHome_ShowsPhotoDatesInUserLanguage(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	b.uploadPhotos(1, time.Date(2020, 3, 1, 0, 0, 0, 0, time.UTC))
-	assertContains(t, b.fetchHomeContent(), "March")
-	b.post("/me/language", "language", "de")
-	assertContains(t, b.fetchHomeContent(), "März")
+	webtest.AssertContains(t, b.fetchHomeContent(), "March")
+	b.Post("/me/language", "language", "de")
+	webtest.AssertContains(t, b.fetchHomeContent(), "März")
 }

@@ -51,7 +51,7 @@ func waitForImportPage(t *testing.T, b *testBrowser, path string, texts ...strin
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
 	for end := time.Now().Add(30 * time.Second); time.Now().Before(end) && !strings.Contains(html.UnescapeString(page), texts[0]); <-tick.C {
-		page, _ = b.get(path)
+		page, _ = b.Get(path)
 	}
 	for _, text := range texts {
 		if !strings.Contains(html.UnescapeString(page), text) {
@@ -73,24 +73,24 @@ func TestPhotoImport_ImportsAndUndoesStoredTakeout(t *testing.T) {
 		}
 	}
 	waitForImportPage(t, b, at+"?from=/takeout-20260304T120000Z-002.zip", "sources meant", "3 parts")
-	b.post(at+"/look", "from", "/takeout-20260304T120000Z-002.zip")
+	b.Post(at+"/look", "from", "/takeout-20260304T120000Z-002.zip")
 	id := textBetween(waitForImportPage(t, b, at, "30 photos, 2009 to 2015", "There is room."), `name="id" value="`, `"`)
-	b.post(at + "/zips")
+	b.Post(at + "/zips")
 	if top, _ := files.List(t.Context(), "/"); len(top) != 3 {
 		t.Fatalf("before the yes there is %v", top)
 	}
-	b.post(at+"/yes", "id", id)
+	b.Post(at+"/yes", "id", id)
 	waitForImportPage(t, b, at, "All your photos are here.", "30 came in.", "Erase nothing", "The 3 zips still take")
-	b.post(at + "/zips")
+	b.Post(at + "/zips")
 	if top, _ := files.List(t.Context(), "/"); len(top) != 1 {
 		t.Errorf("the zips were removed, and there is %v", top)
 	}
-	b.post(at + "/stop")
+	b.Post(at + "/stop")
 	waitForImportPage(t, b, at, "Brought in from Google Takeout 2026-03-04", "/undo/"+id)
 	waitForImportPage(t, b, at+"/undo/"+id, "Remove these photos again?")
-	b.post(at + "/undo/" + id)
+	b.Post(at + "/undo/" + id)
 	waitForImportPage(t, b, at, "It is undone.", "30 were removed.")
-	if page, _ := b.get(at); strings.Contains(page, "It is undone.") {
+	if page, _ := b.Get(at); strings.Contains(page, "It is undone.") {
 		t.Error("the page stays on a result that was seen")
 	}
 }
@@ -110,9 +110,9 @@ func TestPhotoImport_UploadsZipAndCollapsesOldResult(t *testing.T) {
 		t.Errorf("%d folders are offered", n)
 	}
 	zip := importertest.Zip(map[string][]byte{"a.jpg": importertest.FakeJPEG(1, 100, importertest.ZipModTime())})
-	page, _ = b.upload(textBetween(page, `class="upload add" method="post" action="`, `"`), "files", "Rome.zip", string(zip))
-	b.post(at+"/look", "from", textBetween(page, `<button name="from" value="`, `"`))
-	b.post(at+"/yes", "id", textBetween(waitForImportPage(t, b, at, "1 photo of 2026"), `name="id" value="`, `"`))
+	page, _ = b.Upload(textBetween(page, `class="upload add" method="post" action="`, `"`), "files", "Rome.zip", string(zip))
+	b.Post(at+"/look", "from", textBetween(page, `<button name="from" value="`, `"`))
+	b.Post(at+"/yes", "id", textBetween(waitForImportPage(t, b, at, "1 photo of 2026"), `name="id" value="`, `"`))
 	waitForImportPage(t, b, at, "All your photos are here.")
 	waitForImportPage(t, b, at, "All your photos are here.")
 	w.now = func() time.Time { return time.Now().Add(11 * time.Minute) }
@@ -127,23 +127,23 @@ func TestPhotoImport_DiskIsKeeperOnlyUnlessLent(t *testing.T) {
 	ben, _ := w.Account("ben")
 	friend := w.newLoggedInBrowser("ben")
 	waitForImportPage(t, keeper, at, "HOLIDAY", "cannot read disks of the kind APFS")
-	friend.post(at+"/lend", "disk", "s", "to", string(ben.ID))
-	if page, _ := friend.post(at+"/look", "disk", "s"); strings.Contains(page, "HOLIDAY") || !strings.Contains(page, "not lent to you") {
+	friend.Post(at+"/lend", "disk", "s", "to", string(ben.ID))
+	if page, _ := friend.Post(at+"/look", "disk", "s"); strings.Contains(page, "HOLIDAY") || !strings.Contains(page, "not lent to you") {
 		t.Fatalf("a friend sees:\n%s", page)
 	}
-	keeper.post(at+"/lend", "disk", "s", "to", string(ben.ID))
-	friend.post(at+"/look", "disk", "s")
+	keeper.Post(at+"/lend", "disk", "s", "to", string(ben.ID))
+	friend.Post(at+"/look", "disk", "s")
 	page := waitForImportPage(t, friend, at, "1 photo of 2026", "DCIM/<i>.jpg: The file is empty.")
 	id := textBetween(page, `name="id" value="`, `"`)
-	if _, code := keeper.get(at + "/undo/" + id); code != http.StatusNotFound || strings.Contains(page, "<i>") {
+	if _, code := keeper.Get(at + "/undo/" + id); code != http.StatusNotFound || strings.Contains(page, "<i>") {
 		t.Errorf("another's import answers %d, or a name is markup", code)
 	}
-	keeper.post(at+"/lend", "disk", "s")
-	if page, _ := friend.post(at+"/yes", "id", id); !strings.Contains(page, "not lent to you") {
+	keeper.Post(at+"/lend", "disk", "s")
+	if page, _ := friend.Post(at+"/yes", "id", id); !strings.Contains(page, "not lent to you") {
 		t.Fatalf("after the loan:\n%s", page)
 	}
-	keeper.post(at+"/lend", "disk", "s", "to", string(ben.ID))
-	friend.post(at+"/yes", "id", id)
+	keeper.Post(at+"/lend", "disk", "s", "to", string(ben.ID))
+	friend.Post(at+"/yes", "id", id)
 	waitForImportPage(t, friend, at, "All that could be read is here.", "You may unplug the disk.", "not everything could be brought in")
 }
 
@@ -157,12 +157,12 @@ func TestPhotoImport_IncompleteTakeoutWarnsAndKeepsZips(t *testing.T) {
 		if _, err := files.Put(t.Context(), zip, bytes.NewReader(importertest.Zip(map[string][]byte{name: content})), space.PutOptions{}); err != nil {
 			t.Fatal(err)
 		}
-		b.post(at+"/look", "from", zip)
-		b.post(at+"/yes", "id", textBetween(waitForImportPage(t, b, at, texts...), `name="id" value="`, `"`))
+		b.Post(at+"/look", "from", zip)
+		b.Post(at+"/yes", "id", textBetween(waitForImportPage(t, b, at, texts...), `name="id" value="`, `"`))
 	}
 	add(part+"002.zip", photo, importertest.FakeJPEG(1, 100, time.Time{}), "Part 001 of the export is missing.", "One does not say when")
 	page := waitForImportPage(t, b, at, "but something is missing", "Part 001", "no second house yet")
-	b.post(at + "/zips")
+	b.Post(at + "/zips")
 	if _, err := files.Stat(t.Context(), part+"002.zip"); err != nil || strings.Contains(page, "/zips") || strings.Contains(page, "A second house gets") {
 		t.Fatalf("the zip: %v; the page:\n%s", err, textBetween(page, "<main", "</main>"))
 	}

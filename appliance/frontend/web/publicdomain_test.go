@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/web/webtest"
 	"redhen/appliance/i18n"
 	"redhen/appliance/public/domain"
 )
@@ -43,19 +44,19 @@ func (n *fakePublicDomain) SetServeVisitors(on bool) error { n.visitorsDisabled 
 
 func TestPublicDomain_SetChangeAndRemove(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	body, _ := b.get("/circle")
-	assertContains(t, body, `href="/circle/name"`, "A name in the world")
-	body, _ = b.get("/circle/name")
-	assertContains(t, body, "opens from everywhere", "A free name", "By hand")
-	body, _ = b.get("/circle/name?way=desec")
-	assertContains(t, body, "Token management", `type="password" value=""`)
+	body, _ := b.Get("/circle")
+	webtest.AssertContains(t, body, `href="/circle/name"`, "A name in the world")
+	body, _ = b.Get("/circle/name")
+	webtest.AssertContains(t, body, "opens from everywhere", "A free name", "By hand")
+	body, _ = b.Get("/circle/name?way=desec")
+	webtest.AssertContains(t, body, "Token management", `type="password" value=""`)
 	for _, c := range []struct{ token, password, want string }{
 		{"", testPassword, "Please paste the token."},
 		{"right", "", "Please type a password."},
 		{"right", "wrong horse", "That is not your password."},
 		{"wrong", testPassword, "domain."},
 	} {
-		body, code := b.post("/circle/name", "way", "desec", "domain", "hens.dedyn.io", "token", c.token, "password", c.password)
+		body, code := b.Post("/circle/name", "way", "desec", "domain", "hens.dedyn.io", "token", c.token, "password", c.password)
 		if code != http.StatusUnprocessableEntity || !strings.Contains(body, c.want) || w.publicDomain.settings != nil {
 			t.Errorf("%+v: %d %s", c, code, body)
 		}
@@ -63,30 +64,30 @@ func TestPublicDomain_SetChangeAndRemove(t *testing.T) {
 			t.Error("the token is shown again")
 		}
 	}
-	body, _ = b.post("/circle/name", "way", "desec", "domain", "hens.dedyn.io", "token", "right", "password", testPassword)
-	assertContains(t, body, "The circle is called hens.dedyn.io now.", `href="https://mill-lane.hens.dedyn.io/"`, "holds until 30 January 2027", "Mabel serves visitors.")
+	body, _ = b.Post("/circle/name", "way", "desec", "domain", "hens.dedyn.io", "token", "right", "password", testPassword)
+	webtest.AssertContains(t, body, "The circle is called hens.dedyn.io now.", `href="https://mill-lane.hens.dedyn.io/"`, "holds until 30 January 2027", "Mabel serves visitors.")
 	if got := *w.publicDomain.settings; got.Token != "right" || got.Provider != domain.ProviderDeSEC {
 		t.Errorf("%+v", got)
 	}
-	body, _ = b.get("/circle")
-	assertContains(t, body, "<strong>hens.dedyn.io</strong>")
-	body, _ = b.get("/me")
-	assertContains(t, body, `href="https://hens.dedyn.io/passkey"`)
-	body, _ = b.post("/circle/name/visitors", "serve", "no")
-	if assertContains(t, body, "Mabel serves no visitors any more."); !w.publicDomain.visitorsDisabled {
+	body, _ = b.Get("/circle")
+	webtest.AssertContains(t, body, "<strong>hens.dedyn.io</strong>")
+	body, _ = b.Get("/me")
+	webtest.AssertContains(t, body, `href="https://hens.dedyn.io/passkey"`)
+	body, _ = b.Post("/circle/name/visitors", "serve", "no")
+	if webtest.AssertContains(t, body, "Mabel serves no visitors any more."); !w.publicDomain.visitorsDisabled {
 		t.Error("it serves visitors")
 	}
-	body, _ = b.post("/circle/name", "way", "rfc2136", "domain", "hens.example.org", "server", "ns.example.org", "key-name", "k", "key", "a2V5", "zone", "example.org", "token", "x", "password", testPassword)
-	if assertContains(t, body, "The circle is called hens.example.org now."); !reflect.DeepEqual(*w.publicDomain.settings, domain.Settings{
+	body, _ = b.Post("/circle/name", "way", "rfc2136", "domain", "hens.example.org", "server", "ns.example.org", "key-name", "k", "key", "a2V5", "zone", "example.org", "token", "x", "password", testPassword)
+	if webtest.AssertContains(t, body, "The circle is called hens.example.org now."); !reflect.DeepEqual(*w.publicDomain.settings, domain.Settings{
 		Domain: "hens.example.org", Provider: "rfc2136", NameServer: "ns.example.org", TSIGKeyName: "k", TSIGSecret: "a2V5", Zone: "example.org"}) {
 		t.Errorf("%+v", *w.publicDomain.settings)
 	}
-	body, _ = b.post("/circle/name/forget", "password", "wrong horse")
-	if assertContains(t, body, "That is not your password."); w.publicDomain.settings == nil {
+	body, _ = b.Post("/circle/name/forget", "password", "wrong horse")
+	if webtest.AssertContains(t, body, "That is not your password."); w.publicDomain.settings == nil {
 		t.Error("forgotten without the password")
 	}
-	body, _ = b.post("/circle/name/forget", "password", testPassword)
-	if assertContains(t, body, "no name in the world any more"); w.publicDomain.settings != nil {
+	body, _ = b.Post("/circle/name/forget", "password", testPassword)
+	if webtest.AssertContains(t, body, "no name in the world any more"); w.publicDomain.settings != nil {
 		t.Error("not forgotten")
 	}
 }
@@ -95,17 +96,17 @@ func TestPublicDomain_SetChangeAndRemove(t *testing.T) {
 // only the keeper of a box decides whether it serves visitors.
 func TestPublicDomain_RequiresKeeper(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	page, _ := b.post("/invite/person", "person", "Clara")
+	page, _ := b.Post("/invite/person", "person", "Clara")
 	clara := w.newBrowser()
-	clara.post(extractLinkPath(t, page, "/welcome/"), "person", "Clara", "login", "clara", "password", testPassword)
+	clara.Post(extractLinkPath(t, page, "/welcome/"), "person", "Clara", "login", "clara", "password", testPassword)
 	for _, path := range []string{"/circle/name", "/circle/name/forget"} {
-		body, _ := clara.post(path, "way", "none", "domain", "hens.example.org", "password", testPassword)
-		if assertContains(t, body, "Ask somebody who keeps a box."); w.publicDomain.settings != nil {
+		body, _ := clara.Post(path, "way", "none", "domain", "hens.example.org", "password", testPassword)
+		if webtest.AssertContains(t, body, "Ask somebody who keeps a box."); w.publicDomain.settings != nil {
 			t.Error("she set it")
 		}
 	}
-	body, _ := w.newLoggedInBrowser("ben").post("/circle/name/visitors", "serve", "no")
-	if assertContains(t, body, "This is somebody else’s box."); w.publicDomain.visitorsDisabled {
+	body, _ := w.newLoggedInBrowser("ben").Post("/circle/name/visitors", "serve", "no")
+	if webtest.AssertContains(t, body, "This is somebody else’s box."); w.publicDomain.visitorsDisabled {
 		t.Error("he switched it off")
 	}
 }

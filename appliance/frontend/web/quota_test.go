@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/web/webtest"
 )
 
 // checkFitsTerabyte is a free space check that rejects any size above one terabyte.
@@ -21,7 +22,7 @@ func checkFitsTerabyte(_ context.Context, size int64) error {
 
 func TestUpload_RejectedEarlyWithoutFreeSpace(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	if a, code := b.post("/upload/ada/film?size=2000000000000"); code != http.StatusInsufficientStorage || strings.Contains(a, `"again"`) {
+	if a, code := b.Post("/upload/ada/film?size=2000000000000"); code != http.StatusInsufficientStorage || strings.Contains(a, `"again"`) {
 		t.Errorf("in pieces: %d %+v", code, a)
 	}
 	fs := space.New(space.Config{Store: w.spaceStore("ada"), CheckFreeSpace: checkFitsTerabyte})
@@ -32,27 +33,27 @@ func TestUpload_RejectedEarlyWithoutFreeSpace(t *testing.T) {
 	}
 	r := httptest.NewRequest("POST", "/files/ada?do=upload", nil)
 	r.Header.Set("Content-Type", "multipart/form-data; boundary=x")
-	r.Header.Set("Origin", "http://"+b.host)
+	r.Header.Set("Origin", "http://"+b.Host)
 	r.ContentLength = 2e12
-	assertContains(t, b.readBody(b.do(r)), "There is no room left for this.")
+	webtest.AssertContains(t, b.ReadBody(b.Do(r)), "There is no room left for this.")
 }
 
 func TestBoxSettings_WarnAboutLastCopy(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
-	body, _ := b.get("/box")
-	assertContains(t, body, "Without your box, only Oak Street would keep these files.")
-	body, _ = b.post("/box", "given", "")
-	assertContains(t, body, "Only Oak Street keeps the files of Ben", "Mill Lane refuses", "Tick them again")
-	body, _ = b.get("/box")
-	assertContains(t, body, "Only Oak Street keeps these files.")
+	body, _ := b.Get("/box")
+	webtest.AssertContains(t, body, "Without your box, only Oak Street would keep these files.")
+	body, _ = b.Post("/box", "given", "")
+	webtest.AssertContains(t, body, "Only Oak Street keeps the files of Ben", "Mill Lane refuses", "Tick them again")
+	body, _ = b.Get("/box")
+	webtest.AssertContains(t, body, "Only Oak Street keeps these files.")
 }
 
 func TestQuota_StoredButUnconfirmedAtLevelOne(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	b.post("/box", "hold", "ben", "given", "2", "confirm", "yes")
-	body, _ := b.post("/box/room")
-	assertContains(t, body, "That waits until")
+	b.Post("/box", "hold", "ben", "given", "2", "confirm", "yes")
+	body, _ := b.Post("/box/room")
+	webtest.AssertContains(t, body, "That waits until")
 	if settings, err := w.BoxSettings(); err != nil || settings.CircleQuota != 2e9 || settings.IsQuotaConfirmed {
 		t.Errorf("%+v, %v", settings, err)
 	}

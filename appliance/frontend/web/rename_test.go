@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"redhen/appliance/frontend/web/webtest"
 	"redhen/provision/p2p/localname"
 )
 
@@ -14,29 +15,29 @@ import (
 // next to its field.
 func TestRename_ValidatesAndAppliesNames(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	body, _ := b.get("/box")
-	assertContains(t, body, `name="house" type="text" value="Mill Lane"`, `name="box" type="text" value="Mabel"`)
+	body, _ := b.Get("/box")
+	webtest.AssertContains(t, body, `name="house" type="text" value="Mill Lane"`, `name="box" type="text" value="Mabel"`)
 	for _, c := range []struct{ house, box, field, want string }{
 		{"", "Mabel", "house", "Please give this house a name."},
 		{"oak street", "Mabel", "house", "That name is taken"},
 		{"Mill Road", "Olive", "box", "That name is taken"},
 		{strings.Repeat("long", 20), "Mabel", "house", "Please use a shorter name"},
 	} {
-		body, code := b.post("/box/names", "house", c.house, "box", c.box)
+		body, code := b.Post("/box/names", "house", c.house, "box", c.box)
 		if message := regexp.MustCompile(`id="e-` + c.field + `">([^<]*)`).FindStringSubmatch(body); code != http.StatusUnprocessableEntity || message == nil || !strings.HasPrefix(message[1], c.want) {
 			t.Errorf("%+v: %d, %q", c, code, message)
 		}
 	}
-	if body, _ = w.newLoggedInBrowser("ben").post("/box/names", "house", "Ben’s"); !strings.Contains(body, "somebody else’s box") {
+	if body, _ = w.newLoggedInBrowser("ben").Post("/box/names", "house", "Ben’s"); !strings.Contains(body, "somebody else’s box") {
 		t.Errorf("another keeper: %s", body)
 	}
 	if now := w.newPageRequest("GET", "/").LocalBoxNames(); now.House != "Mill Lane" || now.Box != "Mabel" {
 		t.Errorf("a mistake changed it: %+v", now)
 	}
-	body, _ = b.post("/box/names", "house", "Mill Road", "box", "")
-	assertContains(t, body, "This is the box Mill Road at Mill Road now.", `name="house" type="text" value="Mill Road"`, `name="box" type="text" value=""`)
-	body, _ = b.get("/circle")
-	assertContains(t, body, "Mill Road")
+	body, _ = b.Post("/box/names", "house", "Mill Road", "box", "")
+	webtest.AssertContains(t, body, "This is the box Mill Road at Mill Road now.", `name="house" type="text" value="Mill Road"`, `name="box" type="text" value=""`)
+	body, _ = b.Get("/circle")
+	webtest.AssertContains(t, body, "Mill Road")
 	if now, _, _ := strings.Cut(body, `id="diary"`); strings.Contains(now, "Mill Lane") {
 		t.Error("the circle’s page has the old name")
 	}
@@ -55,20 +56,20 @@ func TestRename_LinksBrowserToNewHostName(t *testing.T) {
 	})
 	w.createCircle()
 	b := w.newBrowser()
-	b.host = "mabel.local"
-	b.post("/login", "login", "ada", "password", testPassword)
-	body, code := b.post("/box/names", "house", "Mill Lane", "box", "Gerda")
-	assertContains(t, body, "This is the box Gerda at Mill Lane now.", "http://gerda.local/ from now on")
+	b.Host = "mabel.local"
+	b.Post("/login", "login", "ada", "password", testPassword)
+	body, code := b.Post("/box/names", "house", "Mill Lane", "box", "Gerda")
+	webtest.AssertContains(t, body, "This is the box Gerda at Mill Lane now.", "http://gerda.local/ from now on")
 	link := regexp.MustCompile(`href="http://gerda\.local(/arrive/[A-Z0-9]+)"`).FindStringSubmatch(body)
 	if code != http.StatusOK || link == nil {
 		t.Fatalf("%d, no way to the new address: %s", code, body)
 	}
-	if body, code = b.get("/box"); code != http.StatusOK || !strings.Contains(body, "<h1>Gerda</h1>") {
+	if body, code = b.Get("/box"); code != http.StatusOK || !strings.Contains(body, "<h1>Gerda</h1>") {
 		t.Errorf("the old address answers %d", code)
 	}
 	phone := w.newBrowser()
-	phone.host, phone.remoteAddr = "gerda.local", homeClientAddr
-	phone.get(link[1])
-	body, _ = phone.get("/box")
-	assertContains(t, body, "<h1>Gerda</h1>")
+	phone.Host, phone.RemoteAddr = "gerda.local", webtest.HomeClientAddr
+	phone.Get(link[1])
+	body, _ = phone.Get("/box")
+	webtest.AssertContains(t, body, "<h1>Gerda</h1>")
 }

@@ -3,52 +3,54 @@ package web
 import (
 	"strings"
 	"testing"
+
+	"redhen/appliance/frontend/web/webtest"
 )
 
 // TestInviteUser_DetectsDuplicateName checks that a user who has an account or an invitation does
 // not get a second one by mistake. A different user with the same name can still be invited.
 func TestInviteUser_DetectsDuplicateName(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	body, _ := b.post("/invite/person", "person", "Clara Müller-Höß")
+	body, _ := b.Post("/invite/person", "person", "Clara Müller-Höß")
 	path := extractLinkPath(t, body, "/welcome/")
 
-	body, _ = b.post("/invite/person", "person", "clara mueller")
-	assertContains(t, body, "Clara Müller-Höß is invited already, until ", "Make it anew")
-	body, _ = b.post("/invite/person", "person", "Clara Müller-Höß", "instead", textBetween(body, `name="instead" value="`, `"`))
+	body, _ = b.Post("/invite/person", "person", "clara mueller")
+	webtest.AssertContains(t, body, "Clara Müller-Höß is invited already, until ", "Make it anew")
+	body, _ = b.Post("/invite/person", "person", "Clara Müller-Höß", "instead", textBetween(body, `name="instead" value="`, `"`))
 	again := extractLinkPath(t, body, "/welcome/")
-	if _, code := w.newBrowser().get(path); code != 410 {
+	if _, code := w.newBrowser().Get(path); code != 410 {
 		t.Errorf("the first invitation holds still: %d", code)
 	}
-	w.newBrowser().post(again, "person", "Clara Müller-Höß", "login", "cm", "password", testPassword)
+	w.newBrowser().Post(again, "person", "Clara Müller-Höß", "login", "cm", "password", testPassword)
 
-	body, _ = b.post("/invite/person", "person", "Clara Müller-Höß")
-	assertContains(t, body, "Clara Müller-Höß has an account, since ", "Did they forget their password?", `href="/circle/help?who=cm"`)
+	body, _ = b.Post("/invite/person", "person", "Clara Müller-Höß")
+	webtest.AssertContains(t, body, "Clara Müller-Höß has an account, since ", "Did they forget their password?", `href="/circle/help?who=cm"`)
 	if open, err := w.Invitations(); err != nil || len(open) != 0 {
 		t.Fatalf("%d invitations, %v", len(open), err)
 	}
-	body, _ = b.post("/invite/person", "person", "Ada Brown", "another", "Clara Müller-Höß")
-	assertContains(t, body, "That is you.")
-	body, _ = b.post("/invite/person", "person", "Clara Müller-Höß", "another", "Clara Müller-Höß")
-	w.newBrowser().post(extractLinkPath(t, body, "/welcome/"), "person", "Clara Müller-Höß", "login", "clara2", "password", testPassword)
+	body, _ = b.Post("/invite/person", "person", "Ada Brown", "another", "Clara Müller-Höß")
+	webtest.AssertContains(t, body, "That is you.")
+	body, _ = b.Post("/invite/person", "person", "Clara Müller-Höß", "another", "Clara Müller-Höß")
+	w.newBrowser().Post(extractLinkPath(t, body, "/welcome/"), "person", "Clara Müller-Höß", "login", "clara2", "password", testPassword)
 
-	body, _ = b.get("/circle")
-	assertContains(t, body, "Clara Müller-Höß (cm)", "Clara Müller-Höß (clara2)", "<strong>Ada Brown</strong>")
+	body, _ = b.Get("/circle")
+	webtest.AssertContains(t, body, "Clara Müller-Höß (cm)", "Clara Müller-Höß (clara2)", "<strong>Ada Brown</strong>")
 	for _, page := range []string{"help", "end"} {
-		body, _ = b.get("/circle/" + page + "?who=clara2")
-		assertContains(t, body, "Clara Müller-Höß (clara2)</h1>")
+		body, _ = b.Get("/circle/" + page + "?who=clara2")
+		webtest.AssertContains(t, body, "Clara Müller-Höß (clara2)</h1>")
 	}
-	body, _ = b.get("/box")
-	assertContains(t, body, "Clara Müller-Höß (clara2)")
-	body, _ = b.post("/circle/help", "who", "cm", "password", testPassword)
-	body, _ = w.newLoggedInBrowser("clara2").get(extractLinkPath(t, body, "/reset/"))
-	assertContains(t, body, "This is for Clara Müller-Höß, and Clara Müller-Höß (clara2) is logged in here.")
+	body, _ = b.Get("/box")
+	webtest.AssertContains(t, body, "Clara Müller-Höß (clara2)")
+	body, _ = b.Post("/circle/help", "who", "cm", "password", testPassword)
+	body, _ = w.newLoggedInBrowser("clara2").Get(extractLinkPath(t, body, "/reset/"))
+	webtest.AssertContains(t, body, "This is for Clara Müller-Höß, and Clara Müller-Höß (clara2) is logged in here.")
 	second := w.newBrowser()
-	body, _ = second.post("/login", "login", "Clara", "password", testPassword)
-	if assertContains(t, body, "always works", "do not belong together"); strings.Contains(body, "clara2") {
+	body, _ = second.Post("/login", "login", "Clara", "password", testPassword)
+	if webtest.AssertContains(t, body, "always works", "do not belong together"); strings.Contains(body, "clara2") {
 		t.Error("a stranger reads login names")
 	}
-	if _, code := second.post("/login", "login", "clara2", "password", testPassword); code != 200 || second.path != "/" {
-		t.Errorf("the login name leads to %s, %d", second.path, code)
+	if _, code := second.Post("/login", "login", "clara2", "password", testPassword); code != 200 || second.Path != "/" {
+		t.Errorf("the login name leads to %s, %d", second.Path, code)
 	}
 }
 
@@ -57,15 +59,15 @@ func TestInviteUser_DetectsDuplicateName(t *testing.T) {
 func TestPasswordReset_WarnsAboutLastSigningKeeper(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
-	body, _ := b.get("/circle/help?who=ben")
-	assertContains(t, body, "another keeper can still say so.")
+	body, _ := b.Get("/circle/help?who=ben")
+	webtest.AssertContains(t, body, "another keeper can still say so.")
 	if err := w.ResetPassword(t.Context(), "ada", "quite another one"); err != nil {
 		t.Fatal(err)
 	}
 	b = w.newBrowser()
-	b.post("/login", "login", "ada", "password", "quite another one ") // with the trailing space that a phone keyboard adds
-	body, _ = b.get("/circle/help?who=ben")
-	assertContains(t, body, "nobody else has it now.")
+	b.Post("/login", "login", "ada", "password", "quite another one ") // with the trailing space that a phone keyboard adds
+	body, _ = b.Get("/circle/help?who=ben")
+	webtest.AssertContains(t, body, "nobody else has it now.")
 	if strings.Contains(body, "another keeper can still say so") {
 		t.Error("a keeper without a key is promised")
 	}
@@ -76,6 +78,6 @@ func TestPasswordReset_WarnsAboutLastSigningKeeper(t *testing.T) {
 func TestJoinDecision_ReportsAlreadyJoined(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
-	body, _ := b.post("/invite/box/answer", "which", string(testBoxKey(2).BoxID()), "say", "yes")
-	assertContains(t, body, "Olive is in already.")
+	body, _ := b.Post("/invite/box/answer", "which", string(testBoxKey(2).BoxID()), "say", "yes")
+	webtest.AssertContains(t, body, "Olive is in already.")
 }

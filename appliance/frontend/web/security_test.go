@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"redhen/appliance/account"
+	"redhen/appliance/frontend/web/webtest"
 	"redhen/provision/qr"
 )
 
@@ -21,11 +22,11 @@ import (
 // its sessions, its login codes and its unfinished uploads.
 func TestRemoveAccount_InvalidatesSessionsAndCodes(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	body, _ := b.post("/invite/person", "person", "Clara")
+	body, _ := b.Post("/invite/person", "person", "Clara")
 	clara := w.newBrowser()
-	clara.post(extractLinkPath(t, body, "/welcome/"), "person", "Clara", "login", "clara", "password", testPassword)
+	clara.Post(extractLinkPath(t, body, "/welcome/"), "person", "Clara", "login", "clara", "password", testPassword)
 	code := func() string {
-		body, _ := clara.post("/me/another")
+		body, _ := clara.Post("/me/another")
 		return extractLinkPath(t, body, "/enter/")
 	}()
 	upload := clara.startChunkedUpload("/upload/clara/x.txt?size=5")
@@ -33,13 +34,13 @@ func TestRemoveAccount_InvalidatesSessionsAndCodes(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, path := range []string{"/", "/files/clara", "/get/clara/x.txt", "/zip/clara/", "/live/home", "/live/home/things", "/live/circle", "/me/card", "/me", "/uploads/" + upload} {
-		if res := clara.do(httptest.NewRequest("GET", path, nil)); res.StatusCode != http.StatusSeeOther {
+		if res := clara.Do(httptest.NewRequest("GET", path, nil)); res.StatusCode != http.StatusSeeOther {
 			t.Errorf("%s: %d", path, res.StatusCode)
 		}
 	}
 	thief := w.newBrowser()
-	thief.post(code)
-	if res := thief.do(httptest.NewRequest("GET", "/me", nil)); res.StatusCode == http.StatusOK {
+	thief.Post(code)
+	if res := thief.Do(httptest.NewRequest("GET", "/me", nil)); res.StatusCode == http.StatusOK {
 		t.Error("her code still logs somebody in")
 	}
 }
@@ -51,9 +52,9 @@ func TestLogin_ThrottlesAndWarnsOfFailures(t *testing.T) {
 	w.createCircle()
 	thief := w.newBrowser()
 	for i := range 40 {
-		thief.post("/login", "login", "ada", "password", fmt.Sprint("guess number ", i))
+		thief.Post("/login", "login", "ada", "password", fmt.Sprint("guess number ", i))
 	}
-	if body, code := thief.post("/login", "login", "ada", "password", "one more guess"); code != 429 || !strings.Contains(body, "tried too often") {
+	if body, code := thief.Post("/login", "login", "ada", "password", "one more guess"); code != 429 || !strings.Contains(body, "tried too often") {
 		t.Errorf("not slowed: %d", code)
 	}
 	if stats, warn := w.server.failedLogins.takeFailures("ada"); !warn || stats.failureCount != 41 {
@@ -64,21 +65,21 @@ func TestLogin_ThrottlesAndWarnsOfFailures(t *testing.T) {
 	}
 	w.server.failedLogins.recordFailure("ada", account.ErrHasherBusy) // not counted, because it says nothing about the password
 	own := w.newBrowser()
-	own.cookies = map[string]string{}
+	own.Cookies = map[string]string{}
 	login := func(from string) *http.Response {
 		r := httptest.NewRequest("POST", "/login", strings.NewReader("login=ben&password=three+brown+hens"))
 		r.RemoteAddr = from
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-		r.Header.Set("Origin", "http://"+own.host)
-		return own.do(r)
+		r.Header.Set("Origin", "http://"+own.Host)
+		return own.Do(r)
 	}
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	for range 7 {
 		w.server.failedLogins.recordFailure("ben", account.ErrWrongCredentials)
 	}
 	res := login("192.168.1.77:4711")
-	body, _ := own.get(res.Header.Get("Location"))
-	assertContains(t, body, "Somebody typed a wrong password for you 7 times", "Nobody got in.")
+	body, _ := own.Get(res.Header.Get("Location"))
+	webtest.AssertContains(t, body, "Somebody typed a wrong password for you 7 times", "Nobody got in.")
 	if _, warn := w.server.failedLogins.takeFailures("ben"); warn {
 		t.Error("he is told twice")
 	}
@@ -99,16 +100,16 @@ func TestFiles_NeverDecompressZipBomb(t *testing.T) {
 	if err := z.Close(); err != nil {
 		t.Fatal(err)
 	}
-	b.upload("/files/ada?do=upload", "files", "bomb.zip", bomb.String(), "bomb.txt", bomb.String(), "bomb.png", bomb.String())
+	b.Upload("/files/ada?do=upload", "files", "bomb.zip", bomb.String(), "bomb.txt", bomb.String(), "bomb.png", bomb.String())
 	for _, path := range []string{"/files/ada/bomb.zip", "/files/ada/bomb.txt", "/files/ada/bomb.png"} {
-		if body, code := b.get(path); code != http.StatusOK || len(body) > 200<<10 {
+		if body, code := b.Get(path); code != http.StatusOK || len(body) > 200<<10 {
 			t.Errorf("%s: %d, %d bytes", path, code, len(body))
 		}
 	}
-	if got := b.readBody(b.do(httptest.NewRequest("GET", "/get/ada/bomb.zip", nil))); got != bomb.String() {
+	if got := b.ReadBody(b.Do(httptest.NewRequest("GET", "/get/ada/bomb.zip", nil))); got != bomb.String() {
 		t.Error("it is not what was stored")
 	}
-	res := b.do(httptest.NewRequest("GET", "/get/ada/bomb.zip", nil))
+	res := b.Do(httptest.NewRequest("GET", "/get/ada/bomb.zip", nil))
 	if res.Header.Get("Content-Encoding") != "" || !strings.HasPrefix(res.Header.Get("Content-Disposition"), "attachment") {
 		t.Errorf("%v", res.Header)
 	}
@@ -122,14 +123,14 @@ func (zeroReader) Read(b []byte) (int, error) { clear(b); return len(b), nil }
 // resources.
 func TestPages_ForbidFramingAndForeignResources(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
-	b.upload("/files/ada?do=upload", "files", "hens.txt", "red hens")
+	b.Upload("/files/ada?do=upload", "files", "hens.txt", "red hens")
 	for _, path := range []string{"/", "/files/ada", "/files/ada?pick", "/files/ada/hens.txt", "/circle", "/me", "/box", "/invite/box", "/invite/person", "/removed/ada", "/forgot", "/nothing"} {
-		res := b.do(httptest.NewRequest("GET", path, nil))
+		res := b.Do(httptest.NewRequest("GET", path, nil))
 		policy := res.Header.Get("Content-Security-Policy")
 		if !strings.Contains(policy, "frame-ancestors 'none'") || !strings.Contains(policy, "default-src 'none'") || res.Header.Get("X-Frame-Options") != "DENY" {
 			t.Errorf("%s: %v", path, res.Header)
 		}
-		body := b.readBody(res)
+		body := b.ReadBody(res)
 		for _, bad := range []string{` style="`, ` onclick=`, "<style", "<script>", `src="http`, "javascript:"} {
 			if strings.Contains(body, bad) {
 				t.Errorf("%s has %q in place", path, bad)
@@ -144,21 +145,21 @@ func TestPages_ForbidFramingAndForeignResources(t *testing.T) {
 func TestSessionCookie_IsBoundToHost(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	statusAt := func(host string) int {
-		b.host = host
-		return b.do(httptest.NewRequest("GET", "/me", nil)).StatusCode
+		b.Host = host
+		return b.Do(httptest.NewRequest("GET", "/me", nil)).StatusCode
 	}
-	home := b.host
+	home := b.Host
 	for host, want := range map[string]int{home: 200, home + ":8080": 200, "mill-lane.local": 303, "192.168.1.21": 303, "localhost": 303, "redhen.local": 303} {
 		if got := statusAt(host); got != want {
 			t.Errorf("%s: %d, want %d", host, got, want)
 		}
 	}
-	b.host = home
+	b.Host = home
 	plain, _, err := b.env.accounts.Login(t.Context(), "ada", testPassword)
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.cookies[sessionCookieName] = plain // a session that is bound to no host, such as a drill's
+	b.Cookies[sessionCookieName] = plain // a session that is bound to no host, such as a drill's
 	if got := statusAt(home); got != http.StatusSeeOther {
 		t.Errorf("a session without a host: %d", got)
 	}
@@ -186,8 +187,8 @@ func TestLogin_ThrottlesTenThousandGuesses(t *testing.T) {
 		t.Errorf("%d of 10,000 guesses were looked at", hashed)
 	}
 	own := w.newBrowser()
-	body, _ := own.post("/login", "login", "ada", "password", testPassword)
-	assertContains(t, body, "Somebody typed a wrong password for you 10000 times", "Nobody got in.")
+	body, _ := own.Post("/login", "login", "ada", "password", testPassword)
+	webtest.AssertContains(t, body, "Somebody typed a wrong password for you 10000 times", "Nobody got in.")
 }
 
 // TestFiles_PreventPathTraversal checks that no encoding of a path leads out of the user's own
@@ -195,15 +196,15 @@ func TestLogin_ThrottlesTenThousandGuesses(t *testing.T) {
 func TestFiles_PreventPathTraversal(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
-	w.newLoggedInBrowser("ben").upload("/files/ben?do=upload", "files", "secret.txt", "ben's own words")
+	w.newLoggedInBrowser("ben").Upload("/files/ben?do=upload", "files", "secret.txt", "ben's own words")
 	for _, path := range []string{
 		"/get/ada/../ben/secret.txt", "/get/ada/..%2fben/secret.txt", "/get/ada/%2e%2e/ben/secret.txt", "/get/ben/secret.txt", "/get/ada/..%5c..%5cben%5csecret.txt",
 		"/get/ada//../../ben/secret.txt", "/get/ada/%00/secret.txt", "/get/..%2f..%2fetc/passwd", "/files/ben", "/zip/ben/", "/zip/ada/..%2fben", "/removed/ben",
 		"/static/..%2f..%2fwords/en/general.txt", "/live/where/ben/secret.txt", "/live/kept/ben",
 	} {
 		for range 3 {
-			res := b.do(httptest.NewRequest("GET", path, nil))
-			if body := b.readBody(res); strings.Contains(body, "ben's own words") || strings.Contains(body, "root:") || strings.Contains(body, "secret.txt is") {
+			res := b.Do(httptest.NewRequest("GET", path, nil))
+			if body := b.ReadBody(res); strings.Contains(body, "ben's own words") || strings.Contains(body, "root:") || strings.Contains(body, "secret.txt is") {
 				t.Errorf("%s: %d %s", path, res.StatusCode, body)
 			}
 			if path = res.Header.Get("Location"); res.StatusCode/100 != 3 || path == "" {
@@ -215,7 +216,7 @@ func TestFiles_PreventPathTraversal(t *testing.T) {
 		}
 	}
 	for _, name := range []string{"../x", "a/b", "..", "\x00", strings.Repeat("x", 300)} {
-		if body, _ := b.post("/files/ada?do=mkdir", "folder", name); strings.Contains(body, "is made.") {
+		if body, _ := b.Post("/files/ada?do=mkdir", "folder", name); strings.Contains(body, "is made.") {
 			t.Errorf("a folder %q", name)
 		}
 	}
@@ -236,7 +237,7 @@ func FuzzPicture(f *testing.F) {
 	f.Add([]byte("GIF89a\xff\xff\xff\xff"))
 	f.Add([]byte("\xff\xd8\xff\xe0\x00\x10JFIF"))
 	f.Fuzz(func(t *testing.T, picture []byte) {
-		if body, code := b.upload("/p/photo", "photo", "x.png", string(picture)); code >= 500 || !strings.Contains(body, "</html>") {
+		if body, code := b.Upload("/p/photo", "photo", "x.png", string(picture)); code >= 500 || !strings.Contains(body, "</html>") {
 			t.Errorf("%d: %s", code, body)
 		}
 	})
@@ -247,15 +248,15 @@ func TestLogout_RevokesCookieButKeepsBrowserTrusted(t *testing.T) {
 	now := time.Now()
 	w.now = func() time.Time { return now }
 	thief := w.newBrowser()
-	thief.cookies[sessionCookieName] = b.cookies[sessionCookieName]
-	b.post("/logout")
-	if thief.get("/files/ada"); !strings.HasPrefix(thief.path, "/login") {
-		t.Errorf("a copy of the cookie opens %s", thief.path)
+	thief.Cookies[sessionCookieName] = b.Cookies[sessionCookieName]
+	b.Post("/logout")
+	if thief.Get("/files/ada"); !strings.HasPrefix(thief.Path, "/login") {
+		t.Errorf("a copy of the cookie opens %s", thief.Path)
 	}
 	for i := range 10 {
-		w.newBrowser().post("/login", "login", "ada", "password", fmt.Sprint("guess ", i))
+		w.newBrowser().Post("/login", "login", "ada", "password", fmt.Sprint("guess ", i))
 	}
-	if _, code := b.post("/login", "login", "ada", "password", testPassword); code != http.StatusOK {
+	if _, code := b.Post("/login", "login", "ada", "password", testPassword); code != http.StatusOK {
 		t.Errorf("behind the address of a guesser: %d", code)
 	}
 }

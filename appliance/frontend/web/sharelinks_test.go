@@ -10,6 +10,7 @@ import (
 
 	"redhen/appliance/feature/album"
 	"redhen/appliance/feature/sharelink"
+	"redhen/appliance/frontend/web/webtest"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -27,10 +28,10 @@ func TestShareLinks_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
 	*w.server = *w.newServer(cfg)
 	w.admitBox(2, "Oak Street", "oak", "ben", "Ben Miller")
 	w.mustCommit(circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
-	asked, _ := b.get("/links/ask")
-	sent, _ := b.post("/links/ask", "title", "Wedding")
+	asked, _ := b.Get("/links/ask")
+	sent, _ := b.Post("/links/ask", "title", "Wedding")
 	for _, body := range []string{asked, sent} {
-		assertContains(t, body, "until this box is updated", "Oak Street", "ask Ben Miller")
+		webtest.AssertContains(t, body, "until this box is updated", "Oak Street", "ask Ben Miller")
 		if strings.Contains(body, "Make the link") {
 			t.Error("a link is offered")
 		}

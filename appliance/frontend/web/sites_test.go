@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"redhen/appliance/feature/site"
+	"redhen/appliance/frontend/web/webtest"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -16,11 +17,11 @@ func TestSites_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
 	*w.server = *w.newServer(cfg)
 	w.admitBox(2, "Oak Street", "oak", "ben", "Ben Miller")
 	w.mustCommit(circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
-	list, _ := b.get("/sites")
-	asked, _ := b.get("/sites/new")
-	sent, _ := b.post("/sites/new", "title", "Eggs", "starter", "empty")
+	list, _ := b.Get("/sites")
+	asked, _ := b.Get("/sites/new")
+	sent, _ := b.Post("/sites/new", "title", "Eggs", "starter", "empty")
 	for _, body := range []string{list, asked, sent} {
-		assertContains(t, body, "until this box is updated", "Oak Street", "ask Ben Miller")
+		webtest.AssertContains(t, body, "until this box is updated", "Oak Street", "ask Ben Miller")
 		if strings.Contains(body, `name="title"`) {
 			t.Error("a site is offered")
 		}

@@ -2,16 +2,12 @@ package web
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"log/slog"
-	"mime/multipart"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
-	"net/url"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -48,6 +44,7 @@ import (
 	"redhen/appliance/frontend/web/user/linksui"
 	"redhen/appliance/frontend/web/user/photosui"
 	"redhen/appliance/frontend/web/user/sitesui"
+	"redhen/appliance/frontend/web/webtest"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
@@ -423,127 +420,24 @@ func (w *testEnv) newPageRequest(method, path string) *page.Request {
 	return w.server.renderer.NewRequest(httptest.NewRecorder(), httptest.NewRequest(method, path, nil))
 }
 
-// homeClientAddr is the client address on the home network from which forms are sent by default.
-const homeClientAddr = "192.168.1.5:4711"
-
-// testBrowser simulates a user's browser. It stores cookies and follows redirects.
+// testBrowser is a browser together with the box that it talks to.
 type testBrowser struct {
-	t              testing.TB
-	env            *testEnv
-	host           string
-	cookies        map[string]string
-	path           string   // the path of the current page
-	remoteAddr     string   // client address for GET requests; empty means one outside the local network
-	formRemoteAddr string   // client address for forms; empty means homeClientAddr
-	referer        string   // the Referer header of forms
-	uploadFields   []string // name and value pairs that are sent along with uploaded files
+	*webtest.Browser
+	env *testEnv
 }
 
 func (env *testEnv) newBrowser() *testBrowser {
-	return &testBrowser{t: env.t, env: env, host: "192.168.1.20", cookies: map[string]string{}}
+	return &testBrowser{webtest.NewBrowser(env.t, env.server, "192.168.1.20"), env}
 }
 
 // newLoggedInBrowser returns a browser in which the given user has logged in.
 func (w *testEnv) newLoggedInBrowser(login string) *testBrowser {
 	w.t.Helper()
 	b := w.newBrowser()
-	if body, code := b.post("/login", "login", login, "password", testPassword); code != http.StatusOK {
+	if body, code := b.Post("/login", "login", login, "password", testPassword); code != http.StatusOK {
 		w.t.Fatalf("log in: %d: %s", code, body)
 	}
 	return b
-}
-
-func (b *testBrowser) do(r *http.Request) *http.Response {
-	r.Host = b.host
-	for name, value := range b.cookies {
-		r.AddCookie(&http.Cookie{Name: name, Value: value})
-	}
-	recorder := httptest.NewRecorder()
-	b.env.server.ServeHTTP(recorder, r)
-	res := recorder.Result()
-	for _, c := range res.Cookies() {
-		b.cookies[c.Name] = c.Value
-	}
-	return res
-}
-
-// get loads a page, following redirects, and returns its body and status code.
-func (b *testBrowser) get(path string) (string, int) { return b.navigate(path, false) }
-
-// navigate loads a page and follows redirects. If afterForm is set, a redirect to another host name
-// fails the test. A browser would not follow it, because form-action 'self' applies to all
-// redirects after a form (CSP Level 3 §6.4.2).
-func (b *testBrowser) navigate(path string, afterForm bool) (string, int) {
-	b.t.Helper()
-	for range 5 {
-		if u, err := url.Parse(path); err == nil && u.Host != "" {
-			if afterForm && u.Host != b.host {
-				b.t.Fatalf("a form at %s leads to %s, where no browser goes", b.host, path)
-			}
-			b.host, path = u.Host, u.RequestURI()
-		}
-		b.path = path
-		r := httptest.NewRequest("GET", path, nil)
-		if b.remoteAddr != "" {
-			r.RemoteAddr = b.remoteAddr
-		}
-		res := b.do(r)
-		if res.StatusCode != http.StatusSeeOther {
-			return b.readBody(res), res.StatusCode
-		}
-		path = res.Header.Get("Location")
-	}
-	b.t.Fatalf("%s: redirects for ever", path)
-	return "", 0
-}
-
-func (b *testBrowser) readBody(res *http.Response) string {
-	text, err := io.ReadAll(res.Body)
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	return string(text)
-}
-
-// post submits a form as a browser does, and returns the resulting page and its status code.
-func (b *testBrowser) post(path string, pairs ...string) (string, int) {
-	values := url.Values{}
-	for i := 0; i+1 < len(pairs); i += 2 {
-		values.Add(pairs[i], pairs[i+1])
-	}
-	return b.submit(path, "application/x-www-form-urlencoded", strings.NewReader(values.Encode()))
-}
-
-// upload submits files, which are given as pairs of name and content.
-func (b *testBrowser) upload(path, field string, pairs ...string) (string, int) {
-	var body bytes.Buffer
-	mw := multipart.NewWriter(&body)
-	for i := 0; i+1 < len(b.uploadFields); i += 2 {
-		mw.WriteField(b.uploadFields[i], b.uploadFields[i+1])
-	}
-	for i := 0; i+1 < len(pairs); i += 2 {
-		part, err := mw.CreateFormFile(field, pairs[i])
-		if err != nil {
-			b.t.Fatal(err)
-		}
-		io.WriteString(part, pairs[i+1])
-	}
-	mw.Close()
-	return b.submit(path, mw.FormDataContentType(), &body)
-}
-
-func (b *testBrowser) submit(path, contentType string, body io.Reader) (string, int) {
-	r := httptest.NewRequest("POST", path, body)
-	r.RemoteAddr = cmp.Or(b.formRemoteAddr, homeClientAddr)
-	r.Header.Set("Referer", b.referer)
-	r.Header.Set("Content-Type", contentType)
-	r.Header.Set("Origin", "http://"+b.host)
-	res := b.do(r)
-	if res.StatusCode == http.StatusSeeOther {
-		return b.navigate(res.Header.Get("Location"), true)
-	}
-	b.path = path
-	return b.readBody(res), res.StatusCode
 }
 
 // newSingleBoxEnv returns a circle of one box, and a browser in which its keeper Ada is logged in.

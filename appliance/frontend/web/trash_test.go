@@ -11,6 +11,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
 	"redhen/appliance/files/trash"
+	"redhen/appliance/frontend/web/webtest"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/catalog"
@@ -45,8 +46,8 @@ func (w *testEnv) mustCommit(c circlestate.Command) {
 func newEnvWithTrash(t *testing.T) (*testEnv, *testBrowser) {
 	w, b := newSingleBoxEnv(t)
 	for _, name := range []string{"egg.jpg", "hen.jpg"} {
-		b.upload("/files/ada?do=upload", "files", name, testPhotoContent)
-		b.post("/files/ada/" + name + "?do=remove")
+		b.Upload("/files/ada?do=upload", "files", name, testPhotoContent)
+		b.Post("/files/ada/" + name + "?do=remove")
 	}
 	w.mustCommit(circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
 	return w, b
@@ -60,37 +61,37 @@ func extractSeenToken(body string) string {
 
 func TestPurge_DeletesOnlyConfirmedFiles(t *testing.T) {
 	_, b := newEnvWithTrash(t)
-	list, _ := b.get("/removed/ada")
+	list, _ := b.Get("/removed/ada")
 	one := "/removed/ada/" + nodeFieldPattern.FindStringSubmatch(list)[1]
-	assertContains(t, list, one, "/removed/ada/all")
-	all, _ := b.get("/removed/ada/all")
-	assertContains(t, all, "Remove both for good?", "“egg.jpg”", "This frees about 6")
-	ask, _ := b.get(one)
-	body, _ := b.post(one, "seen", extractSeenToken(ask))
-	assertContains(t, body, "is removed for good.", "Bring back")
-	body, _ = b.post(one, "seen", extractSeenToken(ask))
-	assertContains(t, body, "not among the removed files any more")
+	webtest.AssertContains(t, list, one, "/removed/ada/all")
+	all, _ := b.Get("/removed/ada/all")
+	webtest.AssertContains(t, all, "Remove both for good?", "“egg.jpg”", "This frees about 6")
+	ask, _ := b.Get(one)
+	body, _ := b.Post(one, "seen", extractSeenToken(ask))
+	webtest.AssertContains(t, body, "is removed for good.", "Bring back")
+	body, _ = b.Post(one, "seen", extractSeenToken(ask))
+	webtest.AssertContains(t, body, "not among the removed files any more")
 
-	b.upload("/files/ada?do=upload", "files", "later.txt", "x")
-	b.post("/files/ada/later.txt?do=remove")
-	all, _ = b.post("/removed/ada/all", "seen", extractSeenToken(all))
-	assertContains(t, all, "Nothing was removed for good", "“later.txt”")
-	body, _ = b.post("/removed/ada/all", "seen", extractSeenToken(all))
-	assertContains(t, body, "2 things are removed for good.", "Nothing here can be brought back.")
+	b.Upload("/files/ada?do=upload", "files", "later.txt", "x")
+	b.Post("/files/ada/later.txt?do=remove")
+	all, _ = b.Post("/removed/ada/all", "seen", extractSeenToken(all))
+	webtest.AssertContains(t, all, "Nothing was removed for good", "“later.txt”")
+	body, _ = b.Post("/removed/ada/all", "seen", extractSeenToken(all))
+	webtest.AssertContains(t, body, "2 things are removed for good.", "Nothing here can be brought back.")
 }
 
 func TestPurge_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "oak", "ben", "Ben Miller")
 	w.mustCommit(circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
-	b.upload("/files/ada?do=upload", "files", "a.txt", "x")
-	b.post("/files/ada/a.txt?do=remove")
-	body, _ := b.post("/removed/ada/all")
-	assertContains(t, body, "until this box is updated", "Oak Street", "ask Ben Miller", "a.txt", "Bring back")
+	b.Upload("/files/ada?do=upload", "files", "a.txt", "x")
+	b.Post("/files/ada/a.txt?do=remove")
+	body, _ := b.Post("/removed/ada/all")
+	webtest.AssertContains(t, body, "until this box is updated", "Oak Street", "ask Ben Miller", "a.txt", "Bring back")
 	if strings.Contains(body, "/removed/ada/all") {
 		t.Error("it is offered")
 	}
-	if _, code := w.newLoggedInBrowser("ben").get("/removed/ada/all"); code != http.StatusNotFound {
+	if _, code := w.newLoggedInBrowser("ben").Get("/removed/ada/all"); code != http.StatusNotFound {
 		t.Errorf("somebody else: %d", code)
 	}
 }
@@ -110,9 +111,9 @@ func TestEventLog_ShowsAutoPurgedFilesOnlyToOwner(t *testing.T) {
 	w.mustCommit(circlestate.Command{LogEvent: circlestate.FileEvent{Kind: circlestate.TrashPurgedEarly, Owner: w.accountID("ben"), FileNames: []string{"films/secret.txt"}, OmittedCount: 3}.ToEvent()})
 	ben := w.newLoggedInBrowser("ben")
 	for his, hers := range map[string]string{"/circle": "/circle", "/removed/ben": "/removed/ada"} {
-		body, _ := ben.get(his)
-		assertContains(t, body, "went for good: “films/secret.txt” and 3 more.")
-		if body, _ = b.get(hers); strings.Contains(body, "secret.txt") {
+		body, _ := ben.Get(his)
+		webtest.AssertContains(t, body, "went for good: “films/secret.txt” and 3 more.")
+		if body, _ = b.Get(hers); strings.Contains(body, "secret.txt") {
 			t.Errorf("the keeper reads it at %s", hers)
 		}
 	}
@@ -127,10 +128,10 @@ func TestTrash_ShowsSizesAndIncompleteFolders(t *testing.T) {
 		}
 	}
 	write(catalog.Op{Kind: catalog.Mkdir, Name: "films"})
-	b.upload("/files/ada/films?do=upload", "files", "a.txt", "a")
-	b.upload("/files/ada/films?do=upload", "files", "b.txt", "b")
-	b.post("/files/ada/films?do=remove")
-	if body, _ := b.get("/removed/ada"); strings.Contains(body, "No longer whole") {
+	b.Upload("/files/ada/films?do=upload", "files", "a.txt", "a")
+	b.Upload("/files/ada/films?do=upload", "files", "b.txt", "b")
+	b.Post("/files/ada/films?do=remove")
+	if body, _ := b.Get("/removed/ada"); strings.Contains(body, "No longer whole") {
 		t.Error("a whole folder is said to lack files")
 	}
 	for _, p := range files.PurgeCandidates(9) {
@@ -138,8 +139,8 @@ func TestTrash_ShowsSizesAndIncompleteFolders(t *testing.T) {
 			write(catalog.Op{Kind: catalog.Purge, PurgeRefs: []catalog.TrashRef{p.Ref}})
 		}
 	}
-	body, _ := b.get("/removed/ada")
-	assertContains(t, body, "No longer whole: one of its files", i18n.English().FormatBytes(int64(len(testPhotoContent)))+" · Removed")
+	body, _ := b.Get("/removed/ada")
+	webtest.AssertContains(t, body, "No longer whole: one of its files", i18n.English().FormatBytes(int64(len(testPhotoContent)))+" · Removed")
 }
 
 func TestPurge_ListsAffectedAlbumsAndLinks(t *testing.T) {
@@ -179,12 +180,12 @@ func TestPurge_ListsAffectedAlbumsAndLinks(t *testing.T) {
 			fields = append(fields, "also", s.Name)
 		}
 	}
-	ask, _ := b.get("/removed/ada/all")
-	assertContains(t, ask, "End this link to “Summer”", "Take out of “Garden”", "what stays in an album keeps its room")
+	ask, _ := b.Get("/removed/ada/all")
+	webtest.AssertContains(t, ask, "End this link to “Summer”", "Take out of “Garden”", "what stays in an album keeps its room")
 	if n := strings.Count(ask, `name="also"`); n != 4 {
 		t.Errorf("%d offers, want three albums and a link", n)
 	}
-	b.post("/removed/ada/all", append(fields, "seen", extractSeenToken(ask))...)
+	b.Post("/removed/ada/all", append(fields, "seen", extractSeenToken(ask))...)
 	for i, a := range albums {
 		store := w.spaceStore(strings.ToLower(a.title))
 		_, err := store.Stat(t.Context(), "best.jpg")
@@ -205,21 +206,21 @@ var nodeFieldPattern = regexp.MustCompile(`name="node" value="([0-9a-f]+)"`)
 
 func TestTrash_RemoveAndUndo(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
-	b.upload("/files/ada?do=upload", "files", "a.txt", "x")
-	body, _ := b.post("/files/ada/a.txt?do=remove")
-	assertContains(t, body, "“a.txt” is removed. It can come back for 30 days.", "Undo")
-	removed, _ := b.get("/removed/ada")
-	assertContains(t, removed, "a.txt", "by Ada Brown", "Bring back")
+	b.Upload("/files/ada?do=upload", "files", "a.txt", "x")
+	body, _ := b.Post("/files/ada/a.txt?do=remove")
+	webtest.AssertContains(t, body, "“a.txt” is removed. It can come back for 30 days.", "Undo")
+	removed, _ := b.Get("/removed/ada")
+	webtest.AssertContains(t, removed, "a.txt", "by Ada Brown", "Bring back")
 	node := nodeFieldPattern.FindStringSubmatch(removed)
 	if node == nil {
 		t.Fatal("no node")
 	}
-	body, _ = b.post("/files/ada?do=undo", "node", node[1])
-	assertContains(t, body, "“a.txt” is back.")
-	if removed, _ = b.get("/removed/ada"); !strings.Contains(removed, "Nothing here can be brought back") {
+	body, _ = b.Post("/files/ada?do=undo", "node", node[1])
+	webtest.AssertContains(t, body, "“a.txt” is back.")
+	if removed, _ = b.Get("/removed/ada"); !strings.Contains(removed, "Nothing here can be brought back") {
 		t.Errorf("still removed: %s", removed)
 	}
-	if _, code := b.post("/files/ada?do=undo", "node", "zz"); code != http.StatusNotFound {
+	if _, code := b.Post("/files/ada?do=undo", "node", "zz"); code != http.StatusNotFound {
 		t.Errorf("a node of nothing: %d", code)
 	}
 }

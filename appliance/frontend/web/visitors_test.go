@@ -18,7 +18,7 @@ func TestBoxSettings_ShowVisitorBandwidth(t *testing.T) {
 		if err := limiter.WaitN(t.Context(), 1000); err != nil {
 			t.Fatal(err)
 		}
-		if body, _ := b.get("/box"); !strings.Contains(body, want) {
+		if body, _ := b.Get("/box"); !strings.Contains(body, want) {
 			t.Errorf("the page lacks %q: %s", want, textBetween(body, "Internet line", "<input"))
 		}
 	}

@@ -12,55 +12,44 @@ import (
 	"time"
 
 	"redhen/appliance/circle"
+	"redhen/appliance/frontend/web/webtest"
 	"redhen/provision/pair"
 	"redhen/provision/pair/ticket"
 	"redhen/provision/qr"
 )
 
-// assertContains reports an error for each of wants that the page does not contain.
-func assertContains(t *testing.T, body string, wants ...string) {
-	t.Helper()
-	for _, want := range wants {
-		if !strings.Contains(body, want) {
-			main := body[max(0, strings.Index(body, "<main")):]
-			main = main[:min(len(main), 1500)]
-			t.Errorf("the page lacks %q:\n%s", want, main)
-		}
-	}
-}
-
 func TestClaim_CreatesCircle(t *testing.T) {
 	w := newTestEnv(t)
 	b := w.newBrowser()
-	body, _ := b.get("/")
-	assertContains(t, body, "belongs to nobody yet")
-	body, code := b.post("/claim", "circle", "Riverside", "house", "", "person", "Ada Brown", "password", "short")
+	body, _ := b.Get("/")
+	webtest.AssertContains(t, body, "belongs to nobody yet")
+	body, code := b.Post("/claim", "circle", "Riverside", "house", "", "person", "Ada Brown", "password", "short")
 	if code != http.StatusUnprocessableEntity || strings.Contains(body, `value="short"`) {
 		t.Errorf("%d, or the password is sent back", code)
 	}
-	assertContains(t, body, "Please give this house a name.", "easy to guess", `value="Riverside"`, `aria-invalid="true"`)
-	body, _ = b.post("/claim", "circle", "Riverside", "house", "Mill\x00Lane", "person", "Ada", "password", testPassword)
-	assertContains(t, body, "without unusual characters")
-	body, code = b.post("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword)
+	webtest.AssertContains(t, body, "Please give this house a name.", "easy to guess", `value="Riverside"`, `aria-invalid="true"`)
+	body, _ = b.Post("/claim", "circle", "Riverside", "house", "Mill\x00Lane", "person", "Ada", "password", testPassword)
+	webtest.AssertContains(t, body, "without unusual characters")
+	body, code = b.Post("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword)
 	if code != http.StatusOK {
 		t.Fatalf("%d: %s", code, body)
 	}
-	assertContains(t, body, "You log in as “ada.brown”.", "All yours is here. A friend’s house makes it safe.")
-	body, _ = w.newBrowser().get("/claim")
-	assertContains(t, body, "This box is taken.")
-	body, _ = w.newBrowser().post("/claim", "circle", "Mine", "house", "H", "person", "Eve", "password", testPassword)
-	assertContains(t, body, "This box is taken.")
+	webtest.AssertContains(t, body, "You log in as “ada.brown”.", "All yours is here. A friend’s house makes it safe.")
+	body, _ = w.newBrowser().Get("/claim")
+	webtest.AssertContains(t, body, "This box is taken.")
+	body, _ = w.newBrowser().Post("/claim", "circle", "Mine", "house", "H", "person", "Eve", "password", testPassword)
+	webtest.AssertContains(t, body, "This box is taken.")
 }
 
 func TestClaim_RemoteClientNeedsCode(t *testing.T) {
 	w := newTestEnv(t)
 	b := w.newBrowser()
-	body, _ := b.get("/claim") // httptest's client address is outside the local network
-	assertContains(t, body, "Code of the box")
+	body, _ := b.Get("/claim") // httptest's client address is outside the local network
+	webtest.AssertContains(t, body, "Code of the box")
 	r := httptest.NewRequest("POST", "/claim", strings.NewReader("circle=C&house=H&person=Eve&code=guess&password=three+brown+hens"))
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	r.Header.Set("Origin", "http://"+b.host)
-	assertContains(t, b.readBody(b.do(r)), "That is not the code of this box.")
+	r.Header.Set("Origin", "http://"+b.Host)
+	webtest.AssertContains(t, b.ReadBody(b.Do(r)), "That is not the code of this box.")
 	if w.IsClaimed() {
 		t.Error("claimed without the code")
 	}
@@ -71,8 +60,8 @@ func TestClaim_RemoteClientNeedsCode(t *testing.T) {
 func TestSetupPages_ShowPrivacyNotice(t *testing.T) {
 	b := newTestEnv(t).newBrowser()
 	for _, path := range []string{"/claim", "/p"} {
-		body, _ := b.get(path)
-		assertContains(t, body, "people who keep a box of the circle could read what is stored on it.")
+		body, _ := b.Get(path)
+		webtest.AssertContains(t, body, "people who keep a box of the circle could read what is stored on it.")
 	}
 }
 
@@ -80,24 +69,24 @@ func TestLogin_AuthenticatesThrottlesAndLogsOut(t *testing.T) {
 	w := newTestEnv(t)
 	w.createCircle()
 	b := w.newBrowser()
-	body, _ := b.get("/files/ada/Garden?x=1")
-	assertContains(t, body, "Log in", `value="/files/ada/Garden?x=1"`)
-	body, code := b.post("/login", "login", "ada", "password", "not this")
-	if code != http.StatusUnprocessableEntity || len(b.cookies) != 0 {
-		t.Errorf("%d, cookies %v", code, b.cookies)
+	body, _ := b.Get("/files/ada/Garden?x=1")
+	webtest.AssertContains(t, body, "Log in", `value="/files/ada/Garden?x=1"`)
+	body, code := b.Post("/login", "login", "ada", "password", "not this")
+	if code != http.StatusUnprocessableEntity || len(b.Cookies) != 0 {
+		t.Errorf("%d, cookies %v", code, b.Cookies)
 	}
-	assertContains(t, body, "do not belong together")
-	b.post("/login", "login", " ADA ", "password", testPassword, "to", "/me")
-	if b.path != "/me" {
-		t.Errorf("led to %s", b.path)
+	webtest.AssertContains(t, body, "do not belong together")
+	b.Post("/login", "login", " ADA ", "password", testPassword, "to", "/me")
+	if b.Path != "/me" {
+		t.Errorf("led to %s", b.Path)
 	}
 	for i := range 10 {
-		body, _ = w.newBrowser().post("/login", "login", "ada", "password", fmt.Sprint("guess ", i))
+		body, _ = w.newBrowser().Post("/login", "login", "ada", "password", fmt.Sprint("guess ", i))
 	}
-	assertContains(t, body, "tried too often")
-	b.post("/logout")
-	if b.cookies[sessionCookieName] != "" || b.path != "/login" {
-		t.Errorf("still logged in, at %s", b.path)
+	webtest.AssertContains(t, body, "tried too often")
+	b.Post("/logout")
+	if b.Cookies[sessionCookieName] != "" || b.Path != "/login" {
+		t.Errorf("still logged in, at %s", b.Path)
 	}
 }
 
@@ -110,8 +99,8 @@ func TestSessionCookie_Attributes(t *testing.T) {
 	b := w.newBrowser()
 	r := httptest.NewRequest("POST", "/login", strings.NewReader("login=ada&password=three+brown+hens"))
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	r.Header.Set("Origin", "http://"+b.host)
-	c := b.do(r).Cookies()
+	r.Header.Set("Origin", "http://"+b.Host)
+	c := b.Do(r).Cookies()
 	if len(c) != 2 || !c[1].HttpOnly || !c[0].HttpOnly || c[0].SameSite != http.SameSiteLaxMode || c[0].Path != "/" || c[0].MaxAge < 3600 || !c[0].Expires.IsZero() || c[0].Domain != "" {
 		t.Errorf("cookie: %+v", c)
 	}
@@ -122,15 +111,15 @@ func TestPages_RequireSession(t *testing.T) {
 	w.createCircle()
 	for _, path := range []string{"/", "/files", "/files/ada", "/get/ada/x", "/small/ada/x", "/removed/ada", "/circle", "/invite/box", "/invite/person", "/me", "/live/home", "/live/waiting", "/circle/gone?box=Mabel"} {
 		b := w.newBrowser()
-		b.cookies[sessionCookieName] = "forged"
-		res := b.do(httptest.NewRequest("GET", path, nil))
+		b.Cookies[sessionCookieName] = "forged"
+		res := b.Do(httptest.NewRequest("GET", path, nil))
 		if got := res.Header.Get("Location"); res.StatusCode != http.StatusSeeOther || !strings.HasPrefix(got, "/login") {
 			t.Errorf("%s: %d %q", path, res.StatusCode, got)
 		}
 	}
 	for _, path := range []string{"/files/ada?do=mkdir", "/invite/box", "/invite/box/answer", "/invite/person", "/me/devices", "/me/password", "/circle/gone"} {
 		b := w.newBrowser()
-		if body, _ := b.post(path, "folder", "x", "person", "x"); !strings.Contains(body, "Name for logging in") {
+		if body, _ := b.Post(path, "folder", "x", "person", "x"); !strings.Contains(body, "Name for logging in") {
 			t.Errorf("POST %s: %s", path, body)
 		}
 	}
@@ -142,11 +131,11 @@ func TestCirclePage_ShowsBackupStatus(t *testing.T) {
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	w.admitBox(3, "Hill Farm", "Hilda", "cleo", "Cleo Dunn")
 	b := w.newLoggedInBrowser("ada")
-	body, _ := b.get("/circle")
-	assertContains(t, body, "Backed up in 3 houses.", "<svg class=\"houses\"", "Olive at Oak Street joined the circle.", "The files of Ben Carter")
+	body, _ := b.Get("/circle")
+	webtest.AssertContains(t, body, "Backed up in 3 houses.", "<svg class=\"houses\"", "Olive at Oak Street joined the circle.", "The files of Ben Carter")
 	w.offlineBoxes[testBoxKey(3).BoxID()] = true
-	body, _ = b.get("/circle")
-	assertContains(t, body, "Backed up in 2 houses.", "Hill Farm has been offline since", "Cleo Dunn, or whoever is at Hill Farm", `class="house away"`, `class="fault note"`)
+	body, _ = b.Get("/circle")
+	webtest.AssertContains(t, body, "Backed up in 2 houses.", "Hill Farm has been offline since", "Cleo Dunn, or whoever is at Hill Farm", `class="house away"`, `class="fault note"`)
 }
 
 func TestLiveHome_StreamsServerSentEvents(t *testing.T) {
@@ -156,8 +145,8 @@ func TestLiveHome_StreamsServerSentEvents(t *testing.T) {
 	ctx, end := context.WithCancel(t.Context())
 	recorder := disconnectingRecorder{httptest.NewRecorder(), end}
 	r := httptest.NewRequest("GET", "/live/home", nil).WithContext(ctx)
-	r.Host = b.host
-	r.AddCookie(&http.Cookie{Name: sessionCookieName, Value: b.cookies[sessionCookieName]})
+	r.Host = b.Host
+	r.AddCookie(&http.Cookie{Name: sessionCookieName, Value: b.Cookies[sessionCookieName]})
 	w.server.ServeHTTP(recorder, r) // returns when the client disconnects after the first event
 	if got := recorder.Header().Get("Content-Type"); got != "text/event-stream" {
 		t.Errorf("type %q", got)
@@ -168,7 +157,7 @@ func TestLiveHome_StreamsServerSentEvents(t *testing.T) {
 			t.Fatalf("not an event: %q", link)
 		}
 	}
-	assertContains(t, body, "All yours is here. A friend’s house makes it safe.")
+	webtest.AssertContains(t, body, "All yours is here. A friend’s house makes it safe.")
 	if n := w.server.renderer.OpenStreamCount(); n != 0 {
 		t.Errorf("%d pages still live", n)
 	}
@@ -209,24 +198,24 @@ func TestJoin_ShowsProgressAndRefusal(t *testing.T) {
 	go w.server.Run(t.Context())
 	b := w.newBrowser()
 	fields := []string{"house", "Oak Street", "person", "Ben", "password", testPassword}
-	body, _ := b.post("/join", append(fields, "ticket", "hello")...)
-	assertContains(t, body, "That is not an invite.")
+	body, _ := b.Post("/join", append(fields, "ticket", "hello")...)
+	webtest.AssertContains(t, body, "That is not an invite.")
 	link := newTestTicket(t, w).Link()
-	body, _ = b.post("/join", append(fields, "ticket", link[:len(link)-6])...)
-	assertContains(t, body, "mistyped")
-	b.post("/join", append(fields, "ticket", link)...)
-	if !strings.HasPrefix(b.path, "/joining?me=") {
-		t.Fatalf("at %s", b.path)
+	body, _ = b.Post("/join", append(fields, "ticket", link[:len(link)-6])...)
+	webtest.AssertContains(t, body, "mistyped")
+	b.Post("/join", append(fields, "ticket", link)...)
+	if !strings.HasPrefix(b.Path, "/joining?me=") {
+		t.Fatalf("at %s", b.Path)
 	}
 	<-release
-	body, _ = b.get("/joining")
-	assertContains(t, body, "Found Riverside. Its houses: Mill Lane, Oak Street. Your account is there", "Your friend has to say yes", "🌷", "tulip", `<noscript><p class="act"><a class="button quiet" href="">Look again</a>`)
+	body, _ = b.Get("/joining")
+	webtest.AssertContains(t, body, "Found Riverside. Its houses: Mill Lane, Oak Street. Your account is there", "Your friend has to say yes", "🌷", "tulip", `<noscript><p class="act"><a class="button quiet" href="">Look again</a>`)
 	refuse <- &pair.RefusalError{Code: pair.CodeNameTaken}
 	w.waitForJoinEnd()
-	body, _ = b.get("/joining")
-	assertContains(t, body, (&pair.RefusalError{Code: pair.CodeNameTaken}).UserMessage(), `value="Oak Street"`)
-	if b.path != "/p" || strings.Contains(body, testPassword) {
-		t.Errorf("at %s, or the password is shown", b.path)
+	body, _ = b.Get("/joining")
+	webtest.AssertContains(t, body, (&pair.RefusalError{Code: pair.CodeNameTaken}).UserMessage(), `value="Oak Street"`)
+	if b.Path != "/p" || strings.Contains(body, testPassword) {
+		t.Errorf("at %s, or the password is shown", b.Path)
 	}
 }
 
@@ -246,11 +235,11 @@ func TestJoin_ExplainsNameConflicts(t *testing.T) {
 		done := make(chan struct{})
 		go func() { w.server.Run(ctx); close(done) }()
 		b := w.newBrowser()
-		b.post("/join", "house", "Oak Street", "person", "Ben", "password", testPassword, "same", "yes", "ticket", newTestTicket(t, w).Link())
+		b.Post("/join", "house", "Oak Street", "person", "Ben", "password", testPassword, "same", "yes", "ticket", newTestTicket(t, w).Link())
 		w.waitForJoinEnd()
-		body, _ := b.get("/joining")
+		body, _ := b.Get("/joining")
 		explanation, _ := circle.Explain(joinErr)
-		assertContains(t, body, html.EscapeString(explanation.English), `value="Oak Street"`, `name="same" value="yes" checked`)
+		webtest.AssertContains(t, body, html.EscapeString(explanation.English), `value="Oak Street"`, `name="same" value="yes" checked`)
 		end()
 		<-done
 	}
@@ -274,12 +263,12 @@ func TestJoin_Succeeds(t *testing.T) {
 	w.joinFunc = func(context.Context, func(pair.JoinProgress)) error { w.createCircle(); return nil }
 	go w.server.Run(t.Context())
 	b := w.newBrowser()
-	b.post("/join", "house", "Oak Street", "person", "Ben", "password", testPassword, "ticket", newTestTicket(t, w).Text())
+	b.Post("/join", "house", "Oak Street", "person", "Ben", "password", testPassword, "ticket", newTestTicket(t, w).Text())
 	w.waitForJoinEnd()
-	body, _ := b.get("/joining")
-	assertContains(t, body, "Your box is part of the circle.", "http://192.168.1.20/login")
-	body, _ = b.post("/join", "ticket", "x")
-	assertContains(t, body, "This box is taken.")
+	body, _ := b.Get("/joining")
+	webtest.AssertContains(t, body, "Your box is part of the circle.", "http://192.168.1.20/login")
+	body, _ = b.Post("/join", "ticket", "x")
+	webtest.AssertContains(t, body, "This box is taken.")
 }
 
 func TestJoin_CanBeCancelled(t *testing.T) {
@@ -287,9 +276,9 @@ func TestJoin_CanBeCancelled(t *testing.T) {
 	w.joinFunc = func(ctx context.Context, _ func(pair.JoinProgress)) error { <-ctx.Done(); return ctx.Err() }
 	go w.server.Run(t.Context())
 	b := w.newBrowser()
-	b.post("/join", "house", "Oak Street", "person", "Ben", "password", testPassword, "ticket", newTestTicket(t, w).Text())
+	b.Post("/join", "house", "Oak Street", "person", "Ben", "password", testPassword, "ticket", newTestTicket(t, w).Text())
 	for {
-		b.post("/join/stop")
+		b.Post("/join/stop")
 		w.server.joinTracker.mu.Lock()
 		busy, change := w.server.joinTracker.isRunning, w.server.joinTracker.changed
 		w.server.joinTracker.mu.Unlock()
@@ -301,8 +290,8 @@ func TestJoin_CanBeCancelled(t *testing.T) {
 		case <-time.After(50 * time.Millisecond): // the cancellation came before the start, so cancel again
 		}
 	}
-	body, _ := b.get("/p")
-	assertContains(t, body, `value="Oak Street"`)
+	body, _ := b.Get("/p")
+	webtest.AssertContains(t, body, `value="Oak Street"`)
 	if strings.Contains(body, "That did not work") {
 		t.Error("a stop is told as a failure")
 	}
@@ -316,15 +305,15 @@ func TestJoin_ReadsTicketFromPhoto(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	body, _ := b.upload("/p/photo", "photo", "code.png", string(code.PNG(6)))
-	assertContains(t, body, tk.Text())
-	body, _ = b.upload("/p/photo", "photo", "cat.png", "no picture at all")
-	assertContains(t, body, "That is not a picture.")
+	body, _ := b.Upload("/p/photo", "photo", "code.png", string(code.PNG(6)))
+	webtest.AssertContains(t, body, tk.Text())
+	body, _ = b.Upload("/p/photo", "photo", "cat.png", "no picture at all")
+	webtest.AssertContains(t, body, "That is not a picture.")
 	other, _ := qr.Encode("http://evil.example/") // never fails: any text can be encoded
-	body, _ = b.upload("/p/photo", "photo", "other.png", string(other.PNG(6)))
-	assertContains(t, body, "That is not an invite.")
-	body, _ = b.upload("/p/photo", "photo")
-	assertContains(t, body, "Please choose a picture first.")
+	body, _ = b.Upload("/p/photo", "photo", "other.png", string(other.PNG(6)))
+	webtest.AssertContains(t, body, "That is not an invite.")
+	body, _ = b.Upload("/p/photo", "photo")
+	webtest.AssertContains(t, body, "Please choose a picture first.")
 }
 
 // TestFirstPage_FitsSizeBudget checks that the first page and everything that it loads take at most
@@ -335,7 +324,7 @@ func TestFirstPage_FitsSizeBudget(t *testing.T) {
 	home.createCircle()
 	home.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	for _, b := range []*testBrowser{unclaimed.newBrowser(), home.newLoggedInBrowser("ada")} {
-		body, _ := b.get("/")
+		body, _ := b.Get("/")
 		n := len(body) + b.referencedAssetBytes(body, map[string]bool{})
 		if n > 45<<10 {
 			t.Errorf("%d bytes", n)
@@ -353,7 +342,7 @@ func (b *testBrowser) referencedAssetBytes(text string, seen map[string]bool) (n
 		imported := strings.Contains(text, `from "./`+a[strings.LastIndex(a, "/")+1:])
 		if !seen[a] && !strings.HasSuffix(a, ".png") && (imported || strings.Contains(text, a)) {
 			seen[a] = true
-			asset := b.readBody(b.do(httptest.NewRequest("GET", a, nil)))
+			asset := b.ReadBody(b.Do(httptest.NewRequest("GET", a, nil)))
 			n += b.compressedSize(a) + b.referencedAssetBytes(asset, seen)
 		}
 	}
@@ -366,7 +355,7 @@ func TestPages_HaveOneARIAStatusRegion(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	for _, path := range []string{"/", "/files/ada", "/circle", "/circle/drill", "/box/care", "/invite/box", "/me", "/nothing"} {
-		body, _ := b.get(path)
+		body, _ := b.Get(path)
 		if n := strings.Count(body, `role="status"`); n != 1 || strings.Contains(body, "aria-live") || strings.Count(body, `role="alert"`) != 0 {
 			t.Errorf("%s: %d status lines", path, n)
 		}
@@ -384,9 +373,9 @@ func TestJoin_PhotoUploadKeepsFormValues(t *testing.T) {
 	}
 	for _, picture := range []string{string(code.PNG(6)), "no picture at all"} {
 		b := w.newBrowser()
-		b.uploadFields = []string{"house", "Oak Street", "same", "yes", "person", "Ben Carter", "login", "ben", "password", testPassword, "by", "Ada Brown", "circle", "Riverside", "at", "Mill Lane"}
-		body, _ := b.upload("/p/photo", "photo", "code.png", picture)
-		assertContains(t, body, `value="Oak Street"`, `name="same" value="yes" checked`, `value="Ben Carter"`, `value="ben"`, `name="typed-password"`, "Ada Brown invites you.")
+		b.UploadFields = []string{"house", "Oak Street", "same", "yes", "person", "Ben Carter", "login", "ben", "password", testPassword, "by", "Ada Brown", "circle", "Riverside", "at", "Mill Lane"}
+		body, _ := b.Upload("/p/photo", "photo", "code.png", picture)
+		webtest.AssertContains(t, body, `value="Oak Street"`, `name="same" value="yes" checked`, `value="Ben Carter"`, `value="ben"`, `name="typed-password"`, "Ada Brown invites you.")
 		if strings.Contains(body, testPassword) {
 			t.Error("the password is shown")
 		}
@@ -400,22 +389,22 @@ func TestJoinPage_ShowsInviterAndPreview(t *testing.T) {
 	w := newTestEnv(t)
 	link := newTestTicket(t, w).LinkWithSender(ticket.Sender{Person: "Ada Brown", Circle: "Riverside", House: "Mill Lane"})
 	b := w.newBrowser()
-	body, _ := b.get(strings.TrimPrefix(link[:strings.Index(link, "#")], "http://redhen.local"))
-	assertContains(t, body, "<h1>Ada Brown invites you.</h1>", "part of Riverside, which is at Mill Lane", `<details class="ticket" open>`)
-	body, _ = b.get("/p?by=%00%1b&circle=x&at=y")
-	assertContains(t, body, "Join your friend’s circle")
+	body, _ := b.Get(strings.TrimPrefix(link[:strings.Index(link, "#")], "http://redhen.local"))
+	webtest.AssertContains(t, body, "<h1>Ada Brown invites you.</h1>", "part of Riverside, which is at Mill Lane", `<details class="ticket" open>`)
+	body, _ = b.Get("/p?by=%00%1b&circle=x&at=y")
+	webtest.AssertContains(t, body, "Join your friend’s circle")
 	w.previewFunc = func() (pair.TicketPreview, error) {
 		return pair.TicketPreview{CircleName: "Riverside", CircleInfo: pair.CircleInfo{Houses: []pair.House{{Name: "Mill Lane"}, {Name: "Oak <Street>"}}}}, nil
 	}
-	body, _ = b.post("/p/look", "ticket", link)
-	assertContains(t, body, "It belongs to Riverside, with these houses: Mill Lane, Oak &lt;Street&gt;.")
+	body, _ = b.Post("/p/look", "ticket", link)
+	webtest.AssertContains(t, body, "It belongs to Riverside, with these houses: Mill Lane, Oak &lt;Street&gt;.")
 	w.previewFunc = func() (pair.TicketPreview, error) {
 		return pair.TicketPreview{}, &pair.RefusalError{Code: pair.CodeTicketExpired}
 	}
-	body, _ = b.post("/p/look", "ticket", link)
-	assertContains(t, body, (&pair.RefusalError{Code: pair.CodeTicketExpired}).UserMessage())
-	b.formRemoteAddr = "203.0.113.7:4711"
-	if body, code := b.post("/p/look", "ticket", link); code != http.StatusNoContent || body != "" {
+	body, _ = b.Post("/p/look", "ticket", link)
+	webtest.AssertContains(t, body, (&pair.RefusalError{Code: pair.CodeTicketExpired}).UserMessage())
+	b.FormRemoteAddr = "203.0.113.7:4711"
+	if body, code := b.Post("/p/look", "ticket", link); code != http.StatusNoContent || body != "" {
 		t.Errorf("whoever may not claim the box has it ask: %d", code)
 	}
 }
@@ -429,13 +418,13 @@ func TestJoin_RefillsFormAfterRefusal(t *testing.T) {
 	}
 	go w.server.Run(t.Context())
 	b := w.newBrowser()
-	b.remoteAddr = homeClientAddr
-	b.post("/join", "house", "Oak Street", "person", "Ben", "password", testPassword, "ticket", newTestTicket(t, w).Text())
+	b.RemoteAddr = webtest.HomeClientAddr
+	b.Post("/join", "house", "Oak Street", "person", "Ben", "password", testPassword, "ticket", newTestTicket(t, w).Text())
 	w.waitForJoinEnd()
-	body, _ := b.get(b.path)
-	assertContains(t, body, `value="Oak Street"`, `name="typed-password"`)
+	body, _ := b.Get(b.Path)
+	webtest.AssertContains(t, body, `value="Oak Street"`, `name="typed-password"`)
 	other := w.newBrowser()
-	body, _ = other.get("/joining")
+	body, _ = other.Get("/joining")
 	if strings.Contains(body, "typed-password") {
 		t.Error("somebody else gets a word for the password")
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"redhen/appliance/frontend/web/webtest"
 	"redhen/board/wifi"
 	"redhen/provision/seed"
 )
@@ -65,24 +66,24 @@ func TestWifi_ConfiguresUnclaimedBox(t *testing.T) {
 	w.server.cfg.ClaimGuard = allowAllClaimGuard{}
 	b := w.newBrowser()
 	for _, path := range []string{"/", "/claim"} {
-		body, _ := b.get(path)
-		assertContains(t, body, `href="/wifi"`)
+		body, _ := b.Get(path)
+		webtest.AssertContains(t, body, `href="/wifi"`)
 	}
-	body, _ := b.get("/wifi")
-	assertContains(t, body, "“Home” does not let the box in", "&lt;b&gt;Café&lt;/b&gt; (without a password)", "Forget “Old”", `href="/"`)
+	body, _ := b.Get("/wifi")
+	webtest.AssertContains(t, body, "“Home” does not let the box in", "&lt;b&gt;Café&lt;/b&gt; (without a password)", "Forget “Old”", `href="/"`)
 	if strings.Contains(body, "Office") || strings.Contains(body, `name="code"`) {
 		t.Error("a network that wants a user name is offered, or a code asked for")
 	}
-	body, _ = b.post("/wifi", "ssid", "Home", "wifi-password", "short")
-	assertContains(t, body, "8 to 63 characters.")
-	body, _ = b.post("/wifi", "wifi-password", "correct horse")
-	assertContains(t, body, "Please choose a Wi-Fi")
-	body, _ = b.post("/wifi", "ssid", "Home", "wifi-password", " correct horse")
-	assertContains(t, body, "joins “Home”", "half a minute")
+	body, _ = b.Post("/wifi", "ssid", "Home", "wifi-password", "short")
+	webtest.AssertContains(t, body, "8 to 63 characters.")
+	body, _ = b.Post("/wifi", "wifi-password", "correct horse")
+	webtest.AssertContains(t, body, "Please choose a Wi-Fi")
+	body, _ = b.Post("/wifi", "ssid", "Home", "wifi-password", " correct horse")
+	webtest.AssertContains(t, body, "joins “Home”", "half a minute")
 	a.onSetupHotspot = true
-	body, _ = b.post("/wifi", "ssid", "Home", "other", "Cellar", "wifi-password", "battery staple", "hidden", "yes")
-	assertContains(t, body, "leaves this network and joins “Cellar”")
-	b.post("/wifi", "forget", "Old")
+	body, _ = b.Post("/wifi", "ssid", "Home", "other", "Cellar", "wifi-password", "battery staple", "hidden", "yes")
+	webtest.AssertContains(t, body, "leaves this network and joins “Cellar”")
+	b.Post("/wifi", "forget", "Old")
 	if want := []string{"Home/ correct horse", "Cellar/battery staple/hidden"}; !slices.Equal(a.knownNetworks, want) {
 		t.Errorf("got %q, want %q", a.knownNetworks, want)
 	}
@@ -94,17 +95,17 @@ func TestWifi_ValidatesCountry(t *testing.T) {
 	w, a := newEnvWithWifi(t)
 	w.server.cfg.ClaimGuard = allowAllClaimGuard{}
 	b := w.newBrowser()
-	body, _ := b.post("/wifi", "country", " gb ")
-	assertContains(t, body, `name="country" type="text" value="GB"`)
+	body, _ := b.Post("/wifi", "country", " gb ")
+	webtest.AssertContains(t, body, `name="country" type="text" value="GB"`)
 	for _, typed := range []string{"", "Britain", "1x"} {
-		body, code := b.post("/wifi", "country", typed)
-		assertContains(t, body, "A country is two letters")
+		body, code := b.Post("/wifi", "country", typed)
+		webtest.AssertContains(t, body, "A country is two letters")
 		if code != http.StatusUnprocessableEntity || a.countryCode != "GB" {
 			t.Errorf("%q: %d, then it is in %q", typed, code, a.countryCode)
 		}
 	}
 	w.server.cfg.ClaimGuard = NewClaimPolicy("hen-and-egg", 0, nil)
-	if b.post("/wifi", "country", "DE"); a.countryCode != "GB" {
+	if b.Post("/wifi", "country", "DE"); a.countryCode != "GB" {
 		t.Error("changed without the code")
 	}
 }
@@ -115,16 +116,16 @@ func TestWifi_RequiresSetupCode(t *testing.T) {
 	w, a := newEnvWithWifi(t)
 	w.server.cfg.ClaimGuard = NewClaimPolicy("hen-and-egg", 0, nil)
 	b := w.newBrowser()
-	body, _ := b.get("/wifi")
-	assertContains(t, body, `name="code"`)
-	b.post("/wifi", "ssid", "Home", "wifi-password", "correct horse")
-	b.post("/wifi", "forget", "Old")
+	body, _ := b.Get("/wifi")
+	webtest.AssertContains(t, body, `name="code"`)
+	b.Post("/wifi", "ssid", "Home", "wifi-password", "correct horse")
+	b.Post("/wifi", "forget", "Old")
 	if !slices.Equal(a.knownNetworks, []string{"Old"}) {
 		t.Errorf("changed without the code: %q", a.knownNetworks)
 	}
-	b.post("/wifi", "ssid", "Home", "wifi-password", "correct horse", "code", "hen-and-egg")
+	b.Post("/wifi", "ssid", "Home", "wifi-password", "correct horse", "code", "hen-and-egg")
 	a.onSetupHotspot = true
-	b.post("/wifi", "ssid", "Home", "wifi-password", "battery staple")
+	b.Post("/wifi", "ssid", "Home", "wifi-password", "battery staple")
 	if want := []string{"Old", "Home/correct horse", "Home/battery staple"}; !slices.Equal(a.knownNetworks, want) {
 		t.Errorf("got %q, want %q", a.knownNetworks, want)
 	}
@@ -137,28 +138,28 @@ func TestWifi_ClaimedBoxRequiresKeeperOrHotspot(t *testing.T) {
 	w.createCircle()
 	w.admitBox(2, "Oak Street", "oak", "ben", "Ben")
 	anonymous := w.newBrowser()
-	if _, code := anonymous.post("/wifi", "ssid", "Home", "wifi-password", "correct horse"); code != http.StatusSeeOther && code != http.StatusOK {
+	if _, code := anonymous.Post("/wifi", "ssid", "Home", "wifi-password", "correct horse"); code != http.StatusSeeOther && code != http.StatusOK {
 		t.Errorf("a stranger gets %d", code)
 	}
-	body, _ := w.newLoggedInBrowser("ben").get("/wifi")
+	body, _ := w.newLoggedInBrowser("ben").Get("/wifi")
 	if strings.Contains(body, "wifi-password") {
 		t.Error("somebody else's box shows its Wi-Fi")
 	}
-	w.newLoggedInBrowser("ben").post("/wifi", "forget", "Old")
+	w.newLoggedInBrowser("ben").Post("/wifi", "forget", "Old")
 	if !slices.Equal(a.knownNetworks, []string{"Old"}) {
 		t.Errorf("a stranger or another keeper changed it: %q", a.knownNetworks)
 	}
 	keeper := w.newLoggedInBrowser("ada")
-	body, _ = keeper.get("/box")
-	assertContains(t, body, `href="/wifi"`)
-	keeper.post("/wifi", "forget", "Old")
+	body, _ = keeper.Get("/box")
+	webtest.AssertContains(t, body, `href="/wifi"`)
+	keeper.Post("/wifi", "forget", "Old")
 	a.onSetupHotspot = true
-	anonymous.post("/wifi", "ssid", "Home", "wifi-password", "correct horse")
+	anonymous.Post("/wifi", "ssid", "Home", "wifi-password", "correct horse")
 	if want := []string{"Home/correct horse"}; !slices.Equal(a.knownNetworks, want) {
 		t.Errorf("got %q, want %q", a.knownNetworks, want)
 	}
 	w.server.cfg.Wifi = nil
-	if _, code := keeper.get("/wifi"); code != http.StatusNotFound {
+	if _, code := keeper.Get("/wifi"); code != http.StatusNotFound {
 		t.Errorf("without a radio: %d", code)
 	}
 }

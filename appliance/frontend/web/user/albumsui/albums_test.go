@@ -139,7 +139,7 @@ func TestAlbum_MemberActionsAndPermissions(t *testing.T) {
 		carl.wantText(carl.post(photo, "what", "say", "comment", long+"x"), "letters at most", long+"x</textarea>")
 		carl.wantText(carl.post(photo, "what", "say", "comment", long), "1 comment")
 		for i := range album.MaxReactionsPerHour - 2 {
-			carl.send("POST", "/photo/"+name+"/b.jpg", "application/x-www-form-urlencoded", strings.NewReader("what=like&on=yes"))
+			carl.browser.Submit("/photo/"+name+"/b.jpg", "application/x-www-form-urlencoded", strings.NewReader("what=like&on=yes"))
 			carl.post("/photo/"+name+"/b.jpg", "what", "like", "on", fmt.Sprint("no", i))
 		}
 		carl.wantText(carl.post(photo, "what", "like", "on", "yes"), "in an hour")

@@ -3,14 +3,10 @@
 package albumsui_test
 
 import (
-	"bytes"
 	"context"
 	"html"
-	"io"
-	"mime/multipart"
 	"net/http"
 	"net/http/httptest"
-	"net/url"
 	"regexp"
 	"strings"
 	"testing"
@@ -27,6 +23,7 @@ import (
 	"redhen/appliance/frontend/web/user/connectui"
 	"redhen/appliance/frontend/web/user/filesui"
 	"redhen/appliance/frontend/web/user/photosui"
+	"redhen/appliance/frontend/web/webtest"
 	"redhen/appliance/media/phototest"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2ptest"
@@ -85,9 +82,10 @@ func (h *testHouse) SpaceNames(context.Context, ident.AccountID) ([]string, erro
 // testBrowser is the browser of a user who is logged in at one house. It follows redirects.
 type testBrowser struct {
 	*testHouse
-	accountID, token string
-	currentPath      string // path of the last request
-	lastStatus       int
+	browser     *webtest.Browser
+	accountID   string
+	currentPath string // path of the last request
+	lastStatus  int
 }
 
 func (h *testHouse) newBrowser(login string) *testBrowser {
@@ -103,41 +101,31 @@ func (h *testHouse) newBrowser(login string) *testBrowser {
 	if err != nil {
 		h.t.Fatal(err)
 	}
-	return &testBrowser{testHouse: h, accountID: string(acc.ID), token: token}
+	b := &testBrowser{testHouse: h, accountID: string(acc.ID)}
+	b.browser = webtest.NewBrowser(h.t, http.HandlerFunc(b.serve), "localhost")
+	b.browser.Cookies[page.SessionCookie] = token
+	return b
 }
 
-func (b *testBrowser) send(method, path, contentType string, body io.Reader) string {
-	r := httptest.NewRequestWithContext(b.t.Context(), method, "http://localhost"+path, body)
-	r.Header = http.Header{"Origin": {"http://localhost"}, "Accept": {"text/html"}, "Content-Type": {contentType}}
-	r.AddCookie(&http.Cookie{Name: page.SessionCookie, Value: b.token})
-	recorder := httptest.NewRecorder()
-	b.server.ServeHTTP(recorder, r)
-	if b.currentPath, b.lastStatus = r.URL.EscapedPath(), recorder.Code; recorder.Code == http.StatusSeeOther {
-		return b.get(recorder.Header().Get("Location"))
+// serve passes a request to the house, and reports an internal server error as a test error.
+func (b *testBrowser) serve(w http.ResponseWriter, r *http.Request) {
+	r.Header.Set("Accept", "text/html")
+	b.server.ServeHTTP(w, r.WithContext(b.t.Context()))
+	if b.currentPath, b.lastStatus = r.URL.EscapedPath(), w.(*httptest.ResponseRecorder).Code; b.lastStatus == http.StatusInternalServerError {
+		b.t.Errorf("%s %s: 500", r.Method, r.URL)
 	}
-	if recorder.Code == http.StatusInternalServerError {
-		b.t.Errorf("%s %s: 500", method, path)
-	}
-	return recorder.Body.String()
 }
 
-func (b *testBrowser) get(path string) string { return b.send("GET", path, "", nil) }
+func bodyOnly(body string, _ int) string { return body }
+
+func (b *testBrowser) get(path string) string { return bodyOnly(b.browser.Get(path)) }
 
 func (b *testBrowser) post(path string, pairs ...string) string {
-	values := url.Values{}
-	for i := 0; i < len(pairs); i += 2 {
-		values.Add(pairs[i], pairs[i+1])
-	}
-	return b.send("POST", path, "application/x-www-form-urlencoded", strings.NewReader(values.Encode()))
+	return bodyOnly(b.browser.Post(path, pairs...))
 }
 
 func (b *testBrowser) upload(path, name string, content []byte) string {
-	var body bytes.Buffer
-	form := multipart.NewWriter(&body)
-	part, _ := form.CreateFormFile("files", name) // never fails, because it writes to memory
-	part.Write(content)
-	form.Close()
-	return b.send("POST", path, form.FormDataContentType(), &body)
+	return bodyOnly(b.browser.Upload(path, "files", name, string(content)))
 }
 
 // shareAlbum creates an album from some of the user's photos, and shares it with other users, who

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"redhen/appliance/frontend/web/webtest"
 )
 
 // unzip returns the contents of the files in a ZIP archive, keyed by name.
@@ -34,51 +36,51 @@ func unzip(t *testing.T, b []byte) map[string]string {
 
 func TestZip_DownloadsFolderTree(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
-	b.post("/files/ada?do=mkdir", "folder", "Garden")
-	b.upload("/files/ada?do=upload", "files", "hens.txt", "red hens")
-	b.upload("/files/ada/Garden?do=upload", "files", "Rüben & Äpfel.txt", "a list")
-	res := b.do(httptest.NewRequest("GET", "/zip/ada/", nil))
+	b.Post("/files/ada?do=mkdir", "folder", "Garden")
+	b.Upload("/files/ada?do=upload", "files", "hens.txt", "red hens")
+	b.Upload("/files/ada/Garden?do=upload", "files", "Rüben & Äpfel.txt", "a list")
+	res := b.Do(httptest.NewRequest("GET", "/zip/ada/", nil))
 	if got := res.Header.Get("Content-Disposition"); got != "attachment; filename*=UTF-8''ada.zip" {
 		t.Errorf("%q", got)
 	}
-	got := unzip(t, []byte(b.readBody(res)))
+	got := unzip(t, []byte(b.ReadBody(res)))
 	if len(got) != 3 || got["hens.txt"] != "red hens" || got["Garden/Rüben & Äpfel.txt"] != "a list" {
 		t.Errorf("%q", got)
 	}
-	got = unzip(t, []byte(b.readBody(b.do(httptest.NewRequest("GET", "/zip/ada/Garden", nil)))))
+	got = unzip(t, []byte(b.ReadBody(b.Do(httptest.NewRequest("GET", "/zip/ada/Garden", nil)))))
 	if len(got) != 2 || got["Garden/Rüben & Äpfel.txt"] != "a list" {
 		t.Errorf("%q", got)
 	}
-	if body, code := b.get("/zip/ada/nothing"); code != 404 || !strings.Contains(body, "nothing of that name") {
+	if body, code := b.Get("/zip/ada/nothing"); code != 404 || !strings.Contains(body, "nothing of that name") {
 		t.Errorf("%d", code)
 	}
 }
 
 func TestBulkAction_MoveZipDeleteAndUndo(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
-	b.post("/files/ada?do=mkdir", "folder", "Garden")
-	b.upload("/files/ada?do=upload", "files", "a.txt", "1", "b.txt", "2", "c.txt", "3")
-	body, _ := b.get("/files/ada?pick=b.txt")
-	wantText(t, body, `value="b.txt" checked`, `value="a.txt">`, `<option value="/Garden">`)
-	body, _ = b.post("/files/ada?do=several", "pick", "a.txt", "pick", "b.txt", "pick", "gone.txt", "what", "move", "to", "/Garden")
-	wantText(t, body, "2 things are in “Garden” now.", `name="picks" value="a.txt/b.txt"`)
+	b.Post("/files/ada?do=mkdir", "folder", "Garden")
+	b.Upload("/files/ada?do=upload", "files", "a.txt", "1", "b.txt", "2", "c.txt", "3")
+	body, _ := b.Get("/files/ada?pick=b.txt")
+	webtest.AssertContains(t, body, `value="b.txt" checked`, `value="a.txt">`, `<option value="/Garden">`)
+	body, _ = b.Post("/files/ada?do=several", "pick", "a.txt", "pick", "b.txt", "pick", "gone.txt", "what", "move", "to", "/Garden")
+	webtest.AssertContains(t, body, "2 things are in “Garden” now.", `name="picks" value="a.txt/b.txt"`)
 	if strings.Contains(body, `href="/files/ada/a.txt"`) {
 		t.Error("it is still there")
 	}
-	body, _ = b.post("/files/ada/Garden?do=several", "picks", "a.txt/b.txt", "what", "move", "to", "/")
-	wantText(t, body, "2 things are in “Files” now.")
-	got := b.postForZip("/files/ada?do=several", "pick", "a.txt", "pick", "c.txt", "what", "zip")
+	body, _ = b.Post("/files/ada/Garden?do=several", "picks", "a.txt/b.txt", "what", "move", "to", "/")
+	webtest.AssertContains(t, body, "2 things are in “Files” now.")
+	got := postForZip(b, "/files/ada?do=several", "pick", "a.txt", "pick", "c.txt", "what", "zip")
 	if names := slices.Sorted(mapKeys(got)); !slices.Equal(names, []string{"a.txt", "c.txt"}) {
 		t.Errorf("%q", names)
 	}
-	body, _ = b.post("/files/ada?do=several", "pick", "a.txt", "pick", "b.txt", "what", "remove")
-	wantText(t, body, "2 things are removed.")
+	body, _ = b.Post("/files/ada?do=several", "pick", "a.txt", "pick", "b.txt", "what", "remove")
+	webtest.AssertContains(t, body, "2 things are removed.")
 	nodes := substringBetween(body, `name="node" value="`, `"`)
-	body, _ = b.post("/files/ada?do=undo", "node", nodes)
-	wantText(t, body, "2 things are back.", "a.txt", "b.txt")
-	body, _ = b.post("/files/ada?do=several", "what", "remove")
-	wantText(t, body, "Nothing was ticked")
-	if body, _ := b.post("/files/ada?do=several", "pick", "../x", "what", "remove"); !strings.Contains(body, "No file can have that name") {
+	body, _ = b.Post("/files/ada?do=undo", "node", nodes)
+	webtest.AssertContains(t, body, "2 things are back.", "a.txt", "b.txt")
+	body, _ = b.Post("/files/ada?do=several", "what", "remove")
+	webtest.AssertContains(t, body, "Nothing was ticked")
+	if body, _ := b.Post("/files/ada?do=several", "pick", "../x", "what", "remove"); !strings.Contains(body, "No file can have that name") {
 		t.Error("a path is a name")
 	}
 }
@@ -102,11 +104,11 @@ func substringBetween(s, from, to string) string {
 }
 
 // postForZip submits a form whose response is a ZIP archive, and returns the archive's files.
-func (b *testBrowser) postForZip(path string, pairs ...string) map[string]string {
-	b.t.Helper()
-	body, code := b.post(path, pairs...)
+func postForZip(b *webtest.Browser, path string, pairs ...string) map[string]string {
+	b.T.Helper()
+	body, code := b.Post(path, pairs...)
 	if code != 200 {
-		b.t.Fatalf("%d: %s", code, body)
+		b.T.Fatalf("%d: %s", code, body)
 	}
-	return unzip(b.t.(*testing.T), []byte(body))
+	return unzip(b.T.(*testing.T), []byte(body))
 }

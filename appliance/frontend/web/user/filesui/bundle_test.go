@@ -14,6 +14,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/upload"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/web/webtest"
 	"redhen/raftnode/storage/manifest"
 )
 
@@ -31,12 +32,12 @@ func buildBundleBody(pairs ...string) string {
 
 func TestBundle_ReportsResultPerFile(t *testing.T) {
 	w, b := newEnvWithBrowser(t)
-	b.upload("/files/ada?do=upload", "files", "taken.txt", "old", "same.txt", "same")
+	b.Upload("/files/ada?do=upload", "files", "taken.txt", "old", "same.txt", "same")
 	large := strings.Repeat("hen ", 10_000)
 	body := buildBundleBody("new.txt", "new", "taken.txt", "other", "same.txt", "same", "a/b/deep.txt", large, "A/b/next.txt", "",
 		"a/empty/", "", "../out.txt", "x", "\x01", "x", strings.Repeat("d/", 70)+"x", "x")
 	for range 2 { // the retry simulates a lost response
-		a, code := b.sendUploadRequest("POST", "/upload/ada/?bundle=k", body)
+		a, code := sendUploadRequest(b, "POST", "/upload/ada/?bundle=k", body)
 		if code != http.StatusOK || len(a.Files) != 9 {
 			t.Fatalf("%d %+v", code, a)
 		}
@@ -51,11 +52,11 @@ func TestBundle_ReportsResultPerFile(t *testing.T) {
 			}
 		}
 	}
-	page, _ := b.post("/files/ada?do=uploaded", "id", "k")
-	wantText(t, page, "4 files are here.", "Kept in 2 houses.", "One other was here already", "the new one is called “taken (2).txt”")
-	page, _ = b.post("/files/ada?do=uploaded", "id", "k", "id", "forgotten", "sent", "105", "stopped", "yes")
-	wantText(t, page, "104 files are here.", "One other was here already", "You stopped it")
-	fs, _ := w.Space(t.Context(), testAccountID("ada"), "ada")
+	page, _ := b.Post("/files/ada?do=uploaded", "id", "k")
+	webtest.AssertContains(t, page, "4 files are here.", "Kept in 2 houses.", "One other was here already", "the new one is called “taken (2).txt”")
+	page, _ = b.Post("/files/ada?do=uploaded", "id", "k", "id", "forgotten", "sent", "105", "stopped", "yes")
+	webtest.AssertContains(t, page, "104 files are here.", "One other was here already", "You stopped it")
+	fs, _ := w.Space(t.Context(), webtest.AccountID("ada"), "ada")
 	top, _ := fs.List(t.Context(), "/")
 	if len(top) != 5 {
 		t.Fatalf("%+v; want four files and one folder", top)
@@ -67,7 +68,7 @@ func TestBundle_ReportsResultPerFile(t *testing.T) {
 	if info, err := fs.Stat(t.Context(), dir+"/b/next.txt"); err != nil || !info.ModTime.Equal(time.UnixMilli(1790000000000)) {
 		t.Errorf("%+v, %v", info, err)
 	}
-	if got := b.readBody(b.do(httptest.NewRequest("GET", "/get/ada"+dir+"/b/deep.txt", nil))); got != large {
+	if got := b.ReadBody(b.Do(httptest.NewRequest("GET", "/get/ada"+dir+"/b/deep.txt", nil))); got != large {
 		t.Errorf("%d bytes are not those that were sent", len(got))
 	}
 }
@@ -81,13 +82,13 @@ func TestBundle_UsesUploadTarget(t *testing.T) {
 		ThumbnailUploadURL: func(_, id string) string { return id },
 	}
 	var uploadedFile space.Info
-	b.server.HandleFunc("POST /add/{path...}", func(rw http.ResponseWriter, r *http.Request) {
-		q := w.site.NewRequest(rw, r)
-		q.User = account.Session{Account: testAccountID("ada"), LoginName: "ada"}
+	b.Handler.(*http.ServeMux).HandleFunc("POST /add/{path...}", func(rw http.ResponseWriter, r *http.Request) {
+		q := w.Renderer.NewRequest(rw, r)
+		q.User = account.Session{Account: webtest.AccountID("ada"), LoginName: "ada"}
 		q.Serve(func(q *page.Request) error { return w.pages.BeginUpload(q, target) })
 		uploadedFile, _ = w.pages.UploadedFile(q, "k.1")
 	})
-	a, code := b.sendUploadRequest("POST", "/add/?bundle=k", buildBundleBody("one/image.jpg", "1", "two/image.jpg", "2", "empty/", ""))
+	a, code := sendUploadRequest(b, "POST", "/add/?bundle=k", buildBundleBody("one/image.jpg", "1", "two/image.jpg", "2", "empty/", ""))
 	if code != http.StatusOK || len(a.Files) != 3 || a.Files[1].ThumbnailUploadURL != "k.1" || a.Files[2].ThumbnailUploadURL != "" || uploadedFile.Path != "/Photos/2026/image (2).jpg" {
 		t.Errorf("%d %+v; the second is at %q", code, a, uploadedFile.Path)
 	}
@@ -100,19 +101,19 @@ func TestBundle_RejectsInvalidRequests(t *testing.T) {
 		"[" + strings.Repeat("{},", upload.MaxBundleFiles) + "{}]\n": false,
 		`[{"path":"cut`: true, `[{"path":"cut","size":5}]` + "\nhen": true,
 	} {
-		if a, code := b.sendUploadRequest("POST", "/upload/ada/?bundle=k", body); code != http.StatusBadRequest || a.ErrorText == "" || a.ShouldRetry != wantRetry {
+		if a, code := sendUploadRequest(b, "POST", "/upload/ada/?bundle=k", body); code != http.StatusBadRequest || a.ErrorText == "" || a.ShouldRetry != wantRetry {
 			t.Errorf("%.40q: %d %+v", body, code, a)
 		}
 	}
-	if a, code := w.newBrowser("ben").sendUploadRequest("POST", "/upload/ada/?bundle=k", buildBundleBody("x", "x")); code != http.StatusNotFound {
+	if a, code := sendUploadRequest(w.NewBrowser("ben"), "POST", "/upload/ada/?bundle=k", buildBundleBody("x", "x")); code != http.StatusNotFound {
 		t.Errorf("into another's space: %d %+v", code, a)
 	}
-	w.storeFor("ada").InjectError(space.ErrFull)
-	if a, _ := b.sendUploadRequest("POST", "/upload/ada/?bundle=k", buildBundleBody("x", "x")); len(a.Files) != 1 || !strings.Contains(a.Files[0].ErrorText, "room") {
+	w.Store("ada").InjectError(space.ErrFull)
+	if a, _ := sendUploadRequest(b, "POST", "/upload/ada/?bundle=k", buildBundleBody("x", "x")); len(a.Files) != 1 || !strings.Contains(a.Files[0].ErrorText, "room") {
 		t.Errorf("without room: %+v", a)
 	}
-	page, _ := b.get("/files/ada")
-	wantText(t, page, "Nothing is here yet")
+	page, _ := b.Get("/files/ada")
+	webtest.AssertContains(t, page, "Nothing is here yet")
 }
 
 func FuzzReadMembers(f *testing.F) {

@@ -12,21 +12,22 @@ import (
 	"testing"
 
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/web/webtest"
 )
 
 func TestUploadAndDownload(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
-	body, _ := b.upload("/files/ada?do=upload", "files", "hens.txt", "red hens", "eggs.txt", "three")
-	wantText(t, body, "2 files are here.", "Kept in 2 houses.", "hens.txt", "eggs.txt")
-	body, _ = b.upload("/files/ada?do=upload", "files", "hens.txt", "brown hens")
-	wantText(t, body, "“hens (2).txt” is here.", "There was another “hens.txt” here before.", "Replace the older one")
-	body, _ = b.post("/files/ada?do=replace", "new", "hens (2).txt", "old", "hens.txt")
-	wantText(t, body, "“hens.txt” is the new one now.", "kept as an older version")
+	body, _ := b.Upload("/files/ada?do=upload", "files", "hens.txt", "red hens", "eggs.txt", "three")
+	webtest.AssertContains(t, body, "2 files are here.", "Kept in 2 houses.", "hens.txt", "eggs.txt")
+	body, _ = b.Upload("/files/ada?do=upload", "files", "hens.txt", "brown hens")
+	webtest.AssertContains(t, body, "“hens (2).txt” is here.", "There was another “hens.txt” here before.", "Replace the older one")
+	body, _ = b.Post("/files/ada?do=replace", "new", "hens (2).txt", "old", "hens.txt")
+	webtest.AssertContains(t, body, "“hens.txt” is the new one now.", "kept as an older version")
 	if strings.Contains(body, "hens (2).txt") {
 		t.Error("it is there twice")
 	}
-	res := b.do(httptest.NewRequest("GET", "/get/ada/hens.txt", nil))
-	if got := b.readBody(res); got != "brown hens" {
+	res := b.Do(httptest.NewRequest("GET", "/get/ada/hens.txt", nil))
+	if got := b.ReadBody(res); got != "brown hens" {
 		t.Errorf("got %q", got)
 	}
 	for name, want := range map[string]string{"Content-Type": "text/plain; charset=utf-8", "Content-Security-Policy": "sandbox", "Content-Disposition": "inline"} {
@@ -36,17 +37,17 @@ func TestUploadAndDownload(t *testing.T) {
 	}
 	r := httptest.NewRequest("GET", "/get/ada/hens.txt?save", nil)
 	r.Header.Set("Range", "bytes=6-9")
-	res = b.do(r)
-	if got := b.readBody(res); res.StatusCode != http.StatusPartialContent || got != "hens" || !strings.HasPrefix(res.Header.Get("Content-Disposition"), "attachment") {
+	res = b.Do(r)
+	if got := b.ReadBody(res); res.StatusCode != http.StatusPartialContent || got != "hens" || !strings.HasPrefix(res.Header.Get("Content-Disposition"), "attachment") {
 		t.Errorf("%d %q %v", res.StatusCode, got, res.Header)
 	}
 	r = httptest.NewRequest("GET", "/get/ada/hens.txt", nil)
 	r.Header.Set("If-None-Match", res.Header.Get("ETag"))
-	if res = b.do(r); res.StatusCode != http.StatusNotModified {
+	if res = b.Do(r); res.StatusCode != http.StatusNotModified {
 		t.Errorf("unchanged: %d", res.StatusCode)
 	}
-	body, _ = b.upload("/files/ada?do=upload", "files")
-	wantText(t, body, "Please choose a file first.")
+	body, _ = b.Upload("/files/ada?do=upload", "files")
+	webtest.AssertContains(t, body, "Please choose a file first.")
 }
 
 // TestDownload_SupportsVideoSeeking checks that a video is embedded in its page, and that a browser
@@ -54,17 +55,17 @@ func TestUploadAndDownload(t *testing.T) {
 func TestDownload_SupportsVideoSeeking(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
 	video := strings.Repeat("0123456789", 300_000) // three chunks
-	b.upload("/files/ada?do=upload", "files", "hens.mp4", video)
-	body, _ := b.get("/files/ada/hens.mp4")
-	wantText(t, body, `<video src="/get/ada/hens.mp4" controls preload="metadata">`)
+	b.Upload("/files/ada?do=upload", "files", "hens.mp4", video)
+	body, _ := b.Get("/files/ada/hens.mp4")
+	webtest.AssertContains(t, body, `<video src="/get/ada/hens.mp4" controls preload="metadata">`)
 	get := func(byteRange, tag string) (*http.Response, string) {
 		r := httptest.NewRequest("GET", "/get/ada/hens.mp4", nil)
 		r.Header.Set("Range", byteRange)
 		if tag != "" {
 			r.Header.Set("If-Range", tag)
 		}
-		res := b.do(r)
-		return res, b.readBody(res)
+		res := b.Do(r)
+		return res, b.ReadBody(res)
 	}
 	for byteRange, want := range map[string]string{
 		"bytes=0-": video, "bytes=1048570-1048580": video[1048570:1048581], "bytes=-7": video[len(video)-7:], "bytes=2999990-9999999": video[2999990:],
@@ -86,74 +87,74 @@ func TestDownload_SupportsVideoSeeking(t *testing.T) {
 // and leads to where the file is now.
 func TestFileAction_StaleFormChangesNothing(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
-	b.upload("/files/ada?do=upload", "files", "hens.txt", "red hens")
-	b.post("/files/ada/hens.txt?do=rename", "name", "our hens.txt")
+	b.Upload("/files/ada?do=upload", "files", "hens.txt", "red hens")
+	b.Post("/files/ada/hens.txt?do=rename", "name", "our hens.txt")
 	for _, old := range [][3]string{{"rename", "name", "the hens.txt"}, {"move", "to", "/"}, {"remove", "", ""}} {
 		if old[0] == "move" {
-			b.post("/files/ada?do=mkdir", "folder", "Garden")
+			b.Post("/files/ada?do=mkdir", "folder", "Garden")
 			old[2] = "/Garden"
 		}
-		body, code := b.post("/files/ada/hens.txt?do="+old[0], old[1], old[2])
+		body, code := b.Post("/files/ada/hens.txt?do="+old[0], old[1], old[2])
 		if code != http.StatusOK {
 			t.Errorf("%s: %d", old[0], code)
 		}
-		wantText(t, body, "Somebody else gave “hens.txt” another name or place in the meantime", "nothing is lost", "our hens.txt")
+		webtest.AssertContains(t, body, "Somebody else gave “hens.txt” another name or place in the meantime", "nothing is lost", "our hens.txt")
 	}
-	if got := b.readBody(b.do(httptest.NewRequest("GET", "/get/ada/our%20hens.txt", nil))); got != "red hens" {
+	if got := b.ReadBody(b.Do(httptest.NewRequest("GET", "/get/ada/our%20hens.txt", nil))); got != "red hens" {
 		t.Errorf("got %q", got)
 	}
 }
 
 func TestFolder_CreateRenameMoveAndSearch(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
-	body, _ := b.post("/files/ada?do=mkdir", "folder", "Garden")
-	wantText(t, body, "The folder “Garden” is made.")
-	body, code := b.post("/files/ada?do=mkdir", "folder", "Garden")
+	body, _ := b.Post("/files/ada?do=mkdir", "folder", "Garden")
+	webtest.AssertContains(t, body, "The folder “Garden” is made.")
+	body, code := b.Post("/files/ada?do=mkdir", "folder", "Garden")
 	if code != http.StatusUnprocessableEntity {
 		t.Errorf("%d", code)
 	}
-	wantText(t, body, "Something of that name is here already.", `value="Garden"`)
-	body, _ = b.post("/files/ada?do=mkdir", "folder", " ")
-	wantText(t, body, "Please give the folder a name.")
-	body, _ = b.post("/files/ada?do=mkdir", "folder", "a/b")
-	wantText(t, body, "No file can have that name here.")
-	b.upload("/files/ada?do=upload", "files", "a.txt", "x")
-	body, _ = b.post("/files/ada/a.txt?do=rename", "name", "b.txt")
-	wantText(t, body, "“a.txt” is called “b.txt” now.", "Undo")
-	body, _ = b.post("/files/ada/b.txt?do=rename", "name", "Garden")
-	wantText(t, body, "Something of that name is here already.")
-	body, _ = b.post("/files/ada/b.txt?do=rename", "name", "x/y")
-	wantText(t, body, "No file can have that name here.")
-	body, _ = b.post("/files/ada/b.txt?do=move", "to", "/Garden")
-	wantText(t, body, "“b.txt” is in “Garden” now.")
-	body, _ = b.get("/files/ada/Garden")
-	wantText(t, body, "b.txt", `href="/files/ada"`)
-	body, _ = b.get("/files/ada?q=B.T")
-	wantText(t, body, "Found for “B.T”", "b.txt", "/Garden")
-	body, _ = b.get("/files/ada?q=nothing")
-	wantText(t, body, "Nothing has “nothing” in its name.")
+	webtest.AssertContains(t, body, "Something of that name is here already.", `value="Garden"`)
+	body, _ = b.Post("/files/ada?do=mkdir", "folder", " ")
+	webtest.AssertContains(t, body, "Please give the folder a name.")
+	body, _ = b.Post("/files/ada?do=mkdir", "folder", "a/b")
+	webtest.AssertContains(t, body, "No file can have that name here.")
+	b.Upload("/files/ada?do=upload", "files", "a.txt", "x")
+	body, _ = b.Post("/files/ada/a.txt?do=rename", "name", "b.txt")
+	webtest.AssertContains(t, body, "“a.txt” is called “b.txt” now.", "Undo")
+	body, _ = b.Post("/files/ada/b.txt?do=rename", "name", "Garden")
+	webtest.AssertContains(t, body, "Something of that name is here already.")
+	body, _ = b.Post("/files/ada/b.txt?do=rename", "name", "x/y")
+	webtest.AssertContains(t, body, "No file can have that name here.")
+	body, _ = b.Post("/files/ada/b.txt?do=move", "to", "/Garden")
+	webtest.AssertContains(t, body, "“b.txt” is in “Garden” now.")
+	body, _ = b.Get("/files/ada/Garden")
+	webtest.AssertContains(t, body, "b.txt", `href="/files/ada"`)
+	body, _ = b.Get("/files/ada?q=B.T")
+	webtest.AssertContains(t, body, "Found for “B.T”", "b.txt", "/Garden")
+	body, _ = b.Get("/files/ada?q=nothing")
+	webtest.AssertContains(t, body, "Nothing has “nothing” in its name.")
 }
 
 var versionFieldPattern = regexp.MustCompile(`name="version" value="([^"]+)"`)
 
 func TestVersions_ListDownloadAndRestore(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
-	b.upload("/files/ada?do=upload", "files", "a.txt", "first")
-	b.upload("/files/ada?do=upload", "files", "a.txt", "second")
-	b.post("/files/ada?do=replace", "new", "a (2).txt", "old", "a.txt")
-	body, _ := b.get("/files/ada/a.txt")
-	wantText(t, body, "<pre class=\"preview\">second</pre>", "Older versions", "the newest", "by Ada Brown")
+	b.Upload("/files/ada?do=upload", "files", "a.txt", "first")
+	b.Upload("/files/ada?do=upload", "files", "a.txt", "second")
+	b.Post("/files/ada?do=replace", "new", "a (2).txt", "old", "a.txt")
+	body, _ := b.Get("/files/ada/a.txt")
+	webtest.AssertContains(t, body, "<pre class=\"preview\">second</pre>", "Older versions", "the newest", "by Ada Brown")
 	v := versionFieldPattern.FindStringSubmatch(body)
 	if v == nil {
 		t.Fatal("no version")
 	}
-	res := b.do(httptest.NewRequest("GET", "/get/ada/a.txt?version="+url.QueryEscape(v[1]), nil))
-	if got := b.readBody(res); got != "first" {
+	res := b.Do(httptest.NewRequest("GET", "/get/ada/a.txt?version="+url.QueryEscape(v[1]), nil))
+	if got := b.ReadBody(res); got != "first" {
 		t.Errorf("the old version: %q", got)
 	}
-	body, _ = b.post("/files/ada/a.txt?do=restore", "version", v[1])
-	wantText(t, body, "<pre class=\"preview\">first</pre>", "is the newest again")
-	if _, code := b.get("/get/ada/a.txt?version=nonsense"); code != http.StatusNotFound {
+	body, _ = b.Post("/files/ada/a.txt?do=restore", "version", v[1])
+	webtest.AssertContains(t, body, "<pre class=\"preview\">first</pre>", "is the newest again")
+	if _, code := b.Get("/get/ada/a.txt?version=nonsense"); code != http.StatusNotFound {
 		t.Errorf("a version of nothing: %d", code)
 	}
 }
@@ -162,22 +163,22 @@ func TestVersions_ListDownloadAndRestore(t *testing.T) {
 // explanation for users, and never as a Go error.
 func TestStorageErrors_AreExplainedToUser(t *testing.T) {
 	w, b := newEnvWithBrowser(t)
-	w.storeFor("ada").InjectError(space.ErrFull)
-	body, _ := b.upload("/files/ada?do=upload", "files", "a.txt", "x")
-	wantText(t, body, "No file could be stored.", "There is no room left for this.", "they make room at once", "What others have removed keeps its room")
-	w.storeFor("ada").InjectError(os.ErrInvalid)
-	body, _ = b.post("/files/ada?do=mkdir", "folder", "x")
+	w.Store("ada").InjectError(space.ErrFull)
+	body, _ := b.Upload("/files/ada?do=upload", "files", "a.txt", "x")
+	webtest.AssertContains(t, body, "No file could be stored.", "There is no room left for this.", "they make room at once", "What others have removed keeps its room")
+	w.Store("ada").InjectError(os.ErrInvalid)
+	body, _ = b.Post("/files/ada?do=mkdir", "folder", "x")
 	if strings.Contains(body, "invalid argument") {
 		t.Errorf("an error of the program is shown: %s", body)
 	}
-	wantText(t, body, "Something went wrong inside this box.")
+	webtest.AssertContains(t, body, "Something went wrong inside this box.")
 }
 
 func TestUpload_TruncatedFileIsNotStored(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
-	body, _ := b.postRaw("/files/ada?do=upload", "multipart/form-data; boundary=x", strings.NewReader("--x\r\nContent-Disposition: form-data; name=files; filename=a.txt\r\n\r\nhalf a fi"))
-	wantText(t, body, "No file could be stored.")
-	if body, _ = b.get("/files/ada"); strings.Contains(body, "a.txt") {
+	body, _ := b.Submit("/files/ada?do=upload", "multipart/form-data; boundary=x", strings.NewReader("--x\r\nContent-Disposition: form-data; name=files; filename=a.txt\r\n\r\nhalf a fi"))
+	webtest.AssertContains(t, body, "No file could be stored.")
+	if body, _ = b.Get("/files/ada"); strings.Contains(body, "a.txt") {
 		t.Error("half a file is there")
 	}
 }
@@ -186,14 +187,14 @@ func TestUpload_TruncatedFileIsNotStored(t *testing.T) {
 // file that has no thumbnail, so that a browser never shows a broken image.
 func TestThumbnail_FallsBackToIcon(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
-	b.upload("/files/ada?do=upload", "files", "sunset.jpg", testJPEG(), "broken.jpg", "\xff\xd8\xff\xe0 no picture", "hens.txt", "red hens")
-	body, _ := b.get("/files/ada")
+	b.Upload("/files/ada?do=upload", "files", "sunset.jpg", testJPEG(), "broken.jpg", "\xff\xd8\xff\xe0 no picture", "hens.txt", "red hens")
+	body, _ := b.Get("/files/ada")
 	if n := strings.Count(body, `src="/small/ada/`); n != 2 {
 		t.Errorf("%d small pictures in %s", n, body)
 	}
 	thumbnailURL := html.UnescapeString(findAttrValue(t, body, `src="`, "/small/ada/sunset.jpg"))
 	for range 2 {
-		res := b.do(httptest.NewRequest("GET", thumbnailURL, nil))
+		res := b.Do(httptest.NewRequest("GET", thumbnailURL, nil))
 		img, err := jpeg.Decode(res.Body)
 		if res.StatusCode != http.StatusOK || err != nil || img.Bounds().Dx() != thumbnailSize || !strings.Contains(res.Header.Get("Cache-Control"), "immutable") {
 			t.Fatalf("%d, %v", res.StatusCode, err)
@@ -201,14 +202,14 @@ func TestThumbnail_FallsBackToIcon(t *testing.T) {
 	}
 	for _, path := range []string{"/small/ada/broken.jpg", "/small/ada/hens.txt"} {
 		for range 2 {
-			res := b.do(httptest.NewRequest("GET", path, nil))
-			if body := b.readBody(res); res.StatusCode != http.StatusOK || res.Header.Get("Content-Type") != "image/svg+xml" || !strings.HasSuffix(strings.TrimSpace(body), "</svg>") {
+			res := b.Do(httptest.NewRequest("GET", path, nil))
+			if body := b.ReadBody(res); res.StatusCode != http.StatusOK || res.Header.Get("Content-Type") != "image/svg+xml" || !strings.HasSuffix(strings.TrimSpace(body), "</svg>") {
 				t.Errorf("%s: %d %s", path, res.StatusCode, body)
 			}
 		}
 	}
 	for _, path := range []string{"/small/ada/nothing.jpg", "/small/ben/sunset.jpg"} {
-		if res := b.do(httptest.NewRequest("GET", path, nil)); res.StatusCode != http.StatusNotFound {
+		if res := b.Do(httptest.NewRequest("GET", path, nil)); res.StatusCode != http.StatusNotFound {
 			t.Errorf("%s: %d", path, res.StatusCode)
 		}
 	}

@@ -10,19 +10,20 @@ import (
 	"testing"
 
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/web/webtest"
 )
 
 // sendUploadRequest sends a request of the resumable upload protocol, as the page's script does,
 // and decodes the response.
-func (b *testBrowser) sendUploadRequest(method, path, body string) (a uploadResponse, code int) {
-	b.t.Helper()
+func sendUploadRequest(b *webtest.Browser, method, path, body string) (a uploadResponse, code int) {
+	b.T.Helper()
 	r := httptest.NewRequest(method, path, strings.NewReader(body))
 	if body != "" {
 		r.Header.Set("Content-Type", "application/octet-stream")
 	}
-	res := b.do(r)
+	res := b.Do(r)
 	if err := json.NewDecoder(res.Body).Decode(&a); err != nil {
-		b.t.Fatalf("%s %s: %d, %v", method, path, res.StatusCode, err)
+		b.T.Fatalf("%s %s: %d, %v", method, path, res.StatusCode, err)
 	}
 	return a, res.StatusCode
 }
@@ -33,29 +34,29 @@ func TestResumableUpload_ResumesAtOffset(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
 	video := strings.Repeat("a film about hens ", 200_000)
 	begin := fmt.Sprintf("/upload/ada/Hens.mp4?size=%d&modified=1790000000000", len(video))
-	a, code := b.sendUploadRequest("POST", begin, "")
+	a, code := sendUploadRequest(b, "POST", begin, "")
 	if code != http.StatusOK || a.ID == "" || a.Offset != 0 {
 		t.Fatalf("%d %+v", code, a)
 	}
-	if p, code := b.sendUploadRequest("PUT", "/uploads/"+a.ID+"?at=0", video[:1_000_000]); code != http.StatusOK || p.Offset != 1_000_000 || p.Done {
+	if p, code := sendUploadRequest(b, "PUT", "/uploads/"+a.ID+"?at=0", video[:1_000_000]); code != http.StatusOK || p.Offset != 1_000_000 || p.Done {
 		t.Fatalf("%d %+v", code, p)
 	}
-	if p, code := b.sendUploadRequest("PUT", "/uploads/"+a.ID+"?at=5", "nonsense"); code != http.StatusConflict || p.Offset != 1_000_000 || !p.ShouldRetry {
+	if p, code := sendUploadRequest(b, "PUT", "/uploads/"+a.ID+"?at=5", "nonsense"); code != http.StatusConflict || p.Offset != 1_000_000 || !p.ShouldRetry {
 		t.Errorf("a piece from elsewhere: %d %+v", code, p)
 	}
-	if p, _ := b.sendUploadRequest("POST", begin, ""); p.ID != a.ID || p.Offset != 1_000_000 {
+	if p, _ := sendUploadRequest(b, "POST", begin, ""); p.ID != a.ID || p.Offset != 1_000_000 {
 		t.Errorf("the page was loaded anew: %+v", p)
 	}
-	if p, _ := b.sendUploadRequest("GET", "/uploads/"+a.ID, ""); p.Offset != 1_000_000 {
+	if p, _ := sendUploadRequest(b, "GET", "/uploads/"+a.ID, ""); p.Offset != 1_000_000 {
 		t.Errorf("%+v", p)
 	}
-	p, code := b.sendUploadRequest("PUT", "/uploads/"+a.ID+"?at=1000000", video[1_000_000:])
+	p, code := sendUploadRequest(b, "PUT", "/uploads/"+a.ID+"?at=1000000", video[1_000_000:])
 	if code != http.StatusOK || !p.Done || p.Copies != 2 {
 		t.Fatalf("%d %+v", code, p)
 	}
-	body, _ := b.post("/files/ada?do=uploaded", "id", a.ID, "failed", "Dogs.mp4", "why", "There is no room left for this.")
-	wantText(t, body, "“Hens.mp4” is here.", "Kept in 2 houses.", "Dogs.mp4: There is no room left for this.")
-	if got := b.readBody(b.do(httptest.NewRequest("GET", "/get/ada/Hens.mp4", nil))); got != video {
+	body, _ := b.Post("/files/ada?do=uploaded", "id", a.ID, "failed", "Dogs.mp4", "why", "There is no room left for this.")
+	webtest.AssertContains(t, body, "“Hens.mp4” is here.", "Kept in 2 houses.", "Dogs.mp4: There is no room left for this.")
+	if got := b.ReadBody(b.Do(httptest.NewRequest("GET", "/get/ada/Hens.mp4", nil))); got != video {
 		t.Errorf("%d bytes are not those that were sent", len(got))
 	}
 }
@@ -64,25 +65,25 @@ func TestResumableUpload_ResumesAtOffset(t *testing.T) {
 // upload, and that an upload which cannot be stored gets an explanation.
 func TestResumableUpload_RejectsInvalidRequests(t *testing.T) {
 	w, b := newEnvWithBrowser(t)
-	a, _ := b.sendUploadRequest("POST", "/upload/ada/x.txt?size=5", "")
-	ben := w.newBrowser("ben")
-	if p, code := ben.sendUploadRequest("PUT", "/uploads/"+a.ID+"?at=0", "hello"); code != http.StatusNotFound || p.ErrorText == "" {
+	a, _ := sendUploadRequest(b, "POST", "/upload/ada/x.txt?size=5", "")
+	ben := w.NewBrowser("ben")
+	if p, code := sendUploadRequest(ben, "PUT", "/uploads/"+a.ID+"?at=0", "hello"); code != http.StatusNotFound || p.ErrorText == "" {
 		t.Errorf("somebody else's: %d %+v", code, p)
 	}
-	if _, code := ben.sendUploadRequest("POST", "/upload/ada/y.txt?size=5", ""); code != http.StatusNotFound {
+	if _, code := sendUploadRequest(ben, "POST", "/upload/ada/y.txt?size=5", ""); code != http.StatusNotFound {
 		t.Errorf("into somebody else's files: %d", code)
 	}
 	for _, bad := range []string{"/upload/ada/x?size=-1", "/upload/ada/x?size=many", "/upload/ada/x"} {
-		if _, code := b.sendUploadRequest("POST", bad, ""); code != http.StatusBadRequest {
+		if _, code := sendUploadRequest(b, "POST", bad, ""); code != http.StatusBadRequest {
 			t.Errorf("%s: %d", bad, code)
 		}
 	}
-	if p, code := b.sendUploadRequest("POST", "/uploads/"+a.ID+"/stop", ""); code != http.StatusOK {
+	if p, code := sendUploadRequest(b, "POST", "/uploads/"+a.ID+"/stop", ""); code != http.StatusOK {
 		t.Errorf("stop: %d %+v", code, p)
 	}
-	w.storeFor("ada").InjectError(space.ErrFull)
-	f, _ := b.sendUploadRequest("POST", "/upload/ada/large?size=10000000000", "")
-	p, code := b.sendUploadRequest("PUT", "/uploads/"+f.ID+"?at=0", strings.Repeat("x", 1<<20))
+	w.Store("ada").InjectError(space.ErrFull)
+	f, _ := sendUploadRequest(b, "POST", "/upload/ada/large?size=10000000000", "")
+	p, code := sendUploadRequest(b, "PUT", "/uploads/"+f.ID+"?at=0", strings.Repeat("x", 1<<20))
 	if code != http.StatusInsufficientStorage || !strings.Contains(p.ErrorText, "no room left") || p.ShouldRetry {
 		t.Errorf("ten gigabytes into a full box: %d %+v", code, p)
 	}
@@ -91,12 +92,12 @@ func TestResumableUpload_RejectsInvalidRequests(t *testing.T) {
 // TestClose_AbortsUploads checks that no upload keeps running when the box stops.
 func TestClose_AbortsUploads(t *testing.T) {
 	w, b := newEnvWithBrowser(t)
-	a, _ := b.sendUploadRequest("POST", "/upload/ada/x.txt?size=5", "")
+	a, _ := sendUploadRequest(b, "POST", "/upload/ada/x.txt?size=5", "")
 	w.pages.Close()
-	if _, code := b.sendUploadRequest("GET", "/uploads/"+a.ID, ""); code != http.StatusNotFound {
+	if _, code := sendUploadRequest(b, "GET", "/uploads/"+a.ID, ""); code != http.StatusNotFound {
 		t.Errorf("%d", code)
 	}
-	if body, _ := b.get("/files/ada"); strings.Contains(body, "x.txt") {
+	if body, _ := b.Get("/files/ada"); strings.Contains(body, "x.txt") {
 		t.Error("half a file is seen")
 	}
 }
@@ -108,15 +109,15 @@ func (truncatedBody) Read([]byte) (int, error) { return 0, io.ErrUnexpectedEOF }
 
 func TestResumableUpload_RetriesTruncatedPiece(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
-	a, _ := b.sendUploadRequest("POST", "/upload/ada/x.txt?size=5", "")
+	a, _ := sendUploadRequest(b, "POST", "/upload/ada/x.txt?size=5", "")
 	r := httptest.NewRequest("PUT", "/uploads/"+a.ID+"?at=0", io.MultiReader(strings.NewReader("he"), truncatedBody{}))
 	r.Header.Set("Content-Type", "application/octet-stream")
-	res := b.do(r)
+	res := b.Do(r)
 	var got uploadResponse
 	if err := json.NewDecoder(res.Body).Decode(&got); err != nil || !got.ShouldRetry || got.Offset != 2 {
 		t.Fatalf("%d %+v, %v", res.StatusCode, got, err)
 	}
-	if p, _ := b.sendUploadRequest("PUT", "/uploads/"+a.ID+"?at=2", "llo"); !p.Done {
+	if p, _ := sendUploadRequest(b, "PUT", "/uploads/"+a.ID+"?at=2", "llo"); !p.Done {
 		t.Errorf("%+v", p)
 	}
 }

@@ -36,7 +36,7 @@ func injectionFileNames() []string {
 func TestRowRenderer_EscapesAllFields(t *testing.T) {
 	w, _ := newEnvWithBrowser(t)
 	write := func(s string) []string {
-		r := &rowRenderer{req: w.site.NewRequest(httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil)), iconCache: map[string]string{}}
+		r := &rowRenderer{req: w.Renderer.NewRequest(httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil)), iconCache: map[string]string{}}
 		file := entryRow{Name: s, DisplayName: s, PageURL: s, ContentURL: s, ThumbnailURL: s, SizeText: s, ModifiedText: s, ShareURL: s, CopyToOwnURL: s, Kind: "program", PageNumber: 2}
 		lines := []entryRow{file, {Name: s, DisplayName: s, PageURL: s, ZipURL: s, ParentName: s, NewSiteURL: s, Kind: "folder", IsDir: true, Selected: true}}
 		entries, err := r.RenderEntries(lines)
@@ -62,7 +62,7 @@ func TestRowRenderer_URLsPointToFile(t *testing.T) {
 	for _, name := range injectionFileNames() {
 		w.writeFiles(t, map[string]string{name: "x"})
 	}
-	body, _ := b.get("/files/ada")
+	body, _ := b.Get("/files/ada")
 	var targets []string
 	for _, seen := range flattenHTML(t, body) {
 		if key, to, _ := strings.Cut(seen, "="); key == "href" || key == "action" {

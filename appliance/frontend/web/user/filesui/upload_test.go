@@ -5,21 +5,23 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"redhen/appliance/frontend/web/webtest"
 )
 
 // TestUpload_KeepsAllFilesWithSameName checks that four different photos with the same name are
 // stored as four files, and that the page does not blame another user for the name conflict.
 func TestUpload_KeepsAllFilesWithSameName(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
-	body, _ := b.upload("/files/ada?do=upload", "files", "photo.jpg", "1", "photo.jpg", "2", "photo.jpg", "3", "photo.jpg", "4")
-	wantText(t, body, "4 files are here.", "photo.jpg", "photo (2).jpg", "photo (3).jpg", "photo (4).jpg")
+	body, _ := b.Upload("/files/ada?do=upload", "files", "photo.jpg", "1", "photo.jpg", "2", "photo.jpg", "3", "photo.jpg", "4")
+	webtest.AssertContains(t, body, "4 files are here.", "photo.jpg", "photo (2).jpg", "photo (3).jpg", "photo (4).jpg")
 	for _, forbidden := range []string{"omebody else", "Replace", "another"} {
 		if strings.Contains(body, forbidden) {
 			t.Errorf("the page says %q", forbidden)
 		}
 	}
-	body, _ = b.upload("/files/ada?do=upload", "files", "photo.jpg", "3")
-	wantText(t, body, "“photo (3).jpg” was here already, the very same.")
+	body, _ = b.Upload("/files/ada?do=upload", "files", "photo.jpg", "3")
+	webtest.AssertContains(t, body, "“photo (3).jpg” was here already, the very same.")
 	if strings.Contains(body, "photo (5).jpg") {
 		t.Error("the same photo is stored twice")
 	}
@@ -29,22 +31,22 @@ func TestUpload_KeepsAllFilesWithSameName(t *testing.T) {
 // time, even if a file already has the folder's name.
 func TestUpload_CreatesFolderTree(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
-	b.upload("/files/ada?do=upload", "files", "Holiday", "a text without an ending")
-	a, code := b.sendUploadRequest("POST", "/upload/ada/Holiday/Sea?folder=1", "")
+	b.Upload("/files/ada?do=upload", "files", "Holiday", "a text without an ending")
+	a, code := sendUploadRequest(b, "POST", "/upload/ada/Holiday/Sea?folder=1", "")
 	if code != http.StatusOK || a.FolderUploadURL != "/upload/ada/Holiday%20%282%29/Sea" {
 		t.Fatalf("%d %+v", code, a)
 	}
 	name := strings.Repeat("%E5%A4%8F", 100) + ".jpg" // 100 characters, which other systems allow
 	for i, name := range []string{"b.txt", "Icon%0D", name} {
-		f, code := b.sendUploadRequest("POST", fmt.Sprintf("%s/%s?size=1&key=%d", a.FolderUploadURL, name, i), "")
+		f, code := sendUploadRequest(b, "POST", fmt.Sprintf("%s/%s?size=1&key=%d", a.FolderUploadURL, name, i), "")
 		if code != http.StatusOK {
 			t.Fatalf("%s: %d %+v", name, code, f)
 		}
-		if p, _ := b.sendUploadRequest("PUT", "/uploads/"+f.ID+"?at=0", "b"); !p.Done {
+		if p, _ := sendUploadRequest(b, "PUT", "/uploads/"+f.ID+"?at=0", "b"); !p.Done {
 			t.Errorf("%s: %+v", name, p)
 		}
 	}
-	if a, code := b.sendUploadRequest("POST", "/upload/ada/nothing/b.txt?size=1", ""); code != http.StatusConflict || a.ErrorText == "" {
+	if a, code := sendUploadRequest(b, "POST", "/upload/ada/nothing/b.txt?size=1", ""); code != http.StatusConflict || a.ErrorText == "" {
 		t.Errorf("into no folder: %d %+v", code, a)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"redhen/appliance/frontend/web/webtest"
 	"redhen/raftnode/storage/chunk"
 )
 
@@ -28,16 +29,16 @@ func (f hookedRecorder) Write(b []byte) (int, error) {
 func TestZip_OmitsUnreadableFilesAndWaitsOnce(t *testing.T) {
 	w, b := newEnvWithBrowser(t)
 	small := strings.Repeat("y", chunk.MaxSize/4)
-	b.upload("/files/ada?do=upload", "files", "a.bin", strings.Repeat("\x00", zipBufferSize+4*chunk.MaxSize), "b.bin", small, "c.bin", small, "hens.txt", "red hens")
+	b.Upload("/files/ada?do=upload", "files", "a.bin", strings.Repeat("\x00", zipBufferSize+4*chunk.MaxSize), "b.bin", small, "c.bin", small, "hens.txt", "red hens")
 	r := httptest.NewRequest("GET", "/zip/ada/", nil)
 	synctest.Test(t, func(t *testing.T) {
-		start, recorder := time.Now(), hookedRecorder{httptest.NewRecorder(), w.storeFor("ada").MakeChunksUnavailable}
-		b.server.ServeHTTP(recorder, r)
+		start, recorder := time.Now(), hookedRecorder{httptest.NewRecorder(), w.Store("ada").MakeChunksUnavailable}
+		b.Handler.ServeHTTP(recorder, r)
 		got := unzip(t, recorder.Body.Bytes())
 		if len(got) != 2 || got["hens.txt"] != "red hens" || !bytes.Contains(recorder.Body.Bytes()[:100], []byte("a.bin")) {
 			t.Errorf("%q", slices.Sorted(maps.Keys(got)))
 		}
-		wantText(t, got["Not in here.txt"], "/a.bin: ", "/b.bin: ", "/c.bin: ")
+		webtest.AssertContains(t, got["Not in here.txt"], "/a.bin: ", "/b.bin: ", "/c.bin: ")
 		if took := time.Since(start); took > 10*time.Second {
 			t.Errorf("it took %s", took)
 		}
@@ -47,15 +48,15 @@ func TestZip_OmitsUnreadableFilesAndWaitsOnce(t *testing.T) {
 func TestZip_RelocatesTooDeepFolders(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
 	deepPath := strings.Repeat("/"+strings.Repeat("n", 30), 40)
-	b.post("/upload/ada/a"+deepPath, "folder", "yes")
-	b.post("/upload/ada/b"+deepPath, "folder", "yes")
-	b.upload("/files/ada/b"+deepPath+"?do=upload", "files", "egg.txt", "an egg")
-	b.post("/files/ada/b?do=move", "to", "/a"+deepPath)
-	if body, _ := b.get("/get/ada/a" + deepPath + "/b" + deepPath + "/egg.txt"); body != "an egg" {
+	b.Post("/upload/ada/a"+deepPath, "folder", "yes")
+	b.Post("/upload/ada/b"+deepPath, "folder", "yes")
+	b.Upload("/files/ada/b"+deepPath+"?do=upload", "files", "egg.txt", "an egg")
+	b.Post("/files/ada/b?do=move", "to", "/a"+deepPath)
+	if body, _ := b.Get("/get/ada/a" + deepPath + "/b" + deepPath + "/egg.txt"); body != "an egg" {
 		t.Errorf("it cannot be opened: %.80s", body)
 	}
 	saved := false
-	for name, text := range unzip(t, []byte(b.readBody(b.do(httptest.NewRequest("GET", "/zip/ada/", nil))))) {
+	for name, text := range unzip(t, []byte(b.ReadBody(b.Do(httptest.NewRequest("GET", "/zip/ada/", nil))))) {
 		saved = saved || text == "an egg" && len(name) < 1000
 	}
 	if !saved {

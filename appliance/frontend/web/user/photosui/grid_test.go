@@ -13,13 +13,14 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/web/webtest"
 	"redhen/appliance/media/phototest"
 )
 
 func TestGrid_EmptyLibraryOffersOnlyUpload(t *testing.T) {
 	_, b := newTestEnv(t)
-	body, _ := b.get("/photos")
-	assertContains(t, body, "No photos yet", "Add photos")
+	body, _ := b.Get("/photos")
+	webtest.AssertContains(t, body, "No photos yet", "Add photos")
 	if n := strings.Count(body, `type="file"`); n != 1 || strings.Contains(body, `type="search"`) {
 		t.Errorf("%d forms to add photos, or one to search none", n)
 	}
@@ -30,7 +31,7 @@ func TestGrid_EmptyLibraryOffersOnlyUpload(t *testing.T) {
 func TestGrid_PaginationSurvivesAddsAndRemovals(t *testing.T) {
 	w, b := newTestEnv(t)
 	all := w.addPhotos(410)
-	body, _ := b.get("/photos")
+	body, _ := b.Get("/photos")
 	if diff := cmp.Diff(all[:200], gridPaths(body)); diff != "" || linkTarget(body, `rel="prev"`) != "" {
 		t.Fatalf("the first page: %s", diff)
 	}
@@ -38,24 +39,24 @@ func TestGrid_PaginationSurvivesAddsAndRemovals(t *testing.T) {
 	if _, err := w.adaFS().Remove(t.Context(), all[200], space.WriteOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	second, _ := b.get(linkTarget(body, `rel="next"`))
-	last, _ := b.get(linkTarget(second, `rel="next"`))
+	second, _ := b.Get(linkTarget(body, `rel="next"`))
+	last, _ := b.Get(linkTarget(second, `rel="next"`))
 	if diff := cmp.Diff(all[201:], append(gridPaths(second), gridPaths(last)...)); diff != "" || linkTarget(last, `rel="next"`) != "" {
 		t.Errorf("the older pages: %s", diff)
 	}
-	if body, _ = b.get(linkTarget(second, `rel="prev"`)); !slices.Equal(gridPaths(body), all[:200]) {
+	if body, _ = b.Get(linkTarget(second, `rel="prev"`)); !slices.Equal(gridPaths(body), all[:200]) {
 		t.Errorf("the newer page begins with %s", gridPaths(body)[0])
 	}
 	for address, first := range map[string]string{
 		"?to=2025": all[0], "?to=2025-11": "/Photos/2025/11/IMG_20251130_210000.jpg", "?at=" + all[300]: all[199],
 		"?to=1900": all[210], "?from=nonsense": "/new.jpg", "?at=/gone.jpg": "/new.jpg",
 	} {
-		if body, _ = b.get("/photos" + address); gridPaths(body)[0] != first {
+		if body, _ = b.Get("/photos" + address); gridPaths(body)[0] != first {
 			t.Errorf("%s begins with %s, want %s", address, gridPaths(body)[0], first)
 		}
 	}
-	body, _ = b.get("/photos?to=2025")
-	assertContains(t, body, `<a href="/photos?to=2025-11">November</a>`, "<h2>December <span>2025</span></h2>")
+	body, _ = b.Get("/photos?to=2025")
+	webtest.AssertContains(t, body, `<a href="/photos?to=2025-11">November</a>`, "<h2>December <span>2025</span></h2>")
 }
 
 func TestCursor_DistinguishesPhotosOfSameSecond(t *testing.T) {
@@ -79,17 +80,17 @@ func TestSearch_MatchesDatesKeywordsAndPaths(t *testing.T) {
 	w.writeFile("/Ostsee/a.jpg", testJPEG(1, "2024-07-13"))
 	w.writeFile("/Aunt May/IMG_2019.jpg", testJPEG(2, "2023-07-01"))
 	w.writeFile("/Ostsee/wave.mp4", phototest.Video{TakenAt: time.Date(2024, 3, 9, 12, 0, 0, 0, time.UTC), Duration: time.Minute}.MP4())
-	b.postForm("/photo/ada/Ostsee/a.jpg", "what", "like", "on", "yes")
+	b.Post("/photo/ada/Ostsee/a.jpg", "what", "like", "on", "yes")
 	a, aunt, wave := "/Ostsee/a.jpg", "/Aunt May/IMG_2019.jpg", "/Ostsee/wave.mp4"
 	for query, want := range map[string][]string{
 		"july 2024": {a}, "Juli 2024": {a}, "2024-07": {a}, "jul": {a, aunt}, "MÄRZ": {wave}, "2024": {a, wave}, "ostsee": {a, wave},
 		"films": {wave}, "Filme Ostsee": {wave}, "favourites": {a}, "Favoriten 2023": nil, "aunt may": {aunt}, "2019": {aunt}, "hens": nil,
 	} {
-		if body, _ := b.get("/photos?q=" + url.QueryEscape(query)); !slices.Equal(gridPaths(body), want) {
+		if body, _ := b.Get("/photos?q=" + url.QueryEscape(query)); !slices.Equal(gridPaths(body), want) {
 			t.Errorf("%q finds %q, want %q", query, gridPaths(body), want)
 		}
 	}
-	body, _ := b.get("/photo/ada/Ostsee/a.jpg?q=july")
+	body, _ := b.Get("/photo/ada/Ostsee/a.jpg?q=july")
 	if got := linkTarget(body, `rel="next"`); got != "/photo/ada/Aunt%20May/IMG_2019.jpg?q=july" {
 		t.Errorf("the next of those that were found is %s", got)
 	}
@@ -124,12 +125,12 @@ func TestAspectClass_RoundsAndClampsRatios(t *testing.T) {
 
 func TestLoadSummary_ReturnsNewestAndPastYears(t *testing.T) {
 	w, _ := newTestEnv(t)
-	w.site.Now = func() time.Time { return time.Date(2026, 7, 14, 9, 0, 0, 0, time.UTC) }
+	w.Renderer.Now = func() time.Time { return time.Date(2026, 7, 14, 9, 0, 0, 0, time.UTC) }
 	for i, day := range []string{"2026-07-01", "2026-06-01", "2024-07-13"} {
 		w.writeFile("/"+day+".jpg", testJPEG(i, day))
 	}
-	q := w.site.NewRequest(httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil))
-	q.User = account.Session{Account: accountIDFor("ada"), LoginName: "ada"}
+	q := w.Renderer.NewRequest(httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil))
+	q.User = account.Session{Account: webtest.AccountID("ada"), LoginName: "ada"}
 	g, err := w.pages.LoadSummary(q, 2, 5)
 	if err != nil || g.Count != 3 || len(g.Months) != 2 || len(g.ThisWeekInPastYears) != 1 {
 		t.Fatalf("%+v, %v", g, err)
@@ -138,7 +139,7 @@ func TestLoadSummary_ReturnsNewestAndPastYears(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	assertContains(t, strip, `href="/photo/ada/2024-07-13.jpg"`, `<span class="caption">2024</span>`)
+	webtest.AssertContains(t, strip, `href="/photo/ada/2024-07-13.jpg"`, `<span class="caption">2024</span>`)
 }
 
 // BenchmarkGrid measures the cost of serving one page of a library of 50,000 photos whose timeline
@@ -157,7 +158,7 @@ func BenchmarkGrid(b *testing.B) {
 		b.Run(c[0], func(b *testing.B) {
 			size, before := 0, processCPUTime(b)
 			for b.Loop() {
-				body, code := client.get(c[1])
+				body, code := client.Get(c[1])
 				if size = len(body); code != 200 {
 					b.Fatal(code)
 				}

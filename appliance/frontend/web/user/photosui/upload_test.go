@@ -8,24 +8,26 @@ import (
 	"net/http/httptest"
 	"testing"
 	"time"
+
+	"redhen/appliance/frontend/web/webtest"
 )
 
 func TestUpload_StoresPhotosInMonthFolders(t *testing.T) {
 	w, b := newTestEnv(t)
-	body, _ := b.uploadFiles("/photos/add", "files", "image.jpg", string(testJPEG(1, "2024-07-13")), "image.jpg", string(testJPEG(2, "2024-07-14")),
+	body, _ := b.Upload("/photos/add", "files", "image.jpg", string(testJPEG(1, "2024-07-13")), "image.jpg", string(testJPEG(2, "2024-07-14")),
 		"IMG-20190302-WA0004.jpg", string(testJPEG(3, "")), "clip.mp4", string(testVideo(12, time.Minute)))
-	assertContains(t, body, "4 photos are here.", "Kept in 2 houses.", "<h2>March <span>2019</span></h2>")
-	body, _ = b.uploadFiles("/photos/add", "files", "image.jpg", string(testJPEG(1, "2024-07-13")), "notes.txt", "hens")
-	assertContains(t, body, "One other was here already", "“notes.txt” is no photo or film.")
+	webtest.AssertContains(t, body, "4 photos are here.", "Kept in 2 houses.", "<h2>March <span>2019</span></h2>")
+	body, _ = b.Upload("/photos/add", "files", "image.jpg", string(testJPEG(1, "2024-07-13")), "notes.txt", "hens")
+	webtest.AssertContains(t, body, "One other was here already", "“notes.txt” is no photo or film.")
 	for _, path := range []string{"2024/07/image.jpg", "2024/07/image (2).jpg", "2019/03/IMG-20190302-WA0004.jpg", "2024/07/clip.mp4", "notes.txt"} {
 		if !w.hasFile("/Photos/" + path) {
 			t.Errorf("there is no %s", path)
 		}
 	}
-	body, _ = b.uploadFiles("/photos/add", "files")
-	assertContains(t, body, "No photo was chosen")
-	if b.uploadFiles("/photos/add", "files", "Takeout 1.zip", "PK"); b.currentURL != "/photos/bring?from=%2FPhotos%2FTakeout+1.zip" {
-		t.Errorf("a zip leads to %s", b.currentURL)
+	body, _ = b.Upload("/photos/add", "files")
+	webtest.AssertContains(t, body, "No photo was chosen")
+	if b.Upload("/photos/add", "files", "Takeout 1.zip", "PK"); b.Path != "/photos/bring?from=%2FPhotos%2FTakeout+1.zip" {
+		t.Errorf("a zip leads to %s", b.Path)
 	}
 }
 
@@ -36,12 +38,12 @@ type uploadResponse struct {
 	Done            bool
 }
 
-func (b *testBrowser) uploadRequest(method, address string, body []byte) (p uploadResponse) {
-	b.t.Helper()
+func uploadRequest(b *webtest.Browser, method, address string, body []byte) (p uploadResponse) {
+	b.T.Helper()
 	r := httptest.NewRequest(method, address, bytes.NewReader(body))
 	r.Header.Set("Content-Type", "application/octet-stream")
-	if err := json.NewDecoder(b.do(r).Body).Decode(&p); err != nil {
-		b.t.Fatal(err)
+	if err := json.NewDecoder(b.Do(r).Body).Decode(&p); err != nil {
+		b.T.Fatal(err)
 	}
 	return p
 }
@@ -49,22 +51,22 @@ func (b *testBrowser) uploadRequest(method, address string, body []byte) (p uplo
 func TestUpload_ResumesVideoAndAcceptsThumbnail(t *testing.T) {
 	w, b := newTestEnv(t)
 	video := testVideo(12, time.Minute)
-	address := fmt.Sprintf("%s/clip.mp4?size=%d&modified=1", b.uploadRequest("POST", "/photos/add/DCIM%20%231?folder=1", nil).Begin, len(video))
-	first := b.uploadRequest("POST", address, nil)
-	b.uploadRequest("PUT", "/uploads/"+first.ID+"?at=0", video[:20])
-	resumed := b.uploadRequest("POST", address, nil)
-	if resumed.ID != first.ID || resumed.At != 20 || !b.uploadRequest("PUT", "/uploads/"+resumed.ID+"?at=20", video[20:]).Done {
+	address := fmt.Sprintf("%s/clip.mp4?size=%d&modified=1", uploadRequest(b, "POST", "/photos/add/DCIM%20%231?folder=1", nil).Begin, len(video))
+	first := uploadRequest(b, "POST", address, nil)
+	uploadRequest(b, "PUT", "/uploads/"+first.ID+"?at=0", video[:20])
+	resumed := uploadRequest(b, "POST", address, nil)
+	if resumed.ID != first.ID || resumed.At != 20 || !uploadRequest(b, "PUT", "/uploads/"+resumed.ID+"?at=20", video[20:]).Done {
 		t.Fatalf("it does not go on: %+v", resumed)
 	}
-	if _, code := w.newBrowser("ben").postBody(resumed.Draw, "application/octet-stream", bytes.NewReader(testJPEG(1, ""))); code != http.StatusNotFound {
+	if _, code := w.NewBrowser("ben").Submit(resumed.Draw, "application/octet-stream", bytes.NewReader(testJPEG(1, ""))); code != http.StatusNotFound {
 		t.Errorf("somebody else's print: %d", code)
 	}
-	b.postBody(resumed.Draw, "application/octet-stream", bytes.NewReader(testJPEG(1, "")))
-	if h := b.do(httptest.NewRequest("GET", "/print/ada/Photos/2024/07/clip.mp4", nil)).Header; h.Get("Content-Type") != "image/jpeg" {
+	b.Submit(resumed.Draw, "application/octet-stream", bytes.NewReader(testJPEG(1, "")))
+	if h := b.Do(httptest.NewRequest("GET", "/print/ada/Photos/2024/07/clip.mp4", nil)).Header; h.Get("Content-Type") != "image/jpeg" {
 		t.Errorf("its print: %v", h)
 	}
-	body, _ := b.postForm("/photos/added", "id", resumed.ID)
-	if assertContains(t, body, "“clip.mp4” is here."); w.hasFile("/DCIM #1") {
+	body, _ := b.Post("/photos/added", "id", resumed.ID)
+	if webtest.AssertContains(t, body, "“clip.mp4” is here."); w.hasFile("/DCIM #1") {
 		t.Error("the folder that it had is made here")
 	}
 }
@@ -72,8 +74,8 @@ func TestUpload_ResumesVideoAndAcceptsThumbnail(t *testing.T) {
 func TestUpload_UsesModTimeForUndatedPhoto(t *testing.T) {
 	w, b := newTestEnv(t)
 	photo := testJPEG(1, "")
-	p := b.uploadRequest("POST", fmt.Sprintf("/photos/add/scan.jpg?size=%d&modified=%d", len(photo), time.Date(2011, 5, 15, 0, 0, 0, 0, time.UTC).UnixMilli()), nil)
-	if b.uploadRequest("PUT", "/uploads/"+p.ID+"?at=0", photo); p.Draw != "" || !w.hasFile("/Photos/2011/05/scan.jpg") {
+	p := uploadRequest(b, "POST", fmt.Sprintf("/photos/add/scan.jpg?size=%d&modified=%d", len(photo), time.Date(2011, 5, 15, 0, 0, 0, 0, time.UTC).UnixMilli()), nil)
+	if uploadRequest(b, "PUT", "/uploads/"+p.ID+"?at=0", photo); p.Draw != "" || !w.hasFile("/Photos/2011/05/scan.jpg") {
 		t.Errorf("it is elsewhere, or a browser is to draw it: %+v", p)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/web/webtest"
 	"redhen/appliance/media/phototest"
 )
 
@@ -26,32 +27,32 @@ func TestViewer_ShowsPhotoWithNeighbours(t *testing.T) {
 	w.writeFile("/Trip/b.mov", testVideo(13, 2*time.Second))
 	w.writeFile("/c.mp4", testVideo(12, 75*time.Second))
 	w.writeFile("/notes.txt", []byte("hens"))
-	body, _ := b.get("/photo/ada/Trip/b.jpg")
-	assertContains(t, body, "13 July 2024", `rel="prev" href="/photo/ada/a.jpg"`, `rel="next" href="/photo/ada/c.mp4"`, `live" href="/get/ada/Trip/b.mov"`, "64 × 48", `href="/files/ada/Trip?at=b.jpg"`)
+	body, _ := b.Get("/photo/ada/Trip/b.jpg")
+	webtest.AssertContains(t, body, "13 July 2024", `rel="prev" href="/photo/ada/a.jpg"`, `rel="next" href="/photo/ada/c.mp4"`, `live" href="/get/ada/Trip/b.mov"`, "64 × 48", `href="/files/ada/Trip?at=b.jpg"`)
 	back, id, _ := strings.Cut(linkTarget(body, `back"`), "#")
-	body, _ = b.get(back)
-	assertContains(t, body, `<li id="`+id+`" class="r133"><a href="/photo/ada/Trip/b.jpg">`, `alt="Live photo, 13 July 2024, b.jpg"`, `alt="Film, 12 July 2024, c.mp4"`)
-	body, _ = b.get("/photo/ada/c.mp4")
-	assertContains(t, body, `<video src="/get/ada/c.mp4"`, "1:15 · ")
-	if b.get("/photo/ada/notes.txt"); b.currentURL != "/files/ada/notes.txt" {
-		t.Errorf("what is no photo leads to %s", b.currentURL)
+	body, _ = b.Get(back)
+	webtest.AssertContains(t, body, `<li id="`+id+`" class="r133"><a href="/photo/ada/Trip/b.jpg">`, `alt="Live photo, 13 July 2024, b.jpg"`, `alt="Film, 12 July 2024, c.mp4"`)
+	body, _ = b.Get("/photo/ada/c.mp4")
+	webtest.AssertContains(t, body, `<video src="/get/ada/c.mp4"`, "1:15 · ")
+	if b.Get("/photo/ada/notes.txt"); b.Path != "/files/ada/notes.txt" {
+		t.Errorf("what is no photo leads to %s", b.Path)
 	}
-	body, _ = b.get("/files/ada/a.jpg")
-	assertContains(t, body, `href="/photo/ada/a.jpg"`)
+	body, _ = b.Get("/files/ada/a.jpg")
+	webtest.AssertContains(t, body, `href="/photo/ada/a.jpg"`)
 }
 
 func TestViewer_SetsFavouriteAndDate(t *testing.T) {
 	w, b := newTestEnv(t)
 	w.writeFile("/a.jpg", testJPEG(1, "2024-07-14"))
 	for _, c := range [][2]string{{"yes", "true"}, {"no", "false"}} {
-		body, _ := b.postForm("/photo/ada/a.jpg?q=favourites", "what", "like", "on", c[0])
-		assertContains(t, body, `aria-pressed="`+c[1]+`"`)
+		body, _ := b.Post("/photo/ada/a.jpg?q=favourites", "what", "like", "on", c[0])
+		webtest.AssertContains(t, body, `aria-pressed="`+c[1]+`"`)
 	}
-	body, _ := b.postForm("/photo/ada/a.jpg", "what", "date", "day", "1961-05-20", "time", "")
-	assertContains(t, body, "It stands under 20 May 1961 now.", "<h1>20 May 1961 <span>12:00</span>")
+	body, _ := b.Post("/photo/ada/a.jpg", "what", "date", "day", "1961-05-20", "time", "")
+	webtest.AssertContains(t, body, "It stands under 20 May 1961 now.", "<h1>20 May 1961 <span>12:00</span>")
 	for _, day := range []string{"", "0061-05-20", "2024-02-30"} {
-		body, _ = b.postForm("/photo/ada/a.jpg", "what", "date", "day", day, "time", "10:00")
-		assertContains(t, body, "Nothing was changed.", "<h1>20 May 1961")
+		body, _ = b.Post("/photo/ada/a.jpg", "what", "date", "day", day, "time", "10:00")
+		webtest.AssertContains(t, body, "Nothing was changed.", "<h1>20 May 1961")
 	}
 }
 
@@ -63,16 +64,16 @@ func TestRemove_CoversAllFilesAndCanBeUndone(t *testing.T) {
 	w.writeFile("/a.mov", testVideo(14, time.Second))
 	w.writeFile("/Old/copy.jpg", testJPEG(1, "2024-07-14"))
 	w.writeFile("/b.jpg", testJPEG(2, "2024-07-13"))
-	body, _ := b.postForm("/photo/ada/a.jpg", "what", "remove")
-	assertContains(t, body, "The photo is removed.", "One extra copy is removed.", "<h1>13 July 2024")
-	if grid, _ := b.get("/photos"); !slices.Equal(gridPaths(grid), []string{"/b.jpg"}) {
+	body, _ := b.Post("/photo/ada/a.jpg", "what", "remove")
+	webtest.AssertContains(t, body, "The photo is removed.", "One extra copy is removed.", "<h1>13 July 2024")
+	if grid, _ := b.Get("/photos"); !slices.Equal(gridPaths(grid), []string{"/b.jpg"}) {
 		t.Errorf("still shown: %q", gridPaths(grid))
 	}
-	assertContains(t, b.submitUndo(body), "The photo is back.", "<h1>14 July 2024", `href="/get/ada/a.mov"`)
-	assertContains(t, b.submitUndo(body), "<h1>14 July 2024") // undoing twice is harmless
-	body, _ = b.postForm("/photos/several", "what", "remove", "pick", "/a.jpg", "pick", "/b.jpg", "pick", "/gone.jpg", "back", "/photos")
-	assertContains(t, body, "2 photos are removed.", "No photos yet")
-	if assertContains(t, b.submitUndo(body), "2 photos are back."); !w.hasFile("/Old/copy.jpg") {
+	webtest.AssertContains(t, submitUndo(b, body), "The photo is back.", "<h1>14 July 2024", `href="/get/ada/a.mov"`)
+	webtest.AssertContains(t, submitUndo(b, body), "<h1>14 July 2024") // undoing twice is harmless
+	body, _ = b.Post("/photos/several", "what", "remove", "pick", "/a.jpg", "pick", "/b.jpg", "pick", "/gone.jpg", "back", "/photos")
+	webtest.AssertContains(t, body, "2 photos are removed.", "No photos yet")
+	if webtest.AssertContains(t, submitUndo(b, body), "2 photos are back."); !w.hasFile("/Old/copy.jpg") {
 		t.Error("the copy is not back")
 	}
 }
@@ -82,18 +83,18 @@ func TestBulkAction_FavouritesAndZip(t *testing.T) {
 	w.writeFile("/x/a.jpg", testJPEG(1, "2024-07-14"))
 	w.writeFile("/y/A.jpg", testJPEG(2, "2024-07-13"))
 	both := []string{"pick", "/x/a.jpg", "pick", "/y/A.jpg", "back", "/photos?q=favourites", "what"}
-	if body, _ := b.postForm("/photos/several", append(both, "like")...); len(gridPaths(body)) != 2 {
+	if body, _ := b.Post("/photos/several", append(both, "like")...); len(gridPaths(body)) != 2 {
 		t.Errorf("favourites: %q", gridPaths(body))
 	}
-	body, _ := b.postForm("/photos/several", append(both, "like")...)
-	assertContains(t, body, "2 photos are no favourites any more.", "No favourites yet")
-	body, _ = b.postForm("/photos/several", append(both, "zip")...)
+	body, _ := b.Post("/photos/several", append(both, "like")...)
+	webtest.AssertContains(t, body, "2 photos are no favourites any more.", "No favourites yet")
+	body, _ = b.Post("/photos/several", append(both, "zip")...)
 	z, err := zip.NewReader(strings.NewReader(body), int64(len(body)))
 	if err != nil || len(z.File) != 2 || z.File[0].Name != "a.jpg" || z.File[1].Name != "A (2).jpg" {
 		t.Errorf("the zip: %+v, %v", z, err)
 	}
-	if b.postForm("/photos/several", "what", "like", "back", "//elsewhere.example/"); !strings.HasPrefix(b.currentURL, "/?") {
-		t.Errorf("led to %s", b.currentURL)
+	if b.Post("/photos/several", "what", "like", "back", "//elsewhere.example/"); !strings.HasPrefix(b.Path, "/?") {
+		t.Errorf("led to %s", b.Path)
 	}
 }
 
@@ -108,14 +109,14 @@ func TestDuplicates_AlwaysKeepsOneCopy(t *testing.T) {
 	if err := w.pages.Library.SetFavourite(t.Context(), w.adaFS(), "/Old/a copy.jpg", true); err != nil {
 		t.Fatal(err)
 	}
-	body, _ := b.get("/photos/duplicates")
-	assertContains(t, body, "One photo lies in more than one place.", "It frees no room", `value="/Old/a copy.jpg" checked`)
-	body, _ = b.postForm("/photos/several", "what", "extra", "back", "/photos/duplicates", "pick", "/a.jpg", "pick", "/b.jpg", "pick", "/Old/a copy.jpg", "pick", "/Old/a copy 2.jpg")
-	assertContains(t, body, "2 extra copies are removed.", "No photo lies in more than one place.")
-	if liked, _ := b.get("/photos?q=favourites"); !slices.Equal(gridPaths(liked), []string{"/a.jpg"}) || !w.hasFile("/b.jpg") {
+	body, _ := b.Get("/photos/duplicates")
+	webtest.AssertContains(t, body, "One photo lies in more than one place.", "It frees no room", `value="/Old/a copy.jpg" checked`)
+	body, _ = b.Post("/photos/several", "what", "extra", "back", "/photos/duplicates", "pick", "/a.jpg", "pick", "/b.jpg", "pick", "/Old/a copy.jpg", "pick", "/Old/a copy 2.jpg")
+	webtest.AssertContains(t, body, "2 extra copies are removed.", "No photo lies in more than one place.")
+	if liked, _ := b.Get("/photos?q=favourites"); !slices.Equal(gridPaths(liked), []string{"/a.jpg"}) || !w.hasFile("/b.jpg") {
 		t.Errorf("favourites are %q, or the only one of a photo is gone", gridPaths(liked))
 	}
-	assertContains(t, b.submitUndo(body), "One photo lies in more than one place.")
+	webtest.AssertContains(t, submitUndo(b, body), "One photo lies in more than one place.")
 }
 
 func TestThumbnails_CachingPlaceholdersAndUpload(t *testing.T) {
@@ -125,7 +126,7 @@ func TestThumbnails_CachingPlaceholdersAndUpload(t *testing.T) {
 	w.writeFile("/c.mp4", testVideo(12, time.Minute))
 	checkImage := func(address, contentType string, cacheable bool) {
 		t.Helper()
-		h := b.do(httptest.NewRequest("GET", address, nil)).Header
+		h := b.Do(httptest.NewRequest("GET", address, nil)).Header
 		if h.Get("Content-Type") != contentType || strings.HasPrefix(h.Get("Cache-Control"), "private, max-age") != cacheable {
 			t.Errorf("%s: %v", address, h)
 		}
@@ -135,14 +136,14 @@ func TestThumbnails_CachingPlaceholdersAndUpload(t *testing.T) {
 	checkImage("/print/ada/a.jpg", "image/jpeg", false)
 	checkImage("/screen/ada/broken.jpg?v=1", "image/svg+xml", false)
 	checkImage("/print/ada/c.mp4?v=1", "image/svg+xml", false)
-	body, _ := b.get("/photos")
-	assertContains(t, body, `data-draw="/get/ada/c.mp4" data-film`)
-	if _, code := b.postBody("/print/ada/c.mp4", "application/octet-stream", strings.NewReader("<svg/>")); code != http.StatusUnprocessableEntity {
+	body, _ := b.Get("/photos")
+	webtest.AssertContains(t, body, `data-draw="/get/ada/c.mp4" data-film`)
+	if _, code := b.Submit("/print/ada/c.mp4", "application/octet-stream", strings.NewReader("<svg/>")); code != http.StatusUnprocessableEntity {
 		t.Errorf("what is no JPEG: %d", code)
 	}
-	b.postBody("/print/ada/c.mp4", "application/octet-stream", bytes.NewReader(testJPEG(3, "")))
+	b.Submit("/print/ada/c.mp4", "application/octet-stream", bytes.NewReader(testJPEG(3, "")))
 	checkImage("/print/ada/c.mp4?v=1", "image/jpeg", true)
-	if body, _ = b.get("/photos"); strings.Contains(body, "data-draw") {
+	if body, _ = b.Get("/photos"); strings.Contains(body, "data-draw") {
 		t.Error("it is drawn once more")
 	}
 }
@@ -150,16 +151,16 @@ func TestThumbnails_CachingPlaceholdersAndUpload(t *testing.T) {
 func TestPhotos_RequireAccessToSpace(t *testing.T) {
 	w, b := newTestEnv(t)
 	w.writeFile("/a.jpg", testJPEG(1, "2024-07-14"))
-	b.get("/print/ada/a.jpg") // generates the thumbnail
-	b.get("/screen/ada/a.jpg")
-	ben := w.newBrowser("ben")
+	b.Get("/print/ada/a.jpg") // generates the thumbnail
+	b.Get("/screen/ada/a.jpg")
+	ben := w.NewBrowser("ben")
 	for _, address := range []string{"GET /photo/ada/a.jpg", "GET /print/ada/a.jpg", "GET /screen/ada/a.jpg", "GET /print/ben/a.jpg", "POST /print/ada/a.jpg", "POST /photo/ada/a.jpg?what=remove"} {
 		method, path, _ := strings.Cut(address, " ")
-		if code := ben.do(httptest.NewRequest(method, path, nil)).StatusCode; code != http.StatusNotFound {
+		if code := ben.Do(httptest.NewRequest(method, path, nil)).StatusCode; code != http.StatusNotFound {
 			t.Errorf("%s: %d", address, code)
 		}
 	}
-	if body, _ := ben.postForm("/photos/several", "what", "remove", "pick", "/../ada/a.jpg", "pick", "/a.jpg", "back", "/photos"); len(gridPaths(body)) > 0 || !w.hasFile("/a.jpg") {
+	if body, _ := ben.Post("/photos/several", "what", "remove", "pick", "/../ada/a.jpg", "pick", "/a.jpg", "back", "/photos"); len(gridPaths(body)) > 0 || !w.hasFile("/a.jpg") {
 		t.Error("Ben sees or removes Ada's photo")
 	}
 }
@@ -172,11 +173,11 @@ func TestPages_EscapeFileNames(t *testing.T) {
 	w.writeFile(path+".jpg", testJPEG(1, "2024-07-14"))
 	photo := (&url.URL{Path: "/photo/ada" + path}).EscapedPath()
 	for _, address := range []string{"/photos", "/photos?q=" + url.QueryEscape(name), "/photos?q=no+" + url.QueryEscape(dir), "/photos/duplicates", photo} {
-		if body, code := b.get(address); code != http.StatusOK || strings.Contains(body, "<script>") || strings.Contains(body, "<b onclick") || strings.Contains(body, "style=") {
+		if body, code := b.Get(address); code != http.StatusOK || strings.Contains(body, "<script>") || strings.Contains(body, "<b onclick") || strings.Contains(body, "style=") {
 			t.Errorf("%s: %d, or a name is markup", address, code)
 		}
 	}
-	if body, _ := b.get("/photos"); !slices.Equal(gridPaths(body), []string{path}) {
+	if body, _ := b.Get("/photos"); !slices.Equal(gridPaths(body), []string{path}) {
 		t.Errorf("the link leads to %q", gridPaths(body))
 	}
 }
@@ -187,10 +188,10 @@ func TestViewer_ReportsUndisplayablePhoto(t *testing.T) {
 	w.writeFile("/good.jpg", testJPEG(1, "2024-07-01"))
 	for _, when := range []string{"before", "after"} {
 		for name, want := range map[string]string{"broken.jpg": `class="sorry blank">This picture cannot be shown`, "good.jpg": `class="sorry blank" hidden>`} {
-			if body, _ := b.get("/photo/ada/" + name); !strings.Contains(body, want) {
+			if body, _ := b.Get("/photo/ada/" + name); !strings.Contains(body, want) {
 				t.Errorf("%s, %s its print was asked for: no %s", name, when, want)
 			}
-			b.get("/print/ada/" + name)
+			b.Get("/print/ada/" + name)
 		}
 	}
 }

@@ -1,0 +1,119 @@
+package webtest
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"redhen/appliance/account"
+	"redhen/appliance/files/space"
+	"redhen/appliance/files/space/spacetest"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
+	"redhen/provision/ident"
+	"redhen/provision/roster"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// Box stands in for a box whose only account is Ada's. It has in-memory spaces and no circle.
+type Box struct {
+	T        testing.TB
+	Renderer *page.Renderer // set by Mount
+	routes   []page.Routes
+	stores   map[string]*spacetest.Store
+}
+
+// NewBox returns a Box whose spaces are empty.
+func NewBox(t testing.TB) *Box { return &Box{T: t, stores: map[string]*spacetest.Store{}} }
+
+// Mount makes the box serve those of the routes that require a login. The test must run in a
+// package two levels below package web, which has the template of the error page.
+func (b *Box) Mount(routes ...page.Routes) {
+	folders := []fs.FS{os.DirFS("../..")}
+	for _, r := range routes {
+		folders = append(folders, r.Templates)
+	}
+	renderer, err := page.New(page.Config{
+		Circle: b, HostNames: func() []string { return nil }, PublicDomain: func() string { return "" },
+		Logger: slog.New(slog.DiscardHandler), Now: time.Now, MonotonicNow: time.Now, Languages: i18n.Languages(),
+	}, folders...)
+	if err != nil {
+		b.T.Fatal(err)
+	}
+	b.Renderer, b.routes = renderer, routes
+}
+
+// NewBrowser returns a browser in which the given user is logged in.
+func (b *Box) NewBrowser(login string) *Browser {
+	mux := http.NewServeMux()
+	for _, r := range b.routes {
+		for pattern, fn := range r.Authenticated {
+			mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+				q := b.Renderer.NewRequest(w, r)
+				q.User = account.Session{Account: AccountID(login), LoginName: login}
+				q.Serve(fn)
+			})
+		}
+	}
+	return NewBrowser(b.T, mux, "example.com")
+}
+
+// IsClaimed reports that the box has a keeper.
+func (b *Box) IsClaimed() bool { return true }
+
+// Roster returns no list of boxes.
+func (b *Box) Roster() *roster.State { return nil }
+
+// Accounts returns Ada's account.
+func (b *Box) Accounts() ([]circlestate.Account, error) {
+	return []circlestate.Account{{ID: AccountID("ada"), LoginName: "ada", FullName: "Ada Brown"}}, nil
+}
+
+// Report returns an empty status report.
+func (b *Box) Report(context.Context) (status.Report, error) { return status.Report{}, nil }
+
+// EarlyPurgeEvents returns no events.
+func (b *Box) EarlyPurgeEvents(ident.AccountID, *i18n.Translator, int) ([]status.EventLine, error) {
+	return nil, nil
+}
+
+// Space returns a user's own space.
+func (b *Box) Space(_ context.Context, id ident.AccountID, name string) (*space.FS, error) {
+	if id != AccountID(name) {
+		return nil, space.ErrNotFound
+	}
+	return space.New(space.Config{Store: b.Store(name), Account: id}), nil
+}
+
+// AccountID returns the ID of the account with the given login name.
+func AccountID(login string) ident.AccountID { return ident.AccountID(fmt.Sprintf("%016x", login)) }
+
+// Store returns the store of the named space, which it creates on first use.
+func (b *Box) Store(name string) *spacetest.Store {
+	s := b.stores[name]
+	if s == nil {
+		s = spacetest.New(b.T)
+		s.DurableCopies = 2
+		b.stores[name] = s
+	}
+	return s
+}
+
+// AssertContains reports a test error for each of the texts that the page does not contain.
+func AssertContains(t *testing.T, body string, wants ...string) {
+	t.Helper()
+	for _, want := range wants {
+		if !strings.Contains(body, want) {
+			main := body[max(0, strings.Index(body, "<main")):]
+			main = main[:min(len(main), 1500)]
+			t.Errorf("the page lacks %q:\n%s", want, main)
+		}
+	}
+}
