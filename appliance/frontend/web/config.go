@@ -55,8 +55,8 @@ type Config struct {
 	DiskAdopter DiskAdopter
 	// Wifi controls the Wi-Fi adapter of the box. It is nil if something else manages the Wi-Fi.
 	Wifi wifiui.WifiController
-	// DomainManager manages the public domain of the circle. If it is nil, no domain can be set up
-	// here.
+	// DomainManager reports the public domain of the circle. If it is nil, the pages do not offer
+	// to set one up.
 	DomainManager api.DomainManager
 	// Shaper limits the bandwidth that all visitors of sites and share links share. It may be nil.
 	Shaper *shaper.Shaper

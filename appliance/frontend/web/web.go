@@ -21,13 +21,12 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"embed"
 	"io/fs"
 	"net/http"
 	"sync"
-
-	"cmp"
 
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/admin/wifiui"

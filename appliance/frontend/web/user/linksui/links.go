@@ -9,11 +9,10 @@ import (
 	"encoding/hex"
 	"errors"
 	"html/template"
-	"time"
-
 	"net"
 	"slices"
 	"strings"
+	"time"
 
 	"redhen/appliance/feature/album"
 	"redhen/appliance/feature/sharelink"
