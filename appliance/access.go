@@ -13,7 +13,7 @@ import (
 	"redhen/appliance/frontend/api/apiserver"
 	"redhen/appliance/frontend/dav"
 	"redhen/appliance/frontend/web/passkey"
-	"redhen/appliance/health/status"
+	"redhen/appliance/health/metrics"
 	"redhen/appliance/i18n"
 )
 
@@ -54,7 +54,7 @@ func (a *Appliance) registerKeeperRoutes(mux *http.ServeMux) {
 	mux.Handle("GET /metrics", guardKeeperRoute(func(w http.ResponseWriter, r *http.Request) bool {
 		_, key, _ := r.BasicAuth()
 		return a.alerter.IsValidMetricsKey(key) || read(w, r)
-	}, status.MetricsHandler(a.statusMonitor)))
+	}, metrics.Handler(a.statusMonitor)))
 	if a.releases.Updater != nil {
 		mux.Handle("/update", a.releases.Updater.UploadHandler(change))
 	}

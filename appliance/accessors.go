@@ -11,7 +11,7 @@ import (
 	"redhen/appliance/feature/site"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/gateway"
-	"redhen/appliance/health/status"
+	"redhen/appliance/health/monitor"
 	"redhen/appliance/system/firstboot"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
@@ -45,7 +45,7 @@ func (a *Appliance) Node() *raftnode.Node { return a.node }
 func (a *Appliance) Host() *p2p.Host { return a.host }
 
 // StatusMonitor returns the component that reports the health of the circle as this box sees it.
-func (a *Appliance) StatusMonitor() *status.Monitor { return a.statusMonitor }
+func (a *Appliance) StatusMonitor() *monitor.Monitor { return a.statusMonitor }
 
 // Space returns an account's view of the named space. It returns [space.ErrNotFound] if the account
 // has no access to a space of that name.

@@ -45,7 +45,8 @@ import (
 	"redhen/appliance/circle/staleroster"
 	"redhen/appliance/feature/spaceprovider"
 	"redhen/appliance/frontend/gateway"
-	"redhen/appliance/health/status"
+	"redhen/appliance/health/facts"
+	"redhen/appliance/health/monitor"
 	"redhen/appliance/system/firstboot"
 	"redhen/appliance/system/identity"
 	"redhen/appliance/system/release"
@@ -87,7 +88,7 @@ type Appliance struct {
 	restoreDetector   *restore.Detector
 	mergeCoordinator  *circlemerge.Coordinator
 	splitManager      *circlesplit.Manager
-	statusMonitor     *status.Monitor
+	statusMonitor     *monitor.Monitor
 	drills            *drill.Runner
 	releases          *release.Manager
 	gateway           *gateway.Gateway // access from the internet under the circle's public name
@@ -164,7 +165,7 @@ func (a *Appliance) openStorage() (err error) {
 		return err
 	}
 	a.chunks, err = chunk.Open(chunk.Config{
-		Dir: filepath.Join(a.cfg.Dir, statedir.ChunksDir), Logger: a.log, FreeSpace: a.cfg.FreeSpace, MinFreeBytes: status.DiskReserveBytes,
+		Dir: filepath.Join(a.cfg.Dir, statedir.ChunksDir), Logger: a.log, FreeSpace: a.cfg.FreeSpace, MinFreeBytes: facts.DiskReserveBytes,
 	})
 	return err
 }
@@ -297,12 +298,12 @@ func (a *Appliance) openCircleServices() (err error) {
 	a.rejoiner = rejoin.New(rejoin.Config{Key: a.self.Key, Dir: a.cfg.Dir, Host: a.host, RaftNode: a.node, SetPendingRoster: a.circle.SetPendingRoster, Admit: a.circle.Admit, SupportedFormatLevel: a.releases.GuaranteedFormatLevel, Logger: a.log})
 	a.openRestoreDetector()
 	a.staleRosterSyncer = staleroster.New(staleroster.Config{Host: a.host, Node: a.node, SetPendingRoster: a.circle.SetPendingRoster, Logger: a.log})
-	a.statusMonitor, err = status.New(status.Config{
+	a.statusMonitor, err = monitor.New(monitor.Config{
 		Box: a.self.ID, RaftNode: a.node, LocalStatus: a.node.Status, FreeBytes: a.node.FreeBytesByBox, Quotas: a.node, LostFiles: a.node.BrokenFiles, PeerLinks: a.host.Links, Logger: a.log,
 		DHTStatus: a.host.DHTFallbackStatus, Relays: a.host.ActiveRentedRelays,
 		AnyBoxInternetReachable: a.host.HasPublicEntryPoint, Reachability: a.host.Reachability, PeerReachability: a.host.ReachabilityOf,
-		Disk:                 func() (status.DiskSpace, error) { return status.ReadDiskSpace(a.cfg.Dir) },
-		Hardware:             func() status.Hardware { return status.ReadHardware(a.cfg.MachineFS, canonicalPath(a.cfg.Dir)) },
+		Disk:                 func() (facts.DiskSpace, error) { return monitor.ReadDiskSpace(a.cfg.Dir) },
+		Hardware:             func() facts.Hardware { return monitor.ReadHardware(a.cfg.MachineFS, canonicalPath(a.cfg.Dir)) },
 		Wifi:                 a.wifi.Status,
 		Now:                  a.localTime,
 		RejoinState:          a.rejoinStatus,
@@ -357,7 +358,7 @@ func (a *Appliance) openRestoreDetector() {
 }
 
 // sdCardProblems returns the problems with the SD card, for the status report.
-func (a *Appliance) sdCardProblems() (all []status.Translatable) {
+func (a *Appliance) sdCardProblems() (all []facts.Translatable) {
 	for _, p := range a.firstBoot.State().CardProblems {
 		all = append(all, p)
 	}
@@ -414,15 +415,15 @@ func (a *Appliance) close() {
 
 // rejoinStatus tells the status monitor whether this box was removed from the circle, which removed
 // boxes want to rejoin, and whether the circle's history has diverged.
-func (a *Appliance) rejoinStatus() (removed *status.Expulsion, rejoining []status.RejoinRequest, diverged *status.SplitBrain) {
+func (a *Appliance) rejoinStatus() (removed *facts.Expulsion, rejoining []facts.RejoinRequest, diverged *facts.SplitBrain) {
 	if o := a.rejoiner.Removal(); o != nil {
-		removed = &status.Expulsion{Since: o.RemovedAt, Box: o.Box, House: o.House, NeedsUpdate: o.IsReleaseTooOld}
+		removed = &facts.Expulsion{Since: o.RemovedAt, Box: o.Box, House: o.House, NeedsUpdate: o.IsReleaseTooOld}
 	}
 	for _, r := range a.rejoiner.PendingRequests() {
-		rejoining = append(rejoining, status.RejoinRequest{Box: r.Name, House: r.House, Since: r.Since, NeedsUpdate: r.IsReleaseTooOld})
+		rejoining = append(rejoining, facts.RejoinRequest{Box: r.Name, House: r.House, Since: r.Since, NeedsUpdate: r.IsReleaseTooOld})
 	}
 	if p := a.rejoiner.Fork(); p != nil {
-		diverged = &status.SplitBrain{Since: p.Since, ThisSideHouses: p.ThisSideHouses, OtherSideHouses: p.OtherSideHouses, ChosenHouse: p.ChosenHouse}
+		diverged = &facts.SplitBrain{Since: p.Since, ThisSideHouses: p.ThisSideHouses, OtherSideHouses: p.OtherSideHouses, ChosenHouse: p.ChosenHouse}
 	}
 	return removed, rejoining, diverged
 }

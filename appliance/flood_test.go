@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"redhen/appliance/health/status"
+	"redhen/appliance/health/eventlog"
 	"redhen/appliance/public/domain"
 	"redhen/appliance/public/ingress"
 	"redhen/appliance/public/relay"
@@ -71,7 +71,7 @@ func TestEventLog_RecordsRelayFloodOnce(t *testing.T) {
 		t.Error(err)
 	}
 	lines, err := b.statusMonitor.EventLog(nil, 10)
-	events := slices.DeleteFunc(lines, func(l status.EventLine) bool { return !strings.Contains(l.Description, "rented relay") })
+	events := slices.DeleteFunc(lines, func(l eventlog.Line) bool { return !strings.Contains(l.Description, "rented relay") })
 	if err != nil || len(events) != 1 {
 		t.Errorf("the diary says so %d times: %+v, %v", len(events), events, err)
 	}

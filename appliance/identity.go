@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"redhen/appliance/health/status"
+	"redhen/appliance/health/eventlog"
+	"redhen/appliance/health/monitor"
 	"redhen/appliance/system/identity"
 	"redhen/images/layout"
 	"redhen/provision/p2p/localname"
@@ -51,13 +52,13 @@ func (a *Appliance) buildIdentityRecord(ctx context.Context, r *roster.State) id
 func (a *Appliance) reportKeyRepair(ctx context.Context) error {
 	key := fmt.Sprintf("%s %d", a.self.ID, time.Now().UnixMilli())
 	for a.self.WasKeyRepaired {
-		if info := a.BoxInfo(); info.IsClaimed && a.statusMonitor.LogEvent(ctx, status.KeyRepairEvent(key, info.Name, info.House)) == nil {
+		if info := a.BoxInfo(); info.IsClaimed && a.statusMonitor.LogEvent(ctx, eventlog.KeyRepairEvent(key, info.Name, info.House)) == nil {
 			break
 		}
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(status.EventRetryDelay):
+		case <-time.After(monitor.EventRetryDelay):
 		}
 	}
 	return nil
@@ -77,13 +78,13 @@ func (a *Appliance) reportPreviousHang(ctx context.Context) error {
 			return nil // an unclaimed box has no event log
 		}
 		key := fmt.Sprintf("%s %d", info.ID, at.Unix())
-		if a.statusMonitor.LogEvent(ctx, status.HangEvent(key, info.Name, info.House)) == nil {
+		if a.statusMonitor.LogEvent(ctx, eventlog.HangEvent(key, info.Name, info.House)) == nil {
 			return nil
 		}
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(status.EventRetryDelay):
+		case <-time.After(monitor.EventRetryDelay):
 		}
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"redhen/appliance/circle/circlesplit"
-	"redhen/appliance/health/status"
+	"redhen/appliance/health/facts"
 	"redhen/provision/roster"
 )
 
@@ -19,10 +19,10 @@ func (a *Appliance) SplitManager() *circlesplit.Manager { return a.splitManager 
 
 // exclusionStatus tells the status monitor whether this box has split from the circle or was
 // reported stolen. It returns nil otherwise.
-func (a *Appliance) exclusionStatus() *status.Departure {
+func (a *Appliance) exclusionStatus() *facts.Departure {
 	self, _ := a.circle.LatestRoster().Box(a.self.ID)
 	if !self.Status.IsLockedOut() {
 		return nil
 	}
-	return &status.Departure{Since: time.UnixMilli(self.Until), DeclaredStolen: self.Status == roster.StatusStolen}
+	return &facts.Departure{Since: time.UnixMilli(self.Until), DeclaredStolen: self.Status == roster.StatusStolen}
 }

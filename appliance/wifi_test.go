@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/health/status"
+	"redhen/appliance/health/facts"
 	"redhen/appliance/system/wifisetup"
 	"redhen/board/wifi"
 )
@@ -102,7 +102,7 @@ func TestWifi_JoinsNetworkFromCard(t *testing.T) {
 	}
 	ctx, cancel = context.WithCancel(t.Context())
 	cancel()
-	if err := a.Run(ctx); err != nil || a.wifi.Status() != (status.Wifi{}) {
+	if err := a.Run(ctx); err != nil || a.wifi.Status() != (facts.Wifi{}) {
 		t.Errorf("without a radio: %v", err)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"redhen/appliance/health/monitor"
 	"redhen/appliance/health/status"
 	"redhen/raftnode/raftnodetest"
 	"redhen/raftnode/storage/chunk"
@@ -23,7 +24,7 @@ func (w *testEnv) runStatusChecker(rng *rand.Rand) {
 		box string
 		n   uint64
 	}
-	monitors, complete := map[boxRun]*status.Monitor{}, map[string]time.Time{}
+	monitors, complete := map[boxRun]*monitor.Monitor{}, map[string]time.Time{}
 	for {
 		select {
 		case <-w.stop:
@@ -37,7 +38,7 @@ func (w *testEnv) runStatusChecker(rng *rand.Rand) {
 			}
 			key := boxRun{b.Name, b.RunGeneration()}
 			if monitors[key] == nil {
-				monitors[key], _ = status.New(status.Config{Box: b.Key.BoxID(), RaftNode: n}) // never fails: the configuration is complete
+				monitors[key], _ = monitor.New(monitor.Config{Box: b.Key.BoxID(), RaftNode: n}) // never fails: the configuration is complete
 			}
 			if r, err := monitors[key].Report(w.ctx); err == nil {
 				w.checkStatusSummary(b, r.SummaryFor(nil, "files", true), complete)

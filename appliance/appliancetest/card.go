@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"redhen/appliance/health/status"
+	"redhen/appliance/health/eventlog"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/seed"
 	"redhen/raftnode/fsm/circlestate"
@@ -45,11 +45,11 @@ func (b *Box) ReadSDCardFile(name string) []byte {
 
 // RecentEvents returns the newest entries of the circle's event log on this box, formatted for
 // display.
-func (b *Box) RecentEvents() (lines []status.EventLine) {
+func (b *Box) RecentEvents() (lines []eventlog.Line) {
 	b.env.T.Helper()
 	err := b.Node().ViewCircleState(func(v circlestate.View) error {
 		for _, e := range v.Events(100) {
-			if line, ok := status.DescribeEvent(nil, e, time.Now()); ok {
+			if line, ok := eventlog.DescribeEvent(nil, e, time.Now()); ok {
 				lines = append(lines, line)
 			}
 		}

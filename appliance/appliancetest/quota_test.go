@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/health/status"
+	"redhen/appliance/health/facts"
 	"redhen/provision/statedir"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -33,7 +33,7 @@ func withQuotaEnv(t *testing.T, n int, fn func(w *appliancetest.Env, boxes []*ap
 		oak.CreateCircle("Henhouse", "ada")
 		mill := w.AddStoppedBox("mill", "Mill Lane", w.Net.AddMachine())
 		if n == 2 {
-			mill.FreeSpace = func() (int64, error) { return status.DiskReserveBytes + 23*photoBytes - storedChunkBytes(mill), nil }
+			mill.FreeSpace = func() (int64, error) { return facts.DiskReserveBytes + 23*photoBytes - storedChunkBytes(mill), nil }
 		}
 		mill.Start()
 		mill.Join(oak, "bert")

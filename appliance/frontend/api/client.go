@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"redhen/appliance/health/eventlog"
 	"redhen/appliance/health/status"
 )
 
@@ -138,8 +139,8 @@ func (c *Client) Rename(ctx context.Context, to RenameRequest) error {
 }
 
 // EventLog returns up to limit of the most recent events in the event log.
-func (c *Client) EventLog(ctx context.Context, limit int) ([]status.EventLine, error) {
-	return fetchJSON[[]status.EventLine](ctx, c, "GET", fmt.Sprintf("/v1/diary?limit=%d", limit), nil)
+func (c *Client) EventLog(ctx context.Context, limit int) ([]eventlog.Line, error) {
+	return fetchJSON[[]eventlog.Line](ctx, c, "GET", fmt.Sprintf("/v1/diary?limit=%d", limit), nil)
 }
 
 // CreateCircle creates a circle on a new box.

@@ -11,7 +11,7 @@ import (
 	"redhen/appliance/account/vault"
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
-	"redhen/appliance/health/status"
+	"redhen/appliance/health/facts"
 	"redhen/appliance/public/certs"
 	"redhen/appliance/public/domain"
 )
@@ -114,12 +114,12 @@ func (g *Gateway) IsSecretRotationDue() bool {
 
 // PublicNameStatus describes the public name for the status monitor. It returns nil if there is no
 // public name.
-func (g *Gateway) PublicNameStatus() *status.PublicName {
+func (g *Gateway) PublicNameStatus() *facts.PublicName {
 	s, ok, err := g.Domain.Settings()
 	if err != nil || !ok {
 		return nil
 	}
-	n := &status.PublicName{Domain: s.Domain, Provider: s.ProviderName(), ConfiguredAt: time.UnixMilli(s.CredentialsSetAt)}
+	n := &facts.PublicName{Domain: s.Domain, Provider: s.ProviderName(), ConfiguredAt: time.UnixMilli(s.CredentialsSetAt)}
 	if r := g.Domain.LatestReport(); r.ProblemSince != 0 {
 		n.Problem, n.ProblemSince = string(r.Problem), time.UnixMilli(r.ProblemSince)
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"redhen/appliance/frontend/web/diagram"
+	"redhen/appliance/health/eventlog"
 	"redhen/appliance/health/status"
 )
 
@@ -22,7 +23,7 @@ type circleStatusPanel struct {
 // eventLogDay holds the event log lines of one day.
 type eventLogDay struct {
 	Day   string
-	Lines []status.EventLine
+	Lines []eventlog.Line
 }
 
 const maxEventLogLines = 30

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"redhen/appliance/health/rules"
 	"redhen/appliance/health/status"
 )
 
@@ -12,7 +13,7 @@ import (
 // five parts in the same order, and without technical jargon.
 func TestFaultTemplate_RendersEveryKnownFault(t *testing.T) {
 	w := newTestEnv(t)
-	known := status.FaultCatalog(nil)
+	known := rules.FaultCatalog(nil)
 	if len(known) < 15 {
 		t.Fatalf("only %d faults are known", len(known))
 	}

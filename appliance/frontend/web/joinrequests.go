@@ -3,6 +3,7 @@ package web
 import (
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/admin/mergeui"
+	"redhen/appliance/health/rules"
 	"redhen/appliance/health/status"
 	"redhen/provision/pair"
 	"redhen/provision/roster"
@@ -21,7 +22,7 @@ type joinRequest struct {
 // listJoinRequests returns the boxes that were too old to join, the circles that ask to merge, and
 // the boxes that are waiting for approval.
 func (q *request) listJoinRequests() (list []joinRequest, err error) {
-	for _, f := range status.OutdatedJoinerFaults(q.Translator, q.cfg.Inviter.Tickets()) {
+	for _, f := range rules.OutdatedJoinerFaults(q.Translator, q.cfg.Inviter.Tickets()) {
 		list = append(list, joinRequest{TooOldFault: &f})
 	}
 	for _, s := range q.features.Merge.Applicants(q.Request) {

@@ -8,14 +8,16 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
 	"redhen/appliance/files/space"
+	"redhen/appliance/health/eventlog"
+	"redhen/appliance/health/monitor"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/appliance/system/firstboot"
 	"redhen/images/disk/datadisk"
 	"redhen/provision/ident"
 	"redhen/provision/pair"
+	"redhen/provision/pair/ticket"
 	"redhen/provision/roster"
-	"redhen/provision/ticket"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -102,11 +104,11 @@ type SessionService interface {
 	LoginCodeService
 }
 
-// StatusReporter reports whether the data of the circle is safe. [status.Monitor] implements it.
+// StatusReporter reports whether the data of the circle is safe. [monitor.Monitor] implements it.
 type StatusReporter interface {
 	Report(ctx context.Context) (status.Report, error)
-	EventLogFor(reader ident.AccountID, in *i18n.Translator, limit int) ([]status.EventLine, error)
-	EarlyPurgeEvents(whose ident.AccountID, in *i18n.Translator, limit int) ([]status.EventLine, error)
+	EventLogFor(reader ident.AccountID, in *i18n.Translator, limit int) ([]eventlog.Line, error)
+	EarlyPurgeEvents(whose ident.AccountID, in *i18n.Translator, limit int) ([]eventlog.Line, error)
 }
 
 // SpaceOpener finds the spaces that an account may access.
@@ -155,5 +157,5 @@ var (
 	_ CircleService  = (*circle.Circle)(nil)
 	_ BoxInviter     = (*pair.Inviter)(nil)
 	_ SessionService = (*account.Authenticator)(nil)
-	_ StatusReporter = (*status.Monitor)(nil)
+	_ StatusReporter = (*monitor.Monitor)(nil)
 )

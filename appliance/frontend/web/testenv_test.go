@@ -44,7 +44,7 @@ import (
 	"redhen/appliance/frontend/web/user/photosui"
 	"redhen/appliance/frontend/web/user/sitesui"
 	"redhen/appliance/frontend/web/webtest"
-	"redhen/appliance/health/status"
+	"redhen/appliance/health/monitor"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
@@ -66,7 +66,7 @@ type testEnv struct {
 	key            ident.Key
 	node           *fakeNode
 	cfg            testConfig
-	monitor        *status.Monitor
+	monitor        *monitor.Monitor
 	server         *Server
 	inviter        *fakeInviter
 	stores         map[string]*spacetest.Store
@@ -230,7 +230,7 @@ func newTestEnvWith(t testing.TB, change func(*testConfig)) *testEnv {
 	w.accounts = accounts
 	w.maintenance, w.publicDomain, w.freeDomain = &fakeMaintenance{env: w}, &fakePublicDomain{}, &fakeFreeDomainProvider{}
 	w.inviter = &fakeInviter{Inviter: w.Circle.Inviter()}
-	w.monitor, err = status.New(status.Config{Box: w.key.BoxID(), RaftNode: w.node, ReportMaxAge: time.Nanosecond, PeerLinks: func() []p2p.Link { return w.peerLinks }, LANBoxes: func() []ident.BoxID { return w.nearbyBoxes }})
+	w.monitor, err = monitor.New(monitor.Config{Box: w.key.BoxID(), RaftNode: w.node, ReportMaxAge: time.Nanosecond, PeerLinks: func() []p2p.Link { return w.peerLinks }, LANBoxes: func() []ident.BoxID { return w.nearbyBoxes }})
 	if err != nil {
 		t.Fatal(err)
 	}

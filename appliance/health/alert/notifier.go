@@ -20,6 +20,7 @@ import (
 
 	"redhen/appliance/account/vault"
 	"redhen/appliance/health/mail"
+	"redhen/appliance/health/rules"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
@@ -39,7 +40,7 @@ type StatusSnapshot interface {
 	ReportAndAlerts(*i18n.Translator) (status.Report, []status.Alert)
 }
 
-var _ StatusSnapshot = status.Observation{}
+var _ StatusSnapshot = rules.Facts{}
 
 // SendFunc submits a message to a mail server. [mail.Send] is the default implementation.
 type SendFunc func(context.Context, mail.Server, mail.Message) error

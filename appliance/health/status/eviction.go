@@ -1,7 +1,6 @@
 package status
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -38,10 +37,10 @@ type PendingEviction struct {
 // removes its replica, counted from the start of the notice period.
 const noticePeriodDays = circlestate.NoticePeriodHours / 24
 
-// minHousesForImmediateEviction is the number of other houses that must be willing to store a
+// MinHousesForImmediateEviction is the number of other houses that must be willing to store a
 // space, and have all its data, for a replica that a keeper refuses to store to be removed at once,
 // without advance notice to the space's owner.
-const minHousesForImmediateEviction = 2
+const MinHousesForImmediateEviction = 2
 
 // DescribeDeadline returns a translated phrase that says when the replica will be removed.
 func (g PendingEviction) DescribeDeadline(tr *i18n.Translator) string {
@@ -59,63 +58,6 @@ func (g PendingEviction) DescribeDeadline(tr *i18n.Translator) string {
 	return tr.Translate(key, "n", g.DaysLeft, "date", tr.FormatDate(g.EarliestDeadline))
 }
 
-// memberLogins returns the login names of the owner and the members of a space.
-func memberLogins(v circlestate.View, s circlestate.Space) (logins []string) {
-	for _, m := range append([]circlestate.Member{{Account: s.Owner}}, s.Members...) {
-		if a, ok := v.Account(m.Account); ok && !a.IsRemoved && s.DeletedAt == 0 {
-			logins = append(logins, a.LoginName)
-		}
-	}
-	return logins
-}
-
-// refusalsFingerprint returns a string that changes whenever a keeper changes whose files a box
-// refuses to store, or when a notice that tells such a user about the removal is issued or read.
-func refusalsFingerprint(v circlestate.View) (sum string) {
-	for _, b := range v.Roster().Members() {
-		s := v.BoxSettings(b.ID)
-		for _, who := range s.RefusedAccounts {
-			sum += fmt.Sprint(" ", b.ID.Short(), who, s.EvictionNotices[who].Version)
-		}
-	}
-	return sum
-}
-
-// fillEvictions lists in s.Evictions the replicas that will be removed after a notice period
-// because their keepers refuse to store them. It lists none if enough willing houses have all data,
-// because no notice period is needed then.
-func (t *factIndex) fillEvictions(s *Space, sf SpaceFacts) {
-	h := t.hosting[sf.ID]
-	if s.Lost || h.noneReachable || len(withoutNames(s.HousesWithCompleteCopy, s.UnwillingHouses)) >= min(minHousesForImmediateEviction, sf.WantedCopies) {
-		return
-	}
-	others := 0
-	for _, b := range t.facts.Circle.Boxes {
-		switch {
-		case !slices.Contains(sf.PlacementBoxes, b.ID):
-		case b.acceptsSpace(sf) || !slices.Contains(b.RefusedUsers, sf.OwnerID):
-			others++
-		default:
-			s.Evictions = append(s.Evictions, t.pendingEviction(b, sf))
-		}
-	}
-	slices.SortStableFunc(s.Evictions, func(a, b PendingEviction) int { return a.EarliestDeadline.Compare(b.EarliestDeadline) })
-	if s.AllEvicted = others == 0 && len(s.Evictions) > 0; len(s.Evictions) > 0 && len(h.placedHouses) > 1 {
-		s.SoleHolderHouse = ""
-	}
-}
-
-func (t *factIndex) pendingEviction(b BoxFacts, sf SpaceFacts) PendingEviction {
-	g := PendingEviction{Box: b.ID, House: t.houseName(b.House)}
-	if n, runs := b.EvictionNotices[sf.OwnerID]; runs {
-		const day = 24 * time.Hour
-		g.EarliestDeadline, g.DaysLeft, g.NoticeRead, g.Expired = t.facts.Now.Add(max(n.Remaining()-time.Hour, 0)), int((n.Remaining()+day-1)/day), n.ReadAt != 0, n.IsExpired()
-	} else {
-		g.OutdatedHouses = t.housesWith(func(b BoxFacts) bool { return b.Outdated })
-	}
-	return g
-}
-
 // LastEviction returns the scheduled removal of a refused replica that has the latest deadline, or
 // the zero value if no removal is scheduled.
 func (s Space) LastEviction() (g PendingEviction) {
@@ -123,19 +65,6 @@ func (s Space) LastEviction() (g PendingEviction) {
 		g = s.Evictions[len(s.Evictions)-1]
 	}
 	return g
-}
-
-// HasMember reports whether the user with the given login name is the owner or a member of the
-// space.
-func (s Space) HasMember(login string) bool { return slices.Contains(s.logins, login) }
-
-// PrivateTitleFor returns the private title of an album for the user with the given login name. It
-// returns "" if the user is not a member.
-func (s Space) PrivateTitleFor(login string) string {
-	if !s.HasMember(login) {
-		return ""
-	}
-	return s.privateTitle
 }
 
 // DescribeEvictions says when each replica will be removed. Replicas with the same deadline share a
@@ -158,34 +87,12 @@ func DescribeEvictions(tr *i18n.Translator, list []PendingEviction) string {
 	return strings.Join(sentences, " ")
 }
 
-// findEvictions returns a fault detector for replicas that will be removed because their keepers
-// refuse to store them. If allEvicted is set, the detector reports the spaces of which no replica
-// will remain. Otherwise it reports the spaces that keep at least one.
-func findEvictions(allEvicted bool) func(*ruleContext) []finding {
-	return func(s *ruleContext) []finding {
-		return s.groupedFindings(func(sp Space, h spaceHosting) (variant string, pairs []string) {
-			if len(sp.Evictions) == 0 || sp.AllEvicted != allEvicted {
-				return "", nil
-			}
-			switch {
-			case allEvicted && sp.LastEviction().EarliestDeadline.IsZero():
-				variant = "old"
-			case allEvicted && len(h.willingHouses) > 0:
-				variant = "full"
-			case !allEvicted && len(withoutNames(sp.StayingHouses, sp.FullHouses)) >= min(minHousesForImmediateEviction, sp.WantedCopies):
-				variant = "moving"
-			}
-			return variant, []string{"when", DescribeEvictions(s.Translator, sp.Evictions), "houses", s.Translator.JoinList(sp.StayingHouses), "keepers", s.listKeepers(h.refusingHouses...)}
-		})
-	}
-}
-
 // evictionNote returns the note that the status summary shows when replicas will be removed because
 // keepers refuse to store them. It returns "" if there are no such replicas or at least two houses
 // keep the files.
 func (k Replication) evictionNote(tr *i18n.Translator) string {
 	switch {
-	case k.LastEviction.House == "" || len(k.StayingHouses) >= minHousesForImmediateEviction:
+	case k.LastEviction.House == "" || len(k.StayingHouses) >= MinHousesForImmediateEviction:
 		return ""
 	case k.AllEvicted:
 		return tr.Translate("calm.unwilling")
@@ -209,7 +116,7 @@ func (k Replication) lastReplicaEvictionMessageKey() string {
 // left the circle.
 func (r Report) spacesWithSoleWillingHouse(house string) []Space {
 	return slices.DeleteFunc(slices.Clone(r.Spaces), func(sp Space) bool {
-		return len(sp.Evictions) == 0 || !slices.Equal(r.hosting[sp.ID].willingHouses, []string{house})
+		return len(sp.Evictions) == 0 || !slices.Equal(r.Hosting[sp.ID].WillingHouses, []string{house})
 	})
 }
 
@@ -221,5 +128,5 @@ func (r Report) describeOnlyWillingHouse(tr *i18n.Translator, house string) stri
 	if len(list) == 0 {
 		return ""
 	}
-	return " " + tr.Translate("going.after", "house", house, "spaces", listSpaceTitles(tr, list))
+	return " " + tr.Translate("going.after", "house", house, "spaces", ListSpaceTitles(tr, list))
 }

@@ -2,6 +2,7 @@ package status
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"redhen/appliance/i18n"
@@ -54,7 +55,7 @@ type Fault struct {
 	WhoCanHelpText string `json:"help"`
 	// AffectedSpaces names the affected spaces. Their users see the fault even if they are not keepers.
 	AffectedSpaces []string `json:"spaces,omitempty"`
-	affectedLogins []string // login names of the owners and members of AffectedSpaces
+	AffectedLogins []string `json:"-"` // login names of the owners and members of AffectedSpaces
 	// Details holds diagnostics for a technically skilled person who helps the user. They may use
 	// technical terms.
 	Details []string `json:"details,omitempty"`
@@ -63,75 +64,121 @@ type Fault struct {
 // affectsUser reports whether the fault concerns a space of which the user with the given login
 // name is the owner or a member.
 func (f Fault) affectsUser(login string) bool {
-	return slices.Contains(f.AffectedSpaces, login) || slices.Contains(f.affectedLogins, login)
+	return slices.Contains(f.AffectedSpaces, login) || slices.Contains(f.AffectedLogins, login)
 }
 
-// faultRule defines one kind of fault and how to detect it. The fault's texts have the translation
-// keys "fault.CODE.what", "fault.CODE.do" and so on. The function find returns one finding for each
-// occurrence of the fault, with the values for the {name} placeholders in those texts.
-type faultRule struct {
-	code     FaultCode
-	severity Severity
-	find     func(*ruleContext) []finding
+// mayMeanDataLoss reports whether data is lost, or nobody can tell whether it is, while the fault
+// lasts.
+func (f Fault) mayMeanDataLoss() bool {
+	return slices.Contains([]FaultCode{
+		CodeJournalDamaged, CodeLogSalvaged, CodeCatalogLoss, CodeRollbackDataLost, CodeDataMissing, CodeNoCopyLeft,
+		CodeIsolated, CodePartitioned, CodeHouseOffline, CodeHouseLongOffline, CodeRollbackNotCaughtUp,
+	}, f.Code)
 }
 
-// finding is one occurrence of a fault, before it is translated.
-type finding struct {
-	messageArgs    map[string]string
-	since          time.Time
-	details        []string
-	spaces         []string
-	logins         []string
-	messageVariant string // selects the alternative wording "fault.CODE.PART.VARIANT" if that key exists
-}
-
-// ruleContext is the input of the functions that detect faults. It holds the collected facts,
-// lookup tables for them, and the report as far as it has been built.
-type ruleContext struct {
-	Facts
-	index  *factIndex
-	report *Report
-}
-
-// FaultCatalog returns one fault of every kind that redhen can detect, most severe first. Their
-// texts contain the raw {name} placeholders, which are filled in only for a fault that has
-// occurred.
-func FaultCatalog(tr *i18n.Translator) []Fault {
-	var list []Fault
-	for _, r := range faultRules() {
-		list = append(list, r.toFault(tr, finding{}))
+// QualifyNoLossClaim keeps the text of one fault from claiming that nothing is lost while another
+// fault says otherwise. If any of faults means that data is or may be lost, it replaces a leading
+// "Nothing is lost" in the text lost with "This by itself loses nothing".
+func QualifyNoLossClaim(tr *i18n.Translator, faults []Fault, lost string) string {
+	if rest, ok := strings.CutPrefix(lost, tr.Translate("lost.nothing")); ok && slices.ContainsFunc(faults, Fault.mayMeanDataLoss) {
+		return tr.Translate("lost.not-by-this") + rest
 	}
-	return list
+	return lost
 }
 
-// findFaults runs all fault rules and returns the faults, most severe first.
-func findFaults(s *ruleContext) []Fault {
-	faults := []Fault{}
-	for _, r := range faultRules() {
-		for _, f := range r.find(s) {
-			faults = append(faults, r.toFault(s.Translator, f))
-		}
-	}
-	for i, f := range faults {
-		faults[i].DataLossText = QualifyNoLossClaim(s.Translator, faults, f.DataLossText)
-	}
-	slices.SortStableFunc(faults, func(a, b Fault) int { return int(b.Severity) - int(a.Severity) })
-	return faults
-}
+// TheftDisplayPeriod is how long the web pages keep mentioning a stolen box.
+const TheftDisplayPeriod = 30 * 24 * time.Hour
 
-// toFault converts f, one occurrence that this rule detected, to a Fault with translated texts.
-func (r faultRule) toFault(tr *i18n.Translator, f finding) Fault {
-	var pairs []any
-	for k, v := range f.messageArgs {
-		pairs = append(pairs, k, v)
-	}
-	text := func(part string) string {
-		key := "fault." + string(r.code) + "." + part
-		if other := key + "." + f.messageVariant; tr.HasMessage(other) {
-			key = other
-		}
-		return i18n.Capitalize(tr.Translate(key, pairs...))
-	}
-	return Fault{Code: r.code, Severity: r.severity, Since: f.since, Details: f.details, AffectedSpaces: f.spaces, affectedLogins: f.logins,
-		Description: text("what"), DataLossText: text("lost"), SelfHealingText: text("heals"), Action: text("do"), WhoCanHelpText: text("help")}
-}
+// Codes of the faults that redhen detects.
+const (
+	CodeIsolated             FaultCode = "alone"
+	CodePartitioned          FaultCode = "apart"
+	CodeDataMissing          FaultCode = "bytes-missing"
+	CodeStoppedOnNewerFormat FaultCode = "stopped-newer"
+	CodeStoppedOnDamage      FaultCode = "stopped-damaged"
+	CodeReplicaStopped       FaultCode = "stopped"
+	CodeLogDamaged           FaultCode = "log-damaged"
+	CodeLogRepairBlocked     FaultCode = "log-damaged-alone"
+	CodeCatalogLoss          FaultCode = "list-loss"
+	CodeLogSalvaged          FaultCode = "log-salvaged"
+	CodeDiskFull             FaultCode = "disk-full"
+	CodeHouseOffline         FaultCode = "house-away"
+	CodeSingleHouse          FaultCode = "one-house"
+	CodeWritesUnreplicated   FaultCode = "writes-waiting"
+	CodeReplicasSyncing      FaultCode = "copies-growing"
+	CodeReplicasNotVoting    FaultCode = "copies-fresh"
+	CodeReplicationUnknown   FaultCode = "not-known"
+	CodePetitionPending      FaultCode = "gone-waits"
+	CodeDiskNearlyFull       FaultCode = "disk-nearly-full"
+	CodeClockSkew            FaultCode = "clock-wrong"
+	CodeMaintenanceError     FaultCode = "housekeeping"
+	CodeTooFewHouses         FaultCode = "too-few-houses"
+	CodeChunksRepaired       FaultCode = "mended"
+	CodeStateRebuilt         FaultCode = "list-mended"
+	CodeLogRepaired          FaultCode = "log-mended"
+	CodeNotInternetReachable FaultCode = "nobody-outside"
+	CodeExpelled             FaultCode = "given-up"
+	CodeRejoinRequested      FaultCode = "box-is-back"
+	CodeSplitBrain           FaultCode = "two-sides"
+	CodeSplitBrainSideChosen FaultCode = "two-sides-picked"
+	CodeStateCorrupt         FaultCode = "list-rotten"
+	CodeJournalDamaged       FaultCode = "unsent-damaged"
+	CodeJournalRepaired      FaultCode = "unsent-mended"
+	CodeScrubOverdue         FaultCode = "not-checked"
+	CodeDrillFailed          FaultCode = "drill-failed"
+	CodeHouseLongOffline     FaultCode = "house-silent"
+	CodeSameHouse            FaultCode = "same-house"
+	CodeBoxStolen            FaultCode = "box-stolen"
+
+	// These faults concern houses that refuse to store a replica or have no disk space for it.
+	CodeNoCopyLeft              FaultCode = "no-copy"
+	CodeLastCopy                FaultCode = "last-copy"
+	CodeReplicasRefused         FaultCode = "copies-refused"
+	CodeEvictionPending         FaultCode = "copy-goes"
+	CodeLastCopyEvictionPending FaultCode = "last-copy-goes"
+	CodeNoSpaceForSecondCopy    FaultCode = "last-room"
+	CodeNoSpaceForCopy          FaultCode = "copies-no-room"
+
+	// These faults concern disks that lost writes after confirming them.
+	CodeRollbackNotCaughtUp FaultCode = "card-behind"
+	CodeIgnoredByPeer       FaultCode = "card-estranged"
+	CodeRollbackDataLost    FaultCode = "card-lost"
+	CodeRollbackRecovered   FaultCode = "card-forgot"
+	CodeReplicaDiverged     FaultCode = "copies-differ"
+	CodeDivergenceResolved  FaultCode = "copies-differed"
+
+	// These faults concern boxes that run an older release.
+	CodeBoxOutdated        FaultCode = "old-box"
+	CodeSelfTooOldToRejoin FaultCode = "old-here"
+	CodeRejoinerOutdated   FaultCode = "old-is-back"
+	CodeJoinerOutdated     FaultCode = "old-joiner"
+	CodeGiftOutdated       FaultCode = "old-gift"
+
+	// These faults concern the hardware of the box.
+	CodeDiskReadOnly        FaultCode = "disk-read-only"
+	CodeDiskWorn            FaultCode = "disk-worn"
+	CodeDiskErrors          FaultCode = "disk-faults"
+	CodeOverheating         FaultCode = "hot"
+	CodePowerLow            FaultCode = "power-low"
+	CodePowerWasLow         FaultCode = "power-was-low"
+	CodeClockUnset          FaultCode = "clock-unset"
+	CodeBetterDiskAvailable FaultCode = "better-disk"
+	CodeCardSettingsInvalid FaultCode = "card-settings"
+	CodeStateFileRepaired   FaultCode = "note-mended"
+	CodeWifiJoinFailed      FaultCode = "wifi"
+	CodeWifiWeak            FaultCode = "wifi-weak"
+)
+
+// CodeDeparted means that this box has split from its circle or was declared stolen.
+const CodeDeparted FaultCode = "box-out"
+
+// Codes of the faults that keep users from reaching the circle from the internet.
+const (
+	CodeDNSTokenRefused     FaultCode = "name-token"
+	CodeDNSTokenStolen      FaultCode = "name-token-stolen"
+	CodeDNSUpdateFailed     FaultCode = "name-not-written"
+	CodeNameUnreachable     FaultCode = "name-not-reached"
+	CodeNamePointsElsewhere FaultCode = "name-elsewhere"
+	CodeCertRenewalOverdue  FaultCode = "certificate"
+	CodeNoCertificate       FaultCode = "no-certificate"
+)

@@ -1,6 +1,8 @@
 package status
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"redhen/appliance/i18n"
@@ -13,14 +15,15 @@ func FormatRelativeTime(t, now time.Time) string { return i18n.English().FormatR
 // FormatBytes formats a byte count in English, such as "4.2 GB".
 func FormatBytes(n int64) string { return i18n.English().FormatBytes(n) }
 
-func describeConnection(tr *i18n.Translator, r Connection, now time.Time) string {
+// DescribeConnection says in a translated phrase how a box or house is reached.
+func DescribeConnection(tr *i18n.Translator, r Connection, now time.Time) string {
 	switch r.Kind {
 	case ConnLocal:
 		return tr.Translate("reached.here")
 	case ConnDirect:
 		return tr.Translate("reached.direct")
 	case ConnRelayed:
-		return tr.Translate("reached.through", "via", stringOr(r.RelayBoxName, tr.Translate("another-house")))
+		return tr.Translate("reached.through", "via", cmp.Or(r.RelayBoxName, tr.Translate("another-house")))
 	case ConnHeartbeatOnly:
 		return tr.Translate("reached.heard")
 	}
@@ -30,24 +33,16 @@ func describeConnection(tr *i18n.Translator, r Connection, now time.Time) string
 	return tr.Translate("reached.not-since", "since", tr.FormatRelativeTime(r.Since, now))
 }
 
-// stringOr returns s, or fallback if s is empty.
-func stringOr(s, fallback string) string {
-	if s == "" {
-		return fallback
-	}
-	return s
-}
-
-// defaultSpaceTitle returns the translated title for a space that has no title of its own.
-func defaultSpaceTitle(tr *i18n.Translator, name string) string {
+// DefaultSpaceTitle returns the translated title for a space that has no title of its own.
+func DefaultSpaceTitle(tr *i18n.Translator, name string) string {
 	if name == "" {
 		return tr.Translate("space.records")
 	}
 	return tr.Translate("space.files", "name", name)
 }
 
-// listSpaceTitles lists the titles of several spaces. It abbreviates a long list.
-func listSpaceTitles(tr *i18n.Translator, spaces []Space) string {
+// ListSpaceTitles lists the titles of several spaces. It abbreviates a long list.
+func ListSpaceTitles(tr *i18n.Translator, spaces []Space) string {
 	var titles []string
 	for _, s := range spaces {
 		titles = append(titles, s.Title)
@@ -77,8 +72,8 @@ func uniqueNames(names []string) (list []string) {
 	return list
 }
 
-// describeSpace describes the replication status of a space in translated sentences.
-func describeSpace(tr *i18n.Translator, s Space) string {
+// DescribeSpace describes the replication status of a space in translated sentences.
+func DescribeSpace(tr *i18n.Translator, s Space) string {
 	title := i18n.Capitalize(s.Title)
 	switch {
 	case s.Lost:
@@ -116,4 +111,17 @@ func describeLaggingReplica(tr *i18n.Translator, l LaggingReplica) string {
 		return tr.Translate("space.late.behind", "house", l.House, "n", l.EntriesBehind)
 	}
 	return tr.Translate("space.late.bytes", "house", l.House)
+}
+
+// WithoutNames returns a copy of names without the elements of excluded.
+func WithoutNames(names, excluded []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(excluded, name) })
+}
+
+// TimeFromMillis converts Unix milliseconds to a time. It maps 0 to the zero time.
+func TimeFromMillis(ms int64) time.Time {
+	if ms == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(ms)
 }

@@ -53,3 +53,35 @@ func (r Report) Notifications(visible []Fault) (list []Notification) {
 	}
 	return list
 }
+
+// Alert is a fault that may justify sending a message to users.
+type Alert struct {
+	Fault
+	// Key identifies the underlying problem. It does not change with the language or the date.
+	// Alerts with the same Family are sent together and are resolved together.
+	Key, Family string
+	Policy      AlertPolicy
+	// LocalOnly is set if only this box can detect the fault. ForAllUsers is set if the alert goes
+	// to all users and not only to keepers.
+	LocalOnly, ForAllUsers bool
+}
+
+// AlertPolicy determines when an alert causes a message.
+type AlertPolicy int
+
+// The alert policies.
+const (
+	PolicyShortDelay AlertPolicy = iota // send once the fault has lasted a while
+	PolicyLongDelay                     // for an offline house: send only after a much longer delay
+	PolicyFollowUp                      // like PolicyShortDelay, but not sent if a related alert (same Family) was
+	PolicyNeverSend                     // never sent, but while it lasts, related alerts do not count as resolved
+)
+
+// AlertFamilyHouseOutage is the [Alert.Family] of all alerts that result from a house going
+// offline. Users are not told that these alerts are resolved until all replicas are complete again.
+const AlertFamilyHouseOutage = "houses"
+
+// AppliesTo reports whether the alert is meant for the user with the given login name.
+func (a Alert) AppliesTo(login string, keeper bool) bool {
+	return keeper || a.ForAllUsers || a.affectsUser(login)
+}

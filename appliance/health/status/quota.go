@@ -1,22 +1,9 @@
 package status
 
 import (
-	"slices"
-
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
-	"redhen/raftnode"
-	"redhen/raftnode/fsm/placement"
 )
-
-// QuotaSource reports the quota of each user and the boxes that have no space for a replica.
-// [raftnode.Node] implements it.
-type QuotaSource interface {
-	UserQuotas() map[ident.AccountID]raftnode.UserQuota
-	CapacityShortfalls() []placement.CapacityShortage
-}
-
-var _ QuotaSource = (*raftnode.Node)(nil)
 
 // Quotas holds the storage usage and quota of the circle's users.
 type Quotas struct {
@@ -61,35 +48,6 @@ func (r Quotas) DescribePendingUpdates(tr *i18n.Translator) string {
 	return tr.Translate("room.waits", "n", len(r.OutdatedBoxes), "boxes", tr.JoinList(r.OutdatedBoxes))
 }
 
-func (t *factIndex) buildQuotas() (r Quotas) {
-	if len(t.facts.UserQuotas) > 0 {
-		r.Users = map[ident.AccountID]UserQuota{}
-	}
-	for user, a := range t.facts.UserQuotas {
-		p := UserQuota{Used: a.UsedBytes}
-		if a.HasLimit {
-			p.Limit = &a.LimitBytes
-		}
-		r.Users[user] = p
-	}
-	for _, b := range t.facts.Circle.Boxes {
-		if b.blocksEarlyPurge() {
-			r.OutdatedBoxes = append(r.OutdatedBoxes, t.facts.Translator.FormatBoxAndHouse(b.Name, t.houseName(b.House)))
-		}
-	}
-	return r
-}
-
-// BoxByID returns the box with the given ID, or the zero value if the circle has no such box.
-func (r Report) BoxByID(id ident.BoxID) Box {
-	for _, h := range r.Houses {
-		if i := slices.IndexFunc(h.Boxes, func(b Box) bool { return b.ID == id }); i >= 0 {
-			return h.Boxes[i]
-		}
-	}
-	return Box{}
-}
-
 // DescribeBoxQuota says how much of the space that the keeper of a box offers is in use. It returns
 // "" if the keeper set no limit or the box did not answer.
 func (r Report) DescribeBoxQuota(tr *i18n.Translator, id ident.BoxID) string {
@@ -110,23 +68,6 @@ func (r Report) DescribeBoxQuota(tr *i18n.Translator, id ident.BoxID) string {
 		return translate("room.given.over")
 	}
 	return translate("room.given.within")
-}
-
-// housesWithoutSpace returns the names of the houses that would get a replica of a space if they
-// had enough free space.
-func (t *factIndex) housesWithoutSpace(id ident.ShardID) []string {
-	return t.housesWith(func(b BoxFacts) bool {
-		return slices.ContainsFunc(t.facts.CapacityShortages, func(l placement.CapacityShortage) bool { return l.Shard == id && l.Box == b.ID })
-	})
-}
-
-// isLimitedByKeeper reports whether a limit set by a keeper is the reason why a space does not fit
-// in one of the given houses.
-func (t *factIndex) isLimitedByKeeper(id ident.ShardID, houses []string) bool {
-	return slices.ContainsFunc(t.facts.Circle.Boxes, func(b BoxFacts) bool {
-		lacks := slices.Contains(t.facts.CapacityShortages, placement.CapacityShortage{Shard: id, Box: b.ID, LimitedByQuota: true})
-		return slices.Contains(houses, t.houseName(b.House)) && (lacks || t.shardStatus(b.ID, id).ReachedStorageLimit.IsQuota())
-	})
 }
 
 // addFullHousesNote returns the status summary c with a sentence added to its note. The sentence

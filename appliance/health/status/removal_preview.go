@@ -85,7 +85,7 @@ func (r Report) PreviewOfflineHouses(tr *i18n.Translator) (list []RemovalPreview
 // fillFromReport fills in the space lists and the translated sentences of b from the report.
 func (b *RemovalPreview) fillFromReport(tr *i18n.Translator, r Report) {
 	b.SpacesSafeElsewhere, b.unwillingWarning = []string{}, r.describeOnlyWillingHouse(tr, b.House)
-	for _, sp := range r.spacesOnlyAt(b.House) {
+	for _, sp := range r.SpacesOnlyAt(b.House) {
 		b.soleCopies, b.SpacesAtRisk = append(b.soleCopies, sp.Title), append(b.SpacesAtRisk, sp.Title)
 	}
 	for _, sp := range r.Spaces {
@@ -115,7 +115,7 @@ func (b *RemovalPreview) fillFromReport(tr *i18n.Translator, r Report) {
 // riskWarning returns the warnings about spaces that are at risk, each preceded by a space
 // character. It returns "" if there are none.
 func (b RemovalPreview) riskWarning(tr *i18n.Translator) (text string) {
-	if rest := withoutNames(b.SpacesAtRisk, b.soleCopies); len(rest) > 0 {
+	if rest := WithoutNames(b.SpacesAtRisk, b.soleCopies); len(rest) > 0 {
 		text = " " + tr.Translate("brief.doubtful", "spaces", strings.Join(rest, ", "))
 	}
 	if len(b.soleCopies) > 0 {
@@ -124,11 +124,50 @@ func (b RemovalPreview) riskWarning(tr *i18n.Translator) (text string) {
 	return text + b.unwillingWarning
 }
 
-// spacesOnlyAt returns the spaces that have a replica assigned to the given house and of which no
+// SpacesOnlyAt returns the spaces that have a replica assigned to the given house and of which no
 // reachable box has a replica.
-func (r Report) spacesOnlyAt(house string) []Space {
+func (r Report) SpacesOnlyAt(house string) []Space {
 	return slices.DeleteFunc(slices.Clone(r.Spaces), func(sp Space) bool {
-		h := r.hosting[sp.ID]
-		return sp.Lost || !h.noneReachable || !slices.Contains(h.placedHouses, house)
+		h := r.Hosting[sp.ID]
+		return sp.Lost || !h.NoneReachable || !slices.Contains(h.PlacedHouses, house)
 	})
+}
+
+// DescribeLeaveRisk says whose files would be left in only one house, or in no willing house, if
+// this box left the circle. It returns "" if there are no such files.
+func (r Report) DescribeLeaveRisk(tr *i18n.Translator) string {
+	list := slices.DeleteFunc(slices.Clone(r.Spaces), func(s Space) bool { return s.SoleHolderIfBoxLeaves == "" })
+	text := r.describeOnlyWillingHouse(tr, r.House)
+	if len(list) > 0 {
+		text = tr.Translate("space.if-left", "spaces", ListSpaceTitles(tr, list)) + text
+	}
+	return strings.TrimSpace(text)
+}
+
+// UpToDateUntil returns the last time at which this house is known to have had all data of the
+// other houses. It returns the zero time if that is unknown.
+func (r Report) UpToDateUntil() (until time.Time) {
+	for _, k := range r.Replication {
+		i := slices.IndexFunc(k.HouseReplicas, func(h HouseReplica) bool { return h.IsLocal })
+		others := latestRemoteComplete(k.HouseReplicas)
+		if i < 0 || others.IsZero() {
+			continue
+		}
+		for _, t := range []time.Time{k.HouseReplicas[i].LastCompleteAt, others} {
+			if !t.IsZero() && (until.IsZero() || t.Before(until)) {
+				until = t
+			}
+		}
+	}
+	return until
+}
+
+// DescribeTakeoverGap returns a warning for a user who is about to continue the circle without the
+// offline houses. It gives the time after which writes made at those houses may be missing.
+func (r Report) DescribeTakeoverGap(tr *i18n.Translator) string {
+	until := r.UpToDateUntil()
+	if until.IsZero() {
+		return tr.Translate("brief.gap.unknown")
+	}
+	return tr.Translate("brief.gap", "since", tr.FormatRelativeTime(until, r.Time))
 }

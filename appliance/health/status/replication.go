@@ -3,175 +3,21 @@ package status
 import (
 	"slices"
 	"strings"
-	"time"
 
 	"redhen/appliance/i18n"
-	"redhen/appliance/media/filetype"
-	"redhen/provision/ident"
-	"redhen/raftnode"
 )
-
-// buildReplication collects the facts about the replicas of one space from which its status summary
-// for users is written.
-func (t *factIndex) buildReplication(sp Space, houses []House, history History) Replication {
-	f := t.facts
-	k := Replication{Now: f.Now, WantedCopies: sp.WantedCopies, SoleHolderHouse: sp.SoleHolderHouse, NoReplicaLeft: sp.Lost, NoSecondHouseFits: sp.FitsNoSecondHouse(), SingleHouse: len(f.Circle.Houses) == 1, LocalDiskFull: f.Disk.Total > 0 && f.Disk.Free < DiskFullBytes}
-	k.FullHouses, k.FullHouseKeepers = sp.FullHouses, t.listKeepers(sp.FullHouses...)
-	k.LastEviction, k.StayingHouses, k.AllEvicted = sp.LastEviction(), sp.StayingHouses, sp.AllEvicted
-	members := t.shardMembers(sp.ID)
-	for _, h := range f.Circle.Houses {
-		if replica, ok := t.houseReplica(sp.ID, h, members, houses, history); ok {
-			replica.IsLost = slices.Contains(sp.FullHouses, h.Name) || slices.ContainsFunc(sp.LaggingReplicas, func(l LaggingReplica) bool { return l.IsOutOfSpace && l.House == h.Name })
-			k.HouseReplicas = append(k.HouseReplicas, replica)
-		}
-	}
-	if k.SingleHouse && len(k.HouseReplicas) == 1 && k.HouseReplicas[0].LastCompleteAt.IsZero() {
-		k.HouseReplicas[0].LastCompleteAt = f.Now // in a circle of one house, assume that this house has all data
-	}
-	for key, c := range history.replicas { // add houses that left the circle or dropped the space
-		gone := func(h HouseReplica) bool { return h.House == t.houseName(c.House) }
-		if key.Shard == sp.ID && !slices.ContainsFunc(k.HouseReplicas, gone) {
-			k.HouseReplicas = append(k.HouseReplicas, HouseReplica{House: t.houseName(c.House), LastCompleteAt: timeFromMillis(c.LastComplete), IsLost: true})
-		}
-	}
-	k.BoxJustStarted = !k.SingleHouse && f.Now.Sub(f.StartedAt) < startupGracePeriod && !slices.ContainsFunc(t.statuses[f.LocalBoxID].Boxes, func(b raftnode.BoxStatus) bool { return b.LastSeen != 0 })
-	for _, b := range f.Circle.Boxes {
-		k.UnreplicatedWrites += history.unreplicatedWrites[shardBoxKey{sp.ID, b.ID}]
-	}
-	if since, leaderless := history.leaderlessSince[sp.ID]; leaderless && !k.SingleHouse {
-		k.UnconfirmedByLeader = sp.Partitioned || f.Now.Sub(timeFromMillis(since)).Abs() >= backupGracePeriod
-	}
-	if history.stalls[sp.ID].isDataLost(f.Now) {
-		k.LostFileCount = UnknownCount
-	}
-	if paths, counted := f.LostFiles[sp.ID]; counted { // the list of paths overrides the estimate; lost old versions are not counted
-		k.LostFileCount, k.OnlyPhotosLost = len(paths), len(paths) > 0 && !slices.ContainsFunc(paths, isNotImage)
-	}
-	here := t.shardStatus(f.LocalBoxID, sp.ID)
-	k.CatalogDamaged = isLossRecord(here.QuarantinedFile) || len(f.Circle.Boxes) == 1 && isStateDamagedError(here.FailureReason)
-	return k
-}
-
-func isNotImage(path string) bool {
-	k, _ := filetype.FromName(path)
-	return k.Category != filetype.Image
-}
-
-// countLeaderlessSpace increments CompleteSpaceCount for each reachable house that still has all
-// data of sp, provided that sp currently has no Raft leader. Spaces that have a leader are counted
-// elsewhere, from the leader's status.
-func countLeaderlessSpace(houses []House, sp Space, k Replication) {
-	if sp.ReplicationKnown || sp.Name == "" {
-		return
-	}
-	for i, house := range houses {
-		has := func(h HouseReplica) bool { return h.House == house.Name && h.countsAsBackup(k.Now) }
-		if slices.ContainsFunc(k.HouseReplicas, has) {
-			houses[i].CompleteSpaceCount++
-		}
-	}
-}
-
-// shardMembers returns the replicas of a space as its Raft leader reports them. If there is no
-// leader, it uses the list from the box with the highest Raft term among those that report one.
-func (t *factIndex) shardMembers(id ident.ShardID) []raftnode.MemberStatus {
-	last, _ := t.leaderStatus(id)
-	for _, st := range t.facts.BoxStatuses {
-		for _, sh := range st.Shards {
-			if sh.Shard == id && len(sh.Members) > 0 && (len(last.Members) == 0 || !last.IsLeader && sh.Term > last.Term) {
-				last = sh
-			}
-		}
-	}
-	return last.Members
-}
-
-// houseReplica returns the state of a space in one house. It returns false if the house has no
-// replica.
-func (t *factIndex) houseReplica(id ident.ShardID, h HouseFacts, members []raftnode.MemberStatus, houses []House, history History) (k HouseReplica, ok bool) {
-	k.House = h.Name
-	reachable := false
-	for _, m := range members {
-		if t.houseOf[m.Box] != h.ID {
-			continue
-		}
-		ok = true
-		if r := t.connections[m.Box]; r.Kind != ConnOffline {
-			reachable = true
-		} else if r.Since.After(k.OfflineSince) {
-			k.OfflineSince = r.Since
-		}
-		if lastComplete := timeFromMillis(history.replicas[replicaKey{id, m.Replica}].LastComplete); lastComplete.After(k.LastCompleteAt) && !t.isKnownIncomplete(id, m.Box) {
-			k.LastCompleteAt = lastComplete
-		}
-		if k.LastCompleteAt.IsZero() {
-			k.PercentDone, k.TimeLeft = t.syncProgress(m.Box, history)
-		}
-	}
-	for _, house := range houses {
-		if house.Name != h.Name {
-			continue
-		}
-		k.IsLocal = house.IsLocal
-		switch {
-		case reachable:
-			k.OfflineSince = time.Time{}
-		case house.Connection.Kind == ConnOffline || k.OfflineSince.IsZero(): // use the house's outage time, unless only the replica's box is offline
-			k.OfflineSince = t.offlineSince(house)
-		}
-	}
-	return k, ok
-}
-
-// offlineSince returns when an offline house went offline, according to this box or the event log,
-// whichever is earlier. It falls back to the startup time.
-func (t *factIndex) offlineSince(h House) time.Time {
-	since := h.Connection.Since
-	if noted, known := t.facts.Circle.HouseOfflineSince[h.Name]; known && (since.IsZero() || noted.Before(since)) {
-		since = noted
-	}
-	if since.IsZero() {
-		return t.facts.StartedAt
-	}
-	return since
-}
-
-// syncProgress estimates what percentage of its data a syncing box has received and how long the
-// rest will take. It assumes that the box will end up as large as the largest fully synced box that
-// has the same number of spaces. A result of zero means unknown.
-func (t *factIndex) syncProgress(box ident.BoxID, history History) (percent int, left time.Duration) {
-	own, ok := t.statuses[box]
-	if !ok {
-		return 0, 0
-	}
-	most := int64(0)
-	for _, st := range t.statuses {
-		if len(st.Shards) == len(own.Shards) && !lacksChunks(st) {
-			most = max(most, st.ChunkBytes)
-		}
-	}
-	if own.ChunkBytes >= most || most < 100<<20 { // nothing is left to fetch, or the sync is too short to need a progress estimate
-		return 0, 0
-	}
-	percent = int(100 * own.ChunkBytes / most)
-	start := history.syncStarts[box]
-	if elapsed, received := t.facts.Now.Sub(timeFromMillis(start.since)), own.ChunkBytes-start.bytes; elapsed > time.Minute && received > 0 {
-		left = time.Duration(float64(elapsed) * float64(most-own.ChunkBytes) / float64(received))
-	}
-	return percent, left
-}
 
 // maxUnreplicatedNames is the maximum number of files that the status summary names as not yet
 // replicated.
 const maxUnreplicatedNames = 3
 
-// spaceReplication is the [Replication] of one space, together with the name of the space and the
+// SpaceReplication is the [Replication] of one space, together with the name of the space and the
 // display name of its owner.
-type spaceReplication struct {
+type SpaceReplication struct {
 	Replication
-	name, ownerName   string
-	lostPaths         []string // paths of lost files, shown only to the owner
-	unreplicatedNames []string // names of files that only this box has, shown only to the owner
+	Name, OwnerName   string
+	LostPaths         []string // paths of lost files, shown only to the owner
+	UnreplicatedNames []string // names of files that only this box has, shown only to the owner
 }
 
 // SummaryFor returns the status summary of the space with the given name, worded for the space's
@@ -184,52 +30,52 @@ func (r Report) SummaryFor(tr *i18n.Translator, name string, keeper bool) Summar
 	if c, ok := r.splitOffSummary(tr, name); ok {
 		return c
 	}
-	for _, k := range r.replication {
-		if k.name == name && name != "" {
+	for _, k := range r.Replication {
+		if k.Name == name && name != "" {
 			k.ReaderIsKeeper = keeper
 			c := k.Summarize(tr, tr.Translate("calm.mine"))
-			if len(k.lostPaths) > 0 {
-				c.Note = describePaths(tr, k.lostPaths)
-			} else if shown := min(len(k.unreplicatedNames), maxUnreplicatedNames); shown > 0 && !k.SingleHouse {
-				c.Note = strings.TrimSpace(c.Note + " " + tr.Translate("calm.unsent.names", "names", tr.FormatFileNames(k.unreplicatedNames[:shown], len(k.unreplicatedNames)-shown)))
+			if len(k.LostPaths) > 0 {
+				c.Note = describePaths(tr, k.LostPaths)
+			} else if shown := min(len(k.UnreplicatedNames), maxUnreplicatedNames); shown > 0 && !k.SingleHouse {
+				c.Note = strings.TrimSpace(c.Note + " " + tr.Translate("calm.unsent.names", "names", tr.FormatFileNames(k.UnreplicatedNames[:shown], len(k.UnreplicatedNames)-shown)))
 			}
 			return c
 		}
 	}
-	return r.overallSummary(tr, keeper)
+	return r.OverallSummary(tr, keeper)
 }
 
 // WasEverReplicated reports whether at least two houses have had all data of the named space,
 // regardless of what happened to them since.
 func (r Report) WasEverReplicated(name string) bool {
-	return slices.ContainsFunc(r.replication, func(k spaceReplication) bool {
+	return slices.ContainsFunc(r.Replication, func(k SpaceReplication) bool {
 		s := k.groupHouses()
-		return k.name == name && len(s.complete)+len(s.formerlyComplete) > 1
+		return k.Name == name && len(s.complete)+len(s.formerlyComplete) > 1
 	})
 }
 
 // LostFilePaths returns the paths of the lost files in the named space. The result is only for
 // users who may read that space.
 func (r Report) LostFilePaths(name string) []string {
-	if i := slices.IndexFunc(r.replication, func(k spaceReplication) bool { return k.name == name }); i >= 0 {
-		return r.replication[i].lostPaths
+	if i := slices.IndexFunc(r.Replication, func(k SpaceReplication) bool { return k.Name == name }); i >= 0 {
+		return r.Replication[i].LostPaths
 	}
 	return nil
 }
 
-// overallSummary returns the status summary of all users' files, which is the summary of the least
+// OverallSummary returns the status summary of all users' files, which is the summary of the least
 // safe space.
-func (r Report) overallSummary(tr *i18n.Translator, keeper bool) Summary {
+func (r Report) OverallSummary(tr *i18n.Translator, keeper bool) Summary {
 	subject, worst, worstIndex := tr.Translate("calm.everything"), Summary{}, -1
 	lost, unreplicated := 0, 0
-	for _, k := range r.replication {
-		lost, unreplicated = lost+len(k.lostPaths), unreplicated+k.UnreplicatedWrites
+	for _, k := range r.Replication {
+		lost, unreplicated = lost+len(k.LostPaths), unreplicated+k.UnreplicatedWrites
 	}
 	if lost > 0 {
 		return Replication{LostFileCount: lost}.Summarize(tr, subject)
 	}
 	var lines []Summary
-	for i, k := range r.replication {
+	for i, k := range r.Replication {
 		k.ReaderIsKeeper, k.UnreplicatedWrites = keeper, unreplicated
 		line := k.Summarize(tr, subject)
 		if lines = append(lines, line); worstIndex < 0 || line.isWorseThan(worst) {
@@ -242,14 +88,14 @@ func (r Report) overallSummary(tr *i18n.Translator, keeper bool) Summary {
 	var owners []string
 	for i, line := range lines {
 		if line.Text == worst.Text {
-			owners = append(owners, r.replication[i].ownerName)
+			owners = append(owners, r.Replication[i].OwnerName)
 			if worst.Note == "" {
 				worst.Note, worst.Action = line.Note, line.Action
 			}
 		}
 	}
 	if worst.Safety != LevelSafe && len(owners) < len(lines) {
-		worst.Text = r.replication[worstIndex].Summarize(tr, tr.Translate("calm.of", "names", abbreviatedList(tr, owners, "person"))).Text
+		worst.Text = r.Replication[worstIndex].Summarize(tr, tr.Translate("calm.of", "names", abbreviatedList(tr, owners, "person"))).Text
 	}
 	return worst
 }
@@ -261,4 +107,12 @@ func (c Summary) isWorseThan(b Summary) bool {
 		return slices.Index(order, c.Safety) < slices.Index(order, b.Safety)
 	}
 	return c.completeHouseCount < b.completeHouseCount
+}
+
+// splitOffSummary returns a status summary that tells the user which houses kept the named space
+// when the circle split in two. It returns false if the space did not stay with the other side of
+// such a split.
+func (r Report) splitOffSummary(tr *i18n.Translator, name string) (Summary, bool) {
+	s, _ := r.SpaceByName(name)
+	return Summary{Safety: LevelUncertain, Text: tr.Translate("behind.calm", "houses", tr.JoinList(s.OtherSideHouses))}, len(s.OtherSideHouses) > 0
 }

@@ -1,8 +1,29 @@
+// Package status defines the [Report], which answers the question "is everything safe?", and words
+// it in plain language: the one-line [Summary], the faults that each user sees, and notifications.
+//
+// Package monitor collects the facts, and package rules builds the report from them. Packages
+// eventlog and metrics present a report as events and as Prometheus metrics.
+//
+// # Terms
+//
+//   - A space is a tree of files. Each space is a shard (one Raft group), and so is the circle
+//     state. A replica is one box's copy of a shard, and the placement says which boxes should have
+//     one.
+//   - A catalog is the file index of a space, and a chunk is a piece of file content.
+//   - A journal holds the writes that a box has acknowledged before they were committed.
+//   - A scrub rereads all stored data to detect corruption. To salvage a damaged file is to read
+//     what is left of it.
+//   - In a takeover, some houses declare the others lost and continue without them. A branch is the
+//     state of a replica whose history did not continue.
+//   - A petition is a membership change that awaits the signatures of keepers.
+//   - A drill simulates the loss of a house.
+//   - A ticket is an invitation for a new box, and a gift is a box that was prepared for a friend.
+//   - The format level says which data formats all boxes of the circle can read.
 package status
 
 import (
+	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"redhen/provision/ident"
@@ -44,8 +65,9 @@ type Report struct {
 	SafetyVerdict Verdict `json:"safe"`
 	SummaryText   string  `json:"sentence"`
 	Summary       Summary `json:"calm"`
-	replication   []spaceReplication
-	hosting       map[ident.ShardID]spaceHosting
+	// Replication holds the input of the summaries. It names private files, so it is never encoded.
+	Replication []SpaceReplication             `json:"-"`
+	Hosting     map[ident.ShardID]SpaceHosting `json:"-"` // which houses hold each space
 
 	Houses []House `json:"houses"`
 	Spaces []Space `json:"spaces"`
@@ -166,8 +188,8 @@ type Space struct {
 	// Owner is the account that owns the space. It is notified before a keeper's box removes a
 	// replica, and it can reset the space.
 	Owner        ident.AccountID `json:"-"`
-	logins       []string
-	privateTitle string
+	MemberLogins []string        `json:"-"` // login names of the owner and the members
+	PrivateTitle string          `json:"-"` // to be shown only through [Space.PrivateTitleFor]
 	// OtherSideHouses lists the houses that kept this space when the circle split in two. It is set
 	// only for entries of [Report.SplitOffSpaces].
 	OtherSideHouses []string `json:"-"`
@@ -216,42 +238,6 @@ func (s Space) IsComplete() bool {
 // FitsNoSecondHouse reports whether no second house has enough free space for the whole space.
 func (s Space) FitsNoSecondHouse() bool { return len(s.FullHouses) > 0 && s.PossibleCopies == 1 }
 
-// BuildReport builds the report for the given facts. It is a pure function.
-func BuildReport(f Facts) Report { return *evaluateFacts(f).report }
-
-// evaluateFacts builds the report and returns it with the context in which the fault rules ran.
-func evaluateFacts(f Facts) *ruleContext {
-	t := newFactIndex(f)
-	r := Report{Circle: f.Circle.Name, CircleID: string(f.Circle.ID), Time: f.Now, Spaces: t.buildSpaces(), Petitions: f.Circle.Petitions, Machine: f.Hardware.machineInfo()}
-	r.Houses, r.hosting = t.buildHouses(r.Spaces), t.hosting
-	r.SplitOffSpaces = splitOffSpaces(f)
-	t.fillDiagnoses(r.Houses)
-	r.Discovery, r.Quotas = buildDiscoveryStatus(f), t.buildQuotas()
-	for _, b := range f.Circle.Boxes {
-		if b.ID == f.LocalBoxID {
-			r.Box, r.House = b.Name, t.houseName(b.House)
-		}
-	}
-	if f.Circle.LastDrill != nil {
-		r.LastDrill = f.Circle.LastDrill.withDescription(f.Translator, f.Now)
-	}
-	f.ReplicationHistory = f.ReplicationHistory.advance(f, t)
-	s := &ruleContext{Facts: f, index: t, report: &r}
-	r.Faults = findFaults(s)
-	for i, sp := range r.Spaces {
-		if sf := f.Circle.Spaces[i]; sp.ID != ident.CircleShard || len(r.Spaces) == 1 { // the summary covers users' files, so skip the circle state unless it is the only shard
-			k := t.buildReplication(sp, r.Houses, f.ReplicationHistory)
-			countLeaderlessSpace(r.Houses, sp, k)
-			r.replication = append(r.replication, spaceReplication{k, sp.Name, stringOr(stringOr(sf.Title, sf.OwnerName), stringOr(sf.AlbumOwner, sf.Name)), f.LostFiles[sp.ID], t.shardStatus(f.LocalBoxID, sp.ID).UnsentFileNames})
-		}
-	}
-	if r.Summary = r.overallSummary(f.Translator, true); f.Departure != nil {
-		r.Summary = Summary{Safety: LevelCritical, Text: f.Translator.Translate("out.calm")}
-	}
-	r.SafetyVerdict, r.SummaryText = r.Summary.Safety.Verdict(), strings.TrimSpace(r.Summary.Text+" "+r.Summary.Note)
-	return s
-}
-
 // IsFullyReplicated reports whether the circle has several houses, every possible replica is
 // complete, all planned voters are in place, and no write awaits replication. The remaining houses
 // then continue automatically if any one house is destroyed.
@@ -259,4 +245,104 @@ func (r Report) IsFullyReplicated() bool {
 	return len(r.Houses) > 1 && !slices.ContainsFunc(r.Spaces, func(s Space) bool {
 		return !s.IsComplete() || s.SoleHolderHouse != "" || len(s.FullHouses) > 0 || s.VotingHouseCount < s.PlannedVotingHouseCount
 	})
+}
+
+// Reporter produces status reports. monitor.Monitor implements it.
+type Reporter interface {
+	Report(ctx context.Context) (Report, error)
+}
+
+// BoxByID returns the box with the given ID, or the zero value if the circle has no such box.
+func (r Report) BoxByID(id ident.BoxID) Box {
+	for _, h := range r.Houses {
+		if i := slices.IndexFunc(h.Boxes, func(b Box) bool { return b.ID == id }); i >= 0 {
+			return h.Boxes[i]
+		}
+	}
+	return Box{}
+}
+
+// HasDeparted reports whether the reporting box has split from its circle or was declared stolen.
+// Such a box replicates nothing to other houses.
+func (r Report) HasDeparted() bool {
+	return slices.ContainsFunc(r.Faults, func(f Fault) bool { return f.Code == CodeDeparted })
+}
+
+// SpaceHosting classifies the houses, by name, according to whether they hold a space.
+type SpaceHosting struct {
+	WillingHouses  []string
+	RefusingHouses []string // houses whose keepers refuse to store the space
+	LeavingHouses  []string
+	FullHouses     []string // houses that accept a replica but have no room for the data that it still lacks
+	TooSmallHouses []string // houses that would accept a replica but were assigned none for lack of disk space
+	PlacedHouses   []string // houses that are assigned a replica, even if their keeper refuses it
+	NoneReachable  bool     // no reachable box has a replica
+}
+
+// HasMember reports whether the user with the given login name is the owner or a member of the
+// space.
+func (s Space) HasMember(login string) bool { return slices.Contains(s.MemberLogins, login) }
+
+// PrivateTitleFor returns the private title of an album for the user with the given login name. It
+// returns "" if the user is not a member.
+func (s Space) PrivateTitleFor(login string) string {
+	if !s.HasMember(login) {
+		return ""
+	}
+	return s.PrivateTitle
+}
+
+// Petition is a request to declare a box lost or stolen that still needs the signatures of more
+// keepers.
+type Petition struct {
+	ID               ident.BoxID `json:"id"`
+	Box              string      `json:"box"`
+	House            string      `json:"house"`
+	Stolen           bool        `json:"stolen,omitempty"`      // the box is to be declared stolen
+	Replacement      string      `json:"replacement,omitempty"` // the name of the box that replaces it
+	SignaturesNeeded int         `json:"needs"`
+	Since            time.Time   `json:"since"`
+	SignedBy         []string    `json:"by"`    // the keepers who have signed
+	PendingSigners   []User      `json:"asked"` // the keepers who can still sign
+}
+
+// User identifies a user of the circle by account ID and display name.
+type User struct {
+	ID   ident.AccountID `json:"id"`
+	Name string          `json:"name"`
+}
+
+// DrillResult is the result of the circle's most recent fire drill, a test in which one house
+// simulates an outage while the others check that users can still work.
+type DrillResult struct {
+	Time      time.Time `json:"time"`
+	House     string    `json:"house"` // the house that simulated its failure
+	StartedBy string    `json:"by"`    // the keeper who started the simulated outage
+	Passed    bool      `json:"good"`
+	// Description presents the other fields as translated text.
+	Description string `json:"words"`
+}
+
+// MachineInfo is the hardware section of a report. Unknown values are omitted.
+type MachineInfo struct {
+	Kind             string    `json:"kind"` // "pi4", "pc", "virtual", …
+	Model            string    `json:"model,omitempty"`
+	CPUCelsius       float64   `json:"celsius,omitempty"` // processor temperature
+	PowerSupplyState string    `json:"power,omitempty"`   // "good", "low" or "was low"
+	Throttled        bool      `json:"slowed,omitempty"`  // the processor is being throttled
+	RTCDriver        string    `json:"clock,omitempty"`   // real-time clock driver; empty if the time is lost without power
+	Disk             *DiskInfo `json:"disk,omitempty"`    // the disk that holds the box's data
+}
+
+// DiskInfo describes the disk that holds the data of a box.
+type DiskInfo struct {
+	Name             string `json:"name"`
+	Kind             string `json:"kind"` // "card", "usb", "nvme", …
+	Model            string `json:"model,omitempty"`
+	Size             int64  `json:"size"`
+	ReadOnly         bool   `json:"readOnly,omitempty"`
+	WearPercent      *int   `json:"worn,omitempty"`    // percentage of its rated life that is used up
+	FailedCommands   int64  `json:"failed,omitempty"`  // commands that failed since startup
+	FilesystemErrors int64  `json:"errors,omitempty"`  // file system errors since the last check
+	BytesWritten     int64  `json:"written,omitempty"` // bytes written since the file system was created
 }

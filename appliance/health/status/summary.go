@@ -126,20 +126,20 @@ type HouseReplica struct {
 
 // Time limits of the status summary.
 const (
-	// backupGracePeriod is how long a reachable house still counts as a backup after it last had
+	// BackupGracePeriod is how long a reachable house still counts as a backup after it last had
 	// all data. It allows for writes that are still in flight. Added to the polling interval,
-	// recordInterval, it stays below 30 s, because the user manual promises that the count of
-	// backups shown is at most that old.
-	backupGracePeriod      = 10 * time.Second
+	// monitor.PollInterval, it stays below 30 s, because the user manual promises that the count
+	// of backups shown is at most that old.
+	BackupGracePeriod      = 10 * time.Second
 	checkOfflineHouseAfter = 24 * time.Hour     // once a house is offline this long, users are asked to check on it
 	presumeLostAfter       = 7 * 24 * time.Hour // once a house is offline this long, its replica is presumed lost
 	offlineFaultDelay      = 5 * time.Minute    // a shorter outage appears in the summary but not as a fault
 )
 
-// countsAsBackup reports whether the house is reachable and holds every acknowledged write.
-func (h HouseReplica) countsAsBackup(now time.Time) bool {
+// CountsAsBackup reports whether the house is reachable and holds every acknowledged write.
+func (h HouseReplica) CountsAsBackup(now time.Time) bool {
 	// mutant: an offline house counts as a backup
-	return !h.IsLost && h.OfflineSince.IsZero() && !h.LastCompleteAt.IsZero() && now.Sub(h.LastCompleteAt).Abs() < backupGracePeriod
+	return !h.IsLost && h.OfflineSince.IsZero() && !h.LastCompleteAt.IsZero() && now.Sub(h.LastCompleteAt).Abs() < BackupGracePeriod
 }
 
 // isPresumedLost reports whether the replica in the house is unlikely to come back.
@@ -159,7 +159,7 @@ type houseGroups struct {
 
 func (k Replication) groupHouses() (s houseGroups) {
 	for _, h := range k.HouseReplicas {
-		switch counts := h.countsAsBackup(k.Now); {
+		switch counts := h.CountsAsBackup(k.Now); {
 		case counts:
 			s.complete = append(s.complete, h)
 		case !h.LastCompleteAt.IsZero():
@@ -172,7 +172,7 @@ func (k Replication) groupHouses() (s houseGroups) {
 		case h.IsLost:
 		case !h.OfflineSince.IsZero():
 			s.offline = append(s.offline, h)
-		case !h.countsAsBackup(k.Now):
+		case !h.CountsAsBackup(k.Now):
 			s.syncing = append(s.syncing, h)
 		}
 	}
@@ -273,7 +273,7 @@ func (k Replication) baseSummary(tr *i18n.Translator, subject string) Summary {
 // offlineNote returns a note that names the offline houses, or "" if there are none.
 func (k Replication) offlineNote(tr *i18n.Translator, s houseGroups) string {
 	note := k.describeOffline(tr, s.offline)
-	if long, _ := partitionHouses(s.offline, func(h HouseReplica) bool { return k.Now.Sub(h.OfflineSince) >= checkOfflineHouseAfter }); len(long) > 0 {
+	if long := slices.DeleteFunc(slices.Clone(s.offline), func(h HouseReplica) bool { return k.Now.Sub(h.OfflineSince) < checkOfflineHouseAfter }); len(long) > 0 {
 		note += " " + tr.Translate("calm.away.ask", "n", len(long))
 	}
 	return note
@@ -309,7 +309,7 @@ func (k Replication) lastKnownComplete() (list []HouseReplica) {
 		}
 	}
 	for _, h := range k.HouseReplicas {
-		if !h.IsLost && !h.LastCompleteAt.IsZero() && heard.Sub(h.LastCompleteAt) < backupGracePeriod {
+		if !h.IsLost && !h.LastCompleteAt.IsZero() && heard.Sub(h.LastCompleteAt) < BackupGracePeriod {
 			list = append(list, h)
 		}
 	}
@@ -364,16 +364,4 @@ func describeLocation(tr *i18n.Translator, h HouseReplica) string {
 		return tr.Translate("calm.here")
 	}
 	return tr.Translate("calm.at", "house", h.House)
-}
-
-// partitionHouses divides list into the houses that satisfy the predicate and those that do not.
-func partitionHouses(list []HouseReplica, match func(HouseReplica) bool) (yes, no []HouseReplica) {
-	for _, h := range list {
-		if match(h) {
-			yes = append(yes, h)
-		} else {
-			no = append(no, h)
-		}
-	}
-	return yes, no
 }

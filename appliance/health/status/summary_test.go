@@ -5,6 +5,9 @@ import (
 	"time"
 )
 
+// testNoon is the current time in the tests. It is noon on a Thursday.
+var testNoon = time.Date(2026, 11, 12, 12, 0, 0, 0, time.UTC)
+
 // localReplica returns the replica in the local house, which last had all data the given time ago.
 // The helpers below build the other house states for the test table.
 func localReplica(age time.Duration) HouseReplica {
@@ -65,7 +68,7 @@ func TestSummary_AllCases(t *testing.T) {
 			Summary{LevelUncertain, "Only one copy can be reached right now, here.", "Elm Road has been offline since 11:59. One change is not backed up yet.", "", 1}},
 		{"two of five answer and nobody leads", with(replication(localReplica(0), remoteReplica("Oak Street", 0), offlineReplica("Elm Road", time.Minute)), func(k *Replication) { k.UnconfirmedByLeader = true }),
 			Summary{LevelUncertain, "The backup cannot be checked right now.", "Elm Road has been offline since 11:59.", "", 2}},
-		{"a house answers but trails", replication(localReplica(0), remoteReplica("Oak Street", 0), remoteReplica("Elm Road", backupGracePeriod)),
+		{"a house answers but trails", replication(localReplica(0), remoteReplica("Oak Street", 0), remoteReplica("Elm Road", BackupGracePeriod)),
 			Summary{LevelSafe, "Backed up in 2 houses.", "A third house is being filled.", "", 2}},
 		{"each house lacks what the other took", replication(localReplica(time.Minute), remoteReplica("Oak Street", time.Minute)),
 			Summary{LevelUncertain, "New files are still being copied between the houses.", "", "", 0}},

@@ -17,7 +17,7 @@ func (r Report) VisibleFaults(keeper bool) []Fault { return r.VisibleFaultsFor("
 // named space or user.
 func (r Report) VisibleFaultsFor(name string, keeper bool) (list []Fault) {
 	for _, f := range r.Faults {
-		if !r.isVisible(f, keeper) && !f.affectsUser(name) {
+		if !r.IsVisible(f, keeper) && !f.affectsUser(name) {
 			continue
 		}
 		if isOutageCode(f.Code) && r.Summary.Safety != LevelCritical {
@@ -34,8 +34,8 @@ func isOutageCode(c FaultCode) bool {
 	return c == CodeIsolated || c == CodePartitioned || c == CodeHouseOffline
 }
 
-// isVisible reports whether a fault is shown to keepers or, if keeper is false, to all users.
-func (r Report) isVisible(f Fault, keeper bool) bool {
+// IsVisible reports whether a fault is shown to keepers or, if keeper is false, to all users.
+func (r Report) IsVisible(f Fault, keeper bool) bool {
 	switch f.Code {
 	case CodeReplicasNotVoting, CodeReplicasSyncing, CodeWritesUnreplicated, CodeReplicationUnknown: // these faults clear by themselves, and the status summary reflects them
 		return false
@@ -76,5 +76,5 @@ const isolationFaultDelay = time.Minute
 
 // hasJustStarted reports whether this box has just started and has not yet heard from another box.
 func (r Report) hasJustStarted() bool {
-	return slices.ContainsFunc(r.replication, func(k spaceReplication) bool { return k.BoxJustStarted })
+	return slices.ContainsFunc(r.Replication, func(k SpaceReplication) bool { return k.BoxJustStarted })
 }

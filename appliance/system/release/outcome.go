@@ -10,6 +10,8 @@ import (
 	"slices"
 	"time"
 
+	"redhen/appliance/health/eventlog"
+	"redhen/appliance/health/monitor"
 	"redhen/appliance/health/status"
 	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
@@ -59,7 +61,7 @@ func (m *Manager) reportUpdateOutcome(ctx context.Context) {
 		return
 	}
 	for !m.tryReportUpdateOutcome(ctx, *m.lastAttempt) {
-		if sleep.For(ctx, status.EventRetryDelay) != nil {
+		if sleep.For(ctx, monitor.EventRetryDelay) != nil {
 			return
 		}
 	}
@@ -92,7 +94,7 @@ func (m *Manager) tryReportUpdateOutcome(ctx context.Context, t updateAttempt) b
 func (m *Manager) updateOutcomeEvent(t updateAttempt, info Identity, pinned bool) circlestate.Event {
 	key := fmt.Sprintf("%s %d", info.ID, t.ReleaseNumber)
 	if m.Updater.RunningRelease().Number == t.ReleaseNumber {
-		return status.UpdateEvent(key, info.Name, info.House, t.Release)
+		return eventlog.UpdateEvent(key, info.Name, info.House, t.Release)
 	}
 	retryDelay, err := m.Updater.RecordReleaseFailure(t.ReleaseNumber, t.At)
 	if err != nil {
@@ -101,7 +103,7 @@ func (m *Manager) updateOutcomeEvent(t updateAttempt, info Identity, pinned bool
 	if pinned {
 		retryDelay = 0
 	}
-	return status.UpdateRollbackEvent(fmt.Sprintf("%s %d", key, t.At.UnixMilli()), info.Name, info.House, t.Release, retryDelay)
+	return eventlog.UpdateRollbackEvent(fmt.Sprintf("%s %d", key, t.At.UnixMilli()), info.Name, info.House, t.Release, retryDelay)
 }
 
 // The reasons why a box is not yet healthy after an update.

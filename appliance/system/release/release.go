@@ -17,7 +17,7 @@ import (
 
 	"redhen/appliance/circle"
 	"redhen/appliance/circle/rejoin"
-	"redhen/appliance/health/status"
+	"redhen/appliance/health/monitor"
 	"redhen/appliance/system/update"
 	"redhen/images/layout"
 	"redhen/provision/ident"
@@ -41,7 +41,7 @@ type Box struct {
 	Host     *p2p.Host
 	Circle   *circle.Circle
 	Rejoiner *rejoin.Manager
-	Status   *status.Monitor
+	Status   *monitor.Monitor
 	Identity func() Identity
 	// CheckServing returns an error if the box is degraded or its web UI does not respond.
 	CheckServing func(context.Context) error

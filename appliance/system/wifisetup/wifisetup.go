@@ -15,7 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"redhen/appliance/health/status"
+	"redhen/appliance/health/facts"
 	"redhen/appliance/system/firstboot"
 	"redhen/board/wifi"
 	"redhen/board/wifi/hotspot"
@@ -150,12 +150,12 @@ func configuredNetworks(s seed.Seed) (list []wifi.Network) {
 
 // Status returns the Wi-Fi state for the status report. It returns the zero value if a cable is
 // connected, because Wi-Fi is then not needed.
-func (c *Controller) Status() status.Wifi {
+func (c *Controller) Status() facts.Wifi {
 	if c == nil || wifi.HasEthernetLink(c.cfg.MachineFS) {
-		return status.Wifi{}
+		return facts.Wifi{}
 	}
 	s, _ := c.State()
-	return status.Wifi{Network: s.Link.SSID, SignalStrength: s.Link.SignalStrength, JoinError: string(s.JoinFailure), FailedNetwork: s.LastTriedSSID}
+	return facts.Wifi{Network: s.Link.SSID, SignalStrength: s.Link.SignalStrength, JoinError: string(s.JoinFailure), FailedNetwork: s.LastTriedSSID}
 }
 
 // State returns the state of the connection, or false if the box has no radio.

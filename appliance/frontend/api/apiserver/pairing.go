@@ -7,7 +7,7 @@ import (
 
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
-	"redhen/appliance/health/status"
+	"redhen/appliance/health/rules"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/pair"
@@ -121,7 +121,7 @@ func (s *server) keeperAccountID() (ident.AccountID, error) {
 }
 
 func (s *server) handleListInvites(*http.Request) (any, error) {
-	list := api.InviteList{PendingBoxes: []api.PendingBox{}, Tickets: []api.IssuedTicket{}, OutdatedBoxes: status.OutdatedJoinerFaults(i18n.English(), s.Circle.Inviter().Tickets())}
+	list := api.InviteList{PendingBoxes: []api.PendingBox{}, Tickets: []api.IssuedTicket{}, OutdatedBoxes: rules.OutdatedJoinerFaults(i18n.English(), s.Circle.Inviter().Tickets())}
 	for _, p := range s.Circle.Inviter().PendingJoins() {
 		list.PendingBoxes = append(list.PendingBoxes, api.PendingBox{
 			Box: p.Application.BoxName, ID: p.Box, House: p.Application.HouseName, Keeper: p.Application.KeeperName,

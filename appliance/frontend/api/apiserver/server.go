@@ -23,6 +23,9 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/download"
+	"redhen/appliance/health/eventlog"
+	"redhen/appliance/health/metrics"
+	"redhen/appliance/health/monitor"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
@@ -30,13 +33,13 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// StatusSource reports the status and the event log of the circle. [status.Monitor] implements it.
+// StatusSource reports the status and the event log of the circle. [monitor.Monitor] implements it.
 type StatusSource interface {
 	status.Reporter
-	EventLog(in *i18n.Translator, limit int) ([]status.EventLine, error)
+	EventLog(in *i18n.Translator, limit int) ([]eventlog.Line, error)
 }
 
-var _ StatusSource = (*status.Monitor)(nil)
+var _ StatusSource = (*monitor.Monitor)(nil)
 
 // SpaceProvider gives access to all spaces, regardless of their owners.
 type SpaceProvider interface {
@@ -153,7 +156,7 @@ func NewHandler(cfg Config) http.Handler {
 	mux.HandleFunc("GET /v1/spaces/{space}/file", s.handleDownloadFile)
 	s.registerImportRoutes(mux)
 	s.registerSiteRoutes(mux, handle)
-	mux.Handle("GET /metrics", status.MetricsHandler(cfg.Status))
+	mux.Handle("GET /metrics", metrics.Handler(cfg.Status))
 	handle("/", func(*http.Request) (any, error) {
 		return nil, &api.Error{Code: api.CodeBadRequest, Message: "This box does not know that request. Nothing was changed. Use a redhen of the same version as the box."}
 	})
@@ -194,7 +197,7 @@ func (s *server) handleEventLog(r *http.Request) (any, error) {
 	}
 	lines, err := s.Status.EventLog(i18n.FromContext(r.Context()), limit)
 	if lines == nil {
-		lines = []status.EventLine{}
+		lines = []eventlog.Line{}
 	}
 	return lines, err
 }

@@ -15,6 +15,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/eventlog"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
@@ -80,7 +81,7 @@ func (b *Box) Accounts() ([]circlestate.Account, error) {
 func (b *Box) Report(context.Context) (status.Report, error) { return status.Report{}, nil }
 
 // EarlyPurgeEvents returns no events.
-func (b *Box) EarlyPurgeEvents(ident.AccountID, *i18n.Translator, int) ([]status.EventLine, error) {
+func (b *Box) EarlyPurgeEvents(ident.AccountID, *i18n.Translator, int) ([]eventlog.Line, error) {
 	return nil, nil
 }
 

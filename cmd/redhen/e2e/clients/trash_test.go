@@ -9,7 +9,8 @@ import (
 	"strconv"
 	"testing"
 
-	"redhen/appliance/health/status"
+	"redhen/appliance/health/facts"
+	"redhen/appliance/health/monitor"
 )
 
 // TestFullDisk_PurgesTrashForNewFile fills the real disks of three houses, and checks that deleted
@@ -29,11 +30,11 @@ func TestFullDisk_PurgesTrashForNewFile(t *testing.T) {
 	}
 	c.waitUntilReplicated(0)
 	for name, resize := range disks {
-		d, err := status.ReadDiskSpace(filepath.Join(dir, name))
+		d, err := monitor.ReadDiskSpace(filepath.Join(dir, name))
 		if err != nil {
 			t.Fatal(err)
 		}
-		resize(int((d.Total - d.Free + status.DiskReserveBytes) >> 20))
+		resize(int((d.Total - d.Free + facts.DiskReserveBytes) >> 20))
 	}
 	a, err := c.davRequest(c.ctx, 0, http.MethodPut, "huge.mkv", newSeededReader(2, 100_000), "X-Expected-Entity-Length", strconv.Itoa(1<<30))
 	if err != nil || a.statusCode != http.StatusInsufficientStorage {

@@ -35,7 +35,7 @@ type RaftNode interface {
 	ResetLostSpace(ctx context.Context, space ident.ShardID) error
 }
 
-// StatusReporter reports where the copies of each space are. [status.Monitor] implements it.
+// StatusReporter reports where the copies of each space are. monitor.Monitor implements it.
 type StatusReporter interface {
 	Report(ctx context.Context) (status.Report, error)
 }

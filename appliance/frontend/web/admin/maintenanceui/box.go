@@ -12,6 +12,7 @@ import (
 
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/facts"
 	"redhen/appliance/health/status"
 	"redhen/appliance/system/update"
 	"redhen/provision/ident"
@@ -38,7 +39,7 @@ type maintenanceBody struct {
 	IsRetiring            bool   // the box is leaving the circle
 	IsOnlyBox             bool   // no other box would have this box's files
 	RetireWarning         string // says whose files only one house would have without this box
-	NearbyBoxes           []status.BoxFacts
+	NearbyBoxes           []facts.Box
 }
 
 // scrubProgress is the template data of the page section about scrubbing, in which the box reads

@@ -16,6 +16,7 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/circle/drill"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/facts"
 	"redhen/appliance/health/status"
 	"redhen/images/disk/datadisk"
 	"redhen/images/layout"
@@ -84,7 +85,7 @@ type Authenticator interface {
 type NearbyBoxLister interface {
 	// SuspectedSameHouseBoxes returns the IDs and names of the nearby boxes for which no keeper has
 	// yet said whether they are in the same house as this box.
-	SuspectedSameHouseBoxes(ctx context.Context) ([]status.BoxFacts, error)
+	SuspectedSameHouseBoxes(ctx context.Context) ([]facts.Box, error)
 }
 
 // BoxSettingsStore reads and changes the settings that the keeper has chosen for this box.
@@ -124,7 +125,7 @@ type ExternalPeerConfig interface {
 	SetRentedRelays(relays []addrbook.RentedRelay) error
 }
 
-// StatusReporter reports the status of the circle. [status.Monitor] implements it.
+// StatusReporter reports the status of the circle. monitor.Monitor implements it.
 type StatusReporter interface {
 	Report(ctx context.Context) (status.Report, error)
 }

@@ -27,7 +27,7 @@ type QuotaStore interface {
 	UpdateBoxSettings(ctx context.Context, by ident.AccountID, change func(*circlestate.BoxSettings)) error
 }
 
-// StatusReporter reports the status of the circle. [status.Monitor] implements it.
+// StatusReporter reports the status of the circle. monitor.Monitor implements it.
 type StatusReporter interface {
 	Report(ctx context.Context) (status.Report, error)
 }

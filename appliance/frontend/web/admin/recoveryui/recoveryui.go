@@ -69,7 +69,7 @@ type RejoinManager interface {
 	ChooseSide(house string, key ident.Key) error
 }
 
-// StatusReporter reports what is known about the boxes. [status.Monitor] implements it.
+// StatusReporter reports what is known about the boxes. monitor.Monitor implements it.
 type StatusReporter interface {
 	Report(ctx context.Context) (status.Report, error)
 }

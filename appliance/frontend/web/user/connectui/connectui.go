@@ -47,7 +47,7 @@ type LoginFlowService interface {
 	CollectAppPassword(token string) (login, password string, err error)
 }
 
-// StatusReporter reports how many houses store a user's files. [status.Monitor] implements it.
+// StatusReporter reports how many houses store a user's files. monitor.Monitor implements it.
 type StatusReporter interface {
 	Report(ctx context.Context) (status.Report, error)
 }

@@ -16,6 +16,7 @@ import (
 	"redhen/appliance/files/trash"
 	"redhen/appliance/files/upload"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/eventlog"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
@@ -40,10 +41,10 @@ type AccountLister interface {
 }
 
 // StatusReporter reports which houses store files, and which files were purged from the trash to
-// free space. [status.Monitor] implements it.
+// free space. monitor.Monitor implements it.
 type StatusReporter interface {
 	Report(ctx context.Context) (status.Report, error)
-	EarlyPurgeEvents(owner ident.AccountID, in *i18n.Translator, limit int) ([]status.EventLine, error)
+	EarlyPurgeEvents(owner ident.AccountID, in *i18n.Translator, limit int) ([]eventlog.Line, error)
 }
 
 // Config holds the dependencies of the file pages. Albums, Sites, Thumbnails and Uploads are

@@ -8,7 +8,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/trash"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/health/status"
+	"redhen/appliance/health/eventlog"
 	"redhen/provision/text/collation"
 	"redhen/raftnode/fsm/catalog"
 )
@@ -19,9 +19,9 @@ type trashBody struct {
 	Entries                         []trashRow
 	NextPageURL                     string
 	URL, RootTitle                  string
-	CanPurge                        bool               // permanent deletion is offered
-	PurgeBlockedReason              string             // why nothing can be deleted permanently
-	AutoPurgeEvents                 []status.EventLine // automatic deletions from the trash that freed disk space, newest first
+	CanPurge                        bool            // permanent deletion is offered
+	PurgeBlockedReason              string          // why nothing can be deleted permanently
+	AutoPurgeEvents                 []eventlog.Line // automatic deletions from the trash that freed disk space, newest first
 }
 
 // maxAutoPurgeEvents is the maximum number of automatic deletions from the trash that the trash

@@ -1,0 +1,107 @@
+package facts
+
+import (
+	"slices"
+	"time"
+
+	"redhen/appliance/health/status"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// Circle is the part of the circle state that a report needs. It contains no secrets.
+type Circle struct {
+	ID             ident.CircleID // the ID under which outsiders, such as relays, know the circle
+	Name           string
+	Houses         []House         // houses that have active boxes
+	Boxes          []Box           // active boxes
+	Spaces         []Space         // the first entry is the shard that holds the circle's own state
+	SplitOffSpaces []SplitOffSpace // spaces that stayed with the other houses when the circle split in two
+	Petitions      []status.Petition
+	Thefts         []Theft             // boxes that were declared stolen
+	LastDrill      *status.DrillResult // the most recent simulated outage of a house, or nil
+	// HouseOfflineSince maps the name of each house that the event log records as offline to the start
+	// of its outage.
+	HouseOfflineSince map[string]time.Time
+}
+
+// House identifies a house.
+type House struct {
+	ID   ident.HouseID
+	Name string
+}
+
+// Box describes one active box.
+type Box struct {
+	ID          ident.BoxID
+	Name        string
+	House       ident.HouseID
+	Keeper      string // full name, or else login name
+	QuotaBytes  int64  // space offered to the circle; 0 means no limit
+	FormatLevel uint64 // the newest data format version that the box can read; 0 if not announced
+	Outdated    bool   // the box holds the circle back from a data format that another box supports
+	// LANBoxesInOtherHouses lists the boxes that are on the same network as this box but, according to its
+	// keeper, in another house.
+	LANBoxesInOtherHouses []ident.BoxID
+	RefusedUsers          []ident.AccountID // users whose files the keeper refuses to store
+	Leaving               bool
+	// MovedInSplit is set if this circle was formed by splitting off from another circle, and the
+	// box was named as one of the members that move to it.
+	MovedInSplit bool
+	// EvictionNotices holds, for the users in RefusedUsers, the advance notice that this box will
+	// remove their files. It is empty while the notice periods cannot run because a box needs a
+	// software update.
+	EvictionNotices map[ident.AccountID]circlestate.EvictionNotice
+}
+
+// AcceptsSpace reports whether the keeper of a box allows it to hold a space.
+func (b Box) AcceptsSpace(sf Space) bool {
+	return sf.ID == ident.CircleShard || !b.Leaving && !slices.Contains(b.RefusedUsers, sf.OwnerID)
+}
+
+// earlyPurgeLevel is the first data format version (format level) that lets the circle purge files
+// from the trash ahead of time to free disk space.
+const earlyPurgeLevel = 2
+
+// BlocksEarlyPurge reports whether the box b needs a software update before the circle can purge
+// files from the trash ahead of time to free disk space.
+func (b Box) BlocksEarlyPurge() bool { return b.Outdated && b.FormatLevel < earlyPurgeLevel }
+
+// Space describes one space.
+type Space struct {
+	ID           ident.ShardID
+	Name         string // empty for the circle state shard
+	Title        string // if empty, derived from the owner or the name
+	OwnerName    string // the owner's display name, for a personal space
+	WantedCopies int
+	// AlbumOwner is the display name of the owner if the space is an album. An album has no Title
+	// here, because every user can read a report.
+	AlbumOwner string
+	// IsSite is set for a website. A report refers to a website by its name, because its title may
+	// be private to its authors.
+	IsSite bool
+
+	OwnerID            ident.AccountID        // the account that owns the space
+	PlacementBoxes     []ident.BoxID          // the boxes assigned to hold a replica; may include removed boxes
+	MayHaveLostReplica bool                   // a removed box may have held a replica
+	Loss               *circlestate.LostSpace // nil unless the circle has recorded that no box has the space
+	MemberLogins       []string               // login names of the owner and the members
+	PrivateTitle       string                 // the title of an album or site, shown only to MemberLogins
+}
+
+// SplitOffSpace describes a space that stayed with the other side of a circle split. Houses names
+// the houses of that side.
+//
+// When a circle splits in two, a space may stay with the houses on the other side. Such a space is
+// not lost, but this circle is not responsible for it. It is listed separately, so that its owner
+// and members, and nobody else, can be told where it is.
+type SplitOffSpace struct {
+	Space
+	Houses []string
+}
+
+// Theft describes a box that was declared stolen.
+type Theft struct {
+	Box, House string
+	Since      time.Time // by the clock of the box where a keeper declared it
+}

@@ -1,0 +1,89 @@
+// Package facts defines what a box observes about its hardware, its public name and its circle.
+// The types are plain data: package monitor collects them, and package rules evaluates them.
+package facts
+
+import (
+	"time"
+
+	"redhen/appliance/i18n"
+	"redhen/board"
+	"redhen/board/disk"
+)
+
+// Hardware describes the machine that a box runs on. The zero value means that nothing is known.
+type Hardware struct {
+	Board     board.HardwareReport
+	Volume    disk.Volume // the volume that holds the state directory
+	HasVolume bool        // whether Volume is valid
+}
+
+// Wifi describes the Wi-Fi network that a box uses and the state of the connection.
+type Wifi struct {
+	Network        string // empty if there is none or Ethernet is preferred
+	SignalStrength int    // in hundredths of a dBm
+	JoinError      string // package wifi's code for why joining failed; empty if it did not
+	FailedNetwork  string // the network that could not be joined
+}
+
+// DiskSpace is the capacity and free space, in bytes, of the file system that holds this box's
+// data. The zero value means unknown.
+type DiskSpace struct{ Total, Free int64 }
+
+// Thresholds for free disk space. Below DiskReserveBytes the box accepts no more files, so that it
+// can keep running. The disk is reported as full slightly earlier, below DiskFullBytes.
+const (
+	DiskReserveBytes = 64 << 20
+	DiskFullBytes    = DiskReserveBytes + 16<<20
+)
+
+// Translatable is a message from another package that can be rendered in any language.
+type Translatable interface {
+	Translate(*i18n.Translator) string
+}
+
+// PublicName is what a box knows about the domain name under which its circle is reachable from the
+// internet.
+type PublicName struct {
+	Domain   string
+	Provider string // display name of the DNS provider
+	// Problem is the last problem found by the box that maintains the DNS record, or empty if there
+	// is none. It is "token" (the DNS provider refused the token), "stolen" (a box that has left
+	// the circle knows the token), "server" (the DNS update failed), "nobody" (no box is reachable
+	// under the name) or "elsewhere" (the name points elsewhere). ProblemSince is when the problem
+	// began.
+	Problem      string
+	ProblemSince time.Time
+	// CertExpiry is when the certificate on this box expires, or zero if there is none.
+	// RenewalOverdue is set if the certificate should have been renewed some time ago.
+	CertExpiry     time.Time
+	RenewalOverdue bool
+	ConfiguredAt   time.Time // when the name was configured
+}
+
+// Departure is what a box knows after it has split from its circle or was declared stolen.
+type Departure struct {
+	Since          time.Time
+	DeclaredStolen bool
+}
+
+// Expulsion is what a box knows after the circle has declared it lost and removed it.
+type Expulsion struct {
+	Since       time.Time
+	Box, House  string // the box and house at which a keeper can readmit this box
+	NeedsUpdate bool   // this box must be updated before it can rejoin
+}
+
+// SplitBrain describes two groups of houses (sides) that each declared the other lost and continued
+// the circle independently.
+type SplitBrain struct {
+	Since                           time.Time
+	ThisSideHouses, OtherSideHouses []string // house names
+	ChosenHouse                     string   // a house in the group that a user chose to continue the circle; empty until then
+}
+
+// RejoinRequest describes a box that was declared lost and is asking to rejoin.
+type RejoinRequest struct {
+	Box, House  string
+	Since       time.Time
+	NeedsUpdate bool // the box must be updated before it can rejoin
+}

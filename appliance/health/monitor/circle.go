@@ -1,0 +1,163 @@
+package monitor
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"redhen/appliance/account"
+	"redhen/appliance/health/eventlog"
+	"redhen/appliance/health/facts"
+	"redhen/appliance/health/status"
+	"redhen/provision/ident"
+	"redhen/provision/roster"
+	"redhen/provision/text/collation"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// readCircle extracts what a report needs from the circle state.
+func readCircle(v circlestate.View) (facts.Circle, error) {
+	r := v.Roster()
+	if r == nil {
+		return facts.Circle{}, errors.New("status: this box is in no circle")
+	}
+	c := facts.Circle{ID: r.Circle(), Name: r.Name(), Spaces: []facts.Space{{ID: ident.CircleShard, WantedCopies: circleStateCopies}}}
+	for _, h := range r.Houses() {
+		c.Houses = append(c.Houses, facts.House{ID: h.ID, Name: h.Name})
+	}
+	names, outdated := account.DisplayNames(v.Accounts()), outdatedBoxIDs(v)
+	for _, b := range r.Members() {
+		c.Boxes = append(c.Boxes, facts.Box{
+			ID: b.ID, Name: b.Name, House: b.House, Keeper: names[b.Keeper], QuotaBytes: v.BoxSettings(b.ID).CircleQuota, LANBoxesInOtherHouses: v.BoxSettings(b.ID).BoxesInOtherHouses,
+			FormatLevel: v.BoxSettings(b.ID).SupportedLevel, Outdated: slices.Contains(outdated, b.ID), RefusedUsers: v.BoxSettings(b.ID).RefusedAccounts, Leaving: v.BoxSettings(b.ID).IsRetiring,
+			EvictionNotices: v.EvictionNotices(b.ID), MovedInSplit: slices.ContainsFunc(v.CircleSplits(), func(p circlestate.CircleSplit) bool { return p.ThisSideLeft && p.RosterRev == b.Rev }),
+		})
+	}
+	for _, s := range v.Spaces() {
+		if houses := otherSideHouses(v, s.ID); len(houses) > 0 {
+			c.SplitOffSpaces = append(c.SplitOffSpaces, facts.SplitOffSpace{Space: readSpace(v, s, names), Houses: houses})
+		} else if sf := readSpace(v, s, names); sf.Loss == nil || len(sf.MemberLogins) > 0 { // skip a lost space that has no users
+			c.Spaces = append(c.Spaces, sf)
+		}
+	}
+	for _, p := range v.DistinctPetitions() {
+		if petition, ok := readPetition(v, p, names); ok {
+			c.Petitions = append(c.Petitions, petition)
+		}
+	}
+	for _, b := range r.Boxes() {
+		if b.Status == roster.StatusStolen {
+			h, _ := r.House(b.House)
+			c.Thefts = append(c.Thefts, facts.Theft{Box: b.Name, House: h.Name, Since: time.UnixMilli(b.Until)})
+		}
+	}
+	eventLog := v.Events(circlestate.MaxEvents)
+	c.LastDrill, c.HouseOfflineSince = eventlog.LastDrill(eventLog), eventlog.OfflineSince(eventLog)
+	return c, v.Err()
+}
+
+// circleStateCopies is the number of houses that must hold the circle state.
+const circleStateCopies = 3
+
+// readSpace extracts the facts about one space from the circle state. The map names holds the
+// display name of each account.
+func readSpace(v circlestate.View, s circlestate.Space, names map[ident.AccountID]string) facts.Space {
+	f := facts.Space{ID: s.ID, Name: s.Name, Title: s.Title, WantedCopies: s.WantedCopies(), OwnerID: s.Owner}
+	if owner, _ := v.Account(s.Owner); owner.PersonalSpace == s.ID {
+		f.OwnerName = names[s.Owner]
+	} else if s.Name == circlestate.AlbumName(s.ID) {
+		f.Title, f.AlbumOwner = "", names[s.Owner]
+	} else if s.Site != nil {
+		f.Title, f.IsSite = "", true
+	}
+	r := v.Roster()
+	p, _ := v.Placement(s.ID)
+	f.Loss, f.MemberLogins, f.PrivateTitle = p.LossRecord, memberLogins(v, s), s.Title
+	for _, replica := range p.Replicas {
+		f.PlacementBoxes = append(f.PlacementBoxes, replica.Box)
+	}
+	moved := int(p.NextReplicaID) > len(p.Replicas)+1 // more replica IDs were assigned than are in use, so a replica was dropped
+	f.MayHaveLostReplica = slices.ContainsFunc(r.Boxes(), func(b roster.Box) bool {
+		return !r.IsActive(b.ID) && (moved || slices.Contains(f.PlacementBoxes, b.ID))
+	})
+	return f
+}
+
+// readPetition converts p, a membership change that awaits the signatures of keepers, to its form
+// in a report. It returns false unless p asks to remove a box and can still succeed.
+func readPetition(v circlestate.View, p circlestate.Petition, names map[ident.AccountID]string) (status.Petition, bool) {
+	r := v.Roster()
+	body, err := p.Change.RemoveBody()
+	if err != nil {
+		return status.Petition{}, false
+	}
+	signed, missing, err := r.MergeSignatures(p.Change)
+	if err != nil {
+		return status.Petition{}, false // the petition can no longer succeed
+	}
+	lost, _ := r.Box(body.Box)
+	replacement, _ := r.Box(body.Replacement)
+	house, _ := r.House(lost.House)
+	petition := status.Petition{ID: lost.ID, Box: lost.Name, House: house.Name, Stolen: p.Change.Kind == roster.KindDeclareStolen, Replacement: replacement.Name, SignaturesNeeded: missing, Since: time.UnixMilli(p.OpenedAt)}
+	seen := map[ident.AccountID]bool{}
+	for _, b := range r.Members() {
+		if seen[b.Keeper] || !r.CanSignRemoval(b.KeeperKey, lost.ID) {
+			continue
+		}
+		seen[b.Keeper] = true
+		if slices.ContainsFunc(signed.Sigs, func(s roster.Signature) bool { return s.Key.Equal(b.KeeperKey) }) {
+			petition.SignedBy = append(petition.SignedBy, names[b.Keeper])
+		} else {
+			petition.PendingSigners = append(petition.PendingSigners, status.User{ID: b.Keeper, Name: names[b.Keeper]})
+		}
+	}
+	return petition, true
+}
+
+// memberLogins returns the login names of the owner and the members of a space.
+func memberLogins(v circlestate.View, s circlestate.Space) (logins []string) {
+	for _, m := range append([]circlestate.Member{{Account: s.Owner}}, s.Members...) {
+		if a, ok := v.Account(m.Account); ok && !a.IsRemoved && s.DeletedAt == 0 {
+			logins = append(logins, a.LoginName)
+		}
+	}
+	return logins
+}
+
+// refusalsFingerprint returns a string that changes whenever a keeper changes whose files a box
+// refuses to store, or when a notice that tells such a user about the removal is issued or read.
+func refusalsFingerprint(v circlestate.View) (sum string) {
+	for _, b := range v.Roster().Members() {
+		s := v.BoxSettings(b.ID)
+		for _, who := range s.RefusedAccounts {
+			sum += fmt.Sprint(" ", b.ID.Short(), who, s.EvictionNotices[who].Version)
+		}
+	}
+	return sum
+}
+
+// outdatedBoxIDs returns the boxes whose software is too old for the newest data format version
+// (format level) that another box of the circle supports. They keep the circle from using that
+// format.
+func outdatedBoxIDs(v circlestate.View) (boxes []ident.BoxID) {
+	var newest uint64
+	for _, b := range v.Roster().Members() {
+		newest = max(newest, v.BoxSettings(b.ID).SupportedLevel)
+	}
+	for _, b := range v.BoxesBelowLevel(newest) {
+		boxes = append(boxes, b.ID)
+	}
+	return boxes
+}
+
+// otherSideHouses returns the sorted names of the houses that kept a space after a circle split. It
+// returns nil for a space of this circle.
+func otherSideHouses(v circlestate.View, space ident.ShardID) (houses []string) {
+	for _, b := range v.SpaceHoldersOnOtherSide(space) {
+		h, _ := v.Roster().House(b.House)
+		houses = append(houses, h.Name)
+	}
+	slices.SortFunc(houses, collation.Compare)
+	return slices.Compact(houses)
+}

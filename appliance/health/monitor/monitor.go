@@ -1,0 +1,307 @@
+// Package monitor collects the facts about the health of a box and its circle. A [Monitor] queries
+// the boxes, reads the hardware, caches the results, saves the replication history and appends to
+// the event log. It passes the facts to [rules.BuildReport] to produce a [status.Report].
+package monitor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"redhen/appliance/health/facts"
+	"redhen/appliance/health/rules"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
+	"redhen/provision/ident"
+	"redhen/provision/p2p"
+	"redhen/provision/p2p/addrbook"
+	"redhen/provision/pair"
+	"redhen/raftnode"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/placement"
+)
+
+// RaftNode is the part of [raftnode.Node] that this package uses.
+type RaftNode interface {
+	CircleStatus(ctx context.Context) ([]raftnode.Status, error)
+	ViewCircleState(fn func(circlestate.View) error) error
+	// ProposeCommand proposes a change to the circle state. This package uses it to append events.
+	ProposeCommand(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error)
+}
+
+var _ RaftNode = (*raftnode.Node)(nil)
+
+// QuotaSource reports the quota of each user and the boxes that have no space for a replica.
+// [raftnode.Node] implements it.
+type QuotaSource interface {
+	UserQuotas() map[ident.AccountID]raftnode.UserQuota
+	CapacityShortfalls() []placement.CapacityShortage
+}
+
+var _ QuotaSource = (*raftnode.Node)(nil)
+
+// Config holds the data sources and settings of a [Monitor]. Box and RaftNode are required.
+type Config struct {
+	Box      ident.BoxID
+	RaftNode RaftNode
+	// LocalStatus returns the status of this box without querying other boxes, like
+	// [raftnode.Node.Status]. If it is nil, every poll queries the other boxes.
+	LocalStatus func(context.Context) (raftnode.Status, error)
+	// PeerLinks returns the connections to the other boxes, like [p2p.Host.Links]. If it is nil,
+	// heartbeats alone determine the connection status of each box.
+	PeerLinks func() []p2p.Link
+	// NodeActivity returns a channel that is closed on the next activity at the node, like
+	// [raftnode.Node.Activity]. If it is nil, the node is never considered idle.
+	NodeActivity func() <-chan struct{}
+	// AnyBoxInternetReachable reports whether some box of the circle is reachable from the internet. If
+	// it is nil, that is assumed.
+	AnyBoxInternetReachable func() bool
+	// DHTStatus reports whether boxes may use public DHT peers to find each other, and whether they
+	// currently do. Relays returns the rented relays through which this box is reachable. A nil
+	// function means false or none.
+	DHTStatus func() (on, used bool)
+	Relays    func() []addrbook.RentedRelay
+	// Reachability and PeerReachability report what keeps this box and other boxes from being
+	// reachable from the internet, like [p2p.Host.Reachability] and [p2p.Host.ReachabilityOf]. If
+	// either is nil, that is unknown.
+	Reachability     func() p2p.Reachability
+	PeerReachability func(ident.BoxID) addrbook.InboundReachability
+	// Disk returns the capacity and free space for the state directory; see [ReadDiskSpace]. If it
+	// is nil, they are unknown.
+	Disk func() (facts.DiskSpace, error)
+	// FreeBytes returns the free space of all boxes, like [raftnode.Node.FreeBytesByBox]. If it is
+	// nil, the free space is unknown.
+	FreeBytes func(context.Context) map[ident.BoxID]int64
+	// Quotas reports the quotas of users and the boxes that have no space for a replica. If it is
+	// nil, they are unknown.
+	Quotas QuotaSource
+	// LostFiles returns the paths of the files whose content is lost, like
+	// [raftnode.Node.BrokenFiles]. If it is nil, they are unknown.
+	LostFiles func() map[ident.ShardID][]string
+	// Hardware describes the machine; see [ReadHardware]. If it is nil, the hardware is unknown.
+	Hardware func() facts.Hardware
+	// CardSettingsProblems returns the problems with the settings on the SD card. If it is nil, there are
+	// none.
+	CardSettingsProblems func() []facts.Translatable
+	// RepairedStateFiles lists the state files that were corrupt and were repaired at startup.
+	RepairedStateFiles []string
+	Wifi               func() facts.Wifi // nil if the box has no Wi-Fi
+	// PublicName describes the domain name under which the circle is reachable from the internet.
+	// If the function is nil or returns nil, the circle has none.
+	PublicName func() *facts.PublicName
+	// RejoinState reports whether this box was removed from the circle, which removed boxes ask to
+	// rejoin, and whether two groups of houses each continued the circle without the other (a split
+	// brain). If it is nil, none of that applies.
+	RejoinState func() (*facts.Expulsion, []facts.RejoinRequest, *facts.SplitBrain)
+	// SecretsExposed reports whether a box that has left the circle still knows the circle's
+	// secrets. If it is nil, none does.
+	SecretsExposed func() bool
+	// Departure reports whether this box has split from the circle or was declared stolen. If it is
+	// nil, the box is a member.
+	Departure func() *facts.Departure
+	// Tickets returns the invitations for new boxes that this box issued. If it is nil, there are
+	// none.
+	Tickets func() []pair.IssuedTicket
+	// LANBoxes returns the boxes that this box reaches on its local network. If it is nil, there
+	// are none.
+	LANBoxes func() []ident.BoxID
+
+	Now    func() time.Time // defaults to time.Now; its location is the time zone of reports
+	Logger *slog.Logger     // nil disables logging
+
+	// HistoryFile is the path at which the replication history is saved, so that it survives a
+	// restart. If it is empty, the history is not saved.
+	HistoryFile string
+
+	// ReportMaxAge is how long a report is cached. The default is one second.
+	ReportMaxAge time.Duration
+	// OfflineEventDelay is how long a house must be offline before an event is logged. The default
+	// is two minutes.
+	OfflineEventDelay time.Duration
+}
+
+// Monitor collects facts about the circle and produces reports. It is safe for concurrent use.
+type Monitor struct {
+	cfg       Config
+	startedAt time.Time
+
+	mu                sync.Mutex // guards the fields below and serializes report requests
+	cachedFacts       rules.Facts
+	cachedAt          time.Time
+	cachedFingerprint string                             // the result of circleFingerprint when cachedFacts were collected
+	cachedReports     map[*i18n.Translator]status.Report // the reports built from cachedFacts, one for each requested language
+
+	recordedFacts  atomic.Pointer[rules.Facts] // the facts that Run collected last
+	cachedStatuses atomic.Pointer[statusCache]
+
+	historyMu      sync.Mutex // guards the fields below
+	history        rules.History
+	savedHistory   rules.History // the content of the history file
+	historySavedAt time.Time
+
+	hardwareMu     sync.Mutex // guards lastHardware and hardwareReadAt
+	lastHardware   facts.Hardware
+	hardwareReadAt time.Time
+}
+
+var _ status.Reporter = (*Monitor)(nil)
+
+// New returns a [Monitor] and loads the saved history. It fails if cfg.Box or cfg.RaftNode is
+// unset.
+func New(cfg Config) (*Monitor, error) {
+	if cfg.RaftNode == nil || cfg.Box == "" {
+		return nil, errors.New("status: incomplete config")
+	}
+	if cfg.Now == nil {
+		cfg.Now = time.Now
+	}
+	if cfg.Logger == nil {
+		cfg.Logger = slog.New(slog.DiscardHandler)
+	}
+	if cfg.ReportMaxAge == 0 {
+		cfg.ReportMaxAge = time.Second
+	}
+	if cfg.OfflineEventDelay == 0 {
+		cfg.OfflineEventDelay = 2 * time.Minute
+	}
+	m := &Monitor{cfg: cfg, startedAt: cfg.Now()}
+	if cfg.HistoryFile != "" {
+		var err error
+		if m.history, err = loadHistory(cfg.HistoryFile); err != nil {
+			cfg.Logger.Warn("cannot load replication history, starting without it", "err", err)
+		}
+	}
+	m.savedHistory, m.historySavedAt = m.history, m.startedAt
+	return m, nil
+}
+
+// Report queries all reachable boxes and returns the state of the circle in the language of ctx. It
+// fails on a box that is in no circle.
+func (m *Monitor) Report(ctx context.Context) (status.Report, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	fingerprint := m.circleFingerprint()
+	if now := m.cfg.Now(); m.cachedAt.IsZero() || fingerprint != m.cachedFingerprint || now.Sub(m.cachedAt).Abs() >= m.cfg.ReportMaxAge {
+		f, err := m.collectFacts(ctx, 0)
+		if err != nil {
+			return status.Report{}, err
+		}
+		m.cachedFacts, m.cachedAt, m.cachedFingerprint, m.cachedReports = f, m.cfg.Now(), fingerprint, map[*i18n.Translator]status.Report{}
+	}
+	tr := i18n.FromContext(ctx)
+	r, ok := m.cachedReports[tr]
+	if !ok {
+		f := m.cachedFacts
+		f.Translator = tr
+		r = rules.BuildReport(f)
+		m.cachedReports[tr] = r
+	}
+	return r, nil
+}
+
+// Observe returns the facts about the circle's health. It reuses the facts that
+// [Monitor.Run] collected last if they are younger than maxAge. Otherwise it collects new facts.
+func (m *Monitor) Observe(ctx context.Context, maxAge time.Duration) (rules.Facts, error) {
+	if f := m.recordedFacts.Load(); f != nil && m.cfg.Now().Sub(f.Now).Abs() < maxAge {
+		return *f, nil
+	}
+	return m.collectFacts(ctx, min(10*maxAge, idleStatusMaxAge))
+}
+
+// SuspectedSameHouseBoxes returns the boxes that seem to be in this house although they are
+// registered in another; see [rules.Facts.SuspectedSameHouseBoxes].
+func (m *Monitor) SuspectedSameHouseBoxes(ctx context.Context) ([]facts.Box, error) {
+	if _, err := m.Report(ctx); err != nil {
+		return nil, err
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.cachedFacts.SuspectedSameHouseBoxes(), nil
+}
+
+// circleFingerprint returns a string that changes whenever the circle's membership, the settings of
+// this box, or the set of users whose files other boxes refuse to store changes. Such a change
+// invalidates the cached report.
+func (m *Monitor) circleFingerprint() (sum string) {
+	_ = m.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error { // ignore the error: if the box is in no circle, collectFacts reports that
+		sum = fmt.Sprint(v.Roster().Len(), v.BoxSettings(m.cfg.Box), refusalsFingerprint(v))
+		return nil
+	})
+	return sum
+}
+
+// collectFacts collects the facts from all sources. While the circle is idle, it reuses statuses of
+// other boxes that are younger than maxAge.
+func (m *Monitor) collectFacts(ctx context.Context, maxAge time.Duration) (f rules.Facts, err error) {
+	f = rules.Facts{StartedAt: m.startedAt, LocalBoxID: m.cfg.Box, AnyBoxInternetReachable: true}
+	err = m.cfg.RaftNode.ViewCircleState(func(v circlestate.View) (err error) {
+		f.Circle, err = readCircle(v)
+		return err
+	})
+	if err != nil {
+		return f, err
+	}
+	var queried bool
+	if f.BoxStatuses, queried, err = m.boxStatuses(ctx, maxAge); err != nil {
+		return f, fmt.Errorf("query status of the boxes: %w", err)
+	}
+	if m.cfg.FreeBytes != nil && slices.ContainsFunc(f.BoxStatuses, hasPendingTransfers) {
+		f.FreeBytes = m.cfg.FreeBytes(ctx)
+	}
+	if m.cfg.Quotas != nil {
+		f.UserQuotas, f.CapacityShortages = m.cfg.Quotas.UserQuotas(), m.cfg.Quotas.CapacityShortfalls()
+	}
+	f.LostFiles = callIfSet(m.cfg.LostFiles)
+	f.Now = m.cfg.Now()
+	f.Hardware = m.cachedHardware(f.Now)
+	f.RepairedStateFiles = m.cfg.RepairedStateFiles
+	f.CardSettingsProblems = callIfSet(m.cfg.CardSettingsProblems)
+	f.Wifi = callIfSet(m.cfg.Wifi)
+	f.PeerLinks = callIfSet(m.cfg.PeerLinks)
+	if m.cfg.AnyBoxInternetReachable != nil {
+		f.AnyBoxInternetReachable = m.cfg.AnyBoxInternetReachable()
+	}
+	if m.cfg.DHTStatus != nil {
+		f.DHTAllowed, f.DHTInUse = m.cfg.DHTStatus()
+	}
+	f.Relays = callIfSet(m.cfg.Relays)
+	if m.cfg.Reachability != nil && m.cfg.PeerReachability != nil {
+		f.Reachability, f.InboundObstacles = m.cfg.Reachability(), map[ident.BoxID]addrbook.Obstacle{}
+		for _, b := range f.Circle.Boxes {
+			f.InboundObstacles[b.ID] = m.cfg.PeerReachability(b.ID).Obstacle
+		}
+	}
+	f.PublicName = callIfSet(m.cfg.PublicName)
+	if m.cfg.RejoinState != nil {
+		f.Expulsion, f.RejoinRequests, f.SplitBrain = m.cfg.RejoinState()
+	}
+	f.SecretsExposed = callIfSet(m.cfg.SecretsExposed)
+	f.Departure = callIfSet(m.cfg.Departure)
+	f.Tickets = callIfSet(m.cfg.Tickets)
+	f.LANBoxes = callIfSet(m.cfg.LANBoxes)
+	if m.cfg.Disk != nil {
+		if f.Disk, err = m.cfg.Disk(); err != nil {
+			m.cfg.Logger.Warn("cannot read free disk space", "err", err)
+		}
+	}
+	f.ReplicationHistory = m.updateHistory(f, queried)
+	return f, nil
+}
+
+// hasPendingTransfers reports whether a box lacks chunks, or has writes that other boxes lack.
+func hasPendingTransfers(st raftnode.Status) bool {
+	return slices.ContainsFunc(st.Shards, func(sh raftnode.ShardStatus) bool { return sh.HasMissingChunks || sh.JournaledWrites > 0 })
+}
+
+// callIfSet returns the result of an optional data source, or the zero value if source is nil.
+func callIfSet[T any](source func() T) (value T) {
+	if source != nil {
+		value = source()
+	}
+	return value
+}

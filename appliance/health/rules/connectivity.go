@@ -1,0 +1,131 @@
+package rules
+
+import (
+	"cmp"
+	"time"
+
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
+	"redhen/provision/ident"
+	"redhen/provision/p2p/addrbook"
+)
+
+// maxClockLag is how far the local clock may lag behind other clocks before it is blamed for an
+// outage.
+const maxClockLag = 10 * time.Minute
+
+// fillDiagnoses fills in the connectivity diagnosis of each house.
+func (t *factIndex) fillDiagnoses(houses []status.House) {
+	here := t.facts.Translator.Translate("reached.here")
+	for _, h := range houses {
+		if h.IsLocal {
+			here = h.Name
+		}
+	}
+	for i := range houses {
+		h := &houses[i]
+		code, house := t.diagnoseHouse(*h, len(houses)), h.Name
+		if code == status.DiagnosisUDPBlocked && t.houseInboundObstacle(*h) != addrbook.ObstacleUDPBlocked {
+			house = here // it is the local network that blocks UDP
+		}
+		h.Diagnosis = translateDiagnosis(t.facts.Translator, code, "house", house, "here", here, "via", cmp.Or(h.Connection.RelayBoxName, t.facts.Translator.Translate("another-house")), "slow", t.facts.Translator.FormatDuration(t.facts.Reachability.ClockLag))
+	}
+}
+
+// translateDiagnosis builds the translated diagnosis for code from the messages "way.CODE" (the
+// reason) and "way.CODE.do" (the advice). pairs holds alternating placeholder names and values.
+// There are no messages for a direct connection, so its texts are empty.
+func translateDiagnosis(tr *i18n.Translator, code status.DiagnosisCode, pairs ...any) status.ConnectivityDiagnosis {
+	translate := func(key string) string {
+		if !tr.HasMessage(key) {
+			return ""
+		}
+		return i18n.Capitalize(tr.Translate(key, pairs...))
+	}
+	return status.ConnectivityDiagnosis{Code: code, Reason: translate("way." + string(code)), Action: translate("way." + string(code) + ".do")}
+}
+
+// diagnoseHouse determines why the connection to the house h is direct, relayed or down. The
+// argument houses is the number of houses in the circle.
+func (t *factIndex) diagnoseHouse(h status.House, houses int) status.DiagnosisCode {
+	switch h.Connection.Kind {
+	case status.ConnLocal:
+		return diagnoseObstacle(t.facts.Reachability.InboundObstacle)
+	case status.ConnDirect, status.ConnHeartbeatOnly:
+		return status.DiagnosisDirect
+	case status.ConnRelayed:
+		return t.diagnoseRelayed(h)
+	}
+	switch {
+	case t.facts.Reachability.ClockLag > maxClockLag:
+		return status.DiagnosisClockBehind
+	case houses > 2 && len(t.offlineHouses()) == houses-1:
+		return status.DiagnosisIsolated
+	case !t.facts.AnyBoxInternetReachable && t.houseInboundObstacle(h) != addrbook.ObstacleNone:
+		return status.DiagnosisNoPublicBox
+	}
+	return status.DiagnosisHouseOffline
+}
+
+// diagnoseRelayed determines what prevents a direct connection to a house.
+func (t *factIndex) diagnoseRelayed(h status.House) status.DiagnosisCode {
+	ours, theirs := t.facts.Reachability.InboundObstacle, t.houseInboundObstacle(h)
+	switch {
+	case ours == addrbook.ObstacleUDPBlocked || theirs == addrbook.ObstacleUDPBlocked:
+		return status.DiagnosisUDPBlocked
+	case ours != addrbook.ObstacleNone && theirs != addrbook.ObstacleNone && t.facts.Now.Sub(h.Connection.Since) > time.Minute:
+		return status.DiagnosisStrictNAT
+	}
+	return status.DiagnosisSeekingDirectPath
+}
+
+// houseInboundObstacle returns what blocks inbound connections to a house, such as a NAT or a
+// firewall. It returns ObstacleNone if any box of the house is reachable, and otherwise the first
+// obstacle that is known for one of its boxes.
+func (t *factIndex) houseInboundObstacle(h status.House) addrbook.Obstacle {
+	obstacle := addrbook.ObstacleUnknown
+	for _, b := range h.Boxes {
+		if candidate := t.boxInboundObstacle(b.ID); candidate == addrbook.ObstacleNone || obstacle == addrbook.ObstacleUnknown {
+			obstacle = candidate
+		}
+	}
+	return obstacle
+}
+
+func (t *factIndex) boxInboundObstacle(box ident.BoxID) addrbook.Obstacle {
+	return t.facts.InboundObstacles[box]
+}
+
+func diagnoseObstacle(obstacle addrbook.Obstacle) status.DiagnosisCode {
+	switch obstacle {
+	case addrbook.ObstacleNone:
+		return status.DiagnosisPubliclyReachable
+	case addrbook.ObstacleNoPortMapping:
+		return status.DiagnosisRouterUnresponsive
+	case addrbook.ObstacleMappingRefused:
+		return status.DiagnosisRouterRefused
+	case addrbook.ObstacleCarrierNAT:
+		return status.DiagnosisCarrierNAT
+	case addrbook.ObstacleFirewall:
+		return status.DiagnosisFirewalled
+	case addrbook.ObstacleUDPBlocked:
+		return status.DiagnosisUDPBlocked
+	}
+	return status.DiagnosisUntested
+}
+
+func buildDiscoveryStatus(f Facts) status.DiscoveryStatus {
+	s := status.DiscoveryStatus{DHTAllowed: f.DHTAllowed, DHTInUse: f.DHTInUse}
+	for _, r := range f.Relays {
+		s.Relays = append(s.Relays, r.String())
+	}
+	switch {
+	case s.DHTInUse:
+		s.Description = f.Translator.Translate("strangers.asked")
+	case len(s.Relays) > 0:
+		s.Description = f.Translator.Translate("strangers.relay", "at", f.Relays[0].Addr)
+	case !s.DHTAllowed && !f.AnyBoxInternetReachable:
+		s.Description = f.Translator.Translate("strangers.refused")
+	}
+	return s
+}

@@ -1,0 +1,103 @@
+package rules_test
+
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	"redhen/appliance/health/healthtest"
+	"redhen/appliance/health/rules"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
+	"redhen/provision/ident"
+	"redhen/provision/p2p"
+	"redhen/provision/p2p/addrbook"
+)
+
+func withRelayedBox(f rules.Facts, n int, since time.Duration) rules.Facts {
+	f.PeerLinks[n-2] = p2p.Link{Box: healthtest.BoxID(n), State: p2p.LinkRelayed, RelayBox: healthtest.BoxID(3), StateChangedAt: healthtest.Noon.Add(-since)}
+	return f
+}
+
+func withObstacles(f rules.Facts, local, remote addrbook.Obstacle) rules.Facts {
+	f.Reachability.InboundObstacle = local
+	f.InboundObstacles = map[ident.BoxID]addrbook.Obstacle{healthtest.BoxID(1): local, healthtest.BoxID(2): remote, healthtest.BoxID(3): addrbook.ObstacleNone}
+	return f
+}
+
+func TestDiscoveryStatus_Descriptions(t *testing.T) {
+	relay := addrbook.RentedRelay{Box: healthtest.BoxID(9), Addr: netip.MustParseAddrPort("8.0.0.1:4717")}
+	for want, f := range map[string]rules.Facts{
+		"":                           {DHTAllowed: true, AnyBoxInternetReachable: true},
+		"computers of strangers":     {DHTAllowed: true, DHTInUse: true},
+		"strangers may not help":     {},
+		"A rented relay at 8.0.0.1:": {Relays: []addrbook.RentedRelay{relay}, AnyBoxInternetReachable: true},
+	} {
+		got := rules.BuildReport(f).Discovery
+		if got.DHTAllowed != f.DHTAllowed || !strings.Contains(got.Description, want) || want == "" && got.Description != "" {
+			t.Errorf("%+v: %+v", f, got)
+		}
+	}
+}
+
+// Every diagnosis has messages without internal terms, and the house in each scenario gets the
+// expected diagnosis.
+func TestConnectivity_Diagnoses(t *testing.T) {
+	nobody := withObstacles(healthtest.WithOfflineBox(healthtest.HealthyFacts(3), 2), addrbook.ObstacleNoPortMapping, addrbook.ObstacleNoPortMapping)
+	nobody.AnyBoxInternetReachable = false
+	slow := healthtest.WithOfflineBox(healthtest.HealthyFacts(3), 2)
+	slow.Reachability.ClockLag = 3 * time.Hour
+	scenarios := []struct {
+		want  status.DiagnosisCode
+		house string
+		facts rules.Facts
+	}{
+		{status.DiagnosisPubliclyReachable, "Oak Street", withObstacles(healthtest.HealthyFacts(3), addrbook.ObstacleNone, 0)},
+		{status.DiagnosisUntested, "Oak Street", withObstacles(healthtest.HealthyFacts(3), addrbook.ObstacleUnknown, 0)},
+		{status.DiagnosisRouterUnresponsive, "Oak Street", withObstacles(healthtest.HealthyFacts(3), addrbook.ObstacleNoPortMapping, 0)},
+		{status.DiagnosisRouterRefused, "Oak Street", withObstacles(healthtest.HealthyFacts(3), addrbook.ObstacleMappingRefused, 0)},
+		{status.DiagnosisCarrierNAT, "Oak Street", withObstacles(healthtest.HealthyFacts(3), addrbook.ObstacleCarrierNAT, 0)},
+		{status.DiagnosisFirewalled, "Oak Street", withObstacles(healthtest.HealthyFacts(3), addrbook.ObstacleFirewall, 0)},
+		{status.DiagnosisUDPBlocked, "Oak Street", withObstacles(healthtest.HealthyFacts(3), addrbook.ObstacleUDPBlocked, 0)},
+		{status.DiagnosisDirect, "Mill Lane", withObstacles(healthtest.HealthyFacts(3), addrbook.ObstacleNoPortMapping, addrbook.ObstacleNoPortMapping)},
+		{status.DiagnosisUDPBlocked, "Mill Lane", withObstacles(withRelayedBox(healthtest.HealthyFacts(3), 2, time.Hour), addrbook.ObstacleNoPortMapping, addrbook.ObstacleUDPBlocked)},
+		{status.DiagnosisStrictNAT, "Mill Lane", withObstacles(withRelayedBox(healthtest.HealthyFacts(3), 2, time.Hour), addrbook.ObstacleNoPortMapping, addrbook.ObstacleCarrierNAT)},
+		{status.DiagnosisSeekingDirectPath, "Mill Lane", withObstacles(withRelayedBox(healthtest.HealthyFacts(3), 2, time.Second), addrbook.ObstacleNoPortMapping, addrbook.ObstacleNoPortMapping)},
+		{status.DiagnosisSeekingDirectPath, "Mill Lane", withObstacles(withRelayedBox(healthtest.HealthyFacts(3), 2, time.Hour), addrbook.ObstacleNone, addrbook.ObstacleNoPortMapping)},
+		{status.DiagnosisClockBehind, "Mill Lane", slow},
+		{status.DiagnosisIsolated, "Mill Lane", healthtest.WithOfflineBox(healthtest.WithOfflineBox(healthtest.HealthyFacts(3), 3), 2)},
+		{status.DiagnosisNoPublicBox, "Mill Lane", nobody},
+		{status.DiagnosisHouseOffline, "Mill Lane", withObstacles(healthtest.WithOfflineBox(healthtest.HealthyFacts(3), 2), addrbook.ObstacleNone, addrbook.ObstacleNoPortMapping)},
+		{status.DiagnosisHouseOffline, "Mill Lane", healthtest.WithOfflineBox(healthtest.HealthyFacts(2), 2)},
+	}
+	var got strings.Builder
+	covered := map[status.DiagnosisCode]bool{}
+	for _, s := range scenarios {
+		for _, h := range rules.BuildReport(s.facts).Houses {
+			if h.Name != s.house {
+				continue
+			}
+			if h.Diagnosis.Code != s.want {
+				t.Errorf("%s %s: %s, want %s", s.house, h.Connection.Description, h.Diagnosis.Code, s.want)
+			}
+			covered[h.Diagnosis.Code] = true
+			fmt.Fprintf(&got, "%s: %s\n%s\nWhat would help: %s\n\n", h.Diagnosis.Code, h.Connection.Description, h.Diagnosis.Reason, h.Diagnosis.Action)
+		}
+	}
+	for key := range i18n.English().Keys() {
+		code, ok := strings.CutPrefix(key, "way.")
+		if ok && !covered[status.DiagnosisCode(strings.TrimSuffix(code, ".do"))] {
+			t.Errorf("no scene for %s", code)
+		}
+	}
+	for _, word := range []string{"node", "quorum", "raft", "shard", "replica", "term", "peer", "{", "}"} {
+		for text := range strings.FieldsSeq(got.String()) {
+			if strings.Trim(text, ".,“”()") == word || strings.Contains(text, "{") {
+				t.Errorf("people do not say %q", text)
+			}
+		}
+	}
+	healthtest.CheckGolden(t, "ways.golden", got.String())
+}

@@ -1,0 +1,399 @@
+package rules
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"redhen/appliance/health/facts"
+	"redhen/appliance/health/status"
+	"redhen/provision/ident"
+	"redhen/provision/text/collation"
+	"redhen/raftnode"
+)
+
+// Thresholds of the fault rules.
+const (
+	// maxClockSkew is the largest tolerated difference between the clocks of two boxes. A box
+	// reports its time in a status reply, which takes at most 2 s to arrive, so that delay is
+	// negligible.
+	maxClockSkew = 2 * time.Minute
+	// startupGracePeriod is how long after startup a box reports no missing data, because it is
+	// still determining which data is present.
+	startupGracePeriod = 5 * time.Minute
+	// lowDiskBytes caps the threshold for a nearly full disk. A disk counts as nearly full if its
+	// free space is below both a tenth of its size and lowDiskBytes. It counts as full if its free
+	// space is below DiskFullBytes.
+	lowDiskBytes = 10 << 30
+)
+
+// singleFinding returns a list with one finding (an occurrence of a fault). pairs holds alternating
+// names and values for the placeholders in the fault's message.
+func singleFinding(pairs ...string) []finding { return []finding{newFinding(pairs...)} }
+
+// newFinding returns a finding (an occurrence of a fault). pairs holds alternating names and values
+// for the placeholders in the fault's message.
+func newFinding(pairs ...string) finding {
+	f := finding{messageArgs: map[string]string{}}
+	for i := 0; i+1 < len(pairs); i += 2 {
+		f.messageArgs[pairs[i]] = pairs[i+1]
+	}
+	return f
+}
+
+// boxFinding returns a finding (an occurrence of a fault) about the box id. It sets the message
+// placeholders "box", "house" and "keeper". pairs holds further placeholders as alternating names
+// and values.
+func (s *ruleContext) boxFinding(id ident.BoxID, pairs ...string) finding {
+	b, ok := s.index.boxes[id]
+	if !ok {
+		b.Name = s.Translator.Translate("a-box")
+	}
+	keeper := s.Translator.Translate("keeper-of", "box", b.Name)
+	if b.Keeper != "" {
+		keeper = s.Translator.Translate("keeper-who", "keeper", b.Keeper, "box", b.Name)
+	}
+	return newFinding(append([]string{"box", b.Name, "house", s.index.houseName(b.House), "keeper", keeper}, pairs...)...)
+}
+
+// spacesWhere returns the spaces of the report that satisfy match.
+func (s *ruleContext) spacesWhere(match func(status.Space) bool) (list []status.Space) {
+	for _, sp := range s.report.Spaces {
+		if match(sp) {
+			list = append(list, sp)
+		}
+	}
+	return list
+}
+
+func (s *ruleContext) hasMultipleHouses() bool { return len(s.Circle.Houses) > 1 }
+
+// isIsolated reports whether the circle has other houses and none of them is reachable.
+func (s *ruleContext) isIsolated() bool {
+	return s.hasMultipleHouses() && len(s.index.offlineHouses()) == len(s.Circle.Houses)-1
+}
+
+func findIsolation(s *ruleContext) []finding {
+	if !s.isIsolated() {
+		return nil
+	}
+	f := newFinding("house", s.report.House)
+	f.since = s.latestOutageStart()
+	return []finding{f}
+}
+
+// latestOutageStart returns when the most recent of the current house outages began. It returns the
+// zero time if no house is offline.
+func (s *ruleContext) latestOutageStart() (t time.Time) {
+	for _, h := range s.report.Houses {
+		if since := s.index.offlineSince(h); h.Connection.Kind == status.ConnOffline && since.After(t) {
+			t = since
+		}
+	}
+	return t
+}
+
+// findOfflineHouses reports offline houses, except those that findLongOutages reports.
+func findOfflineHouses(s *ruleContext) (list []finding) {
+	for _, h := range s.report.Houses {
+		if _, long := s.longOutage(h); h.Connection.Kind != status.ConnOffline || long {
+			continue
+		}
+		var keepers []string
+		for _, b := range h.Boxes {
+			if b.Keeper != "" && !slices.Contains(keepers, b.Keeper) {
+				keepers = append(keepers, b.Keeper)
+			}
+		}
+		since := s.Translator.Translate("brief.start")
+		if !h.Connection.Since.IsZero() {
+			since = s.Translator.FormatRelativeTime(h.Connection.Since, s.Now)
+		}
+		help := s.Translator.Translate("whoever-lives-there")
+		if len(keepers) > 0 {
+			help = s.Translator.Translate("keepers-or", "keepers", s.Translator.JoinList(keepers), "house", h.Name)
+		}
+		f := newFinding("house", h.Name, "since", since, "keepers", help)
+		f.since = h.Connection.Since
+		if slices.ContainsFunc(h.Boxes, s.isMissingSinceSplit) {
+			f.messageVariant = "split"
+		}
+		list = append(list, f)
+	}
+	return list
+}
+
+// isMissingSinceSplit reports whether the box b was named as a member of this circle when it split
+// from another circle, but has never been seen with a complete replica of this circle's state.
+func (s *ruleContext) isMissingSinceSplit(b status.Box) bool {
+	return s.index.boxes[b.ID].MovedInSplit && slices.ContainsFunc(s.index.shardMembers(ident.CircleShard), func(m raftnode.MemberStatus) bool {
+		return m.Box == b.ID && s.ReplicationHistory.replicas[replicaKey{ident.CircleShard, m.Replica}].LastComplete == 0
+	})
+}
+
+func findSingleHouse(s *ruleContext) []finding {
+	if s.hasMultipleHouses() {
+		return nil
+	}
+	return singleFinding("house", cmp.Or(s.report.House, s.Translator.Translate("this-one")))
+}
+
+func findTooFewHouses(s *ruleContext) []finding {
+	wanted := 0
+	for _, sp := range s.report.Spaces {
+		if sp.Lost || len(sp.UnwillingHouses)+len(sp.FullHouses) > 0 {
+			return nil // a house is full or unwilling, or the space is lost; other rules report that
+		}
+		wanted = max(wanted, sp.WantedCopies)
+	}
+	if !s.hasMultipleHouses() || wanted <= len(s.Circle.Houses) {
+		return nil
+	}
+	return singleFinding("copies", s.Translator.Number(wanted), "houses", s.Translator.Number(len(s.Circle.Houses)))
+}
+
+func findPartitionedSpaces(s *ruleContext) []finding {
+	if list := s.spacesWhere(func(sp status.Space) bool { return sp.Partitioned && !s.isReportedUnreachable(sp) }); len(list) > 0 && !s.isIsolated() {
+		away := ""
+		if names := s.index.offlineHouses(); len(names) > 0 {
+			away = s.Translator.Translate("which-are", "names", s.Translator.JoinList(names))
+		}
+		f := newFinding("spaces", status.ListSpaceTitles(s.Translator, list), "away", away)
+		f.since = s.latestOutageStart()
+		return []finding{f}
+	}
+	return nil
+}
+
+// findUnreplicatedWrites reports acknowledged writes that only one house has so far.
+func findUnreplicatedWrites(s *ruleContext) []finding {
+	list := s.spacesWhere(func(sp status.Space) bool { return sp.UnreplicatedWrites > 0 && !sp.FitsNoSecondHouse() && !sp.Lost })
+	if len(list) == 0 {
+		return nil
+	}
+	n := 0
+	for _, sp := range list {
+		n += sp.UnreplicatedWrites
+	}
+	return singleFinding("spaces", s.Translator.Translate("of-is", "n", n, "spaces", status.ListSpaceTitles(s.Translator, list)), "changes", s.Translator.FormatCount(n, "change"))
+}
+
+// findSyncingReplicas reports replicas in reachable houses that are still incomplete or not yet
+// created.
+func findSyncingReplicas(s *ruleContext) []finding {
+	var where, details []string
+	list := s.spacesWhere(func(sp status.Space) bool {
+		if _, missing := s.missingDataStall(sp); missing || !sp.ReplicationKnown {
+			return false
+		}
+		begun, syncing := status.WithoutNames(sp.HousesWithCompleteCopy, slices.Concat(sp.UnwillingHouses, sp.FullHouses)), false
+		for _, l := range sp.LaggingReplicas {
+			if l.IsOutOfSpace || slices.Contains(sp.UnwillingHouses, l.House) {
+				continue
+			}
+			if begun = append(begun, l.House); l.Offline || l.EntriesBehind == 0 && !l.LacksChunks {
+				continue // an offline house has its own rule, and a replica with no known lag is not syncing
+			}
+			syncing = true
+			if !slices.Contains(where, l.House) {
+				where = append(where, l.House)
+			}
+			details = append(details, fmt.Sprintf("%s at %s: %d behind, bytes missing: %v", sp.Title, l.Box, l.EntriesBehind, l.LacksChunks))
+		}
+		next := status.WithoutNames(s.index.hosting[sp.ID].WillingHouses, slices.Concat(begun, sp.FullHouses, s.index.offlineHouses()))
+		return syncing || len(begun) < sp.PossibleCopies && len(next) > 0
+	})
+	if len(list) == 0 {
+		return nil
+	}
+	text := ""
+	if slices.SortFunc(where, collation.Compare); len(where) > 0 {
+		text = " " + s.Translator.Translate("at-houses", "houses", s.Translator.JoinList(where))
+	}
+	f := newFinding("spaces", status.ListSpaceTitles(s.Translator, list), "where", text)
+	f.details = details
+	return []finding{f}
+}
+
+// findNonVotingReplicas reports replicas that are complete but are not voters yet. Other rules
+// report the replicas that are offline or still being filled.
+func findNonVotingReplicas(s *ruleContext) []finding {
+	list := s.spacesWhere(func(sp status.Space) bool {
+		return sp.ReplicationKnown && sp.VotingHouseCount < sp.PlannedVotingHouseCount && len(sp.LaggingReplicas) == 0
+	})
+	if len(list) == 0 {
+		return nil
+	}
+	return singleFinding("spaces", status.ListSpaceTitles(s.Translator, list))
+}
+
+// findUnknownReplication reports spaces for which no reachable box could describe the replicas.
+func findUnknownReplication(s *ruleContext) []finding {
+	if list := s.spacesWhere(func(sp status.Space) bool {
+		return !sp.ReplicationKnown && !sp.Partitioned && !s.isReportedUnreachable(sp)
+	}); len(list) > 0 && !s.isIsolated() {
+		return singleFinding("spaces", status.ListSpaceTitles(s.Translator, list))
+	}
+	return nil
+}
+
+// isReportedUnreachable reports whether no replica of the space is reachable and another fault rule
+// already says so, either as a lost space or as a space whose only replica is in an offline house.
+func (s *ruleContext) isReportedUnreachable(sp status.Space) bool {
+	return sp.Lost || sp.SoleHolderHouse != "" && s.index.hosting[sp.ID].NoneReachable
+}
+
+// missingDataStall reports whether some data of a space is in no reachable house. It also returns
+// the record of the stall, the period in which replication of the space has made no progress. That
+// every house is incomplete does not prove that data is missing, because each may lack different
+// data and fetch it from the others. The data therefore counts as missing only once no house makes
+// progress.
+func (s *ruleContext) missingDataStall(sp status.Space) (syncStall, bool) {
+	k, ok := s.ReplicationHistory.stalls[sp.ID]
+	return k, ok && s.Now.Sub(s.StartedAt) >= startupGracePeriod && s.Now.Sub(status.TimeFromMillis(k.since)) >= stallReportDelay
+}
+
+func findMissingData(s *ruleContext) []finding {
+	broken := s.groupedFindings(func(sp status.Space, _ status.SpaceHosting) (string, []string) {
+		if len(s.LostFiles[sp.ID]) == 0 {
+			return "", nil
+		}
+		return "only", []string{}
+	})
+	if len(broken) > 0 {
+		return broken
+	}
+	list := s.spacesWhere(func(sp status.Space) bool {
+		_, missing := s.missingDataStall(sp)
+		return missing
+	})
+	if len(list) == 0 {
+		return nil
+	}
+	lost, since := s.Translator.Translate("bytes-missing.perhaps"), time.Time{}
+	if names := s.index.offlineHouses(); len(names) > 0 {
+		lost, since = s.Translator.Translate("bytes-missing.away", "names", s.Translator.Translate("away-now", "names", s.Translator.JoinList(names))), s.latestOutageStart()
+	} else if k, _ := s.missingDataStall(list[0]); k.isDataLost(s.Now) {
+		lost, since = s.Translator.Translate("bytes-missing.here"), status.TimeFromMillis(k.since)
+	}
+	f := newFinding("spaces", status.ListSpaceTitles(s.Translator, list), "lost", lost)
+	f.since = since
+	return []finding{f}
+}
+
+// findingsPerBox returns one finding (an occurrence of a fault) for each box that has replicas
+// whose status satisfies match. The finding lists the affected spaces, each with the diagnostic
+// detail that match returned.
+func (s *ruleContext) findingsPerBox(match func(raftnode.ShardStatus) (detail string, ok bool)) (list []finding) {
+	for _, st := range s.BoxStatuses {
+		var details []string
+		spaces := s.spacesWhere(func(sp status.Space) bool {
+			i := slices.IndexFunc(st.Shards, func(sh raftnode.ShardStatus) bool { return sh.Shard == sp.ID })
+			if i < 0 {
+				return false
+			}
+			detail, ok := match(st.Shards[i])
+			if ok {
+				details = append(details, sp.ID.String()+": "+detail)
+			}
+			return ok
+		})
+		if len(spaces) > 0 {
+			f := s.boxFinding(st.Box, "spaces", status.ListSpaceTitles(s.Translator, spaces))
+			f.details = details
+			list = append(list, f)
+		}
+	}
+	return list
+}
+
+// findLowDiskSpace returns a detector for a full disk if full is set, and for a nearly full disk
+// otherwise.
+func findLowDiskSpace(full bool) func(*ruleContext) []finding {
+	return func(s *ruleContext) []finding {
+		d := s.Disk
+		isFull := d.Free < facts.DiskFullBytes
+		isLow := d.Free < min(d.Total/10, lowDiskBytes)
+		if d.Total == 0 || full != isFull || !isFull && !isLow {
+			return nil
+		}
+		f := s.boxFinding(s.LocalBoxID, "free", s.Translator.FormatBytes(d.Free), "total", s.Translator.FormatBytes(d.Total), "reserve", s.Translator.FormatBytes(facts.DiskReserveBytes))
+		if slices.ContainsFunc(s.Circle.Boxes, facts.Box.BlocksEarlyPurge) {
+			f.messageVariant = "old"
+		}
+		return []finding{f}
+	}
+}
+
+// findClockSkew reports boxes whose clock differs from that of most other boxes.
+func findClockSkew(s *ruleContext) (list []finding) {
+	own := s.index.statuses[s.LocalBoxID]
+	var skewed []ident.BoxID
+	for _, st := range s.BoxStatuses {
+		if d := time.Duration(st.Time-own.Time) * time.Millisecond; own.Time != 0 && d.Abs() > maxClockSkew {
+			skewed = append(skewed, st.Box)
+		}
+	}
+	add := func(box ident.BoxID, others string, by int64) {
+		list = append(list, s.boxFinding(box, "others", others, "by", s.Translator.FormatDuration(time.Duration(by)*time.Millisecond)))
+	}
+	if len(skewed) > 1 && len(skewed) == len(s.BoxStatuses)-1 { // all others disagree, so the local clock is wrong
+		add(s.LocalBoxID, s.Translator.Translate("the-others"), s.index.statuses[skewed[0]].Time-own.Time)
+		return list
+	}
+	for _, box := range skewed {
+		add(box, cmp.Or(s.report.Box, s.Translator.Translate("this-box")), s.index.statuses[box].Time-own.Time)
+	}
+	return list
+}
+
+// findNoInternetReachableBox reports that offline houses may be unable to reconnect, because no box
+// is reachable from the internet.
+func findNoInternetReachableBox(s *ruleContext) []finding {
+	if away := s.index.offlineHouses(); !s.AnyBoxInternetReachable && len(away) > 0 {
+		return singleFinding("away", s.Translator.JoinList(away))
+	}
+	return nil
+}
+
+// longOutageThreshold is how long a house must be offline before redhen asks whether it is
+// permanently lost.
+const longOutageThreshold = 7 * 24 * time.Hour
+
+// longOutage returns when a house went offline, and reports whether it is offline and has been for
+// at least longOutageThreshold. The result does not depend on restarts of this box.
+func (s *ruleContext) longOutage(h status.House) (since time.Time, ok bool) {
+	since = s.index.offlineSince(h)
+	return since, h.Connection.Kind == status.ConnOffline && s.Now.Sub(since) >= longOutageThreshold
+}
+
+// findLongOutages reports houses that have been offline for so long that they may be permanently
+// lost.
+func findLongOutages(s *ruleContext) (list []finding) {
+	for _, h := range s.report.Houses {
+		since, ok := s.longOutage(h)
+		if !ok {
+			continue
+		}
+		var boxes []string
+		for _, b := range h.Boxes {
+			boxes = append(boxes, b.Name)
+		}
+		f := newFinding("house", h.Name, "boxes", s.Translator.JoinList(boxes),
+			"days", s.Translator.FormatDuration(s.Now.Sub(since)), "box", boxes[0])
+		f.since = since
+		list = append(list, f)
+	}
+	return list
+}
+
+func findFailedDrill(s *ruleContext) []finding {
+	d := s.report.LastDrill
+	if d == nil || d.Passed {
+		return nil
+	}
+	f := newFinding("house", d.House, "when", s.Translator.FormatRelativeTime(d.Time, s.Now), "by", d.StartedBy)
+	f.since = d.Time
+	return []finding{f}
+}

@@ -1,0 +1,291 @@
+package rules
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"redhen/appliance/health/facts"
+	"redhen/appliance/health/status"
+	"redhen/provision/ident"
+	"redhen/provision/p2p"
+	"redhen/provision/text/collation"
+	"redhen/raftnode"
+)
+
+// factIndex indexes [Facts] by box and by shard, for the lookups that building a report needs.
+type factIndex struct {
+	facts       Facts
+	houseOf     map[ident.BoxID]ident.HouseID
+	boxes       map[ident.BoxID]facts.Box
+	connections map[ident.BoxID]status.Connection
+	statuses    map[ident.BoxID]raftnode.Status
+	hosting     map[ident.ShardID]status.SpaceHosting
+}
+
+func newFactIndex(f Facts) *factIndex {
+	t := &factIndex{facts: f,
+		houseOf: map[ident.BoxID]ident.HouseID{}, boxes: map[ident.BoxID]facts.Box{},
+		connections: map[ident.BoxID]status.Connection{}, statuses: map[ident.BoxID]raftnode.Status{},
+	}
+	for _, b := range f.Circle.Boxes {
+		t.houseOf[b.ID], t.boxes[b.ID] = b.House, b
+	}
+	for _, st := range f.BoxStatuses {
+		t.statuses[st.Box] = st
+	}
+	for _, b := range f.Circle.Boxes {
+		t.connections[b.ID] = t.connectionTo(b.ID)
+	}
+	return t
+}
+
+func (t *factIndex) houseName(id ident.HouseID) string {
+	for _, h := range t.facts.Circle.Houses {
+		if h.ID == id {
+			return h.Name
+		}
+	}
+	return t.facts.Translator.Translate("unnamed-house")
+}
+
+// connectionTo returns the state of this box's connection to another box. Heartbeats determine
+// whether that box is reachable, and the peer-to-peer link determines whether the connection is
+// direct or relayed.
+func (t *factIndex) connectionTo(box ident.BoxID) status.Connection {
+	if box == t.facts.LocalBoxID {
+		return t.withDescription(status.Connection{Kind: status.ConnLocal})
+	}
+	r := status.Connection{Kind: status.ConnOffline}
+	local := t.statuses[t.facts.LocalBoxID]
+	for _, b := range local.Boxes {
+		if b.Box == box && b.Online {
+			r = status.Connection{Kind: status.ConnHeartbeatOnly, Since: status.TimeFromMillis(b.OnlineSince)}
+		} else if b.Box == box {
+			r.Since = status.TimeFromMillis(b.LastSeen)
+		}
+	}
+	for _, l := range t.facts.PeerLinks {
+		if l.Box != box {
+			continue
+		}
+		switch {
+		case l.State == p2p.LinkDirect && r.Kind != status.ConnOffline:
+			r = status.Connection{Kind: status.ConnDirect, Since: l.StateChangedAt}
+		case l.State == p2p.LinkRelayed && r.Kind != status.ConnOffline:
+			r = status.Connection{Kind: status.ConnRelayed, RelayBoxName: t.boxes[l.RelayBox].Name, Since: l.StateChangedAt}
+		case l.State == p2p.LinkDown && r.Since.IsZero():
+			r.Since = l.StateChangedAt
+		}
+	}
+	return t.withDescription(r)
+}
+
+func (t *factIndex) withDescription(r status.Connection) status.Connection {
+	r.Description = status.DescribeConnection(t.facts.Translator, r, t.facts.Now)
+	return r
+}
+
+// lastSeen returns the latest time at which the given box was heard from, according to all boxes
+// that answered the status request.
+func (t *factIndex) lastSeen(box ident.BoxID) time.Time {
+	var last int64
+	for _, st := range t.facts.BoxStatuses {
+		if st.Box == box {
+			last = max(last, st.Time)
+		}
+		for _, b := range st.Boxes {
+			if b.Box == box {
+				last = max(last, b.LastSeen)
+			}
+		}
+	}
+	return status.TimeFromMillis(last)
+}
+
+// buildHouses returns the status of all houses. The local house comes first, and the others are
+// sorted by name.
+func (t *factIndex) buildHouses(spaces []status.Space) []status.House {
+	var list []status.House
+	for _, h := range t.facts.Circle.Houses {
+		house := status.House{Name: h.Name, Connection: t.withDescription(status.Connection{Kind: status.ConnOffline})}
+		for _, b := range t.facts.Circle.Boxes {
+			if b.House != h.ID {
+				continue
+			}
+			boxStatus, known := t.statuses[b.ID]
+			box := status.Box{ID: b.ID, Name: b.Name, Keeper: b.Keeper, QuotaBytes: b.QuotaBytes, StatusKnown: known, UsedBytes: boxStatus.ChunkBytes,
+				OthersBytes: boxStatus.Quota.BytesUsedByOthers, QuotaUnconfirmed: boxStatus.Quota.IsNotYetEnforced,
+				Connection: t.connections[b.ID], LastSeen: t.lastSeen(b.ID)}
+			if known {
+				check := status.NewScrubResult(t.facts.Translator, boxStatus.Maintenance.Scrub, t.facts.Now)
+				box.Scrub = &check
+			}
+			house.IsLocal = house.IsLocal || b.ID == t.facts.LocalBoxID
+			if len(house.Boxes) == 0 || isBetterConnection(box.Connection, house.Connection) {
+				house.Connection = box.Connection
+			}
+			house.Boxes = append(house.Boxes, box)
+		}
+		for _, s := range spaces {
+			if s.Name != "" && slices.Contains(s.HousesWithCompleteCopy, h.Name) {
+				house.CompleteSpaceCount++
+			}
+		}
+		slices.SortFunc(house.Boxes, func(a, b status.Box) int { return collation.Compare(a.Name, b.Name) })
+		list = append(list, house)
+	}
+	slices.SortFunc(list, func(a, b status.House) int {
+		if a.IsLocal != b.IsLocal {
+			return map[bool]int{true: -1, false: 1}[a.IsLocal]
+		}
+		return collation.Compare(a.Name, b.Name)
+	})
+	return list
+}
+
+// isBetterConnection reports whether a is a better connection than b. Of two connections of the
+// same kind, such as two offline ones, the one that changed later is better.
+func isBetterConnection(a, b status.Connection) bool {
+	order := []status.ConnectionKind{status.ConnLocal, status.ConnDirect, status.ConnRelayed, status.ConnHeartbeatOnly, status.ConnOffline}
+	if a.Kind == b.Kind {
+		return a.Since.After(b.Since)
+	}
+	return slices.Index(order, a.Kind) < slices.Index(order, b.Kind)
+}
+
+// buildSpaces returns the replication status of each space, based on what the space's Raft leader
+// reports.
+func (t *factIndex) buildSpaces() []status.Space {
+	t.hosting = map[ident.ShardID]status.SpaceHosting{}
+	var list []status.Space
+	for _, sf := range t.facts.Circle.Spaces {
+		s := status.Space{ID: sf.ID, Name: sf.Name, Title: sf.Title, WantedCopies: sf.WantedCopies, HousesWithCompleteCopy: []string{}}
+		t.fillHosting(&s, sf)
+		if sf.AlbumOwner != "" {
+			s.Title = t.facts.Translator.Translate("space.albums", "name", sf.AlbumOwner)
+		} else if sf.IsSite {
+			s.Title = t.facts.Translator.Translate("space.site", "name", sf.Name)
+		} else if s.Title == "" {
+			s.Title = status.DefaultSpaceTitle(t.facts.Translator, cmp.Or(sf.OwnerName, sf.Name))
+		}
+		leader, known := t.leaderStatus(sf.ID)
+		s.ReplicationKnown = known
+		for _, m := range leader.Members {
+			t.addReplica(&s, m)
+		}
+		s.VotingHouseCount, s.PlannedVotingHouseCount = t.countVotingHouses(leader)
+		slices.SortFunc(s.HousesWithCompleteCopy, collation.Compare)
+		t.fillEvictions(&s, sf)
+		for _, st := range t.facts.BoxStatuses {
+			for _, sh := range st.Shards {
+				if sh.Shard == sf.ID {
+					s.UnreplicatedWrites += sh.JournaledWrites
+					s.InFlightWrites += sh.PendingWrites - sh.JournaledWrites
+					s.Partitioned = s.Partitioned || sh.Partitioned && !known
+				}
+			}
+		}
+		s.Description = status.DescribeSpace(t.facts.Translator, s)
+		list = append(list, s)
+	}
+	return list
+}
+
+// addReplica adds one replica to the status of a space.
+func (t *factIndex) addReplica(s *status.Space, m raftnode.MemberStatus) {
+	b, ok := t.boxes[m.Box]
+	if !ok {
+		return // the replica's box has left the circle, so the replica is about to be removed
+	}
+	house := t.houseName(b.House)
+	switch {
+	case m.Online && m.IsComplete():
+		s.CompleteCopies++
+		if !slices.Contains(s.HousesWithCompleteCopy, house) {
+			s.HousesWithCompleteCopy = append(s.HousesWithCompleteCopy, house)
+		}
+	case m.Online:
+		s.LaggingReplicas = append(s.LaggingReplicas, status.LaggingReplica{Box: b.Name, House: house, EntriesBehind: m.EntriesBehind, LacksChunks: m.HasMissingChunks, IsOutOfSpace: t.isOutOfSpace(m.Box, s.ID)})
+	default:
+		s.LaggingReplicas = append(s.LaggingReplicas, status.LaggingReplica{Box: b.Name, House: house, Offline: true})
+	}
+}
+
+// countVotingHouses returns the number of houses that have a Raft voter for a shard, and the number
+// that should have one. leader is the status that the shard's leader reported. If up to two houses
+// have a replica, each should vote. With more, the planned number is odd and at most five.
+func (t *factIndex) countVotingHouses(leader raftnode.ShardStatus) (current, planned int) {
+	voting, all := map[ident.HouseID]bool{}, map[ident.HouseID]bool{}
+	for _, m := range leader.Members {
+		if h, ok := t.houseOf[m.Box]; ok {
+			all[h], voting[h] = true, voting[h] || m.IsVoter
+		}
+	}
+	for _, v := range voting {
+		if v {
+			current++
+		}
+	}
+	planned = len(all)
+	if planned > 2 {
+		planned = min(planned-1+planned%2, 5)
+	}
+	return current, planned
+}
+
+// leaderStatus returns the shard status of the current leader. If several boxes claim to lead, the
+// highest term wins.
+func (t *factIndex) leaderStatus(id ident.ShardID) (found raftnode.ShardStatus, ok bool) {
+	for _, st := range t.facts.BoxStatuses {
+		for _, sh := range st.Shards {
+			if sh.Shard == id && sh.IsLeader && (!ok || sh.Term > found.Term) {
+				found, ok = sh, true
+			}
+		}
+	}
+	return found, ok
+}
+
+// countJournaledWrites counts the writes to a space that reachable boxes have acknowledged but not
+// replicated.
+func (t *factIndex) countJournaledWrites(id ident.ShardID) (n int) {
+	for _, st := range t.facts.BoxStatuses {
+		n += t.shardStatus(st.Box, id).JournaledWrites
+	}
+	return n
+}
+
+// offlineHouses returns the sorted names of the unreachable houses.
+func (t *factIndex) offlineHouses() (names []string) {
+	for _, h := range t.facts.Circle.Houses {
+		if !slices.ContainsFunc(t.facts.Circle.Boxes, func(b facts.Box) bool {
+			return b.House == h.ID && t.connections[b.ID].Kind != status.ConnOffline
+		}) {
+			names = append(names, h.Name)
+		}
+	}
+	slices.SortFunc(names, collation.Compare)
+	return names
+}
+
+// isKnownIncomplete reports whether box provably lacks part of the space id, even if its replica
+// was once seen to be complete. That is the case if its disk lost acknowledged writes and it has
+// not caught up, if another replica has diverged and holds writes that are not merged back yet, or
+// if box does not answer the heartbeats of the local box.
+func (t *factIndex) isKnownIncomplete(id ident.ShardID, box ident.BoxID) bool {
+	for _, st := range t.facts.BoxStatuses {
+		for _, sh := range st.Shards {
+			if sh.Shard == id && (sh.DiskRollback.StillBehind && st.Box == box || sh.DiskRollback.HasUnmergedBranch && st.Box != box) {
+				return true
+			}
+		}
+	}
+	return t.isIgnoredBy(box)
+}
+
+// isIgnoredBy reports whether box accepts connections from the local box but has not answered its
+// heartbeats for longer than a simulated outage (a fire drill) can last.
+func (t *factIndex) isIgnoredBy(box ident.BoxID) bool {
+	return slices.ContainsFunc(t.facts.PeerLinks, func(l p2p.Link) bool { return l.Box == box && l.UnansweredFor > p2p.MaxSimulatedOutage })
+}

@@ -1,0 +1,172 @@
+package rules
+
+import (
+	"cmp"
+	"fmt"
+
+	"redhen/appliance/health/facts"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
+	"redhen/board/clock"
+	"redhen/board/disk"
+)
+
+// Thresholds of the hardware fault rules.
+const (
+	overheatMilliCelsius     = 85_000   // processors start to throttle at about this temperature
+	diskWearThresholdPercent = 90       // share of a disk's rated life
+	minBetterDiskBytes       = 16 << 30 // minimum size of a disk that is suggested as a replacement
+)
+
+// machineInfo converts h to the hardware section of a report.
+func machineInfo(h facts.Hardware) status.MachineInfo {
+	b := h.Board
+	m := status.MachineInfo{Kind: b.Kind.String(), Model: b.Model, Throttled: b.CPUThrottling.Throttled, RTCDriver: b.Clock.RTCDriver}
+	if b.Temperature.Known {
+		m.CPUCelsius = float64(b.Temperature.MilliCelsius/100) / 10
+	}
+	switch {
+	case b.PowerSupply.Known && b.PowerSupply.UnderVoltage:
+		m.PowerSupplyState = "low"
+	case b.PowerSupply.Known && b.PowerSupply.HadUnderVoltage:
+		m.PowerSupplyState = "was low"
+	case b.PowerSupply.Known:
+		m.PowerSupplyState = "good"
+	}
+	if h.HasVolume {
+		d, v := h.Volume.Disk, h.Volume
+		m.Disk = &status.DiskInfo{
+			Name: d.Name, Kind: d.Kind.String(), Model: d.Model, Size: d.Size, ReadOnly: d.ReadOnly || v.ReadOnly,
+			FailedCommands: d.Errors.FailedCommands, FilesystemErrors: v.Health.Errors, BytesWritten: v.Health.BytesWritten,
+		}
+		if d.Wear.Known {
+			m.Disk.WearPercent = &d.Wear.PercentUsed
+		}
+	}
+	return m
+}
+
+// diskKindName returns the translated everyday name for a kind of disk.
+func diskKindName(tr *i18n.Translator, k disk.Kind) string {
+	switch k {
+	case disk.SDCard:
+		return tr.Translate("disk.card")
+	case disk.USBStick:
+		return tr.Translate("disk.stick")
+	case disk.EMMC:
+		return tr.Translate("disk.built-in")
+	}
+	return tr.Translate("disk.disk")
+}
+
+// diskFinding returns a list with one finding (an occurrence of a fault) about the disk of this
+// box. pairs holds further message placeholders as alternating names and values.
+func (s *ruleContext) diskFinding(pairs ...string) []finding {
+	d := s.Hardware.Volume.Disk
+	return []finding{s.boxFinding(s.LocalBoxID, append([]string{"disk", diskKindName(s.Translator, d.Kind)}, pairs...)...)}
+}
+
+func findReadOnlyDisk(s *ruleContext) []finding {
+	if h := s.Hardware; !h.HasVolume || !h.Volume.ReadOnly && !h.Volume.Disk.ReadOnly {
+		return nil
+	}
+	return s.diskFinding()
+}
+
+func findWornDisk(s *ruleContext) []finding {
+	l := s.Hardware.Volume.Disk.Wear
+	if !s.Hardware.HasVolume || !l.WornOut && l.PercentUsed < diskWearThresholdPercent && l.ReserveBlocks != disk.ReserveUrgent {
+		return nil
+	}
+	return s.diskFinding()
+}
+
+// findDiskErrors reports errors that the file system has recorded. Failed disk commands do not
+// count, because most USB disks reject a few commands when they are plugged in.
+func findDiskErrors(s *ruleContext) []finding {
+	v := s.Hardware.Volume
+	if n := v.Health.Errors; s.Hardware.HasVolume && n > 0 {
+		list := s.diskFinding("faults", s.Translator.FormatCount(int(n), "fault"))
+		list[0].details = []string{fmt.Sprintf("%s: %d of the file system, %d failed commands", v.Device, v.Health.Errors, v.Disk.Errors.FailedCommands)}
+		return list
+	}
+	return nil
+}
+
+func findOverheating(s *ruleContext) []finding {
+	b := s.Hardware.Board
+	if !(b.CPUThrottling.Known && b.CPUThrottling.Throttled && b.CPUThrottling.ThermallyThrottled) && !(b.Temperature.Known && b.Temperature.MilliCelsius >= overheatMilliCelsius) {
+		return nil
+	}
+	degrees := ""
+	if b.Temperature.Known {
+		degrees = fmt.Sprintf(" (%d °C)", b.Temperature.MilliCelsius/1000)
+	}
+	return []finding{s.boxFinding(s.LocalBoxID, "degrees", degrees)}
+}
+
+// findUnderVoltage returns a detector for under-voltage. If now is set, the detector reports
+// current under-voltage. Otherwise it reports under-voltage that has ended.
+func findUnderVoltage(now bool) func(*ruleContext) []finding {
+	return func(s *ruleContext) []finding {
+		p := s.Hardware.Board.PowerSupply
+		if !p.Known || now != p.UnderVoltage || !p.UnderVoltage && !p.HadUnderVoltage {
+			return nil
+		}
+		return []finding{s.boxFinding(s.LocalBoxID)}
+	}
+}
+
+// findUnsetClock reports a clock that shows an impossibly early time. The check needs no other box.
+func findUnsetClock(s *ruleContext) []finding {
+	if s.Now.Unix() >= clock.MinValidUnixTime {
+		return nil
+	}
+	return []finding{s.boxFinding(s.LocalBoxID, "date", s.Translator.FormatLongDate(s.Now))}
+}
+
+// findBetterDisk reports an attached disk that would last longer than the SD card or USB stick in
+// use.
+func findBetterDisk(s *ruleContext) []finding {
+	h := s.Hardware
+	if !h.HasVolume || h.Volume.Disk.Kind != disk.SDCard && h.Volume.Disk.Kind != disk.USBStick {
+		return nil
+	}
+	best, ok := disk.BestForData(h.Board.Disks, minBetterDiskBytes)
+	if !ok || best.Kind != disk.USBDisk && best.Kind != disk.SATA && best.Kind != disk.NVMe {
+		return nil
+	}
+	return s.diskFinding("other", cmp.Or(best.Model, best.Name), "size", s.Translator.FormatBytes(best.Size))
+}
+
+func findWifiJoinError(s *ruleContext) []finding {
+	if s.Wifi.JoinError == "" {
+		return nil
+	}
+	return []finding{s.boxFinding(s.LocalBoxID, "trouble", s.Translator.Translate("wifi.trouble."+s.Wifi.JoinError, "name", s.Wifi.FailedNetwork))}
+}
+
+// weakSignalThreshold is the signal strength, in hundredths of a dBm, below which Wi-Fi loses many
+// packets.
+const weakSignalThreshold = -8000
+
+func findWeakWifi(s *ruleContext) []finding {
+	if wifi := s.Wifi; wifi.Network != "" && wifi.SignalStrength < weakSignalThreshold {
+		return []finding{s.boxFinding(s.LocalBoxID, "network", wifi.Network)}
+	}
+	return nil
+}
+
+func findCardSettingsProblems(s *ruleContext) (list []finding) {
+	for _, p := range s.CardSettingsProblems {
+		list = append(list, s.boxFinding(s.LocalBoxID, "problem", i18n.EnsureFullStop(p.Translate(s.Translator))))
+	}
+	return list
+}
+
+func findRepairedStateFiles(s *ruleContext) []finding {
+	if len(s.RepairedStateFiles) == 0 {
+		return nil
+	}
+	return []finding{s.boxFinding(s.LocalBoxID)}
+}

@@ -1,0 +1,275 @@
+package rules
+
+import (
+	"cmp"
+	"maps"
+	"time"
+
+	"slices"
+
+	"redhen/appliance/health/status"
+	"redhen/provision/ident"
+	"redhen/provision/wire"
+	"redhen/raftnode"
+)
+
+// History is what a box remembers about the replication of spaces, chiefly when each house last had
+// all data. It lets a box that has restarted or is partitioned report what it knew before. The zero
+// value is an empty history. A History is immutable: [History.Advance] returns a new one.
+type History struct {
+	replicas           map[replicaKey]replicaHistory
+	unreplicatedWrites map[shardBoxKey]int          // acknowledged writes that only one box has; not persisted
+	leaderlessSince    map[ident.ShardID]int64      // when each shard was first seen without a Raft leader, in Unix ms; not persisted
+	stalls             map[ident.ShardID]syncStall  // the spaces whose replication makes no progress; not persisted
+	syncStarts         map[ident.BoxID]syncBaseline // when each box was first seen syncing, and its size then; not persisted
+}
+
+// replicaKey identifies one replica of a space. Replica IDs are never reused, so a house with a new
+// disk starts without history.
+type replicaKey struct {
+	Shard   ident.ShardID
+	Replica ident.ReplicaID
+}
+
+// replicaHistory is the history of one replica.
+type replicaHistory struct {
+	House         ident.HouseID
+	LastComplete  int64 // when the replica last had all data, in Unix milliseconds
+	StillComplete bool  // the replica had all data the last time that it could be checked
+	// targetIndex is the Raft index that the leader had applied when the replica was last seen
+	// slightly behind it. A replica that reaches this index by the next poll counts as keeping up.
+	// It is not persisted.
+	targetIndex uint64
+}
+
+// shardBoxKey identifies the writes that one box accepted for one space.
+type shardBoxKey struct {
+	shard ident.ShardID
+	box   ident.BoxID
+}
+
+// syncStall records that every reachable house lacks some data of a space and that none is making
+// progress.
+type syncStall struct {
+	since          int64
+	applied, bytes uint64
+	allReachable   bool // every house is reachable
+}
+
+// isDataLost reports whether the data that every replica lacks must be considered lost. That is the
+// case if all houses are reachable and none has made progress for stallLossTimeout.
+func (s syncStall) isDataLost(now time.Time) bool {
+	return s.allReachable && now.Sub(status.TimeFromMillis(s.since)) >= stallLossTimeout
+}
+
+// syncBaseline is the starting point for measuring how fast a box downloads its replicas. It holds
+// when the box was first seen syncing, in Unix milliseconds, and how many bytes it had then.
+type syncBaseline struct{ since, bytes int64 }
+
+// stallLossTimeout is how long replication must make no progress before the data that every house
+// lacks counts as lost. A box requests missing data from all other boxes every few seconds, so data
+// that still existed would have been found by then.
+const stallLossTimeout = 10 * time.Minute
+
+// stallReportDelay is how long replication must make no progress before missing data is first
+// reported. Even the slowest uplink transfers a chunk of file content in that time, so a slow
+// transfer is not mistaken for a stall.
+const stallReportDelay = 90 * time.Second
+
+// Advance returns a new History that is p updated with the facts f. It is a pure function, and
+// applying the same facts twice gives the same result.
+func (p History) Advance(f Facts) History { return p.advance(f, newFactIndex(f)) }
+
+// advance is like [History.Advance] for a caller that already has t, the index of f.
+func (p History) advance(f Facts, t *factIndex) History {
+	next := History{map[replicaKey]replicaHistory{}, p.countUnreplicated(f, t), map[ident.ShardID]int64{}, map[ident.ShardID]syncStall{}, map[ident.BoxID]syncBaseline{}}
+	old := map[ident.ShardID][]replicaKey{}
+	for k := range p.replicas {
+		old[k.Shard] = append(old[k.Shard], k)
+	}
+	for _, sp := range f.Circle.Spaces {
+		for _, k := range old[sp.ID] {
+			next.replicas[k] = p.replicas[k]
+		}
+		leader, known := t.leaderStatus(sp.ID)
+		if known {
+			next.recordLeaderView(f, t, leader)
+		} else {
+			next.recordLeaderless(f, sp.ID)
+			next.leaderlessSince[sp.ID] = cmp.Or(p.leaderlessSince[sp.ID], f.Now.UnixMilli())
+		}
+		s, ok := detectStall(f, t, leader)
+		if !known {
+			s, ok = detectLeaderlessStall(f, t, sp.ID)
+		}
+		if ok {
+			if prev, ok := p.stalls[sp.ID]; ok && prev.applied == s.applied && prev.bytes == s.bytes && prev.allReachable == s.allReachable {
+				s.since = prev.since
+			}
+			next.stalls[sp.ID] = s
+		}
+	}
+	for _, st := range f.BoxStatuses {
+		next.syncStarts[st.Box] = syncBaseline{f.Now.UnixMilli(), st.ChunkBytes}
+		if prev, ok := p.syncStarts[st.Box]; ok && prev.bytes <= st.ChunkBytes && lacksChunks(st) {
+			next.syncStarts[st.Box] = prev
+		}
+	}
+	return next
+}
+
+// recordLeaderView records what the leader of a space knows about its replicas.
+func (p History) recordLeaderView(f Facts, t *factIndex, leader raftnode.ShardStatus) {
+	complete, members := map[ident.HouseID]bool{}, map[ident.ReplicaID]bool{}
+	for _, m := range leader.Members {
+		house, ok := t.houseOf[m.Box]
+		members[m.Replica] = ok
+		key := replicaKey{leader.Shard, m.Replica}
+		switch prev, seen := p.replicas[key]; {
+		case ok && m.Online && m.IsComplete():
+			complete[house] = true
+			p.replicas[key] = replicaHistory{House: house, LastComplete: f.Now.UnixMilli(), StillComplete: true}
+		case seen && m.Online && prev.isKeepingUp(m, leader.AppliedIndex):
+			p.replicas[key] = replicaHistory{House: house, LastComplete: f.Now.UnixMilli(), StillComplete: true, targetIndex: leader.AppliedIndex}
+		case seen && m.Online && m.ProgressKnown && f.Now.Sub(status.TimeFromMillis(prev.LastComplete)).Abs() >= status.BackupGracePeriod:
+			prev.StillComplete = false
+			p.replicas[key] = prev
+		}
+	}
+	if len(complete) < 2 {
+		return
+	}
+	for k := range p.replicas { // two houses have all data, so forget the replicas that were removed
+		if k.Shard == leader.Shard && !members[k.Replica] {
+			delete(p.replicas, k)
+		}
+	}
+}
+
+// isKeepingUp reports whether the replica m, which was complete before, lacks only Raft entries
+// that are still in flight. Such a replica has all chunks of file content, and all entries that the
+// leader had at the previous poll. applied is the leader's current applied index. Without this
+// allowance, a replica that receives a steady stream of writes would never be seen as complete.
+func (c replicaHistory) isKeepingUp(m raftnode.MemberStatus, applied uint64) bool {
+	return c.StillComplete && m.ProgressKnown && !m.HasMissingChunks && applied >= c.targetIndex+m.EntriesBehind
+}
+
+// countUnreplicated counts the writes that each box has acknowledged but not replicated. A box that
+// does not answer keeps the count that it reported last.
+func (p History) countUnreplicated(f Facts, t *factIndex) map[shardBoxKey]int {
+	next := map[shardBoxKey]int{}
+	for key, n := range p.unreplicatedWrites {
+		_, member := t.boxes[key.box]
+		if _, answered := t.statuses[key.box]; member && !answered {
+			next[key] = n
+		}
+	}
+	for _, st := range f.BoxStatuses {
+		for _, sh := range st.Shards {
+			if sh.JournaledWrites > 0 {
+				next[shardBoxKey{sh.Shard, st.Box}] = sh.JournaledWrites
+			}
+		}
+	}
+	return next
+}
+
+// recordLeaderless records which reachable replicas of a space are still complete while the space
+// has no leader.
+func (p History) recordLeaderless(f Facts, shard ident.ShardID) {
+	for _, st := range f.BoxStatuses {
+		for _, sh := range st.Shards {
+			key := replicaKey{shard, sh.Replica}
+			if prev, ok := p.replicas[key]; ok && sh.Shard == shard && prev.StillComplete && !sh.HasMissingChunks && sh.FailureReason == "" {
+				prev.LastComplete = f.Now.UnixMilli()
+				p.replicas[key] = prev
+			}
+		}
+	}
+}
+
+// detectStall reports whether replication of a space may be stalled: every reachable replica lacks
+// chunks of file content, although at least one has free disk space for them. leader is the status
+// from the space's Raft leader. The result s holds progress counters, which the caller compares
+// between polls.
+func detectStall(f Facts, t *factIndex, leader raftnode.ShardStatus) (s syncStall, ok bool) {
+	s = syncStall{since: f.Now.UnixMilli(), applied: leader.AppliedIndex, allReachable: len(t.offlineHouses()) == 0}
+	for _, m := range leader.Members {
+		if !m.Online {
+			s.allReachable = false
+			continue
+		}
+		if !m.ProgressKnown || m.EntriesBehind > 0 || !m.HasMissingChunks {
+			return s, false
+		}
+		ok = ok || !t.isOutOfSpace(m.Box, leader.Shard)
+		s.bytes += uint64(t.statuses[m.Box].ChunkBytes)
+	}
+	return s, ok
+}
+
+func lacksChunks(st raftnode.Status) bool {
+	return slices.ContainsFunc(st.Shards, func(sh raftnode.ShardStatus) bool { return sh.HasMissingChunks })
+}
+
+// historyFile is the on-disk format of a [History].
+type historyFile struct {
+	Replicas    []storedReplica         `cbor:"1,keyasint"`
+	LegacyFresh map[ident.ShardID]int64 `cbor:"2,keyasint,omitempty"` // written by earlier releases, and ignored
+}
+
+type storedReplica struct {
+	Shard         ident.ShardID   `cbor:"1,keyasint"`
+	Replica       ident.ReplicaID `cbor:"2,keyasint"`
+	House         ident.HouseID   `cbor:"3,keyasint"`
+	LastComplete  int64           `cbor:"4,keyasint"`
+	StillComplete bool            `cbor:"5,keyasint,omitempty"`
+}
+
+// DecodeHistory parses the result of [History.Encode]. It returns an empty history on an error.
+func DecodeHistory(b []byte) (p History, err error) {
+	var s historyFile
+	if err := wire.Unmarshal(b, &s); err != nil {
+		return p, err
+	}
+	p.replicas = map[replicaKey]replicaHistory{}
+	for _, c := range s.Replicas {
+		p.replicas[replicaKey{c.Shard, c.Replica}] = replicaHistory{House: c.House, LastComplete: c.LastComplete, StillComplete: c.StillComplete}
+	}
+	return p, nil
+}
+
+// Encode returns the part of the history that survives a restart, in its on-disk format.
+func (p History) Encode() []byte {
+	var s historyFile
+	for k, c := range p.replicas {
+		s.Replicas = append(s.Replicas, storedReplica{k.Shard, k.Replica, c.House, c.LastComplete, c.StillComplete})
+	}
+	return wire.MustMarshal(s)
+}
+
+// HasDifferentReplicas reports whether the two histories cover different replicas, because a
+// replica was seen complete for the first time or was forgotten.
+func (p History) HasDifferentReplicas(old History) bool {
+	return !maps.EqualFunc(p.replicas, old.replicas, func(replicaHistory, replicaHistory) bool { return true })
+}
+
+// detectLeaderlessStall reports whether replication of a space that has no Raft leader may be
+// stalled: every reachable replica lacks file content, although at least one has disk space for it.
+// Unlike detectStall, it uses the status that each replica reports about itself.
+func detectLeaderlessStall(f Facts, t *factIndex, shard ident.ShardID) (s syncStall, ok bool) {
+	s.since = f.Now.UnixMilli()
+	for _, st := range f.BoxStatuses {
+		for _, sh := range st.Shards {
+			if sh.Shard != shard || sh.Replica == 0 {
+				continue
+			}
+			if !sh.HasMissingChunks || sh.FailureReason != "" { // a stopped replica is reported as a separate fault, not as a stall
+				return s, false
+			}
+			ok = ok || !t.isOutOfSpace(st.Box, shard)
+			s.bytes += uint64(st.ChunkBytes)
+		}
+	}
+	return s, ok
+}

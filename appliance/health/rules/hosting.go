@@ -1,0 +1,280 @@
+package rules
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"redhen/appliance/health/facts"
+	"redhen/appliance/health/status"
+	"redhen/provision/ident"
+	"redhen/provision/text/collation"
+	"redhen/raftnode"
+	"redhen/raftnode/fsm/placement"
+	"redhen/raftnode/storage/chunk"
+)
+
+// housesWith returns the sorted names of the houses that have a box that satisfies match.
+func (t *factIndex) housesWith(match func(facts.Box) bool) (names []string) {
+	for _, b := range t.facts.Circle.Boxes {
+		if match(b) {
+			names = append(names, t.houseName(b.House))
+		}
+	}
+	slices.SortFunc(names, collation.Compare)
+	return slices.Compact(names)
+}
+
+func (t *factIndex) classifyHouses(sf facts.Space) (h status.SpaceHosting) {
+	h.WillingHouses = t.housesWith(func(b facts.Box) bool { return b.AcceptsSpace(sf) })
+	h.RefusingHouses = status.WithoutNames(t.housesWith(func(b facts.Box) bool { return !b.Leaving }), h.WillingHouses)
+	h.LeavingHouses = status.WithoutNames(t.housesWith(func(b facts.Box) bool { return b.Leaving }), slices.Concat(h.WillingHouses, h.RefusingHouses))
+	h.PlacedHouses = t.housesWith(func(b facts.Box) bool { return slices.Contains(sf.PlacementBoxes, b.ID) })
+	h.FullHouses = status.WithoutNames(t.housesWith(func(b facts.Box) bool {
+		return b.AcceptsSpace(sf) && slices.Contains(sf.PlacementBoxes, b.ID) && t.isOutOfSpace(b.ID, sf.ID)
+	}),
+		t.housesWith(func(b facts.Box) bool {
+			return slices.Contains(sf.PlacementBoxes, b.ID) && !t.isOutOfSpace(b.ID, sf.ID)
+		}))
+	h.TooSmallHouses = t.housesWithoutSpace(sf.ID)
+	h.NoneReachable = len(sf.PlacementBoxes) > 0 && !slices.ContainsFunc(t.facts.Circle.Boxes, func(b facts.Box) bool { return t.mayHaveReplica(b.ID, sf.ID) })
+	return h
+}
+
+// shardStatus returns the status that a box reported for a shard, or the zero value if it reported
+// none.
+func (t *factIndex) shardStatus(box ident.BoxID, id ident.ShardID) (found raftnode.ShardStatus) {
+	for _, sh := range t.statuses[box].Shards {
+		if sh.Shard == id {
+			return sh
+		}
+	}
+	return found
+}
+
+// mayHaveReplica reports whether box is reachable and may hold a replica of the space id. A
+// reachable box is assumed to hold one unless its status shows no trace of the space.
+func (t *factIndex) mayHaveReplica(box ident.BoxID, id ident.ShardID) bool {
+	if _, answered := t.statuses[box]; !answered {
+		return t.connections[box].Kind != status.ConnOffline
+	}
+	sh := t.shardStatus(box, id)
+	return sh.AppliedIndex > 0 || sh.Leader != "" || sh.FailureReason != ""
+}
+
+// isOutOfSpace reports whether the replica on a box lacks data that another replica may have,
+// because the box has no free space.
+func (t *factIndex) isOutOfSpace(box ident.BoxID, id ident.ShardID) bool {
+	sh := t.shardStatus(box, id)
+	if free, known := t.facts.FreeBytes[box]; sh.ReachedStorageLimit == 0 && (!known || free >= chunk.MaxSize) {
+		return false
+	}
+	return sh.Replica != 0 && len(t.shardMembers(id)) > 1 && (sh.HasMissingChunks || t.countJournaledWrites(id) > sh.JournaledWrites)
+}
+
+// fillHosting records in s how many houses can hold the space, and whether only one house or none
+// is left.
+func (t *factIndex) fillHosting(s *status.Space, sf facts.Space) {
+	h := t.classifyHouses(sf)
+	t.hosting[sf.ID] = h
+	s.UnwillingHouses, s.FullHouses = slices.Concat(h.RefusingHouses, h.LeavingHouses), slices.Concat(h.FullHouses, h.TooSmallHouses)
+	s.PossibleCopies = max(1, min(sf.WantedCopies, len(h.WillingHouses)-len(h.TooSmallHouses))-len(h.FullHouses))
+	s.StayingHouses, s.Owner, s.MemberLogins, s.PrivateTitle = status.WithoutNames(h.WillingHouses, h.TooSmallHouses), sf.OwnerID, sf.MemberLogins, sf.PrivateTitle
+	s.LostToEviction = sf.Loss != nil && len(sf.Loss.RefusingBoxes) > 0
+	s.Lost = sf.Loss != nil || h.NoneReachable && sf.MayHaveLostReplica && (len(h.PlacedHouses) == 0 || len(t.statuses) == len(t.boxes))
+	if sf.ID == ident.CircleShard || s.Lost || sf.WantedCopies < 2 {
+		return
+	}
+	switch offline := status.WithoutNames(h.PlacedHouses, status.WithoutNames(h.PlacedHouses, t.offlineHouses())); {
+	case h.NoneReachable && len(offline) == 1:
+		s.SoleHolderHouse = offline[0]
+	case len(h.WillingHouses) == 1 && len(s.UnwillingHouses) > 0:
+		s.SoleHolderHouse = h.WillingHouses[0]
+	case len(h.WillingHouses) == 0 && len(h.PlacedHouses) == 1:
+		s.SoleHolderHouse = h.PlacedHouses[0]
+	}
+	others := t.housesWith(func(b facts.Box) bool { return b.ID != t.facts.LocalBoxID && b.AcceptsSpace(sf) })
+	if len(others) == 1 && len(h.WillingHouses) == 2 {
+		s.SoleHolderIfBoxLeaves = others[0]
+	}
+}
+
+// groupedFindings calls describe for each space and returns one finding (an occurrence of a fault)
+// for each group of spaces with the same result. describe returns the name of the message variant
+// to use, and the message's placeholders as alternating names and values. If pairs is nil, the
+// space is skipped.
+func (s *ruleContext) groupedFindings(describe func(status.Space, status.SpaceHosting) (variant string, pairs []string)) (list []finding) {
+	var groupKeys [][]string
+	var spaces [][]status.Space
+	for _, sp := range s.report.Spaces {
+		variant, pairs := describe(sp, s.index.hosting[sp.ID])
+		if pairs == nil {
+			continue
+		}
+		all := append([]string{variant}, pairs...)
+		i := slices.IndexFunc(groupKeys, func(other []string) bool { return slices.Equal(other, all) })
+		if i < 0 {
+			i, groupKeys, spaces, list = len(list), append(groupKeys, all), append(spaces, nil), append(list, newFinding(pairs...))
+		}
+		spaces[i] = append(spaces[i], sp)
+		list[i].messageVariant, list[i].spaces = variant, append(list[i].spaces, sp.Name)
+		list[i].logins = append(list[i].logins, sp.MemberLogins...)
+		list[i].messageArgs["spaces"] = status.ListSpaceTitles(s.Translator, spaces[i])
+	}
+	return list
+}
+
+// describeUnwillingHouses says which houses refuse a space or are leaving. Each sentence is
+// preceded by a space character.
+func (s *ruleContext) describeUnwillingHouses(h status.SpaceHosting) (text string) {
+	add := func(key string, houses []string) {
+		if len(houses) > 0 {
+			text += " " + s.Translator.Translate(key, "n", len(houses), "houses", s.Translator.JoinList(houses))
+		}
+	}
+	add("space.refused", h.RefusingHouses)
+	add("space.leaving", h.LeavingHouses)
+	if len(h.WillingHouses) == 0 {
+		add("space.unwilling", h.PlacedHouses)
+	}
+	return text
+}
+
+// listKeepers returns a translated list of the keepers of the boxes in the given houses.
+func (t *factIndex) listKeepers(houses ...string) string {
+	var names []string
+	for _, b := range t.facts.Circle.Boxes {
+		name := cmp.Or(b.Keeper, t.facts.Translator.Translate("keeper-of", "box", b.Name))
+		if slices.Contains(houses, t.houseName(b.House)) && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return t.facts.Translator.JoinList(names)
+}
+
+func findLostSpaces(s *ruleContext) []finding {
+	return s.groupedFindings(func(sp status.Space, _ status.SpaceHosting) (string, []string) {
+		if !sp.Lost {
+			return "", nil
+		}
+		if sp.LostToEviction {
+			return "refused", []string{}
+		}
+		return "", []string{}
+	})
+}
+
+func findLastCopy(s *ruleContext) []finding {
+	return s.groupedFindings(func(sp status.Space, h status.SpaceHosting) (variant string, pairs []string) {
+		helpers := h.RefusingHouses
+		switch {
+		case sp.SoleHolderHouse == "" || len(sp.Evictions) > 0:
+			return "", nil
+		case h.NoneReachable:
+			variant, helpers = "away", []string{sp.SoleHolderHouse}
+		case len(h.RefusingHouses) == 0:
+			variant, helpers = "leaving", []string{sp.SoleHolderHouse}
+		}
+		return variant, []string{"house", sp.SoleHolderHouse, "why", s.describeUnwillingHouses(h), "keepers", s.index.listKeepers(helpers...)}
+	})
+}
+
+func findRefusedReplicas(s *ruleContext) []finding {
+	return s.groupedFindings(func(sp status.Space, h status.SpaceHosting) (string, []string) {
+		if sp.SoleHolderHouse != "" || sp.Lost || len(sp.Evictions) > 0 || len(h.RefusingHouses) == 0 || len(h.WillingHouses) >= sp.WantedCopies {
+			return "", nil
+		}
+		return "", []string{"why", s.describeUnwillingHouses(h), "keepers", s.index.listKeepers(h.RefusingHouses...)}
+	})
+}
+
+// findFullHouses returns a fault detector for replicas that cannot be completed because houses have
+// run out of disk space. If last is set, the detector reports the spaces that fit in at most one
+// house. Otherwise it reports those that still fit in two or more.
+func findFullHouses(last bool) func(*ruleContext) []finding {
+	return func(s *ruleContext) []finding {
+		return s.groupedFindings(func(sp status.Space, _ status.SpaceHosting) (variant string, pairs []string) {
+			if len(sp.FullHouses) == 0 || last != sp.FitsNoSecondHouse() {
+				return "", nil
+			}
+			if s.index.isLimitedByKeeper(sp.ID, sp.FullHouses) {
+				variant = "given"
+			}
+			return variant, []string{"houses", s.Translator.JoinList(sp.FullHouses), "keepers", s.index.listKeepers(sp.FullHouses...)}
+		})
+	}
+}
+
+// housesWithoutSpace returns the names of the houses that would get a replica of a space if they
+// had enough free space.
+func (t *factIndex) housesWithoutSpace(id ident.ShardID) []string {
+	return t.housesWith(func(b facts.Box) bool {
+		return slices.ContainsFunc(t.facts.CapacityShortages, func(l placement.CapacityShortage) bool { return l.Shard == id && l.Box == b.ID })
+	})
+}
+
+// isLimitedByKeeper reports whether a limit set by a keeper is the reason why a space does not fit
+// in one of the given houses.
+func (t *factIndex) isLimitedByKeeper(id ident.ShardID, houses []string) bool {
+	return slices.ContainsFunc(t.facts.Circle.Boxes, func(b facts.Box) bool {
+		lacks := slices.Contains(t.facts.CapacityShortages, placement.CapacityShortage{Shard: id, Box: b.ID, LimitedByQuota: true})
+		return slices.Contains(houses, t.houseName(b.House)) && (lacks || t.shardStatus(b.ID, id).ReachedStorageLimit.IsQuota())
+	})
+}
+
+// fillEvictions lists in s.Evictions the replicas that will be removed after a notice period
+// because their keepers refuse to store them. It lists none if enough willing houses have all data,
+// because no notice period is needed then.
+func (t *factIndex) fillEvictions(s *status.Space, sf facts.Space) {
+	h := t.hosting[sf.ID]
+	if s.Lost || h.NoneReachable || len(status.WithoutNames(s.HousesWithCompleteCopy, s.UnwillingHouses)) >= min(status.MinHousesForImmediateEviction, sf.WantedCopies) {
+		return
+	}
+	others := 0
+	for _, b := range t.facts.Circle.Boxes {
+		switch {
+		case !slices.Contains(sf.PlacementBoxes, b.ID):
+		case b.AcceptsSpace(sf) || !slices.Contains(b.RefusedUsers, sf.OwnerID):
+			others++
+		default:
+			s.Evictions = append(s.Evictions, t.pendingEviction(b, sf))
+		}
+	}
+	slices.SortStableFunc(s.Evictions, func(a, b status.PendingEviction) int { return a.EarliestDeadline.Compare(b.EarliestDeadline) })
+	if s.AllEvicted = others == 0 && len(s.Evictions) > 0; len(s.Evictions) > 0 && len(h.PlacedHouses) > 1 {
+		s.SoleHolderHouse = ""
+	}
+}
+
+func (t *factIndex) pendingEviction(b facts.Box, sf facts.Space) status.PendingEviction {
+	g := status.PendingEviction{Box: b.ID, House: t.houseName(b.House)}
+	if n, runs := b.EvictionNotices[sf.OwnerID]; runs {
+		const day = 24 * time.Hour
+		g.EarliestDeadline, g.DaysLeft, g.NoticeRead, g.Expired = t.facts.Now.Add(max(n.Remaining()-time.Hour, 0)), int((n.Remaining()+day-1)/day), n.ReadAt != 0, n.IsExpired()
+	} else {
+		g.OutdatedHouses = t.housesWith(func(b facts.Box) bool { return b.Outdated })
+	}
+	return g
+}
+
+// findEvictions returns a fault detector for replicas that will be removed because their keepers
+// refuse to store them. If allEvicted is set, the detector reports the spaces of which no replica
+// will remain. Otherwise it reports the spaces that keep at least one.
+func findEvictions(allEvicted bool) func(*ruleContext) []finding {
+	return func(s *ruleContext) []finding {
+		return s.groupedFindings(func(sp status.Space, h status.SpaceHosting) (variant string, pairs []string) {
+			if len(sp.Evictions) == 0 || sp.AllEvicted != allEvicted {
+				return "", nil
+			}
+			switch {
+			case allEvicted && sp.LastEviction().EarliestDeadline.IsZero():
+				variant = "old"
+			case allEvicted && len(h.WillingHouses) > 0:
+				variant = "full"
+			case !allEvicted && len(status.WithoutNames(sp.StayingHouses, sp.FullHouses)) >= min(status.MinHousesForImmediateEviction, sp.WantedCopies):
+				variant = "moving"
+			}
+			return variant, []string{"when", status.DescribeEvictions(s.Translator, sp.Evictions), "houses", s.Translator.JoinList(sp.StayingHouses), "keepers", s.index.listKeepers(h.RefusingHouses...)}
+		})
+	}
+}

@@ -1,0 +1,43 @@
+package rules
+
+import (
+	"time"
+)
+
+// firstCertGracePeriod is how long obtaining the first certificate may take before a fault is
+// reported.
+const firstCertGracePeriod = 10 * time.Minute
+
+func (s *ruleContext) publicNameFinding(pairs ...string) finding {
+	n := s.PublicName
+	provider := n.Provider
+	if provider == "" {
+		provider = s.Translator.Translate("whoever-keeps-name")
+	}
+	return newFinding(append([]string{"domain", n.Domain, "provider", provider, "since", s.Translator.FormatRelativeTime(n.ProblemSince, s.Now)}, pairs...)...)
+}
+
+func findPublicNameProblem(problem string) func(*ruleContext) []finding {
+	return func(s *ruleContext) []finding {
+		if s.PublicName == nil || s.PublicName.Problem != problem {
+			return nil
+		}
+		f := s.publicNameFinding()
+		f.since = s.PublicName.ProblemSince
+		return []finding{f}
+	}
+}
+
+func findOverdueCertRenewal(s *ruleContext) []finding {
+	if s.PublicName == nil || s.PublicName.CertExpiry.IsZero() || !s.PublicName.RenewalOverdue {
+		return nil
+	}
+	return []finding{s.publicNameFinding("ends", s.Translator.FormatDate(s.PublicName.CertExpiry.In(s.Now.Location())))}
+}
+
+func findNoCertificate(s *ruleContext) []finding {
+	if s.PublicName == nil || !s.PublicName.CertExpiry.IsZero() || s.Now.Sub(s.PublicName.ConfiguredAt) < firstCertGracePeriod || s.Now.Sub(s.StartedAt) < firstCertGracePeriod {
+		return nil
+	}
+	return []finding{s.publicNameFinding()}
+}

@@ -1,0 +1,162 @@
+package rules
+
+import (
+	"slices"
+	"time"
+
+	"redhen/appliance/health/facts"
+	"redhen/appliance/health/status"
+	"redhen/appliance/media/filetype"
+	"redhen/provision/ident"
+	"redhen/raftnode"
+)
+
+// buildReplication collects the facts about the replicas of one space from which its status summary
+// for users is written.
+func (t *factIndex) buildReplication(sp status.Space, houses []status.House, history History) status.Replication {
+	f := t.facts
+	k := status.Replication{Now: f.Now, WantedCopies: sp.WantedCopies, SoleHolderHouse: sp.SoleHolderHouse, NoReplicaLeft: sp.Lost, NoSecondHouseFits: sp.FitsNoSecondHouse(), SingleHouse: len(f.Circle.Houses) == 1, LocalDiskFull: f.Disk.Total > 0 && f.Disk.Free < facts.DiskFullBytes}
+	k.FullHouses, k.FullHouseKeepers = sp.FullHouses, t.listKeepers(sp.FullHouses...)
+	k.LastEviction, k.StayingHouses, k.AllEvicted = sp.LastEviction(), sp.StayingHouses, sp.AllEvicted
+	members := t.shardMembers(sp.ID)
+	for _, h := range f.Circle.Houses {
+		if replica, ok := t.houseReplica(sp.ID, h, members, houses, history); ok {
+			replica.IsLost = slices.Contains(sp.FullHouses, h.Name) || slices.ContainsFunc(sp.LaggingReplicas, func(l status.LaggingReplica) bool { return l.IsOutOfSpace && l.House == h.Name })
+			k.HouseReplicas = append(k.HouseReplicas, replica)
+		}
+	}
+	if k.SingleHouse && len(k.HouseReplicas) == 1 && k.HouseReplicas[0].LastCompleteAt.IsZero() {
+		k.HouseReplicas[0].LastCompleteAt = f.Now // in a circle of one house, assume that this house has all data
+	}
+	for key, c := range history.replicas { // add houses that left the circle or dropped the space
+		gone := func(h status.HouseReplica) bool { return h.House == t.houseName(c.House) }
+		if key.Shard == sp.ID && !slices.ContainsFunc(k.HouseReplicas, gone) {
+			k.HouseReplicas = append(k.HouseReplicas, status.HouseReplica{House: t.houseName(c.House), LastCompleteAt: status.TimeFromMillis(c.LastComplete), IsLost: true})
+		}
+	}
+	k.BoxJustStarted = !k.SingleHouse && f.Now.Sub(f.StartedAt) < startupGracePeriod && !slices.ContainsFunc(t.statuses[f.LocalBoxID].Boxes, func(b raftnode.BoxStatus) bool { return b.LastSeen != 0 })
+	for _, b := range f.Circle.Boxes {
+		k.UnreplicatedWrites += history.unreplicatedWrites[shardBoxKey{sp.ID, b.ID}]
+	}
+	if since, leaderless := history.leaderlessSince[sp.ID]; leaderless && !k.SingleHouse {
+		k.UnconfirmedByLeader = sp.Partitioned || f.Now.Sub(status.TimeFromMillis(since)).Abs() >= status.BackupGracePeriod
+	}
+	if history.stalls[sp.ID].isDataLost(f.Now) {
+		k.LostFileCount = status.UnknownCount
+	}
+	if paths, counted := f.LostFiles[sp.ID]; counted { // the list of paths overrides the estimate; lost old versions are not counted
+		k.LostFileCount, k.OnlyPhotosLost = len(paths), len(paths) > 0 && !slices.ContainsFunc(paths, isNotImage)
+	}
+	here := t.shardStatus(f.LocalBoxID, sp.ID)
+	k.CatalogDamaged = status.IsLossRecord(here.QuarantinedFile) || len(f.Circle.Boxes) == 1 && isStateDamagedError(here.FailureReason)
+	return k
+}
+
+func isNotImage(path string) bool {
+	k, _ := filetype.FromName(path)
+	return k.Category != filetype.Image
+}
+
+// countLeaderlessSpace increments CompleteSpaceCount for each reachable house that still has all
+// data of sp, provided that sp currently has no Raft leader. Spaces that have a leader are counted
+// elsewhere, from the leader's status.
+func countLeaderlessSpace(houses []status.House, sp status.Space, k status.Replication) {
+	if sp.ReplicationKnown || sp.Name == "" {
+		return
+	}
+	for i, house := range houses {
+		has := func(h status.HouseReplica) bool { return h.House == house.Name && h.CountsAsBackup(k.Now) }
+		if slices.ContainsFunc(k.HouseReplicas, has) {
+			houses[i].CompleteSpaceCount++
+		}
+	}
+}
+
+// shardMembers returns the replicas of a space as its Raft leader reports them. If there is no
+// leader, it uses the list from the box with the highest Raft term among those that report one.
+func (t *factIndex) shardMembers(id ident.ShardID) []raftnode.MemberStatus {
+	last, _ := t.leaderStatus(id)
+	for _, st := range t.facts.BoxStatuses {
+		for _, sh := range st.Shards {
+			if sh.Shard == id && len(sh.Members) > 0 && (len(last.Members) == 0 || !last.IsLeader && sh.Term > last.Term) {
+				last = sh
+			}
+		}
+	}
+	return last.Members
+}
+
+// houseReplica returns the state of a space in one house. It returns false if the house has no
+// replica.
+func (t *factIndex) houseReplica(id ident.ShardID, h facts.House, members []raftnode.MemberStatus, houses []status.House, history History) (k status.HouseReplica, ok bool) {
+	k.House = h.Name
+	reachable := false
+	for _, m := range members {
+		if t.houseOf[m.Box] != h.ID {
+			continue
+		}
+		ok = true
+		if r := t.connections[m.Box]; r.Kind != status.ConnOffline {
+			reachable = true
+		} else if r.Since.After(k.OfflineSince) {
+			k.OfflineSince = r.Since
+		}
+		if lastComplete := status.TimeFromMillis(history.replicas[replicaKey{id, m.Replica}].LastComplete); lastComplete.After(k.LastCompleteAt) && !t.isKnownIncomplete(id, m.Box) {
+			k.LastCompleteAt = lastComplete
+		}
+		if k.LastCompleteAt.IsZero() {
+			k.PercentDone, k.TimeLeft = t.syncProgress(m.Box, history)
+		}
+	}
+	for _, house := range houses {
+		if house.Name != h.Name {
+			continue
+		}
+		k.IsLocal = house.IsLocal
+		switch {
+		case reachable:
+			k.OfflineSince = time.Time{}
+		case house.Connection.Kind == status.ConnOffline || k.OfflineSince.IsZero(): // use the house's outage time, unless only the replica's box is offline
+			k.OfflineSince = t.offlineSince(house)
+		}
+	}
+	return k, ok
+}
+
+// offlineSince returns when an offline house went offline, according to this box or the event log,
+// whichever is earlier. It falls back to the startup time.
+func (t *factIndex) offlineSince(h status.House) time.Time {
+	since := h.Connection.Since
+	if noted, known := t.facts.Circle.HouseOfflineSince[h.Name]; known && (since.IsZero() || noted.Before(since)) {
+		since = noted
+	}
+	if since.IsZero() {
+		return t.facts.StartedAt
+	}
+	return since
+}
+
+// syncProgress estimates what percentage of its data a syncing box has received and how long the
+// rest will take. It assumes that the box will end up as large as the largest fully synced box that
+// has the same number of spaces. A result of zero means unknown.
+func (t *factIndex) syncProgress(box ident.BoxID, history History) (percent int, left time.Duration) {
+	own, ok := t.statuses[box]
+	if !ok {
+		return 0, 0
+	}
+	most := int64(0)
+	for _, st := range t.statuses {
+		if len(st.Shards) == len(own.Shards) && !lacksChunks(st) {
+			most = max(most, st.ChunkBytes)
+		}
+	}
+	if own.ChunkBytes >= most || most < 100<<20 { // nothing is left to fetch, or the sync is too short to need a progress estimate
+		return 0, 0
+	}
+	percent = int(100 * own.ChunkBytes / most)
+	start := history.syncStarts[box]
+	if elapsed, received := t.facts.Now.Sub(status.TimeFromMillis(start.since)), own.ChunkBytes-start.bytes; elapsed > time.Minute && received > 0 {
+		left = time.Duration(float64(elapsed) * float64(most-own.ChunkBytes) / float64(received))
+	}
+	return percent, left
+}

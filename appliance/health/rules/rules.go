@@ -1,0 +1,217 @@
+package rules
+
+import (
+	"slices"
+	"time"
+
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
+)
+
+// faultRule defines one kind of fault and how to detect it. The fault's texts have the translation
+// keys "fault.CODE.what", "fault.CODE.do" and so on. The function find returns one finding for each
+// occurrence of the fault, with the values for the {name} placeholders in those texts.
+type faultRule struct {
+	code     status.FaultCode
+	severity status.Severity
+	find     func(*ruleContext) []finding
+}
+
+// finding is one occurrence of a fault, before it is translated.
+type finding struct {
+	messageArgs    map[string]string
+	since          time.Time
+	details        []string
+	spaces         []string
+	logins         []string
+	messageVariant string // selects the alternative wording "fault.CODE.PART.VARIANT" if that key exists
+}
+
+// ruleContext is the input of the functions that detect faults. It holds the collected facts,
+// lookup tables for them, and the report as far as it has been built.
+type ruleContext struct {
+	Facts
+	index  *factIndex
+	report *status.Report
+}
+
+// FaultCatalog returns one fault of every kind that redhen can detect, most severe first. Their
+// texts contain the raw {name} placeholders, which are filled in only for a fault that has
+// occurred.
+func FaultCatalog(tr *i18n.Translator) []status.Fault {
+	var list []status.Fault
+	for _, r := range faultRules() {
+		list = append(list, r.toFault(tr, finding{}))
+	}
+	return list
+}
+
+// findFaults runs all fault rules and returns the faults, most severe first.
+func findFaults(s *ruleContext) []status.Fault {
+	faults := []status.Fault{}
+	for _, r := range faultRules() {
+		for _, f := range r.find(s) {
+			faults = append(faults, r.toFault(s.Translator, f))
+		}
+	}
+	for i, f := range faults {
+		faults[i].DataLossText = status.QualifyNoLossClaim(s.Translator, faults, f.DataLossText)
+	}
+	slices.SortStableFunc(faults, func(a, b status.Fault) int { return int(b.Severity) - int(a.Severity) })
+	return faults
+}
+
+// toFault converts f, one occurrence that this rule detected, to a Fault with translated texts.
+func (r faultRule) toFault(tr *i18n.Translator, f finding) status.Fault {
+	var pairs []any
+	for k, v := range f.messageArgs {
+		pairs = append(pairs, k, v)
+	}
+	text := func(part string) string {
+		key := "fault." + string(r.code) + "." + part
+		if other := key + "." + f.messageVariant; tr.HasMessage(other) {
+			key = other
+		}
+		return i18n.Capitalize(tr.Translate(key, pairs...))
+	}
+	return status.Fault{Code: r.code, Severity: r.severity, Since: f.since, Details: f.details, AffectedSpaces: f.spaces, AffectedLogins: f.logins,
+		Description: text("what"), DataLossText: text("lost"), SelfHealingText: text("heals"), Action: text("do"), WhoCanHelpText: text("help")}
+}
+
+// faultRules returns the rules for all faults that redhen detects. Among rules of the same
+// severity, earlier ones take precedence.
+func faultRules() []faultRule {
+	return withDepartureRule(slices.Concat(criticalRules(), hardwareCriticalRules(), warningRules(), publicNameRules(), hardwareWarningRules(), infoRules(), hardwareInfoRules()))
+}
+
+func criticalRules() []faultRule {
+	return []faultRule{
+		{code: status.CodeExpelled, severity: status.SeverityCritical, find: findExpulsion},
+		{code: status.CodeSplitBrain, severity: status.SeverityCritical, find: findSplitBrain(false)},
+		{code: status.CodeDataMissing, severity: status.SeverityCritical, find: findMissingData},
+		{code: status.CodeNoCopyLeft, severity: status.SeverityCritical, find: findLostSpaces},
+		{code: status.CodeLastCopyEvictionPending, severity: status.SeverityCritical, find: findEvictions(true)},
+		{code: status.CodeLastCopy, severity: status.SeverityCritical, find: findLastCopy},
+		{code: status.CodeNoSpaceForSecondCopy, severity: status.SeverityCritical, find: findFullHouses(true)},
+		{code: status.CodeDiskFull, severity: status.SeverityCritical, find: findLowDiskSpace(true)},
+		{code: status.CodeRollbackNotCaughtUp, severity: status.SeverityCritical, find: findDiskRollbacks(func(c rollbackStatus) bool { return c.StillBehind })},
+		{code: status.CodeIgnoredByPeer, severity: status.SeverityCritical, find: findIgnoringBoxes},
+		{code: status.CodeIsolated, severity: status.SeverityCritical, find: findIsolation},
+		{code: status.CodePartitioned, severity: status.SeverityCritical, find: findPartitionedSpaces},
+	}
+}
+
+func warningRules() []faultRule {
+	return []faultRule{
+		{code: status.CodeSplitBrainSideChosen, severity: status.SeverityWarning, find: findSplitBrain(true)},
+		{code: status.CodeRollbackDataLost, severity: status.SeverityWarning, find: findDiskRollbacks(func(c rollbackStatus) bool { return c.Unrecoverable })},
+		{code: status.CodeReplicaDiverged, severity: status.SeverityWarning, find: findDiskRollbacks(func(c rollbackStatus) bool { return c.HasUnmergedBranch })},
+		{code: status.CodeRejoinRequested, severity: status.SeverityWarning, find: findRejoinRequests(false)},
+		{code: status.CodeSelfTooOldToRejoin, severity: status.SeverityWarning, find: findSelfTooOldToRejoin},
+		{code: status.CodeRejoinerOutdated, severity: status.SeverityWarning, find: findRejoinRequests(true)},
+		{code: status.CodeGiftOutdated, severity: status.SeverityWarning, find: findOutdatedJoiners(true)},
+		{code: status.CodeJournalDamaged, severity: status.SeverityWarning, find: findDamagedJournals},
+		{code: status.CodeCatalogLoss, severity: status.SeverityWarning, find: findCatalogLoss},
+		{code: status.CodeStateCorrupt, severity: status.SeverityWarning, find: findMaintenanceErrors(isStateCorruptError)},
+		{code: status.CodeLogRepairBlocked, severity: status.SeverityWarning, find: findLostLogs(true)},
+		{code: status.CodeLogDamaged, severity: status.SeverityWarning, find: withSingleBoxVariant(findLostLogs(false))},
+		{code: status.CodeLogSalvaged, severity: status.SeverityWarning, find: findSalvagedLogs},
+		{code: status.CodeStoppedOnNewerFormat, severity: status.SeverityWarning, find: findStoppedReplicas(isNewerFormatError)},
+		{code: status.CodeStoppedOnDamage, severity: status.SeverityWarning, find: withSingleBoxVariant(findStoppedReplicas(isStateDamagedError))},
+		{code: status.CodeReplicaStopped, severity: status.SeverityWarning, find: findStoppedReplicas(isOtherStopError)},
+		{code: status.CodeHouseLongOffline, severity: status.SeverityWarning, find: findLongOutages},
+		{code: status.CodeHouseOffline, severity: status.SeverityWarning, find: findOfflineHouses},
+		{code: status.CodeSingleHouse, severity: status.SeverityWarning, find: findSingleHouse},
+		{code: status.CodeEvictionPending, severity: status.SeverityWarning, find: findEvictions(false)},
+		{code: status.CodeReplicasRefused, severity: status.SeverityWarning, find: findRefusedReplicas},
+		{code: status.CodeNoSpaceForCopy, severity: status.SeverityWarning, find: findFullHouses(false)},
+		{code: status.CodeWritesUnreplicated, severity: status.SeverityWarning, find: findUnreplicatedWrites},
+		{code: status.CodeReplicasSyncing, severity: status.SeverityWarning, find: findSyncingReplicas},
+		{code: status.CodeReplicasNotVoting, severity: status.SeverityWarning, find: findNonVotingReplicas},
+		{code: status.CodeReplicationUnknown, severity: status.SeverityWarning, find: findUnknownReplication},
+		{code: status.CodePetitionPending, severity: status.SeverityWarning, find: findPetitions},
+		{code: status.CodeDiskNearlyFull, severity: status.SeverityWarning, find: findLowDiskSpace(false)},
+		{code: status.CodeClockSkew, severity: status.SeverityWarning, find: findClockSkew},
+		{code: status.CodeDrillFailed, severity: status.SeverityWarning, find: findFailedDrill},
+		{code: status.CodeMaintenanceError, severity: status.SeverityWarning, find: findMaintenanceErrors(isOtherMaintenanceError)},
+	}
+}
+
+func infoRules() []faultRule {
+	return []faultRule{
+		{code: status.CodeBoxStolen, severity: status.SeverityInfo, find: findStolenBoxes},
+		{code: status.CodeRollbackRecovered, severity: status.SeverityInfo, find: findDiskRollbacks(func(c rollbackStatus) bool { return c.RolledBack && !c.StillBehind && !c.Unrecoverable })},
+		{code: status.CodeDivergenceResolved, severity: status.SeverityInfo, find: findDiskRollbacks(func(c rollbackStatus) bool { return c.Diverged && !c.HasUnmergedBranch })},
+		{code: status.CodeSameHouse, severity: status.SeverityInfo, find: findSuspectedSameHouseBoxes},
+		{code: status.CodeJoinerOutdated, severity: status.SeverityInfo, find: findOutdatedJoiners(false)},
+		{code: status.CodeBoxOutdated, severity: status.SeverityInfo, find: findOutdatedBoxes},
+		{code: status.CodeTooFewHouses, severity: status.SeverityInfo, find: findTooFewHouses},
+		{code: status.CodeChunksRepaired, severity: status.SeverityInfo, find: findRepairedChunks},
+		{code: status.CodeStateRebuilt, severity: status.SeverityInfo, find: findRebuiltStates},
+		{code: status.CodeLogRepaired, severity: status.SeverityInfo, find: findRepairedLogs},
+		{code: status.CodeJournalRepaired, severity: status.SeverityInfo, find: findRepairedJournals},
+		{code: status.CodeScrubOverdue, severity: status.SeverityInfo, find: findOverdueScrubs},
+		{code: status.CodeNotInternetReachable, severity: status.SeverityInfo, find: findNoInternetReachableBox},
+	}
+}
+
+// hardwareCriticalRules returns the critical fault rules for the machine that this box runs on.
+func hardwareCriticalRules() []faultRule {
+	return []faultRule{
+		{code: status.CodeDiskReadOnly, severity: status.SeverityCritical, find: findReadOnlyDisk},
+	}
+}
+
+func hardwareWarningRules() []faultRule {
+	return []faultRule{
+		{code: status.CodeClockUnset, severity: status.SeverityWarning, find: findUnsetClock},
+		{code: status.CodeDiskWorn, severity: status.SeverityWarning, find: findWornDisk},
+		{code: status.CodeOverheating, severity: status.SeverityWarning, find: findOverheating},
+		{code: status.CodePowerLow, severity: status.SeverityWarning, find: findUnderVoltage(true)},
+	}
+}
+
+func hardwareInfoRules() []faultRule {
+	return []faultRule{
+		{code: status.CodeDiskErrors, severity: status.SeverityInfo, find: withSingleBoxVariant(findDiskErrors)},
+		{code: status.CodePowerWasLow, severity: status.SeverityInfo, find: findUnderVoltage(false)},
+		{code: status.CodeBetterDiskAvailable, severity: status.SeverityInfo, find: findBetterDisk},
+		{code: status.CodeWifiJoinFailed, severity: status.SeverityInfo, find: findWifiJoinError},
+		{code: status.CodeWifiWeak, severity: status.SeverityInfo, find: findWeakWifi},
+		{code: status.CodeCardSettingsInvalid, severity: status.SeverityInfo, find: findCardSettingsProblems},
+		{code: status.CodeStateFileRepaired, severity: status.SeverityInfo, find: findRepairedStateFiles},
+	}
+}
+
+// publicNameRules returns the fault rules for the public name and its certificate.
+func publicNameRules() []faultRule {
+	return []faultRule{
+		{code: status.CodeDNSTokenStolen, severity: status.SeverityWarning, find: findPublicNameProblem("stolen")},
+		{code: status.CodeDNSTokenRefused, severity: status.SeverityWarning, find: findPublicNameProblem("token")},
+		{code: status.CodeDNSUpdateFailed, severity: status.SeverityWarning, find: findPublicNameProblem("server")},
+		{code: status.CodeNameUnreachable, severity: status.SeverityWarning, find: findPublicNameProblem("nobody")},
+		{code: status.CodeNamePointsElsewhere, severity: status.SeverityWarning, find: findPublicNameProblem("elsewhere")},
+		{code: status.CodeCertRenewalOverdue, severity: status.SeverityWarning, find: findOverdueCertRenewal},
+		{code: status.CodeNoCertificate, severity: status.SeverityWarning, find: findNoCertificate},
+	}
+}
+
+// withDepartureRule adds, at the front of rules, the fault rule for a box that has split from its
+// circle or was declared stolen. Such a box knows nothing about the circle, so the function also
+// wraps the other rules to report nothing on that box, except for the rules about its own hardware
+// and disk.
+func withDepartureRule(rules []faultRule) []faultRule {
+	local := slices.Concat(hardwareCriticalRules(), hardwareWarningRules(), hardwareInfoRules(), []faultRule{{code: status.CodeDiskFull}})
+	for i, r := range rules {
+		if slices.ContainsFunc(local, func(o faultRule) bool { return o.code == r.code }) {
+			continue
+		}
+		rules[i].find = func(s *ruleContext) []finding {
+			if s.Departure != nil {
+				return nil
+			}
+			return r.find(s)
+		}
+	}
+	return slices.Insert(rules, 0, faultRule{code: status.CodeDeparted, severity: status.SeverityCritical, find: findDeparture})
+}

@@ -1,0 +1,62 @@
+package status
+
+import (
+	"testing"
+	"time"
+
+	"redhen/raftnode/maintenance/scrub"
+)
+
+func TestFormatRelativeTime(t *testing.T) {
+	for _, tc := range []struct {
+		t    time.Time
+		want string
+	}{
+		{testNoon, "12:00"}, {testNoon.Add(-12 * time.Hour), "00:00"}, {testNoon.Add(-13 * time.Hour), "yesterday 23:00"},
+		{testNoon.AddDate(0, 0, -2), "Tuesday 12:00"}, {testNoon.AddDate(0, 0, -20), "23 Oct"}, {testNoon.AddDate(-1, 0, 0), "12 Nov 2025"},
+	} {
+		if got := FormatRelativeTime(tc.t, testNoon); got != tc.want {
+			t.Errorf("%v: %q, want %q", tc.t, got, tc.want)
+		}
+	}
+}
+
+func TestFormatBytes(t *testing.T) {
+	for n, want := range map[int64]string{0: "0 bytes", 1: "1 byte", 1500: "1.5 kB", 999_960: "1.0 MB", 32e9: "32 GB", 4_200_000_000: "4.2 GB"} {
+		if got := FormatBytes(n); got != want {
+			t.Errorf("%d: %q, want %q", n, got, want)
+		}
+	}
+}
+
+func TestScrubResult_Descriptions(t *testing.T) {
+	ended := testNoon.Add(-26 * time.Hour).UnixMilli()
+	for _, tc := range []struct {
+		st                    scrub.Status
+		description, sentence string
+	}{
+		{scrub.Status{}, "not checked yet", ""},
+		{
+			scrub.Status{LastPass: scrub.PassStats{StartedAt: 1, FinishedAt: ended, BytesRead: 3e9}},
+			"checked yesterday 10:00, all good", "Read everything again that this box keeps, 3.0 GB. All is good.",
+		},
+		{
+			scrub.Status{LastPass: scrub.PassStats{StartedAt: 1, FinishedAt: ended, BytesRead: 3e9, CorruptChunks: 2, CorruptStateFiles: 1}, CurrentPass: scrub.PassStats{StartedAt: 5, BytesRead: 30}, TotalBytes: 100},
+			"checked yesterday 10:00, 2 pieces and 1 list bad; being checked now, 30 % done",
+			"Read everything again that this box keeps, 3.0 GB. 2 pieces and 1 list had gone bad. The box mends that by itself; the page “Circle” says whether anything is lost. If this comes back often, replace the card or disk of this box.",
+		},
+		{
+			scrub.Status{LastPass: scrub.PassStats{StartedAt: 1, FinishedAt: ended, CorruptChunks: 3, UnrepairedChunks: 2}},
+			"checked yesterday 10:00, 3 pieces bad, 2 of them not to be had elsewhere yet",
+			"Read everything again that this box keeps, 0 bytes. 3 pieces had gone bad, and 2 of them no house in reach has. If a house that is away has them, they come by themselves; the page “Circle” says whether anything is lost. Replace the card or disk of this box.",
+		},
+	} {
+		c := NewScrubResult(nil, tc.st, testNoon)
+		if c.Description != tc.description {
+			t.Errorf("got %q, want %q", c.Description, tc.description)
+		}
+		if got := c.FullDescription(nil); tc.sentence != "" && got != tc.sentence {
+			t.Errorf("got %q, want %q", got, tc.sentence)
+		}
+	}
+}
