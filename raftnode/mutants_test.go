@@ -116,7 +116,7 @@ var mutants = []mutant{
 	{name: "leave a lost space with a branch lost", failingTest: "TestMerge_RestoresSpaceThatOnlyTheBranchHas", mutation: skipStatement},
 	{name: "wait for a voter that was replaced", failingTest: "TestMerge_RightAfterTakeoverBeginsAnEra", mutation: `replaced = false`},
 	{name: "a tick comes too late", failingTest: "TestMarkSpaceLost_WillingBoxSavesLastCopy", testPackage: "fsm/circlestate", mutation: skipStatement},
-	{name: "an offline house counts as a backup", failingTest: circlesScenario, mutation: `return !h.Gone && !h.Had.IsZero()`},
+	{name: "an offline house counts as a backup", failingTest: circlesScenario, mutation: `return !h.IsLost && !h.LastCompleteAt.IsZero()`},
 	{name: "follow a leader that has left the circle", failingTest: "TestStolenLeader_IsReplaced", mutation: skipStatement},
 	{name: "listen to a stolen box", failingTest: "TestStolenLeader_IsReplaced", mutation: skipStatement},
 	{name: "simultaneous signatures stay apart", failingTest: "TestStolenLeader_IsReplaced", mutation: forceCondition},
