@@ -9,6 +9,7 @@ import (
 	"image"
 	"io"
 
+	"redhen/appliance/media/isobmff"
 	"redhen/appliance/media/resample"
 	"redhen/appliance/media/srgb"
 )
@@ -80,32 +81,32 @@ func (t Tile) ReadNALUnits() (units [][]byte, err error) {
 		}
 		rest = rest[extent.Size():]
 	}
-	f := &fieldReader{data: t.decoderConfig}
-	f.readBytes(21)
-	lengthBytes := 1 + f.readInt(1)&3
-	for range f.readInt(1) {
-		f.readBytes(1)
-		for n := f.readInt(2); n > 0 && !f.truncated; n-- {
-			units = append(units, f.readBytes(f.readInt(2)))
+	f := isobmff.NewFields(t.decoderConfig, isobmff.Mask)
+	f.Bytes(21)
+	lengthBytes := 1 + f.Int(1)&3
+	for range f.Int(1) {
+		f.Bytes(1)
+		for n := f.Int(2); n > 0 && !f.Truncated; n-- {
+			units = append(units, f.Bytes(f.Int(2)))
 		}
 	}
-	for f.data = data; len(f.data) > 0 && len(units) < maxAtoms; {
-		units = append(units, f.readBytes(f.readInt(lengthBytes)))
+	for f.Data = data; len(f.Data) > 0 && len(units) < maxAtoms; {
+		units = append(units, f.Bytes(f.Int(lengthBytes)))
 	}
-	if f.truncated {
+	if f.Truncated {
 		return nil, fmt.Errorf("%w: a tile is truncated", ErrNoPicture)
 	}
 	return units, nil
 }
 
 // parseColourInfo parses the colour space from the payload of a colr atom and stores it in p.
-func (p *Picture) parseColourInfo(f *fieldReader) {
-	switch kind := string(f.readBytes(4)); kind {
+func (p *Picture) parseColourInfo(f *isobmff.Fields) {
+	switch kind := string(f.Bytes(4)); kind {
 	case "nclx", "nclc":
-		p.ColourSpace.Primaries, p.ColourSpace.Transfer, p.ColourSpace.Matrix = f.readInt(2), f.readInt(2), f.readInt(2)
-		p.ColourSpace.LimitedRange, p.HasColourParams = kind == "nclc" || f.readInt(1) < 0x80, true
+		p.ColourSpace.Primaries, p.ColourSpace.Transfer, p.ColourSpace.Matrix = f.Int(2), f.Int(2), f.Int(2)
+		p.ColourSpace.LimitedRange, p.HasColourParams = kind == "nclc" || f.Int(1) < 0x80, true
 	case "prof", "rICC":
-		p.ColourSpace.ICCProfile = f.data
+		p.ColourSpace.ICCProfile = f.Data
 	}
 }
 

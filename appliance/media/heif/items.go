@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 
+	"redhen/appliance/media/isobmff"
 	"redhen/appliance/media/resample"
 )
 
@@ -42,16 +43,14 @@ func (all itemTable) getOrCreate(id int) *item {
 
 // parseStillImage parses the meta atom of a HEIC file and returns the primary picture with its
 // thumbnails.
-func parseStillImage(file *io.SectionReader, f *fieldReader) (*Picture, error) {
-	f.readFullBoxHeader()
-	meta, all := f.remaining(), itemTable{}
+func parseStillImage(file *io.SectionReader, f *isobmff.Fields) (*Picture, error) {
+	f.FullBoxHeader()
+	meta, all := remaining(f), itemTable{}
 	all.parseItemInfo(readPayload(findAtom(meta, "iinf"), maxMetadataBytes))
 	all.parseItemLocations(readPayload(findAtom(meta, "iloc"), maxMetadataBytes), file, findAtom(meta, "idat"))
 	all.parseReferences(readPayload(findAtom(meta, "iref"), maxMetadataBytes))
 	all.parseProperties(findAtom(meta, "iprp"))
-	f = readPayload(findAtom(meta, "pitm"), 8)
-	version, _ := f.readFullBoxHeader()
-	main := all.getOrCreate(f.readInt(fieldWidth(2, version > 0)))
+	main := all.getOrCreate(int(readPayload(findAtom(meta, "pitm"), 8).PrimaryItemID()))
 	p, err := all.buildPicture(main)
 	if err != nil {
 		return nil, err
@@ -65,33 +64,26 @@ func parseStillImage(file *io.SectionReader, f *fieldReader) (*Picture, error) {
 }
 
 // parseItemInfo reads the item types from the iinf atom (ISO 14496-12, 8.11.6).
-func (all itemTable) parseItemInfo(f *fieldReader) {
-	version, _ := f.readFullBoxHeader()
-	f.readBytes(fieldWidth(2, version > 0))
-	for _, body := range iterateAtoms(f.remaining()) {
-		e := readPayload(body, 16)
-		version, _ := e.readFullBoxHeader()
-		it := all.getOrCreate(e.readInt(fieldWidth(2, version > 2)))
-		e.readBytes(2)
-		it.itemType = string(e.readBytes(4))
+func (all itemTable) parseItemInfo(f *isobmff.Fields) {
+	f.Bytes(int(f.ItemInfoOffset()) - 1) // ItemInfoOffset has consumed one byte
+	for _, body := range iterateAtoms(remaining(f)) {
+		_, id, itemType := readPayload(body, 16).ItemInfo()
+		all.getOrCreate(int(id)).itemType = itemType
 	}
 }
 
 // parseItemLocations reads the item locations from the iloc atom (ISO 14496-12, 8.11.3).
-func (all itemTable) parseItemLocations(f *fieldReader, file, inline *io.SectionReader) {
-	version, _ := f.readFullBoxHeader()
-	sizes, hasV1Fields, extentBudget := f.readInt(2), min(version, 1), 4*maxAtoms
-	for range min(f.readInt(fieldWidth(2, version > 1)), maxAtoms) {
-		it, from := all.getOrCreate(f.readInt(fieldWidth(2, version > 1))), file
-		if f.readInt(2*hasV1Fields)&15 != 0 {
+func (all itemTable) parseItemLocations(f *isobmff.Fields, file, inline *io.SectionReader) {
+	table, extentBudget := f.LocationTable(), 4*maxAtoms
+	for range min(table.ItemCount, maxAtoms) {
+		location := table.NextItem()
+		it, from := all.getOrCreate(int(location.ID)), file
+		if location.Method != 0 {
 			from = inline
 		}
-		f.readBytes(2)
-		base := f.readInt64(sizes >> 4 & 15)
-		for n := f.readInt(2); n > 0 && extentBudget > 0; n, extentBudget = n-1, extentBudget-1 {
-			f.readBytes(sizes & 15 * hasV1Fields)
-			at, length := min(base+f.readInt64(sizes>>12), from.Size()), f.readInt64(sizes>>8&15)
-			if length == 0 {
+		for n := location.ExtentCount; n > 0 && extentBudget > 0; n, extentBudget = n-1, extentBudget-1 {
+			at, length := table.NextExtent()
+			if at = min(at, from.Size()); length == 0 {
 				length = from.Size() - at
 			}
 			it.extents = append(it.extents, io.NewSectionReader(from, at, length))
@@ -101,14 +93,14 @@ func (all itemTable) parseItemLocations(f *fieldReader, file, inline *io.Section
 
 // parseReferences reads the references to grid tiles and thumbnails from the iref atom (ISO
 // 14496-12, 8.11.12).
-func (all itemTable) parseReferences(f *fieldReader) {
-	version, _ := f.readFullBoxHeader()
-	idBytes := fieldWidth(2, version > 0)
-	for name, body := range iterateAtoms(f.remaining()) {
+func (all itemTable) parseReferences(f *isobmff.Fields) {
+	version, _ := f.FullBoxHeader()
+	idBytes := isobmff.FieldWidth(2, version > 0)
+	for name, body := range iterateAtoms(remaining(f)) {
 		r := readPayload(body, maxMetadataBytes)
-		from := r.readInt(idBytes)
-		for range min(r.readInt(2), len(r.data)/idBytes) {
-			switch to := r.readInt(idBytes); name {
+		from := r.Int(idBytes)
+		for range min(r.Int(2), len(r.Data)/idBytes) {
+			switch to := r.Int(idBytes); name {
 			case "dimg":
 				all.getOrCreate(from).tileIDs = append(all.getOrCreate(from).tileIDs, to)
 			case "thmb":
@@ -122,15 +114,16 @@ func (all itemTable) parseReferences(f *fieldReader) {
 func (all itemTable) parseProperties(iprp *io.SectionReader) {
 	var list []itemProperty
 	for name, body := range iterateAtoms(findAtom(iprp, "ipco")) {
-		list = append(list, itemProperty{name, readPayload(body, maxMetadataBytes).data})
+		list = append(list, itemProperty{name, readPayload(body, maxMetadataBytes).Data})
 	}
-	f := readPayload(findAtom(iprp, "ipma"), maxMetadataBytes/8)
-	version, flags := f.readFullBoxHeader()
-	for range min(f.readInt(4), maxAtoms) {
-		it := all.getOrCreate(f.readInt(fieldWidth(2, version > 0)))
-		for range f.readInt(1) {
-			n := fieldWidth(1, flags&1 != 0)
-			if i := f.readInt(n) & (1<<(8*n-1) - 1); 0 < i && i <= len(list) {
+	count := 0
+	for id, indexes := range readPayload(findAtom(iprp, "ipma"), maxMetadataBytes/8).ItemProperties() {
+		if count++; count > maxAtoms {
+			break
+		}
+		it := all.getOrCreate(int(id))
+		for _, i := range indexes {
+			if 0 < i && i <= len(list) {
 				it.properties = append(it.properties, list[i-1])
 			}
 		}
@@ -142,9 +135,9 @@ func (all itemTable) buildPicture(it *item) (*Picture, error) {
 	p, tiles := &Picture{TileColumns: 1}, []*item{it}
 	if it.itemType == "grid" && len(it.extents) > 0 { // the item is a grid of tiles (ISO 23008-12, 6.6.2.3)
 		f := readPayload(it.extents[0], 4)
-		f.readBytes(2)
-		rows := 1 + f.readInt(1)
-		if p.TileColumns = 1 + f.readInt(1); len(it.tileIDs) != rows*p.TileColumns || len(it.tileIDs) > maxAtoms {
+		f.Bytes(2)
+		rows := 1 + f.Int(1)
+		if p.TileColumns = 1 + f.Int(1); len(it.tileIDs) != rows*p.TileColumns || len(it.tileIDs) > maxAtoms {
 			return nil, fmt.Errorf("%w: %d tiles in a grid of %d by %d", ErrNoPicture, len(it.tileIDs), p.TileColumns, rows)
 		}
 		tiles = nil
@@ -169,18 +162,18 @@ func (all itemTable) buildPicture(it *item) (*Picture, error) {
 // applyProperties applies the properties of an item to p, in their order (ISO 23008-12, 6.5).
 func (p *Picture) applyProperties(it *item) {
 	for _, prop := range it.properties {
-		switch f := (&fieldReader{data: prop.body}); prop.name {
+		switch f := isobmff.NewFields(prop.body, isobmff.Mask); prop.name {
 		case "ispe":
-			f.readFullBoxHeader()
-			p.VisibleRect = image.Rect(0, 0, f.readInt(4), f.readInt(4))
+			f.FullBoxHeader()
+			p.VisibleRect = image.Rect(0, 0, f.Int(4), f.Int(4))
 		case "colr":
 			p.parseColourInfo(f)
 		case "clap":
 			p.applyCleanAperture(f)
 		case "irot": // quarter turns, anticlockwise
-			p.Orientation = p.Orientation.Compose(resample.ExifOrientation([4]int{1, 8, 3, 6}[f.readInt(1)&3]))
+			p.Orientation = p.Orientation.Compose(resample.ExifOrientation([4]int{1, 8, 3, 6}[f.Int(1)&3]))
 		case "imir":
-			mode := f.readInt(1) & 1
+			mode := f.Int(1) & 1
 			p.Orientation = p.Orientation.Compose(resample.Orientation{FlipY: mode == 0, FlipX: mode == 1})
 		}
 	}
@@ -189,10 +182,10 @@ func (p *Picture) applyProperties(it *item) {
 // applyCleanAperture parses a clean aperture, which is a crop rectangle (ISO 14496-12, 12.1.4), and
 // crops p to it. The rectangle refers to the picture after the rotations and mirrorings that
 // precede it in the file.
-func (p *Picture) applyCleanAperture(f *fieldReader) {
+func (p *Picture) applyCleanAperture(f *isobmff.Fields) {
 	var v [4]float64 // width, height, and the x and y offsets from the picture's centre
 	for i := range v {
-		v[i] = float64(int32(f.readInt(4))) / float64(max(f.readInt64(4), 1))
+		v[i] = float64(int32(f.Int(4))) / float64(max(f.Int64(4), 1))
 	}
 	if p.Orientation.FlipX {
 		v[2] = -v[2]

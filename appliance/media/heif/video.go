@@ -4,6 +4,7 @@ import (
 	"image"
 	"io"
 
+	"redhen/appliance/media/isobmff"
 	"redhen/appliance/media/resample"
 )
 
@@ -15,8 +16,8 @@ func parseVideo(file, moov *io.SectionReader) (*Picture, error) {
 		}
 		table := findAtom(track, "mdia", "minf", "stbl")
 		f := readPayload(findAtom(table, "stsd"), 64<<10)
-		f.readBytes(8)
-		for codec, entry := range iterateAtoms(f.remaining()) {
+		f.Bytes(8)
+		for codec, entry := range iterateAtoms(remaining(f)) {
 			if codec == "hvc1" || codec == "hev1" || codec == "dvh1" {
 				return parseSampleEntry(readPayload(entry, 64<<10), firstSample(file, table), parseTrackOrientation(readPayload(findAtom(track, "tkhd"), 128)))
 			}
@@ -27,12 +28,12 @@ func parseVideo(file, moov *io.SectionReader) (*Picture, error) {
 
 // parseSampleEntry parses a visual sample entry (ISO 14496-12, 12.1.3) and returns the picture for
 // the given sample.
-func parseSampleEntry(f *fieldReader, sample *io.SectionReader, orientation resample.Orientation) (*Picture, error) {
-	f.readBytes(24)
-	p := &Picture{VisibleRect: image.Rect(0, 0, f.readInt(2), f.readInt(2)), Orientation: orientation, TileColumns: 1}
-	f.readBytes(50)
-	p.parseColourInfo(readPayload(findAtom(f.remaining(), "colr"), 64<<10))
-	p.Tiles = []Tile{{readPayload(findAtom(f.remaining(), "hvcC"), 64<<10).data, []*io.SectionReader{sample}}}
+func parseSampleEntry(f *isobmff.Fields, sample *io.SectionReader, orientation resample.Orientation) (*Picture, error) {
+	f.Bytes(24)
+	p := &Picture{VisibleRect: image.Rect(0, 0, f.Int(2), f.Int(2)), Orientation: orientation, TileColumns: 1}
+	f.Bytes(50)
+	p.parseColourInfo(readPayload(findAtom(remaining(f), "colr"), 64<<10))
+	p.Tiles = []Tile{{readPayload(findAtom(remaining(f), "hvcC"), 64<<10).Data, []*io.SectionReader{sample}}}
 	return p.validate()
 }
 
@@ -40,28 +41,28 @@ func parseSampleEntry(f *fieldReader, sample *io.SectionReader, orientation resa
 // chunk offset tables (ISO 14496-12, 8.7.3 and 8.7.5).
 func firstSample(file, table *io.SectionReader) *io.SectionReader {
 	f := readPayload(findAtom(table, "stsz"), 16)
-	f.readFullBoxHeader()
-	size := f.readInt64(4)
-	if f.readBytes(4); size == 0 {
-		size = f.readInt64(4)
+	f.FullBoxHeader()
+	size := f.Int64(4)
+	if f.Bytes(4); size == 0 {
+		size = f.Int64(4)
 	}
 	offsets, n := findAtom(table, "stco"), 4
 	if offsets.Size() == 0 {
 		offsets, n = findAtom(table, "co64"), 8
 	}
 	f = readPayload(offsets, 16)
-	f.readBytes(8)
-	return io.NewSectionReader(file, f.readInt64(n), size)
+	f.Bytes(8)
+	return io.NewSectionReader(file, f.Int64(n), size)
 }
 
 // parseTrackOrientation returns the orientation from the transformation matrix of a track header
 // (ISO 14496-12, 8.3.2). The matrix maps x to ax + cy and y to bx + dy.
-func parseTrackOrientation(f *fieldReader) resample.Orientation {
-	version, _ := f.readFullBoxHeader()
-	f.readBytes(3*fieldWidth(4, version > 0) + 24)
+func parseTrackOrientation(f *isobmff.Fields) resample.Orientation {
+	version, _ := f.FullBoxHeader()
+	f.Bytes(3*isobmff.FieldWidth(4, version > 0) + 24)
 	var m [5]int32
 	for i := range m {
-		m[i] = int32(f.readInt(4))
+		m[i] = int32(f.Int(4))
 	}
 	a, b, c, d := m[0], m[1], m[3], m[4]
 	if a == 0 && b != 0 {

@@ -1,29 +1,34 @@
 package photometa
 
-import "iter"
+import (
+	"iter"
+
+	"redhen/appliance/media/isobmff"
+)
 
 // isoBoxes iterates over the ISO base media file format (ISO-BMFF) boxes in p. It yields the type
 // and the body of each box (ISO/IEC 14496-12, 4.2).
 func (p fileSection) isoBoxes() iter.Seq2[string, fileSection] {
+	r := isobmff.Reader{Read: p.readBytes, MaxBoxes: maxReadsPerFile, Overflow: isobmff.Wrap, AllowTruncated: true}
 	return func(yield func(string, fileSection) bool) {
-		for at := int64(0); ; {
-			head := p.readBytes(at, 8)
-			if head == nil {
+		for b := range r.Boxes(0, p.size) {
+			if !yield(b.Type, p.subsection(b.Body, b.End-b.Body)) {
 				return
 			}
-			size, skip := int64(bigEndian.Uint32(head)), int64(8)
-			if size == 0 {
-				size = p.size - at
-			} else if size == 1 {
-				long := byteCursor(p.readBytes(at+8, 8))
-				size, skip = int64(long.readUint(8)), 16
-			}
-			if size < skip || !yield(string(head[4:]), p.subsection(at+skip, size-skip)) || size > p.size-at {
-				return
-			}
-			at += size
 		}
 	}
+}
+
+// readFields returns a reader for the first n bytes of p. The reader is empty if they cannot all be
+// read.
+func (p fileSection) readFields(n int64) *isobmff.Fields {
+	return isobmff.NewFields(p.readBytes(0, n), isobmff.Wrap)
+}
+
+// readBoxFields returns a reader for the body of the first ISO-BMFF box of the given type.
+func (p fileSection) readBoxFields(name string) *isobmff.Fields {
+	body := p.findBox(name)
+	return body.readFields(body.size)
 }
 
 // findBox returns the body of the first ISO-BMFF box of the given type, or an empty section if

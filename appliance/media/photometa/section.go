@@ -50,27 +50,3 @@ func (p fileSection) subsection(at, n int64) fileSection {
 
 // sliceFrom returns the section from offset at to the end of p.
 func (p fileSection) sliceFrom(at int64) fileSection { return p.subsection(at, p.size) }
-
-// byteCursor reads integers from a byte slice. Reads past the end return zero.
-type byteCursor []byte
-
-// readUint consumes a big-endian integer of n bytes.
-func (c *byteCursor) readUint(n int) (v uint64) {
-	if len(*c) < n {
-		*c = nil
-		return 0
-	}
-	for _, b := range (*c)[:n] {
-		v = v<<8 | uint64(b)
-	}
-	*c = (*c)[n:]
-	return v
-}
-
-// readShortOrLong consumes an integer of n bytes, or of 2*n bytes if long is true.
-func (c *byteCursor) readShortOrLong(n int, long bool) uint64 {
-	if long {
-		n *= 2
-	}
-	return c.readUint(n)
-}

@@ -1,6 +1,10 @@
 package photometa
 
-import "time"
+import (
+	"time"
+
+	"redhen/appliance/media/isobmff"
+)
 
 const (
 	mp4EpochOffset       = 2082844800 // seconds from 1904 to 1970
@@ -14,7 +18,7 @@ func (f *Metadata) parseVideo(moov fileSection) {
 	for name, body := range moov.isoBoxes() {
 		switch name {
 		case "mvhd":
-			f.parseMovieHeader(body.readAll())
+			f.parseMovieHeader(body.readFields(body.size))
 		case "trak":
 			f.parseTrackHeader(body.findBox("tkhd").readAll())
 		case "meta":
@@ -32,11 +36,12 @@ func (f *Metadata) parseVideo(moov fileSection) {
 
 // parseMovieHeader reads the creation time and the duration from an mvhd box (ISO/IEC 14496-12,
 // 8.2.2).
-func (f *Metadata) parseMovieHeader(c byteCursor) {
-	long := c.readUint(4)>>24 == 1
-	created := c.readShortOrLong(4, long)
-	c.readShortOrLong(4, long)
-	scale, length := c.readUint(4), c.readShortOrLong(4, long)
+func (f *Metadata) parseMovieHeader(c *isobmff.Fields) {
+	version, _ := c.FullBoxHeader()
+	width := isobmff.FieldWidth(4, version == 1)
+	created := uint64(c.Int64(width))
+	c.Bytes(width)
+	scale, length := c.Int64(4), uint64(c.Int64(width))
 	if t := time.Unix(int64(created%(1<<40))-mp4EpochOffset, 0).UTC(); created > mp4EpochOffset && isPlausibleDate(t) {
 		f.TakenAt, f.TakenAtIsUTC = t, true
 	}

@@ -120,32 +120,3 @@ func (s *analyzer) tryParse(fn func() bool) bool {
 	}
 	return ok
 }
-
-// fieldReader reads big-endian integers from the front of a byte slice. A read past the end returns
-// zero and sets truncated.
-type fieldReader struct {
-	remaining []byte
-	truncated bool
-}
-
-func (f *fieldReader) readBytes(n int) []byte {
-	if n > len(f.remaining) {
-		f.remaining, f.truncated = nil, true
-		return nil
-	}
-	front := f.remaining[:n]
-	f.remaining = f.remaining[n:]
-	return front
-}
-
-// readInt reads an integer of n bytes, at most 8. A value that is too large to be an offset in any
-// file also sets truncated.
-func (f *fieldReader) readInt(n int) (v int64) {
-	for _, b := range f.readBytes(n) {
-		if v = v<<8 | int64(b); v > 1<<50 {
-			f.truncated = true
-			return 0
-		}
-	}
-	return v
-}

@@ -1,13 +1,17 @@
 package redact
 
-import "strings"
+import (
+	"strings"
+
+	"redhen/appliance/media/isobmff"
+)
 
 // isImageMetaBox reports whether a meta box holds the images of a HEIC or AVIF file. Videos use a
 // box of the same type for their metadata.
 func (s *analyzer) isImageMetaBox(meta byteSpan) bool {
 	f := s.readBoxFields(meta.sliceFrom(4), "hdlr")
-	f.readBytes(8)
-	return string(f.readBytes(4)) == "pict"
+	f.Bytes(8)
+	return string(f.Bytes(4)) == "pict"
 }
 
 // parseHEIFItems decides which bytes of a HEIC or AVIF file (ISO 23008-12) survive redaction. It
@@ -29,8 +33,7 @@ func (s *analyzer) parseHEIFItems(file, meta byteSpan) bool {
 			s.replaceWithFreeBox(b)
 		}
 	}
-	f := s.readBoxFields(meta, "pitm")
-	primaryID := f.readInt(2 + 2*int(min(f.readInt(4)>>24, 1)))
+	primaryID := s.readBoxFields(meta, "pitm").PrimaryItemID()
 	kinds, hasPrimary := s.itemTypes(meta), false
 	extents, ok := s.itemExtents(file, meta)
 	previews := s.dropThumbnailItems(meta)
@@ -49,19 +52,19 @@ func (s *analyzer) parseHEIFItems(file, meta byteSpan) bool {
 func (s *analyzer) dropThumbnailItems(meta byteSpan) map[int64]bool {
 	const unknown = "skip"
 	refs, _ := s.findBox(meta, "iref")
-	width := 2 + 2*int(min((&fieldReader{remaining: s.peek(refs, 1)}).readInt(1), 1))
+	width := isobmff.FieldWidth(2, s.peekFields(refs, 1).Int(1) > 0)
 	list, _ := s.listBoxes(refs.sliceFrom(4))
 	previews := map[int64]bool{}
 	for _, name := range []string{"thmb", "dimg"} {
 		for _, b := range list {
-			f := fieldReader{remaining: s.readAll(b.body)}
-			switch from := f.readInt(width); {
+			f := isobmff.NewFields(s.readAll(b.body), isobmff.Reject)
+			switch from := f.Int64(width); {
 			case b.boxType == name && name == "thmb":
 				previews[from] = true
 				s.addPatch(b.extent.start+4, []byte(unknown))
 			case b.boxType == name && previews[from]:
-				for n := f.readInt(2); n > 0 && !f.truncated; n-- {
-					previews[f.readInt(width)] = true
+				for n := f.Int64(2); n > 0 && !f.Truncated; n-- {
+					previews[f.Int64(width)] = true
 				}
 			}
 		}
@@ -92,8 +95,8 @@ func (s *analyzer) parseItem(kind string, parts []byteSpan) bool {
 		s.redactXMP(parts[0])
 		return true
 	case kind == "Exif":
-		f := fieldReader{remaining: s.peek(parts[0], 4)}
-		before := 4 + f.readInt(4)
+		f := s.peekFields(parts[0], 4)
+		before := 4 + f.Int64(4)
 		s.keepSpan(byteSpan{parts[0].start, parts[0].sliceFrom(min(before, 10)).start})
 		return s.parseExif(parts[0].sliceFrom(before))
 	}
@@ -110,23 +113,17 @@ func (s *analyzer) itemTypes(meta byteSpan) map[int64]string {
 // forEachItem calls fn for each item with its ID, the file offset of its type field, and its type.
 func (s *analyzer) forEachItem(meta byteSpan, fn func(id, typeAt int64, kind string)) {
 	info, _ := s.findBox(meta, "iinf")
-	version := fieldReader{remaining: s.peek(info, 1)}
-	list, _ := s.listBoxes(info.sliceFrom(6 + 2*min(version.readInt(1), 1)))
+	list, _ := s.listBoxes(info.sliceFrom(s.peekFields(info, 1).ItemInfoOffset()))
 	for _, b := range list {
-		f := fieldReader{remaining: s.peek(b.body, 256)}
-		version := f.readInt(4) >> 24
-		if b.boxType != "infe" || version < 2 || version > 3 {
+		f := s.peekFields(b.body, 256)
+		version, id, kind := f.ItemInfo()
+		if b.boxType != "infe" || version < 2 || version > 3 || f.Truncated {
 			continue
 		}
-		id := f.readInt(int(2*version - 2))
-		f.readBytes(2)
-		kind := string(f.readBytes(4))
-		if kind == "mime" && strings.Contains(string(f.remaining), "application/rdf+xml") {
+		if kind == "mime" && strings.Contains(string(f.Data), "application/rdf+xml") {
 			kind = "xmp"
 		}
-		if !f.truncated {
-			fn(id, b.body.start+2*version+4, kind)
-		}
+		fn(id, b.body.start+int64(2*version+4), kind)
 	}
 }
 
@@ -134,25 +131,19 @@ func (s *analyzer) forEachItem(meta byteSpan, fn func(id, typeAt int64, kind str
 func (s *analyzer) itemExtents(file, meta byteSpan) (map[int64][]byteSpan, bool) {
 	inline, _ := s.findBox(meta, "idat")
 	f := s.readBoxFields(meta, "iloc")
-	version, widths := f.readInt(4)>>24, int(f.readInt(2))
-	id, index := 2+2*int(min(version/2, 1)), widths&15*int(min(version, 1))
-	extents := map[int64][]byteSpan{}
-	for n := f.readInt(id); n > 0 && !f.truncated; n-- {
-		item, method := f.readInt(id), f.readInt(2*int(min(version, 1)))&15
-		external, base := f.readInt(2) != 0, f.readInt(widths>>4&15)
-		within := file
-		if method == 1 {
+	table, extents := f.LocationTable(), map[int64][]byteSpan{}
+	for n := table.ItemCount; n > 0 && !f.Truncated; n-- {
+		item, within := table.NextItem(), file
+		if item.Method == 1 {
 			within = inline
 		}
-		for k := f.readInt(2); k > 0 && s.spendBudget(64); k-- {
-			f.readBytes(index)
-			offset, size := base+f.readInt(widths>>12), f.readInt(widths>>8&15)
-			p, fits := within.subspan(offset, size)
-			if !fits || size == 0 || method > 1 || external {
+		for k := item.ExtentCount; k > 0 && s.spendBudget(64); k-- {
+			p, fits := within.subspan(table.NextExtent())
+			if !fits || p.size() == 0 || item.Method > 1 || item.External {
 				return nil, false
 			}
-			extents[item] = append(extents[item], p)
+			extents[item.ID] = append(extents[item.ID], p)
 		}
 	}
-	return extents, !f.truncated
+	return extents, !f.Truncated
 }

@@ -1,6 +1,10 @@
 package redact
 
-import "slices"
+import (
+	"slices"
+
+	"redhen/appliance/media/isobmff"
+)
 
 // isoBox is a box of the ISO base media file format (ISO-BMFF, ISO 14496-12). Videos, HEIC files
 // and AVIF files consist of such boxes.
@@ -16,20 +20,11 @@ const maxSiblingBoxes = 1 << 17
 // listBoxes returns the boxes in p, up to the first invalid one. The result complete reports that
 // no unparsed boxes remain.
 func (s *analyzer) listBoxes(p byteSpan) (list []isoBox, complete bool) {
-	for p.size() >= 8 && len(list) < maxSiblingBoxes {
-		f := fieldReader{remaining: s.peek(p, 16)}
-		size, name, head := f.readInt(4), string(f.readBytes(4)), int64(8)
-		switch size {
-		case 0:
-			size = p.size()
-		case 1:
-			size, head = f.readInt(8), 16
-		}
-		b, fits := p.subspan(0, size)
-		if f.truncated || !fits || size < head {
-			return list, false
-		}
-		list, p.start = append(list, isoBox{name, b, b.sliceFrom(head)}), b.end
+	r := isobmff.Reader{MaxBoxes: maxSiblingBoxes, Overflow: isobmff.Reject, Read: func(at, _ int64) []byte {
+		return s.peek(byteSpan{at, p.end}, 16)
+	}}
+	for b := range r.Boxes(p.start, p.end) {
+		list, p.start = append(list, isoBox{b.Type, byteSpan{b.Start, b.End}, byteSpan{b.Body, b.End}}), b.End
 	}
 	return list, p.size() < 8
 }
@@ -49,9 +44,15 @@ func (s *analyzer) findBox(p byteSpan, path ...string) (byteSpan, bool) {
 
 // readBoxFields returns a reader for the body of the box at the given path. If there is no such
 // box, every read from the reader is truncated.
-func (s *analyzer) readBoxFields(p byteSpan, path ...string) *fieldReader {
+func (s *analyzer) readBoxFields(p byteSpan, path ...string) *isobmff.Fields {
 	body, _ := s.findBox(p, path...)
-	return &fieldReader{remaining: s.readAll(body)}
+	return isobmff.NewFields(s.readAll(body), isobmff.Reject)
+}
+
+// peekFields returns a reader for up to n bytes from the start of p. It is valid until the next
+// read from the file.
+func (s *analyzer) peekFields(p byteSpan, n int64) *isobmff.Fields {
+	return isobmff.NewFields(s.peek(p, n), isobmff.Reject)
 }
 
 // keepBoxHeader marks the size and type fields of an ISO-BMFF box to be copied unchanged into the
@@ -125,8 +126,8 @@ func (s *analyzer) parseMovie(file, moov byteSpan, fragmented bool) bool {
 		handler := ""
 		if b.boxType == "trak" {
 			f := s.readBoxFields(b.body, "mdia", "hdlr")
-			f.readBytes(8)
-			handler = string(f.readBytes(4))
+			f.Bytes(8)
+			handler = string(f.Bytes(4))
 		}
 		switch {
 		case inList(b.boxType, "mvhd,mvex"):
@@ -167,13 +168,13 @@ func (s *analyzer) pcmFrameSize(codec isoBox, isVideo bool) int64 {
 	if isVideo || !inList(codec.boxType, "sowt,twos,raw ,in24,in32,fl32,fl64,ulaw,alaw") {
 		return 0
 	}
-	f := fieldReader{remaining: s.peek(codec.body, 44)}
-	f.readBytes(8)
-	version := f.readInt(2)
-	f.readBytes(6)
-	channels, bits := f.readInt(2), f.readInt(2)
-	if f.readBytes(16); version == 1 {
-		return f.readInt(4)
+	f := s.peekFields(codec.body, 44)
+	f.Bytes(8)
+	version := f.Int64(2)
+	f.Bytes(6)
+	channels, bits := f.Int64(2), f.Int64(2)
+	if f.Bytes(16); version == 1 {
+		return f.Int64(4)
 	}
 	if inList(codec.boxType, "ulaw,alaw") {
 		return channels
@@ -186,30 +187,30 @@ func (s *analyzer) pcmFrameSize(codec isoBox, isVideo bool) int64 {
 // size in bytes to use if that table gives the size as 1.
 func (s *analyzer) keepSamples(file, tables byteSpan, frame int64) bool {
 	sizes, runs, chunks, width := s.readBoxFields(tables, "stsz"), s.readBoxFields(tables, "stsc"), s.readBoxFields(tables, "stco"), 4
-	if len(chunks.remaining) == 0 {
+	if len(chunks.Data) == 0 {
 		chunks, width = s.readBoxFields(tables, "co64"), 8
 	}
-	sizes.readBytes(4)
-	sampleSize := sizes.readInt(4)
-	if sizes.readBytes(4); sampleSize == 1 {
+	sizes.Bytes(4)
+	sampleSize := sizes.Int64(4)
+	if sizes.Bytes(4); sampleSize == 1 {
 		sampleSize = frame
 	}
-	runs.readBytes(8)
-	chunks.readBytes(4)
+	runs.Bytes(8)
+	chunks.Bytes(4)
 	var inChunk int64
-	for i, n := int64(1), chunks.readInt(4); i <= n && s.spendBudget(1); i++ {
-		for len(runs.remaining) >= 12 && int64(bigEndian.Uint32(runs.remaining)) <= i {
-			inChunk = int64(bigEndian.Uint32(runs.readBytes(12)[4:]))
+	for i, n := int64(1), chunks.Int64(4); i <= n && s.spendBudget(1); i++ {
+		for len(runs.Data) >= 12 && int64(bigEndian.Uint32(runs.Data)) <= i {
+			inChunk = int64(bigEndian.Uint32(runs.Bytes(12)[4:]))
 		}
 		size := inChunk * sampleSize
-		for k := int64(0); sampleSize == 0 && k < inChunk && !sizes.truncated; k++ {
-			size += sizes.readInt(4)
+		for k := int64(0); sampleSize == 0 && k < inChunk && !sizes.Truncated; k++ {
+			size += sizes.Int64(4)
 		}
-		p, fits := file.subspan(chunks.readInt(width), size)
-		if !fits || sizes.truncated || chunks.truncated {
+		p, fits := file.subspan(chunks.Int64(width), size)
+		if !fits || sizes.Truncated || chunks.Truncated {
 			return false
 		}
 		s.keepSpan(p)
 	}
-	return !sizes.truncated && !chunks.truncated
+	return !sizes.Truncated && !chunks.Truncated
 }
