@@ -110,8 +110,8 @@ func encodeJPEG(t testing.TB, img image.Image) []byte {
 	return b.Bytes()
 }
 
-// The tags that give the offset and length of an Exif thumbnail.
-const tagThumbnailOffset, tagThumbnailLength = 0x0201, 0x0202
+// The Exif tags that give the orientation, and the offset and length of the thumbnail.
+const tagOrientation, tagThumbnailOffset, tagThumbnailLength = 0x0112, 0x0201, 0x0202
 
 // withExif inserts an Exif segment with an orientation and a thumbnail into a JPEG.
 func withExif(jpegData []byte, order binary.ByteOrder, orientation uint16, thumb []byte) []byte {

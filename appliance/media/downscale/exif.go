@@ -3,30 +3,30 @@ package downscale
 import (
 	"bytes"
 	"encoding/binary"
+
+	"redhen/appliance/media/tiff"
 )
 
-// Constants for reading Exif 2.32 data, which uses the TIFF 6.0 format.
-const (
-	tagOrientation = 0x0112
-
-	maxIFDEntries = 512
-)
+// maxIFDEntries is the length above which an Exif directory (IFD) is ignored.
+const maxIFDEntries = 512
 
 // exifOrientation returns the Exif orientation, from 1 to 8. It returns 1 (upright) if the value is
 // missing or invalid.
-func exifOrientation(tiff []byte) (orientation int) {
-	if len(tiff) < 8 {
+func exifOrientation(exif []byte) (orientation int) {
+	if len(exif) < tiff.HeaderSize {
 		return 1
 	}
-	var order binary.ByteOrder = binary.BigEndian
-	if bytes.HasPrefix(tiff, []byte("II")) {
-		order = binary.LittleEndian
+	r := tiff.Reader{Read: tiff.ReadFromBytes(exif), Order: binary.BigEndian, MaxEntries: maxIFDEntries}
+	if bytes.HasPrefix(exif, []byte("II")) {
+		r.Order = binary.LittleEndian
 	}
-	main, _ := readIFD(tiff, order, order.Uint32(tiff[4:]))
-	if orientation = int(main[tagOrientation] >> 16); order == binary.LittleEndian {
-		orientation = int(main[tagOrientation] & 0xffff)
+	main := r.ReadIFD(r.FirstOffset(exif))
+	for _, e := range main.Entries {
+		if e.Tag == tiff.TagOrientation {
+			orientation = int(e.Short())
+		}
 	}
-	if orientation < 1 || orientation > 8 {
+	if main.TooLong || orientation < 1 || orientation > 8 {
 		return 1
 	}
 	return orientation
@@ -49,27 +49,4 @@ func extractJPEGExif(b []byte) []byte {
 		b = b[n:]
 	}
 	return nil
-}
-
-// readIFD reads the TIFF image file directory (IFD) at the given offset. It returns the raw
-// four-byte value field of each entry by tag, which is meaningful for numeric values, and the
-// offset of the next IFD.
-func readIFD(tiff []byte, order binary.ByteOrder, offset uint32) (values map[uint16]uint32, next uint32) {
-	if offset == 0 || uint64(offset)+2 > uint64(len(tiff)) {
-		return nil, 0
-	}
-	n := int(order.Uint16(tiff[offset:]))
-	rest := tiff[offset+2:]
-	if n > maxIFDEntries || len(rest) < 12*n {
-		return nil, 0
-	}
-	values = map[uint16]uint32{}
-	for i := range n {
-		entry := rest[12*i:]
-		values[order.Uint16(entry)] = order.Uint32(entry[8:])
-	}
-	if rest = rest[12*n:]; len(rest) >= 4 {
-		next = order.Uint32(rest)
-	}
-	return values, next
 }

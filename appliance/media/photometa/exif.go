@@ -1,79 +1,49 @@
 package photometa
 
 import (
-	"encoding/binary"
 	"strings"
 	"time"
+
+	"redhen/appliance/media/tiff"
 )
 
-// Tags defined by TIFF 6.0 and Exif 2.32.
-const (
-	tagWidth             = 0x0100
-	tagHeight            = 0x0101
-	tagOrientation       = 0x0112
-	tagDateTimeModified  = 0x0132
-	tagSubIFDs           = 0x014a // a camera raw file stores its full-size image in a nested directory (sub-IFD)
-	tagThumbnailOffset   = 0x0201
-	tagThumbnailLength   = 0x0202
-	tagExifIFD           = 0x8769
-	tagDateTimeOriginal  = 0x9003
-	tagDateTimeDigitized = 0x9004
+const maxTagsPerIFD = 1024
 
-	tiffTypeShort = 3
-	maxTagsPerIFD = 1024
-)
-
-// tiffIFD is a TIFF image file directory (IFD), which is a list of tags.
+// tiffIFD is a TIFF image file directory (IFD), with the reader of the structure that contains it.
 type tiffIFD struct {
-	tiffData      fileSection
-	byteOrder     binary.ByteOrder
-	entries       []byte // 12 bytes per entry
-	nextIFDOffset int64
+	tiff.IFD
+	r tiff.Reader
 }
 
 // firstIFD returns the first image file directory (IFD) of a TIFF structure. The IFD is empty if p
 // is too short to hold one.
 func firstIFD(p fileSection) tiffIFD {
-	head := p.readBytes(0, 8)
+	head := p.readBytes(0, tiff.HeaderSize)
 	if head == nil {
 		return tiffIFD{}
 	}
-	d := tiffIFD{tiffData: p, byteOrder: bigEndian}
+	d := tiffIFD{r: tiff.Reader{Read: p.readBytes, Order: bigEndian, MaxEntries: maxTagsPerIFD}}
 	if head[0] == 'I' {
-		d.byteOrder = littleEndian
+		d.r.Order = littleEndian
 	}
-	return d.ifdAt(int64(d.byteOrder.Uint32(head[4:])))
+	return d.ifdAt(d.r.FirstOffset(head))
 }
 
 // ifdAt returns the image file directory (IFD) at the given offset in the same TIFF structure as d.
 func (d tiffIFD) ifdAt(at int64) tiffIFD {
-	o := tiffIFD{tiffData: d.tiffData, byteOrder: d.byteOrder}
-	if at < 8 {
-		return o
+	if at < tiff.HeaderSize {
+		return tiffIFD{r: d.r}
 	}
-	count := d.tiffData.readBytes(at, 2)
-	if count == nil {
-		return o
-	}
-	n := 12 * min(int64(d.byteOrder.Uint16(count)), maxTagsPerIFD)
-	o.entries = d.tiffData.readBytes(at+2, n)
-	if next := d.tiffData.readBytes(at+2+n, 4); next != nil {
-		o.nextIFDOffset = int64(d.byteOrder.Uint32(next))
-	}
-	return o
+	return tiffIFD{d.r.ReadIFD(at), d.r}
 }
 
 // lookupTag returns the value of a tag, or the offset of its values, and the number of values. Both
 // results are zero if the tag is absent.
 func (d tiffIFD) lookupTag(tag uint16) (value, count int64) {
-	for e := d.entries; len(e) >= 12; e = e[12:] {
-		if d.byteOrder.Uint16(e) != tag {
-			continue
+	for _, e := range d.Entries {
+		if e.Tag == tag {
+			return e.Int(), e.Count()
 		}
-		if count = int64(d.byteOrder.Uint32(e[4:])); d.byteOrder.Uint16(e[2:]) == tiffTypeShort {
-			return int64(d.byteOrder.Uint16(e[8:])), count
-		}
-		return int64(d.byteOrder.Uint32(e[8:])), count
 	}
 	return 0, 0
 }
@@ -88,7 +58,7 @@ func (d tiffIFD) dateTag(tag uint16) time.Time {
 	if n < 19 {
 		return time.Time{}
 	}
-	return parseDateTime(string(d.tiffData.readBytes(at, 19)))
+	return parseDateTime(string(d.r.Read(at, 19)))
 }
 
 // parseDateTime parses a date and time of 19 characters and ignores the separators between the
@@ -111,17 +81,17 @@ func (f *Metadata) parseExif(p fileSection) tiffIFD {
 		p = p.sliceFrom(6)
 	}
 	main := firstIFD(p)
-	exifIFD := main.ifdAt(main.intTag(tagExifIFD))
-	for _, t := range []time.Time{main.dateTag(tagDateTimeModified), exifIFD.dateTag(tagDateTimeDigitized), main.dateTag(tagDateTimeOriginal), exifIFD.dateTag(tagDateTimeOriginal)} {
+	exifIFD := main.ifdAt(main.intTag(tiff.TagExifIFD))
+	for _, t := range []time.Time{main.dateTag(tiff.TagDateTimeModified), exifIFD.dateTag(tiff.TagDateTimeDigitized), main.dateTag(tiff.TagDateTimeOriginal), exifIFD.dateTag(tiff.TagDateTimeOriginal)} {
 		if !t.IsZero() {
 			f.TakenAt = t
 		}
 	}
-	if orientation := main.intTag(tagOrientation); 1 <= orientation && orientation <= 8 {
+	if orientation := main.intTag(tiff.TagOrientation); 1 <= orientation && orientation <= 8 {
 		f.Orientation = int(orientation)
 	}
-	second := main.ifdAt(main.nextIFDOffset)
-	if thumbnail := p.subsection(second.intTag(tagThumbnailOffset), second.intTag(tagThumbnailLength)); thumbnail.size > 0 {
+	second := main.ifdAt(main.Next)
+	if thumbnail := p.subsection(second.intTag(tiff.TagThumbnailOffset), second.intTag(tiff.TagThumbnailLength)); thumbnail.size > 0 {
 		f.ThumbnailRange = ByteRange{thumbnail.offset, thumbnail.size}
 	}
 	return main
@@ -131,15 +101,15 @@ func (f *Metadata) parseExif(p fileSection) tiffIFD {
 func (f *Metadata) parseTIFF(p fileSection) {
 	main := f.parseExif(p)
 	all := []tiffIFD{main}
-	if at, n := main.lookupTag(tagSubIFDs); n == 1 {
+	if at, n := main.lookupTag(tiff.TagSubIFDs); n == 1 {
 		all = append(all, main.ifdAt(at))
 	} else if n > 1 {
-		for list := p.readBytes(at, 4*min(n, 8)); len(list) > 0; list = list[4:] {
-			all = append(all, main.ifdAt(int64(main.byteOrder.Uint32(list))))
+		for _, offset := range main.r.ReadInts(at, 4*min(n, 8), 4) {
+			all = append(all, main.ifdAt(offset))
 		}
 	}
 	for _, d := range all {
-		if w, h := d.intTag(tagWidth), d.intTag(tagHeight); w > int64(f.Width) && max(w, h) <= maxDimension {
+		if w, h := d.intTag(tiff.TagWidth), d.intTag(tiff.TagHeight); w > int64(f.Width) && max(w, h) <= maxDimension {
 			f.Width, f.Height = int(w), int(h)
 		}
 	}

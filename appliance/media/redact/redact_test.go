@@ -23,6 +23,7 @@ import (
 
 	"redhen/appliance/media/heif/heiftest"
 	"redhen/appliance/media/photometa"
+	"redhen/appliance/media/tiff"
 )
 
 func readTestdata(t testing.TB, name string) []byte {
@@ -59,8 +60,8 @@ func loadSamples(t testing.TB) map[string][]byte {
 func buildDNG(pixels []byte) []byte {
 	b := []byte("MM\x00*\x00\x00\x00\x10SECRET\x00\x00")
 	for _, entries := range [][][4]int{
-		{{tagSubIFDs, 4, 1, 58}, {tagDNGVersion, 1, 4, 0x01040000}, {50735, 2, 7, 8}},
-		{{tagCompression, 4, 1, 7}, {tagTileOffsets, 4, 1, 100}, {tagTileByteCounts, 4, 1, len(pixels)}},
+		{{tiff.TagSubIFDs, 4, 1, 58}, {tiff.TagDNGVersion, 1, 4, 0x01040000}, {50735, 2, 7, 8}},
+		{{tiff.TagCompression, 4, 1, 7}, {tiff.TagTileOffsets, 4, 1, 100}, {tiff.TagTileByteCounts, 4, 1, len(pixels)}},
 	} {
 		b = bigEndian.AppendUint16(b, 3)
 		for _, e := range entries {
