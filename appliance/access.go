@@ -78,7 +78,7 @@ func (a *Appliance) keeperAuthCheck(required keeperAccessLevel) func(http.Respon
 			http.Error(w, i18n.ForRequest(r).Translate("update.keeper"), http.StatusForbidden)
 			return false
 		}
-		// mutant: an app password administers the box
+		// mutant: let an app password administer the box
 		if required == keeperWriteAccess && usesAppPassword(r) {
 			http.Error(w, i18n.ForRequest(r).Translate("update.app-password"), http.StatusForbidden)
 			return false

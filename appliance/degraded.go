@@ -81,7 +81,7 @@ func (a *Appliance) gateWhenDegraded(open http.Handler, whenDegraded func(degrad
 			a.waitForCircleState(ctx)
 			cancel()
 		}
-		// mutant: leave the doors of a stuck box open
+		// mutant: serve requests normally in degraded mode
 		if why := a.DegradedReason(); !why.IsZero() {
 			whenDegraded(why).ServeHTTP(w, r)
 			return
@@ -103,7 +103,7 @@ func (a *Appliance) gateNetworkHandler(open http.Handler) http.Handler {
 	explain := a.degradedPages()
 	return a.gateWhenDegraded(open, func(why degraded.Reason) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			// mutant: take writes without a key
+			// mutant: accept writes while the box key is missing
 			switch {
 			case r.URL.Path == "/healthz":
 				a.handleHealthz(w, r)

@@ -189,7 +189,7 @@ func (bs *branchMerger) restartLostSpace(ctx context.Context, b *branch) (done b
 	}
 	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()
-	// mutant: leave a lost space with a branch lost
+	// mutant: do not restore a lost space from a branch
 	err = bs.planner.ResetLostSpace(ctx, b.shard)
 	return false, err
 }

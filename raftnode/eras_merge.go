@@ -60,6 +60,6 @@ func (g *raftGroup) isMemberPresent(box ident.BoxID) bool {
 		minLiveID = v.ReplicaIDFloor(g.shard, box)
 		return nil
 	})
-	// mutant: a twin waits for the voters of before
+	// mutant: wait for former voters after a circle merge
 	return g.membership.ReplicaOnBox(box) >= minLiveID
 }

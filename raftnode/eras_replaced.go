@@ -26,7 +26,7 @@ func (e *eraManager) findReplacedVoters(g *raftGroup) {
 		e.core.spawn(func(ctx context.Context) {
 			replaced := e.boxHoldsReplica(ctx, box, g.shard, successor)
 			e.core.loopQueue.put(func() {
-				// mutant: wait for a voter that was replaced
+				// mutant: wait for a voter whose replica was replaced
 				if g.replacedVoters[id] = replaced; !replaced {
 					delete(g.replacedVoters, id) // without an entry, findReplacedVoters asks the box again at the next heartbeat
 				}

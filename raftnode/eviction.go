@@ -69,7 +69,7 @@ func (ns *evictionManager) advanceNotices(ctx context.Context, progress map[iden
 		case len(n.CoveredReplicas) > 0 && !n.IsExpired():
 			r.elapsed += evictionNoticeTickInterval
 		}
-		// mutant: a notice by the clock on the wall
+		// mutant: measure the eviction notice period by the wall clock
 		hours := min(int64(max(r.elapsed, 0)/ns.cfg.EvictionNoticeHourLength), circlestate.NoticePeriodHours)
 		if hours > 0 || !n.IsRecorded(recorded[who]) {
 			r.elapsed = min(r.elapsed, r.elapsed%ns.cfg.EvictionNoticeHourLength) // deduct the hours even if the proposal fails, since it may commit without a reply

@@ -144,7 +144,7 @@ func (rs *gcRoots) checkGCAllowed(ctx context.Context) error {
 		return errNoReplica
 	}
 	for shard, rep := range reps {
-		// mutant: garbage goes while chunks are missing
+		// mutant: collect garbage while chunks are missing
 		if why := rep.gcBlockReason(); why != "" {
 			return fmt.Errorf("%w: shard %s %s", errRootsUnknown, shard, why)
 		}

@@ -44,7 +44,7 @@ func (rs *gcRoots) unconfirmedChunks(ctx context.Context, unneeded []chunk.Hash)
 			rs.clearedReplicas[shard] = replicaID
 		}
 		for h, storing := range houses {
-			// mutant: a copy that was given up goes unconfirmed
+			// mutant: delete a former copy before two houses confirm theirs
 			if len(storing) < minConfirmingHouses {
 				stay[h] = true
 				rs.surveyIncomplete.Store(rs.surveyIncomplete.Load() || len(rs.circle.holders(shard)) >= minConfirmingHouses) // a retry may succeed, because the boxes with a replica may still fetch the chunk

@@ -35,11 +35,11 @@ func (rs *gcRoots) survey(ctx context.Context, visit func(chunk.Hash)) (silent c
 	if err := rs.visitInFlightChunks(ctx, visit); err != nil {
 		return 0, err
 	}
-	// mutant: clear without asking the others
+	// mutant: run immediate GC without asking peers for their uploads
 	silent = rs.visitRemoteInFlightChunks(ctx, visit)
 	rs.surveyIncomplete.Store(silent != 0 && rs.circle.Level() >= 2)
 	reps := rs.replicas.all()
-	// mutant: clear without a barrier
+	// mutant: run immediate GC without a read barrier
 	if err := rs.waitUntilUpToDate(ctx, reps); err != nil {
 		return 0, err
 	}

@@ -199,7 +199,7 @@ func (g *raftGroup) step(from ident.BoxID, m *pb.Message) {
 	if g.isSuspended() {
 		return
 	}
-	// mutant: fence off
+	// mutant: accept Raft messages addressed to another replica ID
 	if m.GetTo() != uint64(g.id) {
 		g.handleOtherReplicaID(ident.ReplicaID(m.GetTo()))
 		return

@@ -25,7 +25,7 @@ import (
 // log or state, and reports whether the message may be passed to Raft.
 func (g *raftGroup) isConsistent(from ident.BoxID, m *pb.Message) bool {
 	st := g.rawNode.BasicStatus()
-	// mutant: believe whoever has committed more
+	// mutant: skip the divergence check on Raft messages
 	if m.GetTerm() < st.GetTerm() || g.snapshotPhase == snapshotInstalling {
 		return true // Raft ignores an old term, and a snapshot being installed was already checked
 	}
@@ -145,7 +145,7 @@ var errDiverged = errors.New("the states have parted")
 // checkContainedIn returns [errDiverged] unless the state in the file at path contains everything
 // that the local state has.
 func (r *replica) checkContainedIn(path string) error {
-	// mutant: take a snapshot unseen
+	// mutant: install a snapshot without checking for divergence
 	if r.AppliedIndex() <= 1 {
 		return nil
 	}
@@ -191,7 +191,7 @@ func (g *raftGroup) compareChecksum(id ident.ReplicaID, reported stateChecksum) 
 // exchange state checksums only from format level 2 on, so the result is always true in a circle at
 // a lower level.
 func (g *raftGroup) isStateVerified(id ident.ReplicaID) bool {
-	// mutant: complete without comparing
+	// mutant: treat a replica as verified without comparing checksums
 	return id == g.id || g.stateComparisons[id].equal || !g.core.watermarks.IsEnabled()
 }
 
@@ -245,7 +245,7 @@ func (g *raftGroup) reproposeDroppedWrites(m *pb.Message) {
 		}
 		return nil
 	})
-	// mutant: drop what raft takes back
+	// mutant: do not propose writes again after log truncation
 	if len(ws) > 0 {
 		g.core.spawn(func(context.Context) { g.core.hooks.onWritesDropped(g.shard, ws) })
 	}

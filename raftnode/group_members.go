@@ -27,7 +27,7 @@ func (l *raftLoop) reconcileMemberships() {
 		if len(p.Replicas) > 0 {
 			g.reconcileMembership(p.Replicas)
 		}
-		// mutant: a number at two boxes stays so
+		// mutant: ignore a replica ID that two boxes use
 		if m := *g.localReplica.Membership(); p.ReplicaIDOnBox(l.core.cfg.Box) == g.id && slices.ContainsFunc(p.Replicas, m.HasReplicaIDConflict) {
 			l.core.hooks.onReplicaIDClash(shard, p, m)
 		}
@@ -172,7 +172,7 @@ func (g *raftGroup) isPromotable(id ident.ReplicaID) bool {
 	if !ok || !g.loop.heartbeats.isOnline(box) || pr.State != tracker.StateReplicate || pr.Match < g.indexAtLastHeartbeat {
 		return false
 	}
-	// mutant: promote with missing chunks
+	// mutant: promote a learner that lacks chunks
 	if w := g.chunkProgress[id]; g.shard != ident.CircleShard && (w.chunksCompleteToIndex == 0 || w.chunksCompleteToIndex+maxLearnerLagEntries < g.indexAtLastHeartbeat) {
 		return false
 	}

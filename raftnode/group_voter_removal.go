@@ -53,7 +53,7 @@ func (g *raftGroup) canShrinkTo(target []ident.ReplicaID) bool {
 	if !confstate.IsMajorityOf(target, g.onlineReplicas(target)) {
 		return false
 	}
-	// mutant: let a voter go whose chunks nobody has
+	// mutant: remove a voter before its chunks are replicated
 	if g.shard == ident.CircleShard {
 		return true
 	}

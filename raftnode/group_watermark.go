@@ -42,7 +42,7 @@ func (g *raftGroup) admitElectionMessage(from ident.BoxID, m *pb.Message) bool {
 	}
 	watermarkPos, behind := g.localReplica.unreachedWatermark()
 	isRequest := m.GetType() == pb.MsgPreVote || m.GetType() == pb.MsgVote
-	// mutant: vote below the count
+	// mutant: vote for a candidate below the commit watermark
 	return !behind || isRequest && entry.Position{Term: m.GetLogTerm(), Index: m.GetIndex()}.IsAtLeast(watermarkPos) || !isRequest && m.GetReject()
 }
 

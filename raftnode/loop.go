@@ -141,7 +141,7 @@ func (l *raftLoop) receive(from ident.BoxID, b []byte) {
 }
 
 func (l *raftLoop) handleFrame(from ident.BoxID, f frame) {
-	// mutant: listen to a stolen box
+	// mutant: accept Raft frames from a stolen box
 	if l.departed[from].stolen {
 		return
 	}

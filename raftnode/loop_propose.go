@@ -63,7 +63,7 @@ func (g *raftGroup) stampWrite(body []byte) ([]byte, error) {
 		w.DedupFloor = 0
 	}
 	w.LeaderTime = g.localReplica.catalogClock().CatalogTime
-	// mutant: the catalog's time by the wall
+	// mutant: take the catalog time from the wall clock
 	return catalog.EncodeWrite(w.ForLevel(max(w.FormatLevel, g.localReplica.level())))
 }
 

@@ -111,7 +111,7 @@ func (u *maintenanceRunner) chunkUsage(ctx context.Context) (chunks int, bytes i
 // having a copy of such a chunk until something reads it.
 func (u *maintenanceRunner) verifyRecentChunks(ctx context.Context) error {
 	bad := 0
-	// mutant: trust what a disk confirmed
+	// mutant: do not verify recently written chunks after a restart
 	for _, h := range u.cfg.Chunks.RecentlyWritten(ctx, recentChunkWindow) {
 		if _, err := u.cfg.Chunks.Verify(h); errors.Is(err, chunk.ErrDamaged) {
 			bad++ // runChunkRepair repairs it

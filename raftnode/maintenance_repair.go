@@ -173,7 +173,7 @@ func (u *maintenanceRunner) verifyStates(ctx context.Context) (read, bad int) {
 // corrupt copies that were quarantined earlier, which are then not needed for recovery.
 func (r *replica) verifyState(ctx context.Context) error {
 	err := r.State.Check(ctx)
-	// mutant: never check the second copy
+	// mutant: never verify the state backup
 	if err == nil {
 		err = r.verifyBackup(ctx)
 	}

@@ -14,7 +14,7 @@ func (pl *placementPlanner) addCapacities(v circlestate.View, boxes []placement.
 	for i := range boxes {
 		b, set, reported := &boxes[i], v.BoxSettings(boxes[i].ID), capacities[boxes[i].ID]
 		b.DiskCapacity, b.KeeperReservedBytes, b.AccountQuotas, b.AccountsAtQuota, b.OthersQuota = reported.DiskCapacity, reported.KeeperReservedBytes, set.AccountQuotas, reported.AccountsAtQuota, 0
-		// mutant: the plan goes by a figure from before
+		// mutant: plan placement with an unconfirmed quota
 		if set.IsQuotaConfirmed || reported.EnforcedQuota == set.CircleQuota {
 			b.OthersQuota = set.CircleQuota
 		}
@@ -22,7 +22,7 @@ func (pl *placementPlanner) addCapacities(v circlestate.View, boxes []placement.
 			b.OthersQuota = max(1, b.OthersQuota-reported.UnreferencedBytes)
 		}
 	}
-	// mutant: the plan hears no sizes
+	// mutant: plan placement without the sizes of spaces
 	pl.addSpaceSizes(spaces)
 }
 

@@ -59,7 +59,7 @@ func (pl *placementPlanner) commitPendingSplit(ctx context.Context) (pending boo
 	stays := func(b ident.BoxID) bool {
 		return !isShutOutBy(splits[0], b) && pl.peers.IsMember(b) && pl.peers.IsOnline(b)
 	}
-	// mutant: part before the votes have moved
+	// mutant: split the circle before the remaining boxes have a quorum
 	if m := rep.Membership(); !m.IsMajority(m.FilterReplicasByBox(stays)) {
 		return true, nil
 	}

@@ -88,7 +88,7 @@ func (rs *quotaEnforcer) withActivitySignal(done func(bool)) func(bool) {
 
 // storeChunk stores a chunk that came from another box.
 func (rs *quotaEnforcer) storeChunk(space ident.ShardID, h chunk.Hash, b []byte) error {
-	// mutant: what other boxes send passes the keeper's word
+	// mutant: store chunks from other boxes without a quota check
 	return rs.chunkWriter(space).PutWithHash(h, b)
 }
 

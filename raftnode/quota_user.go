@@ -202,7 +202,7 @@ func (u *upload) reserveQuota(size int64) error {
 		return nil
 	}
 	owner, a := u.space.ownerQuota()
-	// mutant: a person's room bounds no upload
+	// mutant: ignore the user quota during uploads
 	if !a.HasLimit {
 		u.reservedBytes.Store(math.MaxInt64)
 		return nil

@@ -66,7 +66,7 @@ func (v readView) toDecodedToken() decodedReadToken {
 func (v readView) uncommittedRanges(ws []catalog.Write) []writeRange {
 	var ids []catalog.WriteID
 	for _, w := range ws {
-		// mutant: a mark without the open writes
+		// mutant: omit uncommitted writes from a read token
 		if !v.state.IsWriteVisible(w.ID) && v.IsWriteVisible(w.ID) {
 			ids = append(ids, w.ID)
 		}
@@ -82,11 +82,11 @@ func (v readView) checkCovers(e decodedReadToken, has func(catalog.View, catalog
 	if e.outboxBootID != 0 && e.outboxBootID != v.rep.core.bootID {
 		return nil, ErrTokenLost
 	}
-	// mutant: Has ignores the index
+	// mutant: ignore the log position when checking a read token
 	if err := v.checkPosition(e.position); err != nil {
 		return nil, err
 	}
-	// mutant: Has ignores the open writes
+	// mutant: ignore uncommitted writes when checking a read token
 	for _, s := range e.uncommittedWrites {
 		if !v.hasRange(s, has) {
 			lacking = append(lacking, s)
@@ -166,7 +166,7 @@ func (v readView) checkPosition(p historyPosition) (err error) {
 func (v readView) checkEarlierEra(p historyPosition) error {
 	var eraFirstTerm uint64
 	for _, past := range confstate.ReadEndedEras(v.state.Reader) {
-		// mutant: a later era has all of an earlier one
+		// mutant: assume that a takeover kept all entries of earlier eras
 		if past.Era == p.era && eraFirstTerm == p.eraFirstTerm && p.Index <= past.LastIndex && p.Term <= past.LastTerm {
 			return nil
 		}
@@ -201,7 +201,7 @@ func (v readView) checkEntry(p entry.Position) error {
 // log index in this replica's history. If the replica has forgotten the write's outcome, it is
 // enough that the write is committed.
 func (v readView) checkLastWrite(w lastWriteRef) error {
-	// mutant: a mark is a term and an index
+	// mutant: skip the check of the last write in a read token
 	if w.index == 0 {
 		return nil
 	}

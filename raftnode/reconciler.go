@@ -152,7 +152,7 @@ func (sw *replicaReconciler) markPlacedIDsUsed(placements map[ident.ShardID]circ
 		return nil
 	}
 	for shard, p := range placements {
-		// mutant: vote again under forgotten numbers
+		// mutant: reuse replica IDs after losing the record of used IDs
 		if sw.replicas.get(shard) != nil {
 			continue
 		}

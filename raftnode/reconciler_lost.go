@@ -56,7 +56,7 @@ func (sw *replicaReconciler) reconcileLostSpace(shard ident.ShardID, loss *circl
 	if rep == nil {
 		return
 	}
-	// mutant: a copy that comes back is thrown away
+	// mutant: delete a returning replica of a lost space
 	refused := slices.Contains(loss.RefusingBoxes, sw.cfg.Box)
 	switch {
 	case g == nil && refused:

@@ -100,7 +100,7 @@ func (h *replicaRepairer) findResumePoint(ctx context.Context, rep *replica) (re
 		}
 	}
 	var all vouchReplies
-	// mutant: go on without asking after a lost log
+	// mutant: resume after a lost log without asking peers to vouch
 	for _, box := range h.core.peers.SortByRTT(h.core.circle.allOtherBoxes()) {
 		r, err := h.requestVouch(ctx, box, vouchRequest{Shard: rep.Shard, Replica: rep.ID, Era: rep.Membership().Era})
 		switch {

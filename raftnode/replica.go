@@ -301,7 +301,7 @@ func (r *replica) compactLogTo(to uint64) {
 	if err != nil || r.currentPhase() != phaseRunning {
 		return
 	}
-	// mutant: cut the log above the second copy
+	// mutant: compact log entries that the state backup needs
 	to = min(to, r.backupLogIndex())
 	r.mu.Lock()
 	if r.snapshot != nil {

@@ -24,7 +24,7 @@ func (s *Space) readLocal(rep *replica, q readRequest) (r readReply, err error) 
 			return fmt.Errorf("%w: %w", ErrPartitioned, errReplicaBehind)
 		}
 		applied, open := v.statePos.Index, v.pendingDigest
-		// mutant: a folder's digest without what waits here
+		// mutant: omit uncommitted writes from a folder digest
 		position = binary.BigEndian.AppendUint64(open[:], applied)
 		r, err = s.queryOrSearch(v.View, q, now)
 		return err

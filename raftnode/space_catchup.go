@@ -65,7 +65,7 @@ func (s *Space) CatchUp(ctx context.Context, forRead bool) error {
 	same := c.rep == rep && c.interruptionCount == count && !frozen
 	passed, paused := same && c.succeeded, same && time.Since(c.failedAt) < catchUpBackoff
 	c.mu.Unlock()
-	// mutant: answer before catching up
+	// mutant: serve requests before the replica has caught up
 	if passed && !(forRead && s.hasUnappliedEntries(ctx, rep)) {
 		return nil
 	}

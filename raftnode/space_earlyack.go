@@ -34,7 +34,7 @@ func (s *Space) acceptOutcome(p *outbox.PendingWrite, out catalog.Outcome) bool 
 // replaces the rejection in res with the result of the restore. It returns false while the restore
 // has no outcome yet.
 func (s *Space) restoreIfRejected(ctx context.Context, p *outbox.PendingWrite, res *entry.Result) bool {
-	// mutant: no promises at level 1
+	// mutant: drop an acknowledged write that format level 1 rejects
 	if !res.WriteOutcome.Status.IsRejected() || res.WriteOutcome.Node == catalog.Root || !isBindingAck(p) {
 		return true
 	}

@@ -263,7 +263,7 @@ func (s *Space) readRemote(ctx context.Context, q readRequest) (readReply, error
 	q, updateCount := s.readTokens.prepareRequest(s.core.now(), q)
 	q.MinIndex, q.RequesterPendingWrites = s.readRequirements(q.AllowStale)
 	seen := q.MinIndex
-	// mutant: a holder that lags passes the barrier
+	// mutant: let a lagging remote replica pass a read barrier
 	if q.needsBarrier {
 		q.MinIndex = 0 // makes the other box catch up with the leader first; see waitForRequestedIndex
 	}

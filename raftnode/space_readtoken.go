@@ -189,7 +189,7 @@ func (s *Space) checkWithBarrier(ctx context.Context, rep *replica, covers func(
 			return ErrBehindToken
 		}
 		before := lacking
-		// mutant: no mark is ever lost
+		// mutant: never report a read token as lost
 		if lacking, err = covers(); errors.Is(err, ErrBehindToken) && (asked || lacking == nil || before != nil) {
 			return ErrTokenLost
 		}
@@ -241,7 +241,7 @@ func (m *readTokenTracker) admitView(now time.Time, v readView) bool {
 	m.mu.Lock()
 	required, guaranteeCount, known := m.guaranteed.all(now, decodedReadToken.union), m.guaranteeCount, m.verifiedSource == v.source()
 	m.mu.Unlock()
-	// mutant: reads go back behind what was vouched for
+	// mutant: let local reads return older state than before
 	if !known && v.hasRegressed(required) {
 		return false
 	}

@@ -41,7 +41,7 @@ func (s *Space) Barrier(ctx context.Context) error {
 // fails if a damaged local replica would answer the subsequent reads, because that replica may lack
 // committed writes.
 func (s *Space) remoteBarrier(ctx context.Context) error {
-	// mutant: a makeshift passes a barrier
+	// mutant: let stale fallback state pass a read barrier
 	if s.fallbackIfIsolated() != nil {
 		return ErrPartitioned
 	}
@@ -119,7 +119,7 @@ func (s *Space) checkTokenRemotely(ctx context.Context, e decodedReadToken) erro
 func (m *readTokenTracker) prepareRequest(now time.Time, q readRequest) (_ readRequest, updateCount uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	// mutant: another holder goes back behind what was vouched for
+	// mutant: let remote reads return older state than before
 	if required := m.guaranteed.all(now, decodedReadToken.union); q.Kind != readCheckToken && !q.needsBarrier && !required.isEmpty() {
 		q.RequiredToken = required.encode()
 	}

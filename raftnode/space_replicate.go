@@ -32,7 +32,7 @@ func (s *Space) replicateChunks(ctx context.Context, c *manifest.Content) ([]ide
 	}
 	m := s.membership()
 	var holders []ident.ReplicaID
-	// mutant: the name before the bytes
+	// mutant: commit a write before its chunks are replicated
 	isLocal := s.core.contents.hasAllChunks(hs) // this box may lack the chunks of a copied file
 	if isLocal {
 		holders = m.ReplicasOnBox(s.core.cfg.Box)

@@ -55,7 +55,7 @@ func (s *Space) Write(ctx context.Context, author ident.AccountID, op catalog.Op
 	}
 	s.uploads.markWritten(op.Content)
 	s.startSending(p)
-	// mutant: acknowledge before the second house
+	// mutant: acknowledge a write before a second house stores it
 	return s.awaitResult(ctx, p, minCopies, forwarded)
 }
 

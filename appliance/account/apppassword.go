@@ -173,7 +173,7 @@ func (a *Authenticator) DigestHashesForAlgorithm(_ context.Context, alg DigestAl
 	var ok bool
 	err := a.readCircleState(func(v circlestate.View) {
 		user, ok = v.AccountByName(name)
-		// mutant: take Digest hashes that a stolen box has
+		// mutant: accept HTTP Digest hashes that a stolen box knows
 		user.AppPasswords = slices.DeleteFunc(user.AppPasswords, func(d circlestate.AppPassword) bool { return v.IsDigestHashExposed(user.ID, d.ID) })
 	})
 	if err != nil || !ok {

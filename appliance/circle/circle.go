@@ -186,7 +186,7 @@ func (c *Circle) WasEverClaimed() bool { return c.wasMember.Load() || c.IsClaime
 // hasEverJoined reports whether this box is or was in a circle, and therefore may neither create
 // nor join one.
 func (c *Circle) hasEverJoined() bool {
-	// mutant: let a box without records be claimed
+	// mutant: let a box that lost its circle state be claimed
 	return c.wasMember.Load() || c.wasAdmitted.Load() || c.IsClaimed()
 }
 

@@ -59,7 +59,7 @@ func (o *Organizer) mergeConflictCopy(ctx context.Context, files *space.FS, c Co
 		return space.Info{}, err
 	}
 	merged, conflict := contentline.Merge(base, a, b)
-	// mutant: the newer edit replaces the older one
+	// mutant: keep only one of two conflicting organizer edits
 	if conflict {
 		other, _ := contentline.Merge(base, b, a)
 		if err := o.saveLosingEdit(ctx, files, c, other, contentline.HashLines(conflictCopy.Version.String())); err != nil {

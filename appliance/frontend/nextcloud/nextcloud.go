@@ -62,7 +62,7 @@ type User struct {
 // cookies, so base alone would not reveal lost writes to it. dataFingerprint therefore appends a
 // string that changes whenever the user's data may have lost writes.
 func (p User) dataFingerprint(base string) string {
-	// mutant: the fingerprint ignores lost history
+	// mutant: keep the data fingerprint when history is lost
 	if p.DataLossFingerprint == nil {
 		return base
 	}

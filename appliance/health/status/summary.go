@@ -138,7 +138,7 @@ const (
 
 // CountsAsBackup reports whether the house is reachable and holds every acknowledged write.
 func (h HouseReplica) CountsAsBackup(now time.Time) bool {
-	// mutant: an offline house counts as a backup
+	// mutant: count an offline house as a backup
 	return !h.IsLost && h.OfflineSince.IsZero() && !h.LastCompleteAt.IsZero() && now.Sub(h.LastCompleteAt).Abs() < BackupGracePeriod
 }
 

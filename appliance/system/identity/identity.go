@@ -45,7 +45,7 @@ func Open(dir string, raftLog *raftlog.Log, chunks *chunk.Store, record *RecordF
 		self.DataFound = recovery.DiskHasCircle
 	}
 	self.KeyFiles = keyfile.Read(self.dir)
-	// mutant: make a new key beside old data
+	// mutant: generate a new box key although circle data exists
 	if self.DataFound == recovery.DiskEmpty || self.DataFound == recovery.DiskPartialBootstrap {
 		err = self.initNewBoxKey()
 	} else {

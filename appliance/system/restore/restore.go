@@ -165,7 +165,7 @@ func (d *Detector) detectRestore(ctx context.Context) (pending string) {
 	damage, salvages := summarizeDataLoss(st)
 	now := time.Now().UnixMilli()
 	gap := d.lastRun.LastRunningAt != 0 && now-d.lastRun.LastRunningAt > MaxDowntime.Milliseconds()
-	// mutant: a restored box keeps its fingerprint
+	// mutant: keep the data fingerprint after a box is restored
 	restored := soleVoter && (d.stateDirCopied || gap) || salvages > d.handledSalvageCount || damage != "" && damage != d.lastRun.HandledCorruptFiles
 	if restored {
 		d.cfg.Logger.Info("recent writes may be missing", "copied", d.stateDirCopied, "gap", gap, "damage", damage)

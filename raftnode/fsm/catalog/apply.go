@@ -28,11 +28,11 @@ func Apply(tx kv.Writer, index uint64, w Write, holders func() bool) (Outcome, e
 		return Outcome{Status: StaleDuplicate, Index: index}, nil
 	}
 	previous, isRepeat := t.Outcome(w.ID)
-	// mutant: forget dedup
+	// mutant: apply a duplicate write again
 	if isRepeat && !(previous.Status.IsRejected() && w.MustSucceed()) {
 		return previous, nil
 	}
-	// mutant: dedup by highest sequence
+	// mutant: treat a write as a duplicate if a later one was applied
 	for _, id := range w.DependsOn {
 		if !t.IsCommitted(id) {
 			return Outcome{Status: DependencyPending, Index: index}, nil
@@ -140,7 +140,7 @@ func (t *txn) prunableOutcomeKeys(first, end WriteID) (keys [][]byte, reached ui
 		}
 		keys, next = append(keys, slices.Clone(k)), seq+1
 	}
-	// mutant: a floor above what a branch has
+	// mutant: raise the deduplication floor past an uncommitted write
 	if t.isLevel1() {
 		return keys, end.Seq
 	}

@@ -80,7 +80,7 @@ func (t *txn) mayBeEarlyAcked() bool {
 // hasUnseenSubtreeWrites reports whether a directory has received something that the write's author,
 // whose box was partitioned, could not have seen.
 func (t *txn) hasUnseenSubtreeWrites(e Entry) bool {
-	// mutant: a folder takes the unseen along
+	// mutant: delete a folder with files that the client has not seen
 	return t.mayBeEarlyAcked() && t.op.SeenSubtreeWriteCount != 0 && t.countSubtreeWrites(e.Node, t.w.ID.Box) > t.op.SeenSubtreeWriteCount
 }
 

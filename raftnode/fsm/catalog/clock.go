@@ -49,7 +49,7 @@ func (c Clock) EstimateCatalogTime(estimated, date int64) int64 {
 	if estimated != 0 {
 		elapsed = min(estimated-c.CatalogTime, max(elapsed, maxWriteDelay))
 	} else if date-c.WallTime > RetentionPeriod { // such a long gap more likely means that one of the two wall clocks was wrong
-		// mutant: a start believes any wall
+		// mutant: trust any wall clock jump after a restart
 		elapsed = 0
 	}
 	return c.CatalogTime + max(elapsed, 0)

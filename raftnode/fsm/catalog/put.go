@@ -25,8 +25,8 @@ func (t *txn) put() Outcome {
 	case t.op.LastWriterWins:
 		return t.putNew() // the file was removed, and another may have taken its name
 	case e.Version != t.baseWrite && !same:
-		// mutant: base as a number
-		// mutant: overwrite the rival
+		// mutant: detect conflicts by sequence number alone
+		// mutant: overwrite a conflicting write without a conflict copy
 		return t.putConflictCopy(e, at)
 	}
 	status := Done

@@ -70,7 +70,7 @@ func (b *branchDiff) mergeMembers(m, t Space) {
 		perm := m.PermissionOf(who)
 		changes, concurrent := b.unmergedChanges(memberHistoryKey(t.ID, who))
 		if concurrent {
-			// mutant: a branch gives back what the others took
+			// mutant: restore a revoked permission when merging a branch
 			perm = min(perm, t.PermissionOf(who))
 		}
 		fits := perm == PermissionNone || t.memberIndex(who) >= 0 || len(t.Members) < MaxMembers

@@ -94,7 +94,7 @@ func (v View) computeEvictionNotices(box ident.BoxID, refusedAccounts []ident.Ac
 // withReplica returns the eviction notice extended to cover the replica c of a space. If announced
 // is false, the user has not been told about that replica yet, so the notice period restarts.
 func (r EvictionNotice) withReplica(space ident.ShardID, c NoticeCoveredReplica, announced bool) EvictionNotice {
-	// mutant: an old notice holds for the last copy
+	// mutant: do not restart the notice period for the last copy
 	if !announced {
 		r = EvictionNotice{CoveredReplicas: r.CoveredReplicas}
 	}

@@ -94,7 +94,7 @@ func (t *txn) boxesRefusing(who ident.AccountID) (boxes []ident.BoxID) {
 // be deleted. Keepers may have changed the settings since the proposer planned the eviction.
 func (l *MarkSpaceLost) canEvict(t *txn, s Space, last []placement.Replica) bool {
 	for _, b := range t.roster.Members() {
-		// mutant: a tick comes too late
+		// mutant: evict the last copy although a box now accepts it
 		if !slices.Contains(t.BoxSettings(b.ID).RefusedAccounts, s.Owner) && !slices.Contains(l.FullBoxes, b.ID) {
 			return false
 		}

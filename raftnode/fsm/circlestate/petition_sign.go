@@ -17,7 +17,7 @@ import (
 // the petition that is closest to completion.
 func SubmitPetition(change roster.Change, key ident.Key, read func(func(View) error) error, submit func(Command) (Outcome, error)) (Outcome, error) {
 	best, err := submit(Command{SignPetition: &SignPetition{Change: change}})
-	// mutant: simultaneous signatures stay apart
+	// mutant: do not combine concurrent signatures of a petition
 	if err != nil || best.Code != PetitionPending || best.MissingSignatureCount == 0 {
 		return best, err
 	}

@@ -258,7 +258,7 @@ func (t *txn) applyRosterChange(c roster.Change) ResultCode {
 	}
 	if body, err := c.RemoveBody(); err == nil && c.Kind == roster.KindDeclareStolen {
 		stolen, _ := t.roster.Box(body.Box)
-		// mutant: credentials outlive the theft of their box
+		// mutant: do not revoke credentials when a box is stolen
 		t.revokeAfterTheft(stolen)
 	}
 	t.dropObsoletePetitions()

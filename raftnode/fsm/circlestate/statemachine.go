@@ -113,7 +113,7 @@ func (t *txn) execute(act commandPayload) ResultCode {
 	if t.cmd.RequiredLevel() > t.Level() {
 		return levelTooLowCode(act)
 	}
-	// mutant: records change while they are handed over
+	// mutant: change the circle state while it is frozen for a merge
 	if t.isFrozenFor(act) {
 		return FrozenForMerge
 	}

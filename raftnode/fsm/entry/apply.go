@@ -70,7 +70,7 @@ func (a Applier) applyWrite(tx kv.Writer, m *confstate.Membership, index uint64,
 	if err != nil {
 		return Result{}, err
 	}
-	// mutant: one replica switches one entry too late
+	// mutant: switch the format level one entry late on one replica
 	out, err := catalog.Apply(tx, index, w, func() bool { return m.IsMajority(e.ChunkHolders) })
 	if err != nil {
 		return Result{}, err

@@ -128,7 +128,7 @@ func (p *planner) assignRoles(s Space, rs []Replica) {
 	var voters []int
 	for _, i := range order {
 		house := p.boxes[rs[i].Box].House
-		// mutant: two voters in a house
+		// mutant: place two voters in one house
 		if _, ok := byHouse[house]; !ok {
 			byHouse[house] = i
 			voters = append(voters, i)

@@ -20,7 +20,7 @@ func (b Box) refusesSpace(s Space) bool {
 // refuse to host it, because willing has too few complete copies. The willing boxes are those
 // already selected to hold s.
 func (p *planner) refusingBoxesToRetain(s Space, willing []*boxLoad) []*boxLoad {
-	// mutant: a refusal takes the copy at once
+	// mutant: evict a refused replica immediately
 	refusing := slices.DeleteFunc(p.currentHolders(s), func(b *boxLoad) bool { return b.IsRetiring || !b.refusesSpace(s) })
 	if s.countHousesWithCompleteCopy(willing) >= min(minHousesForEviction, s.desiredCopies()) {
 		return nil
@@ -50,7 +50,7 @@ func (s Space) isEvictionNoticeExpired(b *boxLoad) bool {
 func (s Space) countHousesWithCompleteCopy(bs []*boxLoad) int {
 	houses := map[ident.HouseID]bool{}
 	for _, b := range bs {
-		// mutant: a copy that has begun counts as whole
+		// mutant: count a partial copy as complete during eviction
 		if slices.Contains(s.BoxesWithCompleteCopy, b.ID) {
 			houses[b.House] = true
 		}

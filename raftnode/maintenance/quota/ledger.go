@@ -77,7 +77,7 @@ func (l *Ledger) RemainingSpaceFor(t Policy, account ident.AccountID) RemainingS
 		return remaining
 	}
 	if _, reserved := l.capacityFromFree(t, remaining.Bytes); remaining.Bytes >= chunk.MaxSize {
-		// mutant: others fill the keeper's part
+		// mutant: let other users fill the space reserved for the keeper
 		remaining = remaining.cappedAt(remaining.Bytes-reserved, LimitKeeperReserve)
 	} else { // the disk is full for the keeper too
 		remaining.Bytes -= reserved
@@ -107,7 +107,7 @@ func (l *Ledger) IsAnyUserLowOnSpace(t Policy, n int64) bool {
 // enforced. Until usage has been measured for the first time, a quota that is set is assumed to be
 // enforced. The caller must hold mu.
 func (l *Ledger) isOthersQuotaEnforced(t Policy) bool {
-	// mutant: a figure from before holds unconfirmed
+	// mutant: enforce an unconfirmed quota
 	if t.QuotaConfirmed || !l.hasMeasuredUsage || l.lastEnforcedOthersQuota == t.OthersQuota {
 		return t.OthersQuota > 0
 	}

@@ -130,7 +130,7 @@ func (f *journalFile) writeRecords(records []record) error {
 // restart, that the writes ws had been synced. Errors are ignored, because the writes are durable
 // without the marker, and a failing disk will also make the next append fail.
 func (f *journalFile) writeSyncMarker(ws []catalog.Write) {
-	// mutant: a journal without seals
+	// mutant: write no sync markers to the journal
 	if len(ws) > 0 {
 		_ = f.writeBatch(appendSyncedWriteIDs(appendBatch(nil, batch{f.generation, f.nextBatchNumber, f.syncedBatchCount, nil}), ws))
 	}

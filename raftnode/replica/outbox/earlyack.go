@@ -34,7 +34,7 @@ func (p *PendingWrite) ForProposal(level uint64, partitioned bool) catalog.Write
 // method must hold Outbox.mu.
 func (p *PendingWrite) atFormatLevel(level uint64) catalog.Write {
 	w := p.Write
-	// mutant: forget what was promised
+	// mutant: propose an acknowledged write without its EarlyAck flag
 	w.EarlyAck = p.acked
 	return w.ForLevel(level)
 }

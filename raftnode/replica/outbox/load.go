@@ -128,7 +128,7 @@ func (c Config) spacesWithJournal() (ids []ident.ShardID, _ error) {
 		}
 		for _, name := range names {
 			base, isJournal := strings.CutSuffix(name, suffix)
-			// mutant: a missing journal was never there
+			// mutant: ignore a journal of which only the backup copy exists
 			if id, err := ident.ParseShardID(base); isJournal && err == nil {
 				ids = append(ids, id)
 			}

@@ -56,7 +56,7 @@ func (b Recoverer) SaveEraIntent(shard ident.ShardID, intent EraIntent) error {
 func (b Recoverer) BeginEraSteps(r *replicadir.Replica, intent EraIntent) (steps []func() error) {
 	switch {
 	case r.Membership().Era < intent.Era:
-		// mutant: takeover without the log's tail
+		// mutant: skip the tail of the log in a takeover
 		steps = append(steps, r.ApplyLogTail)
 		steps = append(steps, func() error { return b.enterEra(r, intent) }, r.State.Flush)
 		steps = append(steps, r.ChangeIDSteps(intent.NewReplicaID, 0)...)

@@ -37,7 +37,7 @@ const (
 // InspectStateDir determines the [DiskState] of a state directory, without changing anything. No
 // Node may be open on the directory.
 func InspectStateDir(dir string, log *raftlog.Log, chunks *chunk.Store) (DiskState, error) {
-	// mutant: take a box with chunks for new
+	// mutant: treat a box that has chunks as new
 	for range chunks.All() {
 		return DiskHasCircle, nil
 	}

@@ -37,7 +37,7 @@ func (b Recoverer) DivergenceRecoverySteps(rep *replicadir.Replica, p LogLossRes
 // replica may diverge again before that merge. Changes that only the branch has are saved to the
 // journal first, so that readers at this box never miss them.
 func (b Recoverer) copyStateToBranch(rep *replicadir.Replica) error {
-	// mutant: give way without a branch
+	// mutant: discard diverged state without saving a branch
 	id := RandomReplicaID(rep.ID)
 	path, tempPath := b.Replica(rep.Shard, id).BranchPath(), b.ShardPath(rep.Shard, statedir.SuffixPeerState)+statedir.SuffixPartialBranch // startup removes tempPath
 	if err := b.PrepareBranch(rep, id); err != nil {

@@ -102,7 +102,7 @@ func (b startup) openMissingCircleReplica() error {
 	if term, _ := b.Log.ShardStorage(ident.CircleShard).Term(1); id == 0 && term == 1 { // only the circle's first replica has the first entry
 		id = 1
 	}
-	// mutant: a missing state was never there
+	// mutant: treat a missing circle state file as never created
 	if id == 0 {
 		return nil
 	}

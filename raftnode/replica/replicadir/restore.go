@@ -188,7 +188,7 @@ func (r *Replica) replayCommitted(claimed entry.Position) {
 	}
 	err = o.ForEachUnappliedEntry(func(e *pb.Entry) (err error) {
 		if e.GetIndex() <= hs.GetCommit() || o.IsSoleVoter() && o.AppliedIndex()+1 == e.GetIndex() {
-			// mutant: go back to the second copy without the log
+			// mutant: restore the state backup without replaying the log
 			_, _, err = o.Apply(e)
 		}
 		return err

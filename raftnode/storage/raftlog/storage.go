@@ -81,7 +81,7 @@ func (s *Storage) InitialState() (*raftpb.HardState, *raftpb.ConfState, error) {
 		return nil, conf, nil
 	}
 	h := s.hardState
-	// mutant: lose the vote on restart
+	// mutant: lose the Raft vote on restart
 	return &raftpb.HardState{Term: &h.term, Vote: &h.vote, Commit: &h.commit}, conf, nil
 }
 

@@ -248,7 +248,7 @@ func (l *Log) writeAndSyncBatch(s *segment, b *batchBuilder, synced logPosition)
 	if _, err := s.file.WriteAt(b.buf, s.endOffset); err != nil {
 		return err
 	}
-	// mutant: skip the fsync of the log
+	// mutant: skip the fsync of the Raft log
 	if err := s.file.Sync(); err != nil {
 		return err
 	}
