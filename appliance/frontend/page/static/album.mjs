@@ -1,5 +1,6 @@
-// One album: several of its photos can be chosen, and those that friends add are drawn as they come.
-import { watch } from "./draw.mjs";
+// The page of one album. It enables multiple selection, and renders missing thumbnails for photos
+// that other users add while the page is open.
+import { watchThumbnails } from "./draw.mjs";
 import "./choose.mjs";
 
-document.addEventListener("mended", (event) => watch(event.target));
+document.addEventListener("mended", (event) => watchThumbnails(event.target));

@@ -1,69 +1,71 @@
-// Choosing several photos: while it lasts, each is a box to tick.
+// Multiple selection of photos. In selection mode, each photo's link acts as a checkbox.
 const gallery = document.querySelector(".gallery");
-const begin = document.querySelector("button.choose");
-const bar = document.querySelector("form.chosen");
-const links = () => [...gallery.querySelectorAll(".shots a")];
-const ticked = () => links().filter((a) => a.getAttribute("aria-checked") === "true");
-const choosing = () => gallery.classList.contains("choosing");
-let sending = () => {};
-let last; // that was ticked: with the shift key all from there on are
+const selectButton = document.querySelector("button.choose");
+const actionBar = document.querySelector("form.chosen");
+const photoLinks = () => [...gallery.querySelectorAll(".shots a")];
+const selectedLinks = () => photoLinks().filter((a) => a.getAttribute("aria-checked") === "true");
+const isSelecting = () => gallery.classList.contains("choosing");
+let beforeSubmit = () => {};
+let lastToggled; // a shift-click applies to all photos from this one to the clicked one
 
-// onSend has fn called before the page is left with what was chosen.
-export const onSend = (fn) => { sending = fn; };
+// onSubmitSelection registers fn to be called before a form submits the selection and leaves the
+// page.
+export const onSubmitSelection = (fn) => { beforeSubmit = fn; };
 
-// mark makes the photos of the page boxes, or links again, and says how many are ticked.
-export const mark = () => {
-  for (const a of links()) {
-    if (choosing() === a.hasAttribute("role")) continue;
-    for (const [name, value] of [["role", "checkbox"], ["aria-checked", "false"]]) choosing() ? a.setAttribute(name, value) : a.removeAttribute(name);
+// renderSelection turns the photos into checkboxes or back into links, and shows how many are
+// selected.
+export const renderSelection = () => {
+  for (const a of photoLinks()) {
+    if (isSelecting() === a.hasAttribute("role")) continue;
+    for (const [name, value] of [["role", "checkbox"], ["aria-checked", "false"]]) isSelecting() ? a.setAttribute(name, value) : a.removeAttribute(name);
   }
-  const n = ticked().length;
-  const many = n > Number(bar.dataset.most);
-  bar.querySelector("p").textContent = many ? bar.dataset.many : n ? bar.dataset.some.replace("{count}", n) : bar.dataset.none;
-  bar.querySelectorAll(".deed").forEach((button) => { button.disabled = !n || many; });
+  const n = selectedLinks().length;
+  const tooMany = n > Number(actionBar.dataset.most);
+  actionBar.querySelector("p").textContent = tooMany ? actionBar.dataset.many : n ? actionBar.dataset.some.replace("{count}", n) : actionBar.dataset.none;
+  actionBar.querySelectorAll(".deed").forEach((button) => { button.disabled = !n || tooMany; });
 };
 
-const choose = (on) => {
+const setSelecting = (on) => {
   gallery.classList.toggle("choosing", on);
-  begin.setAttribute("aria-pressed", on);
-  bar.hidden = !on;
-  last = undefined;
-  mark();
+  selectButton.setAttribute("aria-pressed", on);
+  actionBar.hidden = !on;
+  lastToggled = undefined;
+  renderSelection();
 };
 
-const tick = (event) => {
+const togglePhoto = (event) => {
   const a = event.target.closest(".shots a");
-  if (!a || !choosing()) return;
+  if (!a || !isSelecting()) return;
   event.preventDefault();
   const on = a.getAttribute("aria-checked") !== "true";
-  const all = links();
-  const ends = [all.indexOf(a), all.indexOf(event.shiftKey && last ? last : a)];
-  all.slice(Math.min(...ends), Math.max(...ends) + 1).forEach((one) => one.setAttribute("aria-checked", on));
-  last = a;
-  mark();
-  document.getElementById("status").textContent = bar.querySelector("p").textContent;
+  const all = photoLinks();
+  const ends = [all.indexOf(a), all.indexOf(event.shiftKey && lastToggled ? lastToggled : a)];
+  all.slice(Math.min(...ends), Math.max(...ends) + 1).forEach((link) => link.setAttribute("aria-checked", on));
+  lastToggled = a;
+  renderSelection();
+  document.getElementById("status").textContent = actionBar.querySelector("p").textContent;
 };
 
-if (begin && bar) {
-  begin.hidden = false;
-  begin.addEventListener("click", () => choose(!choosing()));
-  bar.querySelector(".round").addEventListener("click", () => {
-    choose(false);
-    begin.focus({ preventScroll: true });
+if (selectButton && actionBar) {
+  selectButton.hidden = false;
+  selectButton.addEventListener("click", () => setSelecting(!isSelecting()));
+  actionBar.querySelector(".round").addEventListener("click", () => {
+    setSelecting(false);
+    selectButton.focus({ preventScroll: true });
   });
-  gallery.addEventListener("click", tick);
-  gallery.addEventListener("keydown", (event) => event.key === " " && tick(event));
-  addEventListener("keydown", (event) => event.key === "Escape" && choose(false));
-  gallery.addEventListener("contextmenu", (event) => { // a finger that rests on a photo
-    if (event.pointerType !== "touch" || choosing() || !event.target.closest(".shots a")) return;
-    choose(true);
-    tick(event);
+  gallery.addEventListener("click", togglePhoto);
+  gallery.addEventListener("keydown", (event) => event.key === " " && togglePhoto(event));
+  addEventListener("keydown", (event) => event.key === "Escape" && setSelecting(false));
+  gallery.addEventListener("contextmenu", (event) => { // a long press on a photo starts selection mode
+    if (event.pointerType !== "touch" || isSelecting() || !event.target.closest(".shots a")) return;
+    setSelecting(true);
+    togglePhoto(event);
   });
-  bar.addEventListener("submit", (event) => {
-    if (!event.submitter?.matches("[data-download]")) sending();
-    bar.querySelectorAll("input").forEach((input) => input.remove());
-    const add = (name, value) => bar.append(Object.assign(document.createElement("input"), { type: "hidden", name, value }));
-    add("back", location.pathname + location.search);
-    ticked().forEach((a) => add("pick", decodeURIComponent(a.pathname).replace(/^\/photo\/[^/]+/, "")));
+  actionBar.addEventListener("submit", (event) => {
+    if (!event.submitter?.matches("[data-download]")) beforeSubmit();
+    actionBar.querySelectorAll("input").forEach((input) => input.remove());
+    const addField = (name, value) => actionBar.append(Object.assign(document.createElement("input"), { type: "hidden", name, value }));
+    addField("back", location.pathname + location.search);
+    selectedLinks().forEach((a) => addField("pick", decodeURIComponent(a.pathname).replace(/^\/photo\/[^/]+/, "")));
   });
 }

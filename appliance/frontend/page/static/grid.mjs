@@ -1,73 +1,75 @@
-// The page of all photos: more of them on scrolling, and the same place after a look at one.
-import { watch } from "./draw.mjs";
-import { mark, onSend } from "./choose.mjs";
-import { put, take } from "./visit.mjs";
+// The photo timeline. It loads more photos on scrolling, and restores the scroll position when the
+// user returns from viewing a photo.
+import { watchThumbnails } from "./draw.mjs";
+import { renderSelection, onSubmitSelection } from "./choose.mjs";
+import { putSessionValue, takeSessionValue } from "./visit.mjs";
 
 const months = document.querySelector(".months");
 const years = document.querySelector(".when > ul");
 const tiles = () => [...months?.querySelectorAll("li") ?? []];
-const link = (rel) => document.querySelector(`.onward a[rel=${rel}]`);
+const pageLink = (rel) => document.querySelector(`.onward a[rel=${rel}]`);
 
-// Each photo knows the address of a page that has it.
-const pages = new WeakMap();
-const here = new URL(location.href);
-here.searchParams.delete("m");
-here.hash = "";
-tiles().forEach((tile) => pages.set(tile, here.href));
+// pageURLByTile maps each photo's tile to the URL of a page that contains the photo.
+const pageURLByTile = new WeakMap();
+const currentURL = new URL(location.href);
+currentURL.searchParams.delete("m");
+currentURL.hash = "";
+tiles().forEach((tile) => pageURLByTile.set(tile, currentURL.href));
 
-const append = (fresh) => {
+const append = (newMonths) => {
   const last = months.lastElementChild;
-  if (fresh[0]?.dataset.month === last.dataset.month) last.lastElementChild.append(...fresh.shift().lastElementChild.children);
-  months.append(...fresh);
+  if (newMonths[0]?.dataset.month === last.dataset.month) last.lastElementChild.append(...newMonths.shift().lastElementChild.children);
+  months.append(...newMonths);
 };
 
-// Rows that are in sight stay as they are, and where they are.
-const prepend = (fresh) => {
+// prepend inserts months at the top without reflowing or moving the visible rows.
+const prepend = (newMonths) => {
   const first = months.firstElementChild;
   const anchor = first.querySelector("li");
   const top = anchor.getBoundingClientRect().top;
-  if (fresh.at(-1)?.dataset.month === first.dataset.month) first.firstElementChild.after(fresh.pop().lastElementChild);
-  months.prepend(...fresh);
+  if (newMonths.at(-1)?.dataset.month === first.dataset.month) first.firstElementChild.after(newMonths.pop().lastElementChild);
+  months.prepend(...newMonths);
   scrollBy(0, anchor.getBoundingClientRect().top - top);
 };
 
-const more = async (a) => {
-  near.unobserve(a);
-  const answer = await fetch(a.href).catch(() => {});
-  const page = answer?.ok && new DOMParser().parseFromString(await answer.text().catch(() => ""), "text/html");
-  if (!page?.querySelector?.(".months")) return setTimeout(() => near.observe(a), 5000); // the link still leads there
+const loadMore = async (a) => {
+  pageLinkObserver.unobserve(a);
+  const response = await fetch(a.href).catch(() => {});
+  const page = response?.ok && new DOMParser().parseFromString(await response.text().catch(() => ""), "text/html");
+  if (!page?.querySelector?.(".months")) return setTimeout(() => pageLinkObserver.observe(a), 5000); // retry later; the link itself still works
   for (const tile of page.querySelectorAll(".months li")) {
     if (document.getElementById(tile.id)) tile.remove();
-    pages.set(tile, a.href);
+    pageURLByTile.set(tile, a.href);
   }
   const next = page.querySelector(`.onward a[rel=${a.rel}]`);
   (a.rel === "next" ? append : prepend)([...page.querySelectorAll(".month")].filter((month) => month.querySelector("li")));
-  watch(months);
-  mark();
+  watchThumbnails(months);
+  renderSelection();
   if (!next) return a.parentElement.remove();
   a.href = next.getAttribute("href");
-  near.observe(a);
+  pageLinkObserver.observe(a);
 };
-const near = new IntersectionObserver((entries) => entries.forEach((entry) => entry.isIntersecting && more(entry.target)), { rootMargin: "1500px" });
+const pageLinkObserver = new IntersectionObserver((entries) => entries.forEach((entry) => entry.isIntersecting && loadMore(entry.target)), { rootMargin: "1500px" });
 
-// A place is some photos, and how far below the top of the screen each is: the first may be gone.
-const inSight = () => tiles().filter((tile) => {
+// A scroll position is a list of photo IDs, each with its distance from the top of the viewport. It
+// lists several photos because the first may have been deleted by the time it is restored.
+const visibleTiles = () => tiles().filter((tile) => {
   const { top, bottom } = tile.getBoundingClientRect();
   return bottom > 60 && top < innerHeight;
 });
-const remember = (list) => {
+const saveScrollPosition = (list) => {
   if (!list.length) return [];
-  const place = scrollY ? list.map((tile) => [tile.id, tile.getBoundingClientRect().top]) : [];
-  history.replaceState({ place }, "", pages.get(list[0]));
-  return place;
+  const position = scrollY ? list.map((tile) => [tile.id, tile.getBoundingClientRect().top]) : [];
+  history.replaceState({ place: position }, "", pageURLByTile.get(list[0]));
+  return position;
 };
-const goTo = (place) => {
-  const [id, top] = place?.find(([id]) => document.getElementById(id)) ?? [];
+const restoreScrollPosition = (position) => {
+  const [id, top] = position?.find(([id]) => document.getElementById(id)) ?? [];
   if (id) scrollBy(0, document.getElementById(id).getBoundingClientRect().top - top);
   return Boolean(id);
 };
 
-const markYear = (tile) => {
+const highlightYear = (tile) => {
   const year = tile?.closest(".month").dataset.month.slice(0, 4);
   for (const a of years?.querySelectorAll(":scope > li > a") ?? []) {
     if (a.textContent !== year) a.removeAttribute("aria-current");
@@ -78,57 +80,58 @@ const markYear = (tile) => {
   }
 };
 
-// Whoever went on from photo to photo comes back to the last one.
-const showSeen = () => {
-  const seen = take("seen");
-  const tile = seen && document.getElementById(seen.id);
-  if (seen?.moved && !tile) return location.replace(seen.back);
-  if (tile && !inSight().includes(tile)) tile.scrollIntoView({ block: "center" });
+// scrollToLastViewed shows the photo that the user viewed last, which may not be the one they
+// opened.
+const scrollToLastViewed = () => {
+  const lastViewed = takeSessionValue("seen");
+  const tile = lastViewed && document.getElementById(lastViewed.id);
+  if (lastViewed?.moved && !tile) return location.replace(lastViewed.back);
+  if (tile && !visibleTiles().includes(tile)) tile.scrollIntoView({ block: "center" });
   tile?.firstElementChild.focus({ preventScroll: true });
 };
 
-const toast = (note) => {
+const showAsToast = (note) => {
   note?.classList.add("toast");
   setTimeout(() => addEventListener("scroll", () => note?.remove(), { once: true }), 10000);
 };
 
-const arrive = () => {
-  const sent = take("place");
-  const back = performance.getEntriesByType("navigation")[0]?.type !== "navigate";
-  if (sent?.length) toast(document.querySelector(".note"));
-  const placed = goTo(sent ?? history.state?.place);
-  take("changed");
-  if (back) showSeen();
-  else take("seen");
-  if (link("next")) near.observe(link("next"));
-  if (link("prev") && (placed || location.hash)) near.observe(link("prev"));
+const restoreOnLoad = () => {
+  const positionAtSubmit = takeSessionValue("place");
+  const isRevisit = performance.getEntriesByType("navigation")[0]?.type !== "navigate";
+  if (positionAtSubmit?.length) showAsToast(document.querySelector(".note"));
+  const restored = restoreScrollPosition(positionAtSubmit ?? history.state?.place);
+  takeSessionValue("changed");
+  if (isRevisit) scrollToLastViewed();
+  else takeSessionValue("seen");
+  if (pageLink("next")) pageLinkObserver.observe(pageLink("next"));
+  if (pageLink("prev") && (restored || location.hash)) pageLinkObserver.observe(pageLink("prev"));
 };
 
 if (months) {
   history.scrollRestoration = "manual";
   document.documentElement.style.overflowAnchor = "none";
-  const asked = years?.querySelector("ul [aria-current]:not(.when > ul > li > a)") ?? years?.querySelector("[aria-current]");
-  if (asked) years.scrollLeft = asked.offsetLeft - years.clientWidth / 2;
-  arrive();
-  let still;
+  const currentDateLink = years?.querySelector("ul [aria-current]:not(.when > ul > li > a)") ?? years?.querySelector("[aria-current]");
+  if (currentDateLink) years.scrollLeft = currentDateLink.offsetLeft - years.clientWidth / 2;
+  restoreOnLoad();
+  let scrollEndTimer;
   addEventListener("scroll", () => {
-    clearTimeout(still);
-    still = setTimeout(() => {
-      const list = inSight();
-      remember(list);
-      markYear(list[0]);
+    clearTimeout(scrollEndTimer);
+    scrollEndTimer = setTimeout(() => {
+      const list = visibleTiles();
+      saveScrollPosition(list);
+      highlightYear(list[0]);
     }, 200);
   }, { passive: true });
   months.addEventListener("click", (event) => {
     const tile = event.target.closest("li");
-    clearTimeout(still);
-    if (tile) remember([tile, ...inSight()]);
+    clearTimeout(scrollEndTimer);
+    if (tile) saveScrollPosition([tile, ...visibleTiles()]);
   });
-  onSend(() => put("place", remember(inSight())));
+  onSubmitSelection(() => putSessionValue("place", saveScrollPosition(visibleTiles())));
   addEventListener("pageshow", (event) => {
     if (!event.persisted) return;
-    if (take("changed")) return location.reload();
-    goTo(history.state?.place);
-    showSeen();
+    if (takeSessionValue("changed")) return location.reload();
+    restoreScrollPosition(history.state?.place);
+    scrollToLastViewed();
   });
 }

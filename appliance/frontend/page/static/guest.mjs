@@ -1,16 +1,17 @@
-// A guest's name goes with each file, so nothing is chosen or dropped before it is typed.
+// Uploads by guests. The guest's name is sent with each file, so files cannot be selected or
+// dropped until the name is entered.
 import "./upload.mjs";
 
 const form = document.querySelector("form.guest");
 if (form) {
-  const name = form.elements.guest;
-  const named = (event) => {
-    form.dataset.begin = `${form.getAttribute("action")}/~${encodeURIComponent(name.value.toWellFormed?.() ?? name.value)}`;
-    if (name.reportValidity()) return name.blur(); // while somebody types, the page does not go on to what has arrived
+  const nameInput = form.elements.guest;
+  const requireName = (event) => {
+    form.dataset.begin = `${form.getAttribute("action")}/~${encodeURIComponent(nameInput.value.toWellFormed?.() ?? nameInput.value)}`;
+    if (nameInput.reportValidity()) return nameInput.blur(); // a focused field would keep the results page from opening
     event.preventDefault();
     event.stopPropagation();
   };
-  form.addEventListener("click", (event) => event.target.closest("button.files") && named(event), true);
-  form.addEventListener("change", (event) => event.target !== name && named(event), true);
-  addEventListener("drop", named, true);
+  form.addEventListener("click", (event) => event.target.closest("button.files") && requireName(event), true);
+  form.addEventListener("change", (event) => event.target !== nameInput && requireName(event), true);
+  addEventListener("drop", requireName, true);
 }

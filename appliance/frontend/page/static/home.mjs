@@ -1,5 +1,6 @@
-// Home. The first egg's button chooses photos at once; without scripts it leads to their page.
-import { watch } from "./draw.mjs";
+// The home page. The button of the first getting-started step opens the photo picker directly.
+// Without JavaScript, it links to the photos page.
+import { watchThumbnails } from "./draw.mjs";
 
 document.addEventListener("click", (event) => {
   if (!event.target.closest("a[data-add]")) return;
@@ -7,4 +8,4 @@ document.addEventListener("click", (event) => {
   document.querySelector("form.add button.files").click();
 }, true);
 
-document.addEventListener("mended", (event) => watch(event.target));
+document.addEventListener("mended", (event) => watchThumbnails(event.target));

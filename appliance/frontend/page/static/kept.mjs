@@ -1,17 +1,17 @@
-// What was chosen to be sent, kept in the browser until it has arrived: when people go to
-// another page, the next one goes on with it. Plain http has IndexedDB, too. Where a browser
-// refuses it, all of this does nothing, and files live as long as their page.
-const part = 4 << 20; // bytes in one record: any browser stores that much at once
-const most = 1 << 30; // bytes of all files together: more is not worth a phone's room
+// Stores pending uploads in IndexedDB until the box has them, so that the next page can resume them
+// after a navigation. IndexedDB also works over plain HTTP. If the browser denies access to it,
+// nothing is stored, and uploads last only as long as their page.
+const partBytes = 4 << 20; // bytes per record; every browser can store a value of this size
+const maxStoredBytes = 1 << 30; // limit for all files together, to spare a phone's storage
 
-const patience = 3 * 24 * 3600 * 1000; // the box waits as long for the rest of a file
+const maxAgeMs = 3 * 24 * 3600 * 1000; // as long as the box keeps an incomplete upload
 
-const result = (request) => new Promise((resolve, reject) => {
+const requestResult = (request) => new Promise((resolve, reject) => {
   request.onsuccess = () => resolve(request.result);
   request.onerror = () => reject(request.error);
 });
 
-const opened = new Promise((resolve) => {
+const database = new Promise((resolve) => {
   try {
     const request = indexedDB.open("redhen", 1);
     request.onupgradeneeded = () => {
@@ -23,80 +23,81 @@ const opened = new Promise((resolve) => {
   } catch { resolve(null); }
 });
 
-// change runs fn with both stores, and is over when all of it is on the disk.
-const change = async (fn) => {
-  const db = await opened;
+// runTransaction calls fn with both object stores, and resolves when the transaction has committed.
+const runTransaction = async (fn) => {
+  const db = await database;
   if (!db) throw new Error("nothing can be kept");
   const t = db.transaction(["chosen", "parts"], "readwrite");
-  const over = new Promise((resolve, reject) => {
+  const committed = new Promise((resolve, reject) => {
     t.oncomplete = resolve;
     t.onerror = t.onabort = () => reject(t.error);
   });
   fn(t.objectStore("chosen"), t.objectStore("parts"));
-  await over;
+  await committed;
 };
 
-const record = ({ file, files, taken, sent, request, ...rest }) => rest; // what is worth storing of an item
-const partsOf = (item) => IDBKeyRange.bound([item.key, 0], [item.key, Infinity]);
+const toRecord = ({ file, files, taken, sent, request, ...rest }) => rest; // drops the fields that are not stored
+const partKeyRange = (item) => IDBKeyRange.bound([item.key, 0], [item.key, Infinity]);
 
-// note keeps what is known of items, without their bytes.
-export const note = (items) => change((chosen) => items.forEach((item) => chosen.put(record(item)))).catch(() => {});
+// saveMetadata stores items without their content.
+export const saveMetadata = (items) => runTransaction((itemStore) => items.forEach((item) => itemStore.put(toRecord(item)))).catch(() => {});
 
-// all returns what is noted, in the order in which it was chosen.
-export const all = async () => {
-  const db = await opened;
+// loadItems returns the stored items in the order in which they were selected. It deletes expired
+// ones.
+export const loadItems = async () => {
+  const db = await database;
   if (!db) return [];
-  const list = await result(db.transaction("chosen").objectStore("chosen").getAll()).catch(() => []);
-  const old = list.filter((item) => item.order < Date.now() - patience);
-  if (old.length) await forget(old);
-  return list.filter((item) => !old.includes(item)).sort((a, b) => a.order - b.order);
+  const list = await requestResult(db.transaction("chosen").objectStore("chosen").getAll()).catch(() => []);
+  const expired = list.filter((item) => item.order < Date.now() - maxAgeMs);
+  if (expired.length) await deleteItems(expired);
+  return list.filter((item) => !expired.includes(item)).sort((a, b) => a.order - b.order);
 };
 
-// forget drops items, and their bytes.
-export const forget = (items) => change((chosen, parts) => items.forEach((item) => {
-  chosen.delete(item.key);
-  parts.delete(partsOf(item));
+// deleteItems deletes items and their content.
+export const deleteItems = (items) => runTransaction((itemStore, partStore) => items.forEach((item) => {
+  itemStore.delete(item.key);
+  partStore.delete(partKeyRange(item));
 })).catch(() => {});
 
-// over keeps the outcome of an item; its bytes are not needed any more.
-export const over = (item) => change((chosen, parts) => {
-  chosen.put(record(item));
-  parts.delete(partsOf(item));
+// saveOutcome stores the result of a finished item and deletes its content.
+export const saveOutcome = (item) => runTransaction((itemStore, partStore) => {
+  itemStore.put(toRecord(item));
+  partStore.delete(partKeyRange(item));
 }).catch(() => {});
 
-// save keeps the bytes of an item, as long as there is room and it is not over; then
-// item.saved is true.
-let room = most;
-export const save = async (item) => {
-  if (item.saved || !item.file || item.size > room) return;
-  room -= item.size;
+// saveContent stores the content of an item and then sets item.saved. It gives up if there is not
+// enough space or if the upload finishes first.
+let freeBytes = maxStoredBytes;
+export const saveContent = async (item) => {
+  if (item.saved || !item.file || item.size > freeBytes) return;
+  freeBytes -= item.size;
   try {
     for (let n = 0; !item.saved; n++) {
-      const bytes = await item.file.slice(n * part, (n + 1) * part).arrayBuffer();
+      const bytes = await item.file.slice(n * partBytes, (n + 1) * partBytes).arrayBuffer();
       if (item.state) return;
-      const last = (n + 1) * part >= item.size;
-      await change((chosen, parts) => {
-        parts.put(bytes, [item.key, n]);
-        if (last) chosen.put(record({ ...item, saved: true }));
+      const isLast = (n + 1) * partBytes >= item.size;
+      await runTransaction((itemStore, partStore) => {
+        partStore.put(bytes, [item.key, n]);
+        if (isLast) itemStore.put(toRecord({ ...item, saved: true }));
       });
-      item.saved = last;
+      item.saved = isLast;
     }
   } catch {
-    room = 0; // the browser gives no more, or the file cannot be read: whoever sends it says so
+    freeBytes = 0; // the storage is full or the file is unreadable; the upload itself reports the latter
   }
 };
 
-// read returns some of the bytes of an item from an offset on. It throws when the person's
-// own disk does not have them as they were chosen.
-export const read = async (item, at, some = 2 * part) => {
-  const end = Math.min(item.size, at + some);
+// readContent returns up to maxBytes of an item's content, starting at offset. It throws if the
+// file has changed or disappeared on the user's disk since it was selected.
+export const readContent = async (item, offset, maxBytes = 2 * partBytes) => {
+  const end = Math.min(item.size, offset + maxBytes);
   if (item.file) {
-    const bytes = await item.file.slice(at, end).arrayBuffer();
-    if (bytes.byteLength !== end - at) throw new Error("changed");
+    const bytes = await item.file.slice(offset, end).arrayBuffer();
+    if (bytes.byteLength !== end - offset) throw new Error("changed");
     return bytes;
   }
-  if (at >= item.size) return new ArrayBuffer(0);
-  const db = await opened;
-  const bytes = await result(db.transaction("parts").objectStore("parts").get([item.key, Math.floor(at / part)]));
-  return bytes.slice(at % part, at % part + some);
+  if (offset >= item.size) return new ArrayBuffer(0);
+  const db = await database;
+  const bytes = await requestResult(db.transaction("parts").objectStore("parts").get([item.key, Math.floor(offset / partBytes)]));
+  return bytes.slice(offset % partBytes, offset % partBytes + maxBytes);
 };

@@ -1,6 +1,6 @@
-// What makes the pages nicer. Every page works without it.
+// Progressive enhancements for all pages. Every page also works without this script.
 
-// A line from a friend comes in the fragment, which no browser sends anywhere.
+// An invitation link carries its ticket in the URL fragment, which browsers never send to a server.
 const ticket = document.getElementById("f-ticket");
 if (ticket && location.hash.length > 20) {
   ticket.value = decodeURIComponent(location.hash.slice(1));
@@ -10,167 +10,169 @@ if (ticket && location.hash.length > 20) {
   invite.querySelector("summary").textContent = invite.querySelector("summary").dataset.there;
 }
 
-// The friend's box says where an invite leads, as far as it is in reach.
-const seen = document.querySelector("[data-look]");
-const look = async () => {
-  const answer = await fetch(seen.dataset.look, { method: "POST", body: new URLSearchParams({ ticket: ticket.value }) }).catch(() => {});
-  seen.innerHTML = answer?.status === 200 ? await answer.text() : "";
+// Show which circle the ticket invites to, if the inviting box is reachable.
+const invitePreview = document.querySelector("[data-look]");
+const loadInvitePreview = async () => {
+  const response = await fetch(invitePreview.dataset.look, { method: "POST", body: new URLSearchParams({ ticket: ticket.value }) }).catch(() => {});
+  invitePreview.innerHTML = response?.status === 200 ? await response.text() : "";
 };
-if (seen && ticket) {
-  if (ticket.value) look();
-  ticket.addEventListener("change", look);
+if (invitePreview && ticket) {
+  if (ticket.value) loadInvitePreview();
+  ticket.addEventListener("change", loadInvitePreview);
 }
 
-// At a box that is in a circle already, it goes on to the one that is meant.
+// On a box that is already in a circle, pass the ticket on in the links to the page that needs it.
 if (location.hash.length > 20) {
   for (const link of document.querySelectorAll("a[data-ticket]")) {
     link.search = location.search;
     link.hash = location.hash;
   }
-  for (const form of document.querySelectorAll('form[action="/login"]')) form.setAttribute("action", `/login${location.hash}`); // and outlasts a log-in
+  for (const form of document.querySelectorAll('form[action="/login"]')) form.setAttribute("action", `/login${location.hash}`); // keep the ticket across a login
 }
 
-// Going back to the answer to a form shows the form, and does not ask to send it once more.
+// Replace the history entry of a form's response, so that going back shows the form instead of
+// asking to resubmit it.
 if ("sent" in document.body.dataset) history.replaceState(null, "", document.referrer.startsWith(`${location.origin}/`) ? document.referrer : location.href);
 
-// Whoever filled something in wrongly is where it is, also on phones, which focus nothing by
-// themselves.
-const wrong = document.querySelector("[autofocus]");
-if (wrong && !location.hash) {
-  for (let up = wrong; (up = up.parentElement?.closest("details"));) up.open = true;
-  wrong.focus({ preventScroll: true });
-  wrong.scrollIntoView({ block: "center" });
+// Focus the field that failed validation and scroll to it. Phones ignore the autofocus attribute.
+const invalidField = document.querySelector("[autofocus]");
+if (invalidField && !location.hash) {
+  for (let ancestor = invalidField; (ancestor = ancestor.parentElement?.closest("details"));) ancestor.open = true;
+  invalidField.focus({ preventScroll: true });
+  invalidField.scrollIntoView({ block: "center" });
 }
 
-// Passwords can be looked at while they are typed. What is sent is a password again: so
-// browsers offer to keep it, and do not list it among other texts.
+// Add a button that reveals a password while it is typed. The field becomes a password field again
+// on submit, so that browsers offer to save it and do not add it to their autofill history.
 for (const input of document.querySelectorAll("input[data-show]")) {
   const button = document.createElement("button");
-  const show = (on) => {
+  const setVisible = (on) => {
     input.type = on ? "text" : "password";
     button.textContent = on ? input.dataset.hide : input.dataset.show;
     button.setAttribute("aria-label", `${button.textContent}: ${input.labels[0]?.textContent ?? ""}`);
   };
   button.type = "button";
   button.className = "peek";
-  button.addEventListener("click", () => show(input.type === "password"));
-  input.form?.addEventListener("submit", () => show(false));
+  button.addEventListener("click", () => setVisible(input.type === "password"));
+  input.form?.addEventListener("submit", () => setVisible(false));
   input.autocapitalize = "off";
   input.spellcheck = false;
-  show(false);
+  setVisible(false);
   input.after(button);
 }
 
-// The one line that is read out: what changed on the page; and, for all to see, why
-// nothing does: nobody waits for longer than patience without being told.
-const patience = 8000;
+// The status element is the live region for screen readers, which announces changes to the page. It
+// also becomes visible to explain a delay, so that nobody waits longer than responseTimeoutMs
+// without a message.
+const responseTimeoutMs = 8000;
 const status = document.getElementById("status");
-const say = (text, why = "") => {
+const announce = (text, why = "") => {
   status.dataset.why = why;
   status.className = why ? "waits" : "hidden";
   if (status.textContent !== text) status.textContent = text;
 };
 
-// Pieces of a page that change by themselves. Each look is a short request: a browser has
-// six connections to a box for all its tabs, so none is held. A hidden tab does not look,
-// and does as soon as it is seen again.
-for (const part of document.querySelectorAll("[data-live]")) {
-  const said = () => part.querySelector("[data-said]")?.textContent.trim() ?? "";
-  let last = said();
-  let tag = "";
-  let since = 0; // when the first of the looks began that have no answer
-  let next;
-  const look = async () => {
-    clearTimeout(next);
-    next = setTimeout(look, patience); // should the answer never come
+// Keep the regions marked data-live up to date. This uses short polls instead of long-lived
+// requests, because all tabs of a browser share six connections to a box. A hidden tab does not
+// poll, and polls as soon as it is visible again.
+for (const region of document.querySelectorAll("[data-live]")) {
+  const currentSummary = () => region.querySelector("[data-said]")?.textContent.trim() ?? "";
+  let lastSummary = currentSummary();
+  let etag = "";
+  let unansweredSince = 0; // start time of the first unanswered poll, or 0
+  let pollTimer;
+  const poll = async () => {
+    clearTimeout(pollTimer);
+    pollTimer = setTimeout(poll, responseTimeoutMs); // in case the response never arrives
     if (document.hidden) return;
-    since ||= Date.now();
+    unansweredSince ||= Date.now();
     try {
-      const answer = await fetch(part.dataset.live, { headers: { Accept: "text/html", "If-None-Match": tag }, redirect: "manual", signal: AbortSignal.timeout?.(patience) });
-      if (answer.type === "opaqueredirect" && !document.activeElement?.matches("input, textarea")) return location.reload(); // it is another page by now, or they are logged out
-      if (answer.status === 200) {
-        const html = await answer.text();
-        const { mend } = "mend" in part.dataset ? await import("./mend.mjs") : {};
-        const used = part.closest(".choosing") || !mend && (part.querySelector("details[open]") || part.contains(document.activeElement));
-        tag = used ? "" : answer.headers.get("ETag");
-        if (mend && !used) mend(part, html);
-        else if (!used) part.innerHTML = html;
-        if (said() !== last) say(last = said());
+      const response = await fetch(region.dataset.live, { headers: { Accept: "text/html", "If-None-Match": etag }, redirect: "manual", signal: AbortSignal.timeout?.(responseTimeoutMs) });
+      if (response.type === "opaqueredirect" && !document.activeElement?.matches("input, textarea")) return location.reload(); // the page has moved, or the user was logged out
+      if (response.status === 200) {
+        const html = await response.text();
+        const { patchDOM } = "mend" in region.dataset ? await import("./mend.mjs") : {};
+        const inUse = region.closest(".choosing") || !patchDOM && (region.querySelector("details[open]") || region.contains(document.activeElement));
+        etag = inUse ? "" : response.headers.get("ETag");
+        if (patchDOM && !inUse) patchDOM(region, html);
+        else if (!inUse) region.innerHTML = html;
+        if (currentSummary() !== lastSummary) announce(lastSummary = currentSummary());
       }
-      since = 0;
-      if (status.dataset.why === "silent") say("");
-    } catch { // the box is away, or busy
-      if (since && Date.now() - since >= patience) say(status.dataset.silent, "silent");
+      unansweredSince = 0;
+      if (status.dataset.why === "silent") announce("");
+    } catch { // the box is offline or busy
+      if (unansweredSince && Date.now() - unansweredSince >= responseTimeoutMs) announce(status.dataset.silent, "silent");
     }
-    clearTimeout(next);
-    next = setTimeout(look, "often" in part.dataset ? 800 : 2000); // what friends do is seen within two seconds
+    clearTimeout(pollTimer);
+    pollTimer = setTimeout(poll, "often" in region.dataset ? 800 : 2000); // changes by other users appear within two seconds
   };
   document.addEventListener("visibilitychange", () => {
-    since = 0; // nobody waited while it was hidden
-    if (!document.hidden) look();
+    unansweredSince = 0; // time spent hidden does not count as waiting
+    if (!document.hidden) poll();
   });
-  addEventListener("pageshow", (event) => event.persisted && look());
-  next = setTimeout(look, 1000);
+  addEventListener("pageshow", (event) => event.persisted && poll());
+  pollTimer = setTimeout(poll, 1000);
 }
 
-// A box that starts again is gone for a while; then the page goes on.
-const back = document.querySelector("[data-back]");
-if (back) {
-  const begun = Date.now();
-  let away = false;
-  const knock = async () => {
-    const answer = await fetch("/healthz", { signal: AbortSignal.timeout(patience) }).catch(() => {});
-    if (answer?.ok && (away || Date.now() - begun > 60000)) return location.replace(back.href);
-    away ||= !answer?.ok;
-    setTimeout(knock, 1000);
+// While the box restarts, poll it, and follow the link once it is back.
+const afterRestartLink = document.querySelector("[data-back]");
+if (afterRestartLink) {
+  const startTime = Date.now();
+  let wasOffline = false;
+  const pollHealth = async () => {
+    const response = await fetch("/healthz", { signal: AbortSignal.timeout(responseTimeoutMs) }).catch(() => {});
+    if (response?.ok && (wasOffline || Date.now() - startTime > 60000)) return location.replace(afterRestartLink.href);
+    wasOffline ||= !response?.ok;
+    setTimeout(pollHealth, 1000);
   };
-  knock();
+  pollHealth();
 }
 
-// So with a form whose answer does not come, but for those that save a file.
-let slow;
+// Show a message if the response to a form is slow. Forms that download a file are exempt.
+let slowSubmitTimer;
 document.addEventListener("submit", (event) => {
   if (event.defaultPrevented || event.target.matches("[data-download]") || event.submitter?.matches("[data-download]")) return;
-  slow = setTimeout(() => say(status.dataset.slow, "slow"), patience);
+  slowSubmitTimer = setTimeout(() => announce(status.dataset.slow, "slow"), responseTimeoutMs);
 });
-addEventListener("pageshow", (event) => { // back again, as it was left
+addEventListener("pageshow", (event) => { // the page may be restored from the back/forward cache
   if (!event.persisted) return;
-  clearTimeout(slow);
-  say("");
+  clearTimeout(slowSubmitTimer);
+  announce("");
 });
 
-// A button that copies a line. Plain http has no clipboard but this old one.
-for (const box of document.querySelectorAll("[data-copy]")) {
-  const text = box.querySelector("textarea, .mono");
+// Add buttons that copy a text. They use execCommand, because the Clipboard API is not available
+// over plain HTTP.
+for (const container of document.querySelectorAll("[data-copy]")) {
+  const text = container.querySelector("textarea, .mono");
   const button = document.createElement("button");
   button.type = "button";
-  button.className = box.matches(".main") ? "" : "quiet";
-  button.textContent = box.dataset.copy;
+  button.className = container.matches(".main") ? "" : "quiet";
+  button.textContent = container.dataset.copy;
   button.addEventListener("click", () => {
     if (text.select) text.select();
     else getSelection().selectAllChildren(text);
-    if (document.execCommand("copy")) button.textContent = box.dataset.copied;
+    if (document.execCommand("copy")) button.textContent = container.dataset.copied;
   });
-  box.append(button);
+  container.append(button);
 }
 
-// The week is told by the clock of whoever reads it, which only the browser knows.
+// The week view uses the reader's time zone, which only the browser knows. Send it in a cookie.
 const week = document.querySelector("[data-zone]");
-const [host, where] = location.protocol === "https:" ? ["__Host-", "; secure"] : ["", "calendar"];
-const zone = `${host}redhen_zone=${Intl.DateTimeFormat().resolvedOptions().timeZone}`;
-if (week && !document.cookie.split("; ").includes(zone)) {
-  document.cookie = `${zone}; path=/${where}; max-age=31536000; samesite=lax`;
-  if (document.cookie.includes(zone) && !zone.endsWith(`=${week.dataset.zone}`)) location.reload();
+const [cookiePrefix, cookieSuffix] = location.protocol === "https:" ? ["__Host-", "; secure"] : ["", "calendar"];
+const zoneCookie = `${cookiePrefix}redhen_zone=${Intl.DateTimeFormat().resolvedOptions().timeZone}`;
+if (week && !document.cookie.split("; ").includes(zoneCookie)) {
+  document.cookie = `${zoneCookie}; path=/${cookieSuffix}; max-age=31536000; samesite=lax`;
+  if (document.cookie.includes(zoneCookie) && !zoneCookie.endsWith(`=${week.dataset.zone}`)) location.reload();
 }
 
-// One menu at a time; a tap elsewhere closes it.
+// Keep at most one menu open. A click outside a menu closes it.
 document.addEventListener("click", (event) => {
   for (const menu of document.querySelectorAll("details.menu[open]")) {
     if (!menu.contains(event.target)) menu.open = false;
   }
 });
 
-// All of a menu is in sight when it opens.
+// Scroll a menu fully into view when it opens.
 document.addEventListener("toggle", ({ target }) => {
   if (target.matches("details.menu[open]")) target.lastElementChild.scrollIntoView({ block: "nearest" });
 }, true);

@@ -1,102 +1,105 @@
-// What makes the pages of sites nicer: dropping, and writing. Each works without it.
-import { chosen, dropped } from "./chosen.mjs";
+// Progressive enhancements for managing sites: drag-and-drop upload and the text editor. Both pages
+// also work without this script.
+import { itemsFromFiles, itemsFromDrop } from "./chosen.mjs";
 
-// The keyboard's last key ends the name; it chooses no starter.
+// Enter in the title field only ends the input. It must not select a starter template.
 const title = document.querySelector("form.begin [name=title]");
 title?.addEventListener("keydown", (event) => {
   if (event.key === "Enter" && !event.isComposing && title.form.querySelector(".starters")) title.blur();
 });
 
-// A site is sent as one form, so that it is there whole or not at all.
-const drop = document.querySelector("form.drop");
-if (drop) {
-  const words = drop.dataset;
-  const [line, bar] = [".progress", "progress"].map((name) => drop.querySelector(name));
+// A site is uploaded as one form, so that it is stored completely or not at all.
+const uploadForm = document.querySelector("form.drop");
+if (uploadForm) {
+  const messages = uploadForm.dataset;
+  const [progressText, progressBar] = [".progress", "progress"].map((name) => uploadForm.querySelector(name));
   let busy = false;
-  const say = (text, sending) => {
-    for (let up = drop; (up = up.parentElement?.closest("details"));) up.open = true;
-    if (line.textContent !== text) line.textContent = text;
-    bar.hidden = !(busy = sending);
+  const showProgress = (text, sending) => {
+    for (let ancestor = uploadForm; (ancestor = ancestor.parentElement?.closest("details"));) ancestor.open = true;
+    if (progressText.textContent !== text) progressText.textContent = text;
+    progressBar.hidden = !(busy = sending);
   };
   const send = (items) => {
     if (busy || !items.length) return;
-    const bad = items.find((item) => item.unreadable);
-    say(bad ? words.unreadable.replace("{name}", () => bad.name) : words.sending.replace("{percent}", 0), !bad);
-    line.scrollIntoView({ block: "center" });
-    if (bad) return;
+    const unreadableItem = items.find((item) => item.unreadable);
+    showProgress(unreadableItem ? messages.unreadable.replace("{name}", () => unreadableItem.name) : messages.sending.replace("{percent}", 0), !unreadableItem);
+    progressText.scrollIntoView({ block: "center" });
+    if (unreadableItem) return;
     const body = new FormData();
-    for (const field of drop.querySelectorAll("input[type=hidden]")) body.append(field.name, field.value);
+    for (const field of uploadForm.querySelectorAll("input[type=hidden]")) body.append(field.name, field.value);
     body.append("title", title?.value ?? "");
     for (const item of items) if (item.file) body.append("files", item.file, [...item.dir, item.name].join("/"));
     const request = new XMLHttpRequest();
     request.upload.onprogress = ({ loaded, total }) => {
-      bar.value = loaded / total;
-      say(loaded < total ? words.sending.replace("{percent}", 10 * Math.floor(10 * bar.value)) : words.placing, true);
+      progressBar.value = loaded / total;
+      showProgress(loaded < total ? messages.sending.replace("{percent}", 10 * Math.floor(10 * progressBar.value)) : messages.placing, true);
     };
-    request.onerror = request.onabort = () => say(words.broken, false);
+    request.onerror = request.onabort = () => showProgress(messages.broken, false);
     request.onload = () => {
-      if (request.responseURL === drop.action) return say(words.broken, false); // it was led nowhere
+      if (request.responseURL === uploadForm.action) return showProgress(messages.broken, false); // a successful upload redirects
       busy = false;
       location.href = request.responseURL;
     };
-    request.open("POST", drop.action);
+    request.open("POST", uploadForm.action);
     request.send(body);
   };
-  drop.classList.add("simple");
-  for (const input of drop.querySelectorAll("input[type=file]")) {
-    input.addEventListener("change", () => { send(chosen(input.files)); input.value = ""; });
+  uploadForm.classList.add("simple");
+  for (const input of uploadForm.querySelectorAll("input[type=file]")) {
+    input.addEventListener("change", () => { send(itemsFromFiles(input.files)); input.value = ""; });
   }
-  const over = (on) => document.body.classList.toggle("dropping", on);
+  const setDropHighlight = (on) => document.body.classList.toggle("dropping", on);
   const hasFiles = (event) => event.dataTransfer.types.includes("Files");
-  document.addEventListener("dragover", (event) => { if (hasFiles(event)) { event.preventDefault(); over(true); } });
-  document.addEventListener("dragleave", (event) => event.relatedTarget || over(false));
+  document.addEventListener("dragover", (event) => { if (hasFiles(event)) { event.preventDefault(); setDropHighlight(true); } });
+  document.addEventListener("dragleave", (event) => event.relatedTarget || setDropHighlight(false));
   document.addEventListener("drop", async (event) => {
     if (!hasFiles(event)) return;
     event.preventDefault();
-    over(false);
-    send(await dropped(event.dataTransfer));
+    setDropHighlight(false);
+    send(await itemsFromDrop(event.dataTransfer));
   });
   addEventListener("beforeunload", (event) => busy && event.preventDefault());
 }
 
-// What is typed stays in this browser until the box has it: the line may break, the phone may end the tab.
-const keep = (key, text) => {
+// localDraft reads (text is undefined), deletes (text is null) or writes a draft in localStorage.
+// Typed text stays there until the box has saved it, because the connection may fail or a phone may
+// close the tab.
+const localDraft = (key, text) => {
   try {
     if (text === undefined) return localStorage.getItem(`redhen-typed ${key}`);
     if (text === null) localStorage.removeItem(`redhen-typed ${key}`);
     else localStorage.setItem(`redhen-typed ${key}`, text);
-  } catch { /* not here */ }
+  } catch { /* localStorage is unavailable */ }
   return null;
 };
 const editor = document.querySelector("form.editor");
 const saved = document.querySelector("[data-saved]");
-if (saved) { // once: going back to this page says nothing about what was typed since
-  keep(saved.dataset.saved, null);
-  const here = new URL(location);
-  here.searchParams.delete("saved");
-  history.replaceState(null, "", here);
+if (saved) { // delete the draft only once, or going back to this page would delete a newer one
+  localDraft(saved.dataset.saved, null);
+  const currentURL = new URL(location);
+  currentURL.searchParams.delete("saved");
+  history.replaceState(null, "", currentURL);
 }
 if (editor) {
   const { text, picture, at, base } = editor.elements;
   const { key } = editor.dataset;
-  let earlier = null;
-  try { if (key) earlier = JSON.parse(keep(key)); } catch { /* none */ }
-  if (earlier?.text.trim() === text.value.trim()) keep(key, null);
-  else if (earlier && !("sent" in document.body.dataset)) {
-    const offer = editor.querySelector(".note");
-    offer.hidden = false;
-    offer.querySelector("button").addEventListener("click", () => {
-      text.value = earlier.text;
-      base.value = earlier.base; // so that the box sees what others changed since
-      offer.hidden = true;
+  let storedDraft = null;
+  try { if (key) storedDraft = JSON.parse(localDraft(key)); } catch { /* no valid draft */ }
+  if (storedDraft?.text.trim() === text.value.trim()) localDraft(key, null);
+  else if (storedDraft && !("sent" in document.body.dataset)) {
+    const restorePrompt = editor.querySelector(".note");
+    restorePrompt.hidden = false;
+    restorePrompt.querySelector("button").addEventListener("click", () => {
+      text.value = storedDraft.text;
+      base.value = storedDraft.base; // lets the box detect changes that others made since the draft began
+      restorePrompt.hidden = true;
       text.focus();
     });
   }
-  text.addEventListener("input", () => key && keep(key, JSON.stringify({ text: text.value, base: base.value })));
+  text.addEventListener("input", () => key && localDraft(key, JSON.stringify({ text: text.value, base: base.value })));
 
-  // A picture goes below the line that was typed in last.
-  for (const touched of ["input", "click", "blur"]) {
-    text.addEventListener(touched, () => { at.value = text.value.slice(0, text.selectionEnd).split("\n").length; });
+  // Track the cursor's line, because an image is inserted below it.
+  for (const eventType of ["input", "click", "blur"]) {
+    text.addEventListener(eventType, () => { at.value = text.value.slice(0, text.selectionEnd).split("\n").length; });
   }
   editor.classList.add("simple");
   picture?.addEventListener("change", () => picture.files.length && editor.requestSubmit(editor.querySelector("[value=picture]")));

@@ -1,30 +1,30 @@
-// The hearts and comments of the photo on the screen, as friends give them.
-import { mend } from "./mend.mjs";
+// Polls for the likes and comments of the photo in the viewer, so that new ones appear live.
+import { patchDOM } from "./mend.mjs";
 
-const tags = new WeakMap();
+const etags = new WeakMap();
 
-const look = async () => {
-  const talk = document.querySelector("[data-talk]");
-  if (!talk || document.hidden) return;
-  const answer = await fetch(talk.dataset.talk, { headers: { Accept: "text/html", "If-None-Match": tags.get(talk) ?? "" }, redirect: "manual", signal: AbortSignal.timeout?.(8000) });
-  if (answer.status !== 200) return;
-  const fresh = new DOMParser().parseFromString(await answer.text(), "text/html");
-  tags.set(talk, answer.headers.get("ETag"));
-  for (const part of talk.querySelectorAll("[data-part]")) mend(part, fresh.querySelector(`[data-part=${part.dataset.part}]`).innerHTML);
+const pollComments = async () => {
+  const discussion = document.querySelector("[data-talk]");
+  if (!discussion || document.hidden) return;
+  const response = await fetch(discussion.dataset.talk, { headers: { Accept: "text/html", "If-None-Match": etags.get(discussion) ?? "" }, redirect: "manual", signal: AbortSignal.timeout?.(8000) });
+  if (response.status !== 200) return;
+  const page = new DOMParser().parseFromString(await response.text(), "text/html");
+  etags.set(discussion, response.headers.get("ETag"));
+  for (const part of discussion.querySelectorAll("[data-part]")) patchDOM(part, page.querySelector(`[data-part=${part.dataset.part}]`).innerHTML);
 };
 
-const again = () => setTimeout(() => look().catch(() => {}).then(again), 800);
-again();
+const schedulePoll = () => setTimeout(() => pollComments().catch(() => {}).then(schedulePoll), 800);
+schedulePoll();
 
-// The latest comment and the form are in sight when they open.
+// When the comments open, scroll to the latest comment and the form.
 document.addEventListener("toggle", ({ target }) => {
   if (target.matches(".talk[open]")) target.lastElementChild.scrollTop = target.lastElementChild.scrollHeight;
 }, true);
 
 document.addEventListener("click", (event) => {
-  const talk = event.target.closest(".shut")?.closest(".talk");
-  if (!talk) return;
+  const discussion = event.target.closest(".shut")?.closest(".talk");
+  if (!discussion) return;
   event.preventDefault();
-  talk.open = false;
-  talk.firstElementChild.focus();
+  discussion.open = false;
+  discussion.firstElementChild.focus();
 });

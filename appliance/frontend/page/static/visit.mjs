@@ -1,10 +1,11 @@
-// What one page of photos tells the next, in this tab. Where a browser keeps nothing, it is not told.
-export const put = (name, value) => {
-  try { sessionStorage.setItem(`redhen-${name}`, JSON.stringify(value)); } catch { /* not here */ }
+// Passes values from one photo page to the next in the same tab, through sessionStorage. If the
+// browser denies storage, the values are lost.
+export const putSessionValue = (name, value) => {
+  try { sessionStorage.setItem(`redhen-${name}`, JSON.stringify(value)); } catch { /* sessionStorage is unavailable */ }
 };
 
-// take returns it once.
-export const take = (name) => {
+// takeSessionValue returns a value and deletes it. It returns null if there is none.
+export const takeSessionValue = (name) => {
   try {
     const value = JSON.parse(sessionStorage.getItem(`redhen-${name}`));
     sessionStorage.removeItem(`redhen-${name}`);

@@ -1,10 +1,10 @@
 (() => {
   const base = document.currentScript.dataset.base, { fetch } = window, { open } = XMLHttpRequest.prototype;
-  const rebased = (to) => typeof to === "string" && /^\/(?![\/\\~])/.test(to) ? base + to.slice(1) : to;
-  window.fetch = (to, how) => fetch(rebased(to), how?.credentials === "include" ? { ...how, credentials: "same-origin" } : how);
-  XMLHttpRequest.prototype.open = function (method, to, ...more) { open.call(this, method, rebased(to), ...more); };
+  const rebase = (url) => typeof url === "string" && /^\/(?![\/\\~])/.test(url) ? base + url.slice(1) : url;
+  window.fetch = (url, options) => fetch(rebase(url), options?.credentials === "include" ? { ...options, credentials: "same-origin" } : options);
+  XMLHttpRequest.prototype.open = function (method, url, ...rest) { open.call(this, method, rebase(url), ...rest); };
   addEventListener("click", (event) => {
     const a = event.target.closest?.("a[href^='/']");
-    a?.setAttribute("href", rebased(a.getAttribute("href")));
+    a?.setAttribute("href", rebase(a.getAttribute("href")));
   }, true);
 })();

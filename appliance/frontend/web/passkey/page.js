@@ -1,65 +1,65 @@
-// Asks the browser for a passkey, and hands what it says to the box.
-const trouble = document.getElementById("trouble");
+// Asks the browser to create or use a passkey, and sends the result to the box.
+const errorText = document.getElementById("trouble");
 
-async function send(path, body) {
-  const answer = await fetch(path, { method: "POST", body, headers: { "Content-Type": "application/json" } });
-  if (!answer.ok) throw new Error(await answer.text());
-  return answer;
+async function post(path, body) {
+  const response = await fetch(path, { method: "POST", body, headers: { "Content-Type": "application/json" } });
+  if (!response.ok) throw new Error(await response.text());
+  return response;
 }
 
-// Passkeys are bytes in a browser and base64url on their way (WebAuthn level 3, 5.1.8 to
-// 5.1.10). Browsers translate by themselves only since 2024 and 2025, and some password
-// managers break that: so it is done here, for all alike.
-const bytes = (text) => Uint8Array.from(atob(text.replace(/-/g, "+").replace(/_/g, "/")), (c) => c.charCodeAt(0));
-const text = (buffer) => btoa(String.fromCharCode(...new Uint8Array(buffer))).replace(/\+/g, "-").replace(/\//g, "_").replace(/=/g, "");
-const keys = (list) => (list || []).map((key) => ({ ...key, id: bytes(key.id) }));
+// The WebAuthn API uses binary values, which travel as base64url (WebAuthn level 3, 5.1.8 to
+// 5.1.10). Browsers have offered this conversion only since 2024 and 2025, and some password
+// managers break it, so this script always converts by itself.
+const fromBase64URL = (text) => Uint8Array.from(atob(text.replace(/-/g, "+").replace(/_/g, "/")), (c) => c.charCodeAt(0));
+const toBase64URL = (buffer) => btoa(String.fromCharCode(...new Uint8Array(buffer))).replace(/\+/g, "-").replace(/\//g, "_").replace(/=/g, "");
+const decodeCredentialIDs = (list) => (list || []).map((key) => ({ ...key, id: fromBase64URL(key.id) }));
 
-async function question(path) {
-  const { publicKey } = await (await send(path)).json();
-  publicKey.challenge = bytes(publicKey.challenge);
-  if (publicKey.user) publicKey.user.id = bytes(publicKey.user.id);
-  if (publicKey.excludeCredentials) publicKey.excludeCredentials = keys(publicKey.excludeCredentials);
-  if (publicKey.allowCredentials) publicKey.allowCredentials = keys(publicKey.allowCredentials);
+async function fetchOptions(path) {
+  const { publicKey } = await (await post(path)).json();
+  publicKey.challenge = fromBase64URL(publicKey.challenge);
+  if (publicKey.user) publicKey.user.id = fromBase64URL(publicKey.user.id);
+  if (publicKey.excludeCredentials) publicKey.excludeCredentials = decodeCredentialIDs(publicKey.excludeCredentials);
+  if (publicKey.allowCredentials) publicKey.allowCredentials = decodeCredentialIDs(publicKey.allowCredentials);
   return { publicKey };
 }
 
-function answer({ id, rawId, type, response }) {
-  const said = {};
+function encodeCredential({ id, rawId, type, response }) {
+  const encoded = {};
   for (const part of ["clientDataJSON", "attestationObject", "authenticatorData", "signature", "userHandle"]) {
-    if (response[part]) said[part] = text(response[part]);
+    if (response[part]) encoded[part] = toBase64URL(response[part]);
   }
-  return JSON.stringify({ id, rawId: text(rawId), type, response: said, clientExtensionResults: {} });
+  return JSON.stringify({ id, rawId: toBase64URL(rawId), type, response: encoded, clientExtensionResults: {} });
 }
 
-function when(form, act) {
+function onSubmit(form, action) {
   if (!form) return;
   const button = form.querySelector("button");
   if (!window.PublicKeyCredential) {
     button.disabled = true;
-    trouble.textContent = trouble.dataset.unknown;
+    errorText.textContent = errorText.dataset.unknown;
     return;
   }
   form.addEventListener("submit", async (event) => {
     event.preventDefault();
-    trouble.textContent = "";
+    errorText.textContent = "";
     try {
-      await act();
+      await action();
     } catch (e) {
-      trouble.textContent = e.name === "Error" ? e.message : trouble.dataset.failed;
+      errorText.textContent = e.name === "Error" ? e.message : errorText.dataset.failed;
     }
   });
 }
 
 const login = document.getElementById("login");
-when(login, async () => {
-  const got = await navigator.credentials.get(await question("/passkey/ask"));
-  await send("/passkey/login", answer(got));
+onSubmit(login, async () => {
+  const credential = await navigator.credentials.get(await fetchOptions("/passkey/ask"));
+  await post("/passkey/login", encodeCredential(credential));
   location.assign(login.dataset.to);
 });
 
-when(document.getElementById("register"), async () => {
-  const made = await navigator.credentials.create(await question("/passkey/register"));
+onSubmit(document.getElementById("register"), async () => {
+  const credential = await navigator.credentials.create(await fetchOptions("/passkey/register"));
   const name = document.getElementById("name").value;
-  await send("/passkey/registered?name=" + encodeURIComponent(name), answer(made));
+  await post("/passkey/registered?name=" + encodeURIComponent(name), encodeCredential(credential));
   location.reload();
 });

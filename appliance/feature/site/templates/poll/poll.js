@@ -1,29 +1,30 @@
-// A choice is "circle/choice/friday": { text: "Friday", since }; guests vote, and make none.
-// A vote is "own/circle/choice/friday/ADDRESS": { name, since }.
+// A poll. A choice has a key such as "circle/choice/friday" and the value { text: "Friday", since
+// }. Guests can vote but cannot add choices. A vote has a key such as
+// "own/circle/choice/friday/ADDRESS" and the value { name, since }.
 "use strict";
 
-const shared = share(draw);
+const shared = openSharedState(render);
 
 onEntry($("#add"), (typed) => {
-  const name = `circle/choice/${nameFor(typed).replaceAll("/", "∕")}`;
+  const name = `circle/choice/${normalizeKey(typed).replaceAll("/", "∕")}`;
   shared.set({ [name]: { text: typed, since: shared.get(name)?.since ?? Date.now() } });
 });
 
-async function vote(choice, yes) {
-  if (yes) await webxdc.askName?.();
-  shared.set({ [`own/${choice}/${webxdc.selfAddr}`]: yes ? { name: webxdc.selfName, since: Date.now() } : null });
+async function vote(choice, checked) {
+  if (checked) await webxdc.askName?.();
+  shared.set({ [`own/${choice}/${webxdc.selfAddr}`]: checked ? { name: webxdc.selfName, since: Date.now() } : null });
 }
 
-// votesFor returns names by addresses.
-const votesFor = (choice) => new Map(shared.all(`own/${choice}/`).map(([name]) => [name.split("/").pop(), shared.signed(name)]));
+// votesFor returns the names of the voters for a choice, keyed by their addresses.
+const votesFor = (choice) => new Map(shared.all(`own/${choice}/`).map(([name]) => [name.split("/").pop(), shared.authorName(name)]));
 
-function draw() {
-  const choices = shared.all("circle/choice/").map(([name, choice]) => [name, { text: text(choice.text), votes: votesFor(name) }]);
+function render() {
+  const choices = shared.all("circle/choice/").map(([name, choice]) => [name, { text: cleanText(choice.text), votes: votesFor(name) }]);
   const voters = new Set(choices.flatMap(([, choice]) => [...choice.votes.keys()]));
-  fill($("#choices"), choices, (li, name, { text, votes }) => {
-    const tick = $("input", li), remove = $("button", li);
-    tick.checked = votes.has(webxdc.selfAddr);
-    tick.onchange = () => vote(name, tick.checked);
+  renderList($("#choices"), choices, (li, name, { text, votes }) => {
+    const checkbox = $("input", li), remove = $("button", li);
+    checkbox.checked = votes.has(webxdc.selfAddr);
+    checkbox.onchange = () => vote(name, checkbox.checked);
     $(".grow", li).textContent = text;
     Object.assign($(".tag", li), { textContent: votes.size, hidden: votes.size === 0 });
     Object.assign($("progress", li), { max: voters.size || 1, value: votes.size });
@@ -32,7 +33,7 @@ function draw() {
     remove.setAttribute("aria-label", remove.dataset.label.replace("#", () => text));
     remove.onclick = () => shared.set({ [name]: null });
   });
-  say($("#count"), voters.size);
+  showCount($("#count"), voters.size);
   $("#count").hidden = choices.length === 0;
   $("#empty").hidden = choices.length > 0;
   $("#add").hidden = Boolean(webxdc.selfIsGuest);

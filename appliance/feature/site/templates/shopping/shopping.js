@@ -1,37 +1,38 @@
-// A thing is "thing/milk": { text: "Milk", since, done }. Put on the list at two houses, it is there once.
+// A shopping list. An item has a key such as "thing/milk" and the value { text: "Milk", since, done
+// }. The key is derived from the text, so an item that two visitors add appears only once.
 "use strict";
 
-const shared = share(draw);
-let cleared = []; // here, last
+const shared = openSharedState(render);
+let lastCleared = []; // the items that this page removed last, for undo
 
 onEntry($("#add"), (typed) => {
-  const name = `thing/${nameFor(typed)}`;
-  cleared = [];
+  const name = `thing/${normalizeKey(typed)}`;
+  lastCleared = [];
   shared.set({ [name]: { text: typed, since: Date.now() } });
 });
 
 $("#clear").onclick = () => {
-  cleared = shared.all("thing/").filter(([, thing]) => thing.done);
-  shared.set(Object.fromEntries(cleared.map(([name]) => [name, null])));
+  lastCleared = shared.all("thing/").filter(([, item]) => item.done);
+  shared.set(Object.fromEntries(lastCleared.map(([name]) => [name, null])));
   $("#undo").focus();
 };
 
 $("#undo").onclick = () => {
-  shared.set(Object.fromEntries(cleared.splice(0).filter(([name]) => !shared.get(name))));
+  shared.set(Object.fromEntries(lastCleared.splice(0).filter(([name]) => !shared.get(name))));
   $("#clear").focus();
 };
 
-function draw() {
-  const things = shared.all("thing/").reverse();
-  fill($("#things"), things, (li, name, thing) => {
-    const tick = $("input", li);
-    tick.checked = Boolean(thing.done);
-    tick.onchange = () => shared.set({ [name]: { ...thing, done: tick.checked } });
-    $("span", li).textContent = text(thing.text);
-    $("span", li).classList.toggle("done", tick.checked);
+function render() {
+  const items = shared.all("thing/").reverse();
+  renderList($("#things"), items, (li, name, item) => {
+    const checkbox = $("input", li);
+    checkbox.checked = Boolean(item.done);
+    checkbox.onchange = () => shared.set({ [name]: { ...item, done: checkbox.checked } });
+    $("span", li).textContent = cleanText(item.text);
+    $("span", li).classList.toggle("done", checkbox.checked);
   });
-  const open = things.filter(([, thing]) => !thing.done).length;
-  say($("#count"), open);
-  $("#clear").hidden = open === things.length;
-  $("#undo").hidden = cleared.length === 0;
+  const remaining = items.filter(([, item]) => !item.done).length;
+  showCount($("#count"), remaining);
+  $("#clear").hidden = remaining === items.length;
+  $("#undo").hidden = lastCleared.length === 0;
 }

@@ -1,21 +1,22 @@
-// What the browser keeps: the app's localStorage, and beside it, out of the app's sight, what is ours.
-// In the sandbox a page has no storage: there the name of its tab holds it, which outlives a reload.
+// Browser storage: the app's localStorage, and this script's own keys, which are hidden from the
+// app. A sandboxed page has no storage, so there the data is kept in window.name, which survives a
+// reload.
 
-const OURS = "redhen:";
-const attempt = (f, otherwise) => { try { return f(); } catch { return otherwise; } };
-const lasting = attempt(() => window.localStorage);
+const INTERNAL_PREFIX = "redhen:";
+const tryOr = (f, fallback) => { try { return f(); } catch { return fallback; } };
+const nativeStorage = tryOr(() => window.localStorage);
 
-const tabPrefix = `${OURS}${setup.site}:${setup.secret ? "" : setup.addr}:`;
-const tab = !lasting && window.name.startsWith(tabPrefix) && attempt(() => JSON.parse(window.name.slice(tabPrefix.length))) || {};
+const tabPrefix = `${INTERNAL_PREFIX}${setup.site}:${setup.secret ? "" : setup.addr}:`;
+const tabData = !nativeStorage && window.name.startsWith(tabPrefix) && tryOr(() => JSON.parse(window.name.slice(tabPrefix.length))) || {};
 let tabChanged = false;
 
-function inTab(which) {
-  const items = new Map(tab[which]);
+function windowNameStore(area) {
+  const items = new Map(tabData[area]);
   const save = () => {
-    tab[which] = { toJSON: () => [...items] };
+    tabData[area] = { toJSON: () => [...items] };
     if (tabChanged) return;
     tabChanged = true;
-    queueMicrotask(() => { tabChanged = false; window.name = tabPrefix + JSON.stringify(tab); });
+    queueMicrotask(() => { tabChanged = false; window.name = tabPrefix + JSON.stringify(tabData); });
   };
   return {
     keys: () => [...items.keys()],
@@ -25,27 +26,27 @@ function inTab(which) {
   };
 }
 
-const local = lasting ? {
-  keys: () => Array.from({ length: lasting.length }, (_, i) => lasting.key(i)),
-  get: (k) => lasting.getItem(k),
-  set: (k, v) => lasting.setItem(k, v),
-  remove: (k) => lasting.removeItem(k),
-} : inTab("local");
+const localStore = nativeStorage ? {
+  keys: () => Array.from({ length: nativeStorage.length }, (_, i) => nativeStorage.key(i)),
+  get: (k) => nativeStorage.getItem(k),
+  set: (k, v) => nativeStorage.setItem(k, v),
+  remove: (k) => nativeStorage.removeItem(k),
+} : windowNameStore("local");
 
-// A host name may have been another site's.
-if ((local.get(`${OURS}site`) ?? setup.site) !== setup.site) local.keys().forEach(local.remove);
-attempt(() => local.set(`${OURS}site`, setup.site));
+// Clear the storage if this host name previously belonged to another site.
+if ((localStore.get(`${INTERNAL_PREFIX}site`) ?? setup.site) !== setup.site) localStore.keys().forEach(localStore.remove);
+tryOr(() => localStore.set(`${INTERNAL_PREFIX}site`, setup.site));
 
-const ours = {
-  keys: (prefix) => local.keys().filter((k) => k.startsWith(OURS + prefix)).map((k) => k.slice(OURS.length)),
-  get: (k) => attempt(() => JSON.parse(local.get(OURS + k)), null),
-  set: (k, v) => attempt(() => { local.set(OURS + k, JSON.stringify(v)); return true; }, false),
-  remove: (k) => local.remove(OURS + k),
+const internalStore = {
+  keys: (prefix) => localStore.keys().filter((k) => k.startsWith(INTERNAL_PREFIX + prefix)).map((k) => k.slice(INTERNAL_PREFIX.length)),
+  get: (k) => tryOr(() => JSON.parse(localStore.get(INTERNAL_PREFIX + k)), null),
+  set: (k, v) => tryOr(() => { localStore.set(INTERNAL_PREFIX + k, JSON.stringify(v)); return true; }, false),
+  remove: (k) => localStore.remove(INTERNAL_PREFIX + k),
 };
 
-function offerStorage(name, items) {
-  const keys = () => items.keys().filter((k) => !k.startsWith(OURS));
-  const calls = {
+function installStorage(name, items) {
+  const keys = () => items.keys().filter((k) => !k.startsWith(INTERNAL_PREFIX));
+  const methods = {
     get length() { return keys().length; },
     key: (i) => keys()[i] ?? null,
     getItem: (k) => items.get(String(k)),
@@ -55,23 +56,23 @@ function offerStorage(name, items) {
   };
   const item = (k) => typeof k === "string" ? items.get(k) ?? undefined : undefined;
   const storage = new Proxy(Object.create(Storage.prototype), {
-    get: (_, k) => k in calls ? calls[k] : item(k),
-    set: (_, k, v) => { calls.setItem(k, v); return true; },
-    has: (_, k) => k in calls || item(k) !== undefined,
-    deleteProperty: (_, k) => { calls.removeItem(k); return true; },
+    get: (_, k) => k in methods ? methods[k] : item(k),
+    set: (_, k, v) => { methods.setItem(k, v); return true; },
+    has: (_, k) => k in methods || item(k) !== undefined,
+    deleteProperty: (_, k) => { methods.removeItem(k); return true; },
     ownKeys: keys,
     getOwnPropertyDescriptor: (_, k) => item(k) === undefined ? undefined : { value: item(k), writable: true, enumerable: true, configurable: true },
   });
-  attempt(() => Object.defineProperty(window, name, { value: storage, configurable: true, enumerable: true }));
+  tryOr(() => Object.defineProperty(window, name, { value: storage, configurable: true, enumerable: true }));
   return storage;
 }
 
-const appStorage = offerStorage("localStorage", local);
+const appStorage = installStorage("localStorage", localStore);
 
-if (!lasting) {
-  offerStorage("sessionStorage", inTab("session"));
-  if (attempt(() => document.cookie) === undefined) Object.defineProperty(document, "cookie", { get: () => "", set() {} });
-  // Another site in this tab could read its name.
+if (!nativeStorage) {
+  installStorage("sessionStorage", windowNameStore("session"));
+  if (tryOr(() => document.cookie) === undefined) Object.defineProperty(document, "cookie", { get: () => "", set() {} });
+  // Open external links in a new tab, because another site in this tab could read window.name.
   addEventListener("click", (e) => {
     const a = e.target.closest?.("a[href]");
     if (a && /^https?:/.test(a.href) && !a.href.startsWith(`${location.protocol}//${location.host}${setup.base}`)) {
@@ -81,12 +82,13 @@ if (!lasting) {
   }, true);
 }
 
-// Makers have taken updates away: what the app has worked out from them goes, too.
-let begun = Math.max(ours.get("begun") ?? setup.begun, 0);
-function beginAt(time) {
-  if (time > (ours.get("begun") ?? begun)) appStorage.clear();
-  begun = Math.max(begun, time);
-  ours.set("begun", begun);
+// When the site's editors remove updates, the reset time increases. The app's storage is then
+// cleared, because it may hold state derived from the removed updates.
+let resetTime = Math.max(internalStore.get("begun") ?? setup.begun, 0);
+function applyReset(time) {
+  if (time > (internalStore.get("begun") ?? resetTime)) appStorage.clear();
+  resetTime = Math.max(resetTime, time);
+  internalStore.set("begun", resetTime);
 }
-beginAt(setup.begun);
+applyReset(setup.begun);
 

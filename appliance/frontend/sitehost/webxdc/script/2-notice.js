@@ -1,6 +1,7 @@
-// What we say to the visitor, at the foot of any app. The app's styles do not reach it.
+// Notices for the visitor, shown at the bottom of any app. A shadow root isolates them from the
+// app's styles.
 
-const words = setup.words;
+const messages = setup.words;
 const STYLE = `
   * { box-sizing: border-box; }
   .foot { position: fixed; z-index: 2147483647; inset: auto .5em .5em; display: grid; gap: .4em; justify-items: center; font-size: 16px; pointer-events: none; }
@@ -21,7 +22,7 @@ const STYLE = `
   @media (prefers-color-scheme: dark) { .notice, dialog { color: #f0ebe9; background: #2a2524; } .save { background: #f0ebe9; color: #27211f; } }
   @media print { .foot { display: none; } }`;
 
-function element(name, props, ...children) {
+function createElement(name, props, ...children) {
   const e = Object.assign(document.createElement(name), props);
   e.append(...children);
   return e;
@@ -29,31 +30,32 @@ function element(name, props, ...children) {
 
 const host = document.createElement("redhen-notices");
 const shadow = host.attachShadow({ mode: "open" });
-const foot = element("div", { className: "foot", lang: setup.lang });
-foot.setAttribute("role", "status");
-shadow.append(element("style", {}, STYLE), foot);
+const noticeArea = createElement("div", { className: "foot", lang: setup.lang });
+noticeArea.setAttribute("role", "status");
+shadow.append(createElement("style", {}, STYLE), noticeArea);
 host.style.setProperty("display", "contents", "important");
 for (const kind of ["keydown", "keyup", "keypress", "click", "pointerdown", "mousedown", "touchstart"]) {
-  host.addEventListener(kind, (e) => e.stopPropagation()); // games listen to the whole page
+  host.addEventListener(kind, (e) => e.stopPropagation()); // games listen for input on the whole page
 }
-const attach = () => host.isConnected || document.documentElement.append(host);
+const attachHost = () => host.isConnected || document.documentElement.append(host);
 
-// say shows one notice for each subject; without a text it ends. Buttons are pairs of a label and what it does.
+// showNotice shows at most one notice per subject. Without a text, it removes the subject's notice.
+// Each button is a pair of a label and a click handler.
 const notices = new Map();
-function say(subject, text, { trouble, seconds, buttons = [] } = {}) {
-  const before = notices.get(subject);
-  if (before?.text === text && !seconds) return;
-  clearTimeout(before?.timer);
-  before?.notice.remove();
+function showNotice(subject, text, { trouble, seconds, buttons = [] } = {}) {
+  const previous = notices.get(subject);
+  if (previous?.text === text && !seconds) return;
+  clearTimeout(previous?.timer);
+  previous?.notice.remove();
   notices.delete(subject);
   if (!text) return;
-  const notice = element("div", { className: trouble ? "notice trouble" : "notice" }, element("span", {}, text));
+  const notice = createElement("div", { className: trouble ? "notice trouble" : "notice" }, createElement("span", {}, text));
   for (const [label, onclick] of buttons) {
-    const button = notice.appendChild(element("button", { onclick }, label === words.close ? "✕" : label));
-    if (label === words.close) button.setAttribute("aria-label", label);
+    const button = notice.appendChild(createElement("button", { onclick }, label === messages.close ? "✕" : label));
+    if (label === messages.close) button.setAttribute("aria-label", label);
   }
-  attach();
-  foot.append(notice);
-  notices.set(subject, { text, notice, timer: seconds && setTimeout(() => say(subject), seconds * 1000) });
+  attachHost();
+  noticeArea.append(notice);
+  notices.set(subject, { text, notice, timer: seconds && setTimeout(() => showNotice(subject), seconds * 1000) });
 }
 

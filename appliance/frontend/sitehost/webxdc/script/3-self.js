@@ -1,39 +1,40 @@
-// Who is here. A stranger is whoever has a secret, and is called what they like.
+// The visitor's identity. An anonymous visitor is identified by a secret and may choose any name.
 
-let me = { addr: setup.addr, name: setup.name };
+let visitor = { addr: setup.addr, name: setup.name };
 if (setup.secret) {
-  me = ours.get("me") ?? { addr: setup.addr, secret: setup.secret, name: "" };
-  ours.set("me", me);
+  visitor = internalStore.get("me") ?? { addr: setup.addr, secret: setup.secret, name: "" };
+  internalStore.set("me", visitor);
 }
-const selfName = () => me.name || `${words.guest} ${me.addr.slice(1, 4).toUpperCase()}`;
+const selfName = () => visitor.name || `${messages.guest} ${visitor.addr.slice(1, 4).toUpperCase()}`;
 let nameWasRead = false;
 
-// askName resolves when the visitor has a name, or wants none.
+// askName asks an anonymous visitor for a name. It resolves when the visitor has one or declines.
 function askName() {
-  if (me.name || !me.secret) return Promise.resolve();
-  const field = element("input", { id: "name", maxLength: setup.maxName, autocomplete: "given-name" });
-  const form = element("form", {},
-    element("label", { htmlFor: "name" }, words["name.ask"]), element("p", {}, words["name.why"]), field,
-    element("button", { className: "save" }, words["name.save"]),
-    setup.ask ? element("a", { href: setup.ask }, words.circle) : "");
-  const dialog = element("dialog", { lang: setup.lang }, form);
+  if (visitor.name || !visitor.secret) return Promise.resolve();
+  const field = createElement("input", { id: "name", maxLength: setup.maxName, autocomplete: "given-name" });
+  const form = createElement("form", {},
+    createElement("label", { htmlFor: "name" }, messages["name.ask"]), createElement("p", {}, messages["name.why"]), field,
+    createElement("button", { className: "save" }, messages["name.save"]),
+    setup.ask ? createElement("a", { href: setup.ask }, messages.circle) : "");
+  const dialog = createElement("dialog", { lang: setup.lang }, form);
   dialog.setAttribute("aria-labelledby", "ask");
   form.firstChild.id = "ask";
   form.onsubmit = (e) => {
     e.preventDefault();
-    me.name = field.value.trim();
-    ours.set("me", me);
+    visitor.name = field.value.trim();
+    internalStore.set("me", visitor);
     dialog.close();
   };
-  attach();
+  attachHost();
   shadow.append(dialog);
   dialog.showModal();
-  return new Promise((done) => dialog.onclose = () => { dialog.remove(); say("name"); done(); });
+  return new Promise((done) => dialog.onclose = () => { dialog.remove(); showNotice("name"); done(); });
 }
 
-// An app that asks by itself, when it needs the name, says so by data-asks-name on the script's tag.
-if (me.secret && !me.name && !document.currentScript?.hasAttribute("data-asks-name")) {
-  const rename = () => askName().then(() => me.name && nameWasRead && location.reload());
-  say("name", words["guest.is"].replace("{name}", selfName()), { buttons: [[words.name, rename], [words.close, () => say("name")]] });
+// Offer to set a name, unless the script tag has the attribute data-asks-name. With that attribute,
+// an app declares that it calls askName itself when it needs the name.
+if (visitor.secret && !visitor.name && !document.currentScript?.hasAttribute("data-asks-name")) {
+  const rename = () => askName().then(() => visitor.name && nameWasRead && location.reload());
+  showNotice("name", messages["guest.is"].replace("{name}", selfName()), { buttons: [[messages.name, rename], [messages.close, () => showNotice("name")]] });
 }
 

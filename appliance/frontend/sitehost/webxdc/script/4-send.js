@@ -1,87 +1,90 @@
-// Sending. An update stays in the browser until a house has answered for it; it may be sent any number of times.
+// Sending updates. An update stays in the browser's outbox until a box has acknowledged it. Sending
+// an update more than once is harmless.
 
-const address = new URL(`${setup.base}_updates`, location.href).href;
-const request = window.fetch.bind(window);
+const updatesURL = new URL(`${setup.base}_updates`, location.href).href;
+const nativeFetch = window.fetch.bind(window);
 
-// ask returns a house's answer; else why there is none, and in how many seconds to try again, if at all.
-async function ask(url, seconds, options = {}, stop = new AbortController()) {
-  const timer = setTimeout(() => stop.abort(), seconds * 1000);
+// requestJSON returns the box's response. On failure it returns { why, again }: a message, and the
+// number of seconds after which to retry, if a retry makes sense.
+async function requestJSON(url, seconds, options = {}, controller = new AbortController()) {
+  const timer = setTimeout(() => controller.abort(), seconds * 1000);
   try {
-    const response = await request(url, { ...options, signal: stop.signal, cache: "no-store" });
+    const response = await nativeFetch(url, { ...options, signal: controller.signal, cache: "no-store" });
     if (response.headers.get("Content-Type")?.startsWith("application/json")) {
       const answer = await response.json();
       if (response.ok || answer.why) return answer;
     }
-    if (response.status < 500 && response.status !== 429) return { why: words.who, again: 30 };
-  } catch { /* as if no house were there */ } finally {
+    if (response.status < 500 && response.status !== 429) return { why: messages.who, again: 30 };
+  } catch { /* treated like an unreachable box */ } finally {
     clearTimeout(timer);
   }
-  return { why: words.away, again: 2 };
+  return { why: messages.away, again: 2 };
 }
 
-// rest ends after some seconds, or as soon as it may be worth another try.
-const resting = new Set();
-const wake = () => resting.forEach((end) => end());
-const rest = (seconds) => new Promise((done) => {
-  const end = () => { clearTimeout(timer); resting.delete(end); done(); };
+// sleep resolves after some seconds, or earlier when wakeSleepers signals that a retry may succeed.
+const sleepers = new Set();
+const wakeSleepers = () => sleepers.forEach((end) => end());
+const sleep = (seconds) => new Promise((done) => {
+  const end = () => { clearTimeout(timer); sleepers.delete(end); done(); };
   const timer = setTimeout(end, seconds * 1000);
-  resting.add(end);
+  sleepers.add(end);
 });
-addEventListener("online", wake);
-document.addEventListener("visibilitychange", wake);
+addEventListener("online", wakeSleepers);
+document.addEventListener("visibilitychange", wakeSleepers);
 
-const letters = ours.keys("out:").map(ours.get).filter((l) => l && (l.secret || l.as === me.addr)).sort((a, b) => a.n - b.n);
+const outbox = internalStore.keys("out:").map(internalStore.get).filter((entry) => entry && (entry.secret || entry.as === visitor.addr)).sort((a, b) => a.n - b.n);
 let sending = false;
-let unsaved = !lasting;
-let lastNumber = letters.at(-1)?.n ?? 0;
+let outboxIsVolatile = !nativeStorage;
+let lastNumber = outbox.at(-1)?.n ?? 0;
 
 function sendUpdate(update) {
   if (update?.payload === undefined) throw new TypeError("webxdc.sendUpdate: an update needs a payload");
   const text = JSON.stringify(update);
   if (new Blob([text]).size > setup.maxSize) {
-    say("large", `${words.refused} ${words.large}`, { trouble: true, buttons: [[words.close, () => say("large")]] });
+    showNotice("large", `${messages.refused} ${messages.large}`, { trouble: true, buttons: [[messages.close, () => showNotice("large")]] });
     throw new RangeError("webxdc.sendUpdate: larger than sendUpdateMaxSize");
   }
   const key = crypto.getRandomValues(new Uint32Array(4)).join("-");
   lastNumber = Math.max(lastNumber + 1, Date.now());
-  const letter = { n: lastNumber, key, as: me.addr, secret: me.secret, name: me.secret && me.name, update: JSON.parse(text) };
-  if (!ours.set(`out:${key}`, letter)) unsaved = true;
-  letters.push(letter);
-  sendAll();
+  const queued = { n: lastNumber, key, as: visitor.addr, secret: visitor.secret, name: visitor.secret && visitor.name, update: JSON.parse(text) };
+  if (!internalStore.set(`out:${key}`, queued)) outboxIsVolatile = true;
+  outbox.push(queued);
+  flushOutbox();
 }
 
-async function sendAll() {
+async function flushOutbox() {
   if (sending) return;
   sending = true;
-  let last, told = false;
-  const tell = (why = "") => {
-    told = true;
-    say("send", `${unsaved ? words["waits.open"] : words.waits} ${why}`.trim(), { trouble: true, buttons: [[words.retry, wake]] });
+  let lastResponse, warned = false;
+  const warnUnsent = (why = "") => {
+    warned = true;
+    showNotice("send", `${outboxIsVolatile ? messages["waits.open"] : messages.waits} ${why}`.trim(), { trouble: true, buttons: [[messages.retry, wakeSleepers]] });
   };
-  for (let tries = 0; letters.length > 0;) {
-    const body = JSON.stringify(letters[0]);
-    const slow = setTimeout(() => told || tell(), 4000);
-    last = await ask(address, 20 + body.length / 10_000, { method: "POST", body });
-    clearTimeout(slow);
-    if (last.again) {
-      if (++tries > 1 || last.again > 1) tell(last.why);
-      await rest(Math.max(last.again, Math.min(tries, 15)));
-    } else if (!last.why || await giveUp(last.why)) {
-      ours.remove(`out:${letters.shift().key}`);
+  for (let tries = 0; outbox.length > 0;) {
+    const body = JSON.stringify(outbox[0]);
+    const slowTimer = setTimeout(() => warned || warnUnsent(), 4000);
+    lastResponse = await requestJSON(updatesURL, 20 + body.length / 10_000, { method: "POST", body });
+    clearTimeout(slowTimer);
+    if (lastResponse.again) {
+      if (++tries > 1 || lastResponse.again > 1) warnUnsent(lastResponse.why);
+      await sleep(Math.max(lastResponse.again, Math.min(tries, 15)));
+    } else if (!lastResponse.why || await confirmDiscard(lastResponse.why)) {
+      internalStore.remove(`out:${outbox.shift().key}`);
       tries = 0;
     }
   }
   sending = false;
-  if (last?.why) location.reload(); // the app may show what it took for sent
-  else say("send", last?.onItsWay ? words.way : told && words.sent, { seconds: last?.onItsWay ? 10 : 3 });
+  if (lastResponse?.why) location.reload(); // the app may still be showing the discarded update
+  else showNotice("send", lastResponse?.onItsWay ? messages.way : warned && messages.sent, { seconds: lastResponse?.onItsWay ? 10 : 3 });
 }
 
-// giveUp has the visitor decide about an update that was refused.
-const giveUp = (why) => new Promise((done) => {
-  const choose = (drop) => () => { say("send"); done(drop); };
-  say("send", `${words.refused} ${why}`, { trouble: true, buttons: [[words.retry, choose(false)], [words.drop, choose(true)]] });
+// confirmDiscard asks the visitor about a rejected update. It resolves to true to discard the
+// update, or to false to retry.
+const confirmDiscard = (why) => new Promise((done) => {
+  const choose = (drop) => () => { showNotice("send"); done(drop); };
+  showNotice("send", `${messages.refused} ${why}`, { trouble: true, buttons: [[messages.retry, choose(false)], [messages.drop, choose(true)]] });
 });
 
-addEventListener("beforeunload", (e) => { if (letters.length > 0 && unsaved) e.preventDefault(); });
-sendAll();
+addEventListener("beforeunload", (e) => { if (outbox.length > 0 && outboxIsVolatile) e.preventDefault(); });
+flushOutbox();
 

@@ -1,89 +1,92 @@
-// Listening. Updates come in any order and some twice; each browser numbers them as they come to it.
-// Which update had which serial is kept beside the app's storage, where an app keeps its last one.
+// Receiving updates. Updates arrive in any order, and some arrive twice, so each browser assigns
+// serials in its own order of arrival. The serials are stored next to the app's storage, where an
+// app keeps the last serial that it processed.
 
-const CHUNK = 500;
-const all = new Map(); // by id, as they came
+const IDS_PER_CHUNK = 500;
+const updatesByID = new Map(); // in order of arrival
 let listener;
-let waiting; // ends the request that waits for news
-let firstAll;
-const caughtUp = new Promise((done) => firstAll = done);
+let pollController; // aborts the current long poll
+let resolveCaughtUp;
+const caughtUp = new Promise((done) => resolveCaughtUp = done);
 
-function numbered(upTo) {
+function loadDeliveredIDs(upTo) {
   const ids = [];
-  for (let chunk; ids.length < upTo && ids.length % CHUNK === 0 && (chunk = ours.get(`serials:${ids.length / CHUNK}`))?.length;) ids.push(...chunk);
+  for (let chunk; ids.length < upTo && ids.length % IDS_PER_CHUNK === 0 && (chunk = internalStore.get(`serials:${ids.length / IDS_PER_CHUNK}`))?.length;) ids.push(...chunk);
   return ids.slice(0, upTo);
 }
 
 async function setUpdateListener(callback, serial) {
   serial = Math.max(Math.floor(serial) || 0, 0);
-  const mine = listener = { callback, ids: numbered(serial) };
-  await listening();
-  if (listener !== mine) return;
-  mine.had = new Set(mine.ids);
-  for (const id of all.keys()) { // where our numbers are lost, the first are those that it had
-    if (mine.ids.length < serial && !mine.had.has(id)) mine.had.add(id), mine.ids.push(id);
+  const thisListener = listener = { callback, ids: loadDeliveredIDs(serial) };
+  await ensurePolling();
+  if (listener !== thisListener) return;
+  thisListener.had = new Set(thisListener.ids);
+  for (const id of updatesByID.keys()) { // if the stored serials are lost, assume that the app has seen the first updates
+    if (thisListener.ids.length < serial && !thisListener.had.has(id)) thisListener.had.add(id), thisListener.ids.push(id);
   }
-  deliver([...all.values()]);
+  deliver([...updatesByID.values()]);
 }
 
 function deliver(updates) {
-  const to = listener;
-  if (!to?.had) return;
-  const fresh = updates.filter((u) => !to.had.has(u.id));
-  if (fresh.length === 0) return;
-  let serial = to.ids.length;
-  for (const u of fresh) to.had.add(u.id), to.ids.push(u.id);
-  for (let c = Math.floor(serial / CHUNK); c * CHUNK < to.ids.length; c++) {
-    if (!ours.set(`serials:${c}`, to.ids.slice(c * CHUNK, (c + 1) * CHUNK))) ours.remove(`serials:${c}`);
+  const target = listener;
+  if (!target?.had) return;
+  const newUpdates = updates.filter((u) => !target.had.has(u.id));
+  if (newUpdates.length === 0) return;
+  let serial = target.ids.length;
+  for (const u of newUpdates) target.had.add(u.id), target.ids.push(u.id);
+  for (let c = Math.floor(serial / IDS_PER_CHUNK); c * IDS_PER_CHUNK < target.ids.length; c++) {
+    if (!internalStore.set(`serials:${c}`, target.ids.slice(c * IDS_PER_CHUNK, (c + 1) * IDS_PER_CHUNK))) internalStore.remove(`serials:${c}`);
   }
-  for (const u of fresh) {
-    if (listener !== to) return;
+  for (const u of newUpdates) {
+    if (listener !== target) return;
     try {
-      to.callback(shown(u, ++serial, to.ids.length));
+      target.callback(toAppUpdate(u, ++serial, target.ids.length));
     } catch (err) {
       reportError(err);
     }
   }
 }
 
-// The last two are not of webxdc: the selfAddr of whoever sent it, and whether that was a stranger. No payload can pretend them.
-const shown = (u, serial, max_serial) => ({ ...structuredClone(u.update), serial, max_serial, sender: u.by, senderIsGuest: u.by[0] === "s" });
+// The fields sender and senderIsGuest are extensions to webxdc: the sender's selfAddr, and whether
+// the sender was anonymous. A payload cannot forge them.
+const toAppUpdate = (u, serial, max_serial) => ({ ...structuredClone(u.update), serial, max_serial, sender: u.by, senderIsGuest: u.by[0] === "s" });
 
-const getAllUpdates = () => listening().then(() => [...all.values()].map((u, i) => shown(u, i + 1, all.size)));
+const getAllUpdates = () => ensurePolling().then(() => [...updatesByID.values()].map((u, i) => toAppUpdate(u, i + 1, updatesByID.size)));
 
-// listening resolves when all are here that were known at the start.
-function listening() {
-  if (!waiting) listen();
+// ensurePolling starts polling if necessary. It resolves when all updates that existed at the start
+// have arrived.
+function ensurePolling() {
+  if (!pollController) pollUpdates();
   return caughtUp;
 }
 
-async function listen() {
-  let mark = "", fresh = [], wait = false;
+async function pollUpdates() {
+  let cursor = "", newUpdates = [], wait = false;
   for (let tries = 0; ;) {
-    const quiet = wait && document.hidden; // a browser has few connections to a house, for all its tabs
-    const query = `?after=${mark}&begun=${begun}${wait && !quiet ? "&wait=1" : ""}`;
-    const page = await ask(address + query, 60, {}, waiting = new AbortController());
+    const inBackground = wait && document.hidden; // no long poll in a hidden tab: all tabs share a few connections to the box
+    const query = `?after=${cursor}&begun=${resetTime}${wait && !inBackground ? "&wait=1" : ""}`;
+    const page = await requestJSON(updatesURL + query, 60, {}, pollController = new AbortController());
     if (page.why) {
-      if (++tries > 2 || page.again !== 2) say("listen", letters.length === 0 && `${page.why} ${words.old}`, { trouble: true, buttons: [[words.retry, wake]] });
-      await rest(Math.min(tries, 15));
+      if (++tries > 2 || page.again !== 2) showNotice("listen", outbox.length === 0 && `${page.why} ${messages.old}`, { trouble: true, buttons: [[messages.retry, wakeSleepers]] });
+      await sleep(Math.min(tries, 15));
       wait = false;
       continue;
     }
-    if (tries > 0) wake();
+    if (tries > 0) wakeSleepers();
     tries = 0;
-    say("listen");
-    if (page.begun > begun) { // the new page forgets: this one may still write while it ends
-      if (all.size > 0 || listener?.ids.length > 0) return location.reload();
-      beginAt(page.begun);
+    showNotice("listen");
+    if (page.begun > resetTime) { // the app was reset; clear its storage after the reload, since this page may still write while unloading
+      if (updatesByID.size > 0 || listener?.ids.length > 0) return location.reload();
+      applyReset(page.begun);
     }
-    mark = page.mark;
-    for (const u of page.updates) if (!all.has(u.id)) all.set(u.id, u), fresh.push(u);
+    cursor = page.mark;
+    for (const u of page.updates) if (!updatesByID.has(u.id)) updatesByID.set(u.id, u), newUpdates.push(u);
     wait = !page.more;
     if (page.more) continue;
-    deliver(fresh.splice(0));
-    firstAll();
-    if (page.pause || quiet) await rest(page.pause || 10);
+    deliver(newUpdates.splice(0));
+    resolveCaughtUp();
+    if (page.pause || inBackground) await sleep(page.pause || 10);
   }
 }
-document.addEventListener("visibilitychange", () => document.hidden && waiting?.abort());
+document.addEventListener("visibilitychange", () => document.hidden && pollController?.abort());
 

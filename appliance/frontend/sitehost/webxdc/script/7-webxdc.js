@@ -1,10 +1,10 @@
-// The interface. It has no joinRealtimeChannel, for which apps are told to look before they call it.
+// The public webxdc API. It omits joinRealtimeChannel, which apps must check for before calling it.
 
 window.webxdc = {
-  selfAddr: me.addr,
+  selfAddr: visitor.addr,
   get selfName() { nameWasRead = true; return selfName(); },
   sendUpdateInterval: setup.interval,
   sendUpdateMaxSize: setup.maxSize,
   sendUpdate, setUpdateListener, getAllUpdates, sendToChat, importFiles,
-  askName, selfIsGuest: Boolean(me.secret), logInAt: setup.ask, // not of webxdc
+  askName, selfIsGuest: Boolean(visitor.secret), logInAt: setup.ask, // extensions to webxdc
 };
