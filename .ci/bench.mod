@@ -1,4 +1,5 @@
-// The tool of .ci/bench. Not in go.mod: there it would raise the versions of what the program is built from.
+// The module file for benchstat, which .ci/bench uses. Listing it in go.mod would raise the
+// versions of the program's own dependencies.
 module redhen
 
 go 1.26.0

@@ -1,9 +1,10 @@
 #!/bin/sh
-# Makes the streams of this folder, and the other small test files of package preview, from
-# patterns that ffmpeg draws. Needs ffmpeg with x265, cjpeg and cwebp; two streams need kvazaar.
+# Generates the HEVC streams in this directory, and the small test files of the other media
+# packages, from ffmpeg's test patterns. It needs ffmpeg with x265, cjpeg and cwebp. Two streams
+# also need kvazaar.
 set -e
 cd "$(dirname "$0")"
-draw() { # width, height, filters, then the arguments for the output
+draw() { # arguments: width, height, filters, then ffmpeg's output options
 	graph="mandelbrot=s=$1x$2:start_scale=1.2,$3"
 	shift 3
 	ffmpeg -v error -y -f lavfi -i "$graph" "$@"
@@ -42,7 +43,7 @@ cjpeg -progressive -grayscale -sample 2x2 t.ppm >jfif/testdata/grey.jpg
 printf '0;\n1;\n2;\n' >t.txt
 cjpeg -optimize -sample 1x1 -scans t.txt t.ppm >jfif/testdata/three-scans.jpg
 
-# Red and green above, blue and white below.
+# Four quadrants: red and green at the top, blue and white at the bottom.
 quarters="format=gbrp,geq=r='30+190*eq(lt(X,W/2),lt(Y,H/2))':g='30+190*gte(X,W/2)':b='30+190*gte(Y,H/2)'"
 hevc="-frames 1 -c:v libx265 -x265-params log-level=none:info=0:crf=20"
 draw 128 128 "$quarters,scale=out_range=pc,format=yuvj420p,noise=c0s=9" $hevc -f hevc heif/heiftest/tile.265
@@ -50,6 +51,6 @@ draw 128 96 "format=gbrp,lutrgb=r=30:g=30:b=220,format=yuv420p" $hevc -f hevc he
 draw 64 32 "$quarters,scale=out_color_matrix=bt709,format=yuv420p10le" -colorspace bt709 $hevc -tag:v hvc1 t.mov
 ffmpeg -v error -y -i t.mov -c copy -metadata:s:v rotate=270 heif/heiftest/film.mov
 draw 64 32 "$quarters,format=rgb24" -frames 1 t.ppm
-cwebp -quiet -q 90 t.ppm -o shrink/testdata/quarters.webp
-cjpeg -rgb -optimize t.ppm >shrink/testdata/rgb.jpg
+cwebp -quiet -q 90 t.ppm -o downscale/testdata/quarters.webp
+cjpeg -rgb -optimize t.ppm >downscale/testdata/rgb.jpg
 rm t.ppm t.txt t.mov

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Makes the files of this folder with ffmpeg and exiftool. All that must not go out has the word
-# SECRET, or is the place 48.8577 N, 2.295 E.
+# Generates the files in this directory with ffmpeg and exiftool. All metadata that redaction must
+# remove contains the word SECRET or the location 48.8577 N, 2.295 E.
 set -e
 ff() { ffmpeg -v error -y -f lavfi -i testsrc=s=32x32:r=5:d=1 "$@"; }
 tell() {
