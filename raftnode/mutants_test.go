@@ -62,7 +62,7 @@ var mutants = []mutant{
 	{name: "treat a missing circle state file as never created", failingTest: corruptionScenario, mutation: forceCondition},
 	{name: "apply a duplicate write again", failingTest: circlesScenario, mutation: `isRepeat = false`},
 	{name: "treat a write as a duplicate if a later one was applied", failingTest: circlesScenario,
-		mutation: `for range tx.Scan(incarnationKey(tableOutcomes, w.ID), writeKey(tableOutcomes, w.ID)) { return Outcome{Status: Done, Version: w.ID, Index: index}, nil }`},
+		mutation: `for range tx.Scan(incarnationKey(tableOutcomes, w.ID), writeIDKey(tableOutcomes, w.ID)) { return Outcome{Status: Done, Version: w.ID, Index: index}, nil }`},
 	{name: "detect conflicts by sequence number alone", failingTest: circlesScenario,
 		mutation: `if e.Version.Seq <= t.baseWrite.Seq { break }`},
 	{name: "overwrite a conflicting write without a conflict copy", failingTest: twoHousesScenario, isQuick: true,

@@ -87,9 +87,9 @@ type errorText struct {
 
 func errorTexts() []errorText {
 	return []errorText{
-		{ErrNoCircle, "no-circle", "This box is in no circle yet.", "Begin one with redhen found, or join one with redhen join."},
-		{raftnode.ErrNoCircle, "no-circle", "This box is in no circle yet.", "Begin one with redhen found, or join one with redhen join."},
-		{pair.ErrNoCircle, "no-circle", "This box is in no circle yet.", "Begin one with redhen found, or join one with redhen join."},
+		{ErrNoCircle, "no-circle", "This box is in no circle yet.", "Begin one with redhen create, or join one with redhen join."},
+		{raftnode.ErrNoCircle, "no-circle", "This box is in no circle yet.", "Begin one with redhen create, or join one with redhen join."},
+		{pair.ErrNoCircle, "no-circle", "This box is in no circle yet.", "Begin one with redhen create, or join one with redhen join."},
 		{ErrExcluded, "out", "This box is out of its circle, and decides nothing there.", "Go on as a circle of your own with redhen refound, or save the files with redhen export."},
 		{ErrInCircle, "in-circle", "This box is in a circle already.", "Use redhen status to see it."},
 		{ErrAccountNotFound, "no-account", "The circle has no account of that name.", "Look at the names with redhen account list."},

@@ -4,7 +4,8 @@ import "cmp"
 
 // putRecordFile updates the existing file e for a Put with [Op.LastWriterWins]. Of two concurrent
 // changes, the one that was accepted later wins, and the other becomes an old version.
-func (t *txn) putRecordFile(e Entry) Outcome { // mutant: let the earlier of two concurrent record changes win
+func (t *txn) putRecordFile(e Entry) Outcome {
+	// mutant: let the earlier of two concurrent record changes win
 	isConcurrent := e.Version != t.baseWrite
 	if isConcurrent && cmp.Or(cmp.Compare(t.acceptedTime(), e.RecordChangedAt), t.w.ID.Compare(e.Version)) < 0 {
 		loser := t.newEntry(e.Node, e.Dir, e.Name)
