@@ -149,7 +149,7 @@ night-wifi: ## Join simulated Wi-Fi networks from a virtual machine
 	$(NIGHT) -p 1 ./images/build/debian ./images/vmtest/wifilab
 
 night-limits: ## Check the time and memory limits of real boxes; needs a quiet machine
-	$(NIGHT) -p 1 -run '^$$' -bench . -benchtime 1x ./cmd/redhen/e2e/clients ./cmd/redhen/e2e/browser ./cmd/redhen/e2e/publicname ./provision/seed
+	$(NIGHT) -p 1 -run '^$$' -bench . -benchtime 1x ./cmd/redhen/e2e/clients ./cmd/redhen/e2e/browser ./cmd/redhen/e2e/publicname ./provision/bootconfig
 
 ##@ Other measurements
 

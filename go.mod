@@ -27,7 +27,7 @@ require (
 	github.com/libdns/rfc2136 v1.0.1 // ACME DNS-01 challenges for any name server that accepts signed updates
 	github.com/libp2p/go-libp2p v0.51.0 // connections between boxes: QUIC, hole punching, relays
 	github.com/libp2p/go-libp2p-kad-dht v0.42.2 // the public DHT, through which boxes find each other when no house accepts inbound connections
-	github.com/makiuchi-d/gozxing v0.1.1 // reads a QR code from a photo; unchanged since 2021, but it is pure Go for a fixed standard, and provision/qr limits its input and time
+	github.com/makiuchi-d/gozxing v0.1.1 // reads a QR code from a photo; unchanged since 2021, but it is pure Go for a fixed standard, and provision/pair/qr limits its input and time
 	github.com/mdlayher/genetlink v1.4.0 // joins a Wi-Fi network with a precomputed key, which mdlayher/wifi cannot do
 	github.com/mdlayher/netlink v1.11.2 // encodes the attributes of genetlink requests
 	github.com/mdlayher/wifi v0.10.0 // scans for and joins Wi-Fi networks

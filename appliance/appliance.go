@@ -53,11 +53,11 @@ import (
 	"redhen/appliance/system/reset"
 	"redhen/appliance/system/restore"
 	"redhen/appliance/system/wifisetup"
+	"redhen/provision/bootconfig"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/lan"
 	"redhen/provision/roster"
-	"redhen/provision/seed"
 	"redhen/provision/statedir"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
@@ -346,7 +346,7 @@ func (a *Appliance) networkProblem() firstboot.NetworkProblem {
 // read here, so that the restore is known before any sync client gets a response.
 func (a *Appliance) openRestoreDetector() {
 	if a.cfg.BootDir != "" {
-		reported, err := seed.ConsumeRestoredFlag(seed.DirVolume(a.cfg.BootDir))
+		reported, err := bootconfig.ConsumeRestoredFlag(bootconfig.DirVolume(a.cfg.BootDir))
 		if reported {
 			err = errors.Join(err, restore.MarkRestoredOffline(a.cfg.Dir))
 		}

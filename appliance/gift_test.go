@@ -11,16 +11,16 @@ import (
 	"time"
 
 	"redhen/appliance/circle"
-	"redhen/provision/seed"
+	"redhen/provision/bootconfig"
 )
 
 // startBoxWithCard starts a box from an SD card with the given settings. The box runs until the
 // test ends.
-func startBoxWithCard(t *testing.T, s seed.Seed) *testBox {
+func startBoxWithCard(t *testing.T, s bootconfig.Settings) *testBox {
 	t.Helper()
 	cfg := testConfig(t.TempDir())
 	cfg.BootDir = t.TempDir()
-	if err := os.WriteFile(filepath.Join(cfg.BootDir, "redhen.toml"), seed.EncodeTOML(s), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(cfg.BootDir, "redhen.toml"), bootconfig.EncodeTOML(s), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	a, err := Open(cfg)

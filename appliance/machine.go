@@ -20,7 +20,7 @@ import (
 	"redhen/appliance/system/identity"
 	"redhen/appliance/system/wifisetup"
 	"redhen/images/layout"
-	"redhen/provision/seed"
+	"redhen/provision/bootconfig"
 	"redhen/provision/statedir"
 )
 
@@ -47,10 +47,10 @@ func newMachine(cfg Config) *machine {
 // openFirstBoot completes cfg and loads the settings from the SD card. It also creates the Wi-Fi
 // controller if the box manages Wi-Fi.
 func (m *machine) openFirstBoot(cfg firstboot.Config, mayHaveKeeper func() bool) {
-	cfg.ImportedSettingsStore = seed.FileStore(filepath.Join(m.cfg.Dir, statedir.SeedConfigFile))
+	cfg.ImportedSettingsStore = bootconfig.FileStore(filepath.Join(m.cfg.Dir, statedir.BootConfigFile))
 	cfg.BootFaults, cfg.Logger = m.bootFaults(), m.log
 	if m.cfg.BootDir != "" {
-		cfg.BootPartition = seed.DirVolume(m.cfg.BootDir)
+		cfg.BootPartition = bootconfig.DirVolume(m.cfg.BootDir)
 	}
 	m.firstBoot = firstboot.Open(cfg)
 	if m.cfg.Wifi != nil {

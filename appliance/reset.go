@@ -9,7 +9,7 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/health/degraded"
 	"redhen/appliance/system/reset"
-	"redhen/provision/seed"
+	"redhen/provision/bootconfig"
 	"redhen/raftnode"
 )
 
@@ -88,7 +88,7 @@ func (m *machine) handleSDCardResetRequest(ctx context.Context, reason func() de
 		return nil
 	case <-time.After(2 * m.cfg.RetryDelay):
 	}
-	requested, err := seed.ConsumeBoxResetFlag(seed.DirVolume(m.cfg.BootDir))
+	requested, err := bootconfig.ConsumeBoxResetFlag(bootconfig.DirVolume(m.cfg.BootDir))
 	if requested && err == nil {
 		err = m.archiveAndReset(reason())
 	}

@@ -12,7 +12,7 @@ import (
 
 	"redhen/appliance/system/reset"
 	"redhen/provision/atomicfile"
-	"redhen/provision/seed"
+	"redhen/provision/bootconfig"
 	"redhen/provision/statedir"
 	"redhen/raftnode"
 )
@@ -55,11 +55,11 @@ func TestFinishPendingReset_DeletesOnlyCircleData(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.stop(t)
-	data := seed.FileStore(filepath.Join(dir, statedir.SeedConfigFile))
-	retained := seed.Seed{TimeZone: "Europe/Berlin", Country: "DE", HotspotPassword: "hens-at-home", Wifi: []seed.Wifi{{SSID: "Nest", Passphrase: "three brown hens"}}}
+	data := bootconfig.FileStore(filepath.Join(dir, statedir.BootConfigFile))
+	retained := bootconfig.Settings{TimeZone: "Europe/Berlin", Country: "DE", HotspotPassword: "hens-at-home", Wifi: []bootconfig.Wifi{{SSID: "Nest", Passphrase: "three brown hens"}}}
 	original := retained
 	original.CircleName, original.HouseName, original.KeeperLogin, original.PasswordReset.Requested = "Hens", "Mill Lane", "anna", true
-	if err := errors.Join(seed.Save(data, original), atomicfile.Replace(filepath.Join(dir, statedir.PendingResetFile), []byte("everything of the old circle is removed\n")), os.RemoveAll(filepath.Join(dir, "shards"))); err != nil {
+	if err := errors.Join(bootconfig.Save(data, original), atomicfile.Replace(filepath.Join(dir, statedir.PendingResetFile), []byte("everything of the old circle is removed\n")), os.RemoveAll(filepath.Join(dir, "shards"))); err != nil {
 		t.Fatal(err)
 	}
 	for range 2 { // the second call has nothing to do
@@ -67,7 +67,7 @@ func TestFinishPendingReset_DeletesOnlyCircleData(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if got, err := seed.Load(data); err != nil || !got.Equal(retained) {
+	if got, err := bootconfig.Load(data); err != nil || !got.Equal(retained) {
 		t.Errorf("the card's settings: %+v, %v", got, err)
 	}
 	left, err := fs.Glob(os.DirFS(dir), "*")

@@ -17,7 +17,7 @@ import (
 	"redhen/board/boardtest"
 	"redhen/board/panel"
 	"redhen/board/wifi"
-	"redhen/provision/qr"
+	"redhen/provision/pair/qr"
 )
 
 // fakeDisplay is an in-memory screen and status light.

@@ -6,20 +6,20 @@ import (
 	"time"
 
 	"redhen/appliance/health/eventlog"
+	"redhen/provision/bootconfig"
 	"redhen/provision/p2p/p2ptest"
-	"redhen/provision/seed"
 	"redhen/raftnode/fsm/circlestate"
 )
 
 // StartBoxFromSDCard adds a new box on the given machine and starts it from an SD card that holds the
 // given settings.
-func (w *Env) StartBoxFromSDCard(s seed.Seed, machine *p2ptest.Machine) *Box {
+func (w *Env) StartBoxFromSDCard(s bootconfig.Settings, machine *p2ptest.Machine) *Box {
 	w.T.Helper()
 	b := &Box{Name: s.BoxName, House: s.HouseName, Machine: machine, Log: &LogBuffer{}, StateDir: filepath.Join(w.tempDir, s.BoxName), BootDir: filepath.Join(w.tempDir, s.BoxName+".card"), env: w}
 	if err := os.MkdirAll(b.BootDir, 0o700); err != nil {
 		w.T.Fatal(err)
 	}
-	b.WriteSDCardFile("redhen.toml", seed.EncodeTOML(s))
+	b.WriteSDCardFile("redhen.toml", bootconfig.EncodeTOML(s))
 	w.boxes = append(w.boxes, b)
 	b.Start()
 	return b

@@ -12,8 +12,8 @@ import (
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/circle"
 	"redhen/appliance/system/firstboot"
+	"redhen/provision/bootconfig"
 	"redhen/provision/p2p/p2ptest"
-	"redhen/provision/seed"
 )
 
 // prepareGift prepares a gift box for the user gil on the giver's box. If preapproved is true, the
@@ -175,7 +175,7 @@ func TestGift_RejectsDuplicateOrInvalidNames(t *testing.T) {
 func TestCard_CreatesCircleAndResetsPassword(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := appliancetest.New(t, appliancetest.Config{})
-		oak := w.StartBoxFromSDCard(seed.Seed{CircleName: "Henhouse", HouseName: "Oak Street", BoxName: "oak", KeeperLogin: "ada", KeeperPassword: seed.Secret(appliancetest.PasswordFor("ada"))}, w.Net.AddMachine())
+		oak := w.StartBoxFromSDCard(bootconfig.Settings{CircleName: "Henhouse", HouseName: "Oak Street", BoxName: "oak", KeeperLogin: "ada", KeeperPassword: bootconfig.Secret(appliancetest.PasswordFor("ada"))}, w.Net.AddMachine())
 		w.WaitUntil("oak began its circle", time.Minute, func() bool { return oak.BoxInfo().IsClaimed })
 		oak.KeeperLogin = "ada"
 		mill := w.StartBox("mill", "Mill Lane", w.Net.AddMachine())

@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"redhen/appliance/account"
+	"redhen/provision/bootconfig"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/netaddr"
 	"redhen/provision/pair"
 	"redhen/provision/pair/ticket"
 	"redhen/provision/roster"
-	"redhen/provision/seed"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -25,17 +25,17 @@ var ErrNotUnclaimedGift = errors.New("this box is not an unclaimed gift")
 
 // GiftOptions describes a box that is prepared for a recipient who only has to plug it in.
 type GiftOptions struct {
-	Location       BoxLocation // both names must be new to the circle
-	RecipientLogin string      // login name of the recipient, who may already have an account
-	Wifi           []seed.Wifi // Wi-Fi networks of the recipient's house
-	PreApproved    bool        // admit the box to the circle without further approval by the keeper who prepared it
+	Location       BoxLocation       // both names must be new to the circle
+	RecipientLogin string            // login name of the recipient, who may already have an account
+	Wifi           []bootconfig.Wifi // Wi-Fi networks of the recipient's house
+	PreApproved    bool              // admit the box to the circle without further approval by the keeper who prepared it
 }
 
 // PreparedGift is what a keeper needs to set up a box for a friend. The first-boot settings are
 // written to the new box's SD card. The claim code, with which the friend becomes its keeper, is
 // printed on paper. This box stores neither of them.
 type PreparedGift struct {
-	FirstBootSettings seed.Seed
+	FirstBootSettings bootconfig.Settings
 	ClaimCode         string // the recipient enters it to become the box's keeper; 8 letters and digits with a hyphen
 	TicketID          string // identifies the box's invitation to the circle, so that it can be revoked
 	Expires           time.Time
@@ -55,12 +55,12 @@ func (c *Circle) PrepareGift(g GiftOptions) (PreparedGift, error) {
 	if err != nil {
 		return PreparedGift{}, err
 	}
-	code := seed.NewClaimCode()
+	code := bootconfig.NewClaimCode()
 	return PreparedGift{
 		ClaimCode: code, TicketID: t.ID(), Expires: c.cfg.Now().Add(pair.GiftTicketTTL),
-		FirstBootSettings: seed.Seed{
+		FirstBootSettings: bootconfig.Settings{
 			HouseName: g.Location.House, BoxName: g.Location.Box, KeeperLogin: g.RecipientLogin, Wifi: g.Wifi,
-			Ticket: seed.Secret(t.Text()), InviterRoutes: c.giftRoutes(t), ClaimCodeHash: seed.HashClaimCode(code), HotspotPassword: seed.NewHotspotPassword(),
+			Ticket: bootconfig.Secret(t.Text()), InviterRoutes: c.giftRoutes(t), ClaimCodeHash: bootconfig.HashClaimCode(code), HotspotPassword: bootconfig.NewHotspotPassword(),
 		},
 	}, nil
 }
@@ -87,14 +87,14 @@ func checkNamesAvailable(r *roster.State, p BoxLocation) error {
 // prepared for a friend can reach this box. It lists the members that currently relay to this box,
 // then this box itself, and then the other members, which may have become relays by the time the
 // friend plugs the box in, perhaps a month later.
-func (c *Circle) giftRoutes(t ticket.Ticket) (list []seed.Route) {
+func (c *Circle) giftRoutes(t ticket.Ticket) (list []bootconfig.Route) {
 	self := c.cfg.Key.BoxID()
 	add := func(box ident.BoxID, addrs []netip.AddrPort) {
 		for _, a := range addrs {
-			w := seed.Route{Box: box, Addr: netip.AddrPortFrom(a.Addr().Unmap().WithZone(""), a.Port())}
+			w := bootconfig.Route{Box: box, Addr: netip.AddrPortFrom(a.Addr().Unmap().WithZone(""), a.Port())}
 			dialable := w.Addr.Addr().IsLoopback() || box == self || netaddr.IsPublic(w.Addr.Addr())
 			known := box == self && slices.Contains(t.Addrs, w.Addr) || slices.Contains(list, w)
-			if dialable && !known && len(list) < seed.MaxRoutes {
+			if dialable && !known && len(list) < bootconfig.MaxRoutes {
 				list = append(list, w)
 			}
 		}
@@ -115,7 +115,7 @@ func (c *Circle) giftRoutes(t ticket.Ticket) (list []seed.Route) {
 // JoinGift joins the circle that the first-boot settings s name, on a box that a keeper has
 // prepared for a friend. That keeper is responsible for this box until the friend claims it with
 // ClaimGift. In all other respects JoinGift is like [Circle.Join].
-func (c *Circle) JoinGift(ctx context.Context, s seed.Seed, progress func(pair.JoinProgress)) error {
+func (c *Circle) JoinGift(ctx context.Context, s bootconfig.Settings, progress func(pair.JoinProgress)) error {
 	if c.hasEverJoined() {
 		return &pair.RefusalError{Code: pair.CodeAlreadyInCircle}
 	}

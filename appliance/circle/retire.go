@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p/sleep"
 	"redhen/provision/roster"
+	"redhen/provision/sleep"
 	"redhen/raftnode/fsm/circlestate"
 )
 

@@ -72,7 +72,7 @@ func TestMessages_CoverErrorCodes(t *testing.T) {
 		prefix, files, code string
 		minCodes            int
 	}{
-		{"card.wrong.", "../../provision/seed/*.go", `(?m)\bProblemCode += "([a-z-]+)"`, 40},
+		{"card.wrong.", "../../provision/bootconfig/*.go", `(?m)\bProblemCode += "([a-z-]+)"`, 40},
 		{"disk.wrong.", "../../images/disk/datadisk/*.go", `(?m)\bRefusalCode += "([a-z-]+)"`, 11},
 		{"system.", "../../images/layout/*.go", `(?m)\bFaultCode += "([a-z-]+)"`, 5},
 		{"wifi.trouble.", "../../board/wifi/*.go", `(?m)\bJoinFailure += "([a-z-]+)"`, 6},

@@ -17,7 +17,7 @@ import (
 	"redhen/images/disk/card"
 	"redhen/images/disk/flash"
 	"redhen/provision/atomicfile"
-	"redhen/provision/seed"
+	"redhen/provision/bootconfig"
 )
 
 // flashFlags holds the flags of "redhen flash".
@@ -154,35 +154,35 @@ func (a *app) imageOfRunningSystem(ctx context.Context) (*os.File, error) {
 
 // buildCardSettings builds the settings that a new box reads from its SD card, from the flags and
 // the optional settings file. It validates them with the same parser that the box uses.
-func (a *app) buildCardSettings(f flashFlags) (seed.Seed, error) {
-	s := seed.Seed{
-		CircleName: f.circleName, HouseName: f.houseName, BoxName: f.boxName, KeeperLogin: f.keeperName, Ticket: seed.Secret(f.joinTicket), TimeZone: f.timeZone, Country: f.country,
+func (a *app) buildCardSettings(f flashFlags) (bootconfig.Settings, error) {
+	s := bootconfig.Settings{
+		CircleName: f.circleName, HouseName: f.houseName, BoxName: f.boxName, KeeperLogin: f.keeperName, Ticket: bootconfig.Secret(f.joinTicket), TimeZone: f.timeZone, Country: f.country,
 	}
 	if f.wifiSSID != "" {
-		w := seed.Wifi{SSID: f.wifiSSID, Hidden: f.wifiHidden}
+		w := bootconfig.Wifi{SSID: f.wifiSSID, Hidden: f.wifiHidden}
 		if !f.wifiOpen {
 			password, err := a.readPassword("Password of the Wi-Fi " + f.wifiSSID)
 			if err != nil {
 				return s, err
 			}
-			w.Passphrase = seed.Secret(password)
+			w.Passphrase = bootconfig.Secret(password)
 		}
-		s.Wifi = []seed.Wifi{w}
+		s.Wifi = []bootconfig.Wifi{w}
 	}
-	s, problems := seed.ParseRedhenTOML(seed.EncodeTOML(s))
+	s, problems := bootconfig.ParseRedhenTOML(bootconfig.EncodeTOML(s))
 	if len(problems) > 0 {
-		return s, &usageError{errors.New(firstboot.DescribeSeedProblem(i18n.English(), problems[0]))}
+		return s, &usageError{errors.New(firstboot.DescribeSettingsProblem(i18n.English(), problems[0]))}
 	}
 	if f.settingsFile == "" {
 		return s, nil
 	}
-	b, err := atomicfile.Read(f.settingsFile, seed.MaxFileSize)
+	b, err := atomicfile.Read(f.settingsFile, bootconfig.MaxFileSize)
 	if err != nil {
 		return s, &usageError{fmt.Errorf("--settings: %w", err)}
 	}
-	file, problems := seed.ParseRedhenTOML(b)
+	file, problems := bootconfig.ParseRedhenTOML(b)
 	if len(problems) > 0 {
-		return s, &usageError{errors.New(firstboot.DescribeSeedProblem(i18n.English(), problems[0]))}
+		return s, &usageError{errors.New(firstboot.DescribeSettingsProblem(i18n.English(), problems[0]))}
 	}
 	return s.MergeOver(file), nil
 }

@@ -83,7 +83,7 @@ func (a *app) createGift(cmd *cobra.Command, f giftFlags) error {
 	if err != nil {
 		return err
 	}
-	for name, content := range map[string]string{f.settingsPath: g.SeedTOML, f.giftCardPath: g.GiftCardHTML} {
+	for name, content := range map[string]string{f.settingsPath: g.SettingsTOML, f.giftCardPath: g.GiftCardHTML} {
 		if content == "" {
 			continue // the settings were written to the SD card
 		}
@@ -91,7 +91,7 @@ func (a *app) createGift(cmd *cobra.Command, f giftFlags) error {
 			return &api.Error{Code: "no-file", Message: fmt.Sprintf("The gift could not be written: %v. The circle was not changed, but its invite %s is open. Take it back with redhen invite --revoke, then try again elsewhere.", err, g.Ticket)}
 		}
 	}
-	g.SeedTOML, g.GiftCardHTML = f.settingsPath, f.giftCardPath // print the file names, so the secrets stay in the files
+	g.SettingsTOML, g.GiftCardHTML = f.settingsPath, f.giftCardPath // print the file names, so the secrets stay in the files
 	return a.printResult(g, func(w io.Writer) { printGift(w, f, g) })
 }
 

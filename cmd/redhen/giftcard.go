@@ -9,7 +9,7 @@ import (
 	"redhen/appliance/circle/giftcard"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n"
-	"redhen/provision/seed"
+	"redhen/provision/bootconfig"
 )
 
 // giftCardFile is a printable HTML page for someone who receives a prepared box as a gift. It shows
@@ -20,7 +20,7 @@ type giftCardFile struct{ path, html, claimCode string }
 // by itself. The page shows a new claim code, with which the recipient takes ownership of the box,
 // and the code's hash is stored in the SD card settings s. If file is empty and s already has a
 // claim code, no page is created.
-func newGiftCardFile(s *seed.Seed, file string) (p giftCardFile, err error) {
+func newGiftCardFile(s *bootconfig.Settings, file string) (p giftCardFile, err error) {
 	isGift := s.Ticket != "" && s.HouseName != "" && s.BoxName != ""
 	switch {
 	case !isGift && file != "":
@@ -34,10 +34,10 @@ func newGiftCardFile(s *seed.Seed, file string) (p giftCardFile, err error) {
 		return p, &usageError{fmt.Errorf("%s is there already: name a file that is not, with --card", file)}
 	}
 	if s.HotspotPassword == "" {
-		s.HotspotPassword = seed.NewHotspotPassword()
+		s.HotspotPassword = bootconfig.NewHotspotPassword()
 	}
-	code := seed.NewClaimCode()
-	s.ClaimCodeHash = seed.HashClaimCode(code)
+	code := bootconfig.NewClaimCode()
+	s.ClaimCodeHash = bootconfig.HashClaimCode(code)
 	card := giftcard.Card{House: s.HouseName, Circle: s.CircleName, ClaimCode: code, HotspotName: s.HotspotSSID(), HotspotPassword: string(s.HotspotPassword)}
 	if len(s.Wifi) > 0 {
 		card.WifiName = s.Wifi[0].SSID

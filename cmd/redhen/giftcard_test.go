@@ -7,14 +7,14 @@ import (
 	"strings"
 	"testing"
 
-	"redhen/provision/seed"
+	"redhen/provision/bootconfig"
 )
 
 // Flashing a gift produces a gift card. The card's claim code matches the hash in the box's
 // settings, and the card does not contain the ticket.
-func TestGiftCardFile_MatchesSeed(t *testing.T) {
+func TestGiftCardFile_MatchesBootConfig(t *testing.T) {
 	t.Chdir(t.TempDir())
-	s := seed.Seed{HouseName: "Oak Street", BoxName: "oak", Ticket: "the ticket", Wifi: []seed.Wifi{{SSID: "Attic"}}}
+	s := bootconfig.Settings{HouseName: "Oak Street", BoxName: "oak", Ticket: "the ticket", Wifi: []bootconfig.Wifi{{SSID: "Attic"}}}
 	p, err := newGiftCardFile(&s, "")
 	if err != nil {
 		t.Fatal(err)
@@ -23,7 +23,7 @@ func TestGiftCardFile_MatchesSeed(t *testing.T) {
 		t.Fatal(err)
 	}
 	page, err := os.ReadFile("gift-card.html")
-	if err != nil || s.ClaimCodeHash != seed.HashClaimCode(p.claimCode) || strings.Contains(string(page), "the ticket") {
+	if err != nil || s.ClaimCodeHash != bootconfig.HashClaimCode(p.claimCode) || strings.Contains(string(page), "the ticket") {
 		t.Errorf("code %q, hash %q, %v: %s", p.claimCode, s.ClaimCodeHash, err, page)
 	}
 	for _, want := range []string{p.claimCode, "A box for Oak Street", "Attic", string(s.HotspotPassword)} {
@@ -31,14 +31,14 @@ func TestGiftCardFile_MatchesSeed(t *testing.T) {
 			t.Errorf("the card lacks %q", want)
 		}
 	}
-	fresh := seed.Seed{HouseName: "Oak Street", BoxName: "oak", Ticket: "the ticket"}
+	fresh := bootconfig.Settings{HouseName: "Oak Street", BoxName: "oak", Ticket: "the ticket"}
 	if _, err := newGiftCardFile(&fresh, ""); err == nil || fresh.ClaimCodeHash != "" {
 		t.Errorf("another card took its place: %v", err)
 	}
 	if again, err := newGiftCardFile(&s, ""); err != nil || again != (giftCardFile{}) {
 		t.Errorf("settings that redhen gift made have a code: %+v, %v", again, err)
 	}
-	if _, err := newGiftCardFile(&seed.Seed{HouseName: "Oak Street"}, "card.html"); err == nil {
+	if _, err := newGiftCardFile(&bootconfig.Settings{HouseName: "Oak Street"}, "card.html"); err == nil {
 		t.Error("a card for a box that is no gift")
 	}
 }

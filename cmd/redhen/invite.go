@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/frontend/api"
-	"redhen/provision/qr"
+	"redhen/provision/pair/qr"
 )
 
 func (a *app) inviteCommand() *cobra.Command {

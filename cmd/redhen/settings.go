@@ -11,7 +11,7 @@ import (
 	"redhen/appliance/i18n"
 	"redhen/appliance/system/firstboot"
 	"redhen/provision/atomicfile"
-	"redhen/provision/seed"
+	"redhen/provision/bootconfig"
 )
 
 // parsedSettings is the output of "redhen settings": what a box would read from a file on its SD
@@ -33,14 +33,14 @@ func (a *app) settingsCommand() *cobra.Command {
 }
 
 func (a *app) printSettings(file string, showSecrets bool) error {
-	b, err := atomicfile.Read(file, seed.MaxFileSize+1)
+	b, err := atomicfile.Read(file, bootconfig.MaxFileSize+1)
 	if err != nil {
 		return &usageError{err}
 	}
-	s, problems := seed.Parse(filepath.Base(file), b)
+	s, problems := bootconfig.Parse(filepath.Base(file), b)
 	parsed, numBroken := parsedSettings{Problems: []string{}}, 0
 	for _, p := range problems {
-		parsed.Problems = append(parsed.Problems, firstboot.DescribeSeedProblem(i18n.English(), p))
+		parsed.Problems = append(parsed.Problems, firstboot.DescribeSettingsProblem(i18n.English(), p))
 		if p.SettingLost {
 			numBroken++
 		}
@@ -55,7 +55,7 @@ func (a *app) printSettings(file string, showSecrets bool) error {
 	if !showSecrets {
 		s = s.WithoutSecrets()
 	}
-	parsed.Settings = string(seed.EncodeTOML(s))
+	parsed.Settings = string(bootconfig.EncodeTOML(s))
 	err = a.printResult(parsed, func(w io.Writer) {
 		fmt.Fprint(w, parsed.Settings)
 		for _, n := range s.Wifi {

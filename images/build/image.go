@@ -20,7 +20,7 @@ import (
 	"redhen/images/layout"
 	"redhen/images/update/bundle"
 	"redhen/images/update/selfupdate"
-	"redhen/provision/seed/imager"
+	"redhen/provision/bootconfig/imager"
 )
 
 // outputPath returns the path of the board's output file with the given extension.

@@ -111,7 +111,7 @@ const (
 	ConfigTxt      = "config.txt"  // Raspberry Pi firmware configuration
 	TrybootTxt     = "tryboot.txt" // replaces config.txt for one boot, if the reboot requests it
 	CmdlineTxt     = "cmdline.txt"
-	SettingsFile   = "redhen.toml" // see provision/seed
+	SettingsFile   = "redhen.toml" // see provision/bootconfig
 )
 
 // slotParameter is the kernel parameter that tells a running box which slot it has booted from.

@@ -13,8 +13,8 @@ import (
 
 	"redhen/images/disk/card"
 	"redhen/images/layout"
-	"redhen/provision/qr"
-	"redhen/provision/seed"
+	"redhen/provision/bootconfig"
+	"redhen/provision/pair/qr"
 )
 
 // TestFlash_CardBootsWithSettings writes a card with "redhen flash" and boots from it. The
@@ -78,7 +78,7 @@ func bootPartitionContains(t *testing.T, disk, text string) bool {
 }
 
 // readCardSettings parses the settings file on a card.
-func readCardSettings(t *testing.T, disk string) seed.Seed {
+func readCardSettings(t *testing.T, disk string) bootconfig.Settings {
 	t.Helper()
 	f, err := os.Open(disk)
 	if err != nil {
@@ -93,7 +93,7 @@ func readCardSettings(t *testing.T, disk string) seed.Seed {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, problems := seed.ParseRedhenTOML(b)
+	s, problems := bootconfig.ParseRedhenTOML(b)
 	if len(problems) > 0 {
 		t.Errorf("settings: %v", problems)
 	}

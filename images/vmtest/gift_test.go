@@ -22,8 +22,8 @@ import (
 
 	"redhen/images/disk/card"
 	"redhen/images/layout"
+	"redhen/provision/bootconfig"
 	"redhen/provision/pair/ticket"
-	"redhen/provision/seed"
 )
 
 // unsetClockArgs holds the QEMU arguments for a PC whose clock is earlier than every release, as a
@@ -99,13 +99,13 @@ func parseGiftCode(paper string) string {
 // peerGuestAddr to the settings as one more address of the giver's box.
 func writeGiftSettings(t *testing.T, disk string, settings []byte) {
 	t.Helper()
-	s, problems := seed.ParseRedhenTOML(settings)
+	s, problems := bootconfig.ParseRedhenTOML(settings)
 	invite, err := ticket.Parse(string(s.Ticket))
 	if err != nil || len(problems) > 0 {
 		t.Fatalf("settings of the gift: %v, %v", problems, err)
 	}
-	s.InviterRoutes = append(s.InviterRoutes, seed.Route{Box: invite.Inviter, Addr: peerGuestAddr})
-	editBootPartition(t, disk, func(f *card.FATPartition) error { return f.WriteFile(layout.SettingsFile, seed.EncodeTOML(s)) })
+	s.InviterRoutes = append(s.InviterRoutes, bootconfig.Route{Box: invite.Inviter, Addr: peerGuestAddr})
+	editBootPartition(t, disk, func(f *card.FATPartition) error { return f.WriteFile(layout.SettingsFile, bootconfig.EncodeTOML(s)) })
 }
 
 // claimGift enters the code of the gift for the named house, which makes the user its keeper.

@@ -19,7 +19,7 @@ import (
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 
-	"redhen/provision/qr"
+	"redhen/provision/pair/qr"
 )
 
 // testUser simulates a user who visits the web pages of a box with a browser.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/network"
 
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 )
 
 // A connection that receives data in every heartbeat interval is known to be alive, so most of its

@@ -15,7 +15,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p/netaddr"
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 	"redhen/provision/wire"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"redhen/provision/p2p/localname"
 	"redhen/provision/p2p/netaddr"
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 )
 
 const (

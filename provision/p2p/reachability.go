@@ -11,7 +11,7 @@ import (
 	"redhen/provision/p2p/addrbook"
 	"redhen/provision/p2p/netaddr"
 	"redhen/provision/p2p/portmap"
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 )
 
 // Reachability describes what a box knows about its own connectivity to and from the internet.

@@ -15,8 +15,8 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p/relayauth"
-	"redhen/provision/p2p/sleep"
 	"redhen/provision/roster"
+	"redhen/provision/sleep"
 	"redhen/provision/wire"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 )
 
 const (

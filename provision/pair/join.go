@@ -13,9 +13,9 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
-	"redhen/provision/p2p/sleep"
 	"redhen/provision/pair/ticket"
 	"redhen/provision/roster"
+	"redhen/provision/sleep"
 	"redhen/provision/wire"
 )
 

@@ -114,7 +114,7 @@ func Kinds() []Kind {
 		{Name: "sent", Pattern: VisitorTrafficFile, Description: "how many bytes visitors got of this box lately", Backup: BackedUpRemovable},
 		{Name: "wish", Pattern: RequestedDomainFile, Description: "a free name that this box has asked for", Backup: BackedUpRemovable},
 
-		{Name: "seed", Pattern: SeedConfigFile, Description: "the settings of the card", Scope: ScopeMachine, Backup: BackedUpPermanent},
+		{Name: "seed", Pattern: BootConfigFile, Description: "the settings of the card", Scope: ScopeMachine, Backup: BackedUpPermanent},
 		{Name: "anew", Pattern: PendingResetFile, Description: "says that the box begins anew, until nothing of its circle is left", Scope: ScopeMachine},
 		{Name: "installed", Pattern: InstalledUpdateFile, Description: "what an update installed, over the restart", Scope: ScopeMachine, Backup: BackedUpRemovable},
 		{Name: "release", Pattern: UpdatesDir + "/" + LastUpdateFile, Description: "the last update file, for friends", Scope: ScopeMachine},

@@ -35,7 +35,7 @@ const (
 	InheritanceWaitFile     = "torch"
 	UptimeFile              = "running"
 	ScrubProgressFile       = "scrub"
-	SeedConfigFile          = "seed.toml"
+	BootConfigFile          = "seed.toml"
 	InstalledUpdateFile     = "update.json"
 	PendingResetFile        = "anew"
 	CrashReportFile         = "crash"

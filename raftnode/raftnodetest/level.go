@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 	"redhen/raftnode/fsm/circlestate"
 )
 

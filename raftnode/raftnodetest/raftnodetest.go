@@ -22,8 +22,8 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p/sleep"
 	"redhen/provision/roster"
+	"redhen/provision/sleep"
 	"redhen/provision/statedir"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"

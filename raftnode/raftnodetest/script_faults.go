@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 	"redhen/provision/statedir"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"

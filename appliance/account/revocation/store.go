@@ -24,7 +24,7 @@ import (
 
 	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 	"redhen/raftnode/fsm/circlestate"
 )
 

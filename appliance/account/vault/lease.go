@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 	"redhen/raftnode/fsm/circlestate"
 )
 

@@ -27,7 +27,7 @@ import (
 	"golang.org/x/crypto/chacha20poly1305"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 	"redhen/provision/wire"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"

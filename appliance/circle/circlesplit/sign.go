@@ -9,8 +9,8 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
-	"redhen/provision/p2p/sleep"
 	"redhen/provision/roster"
+	"redhen/provision/sleep"
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/fsm/placement"
 )

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"redhen/appliance/i18n"
-	"redhen/provision/qr"
+	"redhen/provision/pair/qr"
 )
 
 // BoxURL is the URL in the QR code. It works on a phone that is in the same house as the box.

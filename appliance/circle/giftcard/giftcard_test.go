@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/provision/qr"
+	"redhen/provision/pair/qr"
 )
 
 func sampleCard() Card {

@@ -12,7 +12,7 @@ import (
 
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 )
 
 // Run generates and fetches the thumbnails of the spaces that this box holds, and prefetches the

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"redhen/appliance/feature/photos/thumbstore"
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 )
 
 func TestScheduler_ForegroundPreemptsBackground(t *testing.T) {

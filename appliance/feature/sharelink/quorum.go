@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"redhen/board/clock"
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 	"redhen/raftnode/fsm/circlestate"
 )
 

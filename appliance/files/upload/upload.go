@@ -26,7 +26,7 @@ import (
 
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 	"redhen/raftnode/storage/manifest"
 )
 

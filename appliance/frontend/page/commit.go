@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 )
 
 // commitTimeout is how long a page waits for the circle to commit a change. After that, the page

@@ -22,7 +22,7 @@ import (
 	"redhen/board/wifi"
 	"redhen/board/wifi/hotspot"
 	"redhen/provision/p2p/netaddr"
-	"redhen/provision/qr"
+	"redhen/provision/pair/qr"
 )
 
 // Panel holds the devices on which a box shows its state without a browser. Either field may be

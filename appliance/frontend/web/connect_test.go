@@ -22,7 +22,7 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/frontend/web/webtest"
 	"redhen/appliance/public/domain"
-	"redhen/provision/qr"
+	"redhen/provision/pair/qr"
 	"redhen/raftnode/fsm/circlestate"
 )
 

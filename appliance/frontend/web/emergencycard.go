@@ -8,7 +8,7 @@ import (
 
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
-	"redhen/provision/qr"
+	"redhen/provision/pair/qr"
 	"redhen/provision/text/collation"
 )
 

@@ -13,10 +13,10 @@ import (
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/webtest"
 	"redhen/appliance/system/firstboot"
+	"redhen/provision/bootconfig"
 	"redhen/provision/ident"
 	"redhen/provision/pair"
 	"redhen/provision/roster"
-	"redhen/provision/seed"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -48,7 +48,7 @@ func newEnvWithSDCard(t *testing.T, state firstboot.State) (*testEnv, *fakeFirst
 func TestSetupPage_ShowsSDCardProgress(t *testing.T) {
 	w, c := newEnvWithSDCard(t, firstboot.State{
 		Stage: firstboot.StageAwaitingApproval, EnglishMessage: "The box has found oak.", VerificationWords: []pair.VerificationWord{{Emoji: "x", Text: "bicycle"}},
-		CardProblems: []firstboot.Problem{{SeedProblem: seed.Problem{File: "redhen.toml", Line: 3, Code: seed.CodeWrongType, Field: "<b>this</b>"}}},
+		CardProblems: []firstboot.Problem{{SettingsProblem: bootconfig.Problem{File: "redhen.toml", Line: 3, Code: bootconfig.CodeWrongType, Field: "<b>this</b>"}}},
 		PresetNames:  firstboot.PresetNames{Circle: "Hens", House: "Mill Lane", Box: "mill", Keeper: "ada"},
 	})
 	b := w.newBrowser()
@@ -95,7 +95,7 @@ func TestPendingGift_CannotBeClaimedByAccident(t *testing.T) {
 	c.state = firstboot.State{Stage: firstboot.StageFailedPermanently, IsGift: true, HasClaimCode: true, EnglishMessage: "The invite is too old."}
 	body, _ = b.Get("/")
 	webtest.AssertContains(t, body, "The invite is too old. Ask whoever gave you the box", "Begin a circle of my own")
-	c.state = firstboot.State{IsGift: true, CardProblems: []firstboot.Problem{{SeedProblem: seed.Problem{File: "redhen.toml", Line: 3, Code: seed.CodeInvalidTicket}}}}
+	c.state = firstboot.State{IsGift: true, CardProblems: []firstboot.Problem{{SettingsProblem: bootconfig.Problem{File: "redhen.toml", Line: 3, Code: bootconfig.CodeInvalidTicket}}}}
 	body, _ = b.Get("/")
 	webtest.AssertContains(t, body, "Its memory card is not right", "redhen.toml, line 3")
 	if strings.Contains(body, "/claim") {

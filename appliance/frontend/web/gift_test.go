@@ -12,8 +12,8 @@ import (
 	"redhen/appliance/frontend/web/webtest"
 	onto "redhen/images/disk/card"
 	"redhen/images/disk/flash"
-	"redhen/provision/seed"
-	"redhen/provision/seed/imager"
+	"redhen/provision/bootconfig"
+	"redhen/provision/bootconfig/imager"
 )
 
 // TestGift_CreatesPrivateSettingsAndCard checks that a keeper can prepare a box for a friend. The
@@ -108,7 +108,7 @@ func (o *fakeCardWriter) CheckTarget(path string, anyDisk bool) (flash.Target, e
 	return flash.Target{}, &flash.RefusedError{Message: "It is none."}
 }
 
-func (o *fakeCardWriter) WriteCard(ctx context.Context, to flash.Target, s seed.Seed) error {
+func (o *fakeCardWriter) WriteCard(ctx context.Context, to flash.Target, s bootconfig.Settings) error {
 	o.startedWrites <- to.Path + " for " + s.HouseName
 	select {
 	case err := <-o.writeResults:

@@ -10,8 +10,8 @@ import (
 	"redhen/appliance/frontend/page"
 	"redhen/provision/ident"
 	"redhen/provision/pair"
+	"redhen/provision/pair/qr"
 	"redhen/provision/pair/ticket"
-	"redhen/provision/qr"
 )
 
 // inviteBoxBody is the template data of the page from which a keeper invites a friend's box.

@@ -13,8 +13,8 @@ import (
 	"redhen/appliance/files/budget"
 	"redhen/appliance/frontend/page"
 	"redhen/provision/pair"
+	"redhen/provision/pair/qr"
 	"redhen/provision/pair/ticket"
-	"redhen/provision/qr"
 	"redhen/provision/roster"
 )
 

@@ -5,7 +5,7 @@ import (
 	"html/template"
 	"time"
 
-	"redhen/provision/qr"
+	"redhen/provision/pair/qr"
 )
 
 // linkHandout is the template data of a page that passes a link on in three forms: as a QR code for

@@ -15,7 +15,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/frontend/web/webtest"
-	"redhen/provision/qr"
+	"redhen/provision/pair/qr"
 )
 
 // TestRemoveAccount_InvalidatesSessionsAndCodes checks that removing an account also invalidates

@@ -14,8 +14,8 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/web/webtest"
 	"redhen/provision/pair"
+	"redhen/provision/pair/qr"
 	"redhen/provision/pair/ticket"
-	"redhen/provision/qr"
 )
 
 func TestClaim_CreatesCircle(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"redhen/appliance/frontend/web/webtest"
 	"redhen/board/wifi"
-	"redhen/provision/seed"
+	"redhen/provision/bootconfig"
 )
 
 // fakeWifi is a fake Wi-Fi adapter.
@@ -24,8 +24,8 @@ func (a *fakeWifi) State() (wifi.State, bool)           { return a.state, true }
 func (a *fakeWifi) KnownNetworks() []string             { return a.knownNetworks }
 func (a *fakeWifi) IsHotspotRequest(*http.Request) bool { return a.onSetupHotspot }
 func (a *fakeWifi) Country() string                     { return a.countryCode }
-func (a *fakeWifi) SetCountry(typed string) (wrong seed.WifiField) {
-	country, wrong := seed.ParseCountry(typed)
+func (a *fakeWifi) SetCountry(typed string) (wrong bootconfig.WifiField) {
+	country, wrong := bootconfig.ParseCountry(typed)
 	if wrong == "" {
 		a.countryCode = country
 	}
@@ -34,9 +34,9 @@ func (a *fakeWifi) SetCountry(typed string) (wrong seed.WifiField) {
 func (a *fakeWifi) ForgetNetwork(ssid string) {
 	a.knownNetworks = slices.DeleteFunc(a.knownNetworks, func(s string) bool { return s == ssid })
 }
-func (a *fakeWifi) JoinNetwork(ssid, key string, hidden bool) seed.WifiField {
+func (a *fakeWifi) JoinNetwork(ssid, key string, hidden bool) bootconfig.WifiField {
 	if key == "short" {
-		return seed.WifiFieldPassword
+		return bootconfig.WifiFieldPassword
 	}
 	name := ssid + "/" + key
 	if hidden {

@@ -15,7 +15,7 @@ import (
 	"github.com/mholt/acmez/v3"
 	"github.com/mholt/acmez/v3/acme"
 
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 )
 
 // The names under which [CustomDomainCerts] stores its data in the vault. The entries in the two

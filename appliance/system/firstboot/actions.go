@@ -8,9 +8,9 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/bootconfig"
 	"redhen/provision/pair"
-	"redhen/provision/seed"
+	"redhen/provision/sleep"
 )
 
 // retryDelay is the delay before a failed action is retried.
@@ -18,7 +18,7 @@ const retryDelay = 15 * time.Second
 
 // joinCircle asks to join a circle with the invitation ticket from the SD card's settings sd. It
 // retries until the box is admitted or permanently refused.
-func (s *Setup) joinCircle(ctx context.Context, sd seed.Seed) {
+func (s *Setup) joinCircle(ctx context.Context, sd bootconfig.Settings) {
 	ctx, cancel := s.cancelWhenClaimed(ctx)
 	defer cancel()
 	if sd.HouseName == "" || sd.BoxName == "" {
@@ -80,7 +80,7 @@ func (s *Setup) updateJoinProgress(p pair.JoinProgress) {
 }
 
 // createCircle creates the circle that the SD card describes.
-func (s *Setup) createCircle(ctx context.Context, sd seed.Seed) {
+func (s *Setup) createCircle(ctx context.Context, sd bootconfig.Settings) {
 	s.setStage(StageCreatingCircle, Message{key: "founding"})
 	place := circle.BoxLocation{House: sd.HouseName, Box: sd.BoxName}
 	if place.Box == "" {
@@ -112,10 +112,10 @@ func (s *Setup) handlePasswordResetRequest(ctx context.Context) {
 	case !sd.PasswordReset.Requested:
 		return
 	case !s.cfg.CircleOperations.IsClaimed():
-		s.updateImportedSettings(func(sd *seed.Seed) { sd.PasswordReset = seed.PasswordReset{} }) // there is no account yet
+		s.updateImportedSettings(func(sd *bootconfig.Settings) { sd.PasswordReset = bootconfig.PasswordReset{} }) // there is no account yet
 		return
 	case s.cfg.OwnRosterEntry().IsUnclaimedGift: // a gift box still has its giver as keeper, whose password must not be reset
-		s.updateImportedSettings(func(sd *seed.Seed) { sd.PasswordReset = seed.PasswordReset{} })
+		s.updateImportedSettings(func(sd *bootconfig.Settings) { sd.PasswordReset = bootconfig.PasswordReset{} })
 		s.addProblem(Problem{messageKey: "no-keeper"})
 		return
 	case sd.PasswordReset.NewPassword == "":
@@ -130,7 +130,7 @@ func (s *Setup) handlePasswordResetRequest(ctx context.Context) {
 		}
 		s.cfg.Logger.Warn("new password by the card", "err", err)
 		if errors.Is(err, account.ErrWeakPassword) {
-			s.updateImportedSettings(func(sd *seed.Seed) { sd.PasswordReset.NewPassword = "" })
+			s.updateImportedSettings(func(sd *bootconfig.Settings) { sd.PasswordReset.NewPassword = "" })
 			s.setStage(StageAwaitingNewPassword, Message{key: "weak-reset"})
 			return
 		}
@@ -150,7 +150,7 @@ func (s *Setup) ResetKeeperPassword(ctx context.Context, password string) error 
 	if err := s.cfg.CircleOperations.ResetPassword(ctx, login, password); err != nil {
 		return err
 	}
-	s.updateImportedSettings(func(sd *seed.Seed) { sd.PasswordReset = seed.PasswordReset{} })
+	s.updateImportedSettings(func(sd *bootconfig.Settings) { sd.PasswordReset = bootconfig.PasswordReset{} })
 	s.setStage(StageIdle, Message{})
 	s.cfg.Logger.Info("password set from card settings", "account", login)
 	return nil

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"redhen/provision/seed"
+	"redhen/provision/bootconfig"
 )
 
 // wipeCardSecretsWhenDone wipes the secrets from the SD card once the box is in a circle or has run for a
@@ -19,8 +19,8 @@ func (s *Setup) wipeCardSecretsWhenDone(ctx context.Context) {
 	for {
 		changed := s.cfg.CircleChanged()
 		if s.cfg.CircleOperations.IsClaimed() {
-			s.runCardOperation(func() []seed.Problem {
-				return seed.WipeSecrets(s.cfg.BootPartition, s.cfg.ImportedSettingsStore, !claimedAtStart)
+			s.runCardOperation(func() []bootconfig.Problem {
+				return bootconfig.WipeSecrets(s.cfg.BootPartition, s.cfg.ImportedSettingsStore, !claimedAtStart)
 			})
 			return
 		}
@@ -29,19 +29,21 @@ func (s *Setup) wipeCardSecretsWhenDone(ctx context.Context) {
 			return
 		case <-changed:
 		case <-day.C:
-			s.runCardOperation(func() []seed.Problem { return seed.RecordUptimeDay(s.cfg.BootPartition, s.cfg.ImportedSettingsStore) })
+			s.runCardOperation(func() []bootconfig.Problem {
+				return bootconfig.RecordUptimeDay(s.cfg.BootPartition, s.cfg.ImportedSettingsStore)
+			})
 		}
 	}
 }
 
 // runCardOperation runs an operation on the SD card and the stored settings while holding mu. It
 // logs and records the problems that the operation returns.
-func (s *Setup) runCardOperation(op func() []seed.Problem) {
+func (s *Setup) runCardOperation(op func() []bootconfig.Problem) {
 	s.mu.Lock()
 	problems := op()
 	s.mu.Unlock()
 	for _, p := range problems {
 		s.cfg.Logger.Warn("problem with card settings", "problem", p.String())
-		s.addProblem(Problem{SeedProblem: p})
+		s.addProblem(Problem{SettingsProblem: p})
 	}
 }

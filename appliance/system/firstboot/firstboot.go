@@ -17,9 +17,9 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/i18n"
 	"redhen/images/layout"
+	"redhen/provision/bootconfig"
 	"redhen/provision/pair"
 	"redhen/provision/roster"
-	"redhen/provision/seed"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -28,7 +28,7 @@ type CircleOperations interface {
 	IsClaimed() bool
 	Accounts() ([]circlestate.Account, error)
 	Create(ctx context.Context, name string, place circle.BoxLocation, keeper circle.UserDetails) error
-	JoinGift(ctx context.Context, s seed.Seed, progress func(pair.JoinProgress)) error
+	JoinGift(ctx context.Context, s bootconfig.Settings, progress func(pair.JoinProgress)) error
 	ResetPassword(ctx context.Context, login, password string) error
 }
 
@@ -37,8 +37,8 @@ var _ CircleOperations = (*circle.Circle)(nil)
 // Config configures a [Setup]. All fields except BootPartition, BootFaults, NetworkProblem and
 // Logger are required.
 type Config struct {
-	BootPartition         seed.Volume // FAT partition of the SD card; nil if there is none
-	ImportedSettingsStore seed.Store  // stores the imported settings
+	BootPartition         bootconfig.Volume // FAT partition of the SD card; nil if there is none
+	ImportedSettingsStore bootconfig.Store  // stores the imported settings
 	CircleOperations      CircleOperations
 	OwnRosterEntry        func() roster.Box      // this box's entry in the circle's member list; zero outside a circle
 	CircleChanged         func() <-chan struct{} // the channel is closed when the circle next changes
@@ -97,7 +97,7 @@ type Setup struct {
 	cfg Config
 
 	mu               sync.Mutex // guards the fields below
-	importedSettings seed.Seed
+	importedSettings bootconfig.Settings
 	state            State
 	changed          chan struct{}
 }
@@ -114,17 +114,17 @@ func Open(cfg Config) *Setup {
 	}
 	if cfg.BootPartition == nil {
 		var err error
-		if s.importedSettings, err = seed.Load(cfg.ImportedSettingsStore); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if s.importedSettings, err = bootconfig.Load(cfg.ImportedSettingsStore); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			cfg.Logger.Warn("cannot load stored card settings", "err", err)
 		}
 		s.state.PresetNames = s.presetNames()
 		return s
 	}
-	r, err := seed.Import(cfg.BootPartition, cfg.ImportedSettingsStore)
-	s.importedSettings = r.Seed
+	r, err := bootconfig.Import(cfg.BootPartition, cfg.ImportedSettingsStore)
+	s.importedSettings = r.Settings
 	for _, p := range r.Problems {
 		cfg.Logger.Warn("problem with card settings", "problem", p.String())
-		s.state.CardProblems = append(s.state.CardProblems, Problem{SeedProblem: p})
+		s.state.CardProblems = append(s.state.CardProblems, Problem{SettingsProblem: p})
 	}
 	if err != nil {
 		cfg.Logger.Error("cannot store card settings", "err", err)
@@ -142,7 +142,7 @@ func (s *Setup) presetNames() PresetNames {
 }
 
 // ImportedSettings returns the settings that were imported from the SD card, including secrets.
-func (s *Setup) ImportedSettings() seed.Seed {
+func (s *Setup) ImportedSettings() bootconfig.Settings {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.importedSettings
@@ -213,7 +213,7 @@ func (t Message) Translate(w *i18n.Translator) string {
 // updateImportedSettings applies fn to the settings that were imported from the SD card and saves
 // them. If saving fails, the box repeats the card's request after its next start, which is
 // harmless.
-func (s *Setup) updateImportedSettings(fn func(*seed.Seed)) {
+func (s *Setup) updateImportedSettings(fn func(*bootconfig.Settings)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	previous := s.importedSettings
@@ -221,7 +221,7 @@ func (s *Setup) updateImportedSettings(fn func(*seed.Seed)) {
 	if s.importedSettings.Equal(previous) {
 		return
 	}
-	if err := seed.Save(s.cfg.ImportedSettingsStore, s.importedSettings); err != nil {
+	if err := bootconfig.Save(s.cfg.ImportedSettingsStore, s.importedSettings); err != nil {
 		s.cfg.Logger.Warn("cannot save imported settings", "err", err)
 	}
 }
@@ -245,7 +245,7 @@ func (s *Setup) MatchesClaimCode(code string) bool {
 // ClearClaimCode discards the hash of the printed claim code after the recipient of a gift box has
 // used the code to take ownership.
 func (s *Setup) ClearClaimCode() {
-	s.updateImportedSettings(func(sd *seed.Seed) { sd.ClaimCodeHash, sd.ClaimBlocked = "", false })
+	s.updateImportedSettings(func(sd *bootconfig.Settings) { sd.ClaimCodeHash, sd.ClaimBlocked = "", false })
 }
 
 // Run carries out the requests on the SD card until they are done or ctx is done. It always returns
@@ -274,7 +274,7 @@ func (s *Setup) cleanUpWhenClaimed(ctx context.Context) {
 	for {
 		changed := s.cfg.CircleChanged()
 		if s.cfg.CircleOperations.IsClaimed() {
-			s.updateImportedSettings(func(sd *seed.Seed) { sd.Ticket, sd.InviterRoutes, sd.KeeperPassword = "", nil, "" })
+			s.updateImportedSettings(func(sd *bootconfig.Settings) { sd.Ticket, sd.InviterRoutes, sd.KeeperPassword = "", nil, "" })
 			s.updateState(func(st *State) {
 				if st.Stage != StageAwaitingNewPassword && st.Stage != StageResettingPassword {
 					st.Stage, st.VerificationWords = StageIdle, nil

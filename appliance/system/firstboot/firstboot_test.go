@@ -13,9 +13,9 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
+	"redhen/provision/bootconfig"
 	"redhen/provision/pair"
 	"redhen/provision/roster"
-	"redhen/provision/seed"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -26,7 +26,7 @@ type fakeCircle struct {
 	claimed       bool
 	self          roster.Box
 	createCalls   []string
-	joinCalls     []seed.Seed
+	joinCalls     []bootconfig.Settings
 	resetCalls    []string
 	nextErrs      []error // one result per call; nil once they are used up
 	progressSteps []pair.JoinProgress
@@ -85,7 +85,7 @@ func (f *fakeCircle) Create(_ context.Context, name string, place circle.BoxLoca
 	return err
 }
 
-func (f *fakeCircle) JoinGift(ctx context.Context, s seed.Seed, progress func(pair.JoinProgress)) error {
+func (f *fakeCircle) JoinGift(ctx context.Context, s bootconfig.Settings, progress func(pair.JoinProgress)) error {
 	for _, p := range f.progressSteps {
 		progress(p)
 	}
@@ -126,7 +126,7 @@ func newTestBox(t *testing.T, files map[string]string) *testBox {
 func (b *testBox) start() (s *Setup, stop func()) {
 	b.t.Helper()
 	s = Open(Config{
-		BootPartition: seed.DirVolume(b.cardDir), ImportedSettingsStore: seed.FileStore(filepath.Join(b.stateDir, "seed.toml")),
+		BootPartition: bootconfig.DirVolume(b.cardDir), ImportedSettingsStore: bootconfig.FileStore(filepath.Join(b.stateDir, "seed.toml")),
 		CircleOperations: b.circle, OwnRosterEntry: b.circle.Self, CircleChanged: b.circle.News,
 		NetworkProblem: func() NetworkProblem { return b.networkProblem },
 	})
@@ -150,10 +150,10 @@ func checkStage(t *testing.T, s *Setup, stage Stage, text string) {
 	}
 }
 
-func newGiftSeed(t *testing.T) seed.Seed {
+func newGiftSettings(t *testing.T) bootconfig.Settings {
 	t.Helper()
-	s := seed.Seed{HouseName: "Mill Lane", BoxName: "mill", KeeperLogin: "ben", ClaimCodeHash: seed.HashClaimCode("ABCD-2345")}
-	s.Ticket = seed.Secret(fakeTicketText(t))
+	s := bootconfig.Settings{HouseName: "Mill Lane", BoxName: "mill", KeeperLogin: "ben", ClaimCodeHash: bootconfig.HashClaimCode("ABCD-2345")}
+	s.Ticket = bootconfig.Secret(fakeTicketText(t))
 	return s
 }
 
@@ -217,8 +217,8 @@ func TestSetup_WaitsForUserWithoutPassword(t *testing.T) {
 
 func TestSetup_GiftJoinsAutomatically(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		sd := newGiftSeed(t)
-		b := newTestBox(t, map[string]string{"redhen.toml": string(seed.EncodeTOML(sd))})
+		sd := newGiftSettings(t)
+		b := newTestBox(t, map[string]string{"redhen.toml": string(bootconfig.EncodeTOML(sd))})
 		b.circle.blockJoin = true
 		b.circle.progressSteps = []pair.JoinProgress{{Stage: pair.StageConnecting}}
 		s, stop := b.start()
@@ -266,7 +266,7 @@ func TestSetup_ReportsWhyGiftWasRefused(t *testing.T) {
 		"too old": &pair.RefusalError{Code: pair.CodeTicketExpired}, "already has a box or house": &pair.RefusalError{Code: pair.CodeNameTaken},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			b := newTestBox(t, map[string]string{"redhen.toml": string(seed.EncodeTOML(newGiftSeed(t)))})
+			b := newTestBox(t, map[string]string{"redhen.toml": string(bootconfig.EncodeTOML(newGiftSettings(t)))})
 			b.circle.nextErrs = []error{errors.New("disk is busy"), err}
 			s, stop := b.start()
 			defer stop()
@@ -282,9 +282,9 @@ func TestSetup_ReportsWhyGiftWasRefused(t *testing.T) {
 
 func TestSetup_GiftWithoutNamesDoesNotJoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		sd := newGiftSeed(t)
+		sd := newGiftSettings(t)
 		sd.BoxName = ""
-		b := newTestBox(t, map[string]string{"redhen.toml": string(seed.EncodeTOML(sd))})
+		b := newTestBox(t, map[string]string{"redhen.toml": string(bootconfig.EncodeTOML(sd))})
 		s, stop := b.start()
 		defer stop()
 		checkStage(t, s, StageFailedPermanently, "no name for the house or the box")
@@ -295,7 +295,7 @@ func TestSetup_GiftWithoutNamesDoesNotJoin(t *testing.T) {
 // creates a circle on it.
 func TestSetup_StopsSearchingWhenClaimed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newTestBox(t, map[string]string{"redhen.toml": string(seed.EncodeTOML(newGiftSeed(t)))})
+		b := newTestBox(t, map[string]string{"redhen.toml": string(bootconfig.EncodeTOML(newGiftSettings(t)))})
 		b.circle.blockJoin = true
 		s, stop := b.start()
 		defer stop()
@@ -406,7 +406,7 @@ func TestSetup_ReportsCardProblems(t *testing.T) {
 }
 
 func TestSetup_IsIdleWithoutCard(t *testing.T) {
-	s := Open(Config{ImportedSettingsStore: seed.FileStore(filepath.Join(t.TempDir(), "seed.toml")), CircleOperations: newFakeCircle()})
+	s := Open(Config{ImportedSettingsStore: bootconfig.FileStore(filepath.Join(t.TempDir(), "seed.toml")), CircleOperations: newFakeCircle()})
 	if st := s.State(); st.Stage != StageIdle || len(st.CardProblems) != 0 || s.HasClaimCode() || s.MatchesClaimCode("") {
 		t.Errorf("got %+v", st)
 	}

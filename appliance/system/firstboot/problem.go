@@ -6,15 +6,15 @@ import (
 
 	"redhen/appliance/i18n"
 	"redhen/images/layout"
-	"redhen/provision/seed"
+	"redhen/provision/bootconfig"
 )
 
 // Problem is a translatable description of one problem with the SD card, a USB stick or the boot.
 type Problem struct {
-	SeedProblem seed.Problem // a problem in the settings on an SD card or USB stick
-	OnUSBStick  bool
-	messageKey  string           // if set, the problem is the catalog message "start." + messageKey
-	bootFault   layout.BootFault // a fault during boot; used if neither messageKey nor SeedProblem is set
+	SettingsProblem bootconfig.Problem // a problem in the settings on an SD card or USB stick
+	OnUSBStick      bool
+	messageKey      string           // if set, the problem is the catalog message "start." + messageKey
+	bootFault       layout.BootFault // a fault during boot; used if neither messageKey nor SettingsProblem is set
 }
 
 // Translate returns the description in the language of w.
@@ -23,16 +23,16 @@ func (p Problem) Translate(w *i18n.Translator) string {
 	case p.messageKey != "":
 		return w.Translate("start." + p.messageKey)
 	case p.OnUSBStick:
-		return w.Translate("card.stick", "problem", DescribeSeedProblem(w, p.SeedProblem))
-	case p.SeedProblem.Code != "":
-		return DescribeSeedProblem(w, p.SeedProblem)
+		return w.Translate("card.stick", "problem", DescribeSettingsProblem(w, p.SettingsProblem))
+	case p.SettingsProblem.Code != "":
+		return DescribeSettingsProblem(w, p.SettingsProblem)
 	}
 	return w.Translate("system."+string(p.bootFault.Code), "disk", p.bootFault.DiskName, "why", p.bootFault.Detail)
 }
 
-// DescribeSeedProblem returns a translated description of a problem on an SD card, including the
+// DescribeSettingsProblem returns a translated description of a problem on an SD card, including the
 // file and line.
-func DescribeSeedProblem(w *i18n.Translator, p seed.Problem) string {
+func DescribeSettingsProblem(w *i18n.Translator, p bootconfig.Problem) string {
 	text := w.Translate("card.wrong."+string(p.Code), "n", p.LimitOrIndex)
 	if p.SSID != "" {
 		text = w.Translate("card.of-network", "name", strings.ToValidUTF8(p.SSID, "\uFFFD"), "problem", text)

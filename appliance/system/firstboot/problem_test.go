@@ -10,11 +10,11 @@ import (
 
 	"redhen/appliance/i18n"
 	"redhen/images/layout"
-	"redhen/provision/seed"
+	"redhen/provision/bootconfig"
 )
 
 // TestProblem_DescribesSampleCards checks the exact problem messages for the sample SD cards of
-// package seed.
+// package bootconfig.
 func TestProblem_DescribesSampleCards(t *testing.T) {
 	const unused = "the password set while writing the card is not used; set one on the box’s own page"
 	for name, want := range map[string][]string{
@@ -34,19 +34,19 @@ func TestProblem_DescribesSampleCards(t *testing.T) {
 		"notepad":              {"redhen.toml, line 4: clour: this is not known here and means nothing"},
 	} {
 		card := t.TempDir()
-		if err := os.CopyFS(card, os.DirFS(filepath.Join("../../../provision/seed/testdata/cards", name))); err != nil {
+		if err := os.CopyFS(card, os.DirFS(filepath.Join("../../../provision/bootconfig/testdata/cards", name))); err != nil {
 			t.Fatal(err)
 		}
-		s := Open(Config{BootPartition: seed.DirVolume(card), ImportedSettingsStore: seed.FileStore(filepath.Join(t.TempDir(), "seed.toml"))})
+		s := Open(Config{BootPartition: bootconfig.DirVolume(card), ImportedSettingsStore: bootconfig.FileStore(filepath.Join(t.TempDir(), "seed.toml"))})
 		if diff := cmp.Diff(want, s.State().TranslateProblems(nil)); diff != "" {
 			t.Errorf("%s: %s", name, diff)
 		}
 	}
 }
 
-// TestDescribeSeedProblem_IncludesDetails checks that the message for each kind of problem includes
+// TestDescribeSettingsProblem_IncludesDetails checks that the message for each kind of problem includes
 // its details.
-func TestDescribeSeedProblem_IncludesDetails(t *testing.T) {
+func TestDescribeSettingsProblem_IncludesDetails(t *testing.T) {
 	wifi := "network:\n  wifis:\n    wlan0:\n      access-points:\n        "
 	for _, c := range []struct {
 		file, in string
@@ -58,7 +58,7 @@ func TestDescribeSeedProblem_IncludesDetails(t *testing.T) {
 		{"redhen-wifi.txt", "name: a\ncolour: red", []string{"redhen-wifi.txt, line 2: this line is not understood; it begins with name, password, country or hidden, then a colon", "redhen-wifi.txt, line 1: Wi-Fi “a”: it has no password that can be read, so the box does not join it; write the word “password”, an equals sign and the password"}},
 		{"redhen-wifi.txt", "a\npassword\nmore", []string{"redhen-wifi.txt, line 3: only the first two lines are read: name and password"}},
 		{"redhen-wifi.txt", "name: a\ncountry: Germany", []string{"redhen-wifi.txt, line 2: country: a country is two letters, such as GB or DE"}},
-		{"redhen-wifi.txt", strings.Repeat("#", seed.MaxFileSize+1), []string{"redhen-wifi.txt: larger than 64 KiB, so it is not read"}},
+		{"redhen-wifi.txt", strings.Repeat("#", bootconfig.MaxFileSize+1), []string{"redhen-wifi.txt: larger than 64 KiB, so it is not read"}},
 		{"redhen-wifi.txt", "\x7fELF\x00\x00\x01", []string{"redhen-wifi.txt: this is not a plain text; save it again as “plain text”, not as a document"}},
 		{"network-config", wifi + "\"caf\\xE9\": {password: short}", []string{"network-config, line 5: Wi-Fi “caf\uFFFD”: a Wi-Fi password has 8 to 63 characters"}},
 		{"network-config", wifi + "work: {auth: {key-management: eap}}", []string{"network-config, line 5: Wi-Fi “work”: this network asks who somebody is as well as for a password; redhen cannot join such networks"}},
@@ -73,9 +73,9 @@ func TestDescribeSeedProblem_IncludesDetails(t *testing.T) {
 		{"firstrun.sh", "imager_custom set_wlan a short GB", []string{"firstrun.sh, line 1: Wi-Fi “a”: a Wi-Fi password has 8 to 63 characters"}},
 	} {
 		var got []string
-		_, problems := seed.Parse(c.file, []byte(c.in))
+		_, problems := bootconfig.Parse(c.file, []byte(c.in))
 		for _, p := range problems {
-			got = append(got, DescribeSeedProblem(i18n.English(), p))
+			got = append(got, DescribeSettingsProblem(i18n.English(), p))
 		}
 		if diff := cmp.Diff(c.want, got); diff != "" {
 			t.Errorf("%.60q: %s", c.in, diff)
@@ -90,7 +90,7 @@ func TestProblem_IsTranslated(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := Problem{OnUSBStick: true, SeedProblem: seed.Problem{File: "redhen-wifi.txt", Line: 2, Code: seed.CodeInvalidWifiPassword}}
+	p := Problem{OnUSBStick: true, SettingsProblem: bootconfig.Problem{File: "redhen-wifi.txt", Line: 2, Code: bootconfig.CodeInvalidWifiPassword}}
 	if got, want := p.Translate(german), "Auf einem Stick: redhen-wifi.txt, Zeile 2: ein Passwort hat 8 bis 63 Zeichen"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
@@ -99,7 +99,7 @@ func TestProblem_IsTranslated(t *testing.T) {
 // TestProblem_DescribesBootFaults checks the messages for faults that were found while the system
 // booted.
 func TestProblem_DescribesBootFaults(t *testing.T) {
-	s := Open(Config{ImportedSettingsStore: seed.FileStore(filepath.Join(t.TempDir(), "seed.toml")), BootFaults: []layout.BootFault{
+	s := Open(Config{ImportedSettingsStore: bootconfig.FileStore(filepath.Join(t.TempDir(), "seed.toml")), BootFaults: []layout.BootFault{
 		{Code: layout.FaultDiskErrors, DiskName: "Extreme 55AE"}, {Code: layout.FaultDataMigrationFailed, DiskName: "Extreme 55AE", Detail: "no such device"}, {Code: layout.FaultSettingsUnreadable, Detail: "bad superblock"},
 	}})
 	if diff := cmp.Diff([]string{

@@ -3,21 +3,21 @@ package firstboot
 import (
 	"slices"
 
-	"redhen/provision/seed"
+	"redhen/provision/bootconfig"
 )
 
 // AddWifi adds a Wi-Fi network with the highest priority. It replaces a known network of the same
 // name. If there are too many networks, those with the lowest priority are dropped.
-func (s *Setup) AddWifi(w seed.Wifi) {
-	s.updateImportedSettings(func(sd *seed.Seed) { *sd = seed.Seed{Wifi: []seed.Wifi{w}}.MergeOver(*sd) })
+func (s *Setup) AddWifi(w bootconfig.Wifi) {
+	s.updateImportedSettings(func(sd *bootconfig.Settings) { *sd = bootconfig.Settings{Wifi: []bootconfig.Wifi{w}}.MergeOver(*sd) })
 	s.updateState(func(*State) {})
 }
 
 // ForgetWifi removes a Wi-Fi network and reports whether it was known.
 func (s *Setup) ForgetWifi(ssid string) (known bool) {
-	s.updateImportedSettings(func(sd *seed.Seed) {
+	s.updateImportedSettings(func(sd *bootconfig.Settings) {
 		oldLen := len(sd.Wifi)
-		sd.Wifi = slices.DeleteFunc(slices.Clone(sd.Wifi), func(w seed.Wifi) bool { return w.SSID == ssid })
+		sd.Wifi = slices.DeleteFunc(slices.Clone(sd.Wifi), func(w bootconfig.Wifi) bool { return w.SSID == ssid })
 		known = len(sd.Wifi) < oldLen
 	})
 	s.updateState(func(*State) {})
@@ -26,16 +26,16 @@ func (s *Setup) ForgetWifi(ssid string) (known bool) {
 
 // SetCountry sets the Wi-Fi regulatory country, as a code of two capital letters.
 func (s *Setup) SetCountry(country string) {
-	s.updateImportedSettings(func(sd *seed.Seed) { sd.Country = country })
+	s.updateImportedSettings(func(sd *bootconfig.Settings) { sd.Country = country })
 	s.updateState(func(*State) {})
 }
 
 // HotspotPassword returns the password of the setup hotspot that the box opens. Unless the SD card
 // supplied a password, one is generated on the first call and stored.
 func (s *Setup) HotspotPassword() string {
-	s.updateImportedSettings(func(sd *seed.Seed) {
+	s.updateImportedSettings(func(sd *bootconfig.Settings) {
 		if sd.HotspotPassword == "" {
-			sd.HotspotPassword = seed.NewHotspotPassword()
+			sd.HotspotPassword = bootconfig.NewHotspotPassword()
 		}
 	})
 	return string(s.ImportedSettings().HotspotPassword)
@@ -43,11 +43,11 @@ func (s *Setup) HotspotPassword() string {
 
 // ImportUSBStick imports the Wi-Fi networks from a USB stick and reports whether there were any.
 // Problems with them are recorded in the [State].
-func (s *Setup) ImportUSBStick(stick seed.Volume) (imported bool) {
+func (s *Setup) ImportUSBStick(stick bootconfig.Volume) (imported bool) {
 	s.mu.Lock()
-	r, err := seed.ImportWifiFromUSB(stick, s.cfg.ImportedSettingsStore)
+	r, err := bootconfig.ImportWifiFromUSB(stick, s.cfg.ImportedSettingsStore)
 	if err == nil {
-		s.importedSettings = r.Seed
+		s.importedSettings = r.Settings
 	} else {
 		s.cfg.Logger.Warn("cannot import settings from USB stick", "err", err)
 	}
@@ -55,7 +55,7 @@ func (s *Setup) ImportUSBStick(stick seed.Volume) (imported bool) {
 	s.updateState(func(*State) {})
 	for _, p := range r.Problems {
 		s.cfg.Logger.Warn("problem with USB stick settings", "problem", p.String())
-		s.addProblem(Problem{SeedProblem: p, OnUSBStick: true})
+		s.addProblem(Problem{SettingsProblem: p, OnUSBStick: true})
 	}
 	return len(r.NewFiles) > 0
 }

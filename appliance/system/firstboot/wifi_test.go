@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"redhen/provision/seed"
+	"redhen/provision/bootconfig"
 )
 
 // TestAddWifi_TakesPriorityAndPersists checks that a network that a user adds gets the highest
@@ -17,13 +17,13 @@ func TestAddWifi_TakesPriorityAndPersists(t *testing.T) {
 		b := newTestBox(t, map[string]string{"redhen-wifi.txt": "name: Attic\npassword: correct horse\n"})
 		s, stop := b.start()
 		change := s.Changed()
-		s.AddWifi(seed.Wifi{SSID: "Cellar"})
+		s.AddWifi(bootconfig.Wifi{SSID: "Cellar"})
 		select {
 		case <-change:
 		default:
 			t.Error("nobody is told")
 		}
-		s.AddWifi(seed.Wifi{SSID: "Attic", Passphrase: "battery staple"})
+		s.AddWifi(bootconfig.Wifi{SSID: "Attic", Passphrase: "battery staple"})
 		password := s.HotspotPassword()
 		if len(password) < 8 || s.HotspotPassword() != password {
 			t.Errorf("password %q", password)
@@ -34,7 +34,7 @@ func TestAddWifi_TakesPriorityAndPersists(t *testing.T) {
 		if got := s.ImportedSettings().Country; got != "GB" {
 			t.Errorf("the box is in %q", got)
 		}
-		if got := s.ImportedSettings().Wifi; len(got) != 2 || got[0] != (seed.Wifi{SSID: "Attic", Passphrase: "battery staple"}) || got[1].SSID != "Cellar" || s.HotspotPassword() != password {
+		if got := s.ImportedSettings().Wifi; len(got) != 2 || got[0] != (bootconfig.Wifi{SSID: "Attic", Passphrase: "battery staple"}) || got[1].SSID != "Cellar" || s.HotspotPassword() != password {
 			t.Errorf("kept %d networks, password %t", len(got), s.HotspotPassword() == password)
 		}
 		if !s.ForgetWifi("Attic") || s.ForgetWifi("Attic") {
@@ -63,18 +63,18 @@ func TestImportUSBStick_ImportsOnlyWifi(t *testing.T) {
 		}
 		put("redhen-reset.txt", "password: three brown hens\n")
 		put("redhen.toml", "house = \"Elsewhere\"\n")
-		if s.ImportUSBStick(seed.DirVolume(dir)) {
+		if s.ImportUSBStick(bootconfig.DirVolume(dir)) {
 			t.Error("taken, without a file about Wi-Fi")
 		}
 		put("redhen-wifi.txt", "name: Attic\npassword: short\n")
 		for range 2 {
-			s.ImportUSBStick(seed.DirVolume(dir))
+			s.ImportUSBStick(bootconfig.DirVolume(dir))
 		}
 		if got := s.State().TranslateProblems(nil); len(got) != 1 || !strings.Contains(got[0], "On a USB stick: redhen-wifi.txt, line 2") {
 			t.Errorf("problems %q", got)
 		}
 		put("redhen-wifi.txt", "name: Attic\npassword: correct horse\n")
-		if !s.ImportUSBStick(seed.DirVolume(dir)) || len(s.ImportedSettings().Wifi) != 1 || s.ImportedSettings().HouseName != "" || s.ImportedSettings().PasswordReset.Requested {
+		if !s.ImportUSBStick(bootconfig.DirVolume(dir)) || len(s.ImportedSettings().Wifi) != 1 || s.ImportedSettings().HouseName != "" || s.ImportedSettings().PasswordReset.Requested {
 			t.Errorf("%d networks, house %q, reset %t", len(s.ImportedSettings().Wifi), s.ImportedSettings().HouseName, s.ImportedSettings().PasswordReset.Requested)
 		}
 		if b, err := os.ReadFile(filepath.Join(dir, "redhen-wifi.txt")); err != nil || !strings.Contains(string(b), "correct horse") {

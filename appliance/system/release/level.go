@@ -9,7 +9,7 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/i18n"
 	"redhen/images/layout"
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 )
 
 // ErrTooOld means that the circle uses formats that this release cannot read. The box does

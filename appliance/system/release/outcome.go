@@ -15,7 +15,7 @@ import (
 	"redhen/appliance/health/status"
 	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 	"redhen/provision/statedir"
 	"redhen/raftnode/fsm/circlestate"
 )

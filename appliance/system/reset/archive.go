@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"redhen/provision/atomicfile"
-	"redhen/provision/seed"
+	"redhen/provision/bootconfig"
 	"redhen/provision/statedir"
 )
 
@@ -50,7 +50,7 @@ func finishPendingArchivingReset(dir string, log *slog.Logger) error {
 		}
 	}
 	archiveDir := uniquePath(filepath.Join(dir, statedir.PreResetDirPrefix+time.Now().UTC().Format(time.DateOnly)))
-	err := errors.Join(atomicfile.SyncDir(to), atomicfile.SyncDir(dir), clearCircleSettings(seed.FileStore(filepath.Join(dir, statedir.SeedConfigFile))))
+	err := errors.Join(atomicfile.SyncDir(to), atomicfile.SyncDir(dir), clearCircleSettings(bootconfig.FileStore(filepath.Join(dir, statedir.BootConfigFile))))
 	if err == nil {
 		err = atomicfile.Rename(to, archiveDir)
 	}

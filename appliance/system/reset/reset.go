@@ -13,9 +13,9 @@ import (
 	"path/filepath"
 
 	"redhen/provision/atomicfile"
+	"redhen/provision/bootconfig"
 	"redhen/provision/ident"
 	"redhen/provision/ident/keyfile"
-	"redhen/provision/seed"
 	"redhen/provision/statedir"
 	"redhen/raftnode/replica/recovery"
 )
@@ -55,7 +55,7 @@ func finishPendingReset(dir string, log *slog.Logger) error {
 			return fmt.Errorf("reset box: %w", err)
 		}
 	}
-	if err := clearCircleSettings(seed.FileStore(filepath.Join(dir, statedir.SeedConfigFile))); err != nil {
+	if err := clearCircleSettings(bootconfig.FileStore(filepath.Join(dir, statedir.BootConfigFile))); err != nil {
 		return fmt.Errorf("reset box: %w", err)
 	}
 	err := atomicfile.SyncDir(dir) // the deletions must be durable before the marker is removed
@@ -84,18 +84,18 @@ func circleFileNames(dir string) (names []string) {
 
 // clearCircleSettings reduces the settings taken from the SD card to those that belong to the
 // machine.
-func clearCircleSettings(data seed.Store) error {
-	current, err := seed.Load(data)
+func clearCircleSettings(data bootconfig.Store) error {
+	current, err := bootconfig.Load(data)
 	if retained := machineSettings(current); err != nil || !retained.Equal(current) {
-		return seed.Save(data, retained)
+		return bootconfig.Save(data, retained)
 	}
 	return nil
 }
 
 // machineSettings returns the settings that describe the machine rather than the circle. They
 // survive a reset.
-func machineSettings(s seed.Seed) seed.Seed {
-	return seed.Seed{TimeZone: s.TimeZone, Country: s.Country, Wifi: s.Wifi, HotspotPassword: s.HotspotPassword}
+func machineSettings(s bootconfig.Settings) bootconfig.Settings {
+	return bootconfig.Settings{TimeZone: s.TimeZone, Country: s.Country, Wifi: s.Wifi, HotspotPassword: s.HotspotPassword}
 }
 
 // resetMarkerText is the text of the marker file that orders a factory reset. Releases that support

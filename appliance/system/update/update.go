@@ -20,7 +20,7 @@ import (
 	"redhen/images/layout"
 	"redhen/images/update/bundle"
 	"redhen/images/update/selfupdate"
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 )
 
 // Errors that [Updater.Install] returns, in addition to those of images/update/bundle and of

@@ -19,8 +19,8 @@ import (
 	"redhen/appliance/system/firstboot"
 	"redhen/board/wifi"
 	"redhen/board/wifi/hotspot"
-	"redhen/provision/p2p/sleep"
-	"redhen/provision/seed"
+	"redhen/provision/bootconfig"
+	"redhen/provision/sleep"
 )
 
 // radioPollInterval is how often a box looks for its Wi-Fi radio, whose driver may load late.
@@ -114,8 +114,8 @@ func (c *Controller) Country() string {
 }
 
 // SetCountry stores the country code that a user typed. It names the field if the code is invalid.
-func (c *Controller) SetCountry(typed string) (invalid seed.WifiField) {
-	country, invalid := seed.ParseCountry(typed)
+func (c *Controller) SetCountry(typed string) (invalid bootconfig.WifiField) {
+	country, invalid := bootconfig.ParseCountry(typed)
 	if invalid == "" {
 		c.cfg.FirstBoot.SetCountry(country)
 	}
@@ -137,11 +137,11 @@ func (c *Controller) ImportFromUSB(ctx context.Context) error {
 	if c == nil || c.cfg.Hardware.WatchUSBSticks == nil {
 		return nil
 	}
-	return c.cfg.Hardware.WatchUSBSticks(ctx, func(dir string) { c.cfg.FirstBoot.ImportUSBStick(seed.DirVolume(dir)) })
+	return c.cfg.Hardware.WatchUSBSticks(ctx, func(dir string) { c.cfg.FirstBoot.ImportUSBStick(bootconfig.DirVolume(dir)) })
 }
 
 // configuredNetworks converts the networks in the settings to the type that package wifi uses.
-func configuredNetworks(s seed.Seed) (list []wifi.Network) {
+func configuredNetworks(s bootconfig.Settings) (list []wifi.Network) {
 	for _, w := range s.Wifi {
 		list = append(list, wifi.Network{SSID: w.SSID, Passphrase: string(w.Passphrase), PMK: string(w.PMK), Hidden: w.Hidden, Country: w.Country})
 	}
@@ -176,8 +176,8 @@ func (c *Controller) KnownNetworks() (names []string) {
 }
 
 // JoinNetwork adds a network to the known ones. It names the invalid field, if there is one.
-func (c *Controller) JoinNetwork(ssid, password string, hidden bool) (invalid seed.WifiField) {
-	w, invalid := seed.NewWifi(ssid, password, "")
+func (c *Controller) JoinNetwork(ssid, password string, hidden bool) (invalid bootconfig.WifiField) {
+	w, invalid := bootconfig.NewWifi(ssid, password, "")
 	if invalid != "" {
 		return invalid
 	}

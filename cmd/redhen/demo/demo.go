@@ -25,8 +25,8 @@ import (
 	"redhen/appliance/i18n"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/provision/atomicfile"
-	"redhen/provision/p2p/sleep"
-	"redhen/provision/qr"
+	"redhen/provision/pair/qr"
+	"redhen/provision/sleep"
 )
 
 // Config configures a demo.

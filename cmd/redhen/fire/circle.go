@@ -13,7 +13,7 @@ import (
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
 	"redhen/cmd/redhen/boxproc"
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 )
 
 // Timing of the scenarios. The timeouts are generous enough for slow machines.

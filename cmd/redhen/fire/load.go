@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"redhen/cmd/redhen/boxproc"
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 )
 
 // workload repeats an operation in the background until it is stopped, and collects statistics.

@@ -14,7 +14,7 @@ import (
 	"redhen/appliance/circle/drill"
 	"redhen/appliance/frontend/api"
 	"redhen/cmd/redhen/boxproc"
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 )
 
 // partitionedWriteCount is how many files each of two houses writes while it is partitioned from

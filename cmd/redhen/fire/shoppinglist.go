@@ -19,7 +19,7 @@ import (
 	"redhen/appliance/feature/site/templates"
 	"redhen/appliance/frontend/sitehost/access"
 	"redhen/cmd/redhen/boxproc"
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 
 	"redhen/appliance/health/status"
 	"redhen/cmd/redhen/boxproc"
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 )
 
 // survivorWriteCount is how many files the two-house scenario writes at the surviving house after

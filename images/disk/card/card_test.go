@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"redhen/images/layout"
-	"redhen/provision/seed"
+	"redhen/provision/bootconfig"
 	"redhen/provision/testtier"
 )
 
@@ -198,9 +198,9 @@ func TestMakeFAT_IsReproducible(t *testing.T) {
 	}
 }
 
-func TestSeedIsReadAsItWasMeant(t *testing.T) {
+func TestBootConfig_RoundTrips(t *testing.T) {
 	f := newTestImage(t, sampleFiles())
-	want := seed.Seed{HouseName: "Mill Lane", BoxName: "mill", KeeperLogin: "anna", Wifi: []seed.Wifi{{SSID: "hens", Passphrase: "cluck cluck"}}}
+	want := bootconfig.Settings{HouseName: "Mill Lane", BoxName: "mill", KeeperLogin: "anna", Wifi: []bootconfig.Wifi{{SSID: "hens", Passphrase: "cluck cluck"}}}
 	if err := WriteSettings(f, want); err != nil {
 		t.Fatal(err)
 	}
@@ -208,13 +208,13 @@ func TestSeedIsReadAsItWasMeant(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, problems := seed.ParseRedhenTOML(b); !got.Equal(want) || len(problems) > 0 {
+	if got, problems := bootconfig.ParseRedhenTOML(b); !got.Equal(want) || len(problems) > 0 {
 		t.Errorf("got %+v with %v, want %+v", got, problems, want)
 	}
 	checkFAT(t, f)
 }
 
-func TestSeedIsPutOnOurCardsOnly(t *testing.T) {
+func TestBootConfig_WrittenOnlyToRedhenCards(t *testing.T) {
 	f, err := os.Create(filepath.Join(t.TempDir(), "holiday"))
 	if err != nil {
 		t.Fatal(err)
@@ -223,7 +223,7 @@ func TestSeedIsPutOnOurCardsOnly(t *testing.T) {
 	if err := f.Truncate(layout.ImageSize); err != nil {
 		t.Fatal(err)
 	}
-	if err := WriteSettings(f, seed.Seed{HouseName: "Mill Lane"}); !errors.Is(err, layout.ErrNotRedhenCard) {
+	if err := WriteSettings(f, bootconfig.Settings{HouseName: "Mill Lane"}); !errors.Is(err, layout.ErrNotRedhenCard) {
 		t.Errorf("somebody's card: %v, want ErrNotOurs", err)
 	}
 }

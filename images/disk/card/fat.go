@@ -17,7 +17,7 @@ import (
 	"github.com/diskfs/go-diskfs/filesystem/fat32"
 
 	"redhen/images/layout"
-	"redhen/provision/seed"
+	"redhen/provision/bootconfig"
 )
 
 // volumeLabel is the name under which a computer shows the SD card.
@@ -104,7 +104,9 @@ func (t *FATPartition) readExactly(name string, size int64) ([]byte, error) {
 
 // WriteSettings writes a box's settings to the FAT partition of an image or a flashed SD card,
 // where the box finds them when it boots. It verifies the settings by reading them back.
-func WriteSettings(f *os.File, s seed.Seed) error { return writeSettingsFile(f, seed.EncodeTOML(s)) }
+func WriteSettings(f *os.File, s bootconfig.Settings) error {
+	return writeSettingsFile(f, bootconfig.EncodeTOML(s))
+}
 
 func writeSettingsFile(f *os.File, want []byte) error {
 	t, err := OpenFAT(f)

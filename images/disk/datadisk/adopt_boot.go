@@ -10,13 +10,13 @@ import (
 
 	"redhen/images/layout"
 	"redhen/provision/atomicfile"
-	"redhen/provision/seed"
+	"redhen/provision/bootconfig"
 	"redhen/provision/statedir"
 )
 
 // The files of a state directory that this package knows about.
 const (
-	settingsFileName = statedir.SeedConfigFile
+	settingsFileName = statedir.BootConfigFile
 	replicaFilesGlob = statedir.ShardsDir + "/*" + statedir.SuffixDB // a box has such files once it is in a circle
 	raftLogFilesGlob = statedir.RaftLogDir + "/*"                    // written on every change
 )
@@ -39,7 +39,7 @@ func (o DiskAssignment) CompleteAdoption(card, diskDir string) (DiskAssignment, 
 	if isInCircle(cardState) {
 		return o, errors.New("this box has joined a circle in the meantime")
 	}
-	if err := copyWifiSettings(seed.FileStore(filepath.Join(cardState, settingsFileName)), seed.FileStore(filepath.Join(state, settingsFileName))); err != nil {
+	if err := copyWifiSettings(bootconfig.FileStore(filepath.Join(cardState, settingsFileName)), bootconfig.FileStore(filepath.Join(state, settingsFileName))); err != nil {
 		return o, err
 	}
 	if err := atomicfile.Replace(state+adoptedMarkerSuffix, []byte("another card went on with this disk\n")); err != nil {
@@ -76,13 +76,13 @@ func isInCircle(state string) bool {
 // data this box takes over. The box then stays on the network through which the user has just
 // reached it. The disk's own settings may not work, because its previous machine may have used a
 // cable or stood in another home.
-func copyWifiSettings(from, to seed.Store) error {
-	fresh, _ := seed.Load(from) // if the settings are damaged, use what is readable
+func copyWifiSettings(from, to bootconfig.Store) error {
+	fresh, _ := bootconfig.Load(from) // if the settings are damaged, use what is readable
 	if len(fresh.Wifi) == 0 {
 		return nil
 	}
-	old, _ := seed.Load(to)
-	return seed.Save(to, seed.Seed{Wifi: fresh.Wifi, Country: fresh.Country}.MergeOver(old))
+	old, _ := bootconfig.Load(to)
+	return bootconfig.Save(to, bootconfig.Settings{Wifi: fresh.Wifi, Country: fresh.Country}.MergeOver(old))
 }
 
 // LastUsed returns when the box with the given state directory last recorded a change, or the zero

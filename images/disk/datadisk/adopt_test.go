@@ -17,7 +17,7 @@ import (
 	"redhen/board/boardtest"
 	"redhen/images/disk/datapart"
 	"redhen/images/layout"
-	"redhen/provision/seed"
+	"redhen/provision/bootconfig"
 	"redhen/provision/statedir"
 )
 
@@ -178,16 +178,16 @@ func TestCompleteAdoption_NeverDiscardsBoxData(t *testing.T) {
 func TestCompleteAdoption_KeepsWifiOfNewCard(t *testing.T) {
 	card, old := t.TempDir(), newDataDisk(t).withBoxState(t, marchDate).dataDir
 	writeStateFiles(t, card, marchDate, statedir.KeyFile)
-	settingsPath := func(dir string) seed.FileStore {
-		return seed.FileStore(filepath.Join(dir, layout.DataDiskStateDir, settingsFileName))
+	settingsPath := func(dir string) bootconfig.FileStore {
+		return bootconfig.FileStore(filepath.Join(dir, layout.DataDiskStateDir, settingsFileName))
 	}
-	attic, barn := seed.Wifi{SSID: "Attic", Passphrase: "correct horse"}, seed.Wifi{SSID: "Barn"}
-	must(t, seed.Save(settingsPath(card), seed.Seed{HouseName: "New", Wifi: []seed.Wifi{attic}}))
-	must(t, seed.Save(settingsPath(old), seed.Seed{HouseName: "Mill", Wifi: []seed.Wifi{barn}}))
+	attic, barn := bootconfig.Wifi{SSID: "Attic", Passphrase: "correct horse"}, bootconfig.Wifi{SSID: "Barn"}
+	must(t, bootconfig.Save(settingsPath(card), bootconfig.Settings{HouseName: "New", Wifi: []bootconfig.Wifi{attic}}))
+	must(t, bootconfig.Save(settingsPath(old), bootconfig.Settings{HouseName: "Mill", Wifi: []bootconfig.Wifi{barn}}))
 	_, err := DiskAssignment{PartitionID: newGUID(), AdoptExisting: true}.CompleteAdoption(card, old)
 	must(t, err)
-	if got, _ := seed.Load(settingsPath(old)); !got.Equal(seed.Seed{HouseName: "Mill", Wifi: []seed.Wifi{attic, barn}}) {
-		t.Errorf("got\n%s", seed.EncodeTOML(got))
+	if got, _ := bootconfig.Load(settingsPath(old)); !got.Equal(bootconfig.Settings{HouseName: "Mill", Wifi: []bootconfig.Wifi{attic, barn}}) {
+		t.Errorf("got\n%s", bootconfig.EncodeTOML(got))
 	}
 }
 

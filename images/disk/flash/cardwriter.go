@@ -4,7 +4,7 @@ import (
 	"context"
 	"io/fs"
 
-	"redhen/provision/seed"
+	"redhen/provision/bootconfig"
 )
 
 // CardWriter lets a running box write SD cards for other boxes. It builds their image from the
@@ -34,7 +34,7 @@ func (b CardWriter) CheckTarget(path string, anyDisk bool) (Target, error) {
 
 // WriteCard writes the image and the settings to an SD card, and verifies both by reading them
 // back. [ExplainWriteError] turns the error into a message for the user.
-func (b CardWriter) WriteCard(ctx context.Context, t Target, s seed.Seed) error {
+func (b CardWriter) WriteCard(ctx context.Context, t Target, s bootconfig.Settings) error {
 	image, err := b.System.BuildImage(ctx)
 	if err != nil {
 		return err

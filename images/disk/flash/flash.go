@@ -12,7 +12,7 @@ import (
 
 	"redhen/images/disk/card"
 	"redhen/images/layout"
-	"redhen/provision/seed"
+	"redhen/provision/bootconfig"
 )
 
 // maxImageSize is the maximum size of a decompressed image, in bytes.
@@ -76,7 +76,7 @@ func (s *contextReader) Read(b []byte) (int, error) {
 
 // WriteImage writes an image and a box's settings to a target, and verifies both by reading them
 // back.
-func WriteImage(ctx context.Context, t Target, image *os.File, s seed.Seed, progress card.ProgressFunc) error {
+func WriteImage(ctx context.Context, t Target, image *os.File, s bootconfig.Settings, progress card.ProgressFunc) error {
 	st, err := image.Stat()
 	if err != nil {
 		return fmt.Errorf("read image: %w", err)

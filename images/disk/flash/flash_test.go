@@ -19,7 +19,7 @@ import (
 	"redhen/board/boardtest"
 	"redhen/images/disk/card"
 	"redhen/images/layout"
-	"redhen/provision/seed"
+	"redhen/provision/bootconfig"
 )
 
 // refusalMessage returns the message of a [RefusedError], or "" if err is nil.
@@ -147,7 +147,7 @@ func TestWriteImage_StoresSettings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := seed.Seed{HouseName: "Mill Lane", BoxName: "mill", KeeperLogin: "anna", Wifi: []seed.Wifi{{SSID: "hens", Passphrase: "cluck cluck"}}}
+	want := bootconfig.Settings{HouseName: "Mill Lane", BoxName: "mill", KeeperLogin: "anna", Wifi: []bootconfig.Wifi{{SSID: "hens", Passphrase: "cluck cluck"}}}
 	if err := WriteImage(t.Context(), target, img, want, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -164,7 +164,7 @@ func TestWriteImage_StoresSettings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, problems := seed.ParseRedhenTOML(b); !got.Equal(want) || len(problems) > 0 {
+	if got, problems := bootconfig.ParseRedhenTOML(b); !got.Equal(want) || len(problems) > 0 {
 		t.Errorf("got %+v %v", got, problems)
 	}
 	if k, err := fat.ReadFile("redhen/a/vmlinuz"); err != nil || string(k) != "kernel" {

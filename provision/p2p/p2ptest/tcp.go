@@ -14,7 +14,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
 
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 )
 
 // simTCPTransport is a libp2p TCP transport on top of the simulated internet. libp2p's own upgrade

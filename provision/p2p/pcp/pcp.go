@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 )
 
 // ServerPort is the UDP port on which routers listen for PCP requests.

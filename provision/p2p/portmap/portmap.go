@@ -11,7 +11,7 @@ import (
 
 	"redhen/provision/p2p/netaddr"
 	"redhen/provision/p2p/pcp"
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 )
 
 // Mapper is a client for a router that forwards ports on request (UPnP, NAT-PMP or PCP).

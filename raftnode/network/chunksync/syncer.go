@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 	"redhen/raftnode/network/transport"
 	"redhen/raftnode/storage/chunk"
 )

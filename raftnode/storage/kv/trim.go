@@ -10,7 +10,7 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 )
 
 // ReleaseUnusedPages returns the file's unused pages to the file system by punching holes, because

@@ -12,7 +12,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 )
 
 // stagedRecord is a record that has been added to the pending batch but not yet applied to its

@@ -16,7 +16,7 @@ import (
 	"redhen/appliance/feature/site"
 	"redhen/appliance/public/certs"
 	"redhen/appliance/public/domain"
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 )
 
 const (

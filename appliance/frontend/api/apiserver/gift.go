@@ -10,7 +10,7 @@ import (
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n"
 	"redhen/images/disk/flash"
-	"redhen/provision/seed"
+	"redhen/provision/bootconfig"
 )
 
 func (s *server) handleCreateGift(r *http.Request) (any, error) {
@@ -20,8 +20,8 @@ func (s *server) handleCreateGift(r *http.Request) (any, error) {
 	}
 	order := circle.GiftOptions{Location: circle.BoxLocation{House: o.House, Box: o.Box}, RecipientLogin: o.RecipientLogin, PreApproved: o.AutoApprove}
 	for _, w := range o.WifiNetworks {
-		n, problem := seed.NewWifi(w.SSID, w.Password, w.Country)
-		if problem != "" || len(order.Wifi) == seed.MaxNetworks {
+		n, problem := bootconfig.NewWifi(w.SSID, w.Password, w.Country)
+		if problem != "" || len(order.Wifi) == bootconfig.MaxNetworks {
 			return nil, &api.Error{Code: api.CodeBadRequest, Message: i18n.English().Translate("wifi.wrong." + stringOrDefault(string(problem), "many"))}
 		}
 		n.Hidden = w.Hidden
@@ -51,7 +51,7 @@ func (s *server) handleCreateGift(r *http.Request) (any, error) {
 	page, err := giftcard.RenderHTML(card, i18n.English())
 	g := api.GiftResponse{WrittenDevice: target.Description, ClaimCode: p.ClaimCode, Ticket: p.TicketID, Expires: p.Expires, GiftCardHTML: string(page)}
 	if o.TargetDevice == "" {
-		g.SeedTOML, g.VersionHint = string(seed.EncodeTOML(p.FirstBootSettings)), s.versionHint()
+		g.SettingsTOML, g.VersionHint = string(bootconfig.EncodeTOML(p.FirstBootSettings)), s.versionHint()
 	}
 	return g, err
 }
@@ -60,7 +60,7 @@ func (s *server) handleCreateGift(r *http.Request) (any, error) {
 type SDCardWriter interface {
 	ListCards() []flash.Target
 	CheckTarget(path string, anyDisk bool) (flash.Target, error)
-	WriteCard(ctx context.Context, onto flash.Target, s seed.Seed) error
+	WriteCard(ctx context.Context, onto flash.Target, s bootconfig.Settings) error
 }
 
 var _ SDCardWriter = flash.CardWriter{}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"redhen/provision/atomicfile"
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p/netaddr"
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 )
 
 // quantumBytes is the number of bytes that one visitor gets before it is another visitor's turn.

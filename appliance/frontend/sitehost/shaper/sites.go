@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"redhen/appliance/feature/site"
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 )
 
 const (

@@ -18,7 +18,7 @@ import (
 
 	"redhen/cmd/redhen/boxproc"
 	"redhen/cmd/redhen/e2e/chromium"
-	"redhen/provision/qr"
+	"redhen/provision/pair/qr"
 )
 
 // pageTimeout is how long a test waits for a page to show something. It is generous because

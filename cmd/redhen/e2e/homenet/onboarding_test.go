@@ -80,7 +80,7 @@ func (h *Home) startGiftBox(from *testBox) string {
 		t.Fatal(err)
 	}
 	bootDir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(bootDir, "redhen.toml"), []byte(g.SeedTOML), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(bootDir, "redhen.toml"), []byte(g.SettingsTOML), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	h.startBox("hill", "--boot", bootDir)

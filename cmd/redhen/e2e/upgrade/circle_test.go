@@ -99,7 +99,7 @@ func (c *testCircle) startGiftBox(program string, flags ...string) int {
 	i, bootDir := c.startNewBox(program), c.t.TempDir()
 	g, err := c.boxes[0].CreateGift(c.t.Context(), api.GiftRequest{House: fmt.Sprint("House ", i), Box: fmt.Sprint("box", i), RecipientLogin: keeperLogin(i), AutoApprove: true})
 	must(c.t, err)
-	must(c.t, os.WriteFile(bootDir+"/redhen.toml", []byte(g.SeedTOML), 0o600))
+	must(c.t, os.WriteFile(bootDir+"/redhen.toml", []byte(g.SettingsTOML), 0o600))
 	c.restartBox(i, program, append(flags, "--boot", bootDir)...)
 	return i
 }

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p/sleep"
+	"redhen/provision/sleep"
 	"redhen/raftnode/network/transport"
 )
 

@@ -7,7 +7,7 @@ import (
 	"redhen/appliance/frontend/page"
 	"redhen/images/disk/card"
 	"redhen/images/disk/flash"
-	"redhen/provision/seed"
+	"redhen/provision/bootconfig"
 )
 
 // CardFlasher writes the system that this box runs to an SD card in one of the box's card readers.
@@ -15,7 +15,7 @@ import (
 type CardFlasher interface {
 	ListCards() []flash.Target
 	CheckTarget(path string, anyDisk bool) (flash.Target, error)
-	WriteCard(ctx context.Context, target flash.Target, s seed.Seed) error
+	WriteCard(ctx context.Context, target flash.Target, s bootconfig.Settings) error
 }
 
 var _ CardFlasher = flash.CardWriter{}
@@ -77,7 +77,7 @@ func (p *Pages) handleStartFlash(q *page.Request) error {
 		return rerender("bake.no-card")
 	}
 	started := p.flashJob.Start(q, cardFlashState{q.R.PathValue("id"), g.House, target.Description}, func(ctx context.Context, _ func(func(*cardFlashState))) error {
-		err := p.Flasher.WriteCard(ctx, target, g.Seed)
+		err := p.Flasher.WriteCard(ctx, target, g.BootConfig)
 		if err != nil {
 			q.Logger.Warn("cannot write gift image to card", "onto", target.Path, "err", err)
 		}

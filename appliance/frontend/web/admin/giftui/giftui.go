@@ -18,10 +18,10 @@ import (
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/i18n"
 	"redhen/images/disk/flash"
+	"redhen/provision/bootconfig"
+	"redhen/provision/bootconfig/imager"
 	"redhen/provision/pair"
 	"redhen/provision/roster"
-	"redhen/provision/seed"
-	"redhen/provision/seed/imager"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -101,7 +101,7 @@ type giftPackage struct {
 	House, Recipient, ClaimCode, Expires, TicketID string
 	PreApproved                                    bool
 	SettingsFile, GiftCardHTML                     []byte
-	Seed                                           seed.Seed
+	BootConfig                                     bootconfig.Settings
 }
 
 // handleCreateGift creates the settings of a box that is preconfigured for a friend, and redirects
@@ -120,12 +120,12 @@ func (p *Pages) handleCreateGift(q *page.Request) error {
 		RecipientLogin: recipientLogin(f.Get("invitee")), PreApproved: f.Get("waived") != "",
 	}
 	if f.Get("wifi") != "" {
-		n, invalidPart := seed.NewWifi(f.Get("wifi"), f.Get("wifi-password"), strings.ToUpper(f.Get("country")))
+		n, invalidPart := bootconfig.NewWifi(f.Get("wifi"), f.Get("wifi-password"), strings.ToUpper(f.Get("country")))
 		if invalidPart != "" {
 			f.Errors["wifi"] = q.Translate("gift.wifi.wrong", "why", q.Translate("wifi.wrong."+string(invalidPart)))
 			return rerender(f)
 		}
-		opts.Wifi = []seed.Wifi{n}
+		opts.Wifi = []bootconfig.Wifi{n}
 	}
 	prepared, err := p.Preparer.PrepareGift(opts)
 	switch {
@@ -169,7 +169,7 @@ func (p *Pages) buildGiftPackage(q *page.Request, opts circle.GiftOptions, prepa
 	cardHTML, err := giftcard.RenderHTML(card, q.Translator)
 	return giftPackage{
 		House: opts.Location.House, ClaimCode: prepared.ClaimCode, Expires: q.Translator.FormatDate(prepared.Expires), TicketID: prepared.TicketID, PreApproved: opts.PreApproved,
-		SettingsFile: seed.EncodeTOML(prepared.FirstBootSettings), GiftCardHTML: cardHTML, Seed: prepared.FirstBootSettings,
+		SettingsFile: bootconfig.EncodeTOML(prepared.FirstBootSettings), GiftCardHTML: cardHTML, BootConfig: prepared.FirstBootSettings,
 	}, err
 }
 

@@ -9,7 +9,7 @@ import (
 
 	"redhen/appliance/frontend/page"
 	"redhen/board/wifi"
-	"redhen/provision/seed"
+	"redhen/provision/bootconfig"
 )
 
 //go:embed templates
@@ -23,15 +23,15 @@ type WifiController interface {
 	KnownNetworks() []string
 	// JoinNetwork saves a network as the most preferred one. It returns the part of the input that
 	// is invalid, or an empty value if all of it is valid.
-	JoinNetwork(ssid, password string, hidden bool) (invalid seed.WifiField)
+	JoinNetwork(ssid, password string, hidden bool) (invalid bootconfig.WifiField)
 	// ForgetNetwork removes a saved network.
 	ForgetNetwork(ssid string)
 	// Country returns the two-letter code of the country that the box is in, or an empty string if
 	// it is unknown.
 	Country() string
-	// SetCountry sets the country that the box is in. It returns [seed.WifiFieldCountry] if the
+	// SetCountry sets the country that the box is in. It returns [bootconfig.WifiFieldCountry] if the
 	// input is not a country code.
-	SetCountry(typed string) (invalid seed.WifiField)
+	SetCountry(typed string) (invalid bootconfig.WifiField)
 	// IsHotspotRequest reports whether a request arrived over the box's setup hotspot. Only users
 	// who are at the box know the hotspot's password.
 	IsHotspotRequest(*http.Request) bool

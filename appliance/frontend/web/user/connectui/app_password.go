@@ -9,7 +9,7 @@ import (
 
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/page"
-	"redhen/provision/qr"
+	"redhen/provision/pair/qr"
 	"redhen/raftnode/fsm/circlestate"
 )
 

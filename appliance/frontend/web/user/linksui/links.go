@@ -20,7 +20,7 @@ import (
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/user/guestui"
 	"redhen/provision/p2p/localname"
-	"redhen/provision/qr"
+	"redhen/provision/pair/qr"
 	"redhen/provision/text/collation"
 )
 

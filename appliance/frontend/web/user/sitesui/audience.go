@@ -10,7 +10,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/user/linksui"
-	"redhen/provision/qr"
+	"redhen/provision/pair/qr"
 	"redhen/raftnode/fsm/circlestate"
 )
 

@@ -1,4 +1,4 @@
-package seed
+package bootconfig
 
 import (
 	"errors"
@@ -43,8 +43,8 @@ func testBoxID(t testing.TB) ident.BoxID {
 	return key.BoxID()
 }
 
-func testGiftSeed(t testing.TB) Seed {
-	return Seed{
+func testGiftSettings(t testing.TB) Settings {
+	return Settings{
 		HouseName: "Mill Lane", BoxName: "mill", KeeperLogin: "ann", Ticket: Secret(testGiftTicket(t)), ClaimCodeHash: HashClaimCode("7Q4-K2M"),
 		TimeZone: "Europe/Berlin", Country: "DE", HotspotPassword: "hens23cluck", KeeperPassword: "the first password", InviterRoutes: []Route{
 			{Box: testBoxID(t), Addr: netip.MustParseAddrPort("203.0.113.7:4717")},
@@ -59,7 +59,7 @@ func testGiftSeed(t testing.TB) Seed {
 }
 
 // TestImport_GoldenCards imports each directory in testdata/cards, which holds a card as tools and
-// users write it. The matching .want file gives the expected seed, the problems, and the content of
+// users write it. The matching .want file gives the expected settings, the problems, and the content of
 // the card afterwards.
 func TestImport_GoldenCards(t *testing.T) {
 	dirs, err := filepath.Glob("testdata/cards/*")
@@ -89,8 +89,8 @@ func TestImport_GoldenCards(t *testing.T) {
 				t.Error(diff)
 			}
 			again := mustImportAndWipe(t, m)
-			if !again.Seed.Equal(r.Seed) || len(again.NewFiles) != 0 {
-				t.Errorf("the second start differs: %v, new %v", again.Seed, again.NewFiles)
+			if !again.Settings.Equal(r.Settings) || len(again.NewFiles) != 0 {
+				t.Errorf("the second start differs: %v, new %v", again.Settings, again.NewFiles)
 			}
 		})
 	}
@@ -115,7 +115,7 @@ func loadTestCard(t *testing.T, dir string) map[string]string {
 
 func formatImportReport(r ImportResult, before, after map[string]string) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "== seed\n%s== read %q\n== problems\n", EncodeTOML(r.Seed), r.NewFiles)
+	fmt.Fprintf(&b, "== seed\n%s== read %q\n== problems\n", EncodeTOML(r.Settings), r.NewFiles)
 	for _, p := range r.Problems {
 		fmt.Fprintf(&b, "%s (lost: %v)\n", p, p.SettingLost)
 	}
@@ -134,7 +134,7 @@ func formatImportReport(r ImportResult, before, after map[string]string) string 
 
 func testGiftCardFiles(t *testing.T) map[string]string {
 	return map[string]string{
-		"redhen.toml":      string(EncodeTOML(testGiftSeed(t))),
+		"redhen.toml":      string(EncodeTOML(testGiftSettings(t))),
 		"redhen-wifi.txt":  "Upstairs\npassword of upstairs\n",
 		"redhen-reset.txt": "password: a new password\n",
 		"network-config":   "network:\n  version: 2\n  wifis:\n    wlan0:\n      access-points:\n        \"Imager\":\n          password: \"password of imager\"\n" + strings.Repeat("# filler\n", 200),
@@ -160,11 +160,11 @@ func assertNoSecrets(t *testing.T, m *fakeDevice) {
 func TestImport_MergesAllFilesAndWipes(t *testing.T) {
 	m := newFakeDevice(testGiftCardFiles(t))
 	r := mustImportAndWipe(t, m)
-	want := testGiftSeed(t)
+	want := testGiftSettings(t)
 	want.PasswordReset = PasswordReset{Requested: true, NewPassword: "a new password"}
 	want.Wifi = slices.Concat([]Wifi{{SSID: "Upstairs", Passphrase: "password of upstairs"}}, want.Wifi, []Wifi{{SSID: "Imager", Passphrase: "password of imager"}})
-	if !r.Seed.Equal(want) {
-		t.Errorf("got\n%s\nwant\n%s", EncodeTOML(r.Seed), EncodeTOML(want))
+	if !r.Settings.Equal(want) {
+		t.Errorf("got\n%s\nwant\n%s", EncodeTOML(r.Settings), EncodeTOML(want))
 	}
 	if stored, err := Load(m); err != nil || !stored.Equal(want) {
 		t.Errorf("stored: %v, %v", stored, err)
@@ -189,7 +189,7 @@ func TestImport_MergesAllFilesAndWipes(t *testing.T) {
 func TestImport_SurvivesPowerCutAtEveryWrite(t *testing.T) {
 	card := testGiftCardFiles(t)
 	uninterrupted := newFakeDevice(card)
-	want := mustImportAndWipe(t, uninterrupted).Seed
+	want := mustImportAndWipe(t, uninterrupted).Settings
 	steps := uninterrupted.writeOps
 	if steps < 20 {
 		t.Fatalf("only %d steps", steps)
@@ -216,8 +216,8 @@ func TestImport_SurvivesPowerCutAtEveryWrite(t *testing.T) {
 				m.restart()
 			}
 			r := mustImportAndWipe(t, m)
-			if !r.Seed.Equal(want) || len(r.Problems) != 0 {
-				t.Fatalf("cut %d/%d: got\n%s\n%v", cut, s, EncodeTOML(r.Seed), r.Problems)
+			if !r.Settings.Equal(want) || len(r.Problems) != 0 {
+				t.Fatalf("cut %d/%d: got\n%s\n%v", cut, s, EncodeTOML(r.Settings), r.Problems)
 			}
 			assertNoSecrets(t, m)
 		}
@@ -230,24 +230,24 @@ func TestImport_WriteProtectedCardIsImportedOnce(t *testing.T) {
 	m := newFakeDevice(testGiftCardFiles(t))
 	m.writeProtected = true
 	r := mustImportAndWipe(t, m)
-	if len(r.Problems) == 0 || !r.Seed.PasswordReset.Requested {
-		t.Fatalf("got %v, %v", r.Seed, r.Problems)
+	if len(r.Problems) == 0 || !r.Settings.PasswordReset.Requested {
+		t.Fatalf("got %v, %v", r.Settings, r.Problems)
 	}
-	used := r.Seed
+	used := r.Settings
 	used.PasswordReset, used.Ticket = PasswordReset{}, ""
 	if err := Save(m, used); err != nil {
 		t.Fatal(err)
 	}
-	if r = mustImportAndWipe(t, m); !r.Seed.Equal(used) || len(r.NewFiles) != 0 {
-		t.Errorf("read twice: %v, new %q", r.Seed, r.NewFiles)
+	if r = mustImportAndWipe(t, m); !r.Settings.Equal(used) || len(r.NewFiles) != 0 {
+		t.Errorf("read twice: %v, new %q", r.Settings, r.NewFiles)
 	}
 	m.writeProtected = false
-	if r = mustImportAndWipe(t, m); !r.Seed.Equal(used) {
-		t.Errorf("read when it could be wiped: %v", r.Seed)
+	if r = mustImportAndWipe(t, m); !r.Settings.Equal(used) {
+		t.Errorf("read when it could be wiped: %v", r.Settings)
 	}
 	assertNoSecrets(t, m)
 	m.files["redhen-reset.txt"] = &memFile{current: []byte("password: a new password\n")}
-	if r = mustImportAndWipe(t, m); !r.Seed.PasswordReset.Requested {
+	if r = mustImportAndWipe(t, m); !r.Settings.PasswordReset.Requested {
 		t.Error("the same request at a later time is not heard")
 	}
 }
@@ -257,30 +257,30 @@ func TestImport_WriteProtectedCardIsImportedOnce(t *testing.T) {
 func TestImport_SurvivesTransientReadError(t *testing.T) {
 	m := newFakeDevice(testGiftCardFiles(t))
 	m.writeProtected = true
-	used := mustImportAndWipe(t, m).Seed
+	used := mustImportAndWipe(t, m).Settings
 	used.PasswordReset = PasswordReset{}
 	if err := Save(m, used); err != nil {
 		t.Fatal(err)
 	}
 	for _, m.unreadableFile = range []string{".", passwordResetFile, ""} {
 		r := mustImportAndWipe(t, m)
-		if !r.Seed.Equal(used) || m.unreadableFile != "" && len(r.Problems) == 0 {
-			t.Errorf("%q: got %v, %v", m.unreadableFile, r.Seed, r.Problems)
+		if !r.Settings.Equal(used) || m.unreadableFile != "" && len(r.Problems) == 0 {
+			t.Errorf("%q: got %v, %v", m.unreadableFile, r.Settings, r.Problems)
 		}
 	}
 }
 
 func TestImport_RereadsEditedWipedFile(t *testing.T) {
-	m := newFakeDevice(map[string]string{"redhen.toml": string(EncodeTOML(testGiftSeed(t)))})
-	first := mustImportAndWipe(t, m).Seed
+	m := newFakeDevice(map[string]string{"redhen.toml": string(EncodeTOML(testGiftSettings(t)))})
+	first := mustImportAndWipe(t, m).Settings
 	f := m.files["redhen.toml"]
 	if !isWiped(f.current) {
 		t.Fatalf("left on the card:\n%s", f.current)
 	}
 	f.current = append(slices.Clone(f.current), "house = \"New Street\"\n"...)
 	r := mustImportAndWipe(t, m)
-	if r.Seed.HouseName != "New Street" || len(r.Seed.Wifi) != len(first.Wifi) || !slices.Equal(r.NewFiles, []string{"redhen.toml"}) {
-		t.Errorf("got %s, new %q", EncodeTOML(r.Seed), r.NewFiles)
+	if r.Settings.HouseName != "New Street" || len(r.Settings.Wifi) != len(first.Wifi) || !slices.Equal(r.NewFiles, []string{"redhen.toml"}) {
+		t.Errorf("got %s, new %q", EncodeTOML(r.Settings), r.NewFiles)
 	}
 }
 
@@ -288,13 +288,13 @@ func TestWipeSecrets_KeepsInvalidFileForCorrection(t *testing.T) {
 	m := newFakeDevice(map[string]string{"redhen.toml": "house = \"Elm\"\nbox = \"a\tb\"\nkeeper = \"ann\"\n"})
 	for range 2 {
 		r := mustImportAndWipe(t, m)
-		if r.Seed.HouseName != "Elm" || r.Seed.BoxName != "" || r.Seed.KeeperLogin != "ann" || len(r.Problems) != 1 || !r.Problems[0].SettingLost {
-			t.Fatalf("got %v, %v", r.Seed, r.Problems)
+		if r.Settings.HouseName != "Elm" || r.Settings.BoxName != "" || r.Settings.KeeperLogin != "ann" || len(r.Problems) != 1 || !r.Problems[0].SettingLost {
+			t.Fatalf("got %v, %v", r.Settings, r.Problems)
 		}
 	}
 	m.files["redhen.toml"].current = []byte("house = \"Elm\"\nbox = \"ab\"\n")
-	if r := mustImportAndWipe(t, m); r.Seed.BoxName != "ab" || r.Seed.KeeperLogin != "ann" || len(r.Problems) != 0 {
-		t.Errorf("got %v, %v", r.Seed, r.Problems)
+	if r := mustImportAndWipe(t, m); r.Settings.BoxName != "ab" || r.Settings.KeeperLogin != "ann" || len(r.Problems) != 0 {
+		t.Errorf("got %v, %v", r.Settings, r.Problems)
 	}
 }
 
@@ -305,8 +305,8 @@ func (diskFullStore) Save([]byte) error { return errors.New("disk full") }
 func TestImport_LeavesCardUnchangedIfSaveFails(t *testing.T) {
 	m := newFakeDevice(testGiftCardFiles(t))
 	r, err := Import(m, diskFullStore{m})
-	if err == nil || r.Seed.HouseName != "Mill Lane" {
-		t.Errorf("got %v, %v", r.Seed, err)
+	if err == nil || r.Settings.HouseName != "Mill Lane" {
+		t.Errorf("got %v, %v", r.Settings, err)
 	}
 	if diff := cmp.Diff(testGiftCardFiles(t), m.snapshot()); diff != "" {
 		t.Errorf("the card changed: %s", diff)
@@ -315,7 +315,7 @@ func TestImport_LeavesCardUnchangedIfSaveFails(t *testing.T) {
 
 func TestImport_EmptyCardWritesNothing(t *testing.T) {
 	m := newFakeDevice(map[string]string{"kernel8.img": "…", "cmdline.txt": "rootwait\n"})
-	if r := mustImportAndWipe(t, m); m.writeOps != 0 || !r.Seed.IsZero() || len(r.Problems) != 0 {
+	if r := mustImportAndWipe(t, m); m.writeOps != 0 || !r.Settings.IsZero() || len(r.Problems) != 0 {
 		t.Errorf("%d writes, %v", m.writeOps, r)
 	}
 }
@@ -324,7 +324,7 @@ func TestImport_ReportsAndReplacesCorruptStore(t *testing.T) {
 	m := newFakeDevice(map[string]string{"redhen-wifi.txt": "Upstairs\npassword of upstairs\n"})
 	m.stored = []byte("house = \"Mi")
 	r := mustImportAndWipe(t, m)
-	if len(r.Problems) != 1 || len(r.Seed.Wifi) != 1 {
+	if len(r.Problems) != 1 || len(r.Settings.Wifi) != 1 {
 		t.Errorf("got %v", r)
 	}
 	if s, err := Load(m); err != nil || len(s.Wifi) != 1 {
@@ -343,8 +343,8 @@ func TestImport_EnforcesLimits(t *testing.T) {
 		"user-data":       "\x7fELF\x00\x00\x01",
 	})
 	r := mustImportAndWipe(t, m)
-	if r.Seed.HouseName != "" || len(r.Seed.Wifi) != MaxNetworks {
-		t.Errorf("house %q, %d networks", r.Seed.HouseName, len(r.Seed.Wifi))
+	if r.Settings.HouseName != "" || len(r.Settings.Wifi) != MaxNetworks {
+		t.Errorf("house %q, %d networks", r.Settings.HouseName, len(r.Settings.Wifi))
 	}
 	for _, file := range []string{"redhen.toml", "redhen-wifi.txt", "user-data"} {
 		if !slices.ContainsFunc(r.Problems, func(p Problem) bool { return p.File == file && p.SettingLost }) {
@@ -356,13 +356,13 @@ func TestImport_EnforcesLimits(t *testing.T) {
 func TestImportWifiFromUSB_ReadsOnlyWifiAndNeverWrites(t *testing.T) {
 	stick, box := newFakeDevice(testGiftCardFiles(t)), newFakeDevice(nil)
 	r, err := ImportWifiFromUSB(stick, box)
-	if err != nil || len(r.Seed.Wifi) != 1 || r.Seed.HouseName != "" || r.Seed.PasswordReset.Requested {
-		t.Errorf("got %v, %v", r.Seed, err)
+	if err != nil || len(r.Settings.Wifi) != 1 || r.Settings.HouseName != "" || r.Settings.PasswordReset.Requested {
+		t.Errorf("got %v, %v", r.Settings, err)
 	}
 	if stick.writeOps != 0 {
 		t.Errorf("%d writes to the stick", stick.writeOps)
 	}
-	if s, err := Load(box); err != nil || !s.Equal(r.Seed) {
+	if s, err := Load(box); err != nil || !s.Equal(r.Settings) {
 		t.Errorf("stored %v, %v", s, err)
 	}
 }
@@ -382,7 +382,7 @@ func TestImport_OnRealFilesystem(t *testing.T) {
 		t.Fatal(err)
 	}
 	r, err := Import(DirVolume(card), data)
-	if err != nil || r.Seed.HouseName != "Mill Lane" || r.Seed.BoxName != "mill" || len(r.Problems) != 0 {
+	if err != nil || r.Settings.HouseName != "Mill Lane" || r.Settings.BoxName != "mill" || len(r.Problems) != 0 {
 		t.Errorf("got %v, %v", r, err)
 	}
 	if problems := WipeSecrets(DirVolume(card), data, true); len(problems) != 0 {
@@ -399,7 +399,7 @@ func TestImport_OnRealFilesystem(t *testing.T) {
 			}
 		}
 	}
-	if again, err := Import(DirVolume(card), data); err != nil || !again.Seed.Equal(r.Seed) || len(again.NewFiles) != 0 {
+	if again, err := Import(DirVolume(card), data); err != nil || !again.Settings.Equal(r.Settings) || len(again.NewFiles) != 0 {
 		t.Errorf("again: %v, %v", again, err)
 	}
 	if _, err := DirVolume(card).Open("user-data"); err == nil {

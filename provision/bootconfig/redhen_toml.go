@@ -1,4 +1,4 @@
-package seed
+package bootconfig
 
 import (
 	"bytes"
@@ -18,13 +18,13 @@ import (
 // is read as far as it is understood.
 const FormatVersion = 1
 
-// EncodeTOML encodes the seed, including its secrets, as a redhen.toml. Parsing the result yields
-// an equal seed.
-func EncodeTOML(s Seed) []byte { return encodeImportedSettings(importedSettings{Seed: s}) }
+// EncodeTOML encodes the settings, including their secrets, as a redhen.toml. Parsing the result yields
+// equal settings.
+func EncodeTOML(s Settings) []byte { return encodeImportedSettings(importedSettings{Settings: s}) }
 
 // ParseRedhenTOML parses a redhen.toml.
-func ParseRedhenTOML(content []byte) (Seed, []Problem) {
-	return parseWith(settingsFile, content, func(b []byte, p *problemList) Seed { return parseImportedSettings(b, p).Seed })
+func ParseRedhenTOML(content []byte) (Settings, []Problem) {
+	return parseWith(settingsFile, content, func(b []byte, p *problemList) Settings { return parseImportedSettings(b, p).Settings })
 }
 
 // settingsFile is the name of redhen's own settings file, and settingsHeader is the first line of
@@ -34,10 +34,10 @@ const (
 	settingsHeader = "# Settings of a redhen box, read when it starts. Lines that begin with # mean nothing."
 )
 
-// importedSettings is the content of the Store. It holds the seed, and the SHA-256 of each file
+// importedSettings is the content of the Store. It holds the settings, and the SHA-256 of each file
 // that has been imported but not wiped.
 type importedSettings struct {
-	Seed
+	Settings
 	fileChecksums   map[string]string
 	daysSinceImport int // days that the box has run since a file was last imported
 }
@@ -99,7 +99,7 @@ func encodeImportedSettings(r importedSettings) []byte {
 	e := toml.NewEncoder(&b)
 	e.Indent = ""
 	if err := e.Encode(o); err != nil {
-		panic(fmt.Sprintf("seed: %v", err)) // TOML can encode every field of tomlDocument
+		panic(fmt.Sprintf("bootconfig: %v", err)) // TOML can encode every field of tomlDocument
 	}
 	return b.Bytes()
 }

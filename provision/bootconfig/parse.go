@@ -1,4 +1,4 @@
-package seed
+package bootconfig
 
 import (
 	"bytes"
@@ -7,14 +7,14 @@ import (
 
 	"golang.org/x/text/encoding/charmap"
 
-	"redhen/provision/seed/imager"
+	"redhen/provision/bootconfig/imager"
 	"redhen/provision/text/charset"
 )
 
 // fileFormat describes one kind of file that a card may contain, and how to parse it.
 type fileFormat struct {
 	name             string
-	read             func([]byte, *problemList) Seed
+	read             func([]byte, *problemList) Settings
 	isOneTimeRequest bool // the file is a one-time request, such as a password reset, and is removed after import
 }
 
@@ -28,7 +28,7 @@ func knownFormats() []fileFormat {
 		{name: "user-data", read: fromImager(imager.ParseUserData)},
 		{name: "network-config", read: fromImager(imager.ParseNetworkConfig)},
 		{name: "rpi-preseed.toml", read: readPreseed},
-		{name: settingsFile, read: func(b []byte, p *problemList) Seed { return parseImportedSettings(b, p).Seed }},
+		{name: settingsFile, read: func(b []byte, p *problemList) Settings { return parseImportedSettings(b, p).Settings }},
 		{name: wifiFile, read: readWifiText},
 		{name: passwordResetFile, read: readResetText, isOneTimeRequest: true},
 	}
@@ -36,32 +36,32 @@ func knownFormats() []fileFormat {
 
 // Parse parses a file as a box does when it finds the file on its card. A file with an unrecognized
 // name is parsed as a redhen.toml.
-func Parse(name string, content []byte) (Seed, []Problem) {
+func Parse(name string, content []byte) (Settings, []Problem) {
 	kind := canonicalFileName(name, func() []byte { return content })
 	for _, src := range knownFormats() {
 		if src.name == kind {
 			return parseWith(name, content, src.read)
 		}
 	}
-	return parseWith(name, content, func(b []byte, p *problemList) Seed { return parseImportedSettings(b, p).Seed })
+	return parseWith(name, content, func(b []byte, p *problemList) Settings { return parseImportedSettings(b, p).Settings })
 }
 
 // ParseWifiText parses a hand-written redhen-wifi.txt.
-func ParseWifiText(content []byte) (Seed, []Problem) {
+func ParseWifiText(content []byte) (Settings, []Problem) {
 	return parseWith(wifiFile, content, readWifiText)
 }
 
 // ParseResetText parses a redhen-reset.txt. The existence of the file requests a password reset, so
 // the file may be empty.
-func ParseResetText(content []byte) (Seed, []Problem) {
+func ParseResetText(content []byte) (Settings, []Problem) {
 	return parseWith(passwordResetFile, content, readResetText)
 }
 
-func parseWith(file string, content []byte, read func([]byte, *problemList) Seed) (Seed, []Problem) {
+func parseWith(file string, content []byte, read func([]byte, *problemList) Settings) (Settings, []Problem) {
 	p := &problemList{file: file}
 	text, ok := normalizeText(content, p)
 	if !ok {
-		return Seed{}, p.list
+		return Settings{}, p.list
 	}
 	s := read(text, p)
 	return s, p.list

@@ -1,4 +1,4 @@
-package seed
+package bootconfig
 
 import "strings"
 
@@ -6,7 +6,7 @@ import "strings"
 // the rpi-preseed package in versions 1.0 and 1.1. It skips the sections that do not apply to
 // redhen, such as ssh, interfaces and packages. It is not in package imager because it shares the
 // TOML parser and the Wi-Fi keys of redhen.toml.
-func readPreseed(b []byte, p *problemList) (s Seed) {
+func readPreseed(b []byte, p *problemList) (s Settings) {
 	t, ok := parseLenientTOML(b, p, false)
 	if !ok {
 		return s
@@ -37,7 +37,7 @@ func readPreseed(b []byte, p *problemList) (s Seed) {
 	return s
 }
 
-func readPreseedWLAN(t *tomlTable, s *Seed) {
+func readPreseedWLAN(t *tomlTable, s *Settings) {
 	if t.values["ssid"].text == "" && t.values["ssid_hex"].text == "" { // only a country is set
 		t.takeString("country", checkCountry, &s.Country)
 		return

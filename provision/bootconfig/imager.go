@@ -1,14 +1,14 @@
-package seed
+package bootconfig
 
 import (
 	"strings"
 
-	"redhen/provision/seed/imager"
+	"redhen/provision/bootconfig/imager"
 )
 
-// fromImager turns a parser of package imager into one that returns a validated Seed.
-func fromImager(parse func([]byte) []imager.Entry) func([]byte, *problemList) Seed {
-	return func(b []byte, p *problemList) (s Seed) {
+// fromImager turns a parser of package imager into one that returns a validated Settings.
+func fromImager(parse func([]byte) []imager.Entry) func([]byte, *problemList) Settings {
+	return func(b []byte, p *problemList) (s Settings) {
 		country := "" // applies to the networks that follow
 		for _, e := range parse(b) {
 			s.applyImagerEntry(e, &country, p)
@@ -18,7 +18,7 @@ func fromImager(parse func([]byte) []imager.Entry) func([]byte, *problemList) Se
 }
 
 // applyImagerEntry stores a valid setting in s, and records anything else as a problem.
-func (s *Seed) applyImagerEntry(e imager.Entry, country *string, p *problemList) {
+func (s *Settings) applyImagerEntry(e imager.Entry, country *string, p *problemList) {
 	switch e.Kind {
 	case imager.Hostname, imager.FallbackHostname:
 		if e.Kind == imager.Hostname || s.BoxName == "" {
@@ -58,7 +58,7 @@ func (s *Seed) applyImagerEntry(e imager.Entry, country *string, p *problemList)
 }
 
 // addImagerNetwork adds the Wi-Fi network that e describes, unless the box cannot join it.
-func (s *Seed) addImagerNetwork(e imager.Entry, country string, p *problemList) {
+func (s *Settings) addImagerNetwork(e imager.Entry, country string, p *problemList) {
 	w := Wifi{Hidden: e.Hidden, Country: country}
 	if !p.parseField(e.Line, e.Key, e.Value, checkSSID, &w.SSID) {
 		return

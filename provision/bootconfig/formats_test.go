@@ -1,4 +1,4 @@
-package seed
+package bootconfig
 
 import (
 	"fmt"
@@ -15,7 +15,7 @@ import (
 const testPMK = "0123456789abcdef0123456789ABCDEF0123456789abcdef0123456789abcdef"
 
 func TestEncodeTOML_RoundTrips(t *testing.T) {
-	s := testGiftSeed(t)
+	s := testGiftSettings(t)
 	s.CircleName, s.PasswordReset = "The Four", PasswordReset{Requested: true, NewPassword: "p\"\\\x7fssword"}
 	got, problems := ParseRedhenTOML(EncodeTOML(s))
 	if !got.Equal(s) || len(problems) != 0 {
@@ -24,7 +24,7 @@ func TestEncodeTOML_RoundTrips(t *testing.T) {
 }
 
 func TestSecret_IsRedactedByFmt(t *testing.T) {
-	s := testGiftSeed(t)
+	s := testGiftSettings(t)
 	s.PasswordReset.NewPassword = "a new password"
 	for _, verb := range []string{"%v", "%+v", "%#v", "%s", "%q", "%x", "%d"} {
 		out := fmt.Sprintf(verb, s)
@@ -39,7 +39,7 @@ func TestSecret_IsRedactedByFmt(t *testing.T) {
 // TestRoutes_SkipInvalidEntries checks that an invalid route affects neither the other routes nor
 // the ticket.
 func TestRoutes_SkipInvalidEntries(t *testing.T) {
-	good := testGiftSeed(t).InviterRoutes[0].String()
+	good := testGiftSettings(t).InviterRoutes[0].String()
 	for _, c := range []struct {
 		list     string
 		n        int
@@ -56,8 +56,8 @@ func TestRoutes_SkipInvalidEntries(t *testing.T) {
 			t.Errorf("%s: %v, %v", c.list, s.InviterRoutes, problems)
 		}
 	}
-	older := testGiftSeed(t)
-	if got := (Seed{Ticket: "another"}).MergeOver(older); len(got.InviterRoutes) != 0 {
+	older := testGiftSettings(t)
+	if got := (Settings{Ticket: "another"}).MergeOver(older); len(got.InviterRoutes) != 0 {
 		t.Errorf("another ticket has the ways of the old one: %v", got.InviterRoutes)
 	}
 }
@@ -96,17 +96,17 @@ func TestNewWifi_ValidatesFields(t *testing.T) {
 // TestHotspot_SSIDAndPassword checks that the name of the box's own network depends only on its
 // password, and that the password can be typed on every phone.
 func TestHotspot_SSIDAndPassword(t *testing.T) {
-	a := Seed{HotspotPassword: NewHotspotPassword()}
+	a := Settings{HotspotPassword: NewHotspotPassword()}
 	if _, code := checkHotspotPassword(string(a.HotspotPassword)); code != "" || a.HotspotPassword == NewHotspotPassword() {
 		t.Errorf("drawn %q: %s", string(a.HotspotPassword), code)
 	}
 	// The name is printed on gift cards, so its derivation must not change between releases.
 	for password, want := range map[Secret]string{"hens23cluck": "redhen-6568", "correct horse": "redhen-45D9"} {
-		if got := (Seed{HotspotPassword: password}).HotspotSSID(); got != want {
+		if got := (Settings{HotspotPassword: password}).HotspotSSID(); got != want {
 			t.Errorf("SSID for %q is %q, want %q", string(password), got, want)
 		}
 	}
-	if a.HotspotSSID() != (Seed{HotspotPassword: a.HotspotPassword, HouseName: "x"}).HotspotSSID() {
+	if a.HotspotSSID() != (Settings{HotspotPassword: a.HotspotPassword, HouseName: "x"}).HotspotSSID() {
 		t.Error("the name hangs on more than the password")
 	}
 	for _, bad := range []string{"", "short", "ümlaut ümlaut", strings.Repeat("a", 64)} {
@@ -118,21 +118,21 @@ func TestHotspot_SSIDAndPassword(t *testing.T) {
 }
 
 func TestClaimCode_IgnoresCaseAndSeparators(t *testing.T) {
-	s := Seed{ClaimCodeHash: HashClaimCode("7Q4-K2M")}
+	s := Settings{ClaimCodeHash: HashClaimCode("7Q4-K2M")}
 	for code, want := range map[string]bool{"7Q4-K2M": true, " 7q4k2m\n": true, "7Q4K2N": false, "": false} {
 		if s.MatchesClaimCode(code) != want {
 			t.Errorf("%q: got %v", code, !want)
 		}
 	}
-	if (Seed{}).MatchesClaimCode("") || HashClaimCode(" - ") != "" {
-		t.Error("a seed without a code is claimed")
+	if (Settings{}).MatchesClaimCode("") || HashClaimCode(" - ") != "" {
+		t.Error("settings without a code are claimed")
 	}
 }
 
 func TestMergeOver_PrefersNewerSettings(t *testing.T) {
-	older := Seed{HouseName: "Old", KeeperLogin: "ann", Country: "DE", Ticket: "T", Wifi: []Wifi{{SSID: "a", Passphrase: "old password"}, {SSID: "b"}}, PasswordReset: PasswordReset{Requested: true}}
-	newer := Seed{HouseName: "New", Wifi: []Wifi{{SSID: "c"}, {SSID: "a", Passphrase: "new password"}}}
-	want := Seed{HouseName: "New", KeeperLogin: "ann", Country: "DE", Ticket: "T", Wifi: []Wifi{{SSID: "c"}, {SSID: "a", Passphrase: "new password"}, {SSID: "b"}}, PasswordReset: PasswordReset{Requested: true}}
+	older := Settings{HouseName: "Old", KeeperLogin: "ann", Country: "DE", Ticket: "T", Wifi: []Wifi{{SSID: "a", Passphrase: "old password"}, {SSID: "b"}}, PasswordReset: PasswordReset{Requested: true}}
+	newer := Settings{HouseName: "New", Wifi: []Wifi{{SSID: "c"}, {SSID: "a", Passphrase: "new password"}}}
+	want := Settings{HouseName: "New", KeeperLogin: "ann", Country: "DE", Ticket: "T", Wifi: []Wifi{{SSID: "c"}, {SSID: "a", Passphrase: "new password"}, {SSID: "b"}}, PasswordReset: PasswordReset{Requested: true}}
 	if got := newer.MergeOver(older); !got.Equal(want) {
 		t.Errorf("got\n%s", EncodeTOML(got))
 	}
@@ -179,7 +179,7 @@ func TestParseNetworkConfig(t *testing.T) {
 
 func TestParseUserDataAndMetaData(t *testing.T) {
 	s, problems := Parse("user-data", []byte("#cloud-config\nfqdn: mill.example.org\nusers: [default, {name: Ann}, {name: ben}]\ntimezone: UTC\nwifi: {}\n"))
-	if want := (Seed{BoxName: "mill", KeeperLogin: "ann", TimeZone: "UTC"}); !s.Equal(want) || len(problems) != 0 {
+	if want := (Settings{BoxName: "mill", KeeperLogin: "ann", TimeZone: "UTC"}); !s.Equal(want) || len(problems) != 0 {
 		t.Errorf("got %v, %v", s, problems)
 	}
 	if s, _ = Parse("meta-data", []byte("instance-id: x\nlocal-hostname: oak\n")); s.BoxName != "oak" {
@@ -193,17 +193,17 @@ func TestParseUserDataAndMetaData(t *testing.T) {
 func TestParsePreseed(t *testing.T) {
 	for _, c := range []struct {
 		in   string
-		want Seed
+		want Settings
 		lost bool
 	}{
-		{"[wlan]\ncountry = \"gb\"", Seed{Country: "GB"}, false},
-		{"[wlan]\nssid = \"o\"", Seed{Wifi: []Wifi{{SSID: "o"}}}, false},
-		{"[wlan]\nssid_hex = \"ff41\"\nhidden = true", Seed{Wifi: []Wifi{{SSID: "\xffA", Hidden: true}}}, false},
-		{"[wlan]\nssid_hex = \"zz\"", Seed{}, true},
-		{"[wlan]\nssid = \"n\"\npassword = 12345678", Seed{Wifi: []Wifi{{SSID: "n", Passphrase: "12345678"}}}, false},
-		{"[wlan]\nssid = \"n\"\npassword = \"" + testPMK + "\"\nkey_mgmt = \"sae\"", Seed{Wifi: []Wifi{{SSID: "n", PMK: Secret(strings.ToLower(testPMK))}}}, true},
-		{"system = 3\nwlan = []", Seed{}, true},
-		{"config_version = \"2.0\"\n[system]\nhostname = \"x\"", Seed{BoxName: "x"}, false},
+		{"[wlan]\ncountry = \"gb\"", Settings{Country: "GB"}, false},
+		{"[wlan]\nssid = \"o\"", Settings{Wifi: []Wifi{{SSID: "o"}}}, false},
+		{"[wlan]\nssid_hex = \"ff41\"\nhidden = true", Settings{Wifi: []Wifi{{SSID: "\xffA", Hidden: true}}}, false},
+		{"[wlan]\nssid_hex = \"zz\"", Settings{}, true},
+		{"[wlan]\nssid = \"n\"\npassword = 12345678", Settings{Wifi: []Wifi{{SSID: "n", Passphrase: "12345678"}}}, false},
+		{"[wlan]\nssid = \"n\"\npassword = \"" + testPMK + "\"\nkey_mgmt = \"sae\"", Settings{Wifi: []Wifi{{SSID: "n", PMK: Secret(strings.ToLower(testPMK))}}}, true},
+		{"system = 3\nwlan = []", Settings{}, true},
+		{"config_version = \"2.0\"\n[system]\nhostname = \"x\"", Settings{BoxName: "x"}, false},
 	} {
 		s, problems := Parse("rpi-preseed.toml", []byte(c.in))
 		lost := false
@@ -219,18 +219,18 @@ func TestParsePreseed(t *testing.T) {
 func TestParseFirstRun(t *testing.T) {
 	for _, c := range []struct {
 		in   string
-		want Seed
+		want Settings
 		lost bool
 	}{
-		{`/usr/lib/raspberrypi-sys-mods/imager_custom set_wlan 'it'"'"'s' 'passw ord' 'gb'`, Seed{Country: "GB", Wifi: []Wifi{{SSID: "it's", Passphrase: "passw ord", Country: "GB"}}}, false},
-		{`imager_custom set_wlan -h -p a\ b '' ''`, Seed{Wifi: []Wifi{{SSID: "a b", Hidden: true}}}, false},
-		{`imager_custom set_wlan 'a`, Seed{}, true},
-		{`imager_custom set_wlan a short GB`, Seed{Country: "GB"}, true},
-		{`# imager_custom set_wlan a password GB`, Seed{}, false},
+		{`/usr/lib/raspberrypi-sys-mods/imager_custom set_wlan 'it'"'"'s' 'passw ord' 'gb'`, Settings{Country: "GB", Wifi: []Wifi{{SSID: "it's", Passphrase: "passw ord", Country: "GB"}}}, false},
+		{`imager_custom set_wlan -h -p a\ b '' ''`, Settings{Wifi: []Wifi{{SSID: "a b", Hidden: true}}}, false},
+		{`imager_custom set_wlan 'a`, Settings{}, true},
+		{`imager_custom set_wlan a short GB`, Settings{Country: "GB"}, true},
+		{`# imager_custom set_wlan a password GB`, Settings{}, false},
 		{"cat >/etc/wpa_supplicant/wpa_supplicant.conf <<'WPAEOF'\ncountry=NZ\nnetwork={\n\tscan_ssid=1\n\tssid=\"a\\\"b\\\\\"\n\tpsk=\"pass=word\"\n}\nWPAEOF\nimager_custom set_hostname ash.local",
-			Seed{BoxName: "ash", Country: "NZ", Wifi: []Wifi{{SSID: `a"b\`, Passphrase: "pass=word", Hidden: true, Country: "NZ"}}}, false},
-		{"cat >f <<EOF\nimager_custom set_hostname no", Seed{}, false},
-		{"imager_custom set_wlan\nimager_custom\nuserconf", Seed{}, false},
+			Settings{BoxName: "ash", Country: "NZ", Wifi: []Wifi{{SSID: `a"b\`, Passphrase: "pass=word", Hidden: true, Country: "NZ"}}}, false},
+		{"cat >f <<EOF\nimager_custom set_hostname no", Settings{}, false},
+		{"imager_custom set_wlan\nimager_custom\nuserconf", Settings{}, false},
 	} {
 		s, problems := Parse("firstrun.sh", []byte(c.in))
 		if !s.Equal(c.want) || (len(problems) > 0) != c.lost {
@@ -281,7 +281,7 @@ func TestParseWifiText_HandlesWindowsEncodings(t *testing.T) {
 
 func TestParseRedhenTOML_KeepsValidSettings(t *testing.T) {
 	s, problems := ParseRedhenTOML([]byte("version = 9\nhouse = 7\nbox = \"ok\"\nticket = \"half a tick\"\nwifi = [{ssid = \"a\"}, 3]\ncolour = \"red\"\nno sign\n"))
-	if want := (Seed{HouseName: "7", BoxName: "ok", Wifi: []Wifi{{SSID: "a"}}, ClaimBlocked: true}); !s.Equal(want) {
+	if want := (Settings{HouseName: "7", BoxName: "ok", Wifi: []Wifi{{SSID: "a"}}, ClaimBlocked: true}); !s.Equal(want) {
 		t.Errorf("got\n%s", EncodeTOML(s))
 	}
 	var reported []string

@@ -1,4 +1,4 @@
-package seed
+package bootconfig
 
 import (
 	"crypto/sha256"
@@ -47,25 +47,25 @@ type Store interface {
 
 // ImportResult is the outcome of an import.
 type ImportResult struct {
-	Seed     Seed     // the stored settings, overridden by those on the card
+	Settings Settings // the stored settings, overridden by those on the card
 	NewFiles []string // files that this import read settings from for the first time
 	Problems []Problem
 }
 
-// Load returns the seed (the box's initial settings) that was imported from the SD card into data,
-// or an empty seed if none was ever imported. If it returns an error, it also returns whatever it
+// Load returns the box's initial settings that were imported from the SD card into data,
+// or empty settings if none were ever imported. If it returns an error, it also returns whatever it
 // could read.
-func Load(data Store) (Seed, error) {
+func Load(data Store) (Settings, error) {
 	r, _, err := loadImportedSettings(data)
-	return r.Seed, err
+	return r.Settings, err
 }
 
 // Save replaces the imported settings in data with s. The appliance calls it to clear settings that
 // it has consumed, such as the invitation ticket for joining a circle. It must not run concurrently
 // with itself or with Import.
-func Save(data Store, s Seed) error {
+func Save(data Store, s Settings) error {
 	r, _, _ := loadImportedSettings(data) // an unreadable record is replaced
-	r.Seed = s
+	r.Settings = s
 	return data.Save(encodeImportedSettings(r))
 }
 
@@ -123,7 +123,7 @@ func WipeSecrets(card Volume, data Store, all bool) []Problem {
 	if !im.scanCard(func(fileFormat) bool { return true }) {
 		return im.result.Problems
 	}
-	im.result.Seed, im.result.Problems = im.importedSettings.Seed, nil
+	im.result.Settings, im.result.Problems = im.importedSettings.Settings, nil
 	im.files = slices.DeleteFunc(im.files, func(f *cardFile) bool { return f.state == fileNew }) // new files are imported at the next boot
 	im.wipeFiles(func(f *cardFile) bool { return all || !f.skipWipe })
 	return im.result.Problems
@@ -157,7 +157,7 @@ type importer struct {
 	importedSettingsBytes []byte // the encoded form of importedSettings
 	files                 []*cardFile
 	unreadableFiles       []string // files that could not be read in this run
-	newSettings           Seed     // the merged settings of all new files
+	newSettings           Settings // the merged settings of all new files
 	hasNewSettingsFile    bool     // a redhen.toml is among the new files
 	result                ImportResult
 }
@@ -170,7 +170,7 @@ type cardFile struct {
 	size     int64
 	checksum string // SHA-256 of the content, in hex
 	state    fileState
-	seed     Seed
+	settings Settings
 	skipWipe bool // keep the file: it has errors for the user to correct, or is too short to hold a secret
 	content  []byte
 }
@@ -190,12 +190,12 @@ func loadImportedSettings(data Store) (r importedSettings, raw []byte, err error
 		return r, nil, nil
 	}
 	if err != nil {
-		return r, nil, fmt.Errorf("read stored seed: %w", err)
+		return r, nil, fmt.Errorf("read stored settings: %w", err)
 	}
 	p := &problemList{}
 	var doc map[string]any
 	if r = parseImportedSettings(raw, p); p.settingLost || findExcessiveNesting(raw) > 0 || toml.Unmarshal(raw, &doc) != nil {
-		err = errors.New("stored seed is damaged")
+		err = errors.New("stored settings are corrupt")
 	}
 	return r, raw, err
 }
@@ -205,13 +205,13 @@ func (im *importer) loadPreviousImport() {
 	if im.importedSettings, im.importedSettingsBytes, err = loadImportedSettings(im.dataStore); err != nil {
 		im.addProblems(Problem{SettingLost: true, Code: CodeStoreCorrupt})
 	}
-	im.result.Seed = im.importedSettings.Seed
+	im.result.Settings = im.importedSettings.Settings
 }
 
 func (im *importer) addProblems(p ...Problem) { im.result.Problems = append(im.result.Problems, p...) }
 
 // scanCard reads the files on the SD card whose format want selects, and merges the settings of
-// those that have not been imported before into im.result.Seed. It returns false if the card's
+// those that have not been imported before into im.result.Settings. It returns false if the card's
 // files cannot be listed.
 func (im *importer) scanCard(want func(fileFormat) bool) bool {
 	var err error
@@ -230,9 +230,9 @@ func (im *importer) scanCard(want func(fileFormat) bool) bool {
 			}
 		}
 	}
-	im.result.Seed = im.newSettings.MergeOver(im.importedSettings.Seed)
+	im.result.Settings = im.newSettings.MergeOver(im.importedSettings.Settings)
 	if im.hasNewSettingsFile { // a new redhen.toml alone decides whether a user may become the box's keeper
-		im.result.Seed.ClaimBlocked = im.newSettings.ClaimBlocked
+		im.result.Settings.ClaimBlocked = im.newSettings.ClaimBlocked
 	}
 	return true
 }
@@ -263,17 +263,17 @@ func (im *importer) processFile(src fileFormat, name string) {
 	p := &problemList{file: name}
 	text, ok := normalizeText(content, p)
 	if ok {
-		f.seed = src.read(text, p)
+		f.settings = src.read(text, p)
 	}
 	im.addProblems(p.list...)
 	f.skipWipe = (p.settingLost || size < int64(len(wipeMarker))) && !src.isOneTimeRequest
 	if f.state == fileNew {
 		im.hasNewSettingsFile = im.hasNewSettingsFile || src.name == settingsFile
-		im.newSettings = f.seed.MergeOver(im.newSettings)
+		im.newSettings = f.settings.MergeOver(im.newSettings)
 		if !ok {
 			im.blockClaimIfSettingsUnreadable(src)
 		}
-		if !f.seed.IsZero() {
+		if !f.settings.IsZero() {
 			im.result.NewFiles = append(im.result.NewFiles, name)
 		}
 	}
@@ -349,16 +349,16 @@ func (im *importer) saveImportedSettings(checksums map[string]string) error {
 	if checksums == nil {
 		checksums = im.importedSettings.fileChecksums
 	}
-	if im.importedSettingsBytes == nil && im.result.Seed.IsZero() && len(checksums) == 0 {
+	if im.importedSettingsBytes == nil && im.result.Settings.IsZero() && len(checksums) == 0 {
 		return nil
 	}
-	if im.importedSettingsBytes != nil && im.result.Seed.Equal(im.importedSettings.Seed) && maps.Equal(checksums, im.importedSettings.fileChecksums) && len(im.result.NewFiles) == 0 {
+	if im.importedSettingsBytes != nil && im.result.Settings.Equal(im.importedSettings.Settings) && maps.Equal(checksums, im.importedSettings.fileChecksums) && len(im.result.NewFiles) == 0 {
 		return nil
 	}
-	next := importedSettings{Seed: im.result.Seed, fileChecksums: checksums, daysSinceImport: im.importedSettings.daysSinceImport}
+	next := importedSettings{Settings: im.result.Settings, fileChecksums: checksums, daysSinceImport: im.importedSettings.daysSinceImport}
 	b := encodeImportedSettings(next)
 	if err := im.dataStore.Save(b); err != nil {
-		return fmt.Errorf("store seed: %w", err)
+		return fmt.Errorf("store settings: %w", err)
 	}
 	im.importedSettings, im.importedSettingsBytes = next, b
 	return nil

@@ -1,4 +1,4 @@
-package seed
+package bootconfig
 
 import (
 	"encoding/binary"
@@ -11,10 +11,10 @@ import (
 	"golang.org/x/text/encoding/charmap"
 )
 
-// atticSeed returns the seed that every input in TestParseRedhenTOML_AcceptsHandwrittenVariants
+// atticSettings returns the settings that every input in TestParseRedhenTOML_AcceptsHandwrittenVariants
 // describes.
-func atticSeed() Seed {
-	return Seed{HouseName: "Mühle", KeeperLogin: "ann", Wifi: []Wifi{{SSID: "Attic", Passphrase: "correct horse"}}}
+func atticSettings() Settings {
+	return Settings{HouseName: "Mühle", KeeperLogin: "ann", Wifi: []Wifi{{SSID: "Attic", Passphrase: "correct horse"}}}
 }
 
 // TestParseRedhenTOML_AcceptsHandwrittenVariants checks that the parser understands every input
@@ -60,7 +60,7 @@ func TestParseRedhenTOML_AcceptsHandwrittenVariants(t *testing.T) {
 		"empty values":        plain + "country = \nbox = \"\"\n",
 	} {
 		got, problems := ParseRedhenTOML([]byte(in))
-		if !got.Equal(atticSeed()) || len(problems) != 0 {
+		if !got.Equal(atticSettings()) || len(problems) != 0 {
 			t.Errorf("%s: got\n%s%v", name, EncodeTOML(got), problems)
 		}
 	}
@@ -109,7 +109,7 @@ func TestParseWifiText_HandlesHandwrittenVariants(t *testing.T) {
 		"“Attic”\n\"correct horse\"", "Attic\nPassword: correct horse", "Name：Attic\nPassword：correct horse",
 		"WLAN-Name (SSID): Attic\nWLAN-Schlüssel: correct horse", "[[wifi]]\nssid = \"Attic\"\npassword = \"correct horse\"",
 	} {
-		if got, problems := ParseWifiText([]byte(in)); !slices.Equal(got.Wifi, atticSeed().Wifi) || len(problems) > 0 {
+		if got, problems := ParseWifiText([]byte(in)); !slices.Equal(got.Wifi, atticSettings().Wifi) || len(problems) > 0 {
 			t.Errorf("%q: got\n%s%v", in, EncodeTOML(got), problems)
 		}
 	}
@@ -128,7 +128,7 @@ func TestParseWifiText_HandlesHandwrittenVariants(t *testing.T) {
 }
 
 func TestParseRedhenTOML_AssignsLonePasswordToWifi(t *testing.T) {
-	if got, _ := ParseRedhenTOML([]byte("password = \"correct horse\"\n[[wifi]]\nssid = \"Attic\"")); !got.Equal(Seed{Wifi: atticSeed().Wifi}) {
+	if got, _ := ParseRedhenTOML([]byte("password = \"correct horse\"\n[[wifi]]\nssid = \"Attic\"")); !got.Equal(Settings{Wifi: atticSettings().Wifi}) {
 		t.Errorf("got\n%s", EncodeTOML(got))
 	}
 }
@@ -151,13 +151,13 @@ func TestImport_RecognizesRenamedFiles(t *testing.T) {
 		"config.txt": false, "._redhen.toml": false, "rpi-preseed.toml": false, "redhen.img": false,
 	} {
 		m := newFakeDevice(map[string]string{name: house})
-		if r := mustImportAndWipe(t, m); (r.Seed.HouseName == "Mill") != want {
+		if r := mustImportAndWipe(t, m); (r.Settings.HouseName == "Mill") != want {
 			t.Errorf("%s: read %t", name, !want)
 		}
 	}
-	m := newFakeDevice(map[string]string{"clara": string(EncodeTOML(testGiftSeed(t))), "Redhen WLAN.txt": "Attic\ncorrect horse"})
-	if r := mustImportAndWipe(t, m); r.Seed.HouseName != "Mill Lane" || r.Seed.Wifi[0].SSID != "Attic" {
-		t.Errorf("got\n%s", EncodeTOML(r.Seed))
+	m := newFakeDevice(map[string]string{"clara": string(EncodeTOML(testGiftSettings(t))), "Redhen WLAN.txt": "Attic\ncorrect horse"})
+	if r := mustImportAndWipe(t, m); r.Settings.HouseName != "Mill Lane" || r.Settings.Wifi[0].SSID != "Attic" {
+		t.Errorf("got\n%s", EncodeTOML(r.Settings))
 	}
 	assertNoSecrets(t, m)
 }
@@ -165,7 +165,7 @@ func TestImport_RecognizesRenamedFiles(t *testing.T) {
 // TestImport_BlocksClaimOfUnreadableGift checks that nobody can claim a gift whose ticket or claim
 // code is unreadable, until its file is corrected.
 func TestImport_BlocksClaimOfUnreadableGift(t *testing.T) {
-	intact := string(EncodeTOML(testGiftSeed(t)))
+	intact := string(EncodeTOML(testGiftSettings(t)))
 	for name, in := range map[string]string{
 		"ticket": strings.Replace(intact, "AE5WUJ54", "AE5WUJ5", 1), "code": strings.Replace(intact, "claim_hash = \"", "claim_hash = \"x", 1),
 		"one line": strings.ReplaceAll(intact, "\n", " "),
@@ -173,12 +173,12 @@ func TestImport_BlocksClaimOfUnreadableGift(t *testing.T) {
 	} {
 		m := newFakeDevice(map[string]string{"redhen.toml": in})
 		for range 2 {
-			if r := mustImportAndWipe(t, m); !r.Seed.ClaimBlocked && r.Seed.ClaimCodeHash == "" {
+			if r := mustImportAndWipe(t, m); !r.Settings.ClaimBlocked && r.Settings.ClaimCodeHash == "" {
 				t.Errorf("%s: anybody may claim it: %v", name, r.Problems)
 			}
 		}
 		m.files["redhen.toml"].current = []byte(intact)
-		if r := mustImportAndWipe(t, m); r.Seed.ClaimBlocked || r.Seed.ClaimCodeHash == "" {
+		if r := mustImportAndWipe(t, m); r.Settings.ClaimBlocked || r.Settings.ClaimCodeHash == "" {
 			t.Errorf("%s: a corrected file is not taken", name)
 		}
 	}
@@ -192,7 +192,7 @@ func TestImport_BlocksClaimOfUnreadableGift(t *testing.T) {
 // TestRecordUptimeDay_WipesAfterMaxDays checks that the files stay on the card until the box is in
 // a circle or has run for a month.
 func TestRecordUptimeDay_WipesAfterMaxDays(t *testing.T) {
-	card := map[string]string{"redhen.toml": string(EncodeTOML(testGiftSeed(t))), "redhen-wifi.txt": "name: a\npassword: correct horse\ncolour: red"}
+	card := map[string]string{"redhen.toml": string(EncodeTOML(testGiftSettings(t))), "redhen-wifi.txt": "name: a\npassword: correct horse\ncolour: red"}
 	m := newFakeDevice(card)
 	if _, err := Import(m, m); err != nil {
 		t.Fatal(err)

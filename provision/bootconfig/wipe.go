@@ -1,4 +1,4 @@
-package seed
+package bootconfig
 
 import (
 	"bytes"
@@ -39,7 +39,7 @@ func shortDigest(b []byte) string {
 // wipedFileContent returns the text that replaces a settings file when its secrets are wiped. The
 // text lists the settings that are not secret. It is generated from s and not from the original
 // file, so that no secret can slip through.
-func wipedFileContent(s Seed) []byte {
+func wipedFileContent(s Settings) []byte {
 	body := "\n"
 	if !s.IsZero() {
 		body = "\n# Taken over:\n" + commentOut(EncodeTOML(s.WithoutSecrets()))
@@ -86,7 +86,7 @@ func (f *cardFile) wipeSecrets(card Volume) error {
 	if f.isOneTimeRequest {
 		return card.Remove(f.name)
 	}
-	text := wipedFileContent(f.seed)
+	text := wipedFileContent(f.settings)
 	if int64(len(text)) > f.size {
 		text = nil
 	}

@@ -1,4 +1,4 @@
-package seed
+package bootconfig
 
 import (
 	"os"
@@ -7,7 +7,7 @@ import (
 )
 
 // fuzzParser checks that the parser for a file does not panic, that it returns only valid fields,
-// and that its seed can be stored and read back.
+// and that its settings can be stored and read back.
 func fuzzParser(f *testing.F, file string) {
 	paths, _ := filepath.Glob("testdata/cards/*/" + file)
 	for _, path := range paths {
@@ -30,7 +30,7 @@ func fuzzParser(f *testing.F, file string) {
 }
 
 func FuzzParseRedhen(f *testing.F) {
-	f.Add(EncodeTOML(testGiftSeed(f)))
+	f.Add(EncodeTOML(testGiftSettings(f)))
 	fuzzParser(f, "redhen.toml")
 }
 func FuzzParsePreseed(f *testing.F)       { fuzzParser(f, "rpi-preseed.toml") }
@@ -51,7 +51,7 @@ func FuzzCmdlineCountry(f *testing.F) {
 }
 
 // FuzzImport checks that, whatever the card contains, a second import finds nothing new and returns
-// the same seed.
+// the same settings.
 func FuzzImport(f *testing.F) {
 	f.Add(uint8(5), []byte("house = \"Mill\"\nbox = \"a\\tb\"\n"))
 	f.Add(uint8(6), []byte("Upstairs\npassword\n"))
@@ -63,8 +63,8 @@ func FuzzImport(f *testing.F) {
 			t.Fatal(err)
 		}
 		again, err := Import(m, m)
-		if err != nil || len(again.NewFiles) != 0 || !again.Seed.Equal(first.Seed) {
-			t.Fatalf("first\n%s\nthen\n%s\n%q, %v", EncodeTOML(first.Seed), EncodeTOML(again.Seed), again.NewFiles, err)
+		if err != nil || len(again.NewFiles) != 0 || !again.Settings.Equal(first.Settings) {
+			t.Fatalf("first\n%s\nthen\n%s\n%q, %v", EncodeTOML(first.Settings), EncodeTOML(again.Settings), again.NewFiles, err)
 		}
 	})
 }

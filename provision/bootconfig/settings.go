@@ -1,14 +1,14 @@
-// Package seed reads the initial settings, called the seed, that an SD card carries before its box
+// Package bootconfig reads the initial settings that an SD card carries before its box
 // first boots.
 //
 // The package accepts every format that users and Raspberry Pi Imager write. It imports the
-// settings to the data partition once, and later wipes the secrets from the card. A seed never
+// settings to the data partition once, and later wipes the secrets from the card. A card never
 // prevents a box from booting: every defect is reported as a [Problem].
 //
-// A gift is a box that a member of a circle prepares for a friend. Its seed contains a ticket,
+// A gift is a box that a member of a circle prepares for a friend. Its settings contain a ticket,
 // which is an invitation to the circle, and the hash of a claim code. The friend enters that code
 // to claim the box, that is, to become its keeper.
-package seed
+package bootconfig
 
 import (
 	"crypto/rand"
@@ -36,8 +36,8 @@ import (
 // Limits on the input. Anything that exceeds a limit is omitted and reported as a Problem.
 const (
 	MaxFileSize = 64 << 10 // bytes in one file
-	MaxNetworks = 16       // Wi-Fi networks in one seed
-	MaxRoutes   = 16       // addresses of the inviting box in one Seed
+	MaxNetworks = 16       // Wi-Fi networks in one set of settings
+	MaxRoutes   = 16       // addresses of the inviting box in one Settings
 	maxTextLen  = 256      // bytes in a text field without its own validation rule
 	maxSSIDLen  = 32       // in bytes (IEEE 802.11)
 	maxProblems = 50       // problems reported for one file
@@ -61,7 +61,7 @@ type Wifi struct {
 	Passphrase Secret // 8–63 bytes
 	PMK        Secret // PBKDF2 of passphrase and SSID in 64 lower-case hex digits; used as is
 	Hidden     bool   // the network does not broadcast its SSID
-	Country    string // two capital letters; empty means Seed.Country
+	Country    string // two capital letters; empty means Settings.Country
 }
 
 // Open reports whether the network needs no password.
@@ -76,7 +76,7 @@ type PasswordReset struct {
 
 // Route is an address of the box that issued an invitation ticket, or of a box that relays to it.
 // The ticket for a box that is given as a gift stays valid for weeks, during which addresses may
-// change, and it has room for only three. A Seed therefore lists additional ones.
+// change, and it has room for only three. A Settings therefore lists additional ones.
 type Route struct {
 	Box  ident.BoxID
 	Addr netip.AddrPort
@@ -85,8 +85,8 @@ type Route struct {
 // String returns the route in the form that redhen.toml uses.
 func (w Route) String() string { return string(w.Box) + "@" + w.Addr.String() }
 
-// Seed holds the initial settings of a box. Every field is optional.
-type Seed struct {
+// Settings holds the initial settings of a box. Every field is optional.
+type Settings struct {
 	CircleName      string // the circle to create if there is no Ticket for joining an existing one
 	HouseName       string // like CircleName and BoxName, it satisfies [roster.ValidateName]
 	BoxName         string
@@ -103,24 +103,24 @@ type Seed struct {
 	PasswordReset   PasswordReset
 }
 
-// IsZero reports whether the seed contains no settings.
-func (s Seed) IsZero() bool {
-	return len(s.Wifi) == 0 && s.equalExceptWifi(Seed{})
+// IsZero reports whether no setting is present.
+func (s Settings) IsZero() bool {
+	return len(s.Wifi) == 0 && s.equalExceptWifi(Settings{})
 }
 
 // equalExceptWifi compares all fields except the Wi-Fi networks.
-func (s Seed) equalExceptWifi(o Seed) bool {
+func (s Settings) equalExceptWifi(o Settings) bool {
 	return s.CircleName == o.CircleName && s.HouseName == o.HouseName && s.BoxName == o.BoxName && s.KeeperLogin == o.KeeperLogin &&
 		s.Ticket == o.Ticket && s.KeeperPassword == o.KeeperPassword && slices.Equal(s.InviterRoutes, o.InviterRoutes) && s.ClaimCodeHash == o.ClaimCodeHash && s.TimeZone == o.TimeZone &&
 		s.Country == o.Country && s.HotspotPassword == o.HotspotPassword && s.PasswordReset == o.PasswordReset && s.ClaimBlocked == o.ClaimBlocked
 }
 
-// Equal reports whether two seeds contain the same settings.
-func (s Seed) Equal(o Seed) bool { return s.equalExceptWifi(o) && slices.Equal(s.Wifi, o.Wifi) }
+// Equal reports whether two sets of settings are the same.
+func (s Settings) Equal(o Settings) bool { return s.equalExceptWifi(o) && slices.Equal(s.Wifi, o.Wifi) }
 
 // MergeOver returns s with its empty fields filled in from older. The result contains the networks
-// of both seeds, with those of s first. If both seeds contain a network, the entry from s wins.
-func (s Seed) MergeOver(older Seed) Seed {
+// of both, with those of s first. If both contain a network, the entry from s wins.
+func (s Settings) MergeOver(older Settings) Settings {
 	for _, f := range []struct {
 		to   *string
 		from string
@@ -154,9 +154,9 @@ func (s Seed) MergeOver(older Seed) Seed {
 	return s
 }
 
-// WithoutSecrets returns a copy of the seed without its secrets and the data that belongs to them:
+// WithoutSecrets returns a copy of the settings without their secrets and the data that belongs to them:
 // the ticket, the routes, the keys and the passwords.
-func (s Seed) WithoutSecrets() Seed {
+func (s Settings) WithoutSecrets() Settings {
 	s.Ticket, s.InviterRoutes, s.KeeperPassword, s.PasswordReset.NewPassword, s.ClaimCodeHash, s.HotspotPassword, s.ClaimBlocked = "", nil, "", "", "", "", false
 	s.Wifi = slices.Clone(s.Wifi)
 	for i := range s.Wifi {
@@ -168,7 +168,7 @@ func (s Seed) WithoutSecrets() Seed {
 // HotspotSSID returns the name of the Wi-Fi hotspot that the box opens itself. The name is
 // "redhen-" followed by four characters that are derived from the hotspot's password. It can
 // therefore be computed in advance, and printed on the card that accompanies a box given as a gift.
-func (s Seed) HotspotSSID() string {
+func (s Settings) HotspotSSID() string {
 	sum := sha256.Sum256([]byte("redhen setup\x00" + string(s.HotspotPassword)))
 	return "redhen-" + strings.ToUpper(hex.EncodeToString(sum[:2]))
 }
@@ -177,7 +177,7 @@ func (s Seed) HotspotSSID() string {
 // look alike.
 const hotspotPasswordAlphabet = "abcdefghjkmnpqrstuvwxyz23456789"
 
-// NewHotspotPassword generates a random password for Seed.HotspotPassword. Its ten characters
+// NewHotspotPassword generates a random password for Settings.HotspotPassword. Its ten characters
 // provide about 49 bits, which protect a network that exists for only minutes.
 func NewHotspotPassword() Secret {
 	b := make([]byte, 10)
@@ -201,7 +201,7 @@ func NewClaimCode() string {
 	return string(b[:4]) + "-" + string(b[4:])
 }
 
-// HashClaimCode returns the form in which a Seed stores a claim code, the code that the recipient
+// HashClaimCode returns the form in which a Settings stores a claim code, the code that the recipient
 // of a box enters to become its keeper. The result is 64 hex digits: the SHA-256 of the code in
 // upper case, without spaces and hyphens. An empty code yields an empty string.
 func HashClaimCode(code string) string {
@@ -220,7 +220,7 @@ func HashClaimCode(code string) string {
 
 // MatchesClaimCode reports whether code, which a user entered to become the box's keeper, matches
 // s.ClaimCodeHash. No code matches if that hash is empty.
-func (s Seed) MatchesClaimCode(code string) bool {
+func (s Settings) MatchesClaimCode(code string) bool {
 	return s.ClaimCodeHash != "" && subtle.ConstantTimeCompare([]byte(s.ClaimCodeHash), []byte(HashClaimCode(code))) == 1
 }
 
@@ -391,7 +391,7 @@ func isHex(s string, n int) bool {
 }
 
 // addWifi appends a network, or replaces an existing network that has the same SSID.
-func (s *Seed) addWifi(w Wifi, p *problemList, line int) {
+func (s *Settings) addWifi(w Wifi, p *problemList, line int) {
 	if i := slices.IndexFunc(s.Wifi, func(x Wifi) bool { return x.SSID == w.SSID }); i >= 0 {
 		s.Wifi[i] = w
 		return

@@ -1,10 +1,10 @@
-package seed
+package bootconfig
 
 import (
 	"bytes"
 	"strings"
 
-	"redhen/provision/seed/imager"
+	"redhen/provision/bootconfig/imager"
 )
 
 // cmdlineFile is the file that holds the kernel command line on a Raspberry Pi.
@@ -19,11 +19,11 @@ func cmdlineCountry(b []byte) string {
 // readCmdlineCountry takes the country from the kernel command line if no other file has set one.
 func (im *importer) readCmdlineCountry() {
 	name := im.cmdlineFileName()
-	if name == "" || im.result.Seed.Country != "" {
+	if name == "" || im.result.Settings.Country != "" {
 		return
 	}
 	if b, _, err := readCardFile(im.card, name); err == nil {
-		im.result.Seed.Country = cmdlineCountry(b)
+		im.result.Settings.Country = cmdlineCountry(b)
 	}
 }
 

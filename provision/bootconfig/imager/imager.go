@@ -3,7 +3,7 @@
 // the manifest that makes Imager offer a redhen image.
 //
 // The parsers take UTF-8 with \n line endings and do not validate the values that they return.
-// Package seed validates them. It also parses Imager's rpi-preseed.toml, which shares the TOML
+// Package bootconfig validates them. It also parses Imager's rpi-preseed.toml, which shares the TOML
 // parser and the Wi-Fi keys of redhen.toml.
 package imager
 

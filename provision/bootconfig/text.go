@@ -1,4 +1,4 @@
-package seed
+package bootconfig
 
 import (
 	"slices"
@@ -16,7 +16,7 @@ const (
 // …", "password: …", "country: …" and "hidden: yes", and each name starts a new network. The second
 // form has only the name on one line and the password on the next. Lines that start with # are
 // comments.
-func readWifiText(b []byte, p *problemList) (s Seed) {
+func readWifiText(b []byte, p *problemList) (s Settings) {
 	lines := parseTextLines(b)
 	if len(lines) == 0 {
 		p.addLostSetting(Problem{Code: CodeEmptyFile})
@@ -59,7 +59,7 @@ func readWifiText(b []byte, p *problemList) (s Seed) {
 }
 
 // readNetworkBlock parses the lines of one network.
-func readNetworkBlock(lines []textLine, s *Seed, p *problemList) {
+func readNetworkBlock(lines []textLine, s *Settings, p *problemList) {
 	var w Wifi
 	ok, hasUnknownLine := true, false
 	for _, l := range lines {
@@ -96,7 +96,7 @@ func readNetworkBlock(lines []textLine, s *Seed, p *problemList) {
 
 // readNameAndPassword parses the form that has the network name on the first line and the password
 // on the second.
-func readNameAndPassword(lines []textLine, p *problemList) (s Seed) {
+func readNameAndPassword(lines []textLine, p *problemList) (s Settings) {
 	if len(lines) > 1 && lines[0].hasLabel() && lines[1].hasLabel() {
 		p.addLostSetting(Problem{Line: lines[0].number, Code: CodeUnrecognizedLine})
 		return s
@@ -121,7 +121,7 @@ func readNameAndPassword(lines []textLine, p *problemList) (s Seed) {
 	return s
 }
 
-func readResetText(b []byte, p *problemList) (s Seed) {
+func readResetText(b []byte, p *problemList) (s Settings) {
 	s.PasswordReset.Requested = true
 	for _, l := range parseTextLines(b) {
 		if l.key == "password" {
