@@ -30,10 +30,10 @@ import (
 //     to reach through this box.
 type accessPolicy struct {
 	self                       ident.BoxID
-	relayTenants               *relayauth.Registry                            // circles served; nil unless this host is a standalone relay server
-	hasMemberOpenPairingWindow func(isMember ident.BoxID, now time.Time) bool // reports whether a member accepts unknown peers
-	onRejected                 func(ident.BoxID)                              // called for each refused inbound peer
-	handlersReady              atomic.Bool                                    // true once the stream handlers are installed
+	relayTenants               *relayauth.Registry                          // circles served; nil unless this host is a standalone relay server
+	hasMemberOpenPairingWindow func(member ident.BoxID, now time.Time) bool // reports whether a member accepts unknown peers
+	onRejected                 func(ident.BoxID)                            // called for each refused inbound peer
+	handlersReady              atomic.Bool                                  // true once the stream handlers are installed
 
 	mu                   sync.Mutex
 	members              map[ident.BoxID]bool
