@@ -1,8 +1,8 @@
 // Package vault stores small secrets of the circle, such as the token for its public domain name
-// and the private keys of its certificates. Every box has the values, but they do not appear in
-// plain text in a copy of a disk. They are stored in the replicated circle state, encrypted with a
-// circle secret that is wrapped (encrypted) separately for each box. The package also provides
-// leases, which are locks that let only one box do a job at a time.
+// and the private keys of its certificates. Every box has the values. They are stored in the
+// replicated circle state, encrypted with a circle secret that is wrapped (encrypted) separately for
+// each box. Whoever has the disk of a box also has its key, and can therefore decrypt them. The
+// package also provides leases, which are locks that let only one box do a job at a time.
 //
 // Each box publishes a public key, signed by the box, under the name ring/box/ID. A key ring, named
 // ring/secret/N, holds one circle secret, wrapped with HPKE (RFC 9180) for the boxes that were
