@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"redhen/appliance/docs"
 	"redhen/appliance/frontend/api/apiserver"
 	"redhen/appliance/frontend/gateway"
 	"redhen/appliance/frontend/web"
@@ -132,7 +133,7 @@ func (m *machine) degradedPages() func(http.ResponseWriter, *http.Request, degra
 			http.Error(w, why.FullText(nil), http.StatusServiceUnavailable)
 			return
 		}
-		gateway.RejectInternetPlaintext(pages.Handler(why)).ServeHTTP(w, r)
+		gateway.RejectInternetPlaintext(docs.WithManual(pages.Handler(why))).ServeHTTP(w, r)
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/account/cookie"
 	"redhen/appliance/account/langpref"
+	"redhen/appliance/docs"
 	"redhen/appliance/feature/importer/jobs"
 	"redhen/appliance/feature/sharelink"
 	"redhen/appliance/frontend/api"
@@ -160,7 +161,7 @@ func (a *Appliance) newNetworkHandler(ctx context.Context) http.Handler {
 	mux.HandleFunc("GET /healthz", a.handleHealthz)
 	mux.Handle("/live/", cancelRequestsOnDone(ctx, a.webServer)) // these long-lived requests would delay shutdown
 	mux.Handle("/", a.webServer)
-	handler := a.withSiteIsolation(a.nextcloudHandler.Middleware(routeDAVDiscovery(davHandler, mux)))
+	handler := a.withSiteIsolation(a.nextcloudHandler.Middleware(routeDAVDiscovery(davHandler, docs.WithManual(mux))))
 	return a.gateNetworkHandler(a.delayUntilLogApplied(ctx, a.gateway.RouteByHost(handler, http.HandlerFunc(a.webServer.ServeComingSoon))))
 }
 

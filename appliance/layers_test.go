@@ -76,7 +76,7 @@ func TestImports_FollowLayerOrder(t *testing.T) {
 // package must not import a higher child. "." is the package of the folder itself.
 func importOrder() map[string]string {
 	return map[string]string{
-		"appliance": "i18n media files account public health feature circle system frontend . appliancetest",
+		"appliance": "docs i18n media files account public health feature circle system frontend . appliancetest",
 		"raftnode":  "storage fsm maintenance replica network . raftnodetest",
 	}
 }

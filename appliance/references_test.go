@@ -62,7 +62,7 @@ func collectDocText(t *testing.T) (paths []string, texts map[string]string) {
 		if err != nil {
 			return err
 		}
-		if d.IsDir() && (name == "out" || name[0] == '.' && name != "." && name != ".ci") {
+		if d.IsDir() && (name == "out" || name[0] == '.' && name != "." && name != ".ci" && name != ".github") {
 			return fs.SkipDir
 		}
 		if paths = append(paths, name); path.Ext(name) != ".md" || strings.HasPrefix(name, "appliance/feature/site/templates/") { // site templates are web pages and have their own test

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"redhen/appliance/docs"
 	"redhen/appliance/frontend/api/apiserver"
 	"redhen/appliance/frontend/gateway"
 	"redhen/appliance/frontend/web/updateonly"
@@ -113,7 +114,7 @@ func (a *Appliance) Run(ctx context.Context) error {
 func (a *Appliance) updateOnlyFrontends() []service {
 	list := []service{a.httpService(a.socketListener, apiserver.UpdateOnlyHandler(a.localAPIHandler()))}
 	if a.httpListener != nil {
-		pages := updateonly.NewHandler(a.releases.Updater, a.keeperAuthCheck(keeperWriteAccess), a.log)
+		pages := docs.WithManual(updateonly.NewHandler(a.releases.Updater, a.keeperAuthCheck(keeperWriteAccess), a.log))
 		list = append(list, a.httpService(a.httpListener, gateway.RejectInternetPlaintext(a.withCaptivePortal(pages, a.circle.WasEverClaimed))))
 	}
 	return list

@@ -141,7 +141,7 @@ func isTerminal(w io.Writer) bool {
 
 func printFaults(w io.Writer, faults []status.Fault) {
 	for _, f := range faults {
-		fmt.Fprintf(w, "\n%s\n", strings.Join(formatFaultLines(f), "\n"))
+		fmt.Fprintf(w, "\n%s\n  In the manual on any box: %s\n", strings.Join(formatFaultLines(f), "\n"), f.Code.ManualPath())
 	}
 }
 

@@ -5,11 +5,15 @@ import (
 	"strings"
 	"time"
 
+	"redhen/appliance/docs"
 	"redhen/appliance/i18n"
 )
 
 // FaultCode identifies a kind of fault. The string values appear in --json output and never change.
 type FaultCode string
+
+// ManualPath returns the URL path, on any box, of the section of the manual that explains the fault.
+func (c FaultCode) ManualPath() string { return docs.FaultPath(string(c)) }
 
 // Severity says how serious a fault is.
 type Severity int

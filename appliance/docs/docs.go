@@ -1,0 +1,116 @@
+// Package docs holds the manual and serves it at /help/. The pages are the Markdown files of this
+// folder, embedded in the program, so they work offline and match the running release.
+package docs
+
+import (
+	"bytes"
+	"embed"
+	"html/template"
+	"io/fs"
+	"net/http"
+	"path"
+	"strings"
+	"sync"
+)
+
+// Prefix is the URL path below which the manual is served.
+const Prefix = "/help/"
+
+//go:embed *.md operator reference images layout.html manual.css
+var files embed.FS
+
+// FaultPath returns the URL path of the section that explains a fault code of the status report.
+func FaultPath(code string) string { return Prefix + "reference/faults#" + code }
+
+// library holds the parsed manual.
+type library struct {
+	layout   *template.Template
+	pages    map[string]*page // by URL path
+	contents []chapter        // the table of contents
+}
+
+// loadLibrary parses the manual on first use. It can fail only if the embedded files are invalid,
+// which the tests rule out.
+var loadLibrary = sync.OnceValues(func() (*library, error) {
+	layout, err := template.ParseFS(files, "layout.html")
+	if err != nil {
+		return nil, err
+	}
+	l := &library{layout: layout, pages: map[string]*page{}}
+	err = fs.WalkDir(files, ".", func(name string, _ fs.DirEntry, err error) error {
+		if err != nil || path.Ext(name) != ".md" {
+			return err
+		}
+		l.pages[urlPath(name)], err = parsePage(name)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	l.contents = l.pages[Prefix].chapters
+	return l, nil
+})
+
+// view is the data of the layout template.
+type view struct {
+	*page
+	Contents []chapter
+	Query    string
+	Results  []searchResult
+}
+
+// serve answers a GET request for a path below [Prefix]. It needs no login, and reveals nothing about
+// the box. The query parameter q searches the manual.
+func serve(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Content-Security-Policy", "default-src 'none'; style-src 'self' 'unsafe-inline'; img-src 'self'; form-action 'self'; frame-ancestors 'none'")
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	w.Header().Set("Cache-Control", "no-cache")
+	name := strings.TrimPrefix(r.URL.Path, Prefix)
+	if name == "manual.css" || path.Dir(name) == "images" && path.Ext(name) != "" {
+		http.ServeFileFS(w, r, files, name)
+		return
+	}
+	l, err := loadLibrary()
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return
+	}
+	v, code := view{page: l.pages[urlPath(name)], Contents: l.contents, Query: strings.TrimSpace(r.URL.Query().Get("q"))}, http.StatusOK
+	switch {
+	case v.Query != "":
+		v.page, v.Results = &page{Title: "Search"}, l.search(v.Query)
+	case v.page == nil:
+		v.page, code = &page{Title: "Page not found", Body: "<p>The manual has no such page. Try the search or the contents.</p>"}, http.StatusNotFound
+	}
+	var html bytes.Buffer
+	if err := l.layout.Execute(&html, v); err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return
+	}
+	w.Header().Set("Content-Type", "text/html; charset=utf-8")
+	w.WriteHeader(code)
+	w.Write(html.Bytes())
+}
+
+// WithManual returns a handler that serves the manual below [Prefix], and passes every other request
+// to next.
+func WithManual(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch isRead := r.Method == http.MethodGet || r.Method == http.MethodHead; {
+		case isRead && strings.HasPrefix(r.URL.Path, Prefix):
+			serve(w, r)
+		case isRead && r.URL.Path+"/" == Prefix:
+			http.Redirect(w, r, Prefix, http.StatusFound)
+		default:
+			next.ServeHTTP(w, r)
+		}
+	})
+}
+
+// urlPath returns the URL path of a file of the manual. The index page is served at [Prefix] itself.
+func urlPath(name string) string {
+	if name == "README.md" {
+		return Prefix
+	}
+	return Prefix + strings.TrimSuffix(name, ".md")
+}

@@ -1,0 +1,94 @@
+package docs
+
+import (
+	"io/fs"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func get(method, target string) *httptest.ResponseRecorder {
+	w := httptest.NewRecorder()
+	next := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) })
+	WithManual(next).ServeHTTP(w, httptest.NewRequest(method, target, nil))
+	return w
+}
+
+func mustLoad(t *testing.T) *library {
+	t.Helper()
+	l, err := loadLibrary()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return l
+}
+
+// Links to source files outside the manual are checked by TestReferences_NamedFilesExist.
+func TestLinks_LeadToExistingPagesAndSections(t *testing.T) {
+	l, linked := mustLoad(t), map[string]bool{}
+	for _, p := range l.pages {
+		for _, target := range p.targets {
+			path, fragment, _ := strings.Cut(target, "#")
+			linked[path] = true
+			if w := get("GET", path); w.Code != http.StatusOK || fragment != "" && !strings.Contains(w.Body.String(), ` id="`+fragment+`"`) {
+				t.Errorf("%s links to %s, which does not exist", p.Path, target)
+			}
+		}
+	}
+	images, _ := fs.Glob(files, "images/*")
+	for _, name := range images {
+		if !linked[Prefix+name] && name != "images/hen.svg" {
+			t.Errorf("no page shows %s", name)
+		}
+	}
+}
+
+func TestContents_ListEveryPage(t *testing.T) {
+	l := mustLoad(t)
+	for path := range l.pages {
+		lists := func(c chapter) bool { return slices.ContainsFunc(c.Links, func(l link) bool { return l.Path == path }) }
+		if path != Prefix && !slices.ContainsFunc(l.contents, lists) {
+			t.Errorf("README.md does not list %s", path)
+		}
+	}
+}
+
+func TestWithManual_RoutesRequests(t *testing.T) {
+	for _, c := range []struct {
+		method, target string
+		code           int
+		text           string
+	}{
+		{"GET", "/help/", 200, "<h1"},
+		{"GET", "/help", 302, "/help/"},
+		{"GET", "/help/operator/network", 200, "4717"},
+		{"GET", "/help/operator/network.md", 200, "4717"},
+		{"GET", "/help/ARCHITECTURE", 200, "(raftnode/DESIGN.md in the source)"},
+		{"GET", "/help/manual.css", 200, "--paper"},
+		{"GET", "/help/nothing", 404, "no such page"},
+		{"GET", "/help/layout.html", 404, "no such page"},
+		{"GET", "/help/images/", 404, "no such page"},
+		{"GET", "/help/images/../layout.html", 404, "no such page"},
+		{"GET", "/help/?q=STOLEN+box", 200, `href="/help/operator/theft#`},
+		{"GET", "/help/?q=%3Cb%3E%ff", 200, "No section contains all of “&lt;b&gt;"},
+		{"POST", "/help/", http.StatusTeapot, ""},
+		{"GET", "/helper", http.StatusTeapot, ""},
+	} {
+		if w := get(c.method, c.target); w.Code != c.code || !strings.Contains(w.Body.String(), c.text) {
+			t.Errorf("%s %s: status %d, want %d and the text %q", c.method, c.target, w.Code, c.code, c.text)
+		}
+	}
+}
+
+// The rule is that of https://github.com/Flet/github-slugger, which imitates GitHub.
+func TestHeadingID_MatchesGitHub(t *testing.T) {
+	for title, want := range map[string]string{
+		"Ports and NAT": "ports-and-nat", "redhen.toml": "redhentoml", "GET /v1/box": "get-v1box", "What's new?": "whats-new", "snake_case and Wi-Fi": "snake_case-and-wi-fi",
+	} {
+		if got := headingID(title); got != want {
+			t.Errorf("%q: %q, want %q", title, got, want)
+		}
+	}
+}
