@@ -17,7 +17,8 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// ACCESS.md lists what each kind of credential may do. A test checks that list against all routes.
+// docs/reference/access.md lists what each kind of credential may do. A test checks that list
+// against all routes.
 
 // keeperAccessLevel is the level of access that a keeper's request requires.
 type keeperAccessLevel int

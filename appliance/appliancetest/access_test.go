@@ -15,11 +15,11 @@ import (
 	"redhen/appliance/appliancetest"
 )
 
-// accessRow is one row of the table in ACCESS.md.
+// accessRow is one row of the table in docs/reference/access.md.
 type accessRow struct{ patterns, cells []string }
 
 func readAccessTable(t *testing.T) (columns []string, rows []accessRow) {
-	text, err := os.ReadFile("../ACCESS.md")
+	text, err := os.ReadFile("../docs/reference/access.md")
 	must(t, err)
 	for line := range strings.Lines(string(text)) {
 		cells := strings.Split(strings.Trim(line, "| \n"), " | ")
