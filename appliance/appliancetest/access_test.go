@@ -44,7 +44,7 @@ func (r accessRow) matches(method, path string) bool {
 // and of the passkey handlers, and one request of each kind for the frontends that do their own
 // routing.
 func allRoutes(t *testing.T, b *appliancetest.Box) []string {
-	routes := append(b.PageRoutes(), "GET /healthz", "PROPFIND /dav/", "PUT /dav/robin/a", "GET /status.php", "GET /index.php/204",
+	routes := append(b.PageRoutes(), "GET /healthz", "GET /help/", "PROPFIND /dav/", "PUT /dav/robin/a", "GET /status.php", "GET /index.php/204",
 		"PROPFIND /remote.php/dav/", "GET /remote.php/webdav/a", "GET /index.php/core/preview", "GET /ocs/v2.php/cloud/capabilities",
 		"GET /ocs/v2.php/cloud/user", "GET /ocs/v2.php/search/providers", "GET /ocs/v2.php/apps/notifications/api/v2/notifications",
 		"GET /ocs/v2.php/core/getapppassword")

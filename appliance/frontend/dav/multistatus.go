@@ -12,7 +12,7 @@ import (
 	"golang.org/x/net/webdav"
 
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/davxml"
+	"redhen/appliance/frontend/dav/davxml"
 )
 
 // parsePropRequest parses the body of a PROPFIND (RFC 4918 §14.20). It ignores the include element,

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/davxml"
+	"redhen/appliance/frontend/dav/davxml"
 )
 
 // jsonObject is a JSON object. Its values are objects, []any, or scalars that fmt prints in a form

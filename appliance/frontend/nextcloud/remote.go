@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"redhen/appliance/frontend/caldav"
+	"redhen/appliance/frontend/dav/caldav"
 	"redhen/appliance/frontend/nextcloud/syncguard"
 )
 

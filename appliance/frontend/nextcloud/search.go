@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/davxml"
+	"redhen/appliance/frontend/dav/davxml"
 	"redhen/appliance/frontend/nextcloud/mounts"
 	"redhen/appliance/frontend/nextcloud/search"
 	"redhen/appliance/frontend/nextcloud/syncguard"

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/davxml"
+	"redhen/appliance/frontend/dav/davxml"
 	"redhen/appliance/frontend/nextcloud/syncguard"
 	"redhen/raftnode/fsm/catalog"
 )

@@ -10,7 +10,7 @@ import (
 
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/dav"
-	"redhen/appliance/frontend/davxml"
+	"redhen/appliance/frontend/dav/davxml"
 	"redhen/appliance/media/filetype"
 	"redhen/provision/text/collation"
 )

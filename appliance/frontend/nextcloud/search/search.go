@@ -15,7 +15,7 @@ import (
 	"strings"
 
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/davxml"
+	"redhen/appliance/frontend/dav/davxml"
 	"redhen/appliance/frontend/nextcloud/mounts"
 	"redhen/raftnode/fsm/catalog"
 )

@@ -7,7 +7,7 @@ import (
 
 	"redhen/appliance/feature/organizer"
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/davxml"
+	"redhen/appliance/frontend/dav/davxml"
 )
 
 // readAheadBytes is how many bytes of calendar or contact data a REPORT reads before it starts the

@@ -11,7 +11,7 @@ import (
 	"redhen/appliance/feature/organizer"
 	"redhen/appliance/feature/organizer/contentline"
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/davxml"
+	"redhen/appliance/frontend/dav/davxml"
 )
 
 // maxFilterElements is the maximum number of XML elements in the filter of a CalDAV or CardDAV

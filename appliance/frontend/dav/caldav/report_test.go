@@ -6,7 +6,7 @@ import (
 
 	"redhen/appliance/feature/organizer"
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/caldav"
+	"redhen/appliance/frontend/dav/caldav"
 	"redhen/raftnode/fsm/catalog"
 )
 

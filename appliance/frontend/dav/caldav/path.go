@@ -6,7 +6,7 @@ import (
 
 	"redhen/appliance/feature/organizer"
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/davxml"
+	"redhen/appliance/frontend/dav/davxml"
 )
 
 const (

@@ -24,7 +24,7 @@ import (
 	"redhen/appliance/feature/organizer"
 	"redhen/appliance/feature/organizer/ical"
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/davxml"
+	"redhen/appliance/frontend/dav/davxml"
 	"redhen/appliance/i18n"
 )
 

@@ -16,8 +16,8 @@ import (
 	"redhen/appliance/feature/organizer"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
-	"redhen/appliance/frontend/caldav"
-	"redhen/appliance/frontend/davxml"
+	"redhen/appliance/frontend/dav/caldav"
+	"redhen/appliance/frontend/dav/davxml"
 	"redhen/appliance/i18n"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"redhen/appliance/feature/organizer"
-	"redhen/appliance/frontend/davxml"
+	"redhen/appliance/frontend/dav/davxml"
 )
 
 // davResource is a path together with its properties, whose values are XML.

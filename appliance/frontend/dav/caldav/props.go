@@ -9,7 +9,7 @@ import (
 
 	"redhen/appliance/feature/organizer"
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/davxml"
+	"redhen/appliance/frontend/dav/davxml"
 )
 
 // syncTokenPrefix turns a sync token into a URI, as RFC 6578 requires.
