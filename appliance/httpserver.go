@@ -220,7 +220,7 @@ func (a *Appliance) apiConfig() apiserver.Config {
 	cfg := apiserver.Config{
 		MarkRestoredFromBackup: func(ctx context.Context) error { return a.restoreDetector.MarkRestored(ctx) },
 		SetPublicDHT:           a.SetPublicDHTEnabled, CircleMergeCoordinator: a.mergeCoordinator, Domain: a.gateway, CircleSplitManager: a.splitManager, Handover: a.handover,
-		BoxInfo: a.BoxInfo, Circle: a.circle, Rejoin: a.rejoiner, Status: a.statusMonitor, Spaces: a.spaces, Maintenance: a.node, Drills: a.drills, Logger: a.log,
+		BoxInfo: a.BoxInfo, Circle: a.circle, RejoinManager: a.rejoiner, Status: a.statusMonitor, Spaces: a.spaces, Maintenance: a.node, Drills: a.drills, Logger: a.log,
 		Sites: a.Sites(), SDCardWriter: a.sdCardWriter(), VersionHint: a.releases.RequiredReleaseHint, LanguagePrefs: a.languagePrefs,
 	}
 	if a.releases.Updater != nil {

@@ -76,7 +76,7 @@ func (r Report) Summary(w *i18n.Translator) string {
 	case !r.WentOffline:
 		return w.Translate("drill.report.not", "house", r.House)
 	case r.Passed():
-		return w.Translate("drill.report.good", "house", r.House, "boxes", r.probedBoxNames(w))
+		return w.Translate("drill.report.good", "house", r.House, "boxes", r.probedBoxesText(w))
 	}
 	var failures []string
 	for _, p := range r.ProbeResults {
@@ -101,7 +101,7 @@ func (p ProbeResult) describeFailure(w *i18n.Translator) string {
 	return w.Translate("drill.failed.write")
 }
 
-func (r Report) probedBoxNames(w *i18n.Translator) string {
+func (r Report) probedBoxesText(w *i18n.Translator) string {
 	var names []string
 	for _, p := range r.ProbeResults {
 		names = append(names, p.Box)

@@ -149,7 +149,7 @@ func (t *tiffParser) parseReferencedData(entries map[uint16]tiff.Entry) (complet
 	t.isDNG, complete = t.isDNG || dng, true
 	for _, tag := range []uint16{tiff.TagExifIFD, tiff.TagInteropIFD, tiff.TagSubIFDs} {
 		e, has := entries[tag]
-		if has && !t.tryParse(func() bool { return (tag != tiff.TagSubIFDs || t.isDNG) && t.parseSubIFDs(e, tag == tiff.TagSubIFDs) }) {
+		if has && !t.tryParse(func() bool { return (tag != tiff.TagSubIFDs || t.isDNG) && t.redactSubIFDs(e, tag == tiff.TagSubIFDs) }) {
 			delete(entries, tag)
 			complete = complete && tag != tiff.TagSubIFDs
 		}
@@ -169,10 +169,10 @@ func (t *tiffParser) parseReferencedData(entries map[uint16]tiff.Entry) (complet
 	return complete
 }
 
-// parseSubIFDs redacts the TIFF directories (IFDs) that the entry e points to. If isImage is set,
+// redactSubIFDs redacts the TIFF directories (IFDs) that the entry e points to. If isImage is set,
 // they describe images, and the IFDs chained to them are redacted too. Other kinds of IFD cannot
 // have a chain.
-func (t *tiffParser) parseSubIFDs(e tiff.Entry, isImage bool) bool {
+func (t *tiffParser) redactSubIFDs(e tiff.Entry, isImage bool) bool {
 	offsets := t.intValues(e)
 	return len(offsets) > 0 && !slices.ContainsFunc(offsets, func(offset int64) bool {
 		if isImage {

@@ -37,52 +37,52 @@ type Identity struct {
 // Open determines which box this is and whether it has been in a circle. The box counts as
 // new only if nothing on its disk indicates otherwise. Open loads record if it belongs to this box.
 func Open(dir string, raftLog *raftlog.Log, chunks *chunk.Store, record *RecordFile, log *slog.Logger) (_ *Identity, err error) {
-	self := &Identity{dir: dir, record: record, log: log}
-	if self.DataFound, err = recovery.InspectStateDir(self.dir, raftLog, chunks); err != nil {
+	box := &Identity{dir: dir, record: record, log: log}
+	if box.DataFound, err = recovery.InspectStateDir(box.dir, raftLog, chunks); err != nil {
 		return nil, err
 	}
-	if _, err := os.Lstat(filepath.Join(self.dir, statedir.MembersFile)); err == nil && self.DataFound != recovery.DiskPartialJoin {
-		self.DataFound = recovery.DiskHasCircle
+	if _, err := os.Lstat(filepath.Join(box.dir, statedir.MembersFile)); err == nil && box.DataFound != recovery.DiskPartialJoin {
+		box.DataFound = recovery.DiskHasCircle
 	}
-	self.KeyFiles = keyfile.Read(self.dir)
+	box.KeyFiles = keyfile.Read(box.dir)
 	// mutant: generate a new box key although circle data exists
-	if self.DataFound == recovery.DiskEmpty || self.DataFound == recovery.DiskPartialBootstrap {
-		err = self.initNewBoxKey()
+	if box.DataFound == recovery.DiskEmpty || box.DataFound == recovery.DiskPartialBootstrap {
+		err = box.initNewBoxKey()
 	} else {
-		err = self.loadExistingKey()
+		err = box.loadExistingKey()
 	}
-	if p := ReadRecord(self.dir); err == nil && p.Box == self.ID {
+	if p := ReadRecord(box.dir); err == nil && p.Box == box.ID {
 		record.Set(p)
-		self.DataFound = recovery.DiskHasCircle
+		box.DataFound = recovery.DiskHasCircle
 	}
-	return self, err
+	return box, err
 }
 
 // initNewBoxKey loads or generates the key of a box that has no circle data, and saves the key.
-func (self *Identity) initNewBoxKey() (err error) {
-	if self.Key, err = self.KeyFiles.LoadOrGenerate(); err != nil {
+func (box *Identity) initNewBoxKey() (err error) {
+	if box.Key, err = box.KeyFiles.LoadOrGenerate(); err != nil {
 		return err
 	}
-	self.ID = self.Key.BoxID()
-	return self.KeyFiles.Store(self.Key)
+	box.ID = box.Key.BoxID()
+	return box.KeyFiles.Store(box.Key)
 }
 
 // loadExistingKey selects the key that matches the circle data on the disk, and repairs the key
 // files. If the key is lost, the box enters keyless mode.
-func (self *Identity) loadExistingKey() (err error) {
-	self.Key, err = self.KeyFiles.Recover(recovery.StateFileOwnerBoxes(self.dir), self.KnownBoxes(), addrbook.ReadBoxIDs(self.dir))
+func (box *Identity) loadExistingKey() (err error) {
+	box.Key, err = box.KeyFiles.Recover(recovery.StateFileOwnerBoxes(box.dir), box.KnownBoxes(), addrbook.ReadBoxIDs(box.dir))
 	if errors.Is(err, keyfile.ErrKeyLost) {
-		return self.enterKeylessMode(err)
+		return box.enterKeylessMode(err)
 	}
 	if err != nil {
 		return err
 	}
-	self.ID = self.Key.BoxID()
-	if self.WasKeyRepaired = !self.KeyFiles.IsPrimaryIntact(self.Key); self.WasKeyRepaired {
-		self.log.Warn("box key was damaged, and is found again")
+	box.ID = box.Key.BoxID()
+	if box.WasKeyRepaired = !box.KeyFiles.IsPrimaryIntact(box.Key); box.WasKeyRepaired {
+		box.log.Warn("box key was damaged, and is found again")
 	}
-	if err := self.KeyFiles.Store(self.Key); err != nil {
-		self.log.Warn("cannot store both copies of the box key", "err", err) // not fatal: the next start recovers the key from the same files
+	if err := box.KeyFiles.Store(box.Key); err != nil {
+		box.log.Warn("cannot store both copies of the box key", "err", err) // not fatal: the next start recovers the key from the same files
 	}
 	return nil
 }
@@ -90,11 +90,11 @@ func (self *Identity) loadExistingKey() (err error) {
 // enterKeylessMode lets a box that has lost its key serve the files that it holds, under its old
 // ID. The box generates a temporary key to sign the sessions of this run. That key is never stored,
 // and no other box sees it.
-func (self *Identity) enterKeylessMode(lostErr error) (err error) {
-	for owner := range recovery.StateFileOwnerBoxes(self.dir) {
-		self.log.Error("box key is lost, serving files read-only", "err", lostErr)
-		self.ID, self.IsKeyless = owner, true
-		self.Key, err = ident.NewKey(nil)
+func (box *Identity) enterKeylessMode(lostErr error) (err error) {
+	for owner := range recovery.StateFileOwnerBoxes(box.dir) {
+		box.log.Error("box key is lost, serving files read-only", "err", lostErr)
+		box.ID, box.IsKeyless = owner, true
+		box.Key, err = ident.NewKey(nil)
 		return err
 	}
 	return lostErr
@@ -102,16 +102,16 @@ func (self *Identity) enterKeylessMode(lostErr error) (err error) {
 
 // lastKnownMembers returns the members of the circle as they were last saved, for use when this
 // box's circle state is corrupt.
-func (self *Identity) lastKnownMembers() []p2p.Member {
-	if members, _ := circle.LoadSavedMembers(self.dir); len(members) > 0 { // a corrupt list counts as empty
+func (box *Identity) lastKnownMembers() []p2p.Member {
+	if members, _ := circle.LoadSavedMembers(box.dir); len(members) > 0 { // a corrupt list counts as empty
 		return members
 	}
-	return self.record.Get().Members()
+	return box.record.Get().Members()
 }
 
 // KnownBoxes returns the IDs of the circle's members as they were last saved.
-func (self *Identity) KnownBoxes() (boxes []ident.BoxID) {
-	for _, m := range self.lastKnownMembers() {
+func (box *Identity) KnownBoxes() (boxes []ident.BoxID) {
+	for _, m := range box.lastKnownMembers() {
 		boxes = append(boxes, m.Box)
 	}
 	return boxes

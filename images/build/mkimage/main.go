@@ -122,7 +122,7 @@ func checkPinsUpToDate(ctx context.Context, s *debian.PackageStore, boards []str
 		all = append(all, outdated...)
 	}
 	if len(all) > 0 {
-		return fmt.Errorf("Debian has fixed packages that go into the images:\n  %s\nRun make pins, review the changes, and commit them. To release anyway, add STALE=yes", strings.Join(all, "\n  "))
+		return fmt.Errorf("the images contain Debian packages that have newer fixes:\n  %s\nRun make pins, review the changes, and commit them. To release anyway, add STALE=yes", strings.Join(all, "\n  "))
 	}
 	return nil
 }

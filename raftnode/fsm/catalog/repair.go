@@ -24,7 +24,7 @@ func Repair(tx kv.Writer, by WriteID, date int64) (lost []string) {
 	r := &repairTxn{txn: txn{View: View{tx}, tx: tx, w: w, op: &w.Op, writeDate: date}}
 	r.recoverMeta()
 	r.rebuildLocations()
-	r.rebuildEntries()
+	r.restoreMissingEntries()
 	r.repairParents()
 	r.adoptOrphanContents()
 	lost = r.recoverContents()
@@ -128,8 +128,8 @@ func (r *repairTxn) cancelPurge(n NodeID) {
 	}
 }
 
-// rebuildEntries ensures that every location row has an entry.
-func (r *repairTxn) rebuildEntries() {
+// restoreMissingEntries ensures that every location row has an entry.
+func (r *repairTxn) restoreMissingEntries() {
 	r.forEachRow(tableLocations, func(k, _ []byte) {
 		n := NodeID(k[1:])
 		at, _ := r.locationOf(n)

@@ -128,7 +128,7 @@ func (s *server) handleListInvites(*http.Request) (any, error) {
 			Ticket: p.TicketID, IsGift: p.Application.Gift, VerificationWords: api.NewVerificationWords(p.VerificationWords), WaitingSince: p.WaitingSince, KeeperHasAccount: p.HasExistingAccount, JoinsExistingHouse: p.JoinsExistingHouse,
 		})
 	}
-	for _, r := range s.Rejoin.PendingRequests() {
+	for _, r := range s.RejoinManager.PendingRequests() {
 		list.PendingBoxes = append(list.PendingBoxes, api.PendingBox{Box: r.Name, ID: r.Box, House: r.House, WaitingSince: r.Since, VerificationWords: []api.VerificationWord{}, IsRejoining: true, NeedsUpdate: r.IsReleaseTooOld})
 	}
 	for _, t := range s.Circle.Inviter().Tickets() {
@@ -170,7 +170,7 @@ func (s *server) handleApproveBox(r *http.Request) (any, error) {
 	case err != nil:
 		return nil, err
 	case rejoining:
-		return nil, s.Rejoin.Approve(r.Context(), id)
+		return nil, s.RejoinManager.Approve(r.Context(), id)
 	}
 	return nil, s.Circle.Inviter().Approve(r.Context(), id)
 }
@@ -181,7 +181,7 @@ func (s *server) handleRejectBox(r *http.Request) (any, error) {
 	case err != nil:
 		return nil, err
 	case rejoining:
-		return nil, s.Rejoin.Reject(id)
+		return nil, s.RejoinManager.Reject(id)
 	}
 	return nil, s.Circle.Inviter().Reject(id)
 }
@@ -198,7 +198,7 @@ func (s *server) findPendingBox(name string) (found ident.BoxID, rejoining bool,
 	for _, p := range s.Circle.Inviter().PendingJoins() {
 		all = append(all, candidate{p.Box, p.Application.BoxName, false})
 	}
-	for _, r := range s.Rejoin.PendingRequests() {
+	for _, r := range s.RejoinManager.PendingRequests() {
 		all = append(all, candidate{r.Box, r.Name, true})
 	}
 	for _, p := range all {
@@ -225,5 +225,5 @@ func (s *server) handleChooseSide(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return nil, s.Rejoin.ChooseSide(k.House, key)
+	return nil, s.RejoinManager.ChooseSide(k.House, key)
 }

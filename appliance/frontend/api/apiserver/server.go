@@ -55,7 +55,7 @@ type SpaceProvider interface {
 type Config struct {
 	BoxInfo            func() api.BoxInfo
 	Circle             *circle.Circle
-	Rejoin             RejoinManager
+	RejoinManager      RejoinManager
 	CircleSplitManager *circlesplit.Manager
 	Handover           *handover.Manager // nil disables transferring boxes to other keepers
 	Status             StatusSource
