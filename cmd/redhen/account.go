@@ -14,8 +14,8 @@ import (
 // accountCommand returns "redhen account", which manages users and their app passwords. The
 // subcommand for app passwords is "device".
 func (a *app) accountCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "account", Short: "The people of the circle, and their device passwords"}
-	device := &cobra.Command{Use: "device", Short: "Passwords of single programs and machines"}
+	cmd := &cobra.Command{Use: "account", Short: "Manage accounts and their app passwords"}
+	device := &cobra.Command{Use: "device", Short: "Manage app passwords, each of which is for one program or device"}
 	device.AddCommand(a.appPasswordAddCommand(), a.appPasswordListCommand(), a.appPasswordRemoveCommand())
 	cmd.AddCommand(a.accountAddCommand(), a.accountListCommand(), a.accountPasswordCommand(), a.accountRemoveCommand(), device)
 	return cmd
@@ -24,7 +24,7 @@ func (a *app) accountCommand() *cobra.Command {
 func (a *app) accountAddCommand() *cobra.Command {
 	var fullName string
 	cmd := &cobra.Command{
-		Use: "add LOGIN", Short: "Add a person", Args: cobra.ExactArgs(1),
+		Use: "add LOGIN", Short: "Add an account", Args: cobra.ExactArgs(1),
 		Annotations: stdinHelpAnnotation("the password"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			n := api.AddAccountRequest{Login: account.NormalizeLoginName(args[0]), FullName: fullName}
@@ -45,7 +45,7 @@ func (a *app) accountAddCommand() *cobra.Command {
 
 func (a *app) accountListCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "Show the people", Args: cobra.NoArgs,
+		Use: "list", Short: "List the accounts", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			list, err := a.apiClient().Accounts(cmd.Context())
 			if err != nil {
@@ -71,7 +71,7 @@ func (a *app) accountPasswordCommand() *cobra.Command {
 	var reset bool
 	cmd := &cobra.Command{
 		Use: "password LOGIN", Short: "Change a password", Args: cobra.ExactArgs(1),
-		Annotations: stdinHelpAnnotation("the old and the new password, a line each"),
+		Annotations: stdinHelpAnnotation("the old and the new password, one per line"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			var p api.SetPasswordRequest
 			if !reset {
@@ -88,13 +88,13 @@ func (a *app) accountPasswordCommand() *cobra.Command {
 			return a.printSuccess("The password of %s is changed, and all its sessions have ended.", args[0])
 		},
 	}
-	cmd.Flags().BoolVar(&reset, "reset", false, "without the old one; a keeper then cannot sign until another has confirmed it (see redhen keeper)")
+	cmd.Flags().BoolVar(&reset, "reset", false, "do not ask for the old password; a keeper then cannot sign until another keeper confirms (see redhen keeper)")
 	return cmd
 }
 
 func (a *app) accountRemoveCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "remove LOGIN", Short: "Remove a person; the files stay", Args: cobra.ExactArgs(1),
+		Use: "remove LOGIN", Short: "Remove an account and keep its files", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := a.apiClient().RemoveAccount(cmd.Context(), args[0]); err != nil {
 				return err
@@ -106,7 +106,7 @@ func (a *app) accountRemoveCommand() *cobra.Command {
 
 func (a *app) appPasswordAddCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "add LOGIN LABEL", Short: "Make a password for one program or machine", Args: cobra.ExactArgs(2),
+		Use: "add LOGIN LABEL", Short: "Create an app password", Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			d, err := a.apiClient().AddAppPassword(cmd.Context(), args[0], args[1])
 			if err != nil {
@@ -121,7 +121,7 @@ func (a *app) appPasswordAddCommand() *cobra.Command {
 
 func (a *app) appPasswordListCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "list LOGIN", Short: "Show the device passwords of a person", Args: cobra.ExactArgs(1),
+		Use: "list LOGIN", Short: "List the app passwords of an account", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			list, err := a.apiClient().AppPasswords(cmd.Context(), args[0])
 			if err != nil {
@@ -138,7 +138,7 @@ func (a *app) appPasswordListCommand() *cobra.Command {
 
 func (a *app) appPasswordRemoveCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "remove LOGIN ID", Short: "Take a device password away", Args: cobra.ExactArgs(2),
+		Use: "remove LOGIN ID", Short: "Revoke an app password", Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := a.apiClient().RemoveAppPassword(cmd.Context(), args[0], args[1]); err != nil {
 				return err

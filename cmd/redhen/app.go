@@ -32,11 +32,11 @@ type app struct {
 func (a *app) rootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:           "redhen",
-		Short:         "Files that live in several houses, and outlive a fire in one",
+		Short:         "Store files on small servers in several houses, so that they survive the loss of one",
 		SilenceErrors: true, SilenceUsage: true,
 	}
 	root.PersistentFlags().StringVar(&a.stateDir, "state", defaultStateDir(), "state directory of the box (or set REDHEN_STATE)")
-	root.PersistentFlags().BoolVar(&a.jsonOutput, "json", false, "show JSON")
+	root.PersistentFlags().BoolVar(&a.jsonOutput, "json", false, "print the result as JSON")
 	for _, g := range a.commandGroups() {
 		root.AddGroup(&cobra.Group{ID: g.id, Title: g.title})
 		for _, cmd := range g.commands {
@@ -46,7 +46,7 @@ func (a *app) rootCommand() *cobra.Command {
 	}
 	root.SetHelpCommandGroupID("try")
 	root.SetCompletionCommandGroupID("machine")
-	root.SetUsageTemplate("{{with .Annotations.reads}}Reads from the input: {{.}}.\n\n{{end}}" + root.UsageTemplate())
+	root.SetUsageTemplate("{{with .Annotations.reads}}Reads from standard input: {{.}}.\n\n{{end}}" + root.UsageTemplate())
 	addVersionFlag(root)
 	a.wrapCommands(root)
 	return root
@@ -67,12 +67,12 @@ type commandGroup struct {
 // commandGroups returns all commands, in the order in which the users of a circle need them.
 func (a *app) commandGroups() []commandGroup {
 	return []commandGroup{
-		{"start", "To start:", []*cobra.Command{a.runCommand(), a.createCommand(), a.inviteCommand(), a.joinCommand(), a.giftCommand(), a.statusCommand()}},
+		{"start", "Getting started:", []*cobra.Command{a.runCommand(), a.createCommand(), a.inviteCommand(), a.joinCommand(), a.giftCommand(), a.statusCommand()}},
 		{"people", "People and houses:", []*cobra.Command{a.accountCommand(), a.keeperCommand(), a.housesCommand(), a.eventLogCommand(), a.renameCommand(), a.quotaCommand(), a.mergeCommand(), a.domainCommand(), a.relayCommand()}},
 		{"files", "Files:", []*cobra.Command{a.importCommand(), a.exportCommand(), a.siteCommand(), a.scrubCommand(), a.unsentWritesCommand()}},
-		{"trouble", "In trouble:", []*cobra.Command{a.doctorCommand(), a.declareLostCommand(), a.replaceCommand(), a.takeoverCommand(), a.splitCommand(), a.refoundCommand(), a.markRestoredCommand(), a.resetCommand(), a.drillCommand()}},
+		{"trouble", "Recovery:", []*cobra.Command{a.doctorCommand(), a.declareLostCommand(), a.replaceCommand(), a.takeoverCommand(), a.splitCommand(), a.refoundCommand(), a.markRestoredCommand(), a.resetCommand(), a.drillCommand()}},
 		{"machine", "This machine, its disk and its cards:", []*cobra.Command{a.installCommand(), a.uninstallCommand(), a.updateCommand(), a.diskCommand(), a.listSDCardsCommand(), a.settingsCommand(), a.flashCommand(), a.retireCommand()}},
-		{"try", "To try out:", []*cobra.Command{a.demoCommand(), a.fireSimulationCommand()}},
+		{"try", "Trying redhen:", []*cobra.Command{a.demoCommand(), a.fireSimulationCommand()}},
 	}
 }
 

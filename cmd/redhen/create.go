@@ -12,7 +12,7 @@ import (
 func (a *app) createCommand() *cobra.Command {
 	var f api.CreateCircleRequest
 	cmd := &cobra.Command{
-		Use: "create", Aliases: []string{"found"}, Short: "Begin a circle on a fresh box (also called found)", Args: cobra.NoArgs,
+		Use: "create", Aliases: []string{"found"}, Short: "Create a circle on a new box", Args: cobra.NoArgs,
 		Annotations: stdinHelpAnnotation("the password"),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if err := requireFlags(cmd, "circle", "house", "box", "keeper"); err != nil {
@@ -34,9 +34,9 @@ func (a *app) createCommand() *cobra.Command {
 
 // addBoxIdentityFlags adds the flags that name a new box, its house and its keeper.
 func (a *app) addBoxIdentityFlags(cmd *cobra.Command, house, box, keeper *string) {
-	cmd.Flags().StringVar(house, "house", "", "name of the house that this box stands in")
+	cmd.Flags().StringVar(house, "house", "", "name of this box's house")
 	cmd.Flags().StringVar(box, "box", "", "name of this box")
-	cmd.Flags().StringVar(keeper, "keeper", "", "name of the person who keeps this box")
+	cmd.Flags().StringVar(keeper, "keeper", "", "name of this box's keeper")
 }
 
 // promptKeeper builds the keeper of a new box from the name that the user typed, which may be a

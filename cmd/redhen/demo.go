@@ -13,7 +13,7 @@ import (
 func (a *app) demoCommand() *cobra.Command {
 	var cfg demo.Config
 	cmd := &cobra.Command{
-		Use: "demo", Short: "Several houses on this machine, to try", Args: cobra.NoArgs,
+		Use: "demo", Short: "Run a demo circle with several houses on this machine", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if cfg.NumBoxes < 1 || cfg.NumBoxes > 9 {
 				return &usageError{fmt.Errorf("--boxes %d: want 1 to 9", cfg.NumBoxes)}
@@ -30,10 +30,10 @@ func (a *app) demoCommand() *cobra.Command {
 			return demo.Run(cmd.Context(), cfg)
 		},
 	}
-	cmd.Flags().IntVar(&cfg.NumBoxes, "boxes", 3, "how many houses")
-	cmd.Flags().StringVar(&cfg.Dir, "dir", "", "keep everything in this folder (default: a temporary one)")
+	cmd.Flags().IntVar(&cfg.NumBoxes, "boxes", 3, "number of houses")
+	cmd.Flags().StringVar(&cfg.Dir, "dir", "", "directory for the demo's data (default: a temporary one)")
 	cmd.Flags().StringVar(&cfg.XDCAppPath, "app", "", "an .xdc file to publish as a site (default: a shopping list)")
-	cmd.Flags().BoolVar(&cfg.ServeOnLAN, "lan", false, "open the pages to the local network: the QR code then works on a phone")
-	cmd.Flags().BoolVar(&cfg.ExitAfterVerify, "once", false, "end when a file and the sites were read back in every house")
+	cmd.Flags().BoolVar(&cfg.ServeOnLAN, "lan", false, "serve the web pages on the local network, so that the QR code works on a phone")
+	cmd.Flags().BoolVar(&cfg.ExitAfterVerify, "once", false, "exit after a file and the sites were read back in every house")
 	return cmd
 }

@@ -12,8 +12,10 @@ import (
 func (a *app) diskCommand() *cobra.Command {
 	var confirmedName string
 	cmd := &cobra.Command{
-		Use: "disk [DEVICE]", Short: "The disks that this box could keep its data on; move it to one", Args: cobra.MaximumNArgs(1),
-		Long: "Show the disks in this box that last longer than its card, or have the box move what it keeps to one.\nEverything on that disk is erased, once its name was typed. The box restarts, moves, and comes back by itself.",
+		Use: "disk [DEVICE]", Short: "List the disks that could hold this box's data, or move the data to one", Args: cobra.MaximumNArgs(1),
+		Long: "List the disks in this box that last longer than its card. With DEVICE, move the box's data to\n" +
+			"that disk. The disk is erased after you type its name. The box then restarts, moves its data,\n" +
+			"and comes back by itself.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			list, err := a.apiClient().DataDisks(cmd.Context())
 			if err != nil {
@@ -32,7 +34,7 @@ func (a *app) diskCommand() *cobra.Command {
 			return a.printSuccess("%s is ready. The box restarts now, moves what it keeps there, and comes back by itself. Leave its power on.", d.Description)
 		},
 	}
-	cmd.Flags().StringVar(&confirmedName, "erase", "", "name of the disk, as redhen disk shows it: do not ask for it")
+	cmd.Flags().StringVar(&confirmedName, "erase", "", "name of the disk as shown by redhen disk, to confirm erasing it (default: ask)")
 	return cmd
 }
 

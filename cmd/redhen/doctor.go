@@ -26,7 +26,7 @@ type doctorReport struct {
 func (a *app) doctorCommand() *cobra.Command {
 	var publicDHT string
 	cmd := &cobra.Command{
-		Use: "doctor", Short: "How each house is reached, why so, and what would help", Args: cobra.NoArgs,
+		Use: "doctor", Short: "Diagnose the connection to each house and suggest fixes", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if publicDHT != "" {
 				return a.setPublicDHT(cmd.Context(), publicDHT)
@@ -49,7 +49,7 @@ func (a *app) doctorCommand() *cobra.Command {
 			return a.printResult(f, f.writeText)
 		},
 	}
-	cmd.Flags().StringVar(&publicDHT, "strangers", "", "on or off: may strangers help the boxes to find each other while no house can be called")
+	cmd.Flags().StringVar(&publicDHT, "strangers", "", "on or off: use the public DHT to find other boxes while no house is reachable from the internet")
 	return cmd
 }
 

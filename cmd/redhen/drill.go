@@ -17,10 +17,11 @@ func (a *app) drillCommand() *cobra.Command {
 	var o api.DrillRequest
 	var last, refuse, allow bool
 	cmd := &cobra.Command{
-		Use: "drill HOUSE", Short: "Have a house play dead for a minute, and see that people carry on",
+		Use: "drill HOUSE", Short: "Simulate a one-minute outage of a house and check that the others keep working",
 		Annotations: stdinHelpAnnotation("a keeper's password"),
-		Long: "Have the boxes of a house play dead for a minute. The boxes of the other houses then show that people log in, read and write.\n" +
-			"The house comes back by itself, whatever becomes of this box. Any keeper may begin a drill; a keeper may refuse them for his own box.",
+		Long: "Simulate a one-minute outage of a house. The boxes in the other houses check that people can\n" +
+			"still log in, read and write. The house comes back by itself, even if this box fails. Any keeper\n" +
+			"may start a drill, and a keeper may exclude their own box from drills.",
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
@@ -38,10 +39,10 @@ func (a *app) drillCommand() *cobra.Command {
 			return a.runDrill(cmd.Context(), o)
 		},
 	}
-	cmd.Flags().StringVar(&o.Keeper, "keeper", "", "login name of the keeper who begins it")
+	cmd.Flags().StringVar(&o.Keeper, "keeper", "", "login name of the keeper who starts the drill")
 	cmd.Flags().BoolVar(&last, "last", false, "show the report of the last drill")
-	cmd.Flags().BoolVar(&refuse, "refuse", false, "have this box take no part in drills")
-	cmd.Flags().BoolVar(&allow, "allow", false, "have this box take part in drills again")
+	cmd.Flags().BoolVar(&refuse, "refuse", false, "exclude this box from drills")
+	cmd.Flags().BoolVar(&allow, "allow", false, "let this box take part in drills again")
 	cmd.MarkFlagsMutuallyExclusive("last", "refuse", "allow")
 	return cmd
 }

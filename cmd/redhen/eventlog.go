@@ -11,7 +11,7 @@ import (
 func (a *app) eventLogCommand() *cobra.Command {
 	var limit int
 	cmd := &cobra.Command{
-		Use: "log", Aliases: []string{"diary"}, Short: "What happened in the circle", Args: cobra.NoArgs,
+		Use: "log", Aliases: []string{"diary"}, Short: "Show the circle's event log", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			events, err := a.apiClient().EventLog(cmd.Context(), limit)
 			if err != nil {
@@ -24,6 +24,6 @@ func (a *app) eventLogCommand() *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().IntVar(&limit, "limit", 20, "how many lines, the newest first")
+	cmd.Flags().IntVar(&limit, "limit", 20, "number of events to show, newest first")
 	return cmd
 }

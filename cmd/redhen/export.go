@@ -22,7 +22,7 @@ import (
 
 func (a *app) exportCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "export SPACE DIR", Short: "Write a space or a site as a plain folder", Args: cobra.ExactArgs(2),
+		Use: "export SPACE DIR", Short: "Export a space (a person's files or an album) or a site to a plain folder", Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			e, err := newSpaceExporter(a.apiClient(), args[0], args[1])
 			if err != nil {

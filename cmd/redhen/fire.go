@@ -20,7 +20,7 @@ func (a *app) fireSimulationCommand() *cobra.Command {
 	var seed uint64
 	var bigFileMB int64
 	cmd := &cobra.Command{
-		Use: "fire", Short: "Burn one of three houses on this machine, then one of two, and see that nothing is lost", Args: cobra.NoArgs,
+		Use: "fire", Short: "Simulate the loss of a house on this machine and verify that no data is lost", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if files < 20 || bigFileMB < 1 || times < 1 {
 				return &usageError{fmt.Errorf("want 20 files, one MB and one time at least")}
@@ -31,11 +31,11 @@ func (a *app) fireSimulationCommand() *cobra.Command {
 			return a.runFireScenarios(cmd.Context(), times, houses, fire.Config{SmallFileCount: files, LargeFileSize: bigFileMB * 1_000_000, Seed: seed})
 		},
 	}
-	cmd.Flags().IntVar(&times, "times", 1, "how often")
-	cmd.Flags().Uint64Var(&seed, "seed", 0, "draws files and moment (0 = a new one)")
-	cmd.Flags().IntVar(&houses, "houses", 0, "only the story of so many houses: 2 or 3")
-	cmd.Flags().IntVar(&files, "files", 500, "small files")
-	cmd.Flags().Int64Var(&bigFileMB, "big", 300, "MB of the one large file")
+	cmd.Flags().IntVar(&times, "times", 1, "number of runs")
+	cmd.Flags().Uint64Var(&seed, "seed", 0, "random seed for the files and the moment of the failure (0 = a new one)")
+	cmd.Flags().IntVar(&houses, "houses", 0, "run only the scenario with this many houses: 2 or 3")
+	cmd.Flags().IntVar(&files, "files", 500, "number of small files")
+	cmd.Flags().Int64Var(&bigFileMB, "big", 300, "size of the large file in MB")
 	return cmd
 }
 

@@ -32,9 +32,12 @@ type flashFlags struct {
 func (a *app) flashCommand() *cobra.Command {
 	var f flashFlags
 	cmd := &cobra.Command{
-		Use: "flash TARGET", Short: "Write the card of a box, with its settings", Args: cobra.ExactArgs(1),
-		Annotations: stdinHelpAnnotation("a Wi-Fi's password"),
-		Long:        "Write the card of a box: TARGET is the card's device, or a file. Everything on it is lost.\nWhat is written is read back. Without settings the box waits to be claimed on its page.\nWith a ticket it joins by itself where it is plugged in; whoever gets it needs the gift card, a page that is made as well.",
+		Use: "flash TARGET", Short: "Write an image and its settings to an SD card", Args: cobra.ExactArgs(1),
+		Annotations: stdinHelpAnnotation("the Wi-Fi password"),
+		Long: "Write an image to TARGET, which is an SD card's device or a file, and verify it by reading it\n" +
+			"back. Everything on TARGET is erased. Without settings, the box waits for somebody to claim it\n" +
+			"on its web page. With a ticket, it joins by itself when it is plugged in. Its recipient then\n" +
+			"needs the printable gift card, which this command also creates.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := requireFlags(cmd, "image"); err != nil {
 				return err
@@ -43,24 +46,24 @@ func (a *app) flashCommand() *cobra.Command {
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.imagePath, "image", "", "the image: .img or .img.xz, its address, or \"own\" for the system of the box on which this runs")
-	flags.StringVar(&f.imageSHA256, "sha256", "", "what an image from an address must be")
-	flags.StringSliceVar(&f.signingKeyFiles, "key", nil, "file with the public key that must have signed the image (default, on a box: one whose updates it takes)")
-	flags.BoolVar(&f.allowUnsigned, "unsigned", false, "take an image whoever made it, and whatever was changed in it")
-	flags.StringVar(&f.settingsFile, "settings", "", "file with settings, as redhen gift writes it")
-	flags.StringVar(&f.giftCardPath, "card", "", "file for the gift card, a page to print; it must not exist (default gift-card.html, where nobody has a code for the box yet)")
-	flags.StringVar(&f.circleName, "circle", "", "name of the circle to begin or, with a ticket, to join")
-	flags.StringVar(&f.houseName, "house", "", "name of the house that the box goes to")
+	flags.StringVar(&f.imagePath, "image", "", `image to write: an .img or .img.xz file, its URL, or "own" for the system of the box that runs this command`)
+	flags.StringVar(&f.imageSHA256, "sha256", "", "expected SHA-256 checksum of an image given by URL")
+	flags.StringSliceVar(&f.signingKeyFiles, "key", nil, "file with the public key that must have signed the image (default on a box: the keys that it trusts for updates)")
+	flags.BoolVar(&f.allowUnsigned, "unsigned", false, "do not verify the image's signature")
+	flags.StringVar(&f.settingsFile, "settings", "", "settings file written by redhen gift")
+	flags.StringVar(&f.giftCardPath, "card", "", "file to create for the printable gift card; it must not exist (default gift-card.html, if nobody has a code for the box yet)")
+	flags.StringVar(&f.circleName, "circle", "", "name of the circle to create or, with a ticket, to join")
+	flags.StringVar(&f.houseName, "house", "", "name of the house that will have the box")
 	flags.StringVar(&f.boxName, "box", "", "name of the box")
 	flags.StringVar(&f.keeperName, "keeper", "", "login name of the box's keeper")
 	flags.StringVar(&f.joinTicket, "ticket", "", "ticket with which the box joins a circle")
-	flags.StringVar(&f.timeZone, "time-zone", "", "such as Europe/Berlin")
-	flags.StringVar(&f.wifiSSID, "wifi", "", "name of the Wi-Fi")
-	flags.StringVar(&f.country, "country", "", "two letters of the country, for the Wi-Fi")
-	flags.BoolVar(&f.wifiOpen, "wifi-open", false, "that Wi-Fi has no password")
-	flags.BoolVar(&f.wifiHidden, "wifi-hidden", false, "that Wi-Fi does not announce itself")
-	flags.BoolVar(&f.assumeYes, "yes", false, "do not ask before everything on the card is lost")
-	flags.BoolVar(&f.allowAnyDisk, "any-disk", false, "write to a disk that does not look like a card, too")
+	flags.StringVar(&f.timeZone, "time-zone", "", "time zone, such as Europe/Berlin")
+	flags.StringVar(&f.wifiSSID, "wifi", "", "name (SSID) of the Wi-Fi network")
+	flags.StringVar(&f.country, "country", "", "two-letter country code for Wi-Fi")
+	flags.BoolVar(&f.wifiOpen, "wifi-open", false, "the Wi-Fi network has no password")
+	flags.BoolVar(&f.wifiHidden, "wifi-hidden", false, "the Wi-Fi network is hidden")
+	flags.BoolVar(&f.assumeYes, "yes", false, "erase the card without asking")
+	flags.BoolVar(&f.allowAnyDisk, "any-disk", false, "allow a disk that does not look like an SD card")
 	return cmd
 }
 

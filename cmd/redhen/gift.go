@@ -26,9 +26,13 @@ type giftFlags struct {
 func (a *app) giftCommand() *cobra.Command {
 	var f giftFlags
 	cmd := &cobra.Command{
-		Use: "gift", Short: "Make the settings of a box for a friend, who only plugs it in", Args: cobra.NoArgs,
-		Annotations: stdinHelpAnnotation("a Wi-Fi's password"),
-		Long:        "Make the settings of a box for a friend. Put the file onto the first partition of the box's card as redhen.toml.\nThe box then joins by itself when it is plugged in, within 30 days. The file holds a secret; the box wipes it.\nOr, at a box that runs from a card: name a card in its reader with --onto, and it is written from the box's own system.",
+		Use: "gift", Short: "Prepare a box as a gift, so that a friend only has to plug it in", Args: cobra.NoArgs,
+		Annotations: stdinHelpAnnotation("the Wi-Fi password"),
+		Long: "Prepare a box as a gift. Copy the file from --out to the first partition of the box's card as\n" +
+			"redhen.toml. The box then joins by itself if it is plugged in within 30 days. The file contains\n" +
+			"a secret, which the box erases.\n\n" +
+			"On a box that runs from a card, --onto instead writes the box's own system to a card in its\n" +
+			"reader.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			required := []string{"house", "box", "keeper", "out"}
 			if f.request.TargetDevice != "" {
@@ -40,19 +44,19 @@ func (a *app) giftCommand() *cobra.Command {
 			return a.createGift(cmd, f)
 		},
 	}
-	cmd.Flags().StringVar(&f.request.House, "house", "", "name of the house that the box goes to")
+	cmd.Flags().StringVar(&f.request.House, "house", "", "name of the house that will have the box")
 	cmd.Flags().StringVar(&f.request.Box, "box", "", "name of the box")
-	cmd.Flags().StringVar(&f.request.RecipientLogin, "keeper", "", "name of the person whom it is for")
-	cmd.Flags().BoolVar(&f.request.AutoApprove, "waived", false, "let the box in without asking again")
-	cmd.Flags().StringVar(&f.wifiSSID, "wifi", "", "name of the Wi-Fi there")
-	cmd.Flags().StringVar(&f.country, "country", "", "two letters of the country, for the Wi-Fi")
-	cmd.Flags().BoolVar(&f.wifiOpen, "wifi-open", false, "that Wi-Fi has no password")
-	cmd.Flags().BoolVar(&f.wifiHidden, "wifi-hidden", false, "that Wi-Fi does not announce itself")
-	cmd.Flags().StringVar(&f.settingsPath, "out", "", "file for the settings; it must not exist")
-	cmd.Flags().StringVar(&f.request.TargetDevice, "onto", "", "device of a card in the box's reader, such as /dev/sda; everything on it is lost")
-	cmd.Flags().BoolVar(&f.request.AllowAnyDisk, "any-disk", false, "write to a disk that does not look like a card, too")
-	cmd.Flags().BoolVar(&f.assumeYes, "yes", false, "do not ask before everything on that card is lost")
-	cmd.Flags().StringVar(&f.giftCardPath, "card", "", "file for the gift card, a page to print; it must not exist")
+	cmd.Flags().StringVar(&f.request.RecipientLogin, "keeper", "", "name of the recipient")
+	cmd.Flags().BoolVar(&f.request.AutoApprove, "waived", false, "admit the box without further approval")
+	cmd.Flags().StringVar(&f.wifiSSID, "wifi", "", "name (SSID) of the recipient's Wi-Fi network")
+	cmd.Flags().StringVar(&f.country, "country", "", "two-letter country code for Wi-Fi")
+	cmd.Flags().BoolVar(&f.wifiOpen, "wifi-open", false, "the Wi-Fi network has no password")
+	cmd.Flags().BoolVar(&f.wifiHidden, "wifi-hidden", false, "the Wi-Fi network is hidden")
+	cmd.Flags().StringVar(&f.settingsPath, "out", "", "file to create for the settings; it must not exist")
+	cmd.Flags().StringVar(&f.request.TargetDevice, "onto", "", "SD card in this box's reader to erase and write, such as /dev/sda")
+	cmd.Flags().BoolVar(&f.request.AllowAnyDisk, "any-disk", false, "allow a disk that does not look like an SD card")
+	cmd.Flags().BoolVar(&f.assumeYes, "yes", false, "erase the card without asking")
+	cmd.Flags().StringVar(&f.giftCardPath, "card", "", "file to create for the printable gift card; it must not exist")
 	return cmd
 }
 
@@ -97,7 +101,7 @@ func (a *app) createGift(cmd *cobra.Command, f giftFlags) error {
 
 func (a *app) listSDCardsCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "cards", Short: "The cards in this box's readers that redhen gift could write", Args: cobra.NoArgs,
+		Use: "cards", Short: "List the SD cards that redhen gift could write", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			list, err := a.apiClient().SDCardTargets(cmd.Context())
 			if err != nil {

@@ -11,7 +11,7 @@ import (
 
 func (a *app) housesCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "houses", Short: "The houses of the circle and how they are reached", Args: cobra.NoArgs,
+		Use: "houses", Short: "List the houses and how this box connects to them", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			r, err := a.apiClient().Status(cmd.Context())
 			if err != nil {

@@ -26,9 +26,11 @@ func (a *app) importCommand() *cobra.Command {
 	i := &photoImporter{app: a, translator: i18n.English()}
 	var undo string
 	cmd := &cobra.Command{
-		Use: "import DIR|ZIP...", Short: "Bring in the photos of a disk, a Google Takeout or an iCloud export",
-		Long: "Bring the photos and films of folders and zips into somebody's files, by year and month. Name all parts of an export together, or their folder.\n" +
-			"It first says what it found, and asks. What is there already is passed over, so the same command goes on where it was broken off.",
+		Use: "import DIR|ZIP...", Short: "Import photos from a disk, a Google Takeout or an iCloud export",
+		Long: "Import the photos and videos from folders and ZIP files into a person's files, sorted by year\n" +
+			"and month. Name all parts of an export together, or their folder. The command first shows what\n" +
+			"it found and asks for confirmation. It skips files that already exist, so running it again\n" +
+			"resumes an interrupted import.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if (len(args) == 0) == (undo == "") {
 				return &usageError{errors.New("name a folder or zips, or else an import to --undo")}
@@ -42,9 +44,9 @@ func (a *app) importCommand() *cobra.Command {
 			return i.run(cmd.Context(), args)
 		},
 	}
-	cmd.Flags().StringVar(&i.targetSpace, "for", "", "login name of the person whose photos they are; needed where the circle has several")
-	cmd.Flags().BoolVar(&i.assumeYes, "yes", false, "do not ask before it begins")
-	cmd.Flags().StringVar(&undo, "undo", "", "remove what came with the import of this name")
+	cmd.Flags().StringVar(&i.targetSpace, "for", "", "login name of the photos' owner; required if the circle has several accounts")
+	cmd.Flags().BoolVar(&i.assumeYes, "yes", false, "start without asking")
+	cmd.Flags().StringVar(&undo, "undo", "", "remove the files that the import with this name added")
 	return cmd
 }
 

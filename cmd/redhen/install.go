@@ -20,7 +20,7 @@ func (a *app) installCommand() *cobra.Command {
 	var relay bool
 	var r relayFlags
 	cmd := &cobra.Command{
-		Use: "install", Short: "Make this Linux machine a box that starts with it (systemd; as root)", Args: cobra.NoArgs,
+		Use: "install", Short: "Install redhen as a systemd service that starts at boot (needs root)", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if c.P2PPort < 0 || c.P2PPort > 65535 {
 				return &usageError{fmt.Errorf("--p2p %d: want a port", c.P2PPort)}
@@ -38,9 +38,9 @@ func (a *app) installCommand() *cobra.Command {
 			return explainInstallError(install.Install(cmd.Context(), a.withLocalMachine(c)))
 		},
 	}
-	cmd.Flags().StringVar(&c.HTTPAddr, "http", "", "where the pages are, host:port (default :80)")
+	cmd.Flags().StringVar(&c.HTTPAddr, "http", "", "host:port of the web pages (default :80)")
 	cmd.Flags().IntVar(&c.P2PPort, "p2p", 0, "TCP and UDP port for the other boxes (default 4717)")
-	cmd.Flags().BoolVar(&relay, "relay", false, "install a relay, which passes on what the boxes of circles send each other (redhen relay)")
+	cmd.Flags().BoolVar(&relay, "relay", false, "install a relay (see redhen relay) instead of a box")
 	r.addSharedFlags(cmd)
 	return cmd
 }
@@ -62,7 +62,7 @@ func (a *app) installRelay(ctx context.Context, c install.Config, f relayFlags) 
 func (a *app) uninstallCommand() *cobra.Command {
 	var relay bool
 	cmd := &cobra.Command{
-		Use: "uninstall", Short: "Take the installed box away; what it keeps stays (as root)", Args: cobra.NoArgs,
+		Use: "uninstall", Short: "Remove the installed service and keep its data (needs root)", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if relay {
 				return explainInstallError(install.UninstallRelay(cmd.Context(), a.withLocalMachine(install.Config{})))
@@ -70,7 +70,7 @@ func (a *app) uninstallCommand() *cobra.Command {
 			return explainInstallError(install.Uninstall(cmd.Context(), a.withLocalMachine(install.Config{})))
 		},
 	}
-	cmd.Flags().BoolVar(&relay, "relay", false, "take the installed relay away")
+	cmd.Flags().BoolVar(&relay, "relay", false, "remove the installed relay")
 	return cmd
 }
 

@@ -16,7 +16,7 @@ func (a *app) inviteCommand() *cobra.Command {
 	var pending bool
 	var approve, reject, revoke string
 	cmd := &cobra.Command{
-		Use: "invite", Short: "Invite boxes and people, and let them in", Args: cobra.NoArgs,
+		Use: "invite", Short: "Invite boxes and people, and approve boxes that ask to join", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, box := cmd.Context(), a.apiClient()
 			switch {
@@ -41,10 +41,10 @@ func (a *app) inviteCommand() *cobra.Command {
 			return &usageError{fmt.Errorf("say what: invite box, invite account NAME, --pending, --approve, --reject or --revoke")}
 		},
 	}
-	cmd.Flags().BoolVar(&pending, "pending", false, "show who waits, and the open invites")
-	cmd.Flags().StringVar(&approve, "approve", "", "let the waiting box of this name or ID in")
-	cmd.Flags().StringVar(&reject, "reject", "", "refuse the waiting box of this name or ID")
-	cmd.Flags().StringVar(&revoke, "revoke", "", "take the invite of this ID back")
+	cmd.Flags().BoolVar(&pending, "pending", false, "list the waiting boxes and the open invitations")
+	cmd.Flags().StringVar(&approve, "approve", "", "admit the waiting box with this name or ID")
+	cmd.Flags().StringVar(&reject, "reject", "", "reject the waiting box with this name or ID")
+	cmd.Flags().StringVar(&revoke, "revoke", "", "revoke the invitation with this ID")
 	cmd.MarkFlagsMutuallyExclusive("pending", "approve", "reject", "revoke")
 	cmd.AddCommand(a.inviteBoxCommand(), a.inviteAccountCommand())
 	return cmd
@@ -54,7 +54,7 @@ func (a *app) inviteBoxCommand() *cobra.Command {
 	var request api.InviteBoxRequest
 	var validFor time.Duration
 	cmd := &cobra.Command{
-		Use: "box", Short: "Make a ticket for one box", Args: cobra.NoArgs,
+		Use: "box", Short: "Create a ticket, which is an invitation for one box", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			request.LifetimeSeconds = int64(validFor / time.Second)
 			t, err := a.apiClient().InviteBox(cmd.Context(), request)
@@ -64,8 +64,8 @@ func (a *app) inviteBoxCommand() *cobra.Command {
 			return a.printResult(t, func(w io.Writer) { printTicket(w, t, request.AutoApprove) })
 		},
 	}
-	cmd.Flags().BoolVar(&request.AutoApprove, "waived", false, "let the box in without asking: for scripts and gifts")
-	cmd.Flags().DurationVar(&validFor, "for", 0, "how long it is good (default 10m)")
+	cmd.Flags().BoolVar(&request.AutoApprove, "waived", false, "admit the box without approval, for scripts and gifts")
+	cmd.Flags().DurationVar(&validFor, "for", 0, "how long the ticket is valid (default 10m)")
 	return cmd
 }
 

@@ -15,7 +15,7 @@ import (
 func (a *app) joinCommand() *cobra.Command {
 	var j api.JoinRequest
 	cmd := &cobra.Command{
-		Use: "join TICKET", Short: "Bring a fresh box into a friend's circle", Args: cobra.MinimumNArgs(1),
+		Use: "join TICKET", Short: "Join an existing circle with a new box", Args: cobra.MinimumNArgs(1),
 		Annotations: stdinHelpAnnotation("the password"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if err := requireFlags(cmd, "house", "box", "keeper"); err != nil {
@@ -33,8 +33,8 @@ func (a *app) joinCommand() *cobra.Command {
 		},
 	}
 	a.addBoxIdentityFlags(cmd, &j.House, &j.Box, &j.Keeper.Login)
-	cmd.Flags().BoolVar(&j.JoinsExistingHouse, "same-house", false, "the house is one of the circle, and has a box already")
-	cmd.Long = "Bring a fresh box into a friend's circle. The keeper is new there, or has an account of the circle:\nthen the password is that account's. The password is read from the input."
+	cmd.Flags().BoolVar(&j.JoinsExistingHouse, "same-house", false, "add this box to a house that is already in the circle")
+	cmd.Long = "Join an existing circle with a new box. The keeper is either a new user or has an account in the\ncircle, in which case the password must be that account's."
 	return cmd
 }
 

@@ -14,14 +14,14 @@ import (
 )
 
 func (a *app) keeperCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "keeper", Short: "Who keeps what; hand a box on, inherit one, sign again after a new password"}
+	cmd := &cobra.Command{Use: "keeper", Short: "List keepers, hand over or inherit a box, or restore a keeper's signing key"}
 	cmd.AddCommand(a.keeperListCommand(), a.keeperCodeCommand())
 	for _, spec := range []signedCommandSpec{
-		{"hand", "hand BOX LOGIN", "Hand a box on to somebody with an account, who is then asked", 2, func(s *api.HandoverRequest, args []string) { s.Box, s.NewKeeper = args[0], args[1] }},
-		{"inherit", "inherit BOX", "Ask to inherit the boxes of a keeper who died; it takes the other keepers' word, and 30 days", 1, func(s *api.HandoverRequest, args []string) { s.Box = args[0] }},
-		{"regain", "regain", "Ask at your own box to sign again, after a new password", 0, func(*api.HandoverRequest, []string) {}},
-		{"sign", "sign ID", "Say yes to something that waits; redhen keeper list has its ID", 1, func(s *api.HandoverRequest, args []string) { s.TransferID = args[0] }},
-		{"end", "end ID", "Say no to something that waits, or take it back", 1, func(s *api.HandoverRequest, args []string) { s.TransferID = args[0] }},
+		{"hand", "hand BOX LOGIN", "Offer a box to another account, which must then accept", 2, func(s *api.HandoverRequest, args []string) { s.Box, s.NewKeeper = args[0], args[1] }},
+		{"inherit", "inherit BOX", "Ask to inherit the boxes of a keeper who died; needs the other keepers' approval and 30 days", 1, func(s *api.HandoverRequest, args []string) { s.Box = args[0] }},
+		{"regain", "regain", "Request a new signing key at your own box after a password reset", 0, func(*api.HandoverRequest, []string) {}},
+		{"sign", "sign ID", "Approve a pending request; redhen keeper list shows its ID", 1, func(s *api.HandoverRequest, args []string) { s.TransferID = args[0] }},
+		{"end", "end ID", "Reject or withdraw a pending request", 1, func(s *api.HandoverRequest, args []string) { s.TransferID = args[0] }},
 	} {
 		cmd.AddCommand(a.signedKeeperCommand(spec))
 	}
@@ -39,7 +39,7 @@ type signedCommandSpec struct {
 func (a *app) signedKeeperCommand(spec signedCommandSpec) *cobra.Command {
 	var s api.HandoverRequest
 	cmd := &cobra.Command{
-		Use: spec.use, Short: spec.shortHelp, Args: cobra.ExactArgs(spec.numArgs), Annotations: stdinHelpAnnotation("the password of whoever signs"),
+		Use: spec.use, Short: spec.shortHelp, Args: cobra.ExactArgs(spec.numArgs), Annotations: stdinHelpAnnotation("the signer's password"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if err := requireFlags(cmd, "keeper"); err != nil {
 				return err
@@ -61,13 +61,13 @@ func (a *app) signedKeeperCommand(spec signedCommandSpec) *cobra.Command {
 			return a.printSuccess("Signed, and nobody else has to. redhen keeper list tells how it stands.")
 		},
 	}
-	cmd.Flags().StringVar(&s.Signer, "keeper", "", "login name of whoever signs: the old keeper, the new one, or another")
+	cmd.Flags().StringVar(&s.Signer, "keeper", "", "login name of the signer: the old keeper, the new keeper or another keeper")
 	return cmd
 }
 
 func (a *app) keeperListCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "Show who keeps what, who can sign, and what waits", Args: cobra.NoArgs,
+		Use: "list", Short: "List the keepers, whether they can sign, and pending requests", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s, err := a.apiClient().HandoverState(cmd.Context())
 			if err != nil {
@@ -99,7 +99,7 @@ func printKeepers(out io.Writer, s handover.State) {
 
 func (a *app) keeperCodeCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "code", Short: "Show the code that the pages ask for after a new password", Args: cobra.NoArgs,
+		Use: "code", Short: "Show the code that the web pages ask a keeper for after a password reset", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := a.apiClient().PresenceCode(cmd.Context())
 			if err != nil {

@@ -18,9 +18,13 @@ import (
 func (a *app) declareLostCommand() *cobra.Command {
 	var g api.DeclareLostRequest
 	cmd := &cobra.Command{
-		Use: "gone BOX", Short: "Say that a box is lost for good", Args: cobra.ExactArgs(1),
+		Use: "gone BOX", Short: "Declare a box permanently lost or stolen", Args: cobra.ExactArgs(1),
 		Annotations: stdinHelpAnnotation("a keeper's password"),
-		Long:        "Say that a box is lost for good. The circle then brings its copies to other houses.\nThat box may hold writes that nobody else has: what was answered \"kept in 1 house\" there is lost with it.\nWith --stolen it never comes back: what people had opened there ends, and the secrets that it knew are changed.\nThat is for wrong hands only. For a box that stays with its keeper there is redhen split, which blames nobody.",
+		Long: "Declare a box permanently lost. The circle then recreates its copies in other houses. Writes\n" +
+			"that only this box had (\"kept in 1 house\") are lost with it.\n\n" +
+			"With --stolen, the box can never rejoin, sessions opened at it end, and the secrets that it knew\n" +
+			"are changed. Use --stolen only if the box is in the wrong hands. For a box that stays with its\n" +
+			"keeper, use redhen split.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := requireFlags(cmd, "keeper"); err != nil {
 				return err
@@ -34,15 +38,15 @@ func (a *app) declareLostCommand() *cobra.Command {
 }
 
 func addDeclareLostFlags(cmd *cobra.Command, g *api.DeclareLostRequest) {
-	cmd.Flags().StringVar(&g.Keeper, "keeper", "", "login name of the keeper who says so")
-	cmd.Flags().StringVar(&g.TypedHouseName, "confirm", "", "the name of the house where that box stands (else it is asked for)")
-	cmd.Flags().BoolVar(&g.IsStolen, "stolen", false, "it was stolen, or somebody has it who should not: never let it in again")
+	cmd.Flags().StringVar(&g.Keeper, "keeper", "", "login name of the keeper who signs")
+	cmd.Flags().StringVar(&g.TypedHouseName, "confirm", "", "name of that box's house, as confirmation (default: ask)")
+	cmd.Flags().BoolVar(&g.IsStolen, "stolen", false, "the box was stolen or is in the wrong hands; never admit it again")
 }
 
 func (a *app) replaceCommand() *cobra.Command {
 	var g api.DeclareLostRequest
 	cmd := &cobra.Command{
-		Use: "replace OLD NEW", Short: "Say that a box is lost, and which box takes its place", Args: cobra.ExactArgs(2),
+		Use: "replace OLD NEW", Short: "Declare a box lost and name the box that replaces it", Args: cobra.ExactArgs(2),
 		Annotations: stdinHelpAnnotation("a keeper's password"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := requireFlags(cmd, "keeper"); err != nil {

@@ -21,15 +21,16 @@ func (a *app) mergeCommand() *cobra.Command {
 	var agree, cancelMerge bool
 	var approve, reject string
 	cmd := &cobra.Command{
-		Use: "merge [TICKET]", Aliases: []string{"marry"}, Short: "Make one circle of two, without erasing anything",
+		Use: "merge [TICKET]", Aliases: []string{"marry"}, Short: "Merge two circles without erasing anything",
 		Annotations: stdinHelpAnnotation("with --keeper, that keeper's password"),
-		Long: "Make one circle of two, without erasing anything. The circle that invites keeps its name.\n\n" +
-			"  there:  redhen invite box\n" +
-			"  here:   redhen merge TICKET                 tells what would happen, and changes nothing\n" +
-			"          redhen merge TICKET --keeper NAME   asks to join\n" +
-			"  there:  redhen merge --approve CIRCLE       when redhen merge shows the same words on both sides\n" +
-			"  here:   redhen merge --agree --keeper NAME  each further keeper, for their own boxes\n\n" +
-			"The rest goes by itself. Without anything, redhen merge tells how it stands.",
+		Long: "Merge two circles without erasing anything. The inviting circle keeps its name.\n\n" +
+			"  inviting:  redhen invite box\n" +
+			"  joining:   redhen merge TICKET                 preview; changes nothing\n" +
+			"  joining:   redhen merge TICKET --keeper NAME   ask to join\n" +
+			"  inviting:  redhen merge --approve CIRCLE       if both sides show the same words\n" +
+			"  joining:   redhen merge --agree --keeper NAME  each other keeper\n\n" +
+			"The rest is automatic. Without arguments, redhen merge shows the progress and the words to\n" +
+			"compare.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx := cmd.Context()
 			m.Ticket, m.Keeper = strings.Join(args, " "), account.NormalizeLoginName(m.Keeper)
@@ -53,11 +54,11 @@ func (a *app) mergeCommand() *cobra.Command {
 			return a.printMergeStatus(ctx)
 		},
 	}
-	cmd.Flags().StringVar(&m.Keeper, "keeper", "", "login name of the keeper who gives their word")
-	cmd.Flags().BoolVar(&agree, "agree", false, "agree to what another keeper has asked for")
-	cmd.Flags().BoolVar(&cancelMerge, "off", false, "call it off")
-	cmd.Flags().StringVar(&approve, "approve", "", "let the waiting circle of this name or ID come")
-	cmd.Flags().StringVar(&reject, "reject", "", "refuse the waiting circle of this name or ID")
+	cmd.Flags().StringVar(&m.Keeper, "keeper", "", "login name of the keeper who signs")
+	cmd.Flags().BoolVar(&agree, "agree", false, "agree to the merge that another keeper requested")
+	cmd.Flags().BoolVar(&cancelMerge, "off", false, "cancel the merge")
+	cmd.Flags().StringVar(&approve, "approve", "", "accept the waiting circle with this name or ID")
+	cmd.Flags().StringVar(&reject, "reject", "", "reject the waiting circle with this name or ID")
 	cmd.MarkFlagsMutuallyExclusive("agree", "off", "approve", "reject")
 	return cmd
 }

@@ -16,7 +16,7 @@ import (
 // domainCommand returns "redhen name", which manages the circle's public domain name.
 func (a *app) domainCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "name", Short: "The name by which the circle is opened from everywhere", Args: cobra.NoArgs,
+		Use: "name", Short: "Show or set the circle's public domain name", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			n, err := a.apiClient().DomainStatus(cmd.Context())
 			if err != nil {
@@ -26,7 +26,7 @@ func (a *app) domainCommand() *cobra.Command {
 		},
 	}
 	cmd.AddCommand(a.domainSetCommand(), &cobra.Command{
-		Use: "remove", Short: "Forget the name; what its provider has stays there", Args: cobra.NoArgs,
+		Use: "remove", Short: "Remove the public name; its records at the DNS provider stay", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := a.apiClient().RemoveDomain(cmd.Context()); err != nil {
 				return err
@@ -34,7 +34,7 @@ func (a *app) domainCommand() *cobra.Command {
 			return a.printSuccess("The circle has no public name any more. At home everything works as before. Where the name still leads here, take it away at its provider.")
 		},
 	}, &cobra.Command{
-		Use: "visitors on|off", Short: "Whether this box serves visitors of the name itself, or only passes them on to other houses", Args: cobra.ExactArgs(1),
+		Use: "visitors on|off", Short: "Set whether this box serves internet visitors itself or only forwards them to other houses", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error { return a.setServeVisitors(cmd.Context(), args[0]) },
 	})
 	return cmd
@@ -62,28 +62,29 @@ type domainFlags struct {
 func (a *app) domainSetCommand() *cobra.Command {
 	var f domainFlags
 	cmd := &cobra.Command{
-		Use: "set NAME", Short: "Give the circle a name", Args: cobra.ExactArgs(1),
+		Use: "set NAME", Short: "Set the circle's public domain name", Args: cobra.ExactArgs(1),
 		Annotations: stdinHelpAnnotation("a token or key"),
-		Long: "Give the circle a name by which it is opened from everywhere, such as hens.dedyn.io.\n" +
-			"A free one is easiest had by the page “A name in the world”, which asks at desec.io for you. With a token of an account there\n" +
-			"that may create domains:\n    redhen name set hens.dedyn.io\n" +
-			"with the token on the input. For a name server of your own that takes signed updates:\n" +
-			"    redhen name set hens.example.org --server ns.example.org --key-name redhen\n" +
-			"with the key on the input, in base64. With --by-hand nothing is written anywhere: point the name at a house yourself.",
+		Long: "Set the circle's public domain name, such as hens.dedyn.io. The easiest way to get a free name\n" +
+			"is the web page “A name in the world”, which registers one at desec.io.\n\n" +
+			"With a desec.io token that may create domains, pass the token on standard input:\n\n" +
+			"  redhen name set hens.dedyn.io\n\n" +
+			"With your own DNS server, pass its TSIG key in base64 on standard input:\n\n" +
+			"  redhen name set hens.example.org --server ns.example.org --key-name redhen\n\n" +
+			"With --by-hand, redhen writes no DNS records, and you point the name at a house yourself.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f.settings.Domain = args[0]
 			return a.setDomain(cmd.Context(), f)
 		},
 	}
-	cmd.Flags().StringVar(&f.settings.Zone, "zone", "", "the zone in which the name lies (default: the name itself)")
-	cmd.Flags().StringVar(&f.settings.NameServer, "server", "", "a name server that takes signed updates (RFC 2136)")
-	cmd.Flags().StringVar(&f.settings.TSIGKeyName, "key-name", "", "the name of its key")
-	cmd.Flags().StringVar(&f.settings.TSIGAlgorithm, "key-alg", "", "the kind of its key (default hmac-sha256)")
-	cmd.Flags().BoolVar(&f.manualDNS, "by-hand", false, "somebody points the name at the houses")
-	cmd.Flags().StringVar(&f.settings.Email, "email", "", "an address for the authority that gives certificates")
-	cmd.Flags().StringVar(&f.settings.ACMEDirectoryURL, "authority", "", "where certificates come from, an ACME directory (default Let's Encrypt)")
-	cmd.Flags().StringVar(&f.rootCAFile, "roots", "", "a file with the certificate of an authority of your own")
-	cmd.Flags().StringSliceVar(&f.settings.Resolvers, "resolver", nil, "host:port of name servers that tell whether a record has arrived (default the machine's)")
+	cmd.Flags().StringVar(&f.settings.Zone, "zone", "", "DNS zone that contains the name (default: the name itself)")
+	cmd.Flags().StringVar(&f.settings.NameServer, "server", "", "DNS server that accepts signed updates (RFC 2136)")
+	cmd.Flags().StringVar(&f.settings.TSIGKeyName, "key-name", "", "TSIG key name for --server")
+	cmd.Flags().StringVar(&f.settings.TSIGAlgorithm, "key-alg", "", "TSIG algorithm for --server (default hmac-sha256)")
+	cmd.Flags().BoolVar(&f.manualDNS, "by-hand", false, "do not update DNS; you maintain the records yourself")
+	cmd.Flags().StringVar(&f.settings.Email, "email", "", "contact email address for the certificate authority")
+	cmd.Flags().StringVar(&f.settings.ACMEDirectoryURL, "authority", "", "URL of the certificate authority's ACME directory (default Let's Encrypt)")
+	cmd.Flags().StringVar(&f.rootCAFile, "roots", "", "file with the root certificate of a private certificate authority")
+	cmd.Flags().StringSliceVar(&f.settings.Resolvers, "resolver", nil, "host:port of the DNS resolvers that check whether a record is visible (default this machine's)")
 	return cmd
 }
 

@@ -17,7 +17,7 @@ import (
 func (a *app) quotaCommand() *cobra.Command {
 	var login string
 	cmd := &cobra.Command{
-		Use: "room [GIGABYTES | all]", Short: "Show or set the room that this box gives to others", Args: cobra.MaximumNArgs(1),
+		Use: "room [GIGABYTES | all]", Short: "Show or set the storage quota for other people on this box", Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			quota, err := a.getOrSetQuota(cmd, login, args)
 			if err != nil {
@@ -26,7 +26,7 @@ func (a *app) quotaCommand() *cobra.Command {
 			return a.printResult(quota, func(w io.Writer) { printQuota(w, quota) })
 		},
 	}
-	cmd.Flags().StringVar(&login, "for", "", "login name of the one person whose room is set")
+	cmd.Flags().StringVar(&login, "for", "", "set the quota of the account with this login name only")
 	return cmd
 }
 

@@ -29,22 +29,22 @@ type relayFlags struct {
 func (a *app) relayCommand() *cobra.Command {
 	var f relayFlags
 	cmd := &cobra.Command{
-		Use: "relay", Short: "Pass on what the boxes of a circle send each other, on a server that anybody can call", Args: cobra.NoArgs,
+		Use: "relay", Short: "Run a relay, which forwards traffic between boxes from a server with a public address", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.runRelay(cmd.Context(), f) },
 	}
 	cmd.Flags().IntVar(&f.p2pPort, "p2p", appliance.DefaultP2PPort, "TCP and UDP port for the boxes (0 = any free one)")
-	cmd.Flags().StringVar(&f.listenIP, "listen", "", "the one IP address for the boxes (default all)")
-	cmd.Flags().StringVar(&f.httpsAddr, "https", autoHTTPS, `where visitors of the circles come in, host:port ("" = nowhere; auto = port 443)`)
-	cmd.Flags().StringVar(&f.httpAddr, "http", autoHTTPS, `where visitors are led to --https from, host:port ("" = nowhere; auto = port 80 beside port 443)`)
+	cmd.Flags().StringVar(&f.listenIP, "listen", "", "IP address on which to listen for boxes (default all)")
+	cmd.Flags().StringVar(&f.httpsAddr, "https", autoHTTPS, `host:port for HTTPS visitors of the circles ("" = off; auto = port 443)`)
+	cmd.Flags().StringVar(&f.httpAddr, "http", autoHTTPS, `host:port that redirects visitors to HTTPS ("" = off; auto = port 80 if --https uses port 443)`)
 	f.addSharedFlags(cmd)
 	return cmd
 }
 
 // addSharedFlags adds the flags that "redhen relay" shares with "redhen install --relay".
 func (f *relayFlags) addSharedFlags(cmd *cobra.Command) {
-	cmd.Flags().StringSliceVar(&f.allowedCircles, "allow", nil, "key of a circle that may use the relay, as redhen doctor tells it")
-	cmd.Flags().IntVar(&f.dailyLimitGB, "daily-gb", 0, "gigabytes that the relay passes on for each circle in a day (0 = no bound)")
-	cmd.Flags().StringVar(&f.metricsAddr, "metrics", "", "where Prometheus finds the relay's figures, host:port (default nowhere)")
+	cmd.Flags().StringSliceVar(&f.allowedCircles, "allow", nil, "key of a circle that may use the relay, as shown by redhen doctor")
+	cmd.Flags().IntVar(&f.dailyLimitGB, "daily-gb", 0, "daily traffic limit for each circle, in gigabytes (0 = unlimited)")
+	cmd.Flags().StringVar(&f.metricsAddr, "metrics", "", "host:port for the relay's Prometheus metrics (default off)")
 }
 
 func (f relayFlags) config(dir string, logOutput io.Writer) (relay.Config, error) {

@@ -12,7 +12,7 @@ import (
 func (a *app) renameCommand() *cobra.Command {
 	var to api.RenameRequest
 	cmd := &cobra.Command{
-		Use: "rename", Short: "Give this box, or the house where it stands, another name", Args: cobra.NoArgs,
+		Use: "rename", Short: "Rename this box or its house", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var messages []string
 			if to.House != "" {
@@ -30,7 +30,7 @@ func (a *app) renameCommand() *cobra.Command {
 			return a.printSuccess("%s", strings.Join(messages, " "))
 		},
 	}
-	cmd.Flags().StringVar(&to.House, "house", "", "new name of the house that this box stands in")
+	cmd.Flags().StringVar(&to.House, "house", "", "new name of this box's house")
 	cmd.Flags().StringVar(&to.Box, "box", "", "new name of this box")
 	return cmd
 }

@@ -10,7 +10,7 @@ import (
 // its data aside and start as a new box.
 func (a *app) resetCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "reset", Aliases: []string{"anew"}, Short: "Have a damaged box set aside what it has, and begin as a new one", Args: cobra.NoArgs,
+		Use: "reset", Aliases: []string{"anew"}, Short: "Make a box that cannot start set its data aside and start as a new box", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := a.apiClient().Reset(cmd.Context()); err != nil {
 				return err

@@ -17,9 +17,10 @@ import (
 // so that sync clients do not delete missing files.
 func (a *app) markRestoredCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "restored", Short: "Say that this box was restored from an old copy, so that sync apps delete nothing", Args: cobra.NoArgs,
-		Long: "Say that this box was restored from an old copy. Desktop sync apps then upload the files that are missing here, instead of deleting them.\n" +
-			"It works while the box is stopped, which is the safest moment: no app can sync first.",
+		Use: "restored", Short: "Mark this box as restored from a backup, so that sync apps delete nothing", Args: cobra.NoArgs,
+		Long: "Mark this box as restored from a backup. Desktop sync apps then upload the files that the box\n" +
+			"lacks instead of deleting them. The command also works while the box is stopped, which is safest\n" +
+			"because no app can sync first.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			err := a.apiClient().MarkRestoredFromBackup(cmd.Context())
 			if e, ok := errors.AsType[*api.Error](err); ok && e.Code == api.CodeBoxNotRunning {

@@ -15,8 +15,10 @@ func (a *app) retireCommand() *cobra.Command {
 	var request api.RetireRequest
 	var cancel bool
 	cmd := &cobra.Command{
-		Use: "retire", Short: "Take this box out of its circle, when everything it has is at other houses", Args: cobra.NoArgs,
-		Long: "Take this box out of its circle. What waits here goes to other houses, its copies move there, and then it leaves.\nCtrl-C on the way is harmless: the copies go on moving; call it again, or back with --cancel.",
+		Use: "retire", Short: "Move this box's data to other houses and leave the circle", Args: cobra.NoArgs,
+		Long: "Move this box's pending writes and its copies to other houses, and then leave the circle. Ctrl-C\n" +
+			"is harmless, because the copies keep moving. Run the command again to finish, or use --cancel to\n" +
+			"stay.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if cancel {
 				if err := a.apiClient().CancelRetire(cmd.Context()); err != nil {
@@ -50,8 +52,8 @@ func (a *app) retireCommand() *cobra.Command {
 			return a.printSuccess("%s has left the circle. Everything it had is at other houses; it may be switched off, or used anew: its page has that.", request.TypedBoxName)
 		},
 	}
-	cmd.Flags().StringVar(&request.TypedBoxName, "confirm", "", "the name of this box")
-	cmd.Flags().BoolVar(&cancel, "cancel", false, "stay in the circle after all")
+	cmd.Flags().StringVar(&request.TypedBoxName, "confirm", "", "name of this box, as confirmation")
+	cmd.Flags().BoolVar(&cancel, "cancel", false, "stop retiring and stay in the circle")
 	return cmd
 }
 

@@ -17,8 +17,10 @@ import (
 func (a *app) unsentWritesCommand() *cobra.Command {
 	var discard bool
 	cmd := &cobra.Command{
-		Use: "unsent", Short: "What the disk damaged of changes that no other house has yet; give it up", Args: cobra.NoArgs,
-		Long: "Show whether the disk damaged the box's notes of changes that no other house has yet.\nWhat can be read of them is sent all the same. While they are kept, the box removes nothing that nobody needs.",
+		Use: "unsent", Short: "Show or discard corrupt journals of changes that no other house has yet", Args: cobra.NoArgs,
+		Long: "Show whether this box has corrupt journals. A journal holds changes that no other house has yet.\n" +
+			"The readable changes are still replicated. The box does not delete unused data until you discard\n" +
+			"the corrupt journals.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			found, err := a.apiClient().CorruptJournals(cmd.Context())
 			switch {
@@ -35,14 +37,15 @@ func (a *app) unsentWritesCommand() *cobra.Command {
 			return a.printSuccess("The damaged notes are given up. The box tidies up its room again.")
 		},
 	}
-	cmd.Flags().BoolVar(&discard, "give-up", false, "remove the damaged notes, with what cannot be read of them")
+	cmd.Flags().BoolVar(&discard, "give-up", false, "delete the corrupt journals; their unreadable changes are lost")
 	return cmd
 }
 
 func (a *app) scrubCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "scrub", Short: "Read everything again that this box keeps, and mend what has gone bad", Args: cobra.NoArgs,
-		Long: "Read everything again that this box keeps, and mend what has gone bad.\nThe box does so by itself every month, slowly. Ctrl-C lets it go on slowly.",
+		Use: "scrub", Short: "Verify all data on this box and repair what is corrupt", Args: cobra.NoArgs,
+		Long: "Verify all data on this box and repair what is corrupt. The box also does this by itself every\n" +
+			"month, at a low speed. After Ctrl-C the scrub continues at that speed.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			lastPercent := -1
 			last, err := a.apiClient().Scrub(cmd.Context(), func(s api.ScrubProgress) {

@@ -24,11 +24,13 @@ type parsedSettings struct {
 func (a *app) settingsCommand() *cobra.Command {
 	var showSecrets bool
 	cmd := &cobra.Command{
-		Use: "settings FILE", Short: "What a box would read from a file on its card, before you write the card", Args: cobra.ExactArgs(1),
-		Long: "What a box would read from a file on its card: a redhen.toml, a redhen-wifi.txt, or a file of Raspberry Pi Imager.\nPasswords, tickets and codes are left out, unless you ask for them with --secrets.",
+		Use: "settings FILE", Short: "Show the settings that a box would read from a file on its card", Args: cobra.ExactArgs(1),
+		Long: "Show the settings that a box would read from a file on its card: redhen.toml, redhen-wifi.txt,\n" +
+			"or a file written by Raspberry Pi Imager. Passwords, tickets and codes are shown only with\n" +
+			"--secrets.",
 		RunE: func(_ *cobra.Command, args []string) error { return a.printSettings(args[0], showSecrets) },
 	}
-	cmd.Flags().BoolVar(&showSecrets, "secrets", false, "show passwords, tickets and codes, too")
+	cmd.Flags().BoolVar(&showSecrets, "secrets", false, "also show passwords, tickets and codes")
 	return cmd
 }
 

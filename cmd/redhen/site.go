@@ -29,17 +29,18 @@ func (a *app) siteCommand() *cobra.Command {
 	o := &siteCommandArgs{app: a}
 	cmd := &cobra.Command{
 		Use: "site [NAME]", Short: "List the websites, or publish a folder or a ZIP as one", Args: cobra.MaximumNArgs(1),
-		Long: "List the websites of the circle. With a name and --from, publish a folder, a ZIP, an .xdc app or an export in one step;\n" +
-			"a site of that name is made if there is none. A new site is for the circle. Hidden files such as .git stay behind.",
+		Long: "List the circle's websites. With NAME and --from, publish a folder, a ZIP file, an .xdc app or\n" +
+			"an export, and create the site if it does not exist. A new site is visible to the circle. Hidden\n" +
+			"files such as .git are skipped.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.name = strings.Join(args, "")
 			return o.run(cmd.Context())
 		},
 	}
 	cmd.Flags().StringVar(&o.sourcePath, "from", "", "folder, ZIP or .xdc file to publish")
-	cmd.Flags().StringVar(&o.creatorLogin, "as", "", "login name of the maker; needed for a new site where the circle has several people")
-	cmd.Flags().StringVar(&o.audience, "for", "", "who sees it: "+strings.Join(api.AudienceNames(), ", "))
-	cmd.Flags().BoolVar(&o.undo, "undo", false, "put back what was published before")
+	cmd.Flags().StringVar(&o.creatorLogin, "as", "", "login name of the site's editor; required for a new site if the circle has several accounts")
+	cmd.Flags().StringVar(&o.audience, "for", "", "who can see the site: "+strings.Join(api.AudienceNames(), ", "))
+	cmd.Flags().BoolVar(&o.undo, "undo", false, "restore the previously published version")
 	return cmd
 }
 

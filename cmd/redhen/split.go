@@ -17,10 +17,11 @@ func (a *app) splitCommand() *cobra.Command {
 	var p api.SplitRequest
 	var previewOnly, copyFirst, withdraw bool
 	cmd := &cobra.Command{
-		Use: "split BOX...", Aliases: []string{"part"}, Short: "Say that boxes go their own way, as friends", Args: cobra.MinimumNArgs(1),
+		Use: "split BOX...", Aliases: []string{"part"}, Short: "Split boxes off from the circle, without erasing anything", Args: cobra.MinimumNArgs(1),
 		Annotations: stdinHelpAnnotation("a keeper's password"),
-		Long: "Say that boxes go their own way. Nobody is blamed, and nothing is erased. All keepers who go say so, or the others do.\n" +
-			"The boxes are shut out at once, and the secrets that they knew are changed. They keep what they hold: see redhen refound.",
+		Long: "Split boxes off from the circle, without erasing anything. Either all leaving keepers sign, or\n" +
+			"the staying keepers do. The boxes are excluded at once, and the secrets that they knew are\n" +
+			"changed. They keep their data; see redhen refound.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := requireFlags(cmd, "keeper"); err != nil {
 				return err
@@ -42,11 +43,11 @@ func (a *app) splitCommand() *cobra.Command {
 			}
 		},
 	}
-	cmd.Flags().StringVar(&p.Keeper, "keeper", "", "login name of the keeper who says so")
-	cmd.Flags().BoolVar(&previewOnly, "look", false, "only tell what it would mean")
-	cmd.Flags().BoolVar(&copyFirst, "copy", false, "only have everybody's files copied to both sides")
-	cmd.Flags().BoolVar(&withdraw, "withdraw", false, "take the word back, while others have yet to give theirs")
-	cmd.Flags().BoolVar(&p.AllowOneSidedFiles, "anyway", false, "part even where somebody's files are on one side only")
+	cmd.Flags().StringVar(&p.Keeper, "keeper", "", "login name of the keeper who signs")
+	cmd.Flags().BoolVar(&previewOnly, "look", false, "only show what the split would do")
+	cmd.Flags().BoolVar(&copyFirst, "copy", false, "only copy everybody's files to both sides")
+	cmd.Flags().BoolVar(&withdraw, "withdraw", false, "withdraw your signature while others have yet to sign")
+	cmd.Flags().BoolVar(&p.AllowOneSidedFiles, "anyway", false, "split even if somebody's files would be on one side only")
 	cmd.MarkFlagsMutuallyExclusive("look", "copy", "withdraw", "anyway")
 	return cmd
 }
@@ -83,10 +84,11 @@ func (a *app) splitCircle(ctx context.Context, p api.SplitRequest, previewOnly b
 func (a *app) refoundCommand() *cobra.Command {
 	var request api.RecreateCircleRequest
 	cmd := &cobra.Command{
-		Use: "refound NAME", Short: "Go on as a circle of your own, at a box that is out of one", Args: cobra.ExactArgs(1),
+		Use: "refound NAME", Short: "Create a new circle from the data of a box that was split off or declared stolen", Args: cobra.ExactArgs(1),
 		Annotations: stdinHelpAnnotation("the keeper's password"),
-		Long: "Go on as a circle of that name, at a box that has parted or was called stolen. Accounts, passwords and files go on;\n" +
-			"the public name and links stay with the others. Boxes that parted together with this one come along.",
+		Long: "Create a circle called NAME from the data of a box that was split off or declared stolen.\n" +
+			"Accounts, passwords and files are kept. The public name and links stay with the old circle.\n" +
+			"Boxes that were split off together with this one join the new circle.",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if err := requireFlags(cmd, "keeper"); err != nil {
 				return err
@@ -106,6 +108,6 @@ func (a *app) refoundCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&request.Keeper, "keeper", "", "login name of this box's keeper")
-	cmd.Flags().BoolVar(&request.ExcludeOtherBoxes, "alone", false, "without the boxes that parted together with this one")
+	cmd.Flags().BoolVar(&request.ExcludeOtherBoxes, "alone", false, "leave out the boxes that were split off together with this one")
 	return cmd
 }

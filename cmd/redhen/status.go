@@ -20,8 +20,13 @@ import (
 func (a *app) statusCommand() *cobra.Command {
 	var check bool
 	cmd := &cobra.Command{
-		Use: "status", Short: "Is everything safe?", Args: cobra.NoArgs,
-		Long: "Is everything safe? Which houses are there, whose files are where, and what is there to do?\nFor programs, \"safe\" of --json is \"yes\" while two houses or more answer and have everything; \"no\" when the last copy of several is left, or files are lost; else \"not yet\".\nWhatever else is not as it should be stands in \"faults\". Before a house may be switched off, \"deciding\" of each space is to be as large as \"deciders\".",
+		Use: "status", Short: "Show whether all files are replicated, and list current faults", Args: cobra.NoArgs,
+		Long: "Show whether all files are replicated, which houses are online, whose files are where, and what\n" +
+			"needs attention.\n\n" +
+			"With --json, \"safe\" is \"yes\" while two or more houses answer and have everything. It is \"no\" if\n" +
+			"files are lost or only the last of several copies is left, and otherwise \"not yet\". All other\n" +
+			"problems are listed in \"faults\". Before you switch off a house, check that \"deciding\" is as\n" +
+			"large as \"deciders\" for every space.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			r, err := a.apiClient().Status(cmd.Context())
 			if err != nil {
@@ -34,7 +39,7 @@ func (a *app) statusCommand() *cobra.Command {
 			return err
 		},
 	}
-	cmd.Flags().BoolVar(&check, "check", false, `end with 1 unless "safe" is "yes"`)
+	cmd.Flags().BoolVar(&check, "check", false, `exit with code 1 unless "safe" is "yes"`)
 	return cmd
 }
 

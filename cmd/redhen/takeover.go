@@ -15,12 +15,13 @@ func (a *app) takeoverCommand() *cobra.Command {
 	var request api.TakeoverRequest
 	houseToKeep := ""
 	cmd := &cobra.Command{
-		Use: "takeover HOUSE...", Short: "Go on without houses that are lost for good, when too few are left to decide",
+		Use: "takeover HOUSE...", Short: "Continue without permanently lost houses when too few are left for a majority",
 		Annotations: stdinHelpAnnotation("a keeper's password"),
-		Long: "Go on without houses that are lost for good, when so many are lost that the circle can decide nothing.\n" +
-			"Everything that is kept here stays. What was written in a lost house alone, after it was last heard, is gone unless its box returns.\n" +
-			"If a lost house only was without power or internet, wait instead: nothing has to be decided, and this box keeps what is written meanwhile.\n" +
-			"Where two houses each went on alone, redhen takeover --keep HOUSE picks the one that goes on for both; what the other one wrote comes along.",
+		Long: "Continue without permanently lost houses when too few are left for a majority. All data on this\n" +
+			"box stays. Writes that only a lost house had are gone unless its box returns. If a house only\n" +
+			"lacks power or internet, wait instead: this box stores new writes in the meantime.\n\n" +
+			"If both sides took over, redhen takeover --keep HOUSE selects the side that continues. The other\n" +
+			"side's writes are merged into it.",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if houseToKeep != "" {
 				return cobra.NoArgs(cmd, args)
@@ -52,7 +53,7 @@ func (a *app) takeoverCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&request.Keeper, "keeper", "", "login name of the keeper of this box; for --keep, of either side")
-	cmd.Flags().StringVar(&houseToKeep, "keep", "", "where two houses each went on alone: a house of the side that goes on")
+	cmd.Flags().StringVar(&houseToKeep, "keep", "", "after both sides took over: a house of the side that continues")
 	return cmd
 }
 

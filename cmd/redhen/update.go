@@ -17,8 +17,10 @@ func (a *app) updateCommand() *cobra.Command {
 	var pin, unpin bool
 	var postpone time.Duration
 	cmd := &cobra.Command{
-		Use: "update [FILE|ADDRESS]", Short: "What release the box runs; install another, pin or postpone", Args: cobra.MaximumNArgs(1),
-		Long: "Show what release the box runs. With a signed update file, or its address, install that.\nA box takes a release that has done well at a friend's for a day by itself, unless it is pinned or that is postponed.",
+		Use: "update [FILE|ADDRESS]", Short: "Show the running release, install an update, or pin or postpone updates", Args: cobra.MaximumNArgs(1),
+		Long: "Show the running release. With a signed update file or its URL, install that update. A box\n" +
+			"automatically installs a release that has run well on another box of the circle for a day,\n" +
+			"unless updates are pinned or postponed.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var o api.UpdateRequest
 			if pin || unpin {
@@ -41,9 +43,9 @@ func (a *app) updateCommand() *cobra.Command {
 			return a.printResult(u, func(w io.Writer) { printUpdateStatus(w, u, o.FromURL != "") })
 		},
 	}
-	cmd.Flags().BoolVar(&pin, "pin", false, "take no release from friends' boxes")
-	cmd.Flags().BoolVar(&unpin, "unpin", false, "take them again")
-	cmd.Flags().DurationVar(&postpone, "postpone", 0, "take none for so long, in whole hours; 0 ends that")
+	cmd.Flags().BoolVar(&pin, "pin", false, "do not install updates from other boxes")
+	cmd.Flags().BoolVar(&unpin, "unpin", false, "install updates from other boxes again")
+	cmd.Flags().DurationVar(&postpone, "postpone", 0, "do not install updates from other boxes for this long, in whole hours; 0 cancels")
 	cmd.MarkFlagsMutuallyExclusive("pin", "unpin")
 	return cmd
 }
