@@ -1,0 +1,200 @@
+//go:build !race || long
+
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io/fs"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// newCommandTree returns the root command, including the commands that cobra adds by itself.
+func newCommandTree() *cobra.Command {
+	root := new(app).rootCommand()
+	root.InitDefaultHelpCmd()
+	root.InitDefaultCompletionCmd()
+	return root
+}
+
+func TestReference_Commands(t *testing.T) {
+	root := newCommandTree()
+	// These defaults depend on who runs the test.
+	root.PersistentFlags().Lookup("state").DefValue = ""
+	run, _, _ := root.Find([]string{"run"})
+	run.Flags().Lookup("http").DefValue = ":80 for root, otherwise :8080"
+
+	var b strings.Builder
+	for _, group := range root.Groups() {
+		fmt.Fprintf(&b, "## %s\n\n", strings.TrimSuffix(group.Title, ":"))
+		for _, cmd := range root.Commands() {
+			if cmd.GroupID == group.ID {
+				b.WriteString(describeCommand(cmd))
+			}
+		}
+	}
+	checkGenerated(t, "commands.md", "global flags", describeFlags(root))
+	checkGenerated(t, "commands.md", "commands", b.String())
+}
+
+// describeCommand returns the Markdown for a command and its subcommands.
+func describeCommand(cmd *cobra.Command) string {
+	text := "### " + cmd.CommandPath() + "\n\n"
+	if cmd.Name() == "completion" { // cobra's own texts are long and repeat for each shell
+		return text + "Print the completion script for a shell. With `--no-descriptions`, it completes only names.\n\n" +
+			"```text\nredhen completion bash|fish|powershell|zsh\n```\n\n"
+	}
+	for paragraph := range strings.SplitSeq(cmp.Or(cmd.Long, cmd.Short+"."), "\n\n") {
+		if strings.HasPrefix(paragraph, "  ") {
+			text += "```text\n" + strings.ReplaceAll(paragraph[2:], "\n  ", "\n") + "\n```\n\n"
+		} else {
+			text += wrapLine(quoteFlags(paragraph), "") + "\n"
+		}
+	}
+	if cmd.Runnable() {
+		text += "```text\n" + strings.TrimSuffix(cmd.UseLine(), " [flags]") + "\n```\n\n"
+	}
+	for _, alias := range cmd.Aliases {
+		text += "Older name, which still works: `" + alias + "`.\n\n"
+	}
+	if secret := cmd.Annotations["reads"]; secret != "" {
+		text += "Reads from standard input: " + quoteFlags(secret) + ".\n\n"
+	}
+	text += describeFlags(cmd)
+	for _, sub := range cmd.Commands() {
+		text += describeCommand(sub)
+	}
+	return text
+}
+
+// describeFlags returns a Markdown list of the command's own flags, without the hidden ones.
+func describeFlags(cmd *cobra.Command) (list string) {
+	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		if f.Hidden {
+			return
+		}
+		kind, usage := pflag.UnquoteUsage(f)
+		if !slices.Contains([]string{"", "false", "0", "0s", "[]"}, f.DefValue) {
+			usage += " (default " + f.DefValue + ")"
+		}
+		list += wrapLine("* `"+strings.TrimSpace("--"+f.Name+" "+strings.ToUpper(kind))+"`: "+quoteFlags(usage), "  ")
+	})
+	if list != "" {
+		list += "\n"
+	}
+	return list
+}
+
+// quoteFlags formats the flag names in a help text as code.
+func quoteFlags(text string) string {
+	return regexp.MustCompile(`--[a-z][a-z0-9-]*`).ReplaceAllString(text, "`$0`")
+}
+
+func TestDocs_ShowOnlyValidCommands(t *testing.T) {
+	repository := os.DirFS(repositoryRoot)
+	checked := 0
+	for _, pattern := range []string{"README.md", ".github/*.md", "appliance/docs/*.md", "appliance/docs/*/*.md"} {
+		pages, _ := fs.Glob(repository, pattern) // fails only for a malformed pattern
+		for _, page := range pages {
+			for _, args := range shownCommands(readText(t, repositoryRoot+page)) {
+				checked++
+				if err := checkCommandLine(args); err != nil {
+					t.Errorf("%s: redhen %s: %v", page, strings.Join(args, " "), err)
+				}
+			}
+		}
+	}
+	if checked == 0 {
+		t.Error("no page shows a command")
+	}
+}
+
+func TestCheckCommandLine_FindsMistakes(t *testing.T) {
+	for line, want := range map[string]string{
+		`redhen --state DIR log --limit NUMBER # --no`:   "",
+		`redhen create --house "a --b" | grep --count x`: "",
+		`redhen --version`:                                 "",
+		`redhen status --json >FILE 2>&1`:                  "",
+		`redhen nonsense`:                                  "unknown command",
+		`sudo redhen account nonsense`:                     "unknown command",
+		`redhen invite nonsense`:                           "the command is",
+		`redhen export SPACE`:                              "the command is",
+		"redhen status \\\n  --nonsense":                   "unknown flag",
+		`echo PASSWORD | ./redhen --state DIR found`:       "old name",
+		`redhen status && REDHEN_STATE=DIR redhen marry &`: "old name",
+	} {
+		commands := shownCommands("```text\nredhen ignored\n```\n\n1. Run:\n\n   ```sh\n   " + line + "\n   go build ./cmd/redhen\n   ```\n")
+		if len(commands) == 0 || slices.Contains(commands[0], "ignored") {
+			t.Fatalf("%s: found the commands %q", line, commands)
+		}
+		if err := checkCommandLine(commands[len(commands)-1]); (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: error %v, want %q", line, err, want)
+		}
+	}
+}
+
+var (
+	// shellToken matches a comment, a redirection, a command separator or a word.
+	shellToken = regexp.MustCompile(`#.*|\d?[<>]+&? *[^\s|;)]+|[|&;()\n]|(?:"[^"]*"|'[^']*'|[^\s|&;()<>"'])+`)
+	// redhenProgram matches the words of a command up to the program name, if that is redhen.
+	redhenProgram = regexp.MustCompile(`^((sudo|\w+=\S*|go run) )*(\S*/)?redhen$`)
+)
+
+// shownCommands returns the arguments of every redhen command in the sh blocks of a Markdown page.
+func shownCommands(page string) (commands [][]string) {
+	script := strings.Join(findAll("(?s)```sh\n(.*?)```", page), "\n")
+	var words []string
+	isRedhen := false
+	for _, token := range shellToken.FindAllString(strings.ReplaceAll(script, "\\\n", " ")+"\n", -1) {
+		switch {
+		case strings.Contains("|&;()\n", token):
+			if isRedhen {
+				commands = append(commands, words)
+			}
+			words, isRedhen = nil, false
+		case strings.IndexAny(strings.TrimLeft(token, "012"), "#<>") != 0:
+			words = append(words, strings.Trim(token, `"'`))
+			if !isRedhen && redhenProgram.MatchString(strings.Join(words, " ")) {
+				words, isRedhen = nil, true
+			}
+		}
+	}
+	return commands
+}
+
+// checkCommandLine parses a command line without running it. It accepts invalid values of flags,
+// which may be placeholders.
+func checkCommandLine(args []string) error {
+	cmd, rest, err := newCommandTree().Find(args)
+	if err != nil {
+		return err
+	}
+	cmd.InitDefaultHelpFlag()
+	cmd.InitDefaultVersionFlag()
+	setFlag := func(f *pflag.Flag, value string) error {
+		cmd.Flags().Set(f.Name, value) // a flag can change how many arguments the command takes
+		return nil
+	}
+	if err := cmd.Flags().ParseAll(rest, setFlag); err != nil {
+		return err
+	}
+	for c := cmd; c != nil; c = c.Parent() {
+		if !slices.Contains(args, c.Name()) && slices.ContainsFunc(args, c.HasAlias) {
+			return fmt.Errorf("uses an old name of %s", c.CommandPath())
+		}
+	}
+	if !cmd.Runnable() && cmd.Flags().NArg() > 0 {
+		return fmt.Errorf("unknown command %q", cmd.Flags().Arg(0))
+	}
+	if slices.Contains(args, "--help") {
+		return nil
+	}
+	return cmd.ValidateArgs(cmd.Flags().Args())
+}
