@@ -17,8 +17,8 @@ import (
 // WriteOptions holds the options that apply to every write.
 type WriteOptions struct {
 	// MinCopies is the number of houses that must store the write before it is acknowledged. If
-	// fewer are reachable, the write fails with ErrTooFewHouses and has no effect. Zero accepts as
-	// many houses as are reachable.
+	// fewer are reachable, the write fails with ErrTooFewHouses. It may still take effect later if it
+	// had been sent before the houses became unreachable. Zero accepts as many houses as are reachable.
 	MinCopies int
 	// IfMatch lists ETags, one of which the file must have. "*" matches any ETag. Otherwise the
 	// write fails with ErrPrecondition. The condition is evaluated when the write is applied, not
