@@ -160,7 +160,7 @@ func TestCheckHealth_RequiresPreviousPeer(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := b.releases.CheckHealth(t.Context()); !errors.Is(err, release.ErrPeersUnreachable) {
-		t.Errorf("without its friend: %v, want errAlone", err)
+		t.Errorf("without its friend: %v, want ErrPeersUnreachable", err)
 	}
 	b.stop(t)
 }

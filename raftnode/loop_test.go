@@ -93,6 +93,30 @@ func TestLoop_RejectsInvalidRaftMessages(t *testing.T) {
 	}
 }
 
+// A stolen box is a voter until its shards have been reconfigured. Until then, its messages would be
+// valid, and one with a high term would depose the leader.
+func TestLoop_IgnoresFramesFromStolenBox(t *testing.T) {
+	other := keyFromName(t, "other").BoxID()
+	for _, stolen := range []bool{false, true} {
+		withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
+			g := n.createLeaderShard(7, other)
+			m, err := proto.Marshal(&pb.Message{Type: pb.MsgHeartbeat.Enum(), From: proto.Uint64(2), To: proto.Uint64(1), Term: proto.Uint64(1000)})
+			if err != nil {
+				t.Fatal(err)
+			}
+			var term uint64
+			n.runOnLoopAndWait(func() {
+				n.loop.departed = departedBoxes{other: {stolen: stolen}}
+				n.loop.handleFrame(other, frame{RaftMessages: []raftMessage{{7, m}}})
+				term = g.rawNode.BasicStatus().GetTerm()
+			})
+			if (term == 1000) == stolen {
+				t.Errorf("stolen %t: the term is %d after a message with term 1000", stolen, term)
+			}
+		})
+	}
+}
+
 func TestLoop_MalformedMessageStopsOneShard(t *testing.T) {
 	other := keyFromName(t, "other").BoxID()
 	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {

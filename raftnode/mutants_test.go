@@ -118,7 +118,7 @@ var mutants = []mutant{
 	{name: "evict the last copy although a box now accepts it", failingTest: "TestMarkSpaceLost_WillingBoxSavesLastCopy", testPackage: "fsm/circlestate", mutation: skipStatement},
 	{name: "count an offline house as a backup", failingTest: circlesScenario, mutation: `return !h.IsLost && !h.LastCompleteAt.IsZero()`},
 	{name: "follow a leader that has left the circle", failingTest: "TestStolenLeader_IsReplaced", mutation: skipStatement},
-	{name: "accept Raft frames from a stolen box", failingTest: "TestStolenLeader_IsReplaced", mutation: skipStatement},
+	{name: "accept Raft frames from a stolen box", failingTest: "TestLoop_IgnoresFramesFromStolenBox", mutation: skipStatement},
 	{name: "do not combine concurrent signatures of a petition", failingTest: "TestStolenLeader_IsReplaced", mutation: forceCondition},
 	{name: "do not revoke credentials when a box is stolen", failingTest: "TestStolen_RevokesAndQueuesCredentials", testPackage: "../appliance/appliancetest", mutation: skipStatement},
 	{name: "accept HTTP Digest hashes that a stolen box knows", failingTest: "TestStolen_RevokesAndQueuesCredentials", testPackage: "../appliance/appliancetest", mutation: skipStatement},

@@ -95,7 +95,7 @@ func TestSetUpdateLock_WaitsForOtherBoxWithoutQuorum(t *testing.T) {
 	}
 	w.node.box, w.node.failCommands = w.key.BoxID(), true
 	if err := w.SetUpdateLock(t.Context(), until); !errors.Is(err, ErrOtherBoxUpdating) {
-		t.Errorf("while the other restarts: %v, want ErrAnotherUpdates", err)
+		t.Errorf("while the other restarts: %v, want ErrOtherBoxUpdating", err)
 	}
 	w.now = until
 	if err := w.SetUpdateLock(t.Context(), until.Add(time.Minute)); err == nil || errors.Is(err, ErrOtherBoxUpdating) {

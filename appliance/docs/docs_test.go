@@ -72,7 +72,9 @@ func TestWithManual_RoutesRequests(t *testing.T) {
 		{"GET", "/help/images/", 404, "no such page"},
 		{"GET", "/help/images/../layout.html", 404, "no such page"},
 		{"GET", "/help/?q=STOLEN+box", 200, `href="/help/operator/theft#`},
-		{"GET", "/help/?q=%3Cb%3E%ff", 200, "No section contains all of “&lt;b&gt;"},
+		{"GET", "/help/?q=%3Cb%3Exqz%ff", 200, "No section contains all of “&lt;b&gt;"},
+		{"GET", "/help/?q=eports", 200, "No section contains"},
+		{"GET", "/help/?q=--", 200, "No section contains"},
 		{"POST", "/help/", http.StatusTeapot, ""},
 		{"GET", "/helper", http.StatusTeapot, ""},
 	} {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"unicode"
 )
 
 const (
@@ -19,14 +20,17 @@ type searchResult struct {
 	titleHits, textHits int
 }
 
-// search returns the sections that contain every word of the query, ignoring case. Sections with the
-// words in their title come first.
+// search returns the sections in which every word of the query starts a word, ignoring case. Sections
+// with the words in their own title or that of their page come first.
 func (l *library) search(query string) (results []searchResult) {
-	words := strings.Fields(strings.ToLower(query))
+	words := strings.Fields(searchable(query))
 	words = words[:min(len(words), maxSearchWords)]
+	if len(words) == 0 {
+		return nil
+	}
 	for _, p := range l.pages {
 		for _, s := range p.Sections {
-			if r, ok := s.match(words); ok {
+			if r, ok := s.match(p.Title, words); ok {
 				r.Page, r.Path = p.Title, p.Path+"#"+s.ID
 				results = append(results, r)
 			}
@@ -38,18 +42,24 @@ func (l *library) search(query string) (results []searchResult) {
 	return results[:min(len(results), maxSearchResults)]
 }
 
-// match reports whether the section contains all the words, which must be in lower case.
-func (s *section) match(words []string) (r searchResult, ok bool) {
-	title, text := strings.ToLower(s.Title), strings.ToLower(s.text.String())
+// searchable returns text in lower case, with a space before each word and without punctuation.
+func searchable(text string) string {
+	isSeparator := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }
+	return " " + strings.Join(strings.FieldsFunc(strings.ToLower(text), isSeparator), " ")
+}
+
+// match reports whether the section contains all the words, which must come from searchable.
+func (s *section) match(pageTitle string, words []string) (r searchResult, ok bool) {
+	title, text := searchable(pageTitle+" "+s.Title), searchable(s.text.String())
 	for _, word := range words {
-		inTitle, inText := strings.Count(title, word), strings.Count(text, word)
+		inTitle, inText := strings.Count(title, " "+word), strings.Count(text, " "+word)
 		if inTitle+inText == 0 {
 			return r, false
 		}
-		r.titleHits, r.textHits = r.titleHits+min(inTitle, 1), r.textHits+inText
+		r.titleHits, r.textHits = r.titleHits+inTitle, r.textHits+inText
 	}
 	all := strings.Fields(s.text.String())
-	first := slices.IndexFunc(all, func(w string) bool { return strings.Contains(strings.ToLower(w), words[0]) })
+	first := slices.IndexFunc(all, func(w string) bool { return strings.Contains(searchable(w), " "+words[0]) })
 	from := max(0, first-excerptWords/4)
 	to := min(len(all), from+excerptWords)
 	r.Section, r.Excerpt = s.Title, strings.Join(all[from:to], " ")

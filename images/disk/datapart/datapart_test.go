@@ -49,7 +49,7 @@ func TestFormat_CreatesCleanFileSystem(t *testing.T) {
 	for _, size := range []int64{layout.MinDataPartitionSize, 900<<20 + 12345, 3 << 30} {
 		f := newTestPartition(t, size)
 		if got := mustInspect(t, f); got != StateUnformatted {
-			t.Fatalf("an empty partition is %d, want Fresh", got)
+			t.Fatalf("an empty partition is %d, want StateUnformatted", got)
 		}
 		if err := Format(f, size); err != nil {
 			t.Fatal(err)
@@ -87,7 +87,7 @@ func TestFormat_RestartsAfterInterruption(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := mustInspect(t, f); got != StateUnformatted {
-		t.Fatalf("a marked partition is %d, want Fresh", got)
+		t.Fatalf("a marked partition is %d, want StateUnformatted", got)
 	}
 	if err := Format(f, layout.MinDataPartitionSize); err != nil {
 		t.Fatal(err)

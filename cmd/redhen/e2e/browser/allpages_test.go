@@ -62,6 +62,8 @@ func (p *phoneBrowser) checkAllKeeperPages(at *testBox) {
 	p.waitForText("Backed up in 2 houses.")
 	p.checkPrintLayout("circle-paper", 3)
 	p.visitAndCheckPage(base, "gone", "/circle/gone?box=Oak%20Street", "Gone for good", "gone for good")
+	p.visitAndCheckPage(base, "manual", "/help/", "Four words")
+	p.visitAndCheckPage(base, "manual-runbook", "/help/operator/lost-house", "Is anything lost?")
 	p.createAndRevokeGift(base)
 	p.visitAndCheckPage(base, "drill", "/circle/drill", "plays dead for a minute")
 	p.visitAndCheckPage(base, "name", "/circle/name", "A free name")
