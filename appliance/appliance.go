@@ -192,7 +192,8 @@ func openRaftLog(dir string, log *slog.Logger) (*raftlog.Log, error) {
 	return raftlog.Open(cfg)
 }
 
-// salvageRaftLog returns the readable entries of the most recently quarantined Raft log.
+// salvageRaftLog returns the entries that can still be read from the Raft log that was most
+// recently set aside (quarantined) as corrupt. It returns nil if there is no such log.
 func (a *Appliance) salvageRaftLog() (raftlog.EntriesByShard, error) {
 	quarantined, err := fs.Glob(os.DirFS(a.cfg.Dir), statedir.RaftLogDir+statedir.SuffixQuarantined+"*")
 	if err != nil || len(quarantined) == 0 {

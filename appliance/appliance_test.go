@@ -304,7 +304,7 @@ func TestEventLog_RecordsHangOnce(t *testing.T) {
 		}
 	}
 	b.stop(t)
-	b = startBox(t, dir, withMachine) // as after a crash, the hang marker is still there
+	b = startBox(t, dir, withMachine) // the machine still reports the same hang, as it would after a crash
 	if err := b.reportPreviousHang(t.Context()); err != nil || countEvents(b) != 1 {
 		t.Errorf("it stands there %d times, %v", countEvents(b), err)
 	}

@@ -39,7 +39,7 @@ type Config struct {
 	RentedRelays []addrbook.RentedRelay // relays outside any circle through which this circle can be reached
 
 	PromoteAfter       time.Duration // how long a box must stay in contact to become the second Raft voter; see [raftnode.Config]
-	EvictionNoticeHour time.Duration // uptime that counts as one hour of an eviction notice period; see [raftnode.Config]
+	EvictionNoticeHour time.Duration // uptime that counts as one hour of the notice period before a box removes a user's files; see [raftnode.Config]
 
 	RetryDelay time.Duration // initial retry delay of a degraded box, growing to six times that; 0 means 5s
 
@@ -50,12 +50,12 @@ type Config struct {
 	Wifi               *wifisetup.Hardware // nil if the machine has no Wi-Fi or other software manages it
 	Panel              screen.Panel        // screen and status light; the caller must close them
 	Update             *update.Config      // where the box installs releases; nil disables updates
-	Clock              *clocksync.Clock    // for a machine without a real-time clock; nil otherwise
-	UpdateCanaryPeriod time.Duration       // how long a release must run well on a peer first; 0 means [update.DefaultCanaryPeriod]
+	Clock              *clocksync.Clock    // sets the time on a machine without a real-time clock; nil otherwise
+	UpdateCanaryPeriod time.Duration       // how long a release must run well on a peer before this box installs it; 0 means [update.DefaultCanaryPeriod]
 
 	UpdatePollInterval time.Duration // time between checks of the peers' releases; 0 means 10 minutes
 
-	InheritanceDelay time.Duration    // how long this box must run before it passes to its keeper's heir; 0 means 30 days
+	InheritanceDelay time.Duration    // uptime between a fully signed claim that the keeper has died and the transfer to the heir; 0 means 30 days
 	PasswordHashCost account.HashCost // hash cost of new passwords; zero suits a small board
 
 	// The following fields let tests replace what the machine normally provides.

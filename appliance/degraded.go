@@ -117,9 +117,10 @@ func (a *Appliance) gateNetworkHandler(open http.Handler) http.Handler {
 	})
 }
 
-// degradedPages returns a function that answers a request with the pages of a degraded box.
+// degradedPages returns a function that answers a request with a web page that explains why the box
+// cannot operate normally.
 func (m *machine) degradedPages() func(http.ResponseWriter, *http.Request, degraded.Reason) {
-	server := sync.OnceValues(func() (*web.DegradedServer, error) { // most boxes never need these pages
+	server := sync.OnceValues(func() (*web.DegradedServer, error) { // created on first use, because most boxes are never degraded
 		cfg := web.DegradedConfig{BoxName: m.record.Get().Name, BootsFromSDCard: m.cfg.BootDir != "", Logger: m.log}
 		if m.wifi != nil {
 			cfg.Wifi = m.wifi

@@ -104,7 +104,7 @@ func TestOpen_TreatsBoxAsNewOnlyWithoutCircleData(t *testing.T) {
 	for _, name := range []string{statedir.ChunksDir, statedir.RaftLogDir, statedir.ShardsDir, statedir.MembersFile, statedir.SignedBoxInfoFile} {
 		dir := t.TempDir()
 		must(t, os.Rename(filepath.Join(used, name), filepath.Join(dir, name)))
-		if name != statedir.SignedBoxInfoFile { // without its key, an identity record may date from before a reset
+		if name != statedir.SignedBoxInfoFile { // skip this file: without the key, the box cannot tell whether the file dates from before a reset
 			if a, err := Open(testConfig(dir)); err == nil {
 				a.close()
 			}
@@ -300,7 +300,7 @@ func TestServe_RetriesAfterPanicOrStop(t *testing.T) {
 	s := serveInBackground(t, dir, func(c *Config) {
 		c.ListenSocket = func(dir string) (net.Listener, error) {
 			l, err := api.Listen(dir)
-			switch calls.Add(1) { // every second call comes from a fallback server
+			switch calls.Add(1) { // a fallback server opens the socket after each failure, so the box itself makes calls 1 and 3
 			case 1:
 				l.Close()
 				panic("a bad byte")

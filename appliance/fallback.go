@@ -32,8 +32,10 @@ type fallbackServer struct {
 	reason atomic.Pointer[degraded.Reason] // never nil
 }
 
-// startFallback starts a fallback server. If the server has no local API socket, command-line clients
-// read the reason for the failure from a separate listener.
+// startFallback starts the minimal server that reports the reason why the box is not running. The
+// argument locked says whether this process has locked the state directory. The argument socket is
+// the listener of the local API. If it is nil, command-line clients read the reason from a separate
+// listener.
 func (s *supervisor) startFallback(ctx context.Context, reason degraded.Reason, locked bool, socket net.Listener) error {
 	f := &fallbackServer{machine: newMachine(s.cfg)}
 	f.reason.Store(&reason)
@@ -62,10 +64,13 @@ func (s *supervisor) startFallback(ctx context.Context, reason degraded.Reason, 
 	return s.notifyStarted(f.BoxInfo())
 }
 
-// neverChanges is the change signal of a circle state that is not available.
+// neverChanges returns a nil channel, which never fires. The fallback server, which runs when the
+// box cannot start, has no circle state and uses this function in place of the signal that the
+// state has changed.
 func neverChanges() <-chan struct{} { return nil }
 
-// assumeKeeper treats the box as claimed. Without the circle state, nobody can tell that it is not.
+// assumeKeeper reports that the box has a keeper. It is used when the box cannot start: the circle
+// state is then unavailable, so there is no way to tell that the box has none.
 func assumeKeeper() bool { return true }
 
 // services returns the services that let a keeper find the box and repair it.
@@ -90,7 +95,8 @@ func (f *fallbackServer) services() []service {
 	return list
 }
 
-// networkHandler answers every request from the network with the pages of a degraded box.
+// networkHandler returns a handler that answers every request from the network with a web page that
+// explains why the box is not running.
 func (f *fallbackServer) networkHandler() http.Handler {
 	explain := f.degradedPages()
 	return f.withCaptivePortal(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { explain(w, r, f.DegradedReason()) }), assumeKeeper)

@@ -13,8 +13,9 @@ import (
 	"redhen/images/update/slot"
 )
 
-// A box does not join or rejoin a circle with the format level of a release that may still be
-// rolled back.
+// A newly installed release may still be rolled back until it is confirmed. Until then, a box must
+// not advertise that release's data format version (format level) when it joins or rejoins a
+// circle.
 func TestFormatLevel_NotAdvertisedWhileOnTrial(t *testing.T) {
 	card := newBootPartition(t)
 	if err := slot.NewUEFILoader(card, layout.SlotA).ScheduleTrial("0.2", "root=b"); err != nil {
@@ -59,7 +60,8 @@ type pipeStream struct{ net.Conn }
 func (p pipeStream) CloseWrite() error { return nil }
 func (p pipeStream) Reset() error      { return p.Close() }
 
-// A gift that has rolled back from its giver's release does not fetch that release again and again.
+// A box that was prepared for a friend downloads the release of the box that invited it. If that
+// release fails and is rolled back, the box must not download it again and again.
 func TestGift_DoesNotRefetchFailedRelease(t *testing.T) {
 	dir, card := t.TempDir(), newBootPartition(t)
 	giver := startBoxFromSlot(t, dir, card, layout.SlotA, 10)

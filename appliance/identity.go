@@ -13,10 +13,13 @@ import (
 	"redhen/provision/roster"
 )
 
-// identityRefreshInterval is the longest time between two updates of the identity record.
+// identityRefreshInterval is the longest time between two updates of the identity record, the file
+// from which a box learns its name and its circle's members when the circle state is unreadable.
 const identityRefreshInterval = time.Hour
 
-// maintainIdentityRecord keeps the stored identity record up to date until ctx is done.
+// maintainIdentityRecord keeps the identity record up to date until ctx is done. That file holds
+// what the box must know about itself when the circle state is unreadable, such as its name and the
+// members of its circle.
 func (a *Appliance) maintainIdentityRecord(ctx context.Context) error {
 	for {
 		changed := a.node.CircleChanged()

@@ -156,7 +156,7 @@ func (w routeProber) probeWebUI(values []string) {
 			form.Set(f, v)
 		}
 		form.Set("password", testPassword)
-		if i%4 != 2 { // every other login name costs password hashes
+		if i%4 != 2 { // mostly use the real login name, because trying any other name costs slow password hashes
 			form.Set("login", "anna")
 		}
 		for _, route := range routes {

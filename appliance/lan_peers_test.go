@@ -11,8 +11,9 @@ import (
 	"redhen/provision/p2p/lan"
 )
 
-// Only boxes on the house's own network count, and only while they are reached on that network.
-// Houses whose private networks are connected to each other are still separate houses.
+// lanPeers returns only the boxes that this box is connected to directly on its own local network.
+// It omits a box that is reached through a tunnel or a route between private networks, because
+// houses that are linked in that way are still separate houses.
 func TestLANPeers_OnlyDirectLocalConnections(t *testing.T) {
 	interfaces := lan.Interfaces{
 		{Flags: net.FlagUp | net.FlagLoopback, Prefixes: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/8")}},

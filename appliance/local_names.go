@@ -40,9 +40,9 @@ func (a *Appliance) localHostNames() (names []string) {
 	return names
 }
 
-// runMDNSResponder answers mDNS queries for redhen.local and for the box's own names until ctx is
-// done. It asks for the labels again after each change of the circle state. It returns at once if
-// local networking or HTTP is disabled.
+// runMDNSResponder answers mDNS queries for redhen.local and for the box's own .local names, which
+// the function labels returns, until ctx is done. It calls labels again after each change of the
+// circle state. It returns at once if local networking or HTTP is disabled.
 func (m *machine) runMDNSResponder(ctx context.Context, labels func() []string, circleChanged func() <-chan struct{}) error {
 	if !m.cfg.EnableLAN || m.httpListener == nil {
 		return nil

@@ -44,8 +44,9 @@ func newMachine(cfg Config) *machine {
 	return &machine{cfg: cfg, log: cfg.Logger, factoryResetSignal: make(chan struct{}, 1), memoryBudget: budget.New()}
 }
 
-// openFirstBoot completes cfg and loads the settings from the SD card. It also creates the Wi-Fi
-// controller if the box manages Wi-Fi.
+// openFirstBoot fills in the machine-specific fields of cfg and loads the settings from the SD
+// card. If the box manages Wi-Fi, it also creates the Wi-Fi controller, which calls mayHaveKeeper
+// to learn whether the box has, or might have, a keeper.
 func (m *machine) openFirstBoot(cfg firstboot.Config, mayHaveKeeper func() bool) {
 	cfg.ImportedSettingsStore = bootconfig.FileStore(filepath.Join(m.cfg.Dir, statedir.BootConfigFile))
 	cfg.BootFaults, cfg.Logger = m.bootFaults(), m.log

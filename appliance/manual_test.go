@@ -28,7 +28,8 @@ func readFile(t *testing.T, name string) string {
 	return string(b)
 }
 
-// tableRows returns the cells of all Markdown tables in text whose first column has that heading.
+// tableRows returns the cells, row by row, of all Markdown tables in text whose first column has
+// the given heading.
 func tableRows(text, heading string) (rows [][]string) {
 	for block := range strings.SplitSeq(text, "\n\n") {
 		if strings.HasPrefix(block, "| "+heading+" |") {
@@ -40,7 +41,8 @@ func tableRows(text, heading string) (rows [][]string) {
 	return rows
 }
 
-// tableNames returns the sorted names in the first column of those tables, without backquotes.
+// tableNames returns the sorted names, without backquotes, in the first column of all Markdown
+// tables in text whose first column has the given heading.
 func tableNames(text, heading string) (names []string) {
 	for _, row := range tableRows(text, heading) {
 		names = append(names, strings.Split(strings.ReplaceAll(row[0], "`", ""), ", ")...)

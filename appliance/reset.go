@@ -64,7 +64,9 @@ var errResetNotNeeded = errors.New("the box does not need a reset")
 // an unclaimed box.
 func (a *Appliance) ArchiveAndReset() error { return a.archiveAndReset(a.DegradedReason()) }
 
-// archiveAndReset orders an archiving reset, provided that it would fix what degrades the box.
+// archiveAndReset requests a reset that moves the box's circle data into an archive directory
+// instead of deleting it. The argument reason says why the box is degraded. If a reset would not
+// fix that, the error is errResetNotNeeded.
 func (m *machine) archiveAndReset(reason degraded.Reason) error {
 	if !reason.IsFixedByReset() {
 		return errResetNotNeeded

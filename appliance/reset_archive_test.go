@@ -15,8 +15,9 @@ import (
 	"redhen/provision/statedir"
 )
 
-// A reset request takes effect at once, even if it arrives during a start that succeeds. It never
-// stays pending until some later day.
+// A reset that is requested through the fallback server while the box retries its start takes
+// effect at once, even if that start succeeds. The request must not stay pending and reset the box
+// at some later start.
 func TestArchiveAndReset_TakesEffectDuringRetry(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -40,7 +41,8 @@ func TestArchiveAndReset_TakesEffectDuringRetry(t *testing.T) {
 	}
 }
 
-// A box that has lost its key is erased only by a reset marker with its own ID.
+// The file that marks a reset as pending names the box to erase. A box that has lost its key is
+// erased only if that file contains its own ID.
 func TestResetMarker_DoesNotEraseAnotherBox(t *testing.T) {
 	t.Parallel()
 	dir, id := newUsedStateDir(t)
@@ -55,7 +57,8 @@ func TestResetMarker_DoesNotEraseAnotherBox(t *testing.T) {
 	}
 }
 
-// Rule: redhen reset is offered just where it reaches the box.
+// An error message suggests the command "redhen reset" only if the local API socket works, because
+// the command needs that socket to reach the box.
 func TestResetCommand_SuggestedOnlyWhenSocketWorks(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{statedir.LockFile, statedir.ControlSocket} {

@@ -22,7 +22,7 @@ func (a *Appliance) screenState(ctx context.Context) screen.State {
 		return s
 	}
 	if s.KeyRecoveryCode = a.handover.PresenceCode(); s.KeyRecoveryCode != "" {
-		state, _ := a.handover.State() // on error the code is shown without the keeper's name
+		state, _ := a.handover.State() // on error the screen shows the key recovery code without the keeper's name
 		keeper, _ := state.FindKeeper(a.ownRosterEntry().Keeper)
 		s.KeeperName = keeper.Name
 	}

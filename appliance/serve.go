@@ -139,7 +139,7 @@ func (s *supervisor) isReleaseOnTrial() bool {
 		return false
 	}
 	trial, err := s.cfg.Update.InstallTarget.OnTrial()
-	return trial && err == nil // if the trial state is unreadable, the release cannot be confirmed either, so its trial times out
+	return trial && err == nil // an unreadable state counts as no trial; such a release cannot be confirmed either, so its trial period times out
 }
 
 func degradedReasonFor(err error, code degraded.Code) degraded.Reason {

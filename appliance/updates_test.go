@@ -127,7 +127,8 @@ func (b *testBox) waitForEvent(t *testing.T, want string) {
 	}
 }
 
-// A box that has rolled back to its old slot records that in the event log.
+// A box that installs an update but then boots its previous release again records the rollback in
+// the event log.
 func TestUpdate_RollbackRecordedInEventLog(t *testing.T) {
 	dir, card := t.TempDir(), newBootPartition(t)
 	b := startBoxFromSlot(t, dir, card, layout.SlotA, 10)
@@ -310,8 +311,8 @@ func TestUpdate_OnlyOneBoxAtATime(t *testing.T) {
 	oak.stop(t)
 }
 
-// A keeper can pin the release, postpone updates, and install a release from a URL. The URL may
-// serve anything.
+// A keeper can pin the running release, postpone updates, and install a release from a URL. A URL
+// that does not serve an update file is rejected with an explanation.
 func TestUpdateAPI_PinPostponeAndInstallFromURL(t *testing.T) {
 	b := startBoxFromSlot(t, t.TempDir(), newBootPartition(t), layout.SlotA, 10)
 	b.createCircle(t)
@@ -375,7 +376,7 @@ func TestBootFaults_ShownOnPageAndInStatus(t *testing.T) {
 	b.stop(t)
 }
 
-// A box without boot slots has no update endpoint.
+// A box that is not configured to install releases does not accept an update at PUT /update.
 func TestUpdate_NoEndpointWithoutSlots(t *testing.T) {
 	b := startBox(t, t.TempDir())
 	if status, _, text := b.doRequest(t, "PUT", "/update", testPassword, strings.NewReader("x")); status == 200 || strings.Contains(text, "installed") {

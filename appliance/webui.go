@@ -58,7 +58,8 @@ func (a *Appliance) webConfig() web.Config {
 	return cfg
 }
 
-// openWebFeatures creates all other pages of the web UI, and the services that only they use.
+// openWebFeatures creates the pages of the web UI that package web does not serve itself, and the
+// services that only those pages use.
 func (a *Appliance) openWebFeatures(claimGuard web.ClaimGuard) web.Features {
 	var f web.Features
 	a.addUserPages(&f)

@@ -54,9 +54,10 @@ func (s *activitySignal) poll(ctx context.Context, interval time.Duration, check
 	}
 }
 
-// wait blocks until the activity channel fires or [maxIdlePollInterval] ticks, and after activity
-// also until the next tick of interval. If activity is nil, it waits only for that tick. It returns
-// early if the immediate channel fires, and returns false if ctx has ended.
+// wait blocks a background loop until its next poll. If activity is nil, it waits for the next tick
+// of interval. Otherwise it waits until activity fires and then for that tick, or, without any
+// activity, for the next tick of [maxIdlePollInterval]. It returns early if the immediate channel
+// fires, and returns false if ctx has ended.
 func (s *activitySignal) wait(ctx context.Context, interval time.Duration, activity, immediate <-chan struct{}) bool {
 	tick := s.nextTick(interval)
 	if activity != nil {

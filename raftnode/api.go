@@ -194,8 +194,9 @@ func (n *Node) DiskRollbacks() (list []watermark.DetectedRollback) {
 }
 
 // BrokenFiles returns, by space, the paths of the files whose newest version is known to have
-// missing chunks. If the circle has another box, the result keeps only the files that were reported
-// before that box joined. The caller must not modify the slices.
+// missing chunks. Only a box that is alone in its circle reports new files, because no other box
+// can supply their chunks. Once another box has joined, the result keeps only the files that were
+// reported before. The caller must not modify the slices.
 func (n *Node) BrokenFiles() map[ident.ShardID][]string {
 	alone, all := n.core.peers.HasNoPeers(), map[ident.ShardID][]string{}
 	for shard, rep := range n.core.replicas.all() {

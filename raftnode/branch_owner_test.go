@@ -48,9 +48,10 @@ func mustCommand(t *testing.T, ctx context.Context, at *raftnodetest.Box, c circ
 	}
 }
 
-// TestMerge_KeepsFilesOfRemovedUsers checks that files written on a branch are merged back even if
-// either side has removed their owner. The files go into the owner's space if the other side has
-// that space. Otherwise they go into a space owned by the keeper of the merging box.
+// TestMerge_KeepsFilesOfRemovedUsers has two houses continue the circle separately and then merge.
+// Files that the merging box wrote in the meantime must be merged back even if either side has
+// removed their owner's account. The files go into the owner's space if the other side has that
+// space. Otherwise they go into a space owned by the keeper of the merging box.
 func TestMerge_KeepsFilesOfRemovedUsers(t *testing.T) {
 	var zoe ident.AccountID
 	var zoeSpace ident.ShardID

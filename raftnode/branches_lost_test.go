@@ -11,9 +11,10 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// TestMerge_RestoresSpaceThatOnlyTheBranchHas has two houses take over from each other while only
-// one of them has the state of a space. That house then merges into the other, so its branch is the
-// only copy. The space must continue from the branch.
+// TestMerge_RestoresSpaceThatOnlyTheBranchHas has two houses declare each other lost and continue
+// alone, while only one of them has the state of a space. That house then merges into the other and
+// sets its state aside as a branch, which is the only copy of the space. The space must continue
+// from that branch.
 func TestMerge_RestoresSpaceThatOnlyTheBranchHas(t *testing.T) {
 	for _, tc := range []struct {
 		name        string
@@ -64,9 +65,10 @@ func TestMerge_RestoresSpaceThatOnlyTheBranchHas(t *testing.T) {
 	}
 }
 
-// TestMerge_RightAfterTakeoverBeginsAnEra has a house merge before the other house's space has
-// begun a new era without it. The old replica of the merging house is then a branch and will never
-// vote again, although its box is back in the circle.
+// TestMerge_RightAfterTakeoverBeginsAnEra has two houses declare each other lost. One merges back
+// into the other before the other has restarted the space's Raft group without it (begun a new
+// era). The merging house sets its old replica aside, so that replica will never vote again,
+// although its box is back in the circle. The space must therefore still begin a new era.
 func TestMerge_RightAfterTakeoverBeginsAnEra(t *testing.T) {
 	withSpaceFixture(t, "a b", 2, func(f spaceFixture) {
 		a, b := f.circle.Box("a"), f.circle.Box("b")

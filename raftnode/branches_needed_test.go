@@ -10,8 +10,9 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// TestBranch_InterruptedChunkWalkReturnsError checks that a branch whose chunk walk was interrupted
-// by shutdown is not mistaken for a branch that needs no chunks.
+// TestBranch_InterruptedChunkWalkReturnsError checks that listing the chunks of a branch (a
+// diverged replica state that awaits merging) fails if a shutdown interrupts it. The branch must
+// not be mistaken for one that needs no chunks.
 func TestBranch_InterruptedChunkWalkReturnsError(t *testing.T) {
 	state, err := kv.Open(filepath.Join(t.TempDir(), "branch"))
 	if err != nil {

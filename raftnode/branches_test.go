@@ -18,8 +18,9 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// withSplitBrain runs a test in a circle of two houses that have each taken over from the other.
-// Each house has written its own version of the file "both", and one file that only it has.
+// withSplitBrain runs a test in a circle of two houses that have each declared the other lost and
+// continued alone. Each house has written its own version of the file "both", and one file that
+// only it has.
 func withSplitBrain(t *testing.T, test func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID)) {
 	t.Helper()
 	withSplitBrainAfter(t, func(*testing.T, context.Context, *raftnodetest.Circle) {}, test)
@@ -52,7 +53,8 @@ func withSplitBrainAfter(t *testing.T, before func(t *testing.T, ctx context.Con
 	})
 }
 
-// branchFilesAt returns the paths of the branch files that a box has yet to merge back.
+// branchFilesAt returns the paths of a box's branch files, the diverged replica states whose data
+// it has yet to merge back.
 func branchFilesAt(t *testing.T, b *raftnodetest.Box) []string {
 	t.Helper()
 	left, err := filepath.Glob(filepath.Join(b.Dir(), "shards", "*.branch"))
@@ -62,8 +64,9 @@ func branchFilesAt(t *testing.T, b *raftnodetest.Box) []string {
 	return left
 }
 
-// waitForMergedBranches waits until all writes are committed and replicated and no branch is left.
-// It then checks that every box has the files of both branches.
+// waitForMergedBranches waits until all writes are committed and replicated, and every branch
+// (diverged replica state) has been merged back. It then checks that every box has the files that
+// both houses wrote while they were apart.
 func waitForMergedBranches(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 	t.Helper()
 	waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
@@ -85,8 +88,8 @@ func waitForMergedBranches(t *testing.T, ctx context.Context, c *raftnodetest.Ci
 	}
 }
 
-// TestMerge_ResumesAfterPowerCut cuts the power after a given step of a merge. The box must resume
-// the merge when it restarts.
+// TestMerge_ResumesAfterPowerCut cuts the power after a given step of merging a box back into the
+// circle after a split brain. The box must resume the merge when it restarts.
 func TestMerge_ResumesAfterPowerCut(t *testing.T) {
 	stride := 1
 	if !testtier.Long {
@@ -118,13 +121,14 @@ func TestMerge_ResumesAfterPowerCut(t *testing.T) {
 	}
 }
 
-// TestBranch_ProtectsItsChunksFromGC checks that the chunks of a branch count as needed until the
-// branch is merged back.
+// TestBranch_ProtectsItsChunksFromGC checks that garbage collection keeps the chunks of a branch (a
+// diverged replica state) until the branch is merged back.
 func TestBranch_ProtectsItsChunksFromGC(t *testing.T) {
 	withSplitBrain(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		a := c.Box("a")
-		// Older versions are merged back with everything else. Use a deleted file, because the
-		// journal does not reference its chunks.
+		// The test needs chunks that only the diverged state refers to. It uses a deleted file,
+		// because the merge queues the other files, including their older versions, as writes in
+		// the journal, which then refers to their chunks too.
 		mustPut(t, ctx, a, space, "gone", patternBytes(300_000))
 		if _, _, err := a.Remove(ctx, space, "gone"); err != nil {
 			t.Fatal(err)
@@ -153,8 +157,8 @@ func TestBranch_ProtectsItsChunksFromGC(t *testing.T) {
 	})
 }
 
-// TestMerge_CarriesOverCircleState checks that the changes that a branch made to the circle state,
-// such as users and spaces, are merged back too.
+// TestMerge_CarriesOverCircleState checks that the changes that a box made to the circle state
+// during a split brain, such as new users and spaces, are merged back along with its files.
 func TestMerge_CarriesOverCircleState(t *testing.T) {
 	withSplitBrain(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		a, b := c.Box("a"), c.Box("b")
@@ -181,8 +185,8 @@ func TestMerge_CarriesOverCircleState(t *testing.T) {
 	})
 }
 
-// TestMerge_RefusedWithoutPlacement checks that a box does not abandon its own history before the
-// other side has assigned it a replica.
+// TestMerge_RefusedWithoutPlacement checks that, after a split brain, a box does not abandon its
+// own history of the circle before the boxes that it merges into have assigned it a replica.
 func TestMerge_RefusedWithoutPlacement(t *testing.T) {
 	withSplitBrain(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		a, b := c.Box("a"), c.Box("b")
@@ -200,9 +204,10 @@ func TestMerge_RefusedWithoutPlacement(t *testing.T) {
 	})
 }
 
-// TestMerge_SucceedsWithCorruptState corrupts a state file of the box that merges. The corruption
-// is found either at an earlier start or at the start that performs the merge. The box must start,
-// and the writes that it committed alone must be merged back from its log.
+// TestMerge_SucceedsWithCorruptState corrupts a state file of a box that merges back into the
+// circle after a split brain. The corruption is found either at an earlier start or at the start
+// that performs the merge. The box must start, and the writes that it committed alone must be
+// merged back from its log.
 func TestMerge_SucceedsWithCorruptState(t *testing.T) {
 	for _, when := range []string{"before", "meanwhile"} {
 		t.Run(when, func(t *testing.T) {
@@ -245,13 +250,13 @@ func corruptStateFile(t *testing.T, b *raftnodetest.Box, shard ident.ShardID) {
 	}
 }
 
-// TestBranch_CorruptionIsReportedAndBlocksGC checks that a corrupt branch is reported, because it
-// may hold data that no other box has. Garbage collection must not run until a user discards the
-// branch.
+// TestBranch_CorruptionIsReportedAndBlocksGC checks that a corrupt branch (a diverged replica state
+// that awaits merging) is reported, because it may hold data that no other box has. Garbage
+// collection must not run until a user discards the branch.
 func TestBranch_CorruptionIsReportedAndBlocksGC(t *testing.T) {
 	withSplitBrain(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		a := c.Box("a")
-		time.Sleep(3 * time.Second) // lets b's space enter the new era, so that a can compare with it
+		time.Sleep(3 * time.Second) // lets b restart the space without a, so that a can compare its state with b's
 		if err := c.MergeBoxAfterTakeover(ctx, "a"); err != nil {
 			t.Fatal(err)
 		}
@@ -287,9 +292,10 @@ func TestBranch_CorruptionIsReportedAndBlocksGC(t *testing.T) {
 	})
 }
 
-// TestBranch_CorruptStateIsNotFetchedFromOtherSide checks that a box that cannot repair a corrupt
-// state locally does not fetch the state of the other side of a takeover, which a placement may
-// still name. Doing so would silently lose the data that only this side had.
+// TestBranch_CorruptStateIsNotFetchedFromOtherSide has a box whose state is corrupt and cannot be
+// repaired locally, while another box has declared it lost and continued alone. The first box must
+// not fetch that box's state, even if its own circle state still lists that box as having a
+// replica. Doing so would silently lose the data that only the first box's side had.
 func TestBranch_CorruptStateIsNotFetchedFromOtherSide(t *testing.T) {
 	withCircle(t, []string{"b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		b, space := c.Box("b"), createSpace(t, ctx, c, 1)

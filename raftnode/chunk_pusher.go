@@ -23,7 +23,7 @@ import (
 const (
 	speedSampleBytes     = 8 << 20
 	slowTargetFactor     = 4               // a box is slow if it needs this many times the best time to store speedSampleBytes
-	minSlowSampleTime    = 3 * time.Second // a box never counts as slow within this time, which exceeds an SD card stall
+	minSlowSampleTime    = 3 * time.Second // a box may always take this long to store speedSampleBytes; longer than an SD card stall
 	slowTargetBackoff    = time.Minute
 	targetAffinityPeriod = 5 * time.Second // within this time, the next file goes to the same box, whose flow control windows are open
 	targetCheckInterval  = 250 * time.Millisecond

@@ -218,9 +218,9 @@ func TestLevel_OldJournalCommitsAfterUpgrade(t *testing.T) {
 	})
 }
 
-// TestLevel_NewerBranchMergesIntoLevel1 has two houses take over from each other, after which one
-// of them upgrades to level 2. When the upgraded house merges into the other, the space must stay
-// in the format that the level 1 box reads.
+// TestLevel_NewerBranchMergesIntoLevel1 has two houses declare each other lost and continue alone,
+// after which one of them upgrades to format level 2. When the upgraded house merges into the
+// other, the space must stay in the format that the level 1 box reads.
 func TestLevel_NewerBranchMergesIntoLevel1(t *testing.T) {
 	withSpaceFixture(t, "a b", 2, func(f spaceFixture) {
 		a, b := f.circle.Box("a"), f.circle.Box("b")
@@ -373,8 +373,9 @@ func TestLevel_OldDigestCoversUncommittedWrites(t *testing.T) {
 	})
 }
 
-// TestRecord_LaterWriteWinsAfterDowntime checks that the later of two record writes wins. The later
-// write is made at box c, which was off for days, has caught up, and is then partitioned.
+// TestRecord_LaterWriteWinsAfterDowntime checks that the later of two writes to a last-writer-wins
+// file wins. The later write is made at box c, which was off for days, has caught up, and is then
+// partitioned.
 func TestRecord_LaterWriteWinsAfterDowntime(t *testing.T) {
 	withSpaceFixture(t, "a b c", 3, func(f spaceFixture) {
 		record := func(box, text string) {
@@ -414,8 +415,10 @@ func TestRecord_LaterWriteWinsAfterDowntime(t *testing.T) {
 	})
 }
 
-// TestEarlyAck_HoldsAtNonHolderThatMissedUpgrade varies the timing so that the box learns of the
-// upgrade either before or after its write is rejected.
+// TestEarlyAck_HoldsAtNonHolderThatMissedUpgrade has a partitioned box without a replica
+// acknowledge a write before commit, while the other boxes upgrade to format level 2 and commit a
+// conflicting write. Both contents must survive. The test varies the timing so that the box learns
+// of the upgrade either before or after its write is rejected.
 func TestEarlyAck_HoldsAtNonHolderThatMissedUpgrade(t *testing.T) {
 	for i := range 12 {
 		withSpaceFixture(t, "a b c", 1, func(f spaceFixture) {

@@ -13,8 +13,9 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// TestRejoin_ResumesAfterPowerCut cuts the power after a given step of a rejoin. The box must still
-// rejoin, and must bring back the changes to the circle state that only it still has.
+// TestRejoin_ResumesAfterPowerCut cuts the power after a given step of [raftnode.Node.Rejoin], with
+// which a box returns to a circle that continued without it. The box must still rejoin, and must
+// bring back the changes to the circle state that only it still has.
 func TestRejoin_ResumesAfterPowerCut(t *testing.T) {
 	stride := 1
 	if !testtier.Long {

@@ -76,8 +76,9 @@ func waitForMergedCircleState(t *testing.T, ctx context.Context, c *raftnodetest
 	}
 }
 
-// TestRejoin_RefusedForSoleVoter checks that the box that never lost its quorum continues the
-// history for both. The box that needed a takeover must merge into it.
+// TestRejoin_RefusedForSoleVoter has a learner declare the only voter lost and continue alone,
+// while that voter keeps committing. The voter never lost its quorum, so it must refuse to rejoin
+// the other box, and its history continues for both. The former learner must merge into it.
 func TestRejoin_RefusedForSoleVoter(t *testing.T) {
 	withEarlySplitBrain(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		if err := c.Rejoin(ctx, "a"); !errors.Is(err, raftnode.ErrSoleVoter) {
@@ -90,8 +91,9 @@ func TestRejoin_RefusedForSoleVoter(t *testing.T) {
 	})
 }
 
-// TestRejoin_AllowedForSoleVoterWithoutLog checks the exception for a sole voter that has lost its
-// log. That box rejoins the other one and brings back everything in its circle state.
+// TestRejoin_AllowedForSoleVoterWithoutLog checks that the only voter of a circle, which normally
+// may not rejoin a box that continued without it, may do so if it has lost its Raft log. It must
+// bring back everything in its circle state.
 func TestRejoin_AllowedForSoleVoterWithoutLog(t *testing.T) {
 	withEarlySplitBrain(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		time.Sleep(10 * time.Second) // lets the state be flushed to disk

@@ -81,8 +81,9 @@ func (e *eraManager) fetchNewerEraState(ctx context.Context, rep *replica) error
 }
 
 // endAsBranch ends the replica and sets its state aside as a branch, whose data is later merged
-// back into the shard. A crash before the last step is harmless, because the next startup would
-// redo all earlier changes on disk. It runs on the Raft loop.
+// back into the shard. Setting the state aside is the last step. A crash before it is harmless,
+// because the next startup would redo all earlier changes on disk. The method runs on the Raft
+// loop.
 func (e *eraManager) endAsBranch(rep *replica) {
 	e.lifecycle.endReplica(rep, endReplicaOptions{disposition: dispositionBranch, finalFileSteps: func() error { return e.core.recovery.PrepareBranch(rep.Replica, rep.ID) }})
 }

@@ -132,8 +132,9 @@ func TestRejoin_ToleratesFullDisk(t *testing.T) {
 	})
 }
 
-// TestRejoin_SoleVoterWritesSurviveLogLoss has the partitioned voter also lose its log, either
-// before or right after it rejoins. The writes in its state file must still be merged back.
+// TestRejoin_SoleVoterWritesSurviveLogLoss partitions the only voter, which keeps committing while
+// the other house continues without it. The voter also loses its Raft log, either before or right
+// after it rejoins. The writes in its state file must still be merged back.
 func TestRejoin_SoleVoterWritesSurviveLogLoss(t *testing.T) {
 	for _, when := range []string{"before", "after"} {
 		t.Run(when, func(t *testing.T) {
@@ -173,8 +174,9 @@ func TestRejoin_SoleVoterWritesSurviveLogLoss(t *testing.T) {
 	}
 }
 
-// TestRejoin_SoleVoterWritesSurviveStateCorruption also corrupts the state file of the partitioned
-// voter. The writes that it committed alone are in its log and must be merged back from there.
+// TestRejoin_SoleVoterWritesSurviveStateCorruption partitions the only voter, which keeps
+// committing while the other house continues without it, and corrupts the voter's state file. The
+// writes that it committed alone are in its log and must be merged back from there when it rejoins.
 func TestRejoin_SoleVoterWritesSurviveStateCorruption(t *testing.T) {
 	withVoterAndLearner(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		a, b := divergeFromSoleVoter(t, ctx, c, space)

@@ -111,9 +111,10 @@ func (s *rollbackFixture) checkNeverDiverged() {
 	}
 }
 
-// TestRollback_BranchDataIsNotReportedLost has both sides elect a leader in the same term. Once the
-// longer log has become a branch, no log reaches the commit watermark. The status must report the
-// rollback but no data loss.
+// TestRollback_BranchDataIsNotReportedLost rolls back a disk, so that two different majorities
+// elect a leader in the same term and their histories diverge. Once the longer history has been set
+// aside for merging, no Raft log reaches the last committed position that the other boxes remember
+// for the rolled-back replica. The status must report the rollback but no data loss.
 func TestRollback_BranchDataIsNotReportedLost(t *testing.T) {
 	withRollbackFixture(t, "one term", func(s *rollbackFixture) {
 		s.boxC.Crash()
@@ -220,8 +221,9 @@ func TestRollback_TruncatedWriteIsProposedAgain(t *testing.T) {
 	})
 }
 
-// rollBackBelowWatermark rolls box b back to below the commit watermark that box c recorded for it.
-// The log of c also ends before that watermark, and box a is left stopped.
+// rollBackBelowWatermark rolls the disk of box b back to before its commit watermark, the last
+// committed log position that box c recorded for it. The log of c also ends before that position,
+// and box a is left stopped.
 func (s *rollbackFixture) rollBackBelowWatermark() {
 	restoreDisk := s.imageDisk(s.boxB)
 	s.dropRaftMessagesTo(s.boxC)
@@ -324,7 +326,7 @@ func TestDivergence_NewBoxesAndSpacesAreMergedBack(t *testing.T) {
 		d.Crash()
 		restoreDisk()
 		s.startAndWait(s.boxB, s.boxC)
-		for range 3 { // raises their terms, so that they keep the leadership
+		for range 3 { // each restart raises the Raft term of b and c, so that they keep the leadership when a returns
 			s.boxC.Crash()
 			time.Sleep(10 * time.Second)
 			s.startAndWait(s.boxC)
@@ -340,9 +342,10 @@ func TestDivergence_NewBoxesAndSpacesAreMergedBack(t *testing.T) {
 	})
 }
 
-// TestDivergence_ResolvesDuplicateReplicaID has each side assign the third replica of a space to a
-// different box under the same replica ID. The space itself has advanced on the side whose circle
-// state becomes a branch.
+// TestDivergence_ResolvesDuplicateReplicaID rolls back a disk, so that the circle state gets two
+// histories. Each history assigns the third replica of a space to a different box under the same
+// replica ID. The space itself has advanced on the side whose circle state is later set aside and
+// merged back.
 func TestDivergence_ResolvesDuplicateReplicaID(t *testing.T) {
 	withRollbackFixture(t, "third", func(s *rollbackFixture) {
 		var err error
@@ -359,7 +362,7 @@ func TestDivergence_ResolvesDuplicateReplicaID(t *testing.T) {
 		s.boxA.Crash()
 		restoreDisk()
 		s.startAndWait(old, late)
-		for range 3 { // raises their terms, so that they keep the leadership
+		for range 3 { // each restart raises the Raft term of the two running boxes, so that they keep the leadership
 			late.Crash()
 			time.Sleep(10 * time.Second)
 			s.startAndWait(late)

@@ -65,8 +65,9 @@ func TestTakeover_RefusedWhileQuorumRemains(t *testing.T) {
 	})
 }
 
-// TestTakeover_ConsultsAllSurvivors checks that a takeover requires all surviving houses to be
-// reachable, and that the survivor with the longest log must start it.
+// TestTakeover_ConsultsAllSurvivors checks that a takeover, which continues the circle after most
+// houses are lost, requires all surviving houses to be reachable. The survivor with the longest log
+// must start it.
 func TestTakeover_ConsultsAllSurvivors(t *testing.T) {
 	withCircle(t, []string{"a", "b", "c", "d", "e"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitUntilAllVote(t, ctx, c.AllBoxes(), ident.CircleShard)
@@ -111,8 +112,9 @@ func TestTakeover_ConsultsAllSurvivors(t *testing.T) {
 	})
 }
 
-// TestTakeover_ResumesAfterPowerCut cuts the power after each step of a takeover in turn. The box
-// must resume the takeover when it restarts.
+// TestTakeover_ResumesAfterPowerCut cuts the power after each step of a takeover in turn. In a
+// takeover, a box continues the circle without the boxes that are lost. The box must resume the
+// takeover when it restarts.
 func TestTakeover_ResumesAfterPowerCut(t *testing.T) {
 	for steps, totalSteps := 0, 1; steps <= totalSteps; steps++ {
 		t.Run(fmt.Sprint(steps), func(t *testing.T) {
@@ -149,8 +151,9 @@ func TestTakeover_ResumesAfterPowerCut(t *testing.T) {
 	}
 }
 
-// TestTakeover_CorruptStateDoesNotPreventStart has the power cut also corrupt the state from which
-// the takeover was to begin. The box must still start.
+// TestTakeover_CorruptStateDoesNotPreventStart cuts the power while a box is taking over the circle
+// from lost boxes, and also corrupts the state from which it was to continue. The box must still
+// start.
 func TestTakeover_CorruptStateDoesNotPreventStart(t *testing.T) {
 	withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
@@ -177,9 +180,10 @@ func TestTakeover_CorruptStateDoesNotPreventStart(t *testing.T) {
 	})
 }
 
-// TestTakeover_SurvivesLostRenames cuts the power just after a takeover and undoes the last
-// directory operations, as a disk may. The state files have their old names again, and the era file
-// is back. The writes acknowledged since the takeover are only in the log, and must survive.
+// TestTakeover_SurvivesLostRenames cuts the power just after a box has taken over the circle from
+// lost boxes, and undoes the last directory operations, as a disk may. The state files have their
+// old names again, and the file that records an unfinished takeover is back. The writes
+// acknowledged since the takeover are only in the log, and must survive.
 func TestTakeover_SurvivesLostRenames(t *testing.T) {
 	withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
@@ -264,7 +268,7 @@ func TestStart_RemovesStateOfAbandonedReplica(t *testing.T) {
 
 // TestEra_SpaceRecoversWhileCircleHasQuorum destroys two of the three houses that hold a space. The
 // circle has five houses and keeps its quorum. Once the keepers declare the two houses lost, the
-// space must begin a new era automatically.
+// space must automatically restart from its surviving replica (begin a new era).
 func TestEra_SpaceRecoversWhileCircleHasQuorum(t *testing.T) {
 	withCircle(t, []string{"a", "b", "c", "d", "e"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 5)
@@ -316,9 +320,9 @@ func TestEra_SpaceRecoversWhileCircleHasQuorum(t *testing.T) {
 	})
 }
 
-// TestEra_UnreplicatedWriteReportsOneCopy covers a write that was in only one log when the space
-// began a new era from that log. The write takes effect, but must not be reported as durable in two
-// houses, because it never was.
+// TestEra_UnreplicatedWriteReportsOneCopy covers a write that was in only one Raft log when the
+// space lost its quorum and restarted from that log. The write takes effect, but must not be
+// reported as durable in two houses, because it never was.
 func TestEra_UnreplicatedWriteReportsOneCopy(t *testing.T) {
 	withCircle(t, []string{"a", "b", "d"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 3)

@@ -54,9 +54,10 @@ func (ns *evictionManager) annotateSpaces(ctx context.Context, boxes []placement
 }
 
 // markExpiredNotices sets NoticeExpiredBoxes in each space to the boxes that refuse to host it and
-// whose eviction notice period has expired. It leaves the list empty while another refusing box has
-// yet to commit the current form of its own notice. If a copy were removed before then, that box
-// could lose the information that its notice period need not restart.
+// whose eviction notice period has expired, so that their copies may be removed. It leaves the list
+// empty while another refusing box has an eviction notice whose computed value is not stored in the
+// circle state yet. If a copy were removed before then, that box could lose the information that
+// its notice period need not restart.
 func markExpiredNotices(v circlestate.View, boxes []placement.Box, spaces []placement.Space) {
 	unrecorded := map[int]bool{}
 	for _, b := range boxes {
@@ -83,9 +84,9 @@ func boxesWithCompleteCopy(answers []Status, s placement.Space) (complete []iden
 		lead := st.shardStatus(s.ID)
 		for _, m := range lead.Members {
 			placed := slices.ContainsFunc(s.Replicas, func(r placement.Replica) bool {
-				// If a box is assigned a new replica but still holds an old voter, the old voter
-				// counts in its place. With fewer than three voters, it is never replaced (see
-				// demoteOldReplica).
+				// If a box is assigned a new replica of the space but still holds an older replica
+				// that votes, the older one counts as the assigned replica. In a group of fewer
+				// than three voters, the older one is never replaced (see demoteOldReplica).
 				return r.Box == m.Box && (r.ID == m.Replica || m.IsVoter && r.Role == placement.Voter)
 			})
 			if lead.IsLeader && !lead.Partitioned && placed && m.Online && m.IsComplete() {

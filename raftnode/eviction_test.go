@@ -44,7 +44,8 @@ func (r refusalFixture) setRefusing(refuse bool, boxes ...string) {
 	}
 }
 
-// markNoticeRead records that the owner of the space has read the refusals of the named boxes.
+// markNoticeRead records that the owner of the space has read the eviction notices of the named
+// boxes, which refuse to host the space.
 func (r refusalFixture) markNoticeRead(boxes ...string) {
 	for _, name := range boxes {
 		read := circlestate.MarkEvictionNoticeRead{Box: r.circle.Box(name).Key.BoxID(), Account: r.circle.Box("a").Account}
@@ -127,7 +128,7 @@ func TestLostSpace_RestoredByReturningBox(t *testing.T) {
 				token, err := a.Node.Space(r.space).ReadToken(r.ctx)
 				mustSucceed(r.T, err)
 				c.Stop()
-				r.setRefusing(false, "a") // too late: a's replica stays empty
+				r.setRefusing(false, "a") // a hosts the space again, but c is already stopped, so a's new replica stays empty
 				if err := a.Node.ResetLostSpace(r.ctx, r.space); !errors.Is(err, raftnode.ErrSpaceNotLost) {
 					r.Errorf("begin anew while c is only away: %v", err)
 				}
@@ -163,9 +164,9 @@ func (r refusalFixture) resetAndCheckSpace(at *raftnodetest.Box, token raftnode.
 	}
 }
 
-// TestRefusal_HouseLossRestartsNoticePeriod has two keepers refuse a space, and destroys the third
-// house near the end of the notice period. That notice assumed that one house would remain, so it
-// must not evict the last copy.
+// TestRefusal_HouseLossRestartsNoticePeriod has two keepers refuse to host a space, and destroys
+// the third house near the end of their eviction notice period. The notice was given when another
+// house still had a copy, so its expiry must not evict the last copy.
 func TestRefusal_HouseLossRestartsNoticePeriod(t *testing.T) {
 	withRefusalFixture(t, 2, func(r refusalFixture) {
 		r.setRefusing(true, "a", "b")
@@ -179,9 +180,10 @@ func TestRefusal_HouseLossRestartsNoticePeriod(t *testing.T) {
 	})
 }
 
-// TestRefusal_CountsVoterThatStandsInForPlacedReplica covers a house that returns right after a
-// takeover. The house is placed under a new replica ID while its old replica keeps voting. The old
-// replica is a complete copy, so a refused copy elsewhere may be evicted.
+// TestRefusal_CountsVoterThatStandsInForPlacedReplica covers a house that returns right after the
+// others have declared it lost and continued without it. The house is assigned a new replica ID
+// while its old replica keeps voting. The old replica is a complete copy, so the copy at a box that
+// refuses to host the space may be evicted.
 func TestRefusal_CountsVoterThatStandsInForPlacedReplica(t *testing.T) {
 	withSpaceFixture(t, "a b", 2, func(f spaceFixture) {
 		a, b := f.circle.Box("a"), f.circle.Box("b")

@@ -16,8 +16,9 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// ProposeWithoutLevelCheck proposes a command without the local check of the format level. A box
-// that took its level from a branch would do the same.
+// ProposeWithoutLevelCheck proposes a command without first checking locally that the circle's
+// format level allows it. That simulates a box that took the level from a diverged copy of the
+// circle state.
 func (n *Node) ProposeWithoutLevelCheck(ctx context.Context, c circlestate.Command) error {
 	_, err := n.proposer.proposeAndWait(ctx, ident.CircleShard, entry.CommandKey(c.ID), entry.Entry{Kind: entry.KindCommand, Body: wire.MustMarshal(c)})
 	return err

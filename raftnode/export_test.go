@@ -28,8 +28,8 @@ func (n *Node) ProposeRaw(shard ident.ShardID, kind uint8, body []byte) error {
 	return <-done
 }
 
-// CommitWriteDirectly commits a write without going through the outbox. Calling it twice simulates
-// a retry after a lost response.
+// CommitWriteDirectly commits a write without adding it to this box's queue of pending writes.
+// Calling it twice simulates a retry after a lost response.
 func (n *Node) CommitWriteDirectly(ctx context.Context, shard ident.ShardID, w catalog.Write) (catalog.Outcome, error) {
 	res, err := n.commitWriteForTest(ctx, shard, w, nil)
 	return res.WriteOutcome, err
@@ -75,8 +75,8 @@ func (n *Node) WakeReplicaSilently(shard ident.ShardID) {
 	<-done
 }
 
-// ProposeEraNow proposes to the circle that a space begin a new era from the local replica. It
-// skips the usual wait for the space to be leaderless.
+// ProposeEraNow proposes to the circle that a space's Raft group restart from the local replica,
+// which begins a new era. It skips the usual wait for the space to be leaderless.
 func (n *Node) ProposeEraNow(ctx context.Context, space ident.ShardID, voters []ident.BoxID) error {
 	return n.eras.proposeEra(ctx, n.core.replicas.get(space), voters, nil)
 }
@@ -117,8 +117,8 @@ func (n *Node) NeededChunksExceptJournals(ctx context.Context) (map[chunk.Hash]b
 	return needed, err
 }
 
-// InterruptTakeover performs the given number of steps of a takeover and then stops, as a power cut
-// would. It returns the total number of steps.
+// InterruptTakeover performs the given number of steps of [Node.TakeOver] and then stops, as a
+// power cut would. It returns the total number of steps.
 func (n *Node) InterruptTakeover(ctx context.Context, lost []ident.BoxID, sign func(circlestate.View) (roster.Change, error), steps int) (int, error) {
 	g, err := n.eras.checkTakeover(ctx, lost)
 	if err != nil {
@@ -134,8 +134,8 @@ func (n *Node) InterruptTakeover(ctx context.Context, lost []ident.BoxID, sign f
 	return n.runStepsThenHang(ctx, g.localReplica, n.core.recovery.BeginEraSteps(g.localReplica.Replica, note), steps)
 }
 
-// InterruptRejoin performs the given number of steps of a rejoin and then stops, as a power cut
-// would. It returns the total number of steps.
+// InterruptRejoin performs the given number of steps of [Node.Rejoin] and then stops, as a power
+// cut would. It returns the total number of steps.
 func (n *Node) InterruptRejoin(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID, steps int) (int, error) {
 	if err := n.stateTransfer.fetchPeerState(ctx, ident.CircleShard, boxes, id); err != nil {
 		return 0, err
@@ -153,14 +153,16 @@ func replicaDirIn(dir string) *replicadir.Folder {
 	return &replicadir.Folder{Dir: filepath.Join(dir, statedir.ShardsDir)}
 }
 
-// UndoTakeoverRenames simulates a disk that lost the last directory operations of a takeover. The
-// state file gets its old replica ID back, and the era file exists again. The box must be stopped.
+// UndoTakeoverRenames simulates a disk that lost the last directory operations of [Node.TakeOver].
+// The state file is named after the replica ID old again instead of now, and the file that records
+// the unfinished takeover exists again. The box must be stopped.
 func UndoTakeoverRenames(dir string, shard ident.ShardID, old, now ident.ReplicaID, era uint64) error {
 	note := recovery.EraIntent{OldReplicaID: old, NewReplicaID: now, Era: era}
 	return errors.Join(os.Rename(StatePath(dir, shard, now), StatePath(dir, shard, old)), atomicfile.Replace(replicaDirIn(dir).ShardPath(shard, statedir.SuffixPendingEraIntent), wire.MustMarshal(note)))
 }
 
-// WouldVouchFor reports whether this box vouches for the replica id of the box from.
+// WouldVouchFor reports whether this box would give the replica id of the box from a term and a
+// state with which to continue, if that replica had lost its Raft log.
 func (n *Node) WouldVouchFor(ctx context.Context, shard ident.ShardID, from ident.BoxID, id ident.ReplicaID) bool {
 	rep, q := n.core.replicas.get(shard), vouchRequest{Shard: shard, Replica: id, WantVouch: true}
 	done := make(chan vouchReply, 1)
@@ -169,8 +171,8 @@ func (n *Node) WouldVouchFor(ctx context.Context, shard ident.ShardID, from iden
 	return r.Verdict >= verdictResponderSawAll && n.repairer.vouch(ctx, rep, from, q, r).Vouched
 }
 
-// InterruptMerge performs the given number of steps of a merge, as the box's next start would, and
-// then stops. It returns the total number of steps.
+// InterruptMerge performs the given number of steps of the merge that [Node.MergeInto] has
+// prepared, as the box's next start would, and then stops. It returns the total number of steps.
 func InterruptMerge(cfg Config, steps int) (int, error) {
 	n, err := newNode(cfg)
 	if err != nil {

@@ -148,7 +148,7 @@ func TestFailover_BriefDiskStallCausesNoElection(t *testing.T) {
 		for round := range 8 {
 			slow := []*raftnodetest.Box{leader, others[0]}[round%2]
 			if f.timedPut(leader, 100); round%4 >= 2 {
-				time.Sleep(5 * time.Second) // lets the shard go to sleep
+				time.Sleep(5 * time.Second) // lets the idle shard stop its Raft ticks
 			}
 			time.Sleep(time.Duration(round) * 130 * time.Millisecond)
 			time.AfterFunc(3*time.Second, slow.Disk.StallSyncs())

@@ -165,7 +165,7 @@ func (w *gcScenario) slowUpload(b *raftnodetest.Box, name string) {
 		}
 	}
 	if w.firstViolation != nil {
-		return // the write would block forever
+		return // with a chunk gone, writing the file would block forever
 	}
 	op := catalog.Op{Kind: catalog.Put, Content: &content, Name: name}
 	if e, err := s.Stat(w.ctx, name); err == nil {

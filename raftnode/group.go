@@ -440,8 +440,9 @@ func (g *raftGroup) send(m *pb.Message) {
 	g.loop.enqueueMessage(box, func(f *frame) { f.RaftMessages = append(f.RaftMessages, raftMessage{g.shard, b}) }, len(b))
 }
 
-// onApplied is called when the applier has applied the entries up to index. It passes the
-// configuration changes among them to Raft, in order, and then delivers Raft's own responses.
+// onApplied is called when the replica has applied the log entries up to index to its state. It
+// passes the configuration changes among them to Raft, in order, and then delivers responses, the
+// messages that Raft asked to have delivered once those entries are applied.
 func (g *raftGroup) onApplied(changes []*pb.ConfChangeV2, index uint64, responses []*pb.Message) {
 	if g.loop.groups[g.shard] != g {
 		return

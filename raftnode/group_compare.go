@@ -38,7 +38,7 @@ func (g *raftGroup) isConsistent(from ident.BoxID, m *pb.Message) bool {
 			g.core.hooks.onDiverged(g, from, m.GetTerm(), m.GetCommit())
 			return false
 		}
-		return index == 0 || index > st.GetCommit() // drop a conflict with a committed entry; it is resent and handled once that is applied
+		return index == 0 || index > st.GetCommit() // drop a message that conflicts with a committed entry; it is resent and handled once that entry is applied
 	}
 	return true
 }

@@ -71,7 +71,7 @@ func TestLevel_UpgradeKeepsConcurrentSettings(t *testing.T) {
 		if !shardStatusAt(t, ctx, a, ident.CircleShard).IsLeader || a.Node.Level() != 1 {
 			t.Fatal("a is not about to raise the level")
 		}
-		c.Network.Partition([]ident.BoxID{a.Key.BoxID()}) // the change stays uncommitted for more than one heartbeat
+		c.Network.Partition([]ident.BoxID{a.Key.BoxID()}) // keeps the settings change below uncommitted for more than one heartbeat
 		time.AfterFunc(1200*time.Millisecond, c.Network.Heal)
 		mustSucceed(t, a.UpdateSettings(ctx, func(s *circlestate.BoxSettings) { s.CircleQuota = 5 }))
 		time.Sleep(5 * time.Second)

@@ -73,9 +73,10 @@ func (g *raftGroup) removeLearner(want []placement.Replica) bool {
 	return false
 }
 
-// changeVoters moves towards the wanted voters. It acts only when the new voters have every entry
-// and every chunk, and no acknowledged data would be lost with the voters that leave. While the
-// shard grows, it adds voters one at a time. A swap of voters is one joint change.
+// changeVoters moves the group's Raft membership one step towards the voters listed in want. It
+// acts only when the new voters have every entry and every chunk, and no acknowledged data would be
+// lost with the voters that leave. While the shard grows, it adds voters one at a time. A swap of
+// voters is one joint configuration change.
 func (g *raftGroup) changeVoters(want []placement.Replica) bool {
 	current := g.membership.Voters()
 	target, held := g.targetVoters(want)

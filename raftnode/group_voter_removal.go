@@ -14,9 +14,9 @@ import (
 // could keep those voters from ever having all chunks, and the removal could never happen.
 type voterRemovalWriteHold struct {
 	futureVoters    []ident.ReplicaID // the replicas that remain voters after the membership change
-	startIndex      uint64            // last log index when the hold began; shouldDelayWrite did not check entries up to it
+	startIndex      uint64            // last log index when the leader began to delay writes; shouldDelayWrite did not check entries up to it
 	startedAt       time.Time
-	hasDelayedWrite bool // a write was delayed, so the next hold must wait for writeHoldCooldown
+	hasDelayedWrite bool // a write was delayed, so writes may not be delayed again until writeHoldCooldown has passed
 }
 
 // cooldown returns the minimum time from the start of this period of delaying writes to the start

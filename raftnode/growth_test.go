@@ -78,7 +78,7 @@ func TestPromotion_DoesNotOverstateDurability(t *testing.T) {
 						return
 					}
 					writes.Add(1)
-					if k%3 == 2 { // all writers resume on the heartbeat, when membership changes
+					if k%3 == 2 { // pause until the next heartbeat, so that all writers resume just when the membership may change
 						time.Sleep(time.Until(time.Now().Truncate(time.Second).Add(time.Second)))
 					}
 				}

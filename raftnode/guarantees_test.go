@@ -176,8 +176,9 @@ func areAllShardsAsleep(t *testing.T, ctx context.Context, c *raftnodetest.Circl
 	return true
 }
 
-// TestIdleShard_DigestMismatchWakesPeers checks that a replica does not stay awake while the rest
-// of its shard sleeps, as could happen if it missed the sleep message.
+// TestIdleShard_DigestMismatchWakesPeers checks that a replica does not keep its Raft ticks running
+// while the other replicas of an idle shard have stopped theirs, as could happen if it missed the
+// leader's message to stop.
 func TestIdleShard_DigestMismatchWakesPeers(t *testing.T) {
 	withThreeHouses(t, raftnodetest.Config{}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		waitUntil(t, ctx, "all sleep", func() bool { return areAllShardsAsleep(t, ctx, c, 2) })

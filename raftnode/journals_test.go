@@ -125,9 +125,10 @@ func TestJournal_SurvivesLossOfItsDirectory(t *testing.T) {
 	})
 }
 
-// TestJournal_OldEraWritesAreAddedOnce checks that each write that exists only in an old era enters
-// the journal once, however quickly it is then committed. Otherwise a box with many such writes
-// would never finish.
+// TestJournal_OldEraWritesAreAddedOnce covers writes that only this box has, because the space
+// restarted without its replica. Each must enter the journal of pending writes once, however
+// quickly it is then committed. Otherwise a box with many such writes would never finish merging
+// them back.
 func TestJournal_OldEraWritesAreAddedOnce(t *testing.T) {
 	const numWrites = 2*1024 + 1 // more than two batches
 	s, rep := newSpaceWithPendingWrites(t, 0)

@@ -14,7 +14,8 @@ import (
 )
 
 // TestStolenLeader_IsReplaced has the other keepers declare the running leader stolen, all in the
-// same instant. Their boxes must elect a new leader, whether or not the shard was asleep.
+// same instant. Their boxes must elect a new leader, even if the shard was idle and had stopped its
+// Raft ticks.
 func TestStolenLeader_IsReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)

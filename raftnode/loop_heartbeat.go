@@ -86,7 +86,7 @@ func (b *heartbeatTracker) sendTo(to ident.BoxID, p *peerHeartbeatState, hb *hea
 	}
 	b.loop.enqueueMessage(to, func(f *frame) { f.Heartbeat = hb }, 64+hb.Watermarks.Size())
 	if p.shouldSendKeepalive() {
-		b.loop.sendFrame(to) // heartbeat first: a new boot ID would make the peer forget the keepalive's effect
+		b.loop.sendFrame(to) // heartbeat first: on a new boot ID, the peer would forget that the keepalive announced short heartbeats
 		b.keepalive.send(to)
 	}
 }

@@ -12,7 +12,7 @@ import (
 // loop accesses the cache.
 type placementCache struct {
 	rep     *replica
-	applied uint64 // the circle state had applied at least this index
+	applied uint64 // applied index of the circle state when the cache was filled; the contents are at least that new
 	all     map[ident.ShardID]circlestate.Placement
 }
 

@@ -353,7 +353,7 @@ func TestLoop_AbandonedReplicaReleasesWaiters(t *testing.T) {
 		ended := make(chan string, 3)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		go func() { // a write that another box committed
+		go func() { // waits for the local replica to apply a write that another box committed
 			if s.waitForLocalApply(ctx, 1000) && s.seenIndex == 1000 {
 				ended <- "write"
 			}

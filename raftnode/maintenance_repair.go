@@ -214,8 +214,8 @@ func (m *missingChunks) audit(ctx context.Context) {
 	}
 }
 
-// markIncomplete schedules a new scan of the state, and tells the leader that chunks may be
-// missing.
+// markIncomplete schedules a new scan of the replica's state for missing chunks, and tells the
+// shard's leader that this replica may lack some.
 func (m *missingChunks) markIncomplete() {
 	m.rescan()
 	m.rep.core.loopQueue.put(func() { m.rep.loop.reportProgressToLeader(m.rep) })

@@ -15,9 +15,10 @@ import (
 )
 
 // If the only box of a circle lacks a chunk, no other box will supply it. Such a box can therefore
-// report broken files without waiting.
+// report the files that need the chunk as broken, without waiting for a repair.
 
-// brokenFileCache caches the last result of brokenFiles.
+// brokenFileCache caches the last result of brokenFiles, the paths of a space's files whose chunks
+// could not be fetched.
 type brokenFileCache struct {
 	mu          sync.Mutex // guards the fields below, and is held while the state is read
 	paths       []string

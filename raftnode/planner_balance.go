@@ -62,7 +62,7 @@ func (pl *placementPlanner) rebalance(ctx context.Context, boxes []placement.Box
 // format level 2, from which on boxes report the sizes of spaces, and that no split, circle merge
 // or removal of a box is being decided.
 func (pl *placementPlanner) canRebalance() (may bool) {
-	_ = pl.circle.ViewCircleState(func(v circlestate.View) error { // the planner has just read the circle state
+	_ = pl.circle.ViewCircleState(func(v circlestate.View) error { // an error is unlikely, because the planner has just read the circle state
 		e, _ := v.PendingMerge()
 		may = v.Level() >= 2 && len(v.Petitions()) == 0 && !e.IsActive()
 		return nil

@@ -324,8 +324,8 @@ func (w *testEnv) retireAndWipe(b *raftnodetest.Box) {
 	}
 }
 
-// runDrill takes a house offline for a minute, as a drill does. A drill ends automatically, so the
-// box that started it may crash in the meantime.
+// runDrill simulates an outage drill, a planned test that takes one house offline, here for a
+// minute. A drill ends automatically, so the box that started it may crash in the meantime.
 func (w *testEnv) runDrill(b, _ *raftnodetest.Box) {
 	w.waitForCompleteReplicas()
 	for _, o := range w.remainingBoxes() {
@@ -346,8 +346,8 @@ func (w *testEnv) runDrill(b, _ *raftnodetest.Box) {
 	w.checkInvariants()
 }
 
-// waitForCompleteReplicas waits until all replicas of the space are complete. A drill never starts
-// before that.
+// waitForCompleteReplicas waits until all replicas of the space have every entry and chunk. An
+// outage drill, which takes a house offline on purpose, never starts before that.
 func (w *testEnv) waitForCompleteReplicas() {
 	waitUntilOK(w.T, w.ctx, "complete", func() (bool, error) { return w.c.AllReplicasComplete(w.ctx, w.space) })
 }

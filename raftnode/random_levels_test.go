@@ -14,8 +14,9 @@ import (
 )
 
 // Every random scenario starts at format level 1, and each box is upgraded at its own random time,
-// independently of the faults. The switch to level 2 therefore coincides with journals, snapshots,
-// takeovers, and branches of which only one has been upgraded.
+// independently of the faults. The switch to level 2 can therefore happen while journals hold
+// uncommitted writes, during snapshots, while a box continues the circle without lost boxes, or on
+// only one side of a split brain.
 
 // upgradeState is the part of a [testEnv] that supports the upgrade to format level 2 and its
 // checks.
@@ -178,7 +179,7 @@ func (w *testEnv) checkDigestIdentifiesListing(ctx context.Context, b *raftnodet
 	before, _ := b.Stat(ctx, w.space, "") // on error the digest is zero
 	list, err := n.Space(w.space).List(ctx, "", "", 1000)
 	after, _ := b.Stat(ctx, w.space, "")
-	if err != nil || before.Digest != after.Digest || after.Digest == (catalog.Digest{}) || time.Since(began) > 0 { // elapsed time means that other boxes answered
+	if err != nil || before.Digest != after.Digest || after.Digest == (catalog.Digest{}) || time.Since(began) > 0 { // simulated time passes only if the reads went to other boxes
 		return
 	}
 	var sum catalog.Digest

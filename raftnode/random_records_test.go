@@ -13,12 +13,12 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// Once a random scenario has reached format level 2, a simulated visitor of a site writes each
-// record twice, at two random boxes. The second write is made without having seen the first. It
-// either repeats the same bytes, like a browser that retries at another house, or has new content,
-// like a visitor who changes their mind.
+// Once a random scenario has reached format level 2, a simulated visitor of a website writes each
+// record (a small last-writer-wins file) twice, at two random boxes. The second write is made
+// without having seen the first. It either repeats the same bytes, like a browser that retries at
+// another house, or has new content, like a visitor who changes their mind.
 
-// recordWritePair holds the results of the two writes of one record.
+// recordWritePair holds the results of the two writes of one record, a small last-writer-wins file.
 type recordWritePair struct {
 	name  string
 	acked []ackedWrite // the acknowledged writes, in order
@@ -26,7 +26,8 @@ type recordWritePair struct {
 	ordered bool
 }
 
-// runSiteVisitor writes records until the workers are stopped.
+// runSiteVisitor simulates a website visitor who writes records (small last-writer-wins files)
+// until the workers are stopped.
 func (w *testEnv) runSiteVisitor(rng *rand.Rand) {
 	for n := 0; ; n++ {
 		select {
@@ -68,8 +69,9 @@ func (w *testEnv) writeRecordTwice(name string, at []*raftnodetest.Box, texts []
 	return r
 }
 
-// checkRecords checks that each record exists once, that its versions include every acknowledged
-// write, and that the later write is the current version.
+// checkRecords checks that each record (last-writer-wins file) that the simulated visitor wrote
+// exists once, that its versions include every acknowledged write, and that the later write is the
+// current version.
 func (w *testEnv) checkRecords() {
 	s := w.remainingBoxes()[0].Node.Space(w.space)
 	for _, r := range w.recordWrites {

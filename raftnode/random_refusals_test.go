@@ -104,8 +104,8 @@ type refusalMonitor struct {
 	lastPlacement circlestate.Placement
 }
 
-// refusalRecord holds the earliest times at which the circle can have learned that a refusal was
-// made and that it was read.
+// refusalRecord holds the earliest times at which the circle can have learned that a keeper refuses
+// to host the space's owner, and that the owner has read the eviction notice.
 type refusalRecord struct {
 	refusedAt, readAt time.Time
 	writesBefore      int // the number of writes acknowledged before the refusal
@@ -174,7 +174,8 @@ func (r *refusalMonitor) refuseEverywhereAndReset() {
 		}
 		return r.allSpacesHaveWillingHolder()
 	})
-	// A box that has served more than the empty space contains refuses reads for half a minute.
+	// The reset has emptied the space. A box that showed files before the reset refuses reads for
+	// half a minute, because it must not show less than before, so wait until that has passed.
 	time.Sleep(time.Minute)
 	mustPut(r.T, r.ctx, r.randomBox(), r.space, "k0", patternBytes(100_000))
 	mustGet(r.T, r.ctx, r.randomBox(), r.space, "k0", patternBytes(100_000))
@@ -217,7 +218,8 @@ func (r *refusalMonitor) withdrawRefusal(b *raftnodetest.Box) {
 	}
 }
 
-// markNoticeRead has the owner read the refusal of box b, at a random box.
+// markNoticeRead records, through a random box, that the space's owner has read the eviction notice
+// of box b.
 func (r *refusalMonitor) markNoticeRead(b *raftnodetest.Box) {
 	r.updateRefusalRecord(b, func(old *refusalRecord) *refusalRecord {
 		if old != nil && old.readAt.IsZero() {

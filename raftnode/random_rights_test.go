@@ -14,7 +14,8 @@ import (
 // state. It knows only which commands were issued, when and at which box, and what the responses
 // were.
 
-// sharingAction is a command that either succeeded or got no response.
+// sharingAction records a command that changes access rights or share links, and that either
+// succeeded or got no response.
 type sharingAction struct {
 	kind     sharingActionKind
 	album    ident.ShardID
@@ -36,8 +37,8 @@ const (
 	actionDropLink
 )
 
-// splitSide identifies the box at which an action was issued and the history that the box was part
-// of.
+// splitSide identifies the box at which a sharing command was issued and, during a split brain,
+// which of the circle's two histories that box was part of.
 type splitSide struct {
 	box           string
 	splitCount    int
@@ -83,8 +84,9 @@ func (s *sharingLog) rightChanges(album ident.ShardID, account ident.AccountID) 
 	})
 }
 
-// albumsCreatedOnBranch returns the albums whose shards may have been created twice, each time
-// starting at the first term. The second creation happens when their branch is merged back.
+// albumsCreatedOnBranch returns the albums that were created during a split brain, and whose shards
+// may therefore have been created twice, each time starting at the first Raft term. The second
+// creation happens when the diverged circle state is merged back.
 func (s *sharingLog) albumsCreatedOnBranch() (shards []string) {
 	for _, a := range s.albums {
 		if made := s.rightChanges(a.ID, a.Owner); len(made) > 0 && made[0].mayBeSplit {

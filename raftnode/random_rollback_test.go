@@ -38,7 +38,7 @@ func (w *testEnv) runRollbackEpisode() {
 	boxes := w.remainingBoxes()
 	w.rng.Shuffle(len(boxes), func(i, j int) { boxes[i], boxes[j] = boxes[j], boxes[i] })
 	rolledBack, lagging, upToDate := boxes[0], boxes[1:1+len(boxes)/2], boxes[1+len(boxes)/2:]
-	laggingKnowWatermark := w.rng.IntN(3) == 0 // the lagging boxes have seen more than the image contains
+	laggingKnowWatermark := w.rng.IntN(3) == 0 // if set, the lagging boxes stay online long enough to learn of commits that the disk image lacks
 	if !laggingKnowWatermark {
 		w.takeOffline(lagging)
 	}

@@ -47,8 +47,9 @@ func (w *testEnv) runStatusChecker(rng *rand.Rand) {
 	}
 }
 
-// checkStatusSummary checks one status line. complete has, by house, when one of its boxes was last found
-// running with everything.
+// checkStatusSummary checks the number of houses that the status summary of the box at reports as
+// having a backup. The map complete holds, for each house, the last time that one of its boxes was
+// found running with every acknowledged write.
 func (w *testEnv) checkStatusSummary(at *raftnodetest.Box, summary status.Summary, complete map[string]time.Time) {
 	var claimed int
 	if _, err := fmt.Sscanf(summary.Text, "Backed up in %d houses.", &claimed); err != nil && summary.Safety == status.LevelSafe {

@@ -79,9 +79,11 @@ func (w *testEnv) startSyncClients(seed uint64) {
 	}
 }
 
-// serveSyncRequest performs one request of a sync client at a box. It reports whether the client
-// got a response, which requires that serve answered and that the box ran throughout. The function
-// serve also reports whether the client's read tokens are reset.
+// serveSyncRequest simulates how a frontend at box b handles one request of the sync client l. It
+// runs a read barrier if barrier is set, checks the client's read tokens, and passes the results to
+// serve. The callback reports whether it answered, and whether the client's read tokens must be
+// discarded. The method reports whether the client got a response, which requires that serve
+// answered and that the box ran throughout.
 func (w *testEnv) serveSyncRequest(l *syncClient, b *raftnodetest.Box, barrier bool, serve func(context.Context, tokenCheck) (answered, resetTokens bool)) bool {
 	ctx, end := context.WithTimeout(w.ctx, 40*time.Second)
 	defer end()
@@ -123,7 +125,7 @@ type tokenCheck struct {
 	*raftnode.Space
 	passedBarrier bool // a read barrier succeeded
 	unsatisfied   []raftnode.ReadToken
-	anyTokenLost  bool // one of the unsatisfied tokens is lost
+	anyTokenLost  bool // one of the unsatisfied read tokens failed with ErrTokenLost
 }
 
 func (w *testEnv) syncUpload(l *syncClient, b *raftnodetest.Box, name string) {

@@ -49,7 +49,7 @@ type testEnv struct {
 	destroyed     map[string]bool
 	retired       map[string]bool   // none of these boxes' writes may be lost
 	opCount       int               // operations started so far; used in file names
-	splitCount    int               // split-brain episodes so far; each is followed by new registers
+	splitCount    int               // split-brain episodes so far; after each, the linearizability check uses new files
 	upgraded      bool              // see isUpgraded
 	disksRollBack bool              // replicas may diverge at any time, so only the final state is checked
 	splitBrain    bool              // both sides commit, so operations are not linearizable
@@ -88,7 +88,7 @@ func runCirclesScenario(t *testing.T, seed uint64) *testEnv {
 // boxes within span. They run until [testEnv.stopWorkers] is called.
 func (w *testEnv) startWorkers(seed uint64, users int, rngStream uint64, span time.Duration) {
 	for _, b := range w.c.AllBoxes() {
-		b.SetFreeSpace(1 << 30) // see purgeLargeFile
+		b.SetFreeSpace(1 << 30) // little free space, so that purgeLargeFile triggers garbage collection immediately
 	}
 	w.startSyncClients(seed)
 	w.workers.Go(func() { w.runAlbumSharing(rand.New(rand.NewPCG(seed, 300))) })

@@ -223,8 +223,8 @@ func (w *testEnv) runMutualTakeoverEpisode() {
 	w.setSplitBrain(false)
 }
 
-// setSplitBrain records whether both houses may be committing on their own. Ending that state
-// switches the users to new registers.
+// setSplitBrain records whether both houses may be committing on their own. When that state ends,
+// the users switch to new register files, the files whose history is checked for linearizability.
 func (w *testEnv) setSplitBrain(active bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -276,8 +276,8 @@ func (w *testEnv) replaceDestroyedBox(burnt *raftnodetest.Box) {
 }
 
 // waitUntilBothVote waits until both remaining houses are voters. A sole voter commits on its own,
-// so declaring it lost at that moment would create two branches. A separate episode covers that
-// case.
+// so declaring it lost at that moment would create two diverged histories. A separate episode
+// covers that case.
 func (w *testEnv) waitUntilBothVote() {
 	waitUntilAllVote(w.T, w.ctx, w.remainingBoxes(), ident.CircleShard)
 	waitUntilAllVote(w.T, w.ctx, w.remainingBoxes(), w.space)

@@ -119,9 +119,9 @@ func (v readView) checkStillCovers(e decodedReadToken) error {
 }
 
 // hasRegressed reports whether the view lacks data that this box has shown before, as recorded in
-// the read token e. Data from a diverged history that was abandoned does not count as lacking,
-// because the box queues the writes that only that history has for resubmission before it ends the
-// diverged replica.
+// the read token e. Data from a diverged history that was abandoned does not count as lacking.
+// Before the box ends a diverged replica, it queues the writes that only that replica has, so that
+// they are proposed again.
 func (v readView) hasRegressed(e decodedReadToken) bool {
 	return !e.isEmpty() && (v.rep.isSalvagedState() || errors.Is(v.checkStillCovers(e), ErrBehindToken))
 }

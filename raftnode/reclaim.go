@@ -44,9 +44,9 @@ type diskReclaimer struct {
 	ledgerLock         *semaphore.Weighted // held while the quota ledger is updated; guards usage.chunkVersions and usage.removedChunkCount
 	usage              usageCache
 	recentFailures     map[ident.ShardID]reclaimFailure
-	wake               chan struct{}             // see requestReclaim
+	wake               chan struct{}             // signals that garbage should be collected; sent by requestReclaim
 	lastReclaim        atomic.Pointer[time.Time] // when space was last reclaimed for a write
-	smallFileGraceUsed atomic.Int64              // bytes used of smallFileGraceBytes
+	smallFileGraceUsed atomic.Int64              // bytes that small files have used of smallFileGraceBytes, their allowance on a full disk
 }
 
 func newDiskReclaimer(b *nodeCore, d *eventLogger, s *spaceRegistry, r *gcRoots, u *maintenanceRunner) *diskReclaimer {

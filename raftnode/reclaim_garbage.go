@@ -91,7 +91,7 @@ func (rm *diskReclaimer) runGarbageClearing(ctx context.Context) {
 			return
 		case <-rm.wake:
 			wait = time.Second
-			sleepCtx(ctx, wait) // data that was just written is still being transferred
+			sleepCtx(ctx, wait) // wait briefly, because data that was just written is still being transferred
 		case <-again:
 			wait = min(2*wait, time.Hour)
 		}

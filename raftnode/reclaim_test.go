@@ -414,9 +414,9 @@ func TestReclaim_ForConcurrentUploads(t *testing.T) {
 			})
 		}
 		all.Wait()
-		// Purging a file frees space at three boxes, but an upload needs only two. An upload that
-		// bypasses box a may therefore spare a file in the trash. Sixteen chunk copies need the
-		// space of six purged files.
+		// The eight uploads need two copies each, which is sixteen chunks. Purging a file frees one
+		// chunk at each of the three boxes, so six purged files can be enough. The number of files
+		// that stay in the trash therefore varies, depending on how many uploads bypass box a.
 		stay := min(max(len(w.listTrash()), 1), 3)
 		w.checkTrash(strings.Join([]string{"6", "7", "8"}[3-stay:], " "))
 		for i := range 8 {

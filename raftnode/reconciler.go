@@ -131,7 +131,7 @@ func (sw *replicaReconciler) reconcileShard(shard ident.ShardID, p circlestate.P
 		}
 	}
 	if mine != nil && mine.ID == p.EraFirstReplica && mine.ID > sw.replicaDir.HighestUsedReplicaID(shard) && replicadir.FileExists(sw.replicaDir.Replica(shard, mine.ID).BranchPath()) {
-		return // this circle state is being given up in an interrupted merge; an empty replica created for it would be left behind
+		return // an interrupted merge is about to replace this circle state, and would leave a new, empty replica behind
 	}
 	if g == nil && mine != nil && shard != ident.CircleShard {
 		err := sw.lifecycle.create(shard, mine.ID, sw.initialMembership(shard, p, first, mine.ID))

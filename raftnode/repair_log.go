@@ -116,7 +116,7 @@ func (h *replicaRepairer) requestNewReplicaID(ctx context.Context, rep *replica)
 		switch {
 		case r.Box != h.core.cfg.Box:
 		case r.ID != rep.ID:
-			return r.ID, nil // assigned by an earlier attempt; if it was used and the disk lost that, its recorded commit position reveals it (group_watermark.go)
+			return r.ID, nil // an earlier attempt got this ID; if the disk lost entries written under it, the commit position that peers recorded reveals that (group_watermark.go)
 		default:
 			p.Replicas[i].ID = next
 		}

@@ -44,7 +44,7 @@ type vouchRequest struct {
 	Replica   ident.ReplicaID `cbor:"2,keyasint"`
 	WantVouch bool            `cbor:"3,keyasint,omitempty"`
 	Term      uint64          `cbor:"4,keyasint,omitempty"` // the highest term that any box reported
-	Era       uint64          `cbor:"5,keyasint,omitempty"` // the era of the asking replica
+	Era       uint64          `cbor:"5,keyasint,omitempty"` // how often the shard has restarted after losing its voters, as the asking replica knows it
 }
 
 // vouchReply answers a [vouchRequest]. It says whether the shard has a quorum without the asking

@@ -81,8 +81,9 @@ func TestVouch_OtherOfTwoHousesVouchesForLostLog(t *testing.T) {
 	}
 }
 
-// TestVouch_LearnerVouchesForSoleVoter has the only voter lose its log while a house that has just
-// joined is still a learner.
+// TestVouch_LearnerVouchesForSoleVoter has the only voter lose its Raft log while a house that has
+// just joined is still a learner. The voter must ask the learner for a safe point from which to
+// continue.
 func TestVouch_LearnerVouchesForSoleVoter(t *testing.T) {
 	withCircleConfig(t, raftnodetest.Config{SecondVoterDelay: time.Hour}, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		a, b := c.Box("a"), c.Box("b")
@@ -138,8 +139,9 @@ func checkRecoveryFromAllLogsLost(t *testing.T, names []string) {
 	})
 }
 
-// TestVouch_RefusedForUnknownReplica checks that a partitioned box does not vouch for a replica
-// that it has never heard of. Such a replica may belong to another era.
+// TestVouch_RefusedForUnknownReplica checks that a partitioned box gives no restart point to a
+// replica that has lost its log, if it has never heard of that replica. Such a replica may belong
+// to another era, that is, to the shard before or after a restart without most of its voters.
 func TestVouch_RefusedForUnknownReplica(t *testing.T) {
 	withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitForVoterCount(t, ctx, c, ident.CircleShard, 2)

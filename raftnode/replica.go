@@ -219,7 +219,7 @@ func (r *replica) applyEntries(m *pb.Message) {
 		index = e.GetIndex()
 	}
 	if len(changes) > 0 {
-		r.flushNow() // after a restart, the replica must not lead with the old membership
+		r.flushNow() // persist the membership change, so that the replica cannot lead with the old membership after a restart
 	}
 	r.core.loopQueue.put(func() {
 		if g := r.loop.groupOf(r); g != nil {

@@ -30,7 +30,7 @@ func (k *catalogInfo) update(v catalog.View, wall time.Time) (upgraded bool) {
 	before := k.formatState
 	k.formatState = v.FormatState()
 	k.nextTidyAt, k.wantsTidy = v.NextCleanupTime()
-	if c := v.Clock(); c != k.lastClock || k.formatState.Level < 2 { // at level 1 the catalog's time may stand still
+	if c := v.Clock(); c != k.lastClock || k.formatState.Level < 2 { // at format level 1, the catalog time may stand still across writes, so always update the estimate
 		k.setClock(c, wall)
 	}
 	return k.formatState.IsFullyUpgraded() && !before.IsFullyUpgraded()

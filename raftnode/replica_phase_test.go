@@ -10,8 +10,8 @@ import (
 )
 
 // reachableTransitions lists all state transitions that are reachable from the zero value, in the
-// notation of the diagrams. The parameter first is the name that the diagrams use for the zero
-// value.
+// "from --> to" notation of the state diagrams in the package's documentation. The parameter first
+// is the name that the diagrams use for the zero value.
 func reachableTransitions[S interface {
 	~string
 	Next() []S

@@ -29,7 +29,7 @@ func TestSnapshot_IgnoresOlderConfChange(t *testing.T) {
 		g := n.createLeaderShard(7)
 		n.runOnLoopAndWait(func() { // Raft has a snapshot's membership when the applier reports an older change
 			transition(&g.snapshotPhase, snapshotInstalling)
-			g.onApplied([]*pb.ConfChangeV2{{}}, 2, nil) // would leave a joint configuration that does not exist
+			g.onApplied([]*pb.ConfChangeV2{{}}, 2, nil) // passing this empty change to Raft would make it exit a joint configuration that it is not in
 			transition(&g.snapshotPhase, snapshotNone)
 		})
 	})
@@ -92,7 +92,7 @@ func TestRestart_ReplicaWithoutLogAndStateNeverVotes(t *testing.T) {
 				}
 				for range 2 {
 					n.startNode()
-					n.runOnLoopAndWait(func() { // the placement requests this at every start
+					n.runOnLoopAndWait(func() { // does what the box does at every start for a replica that the circle assigns to it
 						if n.core.replicas.get(7) == nil {
 							if err := n.lifecycle.create(7, 1, confstate.InitialMembership(nil, 1)); err != nil {
 								t.Error(err)

@@ -120,7 +120,7 @@ func (ss *spaceRegistry) serveRead(ctx context.Context, from ident.BoxID, q read
 	default:
 		r, err = s.readForPeer(rep, from, q)
 	}
-	if err != nil { // the token is kept, because an error such as "not found" also shows the reader something
+	if err != nil { // the reply keeps its read token, because an error such as "not found" also shows the reader something
 		r = readReply{ErrorCode: replyCodeOf(err), ShownToken: r.ShownToken, CoversShownToken: r.CoversShownToken}
 	}
 	r.AppliedIndex, r.Partitioned = applied, q.ShownToken != nil && rep.isPartitioned()

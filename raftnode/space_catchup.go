@@ -41,7 +41,7 @@ func (i *interruptionCounter) isFrozen() bool {
 type barrierRecord struct {
 	mu                sync.Mutex // guards the fields below
 	succeeded         bool
-	rep               *replica // nil if other boxes answered
+	rep               *replica // the local replica on which the barrier ran; nil if other boxes answered
 	interruptionCount uint64   // number of interruptions when the barrier began
 	failedAt          time.Time
 }

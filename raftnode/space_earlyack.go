@@ -18,8 +18,8 @@ import (
 // is then rejected, and notifies the author if the write did not take effect as intended.
 
 // acceptOutcome reports whether out is the final result of the write p. A rejection is not final if
-// the write was acknowledged to its client after it was proposed. Such a write must be proposed
-// again.
+// this box acknowledged the write to its client while the proposal was already in flight. The
+// client was told that the write succeeded, so the write must be proposed again.
 func (s *Space) acceptOutcome(p *outbox.PendingWrite, out catalog.Outcome) bool {
 	if out.Status.IsRejected() && s.level() < 2 && isBindingAck(p) { // the circle's level may have risen while this box was offline
 		ctx, cancel := context.WithTimeout(s.core.lifetimeCtx, commitAttemptTimeout)
@@ -75,7 +75,9 @@ func (s *Space) pathOf(dir catalog.NodeID, name string) string {
 	return strings.TrimLeft(folders+"/"+name, "/")
 }
 
-// seenArrivals returns the value for [catalog.Op.SeenSubtreeWriteCount], based on what local readers see.
+// seenArrivals returns the value for [catalog.Op.SeenSubtreeWriteCount]: the number of writes that
+// local readers see in the directory that op removes or overwrites. The count keeps op from
+// deleting files that its author never saw.
 func (s *Space) seenArrivals(rep *replica, op catalog.Op) (seen uint64) {
 	if op.Kind == catalog.Remove || op.Overwrite {
 		_ = s.withView(rep, func(v catalog.View) error { // an unreadable state must not block the write

@@ -26,8 +26,9 @@ func listRootLocally(t *testing.T, s *Space, rep *replica) (list []string) {
 	return list
 }
 
-// TestOverlay_CachedMatchesRebuilt checks that the overlay that is cached between reads shows the
-// same as a newly built one, whatever is written, resolved, applied or withdrawn between the reads.
+// TestOverlay_CachedMatchesRebuilt checks the overlay, the view of this box's pending writes on top
+// of the replica's state. The overlay that is cached between reads must show the same as a newly
+// built one, whatever is written, resolved, applied or withdrawn between the reads.
 func TestOverlay_CachedMatchesRebuilt(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	s, rep := newSpaceWithPendingWrites(t, 3)

@@ -50,8 +50,9 @@ func TestOverlay_ConcurrentReaders(t *testing.T) {
 	wg.Wait()
 }
 
-// TestRemoteRead_HedgesToNextHolder checks that a holder that hangs delays a read only by the
-// hedging interval, and that a holder that fails causes no delay.
+// TestRemoteRead_HedgesToNextHolder reads at a box without a replica. If the first box that it asks
+// hangs, the read may be delayed only by the hedging interval, after which the next box is asked
+// too. If that box fails, there must be no delay.
 func TestRemoteRead_HedgesToNextHolder(t *testing.T) {
 	const hangs, fails, answers = 'h', 'f', 'a'
 	for boxes, want := range map[string]time.Duration{

@@ -25,10 +25,10 @@ var (
 	ErrTokenLost = errors.New("the read token covers writes that are lost or cannot be verified")
 )
 
-// readTokenTracker remembers what recent reads of a space have shown, so that [Space.ReadToken] and
-// [Space.CheckReadToken] keep their guarantees even if a later read would show older data. That can
-// happen when a new leader removes entries from the log, a replica is restored from a backup, or a
-// different box answers.
+// readTokenTracker remembers what recent reads of a space have shown, so that [Space.ReadToken]
+// still covers that data, and reads never show less than [Space.CheckReadToken] has promised.
+// Without it, a later read could show older data when a new leader removes entries from the log, a
+// replica is restored from a backup, or a different box answers.
 type readTokenTracker struct {
 	lastRemoteBarrier atomic.Pointer[time.Time] // time of the last barrier on another box
 

@@ -314,7 +314,7 @@ func TestReadToken_AtBoxWithoutReplica(t *testing.T) {
 func TestBarrier_AtBoxWithoutReplica(t *testing.T) {
 	withBothLevels(t, "a b c d e", 3, func(f spaceFixture) {
 		holders, nonHolder := f.holdersAndNonHolder()
-		f.put(nonHolder, "first", "1") // later reads request this index, so no holder runs its own barrier
+		f.put(nonHolder, "first", "1") // gives later reads a minimum index, so that the answering box does not catch up with the leader unasked
 		f.healAndSync()
 		leader := waitForLeader(f.T, f.ctx, f.circle, f.space)
 		late := f.circle.Box(holders[0])
@@ -363,8 +363,9 @@ func TestBarrier_FailsWhileServingStaleState(t *testing.T) {
 	})
 }
 
-// TestReadToken_LostWithLevel1Holders covers holders at format level 1. They do not report what
-// their responses include, and they are not asked to check a token.
+// TestReadToken_LostWithLevel1Holders reads from boxes at format level 1. They do not report which
+// data their responses include, and they are not asked to check a read token, so a token for such a
+// read counts as lost.
 func TestReadToken_LostWithLevel1Holders(t *testing.T) {
 	withSpaceFixture(t, "a b c", 2, func(f spaceFixture) {
 		holders, nonHolder := f.holdersAndNonHolder()
@@ -378,9 +379,9 @@ func TestReadToken_LostWithLevel1Holders(t *testing.T) {
 	})
 }
 
-// TestRead_MonotonicWhenHolderChanges takes away the holder that showed one of its own uncommitted
-// writes. The holder that answers afterwards has never seen that write, so listings must fail for a
-// while instead of omitting the file.
+// TestRead_MonotonicWhenHolderChanges reads at a box without a replica, and takes away the box that
+// answered and showed one of its own uncommitted writes. The box that answers afterwards has never
+// seen that write, so listings must fail for a while instead of omitting the file.
 func TestRead_MonotonicWhenHolderChanges(t *testing.T) {
 	withSpaceFixture(t, "a b c", 2, func(f spaceFixture) {
 		f.upgradeToLevel2()

@@ -55,8 +55,10 @@ func TestWrite_SmallFilesShareRoundTrips(t *testing.T) {
 			}
 		}
 
-		// On a slow uplink, heartbeats queue behind the data that was sent. This uplink carries at
-		// most 15 writes in three round trips, and each of them lets two more follow the first 32.
+		// On a slow uplink, heartbeats queue behind the data that was sent, so the number of writes
+		// in flight must stay small. The send window starts at 32 writes, and each committed write
+		// lets two more be sent. This uplink carries at most 15 writes in three round trips, so at
+		// most 32+2*15 may be sent in that time.
 		time.Sleep(time.Second)
 		c.Network.SetUploadRate(oak.Key.BoxID(), 100_000)
 		sent := func() int64 { return c.Network.Traffic(oak.Key.BoxID(), mill.Key.BoxID()).FrameBytes }

@@ -91,7 +91,7 @@ func (ss *spaceRegistry) adoptLogTails() error {
 		if err != nil {
 			return fmt.Errorf("log of space %s: %w", shard, err)
 		}
-		rep.unappliedLogWrites() // readers saw entries that were applied but not flushed; keep them visible
+		rep.unappliedLogWrites() // fills a cache that keeps visible the entries that were applied but not flushed before the restart
 		ss.Space(shard).outbox.AddRecoveredWrites(ws, true)
 	}
 	return nil

@@ -46,9 +46,10 @@ func powerCutStride() int {
 	return 1
 }
 
-// TestTakeover_SurvivesLossOfEraFile has a power cut during a takeover also destroy the era file.
-// The takeover must complete if the state already contains it. Otherwise the keeper must be able to
-// request it again.
+// TestTakeover_SurvivesLossOfEraFile cuts the power while a box is taking over the circle from a
+// lost box, and also destroys the file that records the unfinished takeover. The takeover must
+// complete if the circle state already contains it. Otherwise the keeper must be able to request it
+// again.
 func TestTakeover_SurvivesLossOfEraFile(t *testing.T) {
 	for steps, totalSteps := 0, 1; steps < totalSteps; steps += powerCutStride() {
 		t.Run(fmt.Sprint(steps), func(t *testing.T) {

@@ -144,7 +144,7 @@ func (c *stateTransfer) fetchFromBox(ctx context.Context, shard ident.ShardID, b
 	ctx, cancel := context.WithTimeout(ctx, peer.CallTimeout)
 	defer cancel()
 	minIndex := uint64(1)
-	if wantID != 0 { // the box may still be offering an older copy
+	if wantID != 0 { // require a state at least as new as the ID's assignment, since the box may still offer an older copy
 		var r stateReply
 		if err := c.core.rpc.Call(ctx, box, serviceState, stateRequest{Shard: shard, WantPlacement: true}, &r); err != nil {
 			return err

@@ -129,7 +129,7 @@ func (u *upload) putChunk(ctx context.Context, b []byte) (h chunk.Hash, err erro
 			return err
 		}
 		u.space.uploads.pinChunk(u, h)
-		if !u.space.core.cfg.Chunks.Has(h) { // collected as garbage before it was pinned
+		if !u.space.core.cfg.Chunks.Has(h) { // garbage collection removed the chunk before pinChunk protected it, so store it again
 			if err := u.space.core.quotas.storeChunk(u.space.id, h, b); err != nil {
 				return err
 			}

@@ -94,7 +94,7 @@ func TestUploadForwarding_NotAcknowledgedAsLocallyDurable(t *testing.T) {
 		if _, copies, err := w.ownerBox.Node.Space(w.space).Write(w.ctx, w.ownerBox.Account, op, 0); err == nil || copies != 0 {
 			w.Errorf("kept in %d houses, %v", copies, err)
 		}
-		w.ownerBox.SetFreeSpace(smallFileSize) // the write must not wait for a house that may have burned
+		w.ownerBox.SetFreeSpace(smallFileSize) // with room at a, the write must commit without the crashed box c, which may never return
 		time.Sleep(time.Minute)
 		mustGet(w.T, w.ctx, w.circle.Box("b"), w.space, "new", randomBytes(1, smallFileSize))
 	})

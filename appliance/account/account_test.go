@@ -92,7 +92,8 @@ func TestLogin_UnreadableCircleStateIsNotWrongPassword(t *testing.T) {
 	}
 }
 
-// A client that opens many connections sends the correct password on all of them.
+// A client that opens many connections at once sends the correct password on all of them. These
+// requests must count as one guess, so that none of them is throttled.
 func TestCheckPassword_ConcurrentRequestsCountAsOneGuess(t *testing.T) {
 	w := newTestEnv(t)
 	a := w.authenticatorOnBox(1)
@@ -136,7 +137,8 @@ func TestCheckPassword_HashesOnlyFirstUse(t *testing.T) {
 	}
 }
 
-// A phone that was not given the new password repeats the old one all night.
+// A phone that was not given the new password repeats the old one all night. Those attempts must
+// not lock the user out of logging in from the same address.
 func TestCheckPassword_RepeatedWrongPasswordDoesNotLockOut(t *testing.T) {
 	w := newTestEnv(t)
 	a := w.authenticatorOnBox(1)

@@ -13,7 +13,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// issueCode returns a code for hen1 that box 3 issued at the request of hen3.
+// issueCode returns a one-time code for the user hen1, which box 3 has issued at the request of the
+// user hen3.
 func (w *testEnv) issueCode(purpose CodePurpose, lifetime time.Duration) string {
 	w.t.Helper()
 	text, err := w.authenticatorOnBox(3).IssueCode(purpose, w.accountByLogin("hen1").ID, w.accountByLogin("hen3").ID, lifetime)
@@ -46,7 +47,7 @@ func TestResetCode_SetsExactlyOnePassword(t *testing.T) {
 	}
 	second, _, err := w.authenticatorOnBox(2).ResetPasswordByCode(t.Context(), text, "two eggs a day")
 	if err != nil || second.IfVersion != first.IfVersion {
-		t.Fatalf("at the same time: If %d and %d, %v", first.IfVersion, second.IfVersion, err) // the circle accepts only one of them
+		t.Fatalf("at the same time: If %d and %d, %v", first.IfVersion, second.IfVersion, err) // both updates must require the same account version, so that only one can commit
 	}
 	w.applyCommand(circlestate.Command{PutAccount: &first})
 	w.assertCodeError("used", 3, text, ErrCodeUsed)
@@ -103,7 +104,7 @@ func TestVerifyCode_ReportsWhyInvalid(t *testing.T) {
 	}
 	w.assertCodeError("of a stranger", 1, foreign, ErrCodeFromOtherCircle)
 
-	behind := newTestEnv(t) // a box that does not know this hen1 yet
+	behind := newTestEnv(t) // simulates a box that has not received the account for which the code was issued
 	behind.now = w.clock()
 	behind.assertCodeError("of an account that is not known yet", 1, text, ErrCodeNotSynced)
 

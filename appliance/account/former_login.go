@@ -17,7 +17,7 @@ import (
 // before a circle merge. Otherwise it returns nil.
 func (a *Authenticator) loginCandidates(typed string) (candidates []circlestate.Account) {
 	name := NormalizeLoginName(stripDomain(typed))
-	_ = a.readCircleState(func(v circlestate.View) { candidates = v.AccountsForLogin(name, a.cfg.Key.BoxID()) }) // the next read of the circle state reports the error
+	_ = a.readCircleState(func(v circlestate.View) { candidates = v.AccountsForLogin(name, a.cfg.Key.BoxID()) }) // ignore the error, because the next read of the circle state reports it too
 	if len(candidates) == 1 && candidates[0].LoginName == name {
 		return nil
 	}

@@ -38,7 +38,8 @@ type PasskeyAuthenticator struct {
 	usedChallenges *replayGuard // the challenges that were answered on this box
 }
 
-// NewPasskeyAuthenticator returns a new PasskeyAuthenticator for the same accounts.
+// NewPasskeyAuthenticator returns a new PasskeyAuthenticator for the accounts that auth
+// authenticates.
 func (auth *Authenticator) NewPasskeyAuthenticator() *PasskeyAuthenticator {
 	return &PasskeyAuthenticator{auth: auth, usedChallenges: newReplayGuard(auth.cfg.CircleTime)}
 }
@@ -112,7 +113,9 @@ type verifiedChallenge struct {
 	expires time.Time
 }
 
-// verifyChallenge verifies and decodes the challenge state that some box of the circle has signed.
+// verifyChallenge verifies and decodes state, the passkey challenge that some box of the circle has
+// signed and the browser has sent back. The challenge must have been issued for the given ceremony,
+// which is "register" or "login".
 func (p *PasskeyAuthenticator) verifyChallenge(ceremony, state string) (s verifiedChallenge, err error) {
 	if len(state) > maxChallengeStateSize {
 		return s, ErrInvalidPasskey

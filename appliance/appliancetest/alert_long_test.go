@@ -11,9 +11,9 @@ import (
 	"redhen/appliance/appliancetest"
 )
 
-// TestAlert_ReportsLostHouseAndRecoveryOnce destroys the leading house. The next leader must email
-// the keepers once after a day, whichever box restarts. A second email must report the end of the
-// problem once the box is replaced.
+// TestAlert_ReportsLostHouseAndRecoveryOnce destroys the house whose box is the Raft leader. After
+// a day, the next leader must email the keepers about it, and must not repeat the email when a box
+// restarts. A second email must report the end of the problem once the box is replaced.
 func TestAlert_ReportsLostHouseAndRecoveryOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newAlertEnv(t, "bert", "carl")

@@ -99,9 +99,9 @@ func (c *alertEnv) mustHaveEmails(login string, subjects ...string) {
 	}
 }
 
-// TestAlert_LeaderlessHouseEmailsKeeperOnce checks a circle of two houses in which the surviving
-// house has no leader. The house must email its own keeper exactly once, despite a restart and an
-// outage of the mail server. The alert must end only when there are two houses again.
+// TestAlert_LeaderlessHouseEmailsKeeperOnce destroys one of two houses, so that the surviving house
+// cannot elect a Raft leader. That house must email its own keeper exactly once, despite a restart
+// and an outage of the mail server. The alert must end only when there are two houses again.
 func TestAlert_LeaderlessHouseEmailsKeeperOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newAlertEnv(t, "bert")

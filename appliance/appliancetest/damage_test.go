@@ -119,7 +119,8 @@ func (c *savedDisks) simulateDay(w *appliancetest.Env, day byte) {
 	oak.Stop()
 }
 
-// damageCase is one combination of damaged files, kind of damage and peer situation.
+// damageCase is one test case for file corruption. It specifies which files of a box are damaged,
+// in what way, and whether the box has peers that are online.
 type damageCase struct {
 	*savedDisks
 	row       corrupt.DamageTableRow
@@ -128,8 +129,9 @@ type damageCase struct {
 	situation corrupt.PeerSituation
 }
 
-// damageCasesForRow returns the cases to run for row n of the table. The nightly tier runs all
-// cases, and the other tiers run one.
+// damageCasesForRow returns the cases to run for row n of the damage table, which specifies how a
+// box behaves after each kind of file corruption. The nightly test run gets all cases of the row,
+// and any other run gets one.
 func damageCasesForRow(row corrupt.DamageTableRow, n int) (list []damageCase) {
 	groups := []corrupt.FileGroup{row.CombinedFileGroup()}
 	if testtier.Night {
@@ -145,7 +147,7 @@ func damageCasesForRow(row corrupt.DamageTableRow, n int) (list []damageCase) {
 		}
 	}
 	if !testtier.Night {
-		return list[n*7%len(list):][:1] // 7 is coprime to the number of cases
+		return list[n*7%len(list):][:1] // picks a case that varies with the row; 7 is coprime to the number of cases
 	}
 	return list
 }
@@ -192,8 +194,9 @@ func mustNotBeClaimable(t *testing.T, b *appliancetest.Box) {
 	}
 }
 
-// checkInitialBehavior compares the behavior of the box just after its start with the table. It
-// returns the files that must eventually be on all boxes.
+// checkInitialBehavior checks that the reads, writes and reported faults of box b, just after it
+// has started with corrupted files, match what c.row expects. It returns the files that must
+// eventually be on all boxes.
 func (c damageCase) checkInitialBehavior(t *testing.T, b *appliancetest.Box) map[string][]byte {
 	files := maps.Clone(c.replicatedFiles)
 	maps.Copy(files, c.pendingFiles)
@@ -215,8 +218,8 @@ func (c damageCase) checkInitialBehavior(t *testing.T, b *appliancetest.Box) map
 	return files
 }
 
-// mustReportFaults waits up to six minutes for the box to report the faults that the table lists,
-// and no others.
+// mustReportFaults waits up to six minutes for box b to report the faults that c.row expects after
+// this kind of file corruption, and no others.
 func (c damageCase) mustReportFaults(t *testing.T, b *appliancetest.Box) {
 	var err error
 	for range 72 {

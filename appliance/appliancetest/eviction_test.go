@@ -166,9 +166,10 @@ func zipEntryNames(t *testing.T, s evictionPage) (names []string) {
 	return names
 }
 
-// TestEviction_RemovesLastCopyThirtyDaysAfterOwnerReadsNotice makes all keepers refuse zoe's files.
-// She reads the notice after 40 days, and the last copy must be removed 30 days later. She can then
-// reset her space once a keeper accepts her files again.
+// TestEviction_RemovesLastCopyThirtyDaysAfterOwnerReadsNotice makes all keepers refuse to store
+// zoe's files, so she gets a notice that the files will be removed. She reads the notice after 40
+// days, and the last copy must be removed 30 days later. She can then start again with an empty
+// space once a keeper accepts her files.
 func TestEviction_RemovesLastCopyThirtyDaysAfterOwnerReadsNotice(t *testing.T) {
 	withEvictionEnv(t, 2, func(t *testing.T, h evictionEnv, boxes []*appliancetest.Box) {
 		oak, mill := boxes[0], boxes[1]
@@ -209,8 +210,9 @@ func TestEviction_RemovesLastCopyThirtyDaysAfterOwnerReadsNotice(t *testing.T) {
 	})
 }
 
-// TestEviction_UnreadNoticeStartsAfterSixtyDays checks that a member of zoe's album is notified of
-// an eviction, but does not start the notice period by reading the notice. Accepting zoe's files
+// TestEviction_UnreadNoticeStartsAfterSixtyDays covers an eviction, in which a box removes zoe's
+// files after a notice period because its keeper refuses to store them. A member of zoe's album is
+// notified too, but does not start the notice period by reading the notice. Accepting zoe's files
 // again cancels the eviction. The next eviction must wait 60 days for her to read the notice, and
 // then 30 more.
 func TestEviction_UnreadNoticeStartsAfterSixtyDays(t *testing.T) {

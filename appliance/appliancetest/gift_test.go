@@ -16,8 +16,8 @@ import (
 	"redhen/provision/p2p/p2ptest"
 )
 
-// prepareGift prepares a gift box for the user gil on the giver's box. If preapproved is true, the
-// gift may join without the giver's approval.
+// prepareGift makes the box giver prepare a new box as a gift for the user gil. If preapproved is
+// true, the new box may join the circle without the giver's approval.
 func prepareGift(t *testing.T, giver *appliancetest.Box, preapproved bool) circle.PreparedGift {
 	t.Helper()
 	p, err := giver.Circle().PrepareGift(circle.GiftOptions{Location: circle.BoxLocation{House: "Gift House", Box: "gift"}, RecipientLogin: "gil", PreApproved: preapproved})

@@ -21,8 +21,9 @@ import (
 
 func robinBasicAuth() string { return basicAuth("robin", appliancetest.PasswordFor("robin")) }
 
-// fetchDataFingerprint requests the data fingerprint without cookies, as a desktop client does
-// after a restart.
+// fetchDataFingerprint requests the WebDAV property oc:data-fingerprint, whose change tells a
+// Nextcloud desktop client that the server may have lost writes. It sends no cookies, like a client
+// that has just restarted.
 func fetchDataFingerprint(t *testing.T, b *appliancetest.Box) string {
 	t.Helper()
 	var got appliancetest.Response
@@ -171,7 +172,7 @@ func TestPurge_LeavesNoTraceWithinADay(t *testing.T) {
 		if len(filesWithSecret()) == 0 {
 			t.Fatal("the search finds nothing to begin with")
 		}
-		time.Sleep(70 * time.Minute) // until the first purge; later ones run every eight hours
+		time.Sleep(70 * time.Minute) // waits for the first purge of deleted data; later ones run every eight hours
 		if files := filesWithSecret(); len(files) > 0 {
 			t.Errorf("the file can be read in %q", files)
 		}

@@ -64,9 +64,10 @@ func TestRetire_ResumesAfterACrash(t *testing.T) {
 	})
 }
 
-// TestMerge_IsCanceledWhenApplicantIsDestroyed destroys the applicant's box before the other circle
-// has received the merge bundle. The remaining boxes must automatically accept changes to their
-// circle state again, and show the reason.
+// TestMerge_IsCanceledWhenApplicantIsDestroyed destroys the box that is sending its circle's state
+// to another circle for a merge, before that circle has received it. The state is read-only during
+// the transfer. The remaining boxes must automatically cancel the merge, accept changes again, and
+// show the reason.
 func TestMerge_IsCanceledWhenApplicantIsDestroyed(t *testing.T) {
 	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
 		oak := startBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine())

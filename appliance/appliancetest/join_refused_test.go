@@ -219,7 +219,7 @@ func TestJoin_RefusalsAreExplainedAndChangeNothing(t *testing.T) {
 		s.oak.CreateCircle("Henhouse", "ada")
 		s.fox.CreateCircle("Foxes", "fritz")
 		s.pond = w.StartBox("pond", "Pond Side", w.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
-		time.Sleep(2 * time.Minute) // lets the founders record their first replicas
+		time.Sleep(2 * time.Minute) // lets oak and fox record the first replicas of their new circles
 		for _, c := range joinRefusalCases() {
 			for _, problem := range runJoinRefusalCase(t, s, c) {
 				t.Errorf("%s: %s", c.name, problem)

@@ -30,7 +30,7 @@ func TestJoin_SurvivesInviterCrashDuringAdmission(t *testing.T) {
 		go func() { approved <- inviter.Approve(approveCtx, id) }()
 		time.Sleep(30 * time.Millisecond) // the admission is on its way to the leader
 		c.mill.Crash()
-		<-approved                   // the result is irrelevant, because no user sees it
+		<-approved                   // ignore the result of Approve, because the box has crashed and no user sees it
 		time.Sleep(15 * time.Minute) // long enough for the ticket to expire
 		if r := c.oak.Circle().Roster(); !r.IsActive(id) {
 			t.Fatal("the circle did not let it in: this test has lost its point")

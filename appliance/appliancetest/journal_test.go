@@ -19,9 +19,10 @@ import (
 	"redhen/provision/statedir"
 )
 
-// TestJournal_AcknowledgedWriteIsKeptOrReported checks that a box that loses its journal directory
-// loses no write. If the last write is corrupt in all copies of the journal, the box must name the
-// file to its owner.
+// TestJournal_AcknowledgedWriteIsKeptOrReported checks that a box loses no write when it loses the
+// directory of its journals, the write-ahead logs of the writes that it has accepted. If the last
+// write is corrupt in all copies of the journal, the box must tell the file's owner which file is
+// affected.
 func TestJournal_AcknowledgedWriteIsKeptOrReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := appliancetest.New(t, appliancetest.Config{})
@@ -70,7 +71,7 @@ func TestJournal_AcknowledgedWriteIsKeptOrReported(t *testing.T) {
 				t.Errorf("to the owner (%v): %s", isOwner, message)
 			}
 		}
-		oak.Stop() // before the event log could be written
+		oak.Stop() // stop before the box can record the lost write in the event log
 		oak.Start()
 		mill.Start()
 		w.WaitUntil("the owner is told", 2*time.Minute, func() bool { return strings.Contains(eventLogFor(t, mill, "ada"), "last.txt") })

@@ -41,7 +41,7 @@ func TestMerge_CircleOfThreeHouses(t *testing.T) {
 		newMergeSession(w, hill, "carl").PostForm("/circle/joining/no").MustContain("The person carl has called it off")
 		requestMerge(w, mill, oak, oak.CreateTicket(), "yes")
 		agree(hill, "carl")
-		oak.Crash() // the approval outlasts a crash and the ticket's ten minutes
+		oak.Crash() // the approval of the merge must survive a crash and the expiry of the ten-minute invitation
 		oak.Start()
 		time.Sleep(70 * time.Second)
 		newMergeSession(w, mill, "bert").GetPage("/circle/joining").MustContain("Who still has to agree, for their own box: The person dora")

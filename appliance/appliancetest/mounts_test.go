@@ -137,9 +137,10 @@ func (a desktopClient) exerciseAlbum(c threeHouseEnv) {
 	a.mustRequest(403, c.mill, "MOVE", "/Wedding (ada)", "", "Destination", zoeFileHref("/Other"))
 }
 
-// checkListingsOmitNoAlbum checks that the client never gets a listing in which an album is
-// missing. One album is stored in a single house, which goes offline. That house later returns
-// without knowing of a third album.
+// checkListingsOmitNoAlbum checks that the desktop client never gets a listing of its root folder
+// in which an album is missing. An album must stay listed while the only house that stores it is
+// offline. When that house later runs alone, it does not know of an album that was created
+// meanwhile, and must answer with status 503 instead of a listing.
 func (a desktopClient) checkListingsOmitNoAlbum(c threeHouseEnv, ada, zoe ident.AccountID) {
 	t, members := a.t, []circlestate.Member{{Account: zoe, Permission: circlestate.PermissionView}}
 	const id = ident.ShardID(0x7777)
@@ -164,7 +165,7 @@ func (a desktopClient) checkListingsOmitNoAlbum(c threeHouseEnv, ada, zoe ident.
 
 	c.mill.Stop()
 	time.Sleep(20 * time.Second)
-	a.listFolder(c.oak, "/") // oak is alone, but knows all that the client has seen
+	a.listFolder(c.oak, "/") // oak is the only running box, but it can answer because it knows every album that the client has seen
 	c.oak.Stop()
 	c.hill.Start()
 	time.Sleep(20 * time.Second)

@@ -66,7 +66,7 @@ func TestCircle_SurvivesNightlyAddressChanges(t *testing.T) {
 			switch now := c.currentLeaders(); {
 			case time.Now().Before(stableAfter):
 			case len(baseline) == 0:
-				baseline = now // a late baseline, because leadership first moves to the writer
+				baseline = now // record the leaders only at this point, because leadership first moves to the box that writes
 			default:
 				checkLeadersUnchanged(t, fmt.Sprintf("at %v", at), baseline, now)
 			}

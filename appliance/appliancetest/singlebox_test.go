@@ -127,13 +127,15 @@ func TestSingleBox_FileStaysLostAfterPeerJoins(t *testing.T) {
 	})
 }
 
-// TestSingleBox_ReportsLostCatalog checks that a box reports a catalog that it cannot restore at
-// the moment as damaged. A catalog that is lost entirely must not be reported as safe.
+// TestSingleBox_ReportsLostCatalog deletes the catalog (the index of a space's files) on the only
+// box of a circle. While the box cannot rebuild the catalog, it must report it as damaged. If the
+// Raft log is lost too, so that the catalog is gone for good, the box must not report the files as
+// safe.
 func TestSingleBox_ReportsLostCatalog(t *testing.T) {
 	withSingleBox(t, func(t *testing.T, b singleBoxEnv) {
 		b.Stop()
 		state := b.lastMatchingFile(statedir.ShardsDir + "/*" + statedir.SuffixDB)
-		obstacle := state + statedir.SuffixSnapshot + "salvaged" // blocks a new catalog, as a full disk would
+		obstacle := state + statedir.SuffixSnapshot + "salvaged" // a directory at this path makes rebuilding the file index fail, as a full disk would
 		b.must(errors.Join(os.Remove(state), os.RemoveAll(state+statedir.SuffixStateBackup), os.MkdirAll(filepath.Join(obstacle, "x"), 0o700)))
 		b.Start()
 		if r, got := b.reportAfterDelay(), b.readPhoto(); got.Status != http.StatusServiceUnavailable || !strings.Contains(got.Problem, "damaged the list") || r.SafetyVerdict != status.VerdictUnsafe {

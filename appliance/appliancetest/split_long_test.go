@@ -22,8 +22,9 @@ func (v webCircleEnv) restartAfterCircleMove(b *appliancetest.Box) {
 }
 
 // TestSplit_FourHousesBecomeTwoCircles splits a circle of four houses into two circles of two. Both
-// circles must continue with every user's files, each with a new circle secret. Although their
-// boxes can reach each other, only a user's choice of side may pass between them.
+// circles must continue with every user's files, each with a new key for its stored secrets.
+// Although their boxes can reach each other, the only data that may pass between the circles is a
+// user's choice of the circle in which to stay.
 func TestSplit_FourHousesBecomeTwoCircles(t *testing.T) {
 	withWebCircle(t, []string{"anna", "bela", "cleo", "dora"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		t, mill, oak, elm, ash := v.t, boxes[0], boxes[1], boxes[2], boxes[3]

@@ -65,7 +65,7 @@ func TestProtocols_RefuseUnknownPeer(t *testing.T) {
 			}
 		}
 
-		checkUnknownPeerIsRefused(t, w, oak) // pairing is still open, because a ticket was just used
+		checkUnknownPeerIsRefused(t, w, oak) // unknown peers can still connect, because an invitation ticket was just used
 		time.Sleep(time.Hour)
 		before, millBefore := oak.TakeSnapshot(), mill.TakeSnapshot()
 		for _, box := range []*appliancetest.Box{oak, mill} {

@@ -210,8 +210,9 @@ func TestPropose_WaitsForQuorumBeforeProposing(t *testing.T) {
 	})
 }
 
-// A box that asks for its welcome message again may have lost its disk and forgotten what its
-// replicas promised. It must therefore not keep its replica ID in any shard.
+// A box that is already a member and asks to join again may have lost its disk, and with it the
+// record of its Raft votes. It must get a new replica ID in every Raft group, because under the old
+// ID it could vote twice in one term.
 func TestAdmit_ReadmittedBoxGetsNewReplicaIDs(t *testing.T) {
 	w := newEnvWithCircle(t)
 	oak := w.admitBox("Oak Street", "oak", "ben")

@@ -17,7 +17,7 @@ func TestInvitation_CanBeRevoked(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.now = time.UnixMilli(0) // the fake node uses the log index as its time
+	w.now = time.UnixMilli(0) // matches the clock of the fake node, which uses the log index as its time
 	inv, err := w.InviteUser(ctx, anna.ID, "", "Clara")
 	if err != nil {
 		t.Fatal(err)

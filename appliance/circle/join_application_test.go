@@ -35,7 +35,8 @@ func TestDescribeCircle_ListsHousesKeepersAndAccount(t *testing.T) {
 	}
 }
 
-// The details that a user entered are either adapted to the circle or rejected with an explanation.
+// The house name and login that a user enters on a joining box are matched against the circle's
+// existing houses and accounts. Details that conflict with them are rejected with an explanation.
 func TestApplicationBuilder_AdaptsToCircle(t *testing.T) {
 	w := newEnvWithCircle(t)
 	g := w.describeCircle("anna")
@@ -79,8 +80,8 @@ func TestApplicationBuilder_AdaptsToCircle(t *testing.T) {
 	}
 }
 
-// A retry after a broken connection uses the same account, even if the circle has admitted that
-// account in the meantime.
+// A joining box creates an account for its keeper. When it retries after a broken connection, it
+// must send the same account again, even if the circle has added that account in the meantime.
 func TestApplicationBuilder_CreatesAccountOnce(t *testing.T) {
 	w := newTestEnv(t)
 	builder := joinApplicationBuilder{c: w.Circle, location: BoxLocation{House: "Oak Street"}, keeper: testUser("ben")}
@@ -95,8 +96,9 @@ func TestApplicationBuilder_CreatesAccountOnce(t *testing.T) {
 	}
 }
 
-// A user who joins with a new box, under a name that they can log in with, gets their existing
-// account and files. Another user takes that name only by choosing it explicitly as a login.
+// A user who joins with a new box and enters a form of their full name that they can log in with
+// gets their existing account and files. A different user can get that name as a login only by
+// choosing it explicitly, not by having it generated from their own full name.
 func TestJoin_MatchesAccountByPersonalName(t *testing.T) {
 	w := newEnvWithCircle(t)
 	old, err := w.AddAccount(t.Context(), "", UserDetails{Login: "jurgen.gross", FullName: "Jürgen Groß", Password: passwordFor("old")})

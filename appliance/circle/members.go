@@ -116,8 +116,9 @@ func (c *Circle) latestRoster() *roster.State {
 	return r
 }
 
-// updateHostMembers passes the members and former members of the newest roster to the host, and
-// saves the member list if the roster has changed.
+// updateHostMembers tells the p2p host which boxes are members and former members of the circle,
+// according to the newest roster (membership list). If the roster has changed, it also saves the
+// member list to disk.
 func (c *Circle) updateHostMembers() error {
 	r := c.latestRoster()
 	if r == nil {

@@ -136,7 +136,7 @@ func (c *Circle) startAsMember(ctx context.Context, w pair.Welcome) error {
 		return err
 	}
 	if err := c.saveMembers(members); err != nil {
-		return err // without the list, the box would not find the others after a restart
+		return err // without the saved member list, this box could not find its peers after a restart
 	}
 	if err := c.cfg.RaftNode.Join(ctx, w.ReplicaID, boxes); err != nil {
 		return err

@@ -81,9 +81,9 @@ func TestBoxSettings_RecordFormatLevelAndUpdateLock(t *testing.T) {
 	}
 }
 
-// While one of two boxes restarts for an update, the other box cannot commit anything, but it knows
-// who holds the update lock. It may proceed once the lock has expired, because a house may burn
-// down in the middle of an update.
+// While one of two boxes restarts for an update, the other box cannot commit anything, but it must
+// still report that the first box holds the update lock. It may proceed once the lock has expired,
+// because the holder may be destroyed in the middle of its update and never release the lock.
 func TestSetUpdateLock_WaitsForOtherBoxWithoutQuorum(t *testing.T) {
 	w := newEnvWithCircle(t)
 	oak := w.admitBox("Oak Street", "oak", "ben")

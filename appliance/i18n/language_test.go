@@ -74,8 +74,9 @@ func TestLanguages_QuoteActualButtonLabels(t *testing.T) {
 	}
 }
 
-// TestLanguages_AvoidBannedWords checks that no message uses a technical term that its language
-// lists after "# Never:".
+// TestLanguages_AvoidBannedWords checks that no message uses a technical term that is banned in its
+// language. The message files of each language list those terms on a line that starts with "#
+// Never:".
 func TestLanguages_AvoidBannedWords(t *testing.T) {
 	for _, tr := range Languages() {
 		list := bannedWordsPattern.FindStringSubmatch(readMessageFiles(tr.lang))

@@ -139,7 +139,8 @@ func TestPairingPictures_HaveUniqueNames(t *testing.T) {
 	}
 }
 
-// A call with a literal key must give every placeholder of its message, unless it spreads a slice.
+// A call of Translate with a literal message key must supply a value for every {name} placeholder
+// of that message. Calls that pass their arguments as a slice with "..." are exempt.
 func TestSay_FillsAllPlaceholders(t *testing.T) {
 	placeholder, calls := regexp.MustCompile(`\{[a-z]+\}`), 0
 	translates := regexp.MustCompile(`\.Translate$`)

@@ -32,7 +32,8 @@ func TestCheckBehind_UsesMedianAndNeverGoesBack(t *testing.T) {
 	}
 }
 
-// A board without an RTC boots in 1970, or at the time of its release.
+// A board without a real-time clock (RTC) boots with its clock at 1970 or at the date of its
+// software release. Such a clock is set from the peers' clocks, unless their time is implausible.
 func TestCheckBehind_UnsetClock(t *testing.T) {
 	right := time.Date(2031, 3, 1, 12, 0, 0, 0, time.UTC)
 	for _, now := range []time.Time{time.Unix(9, 0), time.Date(2001, 9, 9, 0, 0, 0, 0, time.UTC)} {

@@ -27,7 +27,7 @@ func TestIsDisplayConnected(t *testing.T) {
 		{"pc", intel, "connected\n", true},
 		{"pc", intel, "disconnected\n", false},
 		{"pc", intel, "unknown\n", false},
-		{"pc", other, "connected\n", false}, // the framebuffer belongs to the first graphics chip
+		{"pc", other, "connected\n", false}, // a display on a second graphics chip does not count: the framebuffer belongs to the first
 		{"pi3", pi, "connected\n", true},    // the Pi's graphics driver is enabled
 	} {
 		tree := boardtest.NewFS(c.board)

@@ -143,7 +143,7 @@ func (d *Disks) Open(id string) (*OpenVolume, error) {
 	}
 	files, err := d.openFS(all[at])
 	if err != nil {
-		return nil, fmt.Errorf("open %s: %v", all[at].device, err) // not %w: fs.ErrNotExist would mean that the disk is unplugged
+		return nil, fmt.Errorf("open %s: %v", all[at].device, err) // not %w, because callers take a wrapped fs.ErrNotExist to mean that the disk is unplugged
 	}
 	d.openDevice = all[at].device
 	return &OpenVolume{files, d, d.openDevice}, nil

@@ -52,8 +52,8 @@ type Manager struct {
 	state State
 }
 
-// retryBackoff records until when a network is not tried again, and the delay from which the next
-// one is computed.
+// retryBackoff records when a network that the box failed to join may be tried again. It also holds
+// the current retry delay, which doubles with each further failure.
 type retryBackoff struct {
 	network     Network // the settings that were tried
 	retryAt     time.Time

@@ -37,7 +37,8 @@ func TestOpenRadio_NoInterface(t *testing.T) {
 	}
 }
 
-// Missing firmware is reported only if the driver has released the chip.
+// A Wi-Fi chip is reported as lacking firmware only if the kernel driver has detached from it, and
+// not if the driver has yet to load or the machine has only just booted.
 func TestDriverReleasedChip(t *testing.T) {
 	const chipDir, driver = "sys/bus/sdio/devices/mmc1:0001:2/", "sys/bus/sdio/drivers/brcmfmac/bind"
 	file := func(text string) *fstest.MapFile { return &fstest.MapFile{Data: []byte(text + "\n")} }

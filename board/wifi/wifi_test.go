@@ -210,7 +210,8 @@ func TestManager_IgnoresOpenEvilTwin(t *testing.T) {
 	})
 }
 
-// A failure to join a WPA3 network is not blamed on the password alone.
+// A rejection by a WPA3-only network gets its own failure code, because the cause may be a wrong
+// password or a WPA3 variant that the chip does not support.
 func TestManager_ReportsWPA3Rejection(t *testing.T) {
 	runWithManager(t, homeAndCafeNetworks(), &fakeRadio{visible: []ScanResult{{"Home", SecurityWPA3, -7000}}}, func(t *testing.T, m *Manager) {
 		expectStateAfter(t, m, time.Minute, "", FailureWPA3Rejected)

@@ -74,7 +74,7 @@ func (a *app) createGift(cmd *cobra.Command, f giftFlags) error {
 		}
 		f.request.WifiNetworks = []api.WifiNetwork{w}
 	}
-	for _, name := range []string{f.settingsPath, f.giftCardPath} { // check the output files first, so a failure leaves no unused invitation
+	for _, name := range []string{f.settingsPath, f.giftCardPath} { // check the output files first, so that a failure does not leave an unused invitation open
 		if _, err := os.Lstat(name); name != "" && !errors.Is(err, fs.ErrNotExist) {
 			return &usageError{fmt.Errorf("%s is there already: name a file that is not", name)}
 		}
@@ -89,13 +89,13 @@ func (a *app) createGift(cmd *cobra.Command, f giftFlags) error {
 	}
 	for name, content := range map[string]string{f.settingsPath: g.SettingsTOML, f.giftCardPath: g.GiftCardHTML} {
 		if content == "" {
-			continue // the settings were written to the SD card
+			continue // no settings file is needed if the box wrote the settings directly to the SD card
 		}
 		if err := writeNewPrivateFile(name, content); err != nil {
 			return &api.Error{Code: "no-file", Message: fmt.Sprintf("The gift could not be written: %v. The circle was not changed, but its invite %s is open. Take it back with redhen invite --revoke, then try again elsewhere.", err, g.Ticket)}
 		}
 	}
-	g.SettingsTOML, g.GiftCardHTML = f.settingsPath, f.giftCardPath // print the file names, so the secrets stay in the files
+	g.SettingsTOML, g.GiftCardHTML = f.settingsPath, f.giftCardPath // replace the contents with the file names, so that the output does not reveal their secrets
 	return a.printResult(g, func(w io.Writer) { printGift(w, f, g) })
 }
 

@@ -10,8 +10,9 @@ import (
 	"redhen/provision/bootconfig"
 )
 
-// Flashing a gift produces a gift card. The card's claim code matches the hash in the box's
-// settings, and the card does not contain the ticket.
+// Writing the SD card for a gift box also produces a printable gift card. The card shows the claim
+// code with which the recipient takes ownership of the box, and that code matches the hash in the
+// box's settings. The card does not contain the ticket (the invitation to join the circle).
 func TestGiftCardFile_MatchesBootConfig(t *testing.T) {
 	t.Chdir(t.TempDir())
 	s := bootconfig.Settings{HouseName: "Oak Street", BoxName: "oak", Ticket: "the ticket", Wifi: []bootconfig.Wifi{{SSID: "Attic"}}}

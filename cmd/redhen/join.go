@@ -38,8 +38,9 @@ func (a *app) joinCommand() *cobra.Command {
 	return cmd
 }
 
-// addSameHouseHint adds a hint about --same-house to the error that says that the house already
-// exists.
+// addSameHouseHint extends the error that says that the circle already has a house of the requested
+// name. The hint points to the --same-house flag, which adds the box to that existing house. Other
+// errors are returned unchanged.
 func addSameHouseHint(err error) error {
 	e, ok := errors.AsType[*api.Error](err)
 	if !ok || e.Code != circle.ReasonHouseExists {

@@ -134,8 +134,9 @@ func scriptUpload(ts *testscript.TestScript, _ bool, args []string) {
 	}
 }
 
-// scriptCreateTicket implements the script command "ticket DIR NAME", with the optional third
-// argument "waived". It creates a ticket and stores it in the variables NAME and NAME_ID.
+// scriptCreateTicket implements the script command "ticket DIR NAME". It creates a ticket (an
+// invitation for a new box) and stores its text and ID in the variables NAME and NAME_ID. With the
+// optional third argument "waived", the box that uses the ticket is admitted without approval.
 func scriptCreateTicket(ts *testscript.TestScript, _ bool, args []string) {
 	t, err := api.NewClient(ts.MkAbs(args[0])).InviteBox(context.Background(), api.InviteBoxRequest{AutoApprove: len(args) > 2})
 	ts.Check(err)

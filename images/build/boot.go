@@ -59,9 +59,8 @@ func (f fileSet) addMatching(dir, prefix string, patterns ...string) error {
 	return nil
 }
 
-// slotBootFiles returns the kernel and the related files that each of the two system copies (A/B
-// update slots) has on the boot partition. They are keyed by their names relative to the slot's
-// directory.
+// slotBootFiles returns the kernel and the related files that each of the two A/B update slots has
+// on the boot partition. The files are keyed by their paths relative to the slot's directory.
 func slotBootFiles(ctx context.Context, c *Config) (fileSet, error) {
 	f := fileSet{}
 	if c.Board == layout.AMD64 {

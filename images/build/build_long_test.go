@@ -84,8 +84,8 @@ func TestPackRootFS_EmbedsMetadata(t *testing.T) {
 	}
 }
 
-// Boxes trust the signing key and the keys that may sign later, without duplicates. An image
-// without any key trusts nobody.
+// The image's list of trusted keys holds the current signing key and the extra keys that may sign
+// later updates, without duplicates. The list is empty if the image is built without any key.
 func TestFinalizeRootTree_WritesTrustedKeys(t *testing.T) {
 	c, tree := newTestConfig(t, layout.AMD64)
 	sum := sha256.Sum256([]byte("the next"))

@@ -37,8 +37,9 @@ func TestClock_ResumesFromLastKnownTime(t *testing.T) {
 	}
 }
 
-// The time of the last shutdown can advance the clock but never sets it back, and the file is
-// removed before ntp can read it.
+// The time that gokrazy's ntp program saved at the last shutdown can advance the clock but never
+// sets it back. The file with that time is removed before ntp can read it and set the clock back
+// itself.
 func TestClock_ShutdownTimeNeverSetsClockBack(t *testing.T) {
 	saved := time.Date(2027, 6, 1, 12, 0, 0, 0, time.UTC)
 	for text, want := range map[string]time.Time{

@@ -47,8 +47,9 @@ func (s *bootState) setUpDataDisk() {
 	}
 }
 
-// mountDataDisk mounts the data disk. If the state directory is already on the disk, it bind-mounts
-// that directory too. It returns the updated [datadisk.DiskAssignment].
+// mountDataDisk mounts the data disk that o names. If the box's state directory is already on that
+// disk, it also bind-mounts the directory at its usual path, [layout.StateDir]. It returns the
+// updated [datadisk.DiskAssignment].
 func (s *bootState) mountDataDisk(o datadisk.DiskAssignment) (datadisk.DiskAssignment, error) {
 	part, err := s.waitForDisk(o.PartitionID, dataDiskTimeout)
 	if err != nil {
@@ -91,8 +92,8 @@ func (s *bootState) mountDataDisk(o datadisk.DiskAssignment) (datadisk.DiskAssig
 	return o, nil
 }
 
-// checkDiskFilesystem checks the file system on the data disk in the same way as the one on the
-// card.
+// checkDiskFilesystem checks the file system on part, the partition of the data disk, in the same
+// way as the file system of the SD card's data partition is checked.
 func (s *bootState) checkDiskFilesystem(part string, o datadisk.DiskAssignment) error {
 	f, err := os.Open(part)
 	if err != nil {

@@ -82,7 +82,9 @@ func writeFileWithDir(name string, text []byte) error {
 	return os.WriteFile(name, text, 0o644)
 }
 
-// runWatchdog runs the watchdog for this box's redhen. It does not return.
+// runWatchdog runs the watchdog that restarts redhen when it hangs. It does not return.
+// rebootedForHang says that a hang caused the current boot, in which case the watchdog does not
+// reboot the box again for minHangRebootInterval.
 func (s *bootState) runWatchdog(rebootedForHang bool) {
 	w := watchdog{baseTimeout: layout.TrialTimeoutFromCmdline(s.cmdline()), killRedhen: s.killRedhen, reboot: rebootAfterHang}
 	w.isRedhenResponding = func() bool { return isResponding(healthURL, w.baseTimeout/5) }

@@ -19,10 +19,10 @@ import (
 // TestDataDisk_MigrationAndAdoption plugs a USB disk into a box and migrates the box's data to it.
 // The power is cut during the migration, and no file is lost.
 //
-// The board then fails, and its card is moved to another board that has a second card in a reader.
-// The box reports that the data disk is missing, and resumes when the disk is plugged in. Next, a
-// fresh card adopts the one of two old disks that the user chooses. Finally, a fresh Raspberry Pi
-// card adopts the PC's data disk.
+// The board then fails, and its SD card is moved to another board that has a second card in a
+// reader. The box reports that the data disk is missing, and resumes when the disk is plugged in.
+// Next, a box with a fresh card is offered two old disks, and takes over the data on the one that
+// the user chooses. Finally, a Raspberry Pi with a fresh card takes over the PC's data disk.
 func TestDataDisk_MigrationAndAdoption(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	requireEmulator(t, layout.ARM64)

@@ -21,9 +21,9 @@ import (
 )
 
 // TestBoot_GarbageSettingsFiles boots a fresh box whose settings files contain garbage in every
-// supported format. The box reports that on its page. Because the card may be a gift, nobody can
-// claim the box until redhen's own settings file is corrected. The other files do not block the
-// claim.
+// supported format. The box reports that on its page. Nobody can claim the box (become its keeper)
+// until redhen.toml is corrected, because that file may have reserved the box as a gift for a
+// particular person. Garbage in the other files does not prevent a claim.
 func TestBoot_GarbageSettingsFiles(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	t.Parallel()

@@ -17,10 +17,10 @@ import (
 	"redhen/provision/pair/qr"
 )
 
-// TestFlash_CardBootsWithSettings writes a card with "redhen flash" and boots from it. The
+// TestFlash_CardBootsWithSettings writes an SD card with "redhen flash" and boots from it. The
 // configured names appear on the web page, the QR code on the screen leads to that page, and the
 // secrets are erased from the card. The box cannot tell whether anybody sees its screen, so anyone
-// on the home network can claim it without entering what the screen shows.
+// on the home network can become its keeper without entering what the screen shows.
 func TestFlash_CardBootsWithSettings(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	t.Parallel()

@@ -78,8 +78,9 @@ func startHostCircle(t *testing.T) hostCircleUser {
 	return hostCircleUser{anna.logIn(), net.JoinHostPort("127.0.0.1", fmt.Sprint(plan.P2P[0]))}
 }
 
-// createGift creates a gift on the web page. It returns the settings file for the gift's SD card,
-// and the code on its printed card.
+// createGift uses the web page to prepare a gift, which is a box that is preconfigured to join the
+// circle from a friend's house. It returns the settings file for the gift's SD card, and the
+// printed code that the friend enters to become the box's keeper.
 func (p *testUser) createGift(house, to string) (settings []byte, code string) {
 	p.t.Helper()
 	page := p.submitForm("/invite/gift", url.Values{"invitee": {to}, "house": {house}, "waived": {"yes"}})
@@ -90,13 +91,15 @@ func (p *testUser) createGift(house, to string) (settings []byte, code string) {
 	return []byte(p.openPage(at + "redhen.toml")), parseGiftCode(p.openPage(at + "card"))
 }
 
-// parseGiftCode extracts the code from the page of a gift's printed card.
+// parseGiftCode extracts the claim code from paper, the printable page that accompanies a box given
+// as a gift. The recipient enters that code to become the box's keeper.
 func parseGiftCode(paper string) string {
 	return regexp.MustCompile(`\b[A-Z0-9]{4}-[A-Z0-9]{4}\b`).FindString(visibleText(paper))
 }
 
-// writeGiftSettings writes a gift's settings onto a card that holds the image. It adds
-// peerGuestAddr to the settings as one more address of the giver's box.
+// writeGiftSettings writes the settings of a gift (a box that is preconfigured to join a circle)
+// onto the SD card image disk. It adds peerGuestAddr to the settings as one more address of the
+// giver's box.
 func writeGiftSettings(t *testing.T, disk string, settings []byte) {
 	t.Helper()
 	s, problems := bootconfig.ParseRedhenTOML(settings)
@@ -108,7 +111,8 @@ func writeGiftSettings(t *testing.T, disk string, settings []byte) {
 	editBootPartition(t, disk, func(f *card.FATPartition) error { return f.WriteFile(layout.SettingsFile, bootconfig.EncodeTOML(s)) })
 }
 
-// claimGift enters the code of the gift for the named house, which makes the user its keeper.
+// claimGift makes the user the keeper of a box that was preconfigured as a gift for the named
+// house, by entering the code that came with the box.
 func (p *testUser) claimGift(house, code string) {
 	p.t.Helper()
 	waitForPage(p.t, p.machine, "/receive", house)
@@ -119,7 +123,7 @@ func (p *testUser) claimGift(house, code string) {
 			return
 		}
 		// On a slow machine the connection to the other boxes may drop while the new box catches up
-		// with them.
+		// with them. The page then asks the user to try again, so retry until the deadline.
 		if time.Now().After(deadline) || !strings.Contains(page, "Try again when another house is back") {
 			p.t.Fatalf("%s takes the gift: %v\n%.2000s", p.login, err, visibleText(page))
 		}

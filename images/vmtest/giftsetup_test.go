@@ -21,10 +21,11 @@ import (
 	"redhen/images/layout"
 )
 
-// TestGift_NeedsOnlyToBePluggedIn checks that a gift needs no setup beyond being plugged in. Anna,
-// whose box is one of two, creates a gift on its web page and has the box write it onto a USB
-// stick. Clara boots from the stick and claims the box in a browser with the code from the printed
-// card. The clock of her box was never set.
+// TestGift_NeedsOnlyToBePluggedIn checks that a gift, a box that is preconfigured for a friend,
+// needs no setup beyond being plugged in. Anna, whose box is one of two, creates a gift on its web
+// page and has the box write the gift's system onto a USB stick. Clara boots from the stick and
+// becomes the new box's keeper by entering the printed code in a browser. The clock of her box was
+// never set.
 func TestGift_NeedsOnlyToBePluggedIn(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	houses := newHouses(t, 3)
@@ -48,8 +49,9 @@ func TestGift_NeedsOnlyToBePluggedIn(t *testing.T) {
 	}
 }
 
-// TestGift_JoinsWhenCableArrivesLate switches on a gift whose clock was never set, and plugs in its
-// network cable ten minutes later. The gift then joins the circle by itself.
+// TestGift_JoinsWhenCableArrivesLate switches on a gift (a box that is preconfigured to join a
+// circle) whose clock was never set, and plugs in its network cable ten minutes later. The box then
+// joins the circle by itself.
 func TestGift_JoinsWhenCableArrivesLate(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	t.Parallel() // this test sleeps most of the time
@@ -105,8 +107,9 @@ func (p *testUser) addPeerProcess(h *House) {
 	p.waitForStatus("safe in two houses", stepTimeout, safeInHouses(2))
 }
 
-// writeGiftToStick creates a gift on the web page and has the box write it onto the USB stick that
-// is plugged in. It returns the code on the printed card.
+// writeGiftToStick uses the web page to prepare a gift (a box that is preconfigured for a friend),
+// and has the user's box write the gift's system onto the USB stick that is plugged in. It returns
+// the printed code that the friend enters to become the new box's keeper.
 func (p *testUser) writeGiftToStick(house, to string) (code string) {
 	p.t.Helper()
 	page := p.submitForm("/invite/gift", url.Values{"invitee": {to}, "house": {house}, "waived": {"yes"}})
@@ -127,8 +130,8 @@ func (p *testUser) writeGiftToStick(house, to string) (code string) {
 	return code
 }
 
-// claimGiftInBrowser claims the gift at redhen.local in a real browser and uploads a first photo,
-// which it returns.
+// claimGiftInBrowser opens redhen.local in a real browser and enters code, which makes the user the
+// keeper of a box that was received as a gift. It then uploads a first photo, which it returns.
 func (p *testUser) claimGiftInBrowser(code string) (photo []byte) {
 	p.t.Helper()
 	home, err := url.Parse(p.machine.URL())
@@ -144,8 +147,9 @@ func (p *testUser) claimGiftInBrowser(code string) (photo []byte) {
 		p.t.Fatal(err)
 	}
 	const goIn, files = `main a.button[href*="/arrive/"]`, `nav a[href="/files"]`
-	// Multicast does not leave QEMU's network, so the name is mapped here. The tests in
-	// cmd/redhen/e2e/homenet check that the box answers to its names.
+	// mDNS multicast does not leave QEMU's network, so the browser is told how to resolve .local
+	// names. The tests in cmd/redhen/e2e/homenet check that the box answers mDNS queries for its
+	// names.
 	ctx := startBrowser(p.t, chromedp.Flag("host-resolver-rules", "MAP *.local "+home.Host))
 	if err := chromedp.Do(ctx); err != nil {
 		p.t.Fatal(err)

@@ -12,9 +12,9 @@ import (
 	"redhen/images/layout"
 )
 
-// TestWatchdog_RestartsHungRedhenThenReboots makes redhen hang outside of any update. Init restarts
-// redhen, and reboots the box when that does not help. The next redhen can read that there was a
-// hang.
+// TestWatchdog_RestartsHungRedhenThenReboots makes redhen hang while no update is in progress. The
+// init process restarts redhen, and reboots the box when that does not help. After the reboot,
+// redhen can read a record of the hang.
 func TestWatchdog_RestartsHungRedhenThenReboots(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	t.Parallel()

@@ -129,7 +129,8 @@ func TestCircle_SetUpAndRecoverFromHouseFire(t *testing.T) {
 	checkFile(t, rebuiltBox, "after the fire.txt", "we are all well")
 }
 
-// waitForPublicAddr waits until the box knows its public address, which a gift has to contain.
+// waitForPublicAddr waits until the box knows its public address. A box that it preconfigures for a
+// friend needs that address to join the circle.
 func (p *testUser) waitForPublicAddr(h *House) {
 	p.t.Helper()
 	var box struct{ Addresses []netip.AddrPort }
@@ -141,7 +142,9 @@ func (p *testUser) waitForPublicAddr(h *House) {
 	}
 }
 
-// writeGiftCardViaAPI has the box write a gift onto card, and returns the gift's code.
+// writeGiftCardViaAPI has the box write the SD card for a gift, which is a box that is
+// preconfigured to join the circle. It returns the code that the recipient enters to become that
+// box's keeper.
 func (p *testUser) writeGiftCardViaAPI(card string) string {
 	p.t.Helper()
 	begin := time.Now()
@@ -155,8 +158,8 @@ func (p *testUser) writeGiftCardViaAPI(card string) string {
 	return g.Code
 }
 
-// claimGiftAndLogIn enters the gift's code, which makes the user the keeper of the gift box, and
-// logs in.
+// claimGiftAndLogIn enters the code that came with a box received as a gift, which makes the user
+// that box's keeper, and logs in.
 func (p *testUser) claimGiftAndLogIn(code string) {
 	p.t.Helper()
 	waitForPage(p.t, p.machine, "/receive", "Oak Street")
@@ -185,8 +188,9 @@ func (p *testUser) waitForLogin() {
 	}
 }
 
-// replaceLostBox declares that the box lost is gone with its house and that the box replacement
-// takes its place. It submits the form again if the page asks for that.
+// replaceLostBox uses the web form to declare that the box named lost was destroyed together with
+// its house, and that the box named replacement takes its place. It submits the form again if the
+// request fails.
 func (p *testUser) replaceLostBox(lost, house, replacement string) {
 	p.t.Helper()
 	form := url.Values{"box": {lost}, "confirm": {house}, "replacement": {replacement}, "password": {p.password}}

@@ -39,11 +39,13 @@ func TestUpdate_ConsecutiveReleases(t *testing.T) {
 	}
 }
 
-// firstReleaseCommit is the commit of the first release, whose boot entries have no generation.
+// firstReleaseCommit is the commit of redhen's first release, whose boot loader entries have no
+// generation number to order them.
 const firstReleaseCommit = "68d5f35"
 
-// TestUpdate_FromFirstRelease builds the image of the first release from git and updates it twice.
-// The second update is the one that the first release's own code could not boot.
+// TestUpdate_FromFirstRelease builds the image of redhen's first release from git and updates it
+// twice. The second update matters because it goes back into A/B slot a, which the first release's
+// own loader code could not make the box boot.
 func TestUpdate_FromFirstRelease(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	t.Parallel()

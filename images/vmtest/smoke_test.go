@@ -146,8 +146,8 @@ func startMachine(t *testing.T, c Config) *Machine {
 	return m
 }
 
-// startClaimedBox starts a PC and claims it for Anna. If c has no Disk, it uses a fresh card with
-// the PC image.
+// startClaimedBox starts a PC and makes the test user Anna its keeper. If c has no DiskImagePath,
+// it uses a fresh card with the PC image.
 func startClaimedBox(t *testing.T, c Config) (Config, *Machine) {
 	t.Helper()
 	c.Board, c.Dir = layout.AMD64, t.TempDir()
@@ -242,9 +242,10 @@ func checkFile(t *testing.T, m *Machine, name, body string) {
 	}
 }
 
-// TestSmoke checks the minimum that an image must do. A gift is created on the web page of a box in
-// a circle of two, and is booted on a machine whose clock was never set. It joins by itself and is
-// claimed with the code from the printed card. A first photo survives a power cut.
+// TestSmoke checks the minimum that an image must do. The web page of a box in a circle of two
+// prepares the settings for a new box (a gift), which is booted on a machine whose clock was never
+// set. The new box joins by itself, and a user becomes its keeper by entering the printed code. A
+// first photo survives a power cut.
 func TestSmoke(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	anna := startHostCircle(t)

@@ -213,8 +213,9 @@ func TestUpdate_RollsBackBadAndKeepsGoodRelease(t *testing.T) {
 	checkFile(t, m, "between.txt", "kept between the updates")
 }
 
-// hasBootEntry reports whether the card has a bootable entry with the given name, which is the name
-// of a confirmed slot's entry.
+// hasBootEntry reports whether the card image disk has a bootable boot loader entry with the file
+// name name. Callers pass the name that the entry of an A/B slot gets once its update is confirmed
+// as healthy.
 func hasBootEntry(t *testing.T, disk, name string) bool {
 	t.Helper()
 	f, err := os.Open(disk)

@@ -17,8 +17,8 @@ func must(t testing.TB, err error) {
 	}
 }
 
-// However one of the two files is corrupted, the state file reads as it was written. Both files are
-// intact after the repair that runs at startup.
+// However a state file or its backup copy is corrupted, reading returns the content that was
+// written. Both files are intact after the repair that runs at startup.
 func FuzzOneOfTwoIsDamaged(f *testing.F) {
 	for _, damage := range []string{"", "of", "ofg\n", "on\n", string(make([]byte, 36))} {
 		f.Add([]byte(damage), true)

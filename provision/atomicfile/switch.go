@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// ReadSwitch reads a boolean setting that is on until a keeper changes it. An unreadable file means
-// off, because someone has changed the setting and corruption must not count as consent.
+// ReadSwitch reads a boolean setting that defaults to on if its file does not exist. An unreadable
+// file means off: the file exists only because a keeper has changed the setting, and corruption
+// must not count as the keeper's consent.
 func ReadSwitch(path string) bool {
 	b, err := ReadWithBackup(path, 16)
 	return errors.Is(err, fs.ErrNotExist) || strings.TrimSpace(string(b)) == "on"

@@ -36,8 +36,8 @@ func TestSecret_IsRedactedByFmt(t *testing.T) {
 	}
 }
 
-// TestRoutes_SkipInvalidEntries checks that an invalid route affects neither the other routes nor
-// the ticket.
+// TestRoutes_SkipInvalidEntries checks that an invalid entry in the list of the inviting box's
+// addresses (routes) affects neither the other entries nor the invitation ticket.
 func TestRoutes_SkipInvalidEntries(t *testing.T) {
 	good := testGiftSettings(t).InviterRoutes[0].String()
 	for _, c := range []struct {
@@ -100,7 +100,8 @@ func TestHotspot_SSIDAndPassword(t *testing.T) {
 	if _, code := checkHotspotPassword(string(a.HotspotPassword)); code != "" || a.HotspotPassword == NewHotspotPassword() {
 		t.Errorf("drawn %q: %s", string(a.HotspotPassword), code)
 	}
-	// The name is printed on gift cards, so its derivation must not change between releases.
+	// The hotspot's name is printed on the card that accompanies a box given as a gift, so its
+	// derivation must not change between releases.
 	for password, want := range map[Secret]string{"hens23cluck": "redhen-6568", "correct horse": "redhen-45D9"} {
 		if got := (Settings{HotspotPassword: password}).HotspotSSID(); got != want {
 			t.Errorf("SSID for %q is %q, want %q", string(password), got, want)

@@ -102,8 +102,9 @@ func TestParseRedhenTOML_RejectsAmbiguousSecrets(t *testing.T) {
 	}
 }
 
-// TestParseWifiText_HandlesHandwrittenVariants checks that the Wi-Fi text file follows the same
-// rules: unambiguous input is accepted, and ambiguous input is rejected.
+// TestParseWifiText_HandlesHandwrittenVariants checks that the parser of the hand-written
+// redhen-wifi.txt accepts unambiguous input and rejects ambiguous input, as the parser of
+// redhen.toml does.
 func TestParseWifiText_HandlesHandwrittenVariants(t *testing.T) {
 	for _, in := range []string{
 		"“Attic”\n\"correct horse\"", "Attic\nPassword: correct horse", "Name：Attic\nPassword：correct horse",
@@ -142,7 +143,8 @@ func TestParseRedhenTOML_DerivesLoginFromFullName(t *testing.T) {
 }
 
 // TestImport_RecognizesRenamedFiles checks that settings are found under other file names. Editors,
-// browsers and file managers rename files, and users give the files of gifts their own names.
+// browsers and file managers rename files, and users rename the settings files that they prepare
+// for their friends' boxes.
 func TestImport_RecognizesRenamedFiles(t *testing.T) {
 	const house = "house = \"Mill\"\n"
 	for name, want := range map[string]bool{
@@ -162,8 +164,9 @@ func TestImport_RecognizesRenamedFiles(t *testing.T) {
 	assertNoSecrets(t, m)
 }
 
-// TestImport_BlocksClaimOfUnreadableGift checks that nobody can claim a gift whose ticket or claim
-// code is unreadable, until its file is corrected.
+// TestImport_BlocksClaimOfUnreadableGift checks that nobody can become the keeper of a box that was
+// preconfigured as a gift if the invitation ticket or the claim code in its settings file is
+// unreadable. The block lasts until the file is corrected.
 func TestImport_BlocksClaimOfUnreadableGift(t *testing.T) {
 	intact := string(EncodeTOML(testGiftSettings(t)))
 	for name, in := range map[string]string{
@@ -189,8 +192,8 @@ func TestImport_BlocksClaimOfUnreadableGift(t *testing.T) {
 	}
 }
 
-// TestRecordUptimeDay_WipesAfterMaxDays checks that the files stay on the card until the box is in
-// a circle or has run for a month.
+// TestRecordUptimeDay_WipesAfterMaxDays checks that the settings files keep their secrets on the SD
+// card until the box is in a circle or has run for a month.
 func TestRecordUptimeDay_WipesAfterMaxDays(t *testing.T) {
 	card := map[string]string{"redhen.toml": string(EncodeTOML(testGiftSettings(t))), "redhen-wifi.txt": "name: a\npassword: correct horse\ncolour: red"}
 	m := newFakeDevice(card)

@@ -231,7 +231,7 @@ func (im *importer) scanCard(want func(fileFormat) bool) bool {
 		}
 	}
 	im.result.Settings = im.newSettings.MergeOver(im.importedSettings.Settings)
-	if im.hasNewSettingsFile { // a new redhen.toml alone decides whether a user may become the box's keeper
+	if im.hasNewSettingsFile { // a new redhen.toml replaces the stored ClaimBlocked instead of being merged with it
 		im.result.Settings.ClaimBlocked = im.newSettings.ClaimBlocked
 	}
 	return true

@@ -224,8 +224,9 @@ func TestImport_SurvivesPowerCutAtEveryWrite(t *testing.T) {
 	}
 }
 
-// TestImport_WriteProtectedCardIsImportedOnce checks that settings that have been consumed are not
-// imported again, even from a write-protected card.
+// TestImport_WriteProtectedCardIsImportedOnce checks that settings that the box has used and
+// cleared, such as a password reset request, are not imported again, even though their files cannot
+// be wiped from a write-protected card.
 func TestImport_WriteProtectedCardIsImportedOnce(t *testing.T) {
 	m := newFakeDevice(testGiftCardFiles(t))
 	m.writeProtected = true

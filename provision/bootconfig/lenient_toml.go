@@ -106,7 +106,7 @@ func containsPasswordSetting(value string) bool {
 // splitKeyValue splits a line at its first equals sign or colon.
 func splitKeyValue(line string) (key, value string, ok bool) {
 	quoted := 0
-	if line[0] == '"' || line[0] == '\'' { // a quoted key is a file name, which may contain any character
+	if line[0] == '"' || line[0] == '\'' { // a quoted key is the name of an imported file, and may itself contain = or :
 		quoted = 1 + max(0, strings.IndexByte(line[1:], line[0]))
 	}
 	at := strings.IndexAny(line[quoted:], "=:")

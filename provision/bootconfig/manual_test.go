@@ -20,7 +20,8 @@ func readSettingsPage(t *testing.T) string {
 	return string(b)
 }
 
-// checkFirstColumn compares want with the first column of the tables in which it has that heading.
+// checkFirstColumn compares want with the first column of the tables on the manual's settings page.
+// It considers only the tables whose first column has the given heading.
 func checkFirstColumn(t *testing.T, heading string, want []string) {
 	t.Helper()
 	var got []string
@@ -49,7 +50,7 @@ func TestManual_ListsEveryKey(t *testing.T) {
 		key, _, _ := strings.Cut(field.Tag.Get("toml"), ",")
 		want = append(want, key)
 	}
-	want = slices.DeleteFunc(want, func(key string) bool { return key == "wifi" || key == "reset" }) // listed by their own keys
+	want = slices.DeleteFunc(want, func(key string) bool { return key == "wifi" || key == "reset" }) // the manual lists the keys inside these tables instead
 	slices.Sort(want)
 	checkFirstColumn(t, "key", slices.Compact(want))
 }
@@ -57,7 +58,7 @@ func TestManual_ListsEveryKey(t *testing.T) {
 func TestManual_ListsEveryFile(t *testing.T) {
 	want := []string{cmdlineFile, "redhen-anew.txt", "redhen-restored.txt"}
 	for _, format := range knownFormats() {
-		if format.name != settingsFile { // has a section of its own
+		if format.name != settingsFile { // redhen.toml has its own section in the manual
 			want = append(want, format.name)
 		}
 	}

@@ -18,9 +18,10 @@ type fileFormat struct {
 	isOneTimeRequest bool // the file is a one-time request, such as a password reset, and is removed after import
 }
 
-// knownFormats lists the known files in order of increasing precedence, so a later file overrides
-// an earlier one. The files of Imager come first, from the oldest format to the newest. The files
-// of redhen follow, and those that repair a box override the one that set it up.
+// knownFormats lists the known settings files in order of increasing precedence, so a later file
+// overrides an earlier one. The files of Raspberry Pi Imager come first, from the oldest format to
+// the newest. The files of redhen follow: the Wi-Fi and password reset files, with which a user
+// repairs a box, override the redhen.toml that set it up.
 func knownFormats() []fileFormat {
 	return []fileFormat{
 		{name: "firstrun.sh", read: fromImager(imager.ParseFirstRun)},

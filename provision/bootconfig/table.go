@@ -136,9 +136,10 @@ func (r *lenientParser) resolveKey(typed string) (word, prefix string) {
 }
 
 // assignTopLevelPassword handles a top-level "password" key when a Wi-Fi network has no password.
-// The key normally holds the keeper's password, but that is needed only to create a circle and is
-// written above the networks. If the file does not look like that, the method moves the password to
-// the network, or reports a problem if either could be meant.
+// The key normally holds the keeper's password, which is needed only to create a circle and is
+// written above the networks. If the file has no settings for creating a circle, or the key is not
+// above the network, the user may have meant the Wi-Fi password. The method then moves the password
+// to the network, or reports a problem if either could be meant.
 func (t *tomlTable) assignTopLevelPassword() {
 	pw, present := t.values["password"]
 	hasKeeperSettings := t.has("circle") || t.has("keeper") || t.has("version") // files from EncodeTOML have a version, and their top-level password is the keeper's

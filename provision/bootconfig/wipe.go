@@ -73,7 +73,7 @@ func commentOut(b []byte) string {
 // as a password reset, is removed after the second step.
 func (f *cardFile) wipeSecrets(card Volume) error {
 	if f.size < int64(len(wipeMarker)) {
-		return card.Remove(f.name) // only a request file, such as an empty redhen-reset.txt, is wiped at this size
+		return card.Remove(f.name) // too short for the marker; only a request file, such as an empty redhen-reset.txt, gets here
 	}
 	h, err := card.Open(f.name)
 	if err != nil {

@@ -175,8 +175,9 @@ func (g *accessPolicy) AllowReserve(p peer.ID, _ ma.Multiaddr) bool {
 }
 
 // AllowConnect allows relayed connections between members, and from unknown peers to a member that
-// currently accepts them for pairing. If this host is a standalone relay server, it allows
-// connections between two boxes of the same circle, for the circles that it serves.
+// currently accepts them for pairing (joining the circle). If this host is a standalone relay
+// server, it allows connections between two boxes of the same circle, for the circles that it
+// serves.
 func (g *accessPolicy) AllowConnect(src peer.ID, _ ma.Multiaddr, dest peer.ID) bool {
 	s, d := toBoxID(src), toBoxID(dest)
 	return !g.isSimulatingOutage() && (g.isMember(d) && (g.isMember(s) || g.hasMemberOpenPairingWindow(d, time.Now())) || g.relayTenants.AllowCircuit(s, d, time.Now()))

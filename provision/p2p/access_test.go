@@ -21,15 +21,16 @@ func newTestPeer(t *testing.T) (ident.BoxID, peer.ID) {
 	return box, p
 }
 
-// TestAccessPolicy_PermissionMatrix checks what members, pairing partners and unknown peers may do
-// in each state of the pairing windows.
+// TestAccessPolicy_PermissionMatrix checks what members of the circle, boxes that this box is
+// pairing with, and unknown peers may do. It covers each state of the pairing windows, the periods
+// in which a box accepts unknown peers that want to join.
 func TestAccessPolicy_PermissionMatrix(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		self, selfPeer := newTestPeer(t)
 		member, memberPeer := newTestPeer(t)
 		partner, partnerPeer := newTestPeer(t)
 		stranger, strangerPeer := newTestPeer(t)
-		open := false // whether the member's pairing window is open
+		open := false // whether the member currently accepts unknown peers for pairing
 		g := newAccessPolicy(self)
 		g.hasMemberOpenPairingWindow = func(b ident.BoxID, _ time.Time) bool { return open && b == member }
 		check := func(when, what string, got, want bool) {

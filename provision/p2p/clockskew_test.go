@@ -38,7 +38,7 @@ func TestHost_ConnectsDespiteClockSkew(t *testing.T) {
 					time.Sleep(time.Until(clock))
 					box := newTestHost(t, Config{})
 					defer box.Close()
-					box.accessPolicy.addPairingPartner(friend.Self()) // as if the ticket named the friend
+					box.accessPolicy.addPairingPartner(friend.Self()) // allow the friend, as an invitation from it would
 					box.accessPolicy.addPairingPartner(toBoxID(other))
 					if err := greet(t, box, to, addr); err != nil {
 						t.Errorf("not linked: %v", err)
@@ -52,9 +52,9 @@ func TestHost_ConnectsDespiteClockSkew(t *testing.T) {
 	}
 }
 
-// greet connects, and waits for the first bytes that the other side sends on a stream. It uses the
-// transport directly: the swarm dials on a timer, and the timers of a bubble may not fire while
-// anybody waits for a socket.
+// greet connects h to the peer to at addr, and waits for the first bytes that the peer sends on a
+// stream. It uses the transport directly, because the libp2p swarm dials on a timer, and timers in
+// a synctest bubble may not fire while any goroutine waits for a real socket.
 func greet(t *testing.T, h *Host, to peer.ID, addr ma.Multiaddr) error {
 	conn, err := h.libp2pHost.Network().(*swarm.Swarm).TransportForDialing(addr).Dial(t.Context(), addr, to)
 	if err != nil {
@@ -77,9 +77,9 @@ func isPeerIDMismatch(err error) bool {
 	return err != nil && strings.Contains(err.Error(), "peer id mismatch")
 }
 
-// TestRelay_WorksDespiteClockSkew checks that a box with a wrong clock can reserve at a friend's
-// relay, and that the friend lets unknown peers through only while the box's pairing window is
-// open. The clocks are set up as in the previous test.
+// TestRelay_WorksDespiteClockSkew checks that a box with a wrong clock can make a relay reservation
+// at a friend's box, and that the friend relays unknown peers to it only while the box accepts them
+// for pairing. The friend uses the real clock, and the box uses the clock of a synctest bubble.
 func TestRelay_WorksDespiteClockSkew(t *testing.T) {
 	for name, clock := range map[string]time.Time{"in the year 2000": {}, "a year ahead": time.Now().AddDate(1, 0, 0)} {
 		t.Run(name, func(t *testing.T) {
@@ -88,7 +88,7 @@ func TestRelay_WorksDespiteClockSkew(t *testing.T) {
 			startHost(t, friend)
 			to := toPeerID(friend.Self())
 			boxAt, connected := make(chan ma.Multiaddr), make(chan error)
-			go func() { // the friend dials, because its timers fire: see greet
+			go func() { // the friend dials, because dialling needs timers and those in the synctest bubble may not fire
 				connected <- friend.libp2pHost.Connect(t.Context(), peer.AddrInfo{ID: toPeerID(key.BoxID()), Addrs: []ma.Multiaddr{<-boxAt}})
 			}()
 			synctest.Test(t, func(t *testing.T) {

@@ -26,7 +26,7 @@ import (
 // connection through one is used only for pairing and for hole punching, and otherwise counts as no
 // connection.
 const (
-	dhtStartupGrace             = 20 * time.Second // after startup, known reachable members get this long before the DHT is used
+	dhtStartupGrace             = 20 * time.Second // after startup, time to connect to members last known as reachable before using the DHT
 	dhtActivePollInterval       = time.Second      // poll interval while the DHT is in use
 	dhtIdlePollInterval         = 10 * time.Second // poll interval while the DHT is not needed
 	dhtRetryDelay               = time.Minute      // after the DHT did not answer
@@ -114,7 +114,7 @@ func (h *Host) runDHTFallback(ctx context.Context) {
 			changed, wait = nil, reannounceInterval
 		}
 		if h.needsDHTFallback(startedAt) {
-			changed = nil // the loop polls frequently anyway
+			changed = nil // ignore change events, because the loop polls frequently while the DHT is needed
 			err := h.runDHTRound(ctx)
 			h.mu.Lock()
 			h.dhtFallback.dhtUnreachable = err != nil && h.dhtFallback.client == nil

@@ -64,8 +64,9 @@ func FuzzDecodeAsk(f *testing.F) {
 	})
 }
 
-// TestDialBack_RefusesForeignAddressesAndLimitsRate checks that a box dials back only the
-// requester's own addresses, and that it limits the rate and concurrency of dial-backs.
+// TestDialBack_RefusesForeignAddressesAndLimitsRate checks the dial-back, in which a box tests
+// another box's reachability by dialling it on request. The box must dial only the requester's own
+// addresses, and must limit the rate and concurrency of such tests.
 func TestDialBack_RefusesForeignAddressesAndLimitsRate(t *testing.T) {
 	a, b := newTestHost(t, Config{}), newTestHost(t, Config{})
 	formCircle(t, a, b)

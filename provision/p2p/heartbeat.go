@@ -57,7 +57,8 @@ func (h *Host) watchConnections(ctx context.Context, wg *sync.WaitGroup) {
 	h.libp2pHost.Network().Notify(&network.NotifyBundle{
 		ConnectedF: func(_ network.Network, c network.Conn) {
 			if !isDirect(c) {
-				// Hole punching first dials the addresses in the peerstore, so remove stale ones.
+				// Hole punching on this relayed connection first dials the peer's addresses in the
+				// peerstore. They may be stale, so remove them.
 				h.libp2pHost.Peerstore().ClearAddrs(c.RemotePeer())
 			}
 			h.closeSupersededConns(c)

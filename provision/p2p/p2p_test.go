@@ -249,8 +249,8 @@ func TestPairingWindow_AllowsOnlyPairingProtocols(t *testing.T) {
 	}
 }
 
-// TestHost_DepartedBoxMayOnlyRejoin checks that a departed box can use the protocol registered with
-// AllowDeparted, and no other.
+// TestHost_DepartedBoxMayOnlyRejoin checks that a box that has left the circle can use the protocol
+// registered with AllowDeparted, and no other.
 func TestHost_DepartedBoxMayOnlyRejoin(t *testing.T) {
 	a, b := newTestHost(t, Config{}), newTestHost(t, Config{})
 	formCircle(t, a, b)

@@ -194,11 +194,13 @@ func (h *Host) dial(ctx context.Context, p peer.ID, addrs []ma.Multiaddr) error 
 }
 
 // upgradeRelayedLink periodically tries to open a direct connection to a member that is connected
-// only through a relay, and returns the delay until the next attempt. In libp2p's hole punching
-// protocol (DCUtR), only the side that accepted the relayed connection may request a punch, and the
-// other side dials directly. If each side has accepted a relayed connection, both request a punch.
-// libp2p sends the request over the busier connection, so it is valid for whichever side accepted
-// that one.
+// only through a relay, and returns the delay until the next attempt. conns are the current
+// connections to that member.
+//
+// In libp2p's hole punching protocol (DCUtR), only the side that accepted the relayed connection
+// may request a punch, and the other side dials directly. If there are two relayed connections and
+// each side has accepted one, both sides request a punch. libp2p sends each request over the busier
+// connection, so only the request of the side that accepted that connection is valid.
 func (h *Host) upgradeRelayedLink(ctx context.Context, l *memberLink, conns []network.Conn) time.Duration {
 	if l.hasNewRoute.Swap(false) {
 		l.directUpgradeAttempts, l.nextDirectUpgradeAt = 0, time.Time{}

@@ -13,7 +13,8 @@ import (
 	"redhen/provision/wire"
 )
 
-// newSingleBoxCircle creates a circle of one box and returns its ID and roster chain.
+// newSingleBoxCircle creates a circle of one box and returns its ID and its encoded log of signed
+// membership changes.
 func newSingleBoxCircle(t *testing.T, box ident.Key) (ident.CircleID, [][]byte) {
 	t.Helper()
 	c := roster.NewCreateCircle(roster.CreateCircleBody{
@@ -27,8 +28,9 @@ func newSingleBoxCircle(t *testing.T, box ident.Key) (ident.CircleID, [][]byte) 
 	return s.Circle(), [][]byte{roster.Encode(c)}
 }
 
-// TestRentedRelay_FallsBackToLegacyChainPrefix checks that a relay still serves the circle if it
-// rejects the full roster chain because of a kind of change that it does not know.
+// TestRentedRelay_FallsBackToLegacyChainPrefix checks that a box can still use an older relay
+// server that rejects the circle's full membership log because of a kind of change that it does not
+// know. The box then presents only the part of the log before that change.
 func TestRentedRelay_FallsBackToLegacyChainPrefix(t *testing.T) {
 	key := newTestKey(t)
 	circle, chain := newSingleBoxCircle(t, key)

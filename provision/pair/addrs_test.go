@@ -5,9 +5,9 @@ import (
 	"testing"
 )
 
-// TestBestPublicAddr_PrefersDialableAddress checks the address ranking that picks a ticket's relay.
-// A ticket must name a relay that a non-member can dial, not one that only members can reach by
-// hole punching.
+// TestBestPublicAddr_PrefersDialableAddress checks the address ranking that picks the relay to name
+// in an invitation (ticket). The invited box is not a member yet, so it needs a relay that it can
+// dial directly, not one that only members can reach by hole punching.
 func TestBestPublicAddr_PrefersDialableAddress(t *testing.T) {
 	for _, c := range []struct {
 		name, want string

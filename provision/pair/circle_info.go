@@ -142,7 +142,7 @@ func (d *Inviter) recordKeyDisclosure(t ticketRecord, account ident.AccountID) e
 // reports whether the account already exists in the circle. A new account needs no such check,
 // because the application itself contains the account record.
 func (d *Inviter) verifyKeeper(app Application, a applicationMessage, tr transcript) (existing bool, err error) {
-	if app.Gift || len(app.NewAccountRecord) > 0 && len(a.KeeperSignature) == 0 { // a gift box uses the inviter's keeper, which validateApplication checked
+	if app.Gift || len(app.NewAccountRecord) > 0 && len(a.KeeperSignature) == 0 { // a box prepared as a gift starts under the inviter's keeper; validateApplication checked that
 		return false, nil
 	}
 	k := d.circleInfo(app.KeeperName).RequestedAccount

@@ -14,9 +14,10 @@ import (
 	"redhen/provision/wire"
 )
 
-// newTestCircleWithAccounts is like newTestCircle, but also provides circle info. The info contains
-// the founder's account "ada", and accounts "a" to "z" that own no box. The sealed key of each
-// account is a placeholder that contains the account's name.
+// newTestCircleWithAccounts is like newTestCircle, but the inviting box also describes the circle's
+// houses and accounts to joining boxes (see CircleInfo). The accounts are the founder's, "ada", and
+// "a" to "z", which own no box. The encrypted private key of each account is a placeholder that
+// contains the account's name.
 func newTestCircleWithAccounts(t *testing.T, at *p2ptest.Machine) (*testEnv, *testMember) {
 	w, m := newTestCircle(t, at)
 	founder, _ := w.currentRoster().Box(m.key.BoxID())
@@ -37,8 +38,8 @@ func newTestCircleWithAccounts(t *testing.T, at *p2ptest.Machine) (*testEnv, *te
 	return w, w.startMember(m)
 }
 
-// useExistingAccount makes the joiner apply under ada's account, and sign with key as her keeper
-// key.
+// useExistingAccount makes the joining box apply under the founder's existing account "ada", and
+// sign with key as that keeper's private key.
 func (j *testJoiner) useExistingAccount(t *testing.T, key ident.Key) {
 	j.app.KeeperName, j.app.NewAccountRecord = "ada", nil
 	j.completeApplication = func(_ context.Context, g CircleInfo, app Application) (Application, ident.Key, error) {
@@ -108,7 +109,7 @@ func TestJoin_ExistingAccountRequiresKeeperKey(t *testing.T) {
 		j.useExistingAccount(t, testKey(t, 101))
 		j.app.NewAccountRecord = []byte("a new one too")
 		assertJoinRefused(t, m, j, tk, CodeKeeperKeyMismatch)
-		j.app.NewAccountRecord, j.completeApplication = nil, nil // the joiner's own keeper, presented as an existing account
+		j.app.NewAccountRecord, j.completeApplication = nil, nil // keep the new keeper's details but omit the account record, as if the account existed
 		assertJoinRefused(t, m, j, tk, CodeKeeperKeyMismatch)
 		j.app.KeeperName = "nobody"
 		assertJoinRefused(t, m, j, tk, CodeKeeperKeyMismatch)
@@ -159,8 +160,9 @@ func TestKeeperSignature_IsBoundToHandshake(t *testing.T) {
 	})
 }
 
-// TestCircleInfo_RequiresSecretAndLimitsDisclosure checks that the circle info is sent only to a
-// box that knows the ticket's secret, and that such a box cannot enumerate the accounts.
+// TestCircleInfo_RequiresSecretAndLimitsDisclosure checks that the description of the circle's
+// houses and accounts is sent only to a joining box that knows the invitation's secret, and that
+// such a box cannot enumerate the accounts.
 func TestCircleInfo_RequiresSecretAndLimitsDisclosure(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		w, m := newTestCircleWithAccounts(t, n.AddMachine())
@@ -191,7 +193,7 @@ func TestCircleInfo_RequiresSecretAndLimitsDisclosure(t *testing.T) {
 				t.Errorf("%q: %+v, %v", login, g, err)
 			}
 		}
-		m.Stop() // the disclosed accounts must survive a restart
+		m.Stop() // the record of which accounts' keys were disclosed must survive a restart
 		time.Sleep(time.Second)
 		w.startMember(m)
 		if err := j.ConnectPartner(t.Context(), p2p.PairingTarget{Box: m.Self(), Addrs: tk.Addrs}); err != nil {

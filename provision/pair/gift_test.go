@@ -12,7 +12,8 @@ import (
 	"redhen/provision/wire"
 )
 
-// newGiftJoiner returns a joiner that is a gift, and so has no keeper of its own.
+// newGiftJoiner returns a joining box that a member has prepared as a gift for a friend, and that
+// therefore has no keeper of its own yet.
 func newGiftJoiner(t testing.TB, at *p2ptest.Machine, seed byte, name string) *testJoiner {
 	j := newTestJoiner(t, at, seed, name)
 	j.app.Gift, j.app.Keeper, j.app.KeeperKey, j.app.NewAccountRecord = true, "", nil, nil
@@ -48,8 +49,9 @@ func TestGift_GiverBecomesKeeper(t *testing.T) {
 	})
 }
 
-// TestJoin_RequiresGiftTicketWithoutKeeper checks that a box cannot make the inviter its keeper
-// with an ordinary ticket. A box with its own account can still use a gift ticket.
+// TestJoin_RequiresGiftTicketWithoutKeeper checks that a box without a keeper of its own can join
+// under the inviting box's keeper only with an invitation (ticket) that was issued for a gift, a
+// box prepared for a friend. A box that brings its own account can use such an invitation too.
 func TestJoin_RequiresGiftTicketWithoutKeeper(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		_, m := newTestCircle(t, n.AddMachine())
@@ -65,8 +67,8 @@ func TestJoin_RequiresGiftTicketWithoutKeeper(t *testing.T) {
 	})
 }
 
-// TestGift_RejectsKeeperOtherThanGiver checks that the admission of a gift cannot name a keeper
-// other than the giver.
+// TestGift_RejectsKeeperOtherThanGiver checks that a box that was prepared as a gift for a friend
+// can join only under the keeper who gave it, and cannot name another keeper in its application.
 func TestGift_RejectsKeeperOtherThanGiver(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		w, m := newTestCircle(t, n.AddMachine())
@@ -97,9 +99,9 @@ func TestGift_RejectsKeeperOtherThanGiver(t *testing.T) {
 	})
 }
 
-// TestJoin_FindsMovedInviterThroughMember checks that a gift finds an inviter whose address has
-// changed during the ticket's lifetime. The gift reaches the inviter through any member that is
-// listed in the seed and relays to the inviter.
+// TestJoin_FindsMovedInviterThroughMember checks that a box that was prepared as a gift finds the
+// inviting box, although that box's address has changed since the invitation was issued. It reaches
+// the inviting box through any member that is listed in Joiner.ExtraRoutes and relays to it.
 func TestJoin_FindsMovedInviterThroughMember(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		w, public := newTestCircle(t, n.AddMachine())

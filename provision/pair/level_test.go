@@ -36,7 +36,7 @@ func TestOutdatedBox_LeavesTicketOpen(t *testing.T) {
 		defer cancel()
 		done := j.joinAsync(ctx, tk)
 		p := waitForPendingJoin(t, m)
-		w.level.Store(2) // raise the level while the joiner is waiting
+		w.level.Store(2) // the circle moves to newer data formats while the box waits for approval
 		for _, err := range []error{m.inviter.Approve(ctx, p.Box), (<-done).err} {
 			if r := asRefusal(err); r == nil || r.Code != CodeBoxTooOld {
 				t.Fatalf("got %v, want TooOld", err)

@@ -33,7 +33,7 @@ func testKey(t testing.TB, seed byte) ident.Key {
 	return k
 }
 
-// testEnv simulates a circle in which every member sees roster changes immediately.
+// testEnv simulates a circle in which every member sees membership changes immediately.
 type testEnv struct {
 	t           testing.TB
 	mu          sync.Mutex
@@ -114,7 +114,7 @@ func (w *testEnv) startMember(m *testMember) *testMember {
 	return m
 }
 
-// publishMembers sends the member list to all boxes, as the appliance does after each roster
+// publishMembers sends the member list to all boxes, as a real box does after each membership
 // change.
 func (w *testEnv) publishMembers() {
 	var members []p2p.Member
@@ -218,7 +218,8 @@ func (j *testJoiner) lastProgress() JoinProgress {
 	return j.progress[len(j.progress)-1]
 }
 
-// applyWelcome configures the host from a welcome, as the appliance does.
+// applyWelcome configures the joining box's host from the Welcome message that it received on
+// admission, as a real box does.
 func (j *testJoiner) applyWelcome(t testing.TB, w *testEnv, r joinResult) {
 	t.Helper()
 	if r.err != nil {
@@ -356,7 +357,7 @@ func TestJoin_ThroughRelay(t *testing.T) {
 		assertEchoWorks(t, j.Box, public.Self())
 		assertEchoWorks(t, home.Box, j.Self())
 		j.WaitFor(t, "a direct link", 30*time.Second, func() bool { return j.LinkStateTo(home.Box) == p2p.LinkDirect })
-		time.Sleep(ScreenTicketTTL + time.Minute) // the join window has closed, but links between members stay up
+		time.Sleep(ScreenTicketTTL + time.Minute) // the period in which non-members may connect has ended, but links between members stay up
 		assertEchoWorks(t, home.Box, j.Self())
 	})
 }
@@ -407,8 +408,8 @@ func TestJoin_SurvivesRestartOfEitherSide(t *testing.T) {
 	})
 }
 
-// TestJoin_ResendsLostWelcome checks that a box whose welcome was lost receives it again with the
-// same ticket, without a second approval.
+// TestJoin_ResendsLostWelcome checks that an admitted box that never received the final Welcome
+// message gets it when it presents the same invitation (ticket) again, without a second approval.
 func TestJoin_ResendsLostWelcome(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		w, m := newTestCircle(t, n.AddMachine())
@@ -444,8 +445,8 @@ func TestJoin_AutoApproveSkipsApproval(t *testing.T) {
 	})
 }
 
-// TestApprove_CanBeRetriedAfterError checks that the joiner keeps waiting if the admission fails,
-// as it does when the circle shard is partitioned.
+// TestApprove_CanBeRetriedAfterError checks that the joining box keeps waiting if its admission
+// fails, as it does when the Raft group that holds the circle's shared state is partitioned.
 func TestApprove_CanBeRetriedAfterError(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		w, m := newTestCircle(t, n.AddMachine())

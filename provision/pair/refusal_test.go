@@ -41,7 +41,7 @@ func assertJoinRefused(t *testing.T, m *testMember, j *testJoiner, tk ticket.Tic
 func TestJoin_ReportsRefusalCodes(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		w, m := newTestCircle(t, n.AddMachine())
-		open := mustIssueTicket(t, m.inviter, TicketOptions{TTL: GiftTicketTTL}) // keeps the join window open
+		open := mustIssueTicket(t, m.inviter, TicketOptions{TTL: GiftTicketTTL}) // while an invitation is valid, non-members can connect and be told why they are refused
 		j := newTestJoiner(t, n.AddMachine(), 2, "Mill")
 
 		unknown, err := ticket.New(m.Self(), ticket.NewSecret(), m.Addrs(), nil)
@@ -118,7 +118,7 @@ func TestTicket_LocksAfterFiveWrongProofs(t *testing.T) {
 			if i >= maxWrongProofs {
 				want = CodeTicketLocked
 			}
-			if i == 3 { // the count must survive a restart
+			if i == 3 { // the count of wrong proofs must survive a restart
 				m.Stop()
 				time.Sleep(time.Second)
 				w.startMember(m)
@@ -137,7 +137,8 @@ func TestTicket_LocksAfterFiveWrongProofs(t *testing.T) {
 	})
 }
 
-// sendWrongProof runs the protocol manually with a wrong proof and returns the refusal code.
+// sendWrongProof runs the pairing handshake manually with a wrong proof of the invitation's secret,
+// and returns the refusal code.
 func sendWrongProof(t *testing.T, j *testJoiner, m *testMember, tk ticket.Ticket) RefusalCode {
 	t.Helper()
 	s, err := j.Open(t.Context(), m.Self(), Protocol)
@@ -200,8 +201,9 @@ func encodeFrame(v any) []byte {
 	return b.Bytes()
 }
 
-// TestApplication_MustMatchSignedChange checks that an application must match its signed roster
-// change, and that the sending box must have signed the change.
+// TestApplication_MustMatchSignedChange checks that a joining box's application must match the
+// signed membership change that is sent with it, and that the sending box must have signed that
+// change.
 func TestApplication_MustMatchSignedChange(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		w, m := newTestCircle(t, n.AddMachine())
@@ -240,8 +242,9 @@ func TestApplication_MustMatchSignedChange(t *testing.T) {
 	})
 }
 
-// TestCopiedTicket_ShowsDifferentWords checks that two boxes with copies of one ticket display
-// different verification words, and that at most one of them is admitted.
+// TestCopiedTicket_ShowsDifferentWords checks that two boxes with copies of one invitation (ticket)
+// display different verification words, which users compare before they approve a box, and that at
+// most one of the boxes is admitted.
 func TestCopiedTicket_ShowsDifferentWords(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		_, m := newTestCircle(t, n.AddMachine())
@@ -290,7 +293,7 @@ func TestJoin_AuthenticatesInviterFirst(t *testing.T) {
 }
 
 // TestTicket_GrantsNoOtherProtocol checks that a non-member can use no protocol other than pairing,
-// even while a ticket is open.
+// even while an invitation (ticket) is valid.
 func TestTicket_GrantsNoOtherProtocol(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		_, m := newTestCircle(t, n.AddMachine())

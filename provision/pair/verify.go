@@ -89,7 +89,7 @@ func (d *Inviter) validateApplication(state *roster.State, t ticketRecord, c cha
 		return nil, &RefusalError{CodeMalformed}
 	}
 	if app.Gift && (t.GiftRecipient == "" || app.Keeper != c.InviterKeeper || !app.KeeperKey.Equal(c.InviterKeeperKey)) {
-		return nil, &RefusalError{CodeMalformed} // the inviting user did not offer to be this box's keeper
+		return nil, &RefusalError{CodeMalformed} // a box may join under the inviter's keeper only with an invitation issued for a gift
 	}
 	change, err := roster.Decode(a.Admission)
 	if err != nil {

@@ -61,8 +61,8 @@ func makeLongRoster(t testing.TB, length int) []roster.Change {
 	return chain
 }
 
-// TestWelcome_TransfersLongestRoster checks that a roster that is larger than one frame is
-// transferred completely.
+// TestWelcome_TransfersLongestRoster checks that a joining box receives the circle's whole
+// membership log, even if the log is larger than one frame.
 func TestWelcome_TransfersLongestRoster(t *testing.T) {
 	var s bufferStream
 	w := Welcome{Roster: makeLongRoster(t, roster.MaxChanges), ReplicaID: 3, Extra: []byte("x"), Addrs: map[ident.BoxID][]netip.AddrPort{

@@ -84,7 +84,7 @@ func (b BreakawayBody) requiredSigners(s *State) (signaturePolicy, error) {
 		case l.Box == b.InitiatingBox:
 			return signaturePolicy{}, fmt.Errorf("%w: the initiating box is listed as its own companion", ErrMalformed)
 		case other.Status != box.Status, other.Status == StatusStolen, other.Status == StatusSplitOff && other.Rev != box.Rev:
-			return signaturePolicy{}, fmt.Errorf("box did not leave together with the initiating box: %w", ErrNotActive) // boxes that were in the circle together have no conflicting names or keeper keys
+			return signaturePolicy{}, fmt.Errorf("box did not leave together with the initiating box: %w", ErrNotActive) // requiring this rules out conflicting names or keeper keys in the new circle
 		case other.Rev != l.Rev:
 			return signaturePolicy{}, ErrStaleRevision
 		}

@@ -17,7 +17,7 @@ import (
 	"redhen/provision/wire"
 )
 
-// randomChain returns a valid chain of n random changes among eight keepers.
+// randomChain returns a valid chain of n random membership changes among eight keepers.
 func randomChain(t testing.TB, seed uint64, n int) []Change {
 	t.Helper()
 	r := rand.New(rand.NewPCG(seed, 1))
@@ -140,8 +140,8 @@ func TestApply_RejectsReplayedChange(t *testing.T) {
 	}
 }
 
-// TestApply_RejectsUnusedRemovalAfterRejoin signs two bodies for the same removal. The unused body
-// must not remove the box after it has rejoined.
+// TestApply_RejectsUnusedRemovalAfterRejoin signs two different changes that both remove the same
+// box, and applies only one. The unused change must not remove the box after it has rejoined.
 func TestApply_RejectsUnusedRemovalAfterRejoin(t *testing.T) {
 	a, b := newTestMember(1), newTestMember(2)
 	s := newTestCircle(t, 2)
@@ -181,8 +181,8 @@ func TestApply_RejectsTamperedBytes(t *testing.T) {
 	}
 }
 
-// TestState_IsImmutable checks that a state does not modify a sibling state with which it shares
-// its history.
+// TestState_IsImmutable checks that two membership states that are derived from the same state
+// affect neither each other nor that state.
 func TestState_IsImmutable(t *testing.T) {
 	a := newTestMember(1)
 	s := newTestCircle(t, 3)
@@ -337,8 +337,8 @@ func TestApply_RejectsNonCanonicalBody(t *testing.T) {
 
 // TestNameRules_AreStableAcrossUnicodeVersions pins the rules for which names are valid and which
 // names are equal. These rules must not change with a newer Go or x/text while boxes of two
-// versions work together. If this test fails after an upgrade, characters were added, and the new
-// rules need a format level.
+// versions work together. If this test fails after an upgrade, Unicode characters were added, and
+// the new rules need a new version of the data formats (format level).
 func TestNameRules_AreStableAcrossUnicodeVersions(t *testing.T) {
 	h := sha256.New()
 	for r := rune(0); r <= unicode.MaxRune; r++ {

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// newCircleWithGift returns a circle of n boxes, plus one more box that the first keeper has given
-// to test member n+1.
+// newCircleWithGift returns a circle of n boxes, plus one more box that the first keeper has
+// admitted as a gift for test member n+1, who is not yet its keeper.
 func newCircleWithGift(t testing.TB, n byte) (s *State, giver, friend testMember) {
 	t.Helper()
 	s, giver, friend = newTestCircle(t, n), newTestMember(1), newTestMember(n+1)
@@ -87,8 +87,9 @@ func TestClaimGift_RejectsInvalidChanges(t *testing.T) {
 	}
 }
 
-// TestAdmit_GiftRequiresInvitersKeeper checks that the keeper of a gift must be the inviter's
-// keeper, so that nobody becomes the keeper of a box without consent.
+// TestAdmit_GiftRequiresInvitersKeeper checks that a box that is admitted as a gift for a friend
+// must start out under the inviting box's keeper, so that nobody becomes the keeper of a box
+// without consent.
 func TestAdmit_GiftRequiresInvitersKeeper(t *testing.T) {
 	s := newTestCircle(t, 2)
 	b, d := newTestMember(2), newTestMember(4)

@@ -109,7 +109,9 @@ func TestKeeperChange_AffectedBoxes(t *testing.T) {
 			t.Errorf("%s changed too much", tt.change.Kind)
 		}
 	}
-	// Access to a gift or to a lost box does not prove access to the keeper's own box.
+	// Replacing a keeper's key needs a signature from one of that keeper's own boxes. A box that
+	// the keeper has given away as a gift, or one that was declared lost, does not qualify, because
+	// access to it does not prove access to the keeper's own box.
 	assertRejected(t, s, NewRekey(gift.keeperChangeBody(s, rekeyed), gift.boxKey, rekeyed.keeperKey, b.keeperKey), ErrKeeperMismatch)
 	assertRejected(t, s, NewRekey(lost.keeperChangeBody(s, rekeyed), lost.boxKey, rekeyed.keeperKey, b.keeperKey), ErrNotActive)
 }

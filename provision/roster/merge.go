@@ -52,7 +52,7 @@ func (b MergeAdmitBody) validate() error {
 
 func (b MergeAdmitBody) requiredSigners(s *State) (signaturePolicy, error) {
 	a := b.withUniqueNames(s)
-	a.Gift = false // skip the check that the inviter owns the gift: its giver joins in this merge too
+	a.Gift = false // skip the check that a gift box has the inviter's keeper: its giver comes from the merging circle
 	if _, err := a.requiredSigners(s); err != nil {
 		return signaturePolicy{}, err
 	}

@@ -292,7 +292,8 @@ func (b boxRemoval) requiredSigners(s *State) (signaturePolicy, error) {
 	case box.Status == StatusStolen:
 		err = ErrBoxStolen
 	case box.Status != StatusActive && box.Status != 0 && b.status == StatusStolen:
-		// A box that has already left may later turn out to be stolen.
+		// A box that has already left the circle may later turn out to be stolen, so it can still
+		// be declared stolen.
 		err = firstError(checkRevision(box, b.Rev), s.checkReplacement(b.Box, b.Replacement))
 	default:
 		err = s.checkCanLeave(b.Box, b.Rev, b.Replacement)

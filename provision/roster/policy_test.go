@@ -310,7 +310,7 @@ func TestAdmit_EnforcesMaxBoxes(t *testing.T) {
 }
 
 // TestChain_ReservesRoomForDepartures checks that every active box can still leave or be removed,
-// however full the chain is.
+// however close the chain of membership changes is to its maximum length.
 func TestChain_ReservesRoomForDepartures(t *testing.T) {
 	a, b, c := newTestMember(1), newTestMember(2), newTestMember(3)
 	s := newTestCircle(t, 4)
@@ -318,7 +318,7 @@ func TestChain_ReservesRoomForDepartures(t *testing.T) {
 	s.headHashes = append(s.headHashes, make([][32]byte, MaxChanges-changesReservedForDepartures-s.Len())...)
 	assertRejected(t, s, NewRename(a.renameBoxBody(s, "x"), a.boxKey), ErrCircleFull)
 	assertRejected(t, s, newSignedAdmit(s, newTestMember(5), a), ErrCircleFull)
-	assertRejected(t, s, NewDeclareStolen(c.removeBody(s), a.keeperKey, b.keeperKey), ErrCircleFull) // the box has already left
+	assertRejected(t, s, NewDeclareStolen(c.removeBody(s), a.keeperKey, b.keeperKey), ErrCircleFull) // the box has already left, so this may not use the positions reserved for departures
 	s = mustApply(t, s, NewDeclareLost(b.removeBody(s), a.keeperKey, newTestMember(4).keeperKey))
 	s.headHashes = append(s.headHashes, make([][32]byte, MaxChanges-s.Len())...)
 	assertRejected(t, s, NewRetire(a.retireBody(s), a.boxKey), ErrCircleFull)

@@ -166,7 +166,8 @@ func TestState_NilIsEmptyChain(t *testing.T) {
 	assertRejected(t, nil, newSignedAdmit(newTestCircle(t, 1), newTestMember(2), newTestMember(1)), ErrWrongCircle)
 }
 
-// levelOneChain returns a chain that contains the kinds of change of format level 1.
+// levelOneChain returns a chain of membership changes that contains the kinds of change that the
+// first version of the data formats (format level 1) supports.
 func levelOneChain(t testing.TB) []Change {
 	t.Helper()
 	a, b, c := newTestMember(1), newTestMember(2), newTestMember(3)
@@ -190,8 +191,9 @@ func levelOneChain(t testing.TB) []Change {
 	return chain
 }
 
-// TestChain_GoldenHashes pins the values that every later version must compute from the same keys.
-// Circle IDs and head hashes are stored, and are compared between versions.
+// TestChain_GoldenHashes pins the circle ID and the hashes of the membership chain that every later
+// version must compute from the same keys. These values are stored, and are compared between boxes
+// that run different versions.
 func TestChain_GoldenHashes(t *testing.T) {
 	var s *State
 	var got []string

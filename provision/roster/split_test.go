@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// newSignedSplit returns a split in which the boxes of the leaving test members leave, signed by
-// the keepers in signers.
+// newSignedSplit returns a membership change that splits the boxes of the test members in leaving
+// off from the circle. The keepers of the test members in signers sign it.
 func newSignedSplit(s *State, voluntary bool, leaving []byte, signers ...byte) Change {
 	body := SplitBody{Circle: s.Circle(), Voluntary: voluntary, Time: 7_000}
 	for _, n := range leaving {

@@ -8,7 +8,8 @@ import (
 	"redhen/provision/ident"
 )
 
-// takeoverBody returns the body of a takeover in which p continues without the boxes in lost.
+// takeoverBody returns the body of a takeover, a membership change with which p's box declares the
+// boxes in lost to be lost and continues the circle without them.
 func (p testMember) takeoverBody(s *State, lost ...testMember) TakeoverBody {
 	b := TakeoverBody{Circle: s.Circle(), Box: p.boxID(), NewEra: s.Era() + 1, RosterHeadHash: s.Head(), Time: 9}
 	for _, o := range lost {

@@ -222,8 +222,9 @@ func (b *Box) Crash() { b.kill(false) }
 // that one.
 func (b *Box) CutPower() { b.kill(true) }
 
-// kill stops the box abruptly and restores its directory to the contents that it had at that
-// moment. If cutPower is true, unsynced data may be lost as well.
+// kill stops the box abruptly. It then restores the box's directory to the contents that it had at
+// that moment, which undoes anything written during shutdown. If cutPower is true, unsynced data
+// may be lost as well.
 func (b *Box) kill(cutPower bool) {
 	if b.Node == nil {
 		return

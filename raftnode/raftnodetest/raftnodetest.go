@@ -397,8 +397,9 @@ func (c *Circle) MergeBoxAfterTakeover(ctx context.Context, name string) error {
 	return b.Start()
 }
 
-// Readmit returns the replica ID that the other boxes assign to the named box in the circle shard,
-// and the members of their circle. If they have removed the box, it is admitted again first.
+// Readmit lets the named box return to a circle that continued without it. If the other boxes have
+// removed it, it is admitted again first. Readmit returns the replica ID that they assign to the
+// box in the raft group of the circle state, and the members of their circle.
 func (c *Circle) Readmit(ctx context.Context, name string) (ident.ReplicaID, []ident.BoxID, error) {
 	b := c.Box(name)
 	others := slices.DeleteFunc(c.RunningBoxes(), func(o *Box) bool { return o == b })

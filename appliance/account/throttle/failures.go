@@ -16,7 +16,8 @@ const (
 	failureExpiry              = 24 * time.Hour
 )
 
-// caller is an attempt together with what the throttler knows about its origin.
+// caller is an attempt to guess a password or code, together with what the throttler knows about
+// the client that makes it.
 type caller struct {
 	Attempt
 	onHomeNetwork          bool

@@ -41,7 +41,7 @@ func (v *Vault) AcquireLease(ctx context.Context, name string) (*Lease, error) {
 			seen, since = held, time.Now()
 		} else if time.Since(since) > 2*leaseDuration {
 			abandoned := Lease{vault: v, name: leaseNamePrefix + name, holderID: held.Holder}
-			_ = abandoned.propose(ctx, 0) // the next attempt shows whether this worked
+			_ = abandoned.propose(ctx, 0) // ignore the error: the next attempt to acquire the lease shows whether it was released
 		}
 		if err := sleep.For(ctx, leasePollInterval); err != nil {
 			return nil, err

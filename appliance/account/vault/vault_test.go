@@ -28,7 +28,7 @@ type fakeCircle struct {
 	changed      chan struct{}
 }
 
-// fakeNode implements Node for one box of a fakeCircle.
+// fakeNode implements [RaftNode] for one box of a fakeCircle.
 type fakeNode struct {
 	*fakeCircle
 	boxKey ident.Key
@@ -94,8 +94,8 @@ func (c *fakeCircle) mustApply(n fakeNode, cmd circlestate.Command) {
 	}
 }
 
-// admitBox adds a second box to the circle, optionally as a gift. The byte b is the seed of its
-// key.
+// admitBox adds a second box to the circle. If gift is true, the box was prepared for a friend who
+// has not accepted it yet. The byte b is the seed of the box's key.
 func (c *fakeCircle) admitBox(inviter fakeNode, b byte, gift bool) fakeNode {
 	n := fakeNode{fakeCircle: c, boxKey: keyFromByte(c.t, b)}
 	var r *roster.State
@@ -163,7 +163,8 @@ func TestVault_UnreceivedGiftGetsNoSecret(t *testing.T) {
 		}
 		b := c.admitBox(a, 2, true)
 		vb := newTestVault(t, b)
-		// The gift publishes a key anyway.
+		// Box b is a gift that its recipient has not accepted, so it may not be given the vault's
+		// key. Publish a public key for it anyway, to check that it still cannot decrypt the value.
 		c.mustApply(b, circlestate.Command{PutSealedValue: &circlestate.PutSealedValue{Name: boxKeyName(b.boxKey.BoxID()), Value: vb.keyPair.encodeSignedPublicKey()}})
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()

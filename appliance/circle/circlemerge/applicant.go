@@ -189,7 +189,7 @@ func (r *Coordinator) transferBundle(ctx context.Context, s *inviterSession, e c
 func (r *Coordinator) buildBundle() (d circlestate.MergeBundle, err error) {
 	err = r.readState(func(v circlestate.View) error {
 		d = v.MergeBundle()
-		for _, a := range d.Accounts { // drop hashes known to stolen boxes, of which the other circle is unaware
+		for _, a := range d.Accounts { // drop the HTTP Digest hashes that a stolen box knows, because the other circle is unaware of the theft
 			for i, device := range a.AppPasswords {
 				if v.IsDigestHashExposed(a.ID, device.ID) {
 					a.AppPasswords[i] = account.WithoutDigestHashes(device)
@@ -235,7 +235,9 @@ func vaultValueOwner(name string) ident.AccountID {
 	return ""
 }
 
-// recordContact stores the result of a request to the inviter for [Coordinator.Status].
+// recordContact stores the result of the latest request to the inviting circle about the merge e,
+// so that [Coordinator.Status] can report it. The argument words holds the verification words that
+// users compare on both boxes.
 func (r *Coordinator) recordContact(e circlestate.PendingMerge, words []pair.VerificationWord, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -123,7 +123,7 @@ func (f *mergedCircleMover) poll(ctx context.Context, s *inviterSession) (err er
 		}
 		queryErr := f.queryAndMoveIfMerged(ctx, e.Preview.InvitingBox, mine)
 		err = errors.Join(err, queryErr)
-		notMerged := !f.mergeSeen && (queryErr == nil || p2p.IsRemoteReset(queryErr)) // the inviter resets this box's streams until it has committed the merge
+		notMerged := !f.mergeSeen && (queryErr == nil || p2p.IsRemoteReset(queryErr)) // a stream reset also means "not merged": the inviting box resets this box's streams until it commits the merge
 		if notMerged && f.isApplicantLost() {
 			f.log.Info("merge canceled: the applicant is offline", "box", e.ContactBox.Short())
 			return f.proposeStep(ctx, circlestate.UpdatePendingMerge{Step: circlestate.MergeStepCancel, Ticket: e.Ticket, CancelReason: ReasonApplicantLost, ConfirmUnfreeze: true})
@@ -157,7 +157,8 @@ func (r *Coordinator) isApplicantLost() bool {
 	return !r.applicantOfflineSince.IsZero() && time.Since(r.applicantOfflineSince) >= applicantTimeout
 }
 
-// isTicketRefused reports whether the inviter has stopped accepting the ticket.
+// isTicketRefused reports whether the inviting circle refused this box's latest request about the
+// merge e, and so has stopped accepting the invitation ticket.
 func (f *mergedCircleMover) isTicketRefused(e circlestate.PendingMerge) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -205,7 +205,7 @@ func (r *Coordinator) acceptBundle(ctx context.Context, c pair.AuthenticatedBox,
 		return mergeResponse{}, err
 	}
 	if code != circlestate.Done {
-		return mergeResponse{RefusalReason: string(code)}, nil // the ticket stays valid, so a retry gets this refusal again
+		return mergeResponse{RefusalReason: string(code)}, nil // do not mark the invitation as used, so that a retry gets this same refusal
 	}
 	if err := r.cfg.Circle.Inviter().MarkTicketUsed(c); err != nil {
 		r.log.Warn("cannot mark ticket as used", "err", err)
@@ -226,14 +226,14 @@ func (r *Coordinator) commitBundle(ctx context.Context, c pair.AuthenticatedBox,
 		return circlestate.Done, nil
 	}
 	parts, merge, drop := d.Commands(r.cfg.Key, c.TicketID, limit)
-	for _, part := range parts { // rejections are ignored here: a missing part makes the merge command fail for good
+	for _, part := range parts { // uploads the joining circle's state in parts; a rejected part is ignored here, because the merge command then fails for good
 		if _, err := r.cfg.Node.ProposeCommand(ctx, part); err != nil {
 			return "", err
 		}
 	}
 	out, err := r.cfg.Node.ProposeCommand(ctx, merge)
 	if err == nil {
-		_, err = r.cfg.Node.ProposeCommand(ctx, drop) // deletes uploaded parts left over after a rejection or a retry
+		_, err = r.cfg.Node.ProposeCommand(ctx, drop) // deletes the uploaded parts of the joining circle's state that a rejection or a retry has left over
 	}
 	return out.Code, err
 }

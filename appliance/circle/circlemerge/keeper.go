@@ -37,7 +37,7 @@ func (r *Coordinator) Preview(ctx context.Context, ticketText string) (circlesta
 	}
 	r.log.Info("inviter does not answer", "err", err)
 	if errors.Is(err, errRequestNotAccepted) {
-		if _, err := pair.PreviewTicket(ctx, j); err == nil { // the inviter answers this older protocol, so it is online but too old to merge
+		if _, err := pair.PreviewTicket(ctx, j); err == nil { // an inviting box that answers the older ticket preview protocol is online but too old to merge
 			return circlestate.MergePreview{}, &RefusedError{Reason: ReasonRemoteOutdated}
 		}
 	}

@@ -76,7 +76,7 @@ func (r *Coordinator) Status() (s Status) {
 	if t := r.lastInviterContact; t.attempt == attemptOf(s.PendingMerge) {
 		s.VerificationWords, s.InviterOffline = t.verificationWords, t.isInviterOffline
 		if s.Stage == StageCancelled && t.refusal != nil && t.refusal.Reason == s.Refusal.Reason {
-			s.Refusal = t.refusal // this error also lists the outdated boxes
+			s.Refusal = t.refusal // prefer the refusal that this box received itself, because it also lists the outdated boxes
 		}
 	}
 	s.PendingRejoin = r.pendingRejoin

@@ -51,7 +51,7 @@ func (p *Manager) sendRequest(ctx context.Context, box ident.BoxID, c splitReque
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	c.Circle = p.cfg.Circle.LatestRoster().Circle()
-	if err := p.cfg.Host.ConnectDeparted(ctx, box); err != nil && !errors.Is(err, p2p.ErrNotMember) { // ErrNotMember is fine: a box that left with this one is dialed by Open
+	if err := p.cfg.Host.ConnectDeparted(ctx, box); err != nil && !errors.Is(err, p2p.ErrNotMember) { // ErrNotMember is expected for a box that split off with this one; Open below dials it
 		return r, err
 	}
 	s, err := p.cfg.Host.Open(ctx, box, splitProtocol)
@@ -103,7 +103,7 @@ func (p *Manager) serve(ctx context.Context, from ident.BoxID, s p2p.Stream) {
 // created a new circle after splitting off from oldCircle, and whether that circle includes from.
 func (p *Manager) successorStatus(from ident.BoxID, oldCircle ident.CircleID) (r splitResponse, err error) {
 	p.mu.Lock()
-	r.CreatingCircle = p.creatingCircle // read first, so a circle created meanwhile shows in this flag or in the state
+	r.CreatingCircle = p.creatingCircle // read the flag before the circle state, so that a circle created in between shows in one of them
 	p.mu.Unlock()
 	err = p.readState(func(v circlestate.View) error {
 		mine := v.Roster()

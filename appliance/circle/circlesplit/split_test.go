@@ -97,7 +97,8 @@ func newSplitCircle(t *testing.T) (*fakeSide, *Manager) {
 	return s, p
 }
 
-// signedLeaveChoice returns a choice, signed with key, that user 3 leaves the side of box.
+// signedLeaveChoice returns the message, signed with key, with which user 3 gives up their account
+// on one side of a circle split. The argument box is a box of that side.
 func signedLeaveChoice(key ident.Key, box ident.BoxID) sideChoice {
 	who, at := testAccount(3).ID, time.Now().UnixMilli()
 	return sideChoice{who, circlestate.StayOnThisSide, at, key.Sign(leaveSignaturePurpose, leaveMessage(who, at, box))}
@@ -111,7 +112,8 @@ func TestPreview_NamesOutdatedBoxAtLevelOne(t *testing.T) {
 	}
 }
 
-// The other side cannot cause a user's files to be removed from this side.
+// After a circle split, a user's choice to leave one side removes their files there. That side must
+// accept the choice only with the user's own signature, so that the other side cannot forge it.
 func TestReceiveChoice_LeavingRequiresUserSignature(t *testing.T) {
 	s, p := newSplitCircle(t)
 	oak := testKey(2).BoxID()
@@ -136,7 +138,7 @@ func TestLeaveTimers_RemoveAccountAfterThirtyDaysOfUptime(t *testing.T) {
 		if err := p.receiveChoice(t.Context(), testKey(2).BoxID(), signedLeaveChoice(testKey(103), p.self)); err != nil {
 			t.Fatal(err)
 		}
-		p.cfg.Now = func() time.Time { return time.Now().AddDate(10, 0, 0) } // a wrong clock does not shorten the waiting period
+		p.cfg.Now = func() time.Time { return time.Now().AddDate(10, 0, 0) } // setting the clock ten years ahead must not shorten the 30 days before the account is removed
 		begun, seen := time.Now(), leaveTimers{}
 		for !s.view().IsSpacePurged(77) && time.Since(begun) < 50*24*time.Hour {
 			if err := p.advanceLeaveTimers(t.Context(), &seen); err != nil {
@@ -151,7 +153,8 @@ func TestLeaveTimers_RemoveAccountAfterThirtyDaysOfUptime(t *testing.T) {
 	})
 }
 
-// No request from the other side makes a user leave this side without their signature.
+// FuzzNoCallRemovesAnybody checks that, after a circle split, no request from the other side can
+// make a user leave this side without the user's signature.
 func FuzzNoCallRemovesAnybody(f *testing.F) {
 	f.Add(wire.MustMarshal(splitRequest{Choice: &sideChoice{testAccount(3).ID, circlestate.StayOnThisSide, 1, []byte("hen")}}))
 	f.Add(wire.MustMarshal(splitRequest{Choice: &sideChoice{testAccount(3).ID, circlestate.StayOnOtherSide, -1, nil}}))

@@ -35,7 +35,8 @@ func Explain(err error) (circle.Explanation, bool) {
 	return circle.Explanation{}, false
 }
 
-// messageKey returns the suffix of the message key for r.
+// messageKey returns the suffix of the translation key for the message that explains the refusal r
+// to a user.
 func (r refusalReason) messageKey() string {
 	switch r {
 	case refusedByKeeper:

@@ -20,8 +20,9 @@ import (
 	"redhen/provision/p2p/p2ptest"
 )
 
-// testInheritanceDelay replaces the 30 days of running time. The 30 calendar days pass while all
-// boxes are switched off.
+// testInheritanceDelay replaces the 30 days for which a box must run before an heir inherits it. An
+// inheritance also requires 30 calendar days, which the tests let pass while all boxes are switched
+// off.
 const testInheritanceDelay = time.Minute
 
 // testEnv is a circle of complete boxes with their web interface. Ada keeps oak, bert keeps mill

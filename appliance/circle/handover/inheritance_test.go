@@ -10,7 +10,8 @@ import (
 
 const month = 30 * 24 * time.Hour
 
-// claimInheritance claims the box of ada, who is the first keeper on the page.
+// claimInheritance makes the user declare in the web UI that ada has died, and sign a claim to
+// inherit her box. Ada is the first keeper on the page.
 func (p *browserUser) claimInheritance() *browserUser {
 	p.env.t.Helper()
 	return p.open("/keepers").clickLink("After a death").wantText("Has ada died?").submitWithPassword("I am the heir").wantText("You have signed.")
@@ -34,15 +35,17 @@ func TestInheritance_CompletesAfterThirtyDays(t *testing.T) {
 			p.open("/").wantText("to inherit oak at Oak Street from ada", "by itself on 31 January 2000")
 		}
 
-		// Automatic requests are not a sign of life.
+		// Requests that a client sends automatically do not prove that ada is alive, so they must
+		// not cancel the claim to inherit her box.
 		if got := ada.sendWithBasicAuth("PROPFIND", "/dav/ada/"); got != http.StatusMultiStatus {
 			t.Errorf("her laptop gets %d", got)
 		}
 		ada.send("GET", "/", nil, "Accept", "*/*")
 		w.pendingTransferID(w.oak)
 
-		// A clock that jumps ahead does not shorten the waiting period, and a restart loses little
-		// of the counted time.
+		// The box must run for testInheritanceDelay before the heir inherits it. A clock that jumps
+		// ahead must not shorten that time, and a restart must lose little of the time that was
+		// already counted.
 		w.powerOffFor(month + time.Hour)
 		time.Sleep(testInheritanceDelay * 3 / 4)
 		w.powerOffFor(time.Second)
@@ -73,7 +76,7 @@ func TestInheritance_CancelledBySignOfLife(t *testing.T) {
 		zoe.claimInheritance()
 		bert.confirmInheritance()
 		time.Sleep(testInheritanceDelay * 3 / 2)
-		w.pendingTransferID(w.mill) // the running time alone is not enough
+		w.pendingTransferID(w.mill) // still pending: the boxes have run long enough, but the 30 calendar days have not passed
 		bert.open("/").clickLink("Have a look").submit("Take it back")
 		zoe.open("/").wantText("bert has said no")
 	})
@@ -87,7 +90,7 @@ func TestInheritance_SignOfLifeSurvivesPartitionAndCrash(t *testing.T) {
 		zoe.claimInheritance()
 		bert.confirmInheritance()
 		carl.confirmInheritance()
-		w.logIn("ada", w.oak) // oak does not know of the claim
+		w.logIn("ada", w.oak) // oak is unplugged, so it does not know that zoe has claimed to inherit it
 		w.oak.Crash()
 		w.oak.Start()
 		w.WaitUntil("it ends", 2*time.Minute, func() bool { s, err := w.mill.HandoverManager().State(); return err == nil && len(s.Transfers) == 0 })

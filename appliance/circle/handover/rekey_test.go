@@ -15,8 +15,9 @@ import (
 
 const cannotSignText = "Since your new password you cannot sign."
 
-// In a circle of three keepers, one keeper resets their password and then the house of another
-// burns down.
+// In a circle of three keepers, one keeper loses their signing key in a password reset, and then
+// the house of another is destroyed. The first keeper must be able to get a new key, so that enough
+// keepers can sign to declare that house lost.
 func TestRekey_AllowsDeclaringHouseLost(t *testing.T) {
 	runInCircle(t, 3, func(t *testing.T, w *testEnv) {
 		bert, carl := w.logIn("bert", w.mill), w.logIn("carl", w.mill)
@@ -34,8 +35,9 @@ func TestRekey_AllowsDeclaringHouseLost(t *testing.T) {
 		ada.open("/").wantNoText("as soon as you say so")
 		ada.open(gone).wantText("You cannot sign since your new password").wantNoText("you are one of them", "Your word is enough")
 
-		// The password alone, which the helper may know, neither reveals the presence code nor
-		// starts a rekey.
+		// To request a new signing key, ada must enter a code that proves that she is at her box.
+		// Bert helped to reset her password and may know it, so the password alone must neither
+		// reveal that code nor start the request.
 		code := w.oak.HandoverManager().PresenceCode()
 		ada.clickLink("Get your word back").wantText("go to oak").wantNoText("Ask for my word")
 		ada.post("/keepers/word", "code", code, "password", ada.password).wantNoText("You have signed")
@@ -63,8 +65,8 @@ func TestRekey_HelperCannotConfirmWithTwoKeepers(t *testing.T) {
 		ada := bert.helpResetPassword("ada").moveTo(w.oak).open("/").clickLink("Get your word back").wantText("bert helped you", "redhen-reset.txt", "account password ada --reset")
 		ada.post("/keepers/word", "password", ada.password).wantNoText("You have signed")
 
-		// The helper stays on record after a password change and after a reset at the helper's own
-		// box.
+		// The circle must still record that bert helped to reset ada's password, even after she
+		// changes the password and after it is reset at bert's own box.
 		ada.open("/me").submit("Change it", "old-password", ada.password, "password", "yet another one").open("/").wantText("bert helped you")
 		w.resetPasswordAt(w.mill, "ada").wantText("bert helped you")
 		if code := w.oak.HandoverManager().PresenceCode(); code != "" {
@@ -77,15 +79,17 @@ func TestRekey_HelperCannotConfirmWithTwoKeepers(t *testing.T) {
 		bert.open("/").clickLink("Answer").submitWithPassword("Yes, it is ada")
 		ada.open("/").wantNoText(cannotSignText)
 
-		// Both keepers forget their passwords. Each must confirm at their own box.
+		// Both keepers reset their passwords and so lose their signing keys. Each can confirm the
+		// other's request for a new key only at a box of their own.
 		ada, bert = w.resetPasswordAt(w.oak, "ada"), w.resetPasswordAt(w.mill, "bert")
 		bert.moveTo(w.oak).open("/").clickLink("Answer").wantText("only at a box of your own").wantNoText("Yes, it is ada")
 		bert.moveTo(w.mill).open("/").clickLink("Answer").submitWithPassword("Yes, it is ada").wantText("counts again")
 		ada.open("/").wantNoText(cannotSignText).clickLink("Answer").submitWithPassword("Yes, it is bert")
 		bert.open("/keepers").wantNoText("cannot sign")
 
-		// Too few houses are left to commit a rekey, so the keeper of the burnt house signs the
-		// takeover.
+		// Ada loses her signing key again, and then bert's house is destroyed, so too few houses
+		// are left to commit a new key for her. Bert must therefore sign in her place that the
+		// circle continues without his house.
 		ada = bert.helpResetPassword("ada").moveTo(w.oak)
 		w.mill.Destroy()
 		time.Sleep(30 * time.Second)
@@ -111,8 +115,8 @@ func TestRekey_ResetLinksGiveHelperNoSecondSignature(t *testing.T) {
 		ada.post("/keepers/hand", "box", string(w.oak.ID()), "taker", "zoe", "password", ada.password).wantText("Get your word back first")
 		bert.open("/keepers/hand").submitWithPassword("Hand it on", "taker", "carl").wantText("carl cannot sign since a new password")
 
-		// The box of a keeper who has lost their key can reset passwords, but such a reset does not
-		// allow a rekey.
+		// Carl has lost his signing key. His box can still reset ada's password, but such a reset
+		// must not let her request a new signing key.
 		w.resetPasswordAt(w.hill, "ada").wantText("cannot tell who helped you")
 		bert.open("/keepers").wantNoText("asks to sign again")
 	})
@@ -152,7 +156,8 @@ type fakeScreen struct{ last atomic.Pointer[image.RGBA] }
 func (*fakeScreen) Size() (int, int)             { return 800, 480 }
 func (s *fakeScreen) Show(img *image.RGBA) error { s.last.Store(img); return nil }
 
-// The presence code is shown on the screen, survives a restart, and changes with each password.
+// A keeper who needs a new signing key enters a code to prove that they are at the box. That code
+// is shown on the box's screen, survives a restart, and changes with each new password.
 func TestPresenceCode_ShownOnScreen(t *testing.T) {
 	runInCircle(t, 3, func(t *testing.T, w *testEnv) {
 		bert := w.logIn("bert", w.mill)

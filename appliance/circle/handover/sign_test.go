@@ -33,8 +33,8 @@ func TestHandover_TransfersBoxToNewKeeper(t *testing.T) {
 		zoe.open("/").clickLink("Answer").submit("Say no")
 		ada.open("/").wantNoText("You are handing")
 
-		// The old keeper creates a reset link and a ticket, and refuses to store a user's files.
-		// The handover must undo all three.
+		// Before ada hands her box over to zoe, she creates a password reset link and an invitation
+		// ticket, and refuses to store a user's files. The handover must undo all three.
 		link := ada.createResetLink("bert")
 		w.oak.CreateTicket()
 		ada.open("/box").submit("Save", "hold", "bert")

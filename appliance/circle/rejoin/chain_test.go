@@ -18,8 +18,8 @@ func (b *testBox) applyRosterChange(c roster.Change) {
 	b.mustApply(circlestate.Command{RosterChange: &circlestate.RosterChange{Change: c}})
 }
 
-// newRekeyedCircle returns a circle with one keeper that has declared elm lost, raised its format
-// level, and replaced the keeper's key.
+// newRekeyedCircle returns a circle with one keeper. The circle has declared the box elm lost, then
+// moved to a newer data format version (format level), and then replaced the keeper's signing key.
 func newRekeyedCircle(t *testing.T) (w *testEnv, ash, elm *testBox) {
 	w = newTestEnv(t)
 	ash, elm = w.newBox(1, "ash"), w.newBox(2, "elm")

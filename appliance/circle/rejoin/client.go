@@ -54,8 +54,8 @@ func (h *Manager) pollMembers(ctx context.Context) error {
 	return last
 }
 
-// tryRejoinVia fetches the newer roster changes of one box, and rejoins or asks for admission if
-// they require it.
+// tryRejoinVia fetches from box the membership changes that are newer than mine, this box's own
+// roster. Depending on what they show, it rejoins the circle or asks to be admitted again.
 func (h *Manager) tryRejoinVia(ctx context.Context, box ident.BoxID, mine *roster.State) error {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()

@@ -168,7 +168,7 @@ func (h *Manager) pollLostBoxes(ctx context.Context) error {
 		return !mine.IsActive(b.ID) && !here.Status.IsLockedOut()
 	}
 	if p := h.Fork(); p != nil && !slices.ContainsFunc(p.remoteRoster.Members(), awaited) {
-		h.setFork(nil) // all boxes of the other side have rejoined or never will
+		h.setFork(nil) // the fork is over: each box of the other group has rejoined or is locked out
 	}
 	if mine.Era() == 0 {
 		return nil

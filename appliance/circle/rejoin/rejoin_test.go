@@ -11,8 +11,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// newCircleAfterTakeover returns a circle of two houses in which ash has done a takeover without
-// elm.
+// newCircleAfterTakeover returns a circle of two houses in which the box ash has declared the box
+// elm lost and has continued the circle alone (a takeover).
 func newCircleAfterTakeover(t *testing.T) (w *testEnv, ash, elm *testBox) {
 	t.Helper()
 	w = newTestEnv(t)
@@ -73,7 +73,8 @@ func TestRejoin_RejectedBoxMayAskAgain(t *testing.T) {
 	}
 }
 
-// A survivor that did not start the new era itself already has a place in it.
+// The box ash continues the circle without a lost box (a takeover). A third box, which took no part
+// in that but was not declared lost, is still a member and must rejoin without anyone's approval.
 func TestRejoin_SurvivorOfTakeoverNeedsNoApproval(t *testing.T) {
 	w := newTestEnv(t)
 	ash, elm, oak := w.newBox(1, "ash"), w.newBox(2, "elm"), w.newBox(3, "oak")
@@ -103,7 +104,8 @@ func TestRejoin_IgnoresReplicationLag(t *testing.T) {
 	}
 }
 
-// Both sides did a takeover. Nothing changes until a keeper chooses a side.
+// Two boxes have each declared the other lost and continued the circle alone. Nothing changes until
+// a keeper chooses which of them continues for both.
 func TestFork_ChangesNothingWithoutChoice(t *testing.T) {
 	_, ash, elm := newCircleAfterTakeover(t)
 	elm.takeOver(ash)
@@ -251,8 +253,8 @@ func FuzzAnswer(f *testing.F) {
 	})
 }
 
-// After both sides did a takeover, a keeper chooses a side on either box. The other side then
-// merges back without a second approval.
+// Two boxes have each declared the other lost and continued the circle alone. A keeper chooses one
+// of them, on either box. The other box then merges back without a second approval.
 func TestFork_OtherSideMergesIntoChosenSide(t *testing.T) {
 	for _, at := range []string{"ash", "elm"} {
 		t.Run(at, func(t *testing.T) {
@@ -298,7 +300,8 @@ func TestFork_OtherSideMergesIntoChosenSide(t *testing.T) {
 	}
 }
 
-// If each keeper chooses their own side, nothing changes until one of them chooses again.
+// A circle has forked into two groups of boxes. If each keeper chooses their own group as the one
+// that continues, nothing changes until one of them chooses again.
 func TestFork_ConflictingChoicesChangeNothing(t *testing.T) {
 	_, ash, elm := newCircleAfterTakeover(t)
 	elm.takeOver(ash)
@@ -324,8 +327,9 @@ func TestFork_ConflictingChoicesChangeNothing(t *testing.T) {
 	}
 }
 
-// A side that did a takeover merges back into the majority of the original circle, regardless of
-// its era number. No keeper has to choose.
+// A box that has wrongly declared the others lost and continued the circle alone merges back into
+// the majority of the original circle, even though it has started a newer period (era) of the
+// circle's history. No keeper has to choose between the two groups.
 func TestFork_OriginalMajorityWins(t *testing.T) {
 	w := newTestEnv(t)
 	ash, elm, oak := w.newBox(1, "ash"), w.newBox(2, "elm"), w.newBox(3, "oak")
@@ -349,8 +353,9 @@ func TestFork_OriginalMajorityWins(t *testing.T) {
 	}
 }
 
-// One of two houses does a takeover just as the other comes back. The second house is in contact
-// with the first, but that does not make it a majority of the original circle.
+// One of two houses declares the other lost and continues the circle alone, just as the other comes
+// back online. The second house is in contact with the first, but that must not make it count as a
+// majority of the original circle.
 func TestFork_RequesterDoesNotCountTowardsMajority(t *testing.T) {
 	w := newTestEnv(t)
 	ash, elm := w.newBox(1, "ash"), w.newBox(2, "elm")
@@ -364,7 +369,8 @@ func TestFork_RequesterDoesNotCountTowardsMajority(t *testing.T) {
 	}
 }
 
-// A choice that is forged or belongs to another fork has no effect.
+// When a circle has forked, a keeper signs a choice of the group of boxes that continues. A choice
+// that is forged or belongs to another fork has no effect.
 func TestFork_IgnoresForgedChoice(t *testing.T) {
 	_, ash, elm := newCircleAfterTakeover(t)
 	elm.takeOver(ash)

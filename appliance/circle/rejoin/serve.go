@@ -174,7 +174,7 @@ func (h *Manager) recordRequest(from ident.BoxID, encoded []byte, level uint64, 
 	mine := h.roster()
 	switch box, _ := mine.Box(from); {
 	case box.Status == roster.StatusSplitOff && tooOld:
-		return nil // too old to read the split: let it learn of its removal, but queue no request
+		return nil // the box has split off but is too old to read that change; let it learn of its removal, but queue no request
 	case hasLeftCircle(box):
 		return errLeftCircle
 	}

@@ -9,7 +9,7 @@ import (
 	"redhen/provision/roster"
 )
 
-// hangingNode is a node whose merge into the other side blocks until its context is done.
+// hangingNode is a fake Raft node whose MergeInto method blocks until its context is done.
 type hangingNode struct{ *testBox }
 
 func (hangingNode) MergeInto(ctx context.Context, _ ident.ReplicaID, _ []ident.BoxID) error {

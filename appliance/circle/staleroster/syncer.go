@@ -192,8 +192,8 @@ func (r *Syncer) roster() (mine *roster.State) {
 	return mine
 }
 
-// readChain reads a roster chain, verifies the changes that follow the known roster, and returns
-// the extended roster.
+// readChain reads the circle's history of signed membership changes from r. It verifies the changes
+// that the roster known does not have yet, and returns that roster extended by them.
 func readChain(r io.Reader, known *roster.State) (*roster.State, error) {
 	for skip := known.Len(); ; {
 		var p rosterChainPage

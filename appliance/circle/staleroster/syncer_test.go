@@ -54,8 +54,8 @@ func TestReadChain_AcceptsOnlyContinuation(t *testing.T) {
 	}
 }
 
-// A box that was removed later could send a chain that ends before its removal. Such a chain must
-// not replace a longer one.
+// A box that was removed from the circle could send a membership history that ends before its
+// removal. Such a history must not replace a longer one.
 func TestIsExtensionOf_RejectsShorterOrForeignChain(t *testing.T) {
 	chain := newTestChain(2)
 	short, long, other := must(roster.Replay(chain[:2])), must(roster.Replay(chain)), must(roster.Replay(newTestChain(3)))

@@ -161,7 +161,7 @@ func (g accessControlStore) checkTreeOwner(ctx context.Context, node catalog.Nod
 	if err != nil || !found.Entry.IsDir {
 		return found.Entry, err
 	}
-	dir, err := g.Stat(ctx, found.Path[1:]) // Stat also returns the folder's digest
+	dir, err := g.Stat(ctx, found.Path[1:]) // Stat also returns the folder's digest, with which the caller detects later changes to its contents
 	if err != nil {
 		return dir, err
 	}

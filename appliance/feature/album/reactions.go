@@ -66,7 +66,7 @@ func NewReactionStore(albums Albums, monotonicNow func() time.Time) *ReactionSto
 type FileReactions struct {
 	store     *ReactionStore
 	fullFS    *space.FS
-	dir       string // the file's folder below reactionsDir
+	dir       string // the hidden folder, below reactionsDir, that stores this file's hearts and comments
 	isManager bool
 }
 

@@ -52,8 +52,9 @@ type copier struct {
 	*Plan
 }
 
-// copyAll copies the files in batches, so that an older file never takes the last free space from a
-// newer one.
+// copyAll copies the pending files, newest first, in batches that fit into the free space. Copies
+// run in parallel, so without batches an older file could take the last free space from a newer
+// one.
 func (c *copier) copyAll(ctx context.Context) error {
 	for c.HasWork() {
 		freeBytes, err := c.Store.FreeSpace(ctx)

@@ -49,7 +49,7 @@ func (l *scanner) groupCompanionFiles() {
 	for _, it := range l.items {
 		stem, _ := splitStem(it.destName)
 		folder := it.Folder()
-		if !it.metadata.TakenAt.IsZero() { // parts of an export may be unzipped into different parents, so compare only the last folder
+		if !it.metadata.TakenAt.IsZero() { // the zip files of one export may be unpacked in different places, so compare only the folder's base name
 			folder = path.Base(folder)
 		}
 		key := folder + "/" + foldCase(stem)

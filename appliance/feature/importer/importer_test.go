@@ -133,7 +133,8 @@ func TestImport_TakeoutKeepsDatesFavouritesAndAlbums(t *testing.T) {
 	}
 }
 
-// flakyStore fails one write while later ones still succeed, and then fails all writes.
+// flakyStore is a Store whose Put fails once when writesLeft drops to 2, succeeds twice more, and
+// then always fails.
 type flakyStore struct {
 	*SpaceStore
 	writesLeft atomic.Int64

@@ -24,7 +24,8 @@ func existingFileFromInfo(i space.Info) ExistingFile {
 	return h
 }
 
-// missingProps returns the properties that a specifies and the existing file lacks.
+// missingProps returns the file properties that the incoming file a specifies and the existing file
+// h lacks.
 func (h ExistingFile) missingProps(a IncomingFile) map[string][]byte {
 	props := map[string][]byte{}
 	if !a.TakenAt.IsZero() && !h.HasDate {

@@ -64,15 +64,15 @@ func (d *testEnv) withWriteHook(before func(catalog.Op) error) *testEnv {
 	return &testEnv{organizer.New(), d.t, d.store, space.New(space.Config{Store: hookedStore{d.store, before}, Account: "robin", Now: d.store.Now})}
 }
 
-// putWhilePartitioned simulates a client's write at a partitioned house. The returned function
-// replays the write, as that house's journal does after reconnecting.
+// putWhilePartitioned simulates a client's write at a house that is cut off from the others. The
+// returned function applies the write to the shared store, as that house does after it reconnects.
 func (d *testEnv) putWhilePartitioned(file string, cond organizer.Preconditions) (replay func()) {
 	var captured catalog.Op
 	partitioned := d.withWriteHook(func(op catalog.Op) error { captured = op; return space.ErrUnreachable })
 	partitioned.Put(d.t.Context(), partitioned.files, d.defaultCollection(organizer.KindCalendar), "a.ics", []byte(file), cond)
 	d.store.AdvanceClock(time.Minute)
 	return func() {
-		captured.Precondition, captured.LastWriterWins = catalog.Condition{}, false // an acknowledged write becomes a conflict copy instead of failing
+		captured.Precondition, captured.LastWriterWins = catalog.Condition{}, false // the client was already told that the write succeeded, so it must create a conflict copy instead of failing
 		if out, _, err := d.store.Write(d.t.Context(), "robin", captured, 0); err != nil || out.Status != catalog.ConflictCopy {
 			d.t.Fatalf("handed in: %v, %v", out.Status, err)
 		}
@@ -80,8 +80,8 @@ func (d *testEnv) putWhilePartitioned(file string, cond organizer.Preconditions)
 }
 
 // newConflictEnv returns an environment in which two houses have edited the same event, first with
-// the title "older" and then with "newer". The argument first selects which edit comes first in the
-// log.
+// the title "older" and then with "newer". The argument first is the title of the edit that is
+// committed first, and level is the data format version of the store.
 func newConflictEnv(t *testing.T, level uint64, first string) *testEnv {
 	d := newTestEnv(t)
 	d.store.Level = level
@@ -185,7 +185,7 @@ func TestCollections_ConcurrentHousesCreateOneDefault(t *testing.T) {
 	for _, kind := range []organizer.CollectionKind{organizer.KindCalendar, organizer.KindAddressBook} {
 		other := d.withWriteHook(func(op catalog.Op) error {
 			if op.Name == organizer.DefaultCollectionName || kind == organizer.KindAddressBook {
-				d.defaultCollection(kind) // between the other house's listing and its write
+				d.defaultCollection(kind) // this house creates the default collection after the other has found none, but before it writes
 			}
 			return nil
 		})

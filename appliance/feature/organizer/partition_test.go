@@ -41,7 +41,7 @@ func TestPartition_HousesConvergeAfterReconnect(t *testing.T) {
 			put(last, uid, "newer", cond[uid])
 		}
 		for _, d := range houses {
-			d.mustImport(readTestdata("icloud.vcf")) // also the first access to the address books
+			d.mustImport(readTestdata("icloud.vcf")) // this is the first use of the address books, so each house also creates the default one
 		}
 		mill.Machine.SetUnplugged(false)
 		w.WaitForReplication(2, 10*time.Minute)

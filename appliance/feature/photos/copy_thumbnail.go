@@ -8,8 +8,8 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// CopyThumbnail gives the file dst in the space to the thumbnail that this box has for the file src
-// in another space, if both files have the same content. A photo that is added to an album is then
+// CopyThumbnail copies this box's thumbnail of the file src, in the space from, to the file dst, in
+// the space to, if both files have the same content. A photo that is added to an album is then
 // visible immediately, and the other boxes that store the album fetch the thumbnail from this box.
 func (l *Library) CopyThumbnail(ctx context.Context, from *space.FS, src string, to *space.FS, dst string) {
 	srcState, done := l.acquireSpace(from)

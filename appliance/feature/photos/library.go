@@ -164,8 +164,9 @@ func (l *Library) acquireSpace(fs *space.FS) (c *spaceState, done func()) {
 	}
 }
 
-// newSpaceState creates the state of a space without reading anything from disk. The caller must
-// hold mu.
+// newSpaceState creates the in-memory state of a space, which consists of its photo timeline and
+// its thumbnail store, without reading anything from disk. The thumbnails are kept in files only if
+// hasReplica is true, which means that this box stores the space. The caller must hold mu.
 func (l *Library) newSpaceState(id space.Identity, hasReplica bool) *spaceState {
 	var storeConfig thumbstore.Config
 	if hasReplica && id.Shard != 0 && l.cfg.Dir != "" && !l.closed {
@@ -212,9 +213,9 @@ func (l *Library) SetFavourite(ctx context.Context, fs *space.FS, path string, f
 	return nil
 }
 
-// SetDateTaken sets the date of a photo. It stores the date and time of day that the argument when
-// shows in its own time zone. The zero time removes a date that was set earlier. The content of the
-// file is not changed.
+// SetDateTaken sets the date on which a photo was taken. It stores the wall-clock date and time of
+// the argument when, as read in that argument's own time zone. The zero time removes a date that
+// was set earlier. The content of the file is not changed.
 func (l *Library) SetDateTaken(ctx context.Context, fs *space.FS, path string, when time.Time) error {
 	var value []byte
 	if !when.IsZero() {

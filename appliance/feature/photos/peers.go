@@ -23,8 +23,9 @@ func (l *Library) otherHolders(c *spaceState) []ident.BoxID {
 }
 
 // rankGeneratingBoxes returns the boxes that may generate the thumbnail of j, in an order that is
-// the same on every box. uploadBox, the box to which the file was uploaded, comes first. The others
-// follow, rotated by the file's key so that they share the work.
+// the same on every box. uploadBox, the box to which the file was uploaded, comes first. The list
+// of the other boxes starts at a position that depends on a hash of the file version, so that those
+// boxes share the work.
 func (l *Library) rankGeneratingBoxes(j fileVersion, uploadBox ident.BoxID) []ident.BoxID {
 	boxes := l.otherHolders(j.spaceState)
 	if j.hasReplica {

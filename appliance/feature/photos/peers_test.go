@@ -151,7 +151,7 @@ func (b *testBox) hasOnDisk(jpeg []byte) bool {
 
 func TestRun_HoldersShareWorkOfOfflineOrOldBox(t *testing.T) {
 	withTestCluster(t, []ident.BoxID{spacetest.BoxID, "away", "mill", "hill"}, func(t *testing.T, s *testCluster) {
-		s.mesh.Join(spacetest.BoxID) // this box has no thumbnail service
+		s.mesh.Join(spacetest.BoxID) // simulates a box on an older release, which has no thumbnail service
 		s.addPhotos(24)
 		mill, hill := s.startBox("mill"), s.startBox("hill")
 		time.Sleep(time.Minute)
@@ -266,8 +266,9 @@ func TestThumbnail_ServedOnFullDiskAndStoredLater(t *testing.T) {
 func TestThumbnail_FallsBackToEmbeddedThumbnail(t *testing.T) {
 	withTestCluster(t, []ident.BoxID{"mill"}, func(t *testing.T, s *testCluster) {
 		mill := s.startBox("mill")
-		// The map gives, for each orientation, the position of the white quarter of the upright
-		// image, from the left and from the top.
+		// The map gives, for each Exif orientation, the centre of the test photo's white quadrant
+		// once the photo is rotated upright. X and Y are in quarters of the image's width and
+		// height.
 		for orientation, white := range map[int]image.Point{1: {1, 1}, 2: {3, 1}, 3: {3, 3}, 4: {1, 3}, 5: {1, 1}, 6: {3, 1}, 7: {3, 3}, 8: {1, 3}} {
 			path := fmt.Sprintf("/%d.jpg", orientation)
 			s.writeFile(path, phototest.Photo{Width: 300, Height: 200, Orientation: orientation, WithThumbnail: true}.JPEG())
@@ -280,7 +281,7 @@ func TestThumbnail_FallsBackToEmbeddedThumbnail(t *testing.T) {
 				if final != want || red < 0xf000 || (size.X < size.Y) != (orientation >= 5) || 100*max(size.X, size.Y)/min(size.X, size.Y) != 150 {
 					t.Errorf("turn %d, final %v: %v, red %x", orientation, final, size, red)
 				}
-				synctest.Wait() // a requested thumbnail does not wait for the next pass
+				synctest.Wait() // let the background worker generate the requested thumbnail, without a new scan
 			}
 		}
 	})

@@ -104,9 +104,9 @@ const (
 )
 
 // maintainSpace keeps the thumbnails of one space up to date until ctx is done. It wakes when the
-// space changes and also when the circle state changes. The latter is needed because this box may
-// not have created its replica of the space yet, and until then the space sends no change
-// notifications.
+// files in the space change. It also wakes when the circle state (the replicated configuration of
+// all boxes) changes, because this box may not have created its replica of the space yet, and until
+// then the space sends no change notifications.
 func (l *Library) maintainSpace(ctx context.Context, fs *space.FS) {
 	var last syncPass
 	for wait, retryDelay := debounceDelay, minRetryDelay; sleep.For(ctx, wait) == nil; {

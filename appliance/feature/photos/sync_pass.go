@@ -105,8 +105,8 @@ func (l *Library) scanSpace(ctx context.Context, c *spaceState, fs *space.FS, r 
 	return all, retained, nil
 }
 
-// checkInterrupted returns an error if the pass should stop, because ctx is done or because the
-// space has changed and is due for a new scan.
+// checkInterrupted returns an error if this pass of loading a space's photo metadata and thumbnails
+// should stop, because ctx is done or because the space has changed and is due for a new scan.
 func (r syncPass) checkInterrupted(ctx context.Context) error {
 	select {
 	case <-r.spaceChanged:
@@ -188,11 +188,14 @@ func forEachBatch(files func(func(timeline.File) bool), n int, fn func([]timelin
 	return fn(batch)
 }
 
-// sweepThumbnails erases the thumbnails of file versions that are neither in tree nor restorable
-// from the trash. The trash does not list the contents of a deleted folder, so a version is assumed
-// to be in such a folder if it went missing within a day of the folder's deletion. retained is the
-// number of missing versions that were spared. If changed is closed, tree is outdated, so nothing
-// is erased and retained is 1.
+// sweepThumbnails erases the thumbnails of file versions that are neither in tree, the latest
+// listing of the space's photos, nor restorable from the trash. The trash does not list the
+// contents of a deleted folder, so a version is assumed to be in such a folder if it went missing
+// within a day of the folder's deletion. retained is the number of missing versions whose
+// thumbnails were kept.
+//
+// The channel changed is closed once the space differs from tree. In that case nothing is erased
+// and retained is 1.
 func (l *Library) sweepThumbnails(ctx context.Context, c *spaceState, fs *space.FS, tree *timeline.Tree, changed <-chan struct{}) (retained int, err error) {
 	keys := tree.Keys()
 	inTree := func(key thumbstore.Key) bool {

@@ -224,8 +224,8 @@ func (l *Library) generateLocally(ctx context.Context, j fileVersion, want thumb
 	return jpeg, err
 }
 
-// decodeAndStore generates and stores the thumbnail of an open file. It reuses the thumbnail of a
-// file with identical content.
+// decodeAndStore generates and stores the thumbnail of an open file. If another file with identical
+// content already has a thumbnail, it reuses that one instead of decoding the file.
 func (l *Library) decodeAndStore(ctx context.Context, j fileVersion, file *space.File) (jpeg []byte, err error) {
 	e, known := j.thumbStore().Get(j.Key)
 	if !known {

@@ -126,8 +126,8 @@ func (l *Manager) Create(ctx context.Context, user ident.AccountID, opts CreateO
 	return l.Get(user, k.KeyHash)
 }
 
-// Update changes the settings of a link. Its URL stays the same. If removePassword is true, the
-// link has no password afterwards.
+// Update changes the settings of the share link whose key has the given hash. Its URL stays the
+// same. If removePassword is true, the link has no password afterwards.
 func (l *Manager) Update(ctx context.Context, user ident.AccountID, hash KeyHash, t Settings, removePassword bool) error {
 	k, err := l.Get(user, hash)
 	if err != nil {

@@ -52,7 +52,7 @@ func (v *Visit) newDownload(ctx context.Context, file *space.File) (*Download, e
 	if err != nil {
 		return nil, err
 	}
-	tag := computeMAC(v.pathTokenCipher.secret, "version", info.ETag()) // hashed because the file's own ETag reveals which box accepted the write
+	tag := computeMAC(v.pathTokenCipher.secret, "version", info.ETag()) // hashed because the file's own ETag would tell visitors which box accepted the write
 	out := &Download{io.NewSectionReader(file, 0, info.Size), file, info, filetype.Detect(info.Name, head), `"` + linkKey(tag).encode() + `"`}
 	if v.KeepGeotags {
 		return out, nil

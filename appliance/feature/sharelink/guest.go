@@ -70,10 +70,12 @@ const guestTagProp = "redhen:guest"
 // stays with the file when the file is moved.
 const GuestNameProp = "redhen:from"
 
-// linkTag returns the prefix that all values of guestTagProp have for this link.
+// linkTag returns the prefix that identifies this share link in the guestTagProp property, which
+// marks each file that a guest uploaded.
 func (v *Visit) linkTag() string { return hex.EncodeToString(v.KeyHash[:8]) + " " }
 
-// guestTag returns the value of guestTagProp for this link and guest.
+// guestTag returns the value of the guestTagProp file property that marks a file as uploaded by
+// this guest through this share link.
 func (v *Visit) guestTag() string {
 	return v.linkTag() + hex.EncodeToString(computeMAC(v.pathTokenCipher.secret, "guest", v.Guest.ID)[:12])
 }
@@ -167,8 +169,9 @@ func (v *Visit) newGuestUpload(name string, modified time.Time) (g guestUpload, 
 	return guestUpload{fs, v, "/" + v.Guest.Name + "/" + name, modified}, err
 }
 
-// checkCapacityUnlessUploaded is like checkCapacity but accepts a file that this guest has already
-// uploaded, because the guest may be retrying after a lost response.
+// checkCapacityUnlessUploaded returns an error if the share link or the space cannot accept size
+// more bytes, unless this guest has already uploaded a file of that size to the same path. Such a
+// file is accepted because the guest may be retrying after a lost response.
 func (g guestUpload) checkCapacityUnlessUploaded(ctx context.Context, size int64) error {
 	if existing, err := g.Stat(ctx, g.path); err == nil && existing.Size == size && string(existing.Props[guestTagProp]) == g.visit.guestTag() {
 		return nil

@@ -14,8 +14,9 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// TestGuestUpload_EnforcesFileLimit checks that a link accepts at most 2,000 files, wherever the
-// host moves them, and that it accepts more after some are deleted.
+// TestGuestUpload_EnforcesFileLimit checks that guests can upload at most 2,000 files through a
+// share link, even if the user who shares the album moves those files, and that the link accepts
+// more after some are deleted.
 func TestGuestUpload_EnforcesFileLimit(t *testing.T) {
 	runInCircle(t, 1, func(c *testEnv) {
 		ada := c.oak.LoggedInBrowser("ada")

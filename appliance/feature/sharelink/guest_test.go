@@ -96,8 +96,8 @@ func (g guestClient) uploadByForm(files ...string) appliancetest.Response {
 	return g.Do("POST", g.link.publicURL+"/add", &b, "Content-Type", w.FormDataContentType(), "Origin", "null")
 }
 
-// albumFileSizes returns the sizes of the album's files by path. It checks that Ada is the author
-// of every entry.
+// albumFileSizes returns the sizes of the album's files by path, as the box at sees them. It checks
+// that Ada, the test user who shares the album, is recorded as the author of every entry.
 func (c *testEnv) albumFileSizes(at *appliancetest.Box) map[string]int {
 	sizes := map[string]int{}
 	for info, err := range c.openSpace(at, c.albumName).Find(c.t.Context(), "/", catalog.FileQuery{}) {
@@ -186,7 +186,7 @@ func TestGuestUpload_EndToEnd(t *testing.T) {
 			}
 		}
 		theirs := strings.Replace(hers[0], "/photo/", "/get/", 1)
-		c.assertPage(ada.Post(l.manageURL), 422, "neither show nor take") // disabling uploads must not implicitly enable viewing
+		c.assertPage(ada.Post(l.manageURL), 422, "neither show nor take") // a form with neither viewing nor uploading ticked must not enable viewing
 		c.assertPage(namesake.Get(theirs), 404)
 		c.assertPage(ada.Post(l.manageURL, "send", "on", "look", "on"), 200, "The link is changed.")
 		c.assertPage(namesake.Get(theirs), 200)

@@ -60,8 +60,9 @@ func deriveKey(secret []byte, salt [16]byte) linkKey {
 	return linkKey(computeMAC(secret, "key", string(salt[:])))
 }
 
-// deriveSalt derives the salt of a link from an idempotency key. If that key is shorter than 16
-// bytes, the salt is random.
+// deriveSalt derives the salt from which a share link's URL key is computed. The salt depends on
+// the idempotency key, so that a repeated request yields the same link. If the idempotency key is
+// shorter than 16 bytes, the salt is random.
 func deriveSalt(k Link, idempotencyKey string) [16]byte {
 	if len(idempotencyKey) < 16 {
 		idempotencyKey = rand.Text()
@@ -69,8 +70,8 @@ func deriveSalt(k Link, idempotencyKey string) [16]byte {
 	return [16]byte(computeMAC([]byte(idempotencyKey), "salt", fmt.Sprint(k.CreatedBy, k.Space, k.Node)))
 }
 
-// getOrCreateSecret returns the secret from which to derive a new key. It creates one if the circle
-// has none that this box can read.
+// getOrCreateSecret returns the circle-wide secret from which the URL key of a new share link is
+// derived. It creates that secret if the circle has none that this box can read.
 func (l *Manager) getOrCreateSecret(ctx context.Context) ([]byte, error) {
 	if known := l.readSecrets(); len(known) > 0 {
 		return known[0], nil

@@ -96,7 +96,8 @@ func New(cfg Config) *Manager {
 	return &Manager{cfg: cfg, quorum: newQuorumTracker(cfg), revocations: openRevocationQueue(cfg.RevocationsFile, cfg.Logger), redactionCache: newRedactionCache(), guests: newGuestUploadState()}
 }
 
-// KeyHash is the hash of a link's key. It identifies the link to the users who may revoke it.
+// KeyHash is the hash of the secret key in a share link's URL. It serves as the link's ID when a
+// user manages or revokes the link.
 type KeyHash = [32]byte
 
 // Link is the stored record of a link together with the details that are shown to users.

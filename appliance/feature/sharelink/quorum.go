@@ -129,8 +129,8 @@ func (l *Manager) trustedNow(createdMillis int64) (now time.Time, known bool) {
 // IsExpired reports whether a link is known to have expired.
 func (l *Manager) IsExpired(k Link) bool { return k.IsExpired(l.cfg.Node.AgreedTime().UnixMilli()) }
 
-// IsSuspended reports whether this box opens no links because it has been out of contact with a
-// majority for too long.
+// IsSuspended reports whether this box refuses all share links. It does so when it has been out of
+// contact with a majority of the circle for too long to know whether a link has been revoked.
 func (l *Manager) IsSuspended(ctx context.Context) bool {
 	l.quorum.refresh(ctx)
 	return l.quorum.isSuspended()

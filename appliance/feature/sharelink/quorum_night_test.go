@@ -11,8 +11,8 @@ import (
 )
 
 // TestLink_SuspendedAfterLosingOneOfTwoHouses checks that when one of two houses is lost, the other
-// opens a link for an hour. It opens the link again after a takeover has declared the first house
-// lost.
+// serves a share link for an hour and then refuses it for lack of a quorum. It serves the link
+// again after a keeper has declared the first house permanently lost.
 func TestLink_SuspendedAfterLosingOneOfTwoHouses(t *testing.T) {
 	runInCircle(t, 2, func(c *testEnv) {
 		ada := c.oak.LoggedInBrowser("ada")

@@ -41,7 +41,7 @@ func TestLink_OpensAfterLosingOneOfThreeHouses(t *testing.T) {
 		}
 		c.assertOpens(lasting, c.mill, c.hill)
 
-		ada.TargetBox = c.mill // this box has never seen the key
+		ada.TargetBox = c.mill // this box did not create the link, yet must be able to show its URL
 		c.assertPage(ada.Get("/links"), 200, "Opens until", "Ended on")
 		c.assertPage(ada.Get(lasting.manageURL), 200, lasting.publicURL)
 		c.assertPage(ada.Post(lasting.manageURL+"/end"), 200, "The link has ended.")
@@ -49,8 +49,9 @@ func TestLink_OpensAfterLosingOneOfThreeHouses(t *testing.T) {
 	})
 }
 
-// TestCreate_CountsAsQuorumContact checks that creating a link counts as contact with a majority,
-// whatever the result of the next quorum check is.
+// TestCreate_CountsAsQuorumContact checks that committing a new share link counts as contact with a
+// majority of the circle. A box that goes offline immediately afterwards must therefore not suspend
+// its links, although its next quorum check fails.
 func TestCreate_CountsAsQuorumContact(t *testing.T) {
 	runInCircle(t, 2, func(c *testEnv) {
 		done := make(chan error, 1)
@@ -68,9 +69,10 @@ func TestCreate_CountsAsQuorumContact(t *testing.T) {
 	})
 }
 
-// TestRevoke_DuringPartition checks that a revoked link opens nowhere after an hour, and that a
-// restart does not renew that hour. It also checks that a revocation at a partitioned house takes
-// effect everywhere once the house reconnects, even after a power cut.
+// TestRevoke_DuringPartition checks that a box that was partitioned when a share link was revoked
+// stops serving the link within an hour, and that restarting the box does not extend that hour. It
+// also checks that a revocation at a partitioned house takes effect everywhere once the house
+// reconnects, even after a power cut.
 func TestRevoke_DuringPartition(t *testing.T) {
 	runInCircle(t, 3, func(c *testEnv) {
 		ada := c.oak.LoggedInBrowser("ada")

@@ -39,8 +39,9 @@ func (l *Manager) revoke(ctx context.Context, k Link) (everywhere bool, err erro
 	return false, l.revocations.add(drop)
 }
 
-// flushRevocations proposes the revocations that so far apply only at this box. It reports whether
-// the circle has committed all of them.
+// flushRevocations proposes to the circle the share link revocations that so far apply only at this
+// box, because too few houses were reachable to commit them. It reports whether the circle has
+// committed all of them.
 func (l *Manager) flushRevocations(ctx context.Context) bool {
 	for _, drop := range l.revocations.all() {
 		attemptCtx, cancel := context.WithTimeout(ctx, 3*time.Second)

@@ -27,9 +27,9 @@ type Visit struct {
 	files           *space.FS
 }
 
-// Open returns a Visit for the link that has the given key. If the link does not open at this box
-// now, Open returns [ErrLinkGone], [ErrSuspended] or [ErrTimeUnknown]. The caller must check the
-// link's password and then call [Visit.LoadTarget].
+// Open returns a Visit for the share link whose URL contains the key text. If this box cannot serve
+// the link at the moment, Open returns [ErrLinkGone], [ErrSuspended] or [ErrTimeUnknown]. The
+// caller must check the link's password and then call [Visit.LoadTarget].
 func (l *Manager) Open(ctx context.Context, text string) (*Visit, error) {
 	key, ok := parseKey(text)
 	if !ok {

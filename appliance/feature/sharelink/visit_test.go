@@ -60,7 +60,7 @@ func TestVisit_ExposesOnlySharedContent(t *testing.T) {
 		c.putFile(c.albumName, "/place.avif", c.readSampleWithSecrets("still.avif"))
 		c.putFile(c.albumName, "/old.avi", []byte("RIFF\x10\x00\x00\x00AVI LIST SECRET"))
 		c.putFile(c.albumName, "/odd.png", c.readSampleWithSecrets("still.png")[:len(c.readSampleWithSecrets("still.png"))-4])
-		c.putFile(c.albumName, "/gap.jpg", bytes.Replace(testPhoto(8), []byte("\xff\xdb"), []byte("SECRET\xff\xdb"), 1)) // cannot be redacted, but can be decoded
+		c.putFile(c.albumName, "/gap.jpg", bytes.Replace(testPhoto(8), []byte("\xff\xdb"), []byte("SECRET\xff\xdb"), 1)) // a malformed JPEG that decodes, but whose metadata cannot be removed
 		c.must(c.oak.Photos().SetFavourite(c.t.Context(), c.openSpace(c.oak, c.albumName), "/one.jpg", true))
 		albumLink, folderLink, fileLink := c.createLink(ada), c.createLink(ada, "space", "ada", "path", "/Shown"), c.createLink(ada, "space", "ada", "path", "/Shown/deep/film.mov")
 
@@ -107,8 +107,9 @@ func (c *testEnv) checkLinkOutlivesCreator(zoe *appliancetest.Browser, id ident.
 	}
 }
 
-// checkNoPrivateData checks that the pages of a link contain no location, no name except the
-// host's, no favourite mark, no cookie, and nothing that a browser would execute.
+// checkNoPrivateData checks that the pages of a share link contain no photo location, no user name
+// except that of the user who shares the link, no favourite mark, no cookie, and nothing that a
+// browser would execute.
 func (c *testEnv) checkNoPrivateData(l testLink, zipped ...string) {
 	c.t.Helper()
 	privatePattern := regexp.MustCompile(`SECRET|48\.85|PRIVATE|Henhouse|Oak Street|Aunt|liked|` + c.albumName)
@@ -166,8 +167,8 @@ func (c *testEnv) findRoutesInSource() (found []string) {
 
 var routeWildcard = regexp.MustCompile(`\{[a-z.]+\}`)
 
-// requestURLsForRoute returns URLs that request one of Ada's files from a route, with the link key
-// in every position where a key could appear.
+// requestURLsForRoute returns URLs that request a file of the test user Ada from an HTTP route,
+// with the secret key of a share link in every position where a key could appear.
 func requestURLsForRoute(route, key string) (list []string) {
 	filled := strings.NewReplacer("{$}", "", "{space}", "ada", "{key}", key, "{path...}", "Private/diary.txt").Replace(route)
 	for _, value := range []string{key, "..%2FPrivate%2Fdiary.txt"} {
@@ -215,8 +216,8 @@ func (c *testEnv) responseLeaks(br *appliancetest.Browser, method, target string
 	return strings.Contains(string(body), "PRIVATE") || strings.Contains(string(body), "kiss.jpg")
 }
 
-// checkKeyOpensNothingElse checks that a key opens its own target and nothing else, at any route of
-// the box.
+// checkKeyOpensNothingElse checks that the secret key in the URL of the share link l gives access
+// to that link's own target and to nothing else, at any HTTP route of the box.
 func (c *testEnv) checkKeyOpensNothingElse(ada *appliancetest.Browser, l, other testLink) {
 	key, br, routes := path.Base(l.publicURL), c.oak.NewBrowser(), c.findRoutesInSource()
 	before, _ := c.openSpace(c.oak, "ada").Stat(c.t.Context(), "/")
@@ -241,7 +242,7 @@ func (c *testEnv) checkKeyOpensNothingElse(ada *appliancetest.Browser, l, other 
 	c.must(err)
 	tokens := []string{"../../../get/ada/Private/diary.txt", "%2e%2e%2fPrivate%2fdiary.txt", "%252e%252e", "%00", deep + "/../../Private/diary.txt", deep + "A", deep[1:]}
 	for _, at := range []string{"", "/", "/Private/diary.txt", "/Private", "/Shown too/x.txt", "/Shown/../Private/diary.txt", "/Shown/.hidden/x.txt"} {
-		tokens = append(tokens, visit.PathToken(at)) // as if the path had once been shared
+		tokens = append(tokens, visit.PathToken(at)) // a validly encrypted token, as if the path had once been shared
 	}
 	for _, endpoint := range []string{"get", "zip", "folder", "photo", "print", "screen"} {
 		for _, token := range tokens {
@@ -302,7 +303,7 @@ func (c *testEnv) checkBandwidthLimit(ada *appliancetest.Browser) {
 	l, br := c.createLink(ada, "space", "ada", "path", "/large.bin"), c.oak.NewBrowser()
 	file := c.findMatches(br.Get(l.publicURL), `href="([^"]*/get/[^"]*)"`)[0]
 	br.SimulateTLS = true
-	for from, want := range map[string]time.Duration{"192.168.1.20": 0, "93.184.216.34": 10 * time.Second} { // the limit starts at 5 Mbit/s and rises
+	for from, want := range map[string]time.Duration{"192.168.1.20": 0, "93.184.216.34": 10 * time.Second} { // only internet visitors are rate limited, starting at 5 Mbit/s and rising
 		br.ClientAddr = netip.MustParseAddr(from)
 		begun := time.Now()
 		if br.Get(file); time.Since(begun).Round(time.Second) != want {

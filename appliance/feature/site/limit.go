@@ -63,7 +63,7 @@ func (g guardedStore) checkOpLimits(ctx context.Context, op catalog.Op) error {
 
 func (g guardedStore) checkPutLimits(ctx context.Context, op catalog.Op) error {
 	dir, err := g.Locate(ctx, op.Dir[:])
-	if errors.Is(err, catalog.ErrNotFound) { // the parent directory was just replaced, so assume that it was PublicDir
+	if errors.Is(err, catalog.ErrNotFound) { // a concurrent change replaced the parent directory, so assume that it was PublicDir
 		dir.Path, err = PublicDir, nil
 	}
 	if err != nil {

@@ -93,7 +93,7 @@ func (s Provider) Space(_ context.Context, account ident.AccountID, name string)
 }
 
 // As is like Space, but finds the space by its ID. It is for callers that act on behalf of an
-// account, as the guests of a share link do.
+// account. For example, the guests of a share link act on behalf of the user who shares it.
 func (s Provider) As(account ident.AccountID, id ident.ShardID) (*space.FS, error) {
 	return s.openView(spaceByID(id), func(sp circlestate.Space) (ident.AccountID, circlestate.Permission) {
 		return account, sp.PermissionOf(account)
@@ -206,8 +206,9 @@ func (s localContentStore) HasContentLocally(ctx context.Context, c manifest.Con
 	return true
 }
 
-// spaceByNameForUser is like spaceByName, but also resolves the user's login name from before a
-// circle merge to the user's own space. The user's clients may still use that name.
+// spaceByNameForUser is like spaceByName, but also resolves the user's former login name to the
+// user's own space. A login name can change when two circles merge, and the user's clients may
+// still use the old one.
 func spaceByNameForUser(who ident.AccountID, name string) spaceLookup {
 	return func(v circlestate.View) (circlestate.Space, bool) {
 		sp, ok := v.SpaceByName(name)

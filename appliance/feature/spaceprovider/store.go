@@ -137,8 +137,8 @@ func (s raftSpaceStore) Size(ctx context.Context, path string) (int64, error) {
 	return size, s.translateError(err)
 }
 
-// translateError is like TranslateNodeError, but distinguishes a space that stayed with the other
-// side of a circle split from a space that is lost.
+// translateError is like TranslateNodeError, but distinguishes a space that is lost from one that
+// is unavailable because the circle has split in two and only the other circle stores it.
 func (s raftSpaceStore) translateError(err error) error {
 	if errors.Is(err, raftnode.ErrSpaceLost) && isOnOtherSideOfSplit(s.node, s.Shard()) {
 		return fmt.Errorf("%w: %w", space.ErrSpaceOnOtherSideOfSplit, err)

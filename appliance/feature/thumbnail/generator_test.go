@@ -70,7 +70,7 @@ func writeChildScript(t testing.TB, text string) (program string, starts func() 
 
 const (
 	realChildScript      = `exec "$child" "$1"`
-	requestOneByteScript = `printf '\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\1'; head -c 18 >/dev/null; ` // requests one byte, then reads the job and that byte
+	requestOneByteScript = `printf '\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\1'; head -c 18 >/dev/null; ` // acts as a child that requests one byte of the file, then reads its job and that byte
 )
 
 // noisyJPEG returns a JPEG with enough noise to be as large as a camera's.

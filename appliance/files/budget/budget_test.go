@@ -39,7 +39,7 @@ func TestReserve_WaitsAndThenRefuses(t *testing.T) {
 		synctest.Wait()
 		reserve(maxSmallReservation, nil, 0)
 		reserve(maxSmallReservation+1, ErrExhausted, reserveTimeout)
-		reserve(10*TotalBytes, nil, reserveTimeout+time.Second) // the request is capped at the size of the pool
+		reserve(10*TotalBytes, nil, reserveTimeout+time.Second) // an oversized reservation is reduced to the pool size, so it succeeds
 		reserve(largePoolBytes, nil, reserveTimeout+time.Second)
 	})
 }

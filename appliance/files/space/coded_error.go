@@ -5,9 +5,9 @@ type CodedError struct {
 	// Cause is the error of this package that the CodedError matches. It determines the HTTP
 	// status.
 	Cause error
-	// Code selects the messages "trouble.CODE.what", ".lost" and ".do", which say what happened,
-	// what was lost and what to do. MessageArgs holds the name and value pairs that fill in the
-	// first of them.
+	// Code selects three translated messages, whose keys are "trouble.CODE.what",
+	// "trouble.CODE.lost" and "trouble.CODE.do". They say what happened, what was lost and what to
+	// do. MessageArgs holds the name and value pairs for the placeholders in the first message.
 	Code        string
 	MessageArgs []any
 }

@@ -11,7 +11,8 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// racingStore is a store that puts another write into the log ahead of each write.
+// racingStore is a store that calls beforeWrite before each write, so that a test can apply another
+// user's competing write first.
 type racingStore struct {
 	*spacetest.Store
 	beforeWrite func()

@@ -162,9 +162,10 @@ type errorMapping struct {
 	code   string
 }
 
-// errorMappings returns the table of error mappings, in which the first match wins. The message
-// keys are "trouble.CODE.what", ".lost" and ".do". If a code has no ".lost" message, the user is
-// told that nothing was changed.
+// errorMappings returns the table that maps errors to HTTP statuses and message codes. The first
+// match wins. A code CODE selects the translated messages "trouble.CODE.what" (what happened),
+// "trouble.CODE.lost" (what was lost) and "trouble.CODE.do" (what to do). If a code has no ".lost"
+// message, the user is told that nothing was changed.
 func errorMappings() []errorMapping {
 	return []errorMapping{
 		{ErrNotFound, http.StatusNotFound, "missing"},

@@ -23,7 +23,8 @@ func TestETag_RoundTripsAndIsShort(t *testing.T) {
 		if err != nil || got != id {
 			t.Errorf("%v: %s is read as %v, %v", id, tag, got, err)
 		}
-		// Two ETags, a lock token and the separators that litmus writes must fit into 200 bytes.
+		// The WebDAV test suite litmus truncates an If header at 200 bytes. An ETag must be short
+		// enough for two ETags, a lock token and their separators to fit.
 		if id.Seq <= 1<<20 && len(tag) > 60 {
 			t.Errorf("%v: %d bytes, at most 60", id, len(tag))
 		}

@@ -10,8 +10,8 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// upgradingStore is a store that upgrades to format level 2 after the first page of a directory
-// listing.
+// upgradingStore is a store that converts the space from format version 1 to version 2, which sorts
+// names differently, after the first page of a directory listing.
 type upgradingStore struct{ *spacetest.Store }
 
 func (s upgradingStore) List(ctx context.Context, path, from string, limit int) ([]catalog.Entry, error) {
@@ -24,8 +24,9 @@ func (s upgradingStore) List(ctx context.Context, path, from string, limit int) 
 	return s.Store.List(ctx, path, from, limit)
 }
 
-// TestList_MissesNothingDuringFormatConversion relies on "ß" sorting last at format level 1 and
-// first at format level 2.
+// TestList_MissesNothingDuringFormatConversion checks that a paged directory listing misses no name
+// if a format conversion changes the sort order between two pages. It relies on "ß" sorting last in
+// format version 1 and first in version 2.
 func TestList_MissesNothingDuringFormatConversion(t *testing.T) {
 	store := spacetest.New(t)
 	store.Level = 1

@@ -101,8 +101,8 @@ func (f *FS) lockNode(ctx context.Context, l Lock, e catalog.Entry) (WriteResult
 		Token: l.Token, Node: e.Node, Depth0: !l.Recursive, OwnerDescription: l.ClientDescription, Author: f.cfg.Account, ExpiresAt: l.Expires.UnixMilli()}})
 }
 
-// applyLockOp applies an operation that sets or releases a lock. Only the Copies field of the
-// result is set.
+// applyLockOp applies an operation that sets or releases a WebDAV lock. The only field of the
+// result that is set is Copies, the number of houses that have stored the change.
 func (f *FS) applyLockOp(ctx context.Context, op catalog.Op) (WriteResult, error) {
 	out, copies, err := f.cfg.Store.Write(ctx, f.cfg.Account, op, 0)
 	if err != nil {

@@ -133,7 +133,7 @@ type treeCopier struct {
 	dest      *FS
 	opt       CopyOptions
 	group     *errgroup.Group
-	minCopies minTracker // the lowest WriteResult.Copies of any entry copied so far
+	minCopies minTracker // the fewest houses that have stored any entry copied so far
 }
 
 // copyChildren copies the entries of the directory from into dir. It hands each entry to another

@@ -235,7 +235,8 @@ func TestPut_ETagPreconditions(t *testing.T) {
 	}
 	_, err = put("three", []string{`"other"`, two.Info.ETag()}, nil)
 	assertErrorIs(t, "one of two", err, nil)
-	// A version that this box has not seen yet is checked where the write is applied.
+	// An If-Match version that this box has not seen yet may come from another house, so it is
+	// rejected only when the write is applied and not before the upload.
 	_, err = put("x", []string{`"12D3KooWelsewhere.1.7"`}, nil)
 	assertErrorIs(t, "a version from elsewhere", err, space.ErrPrecondition)
 	if n := x.store.UploadCount() - uploads; n != 2 {

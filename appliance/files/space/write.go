@@ -206,8 +206,9 @@ func (f *FS) PutStaged(ctx context.Context, p string, c manifest.Content, opt Pu
 	return f.put(ctx, p, opt, func() (manifest.Content, error) { return c, nil })
 }
 
-// put implements Put and PutStaged. It calls content only after all checks against the local state
-// have passed.
+// put implements Put and PutStaged. The function content supplies the file's content, which may
+// mean uploading it, so put calls it only after all checks that this box can make by itself have
+// passed.
 func (f *FS) put(ctx context.Context, p string, opt PutOptions, content func() (manifest.Content, error)) (WriteResult, error) {
 	s, err := f.resolvePath(ctx, p)
 	if err != nil {

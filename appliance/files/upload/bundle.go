@@ -147,8 +147,8 @@ func (u *Manager) lockBundle(ctx context.Context, k bundleKey, stop context.Canc
 	return b, maps.Clone(b.storedResults), nil
 }
 
-// retainBundle finds or creates a bundle and increments its reference count. It returns [ErrBusy]
-// if too many bundle requests are active.
+// retainBundle finds or creates the state of a bundle (a set of small files sent in one request)
+// and increments its reference count. It returns [ErrBusy] if too many bundle requests are active.
 func (u *Manager) retainBundle(k bundleKey) (*bundleState, error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -169,8 +169,9 @@ func (u *Manager) retainBundle(k bundleKey) (*bundleState, error) {
 	return u.bundles[k], nil
 }
 
-// releaseBundle saves the successful results and releases the bundle's lock. Failures are not
-// saved, so a rejected file can be sent again.
+// releaseBundle records which files of a bundle (a set of small files sent in one request) were
+// stored, so that a retry skips them, and releases the bundle's lock. Failures are not recorded, so
+// a rejected file can be sent again.
 func (u *Manager) releaseBundle(b *bundleState, results map[int]FileResult) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -205,9 +206,10 @@ func (u *Manager) evictBundles() {
 	}
 }
 
-// BundleResults returns the results for the stored files of a bundle, by index. It returns nil for
-// an unknown bundle. It first waits until the writes in progress have finished or ctx is done. The
-// returned map must not be modified.
+// BundleResults returns, by file index, the results for the stored files of the bundle (a set of
+// small files sent in one request) that the sender identified by key. It returns nil for an unknown
+// bundle. It first waits until the writes in progress have finished or ctx is done. The returned
+// map must not be modified.
 func (u *Manager) BundleResults(ctx context.Context, owner ident.AccountID, key string) map[int]FileResult {
 	u.mu.Lock()
 	b := u.bundles[bundleKey{owner, key}]

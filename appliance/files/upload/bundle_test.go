@@ -66,8 +66,9 @@ func TestStoreBundle_TakesOneRoundTrip(t *testing.T) {
 	})
 }
 
-// The connection breaks in the middle of a file, and the retry arrives while the first files are
-// still waiting for the other houses.
+// TestStoreBundle_RetryAfterTruncationStoresNothingTwice breaks the connection in the middle of one
+// of several files that are sent in one request. The client's retry arrives while the earlier files
+// are still being replicated to other houses, and must not store them again.
 func TestStoreBundle_RetryAfterTruncationStoresNothingTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		u, store := NewManager(nil), &slowStore{}

@@ -191,7 +191,7 @@ func (u *Manager) WritePiece(ctx context.Context, owner ident.AccountID, id stri
 	if err != nil {
 		return Progress{}, err
 	}
-	if !e.pieceMu.TryLock() { // the previous request has not yet noticed its broken connection
+	if !e.pieceMu.TryLock() { // an earlier request for this upload has not yet noticed its broken connection
 		return Progress{Offset: e.offset()}, ErrWrongOffset
 	}
 	defer e.pieceMu.Unlock()

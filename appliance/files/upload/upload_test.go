@@ -26,7 +26,7 @@ type fakeStore struct {
 
 	mu          sync.Mutex // guards the fields below
 	created     string
-	stageCtxErr func() error // Err of the last Stage call's context; nil while staged
+	stageCtxErr func() error // Err method of the last Stage call's context; returns nil until the content is released
 	sizeHint    int64
 }
 

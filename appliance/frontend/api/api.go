@@ -209,7 +209,7 @@ type PendingBox struct {
 	House             string             `json:"house"`
 	Keeper            string             `json:"keeper"`
 	Ticket            string             `json:"ticket"`
-	IsGift            bool               `json:"gift,omitempty"` // the box is a gift; the giver keeps it until Keeper receives it
+	IsGift            bool               `json:"gift,omitempty"` // the box was prepared for a friend; the giver is its keeper until Keeper receives it
 	VerificationWords []VerificationWord `json:"words"`
 	WaitingSince      time.Time          `json:"since"`
 	// KeeperHasAccount reports that the keeper of the joining box already has an account in the
@@ -227,7 +227,7 @@ type PendingBox struct {
 // issued.
 type IssuedTicket struct {
 	ID             string    `json:"id"`
-	State          string    `json:"state"` // "open", "used", "revoked", "burnt" or "expired"
+	State          string    `json:"state"` // "open", "used", "revoked", "burnt" (locked after failed attempts) or "expired"
 	CreatedAt      time.Time `json:"made"`
 	Expires        time.Time `json:"expires"`
 	AutoApprove    bool      `json:"waived,omitempty"`

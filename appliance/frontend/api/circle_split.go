@@ -11,7 +11,7 @@ import (
 type SplitRequest struct {
 	LeavingBoxes []string `json:"boxes"`
 	Keeper       string   `json:"keeper"`
-	Password     string   `json:"password,omitempty"` // needed only for signing
+	Password     string   `json:"password,omitempty"` // the keeper's password; needed only to sign the split
 	// AllowOneSidedFiles allows the circle to split even if some user's files would end up only on
 	// the leaving boxes or only on the staying boxes.
 	AllowOneSidedFiles bool `json:"anyway,omitempty"`

@@ -15,7 +15,8 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// DegradedError returns the error that a command line user sees when the box is degraded.
+// DegradedError returns the error that a command line user sees when the box is degraded, which
+// means that it cannot operate for the given reason.
 func DegradedError(reason degraded.Reason) *Error {
 	w := i18n.English()
 	text := reason.FullText(w)

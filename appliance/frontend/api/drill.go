@@ -15,7 +15,7 @@ type DrillRequest struct {
 // DrillProgress is one line of the progress stream of a drill (a simulated outage of one house).
 // The last line has Report or Error set.
 type DrillProgress struct {
-	Stage     string          `json:"stage,omitempty"` // one of the stages of package drill
+	Stage     string          `json:"stage,omitempty"` // the current step of the simulated outage, as named in package drill
 	BoxResult *DrillBoxResult `json:"proof,omitempty"`
 	Report    *DrillReport    `json:"report,omitempty"`
 	Error     *Error          `json:"error,omitempty"`

@@ -6,8 +6,8 @@ import (
 	"redhen/appliance/health/status"
 )
 
-// ScrubProgress is one line of the progress stream of a scrub. The last line has Result or Error
-// set.
+// ScrubProgress is one line of the progress stream of a scrub, in which the box rereads all stored
+// data to detect corruption. The last line has Result or Error set.
 type ScrubProgress struct {
 	ReadBytes  int64               `json:"read,omitempty"`  // bytes read so far
 	TotalBytes int64               `json:"total,omitempty"` // bytes to read in total

@@ -143,7 +143,7 @@ func (q *requestState) serve() (err error) {
 	if q.isServerRoot() && strings.HasPrefix(q.r.UserAgent(), "gvfs/") { // GNOME would otherwise mount "/", the highest folder that responds
 		return space.ErrNotFound
 	}
-	if q.fs != nil && q.mount == nil { // for a Mount, the calling frontend has already done this
+	if q.fs != nil && q.mount == nil { // a frontend that delegates through a Mount has already waited for fresh data
 		if err := WaitForFreshData(q.w, q.r, q.fs); err != nil {
 			return err
 		}

@@ -54,8 +54,8 @@ func newTestServer(t *testing.T) *testServer {
 	return startTestServer(t, store, cfg)
 }
 
-// runAtBothFormatLevels runs a test at format level 1, as in a circle that has an outdated box, and
-// at format level 2.
+// runAtBothFormatLevels runs a test with both versions of the stored data format: version 1, which
+// a circle uses while it has an outdated box, and version 2.
 func runAtBothFormatLevels(t *testing.T, test func(*testing.T, *testServer)) {
 	for level, name := range []string{"level 1", "level 2"} {
 		t.Run(name, func(t *testing.T) {

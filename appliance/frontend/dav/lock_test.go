@@ -111,8 +111,8 @@ func TestLock_Expires(t *testing.T) {
 	d.expectStatus(204, "PUT", "/a", "x")
 }
 
-// TestLock_SurvivesHandlerRestart checks that a lock is stored in the catalog, so that a restarted
-// box or another box knows about it.
+// TestLock_SurvivesHandlerRestart checks that a WebDAV lock is stored with the space's file
+// metadata and not in the handler's memory, so that a restarted box or another box knows about it.
 func TestLock_SurvivesHandlerRestart(t *testing.T) {
 	d := newTestServer(t)
 	d.expectStatus(201, "PUT", "/a", "x")

@@ -5,9 +5,10 @@ import (
 	"testing"
 )
 
-// TestNames_EquivalentNameIsRejected checks pairs of names that the catalog treats as equivalent. A
-// file that was reported as stored must be found under its name. Every method must reject the
-// second name and must never affect the first file through it.
+// TestNames_EquivalentNameIsRejected checks pairs of file names that differ in spelling but count
+// as the same name within a space. Once a file has the first name, every WebDAV method must reject
+// the second name and must never affect the file through it. Otherwise a file that was reported as
+// stored might not be found under its name.
 func TestNames_EquivalentNameIsRejected(t *testing.T) {
 	for names, level := range map[[2]string]uint64{
 		{"README", "readme"}: 2, {"Été", "été"}: 2, {"Straße", "STRASSE"}: 2, {"Masse", "Maße"}: 2, {"ﬁle", "File"}: 2,

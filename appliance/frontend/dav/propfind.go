@@ -172,7 +172,7 @@ func (l *propfindListing) loadSpaces() error {
 	switch {
 	case err != nil || !l.withChildren:
 		return err
-	case l.recursive: // clients must list each space separately
+	case l.recursive: // refuse Depth: infinity across all spaces; clients must list each space separately
 		return &statusError{http.StatusForbidden, errTreeTooLarge}
 	case q.isServerRoot():
 		l.addChild(root, &space.Info{Name: strings.TrimPrefix(q.handler.cfg.Prefix, "/"), IsDir: true, ModTime: root.ModTime})

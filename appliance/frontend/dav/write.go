@@ -58,7 +58,7 @@ func (q *requestState) parsePutOptions() (opt space.PutOptions, err error) {
 	if created, ok := ParseDate(header.Get("X-OC-Ctime")); ok {
 		opt.CreationTime = created
 	}
-	opt.RejectNameCollision = true // a file reported as stored must be found at the requested URL
+	opt.RejectNameCollision = true // fail rather than rename, so that a stored file is always found at the requested URL
 	opt.Size = q.r.ContentLength
 	opt.IfMatch = splitETags(header.Values("If-Match"))
 	opt.IfNoneMatch = splitETags(header.Values("If-None-Match"))

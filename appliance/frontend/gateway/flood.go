@@ -40,8 +40,9 @@ func (f *connectionFloodReportLimiter) allowReport(relay ident.BoxID, now time.T
 	return true
 }
 
-// forgetReport discards the relay's last report, so that the report does not count against the
-// limit.
+// forgetReport discards the time of the relay's last report of a connection flood, so that its next
+// report is not suppressed by the rate limit. It is for a report that could not be written to the
+// event log.
 func (f *connectionFloodReportLimiter) forgetReport(relay ident.BoxID) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

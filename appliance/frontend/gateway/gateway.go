@@ -37,7 +37,7 @@ import (
 // required.
 type Config struct {
 	Key ident.Key
-	Box ident.BoxID // differs from the ID of Key on a box that has lost its key
+	Box ident.BoxID // normally derived from Key; differs on a box that has lost its original key
 	Dir string      // state directory
 
 	HTTPSAddr         string        // "host:port" of the public listener; "" disables it
@@ -124,15 +124,16 @@ func (g *Gateway) open() (err error) {
 	return err
 }
 
-// isCircleLeader reports whether this box leads the shard of the circle state, and whether that
-// shard has a leader at all.
+// isCircleLeader reports whether this box is the leader of the Raft group that replicates the
+// circle's shared configuration, and whether that group has a leader at all.
 func (g *Gateway) isCircleLeader(ctx context.Context) (isLeader, hasLeader bool) {
 	leader := g.CircleLeader(ctx)
 	return leader == g.cfg.Box, leader != ""
 }
 
-// servesPublicName reports whether this box currently serves a public name. The acme flag marks a
-// connection for an ACME challenge.
+// servesPublicName reports whether this box itself currently accepts visitors from the internet for
+// the host name name. acme is true if the connection is for an ACME challenge, with which a
+// certificate authority validates that name.
 func (g *Gateway) servesPublicName(name string, acme bool) bool {
 	if _, known := g.Domain.BoxesForHost(name); !known {
 		return g.servesSiteName(name, acme)
@@ -207,8 +208,8 @@ func (g *Gateway) SetServeVisitors(on bool) error {
 
 var _ vault.RaftNode = (*raftnode.Node)(nil)
 
-// CircleLeader returns the box that leads the shard of the circle state, or "" if there is no
-// leader.
+// CircleLeader returns the leader of the Raft group that replicates the circle's shared
+// configuration, or "" if there is no leader.
 func (g *Gateway) CircleLeader(ctx context.Context) ident.BoxID {
 	st, _ := g.cfg.Node.Status(ctx) // if the node does not respond, no leader is known
 	for _, s := range st.Shards {

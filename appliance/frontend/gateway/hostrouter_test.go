@@ -8,8 +8,9 @@ import (
 	"testing"
 )
 
-// Each house answers only for its own name. A request is redirected to HTTPS only if there is a
-// certificate for the name, and the redirect is temporary.
+// TestHostRouter_RoutesByHostAndScheme checks that each house answers only for its own host name. A
+// request must be redirected to HTTPS only if there is a certificate for the name, and the redirect
+// must be temporary.
 func TestHostRouter_RoutesByHostAndScheme(t *testing.T) {
 	respondWith := func(body string) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, body) })

@@ -73,7 +73,7 @@ const lastSecretRotationVaultKey = "domain/rotated"
 // leader of the circle state does this. The box also knew the DNS provider's token, but only a user
 // can change that, so the status report asks for it.
 func (g *Gateway) rotateSecretsAfterTheft(ctx context.Context) error {
-	theftRev := g.cfg.Circle.Roster().LastLockoutRev() // a roster revision, so no clock is involved
+	theftRev := g.cfg.Circle.Roster().LastLockoutRev() // membership list revision at the last theft; unlike a time, it needs no clock
 	if theftRev == 0 {
 		return nil
 	}
@@ -101,8 +101,9 @@ func (g *Gateway) secretsRotatedSince(rev uint64) (bool, error) {
 	return err == nil && done >= rev, nil
 }
 
-// IsSecretRotationDue reports whether a rotation by rotateSecretsAfterTheft is due and is not known to
-// have happened.
+// IsSecretRotationDue reports whether the circle's shared secrets still have to be rotated because
+// a box that knew them was stolen or has split from the circle. A rotation counts as due until it
+// is known to have happened.
 func (g *Gateway) IsSecretRotationDue() bool {
 	theftRev := g.cfg.Circle.Roster().LastLockoutRev()
 	if theftRev == 0 {

@@ -28,8 +28,8 @@ func (g *Gateway) newSiteHostnames() *hostnames.Manager {
 }
 
 // supportsSites reports whether the circle's format level (the data format version of all its
-// boxes) is high enough to host websites. From that level on, no box accepts a session cookie that
-// a hosted website could have set.
+// boxes) is high enough to host websites. Hosting requires that level because only from then on
+// does every box reject a session cookie that a hosted website could have set.
 func (g *Gateway) supportsSites() bool { return g.cfg.Node.Level() >= sharedspace.MinFormatLevel }
 
 // customDomainCertOrder returns the settings with which to order TLS certificates for the custom

@@ -8,8 +8,9 @@ import (
 	"redhen/provision/ident"
 )
 
-// The boxes that hold a site come first, nearest first. Boxes whose keeper has hidden the site are
-// omitted. This box, a, is always included as the last resort.
+// TestBuildSiteRoute_PrefersReplicaHolders checks the order in which boxes are tried for a visitor
+// of a hosted website. The boxes that store the site come first, nearest first. Boxes whose keeper
+// has hidden the site are omitted. The local box, named "a", is always included as the last resort.
 func TestBuildSiteRoute_PrefersReplicaHolders(t *testing.T) {
 	boxes := func(s string) (list []ident.BoxID) {
 		for _, b := range strings.Fields(s) {
@@ -20,7 +21,7 @@ func TestBuildSiteRoute_PrefersReplicaHolders(t *testing.T) {
 	for _, c := range []struct {
 		holders, hiders string
 		declines        bool
-		want            string // the boxes, and how many of the first are preferred equally
+		want            string // the boxes in routing order, then the number of leading boxes that are equally preferred
 	}{
 		{"a c e", "", false, "[a c e b d f] 1"},
 		{"c e", "", false, "[c e a b d f] 2"},

@@ -14,8 +14,8 @@ import (
 	"redhen/appliance/frontend/nextcloud/mounts"
 )
 
-// initTree sets up the directory tree that the app sees, which combines the user's own files and
-// albums. The request refers to the user's own space until enterMount selects an album.
+// initTree sets up the directory tree that the Nextcloud app sees, which combines the user's own
+// files and albums. The request refers to the user's own space until enterMount selects an album.
 func (q *request) initTree() {
 	user := q.user
 	q.mount = mounts.Mount{Space: user.Space, Files: user.Files, ReadState: user.ReadState, OwnerLogin: user.Login, OwnerName: user.FullName}

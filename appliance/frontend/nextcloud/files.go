@@ -121,8 +121,8 @@ func (q *request) autoCreateParents(p string) error {
 	return nil
 }
 
-// afterWrite sets the response headers that describe the file or folder at a path after the app has
-// written it. The desktop app fails without these headers.
+// afterWrite sets the file ID and ETag headers of the response after a Nextcloud app has written
+// the file or folder at p. The desktop app fails without these headers.
 func (q *request) afterWrite(p string, a space.WriteResult) error {
 	if q.r.Method == http.MethodDelete {
 		return nil

@@ -32,7 +32,7 @@ func TestIPhone_LoginAndLogout(t *testing.T) {
 	if !strings.Contains(got.Body.String(), "<ocs><data><apppassword>"+testAppPassword+"</apppassword></data>") {
 		t.Errorf("it reads XML: %s", got.Body)
 	}
-	phone.expectStatus(403, "GET", "/ocs/v2.php/core/getapppassword", "") // a stolen phone cannot create a second app password
+	phone.expectStatus(403, "GET", "/ocs/v2.php/core/getapppassword", "") // an app password, as found on a stolen phone, cannot be used to create another
 	phone.withPassword(password).expectStatus(403, "GET", "/ocs/v2.php/core/getapppassword", "", "Sec-Fetch-Site", "cross-site")
 
 	user := phone.expectStatus(200, "GET", "/ocs/v2.php/cloud/users/mia", "", "Accept", "application/json")

@@ -58,9 +58,10 @@ type User struct {
 // dataFingerprint returns the oc:data-fingerprint value for the user. When this value changes, a
 // desktop app uploads the files that the server lacks instead of deleting its local copies.
 //
-// base is the value that package syncguard derived from the app's cookies. A restarted app has no
-// cookies, so base alone would not reveal lost writes to it. dataFingerprint therefore appends a
-// string that changes whenever the user's data may have lost writes.
+// base is the value that package syncguard derived from the app's cookies, which record the writes
+// that the app has seen. A restarted app has no cookies, so base alone would not reveal lost writes
+// to it. dataFingerprint therefore appends a string that changes whenever the user's data may have
+// lost writes.
 func (p User) dataFingerprint(base string) string {
 	// mutant: keep the data fingerprint when history is lost
 	if p.DataLossFingerprint == nil {
@@ -170,7 +171,7 @@ var errNotSupported = errors.New("nextcloud: not supported")
 // serveIndexPHP serves the paths below /index.php.
 func (q *request) serveIndexPHP() error {
 	switch rest := strings.TrimPrefix(q.path, "/index.php"); {
-	case rest == "/204": // without this, Android assumes a captive portal and uploads nothing
+	case rest == "/204": // Android's connectivity check; without a 204 it assumes a captive portal and uploads nothing
 		q.w.WriteHeader(http.StatusNoContent)
 		return nil
 	case rest == "":

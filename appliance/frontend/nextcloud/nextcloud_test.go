@@ -176,7 +176,7 @@ func TestPartitionedBox_ServesListingsOnlyToPhones(t *testing.T) {
 	w.newClient(androidAgent).expectStatus(201, "PUT", userFilesPath+"/phone.jpg", "a")
 	w.newClient("rclone/v1.60").expectStatus(201, "PUT", userFilesPath+"/rclone.jpg", "a")
 	laptop := w.newClient(desktopAgent)
-	laptop.expectStatus(503, "PUT", userFilesPath+"/laptop.jpg", "a") // the app would rely on this single copy
+	laptop.expectStatus(503, "PUT", userFilesPath+"/laptop.jpg", "a") // only one house has the file, so the desktop app must not be told that it is stored
 	laptop.assertFileContent("/laptop.jpg", "a")
 }
 

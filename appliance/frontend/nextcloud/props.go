@@ -47,7 +47,7 @@ func (l propResolver) propValue(i mounts.Entry, n xml.Name) (value string, ok bo
 	}
 	if !ok { // fall back to a property that a client set, such as a live photo's video link
 		value, ok = dav.DeadPropValue(i.Info, n)
-		ok = ok && value != "" && !strings.Contains(value, "<") // child elements would bring their own namespace prefixes
+		ok = ok && value != "" && !strings.Contains(value, "<") // omit values with child elements, whose namespace prefixes the response does not declare
 	}
 	return value, ok
 }

@@ -101,7 +101,8 @@ func (q *request) isPhoneApp() bool {
 const phoneReadBarrierTimeout = time.Second
 
 // admitListing returns nil if this box is up to date enough to answer the client with a directory
-// listing.
+// listing. The check is needed because a sync client treats a file that a stale listing lacks as
+// deleted.
 func (q *request) admitListing(kind syncguard.ListingKind) error {
 	if q.guard != nil {
 		return q.guard.AdmitListing(kind)

@@ -87,7 +87,7 @@ func (q *request) writeError(err error) {
 	switch {
 	case q.isBelow("/ocs") && !errors.Is(err, errNotSupported):
 		q.writeOCS(code, message, []any{})
-	case q.isBelow("/ocs"), q.isBelow("/index.php"): // no OCS envelope, or the desktop app would wait for terms of service
+	case q.isBelow("/ocs"), q.isBelow("/index.php"): // send plain JSON: an OCS error envelope makes the desktop app wait for terms of service
 		q.writeJSON(code, jsonObject{"message": message})
 	default:
 		var condition string

@@ -171,7 +171,7 @@ func (q *Request) LocalBaseURL() string {
 		return "http://" + q.BoxHostName()
 	}
 	if isLoopback {
-		return q.BaseURL() // no .local names are served here, as in a demo circle on one machine
+		return q.BaseURL() // this box has no .local host name, as when a demo circle runs on one machine
 	}
 	return ""
 }

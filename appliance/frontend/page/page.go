@@ -100,8 +100,8 @@ type Page struct {
 
 // Message is the body of a page that shows a single message.
 type Message struct {
-	// Title and Text are the message, and Link and LinkText are its button. [Message.DataLossText]
-	// tells the user whether any data was lost.
+	// Title and Text are the message, and Link and LinkText are its button. DataLossText tells the
+	// user whether any data was lost.
 	Title, Text, DataLossText, Link, LinkText string
 	// AwaitsRestart means that the box is restarting. The page follows Link when the box is back.
 	AwaitsRestart bool

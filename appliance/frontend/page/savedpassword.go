@@ -23,7 +23,9 @@ const (
 	savedPasswordFieldPrefix = "typed-"
 )
 
-// savePassword saves a password and returns its ID.
+// savePassword keeps a newly chosen password from a rejected form in memory for a while, so that
+// the user need not type it again. It returns the ID by which the redisplayed form refers to the
+// password.
 func (q *Request) savePassword(password string) string {
 	return q.savedPasswords.Put("", savedPassword{password, q.ClientAddr()}, savedPasswordTTL)
 }

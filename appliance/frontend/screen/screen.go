@@ -1,5 +1,6 @@
 // Package screen shows the state of a box on its own display and status light: the address of the
-// web UI as text and QR code, the code that claims the box, and one sentence of status.
+// web UI as text and QR code, the code that a user types to become the box's keeper, and one
+// sentence of status.
 package screen
 
 import (
@@ -57,10 +58,12 @@ type State struct {
 	Addrs         []netip.AddrPort // the network addresses of the box
 	LastKnownName string           // the title to show while the circle state cannot be read
 
-	// IsReleaseTooOld is set while the box only waits for an update.
+	// IsReleaseTooOld reports that the box's software is too old for its circle, so the box does
+	// nothing but wait for an update.
 	IsReleaseTooOld bool
-	// KeyRecoveryCode is the code with which the keeper named KeeperName regains a signing key, or "".
-	// BoxInfo omits it, because anyone who knows the keeper's password can read BoxInfo.
+	// KeyRecoveryCode is the code that the keeper named KeeperName types to prove physical presence
+	// at the box and get a new signing key, or "" if none is needed. BoxInfo omits it, because
+	// anyone who knows the keeper's password can read BoxInfo.
 	KeyRecoveryCode, KeeperName string
 }
 
@@ -104,7 +107,7 @@ func (p Presenter) Run(ctx context.Context) error {
 		}
 		if devices.Light != nil && light != lastLight {
 			if lastLight = light; devices.Light.Show(light) != nil {
-				devices.Light = nil // a retry would fail too
+				devices.Light = nil // stop using a status light that failed, because a retry would fail too
 			}
 		}
 		select {
@@ -171,7 +174,7 @@ func panelSummary(tr *i18n.Translator, b api.BoxInfo, r status.Report) (string, 
 		return tr.Translate("screen.left"), panel.LEDActionNeeded
 	case !b.IsClaimed:
 		text := tr.Translate("screen.nobody")
-		if b.ClaimCode == "" && !b.HasPrintedClaimCode { // the box was prepared as a gift, but has no valid code with which to claim it
+		if b.ClaimCode == "" && !b.HasPrintedClaimCode { // the box was prepared for a friend, but has no valid code with which to become its keeper
 			text = tr.Translate("hello.gift.broken")
 		}
 		if len(b.FirstBoot.SDCardProblems) > 0 {

@@ -22,9 +22,9 @@ type adoptableDisk struct {
 	UsageText string // says when the disk was last used and how much it holds; empty if unknown
 }
 
-// adoptableDisks lists the disks that hold the data of an earlier box, as which this box could
-// continue. Only a box without a keeper may adopt such a disk, because adopting discards the data
-// on its own SD card.
+// adoptableDisks lists the attached disks that hold the data of an earlier box. By adopting one,
+// this box would take that box's place. Only a box without a keeper may adopt a disk, because
+// adopting discards the data on its own SD card.
 func (q *request) adoptableDisks() []datadisk.CandidateDisk {
 	if q.cfg.DiskAdopter == nil || q.cfg.Circle.IsClaimed() {
 		return nil

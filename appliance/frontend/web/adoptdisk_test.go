@@ -27,8 +27,9 @@ func (d *fakeDiskAdopter) AdoptDisk(device string) (datadisk.CandidateDisk, erro
 	return d.disks[0], d.adoptErr
 }
 
-// TestAdoptDisk_RequiresUnclaimedBoxAndCode checks that a disk can be adopted only by a client that
-// may claim the box, and only while the box is unclaimed.
+// TestAdoptDisk_RequiresUnclaimedBoxAndCode checks who may make a new box take over a disk with an
+// earlier box's data. That is allowed only while the box has no keeper, and only for a client that
+// may become its keeper.
 func TestAdoptDisk_RequiresUnclaimedBoxAndCode(t *testing.T) {
 	disks := &fakeDiskAdopter{}
 	w := newTestEnvWith(t, func(c *testConfig) { c.DiskAdopter = disks })

@@ -198,7 +198,7 @@ func (q *request) handleAutoLoginPage() error {
 	case ok && q.User.LoginName == a.login: // the user went back, or clicked twice
 		q.Redirect("/")
 		return nil
-	case ok && !a.isUsed && (a.clientAddr != q.ClientAddr() || q.User.Account != "" || q.R.TLS != nil): // over HTTPS, a hosted site may have sent the user here
+	case ok && !a.isUsed && (a.clientAddr != q.ClientAddr() || q.User.Account != "" || q.R.TLS != nil): // always confirm over HTTPS, because a website that the circle hosts may have sent the user to this login link
 		return q.renderAutoLoginConfirm(code, a)
 	}
 	return q.redeemAutoLogin(code)

@@ -33,8 +33,9 @@ func extractAutoLoginLink(t *testing.T, body string) string {
 	return m[1]
 }
 
-// TestAutoLogin_LogsInAfterSetup checks that one click leads from redhen.local to a session at the
-// box's own host name. It covers creating a circle, receiving a gift, and joining a circle.
+// TestAutoLogin_LogsInAfterSetup checks that one click leads from redhen.local, the host name that
+// all boxes share, to a session at the box's own host name. It covers creating a circle, taking
+// over a box that a friend has preconfigured, and joining a circle.
 func TestAutoLogin_LogsInAfterSetup(t *testing.T) {
 	for name, setUp := range map[string]func(*testing.T) (*testEnv, *testBrowser, string){
 		"begin": func(t *testing.T) (*testEnv, *testBrowser, string) {
@@ -82,9 +83,9 @@ func TestAutoLogin_LogsInAfterSetup(t *testing.T) {
 	}
 }
 
-// TestAutoLogin_WorksOnlyOnce checks that the link logs in once, and without confirmation only in
-// the browser that created it. HEAD and prefetch requests do not use it up, and a second click
-// leaves the user logged in.
+// TestAutoLogin_WorksOnlyOnce checks that a one-time login link logs its user in once, and without
+// confirmation only in the browser that created it. HEAD and prefetch requests do not use it up,
+// and a second click leaves the user logged in.
 func TestAutoLogin_WorksOnlyOnce(t *testing.T) {
 	w := newTestEnv(t)
 	b := w.browserAtSharedName()
@@ -126,8 +127,8 @@ func TestAutoLogin_WorksOnlyOnce(t *testing.T) {
 	webtest.AssertContains(t, body, "The box of this house")
 }
 
-// TestAutoLogin_Expires checks that the link expires after some minutes. It then leads to the login
-// page, with the login name filled in.
+// TestAutoLogin_Expires checks that a one-time login link expires after some minutes. It then leads
+// to the login page, with the login name filled in.
 func TestAutoLogin_Expires(t *testing.T) {
 	w := newTestEnv(t)
 	b := w.browserAtSharedName()
@@ -137,8 +138,8 @@ func TestAutoLogin_Expires(t *testing.T) {
 	webtest.AssertContains(t, body, `value="ada.brown"`, `action="/login"`)
 }
 
-// TestClaim_DoubleSubmitGreetsAgain checks that a user who submits the claim form twice is greeted
-// again. Anyone else is told that the box is taken.
+// TestClaim_DoubleSubmitGreetsAgain checks that a user who submits the setup form of a new box
+// twice gets the greeting page again. Anyone else is told that the box already has a keeper.
 func TestClaim_DoubleSubmitGreetsAgain(t *testing.T) {
 	w := newTestEnv(t)
 	form := []string{"circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword}
@@ -179,9 +180,9 @@ func TestPendingLoginStore_IsBounded(t *testing.T) {
 	}
 }
 
-// TestClaim_OnSetupHotspotLeadsToWifiPage checks that a user who claims a box on its setup hotspot
-// is told their login name and sent on to the Wi-Fi settings. Nothing else is reachable on that
-// network.
+// TestClaim_OnSetupHotspotLeadsToWifiPage checks that a user who becomes the keeper of a new box
+// over the box's own Wi-Fi hotspot is told their login name and sent on to the Wi-Fi settings.
+// Nothing else is reachable on that network.
 func TestClaim_OnSetupHotspotLeadsToWifiPage(t *testing.T) {
 	w, a := newEnvWithWifi(t)
 	a.onSetupHotspot = true

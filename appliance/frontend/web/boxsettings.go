@@ -24,7 +24,7 @@ type boxSettingsBody struct {
 	UsedBytesText, QuotaGB           string       // bytes in use, and the storage quota in gigabytes (empty for no limit)
 	IsUsageKnown                     bool
 	QuotaUsageText                   string // describes how the storage quota is used
-	QuotaNeedsConfirm                bool   // the quota needs the keeper's confirmation
+	QuotaNeedsConfirm                bool   // the quota was exceeded before quotas were enforced, so the keeper must confirm it
 	UploadLimitMbps                  string // upload limit in Mbit/s; empty for no limit
 	UploadLimitStart, UploadLimitEnd string // hours of the upload limit, such as "08:00"; both empty means always
 	VisitorBandwidthText             string // describes how much bandwidth visitors have used

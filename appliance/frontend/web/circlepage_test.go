@@ -47,9 +47,9 @@ func TestInviteUser_CreatesAccount(t *testing.T) {
 	webtest.AssertContains(t, body, "Ask somebody who keeps a box.")
 }
 
-// TestJoinRequest_ShowsKeeperName checks that a join request shows the keeper under the name that
-// friends know. That is the name of their account in the circle if their password was right, and
-// otherwise the name that they supplied.
+// TestJoinRequest_ShowsKeeperName checks that a box's request to join the circle shows the box's
+// keeper under the name that friends know. That is the name of the keeper's existing account in the
+// circle if they entered its correct password, and otherwise the name that they supplied.
 func TestJoinRequest_ShowsKeeperName(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
@@ -246,8 +246,10 @@ func TestDeclareStolen_AfterTakeoverInTwoHouseCircle(t *testing.T) {
 	}
 }
 
-// TestDeclareStolen_WithoutQuorum checks that, without a quorum, the page of a box that has already
-// left does not lead to a takeover of its house.
+// TestDeclareStolen_WithoutQuorum checks the page for declaring a box lost or stolen while too few
+// houses are online for a quorum. For an offline member, it redirects to the page that continues
+// the circle without that house (a takeover). For a box that has already left the circle, it must
+// not redirect.
 func TestDeclareStolen_WithoutQuorum(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	w.admitBox(3, "Hill Farm", "Hilda", "cleo", "Cleo Hill")
@@ -272,9 +274,9 @@ func TestDeclareStolen_WithoutQuorum(t *testing.T) {
 	webtest.AssertContains(t, body, "Too few houses are in reach to decide that just now.")
 }
 
-// TestJoinPage_ListsUnclaimedBoxesWhenClaimed checks that a claimed box that receives an invitation
-// lists the unclaimed boxes on its network, as does the inviter's page. Addresses outside the local
-// network are never listed.
+// TestJoinPage_ListsUnclaimedBoxesWhenClaimed checks that when an invitation is opened at a box
+// that already has a keeper, the page lists the boxes on its network that have none, as does the
+// inviter's page. Addresses outside the local network are never listed.
 func TestJoinPage_ListsUnclaimedBoxesWhenClaimed(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	body, _ := w.newBrowser().Get("/p")

@@ -14,8 +14,9 @@ import (
 	"redhen/provision/roster"
 )
 
-// ClaimPolicy decides who may claim a box that has no keeper yet. Anyone who knows the setup code
-// may. For a while after startup, anyone on the same network may do so without the code.
+// ClaimPolicy decides who may claim a box that has no keeper yet, that is, become its first keeper.
+// Anyone who knows the setup code may. For a while after startup, anyone on the same network may do
+// so without the code.
 type ClaimPolicy struct {
 	setupCode       string
 	isAltCode       func(setupCode string) bool // accepts alternative codes; may be nil

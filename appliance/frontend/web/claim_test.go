@@ -10,7 +10,7 @@ import (
 )
 
 // TestClaimPolicy_RecognizesLocalNetwork checks that the machine's own network interfaces determine
-// who may claim the box without a code.
+// which clients count as local, and so may become the keeper of a new box without its setup code.
 func TestClaimPolicy_RecognizesLocalNetwork(t *testing.T) {
 	r := NewClaimPolicy("12345678", time.Hour, nil)
 	if r.NeedsCode(netip.MustParseAddr("127.0.0.1")) {

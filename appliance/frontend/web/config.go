@@ -39,9 +39,11 @@ type Config struct {
 	// ReadOnlyReason returns the reason why the box only shows its files and does nothing else. It
 	// is nil if the box is fully operational.
 	ReadOnlyReason func() degraded.Reason
-	// FirstBoot is the setup that the SD card requests. It is nil if the box has no SD card.
+	// FirstBoot is the automatic setup that the settings on the box's SD card request. It is nil if
+	// the box has no SD card.
 	FirstBoot FirstBootSetup
-	// BootsFromSDCard selects the instructions for a keeper who has forgotten their password.
+	// BootsFromSDCard reports whether the box boots from an SD card. That determines which
+	// instructions are shown to a keeper who has forgotten their password.
 	BootsFromSDCard bool
 
 	// HostNames returns the host names of this box, such as "mill-lane.local", with the preferred

@@ -213,8 +213,9 @@ func TestAppLogin_LinkWorksOnlyOnce(t *testing.T) {
 		body, _ = who.Post(a.loginPath())
 		webtest.AssertContains(t, body, "This link was used already.")
 	}
-	// A house that has not seen the first approval proposes the device again. The circle state
-	// remembers that the link was used.
+	// Simulate a house that has not seen the first approval of the login link, and so proposes to
+	// add the same app password again. That must have no effect, because the circle state remembers
+	// that the link was used.
 	k, _ := w.accounts.ParseLoginFlow(strings.TrimPrefix(a.loginPath(), "/index.php/login/v2/flow/"))
 	w.node.ProposeCommand(t.Context(), circlestate.Command{ID: k.ID(), AddAppPassword: &circlestate.AddAppPassword{Account: w.accountID("ben"), AppPassword: k.AppPassword()}})
 	if w.acceptsPassword("ada", secret) || w.acceptsPassword("ben", secret) {

@@ -42,7 +42,7 @@ type setupBody struct {
 	StatusText       string                   // describes what the box is doing
 	SettingsProblems []string                 // problems with the settings on the SD card
 	HasWifi          bool                     // the box has a Wi-Fi adapter whose network can be chosen
-	AdoptableDisks   []datadisk.CandidateDisk // disks with the data of an earlier box, as which this box could continue
+	AdoptableDisks   []datadisk.CandidateDisk // disks with the data of an earlier box, whose place this box could take
 }
 
 func (q *request) newSetupBody() setupBody {
@@ -159,8 +159,9 @@ func (q *request) renderKeeperPasswordReset(f *page.Form) error {
 	return q.Render("presence", page.Page{Title: q.Translate("presence.title"), Form: f, Body: login})
 }
 
-// handleKeeperPasswordReset sets a new password for this box's keeper. The SD card must have requested a
-// reset, and the client must know the code that the box displays.
+// handleKeeperPasswordReset sets a new password for this box's keeper. The settings on the box's SD
+// card must have requested a password reset, and the client must know the code that the box
+// displays.
 func (q *request) handleKeeperPasswordReset() error {
 	if q.firstBootState().Stage != firstboot.StageAwaitingNewPassword {
 		return q.renderNotFound()

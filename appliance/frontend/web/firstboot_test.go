@@ -71,9 +71,10 @@ func TestSetupPage_ShowsSDCardProgress(t *testing.T) {
 	}
 }
 
-// TestPendingGift_CannotBeClaimedByAccident checks that the holder of a gift sees what the box is
-// waiting for, and cannot lose the gift by pressing a button. A gift that no code unlocks is
-// offered to nobody.
+// TestPendingGift_CannotBeClaimedByAccident checks the start page of a gift, which is a box that
+// was preconfigured to join a friend's circle. The recipient sees what the box is waiting for, and
+// cannot discard that configuration by pressing a button. If the gift has no code for its recipient
+// to enter, nobody is offered to become its keeper.
 func TestPendingGift_CannotBeClaimedByAccident(t *testing.T) {
 	w, c := newEnvWithSDCard(t, firstboot.State{Stage: firstboot.StageAwaitingApproval, IsGift: true, HasClaimCode: true, VerificationWords: []pair.VerificationWord{{Emoji: "x", Text: "bicycle"}}})
 	b := w.newBrowser()
@@ -90,7 +91,7 @@ func TestPendingGift_CannotBeClaimedByAccident(t *testing.T) {
 			t.Errorf("the gift is gone: %s", b.Path)
 		}
 	}
-	body, _ = b.Get("/claim?instead=yes") // for when the giver is permanently gone
+	body, _ = b.Get("/claim?instead=yes") // this override exists in case the friend who preconfigured the box is permanently gone
 	webtest.AssertContains(t, body, `name="instead" value="yes"`)
 	c.state = firstboot.State{Stage: firstboot.StageFailedPermanently, IsGift: true, HasClaimCode: true, EnglishMessage: "The invite is too old."}
 	body, _ = b.Get("/")
@@ -112,7 +113,8 @@ func TestPendingGift_CannotBeClaimedByAccident(t *testing.T) {
 	}
 }
 
-// admitAsGift makes the box a gift from Zoe, who lives at Oak Street.
+// admitAsGift admits the box to the circle of Zoe, who lives at Oak Street, as a box that she has
+// preconfigured for a friend.
 func (w *testEnv) admitAsGift() {
 	w.t.Helper()
 	giver := testBoxKey(2)
@@ -175,8 +177,8 @@ func TestReceiveGift_RequiresCode(t *testing.T) {
 	webtest.AssertContains(t, body, "This box is taken.")
 }
 
-// TestReceiveGift_ThrottlesWrongCodes checks that guesses at the code of a gift are throttled like
-// those at any other code.
+// TestReceiveGift_ThrottlesWrongCodes checks the code with which the recipient of a preconfigured
+// box becomes its keeper. Wrong guesses must be throttled like those at any other code.
 func TestReceiveGift_ThrottlesWrongCodes(t *testing.T) {
 	w, _ := newEnvWithSDCard(t, firstboot.State{})
 	w.admitAsGift()

@@ -10,7 +10,9 @@ import (
 	"redhen/appliance/public/domain"
 )
 
-// passwordTokenPattern matches the hidden field with the token that stands for a typed password.
+// passwordTokenPattern matches a hidden field in a form that is shown again after an error. The
+// field holds a token in place of the password that the user typed, so that the user need not
+// retype it.
 var passwordTokenPattern = regexp.MustCompile(`name="(typed-[a-z-]+)" value="([A-Z2-7]+)"`)
 
 // TestFormError_IsFocusedAndSummarized checks that the first invalid field has the focus, that the
@@ -28,7 +30,7 @@ func TestFormError_IsFocusedAndSummarized(t *testing.T) {
 		t.Error("not in the order of the page")
 	}
 	_, b = newSingleBoxEnv(t)
-	body, _ = b.Post("/circle/sides") // there is nothing to choose, so the page has no form
+	body, _ = b.Post("/circle/sides") // the circle has not split, so there is no side to choose and the page has no form
 	webtest.AssertContains(t, body, "<title>Circle")
 	body, _ = b.Post("/invite/person", "person", "")
 	webtest.AssertContains(t, body, `id="f-person" name="person" type="text" value="" autocomplete="off" aria-invalid="true"`)

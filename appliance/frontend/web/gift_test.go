@@ -17,8 +17,8 @@ import (
 )
 
 // TestGift_CreatesPrivateSettingsAndCard checks that a keeper can prepare a box for a friend. The
-// settings file contains the ticket, the printed card contains the code, and no other user can
-// download either.
+// settings file contains the invitation to the circle, the printable card contains the code with
+// which the friend becomes the box's keeper, and no other user can download either.
 func TestGift_CreatesPrivateSettingsAndCard(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	body, code := b.Post("/invite/gift", "invitee", "", "house", "Quay Cottage")

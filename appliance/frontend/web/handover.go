@@ -9,8 +9,8 @@ import (
 	"redhen/provision/ident"
 )
 
-// handoverCards returns the cards that tell the current user what to do or know about the handover
-// of a box.
+// handoverCards returns the home page cards that tell the current user what to do or know about the
+// transfer of a box to another keeper.
 func (q *request) handoverCards() (list []actionCard) {
 	if q.features.Handover == nil {
 		return nil

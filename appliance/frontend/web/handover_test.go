@@ -11,9 +11,10 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// TestHandover_DisabledUntilAllBoxesAreUpdated checks that at format level 1 no handover data is
-// stored, and that the pages name the box that needs an update. A password that was reset at that
-// level must be reset again afterwards, because there is no record of who assisted with it.
+// TestHandover_DisabledUntilAllBoxesAreUpdated checks that a box cannot be transferred to another
+// keeper while some box supports only the first data format version (format level 1), and that the
+// pages name the box that needs an update. A keeper whose password was reset during that time must
+// reset it again after the update, because that format does not record who assisted with a reset.
 func TestHandover_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
 	w := newTestEnvWith(t, func(c *testConfig) {
 		w := c.Circle.(*testEnv)

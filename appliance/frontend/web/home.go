@@ -80,7 +80,7 @@ func (q *request) loadHomeStatus() homeStatus {
 	if slices.ContainsFunc(cards, func(d actionCard) bool {
 		return slices.Contains(d.replacedFaultSpaces, q.User.LoginName) && summary.LinksToFault(status.Fault{Code: d.replacedFaultCode})
 	}) {
-		summary.Action = status.ActionNone // omit the summary's button, because a card below it has one for the same problem
+		summary.Action = status.ActionNone // omit the button of the status summary, because a card below the summary has a button for the same problem
 	}
 	severe := r.UrgentFaults(slices.DeleteFunc(faults, summary.LinksToFault))
 	if len(severe) > 0 { // one card stands for all urgent faults; the circle page lists each with its help text

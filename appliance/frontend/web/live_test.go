@@ -22,8 +22,8 @@ func (b *testBrowser) firstLiveEvent(path string) string {
 	return recorder.Body.String()
 }
 
-// TestLiveUpdates_CountHousesWithCopies checks that, while copies are being made, the line under
-// the title and the diagram of a file show how many houses already have everything.
+// TestLiveUpdates_CountHousesWithCopies checks the live updates of the file pages. The status line
+// of a folder and the diagram of a file must show how many reachable houses have a complete copy.
 func TestLiveUpdates_CountHousesWithCopies(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")

@@ -67,8 +67,9 @@ func TestDeviceLogin_WorksOnceAtEachHouse(t *testing.T) {
 	webtest.AssertContains(t, body, "Log in as Ada Brown?", "Ben Carter is logged in here now. That ends.")
 }
 
-// TestLinkHandout_ListsOnlyReachableURLs checks that the message has the public URL if the circle
-// has a public domain. It never has a URL that works only for the user who created it.
+// TestLinkHandout_ListsOnlyReachableURLs checks the URLs in the message that passes a login link on
+// to another device. The message has the public URL if the circle has a public domain. It never has
+// a URL, such as localhost, that works only for the user who created it.
 func TestLinkHandout_ListsOnlyReachableURLs(t *testing.T) {
 	w := newTestEnvWith(t, func(c *testConfig) { c.HostNames = func() []string { return []string{"mabel.local"} } })
 	w.createCircle()

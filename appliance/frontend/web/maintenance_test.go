@@ -29,16 +29,17 @@ import (
 	"redhen/raftnode/maintenance/scrub"
 )
 
-// fakeMaintenance fakes drills, scrubs, updates, and the other boxes that ask to rejoin.
+// fakeMaintenance fakes drills (simulated outages of a house), scrubs (checks of all stored data),
+// software updates, and the other boxes that ask to rejoin the circle.
 type fakeMaintenance struct {
 	env *testEnv
 
 	mu               sync.Mutex // guards the fields below
 	rejoinRequests   []rejoin.Request
 	diverged         *rejoin.Fork
-	pickedSide       string // the chosen house, and the key that signed the choice
+	pickedSide       string // the house whose group was chosen to continue a diverged circle, and the key that signed the choice
 	lastDrill        string
-	blocker          chan struct{} // if not nil, a drill or a retirement blocks on it
+	blocker          chan struct{} // if not nil, a simulated outage (drill) or leaving the circle blocks on this channel
 	publicDHTEnabled *bool
 	installedUpdate  string
 	runningRelease   layout.ReleaseInfo // the running release; zero means 2026-11
@@ -144,7 +145,7 @@ func (c *fakeMaintenance) RunningRelease() layout.ReleaseInfo {
 func (c *fakeMaintenance) OnTrial() (bool, error) { return c.onTrialBoot, nil }
 
 func (c *fakeMaintenance) Install(_ context.Context, r io.Reader) (layout.ReleaseInfo, error) {
-	head := make([]byte, len("signed ")) // the update is judged by this prefix, before the rest has arrived
+	head := make([]byte, len("signed ")) // this prefix stands for a valid signature, and is checked before the rest of the update has arrived
 	if _, err := io.ReadFull(r, head); err != nil || string(head) != "signed " {
 		return layout.ReleaseInfo{}, bundle.ErrUnsigned
 	}
@@ -237,7 +238,7 @@ func TestDrill_RunsAndShowsProgress(t *testing.T) {
 	b.Post("/circle/drill", "house", "Oak Street", "password", testPassword)
 	body = b.waitForText("/circle/drill", "kept in one house")
 	webtest.AssertContains(t, body, "Oak Street is silent, and the others carry on", "log in, read and write, kept in one house", "Look again")
-	b.Post("/circle/drill", "house", "Nowhere", "password", testPassword) // ignored, because only one drill runs at a time
+	b.Post("/circle/drill", "house", "Nowhere", "password", testPassword) // ignored, because only one simulated outage (drill) runs at a time
 	close(w.maintenance.blocker)
 	body = b.waitForText("/circle/drill", "It is back by itself.")
 	if w.maintenance.lastDrill != "Oak Street by ada" {
@@ -271,8 +272,8 @@ func TestPublicDHT_CanBeSwitchedOffAndOn(t *testing.T) {
 	}
 }
 
-// TestRentedRelay_AcceptsPastedLine checks that a keeper can paste the whole line that a relay has
-// printed.
+// TestRentedRelay_AcceptsPastedLine checks that a keeper can configure a relay server by pasting
+// the whole command line that the relay has printed, rather than only its address.
 func TestRentedRelay_AcceptsPastedLine(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	body, _ := b.Get("/box/care")
@@ -512,7 +513,7 @@ func TestRetire_BoxLeavesCircle(t *testing.T) {
 }
 
 // TestFactoryReset_RetiredBoxFollowsClaimPolicy checks that a box that has left its circle can be
-// reset by anyone who could claim a new box.
+// reset by anyone who would be allowed to become the keeper of a new box.
 func TestFactoryReset_RetiredBoxFollowsClaimPolicy(t *testing.T) {
 	for _, c := range []struct {
 		gracePeriod time.Duration // time during which no code is needed
@@ -559,8 +560,9 @@ func TestFactoryReset_OnlyBoxRequiresKeeper(t *testing.T) {
 	}
 }
 
-// TestTakeover_RequiresHouseNameAndPassword checks that the takeover page says what is known and
-// what may be lost, and that the keeper must type the name of the lost house.
+// TestTakeover_RequiresHouseNameAndPassword checks the page on which a keeper makes the circle
+// continue without a permanently lost house (a takeover). The page must say what is known about the
+// house and what data may be lost, and the keeper must type the house's name.
 func TestTakeover_RequiresHouseNameAndPassword(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	body, _ := b.Get("/circle/takeover")
@@ -575,7 +577,7 @@ func TestTakeover_RequiresHouseNameAndPassword(t *testing.T) {
 		{"", testPassword, "Type the name of a house that is lost for good."},
 		{"Oak Street", "", "Please type a password."},
 		{"Oak Street", "wrong horse", "That is not your password."},
-		{" oak  street ", testPassword, "Enough houses are left to decide together"}, // the default response of the fake node
+		{" oak  street ", testPassword, "Enough houses are left to decide together"}, // valid input, but by default the fake node refuses to drop a house because a quorum remains
 	} {
 		if body, code := b.Post("/circle/takeover", "house1", c.typed, "password", c.password); code != http.StatusUnprocessableEntity || !strings.Contains(body, c.want) {
 			t.Errorf("%+v: %d %s", c, code, body)
@@ -615,8 +617,9 @@ func TestRejoin_CanBeApprovedOrRefused(t *testing.T) {
 	webtest.AssertContains(t, body, "Hilda stays outside for now.")
 }
 
-// TestDivergedCircle_KeeperPicksSide checks that an authorized user, with their password, picks
-// which side of a diverged circle continues. The page identifies both sides by their houses.
+// TestDivergedCircle_KeeperPicksSide checks a circle in which two groups of houses have each
+// continued without the other. An authorized user, with their password, picks the group from which
+// the circle continues. The page identifies both groups by their houses.
 func TestDivergedCircle_KeeperPicksSide(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	body, _ := b.Get("/circle/sides")
@@ -671,8 +674,8 @@ func TestSameNetworkWarning_ShownUntilAnswered(t *testing.T) {
 	}
 }
 
-// TestDamagedJournal_CanBeDiscarded checks that the keeper is told what is lost with a damaged
-// journal, and can discard it.
+// TestDamagedJournal_CanBeDiscarded checks that the keeper can discard a damaged journal (a local
+// log of writes that no other house has yet), and is told beforehand what is lost with it.
 func TestDamagedJournal_CanBeDiscarded(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	if body, _ := b.Get("/box/care"); strings.Contains(body, "A damaged note") {

@@ -24,7 +24,7 @@ type onboardingProgress struct {
 	IsKeeper              bool
 	HasSecondHouse        bool // the circle has a second house
 	ReplicatedToTwoHouses bool // two houses have had all of the user's files
-	StorageAtRisk         bool // houses are dropping the user's files, or this box is out of the circle, so the checklist would be misleading
+	StorageAtRisk         bool // the user's files are being evicted or left with one house, or this box is out of the circle; hides the checklist
 }
 
 // onboardingStep is one task of the onboarding checklist. The page draws it as an egg, which is

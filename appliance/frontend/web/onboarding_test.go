@@ -58,8 +58,9 @@ func (b *testBrowser) uploadPhotos(n int, day time.Time) {
 	b.Upload("/photos/add", "files", pairs...)
 }
 
-// wantHomeContent checks that Ada's home content contains wants, and returns it. It clears the
-// caches first, because on a busy machine they would delay the reload.
+// wantHomeContent checks that the photos and files section of Ada's home page contains wants, and
+// returns the section. It clears the caches of recent photos and files first, because on a busy
+// machine they would keep returning old content for a while.
 func (b *testBrowser) wantHomeContent(t *testing.T, wants ...string) string {
 	t.Helper()
 	b.env.server.recentPhotos.InvalidateUser(b.env.accountID("ada"))
@@ -84,7 +85,7 @@ func TestOnboarding_EndsWithEmergencyCardOffer(t *testing.T) {
 		t.Errorf("%d of the newest photos", n)
 	}
 	b.Post("/me/devices", "device", "phone")
-	b.wantHomeContent(t, "1 of 3 eggs hatched", `href="/connect"`) // an app password alone uploads no photo
+	b.wantHomeContent(t, "1 of 3 eggs hatched", `href="/connect"`) // creating an app password does not complete the step of connecting an app, because nothing was uploaded
 	fs, err := w.server.cfg.Spaces.Space(t.Context(), w.accountID("ada"), "ada")
 	if err == nil {
 		_, err = fs.SetProps(t.Context(), "/", map[string][]byte{space.AppUploadedProp: []byte("1")}, space.WriteOptions{})
@@ -107,7 +108,7 @@ func TestEmergencyCard_OfferedAfterOnboardingPeriod(t *testing.T) {
 	b.uploadPhotos(1, time.Now())
 	w.now = func() time.Time { return time.Now().Add(onboardingPeriod + time.Hour) }
 	b = w.newLoggedInBrowser("ada")
-	assertNotContains(t, b.wantHomeContent(t, "All photos"), "hatch", "/me/card") // with one house, there is nobody to call
+	assertNotContains(t, b.wantHomeContent(t, "All photos"), "hatch", "/me/card") // with one house there is no other keeper to call, so no emergency contact card is offered
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	b.wantHomeContent(t, `action="/me/card"`)
 	body, _ := b.Post("/me/card", "answer", "no")

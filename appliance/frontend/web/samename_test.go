@@ -54,8 +54,9 @@ func TestInviteUser_DetectsDuplicateName(t *testing.T) {
 	}
 }
 
-// TestPasswordReset_WarnsAboutLastSigningKeeper checks the warning before a reset for the last
-// keeper who can sign, after the others have lost their keys along with forgotten passwords.
+// TestPasswordReset_WarnsAboutLastSigningKeeper checks the warning that is shown before resetting
+// the password of the last keeper who can sign changes to the circle. The other keepers have lost
+// their signing keys by forgetting the passwords that unlock them.
 func TestPasswordReset_WarnsAboutLastSigningKeeper(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")

@@ -159,7 +159,7 @@ func TestSessionCookie_IsBoundToHost(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.Cookies[sessionCookieName] = plain // a session that is bound to no host, such as a drill's
+	b.Cookies[sessionCookieName] = plain // a session that is bound to no host name, like the one that a simulated outage (drill) uses
 	if got := statusAt(home); got != http.StatusSeeOther {
 		t.Errorf("a session without a host: %d", got)
 	}

@@ -138,8 +138,8 @@ type DiskAdopter interface {
 	AdoptDisk(device string) (datadisk.CandidateDisk, error)
 }
 
-// FirstBootSetup is the setup that the box's SD card requests, and its progress. [firstboot.Setup]
-// implements it.
+// FirstBootSetup is the automatic setup that the settings on the box's SD card request, and its
+// progress. [firstboot.Setup] implements it.
 type FirstBootSetup interface {
 	State() firstboot.State
 	Changed() <-chan struct{}

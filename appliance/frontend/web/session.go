@@ -94,7 +94,7 @@ func (q *request) handleLogin() error {
 	}
 	if !f.Require("login", "password") {
 		if f.Get("login") == "" {
-			f.AddError("login", "need.who") // the default message asks the user to choose a login name, but they have one
+			f.AddError("login", "need.who") // replace the default error, which asks the user to choose a login name and is wrong on the login page
 		}
 		return q.renderLogin(f)
 	}

@@ -104,7 +104,7 @@ func (n *fakeNode) ViewCircleState(fn func(circlestate.View) error) error {
 	return fn(n.machine.View(n.state))
 }
 
-func (n *fakeNode) Partitioned() bool { return false } // as in the first seconds of a partition
+func (n *fakeNode) Partitioned() bool { return false } // always false, like a real node that has not noticed a partition yet
 
 func (n *fakeNode) ProposeCommand(_ context.Context, c circlestate.Command) (circlestate.Outcome, error) {
 	n.mu.Lock()
@@ -141,7 +141,8 @@ func (n *fakeNode) TakeOver(_ context.Context, lost []ident.BoxID, sign func(cir
 	return raftnode.ErrQuorumRemains
 }
 
-// commitTakeover is a value for takeOver that commits the takeover to the circle state.
+// commitTakeover is a function that tests can assign to the takeOver field. It commits to the
+// circle state that the circle continues without its lost houses (a takeover).
 func (n *fakeNode) commitTakeover(_ []ident.BoxID, sign func(circlestate.View) (roster.Change, error)) error {
 	var change roster.Change
 	err := n.ViewCircleState(func(v circlestate.View) (err error) {
@@ -320,8 +321,8 @@ func (w *testEnv) PreviewTicket(context.Context, string) (pair.TicketPreview, er
 	return w.previewFunc()
 }
 
-// Partitioned implements InvitationService. While the fake node commits nothing, the box learns
-// nothing new either.
+// Partitioned implements InvitationService. It reports the box as cut off from the circle while the
+// test makes the fake node reject all commands.
 func (w *testEnv) Partitioned() bool { return w.node.partitioned }
 
 // SpaceNames implements SpaceOpener.

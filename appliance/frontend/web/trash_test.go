@@ -41,8 +41,8 @@ func (w *testEnv) mustCommit(c circlestate.Command) {
 	}
 }
 
-// newEnvWithTrash returns a circle at format level 2 in which Ada has two photos in the trash, and
-// her browser.
+// newEnvWithTrash returns a circle in which Ada has two photos in the trash, and her browser. The
+// circle uses data format version 2, which permanent deletion requires.
 func newEnvWithTrash(t *testing.T) (*testEnv, *testBrowser) {
 	w, b := newSingleBoxEnv(t)
 	for _, name := range []string{"egg.jpg", "hen.jpg"} {

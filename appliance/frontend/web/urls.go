@@ -51,8 +51,9 @@ func (q *request) otherHouseNames() (names []string) {
 }
 
 // publicBaseURL returns the base of URLs that work from everywhere, or "" while there is none. It
-// prefers this house's subdomain of the circle's domain. That name leads to this box, which created
-// the link and so already knows its target, and falls back to other boxes when this one is offline.
+// prefers this house's subdomain of the circle's domain, because that name leads to this box, which
+// already knows the target of any link that it has just created. The subdomain falls back to other
+// boxes when this one is offline.
 func (q *request) publicBaseURL() string {
 	n := domainui.WorkingStatus(q.cfg.DomainManager)
 	if n.Domain == "" {

@@ -287,7 +287,7 @@ func TestJoin_CanBeCancelled(t *testing.T) {
 		}
 		select {
 		case <-change:
-		case <-time.After(50 * time.Millisecond): // the cancellation came before the start, so cancel again
+		case <-time.After(50 * time.Millisecond): // the attempt to join had not started when it was cancelled, so cancel it again
 		}
 	}
 	body, _ := b.Get("/p")
@@ -383,8 +383,8 @@ func TestJoin_PhotoUploadKeepsFormValues(t *testing.T) {
 }
 
 // TestJoinPage_ShowsInviterAndPreview checks that the join page begins with the inviter's details
-// from the link. The inviting box, when asked with the ticket, reports its circle or that the
-// ticket has expired.
+// from the invitation link. The page also asks the inviting box about the invitation, and shows
+// either the circle that it leads to or that it has expired.
 func TestJoinPage_ShowsInviterAndPreview(t *testing.T) {
 	w := newTestEnv(t)
 	link := newTestTicket(t, w).LinkWithSender(ticket.Sender{Person: "Ada Brown", Circle: "Riverside", House: "Mill Lane"})

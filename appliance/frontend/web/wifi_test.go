@@ -110,8 +110,8 @@ func TestWifi_ValidatesCountry(t *testing.T) {
 	}
 }
 
-// TestWifi_RequiresSetupCode checks that an unclaimed box that needs its setup code also needs it
-// for Wi-Fi changes, except on its own setup hotspot.
+// TestWifi_RequiresSetupCode checks that if a new box requires its setup code to become its keeper,
+// it also requires the code for Wi-Fi changes, except on its own setup hotspot.
 func TestWifi_RequiresSetupCode(t *testing.T) {
 	w, a := newEnvWithWifi(t)
 	w.server.cfg.ClaimGuard = NewClaimPolicy("hen-and-egg", 0, nil)
@@ -131,8 +131,8 @@ func TestWifi_RequiresSetupCode(t *testing.T) {
 	}
 }
 
-// TestWifi_ClaimedBoxRequiresKeeperOrHotspot checks that the Wi-Fi of a claimed box can be changed
-// only by its keeper, or by a client on its setup hotspot.
+// TestWifi_ClaimedBoxRequiresKeeperOrHotspot checks that once a box has a keeper, its Wi-Fi can be
+// changed only by that keeper, or by a client on the box's own setup hotspot.
 func TestWifi_ClaimedBoxRequiresKeeperOrHotspot(t *testing.T) {
 	w, a := newEnvWithWifi(t)
 	w.createCircle()

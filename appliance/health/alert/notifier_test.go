@@ -21,8 +21,9 @@ import (
 	"redhen/provision/ident"
 )
 
-// testEnv simulates the boxes a and b, which share one vault and one mail server. Their keepers are
-// also called a and b. A third user, c, keeps no box.
+// testEnv simulates the boxes a and b, which share one vault (the circle's replicated store of
+// secrets) and one mail server. Their keepers are also called a and b. A third user, c, keeps no
+// box.
 type testEnv struct {
 	t         *testing.T
 	startedAt time.Time
@@ -33,7 +34,7 @@ type testEnv struct {
 	vaultReadOnly     bool // the vault rejects all writes
 	leader            ident.BoxID
 	outdatedBoxes     []ident.BoxID
-	exclusionRevision uint64 // the latest roster revision, which excluded a box
+	exclusionRevision uint64 // the latest revision of the circle's list of boxes; that revision removed a stolen or split-off box
 	alertsByBox       map[ident.BoxID][]status.Alert
 	sentMail          []string
 }
@@ -89,8 +90,9 @@ func (w *testEnv) withLock(change func()) {
 	change()
 }
 
-// runForHours sets the leader and the alerts that each box observes, starting between two polls,
-// and lets the given number of hours pass.
+// runForHours sets the Raft leader and the alerts that the boxes a and b observe, and then lets the
+// given number of hours pass. It makes the change one second into that time, so that the change
+// does not coincide with a poll.
 func (w *testEnv) runForHours(hours time.Duration, leader ident.BoxID, alertsAtA, alertsAtB []status.Alert) {
 	time.Sleep(time.Second)
 	w.withLock(func() { w.leader, w.alertsByBox["a"], w.alertsByBox["b"] = leader, alertsAtA, alertsAtB })

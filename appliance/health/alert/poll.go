@@ -52,7 +52,7 @@ func (a *Notifier) poll(ctx context.Context) error {
 	}
 	sendsForCircle := a.sendsForWholeCircle(leader, circle, r.statusInLanguage(i18n.English()).report)
 	if leader != "" && !sendsForCircle {
-		clear(a.unsavedRecords) // another box sends the alerts, based on the replicated records
+		clear(a.unsavedRecords) // another box sends the alerts and relies on the replicated records, so drop those that this box could not store
 	}
 	for _, p := range recipients {
 		if p.IsLocalKeeper {
@@ -139,9 +139,9 @@ func (r *pollRound) notifyForCircle(ctx context.Context, p recipient) error {
 	return err
 }
 
-// notifyLocalKeeper notifies this box's keeper of the alerts that no other box can send. These are
-// the alerts that only this box can detect. Once the circle has been without a Raft leader, which
-// normally sends the others, for an hour, they include all alerts.
+// notifyLocalKeeper notifies this box's keeper of the alerts that no other box can send. Normally
+// these are the alerts that only this box can detect, and the circle's Raft leader sends all
+// others. Once the circle has had no leader for an hour, this method sends all alerts.
 func (r *pollRound) notifyLocalKeeper(ctx context.Context, p recipient) error {
 	var shared notificationRecord
 	if err := r.loadFromVault(recordVaultKey(p.ID), &shared); err != nil {

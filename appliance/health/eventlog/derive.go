@@ -62,8 +62,8 @@ func replicasCompleteEvent(r status.Report, eventLog []circlestate.Event) (circl
 	return newEvent(eventReplicasComplete, strconv.FormatInt(last.Time, 10), "houses", strconv.Itoa(least)), true
 }
 
-// scrubEvent returns the event for the last completed scrub of a box. It returns false if there is
-// no such scrub or the log already has the event.
+// scrubEvent returns the event for the last completed scrub of a box, in which the box verified all
+// its stored data. It returns false if there is no such scrub or the log already has the event.
 func scrubEvent(h status.House, b status.Box, eventLog []circlestate.Event) (circlestate.Event, bool) {
 	if b.Scrub == nil || b.Scrub.EndedAt.IsZero() {
 		return circlestate.Event{}, false

@@ -106,8 +106,10 @@ func TestEventLog_RecordsEachEventOnce(t *testing.T) {
 	}
 }
 
-// TestEventLog_ShowsTakeoverOnce checks that a takeover is not shown again for each space. A space
-// that resumes much later is shown.
+// TestEventLog_ShowsTakeoverOnce checks the event log after a takeover, in which the circle
+// continues without its lost houses. The events that say that a single space resumed shortly
+// afterwards are hidden, because the takeover event covers them. A space that resumes much later is
+// shown.
 func TestEventLog_ShowsTakeoverOnce(t *testing.T) {
 	event := func(what string, after time.Duration) circlestate.Event {
 		return circlestate.Event{Type: what, Time: healthtest.Noon.Add(after).UnixMilli()}

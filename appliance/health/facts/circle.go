@@ -39,7 +39,7 @@ type Box struct {
 	Keeper      string // full name, or else login name
 	QuotaBytes  int64  // space offered to the circle; 0 means no limit
 	FormatLevel uint64 // the newest data format version that the box can read; 0 if not announced
-	Outdated    bool   // the box holds the circle back from a data format that another box supports
+	Outdated    bool   // the box's software lacks a data format that another box supports, so the circle cannot use that format
 	// LANBoxesInOtherHouses lists the boxes that are on the same network as this box but, according to its
 	// keeper, in another house.
 	LANBoxesInOtherHouses []ident.BoxID

@@ -37,7 +37,7 @@ func readCircle(v circlestate.View) (facts.Circle, error) {
 	for _, s := range v.Spaces() {
 		if houses := otherSideHouses(v, s.ID); len(houses) > 0 {
 			c.SplitOffSpaces = append(c.SplitOffSpaces, facts.SplitOffSpace{Space: readSpace(v, s, names), Houses: houses})
-		} else if sf := readSpace(v, s, names); sf.Loss == nil || len(sf.MemberLogins) > 0 { // skip a lost space that has no users
+		} else if sf := readSpace(v, s, names); sf.Loss == nil || len(sf.MemberLogins) > 0 { // omit a space that no box has any more, unless it still has an owner or members
 			c.Spaces = append(c.Spaces, sf)
 		}
 	}

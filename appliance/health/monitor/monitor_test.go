@@ -240,7 +240,8 @@ func TestRecorder_WritesToCircleState(t *testing.T) {
 	}
 }
 
-// The recorder skips three polls, unless the node shows activity or another box is offline.
+// While the circle is idle, Monitor.Run skips three status polls in a row. It stops skipping as
+// soon as the Raft node shows activity or another box is offline.
 func TestIdlePeriod_Ends(t *testing.T) {
 	for why, want := range map[string]int{"by itself": maxSkippedIdlePolls, "a stir": 1, "a friend goes": 1, "a friend is away": 0} {
 		activity, links := make(chan struct{}), []p2p.Link{{Box: "friend", State: p2p.LinkRelayed}}

@@ -10,8 +10,8 @@ import (
 	"redhen/provision/p2p/addrbook"
 )
 
-// maxClockLag is how far the local clock may lag behind other clocks before it is blamed for an
-// outage.
+// maxClockLag is how far this box's clock may lag behind other clocks. With a larger lag, the
+// report gives the clock as the reason why a house is unreachable.
 const maxClockLag = 10 * time.Minute
 
 // fillDiagnoses fills in the connectivity diagnosis of each house.
@@ -26,7 +26,7 @@ func (t *factIndex) fillDiagnoses(houses []status.House) {
 		h := &houses[i]
 		code, house := t.diagnoseHouse(*h, len(houses)), h.Name
 		if code == status.DiagnosisUDPBlocked && t.houseInboundObstacle(*h) != addrbook.ObstacleUDPBlocked {
-			house = here // it is the local network that blocks UDP
+			house = here // name this house in the message, because its network blocks UDP and not that of the other house
 		}
 		h.Diagnosis = translateDiagnosis(t.facts.Translator, code, "house", house, "here", here, "via", cmp.Or(h.Connection.RelayBoxName, t.facts.Translator.Translate("another-house")), "slow", t.facts.Translator.FormatDuration(t.facts.Reachability.ClockLag))
 	}

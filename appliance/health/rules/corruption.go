@@ -152,7 +152,7 @@ func findDiskRollbacks(match func(rollbackStatus) bool) func(*ruleContext) []fin
 // restored from a copy made before the two boxes met.
 func findIgnoringBoxes(s *ruleContext) (list []finding) {
 	for _, b := range s.Circle.Boxes {
-		if s.Expulsion == nil && s.SplitBrain == nil && s.index.isIgnoredBy(b.ID) { // a removal of this box or a split brain would explain being ignored
+		if s.Expulsion == nil && s.SplitBrain == nil && s.index.isIgnoredBy(b.ID) { // report it only if neither this box's removal from the circle nor a split brain explains why b ignores this box
 			list = append(list, s.boxFinding(b.ID))
 		}
 	}

@@ -143,7 +143,7 @@ func findTooFewHouses(s *ruleContext) []finding {
 	wanted := 0
 	for _, sp := range s.report.Spaces {
 		if sp.Lost || len(sp.UnwillingHouses)+len(sp.FullHouses) > 0 {
-			return nil // a house is full or unwilling, or the space is lost; other rules report that
+			return nil // the space is lost, or a house is full or refuses to store it; other fault rules report that
 		}
 		wanted = max(wanted, sp.WantedCopies)
 	}
@@ -193,7 +193,7 @@ func findSyncingReplicas(s *ruleContext) []finding {
 				continue
 			}
 			if begun = append(begun, l.House); l.Offline || l.EntriesBehind == 0 && !l.LacksChunks {
-				continue // an offline house has its own rule, and a replica with no known lag is not syncing
+				continue // another fault rule reports offline houses, and a replica with no known lag is not syncing
 			}
 			syncing = true
 			if !slices.Contains(where, l.House) {

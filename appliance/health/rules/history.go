@@ -118,7 +118,8 @@ func (p History) advance(f Facts, t *factIndex) History {
 	return next
 }
 
-// recordLeaderView records what the leader of a space knows about its replicas.
+// recordLeaderView records in the history which replicas of a space have all data, according to
+// leader, the status that the space's Raft leader reported.
 func (p History) recordLeaderView(f Facts, t *factIndex, leader raftnode.ShardStatus) {
 	complete, members := map[ident.HouseID]bool{}, map[ident.ReplicaID]bool{}
 	for _, m := range leader.Members {

@@ -64,7 +64,7 @@ func TestSummary_ReportsLossOnlyAfterStall(t *testing.T) {
 		t.Errorf("nobody has it: %+v, %+v", rules.BuildReport(f).Summary, visible)
 	}
 	var history rules.History
-	if history, f = simulateHours(rules.History{}, lacking(), 1); len(rules.BuildReport(f).VisibleFaults(true)) != 1 { // the one fault is "too few houses"
+	if history, f = simulateHours(rules.History{}, lacking(), 1); len(rules.BuildReport(f).VisibleFaults(true)) != 1 { // data that is only briefly missing is not reported, so the only fault is "too few houses"
 		t.Errorf("a moment without it is told: %+v", rules.BuildReport(f).VisibleFaults(true))
 	}
 	f.BoxStatuses[1].ChunkBytes += 1000
@@ -102,8 +102,9 @@ func TestReport_RemainingHouseKeepsSpaceCount(t *testing.T) {
 	}
 }
 
-// Under steady writes no poll finds a follower complete. The follower counts as a backup as long as
-// it keeps up.
+// Under a steady stream of writes, a Raft follower is a few entries behind at every status poll. It
+// must still count as a backup, as long as each poll finds that it has the entries that the leader
+// had at the previous one.
 func TestSummary_CountsFollowerOnlyWhileItKeepsUp(t *testing.T) {
 	history, f := simulateHours(rules.History{}, healthtest.HealthyFacts(2), 1)
 	leader := &f.BoxStatuses[0].Shards[1]
@@ -121,8 +122,8 @@ func TestSummary_CountsFollowerOnlyWhileItKeepsUp(t *testing.T) {
 	}
 }
 
-// Writes that only one house has are named to their owner, and are remembered when that house goes
-// offline.
+// The status summary names the files that only one house has, but only to their owner. It keeps
+// reporting the number of such writes after the house that has them goes offline.
 func TestSummary_NamesUnreplicatedWrites(t *testing.T) {
 	f := healthtest.HealthyFacts(3)
 	f.BoxStatuses[0].Shards[1].JournaledWrites, f.BoxStatuses[0].Shards[1].UnsentFileNames = 1, []string{"tax.pdf"}

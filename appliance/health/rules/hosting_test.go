@@ -27,7 +27,8 @@ func factsRefusedBy(boxes ...int) rules.Facts {
 	return f
 }
 
-// withNoticeAge sets all eviction notices for ada to have run for the given number of days.
+// withNoticeAge makes it the given number of days since each box gave notice that it will remove
+// its replica of ada's files.
 func withNoticeAge(f rules.Facts, days int64) rules.Facts {
 	for i := range f.Circle.Boxes {
 		f.Circle.Boxes[i].EvictionNotices = map[ident.AccountID]circlestate.EvictionNotice{"aa": {ElapsedHours: 24 * days}}

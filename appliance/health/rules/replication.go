@@ -44,7 +44,7 @@ func (t *factIndex) buildReplication(sp status.Space, houses []status.House, his
 	if history.stalls[sp.ID].isDataLost(f.Now) {
 		k.LostFileCount = status.UnknownCount
 	}
-	if paths, counted := f.LostFiles[sp.ID]; counted { // the list of paths overrides the estimate; lost old versions are not counted
+	if paths, counted := f.LostFiles[sp.ID]; counted { // prefer the exact list of lost files where there is one; it does not include lost old versions of files
 		k.LostFileCount, k.OnlyPhotosLost = len(paths), len(paths) > 0 && !slices.ContainsFunc(paths, isNotImage)
 	}
 	here := t.shardStatus(f.LocalBoxID, sp.ID)

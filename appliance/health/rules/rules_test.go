@@ -129,7 +129,7 @@ func TestConnection_Descriptions(t *testing.T) {
 	if d := cmp.Diff(want, got); d != "" {
 		t.Error(d)
 	}
-	if q := r.Houses[3].Boxes[0]; q.StatusKnown || !q.LastSeen.Equal(healthtest.Noon) { // the other boxes still hear from it
+	if q := r.Houses[3].Boxes[0]; q.StatusKnown || !q.LastSeen.Equal(healthtest.Noon) { // this box gets no status from the fourth box, but the other boxes still hear from it
 		t.Errorf("known %v, last seen %v", q.StatusKnown, q.LastSeen)
 	}
 }
@@ -300,8 +300,8 @@ func TestFaults_AvoidJargon(t *testing.T) {
 }
 
 // TestFaults_StolenBoxIsReportedForAMonth checks that a stolen box is reported for a month and that
-// the circle is safe without it. It also checks that a petition about a theft calls the box stolen
-// and not lost.
+// the circle is safe without it. It also checks that a pending request to declare a box stolen,
+// which still needs keepers' signatures, is described as a theft and not as a loss.
 func TestFaults_StolenBoxIsReportedForAMonth(t *testing.T) {
 	f := healthtest.HealthyFacts(3)
 	f.Circle.Thefts = []facts.Theft{{Box: "Quay", House: "Quay", Since: healthtest.Noon.Add(-29 * 24 * time.Hour)}}

@@ -33,8 +33,8 @@ func (r Report) UrgentFaults(visible []Fault) []Fault {
 	return r.filterUrgent(visible, homePageOutageDelay)
 }
 
-// filterUrgent removes the informational faults from visible. It keeps disk errors, and outages
-// that have lasted at least outageDelay.
+// filterUrgent returns the faults in visible without the merely informational ones. As exceptions,
+// it keeps informational disk errors, and outages that have lasted at least outageDelay.
 func (r Report) filterUrgent(visible []Fault, outageDelay time.Duration) []Fault {
 	return slices.DeleteFunc(slices.Clone(visible), func(f Fault) bool {
 		return f.Severity == SeverityInfo && f.Code != CodeDiskErrors && (!isOutageCode(f.Code) || r.Time.Sub(f.Since) < outageDelay)

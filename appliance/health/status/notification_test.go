@@ -14,7 +14,7 @@ func TestNotifications_OnlyUrgentFaults(t *testing.T) {
 	}{
 		{Fault{Code: CodeHouseOffline, Severity: SeverityInfo, Since: ago(1).Add(time.Minute)}, 0},
 		{Fault{Code: CodeHouseOffline, Severity: SeverityInfo, Since: ago(1)}, 1},
-		{Fault{Code: CodeHouseOffline, Severity: SeverityWarning, Since: ago(1)}, 1}, // some user's files are in only one house
+		{Fault{Code: CodeHouseOffline, Severity: SeverityWarning, Since: ago(1)}, 1}, // an offline house is a warning if some user's files are then in only one house
 		{Fault{Code: CodeDiskErrors, Severity: SeverityInfo}, 1},
 		{Fault{Code: CodeDiskWorn, Severity: SeverityWarning}, 1},
 		{Fault{Code: CodeChunksRepaired, Severity: SeverityInfo}, 0},

@@ -185,8 +185,8 @@ type Space struct {
 	// second case LostToEviction is set too.
 	Lost           bool `json:"lost,omitempty"`
 	LostToEviction bool `json:"givenUp,omitempty"`
-	// Owner is the account that owns the space. It is notified before a keeper's box removes a
-	// replica, and it can reset the space.
+	// Owner is the account that owns the space. The owner is notified before a keeper's box removes
+	// a replica, and can restart the space as an empty one if all its replicas are lost.
 	Owner        ident.AccountID `json:"-"`
 	MemberLogins []string        `json:"-"` // login names of the owner and the members
 	PrivateTitle string          `json:"-"` // to be shown only through [Space.PrivateTitleFor]

@@ -54,8 +54,8 @@ type Summary struct {
 	completeHouseCount int
 }
 
-// LinksToFault reports whether the summary already describes the fault and offers a button that
-// leads to it.
+// LinksToFault reports whether the status summary's action button already concerns the same problem
+// as the fault f.
 func (c Summary) LinksToFault(f Fault) bool {
 	return slices.Contains(map[SuggestedAction][]FaultCode{
 		ActionRescueLastCopy: {CodeSingleHouse, CodeLastCopyEvictionPending, CodeLastCopy, CodeNoSpaceForSecondCopy},

@@ -8,8 +8,9 @@ import (
 // testNoon is the current time in the tests. It is noon on a Thursday.
 var testNoon = time.Date(2026, 11, 12, 12, 0, 0, 0, time.UTC)
 
-// localReplica returns the replica in the local house, which last had all data the given time ago.
-// The helpers below build the other house states for the test table.
+// localReplica returns the status of the data copy in this box's own house. The parameter age is
+// how long ago that copy was last complete. The helpers below build the other house states for the
+// test table.
 func localReplica(age time.Duration) HouseReplica {
 	return HouseReplica{House: "Mill Lane", IsLocal: true, LastCompleteAt: testNoon.Add(-age)}
 }
@@ -28,7 +29,8 @@ func removedReplica(house string) HouseReplica {
 
 const day = 24 * time.Hour
 
-// TestSummary_AllCases checks every case of the rule that answers "is everything safe?".
+// TestSummary_AllCases checks every case of the logic behind the status summary, which tells users
+// whether their files are stored in enough houses.
 func TestSummary_AllCases(t *testing.T) {
 	replication := func(houses ...HouseReplica) Replication {
 		return Replication{Now: testNoon, WantedCopies: 3, HouseReplicas: houses, ReaderIsKeeper: true}

@@ -45,7 +45,7 @@ func describeCorners(t *testing.T, file []byte, side int) string {
 	}
 	w, h := img.Bounds().Dx(), img.Bounds().Dy()
 	got := fmt.Sprintf("%dx%d ", w, h)
-	colourLetters := map[[3]uint32]string{{22, 3, 3}: "r", {3, 22, 3}: "g", {3, 3, 22}: "b", {22, 22, 22}: "w"} // channel values in tens, with a tolerance of 8
+	colourLetters := map[[3]uint32]string{{22, 3, 3}: "r", {3, 22, 3}: "g", {3, 3, 22}: "b", {22, 22, 22}: "w"} // the keys are RGB values divided by 10, as quantizeChannel returns them
 	for i := range 4 {
 		var sum [3]uint32
 		for j := range 16 {
@@ -58,7 +58,9 @@ func describeCorners(t *testing.T, file []byte, side int) string {
 	return got
 }
 
-// quantizeChannel returns 3 or 22 if v is within 8 of 30 or 220, and 0 otherwise.
+// quantizeChannel matches the colour channel value v against the two values that the test images
+// use, with a tolerance of 8. It returns 3 for a value near 30, 22 for a value near 220, and 0
+// otherwise.
 func quantizeChannel(v uint32) uint32 {
 	for _, level := range []uint32{30, 220} {
 		if level-8 <= v && v <= level+8 {

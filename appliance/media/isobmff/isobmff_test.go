@@ -9,7 +9,7 @@ func FuzzReader(f *testing.F) {
 	f.Add([]byte("\x00\x00\x01\x00iloc\x01\x00\x00\x00\x44\x00\x00\x01\x00\x01\x00\x01\x00\x00\x00\x01"), uint8(Wrap), true)
 	f.Fuzz(func(t *testing.T, data []byte, overflow uint8, allowTruncated bool) {
 		r := Reader{MaxBoxes: 4, Overflow: Overflow(overflow % 3), AllowTruncated: allowTruncated}
-		r.Read = func(at, n int64) []byte { return data[at : at+n] } // panics outside the list
+		r.Read = func(at, n int64) []byte { return data[at : at+n] } // panics if the parser reads beyond the end of data
 		end, count := int64(0), 0
 		for b := range r.Boxes(0, int64(len(data))) {
 			if count++; count > r.MaxBoxes || b.Start != end || b.Body < end+8 || b.End < b.Body || b.End > int64(len(data)) {

@@ -74,7 +74,7 @@ func TestDecode_MatchesStandardLibraryAtEveryScale(t *testing.T) {
 		case *image.YCbCr:
 			want, strides = [][]byte{img.Y, img.Cb, img.Cr}, []int{img.YStride, img.CStride, img.CStride}
 		}
-		for step, limit := range map[int]float64{1: 0.1, 2: 4, 4: 4, 8: 0.6} { // at 2 and 4, the DCT filters fine lines more sharply than averaging does
+		for step, limit := range map[int]float64{1: 0.1, 2: 4, 4: 4, 8: 0.6} { // the error limit is higher at 1/2 and 1/4 size, where the DCT filters fine lines more sharply than the reference's averaging
 			got, gotStep, err := decodePlanes(b, 1/float64(step), 1<<20)
 			if err != nil || gotStep != step {
 				t.Fatalf("%s by %d: by %d, %v", name, step, gotStep, err)
@@ -89,7 +89,7 @@ func TestDecode_MatchesStandardLibraryAtEveryScale(t *testing.T) {
 }
 
 func TestDecode_MemoryLimitShrinksProgressiveImage(t *testing.T) {
-	b := loadSamples(t)["progressive.jpg"] // the image has 144 blocks
+	b := loadSamples(t)["progressive.jpg"] // the image has 144 blocks of 8x8 samples, which the memory limits below are based on
 	for memory, want := range map[int]int{144 * 136: 1, 144*136 - 1: 2, 144 * 16: 4, 144 * 2: 8} {
 		if _, got, err := decodePlanes(b, 1, memory); got != want || err != nil {
 			t.Errorf("in %d bytes: by %d, want %d; %v", memory, got, want, err)

@@ -37,7 +37,8 @@ func (d tiffIFD) ifdAt(at int64) tiffIFD {
 	return tiffIFD{d.r.ReadIFD(at), d.r}
 }
 
-// lookupTag returns the value of a tag, or the offset of its values, and the number of values. Both
+// lookupTag returns the value field of a TIFF tag and the tag's number of values. The field holds
+// the value itself if it fits, and otherwise the offset at which the values are stored. Both
 // results are zero if the tag is absent.
 func (d tiffIFD) lookupTag(tag uint16) (value, count int64) {
 	for _, e := range d.Entries {

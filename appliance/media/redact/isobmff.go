@@ -42,8 +42,9 @@ func (s *analyzer) findBox(p byteSpan, path ...string) (byteSpan, bool) {
 	return p, true
 }
 
-// readBoxFields returns a reader for the body of the box at the given path. If there is no such
-// box, every read from the reader is truncated.
+// readBoxFields returns a reader for the body of the ISO-BMFF box at the given path of box types.
+// If there is no such box, the reader is empty, so every read from it returns zero and sets its
+// Truncated flag.
 func (s *analyzer) readBoxFields(p byteSpan, path ...string) *isobmff.Fields {
 	body, _ := s.findBox(p, path...)
 	return isobmff.NewFields(s.readAll(body), isobmff.Reject)

@@ -125,7 +125,7 @@ func TestRedact_KeepsMotionAndHDRData(t *testing.T) {
 // previews in a file, where they show what was cropped or painted over.
 func TestPreviews_AreNotSent(t *testing.T) {
 	still := readTestdata(t, "still.jpg")
-	scan := still[bytes.LastIndex(still, []byte{0xff, 0xda}):] // occurs twice, because the sample is its own preview
+	scan := still[bytes.LastIndex(still, []byte{0xff, 0xda}):] // the image data occurs twice in the file, because the embedded preview is a copy of the image
 	gainMap := slices.Concat(still[:2], []byte("\xff\xe2\x00\x1eurn:iso:std:iso:ts:21496:-1\x00"), still[2:])
 	for name, tc := range map[string]struct {
 		file     []byte

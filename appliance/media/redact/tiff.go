@@ -194,7 +194,7 @@ func (t *tiffParser) keepStripsOrTiles(offsets, sizes []int64, compression int64
 		p, ok := t.extent.subspan(offsets[i], sizes[i])
 		switch {
 		case !ok:
-		case slices.Contains([]int64{1, 2, 3, 4, 5, 8, 32773, 32946}, compression), compression == 52546 && t.hasPrefix(p, "\xff\x0a"): // a bare JPEG XL codestream
+		case slices.Contains([]int64{1, 2, 3, 4, 5, 8, 32773, 32946}, compression), compression == 52546 && t.hasPrefix(p, "\xff\x0a"): // 52546 is JPEG XL, which is kept only as a bare codestream without a container
 			t.keepSpan(p)
 		case compression == 6, compression == 7, compression == 34892:
 			ok = t.parseJPEGWithTrailer(p)

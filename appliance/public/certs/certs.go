@@ -72,7 +72,7 @@ type Manager struct {
 
 	mu              sync.Mutex // guards the fields below
 	order           Order
-	certmagicConfig *certmagic.Config // nil if there is no order
+	certmagicConfig *certmagic.Config // nil while no Order is set
 	cache           *certmagic.Cache
 	cancel          context.CancelFunc // stops obtaining and renewing the current Order's certificates
 	lastErr         error              // latest failure to obtain a certificate
@@ -93,8 +93,9 @@ func New(cfg Config) (*Manager, error) {
 	return &Manager{cfg: cfg, log: newZapLogger(cfg.Logger), storage: newVaultStorage(cfg.Vault), customDomains: &CustomDomainCerts{cfg: cfg, parsedCerts: map[string]*customDomainCert{}}}, nil
 }
 
-// SetOrder starts obtaining, renewing and serving the certificates of o, and stops doing so for the
-// previous order. An empty order stops all management. The background work runs until ctx is done.
+// SetOrder starts obtaining, renewing and serving the certificates that o specifies, and stops
+// doing so for the previous [Order]. An empty Order stops all certificate management. The
+// background work runs until ctx is done.
 func (c *Manager) SetOrder(ctx context.Context, o Order) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

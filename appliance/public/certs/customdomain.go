@@ -83,7 +83,7 @@ type CertInfo struct {
 	// Expires is zero if there is no certificate. RenewAt is the time from which the certificate
 	// should be renewed.
 	Expires, RenewAt time.Time
-	KeyGeneration    string // Order.KeyGeneration at the time the certificate was obtained
+	KeyGeneration    string // Order.KeyGeneration when the certificate was obtained; it changes if keys may have leaked
 }
 
 func (c *customDomainCert) info() CertInfo {

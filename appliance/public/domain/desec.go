@@ -46,7 +46,7 @@ func (d *desecProvider) Prepare(ctx context.Context, s *Settings) error {
 	if err == nil && code == http.StatusNotFound {
 		code, err = d.doJSON(ctx, "POST", "/domains/", desecDomain{Name: d.zone}, &got)
 		switch {
-		case errors.Is(err, ErrTokenRejected): // the GET above accepted the token, so it only lacks the right to create
+		case errors.Is(err, ErrTokenRejected): // the GET above accepted the token, so the token only lacks the right to create a zone
 			err = fmt.Errorf("%w: %w", ErrCreateNotPermitted, err)
 		case err == nil && code != http.StatusCreated:
 			err = fmt.Errorf("%w: answer %d", ErrDomainUnavailable, code)

@@ -368,8 +368,9 @@ func TestManager_ReportsProblems(t *testing.T) {
 	})
 }
 
-// TestManager_ReportsStolenToken checks that after a theft the problem is reported until a keeper
-// sets a new token, because the stolen box knew the old one.
+// TestManager_ReportsStolenToken checks that after a box is stolen, the domain's status reports a
+// problem until a keeper sets a new API token for the DNS provider, because the stolen box knew the
+// old token.
 func TestManager_ReportsStolenToken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestEnv(t)

@@ -235,9 +235,10 @@ func (d *Manager) desiredHosts(s Settings, reachable map[ident.BoxID][]netip.Add
 	return hosts
 }
 
-// wildcardAddrs returns the addresses for the wildcard record. It omits the boxes that have used up
-// their traffic allowance, unless no others remain. Even a box that only forwards a connection uses
-// its house's uplink.
+// wildcardAddrs returns the addresses for the wildcard DNS record, which directs visitors to the
+// circle's websites. It omits the boxes that have used up their traffic allowance for visitors,
+// because even a box that only forwards a connection uses its house's uplink. If no other box
+// remains, it returns all, the list of all reachable addresses.
 func (d *Manager) wildcardAddrs(reachable map[ident.BoxID][]netip.Addr, all []netip.Addr) (list []netip.Addr) {
 	for box, addrs := range reachable {
 		if !d.cfg.IsVisitorTrafficUsedUp(box) {
@@ -336,8 +337,8 @@ func (d *Manager) isCompromisedSince(ms int64) bool {
 	return false
 }
 
-// resolvesElsewhere reports whether the domain resolves to none of the circle's addresses. A failed
-// lookup counts only if the records are managed manually.
+// resolvesElsewhere reports whether the domain resolves to none of the circle's addresses, which
+// are listed in ours. A failed DNS lookup gives true only if the records are managed manually.
 func (d *Manager) resolvesElsewhere(ctx context.Context, s Settings, ours []netip.Addr) bool {
 	got, err := d.cfg.LookupIP(ctx, s.Domain)
 	if err != nil && s.Provider != ProviderManual {

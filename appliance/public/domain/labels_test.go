@@ -10,8 +10,9 @@ import (
 	"redhen/provision/ident"
 )
 
-// TestManager_PublishesWildcardAndYieldsLabelsToSites checks that a wildcard record is published
-// once the circle can have sites, and that a house gives up its label to a site of the same name.
+// TestManager_PublishesWildcardAndYieldsLabelsToSites checks that a wildcard DNS record is
+// published once the circle can host websites, and that a house gives up its subdomain to a website
+// of the same name.
 func TestManager_PublishesWildcardAndYieldsLabelsToSites(t *testing.T) {
 	w := newTestEnv(t)
 	d, level2 := w.newManager(w.boxes[0]), false

@@ -32,8 +32,8 @@ type refusedConnectionsMessage struct {
 var errFloodNotRecorded = errors.New("ingress: the box did not record the flood report")
 
 // SendFloodReport tells a box that this relay has refused many connections. It returns nil if the
-// report was recorded in the event log of the box's circle. The function open has the same meaning
-// as [Config.OpenStream].
+// report was recorded in the event log of the box's circle. The function open opens a stream to the
+// box, like [Config.OpenStream].
 func SendFloodReport(ctx context.Context, open func(context.Context, ident.BoxID, string) (p2p.Stream, error), to ident.BoxID, f FloodReport) error {
 	s, err := open(ctx, to, ConnectionFloodProtocol)
 	if err != nil {

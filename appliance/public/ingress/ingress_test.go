@@ -174,8 +174,8 @@ func (v *testEnv) openStream(_ context.Context, to ident.BoxID, protocol string)
 	return tappedStream{c.(*net.TCPConn), &v.recorder}, nil
 }
 
-// fetchPage fetches the page and returns its fields, and the local address from which the request
-// was sent.
+// fetchPage fetches the test page through the proxy. It returns the "|"-separated fields of the
+// response body, and the local address from which the request was sent.
 func (v *testEnv) fetchPage() (fields []string, from string, err error) {
 	tr := &http.Transport{
 		TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, ForceAttemptHTTP2: true,
@@ -224,7 +224,8 @@ func TestProxy_FailsOverToAnotherHouse(t *testing.T) {
 	if got, _, err := v.fetchPage(); err != nil || got[0] != "hill" {
 		t.Fatalf("got %q, %v", got, err)
 	}
-	// A client stays with the same house for as long as that house serves.
+	// The proxy keeps sending a client to the same house for as long as that house accepts
+	// connections, even when another house comes back online.
 	v.houses[0].offline.Store(false)
 	if got, _, err := v.fetchPage(); err != nil || got[0] != "hill" {
 		t.Errorf("led away from hill: %q, %v", got, err)

@@ -98,7 +98,7 @@ func (r *Relay) routeHost(name string) ingress.Route {
 	house, others, known := r.host.BoxesForHostname(name)
 	if _, circle, _ := strings.Cut(name, "."); !known && r.host.IsCircleHostname(circle) {
 		if house, others, known = r.host.BoxesForHostname(circle); len(house) > 0 {
-			return ingress.Route{} // subdomains of a house are not routed
+			return ingress.Route{} // a name below a house's own subdomain is not routed to any box
 		}
 	}
 	return ingress.Route{IsKnownHost: known, Boxes: append(house, others...), NumPreferredBoxes: len(house), IsSite: !r.host.IsCircleHostname(name)}

@@ -36,7 +36,7 @@ func (c Clock) Run(ctx context.Context, node *raftnode.Node, isClaimed func() bo
 			log.Debug("cannot sync clock with peers", "err", err)
 		}
 		if hasPeerClock {
-			changed = nil // once a peer's clock is known, polling is enough
+			changed = nil // once a peer's clock is known, poll instead of waking up at each change of the circle
 		} else {
 			wait = min(wait, initialClockPollInterval)
 		}

@@ -112,9 +112,9 @@ func (s *Setup) handlePasswordResetRequest(ctx context.Context) {
 	case !sd.PasswordReset.Requested:
 		return
 	case !s.cfg.CircleOperations.IsClaimed():
-		s.updateImportedSettings(func(sd *bootconfig.Settings) { sd.PasswordReset = bootconfig.PasswordReset{} }) // there is no account yet
+		s.updateImportedSettings(func(sd *bootconfig.Settings) { sd.PasswordReset = bootconfig.PasswordReset{} }) // discard the reset request: a box outside a circle has no account yet
 		return
-	case s.cfg.OwnRosterEntry().IsUnclaimedGift: // a gift box still has its giver as keeper, whose password must not be reset
+	case s.cfg.OwnRosterEntry().IsUnclaimedGift: // until its recipient takes ownership, a gift box has the giver as keeper, whose password must not be reset
 		s.updateImportedSettings(func(sd *bootconfig.Settings) { sd.PasswordReset = bootconfig.PasswordReset{} })
 		s.addProblem(Problem{messageKey: "no-keeper"})
 		return

@@ -13,7 +13,7 @@ func (s *Setup) wipeCardSecretsWhenDone(ctx context.Context) {
 	if s.cfg.BootPartition == nil {
 		return
 	}
-	claimedAtStart := s.cfg.CircleOperations.IsClaimed() // if already in a circle, an unparsable settings file is newly added; keep it
+	claimedAtStart := s.cfg.CircleOperations.IsClaimed() // if the box starts in a circle, an unparsable settings file must be newly added, so it is not wiped
 	day := time.NewTicker(24 * time.Hour)
 	defer day.Stop()
 	for {

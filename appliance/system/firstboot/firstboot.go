@@ -268,8 +268,9 @@ func (s *Setup) Run(ctx context.Context) error {
 	return nil
 }
 
-// cleanUpWhenClaimed waits until the box is in a circle, by whatever means, and then discards the
-// settings that are no longer needed.
+// cleanUpWhenClaimed waits until the box is in a circle, by whatever means. It then discards the SD
+// card settings that were needed only to create or join a circle, such as the invitation and the
+// keeper's password.
 func (s *Setup) cleanUpWhenClaimed(ctx context.Context) {
 	for {
 		changed := s.cfg.CircleChanged()

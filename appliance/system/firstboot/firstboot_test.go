@@ -291,8 +291,8 @@ func TestSetup_GiftWithoutNamesDoesNotJoin(t *testing.T) {
 	})
 }
 
-// TestSetup_StopsSearchingWhenClaimed checks that the box stops searching for its giver when a user
-// creates a circle on it.
+// TestSetup_StopsSearchingWhenClaimed checks that a box that was prepared as a gift stops searching
+// for the box that invited it when a user creates a new circle on it instead.
 func TestSetup_StopsSearchingWhenClaimed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newTestBox(t, map[string]string{"redhen.toml": string(bootconfig.EncodeTOML(newGiftSettings(t)))})
@@ -355,9 +355,9 @@ func TestSetup_AsksForNewPasswordInWebUI(t *testing.T) {
 	})
 }
 
-// TestSetup_IgnoresResetOnGiftOrNewBox checks two reset requests that must be ignored. The
-// recipient of a gift must not be able to set the giver's password, and a new box has no password
-// to reset.
+// TestSetup_IgnoresResetOnGiftOrNewBox checks two cases in which a password reset request on the SD
+// card must be ignored. Someone who receives a box as a gift must not be able to set the password
+// of the giver, who is still its keeper. A new box has no password to reset.
 func TestSetup_IgnoresResetOnGiftOrNewBox(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newTestBox(t, map[string]string{"redhen-reset.txt": "password: three brown hens\n"})

@@ -8,7 +8,8 @@ import (
 	"redhen/provision/pair/ticket"
 )
 
-// fakeTicketText returns the text of a well-formed ticket that no real box issued.
+// fakeTicketText returns the text of a well-formed ticket (an invitation to join a circle) that no
+// real box issued.
 func fakeTicketText(t *testing.T) string {
 	t.Helper()
 	key, err := ident.NewKey(nil)

@@ -34,8 +34,9 @@ type Identity struct {
 	log    *slog.Logger
 }
 
-// Open determines which box this is and whether it has been in a circle. The box counts as
-// new only if nothing on its disk indicates otherwise. Open loads record if it belongs to this box.
+// Open determines which box the state directory dir belongs to, and whether that box has been in a
+// circle. The box counts as new only if nothing on its disk indicates otherwise. If dir holds a
+// signed [Record] of this box's names and circle members, Open loads it into record.
 func Open(dir string, raftLog *raftlog.Log, chunks *chunk.Store, record *RecordFile, log *slog.Logger) (_ *Identity, err error) {
 	box := &Identity{dir: dir, record: record, log: log}
 	if box.DataFound, err = recovery.InspectStateDir(box.dir, raftLog, chunks); err != nil {

@@ -13,9 +13,10 @@ import (
 	"redhen/provision/wire"
 )
 
-// Record is what a box must know about itself when its circle state cannot be read. The box
-// signs the record. A corrupt record is therefore ignored, and a record from before a reset is
-// recognized as such.
+// Record is what a box must know about itself when its circle state cannot be read: its ID, its
+// names and the members of its circle. The box signs the record with its key. A corrupt record is
+// therefore ignored, and a record from before a factory reset, which replaces the key, is
+// recognized as outdated.
 type Record struct {
 	Box            ident.BoxID   `cbor:"1,keyasint"`
 	Name           string        `cbor:"2,keyasint,omitempty"` // as shown on the screen

@@ -12,12 +12,12 @@ import (
 	"redhen/provision/sleep"
 )
 
-// ErrTooOld means that the circle uses formats that this release cannot read. The box does
-// not run, and its data is left untouched.
+// ErrTooOld means that the circle uses data formats that this software release cannot read. The box
+// does not run, and its data is left untouched.
 var ErrTooOld = errors.New("this redhen release is older than the circle's format level")
 
-// checkFormatLevel returns ErrTooOld if the circle has agreed on a higher format level than
-// this release supports.
+// checkFormatLevel returns ErrTooOld if the circle's boxes have agreed on a higher format level
+// (data format version) than this software release supports.
 func (m *Manager) checkFormatLevel() error {
 	agreed, _, err := m.box.Circle.FormatLevels()
 	switch {
@@ -29,13 +29,14 @@ func (m *Manager) checkFormatLevel() error {
 	return nil
 }
 
-// formatLevelReportRetryDelay is the delay between attempts to report this box's format level to the
-// circle.
+// formatLevelReportRetryDelay is the delay between attempts to tell the circle which format level
+// (data format version) this box can read.
 const formatLevelReportRetryDelay = 10 * time.Second
 
-// WatchFormatLevel reports to the circle which format level this release reads. It waits until the
-// release is confirmed, because a release on trial may be rolled back. It returns ErrTooOld,
-// which stops the box, if the circle moves to a higher level.
+// WatchFormatLevel reports to the circle which format level (data format version) this software
+// release reads. After an update, it first waits until the new release is confirmed as healthy,
+// because until then the release may be rolled back. It returns ErrTooOld, which stops the box, if
+// the circle moves to a level that this release cannot read.
 func (m *Manager) WatchFormatLevel(ctx context.Context) error {
 	for {
 		changed, retry := m.box.Node.CircleChanged(), (<-chan time.Time)(nil)
@@ -57,8 +58,9 @@ func (m *Manager) WatchFormatLevel(ctx context.Context) error {
 	}
 }
 
-// reportFormatLevel reports this release's format level to the circle if necessary. It returns true
-// if nothing is left to report for now.
+// reportFormatLevel tells the circle which format level (data format version) this software release
+// reads, if the circle does not know that yet. It returns false if the caller should retry, because
+// of an error or because the release may still be rolled back.
 func (m *Manager) reportFormatLevel(ctx context.Context) (bool, error) {
 	_, reported, err := m.box.Circle.FormatLevels()
 	if err != nil || reported == layout.FormatLevel || !m.box.Circle.IsClaimed() {
@@ -74,10 +76,11 @@ func (m *Manager) reportFormatLevel(ctx context.Context) (bool, error) {
 	return true, nil
 }
 
-// isReleaseOnTrial reports whether the running release is newly installed and may still be rolled
-// back to the previous one. If the state of the boot slots cannot be read, it returns the last
-// known answer. That answer is initially false, because a box cannot join a circle during a trial,
-// and a box that has no release to roll back to must still be able to join.
+// isReleaseOnTrial reports whether the running release is on trial, which means that it is newly
+// installed and may still be rolled back to the previous one. If the updater cannot determine that,
+// the method returns the last known answer, which is initially false. The initial value is false
+// because a box cannot join a circle during a trial, so true would block even a box that has no
+// release to roll back to.
 func (m *Manager) isReleaseOnTrial() bool {
 	if m.Updater == nil {
 		return false
@@ -88,8 +91,8 @@ func (m *Manager) isReleaseOnTrial() bool {
 	return m.wasReleaseOnTrial.Load()
 }
 
-// GuaranteedFormatLevel returns the format level that this box can read even if a release on trial
-// is rolled back.
+// GuaranteedFormatLevel returns the highest format level (data format version) that this box can
+// read even if a newly installed release is rolled back.
 func (m *Manager) GuaranteedFormatLevel() uint64 {
 	if !m.isReleaseOnTrial() {
 		return layout.FormatLevel
@@ -110,7 +113,8 @@ func (m *Manager) waitForConfirmedFormatLevel(ctx context.Context) (uint64, erro
 	return layout.FormatLevel, nil
 }
 
-// Hooks describes the running release to the code that joins circles and invites boxes.
+// Hooks returns the callbacks that the code for joining a circle and inviting boxes uses to learn
+// which data format version this box supports, and to send or receive a software release.
 func (m *Manager) Hooks() circle.ReleaseHooks {
 	p := circle.ReleaseHooks{SupportedFormatLevel: m.waitForConfirmedFormatLevel}
 	if m.Updater != nil {

@@ -29,7 +29,8 @@ type updateAttempt struct {
 	ReachablePeers []ident.BoxID `json:"links,omitempty"` // the peers that were reachable before the update
 }
 
-// saveUpdateAttempt stores which release is about to be tried, and which peers are reachable.
+// saveUpdateAttempt records on disk the name and number of the release that is about to be
+// activated, and which peers are reachable before the update.
 func (m *Manager) saveUpdateAttempt(release string, number uint64) error {
 	t := updateAttempt{Release: release, ReleaseNumber: number, At: time.Now(), ReachablePeers: m.ReachablePeers()}
 	b, err := json.Marshal(t)
@@ -67,21 +68,22 @@ func (m *Manager) reportUpdateOutcome(ctx context.Context) {
 	}
 	m.attemptFileMu.Lock()
 	defer m.attemptFileMu.Unlock()
-	if t, ok := m.loadUpdateAttempt(); ok && t.At.Equal(m.lastAttempt.At) { // otherwise the next update has been installed meanwhile
+	if t, ok := m.loadUpdateAttempt(); ok && t.At.Equal(m.lastAttempt.At) { // remove the file only if no later update has overwritten it meanwhile
 		atomicfile.RemoveWithBackup(filepath.Join(m.cfg.Dir, statedir.InstalledUpdateFile)) // if the file remains, the report is repeated, which is harmless
 	}
 }
 
-// tryReportUpdateOutcome makes one attempt to release the update lock and record the outcome of t.
-// It returns true if no further attempt is needed.
+// tryReportUpdateOutcome makes one attempt to record in the event log whether the update t
+// succeeded, and to release the lock that lets only one box update at a time. It returns true if no
+// further attempt is needed.
 func (m *Manager) tryReportUpdateOutcome(ctx context.Context, t updateAttempt) bool {
 	trial, err := m.Updater.OnTrial()
 	info := m.box.Identity()
 	if err != nil || trial || !info.IsClaimed {
-		return err == nil && !trial && !info.IsDegraded // an unclaimed box has no event log
+		return err == nil && !trial && !info.IsDegraded // a box that is in no circle has no event log to write to
 	}
 	settings, err := m.box.Circle.BoxSettings()
-	event := m.updateOutcomeEvent(t, info, err == nil && settings.NoAutoUpdate) // this also records a failed release, so it comes first, or the box might fetch that release again meanwhile
+	event := m.updateOutcomeEvent(t, info, err == nil && settings.NoAutoUpdate) // also marks a rolled-back release as failed; do that before unlocking, or the box might fetch the release again
 	if err == nil && settings.UpdatingUntil != 0 && m.box.Circle.SetUpdateLock(ctx, time.Time{}) != nil {
 		return false
 	}

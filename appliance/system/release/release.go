@@ -30,7 +30,7 @@ import (
 type Config struct {
 	Update       *update.Config // where the box installs releases; nil disables updates
 	Dir          string         // state directory
-	CanaryPeriod time.Duration  // how long a release must run well on a peer first; 0 means [update.DefaultCanaryPeriod]
+	CanaryPeriod time.Duration  // how long a release must run well on a peer before this box installs it; 0 means [update.DefaultCanaryPeriod]
 	PollInterval time.Duration  // time between checks of the peers' releases; 0 means 10 minutes
 	Logger       *slog.Logger
 }
@@ -43,7 +43,8 @@ type Box struct {
 	Rejoiner *rejoin.Manager
 	Status   *monitor.Monitor
 	Identity func() Identity
-	// CheckServing returns an error if the box is degraded or its web UI does not respond.
+	// CheckServing returns an error if the box is degraded (unable to run normally) or its web UI
+	// does not respond.
 	CheckServing func(context.Context) error
 }
 
@@ -65,11 +66,12 @@ type Manager struct {
 	box               Box
 	wasReleaseOnTrial atomic.Bool    // whether the running release could still be rolled back when isReleaseOnTrial last checked
 	lastAttempt       *updateAttempt // the update that preceded this start, if its outcome is not in the event log
-	attemptFileMu     sync.Mutex     // serializes the writing and the removal of the attempt file
+	attemptFileMu     sync.Mutex     // serializes the writing and the removal of the file that records the last update attempt
 }
 
-// New returns a manager. The components in [Box] are created with the manager's [Manager.Hooks], so
-// they are given to [Manager.Connect] afterwards, before anything runs.
+// New returns a Manager, which must be given the components of the box through [Manager.Connect]
+// before anything runs. That is a separate step because creating the components in [Box] requires
+// the callbacks from [Manager.Hooks].
 func New(config Config) *Manager {
 	m := &Manager{cfg: config}
 	if m.cfg.Update == nil {
@@ -82,7 +84,7 @@ func New(config Config) *Manager {
 		agreed, _, err := m.box.Circle.FormatLevels()
 		if err != nil {
 			m.cfg.Logger.Warn("cannot read the circle's format level", "err", err)
-			return layout.FormatLevel // the running release is assumed not to be too old
+			return layout.FormatLevel // assume that the circle uses the data format version of the running release
 		}
 		return agreed
 	}
@@ -95,7 +97,7 @@ func (m *Manager) Connect(box Box) {
 	if m.box = box; m.Updater == nil {
 		return
 	}
-	m.box.Host.Handle(update.Protocol, p2p.AllowDeparted, m.Updater.HandleStream) // a removed box may need a release in order to rejoin
+	m.box.Host.Handle(update.Protocol, p2p.AllowDeparted, m.Updater.HandleStream) // a box that was removed from the circle may need a newer release in order to rejoin
 	t, ok := m.loadUpdateAttempt()
 	if !ok {
 		return
@@ -151,13 +153,14 @@ func (m *Manager) FetchFromPeers(ctx context.Context) error {
 	})
 }
 
-// Run confirms the running release and records the outcome of the last update in the event
-// log. It returns [update.ErrRestartRequired] when a new release has been installed.
+// Run confirms a newly installed release once the box is healthy, so that it is not rolled back,
+// and records the outcome of the last update in the event log. It returns
+// [update.ErrRestartRequired] when another release has been installed.
 func (m *Manager) Run(ctx context.Context) error {
 	if m.Updater == nil {
 		return nil
 	}
-	if m.IsTooOld { // the event log cannot be written
+	if m.IsTooOld { // a release that is too old for the circle cannot write to the event log
 		return m.Updater.Run(ctx)
 	}
 	reportCtx, cancel := context.WithCancel(ctx)

@@ -14,8 +14,8 @@ import (
 	"redhen/provision/statedir"
 )
 
-// RequestArchive orders that all circle data in the state directory be moved into an archive
-// directory instead of being deleted.
+// RequestArchive requests a reset that moves all circle data in the state directory dir into an
+// archive directory instead of deleting it. The reset is carried out at the next start.
 func RequestArchive(dir string) error {
 	if err := errors.Join(os.MkdirAll(filepath.Join(dir, archiveStagingDir), 0o700), atomicfile.SyncDir(dir)); err != nil {
 		return fmt.Errorf("archive old circle data: %w", err)
@@ -33,8 +33,8 @@ func IsArchivePending(dir string) bool {
 	return err == nil && info.IsDir()
 }
 
-// finishPendingArchivingReset carries out a reset that ArchiveAndReset has ordered, by moving the
-// circle's data in the state directory dir into an archive directory. It also completes such a
+// finishPendingArchivingReset carries out a reset that [RequestArchive] has requested, by moving
+// the circle's data in the state directory dir into an archive directory. It also completes such a
 // reset if a power cut interrupted it. No file in the state directory may be open.
 func finishPendingArchivingReset(dir string, log *slog.Logger) error {
 	if !IsArchivePending(dir) {

@@ -69,8 +69,8 @@ func finishPendingReset(dir string, log *slog.Logger) error {
 	return nil
 }
 
-// circleFileNames returns the names of the entries in the state directory that the box has from its
-// circle. The key files come first.
+// circleFileNames returns the names of the entries in the state directory dir that hold data of the
+// box's circle, and that a reset therefore removes. The key files come first.
 func circleFileNames(dir string) (names []string) {
 	for _, pattern := range statedir.ScopeCircle.TopLevelPatterns() {
 		found, _ := fs.Glob(os.DirFS(dir), pattern) // fails only for a malformed pattern
@@ -82,8 +82,9 @@ func circleFileNames(dir string) (names []string) {
 	return names
 }
 
-// clearCircleSettings reduces the settings taken from the SD card to those that belong to the
-// machine.
+// clearCircleSettings removes everything that concerns the circle from the stored settings that
+// were imported from the SD card. Settings of the machine, such as the time zone and the Wi-Fi
+// networks, are kept.
 func clearCircleSettings(data bootconfig.Store) error {
 	current, err := bootconfig.Load(data)
 	if retained := machineSettings(current); err != nil || !retained.Equal(current) {

@@ -75,7 +75,8 @@ type lastRunRecord struct {
 	PendingRestoreToken string `cbor:"4,keyasint,omitempty"`
 }
 
-// Detector watches for restores. It is safe for concurrent use.
+// Detector detects that this box's data was rolled back to an older state, as by a restore from a
+// backup. It is safe for concurrent use.
 type Detector struct {
 	cfg Config
 

@@ -97,7 +97,7 @@ func (u *Updater) CurrentReleaseOffer() (ReleaseOffer, bool) {
 	if trial, err := u.cfg.InstallTarget.OnTrial(); !ok || err != nil || trial {
 		return ReleaseOffer{}, false
 	}
-	if o.HealthySince == 0 { // this is the first box to run the release
+	if o.HealthySince == 0 { // no other box has run the release yet, so its healthy period starts on this box
 		o.HealthySince = time.Now().UnixMilli()
 		if err := u.store.writeJSON(statedir.LastUpdateInfoFile, o); err != nil {
 			return ReleaseOffer{}, false
@@ -161,8 +161,8 @@ func (u *Updater) InstallFromURL(ctx context.Context, address string) (layout.Re
 var ErrDownloadFailed = errors.New("cannot download update")
 
 // RunAutoUpdate installs newer releases from peers until ctx is done. It installs a release once
-// the release has run well on the first box for the canary period, unless the keeper approves each
-// update manually or has postponed updates.
+// the release has run well for f.CanaryPeriod on the first box that installed it, unless the keeper
+// approves each update manually or has postponed updates.
 func (u *Updater) RunAutoUpdate(ctx context.Context, f AutoUpdateConfig) error {
 	if f.CanaryPeriod == 0 {
 		f.CanaryPeriod = DefaultCanaryPeriod

@@ -218,8 +218,10 @@ func TestInstall_NeverActivatesTruncatedUpdate(t *testing.T) {
 	}
 }
 
-// TestInstall_FailsIfLeaseExpired covers a download that outlasts the update lease. The box that
-// acquired the lease in the meantime goes first, and the written slot is not activated.
+// TestInstall_FailsIfLeaseExpired covers a download that outlasts the update lease, the expiring
+// lock that lets only one box of a circle update at a time. If another box has acquired the lease
+// in the meantime, the installation fails, and the release that was written to the SD card is not
+// activated.
 func TestInstall_FailsIfLeaseExpired(t *testing.T) {
 	asked, released := 0, false
 	b := newTestBox(t, func(c *Config) {
@@ -328,7 +330,7 @@ func TestRecordFailure_BacksOffExponentially(t *testing.T) {
 	}
 	for _, days := range []int{1, 2, 4, 8, 16, 16} {
 		tried, backoff := now, time.Duration(days)*24*time.Hour
-		for range 2 { // the call repeats until the event is logged
+		for range 2 { // a repeated call must change nothing, because the real caller retries until it has logged the failure
 			if got, err := b.RecordReleaseFailure(11, tried); err != nil || got != backoff {
 				t.Fatalf("pause of %v, %v; want %v", got, err, backoff)
 			}

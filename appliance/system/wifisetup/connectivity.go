@@ -19,9 +19,13 @@ type connectivity struct {
 	WifiState         wifi.State
 }
 
-// Diagnose returns the local problem that stops this box from reaching any peer, or the zero
-// value if there is none. While there is such a problem, no other box is to blame. The controller
-// may be nil. A simulated network does not depend on the interfaces of the machine.
+// Diagnose returns the local network problem that stops this box from reaching any peer, or the
+// zero value if there is none. While there is such a problem, an unreachable peer does not indicate
+// a fault of that peer.
+//
+// The controller c may be nil. The parameter isOffline says that the internet is known to be
+// unreachable. If isSimulated is true, the box runs on a simulated network and counts as having an
+// IP address, whatever the state of the machine's interfaces.
 func Diagnose(c *Controller, machine fs.FS, isOffline, isSimulated bool) firstboot.NetworkProblem {
 	w := connectivity{InternetReachable: !isOffline, HasNetworkCable: wifi.HasEthernetLink(machine)}
 	if c != nil {

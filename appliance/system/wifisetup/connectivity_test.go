@@ -9,8 +9,8 @@ import (
 	"redhen/board/wifi"
 )
 
-// Each local network problem has its own message. A peer is blamed only if there is no local
-// problem.
+// Each local network problem, such as a missing cable or a rejected Wi-Fi password, has its own
+// message. A working connection gives no message.
 func TestNetworkProblem_HasMessageForEachCause(t *testing.T) {
 	failedWifi := func(t wifi.JoinFailure) wifi.State { return wifi.State{JoinFailure: t, LastTriedSSID: "Attic"} }
 	for want, w := range map[string]connectivity{

@@ -46,9 +46,10 @@ type Config struct {
 	Hardware  Hardware
 	MachineFS fs.FS            // /sys and /proc, rooted at /
 	FirstBoot *firstboot.Setup // stores the known networks and the hotspot's password
-	// MayHaveKeeper reports whether the box has been claimed, or may have been.
+	// MayHaveKeeper reports whether a user has taken ownership of the box, or may have done so.
 	MayHaveKeeper func() bool
-	// CodelessClaimWindow returns how long after startup the box can be claimed without a code.
+	// CodelessClaimWindow returns for how long after startup a user can take ownership of a new box
+	// without entering a code.
 	CodelessClaimWindow func() time.Duration
 	Logger              *slog.Logger
 }
@@ -94,7 +95,7 @@ func (c *Controller) managerConfig(radio wifi.Radio, iface string) wifi.Config {
 		cfg.RunDHCP = c.cfg.Hardware.NewDHCPClient(iface)
 	}
 	if c.cfg.Hardware.NewHotspot != nil {
-		c.cfg.FirstBoot.HotspotPassword() // generates the password, from which the SSID is derived
+		c.cfg.FirstBoot.HotspotPassword() // generates the hotspot's password if there is none yet, because the SSID is derived from it
 		cfg.Hotspot = c.cfg.Hardware.NewHotspot(hotspot.Config{
 			Iface: iface, SSID: c.cfg.FirstBoot.ImportedSettings().HotspotSSID(), Password: c.HotspotPassword, Country: c.Country, Logger: c.cfg.Logger,
 		})
@@ -113,7 +114,8 @@ func (c *Controller) Country() string {
 	return country
 }
 
-// SetCountry stores the country code that a user typed. It names the field if the code is invalid.
+// SetCountry stores the Wi-Fi country code that a user typed. If the code is invalid, it stores
+// nothing and returns the name of the country field as invalid.
 func (c *Controller) SetCountry(typed string) (invalid bootconfig.WifiField) {
 	country, invalid := bootconfig.ParseCountry(typed)
 	if invalid == "" {
@@ -122,9 +124,10 @@ func (c *Controller) SetCountry(typed string) (invalid bootconfig.WifiField) {
 	return invalid
 }
 
-// HotspotPassword returns the password of the setup hotspot. The hotspot of an unclaimed box is
-// open for as long as the box can be claimed without a code, because nobody is known to have the
-// password either.
+// HotspotPassword returns the password of the setup hotspot, or "" if the hotspot should be an open
+// network. The hotspot of a box without a keeper is open for as long after startup as a user can
+// take ownership of the box without entering a code. A user who has no such code cannot be assumed
+// to know the hotspot's password either.
 func (c *Controller) HotspotPassword() string {
 	if !c.cfg.MayHaveKeeper() && time.Since(c.startTime) < c.cfg.CodelessClaimWindow() {
 		return ""
@@ -175,7 +178,8 @@ func (c *Controller) KnownNetworks() (names []string) {
 	return names
 }
 
-// JoinNetwork adds a network to the known ones. It names the invalid field, if there is one.
+// JoinNetwork adds a Wi-Fi network to those that the box may join. If the SSID or the password is
+// invalid, it adds nothing and returns which of them is invalid.
 func (c *Controller) JoinNetwork(ssid, password string, hidden bool) (invalid bootconfig.WifiField) {
 	w, invalid := bootconfig.NewWifi(ssid, password, "")
 	if invalid != "" {

@@ -45,10 +45,11 @@ func TestFreePort_FreeForTCPAndUDP(t *testing.T) {
 	u.Close()
 }
 
-// A stopped box finds its port free, however many other boxes start in the meantime.
+// FreePort never returns the same port twice, so a stopped box finds its port still free, however
+// many other boxes start in the meantime.
 func TestFreePort_NeverRepeats(t *testing.T) {
 	given := map[int]bool{}
-	for range 600 { // by chance alone, about eight ports would be returned twice
+	for range 600 { // if ports were picked at random, about eight of these 600 would be duplicates
 		port, err := FreePort()
 		if err != nil || given[port] {
 			t.Fatalf("port %d after %d others: %v", port, len(given), err)

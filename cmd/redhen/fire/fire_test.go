@@ -106,7 +106,8 @@ func TestIsFullyReplicated_RequiresExactHouses(t *testing.T) {
 	}
 }
 
-// The proxy records the responses to successful writes, and nothing else.
+// The proxy between rclone and the box records the responses to successful writes, and nothing
+// else.
 func TestRecordingProxy_RecordsAckedWrites(t *testing.T) {
 	box := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		io.Copy(io.Discard, r.Body)
@@ -173,7 +174,8 @@ func TestRunScenario_ReportsFailedPhase(t *testing.T) {
 	}
 }
 
-// A step may be retried once. A second failure is an error.
+// The background workload retries a failed operation once. If the retry fails too, the workload
+// records the error.
 func TestWorkload_AllowsOneRetry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fail := errors.New("no")

@@ -36,7 +36,7 @@ type shoppingList struct {
 	fireStarted         chan struct{} // closed just before the scenario kills a box
 	group               errgroup.Group
 	stopClients         context.CancelFunc
-	lastDurableAddNanos atomic.Int64 // start of the last add that is durable in two houses, in Unix nanoseconds
+	lastDurableAddNanos atomic.Int64 // when the last item that is durable in two houses began to be added, in Unix nanoseconds
 }
 
 // shoppingListClient is one user of the shopping list. It does what webxdc.js does in a browser.

@@ -17,7 +17,7 @@ func TestTrim_ReleasesMemoryAfterBurst(t *testing.T) {
 		steps := []struct{ allocatedMiB, heldMiB, liveMiB uint64 }{ // in MiB
 			{1, 25, 10}, {1, 14, 10}, {1, 19, 10}, // startup, then idle
 			{500, 90, 40}, {500, 90, 40}, {1, 90, 30}, {1, 31, 30}, // a burst after which much memory stays in use
-			{1, 12, 10}, {1, 28, 10}, // the runtime has released that by itself; then a password is hashed
+			{1, 12, 10}, {1, 28, 10}, // the runtime has released the burst's memory by itself; then a password is hashed
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Duration(len(steps))*pollInterval+time.Second)
 		defer cancel()

@@ -157,8 +157,8 @@ func (t packageFile) copyInto(stage, tree, triplet string) error {
 	return nil
 }
 
-// copyFile copies a file. If the file is a symlink, it copies the link's target in the same
-// package.
+// copyFile copies the file name from root, a directory of unpacked Debian packages, to the path to.
+// If the file is a symlink, it copies the link's target.
 func copyFile(root, name, to string) error {
 	from, err := filepath.EvalSymlinks(filepath.Join(root, name))
 	if err != nil {

@@ -9,7 +9,8 @@ import (
 	"redhen/images/build"
 )
 
-// Boxes interpret the number of a release as its time.
+// Boxes interpret a release number as the time of the release in Unix seconds, so the number must
+// be a plausible time.
 func TestCheckReleaseNumber_RequiresPlausibleTime(t *testing.T) {
 	now := time.Now()
 	commit, _, err := build.LastCommit(t.Context(), ".")

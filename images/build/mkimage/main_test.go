@@ -52,8 +52,8 @@ func TestReadPrivateKey_AcceptsOnlyEd25519(t *testing.T) {
 	}
 }
 
-// The next key is trusted before it signs anything. Only its public key is accepted for that, so
-// that the private key need not be on the build machine.
+// The -trust flag makes an image trust a key that will sign future updates. The flag accepts only a
+// public key, so that the private key need not be on the build machine.
 func TestTrustFlag_AcceptsOnlyPublicKeys(t *testing.T) {
 	next, signer, err := ed25519.GenerateKey(nil)
 	if err != nil {

@@ -117,7 +117,7 @@ func TestMakeFAT_RejectsInvalidTrees(t *testing.T) {
 func checkFAT(t *testing.T, f *os.File) {
 	t.Helper()
 	if !testtier.Long {
-		return // the default tier needs no other programs
+		return // only long tests may depend on external programs
 	}
 	fsck := testtier.RequireTool(t, "fsck.fat")
 	x := layout.PartitionExtent(layout.BootPartition)

@@ -127,7 +127,8 @@ func TestAdoptableDisks_ListsOnlyDisksWithBoxData(t *testing.T) {
 	}
 }
 
-// The adopted disk is found again under any device name, and no other disk is mistaken for it.
+// After a box has chosen to take over another box's data disk, it finds that disk again under any
+// device name, and mistakes no other disk for it.
 func TestAdoptDisk_IsFoundOnAnotherBoard(t *testing.T) {
 	for kind, pair := range map[string][2]fakeDisk{"disks": {newDataDisk(t), newDataDisk(t)}, "cards": {newSDCard(t, true), newSDCard(t, true)}} {
 		other, chosen := pair[0].withBoxState(t, marchDate), pair[1].withBoxState(t, marchDate)
@@ -152,7 +153,8 @@ func TestAdoptDisk_IsFoundOnAnotherBoard(t *testing.T) {
 	}
 }
 
-// The data on the SD card becomes obsolete only if the SD card has no box and the disk has one.
+// Taking over the data on another box's disk discards the data on this box's SD card. It must
+// therefore fail if this box is already in a circle, or if the disk holds no box's data.
 func TestCompleteAdoption_NeverDiscardsBoxData(t *testing.T) {
 	o := DiskAssignment{PartitionID: newGUID(), DiskName: "the disk", AdoptExisting: true}
 	old, own := newDataDisk(t).withBoxState(t, marchDate).dataDir, newDataDisk(t).withBoxState(t, marchDate).dataDir
@@ -167,7 +169,9 @@ func TestCompleteAdoption_NeverDiscardsBoxData(t *testing.T) {
 	if now, _, _ := ReadAssignment(card); err != nil || now != taken || now != (DiskAssignment{PartitionID: o.PartitionID, DiskName: o.DiskName, MoveComplete: true}) {
 		t.Errorf("%+v, %v", now, err)
 	}
-	// The old SD card is back. It failed before it recorded that its move was complete.
+	// The SD card that the disk originally belonged to boots again. That card never recorded that
+	// its data had been moved to the disk, so it repeats the copy, which must not overwrite the
+	// newer data.
 	writeStateFiles(t, old, marchDate, "chunks/new")
 	before := snapshotDir(t, old)
 	if err := CopyDir(filepath.Join(own, layout.DataDiskStateDir), filepath.Join(old, layout.DataDiskStateDir), func(int64) {}); err == nil || !cmp.Equal(before, snapshotDir(t, old)) {
@@ -191,7 +195,7 @@ func TestCompleteAdoption_KeepsWifiOfNewCard(t *testing.T) {
 	}
 }
 
-// The disk of a damaged box is not mistaken for a disk without a box.
+// A disk with incomplete state from a damaged box still counts as holding a box's data.
 func TestCheckHasBoxData_AcceptsDamagedBox(t *testing.T) {
 	for _, left := range []string{"shards/0000000000000001-1.db", statedir.MembersFile} {
 		disk := t.TempDir()

@@ -26,8 +26,8 @@ func TestWipe_LeavesNothingOnTheCard(t *testing.T) {
 			t.Fatalf("%s: %v: %s", name, err, out)
 		}
 	}
-	// readableAfter runs step with the SD card mounted. It reports whether the key and the photo
-	// can then still be found in the raw image.
+	// readableAfter runs step with the SD card mounted. It reports whether the contents of the
+	// test's key file and photo file can then still be found in the raw card image.
 	readableAfter := func(step func()) (key, photo bool) {
 		t.Helper()
 		run("mount", "-o", "loop", image, card)

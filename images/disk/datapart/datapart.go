@@ -104,8 +104,9 @@ func Format(part *os.File, size int64) error {
 	return nil
 }
 
-// formatWithMarker writes formattingInProgressMarker, creates the file system, and removes the
-// marker once the file system reads back as valid.
+// formatWithMarker creates the file system on part. While it does so, formattingInProgressMarker at
+// the start of the partition identifies an interrupted format as such. The marker is removed once
+// the file system reads back as valid.
 func formatWithMarker(part *os.File, size int64) error {
 	if err := writeAndSync(part, []byte(formattingInProgressMarker), 0); err != nil {
 		return err

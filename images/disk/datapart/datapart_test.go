@@ -69,7 +69,7 @@ func TestFormat_HandlesLeftoverData(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := f.WriteAt(make([]byte, unformattedZeroPrefixSize), 0); err != nil { // writing an image does the same
+	if _, err := f.WriteAt(make([]byte, unformattedZeroPrefixSize), 0); err != nil { // flashing a disk image also zeroes these bytes
 		t.Fatal(err)
 	}
 	if err := Format(f, size); err != nil {
@@ -83,7 +83,7 @@ func TestFormat_RestartsAfterInterruption(t *testing.T) {
 	if err := Format(f, layout.MinDataPartitionSize); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := f.WriteAt([]byte(formattingInProgressMarker), 0); err != nil { // simulates the loss of the last write
+	if _, err := f.WriteAt([]byte(formattingInProgressMarker), 0); err != nil { // as if a power cut had lost the write that removes the marker
 		t.Fatal(err)
 	}
 	if got := mustInspect(t, f); got != StateUnformatted {

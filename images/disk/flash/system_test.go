@@ -17,7 +17,8 @@ import (
 	"redhen/images/update/slot"
 )
 
-// newTestSystem returns the system of a box that runs from slot b after an update.
+// newTestSystem returns the system of a box that runs from the second of its two A/B slots after an
+// update.
 func newTestSystem(t *testing.T, board layout.Board) RunningSystem {
 	t.Helper()
 	root := make([]byte, 3*4096+100)
@@ -42,7 +43,7 @@ func newTestSystem(t *testing.T, board layout.Board) RunningSystem {
 		"redhen.toml":              {Data: []byte(`passphrase = "cluck cluck"`)},
 		"redhen-wifi.txt":          {Data: []byte("cluck cluck")},
 	}
-	if board == layout.ARM64 { // a Raspberry Pi writes no boot entries, so it has only that of its first image
+	if board == layout.ARM64 { // updates on a Raspberry Pi write no boot entries, so only the flashed image's entry exists
 		delete(boot, "loader/entries/"+name)
 		name, entry = slot.EncodeBootEntry(layout.SlotA, "1.0", 1, layout.Cmdline(board, layout.SlotA, "tty1"))
 		boot["loader/entries/"+name] = &fstest.MapFile{Data: entry}
@@ -53,8 +54,8 @@ func newTestSystem(t *testing.T, board layout.Board) RunningSystem {
 	return RunningSystem{ReleaseInfo: layout.ReleaseInfo{Board: board, Release: "2.0", Number: 1_800_000_000}, Slot: layout.SlotB, BootFS: boot, RootDevice: path, TempDir: t.TempDir()}
 }
 
-// An image that is built from a running box contains that box's system as slot a, and none of its
-// settings.
+// An image that is built from a running box contains that box's system in the first of its two A/B
+// slots, and none of the box's settings.
 func TestBuildImage_CopiesSystemWithoutSettings(t *testing.T) {
 	for _, board := range layout.Boards() {
 		o := newTestSystem(t, board)

@@ -66,7 +66,8 @@ type Header struct {
 	Files    []File         `cbor:"6,keyasint"`
 }
 
-// KernelCmdlines holds the kernel command line for each combination of boot loader and slot.
+// KernelCmdlines holds the kernel command line for each combination of boot loader and A/B update
+// slot.
 type KernelCmdlines struct {
 	UEFISlotA string `cbor:"1,keyasint"`
 	UEFISlotB string `cbor:"2,keyasint"`
@@ -97,8 +98,8 @@ type File struct {
 	SHA256 [32]byte `cbor:"3,keyasint"` // hash of the file's content
 }
 
-// BootPath returns the file's path relative to the slot's directory on the boot partition. It
-// returns false if the file does not belong on the boot partition.
+// BootPath returns the file's path on the boot partition, relative to the directory of the A/B slot
+// that it is installed into. It returns false if the file does not belong on the boot partition.
 func (f File) BootPath() (string, bool) { return strings.CutPrefix(f.Name, BootFilePrefix) }
 
 // validate returns an error if no box could install a bundle with this header.

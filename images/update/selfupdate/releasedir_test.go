@@ -18,7 +18,8 @@ import (
 	"redhen/images/update/selfupdate/updatetest"
 )
 
-// installUpdate verifies an update file, unpacks it and schedules its trial, as a box does.
+// installUpdate verifies an update file, unpacks it, and schedules the new release to be started on
+// trial (subject to rollback), as a box does.
 func installUpdate(f selfupdate.ReleaseDir, file []byte) error {
 	d, err := bundle.Open(bytes.NewReader(file), updatetest.NewStamp(0).TrustedKeys...)
 	if err != nil {

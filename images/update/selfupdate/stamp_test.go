@@ -14,8 +14,9 @@ import (
 
 func parseStamp(b []byte) (Stamp, error) { return readStampFrom(bytes.NewReader(b), int64(len(b))) }
 
-// goldenExecutable returns a stamped executable that is assembled by hand from the format
-// description. Its JSON includes an unknown field, as that of a later release might.
+// goldenExecutable returns an executable with appended release metadata (a stamp), assembled by
+// hand from the format description. The metadata's JSON includes an unknown field, as that of a
+// later release might.
 func goldenExecutable() []byte {
 	const text = `{"board":"box-arm64","release":"1.0","number":7,"level":1,"keys":["a2V5"],"later":true}`
 	sum := sha256.Sum256([]byte("code" + text))
@@ -42,7 +43,8 @@ func TestStamp_DetectsBitFlipsAndTruncation(t *testing.T) {
 	}
 }
 
-// Any file can be stamped, whatever it ends with, and a second stamp replaces the first.
+// Release metadata (a stamp) can be appended to any file, whatever the file ends with, and a second
+// stamp replaces the first.
 func FuzzStamp(f *testing.F) {
 	for _, b := range [][]byte{nil, []byte(stampMagic), goldenExecutable(), goldenExecutable()[60:]} {
 		f.Add(b)

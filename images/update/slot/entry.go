@@ -39,7 +39,9 @@ func newBootEntry(s layout.Slot, release string, generation uint64, cmdline stri
 	return e.withGeneration(generation)
 }
 
-// withGeneration returns a copy of the entry with the given generation in its name and content.
+// withGeneration returns a copy of the boot entry with the given generation in its file name and
+// content. The generation is a counter that orders boot entries: the entry with the highest one
+// boots.
 func (e bootEntry) withGeneration(generation uint64) bootEntry {
 	e.fileNameStem, e.generation = fmt.Sprintf("redhen-%d-%s", generation, e.slot), generation
 	e.content = versionLineRegexp.ReplaceAll(e.content, fmt.Appendf(nil, "version %d", generation))
@@ -107,7 +109,8 @@ func parseUintOrZero(s string) uint64 {
 	return 0
 }
 
-// maxGeneration returns the highest generation of all entries.
+// maxGeneration returns the highest generation of all boot entries. The generation is the counter
+// by which the boot loader picks the newest entry.
 func (all bootEntries) maxGeneration() (last uint64) {
 	for _, e := range all {
 		last = max(last, e.generation)

@@ -12,7 +12,7 @@ import (
 type fakeFAT struct {
 	contents        map[string][]byte
 	rng             *rand.Rand
-	changesUntilCut int // changesUntilCut before the power cut; negative for no cut
+	changesUntilCut int // number of changes that remain before the power cut; negative for no cut
 }
 
 var _ bootFS = (*fakeFAT)(nil)

@@ -10,8 +10,9 @@ import (
 	"redhen/images/layout"
 )
 
-// legacyUEFILoader behaves like the UEFI loader of the first release, whose entry names have no
-// generation. Boxes with that release install this one as an update, so the scenarios include them.
+// legacyUEFILoader behaves like the UEFI loader code of redhen's first release, whose boot entry
+// names have no generation number to order them. Boxes that run the first release install the
+// current one as an update, so the test scenarios include such boxes.
 type legacyUEFILoader struct{ *UEFILoader }
 
 var legacyEntryNameRegexp = regexp.MustCompile(`^redhen-[ab](\+\d(-\d)?)?\.conf$`)
@@ -91,7 +92,8 @@ func (p legacyPiLoader) Restart() error {
 	return p.reboot("0 tryboot")
 }
 
-// noWatchdogPiLoader is a faulty loader that does not enable the watchdog for a trial boot.
+// noWatchdogPiLoader is a deliberately faulty loader that does not enable the hardware watchdog for
+// the first boot of an update.
 type noWatchdogPiLoader struct{ *PiLoader }
 
 func (p noWatchdogPiLoader) ScheduleTrial(release, cmdline string) error {

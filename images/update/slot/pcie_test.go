@@ -11,8 +11,8 @@ import (
 )
 
 // A Pi 5 gets its PCIe connector for NVMe disks enabled, on a new card or through an update, unless
-// the user has configured the connector. This also holds if the previous release wrote the
-// configuration for the trial.
+// the user has configured the connector. This also holds if the update was first booted with a
+// configuration that the previous release wrote without that setting.
 func TestPiLoader_EnablesPCIeOnPi5(t *testing.T) {
 	const old, on = "os_prefix=redhen/a/\n", "[pi5]\ndtparam=pciex1=on\n[all]\n"
 	for _, c := range []struct {

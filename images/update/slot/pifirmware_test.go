@@ -15,8 +15,8 @@ type piFirmwareModel struct {
 	lacksTryboot bool // firmware from before April 2021
 }
 
-// boot implements firmwareModel. The firmware clears the tryboot flag before it reads anything, so
-// every other boot reads config.txt.
+// boot implements firmwareModel. Only a reboot with the command "0 tryboot" reads tryboot.txt. The
+// firmware clears the tryboot flag before it reads anything, so all other boots read config.txt.
 func (p *piFirmwareModel) boot(command string, _ *rand.Rand) (s bootedKernel, ok bool) {
 	name := layout.ConfigTxt
 	if command == "0 tryboot" && !p.lacksTryboot {

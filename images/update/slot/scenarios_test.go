@@ -41,8 +41,8 @@ type fakeRelease struct {
 const (
 	kindGood      = "good"
 	kindUnhealthy = "ill"     // runs, but never becomes healthy
-	kindCrashes   = "crashes" // kindCrashes before it does anything; the kernel reboots the box
-	kindHangs     = "hangs"   // kindHangs before it does anything
+	kindCrashes   = "crashes" // crashes before it does anything; the kernel reboots the box
+	kindHangs     = "hangs"   // hangs before it does anything
 	kindPartial   = "half"    // was not written completely
 )
 
@@ -93,7 +93,8 @@ func (s *scenario) writeSlot(to layout.Slot, r fakeRelease) {
 	s.partition.replace(path.Join(to.KernelDir(), deviceTreeFile), nil)
 }
 
-// install has the running release install a new release of the given kind, and boots the box.
+// install has the running release install a new release of the given kind, and boots the box. If
+// cuts is true, the power may be cut at random points.
 func (s *scenario) install(kind string, cuts bool) error {
 	s.lastReleaseNumber++
 	r, l, other := fakeRelease{Kind: kind, Number: s.lastReleaseNumber}, s.newLoader(s, s.runningSlot, s.workingRelease), s.runningSlot.Other()
@@ -121,7 +122,8 @@ func (s *scenario) install(kind string, cuts bool) error {
 	return nil
 }
 
-// bootUntilServing boots the box repeatedly until a release is serving.
+// bootUntilServing boots the box repeatedly until a release is up and running. If cuts is true, the
+// power may be cut at random points.
 func (s *scenario) bootUntilServing(cuts bool) error {
 	for range 40 {
 		var k bootedKernel
@@ -145,7 +147,8 @@ func (s *scenario) bootUntilServing(cuts bool) error {
 	return errors.New("the box restarts for ever")
 }
 
-// runRelease simulates what a release does after its kernel has booted.
+// runRelease simulates what a release does after its kernel k has booted, and reports whether the
+// release stays up and running. If cuts is true, the power may be cut at random points.
 func (s *scenario) runRelease(k bootedKernel, cuts bool) (serves bool, err error) {
 	var r fakeRelease
 	fmt.Sscan(string(s.partition.contents[k.kernel]), &r.Kind, &r.Number, &r.IsLegacy)
@@ -199,7 +202,7 @@ func (s *scenario) play() error {
 			err = s.bootUntilServing(false) // boot after a power cut
 		case 1:
 			if !s.workingRelease.IsLegacy {
-				err = errors.Join(s.newLoader(s, s.runningSlot, s.workingRelease).Restart(), s.bootUntilServing(false)) // reboot, as for a data disk
+				err = errors.Join(s.newLoader(s, s.runningSlot, s.workingRelease).Restart(), s.bootUntilServing(false)) // an orderly reboot, as after a user has set up a data disk
 			}
 		default:
 			if err = s.install(kind, cuts); s.workingRelease.Number > before.Number {
@@ -243,7 +246,8 @@ func newScenario(seed uint64, board layout.Board, legacy bool) *scenario {
 	return s
 }
 
-// loaderForRelease returns the loader implementation that release r contains.
+// loaderForRelease returns the boot loader control code that release r would use when it runs from
+// the A/B slot at.
 func loaderForRelease(s *scenario, at layout.Slot, r fakeRelease) Loader {
 	if s.board == layout.AMD64 {
 		u := &UEFILoader{s.partition, at, s.reboot}
@@ -274,9 +278,11 @@ func TestScenarios_AlwaysRecoverToWorkingRelease(t *testing.T) {
 	}
 }
 
-// A box with the first release whose first update had the same loader code runs from slot b. Its
-// entry for slot b then takes precedence over every entry for slot a. Once a user has chosen the
-// new release in the boot menu, which the space bar opens, that box follows updates again.
+// The loader code of redhen's first release puts no generation number in the names of its boot
+// entries. If a box's first update still has that code, the resulting entry for A/B slot b takes
+// precedence over every entry for slot a, so the next update never boots. Once a user has chosen
+// the new release in the boot menu, which the space bar opens, the box boots later updates by
+// itself again.
 func TestScenarios_StuckLegacyBoxRecoversViaBootMenu(t *testing.T) {
 	for seed := range uint64(50) {
 		s := newScenario(4*seed+1, layout.AMD64, true)
@@ -349,7 +355,8 @@ func TestScenarios_DetectInjectedBugs(t *testing.T) {
 	}
 }
 
-// staleTrybootPiLoader is a faulty loader that does not remove tryboot.txt after a failed trial.
+// staleTrybootPiLoader is a deliberately faulty loader that does not remove tryboot.txt after an
+// update has failed, so a restart boots the failed update again.
 type staleTrybootPiLoader struct{ *PiLoader }
 
 func (staleTrybootPiLoader) DiscardFailedTrial() error { return nil }

@@ -274,7 +274,8 @@ func TestPiLoader_AddsWatchdogSettings(t *testing.T) {
 	}
 }
 
-// A slot that a user booted by hand and that becomes healthy is the default from then on.
+// An A/B slot that a user chose in the boot menu, and whose release becomes healthy, boots by
+// default from then on.
 func TestUEFILoader_ConfirmsManuallyChosenSlot(t *testing.T) {
 	dir := newBootDir(t)
 	failed, newer := newBootEntry(layout.SlotB, "0.2", 2, "root=b"), newBootEntry(layout.SlotA, "0.3", 5, "root=a")

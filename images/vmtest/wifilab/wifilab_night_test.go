@@ -34,7 +34,7 @@ func TestWifi_HotspotSetupAndNetworkChanges(t *testing.T) {
 	l.checkUnclaimedHotspot(name)
 	l.claimBox()
 	l.checkClaimedHotspot()
-	l.checkRadio("00", false) // as on a Pi, the kernel looked for the regulatory database before it had a root
+	l.checkRadio("00", false) // no country yet: as on a Pi, the kernel looked for the regulatory database before the root file system was mounted
 	l.submitWifiField(hotspot.PortalURL, "country", "DE")
 
 	l.mustSend(Request{Do: "open", Radio: 1, SSID: "Home", Lines: wpa2Config + homePassphrase})
@@ -74,7 +74,7 @@ func TestWifi_HotspotSetupAndNetworkChanges(t *testing.T) {
 	l.mustSend(Request{Do: "close", Radio: 3})
 	green := l.waitForBox(1)
 
-	l.logIn(green) // the kernel joined this network by itself, and is still on it when it is forgotten
+	l.logIn(green) // the kernel joined this open network by itself, and is still on it when the user removes it below
 	l.mustSend(Request{Do: "open", Radio: 2, SSID: "Yard"})
 	l.selectNetwork(green, "Yard", "", "")
 	l.send(Request{Do: "post", URL: green + "wifi", Form: map[string]string{"forget": "Green"}}) // the box may leave the network before it responds
@@ -139,8 +139,8 @@ func (l *labVM) checkUnclaimedHotspot(name string) {
 	}
 }
 
-// claimBox founds a circle. On the hotspot, the response is the last page that the box serves apart
-// from the Wi-Fi settings.
+// claimBox founds a circle through the box's setup hotspot. The response must link to the Wi-Fi
+// settings, because afterwards the box serves no other page on the hotspot.
 func (l *labVM) claimBox() {
 	l.t.Helper()
 	a := l.mustSend(Request{Do: "post", URL: hotspot.PortalURL + "claim", Form: map[string]string{

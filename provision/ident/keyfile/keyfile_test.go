@@ -23,8 +23,8 @@ func flipBits(file []byte, at int, mask byte) []byte {
 	return file
 }
 
-// The key is recovered whenever one of the copies contains it, and no other key is ever mistaken
-// for it.
+// A box's private key is recovered whenever the primary or the backup key file contains it, and no
+// other key is ever mistaken for it.
 func TestRecover(t *testing.T) {
 	mine, other := testKey(1), testKey(2)
 	good, wrong := Encode(mine), Encode(other)

@@ -238,7 +238,7 @@ func TestPublish_SupersedesForgottenOwnRecord(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // the clock starts in the year 2000
 		moved := mustParseAddrs("192.0.2.2:1")
 		after.Publish(moved, nil, time.Time{}, InboundReachability{})
-		after.Put(before.OwnRecord(), acceptAll) // the friend forwards all records that it has
+		after.Put(before.OwnRecord(), acceptAll) // simulates the friend sending the box its own earlier record
 		after.Publish(moved, nil, time.Time{}, InboundReachability{})
 		if _, stored, err := friend.Put(after.OwnRecord(), acceptAll); !stored {
 			t.Errorf("the friend stays with the old address: %v", err)

@@ -7,7 +7,8 @@ import (
 	"redhen/provision/ident"
 )
 
-// newEntity returns an entity that joined the circle at since and left it at until.
+// newEntity returns a box or house that joined the circle at since and left it at until. rev is the
+// number of the membership change that set its name, and former lists its earlier names.
 func newEntity(id, name string, rev uint64, since, until int64, former ...string) namedEntity[string] {
 	return namedEntity[string]{id, name, former, rev, since, until}
 }

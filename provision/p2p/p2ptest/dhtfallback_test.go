@@ -69,9 +69,9 @@ func TestDHTFallback_UsedOnlyWhenNeededAndEnabled(t *testing.T) {
 	})
 }
 
-// TestDHTFallback_FindsInviterFromStaleTicket checks that a 30-day-old ticket still leads to the
-// inviter's box at its new address, although no box is reachable from the internet and all
-// addresses on the ticket are stale.
+// TestDHTFallback_FindsInviterFromStaleTicket checks that a 30-day-old invitation (ticket) still
+// leads to the inviting box at its new address, although no box is reachable from the internet and
+// all addresses in the invitation are stale.
 func TestDHTFallback_FindsInviterFromStaleTicket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New(Config{Latency: 20 * time.Millisecond})

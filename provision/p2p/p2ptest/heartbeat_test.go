@@ -22,7 +22,7 @@ func TestHeartbeat_SkippedWhileDataArrives(t *testing.T) {
 		a, b := startEchoBox(t, machineA, 1), startEchoBox(t, machineB, 2)
 		FormCircle(t, a, b)
 		waitForLinkState(t, a, b, p2p.LinkDirect, 10*time.Second)
-		time.Sleep(10 * time.Second) // only one connection remains after this
+		time.Sleep(10 * time.Second) // wait until redundant connections are closed and only one remains
 		sendByteEverySecond(t, a, b)
 		sendByteEverySecond(t, b, a)
 		time.Sleep(10 * time.Second)

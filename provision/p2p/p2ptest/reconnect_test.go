@@ -42,7 +42,7 @@ func TestLink_ReconnectsAfterRestartOfAnyBox(t *testing.T) {
 				linked := func(a, b *Box) func() bool { return func() bool { return a.LinkStateTo(b) != p2p.LinkDown } }
 				boxes[1].WaitFor(t, "a link", 30*time.Second, linked(boxes[1], boxes[2]))
 				time.Sleep(20 * time.Second)
-				for i := range boxes { // includes the public box through which the others met
+				for i := range boxes { // restart every box in turn, including the public one through which the others met
 					boxes[i].Stop()
 					time.Sleep(10 * time.Minute)
 					boxes[i] = startEchoBoxWithDir(t, machines[i], byte(i+1), dirs[i])
@@ -79,7 +79,7 @@ func TestLink_ReconnectsAfterPowerCutFollowingJoin(t *testing.T) {
 		waitForLinkState(t, boxes[1], boxes[2], p2p.LinkDirect, 10*time.Second)
 		time.Sleep(3 * time.Second)
 		synctest.Wait()
-		for i, was := range dirs { // copy the disks now, because a clean stop would write more
+		for i, was := range dirs { // simulate the power cut by copying the directories now; a clean stop would write more
 			dirs[i] = t.TempDir()
 			if err := os.CopyFS(dirs[i], os.DirFS(was)); err != nil {
 				t.Fatal(err)

@@ -16,8 +16,9 @@ import (
 	"redhen/provision/roster"
 )
 
-// newRosterChain builds the roster chain of a circle whose boxes have the given key seeds. The
-// first box creates the circle.
+// newRosterChain builds the signed membership log of a circle whose boxes have the given key seeds.
+// The first box creates the circle. It returns the circle's ID and a function that returns the
+// encoded log.
 func newRosterChain(t testing.TB, seeds ...byte) (ident.CircleID, func() [][]byte) {
 	t.Helper()
 	key := func(n byte) ident.Key {
@@ -54,8 +55,9 @@ func newRosterChain(t testing.TB, seeds ...byte) (ident.CircleID, func() [][]byt
 	return s.Circle(), func() [][]byte { return raw }
 }
 
-// TestRentedRelay_ServesOnlyAllowedCircles checks that a rented relay serves only the circles that
-// its operator has allowed, and that a relayed link recovers after an address change.
+// TestRentedRelay_ServesOnlyAllowedCircles checks that a rented relay (a relay server outside any
+// circle) serves only the circles that its operator has allowed, and that a relayed link recovers
+// after an address change.
 func TestRentedRelay_ServesOnlyAllowedCircles(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New(Config{Latency: 20 * time.Millisecond})
@@ -152,8 +154,8 @@ func TestRentedRelay_EnforcesDailyQuota(t *testing.T) {
 	})
 }
 
-// exchangeRecords gives two boxes that cannot reach each other one another's address records, as
-// the welcome message of pairing does.
+// exchangeRecords gives two boxes that cannot reach each other one another's signed address
+// records, as happens when a box joins a circle.
 func exchangeRecords(t testing.TB, a, b *Box) {
 	t.Helper()
 	for _, pair := range [][2]*Box{{a, b}, {b, a}} {

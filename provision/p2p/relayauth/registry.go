@@ -141,7 +141,7 @@ var ErrNotAllowed = errors.New("circle is not allowed here")
 // it from then on to decide which boxes are members.
 func (r *Registry) AddRosterChain(raw [][]byte) error {
 	var changes []roster.Change
-	var circle ident.CircleID // the newest ID in the log, so a breakaway circle needs its own permission
+	var circle ident.CircleID // the log's newest circle ID; boxes that broke away have a new ID, which needs its own permission
 	for _, b := range raw {
 		c, err := roster.Decode(b)
 		if err != nil {

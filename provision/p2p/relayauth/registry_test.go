@@ -21,8 +21,8 @@ func keyFromSeed(t testing.TB, seed byte) ident.Key {
 	return k
 }
 
-// newRosterChain builds the roster and the encoded chain of a circle of the given boxes. The first
-// box creates the circle.
+// newRosterChain returns the membership state and the encoded log of signed membership changes for
+// a circle of the given boxes. The first box creates the circle.
 func newRosterChain(t testing.TB, keys ...ident.Key) (*roster.State, [][]byte) {
 	t.Helper()
 	var raw [][]byte
@@ -53,9 +53,9 @@ func newRosterChain(t testing.TB, keys ...ident.Key) (*roster.State, [][]byte) {
 	return s, raw
 }
 
-// TestRegistry_AuthorizesByRosterChain checks that only the roster chain of an allowed circle
-// authorizes a box, that an older chain never replaces a newer one, and that each circle's
-// connections per minute are limited.
+// TestRegistry_AuthorizesByRosterChain checks that a relay server authorizes a box only if it is in
+// the signed membership log (roster chain) of an allowed circle. It also checks that an older log
+// never replaces a newer one, and that each circle's connections per minute are limited.
 func TestRegistry_AuthorizesByRosterChain(t *testing.T) {
 	a, b, c, x := keyFromSeed(t, 1), keyFromSeed(t, 2), keyFromSeed(t, 3), keyFromSeed(t, 4)
 	s, chain := newRosterChain(t, a, b, c)

@@ -22,7 +22,7 @@ import (
 // Lengths are fractions of the photo's width, and angles are in degrees.
 type fakeCamera struct {
 	width, height    int
-	codeSize         float64 // codeSize of the code's image
+	codeSize         float64 // width of the code's image
 	offsetX, offsetY float64 // offset of the code's centre from the photo's centre
 	rotation         float64 // rotation within the image plane
 	tilt, pan        float64 // rotation out of the image plane

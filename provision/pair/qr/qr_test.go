@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// longestTicketLink is the longest possible ticket link, with 200 characters after the address.
+// longestTicketLink is the longest possible invitation link, with 200 characters after the address.
 var longestTicketLink = "http://redhen.local/p#" + strings.Repeat("AGFIRY65OQE7DFP5KLNS", 10)
 
 func mustEncode(t testing.TB, text string) Code {

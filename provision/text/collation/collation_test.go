@@ -79,8 +79,8 @@ func TestQuery_IgnoresAccentsCaseAndWidth(t *testing.T) {
 	}
 }
 
-// TestDisplayName_RevealsExtension checks that a name cannot disguise its extension, and that
-// ordinary names are unchanged.
+// TestDisplayName_RevealsExtension checks that a file name cannot disguise its extension with
+// bidirectional overrides or runs of blank characters, and that ordinary names are unchanged.
 func TestDisplayName_RevealsExtension(t *testing.T) {
 	for name, want := range map[string]string{
 		"photo\u202egpj.exe": "photogpj.exe", "a.jpg" + "          " + ".exe": "a.jpg .exe", "a.jpg\u2800\u3164\u00a0.exe": "a.jpg .exe",
@@ -135,8 +135,8 @@ func BenchmarkSort(b *testing.B) {
 	}
 }
 
-// TestFormsVersion_ChangesWithForms checks that [SearchFormsVersion] changes whenever [SearchForms] does,
-// because the forms are stored.
+// TestFormsVersion_ChangesWithForms checks that [SearchFormsVersion] changes whenever the output of
+// [SearchForms] does. That output is stored, and is computed again only if the version differs.
 func TestFormsVersion_ChangesWithForms(t *testing.T) {
 	sum := crc32.NewIEEE()
 	for r := range rune(0x3100) {

@@ -69,7 +69,8 @@ func (w Query) RequiredSubstring() (longest string) {
 	return longest
 }
 
-// commonAffixes returns the common prefix and the common suffix of the word's two spellings.
+// commonAffixes returns the common prefix and the common suffix of the query word's two spellings:
+// the one without accents, and the one with umlauts expanded to two letters.
 func (x queryWord) commonAffixes() [2]string {
 	a, b, head, tail := x.folded, x.umlautsExpanded, 0, 0
 	for head < min(len(a), len(b)) && a[head] == b[head] {

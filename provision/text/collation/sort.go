@@ -120,8 +120,8 @@ var asciiTable = sync.OnceValue(func() *asciiWeights {
 	var buf collate.Buffer
 	t := &asciiWeights{}
 	for r := ' '; r < 0x7f; r++ {
-		// The key consists of a two-byte primary weight, 0 0, the accent weight, 0 0, and the case
-		// weight.
+		// The collator's key for one ASCII character consists of a two-byte primary weight, two
+		// zero bytes, the accent weight, two zero bytes, and the case weight.
 		k := c.KeyFromString(&buf, string(r))
 		t.primary[r], t.tertiary[r] = [2]byte(k), k[len(k)-1]
 	}
@@ -148,8 +148,9 @@ func (t *asciiWeights) digitValue(weight []byte) (byte, bool) {
 	return byte(d), 0 <= d && d <= 9
 }
 
-// appendNumber appends a number so that longer numbers sort later: a marker, the digit count, and
-// the digits. Only the marker can contain a zero byte.
+// appendNumber appends a number to the sort key so that numbers with more digits sort later. It
+// appends the weight of '0' as a marker, then the digit count, and then the digits. Only the marker
+// can contain a zero byte.
 func (t *asciiWeights) appendNumber(key, digits []byte) []byte {
 	digits = bytes.TrimLeft(digits, "\x00")
 	key = append(key, byte(t.zeroWeight>>8), byte(t.zeroWeight), byte(min(len(digits), 250)+1))

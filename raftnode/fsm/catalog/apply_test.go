@@ -79,8 +79,8 @@ func TestApply_ForgetsOutcomesBelowFloor(t *testing.T) {
 	}
 }
 
-// A floor that would forget too many outcomes at once advances in steps. Committed writes must
-// still count as committed in the meantime.
+// If a write's DedupFloor would delete too many stored outcomes of earlier writes at once, the
+// floor advances in steps. Committed writes must still count as committed in the meantime.
 func TestApply_ForgetsOutcomesInBatches(t *testing.T) {
 	s := newTestSpace(t)
 	for range 2 * maxOutcomesDeletedPerWrite {

@@ -354,7 +354,7 @@ func (b *branchDiff) mergeEdits(e Entry, n NodeID, targetEntry Entry, after ...W
 	}
 	list, base := b.unmergedVersions(e)
 	if b.source.IsCommitted(targetEntry.Version) {
-		base = targetEntry.Version // the target's version is unchanged
+		base = targetEntry.Version // the source knows the target's current version, so the target has not changed the file since
 	}
 	var last []WriteID
 	for i, v := range list {

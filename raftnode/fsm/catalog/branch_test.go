@@ -29,7 +29,8 @@ func testMergeConfig() BranchMergeConfig {
 	}}
 }
 
-// mergeBranch merges a branch into s, repeating until the branch yields no more writes.
+// mergeBranch merges the changes of the diverged space from into s, repeating until
+// [BranchMergeWrites] yields no more writes.
 func (s *testSpace) mergeBranch(from *testSpace) {
 	s.t.Helper()
 	for round := 1; ; round++ {
@@ -146,7 +147,7 @@ func TestBranchWrites_MergeOneSidedChanges(t *testing.T) {
 				if bytes == "dir" {
 					continue
 				}
-				// Neither side keeps empty versions.
+				// Empty content is never kept as an old version, on either side of the merge.
 				if got, want := len(s.view().Versions(s.stat(path).Node)), len(other.view().Versions(other.stat(path).Node)); got != want {
 					t.Errorf("%s has %d versions here, %d there", path, got, want)
 				}
@@ -155,8 +156,8 @@ func TestBranchWrites_MergeOneSidedChanges(t *testing.T) {
 	}
 }
 
-// Two names that were swapped block each other. Both files are kept, one of them as a conflict
-// copy.
+// One of two diverged copies of a space swaps the names of two files. In the merge, each move finds
+// its destination name taken. Both files are kept, one of them as a conflict copy.
 func TestBranchWrites_KeepBothFilesOfNameSwap(t *testing.T) {
 	s := newTestSpace(t)
 	s.runScript("a=0 b=1")
@@ -170,7 +171,8 @@ func TestBranchWrites_KeepBothFilesOfNameSwap(t *testing.T) {
 	}
 }
 
-// A file that was created and removed on the branch can be restored after the merge.
+// A file that was created and removed in a diverged copy of the space can be restored from the
+// trash after that copy has been merged back.
 func TestBranchWrites_MergeTrash(t *testing.T) {
 	s := newTestSpace(t)
 	other := s.fork()
@@ -208,8 +210,8 @@ func TestBranchWrites_MergeContentOfRestoringEdit(t *testing.T) {
 	}
 }
 
-// A branch can be merged in parts, into a state that changes in between, and by two of its boxes.
-// Nothing is duplicated.
+// A diverged copy of a space (a branch) can be merged back in parts, into a state that changes in
+// between, and by two of its boxes. Nothing is duplicated.
 func TestBranchWrites_AreIdempotent(t *testing.T) {
 	s := newTestSpace(t)
 	s.runScript("f=0 d/ d/x=0 d/y=0")
@@ -238,8 +240,9 @@ func TestBranchWrites_AreIdempotent(t *testing.T) {
 	}
 }
 
-// After random histories on both sides, all content that the branch wrote survives the merge as a
-// file, as an old version or in the trash.
+// Two copies of a space diverge with random histories, and one is merged into the other. All
+// content that was written to the merged copy survives as a file, as an old version or in the
+// trash.
 func TestBranchWrites_LoseNoContent(t *testing.T) {
 	for seed := range uint64(20) {
 		both := randomHistory(t, seed, 40, 1000)

@@ -162,8 +162,8 @@ func TestEarlyAck_SurvivesPurgedDirectory(t *testing.T) {
 	s.wantTree("/f", "of a journal", "/d", "dir", "/d/g", "of a branch")
 }
 
-// One side has rejected a write, while the other side has applied it as an early-acknowledged
-// write.
+// One copy of a space has rejected a write, while a diverged copy has applied it because it was
+// acknowledged before commit. After the diverged copy is merged back, the write must be visible.
 func TestBranchWrites_MakeAckedWriteVisible(t *testing.T) {
 	s := newLevel2Space(t)
 	w := s.newWrite(bob, ifAbsent(buildPut("/f", "B"))(s))
@@ -259,8 +259,9 @@ func (s *testSpace) wantVersions(path, want string) {
 	checkInvariants(s.t, s.view())
 }
 
-// The later change wins in either log order, whether it arrives as a write or through a branch
-// merge, and regardless of the wall clocks.
+// The later of two concurrent changes to a last-writer-wins file wins in either log order, whether
+// it arrives as a write or through the merge of a diverged state, and regardless of the wall
+// clocks.
 func TestRecordFile_LastWriterWins(t *testing.T) {
 	for variant := range 8 {
 		s := newLevel2Space(t)
@@ -286,8 +287,9 @@ func TestRecordFile_LastWriterWins(t *testing.T) {
 	}
 }
 
-// Both changes survive the merge, whether or not the target had the file or one of the changes, and
-// in whichever order the branch applied them.
+// A diverged state has two concurrent changes to a last-writer-wins file. Both survive when that
+// state is merged back, whether or not the target had the file or one of the changes, and in
+// whichever order the diverged state applied them.
 func TestBranchWrites_MergeBothConcurrentRecordChanges(t *testing.T) {
 	for variant := range 8 {
 		s := newLevel2Space(t)
@@ -417,7 +419,9 @@ func TestPurge_SkipsDirectoryWithUnseenFiles(t *testing.T) {
 	t.Error("ann's bytes are nowhere")
 }
 
-// The operation is the one that SetPropsAndModTime in package space builds to change a modification time.
+// A Put that changes only a file's modification time must not create a file after a concurrent
+// removal or edit, even if it was acknowledged before commit. The operation is the one that
+// SetPropsAndModTime in package space builds.
 func TestEarlyAck_ModTimeChangeCreatesNoFile(t *testing.T) {
 	for _, conflicting := range []string{"-f", "f=new"} {
 		s := newLevel2Space(t)
@@ -464,7 +468,9 @@ func TestSearch_FindsConvertedNames(t *testing.T) {
 	}
 }
 
-// Bob's client still has the ETag of a version that became a conflict copy.
+// Bob's client still has the ETag of a version that became a conflict copy. A write that is
+// conditional on that ETag fails, unless it was acknowledged before commit, in which case it
+// updates the conflict copy.
 func TestIfMatch_FollowsConflictCopyOnlyWithEarlyAck(t *testing.T) {
 	s := newLevel2Space(t)
 	s.runScript("f=0")

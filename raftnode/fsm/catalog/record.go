@@ -16,8 +16,9 @@ func (t *txn) putRecordFile(e Entry) Outcome {
 		return t.outcomeFor(Done, e)
 	}
 	if !isConcurrent && e.RecordChangedAt != 0 && e.ChangedAt/millisPerDay == t.writeDate/millisPerDay && !t.contentOf(e).Equal(*t.op.Content) {
-		// Only one old version per day is kept. Dropping the current content here prevents it from
-		// being archived.
+		// A last-writer-wins file keeps only one old version per day. The current content is from
+		// the same day, so it is dropped here, which prevents updateContent from keeping it as an
+		// old version.
 		t.meta.Stats.Bytes -= e.Size
 		t.tx.Delete(contentKey(e.Node))
 		e.Size, e.Version, e.Author, e.ChangedAt = 0, t.w.ID, t.w.Author, t.writeDate

@@ -60,7 +60,7 @@ func BranchMergeCommands(source, target View, box ident.BoxID, autonomous bool) 
 	if b.isSourceAutonomous {
 		b.mergeBoxSettings(box)
 	}
-	if b.fork != nil && len(b.commands) == 0 { // a box is added only after its keeper's account, and before its replicas
+	if b.fork != nil && len(b.commands) == 0 { // a box can be added only after its keeper's account, and must be added before its replicas
 		b.mergeRosterChange()
 	}
 	if b.fork != nil && len(b.commands) == 0 {

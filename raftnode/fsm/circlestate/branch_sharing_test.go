@@ -6,8 +6,9 @@ import (
 	"testing"
 )
 
-// A change that only one side made takes effect, and a permission that either side revoked does not
-// come back. The result is the same whichever side is merged into the other.
+// Two diverged copies of the circle state change how a space is shared, and are then merged. A
+// change that only one copy made takes effect, and a permission that either copy revoked does not
+// come back. The result is the same whichever copy is merged into the other.
 func TestBranchCommands_MergeSharingSymmetrically(t *testing.T) {
 	for _, tt := range []struct{ before, one, other, want string }{
 		{"", "may d 2", "may c 0", "a b3 d2 link1(look)"},
@@ -48,8 +49,9 @@ func TestBranchCommands_MergeSharingSymmetrically(t *testing.T) {
 	}
 }
 
-// forkAndMerge runs the scenario before, forks the circle, runs one more scenario on each side, and
-// merges the source into the target.
+// forkAndMerge runs the steps in before on a new circle and then makes two copies of its state. It
+// runs sourceScenario on one copy and targetScenario on the other, merges the source copy into the
+// target copy, and returns the target.
 func forkAndMerge(t *testing.T, before, sourceScenario, targetScenario string) *testCircle {
 	c, by := newSharingCircle(t)
 	c.runScenario(before)
@@ -71,8 +73,9 @@ func TestBranchCommands_TargetWinsAsymmetricConflicts(t *testing.T) {
 	}
 }
 
-// Each box of a branch merges what it knows, whenever it can. A lagging box that merges later must
-// not undo anything.
+// When a diverged copy of the circle state is merged back, each box that holds that copy merges its
+// own version of it whenever it can. A box whose version is outdated and that merges later must not
+// undo any newer change.
 func TestBranchCommands_LaggingBoxUndoesNothing(t *testing.T) {
 	c, by := newSharingCircle(t)
 	branch := c.fork()
@@ -95,14 +98,14 @@ func TestBranchCommands_ConflictWithInterveningChange(t *testing.T) {
 	c.applyExpect(VersionConflict, by, Command{SetOwner: &SetOwner{albumID, accountIDOf("c"), &BranchHistory{}}})
 }
 
-// Whatever both sides did, the merge terminates, and no user who was removed from the space is a
-// member afterwards.
+// Two diverged copies of the circle state make random changes to how a space is shared. Merging
+// them must terminate, and no user who was removed from the space may be a member afterwards.
 func TestBranchCommands_TerminateForRandomHistories(t *testing.T) {
 	steps := strings.Split("may X 0,may X 0,may X 1,may X 3,owner X,leave X,link 1 b send,link 2 X look,drop 1,end,undo,remove,for 3 x.example,for 0", ",")
 	for seed := range uint64(100) {
 		c, by := newSharingCircle(t)
 		rng, branch := rand.New(rand.NewPCG(seed, 2)), c.fork()
-		branch.index += 1000 // gives the branch different command IDs
+		branch.index += 1000 // gives the diverged copy different command IDs
 		var out []string
 		for _, side := range []*testCircle{c, branch} {
 			for range 10 {
@@ -124,8 +127,8 @@ func TestBranchCommands_TerminateForRandomHistories(t *testing.T) {
 	}
 }
 
-// An album is merged before its members. If its owner is removed in between, the album still passes
-// to its first member.
+// When a diverged copy of the circle state is merged back, a new album is added before its members
+// are. If its owner is removed between those steps, the album must still pass to its first member.
 func TestBranchCommands_PassPartlyMergedAlbumToHeir(t *testing.T) {
 	c, by := newSharingCircle(t)
 	branch := c.fork()

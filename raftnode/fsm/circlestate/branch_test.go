@@ -13,8 +13,9 @@ func (c *testCircle) fork() *testCircle {
 	return &testCircle{t: c.t, machine: new(StateMachine), state: kv.NewLayer(common), index: c.index, now: c.now}
 }
 
-// mergeBranch applies the branch's merge commands to c, proposed by the given member, until none
-// are left.
+// mergeBranch merges branch, a diverged copy of the circle state, into c. The member by proposes
+// merge commands until none are left. The autonomous argument tells whether branch had a quorum of
+// its own and could commit changes.
 func (c *testCircle) mergeBranch(by testMember, branch *testCircle, autonomous bool) {
 	c.t.Helper()
 	for range 6 {
@@ -41,14 +42,15 @@ func (c *testCircle) appPasswordIDs(m testMember) (ids string) {
 	return ids
 }
 
-// One side adds an app password and removes another. An app password that the branch lacks counts
-// as removed only if the branch committed changes on its own. Otherwise the branch may simply have
-// missed the last changes before the partition.
+// A diverged copy of the circle state (the branch) is merged back after a partition, during which
+// app passwords were added and removed. An app password that the branch lacks counts as removed
+// only if the branch committed changes on its own. Otherwise the branch may simply have missed the
+// last changes before the partition.
 func TestBranchCommands_MergeAppPasswords(t *testing.T) {
 	for _, tt := range []struct {
 		name                 string
 		autonomous, tookOver bool
-		upToDate             bool // the branch has everything committed before the partition
+		upToDate             bool // the diverged copy has everything committed before the partition
 		added, removed       string
 		want                 string
 	}{

@@ -32,7 +32,7 @@ func (w *circleMergeTxn) mergeSpaces() ResultCode {
 	}
 	for _, id := range w.bundle.PurgedSpaces {
 		if w.has(spaceKey(id)) {
-			w.completedMerge.CommonSpaces = append(w.completedMerge.CommonSpaces, id) // a box that was offline may still hold it
+			w.completedMerge.CommonSpaces = append(w.completedMerge.CommonSpaces, id) // the joining circle purged the space, but one of its boxes that was offline may still hold it
 		} else {
 			w.put(purgedSpaceKey(id), id)
 		}

@@ -127,7 +127,7 @@ func TestMergeCircle_RejectionIsAtomicAndFinal(t *testing.T) {
 	p.consentAndFreeze()
 	d := p.joining.view().MergeBundle()
 	p.applyMerge(TooManyUsers, d, 3)
-	p.applyMerge(TooManyUsers, d, 100) // the other circle may have unfrozen its state by now
+	p.applyMerge(TooManyUsers, d, 100) // a rejection is final even with a higher limit, because the joining circle may have resumed
 	if v := p.inviting.view(); v.Roster().Len() != 2 || len(v.Accounts()) != 2 || len(v.Spaces()) != 2 || len(v.CompletedMerges()) > 0 {
 		t.Errorf("%d changes, accounts %v, spaces %v", v.Roster().Len(), v.Accounts(), v.Spaces())
 	}

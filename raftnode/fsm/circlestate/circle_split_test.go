@@ -52,8 +52,8 @@ func TestChooseSide_RemovesAccountAfterThirtyDaysUnlessUndone(t *testing.T) {
 	}
 }
 
-// A new circle is refounded locally at a box, never through the log of the circle that the box
-// leaves.
+// A box that breaks away to start a new circle applies that membership change locally. The circle
+// that it leaves must reject the change if it is proposed as a command.
 func TestRefound_IsRejectedAsCommand(t *testing.T) {
 	c, m, _ := newCircleWithKeepers(t, 3)
 	r := c.view().Roster()

@@ -94,7 +94,7 @@ func (b *BeginEra) apply(t *txn) ResultCode {
 	case !t.isActiveBox(b.Box):
 		return InactiveBox
 	case p.LossRecord == nil && !t.hasLostQuorum(b.Shard, b.Voters):
-		return RejectedByRoster // the remaining voters are a majority and may already have committed more entries
+		return RejectedByRoster // the remaining voters are a majority, so a restart could discard entries that they committed
 	}
 	t.putPlacement(b.Shard, Placement{
 		Replicas:      []placement.Replica{{ID: b.Replica, Box: b.Box, Role: placement.Voter}},
@@ -107,8 +107,9 @@ func (b *BeginEra) apply(t *txn) ResultCode {
 }
 
 // hasLostQuorum reports whether so many of a space's voters have left the circle that the rest are
-// not a majority. A box that left and returned through a circle merge still counts as having left,
-// because only the proposer of the command knows whether the box's replica returned too.
+// not a majority. A box that left in a circle split and returned through a circle merge still
+// counts as having left, because the circle state does not show whether its voting replica
+// survived. Only the box that proposes restarting the space's Raft group knows that.
 func (t *txn) hasLostQuorum(space ident.ShardID, voters []ident.BoxID) bool {
 	remaining := slices.DeleteFunc(slices.Clone(voters), func(b ident.BoxID) bool { return !t.isActiveBox(b) || t.ReplicaIDFloor(space, b) != 0 })
 	return len(remaining) <= len(voters)/2

@@ -25,7 +25,7 @@ func TestTakeover_AssignsNewReplicaIDs(t *testing.T) {
 	c, m := newCircleWithMembers(t, 3)
 	before, _ := c.view().Placement(ident.CircleShard)
 	c.applyExpect(Invalid, m[0], c.takeoverCommand(m[0], before.NextReplicaID-1, m[1]))
-	c.applyExpect(RejectedByRoster, m[2], c.takeoverCommand(m[0], 100, m[1])) // another box's takeover
+	c.applyExpect(RejectedByRoster, m[2], c.takeoverCommand(m[0], 100, m[1])) // a box may not propose that another box continues the circle
 	c.applyExpect(Invalid, m[0], Command{RosterChange: &RosterChange{c.takeoverCommand(m[0], 100, m[1]).Takeover.Change}})
 	out := c.applyExpect(Done, m[0], c.takeoverCommand(m[0], 100, m[1]))
 	if out.AdmittedReplicaID != 100 {
@@ -40,7 +40,8 @@ func TestTakeover_AssignsNewReplicaIDs(t *testing.T) {
 		t.Error("the roster does not say so")
 	}
 	c.applyExpect(InactiveBox, m[1], Command{LogEvent: &Event{Type: "hello"}})
-	// A later placement change preserves the era.
+	// A later placement change preserves Placement.Era, the number of forced restarts of the Raft
+	// group.
 	c.applyExpect(Done, m[0], Command{SetPlacement: &SetPlacement{
 		Shard: ident.CircleShard, IfVersion: p.Version, Replicas: p.Replicas[:1], NextReplicaID: p.NextReplicaID,
 	}})

@@ -105,11 +105,13 @@ func (r EvictionNotice) withReplica(space ident.ShardID, c NoticeCoveredReplica,
 	return r
 }
 
-// coveredReplica returns the replica of s on a box that refuses to store s, and reports whether the
-// box's stored eviction notice has already told the user about that replica. If only refusing boxes
-// hold the space, at least one of their notices must warn that no copy will remain (IsLastCopy). If
-// another box's notice gives that warning, this box's notice gives it too, unless it expires
-// earlier.
+// coveredReplica returns the replica of the space s that is on box, whose keeper refuses to store
+// s. The argument stored is the eviction notice that the box has given the owner of s, and
+// announced reports whether that notice has already told the owner about the replica.
+//
+// If only refusing boxes hold the space, at least one of their notices must warn that no copy will
+// remain (IsLastCopy). If another box's notice gives that warning, this box's notice gives it too,
+// unless it expires earlier.
 func (v View) coveredReplica(box ident.BoxID, s Space, stored EvictionNotice) (covered NoticeCoveredReplica, announced bool) {
 	p, _ := v.Placement(s.ID)
 	var hasWillingHolder, anotherIsLast, outlasts bool
@@ -213,8 +215,9 @@ func (c *AdvanceEvictionNotice) apply(t *txn) ResultCode {
 	})
 }
 
-// IsRecorded reports whether the eviction notice r has been committed to the circle state and
-// covers the same replicas as stored, which is the committed copy.
+// IsRecorded reports whether the circle state already records the eviction notice r. That is the
+// case if r has a Version and covers the same replicas as stored, which is the copy of the notice
+// in the circle state.
 func (r EvictionNotice) IsRecorded(stored EvictionNotice) bool {
 	return r.Version != 0 && maps.Equal(r.CoveredReplicas, stored.CoveredReplicas)
 }

@@ -91,8 +91,9 @@ func TestEvictionNotice_IgnoresStaleHours(t *testing.T) {
 	h.wantDaysLeft(1, 90)
 }
 
-// A user who was told that another house keeps the files has not been warned that no copy will
-// remain.
+// An eviction notice gives a user time before a box deletes their files. If the only house that
+// would have kept the files is lost, the notice period must restart, because the user has not been
+// warned that no copy will remain.
 func TestEvictionNotice_RestartsForLastCopy(t *testing.T) {
 	h := newEvictionFixture(t)
 	for box := range 2 {
@@ -103,14 +104,15 @@ func TestEvictionNotice_RestartsForLastCopy(t *testing.T) {
 	h.evictSpace(RejectedByRoster)
 	h.advanceDays(0, 0)
 	h.wantDaysLeft(0, 90)
-	h.wantDaysLeft(1, 0) // restarting one of the notices is enough
+	h.wantDaysLeft(1, 0) // one notice with the last-copy warning is enough, so box 1 does not restart its own
 	h.evictSpace(RejectedByRoster)
 	h.advanceDays(0, 90)
 	h.evictSpace(Done)
 }
 
-// The keeper who refused first does not have to wait another 90 days just because another box's
-// notice expired an hour earlier.
+// Several boxes refuse to store a user's files, and box 0 is left with the last copy. Its keeper
+// refused first, and must not have to wait another 90 days just because another box's eviction
+// notice expired slightly earlier.
 func TestEvictionNotice_LaterExpiryDoesNotRestart(t *testing.T) {
 	h := newEvictionFixture(t)
 	h.setRefusedAccounts(0, accountIDOf("a"))

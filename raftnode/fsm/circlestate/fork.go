@@ -40,8 +40,9 @@ func findForkPoint(source, target View) (f forkPoint, forked bool) {
 	return f, forked
 }
 
-// remembersCommandsOf reports whether the command IDs that v keeps for deduplication would still
-// include the last command of an earlier circle state.
+// remembersCommandsOf reports whether v is recent enough to tell if it applied the last command of
+// an earlier circle state. A circle state keeps only the IDs of its last MaxRememberedCommands
+// commands, for deduplication.
 func (v View) remembersCommandsOf(earlier View) bool {
 	return v.readMeta().NextCommandSeq < earlier.readMeta().NextCommandSeq+MaxRememberedCommands
 }

@@ -27,8 +27,9 @@ type ResetKeeperPassword struct {
 	HelperAccount ident.AccountID `cbor:"6,keyasint,omitempty"`
 }
 
-// PendingKeeperKey is a keeper's new key after a password reset. It becomes the account's key
-// through a [roster.KindRekey] change that names the same key and helper.
+// PendingKeeperKey is a keeper's new signing key after a password reset. It becomes the account's
+// key through a [roster.KindRekey] membership change that names the same key and the same
+// HelperAccount.
 type PendingKeeperKey struct {
 	Key       ed25519.PublicKey `cbor:"1,keyasint"`
 	SealedKey []byte            `cbor:"2,keyasint"`

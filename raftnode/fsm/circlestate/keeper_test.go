@@ -159,7 +159,7 @@ func TestInheritance_WaitsThirtyDaysAndLoginCancelsIt(t *testing.T) {
 	c.now += InheritanceDelay - 2
 	c.applyExpect(PetitionPending, m[1], c.completeInheritanceCommand())
 	c.applyExpect(PetitionPending, m[0], c.completeInheritanceCommand()) // from a box whose clock the heir controls
-	c.applyExpect(PetitionPending, m[1], petitionCommand(all))           // the date alone is not enough, since it may be wrong
+	c.applyExpect(PetitionPending, m[1], petitionCommand(all))           // the date has passed but may be wrong, so a box must also have measured the waiting period
 	c.applyExpect(Done, m[1], c.completeInheritanceCommand())
 	c.wantLastEvent("box-inherited", 0)
 }
@@ -182,18 +182,19 @@ func TestPetition_ReservesSlotsForLostBoxes(t *testing.T) {
 
 func TestCircleSplit_PreservesQuorum(t *testing.T) {
 	c, m, _ := newCircleWithKeepers(t, 3)
-	c.applyExpect(WouldLoseQuorum, m[0], rosterCommand(c.splitChange(m[0], true, m[0].keeper))) // the only voter
+	c.applyExpect(WouldLoseQuorum, m[0], rosterCommand(c.splitChange(m[0], true, m[0].keeper))) // the box that would leave is the only Raft voter
 	first := c.splitChange(m[2], false, m[0].keeper)
 	c.applyExpect(PetitionPending, m[0], petitionCommand(first))
 	c.applyExpect(NotAuthorized, m[2], Command{DropPetition: &DropPetition{petitionID(first), m[2].account}})
-	c.applyExpect(PetitionPending, m[1], petitionCommand(c.splitChange(m[2], false, m[1].keeper))) // left to the leader, which knows who votes
+	c.applyExpect(PetitionPending, m[1], petitionCommand(c.splitChange(m[2], false, m[1].keeper))) // fully signed, but waits until the leader has made sure that the leaving box does not vote
 	c.applyExpect(Done, m[0], rosterCommand(c.view().PendingBoxRemovals()[0]))
 	c.wantLastEvent("box-parted", 0)
 	c.applyExpect(InactiveBox, m[2], Command{SetBoxSettings: &SetBoxSettings{}})
 }
 
-// completeInheritanceCommand returns the command that a box proposes once it has measured the
-// waiting period of the only open petition.
+// completeInheritanceCommand returns the command that passes a dead keeper's box to the heir. A box
+// proposes it once it has measured the waiting period. The inheritance must be the only pending
+// membership change.
 func (c *testCircle) completeInheritanceCommand() Command {
 	p := c.view().Petitions()[0]
 	return Command{SignPetition: &SignPetition{Change: p.Change, AwaitedInheritanceDueAt: p.InheritanceDueAt}}
@@ -225,7 +226,7 @@ func TestHandover_FormerKeeperUsesPendingKey(t *testing.T) {
 	a.keeper = newTestMember(t, 8).keeper
 	c.applyExpect(Done, m[1], c.resetPasswordCommand(a, m[1].account))
 	c.applyExpect(Done, m[1], Command{SetBoxSettings: &SetBoxSettings{Settings: BoxSettings{SupportedLevel: 2, RefusedAccounts: []ident.AccountID{a.account}}}})
-	c.applyExpect(RejectedByRoster, m[1], rosterCommand(roster.NewHandover(c.handoverBody(m[1], a), m[1].keeper, a.keeper))) // would bypass the signatures of the box and the witness
+	c.applyExpect(RejectedByRoster, m[1], rosterCommand(roster.NewHandover(c.handoverBody(m[1], a), m[1].keeper, a.keeper))) // rejected, because a handover must not bypass the signatures that approve the key from a password reset
 	c.applyExpect(Done, m[1], rosterCommand(c.lostBoxChange(m[0], m[1], m[2])))
 	c.applyExpect(Done, m[1], rosterCommand(roster.NewHandover(c.handoverBody(m[1], a), m[1].keeper, a.keeper)))
 	if v := c.view(); !v.HasKeeperKey(a.account) || v.HasKeeperKey(m[1].account) || len(v.BoxSettings(m[1].boxID()).RefusedAccounts) > 0 {

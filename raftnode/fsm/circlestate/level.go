@@ -8,7 +8,8 @@ import (
 	"redhen/provision/roster"
 )
 
-// Level returns the format level that the circle has agreed on, which is at least 1.
+// Level returns the format level (version of the data formats) that the circle has agreed on, which
+// is at least 1.
 func (v View) Level() uint64 { return max(v.StoredLevel(), 1) }
 
 // BoxesBelowLevel returns the active boxes that keep the circle below the given format level
@@ -102,9 +103,9 @@ func (t *txn) admitSupportedLevel(box ident.BoxID, supportedLevel uint64) Result
 	return Done
 }
 
-// CanRaiseLevel reports whether all active boxes support a higher level than the circle has agreed
-// on, as happens when the last box with old software has left. Any SetBoxSettings command then
-// raises the level.
+// CanRaiseLevel reports whether all active boxes support a higher format level (version of the data
+// formats) than the circle has agreed on, as happens when the last box with old software has left.
+// Any SetBoxSettings command then raises the level.
 func (v View) CanRaiseLevel() bool {
 	return v.Roster() != nil && len(v.BoxesBelowLevel(v.Level()+1)) == 0
 }

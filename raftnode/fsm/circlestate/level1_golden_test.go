@@ -32,7 +32,7 @@ func TestLevel1_MatchesReleasedCommands(t *testing.T) {
 		for _, by := range m[1:] {
 			do(by, Command{SetBoxSettings: &SetBoxSettings{BoxSettings{SupportedLevel: 2}}})
 		}
-		do(m[1], c.takeoverCommand(m[1], 1000, m[0])) // removes the last old box; Apply must not raise the level
+		do(m[1], c.takeoverCommand(m[1], 1000, m[0])) // removes the last box that supports only format level 1; Apply must not raise the level
 		if got := fmt.Sprintf("%x", sum.Sum(nil)[:12]); got != want {
 			t.Errorf("story %d: got %s, want %s", seed, got, want)
 		}

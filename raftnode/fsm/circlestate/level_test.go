@@ -74,7 +74,7 @@ func TestReviewCredential_NeedsLevelThree(t *testing.T) {
 }
 
 // This test counts the fields of Command at any depth, so that whoever adds a field must also
-// declare which level it requires.
+// declare which format level (version of the data formats) it requires.
 func TestCommand_EveryFieldHasLevel(t *testing.T) {
 	seen, got := map[reflect.Type]bool{}, 0
 	var count func(reflect.Type)
@@ -140,7 +140,7 @@ func TestBranchCommands_RespectTargetLevel(t *testing.T) {
 		if level == 1 {
 			want = BoxSettings{SupportedLevel: 1, RefusedAccounts: want.RefusedAccounts}
 		} else {
-			want.EvictionNotices = c.view().BoxSettings(m[0].boxID()).EvictionNotices // eviction notices restart
+			want.EvictionNotices = c.view().BoxSettings(m[0].boxID()).EvictionNotices // eviction notices are not merged; their notice periods restart
 		}
 		if d := cmp.Diff(want, c.view().BoxSettings(m[0].boxID())); d != "" {
 			t.Error(d)

@@ -19,8 +19,8 @@ type CredentialKind uint8
 
 // The kinds of credential. The comments say what CredentialRef.ID holds for each.
 const (
-	CredAccount     CredentialKind = 1 // ID is empty if the account was created at the recorded box, or "invited" if its invite was
-	CredPassword    CredentialKind = 2 // ID is empty; the account's password was set at the recorded box
+	CredAccount     CredentialKind = 1 // ID is empty if CredentialOrigin.Box created the account, or "invited" if it created the invite
+	CredPassword    CredentialKind = 2 // the account's password, which was set at CredentialOrigin.Box; ID is empty
 	CredAppPassword CredentialKind = 3 // AppPassword.ID
 	CredPasskey     CredentialKind = 4 // Passkey.ID
 	CredInvite      CredentialKind = 5 // ID is Invite.Hash, and Account is empty

@@ -74,10 +74,10 @@ func (p *SignPetition) apply(t *txn) ResultCode {
 	combined, missing, code := t.combineSignatures(p.Change, known, open)
 	switch {
 	case p.AwaitedInheritanceDueAt != 0 && p.AwaitedInheritanceDueAt != known.InheritanceDueAt:
-		return NotFound // the petition was withdrawn in the meantime
+		return NotFound // the inheritance request that the proposer waited for has been withdrawn
 	case code != Done:
 		return code
-	case missing == 0 && !t.needsVoteTransfer(combined) && (kind != roster.KindInherit || t.isInheritanceDue(known, p.AwaitedInheritanceDueAt)): // see PendingBoxRemovals
+	case missing == 0 && !t.needsVoteTransfer(combined) && (kind != roster.KindInherit || t.isInheritanceDue(known, p.AwaitedInheritanceDueAt)): // a removal waits until the departing boxes stop voting, and an inheritance until it is due
 		return t.applyRosterChange(combined)
 	case !open && t.meta.PetitionCount >= petitionLimit(kind):
 		return LimitReached
@@ -94,8 +94,9 @@ func (p *SignPetition) apply(t *txn) ResultCode {
 }
 
 // combineSignatures combines the signatures on the membership change c with those that were
-// collected for it earlier, and counts the signatures that are still missing. If open is true,
-// known holds the earlier signatures.
+// collected for it earlier, and counts the signatures that are still missing. The open argument
+// tells whether the change is already stored and waiting for signatures. If so, known is the stored
+// record with the earlier signatures.
 func (t *txn) combineSignatures(c roster.Change, known Petition, open bool) (combined roster.Change, missing int, code ResultCode) {
 	combined, missing, err := t.roster.MergeSignatures(c)
 	if err == nil && open {
@@ -114,9 +115,9 @@ func (t *txn) combineSignatures(c roster.Change, known Petition, open bool) (com
 }
 
 // petitionLimit returns how many petitions (membership changes that are waiting for signatures) may
-// be open when one of kind k is added. Any user with an account can open a petition that asks for a
-// box, and could use up all slots. Half of the slots are therefore reserved for declaring a box
-// lost.
+// be open when one of kind k is added. Any user with an account can open a petition to become the
+// keeper of a box, and could use up all MaxPetitions slots that way. Half of the slots are
+// therefore reserved for declaring a box lost.
 func petitionLimit(k roster.Kind) uint64 {
 	if k.Level() > 1 {
 		return MaxPetitions / 2

@@ -31,7 +31,7 @@ func SubmitPetition(change roster.Change, key ident.Key, read func(func(View) er
 		}
 		out, err := submit(Command{SignPetition: &SignPetition{Change: roster.AddSignature(p.Change, key)}})
 		switch {
-		case out.Code == VersionConflict: // another keeper has completed it in the meantime
+		case out.Code == VersionConflict: // another keeper has supplied the last signature in the meantime
 			return Outcome{Code: Done}, nil
 		case err != nil:
 			return best, err

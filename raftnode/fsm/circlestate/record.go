@@ -219,7 +219,8 @@ type Invite struct {
 	ExpiresAt int64           `cbor:"6,keyasint"`
 }
 
-// Petition is a roster change that is waiting for more signatures.
+// Petition is a change to the circle's membership list (the roster) that is waiting for the
+// signatures of more keepers.
 type Petition struct {
 	Change roster.Change `cbor:"1,keyasint"`
 	// OpenedAt is the time of the first signature.

@@ -185,7 +185,7 @@ func TestInvite_CreateUseAndExpire(t *testing.T) {
 	if a := c.account("00000000000000aa"); a.InvitedBy != m[0].account {
 		t.Errorf("invited by %q", a.InvitedBy)
 	}
-	c.applyExpect(NotFound, m[0], use("guest")) // used up
+	c.applyExpect(NotFound, m[0], use("guest")) // the invite has already been used
 
 	c.applyExpect(Done, m[0], Command{Invite: &invite})
 	c.now = invite.ExpiresAt + 1
@@ -300,7 +300,7 @@ func TestSetBoxSettings_AllowsOneUpdateAtATime(t *testing.T) {
 		{m[0], now, now + 15*minute, Done},
 		{m[0], now + minute, now + 15*minute, Done}, // the same deadline again
 		{m[1], now + minute, now + 16*minute, VersionConflict},
-		{m[1], now + minute, 0, Done}, // a deadline in the past claims no update slot
+		{m[1], now + minute, 0, Done}, // a deadline in the past does not block the updates of other boxes
 		{m[1], now + 15*minute, now + 30*minute, Done},
 		{m[0], now + 16*minute, now + 31*minute, VersionConflict},
 		{m[1], now + 17*minute, 0, Done},
@@ -328,7 +328,7 @@ func TestSignPetition_CollectsSignatures(t *testing.T) {
 		t.Errorf("needs %d more, %d petitions", out.MissingSignatureCount, len(c.view().Petitions()))
 	}
 	c.applyExpect(PetitionPending, m[0], Command{SignPetition: &SignPetition{Change: one}})                          // the same keeper again
-	c.applyExpect(RejectedByRoster, m[0], Command{SignPetition: &SignPetition{Change: c.lostBoxChange(m[2], m[2])}}) // not the box's own keeper
+	c.applyExpect(RejectedByRoster, m[0], Command{SignPetition: &SignPetition{Change: c.lostBoxChange(m[2], m[2])}}) // a keeper cannot declare their own box lost
 	c.applyExpect(Invalid, m[0], Command{SignPetition: &SignPetition{Change: c.admissionChange(m[0], newTestMember(t, 9))}})
 	c.applyExpect(Done, m[1], Command{SignPetition: &SignPetition{Change: two}})
 	v := c.view()

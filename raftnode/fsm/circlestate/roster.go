@@ -114,8 +114,9 @@ func (t *txn) logRosterEvents(k roster.Kind, old, next *roster.State) {
 	}
 }
 
-// logGiftClaimed logs an event when a box that was set up as a gift is claimed by its keeper. It
-// finds such boxes by comparing the rosters old and next.
+// logGiftClaimed logs an event when a box that was set up as a gift for a friend passes to that
+// friend as its keeper. It finds such boxes by comparing the circle's membership lists before (old)
+// and after (next) a change.
 func (t *txn) logGiftClaimed(old, next *roster.State) {
 	for _, b := range next.Members() {
 		if was, _ := old.Box(b.ID); was.Keeper != b.Keeper || was.IsUnclaimedGift != b.IsUnclaimedGift {

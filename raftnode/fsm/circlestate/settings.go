@@ -49,8 +49,9 @@ func (v View) IsOtherBoxUpdating(except ident.BoxID, at int64) bool {
 	return false
 }
 
-// raiseLevel raises the circle's format level to the highest level that all active boxes have
-// reported to support.
+// raiseLevel raises the circle's format level (version of the data formats) to the highest level
+// that all active boxes have reported to support. For the box that proposed the current command, it
+// uses proposerLevel instead of the stored report.
 func (t *txn) raiseLevel(proposerLevel uint64) {
 	level := proposerLevel
 	for _, b := range t.roster.Members() {

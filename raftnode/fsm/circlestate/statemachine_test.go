@@ -114,7 +114,7 @@ func TestAdmitBox_RequiresSignedKeeperAccount(t *testing.T) {
 	c.applyExpect(RejectedByRoster, m[0], stranger)
 	c.applyExpect(NotFound, m[0], Command{AdmitBox: &AdmitBox{Change: c.admissionChange(m[0], joiner)}})
 	c.applyExpect(RejectedByRoster, m[1], c.admitCommand(m[0], joiner)) // proposed by a box other than the inviter
-	second := newTestMember(t, 4)                                       // hen2's second box, in a house of its own
+	second := newTestMember(t, 4)                                       // a second box of m[1]'s keeper, in a house of its own
 	second.account, second.keeper = m[1].account, m[1].keeper
 	c.applyExpect(Done, m[0], Command{AdmitBox: &AdmitBox{Change: c.admissionChange(m[0], second)}})
 	forged := newTestMember(t, 5)
@@ -186,7 +186,7 @@ func TestApply_DeduplicatesCommands(t *testing.T) {
 	refused := Command{ID: [16]byte{8}, RemoveAccount: &RemoveAccount{ID: m[0].account, IfVersion: 99}}
 	c.applyExpect(VersionConflict, m[0], refused)
 	refused.RemoveAccount.IfVersion = 1
-	c.applyExpect(VersionConflict, m[0], refused) // a rejection also uses up the ID
+	c.applyExpect(VersionConflict, m[0], refused) // the command is valid, but its ID was seen before, so the earlier rejection is returned
 }
 
 func TestApply_LimitsRememberedCommandsAndEvents(t *testing.T) {

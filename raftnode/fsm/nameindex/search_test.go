@@ -148,13 +148,14 @@ func (s *testSpace) checkSearch(text string, limit int) int {
 var seedCount = flag.Uint64("seeds", 3, "the stories of TestSearch_MatchesFullScan")
 
 // TestSearch_MatchesFullScan checks that an indexed search returns the same results as a full scan,
-// whether the index was built from an earlier state, a later state or another branch.
+// whether the index was built from an earlier state of the space, a later state or a state whose
+// history has diverged.
 func TestSearch_MatchesFullScan(t *testing.T) {
 	for seed := range *seedCount {
 		s, hits := newTestSpace(t, seed, 1+seed%2), 0
 		s.populate(25, 400)
 		s.checkSearch("oma", 10)
-		s.level = 2 // for every other seed, most directories have no digest row
+		s.level = 2 // upgrades the format; a space created at level 1 (even seeds) lacks digests for most directories
 		s.applyOp(catalog.Op{Kind: catalog.Cleanup})
 		s.rebuildIndex()
 		var earlier []*kv.Layer
@@ -164,7 +165,7 @@ func TestSearch_MatchesFullScan(t *testing.T) {
 				s.rebuildIndex()
 			case 1:
 				earlier = append(earlier, state.WithBase(kv.EmptyReader{}))
-			case 2: // simulates a snapshot, a new era, a stale disk or a discarded overlay
+			case 2: // replaces the state with an earlier one, as a snapshot, a Raft restart or a stale disk can
 				s.tx = pickRandom(s.rnd, append(earlier, state)).WithBase(kv.EmptyReader{})
 			default:
 				s.applyRandomOp()

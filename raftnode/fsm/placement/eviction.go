@@ -27,7 +27,7 @@ func (p *planner) refusingBoxesToRetain(s Space, willing []*boxLoad) []*boxLoad 
 	}
 	underNotice := slices.DeleteFunc(slices.Clone(refusing), s.isEvictionNoticeExpired)
 	if s.countHousesWithCompleteCopy(slices.Concat(willing, underNotice)) == 0 {
-		return refusing // never destroy data that another box is about to copy
+		return refusing // no other box has a complete copy yet, so keep even the replicas whose notice has expired
 	}
 	return underNotice
 }

@@ -23,7 +23,7 @@ func (c *Collector) CollectNow(ctx context.Context, survey ListChunksInUseFunc) 
 	watch := c.cfg.Chunks.WatchUsage() // start watching before listing the chunks in use, so that no use is missed
 	defer watch.Stop()
 	n, _ := c.cfg.Chunks.Usage()
-	needed := newBloomFilter(2*n + 4096) // oversized: space that a false positive keeps may be freed by purging a user's trash
+	needed := newBloomFilter(2*n + 4096) // oversized, because garbage kept by a false positive may force a user's trash to be purged instead
 	unresponsive, err := survey(ctx, needed.add)
 	if err != nil {
 		return 0, fmt.Errorf("determine chunks in use: %w", err)

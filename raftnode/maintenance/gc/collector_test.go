@@ -56,7 +56,7 @@ type testEnv struct {
 	lastNeededAt map[chunk.Hash]int64 // running time at which each chunk was last needed
 	blockedErr   error
 	duringSweep  func() // runs between listing the needed chunks and removal
-	omittedRoot  string // injected bug: the root set that listNeeded omits
+	omittedRoot  string // injected bug: the source of chunk references that listNeeded omits
 	listingFails bool   // makes listNeeded return an error
 }
 
@@ -147,7 +147,7 @@ func (w *testEnv) applyRandomEvent() {
 		moveRandomChunks(w.rng, w.logRefs, w.catalogRefs)
 	case 5: // files are purged
 		moveRandomChunks(w.rng, w.catalogRefs, map[chunk.Hash]bool{})
-	case 6: // another box leases a chunk and relies on the answer
+	case 6: // another box asks this one to keep a chunk, and relies on it if it is reported present
 		have, err := w.store.Lease([]chunk.Hash{h}, w.wallTime+7*24*hourMillis)
 		if err != nil {
 			w.t.Fatal(err)
@@ -262,7 +262,7 @@ func TestSweep_RemovesOnlyGarbage(t *testing.T) {
 		}
 		w.duringSweep, w.blockedErr, w.listingFails = nil, nil, false
 		clear(w.uploadRefs)
-		for range 6 { // each sweep has different false positives, about one in a thousand
+		for range 6 { // sweep repeatedly, because each sweep's Bloom filter keeps about one in a thousand unneeded chunks
 			w.runningTime += 8 * 24 * hourMillis
 			w.wallTime += 1000 * 24 * hourMillis
 			if err := w.collector.Sweep(t.Context()); err != nil {
@@ -284,8 +284,9 @@ func TestSweep_RemovesOnlyGarbage(t *testing.T) {
 	}
 }
 
-// TestSimulation_DetectsOmittedRoots checks that the simulation in the previous test detects a
-// collector that ignores any one of the root sets.
+// TestSimulation_DetectsOmittedRoots checks that the randomized garbage collection simulation
+// detects a collector that ignores any one source of chunk references: uploads, the journal, the
+// Raft log or the catalog.
 func TestSimulation_DetectsOmittedRoots(t *testing.T) {
 	for _, omitted := range []string{"upload", "journal", "log", "catalog"} {
 		caught := false

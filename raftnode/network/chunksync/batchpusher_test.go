@@ -39,7 +39,7 @@ func withBatchPusher(t *testing.T, fn func(b *testEnv, bs [][]byte, hs []chunk.H
 
 func TestBatchPusher_SharesRoundTrips(t *testing.T) {
 	const rtt = 40 * time.Millisecond
-	for isNew, trips := range map[bool]time.Duration{true: 2, false: 4} { // some chunks may miss the first batches
+	for isNew, trips := range map[bool]time.Duration{true: 2, false: 4} { // allows twice the round trips of one batch, because some chunks may wait for a later batch
 		withBatchPusher(t, func(b *testEnv, _ [][]byte, hs []chunk.Hash, pushAll func(bool) ([]error, time.Duration)) {
 			remote := b.stores[bertBox]
 			remote.putError = func(h chunk.Hash) error {

@@ -156,8 +156,8 @@ func TestFetch_AbandonsHolderSendingCorruptData(t *testing.T) {
 	})
 }
 
-// TestFetch_BypassesSlowHolder checks that the chunks requested from a slow holder are also
-// requested from an idle holder, and that the fetch does not wait for the slow one.
+// TestFetch_BypassesSlowHolder checks that the chunks requested from a slow box are also requested
+// from an idle box that has them, and that the fetch does not wait for the slow box.
 func TestFetch_BypassesSlowHolder(t *testing.T) {
 	runWithBoxes(t, []ident.BoxID{annaBox, bertBox, carlBox}, func(t *testing.T, b *testEnv) {
 		bs, hs := makeChunks(20, chunk.MaxSize)
@@ -220,7 +220,7 @@ func TestFetch_CombinesPartialHolders(t *testing.T) {
 	runWithBoxes(t, boxes, func(t *testing.T, b *testEnv) {
 		bs, hs := makeChunks(60, 1000)
 		for i, box := range boxes[1:] {
-			b.addChunks(bs[i*10:i*10+9], box) // each holder has nine chunks of its own; no holder has every tenth chunk
+			b.addChunks(bs[i*10:i*10+9], box) // each box gets nine chunks that only it has; every tenth chunk is on no box
 		}
 		var c fetchRecorder
 		err := b.syncers[annaBox].Fetch(t.Context(), boxes[1:], hs, c.record)
@@ -239,7 +239,7 @@ func TestFetch_CombinesPartialHolders(t *testing.T) {
 }
 
 // TestFetch_DoesNotReportMissingIfHolderUnreachable checks that a chunk is not reported as missing
-// while a holder that may have it is unreachable.
+// while a box that may have it is unreachable.
 func TestFetch_DoesNotReportMissingIfHolderUnreachable(t *testing.T) {
 	runWithBoxes(t, []ident.BoxID{annaBox, bertBox, carlBox}, func(t *testing.T, b *testEnv) {
 		bs, hs := makeChunks(10, 1000)

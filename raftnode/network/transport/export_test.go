@@ -18,7 +18,8 @@ func ProtocolForService(service string) string { return protocolForService(servi
 // Host returns the host on which p runs.
 func (p *P2PNetwork) Host() Host { return p.cfg.Host }
 
-// PaceWithFullWindow returns s as a paced stream whose window other streams have filled.
+// PaceWithFullWindow returns s as a paced stream whose congestion window other streams have already
+// filled.
 func PaceWithFullWindow(s Stream) Stream {
 	p := newPacer()
 	p.markProbingActive()

@@ -31,8 +31,8 @@ func TestFrameQueue_DropsOldestFrames(t *testing.T) {
 	}
 }
 
-// FuzzAnswersToMarkers checks that the window stays within its limits whatever a box replies, and
-// that an unsolicited reply ends the stream.
+// FuzzAnswersToMarkers checks that the pacer's congestion window stays within its limits whatever a
+// box replies to delay probes, and that an unsolicited reply ends the stream.
 func FuzzAnswersToMarkers(f *testing.F) {
 	f.Add(make([]byte, 5*probeSize))
 	f.Add(slices.Concat(slices.Repeat([]byte{0x80}, probeSize), slices.Repeat([]byte{0x7f}, probeSize), slices.Repeat([]byte{0xff}, probeSize+3)))

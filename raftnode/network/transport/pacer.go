@@ -22,7 +22,7 @@ const (
 	idleQueueDelay      = targetQueueDelay / 3 // a shorter delay does not indicate a saturated link
 	slowStartGrowth     = 1.5                  // minimum window growth per round trip below idleQueueDelay
 
-	minPacedSegmentSize = 4 << 10 // bounds the bytes sent at once, normally a sixteenth of the window
+	minPacedSegmentSize = 4 << 10 // lower bound on the bytes sent at once, which are normally a sixteenth of the congestion window
 	maxPacedSegmentSize = 32 << 10
 	minWindow           = 2 * minPacedSegmentSize
 	initialWindow       = 64 << 10

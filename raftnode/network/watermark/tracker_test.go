@@ -12,8 +12,8 @@ func TestTracker_RemembersPeerWatermarksAcrossRuns(t *testing.T) {
 	later := Watermark{Shard: 7, Replica: 2, Position: entry.Position{Term: 4, Index: 51}}
 	other := Watermark{Shard: 7, Replica: 5, Position: entry.Position{Term: 1, Index: 1}}
 	for name, tt := range map[string]struct {
-		next                Watermark   // reported in the box's second run
-		secondRun, thirdRun []Watermark // sent back in the second run and in the third
+		next                Watermark   // the commit position that the peer reports after its first restart
+		secondRun, thirdRun []Watermark // the positions sent back to the peer after its first and its second restart
 	}{
 		"less":           {Watermark{Shard: 7, Replica: 2, Position: entry.Position{Term: 3, Index: 40}}, []Watermark{first}, []Watermark{first}},
 		"more":           {later, nil, []Watermark{later}},

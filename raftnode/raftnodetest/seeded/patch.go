@@ -79,8 +79,9 @@ func unseededRand() uint64 {`},
 	{"runtime/synctest.go", "waitReasonSynctestRun, traceBlockSynctest, 0)", "waitReasonSynctestRun, traceBlockSynctest, 0)\ncollectWhileIdle()"},
 }
 
-// RuntimePatches returns the patched files of the installed Go toolchain, as contents by absolute
-// path. It changes nothing on disk. It fails if a patch does not fit this version of Go.
+// RuntimePatches patches the source of the installed Go toolchain in memory, and returns a map from
+// the absolute path of each patched file to its new contents. It changes nothing on disk. It fails
+// if a patch does not fit this version of Go.
 func RuntimePatches() (map[string]string, error) {
 	root, err := exec.Command("go", "env", "GOROOT").Output()
 	if err != nil {

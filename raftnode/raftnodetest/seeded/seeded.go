@@ -28,7 +28,9 @@ func Run(t *testing.T, seed uint64, fn func(*testing.T)) {
 	defer stopSeeding()
 	synctest.Test(t, func(inner *testing.T) {
 		if Deterministic {
-			// Paths end up in map keys and error messages, so they must not vary either.
+			// Give temporary directories relative paths that are the same in every run. Paths end
+			// up in map keys and error messages, so random paths would make runs with the same seed
+			// differ.
 			inner.Chdir(private)
 			inner.Setenv("GOTMPDIR", ".")
 		}

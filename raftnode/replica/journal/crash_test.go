@@ -199,9 +199,9 @@ func TestJournal_LosesWritesIfDiskIgnoresSyncs(t *testing.T) {
 	}
 }
 
-// TestJournal_DiscardsBatchesAfterTornWrite checks the batches after a hole, which were never
-// confirmed. They must be ignored, even after a write of the same length has been appended in place
-// of the hole.
+// TestJournal_DiscardsBatchesAfterTornWrite simulates a power cut that loses one unsynced batch but
+// keeps the next. The later batch was never confirmed, so it must be ignored, even after a write of
+// the same length has been appended in place of the lost batch.
 func TestJournal_DiscardsBatchesAfterTornWrite(t *testing.T) {
 	d := vfstest.New(1)
 	j := openTestJournal(t, d, testJournalPath)

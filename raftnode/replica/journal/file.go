@@ -51,7 +51,7 @@ func (f *journalFile) rewriteIfNeeded(writes func() []catalog.Write) error {
 	}
 	err := f.rewrite(writes())
 	if vfs.IsDiskFull(err) && !f.needsRewrite {
-		return nil // the old file may have space for one more batch
+		return nil // the rewrite was only to save space, and the next batch may still fit in the old file
 	}
 	return wrapDiskFull(err)
 }

@@ -49,10 +49,10 @@ type Journal struct {
 
 	mu                    sync.Mutex   // guards the fields below
 	nextCommitGroup       *commitGroup // what the next commit writes; nil if nothing waits
-	nextPosition          uint64       // position of the next write
+	nextPosition          uint64       // the next write's number in append order, and its key in writes
 	positionByID          map[catalog.WriteID]uint64
-	writes                map[uint64]catalog.Write // by position; invariant: all are on disk
-	unrecordedResolvedIDs []catalog.WriteID        // resolved, but not yet recorded in the file
+	writes                map[uint64]catalog.Write // unresolved writes by append order; invariant: all are on disk
+	unrecordedResolvedIDs []catalog.WriteID        // writes that raft has decided, but whose removal is not yet recorded in the file
 }
 
 // commitGroup collects the writes of concurrent callers that share one disk write and sync (group
@@ -254,8 +254,9 @@ func buildRecords(resolved []catalog.WriteID, bodies [][]byte) []record {
 	return records
 }
 
-// Resolve removes writes whose result is known. IDs that are not in the journal are ignored.
-// Resolve does not wait for a sync. An error means that the writes may reappear at a later start.
+// Resolve removes writes whose result from raft is known. IDs that are not in the journal are
+// ignored. Resolve does not wait for a sync. An error means that the writes may reappear at a later
+// start.
 func (j *Journal) Resolve(ids ...catalog.WriteID) error {
 	j.mu.Lock()
 	for _, id := range ids {
@@ -322,7 +323,8 @@ func (j *Journal) recordResolved() error {
 	return nil
 }
 
-// UnresolvedWrites returns the unresolved writes in the order in which they were appended.
+// UnresolvedWrites returns the writes whose result from raft is not known yet, in the order in
+// which they were appended.
 func (j *Journal) UnresolvedWrites() []catalog.Write {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -333,14 +335,16 @@ func (j *Journal) UnresolvedWrites() []catalog.Write {
 	return ws
 }
 
-// Len returns the number of unresolved writes.
+// Len returns the number of writes in the journal, which are those whose result from raft is not
+// known yet.
 func (j *Journal) Len() int {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return len(j.writes)
 }
 
-// Close records the resolved writes and closes the file. Further calls do nothing.
+// Close records in the file which writes [Journal.Resolve] has removed, and closes the file.
+// Further calls do nothing.
 func (j *Journal) Close() error {
 	j.fileLock <- struct{}{}
 	defer j.unlockFile()

@@ -84,7 +84,7 @@ func (s *fileScan) pendingWrites(seen map[catalog.WriteID]bool) (ws []catalog.Wr
 		err := forEachRecord(s.batches[n], func(r record) error {
 			id, err := j.replayRecord(r)
 			seen[id], damageErr = true, cmp.Or(damageErr, err)
-			return nil // an unknown record must not hide the others
+			return nil // keep reading, so that one undecodable record does not lose the rest of the batch
 		})
 		damageErr = cmp.Or(damageErr, err)
 	}

@@ -20,7 +20,7 @@ func TestSalvage_SkipsOnlyDamagedBlock(t *testing.T) {
 		"head":              {0, []uint64{2, 3, 4}, nil},
 		"a batch":           {3 * blockSize, []uint64{3, 4}, []string{"ddd"}},
 		"a resolved write":  {blockSize, []uint64{2, 3, 4}, nil},
-		"what was resolved": {7 * blockSize, []uint64{1, 2, 3}, []string{"ddddd"}}, // in the same batch as the last write
+		"what was resolved": {7 * blockSize, []uint64{1, 2, 3}, []string{"ddddd"}}, // damages the batch that holds both write 4 and the record that write 1 was resolved
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "space.db")

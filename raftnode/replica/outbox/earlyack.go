@@ -40,9 +40,10 @@ func (p *PendingWrite) atFormatLevel(level uint64) catalog.Write {
 }
 
 // PredictedRefusal returns the rejection status that the write was predicted to get when it was
-// saved to the journal. The client must then receive that rejection, because the journal did not
-// record the write as acknowledged and a restart would forget that success was reported. The method
-// returns zero if no rejection was predicted, or if raft has already decided the write.
+// saved to the journal. Such a write is journaled as unacknowledged, so the client must receive the
+// rejection: if it were told that the write succeeded, the box would forget that promise at a
+// restart. The method returns zero if no rejection was predicted, or if raft has already decided
+// the write.
 func (p *PendingWrite) PredictedRefusal() catalog.Status {
 	p.outbox.mu.Lock()
 	defer p.outbox.mu.Unlock()

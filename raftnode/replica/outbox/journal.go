@@ -33,7 +33,7 @@ func (o *Outbox) openJournal() error {
 	}
 	o.journal, o.visibleWritesCache = j, nil
 	for _, w := range j.UnresolvedWrites() {
-		w.DedupFloor = 0 // the floor may have been computed for a replica state that has since diverged
+		w.DedupFloor = 0 // stop declaring earlier writes committed; that may have held only in a state that has since diverged
 		o.enqueue(w, true)
 	}
 	return nil

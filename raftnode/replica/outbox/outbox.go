@@ -62,7 +62,7 @@ type Outbox struct {
 
 	mu                      sync.Mutex // guards the fields below and the mutable fields of each PendingWrite
 	incarnation             uint64     // random ID component shared by new writes; 0 before the first write
-	era                     uint64     // the space's era (takeover count) when incarnation was chosen
+	era                     uint64     // the space's era (number of forced raft restarts) when incarnation was chosen
 	lastSeq                 uint64
 	writes                  []*PendingWrite  // in queue order
 	journal                 *journal.Journal // nil until needed; changed only with both locks held

@@ -53,13 +53,13 @@ func (p *PendingWrite) WaitForDependencies(ctx context.Context) bool {
 // directory, at any depth. They are looked up here because the write's DependsOn list is too small
 // to hold them all.
 func (p *PendingWrite) precedingMoves() (ids []catalog.WriteID) {
-	if p.Op.SeenSubtreeWriteCount == 0 && (p.FormatLevel != 0 || p.Op.Kind != catalog.Remove) { // in the oldest format, any removal may be of a directory
+	if p.Op.SeenSubtreeWriteCount == 0 && (p.FormatLevel != 0 || p.Op.Kind != catalog.Remove) { // not a directory removal; in the oldest format (level 0), any removal may be one
 		return nil
 	}
 	p.outbox.mu.Lock()
 	defer p.outbox.mu.Unlock()
 	for _, q := range p.outbox.writes[:max(slices.Index(p.outbox.writes, p), 0)] {
-		earlier := q.Time <= p.Time // after a restart the queue may be out of order; avoid circular waits
+		earlier := q.Time <= p.Time // compare times: a restart may reorder the queue, and writes must not wait for each other in a cycle
 		if q.ID.Incarnation == p.ID.Incarnation {
 			earlier = q.ID.Seq < p.ID.Seq
 		}

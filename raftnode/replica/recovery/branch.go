@@ -36,7 +36,7 @@ func (b Recoverer) PrepareBranch(rep *replicadir.Replica, branch ident.ReplicaID
 // journalChangesMissingAtPeer fetches a peer's copy of the space's state, and saves to the journal
 // all changes that replica r has and that copy lacks.
 func (b Recoverer) journalChangesMissingAtPeer(r *replicadir.Replica, importer catalog.BranchMergeConfig) error {
-	known := b.Outbox(r.Shard).PendingIDs() // also collects new writes, which may commit before the comparison ends
+	known := b.Outbox(r.Shard).PendingIDs() // IDs to skip; kept in a separate set because a queued write may commit and leave the outbox meanwhile
 	return b.WithPeerState(r.Shard, func(theirs *kv.Store) error {
 		for {
 			ws, err := diffStates(r.State, theirs, importer, known)
@@ -66,7 +66,7 @@ func (b Recoverer) MergeBranchBatch(shard ident.ShardID, id ident.ReplicaID, bra
 	if len(ws) > 0 {
 		return false, b.JournalWrites(shard, ws)
 	}
-	ws, err = diffStates(branch, theirs, importer, nil) // queued but uncommitted writes still count as differences
+	ws, err = diffStates(branch, theirs, importer, nil) // compare again without skipping queued writes, because the merge ends only once they are committed
 	return err == nil && len(ws) == 0, err
 }
 

@@ -60,7 +60,7 @@ func (b Recoverer) BeginEraSteps(r *replicadir.Replica, intent EraIntent) (steps
 		steps = append(steps, r.ApplyLogTail)
 		steps = append(steps, func() error { return b.enterEra(r, intent) }, r.State.Flush)
 		steps = append(steps, r.ChangeIDSteps(intent.NewReplicaID, 0)...)
-	case r.LogContinuesState(): // only rename: a log reset would lose writes acknowledged in the new era
+	case r.LogContinuesState(): // already the only voter, so only rename; a log reset would lose the writes acknowledged since
 		steps = append(steps, r.State.Close)
 		steps = append(steps, r.RenameSteps(intent.NewReplicaID)...)
 	default:
@@ -71,8 +71,9 @@ func (b Recoverer) BeginEraSteps(r *replicadir.Replica, intent EraIntent) (steps
 	})
 }
 
-// enterEra makes the replica the only voter by applying the first entry of the new era directly to
-// its state. No raft log contains this entry.
+// enterEra makes the replica the only voter of its raft group, which begins a new era of the shard.
+// It applies the first entry of that era directly to the replica's state. No raft log contains this
+// entry.
 func (b Recoverer) enterEra(r *replicadir.Replica, intent EraIntent) error {
 	hs, _, err := r.Log.InitialState()
 	if err != nil {
@@ -201,12 +202,12 @@ func (b Recoverer) readEraIntent(shard ident.ShardID) *EraIntent {
 // operation.
 func (b Recoverer) resumeEraTransition(shard ident.ShardID, id ident.ReplicaID) (_ ident.ReplicaID, err error) {
 	intent := b.readEraIntent(shard)
-	if intent == nil || intent.OldReplicaID != id { // the transition is complete, apart from removing the intent file
+	if intent == nil || intent.OldReplicaID != id { // no change of replica ID is pending, so only a leftover intent file remains to be removed
 		return id, atomicfile.RemoveWithBackup(b.ShardPath(shard, statedir.SuffixPendingEraIntent))
 	}
 	r := b.Replica(shard, id)
 	err = r.OpenWithoutRepair()
-	if errors.Is(err, kv.ErrDamaged) { // give up the transition, which needs an intact state; Open restores the state later
+	if errors.Is(err, kv.ErrDamaged) { // abandon the restart as sole voter, which needs an intact state; Open restores the state later
 		return id, atomicfile.RemoveWithBackup(b.ShardPath(shard, statedir.SuffixPendingEraIntent))
 	}
 	if err != nil {
@@ -215,9 +216,10 @@ func (b Recoverer) resumeEraTransition(shard ident.ShardID, id ident.ReplicaID) 
 	return intent.NewReplicaID, replicadir.RunSteps(b.BeginEraSteps(r, *intent))
 }
 
-// inferEraIntent reconstructs a lost [EraIntent] file from the replica's state. The bool result
-// reports whether the transition is half done: the state already has this box as its only voter
-// under a new replica ID, while the file name still has the old ID.
+// inferEraIntent reconstructs a lost [EraIntent] file, which records that a replica is about to
+// continue as the only voter, from the replica's state. The bool result reports whether that
+// transition is half done: the state already has this box as its only voter under a new replica ID,
+// while the file name still has the old ID.
 func (b Recoverer) inferEraIntent(r *replicadir.Replica) (EraIntent, bool) {
 	m := r.Membership()
 	id := m.ReplicaOnBox(b.Box)

@@ -144,7 +144,7 @@ func (b Recoverer) catchUpStateForBranch(r *replicadir.Replica) error {
 	err := loadOrUnquarantineState(r)
 	if errors.Is(err, kv.ErrDamaged) {
 		b.Logger.Error("state file damaged", "shard", r.Shard, "err", err)
-		ws, err := b.writesInLog(r) // all writes since the sides diverged, unless the log was compacted
+		ws, err := b.writesInLog(r) // includes all writes since this replica diverged from the others, unless the log was compacted
 		return errors.Join(err, b.JournalWrites(r.Shard, ws))
 	}
 	if err != nil {
@@ -200,7 +200,8 @@ func (b Recoverer) installPeerCircleState(id ident.ReplicaID) error {
 	return fresh.CreateFromStateFile(b.ShardPath(ident.CircleShard, statedir.SuffixPeerState))
 }
 
-// readMergeIntent returns the saved mergeIntent. ok is false if there is none or it cannot be
+// readMergeIntent returns the saved mergeIntent, which records that this box is replacing its
+// diverged circle state with that of other boxes. ok is false if there is none or it cannot be
 // carried out. It is safe to ignore the intent then: either the merge is already complete, or the
 // box still has its own diverged circle state and will start the merge again.
 func (b Recoverer) readMergeIntent() (intent mergeIntent, ok bool) {
@@ -220,8 +221,9 @@ func (b Recoverer) readMergeIntent() (intent mergeIntent, ok bool) {
 	return intent, ok
 }
 
-// rollBackMerge puts the box's own circle state back in place if an interrupted merge renamed it to
-// a branch file but did not install the peer's circle state.
+// rollBackMerge undoes an interrupted attempt to replace this box's diverged circle state with a
+// peer's. If the attempt renamed the box's own state to a branch file (a state kept for merging
+// later) but did not install the peer's state, the method puts the box's own state back in place.
 func (b Recoverer) rollBackMerge() error {
 	if !replicadir.FileExists(b.Path(statedir.PendingMergeFile)) && !replicadir.FileExists(b.ShardPath(ident.CircleShard, statedir.SuffixPeerState)) {
 		return nil

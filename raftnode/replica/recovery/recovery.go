@@ -98,9 +98,9 @@ func (b Recoverer) JournalLoggedWrites(rep *replicadir.Replica, path string) err
 	return errors.Join(err, b.JournalWrites(rep.Shard, ws))
 }
 
-// writesInLog returns the writes in the replica's raft log, each made to depend on the previous
-// one. It skips writes whose file data is missing from this box, because those files have since
-// been removed.
+// writesInLog returns the writes in the replica's raft log, each made to depend on the previous one
+// so that they keep their order when they are proposed again. It skips writes whose file data is
+// missing from this box, because those files have since been removed.
 func (b Recoverer) writesInLog(r *replicadir.Replica) (ws []catalog.Write, err error) {
 	first, err := r.Log.FirstIndex()
 	if err != nil {

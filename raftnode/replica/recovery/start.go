@@ -14,9 +14,10 @@ import (
 	"redhen/raftnode/replica/replicadir"
 )
 
-// The small intent and marker files next to the replica states may be lost together with their
-// backup copies, or may revert to an old version. The replica states are more reliable, so startup
-// checks each such file against them before acting on it.
+// Small files next to the replica states record unfinished operations (intents) and facts such as
+// the loss of a raft log (markers). These files may be lost together with their backup copies, or
+// may revert to an old version. The replica states are more reliable, so startup checks each such
+// file against them before acting on it.
 
 // startup holds the state of one call of [Recoverer.Start].
 type startup struct {

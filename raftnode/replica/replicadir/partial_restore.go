@@ -100,7 +100,7 @@ func (p *partialRestore) applyEntry(tx kv.Writer, m *confstate.Membership, e *pb
 	}
 	for _, w := range entry.ExtractStandaloneWrites(e) {
 		if w.FormatLevel == catalog.Level && w.Op.Precondition == (catalog.Condition{}) {
-			w.EarlyAck = true // keeps the result visible even if its directory is lost
+			w.EarlyAck = true // treats the write as acknowledged, so that its file stays visible even if its directory is lost
 		}
 		if _, err := catalog.Apply(tx, e.GetIndex(), w, nil); err != nil {
 			return err
@@ -165,9 +165,11 @@ func (f *Folder) ReadLossReport(shard ident.ShardID) (when string, lost []string
 	return when, strings.FieldsFunc(rest, func(r rune) bool { return r == '\n' })
 }
 
-// useSalvagedState makes a partly restored state serve as the temporary substitute for this
-// replica. It does not do so if nothing of the state was readable, because clients would take an
-// empty directory listing for the truth.
+// useSalvagedState stores a partly restored state in [OpenResult.SalvagedReplica], where it serves
+// as a temporary substitute for this replica's damaged state. The readable argument tells whether
+// the applied position of the damaged file could be read. If it could not, and the restored state
+// of a space has no files, the method closes the state instead, because clients would mistake an
+// empty directory listing for the real contents.
 func (r *replicaOpener) useSalvagedState(state *kv.Store, readable bool) error {
 	o, err := r.WithState(state)
 	if err == nil && !readable {

@@ -113,7 +113,7 @@ func (r *replicaOpener) restoreState(claimed entry.Position) error {
 		return err
 	case !got.IsExact || at.Index == 0 || !r.logReachesBackTo(at.Index) || r.logContradicts(at):
 		return r.restorePartially(path)
-	case at != claimed && !(logComplete && r.logHasEntry(at)) && len(r.folder.Circle.OtherMembers()) == 0: // later entries may be lost, and neither the log nor another box can tell
+	case at != claimed && !(logComplete && r.logHasEntry(at)) && len(r.folder.Circle.OtherMembers()) == 0: // later entries may be lost and no other box has them, so install the state with a loss report
 		return RunSteps([]func() error{func() error { return r.writeLossReport(nil) }, func() error { return atomicfile.Rename(path, r.StatePath) }})
 	}
 	return r.installRestoredState(path, "what could be read")
@@ -174,9 +174,10 @@ func writeInitialState(path string, m confstate.Membership) error {
 // replayCommitted applies the log entries that are known to be committed to a state that was just
 // restored. claimed is the applied position that the damaged state file recorded.
 //
-// The method runs before any reader sees the state and before any writes are reported, because the
-// replayed entries are old and the chunks that they refer to may have been garbage collected since.
-// Errors are only logged, because the regular apply loop will run into them again.
+// The method runs before any reader sees the state, and before the rest of the box is notified of
+// applied writes, because the replayed entries are old and the chunks that they refer to may have
+// been garbage collected since. Errors are only logged, because the regular apply loop will run
+// into them again.
 func (r *Replica) replayCommitted(claimed entry.Position) {
 	if r.logHasEntry(claimed) {
 		r.Log.RaiseCommitIndex(claimed.Index)

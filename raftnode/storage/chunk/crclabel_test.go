@@ -43,8 +43,9 @@ func hasCRCLabel(t *testing.T, s *Store, b []byte) (matches bool) {
 	return matches
 }
 
-// TestCRCLabel_TrustedByGetButNotByVerify replaces a chunk's contents with other data and a label
-// that matches that data. This is the only way to show that Get did not compute the hash.
+// TestCRCLabel_TrustedByGetButNotByVerify replaces a chunk's contents with other data, and sets the
+// CRC in the file's metadata (the label) to match that data. Get must accept the chunk and Verify
+// must reject it. This is the only way to show that Get did not compute the SHA-256 hash.
 func TestCRCLabel_TrustedByGetButNotByVerify(t *testing.T) {
 	runOnEachDisk(t, func(t *testing.T, s *Store, b []byte) {
 		h := Sum(b)

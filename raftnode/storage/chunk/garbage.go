@@ -170,7 +170,8 @@ func (s *Store) RemoveGarbage(h Hash, since int64) error {
 	if at := c.markedAt[h]; at == 0 || at > since {
 		return fmt.Errorf("remove chunk %v: %w", h, ErrNotGarbage)
 	}
-	// The chunk stays marked until it is stored again, because a crash may bring its file back.
+	// Keep the chunk's garbage mark until the chunk is stored again. The removal is not synced, so
+	// a crash may bring the file back, and it should then still count as garbage.
 	return s.unlink(h)
 }
 

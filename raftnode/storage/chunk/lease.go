@@ -26,8 +26,9 @@ func (s *Store) Lease(hs []Hash, until int64) (have []bool, err error) {
 	return s.LeaseToHolder(AllLeaseHolders, hs, until)
 }
 
-// LeaseToHolder is like [Store.Lease], but also records who requested the lease (holder), so that
-// this party can later be asked whether it still needs the chunks. See [UsageWatch].
+// LeaseToHolder is like [Store.Lease], which guarantees that the chunks are kept until the given
+// time, but also records who requested that guarantee (holder). This party can then later be asked
+// whether it still needs the chunks. See [UsageWatch].
 func (s *Store) LeaseToHolder(holder LeaseHolderSet, hs []Hash, until int64) (have []bool, err error) {
 	if s.isStopped.Load() {
 		return nil, fmt.Errorf("lease chunks: %w", ErrStopped)
@@ -67,7 +68,8 @@ func (s *Store) recordLease(holder LeaseHolderSet, hs []Hash, until int64) error
 	return nil
 }
 
-// LeaseHolders returns the holders of the active leases on a chunk.
+// LeaseHolders returns the parties to which the store currently guarantees that it keeps a chunk
+// (see [Store.LeaseToHolder]).
 func (s *Store) LeaseHolders(h Hash) LeaseHolderSet {
 	s.leaseMu.Lock()
 	defer s.leaseMu.Unlock()

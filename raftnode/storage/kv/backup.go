@@ -158,9 +158,10 @@ func (s *Store) updateBackupIncrementally(replay ReplayFunc) error {
 	return err
 }
 
-// replayToBacklog is called on a backup copy. It replays raft entries up to to.basePosition, from
-// which the primary store has tracked the changed keys. Nothing is written unless the result has
-// exactly the expected position and sum of record checksums.
+// replayToBacklog is called on a backup copy that has fallen behind the primary store. The primary
+// has tracked its changed keys only since to.basePosition, so the method catches up to that
+// position by replaying raft entries. Nothing is written unless the result has exactly the expected
+// position and sum of record checksums.
 func (s *Store) replayToBacklog(to backupBacklog, replay ReplayFunc) error {
 	err := replay(s, to.basePosition.index)
 	if sum, _ := s.ChecksumSumAt(to.basePosition.index); err != nil || s.appliedPosition != to.basePosition || sum != to.baseChecksumSum {

@@ -178,7 +178,7 @@ func readsCorrectly(t *testing.T, s *Store, want []string, what string) bool {
 			for _, pair := range want {
 				k, _, _ := strings.Cut(pair, "=")
 				if got = append(got, k+"="+string(r.Get([]byte(k)))); got[len(got)-1] != pair {
-					break // stop before a later Get detects the damage
+					break // stop at a wrong value, because ErrDamaged from a later Get would hide it
 				}
 			}
 			return got

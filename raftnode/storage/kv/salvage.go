@@ -133,7 +133,7 @@ func (s *salvager) collectRecords(trees []salvageTree, files []damagedFile) Salv
 		s.fillGapsFromTree(t)
 		exact = hasSum && s.writer.checksumSum == want || !hasSum && len(s.gaps) == 0 && t.referencedByMeta && t.appliedPosition() == at && s.writer.maxKey != nil
 		if len(s.gaps) == 0 && hasSum && !exact && t.appliedPosition() == at {
-			s.gaps = []keyGap{{}} // wrong sum but no gap: a corrupt page ID led to a valid page, so treat all keys as a gap
+			s.gaps = []keyGap{{}} // the checksum sum is wrong although all pages were readable, so records may be missing anywhere
 		}
 		if exact || len(s.gaps) == 0 {
 			return SalvageResult{at.index, at.term, exact}

@@ -195,7 +195,7 @@ type salvageTree struct {
 	damagedFile
 	fileMetadata
 	dataBucketValue  []byte // value of the data bucket's element in the root page
-	referencedByMeta bool   // if false, the tree's pages may have been reused
+	referencedByMeta bool   // a meta page points to this tree; if not, the tree's pages may have been reused
 }
 
 // readTreeAt reads the page id as the root page of a tree. It returns false if the page is not a

@@ -293,8 +293,8 @@ func (s *Store) checkUsable() error {
 	return s.fatalErr
 }
 
-// readWithChanges calls fn with a reader that layers top over the changes being flushed and over
-// the file. The caller must hold dbMu and mu.
+// readWithChanges calls fn with a reader that looks up keys first in the in-memory changes top,
+// then in the changes being flushed, and then in the file. The caller must hold dbMu and mu.
 func (s *Store) readWithChanges(top *changeSet, fn func(Reader) error) error {
 	tx, r, err := s.beginLayeredRead(top, nil)
 	if err != nil {
@@ -304,9 +304,10 @@ func (s *Store) readWithChanges(top *changeSet, fn func(Reader) error) error {
 	return recoverReadPanics(func() error { return fn(r) })
 }
 
-// beginLayeredRead opens a read transaction and layers the changes being flushed and then top over
-// it. The caller must hold mu. This ensures that the file contains no changes newer than those
-// being flushed.
+// beginLayeredRead opens a read transaction and returns it with a reader that looks up keys first
+// in the in-memory changes top, then in the changes being flushed, and then in the file. If
+// aborting is not nil, setting it ends the reader's long scans. The caller must hold mu, which
+// ensures that the file contains no changes newer than those being flushed.
 func (s *Store) beginLayeredRead(top *changeSet, aborting *atomic.Bool) (*bolt.Tx, Reader, error) {
 	if err := s.checkNotRolledBack(); err != nil {
 		return nil, nil, err

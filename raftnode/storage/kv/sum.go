@@ -16,8 +16,8 @@ var checksumSumKey = []byte("sum")
 
 var errSumMismatch = damageErrorf("the records are not those that were written")
 
-// storedChecksum returns the checksum at the end of a stored value, as a term for the sum of all
-// record checksums.
+// storedChecksum returns the checksum at the end of a stored value, as a uint64 that can be added
+// to the sum of all record checksums.
 func storedChecksum(stored []byte) uint64 {
 	if len(stored) < checksumSize {
 		return 0

@@ -64,7 +64,7 @@ func TestOpen_BitFlipsAreDetectedOrHarmless(t *testing.T) {
 			found++
 		case err != nil:
 			t.Fatalf("bit %x at %d: %v", bit, at, err)
-		case sum != want && at >= 2*pageSize: // a corrupt meta page falls back to the previous flush
+		case sum != want && at >= 2*pageSize: // the two meta pages are exempt: if one is corrupt, the file validly reverts to the previous flush
 			t.Fatalf("bit %x at %d went unnoticed", bit, at)
 		}
 	}

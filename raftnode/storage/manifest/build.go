@@ -175,8 +175,8 @@ func (b *builder) flushHashList(ctx context.Context) error {
 	return nil
 }
 
-// readUpTo reads from r until buf is full or r ends, and returns the filled part of buf. Neither
-// io.EOF nor io.ErrUnexpectedEOF is reported as an error.
+// readUpTo reads from r until buf is full or r ends, and returns the filled part of buf. Reaching
+// io.EOF early is not an error. Any other error from r is returned, including io.ErrUnexpectedEOF.
 func readUpTo(r io.Reader, buf []byte) ([]byte, error) {
 	for n := 0; n < len(buf); { // io.ReadFull would make a short file look the same as an io.ErrUnexpectedEOF from r
 		read, err := r.Read(buf[n:])

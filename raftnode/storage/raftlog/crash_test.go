@@ -187,7 +187,7 @@ func TestOpen_SucceedsRepeatedlyOnFullDisk(t *testing.T) {
 	w, err := runWorkload(d, 1, logModel{}, true)
 	must(t, err)
 	for _, id := range w.log.Shards() {
-		must(t, w.log.Compact(id, w.ackedModel[id].lastIndex())) // so that all entries can be carried forward
+		must(t, w.log.Compact(id, w.ackedModel[id].lastIndex())) // so that the next segment's checkpoint needs no older segment
 	}
 	must(t, w.log.rotate(logPosition{w.log.activeSegment.seq, w.log.activeSegment.endOffset}))
 	must(t, w.log.Close())

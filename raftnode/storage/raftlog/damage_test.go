@@ -175,7 +175,7 @@ func TestOpen_IgnoresBitFlipsInUnusedSpace(t *testing.T) {
 // second page, and checks that Open reports the damage.
 func TestOpen_DetectsMissingOrZeroedSegment(t *testing.T) {
 	d, w := newMultiSegmentDisk(t, 3, true)
-	newest := w.log.maxSegmentSeq // removing this segment also removes all evidence of it
+	newest := w.log.maxSegmentSeq // removing the newest segment cannot be detected, because no other segment refers to it
 	seen := map[string]bool{}
 	for _, p := range neededBatchRanges(t, d) {
 		if seen[p.file] {

@@ -27,7 +27,7 @@ type testRaftNode struct {
 	log             *Log
 	rawNode         *raft.RawNode
 	cluster         *testCluster
-	appliedCommands [][]byte // appliedCommands commands; they survive crashes, as in a durable state machine
+	appliedCommands [][]byte // survives crashes, as in a durable state machine
 	appliedIndex    uint64
 }
 

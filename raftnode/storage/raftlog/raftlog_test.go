@@ -208,7 +208,7 @@ func TestStorage_ConfStateAndSnapshotFunc(t *testing.T) {
 		t.Errorf("conf state: %v", cs)
 	}
 	s.SetSnapshotFunc(func() (*raftpb.Snapshot, error) {
-		s.FirstIndex() // Snapshot holds no lock during this call
+		s.FirstIndex() // would deadlock if Snapshot held the log's write lock during this callback
 		return &raftpb.Snapshot{Data: []byte("x")}, nil
 	})
 	if snap, err := s.Snapshot(); string(snap.GetData()) != "x" || err != nil {

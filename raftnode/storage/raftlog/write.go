@@ -227,7 +227,7 @@ func (l *Log) applyStagedRecords(staged []stagedRecord, synced bool) {
 // segment file grows.
 func (l *Log) appendPendingBatch() error {
 	if l.activeSegment.endOffset+l.pendingBatch.paddedSize() > l.activeSegment.size {
-		if l.activeSegment.endOffset > l.checkpointEnd { // otherwise the segment is new and the batch is oversized
+		if l.activeSegment.endOffset > l.checkpointEnd { // rotate only if the segment holds more than its checkpoint; otherwise a new one would be too small too
 			if err := l.rotate(logPosition{l.activeSegment.seq, l.activeSegment.endOffset}); err != nil {
 				return err
 			}

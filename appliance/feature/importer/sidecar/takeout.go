@@ -36,7 +36,7 @@ type takeoutFolder struct {
 	albumTitle      string
 	entries         []takeoutEntry
 	isSorted        bool
-	isMatchedByName map[photoName]*bool // whether a photo was found; per name, as a zip file that is present twice repeats its sidecars
+	isMatchedByName map[photoName]*bool // whether each sidecar's photo was found; keyed by name, so that a sidecar in a duplicated zip file counts once
 }
 
 // takeoutEntry is the parsed sidecar of one photo.
@@ -241,7 +241,7 @@ func (f *takeoutFolder) bestMatch(n photoName, truncated bool, dir string) (take
 		}
 	}
 	if len(matches) == 0 && truncated && n.duplicateNumber == 0 && len(others) == 1 {
-		return others[0], true // sidecar names are cut one character shorter, so only the sidecar may need a "(1)"
+		return others[0], true // Takeout cuts sidecar names one character shorter than photo names, so two sidecars can collide and get a "(1)" that the photo lacks
 	}
 	if len(matches) == 0 {
 		return takeoutEntry{}, false

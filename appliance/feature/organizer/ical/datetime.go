@@ -81,5 +81,6 @@ func parseRules(p *contentline.Component, tz *timeZone) (all []rrule.Rule, ok bo
 	return all, ok
 }
 
-// maxRules is the number of rules that are read from one component. RFC 5545 allows only one.
+// maxRules is the maximum number of recurrence rules (RRULE) that are read from one component. RFC
+// 5545 allows only one.
 const maxRules = 4

@@ -132,7 +132,8 @@ func (w expander) periodIndex(at int64) int64 {
 	return (w.toPeriodUnits(wallTimeFromUnix(at)) - floorToMultiple(w.toPeriodUnits(w.start), w.periodLength())) / (w.periodLength() * int64(w.interval))
 }
 
-// periodBounds returns the first second of period n and the first second after it.
+// periodBounds returns the first second of the rule's recurrence period n, and the first second
+// after that period. A period is the year, month or shorter unit that the rule's FREQ names.
 func (w expander) periodBounds(n int64) (begin, end int64) {
 	at := floorToMultiple(w.toPeriodUnits(w.start), w.periodLength()) + n*w.periodLength()*int64(w.interval)
 	if w.freq < monthly {

@@ -101,8 +101,9 @@ func (s *Store) compactInto(ctx context.Context, next *storeFiles) error {
 	return s.finishCompaction(next, moved)
 }
 
-// copyThumbnail copies one thumbnail to the new files next and records its new location in moved,
-// unless moved already has it. The caller must hold mu.
+// copyThumbnail copies one thumbnail to next, the files that compaction is writing, and records its
+// new location in moved. It does nothing if moved shows that the thumbnail was already copied. The
+// caller must hold mu.
 func (s *Store) copyThumbnail(key Key, next *storeFiles, moved map[Key]fileExtent) (err error) {
 	if moved[key].size > 0 {
 		return nil

@@ -98,8 +98,9 @@ func appendRecord(b []byte, key Key, e Entry) []byte {
 	return append(b, bigEndian.AppendUint32(r, checksum(r))...)
 }
 
-// parseRecord decodes a record including its box-local fields. It returns false if the record is
-// truncated, corrupt or in an unknown format.
+// parseRecord decodes the record of one photo's metadata, including the fields that are meaningful
+// only on this box and are never sent to others. It returns false if the record is truncated,
+// corrupt or in an unknown format.
 func parseRecord(b []byte) (key Key, e Entry, ok bool) {
 	if len(b) < RecordSize || b[0] != recordFormatVersion || State(b[1]) > stateTombstone || checksum(b[:RecordSize-4]) != bigEndian.Uint32(b[RecordSize-4:]) {
 		return 0, Entry{}, false

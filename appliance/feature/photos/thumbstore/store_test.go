@@ -80,7 +80,7 @@ func TestStore_CorruptionLosesOnlyAffectedThumbnails(t *testing.T) {
 			bad[at] ^= 1 << random.IntN(8)
 		case 1:
 			bad, want = bad[:at], at*n/len(bad)
-		case 2: // the file length reached the disk, but the data did not
+		case 2: // simulates a crash after the file length, but not the data, reached the disk
 			clear(bad[at:])
 			want = at * n / len(bad)
 		}

@@ -64,7 +64,7 @@ func (w *photoIndex) matchPaths(words collation.Query) []bool {
 // that are dated only by their modification time are excluded.
 func (o *Timeline) ThisWeekInPastYears(now time.Time, n int) []Photo {
 	var years [][]int
-	for year := now.Year() - 1; len(o.months) > 0 && year >= o.months[len(o.months)-1].Year-1; year-- { // a week may extend into the next year
+	for year := now.Year() - 1; len(o.months) > 0 && year >= o.months[len(o.months)-1].Year-1; year-- { // go one year before the oldest photo, because a late December week reaches into January
 		if week := o.itemsInWeek(now, year); len(week) > 0 {
 			years = append(years, week)
 		}

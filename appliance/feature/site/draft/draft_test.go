@@ -213,10 +213,13 @@ func (h *writeHookStore) Write(ctx context.Context, by ident.AccountID, op catal
 	return h.Store.Write(ctx, by, op, minCopies)
 }
 
-// interfereAtEveryWrite runs each operation repeatedly on a site that showed "old", now shows
-// "now", and has the draft "draft". The function interfere disturbs the first write in the first
-// run, the second write in the second run, and so on. The function check then receives, as want,
-// the pages that the operation publishes.
+// interfereAtEveryWrite tests how each operation on a site (publish, undo and so on) copes with a
+// disturbance at each of its writes. Every run starts with a site whose pages say "now", whose
+// previous version says "old", and whose draft says "draft".
+//
+// interfere is called before each write with the write's number n, and should disturb the write
+// when n equals at, which increases by one with each run. check then receives the operation's error
+// and, as want, the pages that should be published once the operation has succeeded.
 func interfereAtEveryWrite(t *testing.T, interfere func(other testEditor, operation func(testEditor) error, n, at int) error, check func(other testEditor, operation func(testEditor) error, err error, want siteFiles)) {
 	errOf := func(_ draft.Result, err error) error { return err }
 	for name, one := range map[string]struct {

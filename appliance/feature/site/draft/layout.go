@@ -98,7 +98,7 @@ func findSiteSubdir(all []plannedFile) string {
 		return top
 	}
 	buildDirs := []string{"dist", "build", "_site", "out", "public", "www", "site", "html", "docs"}
-	if hasIndexPage(all) { // in a source project, this index page is the input of the build tool
+	if hasIndexPage(all) { // in a source project, a top-level index page is only the build tool's input
 		project := func(f plannedFile) bool { return f.name == "package.json" || f.name == "_config.yml" }
 		if buildDirs = buildDirs[:4]; !slices.ContainsFunc(all, project) {
 			return ""

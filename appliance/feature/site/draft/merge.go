@@ -14,9 +14,9 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// mergeBase records, by file name, which versions were published when a draft was created. It is
-// the base of a three-way merge: it distinguishes a change in [site.PublicDir] from a change in the
-// draft.
+// mergeBase records, by file name, which file versions were published when a draft of the site was
+// created. It is the base of a three-way merge: it distinguishes a later change in [site.PublicDir]
+// from a change in the draft.
 type mergeBase map[string]publishedAndDraftVersions
 
 // publishedAndDraftVersions holds the version of a published file and the version of its copy in the draft. The

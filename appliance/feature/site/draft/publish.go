@@ -164,8 +164,9 @@ func (d Publisher) publishFolder(ctx context.Context, s publishOp, r *Result) er
 	return newCodedError(space.ErrPrecondition, "site-changed")
 }
 
-// tryPublish makes one attempt to publish a folder. done is false if the folder ends up as a
-// conflict copy because another folder was published first.
+// tryPublish makes one attempt to make s.folder the published folder of the site. done is false if
+// another editor published a folder first. s.folder may then have been renamed to a conflict copy,
+// and the caller must retry.
 func (d Publisher) tryPublish(ctx context.Context, s publishOp, r *Result) (done bool, err error) {
 	public, err := d.readTree(ctx, site.PublicDir)
 	if err != nil {

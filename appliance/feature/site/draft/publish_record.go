@@ -16,8 +16,9 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// Properties of a published folder, with JSON values. They move with the folder, so they change
-// atomically with the pages.
+// The names of the properties that record how a site's folder was published and which folder it was
+// copied from. Their values are JSON. Properties move with the folder, so the move that publishes
+// the pages changes them atomically too.
 const (
 	publishRecordProp = "redhen:published"
 	sourceFolderProp  = "redhen:origin"

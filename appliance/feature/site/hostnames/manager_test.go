@@ -130,8 +130,9 @@ func newTestEnv(t *testing.T) *testEnv {
 	return w
 }
 
-// advanceAndCheck applies change, lets the duration d pass, and then checks the state of the domain
-// and the total number of orders.
+// advanceAndCheck applies change and lets the duration d pass. It then checks the setup stage of
+// the custom domain, whether the site is reachable at that domain (works), and the total number of
+// certificate orders.
 func (w *testEnv) advanceAndCheck(d time.Duration, change func(), stage Stage, works bool, orders int) {
 	w.t.Helper()
 	w.mu.Lock()
@@ -147,8 +148,9 @@ func (w *testEnv) advanceAndCheck(d time.Duration, change func(), stage Stage, w
 
 func noChange() {}
 
-// TestManager_DomainLifecycle checks that a certificate is ordered once all addresses of the domain
-// belong to the circle, that it is renewed in time, and that it gets new keys after a theft.
+// TestManager_DomainLifecycle checks that a certificate is ordered once all addresses of a custom
+// domain belong to the circle, that it is renewed in time, and that it is replaced with a new key
+// after a box was stolen.
 func TestManager_DomainLifecycle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestEnv(t)
@@ -176,8 +178,9 @@ func TestManager_DomainLifecycle(t *testing.T) {
 	})
 }
 
-// TestManager_BacksOffAfterRefusedOrders checks that orders back off after the certificate
-// authority refuses them, whatever the editors do.
+// TestManager_BacksOffAfterRefusedOrders checks that certificate orders back off after the
+// certificate authority refuses them, even if the site's editors remove the domain and add it again
+// or change its DNS records.
 func TestManager_BacksOffAfterRefusedOrders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestEnv(t)

@@ -112,7 +112,7 @@ func (h *Manager) reconcileDomain(ctx context.Context, order certs.Order, circle
 	case !known:
 		return nil
 	case stage != StageCertPending:
-		if stolen && stage != StageCircleUnreachable { // the old key may be stolen and no new certificate can be ordered, so delete it
+		if stolen && stage != StageCircleUnreachable { // a stolen box may know the certificate's key and no new one can be ordered, so delete it
 			return h.cfg.Certs.DeleteCert(ctx, order)
 		}
 		return h.saveStatus(ctx, d, f, stage)

@@ -38,7 +38,7 @@ func (s *server) handleCreateGift(r *http.Request) (any, error) {
 	if o.TargetDevice != "" {
 		if err := s.SDCardWriter.WriteCard(r.Context(), target, p.FirstBootSettings); err != nil {
 			s.Logger.Warn("cannot write gift image to card", "onto", target.Path, "err", err)
-			return nil, &api.Error{Code: api.CodeSDCard, Message: flash.ExplainWriteError(errors.Join(err, s.Circle.Inviter().Revoke(p.TicketID)))} // the card was not written, so revoke the invitation meant for it
+			return nil, &api.Error{Code: api.CodeSDCard, Message: flash.ExplainWriteError(errors.Join(err, s.Circle.Inviter().Revoke(p.TicketID)))} // the SD card was not written, so revoke the circle invitation that it would have carried
 		}
 	}
 	card := giftcard.Card{

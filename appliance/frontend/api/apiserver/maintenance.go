@@ -53,7 +53,7 @@ func (s *server) handleCorruptJournals(r *http.Request) (any, error) {
 	if len(quarantined) == 0 {
 		return api.CorruptJournalsInfo{}, nil
 	}
-	anyShard := func(ident.ShardID) bool { return true } // hide nothing: whoever can open the socket can read the disk anyway
+	anyShard := func(ident.ShardID) bool { return true } // show details for every space: whoever can open the API socket can read the disk anyway
 	return api.CorruptJournalsInfo{Count: len(quarantined), Message: status.DescribeQuarantined(i18n.FromContext(r.Context()), quarantined, anyShard)}, nil
 }
 

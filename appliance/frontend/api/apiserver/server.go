@@ -66,8 +66,9 @@ type Config struct {
 	SDCardWriter       SDCardWriter    // nil if the box does not run from an SD card
 	Updates            UpdateInstaller // nil if the box takes no updates
 	DataDisks          DataDiskManager // nil if the box does not run from an SD card
-	// VersionHint returns a sentence for an invite that says which redhen version the new box
-	// needs. A nil function or an empty result means any version.
+	// VersionHint returns a sentence, shown with an invitation to join the circle, that says which
+	// redhen version the joining box needs. A nil function or an empty result means that any
+	// version will do.
 	VersionHint func(*i18n.Translator) string
 	// SetPublicDHT turns the use of public DHT peers on or off.
 	SetPublicDHT func(on bool) error
@@ -273,8 +274,8 @@ func (s *server) openRequestedFile(r *http.Request) (*space.File, error) {
 	return f, nil
 }
 
-// readContext returns the context for a read request. With haste=1, the read does not wait for
-// boxes that are offline.
+// readContext returns the context for a request that reads files. If the URL has the query
+// parameter haste=1, reads with that context do not wait for boxes that are offline.
 func readContext(r *http.Request) context.Context {
 	if r.FormValue("haste") == "1" {
 		return raftnode.WithFailFast(r.Context())

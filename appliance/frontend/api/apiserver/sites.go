@@ -44,7 +44,7 @@ func (s *server) handleListSites(*http.Request) (any, error) {
 }
 
 func (s *server) toAPISite(st site.Site) api.Site {
-	logins, _ := s.loginNamesByID() // unlikely to fail: st was just read from the same replicated state
+	logins, _ := s.loginNamesByID() // unlikely to fail: the site's record was just read from the same replicated state
 	out := api.Site{Name: st.Name, Title: st.Title, Audience: api.AudienceNames()[min(st.Audience, circlestate.AudiencePublic)], EditorLogins: []string{}, Path: access.SitePath(st.Name)}
 	for _, id := range st.Editors {
 		if logins[id] != "" {

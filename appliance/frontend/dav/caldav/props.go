@@ -69,7 +69,7 @@ func (q *requestState) principalResource() davResource {
 		props[davName("resourcetype")] += "<d:principal/>"
 		props[davName("displayname")] = davxml.EscapeText(cmp.Or(q.FullName, q.Login))
 		props[davName("group-membership")] = ""
-		props[calDAVName("calendar-user-address-set")] = q.principalHref() // redhen does not know users' email addresses
+		props[calDAVName("calendar-user-address-set")] = q.principalHref() // use the principal URL, because redhen does not know users' email addresses
 		props[calDAVName("calendar-user-type")] = "INDIVIDUAL"
 		props[davxml.Name(davxml.NamespaceCalendarServer, "calendar-proxy-read-for")] = ""
 		props[davxml.Name(davxml.NamespaceCalendarServer, "calendar-proxy-write-for")] = ""

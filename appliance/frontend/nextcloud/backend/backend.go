@@ -1,5 +1,6 @@
-// Package backend connects the Nextcloud frontend to a running box. It authenticates users, and gives
-// the frontend their files, their albums and the read tokens that protect sync clients.
+// Package backend connects the Nextcloud frontend to a running box. It authenticates users and
+// gives the frontend their files and albums. It also provides read tokens, which record the writes
+// that a sync client has seen, so that the client is never given an older listing.
 package backend
 
 import (
@@ -55,10 +56,10 @@ func (u Authenticator) Authenticate(ctx context.Context, name, password string) 
 	}, err
 }
 
-// historyFingerprint returns a string that changes whenever the files or albums of the user who may
-// have lost writes. It combines the last restore from a backup with the eras of the user's spaces.
-// A new era begins when a space continues without most of its Raft voters, and so perhaps without
-// their last writes.
+// historyFingerprint returns a string that changes whenever the user's files or albums may have
+// lost writes. It combines the last restore from a backup with the eras of the user's spaces. A new
+// era begins when a space continues without most of its Raft voters, and so perhaps without their
+// last writes.
 func (u Authenticator) historyFingerprint(ctx context.Context, who ident.AccountID) (text string) {
 	var resets, eras uint64
 	_ = u.Node.ViewCircleState(func(v circlestate.View) error { // ignore the error: without the circle state, the client gets no directory listing anyway

@@ -110,7 +110,7 @@ func TestUpload_SurvivesRandomDisconnects(t *testing.T) {
 			if w.putPart(f, strconv.Itoa(len(f.Parts())+1), part) == nil {
 				at += len(part)
 			}
-			if random.IntN(5) == 0 && at < len(text) { // a failed Finish in between flushes the store
+			if random.IntN(5) == 0 && at < len(text) { // a premature Finish that fails flushes the received bytes; the upload must continue
 				_ = f.Finish(t.Context(), -1, func(manifest.Content) error { return space.ErrLocked })
 			}
 		}

@@ -155,7 +155,7 @@ func verifyRepeatedPart(from, end checksummedOffset, body io.Reader) error {
 // those.
 func (f *Upload) storePart(ctx context.Context, from checksummedOffset, body io.Reader) (checksummedOffset, error) {
 	switch _, err := io.CopyN(&from, body, f.storedEnd.offset-from.offset); {
-	case err == io.EOF: // this part ends within the stored bytes; the next part resends the rest
+	case err == io.EOF: // a resent part ends within the bytes already stored; the next part resends the rest
 		return from, nil
 	case err != nil:
 		return from, errors.Join(space.ErrUploadTruncated, err)

@@ -87,7 +87,7 @@ func (t *Tree) ListRoot(ctx context.Context, opts ListOptions, now time.Time) ([
 	ForEachAlbum(ctx, albumListTimeout, albums, func(ctx context.Context, i int) {
 		folders[i] = albums[i].albumFolderEntry(ctx, opts.WithChildren && opts.WithSizes, now)
 	})
-	for _, e := range folders { // mix each album into the root's ETag; these values also determine its folder name
+	for _, e := range folders { // change the root's ETag whenever an album's content or folder name changes
 		list[0].Digest = list[0].Digest.Extend(fmt.Append(nil, e.Mount.Space, e.Mount.Title, e.Digest))
 	}
 	if opts.WithChildren {

@@ -199,7 +199,7 @@ func (e Entry) Permissions(login string) string {
 	}
 	canModify := e.Mount.Files.CanModify(e.Author)
 	switch isRoot := e.Path == "/"; {
-	case isRoot && e.Mount.IsAlbum(): // the app then sends one MOVE, which is refused, instead of moving out every file
+	case isRoot && e.Mount.IsAlbum(): // claim that the album can be moved, so the app sends one MOVE (refused) instead of moving out every file
 		letters += "NV"
 	case !isRoot && canModify:
 		letters += "DNV"

@@ -20,8 +20,8 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// maxResults is the maximum number of files in one response. The phone apps request the next page
-// by the time of the last file.
+// maxResults is the maximum number of files in one search response. The phone apps get the next
+// page by searching again, with the time of the last file that they received as the bound.
 const maxResults = 10_000
 
 // Query is a parsed search request.

@@ -26,9 +26,10 @@ const (
 	// albumCheckTimeout is how long a listing of the root folder waits for albums.
 	albumCheckTimeout = 1500 * time.Millisecond
 
-	// riskUncommitted is stored in a client's state cookie for an album if the client has seen
-	// writes to that album that only one house may have. In such a cookie, the detail field is a
-	// counter that orders the albums by their last use.
+	// riskUncommitted marks an album in which the sync client has seen writes that only one house
+	// may have. It is stored in the cookie that holds the client's state for that album. In an
+	// album's cookie, the field clientState.detail is a counter that orders the albums by their
+	// last use.
 	riskUncommitted lossRisk = "open"
 )
 
@@ -42,7 +43,8 @@ type AlbumSet interface {
 	AlbumStates() (map[ident.ShardID]ReadState, error)
 }
 
-// rootListing is the album-related state of a request that lists the root folder.
+// rootListing holds what a Guard needs to check that a sync client's listing of the root folder is
+// up to date for the user's albums, which appear there as folders.
 type rootListing struct {
 	albums        AlbumSet
 	jar           *tokenJar
@@ -50,8 +52,8 @@ type rootListing struct {
 	renewedTokens map[*tokenJar][]string // new read tokens to send to the client, for each album
 }
 
-// EnterAlbum makes the guard apply to an album instead of the account's own space. It must be
-// called before any other method.
+// EnterAlbum makes the guard protect listings of the given album, instead of the account's own
+// space, from being stale. It must be called before any other method.
 func (v *Guard) EnterAlbum(id ident.ShardID, album ReadState) {
 	v.readState, v.jar = album, v.accountJar.albumJar(id.String())
 	v.uncoveredTokens, v.state.tokensComplete = v.jar.readTokens, v.jar.state.tokensComplete && len(v.jar.readTokens) > 0
@@ -65,8 +67,9 @@ func (v *Guard) IncludeAlbums(albums AlbumSet) {
 
 func (j *tokenJar) albumJar(id string) *tokenJar { return j.withName(j.cookieName + "_" + id) }
 
-// albumJars returns the cookie jars of the albums for which the client sent cookies, most recently
-// used first.
+// albumJars groups the request's cookies by album and returns one tokenJar for each album, most
+// recently used first. A sync client keeps separate cookies for each album, which record the writes
+// to that album that it has seen.
 func (j *tokenJar) albumJars() (jars []*tokenJar) {
 	known := map[string]bool{}
 	for _, c := range j.requestCookies {
@@ -88,7 +91,8 @@ func (j *tokenJar) useCounter() int {
 	return n
 }
 
-// deleteCookies tells the client to delete all cookies of the jar.
+// deleteCookies adds Set-Cookie headers to h that make the sync client delete all its cookies for
+// one space, and so forget which writes to that space it has seen.
 func (j *tokenJar) deleteCookies(h http.Header) {
 	j.setTokens(h, nil)
 	j.setCookie(h, j.cookieName, "")

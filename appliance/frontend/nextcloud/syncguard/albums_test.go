@@ -8,9 +8,10 @@ import (
 	"redhen/provision/ident"
 )
 
-// fakeBox is a box with a user's own space, the circle state, and albums.
+// fakeBox fakes how up to date one box is with a user's own space, with each album, and with the
+// circle's replicated state, which lists the albums.
 type fakeBox struct {
-	*fakeHouse // the circle state
+	*fakeHouse // fakes the circle's replicated state, which lists the albums
 	personal   fakeHouse
 	albums     map[ident.ShardID]syncguard.ReadState
 }
@@ -21,8 +22,9 @@ func boxWithAlbum(album fakeHouse) *fakeBox {
 	return &fakeBox{fakeHouse: &fakeHouse{writes: "r"}, albums: map[ident.ShardID]syncguard.ReadState{7: &album}}
 }
 
-// assertSyncRun starts a sync run and checks its fingerprint. want is "no" if the listing must be
-// refused, and "lost" matches any fingerprint with that prefix.
+// assertSyncRun simulates the start of a desktop app's sync run at the box b, and checks that the
+// reported oc:data-fingerprint value is want. want is "no" if the listing must be refused, and
+// "lost" matches any fingerprint with that prefix.
 func (p *syncClient) assertSyncRun(b *fakeBox, want string) {
 	p.t.Helper()
 	got := "no"
@@ -101,6 +103,6 @@ func TestGuard_LimitsAlbumCookies(t *testing.T) {
 	}
 	for id, has := range map[ident.ShardID]string{7: "A", 100: "a", 199: "a"} {
 		b.albums[id] = &fakeHouse{writes: has, partitioned: true}
-		p.assertAlbumListing(b, id, id != 100) // the cookies of uncommitted and recently used albums remain
+		p.assertAlbumListing(b, id, id != 100) // only album 100, neither recently used nor with uncommitted writes, has lost its cookies and is refused
 	}
 }

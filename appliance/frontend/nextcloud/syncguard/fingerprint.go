@@ -42,10 +42,13 @@ func (v *Guard) Fingerprint() string {
 	return DefaultFingerprint
 }
 
-// AcknowledgeWrite returns nil if the client may be told that its upload is stored, given the
-// number of houses that have a copy. Otherwise it returns [space.ErrNotYetReplicated]. A desktop
-// app then finds the file on the server in its next sync run. If the file is still at risk, that
-// run gets a different data fingerprint, which keeps the app from deleting its local copy.
+// AcknowledgeWrite returns nil if a sync client may be told that its upload is stored, given that
+// copies houses have it. Otherwise it returns [space.ErrNotYetReplicated], although the file is
+// stored, so that a desktop app does not rely on a single copy.
+//
+// The app then finds the file on the server in its next sync run. If the file could still be lost
+// by then, that run gets a different oc:data-fingerprint value, which keeps the app from deleting
+// its local copy.
 func (v *Guard) AcknowledgeWrite(copies int) error {
 	if copies > 1 || !v.jar.isDesktop || v.state.risk == riskPartitioned || v.state.risk == riskWritesLost {
 		return nil
@@ -57,9 +60,11 @@ func (v *Guard) AcknowledgeWrite(copies int) error {
 	return space.ErrNotYetReplicated
 }
 
-// beginSyncRun updates the client's lossRisk, which determines its data fingerprint, when a desktop
-// app starts a sync run. connected says that this box has caught up with the other houses, and
-// albums is the result of checkAlbums.
+// beginSyncRun decides, when a desktop app starts a sync run, whether the server may lack files
+// that the app has. If so, the app gets a changed oc:data-fingerprint value, which makes it upload
+// missing files again instead of deleting its local copies. connected says that this box has caught
+// up with the other houses, and albums says whether the user's albums have uncommitted or lost
+// writes.
 //
 // Changing the fingerprint has a cost: in that run, the app restores the files that others have
 // deleted since the previous run, and keeps both versions of the files that they have changed. The

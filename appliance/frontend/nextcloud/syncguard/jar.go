@@ -28,7 +28,7 @@ type tokenJar struct {
 type clientState struct {
 	tokensComplete bool // the read tokens cover everything that the client has seen
 	risk           lossRisk
-	detail         string // digest of the lost read tokens, or of those at the last sync run
+	detail         string // hash of the read tokens that were lost, or of those that were current at the last sync run
 }
 
 // IsDesktopApp reports whether a request comes from the Nextcloud or ownCloud desktop app.
@@ -41,8 +41,10 @@ func accountJar(r *http.Request, account ident.AccountID) *tokenJar {
 	return all.withName("redhen-seen-" + shortDigest(string(account)))
 }
 
-// withName returns a tokenJar for another group of cookies in the same request: the state cookie
-// called name, and the read token cookies whose names start with name and a hyphen.
+// withName returns a tokenJar that holds another group of the same request's cookies, such as those
+// for one album. The group consists of the cookie called name, which holds a clientState, and the
+// cookies whose names start with name and a hyphen, which record the writes that the client has
+// seen.
 func (j *tokenJar) withName(name string) *tokenJar {
 	o := &tokenJar{cookieName: name, requestCookies: j.requestCookies, isSecure: j.isSecure, isDesktop: j.isDesktop}
 	for _, c := range j.requestCookies {
@@ -57,8 +59,8 @@ func (j *tokenJar) withName(name string) *tokenJar {
 	return o
 }
 
-// setTokens adds Set-Cookie headers to h that make the client keep the given read tokens and delete
-// the other tokens that it sent.
+// setTokens adds Set-Cookie headers to h that make the sync client keep the given read tokens,
+// which record the writes that it has seen, and delete the other tokens that it sent.
 func (j *tokenJar) setTokens(h http.Header, tokens []string) {
 	for _, m := range tokens {
 		if !slices.Contains(j.readTokens, m) {

@@ -70,7 +70,7 @@ type Guard struct {
 	ctx         context.Context
 	readState   ReadState
 	jar         *tokenJar
-	accountJar  *tokenJar // cookies of the user's own space, which hold the lossRisk for albums too; equals jar outside albums
+	accountJar  *tokenJar // cookies for the user's own space, which also record a risk of data loss in albums; equals jar outside albums
 	state       clientState
 	rootListing *rootListing // nil unless the listing includes the albums
 
@@ -113,7 +113,7 @@ func (v *Guard) AdmitListing(kind ListingKind) error {
 		return nil
 	case v.allTokensLost && v.jar.isDesktop, !v.allTokensLost:
 		return space.ErrBoxBehindClient
-	default: // not a desktop app: it cannot recover lost writes and would be refused forever
+	default: // the writes that this client saw are lost; only desktop apps can recover, so do not refuse it forever
 		v.uncoveredTokens = nil
 	}
 	v.state.tokensComplete = true

@@ -13,8 +13,9 @@ import (
 	"redhen/appliance/frontend/nextcloud/syncguard"
 )
 
-// fakeHouse is a fake ReadState. Each write is one letter, and capital letters are uncommitted. The
-// read token consists of these letters.
+// fakeHouse is a fake ReadState, which reports the writes that a box has. Each write is one letter,
+// and capital letters are uncommitted writes. The token with which a client records the writes that
+// it has seen consists of these letters.
 type fakeHouse struct {
 	writes, lost string
 	partitioned  bool
@@ -83,8 +84,8 @@ func (p *syncClient) sendRequest(h *fakeHouse, fn func(*syncguard.Guard) error) 
 	}
 }
 
-// assertListing requests a listing and checks its fingerprint. want is "no" if the listing must be
-// refused.
+// assertListing requests a directory listing from the house h and checks that the reported
+// oc:data-fingerprint value is want. want is "no" if the listing must be refused.
 func (p *syncClient) assertListing(h *fakeHouse, kind syncguard.ListingKind, want string) (got string) {
 	p.t.Helper()
 	err := p.sendRequest(h, func(v *syncguard.Guard) error {
@@ -118,7 +119,7 @@ func TestGuard_PartitionedHouseServesCoveredClients(t *testing.T) {
 	oak.writes = "ab"
 	p.assertListing(oak, syncguard.RegularListing, syncguard.DefaultFingerprint)
 	p.assertListing(mill, syncguard.RegularListing, "no")
-	p.put(mill, "C")() // the token of this write must not replace the token from oak
+	p.put(mill, "C")() // the client must still remember the earlier write "b" that it saw at the house oak
 	p.assertListing(mill, syncguard.RegularListing, "no")
 	p.assertListing(oak, syncguard.RegularListing, "no")
 	oak.writes = "abc"
@@ -159,12 +160,12 @@ func TestGuard_MissingWritesChangeDesktopFingerprint(t *testing.T) {
 	for _, oak := range []*fakeHouse{{}, {lost: "a"}} {
 		p := newSyncClient(t, desktopAgent)
 		p.assertListing(&fakeHouse{writes: "A"}, syncguard.SyncRunStart, syncguard.DefaultFingerprint)
-		p.assertListing(oak, syncguard.RegularListing, "no") // in the middle of a sync run
+		p.assertListing(oak, syncguard.RegularListing, "no") // refused: the house lacks a write that the client has seen, and no new sync run has begun
 		p.assertListing(oak, syncguard.ChangePoll, syncguard.DefaultFingerprint)
 		p.assertListing(oak, syncguard.RegularListing, "no")
 		first := p.assertListing(oak, syncguard.SyncRunStart, "lost")
 		p.assertListing(oak, syncguard.RegularListing, first)
-		p.assertListing(oak, syncguard.SyncRunStart, first) // the previous run may have been interrupted
+		p.assertListing(oak, syncguard.SyncRunStart, first) // the fingerprint stays the same, because the previous sync run may have been interrupted
 
 		p.assertListing(&fakeHouse{writes: "B"}, syncguard.SyncRunStart, first)
 		if second := p.assertListing(oak, syncguard.SyncRunStart, "lost"); second == first {
@@ -191,7 +192,7 @@ func TestGuard_SingleCopyWriteRequiresNewFingerprint(t *testing.T) {
 	newSyncClient(t, desktopAgent).assertListing(&fakeHouse{}, syncguard.SyncRunStart, syncguard.DefaultFingerprint) // a restarted client at another house
 
 	*mill = fakeHouse{writes: "abcd"}
-	p.assertListing(mill, syncguard.SyncRunStart, "alone") // the client first applies the others' changes
+	p.assertListing(mill, syncguard.SyncRunStart, "alone") // the fingerprint stays "alone" (partitioned) until the client has applied others' changes
 	mill.writes += "e"
 	p.assertListing(mill, syncguard.SyncRunStart, "alone")
 	p.assertListing(mill, syncguard.SyncRunStart, syncguard.DefaultFingerprint)

@@ -19,7 +19,7 @@ const SitePathPrefix = "/~"
 // between the root of the site and the file path. The credential is a ticket (a signed token that
 // identifies a user to the site), the key of a share link, or one of these values.
 const (
-	credentialIdentify        = ""      // requests that the visitor be identified to the site
+	credentialIdentify        = ""      // asks the box to tell the site which user is visiting
 	credentialDraft           = "draft" // requests that the visitor be identified to view the unpublished draft; also prefixes a token for the draft
 	credentialLoginHostPrefix = "@"     // requests that the visitor be identified by logging in at the public host name that follows
 	credentialFrameSuffix     = "~"     // appended to the visitor's token if the page is in a frame

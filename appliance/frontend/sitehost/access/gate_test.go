@@ -13,8 +13,9 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// All scenarios share one test environment, because creating it is the slow part. After each
-// scenario, the audience of the site "eggs" is reset to the circle.
+// TestGate_AccessScenarios runs the scenarios that check who may view a hosted site. They share one
+// test environment, because creating it is the slow part. After each scenario, the test site "eggs"
+// is made visible to the circle's users again.
 func TestGate_AccessScenarios(t *testing.T) {
 	withTestEnv(t, func(c *testEnv) {
 		for _, scenario := range []func(){c.checkAudiences, c.checkTickets, c.checkDrafts, c.checkShareLinks, c.checkUnusualRequests, c.checkSiteHostName, c.checkDisabledAndDeletedSites} {
@@ -25,8 +26,8 @@ func TestGate_AccessScenarios(t *testing.T) {
 	})
 }
 
-// assertSandboxed checks the status and text of a response below /~, and that the response has the
-// sandbox headers.
+// assertSandboxed checks the status and text of a response from a hosted site that is served at
+// /~NAME/, and that the response has the headers of the content security policy sandbox.
 func (c *testEnv) assertSandboxed(desc string, p appliancetest.Response, status int, text string) {
 	c.t.Helper()
 	if p.Status != status || !strings.Contains(p.Body, text) {
@@ -176,7 +177,9 @@ func (c *testEnv) checkDisabledAndDeletedSites() {
 	c.assertSandboxed("an ended site", getSubresource(c.oak.NewBrowser(), hers), 404, "nothing at this address")
 }
 
-// checkAfterHouseLoss must be the last scenario, because it leaves only one house.
+// checkAfterHouseLoss checks that user tokens and share links for a hosted site keep working after
+// one of the two houses is destroyed. It must be the last scenario, because it leaves only one
+// house.
 func (c *testEnv) checkAfterHouseLoss() {
 	c.setAudience(circlestate.AudienceLinkHolders)
 	key, err := c.oak.SiteGate().EnsureLinkKey(c.t.Context(), c.ada, c.eggs)

@@ -178,8 +178,9 @@ func (g *Gate) ParseLoginRequest(r *http.Request) (LoginRequest, error) {
 	return q, nil
 }
 
-// CallbackURL returns the URL that identifies the user to the site. The URL works once, within a
-// minute, and only in the browser that started the login.
+// CallbackURL returns the URL to which the browser goes after the login, and which tells the hosted
+// site who the user is. The URL works once, within a minute, and only in the browser that started
+// the login.
 func (q LoginRequest) CallbackURL(user account.Session) (string, error) {
 	ticket, err := q.gate.cfg.TicketIssuer.IssueScopedTicket(user, ticketScope("back", q.Site, q.host, q.nonce))
 	return q.siteOrigin + "/" + credentialSegment(ticket) + q.returnPath[1:], err

@@ -2,7 +2,8 @@ package access_test
 
 import "testing"
 
-// A new site never gets a name under which a house serves the circle's pages, or would serve them.
+// TestSiteNames_AvoidHouseNames checks that a new site never gets a name that a house uses, or
+// would use, as its subdomain for the circle's web UI.
 func TestSiteNames_AvoidHouseNames(t *testing.T) {
 	withTestEnv(t, func(c *testEnv) {
 		for title, want := range map[string]string{"Oak Street": "oak-street-2", "Mill Lane House": "mill-lane-house-2", "Hen House": "hen-house"} {

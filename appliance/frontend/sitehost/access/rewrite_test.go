@@ -11,7 +11,7 @@ import (
 const testBase = "/~eggs/=T/"
 
 func TestRebasePage_RewritesRootRelativeURLs(t *testing.T) {
-	for _, want := range []string{ // § marks a slash that must be replaced by the base
+	for _, want := range []string{ // § stands for a URL's leading slash, which must be replaced by the site's base path
 		`<a href="§">x</a><A HREF='§a b'>x</A><img src=§a.png alt="/b"><a href=§>x</a>`,
 		`<a href="//elsewhere.example/"></a><a href="/~choir/"></a><a href="a/b"></a><a href="https://e.example/a"></a>`,
 		`<img srcset="§a.png 1x, §b,/c.png 2x" data-src="/d" title='src="/e"'>`,
@@ -63,7 +63,8 @@ func TestSandboxWriter_EnforcesHeadersAndKeepsBodyIntact(t *testing.T) {
 	}
 }
 
-// FuzzRebase checks that rebasing onto "/" leaves a page without scripts unchanged.
+// FuzzRebase checks that prefixing the root-relative URLs of a page with the base path "/" changes
+// nothing, provided that the page has no scripts.
 func FuzzRebase(f *testing.F) {
 	for _, seed := range []string{`<a href="/a"><style>url(/b)</style>`, "<a\x00 src=/", `<img srcset=", /`, "<noscript><plaintext>"} {
 		f.Add([]byte(seed))

@@ -79,7 +79,7 @@ func (k *siteRequest) redirectIfNeeded(rest string) bool {
 	case loggedIn:
 		return k.redirectToTicketURL(user)
 	case k.hasCredential && k.credential == credentialIdentify && k.site.IsVisibleTo(""), k.host() == page.SharedHostName && !k.isOpenWithoutLogin():
-		k.redirect(k.loginURL()) // from redhen.local, this leads to a host where the user may be logged in
+		k.redirect(k.loginURL()) // redhen.local has no sessions, so this leads to a host where the user may be logged in
 	case k.hasTicket() && k.kind() != kindNonBrowser && !strings.HasSuffix(k.credential, credentialFrameSuffix):
 		// The URL contains a user's token, but nobody is logged in at this browser: the URL was
 		// shared, or the user has logged out. Remove the token from the URL of a top-level page, so
@@ -96,7 +96,7 @@ func (k *siteRequest) redirectIfNeeded(rest string) bool {
 // reports false, and sends nothing, if the requested URL needs no ticket or already has a recent
 // one for this user.
 func (k *siteRequest) redirectToTicketURL(user account.Session) bool {
-	if !k.hasCredential && k.site.IsVisibleTo("") { // a public site gets no personal token in its URL until it asks for one, so the URL can be shared
+	if !k.hasCredential && k.site.IsVisibleTo("") { // a public site's URL gets no user token unless the site asks who is visiting, so it can be shared
 		return false
 	}
 	if !k.canView(user) {
@@ -119,8 +119,8 @@ func (k *siteRequest) redirectToTicketURL(user account.Session) bool {
 	return true
 }
 
-// authorizeSandboxed serves the site if the URL has the required credential, and refuses the
-// request otherwise.
+// authorizeSandboxed serves a hosted site at /~NAME/ if the site is public or the URL contains a
+// valid user token or share link key. Otherwise it refuses the request.
 func (k *siteRequest) authorizeSandboxed() {
 	var err error
 	if k.hasTicket() {

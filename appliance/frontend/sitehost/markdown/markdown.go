@@ -22,7 +22,7 @@ import (
 
 // Limits on the cost of a page. A document that exceeds any of them is shown as plain source text.
 const (
-	MaxSourceBytes           = 1 << 20 // a long novel; the caller enforces this limit
+	MaxSourceBytes           = 1 << 20 // the size of a long novel; the caller enforces this limit
 	maxSyntaxElements        = 100_000 // lines, cells and markup characters; about 300 bytes each while parsing
 	maxDelimiterMatchingCost = 100e6   // delimiter matching: markup characters times bytes, summed over paragraphs
 	maxNestingDepth          = 40      // block quotes and lists that start on one line

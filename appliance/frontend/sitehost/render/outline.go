@@ -39,7 +39,7 @@ func (e *siteView) loadSummary(ctx context.Context, n dirEntry) (markdown.Summar
 type outlineEntry struct {
 	markdown.Summary
 	urlPath string
-	// file is empty for a folder without an index page.
+	// file is the page's source file. It is the zero value for a folder without an index page.
 	file dirEntry
 }
 
@@ -128,8 +128,8 @@ func (e *siteView) findPages(ctx context.Context) (pages []outlineEntry, err err
 	return pages, nil
 }
 
-// newOutline builds the outline of the pages. It gives a title to pages that have none, and adds
-// the folders that contain the pages.
+// newOutline builds the list of pages from which a site's menus and feed are generated. It gives a
+// title to pages that have none, and adds the folders that contain the pages.
 func newOutline(pages []outlineEntry) *siteOutline {
 	o, known := &siteOutline{}, map[string]bool{"": true}
 	for _, l := range pages {

@@ -39,8 +39,8 @@ const (
 	maxCacheBytes = 16 << 20
 	// A request starts over, up to maxAttempts times, if the site's space changed while the request
 	// was reading it. During the first [maxStrictReadAttempts] attempts, any change causes a retry.
-	// After that, only publishing the site does, because a file manager or an app may keep writing
-	// to the space for hours.
+	// After that, only publishing the site does. Otherwise a request might never succeed, because a
+	// file manager or an app may keep writing to the space for hours.
 	maxStrictReadAttempts, maxAttempts = 3, 100
 )
 

@@ -144,8 +144,8 @@ func (e *siteView) route(ctx context.Context, r *http.Request) (response, error)
 func (e *siteView) respondWithEntry(ctx context.Context, r *http.Request, in *folder, n dirEntry, requested string) (a response, err error) {
 	urlPath := in.canonicalPath(n)
 	isCanonical := !strings.HasSuffix(e.visit.Path, "/") && equalIgnoringCase("/"+urlPath, requested)
-	// A client that requests a Markdown file with its extension and does not accept HTML is a
-	// script that wants the source.
+	// A client that requests a Markdown file with its extension and does not accept HTML is assumed
+	// to be a script, and gets the Markdown source instead of the rendered page.
 	hasMarkdownExt := n.isMarkdown() && strings.EqualFold(path.Ext(requested), n.extension())
 	switch {
 	case hasMarkdownExt && !strings.Contains(r.Header.Get("Accept"), "text/html"):

@@ -77,8 +77,9 @@ func (g *rateEstimator) isCongested() bool {
 	return all
 }
 
-// peakRate returns the highest recent send rate, averaged over two samples because bytes queue in
-// socket buffers before they queue at the router.
+// peakRate returns the highest recent send rate, in bytes per second. It averages each pair of
+// consecutive samples, because socket buffers absorb a burst of bytes before they reach the router,
+// so that a single sample can overstate the rate of the uplink.
 func (g *rateEstimator) peakRate() (peak int64) {
 	for i := range len(g.recentRates) - 1 {
 		peak = max(peak, (g.recentRates[i]+g.recentRates[i+1])/2)

@@ -47,7 +47,7 @@ func (l *Shaper) Throttle(w http.ResponseWriter, r *http.Request, checkAllowed f
 type throttledWriter struct {
 	http.ResponseWriter
 	ctx      context.Context
-	quantum  int // bytes per turn
+	quantum  int // maximum number of bytes to send after each wait for the rate limit
 	waitTurn func(ctx context.Context, n int) error
 }
 

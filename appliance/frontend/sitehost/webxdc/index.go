@@ -23,7 +23,8 @@ const (
 	unreadableRetryDelay = time.Minute
 )
 
-// indexEntry is the metadata that a box keeps in memory for one update. It is immutable.
+// indexEntry is the metadata that a box keeps in memory for one webxdc update, which is a message
+// that a visitor's app has sent to a site. It is immutable.
 type indexEntry struct {
 	updateKey
 	version catalog.WriteID
@@ -54,8 +55,8 @@ type indexSnapshot struct {
 	resetTime int64
 }
 
-// updateIndex is this box's in-memory index of the updates of one site. All visitors of the site
-// share it.
+// updateIndex is this box's in-memory index of the webxdc updates that visitors have sent to one
+// site. All visitors of the site share it.
 type updateIndex struct {
 	now       func() time.Time
 	lastUsed  time.Time // guarded by Server.mu

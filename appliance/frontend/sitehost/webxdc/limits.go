@@ -76,7 +76,8 @@ type siteUsage struct {
 	timestamp     int64
 }
 
-// measureUsage adds up the updates in o, to decide whether the update k fits the site's quotas.
+// measureUsage counts the stored webxdc updates in o and adds up their sizes, so that the caller
+// can decide whether a new update with the key k fits the site's quotas.
 func measureUsage(o updateOrder, k updateKey, now time.Time) siteUsage {
 	t := siteUsage{timestamp: now.UnixMilli()}
 	for _, p := range o {
@@ -108,8 +109,8 @@ func (t siteUsage) checkQuota(v site.Visit, k updateKey, size int) *errorRespons
 	return nil
 }
 
-// limitKey identifies the site, user or network to which a limit applies. Zero fields act as
-// wildcards.
+// limitKey identifies the site, user or network to which a limit on webxdc updates or long polls
+// applies. Fields that the limit does not depend on are zero.
 type limitKey struct {
 	site      ident.ShardID
 	accountID ident.AccountID

@@ -8,9 +8,9 @@ import (
 	"strings"
 )
 
-// updateOrder is a list of updates in the order in which they arrived at this box. Another box may
-// have a different order, because the updates of a partitioned house arrive late. An order is only
-// ever appended to, so a copy of the slice stays valid.
+// updateOrder is a list of a site's webxdc updates in the order in which they arrived at this box.
+// Another box may have a different order, because the updates of a partitioned house arrive late.
+// An order is only ever appended to, so a copy of the slice stays valid.
 type updateOrder []orderedEntry
 
 // orderedEntry is one update at its position in an updateOrder.

@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	// longPollTimeout is shorter than the time for which routers and proxies keep an idle
-	// connection open.
+	// longPollTimeout is how long a poll waits for new webxdc updates. It is shorter than the time
+	// for which routers and proxies keep an idle connection open.
 	longPollTimeout = 25 * time.Second
 	// A page of updates ends once it has maxUpdatesPerPage updates or its size has reached
 	// maxBytesPerPage.

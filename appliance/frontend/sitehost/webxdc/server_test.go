@@ -32,7 +32,7 @@ func TestSend_StoresUpdateOnceUnderAuthorAccount(t *testing.T) {
 	}
 	bob.wantPayloads("milk " + large + " eggs")
 	bob.wantPayloads("")
-	h.server = New(h.server.cfg, h) // the order is the same after a restart
+	h.server = New(h.server.cfg, h) // simulate a restart, which must not change the order of the updates
 	ann.wantPayloads("milk " + large + " eggs")
 	p := updateKey{userAddress(ann.visit.Site, "ann"), first.ID}.path()
 	if versions, err := h.editorFS.Versions(t.Context(), p); err != nil || len(versions) != 1 || versions[0].Author != "ann" {

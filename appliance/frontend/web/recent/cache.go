@@ -28,7 +28,7 @@ type LoadFunc[T any] func(context.Context, *space.FS) (T, error)
 type Cache[T any] struct {
 	now            func() time.Time
 	maxAge         time.Duration // entries must expire, because a box without a replica of a space is not told of changes
-	cooldownFactor time.Duration // pause after a slow load, as a multiple of its duration; an import may change a space all night
+	cooldownFactor time.Duration // pause after a slow load, as a multiple of its duration, so that a long import does not cause nonstop reloads
 
 	mu      sync.Mutex // guards entries and the values that it points to
 	entries map[cacheKey]*cacheEntry[T]

@@ -34,8 +34,9 @@ type Box struct {
 // NewBox returns a Box whose spaces are empty.
 func NewBox(t testing.TB) *Box { return &Box{T: t, stores: map[string]*spacetest.Store{}} }
 
-// Mount makes the box serve those of the routes that require a login. The test must run in a
-// package two levels below package web, which has the template of the error page.
+// Mount makes the box serve the handlers in routes that require a login. The calling test must be
+// in a directory two levels below package web, because the template of the error page is loaded
+// from "../..".
 func (b *Box) Mount(routes ...page.Routes) {
 	folders := []fs.FS{os.DirFS("../..")}
 	for _, r := range routes {

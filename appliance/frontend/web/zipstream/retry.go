@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	maxRetries = 3 // after one, two and four seconds
+	maxRetries = 3 // the retries follow pauses of one, two and four seconds
 	// retryCooldown is how long a [Retrier] stops retrying after one operation has failed all of
 	// its retries.
 	retryCooldown = time.Minute

@@ -73,7 +73,9 @@ type itemTables struct {
 	infos, locations, associations []byte
 }
 
-// addItem adds an item and returns its ID.
+// addItem adds a HEIF item of type kind and returns its ID. The item's data is the length bytes at
+// offset at, which refers to the idat atom if inline is 1 and to the file if it is 0. The
+// properties are indexes into the file's list of item properties.
 func (l *itemTables) addItem(kind string, inline uint16, at, length int, properties ...byte) uint16 {
 	l.count++
 	l.infos = append(l.infos, Atom("infe", "\x02\x00\x00\x00", l.count, uint16(0), kind, "\x00")...)

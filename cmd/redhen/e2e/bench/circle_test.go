@@ -118,7 +118,8 @@ func (c testCircle) addUser(t *testing.T, at *testBox, login string) testUser {
 	return p
 }
 
-// shardLeaders parses the log of b and returns the leader of each shard, as far as b knows.
+// shardLeaders parses the log of b and returns the leader of each shard (Raft group), as far as b
+// knows.
 func (c testCircle) shardLeaders(t *testing.T, b *testBox) map[string]*testBox {
 	boxes := map[string]*testBox{}
 	for _, other := range c.boxes {
@@ -135,8 +136,8 @@ func (c testCircle) shardLeaders(t *testing.T, b *testBox) map[string]*testBox {
 	return leaders
 }
 
-// addUserLedBy creates a user and writes as that user at a box until the box leads the user's
-// space.
+// addUserLedBy creates a user and writes as that user at the given box until that box is the Raft
+// leader of the user's space.
 func (c testCircle) addUserLedBy(t *testing.T, at *testBox, login string) testUser {
 	before := c.shardLeaders(t, at)
 	p := c.addUser(t, at, login)

@@ -14,7 +14,7 @@ import (
 
 const (
 	failoverRuns      = 5               // per measurement
-	spaceSleepDelay   = 8 * time.Second // a space sleeps after this long without a write
+	spaceSleepDelay   = 8 * time.Second // after this long without a write, a space's Raft group has gone to sleep (quiesced)
 	minOutageDuration = 5 * time.Second // after a shorter outage, peers consider the link unstable and use longer timeouts for a while
 )
 
@@ -57,8 +57,9 @@ func TestSilence_LeaderFailoverTime(t *testing.T) {
 	}
 }
 
-// measureFailover makes the leader of the circle also lead a new user's space, and then blackholes
-// the leader's house. It returns how long the user's next write takes at another house.
+// measureFailover makes the box that is the Raft leader of the circle state also the leader of a
+// new user's space. It waits for idleTime and then drops all packets to and from that box's house.
+// It returns how long the user's next write takes at another house.
 func (c testCircle) measureFailover(t *testing.T, login string, idleTime time.Duration) time.Duration {
 	leader := c.shardLeaders(t, c.boxes[0])[ident.CircleShard.String()]
 	p := c.addUserLedBy(t, leader, login)

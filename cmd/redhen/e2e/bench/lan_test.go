@@ -57,7 +57,7 @@ func TestLists_FolderListingLatency(t *testing.T) {
 	c := newCircle(t, t.TempDir())
 	d, p := c.addUser(t, c.boxes[0], "mia").clientFor(c.boxes[0]), newBaselineServer(t, c.houses[0])
 	d.putMany(t, "notes", 1000, 1000, d.putFile)
-	time.Sleep(4 * time.Second) // wait until the state file is written
+	time.Sleep(4 * time.Second) // let the box flush the new files to its on-disk database before measuring
 	latency, baseline := p.compareLatency(t, "note 99.dat", func(w io.Writer) error { return d.davRequestNoBody("PROPFIND", "notes", w) })
 	printMeasurement("list_by_program", milliseconds(latency), "ms", milliseconds(baseline))
 	browser := d.newWebSession(t)
@@ -84,7 +84,7 @@ func TestDownload_CPUTimePerGB(t *testing.T) {
 	download("download_first")
 	download("download")
 	b.Stop()
-	t.Setenv("GODEBUG", "cpu.sha=off") // as on a Raspberry Pi 4
+	t.Setenv("GODEBUG", "cpu.sha=off") // disable the CPU's SHA instructions, which a Raspberry Pi 4 lacks
 	b.startProcess(t)
 	download("download_first_without_sha")
 }

@@ -51,8 +51,8 @@ func TestLarge_ReplicationTime(t *testing.T) {
 	printMeasurement("large_write_meanwhile", milliseconds(stopWrites()), "ms", milliseconds(RoundTripTime))
 }
 
-// TestLarge_SyncthingBaseline measures how long Syncthing takes to replicate a file of the same
-// size.
+// TestLarge_SyncthingBaseline measures how long Syncthing takes to replicate a file of
+// largeFileSize bytes, as a baseline for redhen's replication time.
 func TestLarge_SyncthingBaseline(t *testing.T) {
 	requireTools(t, "syncthing")
 	t.Parallel()

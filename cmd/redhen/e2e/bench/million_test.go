@@ -36,7 +36,7 @@ func TestMillion_StartSearchAndStop(t *testing.T) {
 	appPassword, err := b.AddAppPassword(t.Context(), "keeper-"+b.name, "laptop")
 	must(t, err)
 	d := testUser{"keeper-" + b.name, appPassword.Password}.clientFor(b)
-	d.putMany(t, "notes", 16, 20e3, d.putFile) // the million files share the contents of these
+	d.putMany(t, "notes", 16, 20e3, d.putFile) // the million files that are generated below reuse the contents of these 16
 	start := func(path string) (elapsed time.Duration, megabytes float64) {
 		disk.dropCaches(t)
 		began, before := time.Now(), disk.bytesRead(t)
@@ -52,7 +52,7 @@ func TestMillion_StartSearchAndStop(t *testing.T) {
 	debug.FreeOSMemory()
 	folder, name := raftnodetest.GeneratedFileName(millionFiles / 2)
 	baseline := milliseconds(timeInMemorySearch(t))
-	b.startProcess(t) // the box has never opened this state file
+	b.startProcess(t) // an unmeasured first start, because the box has never opened the generated database
 	eventually(t, func() error { return d.checkExists(folder + "/" + name) })
 	b.Stop()
 	for _, after := range []string{"", "_after_power_cut"} {
@@ -75,11 +75,12 @@ func TestMillion_StartSearchAndStop(t *testing.T) {
 	must(t, d.putFile("last", randomData(100)))
 	printMeasurement("million_stop", timeCall(b.Stop).Seconds(), "s", baselineStop.Seconds())
 	start(folder + "/" + name)
-	time.Sleep(3 * time.Second) // all background scans of the state have started by then
+	time.Sleep(3 * time.Second) // let the box start its background scans of the database, so that the timed stop interrupts them
 	printMeasurement("million_stop_after_start", timeCall(b.Stop).Seconds(), "s", baselineStop.Seconds())
 }
 
-// spaceStatePath returns the path of the state file of the box's only space.
+// spaceStatePath returns the path of the database file that holds the state of the box's only
+// space.
 func (b *testBox) spaceStatePath(t *testing.T) string {
 	entries, err := os.ReadDir(filepath.Join(b.StateDir, statedir.ShardsDir))
 	must(t, err)
@@ -92,8 +93,8 @@ func (b *testBox) spaceStatePath(t *testing.T) string {
 	return ""
 }
 
-// checkShardFileExists returns nil if a file in the directory of the shard states matches the
-// pattern.
+// checkShardFileExists returns nil if the box's directory of shard (Raft group) state files
+// contains a file that matches the pattern.
 func (b *testBox) checkShardFileExists(pattern string) error {
 	found, err := filepath.Glob(filepath.Join(b.StateDir, statedir.ShardsDir, pattern))
 	if err == nil && len(found) == 0 {

@@ -50,8 +50,9 @@ func (d userClient) putMany(t *testing.T, folder string, files int, size int64, 
 	must(t, group.Wait())
 }
 
-// TestSmall_BundleUploadRate uploads the same small files with the bundle requests that the web
-// page sends. It uses no browser, because a browser would compete for the CPU.
+// TestSmall_BundleUploadRate measures uploading many small files with bundle requests, which carry
+// many files each and which the web UI's upload script sends. It uses no browser, because a browser
+// would compete for the CPU.
 func TestSmall_BundleUploadRate(t *testing.T) {
 	requireTools(t)
 	const filesPerBundle, concurrency = 100, 3 // the values that the page's script uses
@@ -71,8 +72,8 @@ func TestSmall_BundleUploadRate(t *testing.T) {
 	printMeasurement("small_in_bundles", filesPerSecond(smallFileCount, elapsed), "files/s", maxFilesPerSecond(smallFileSize))
 }
 
-// postBundle uploads the given number of small files in one request. The box must report two copies
-// of each file.
+// postBundle uploads the given number of small files in one request. The file names are numbered,
+// starting at from. The box must report that two houses store each file.
 func (d userClient) postBundle(session *http.Client, folder string, from, files int) error {
 	var members []string
 	for n := range files {
@@ -92,7 +93,7 @@ func (d userClient) postBundle(session *http.Client, folder string, from, files 
 	return err
 }
 
-// TestSmall_BrowserUploadRate selects the same small files on the web page in Chromium, and
+// TestSmall_BrowserUploadRate selects many small files for upload on the web page in Chromium, and
 // measures the time until the page reports that they are stored.
 func TestSmall_BrowserUploadRate(t *testing.T) {
 	requireTools(t, "chromium")
@@ -134,8 +135,8 @@ func (d userClient) checkFileCount(folder string, files int) error {
 	return err
 }
 
-// TestSmall_SyncthingBaseline measures how long Syncthing takes until a second house has all of the
-// small files.
+// TestSmall_SyncthingBaseline measures how long Syncthing takes to replicate many small files to a
+// second house, as a baseline for redhen's upload rate.
 func TestSmall_SyncthingBaseline(t *testing.T) {
 	requireTools(t, "syncthing")
 	s := newSyncthingCluster(t)

@@ -50,7 +50,7 @@ func newSyncthingCluster(t *testing.T) syncthingCluster {
 	for i, h := range s.houses {
 		var shares, devices string
 		for n, id := range ids {
-			address := "dynamic" // simultaneous dials hang, so only the later device dials
+			address := "dynamic" // two instances hang if they dial each other at once, so each dials only those with a lower index
 			if n < i {
 				address = fmt.Sprintf("tcp://%s:22000", s.houses[n].publicAddr)
 			}

@@ -167,7 +167,7 @@ func setUpTwoHouseCircle(t testing.TB, noJS bool) (anna, ben *phoneBrowser, mill
 	anna, ben = newPhoneBrowser(t, "Anna", mill.HTTPAddr), newPhoneBrowser(t, "Ben", oak.HTTPAddr)
 	for _, p := range []*phoneBrowser{anna, ben} {
 		for page := range strings.FieldsSeq("hello claim home-alone invite-box ticket join joining ticket-asked joined home login") {
-			p.checkedPages[page] = true // the first-hour scenario checks these pages
+			p.checkedPages[page] = true // skip the layout and accessibility checks; TestFirstHour_SetupSharingAndHouseLoss runs them
 		}
 		if noJS {
 			p.disableJavaScript()

@@ -252,7 +252,8 @@ func (p *phoneBrowser) logInByQRCode(at *testBox, other *phoneBrowser) {
 	other.waitForText("Is everything safe?")
 }
 
-// createAndRevokeGift prepares a gift box for a friend, and then revokes the gift.
+// createAndRevokeGift uses the web UI to prepare a box as a gift for a friend, and then takes the
+// gift back.
 func (p *phoneBrowser) createAndRevokeGift(base string) {
 	p.t.Helper()
 	p.visitAndCheckPage(base, "gift", "/invite/gift", "Whom is it for?")
@@ -263,7 +264,7 @@ func (p *phoneBrowser) createAndRevokeGift(base string) {
 	giftURL := evalJS[string](p, "location.href")
 	p.navigate(giftURL + "/card")
 	p.waitForText("A box for Quay Cottage")
-	p.saveScreenshot("gift-card") // a print page allows no scripts, so axe-core cannot run
+	p.saveScreenshot("gift-card") // only a screenshot: this printable page forbids scripts, so the axe-core accessibility check cannot run
 	p.checkPrintLayout("gift-card-paper", 1)
 	p.navigate(giftURL)
 	p.waitForText("Take the gift back")

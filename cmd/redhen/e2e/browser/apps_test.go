@@ -18,7 +18,7 @@ import (
 // shows a login QR code for a phone, and approves an app's login request.
 func (p *phoneBrowser) checkConnectPages(base string) {
 	p.t.Helper()
-	if testtier.Night { // these pages use the same components as those below
+	if testtier.Night { // only the nightly run checks these pages, because the pages below use the same components
 		p.visitAndCheckPage(base, "connect-computer", "/connect/computer", "Your files on your computer")
 		p.visitAndCheckPage(base, "connect-folder", "/connect/folder", "A folder without an app")
 	}

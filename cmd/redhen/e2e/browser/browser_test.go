@@ -185,8 +185,9 @@ func (p *phoneBrowser) waitForText(wants ...string) {
 		if time.Now().After(deadline) {
 			p.failWithPage(fmt.Sprintf("waits for %q", missing))
 		}
-		// Without JavaScript, the user taps "Look again" after hearing from their friend. The delay
-		// keeps the test from tapping while a page is still loading.
+		// Without JavaScript the page does not update itself, so the test taps "Look again" to
+		// reload it, as a user would. The delay keeps the test from tapping while a page is still
+		// loading.
 		if p.noJS && time.Since(lastRefresh) > 2*time.Second && strings.Contains(text, "Look again") {
 			p.tap("Look again")
 			lastRefresh = time.Now()

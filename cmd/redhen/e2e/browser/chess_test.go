@@ -57,7 +57,7 @@ func setUpTwoLoggedInKeepers(t testing.TB) (mill, oak *testBox, anna, ben *phone
 	mill, oak = newTestBox(t, dir, "mill"), newTestBox(t, dir, "oak")
 	anna, ben = newPhoneBrowser(t, "Anna", mill.HTTPAddr), newPhoneBrowser(t, "Ben", oak.HTTPAddr)
 	for _, page := range []string{"hello", "claim", "home-alone", "invite-box", "ticket", "join", "joining", "ticket-asked", "joined", "home", "login"} {
-		anna.checkedPages[page], ben.checkedPages[page] = true, true // the first-hour scenario checks these pages
+		anna.checkedPages[page], ben.checkedPages[page] = true, true // skip the layout and accessibility checks; TestFirstHour_SetupSharingAndHouseLoss runs them
 	}
 	anna.createCircle(mill)
 	anna.pairWithFriend(ben, oak)

@@ -35,7 +35,7 @@ func TestDemo_ServesSitesAtThreeHouses(t *testing.T) {
 	desktopShot := anna.screenshotDataURL()
 	for i, p := range []*phoneBrowser{anna, bela} {
 		p.setDesktopMode(false)
-		p.checkedPages["login"] = true // the first-hour scenario checks this page
+		p.checkedPages["login"] = true // skip the layout and accessibility checks; TestFirstHour_SetupSharingAndHouseLoss runs them
 		p.logInAtURL(strings.TrimSuffix(shopping[i+1], "/~shopping/"), strings.ToLower(p.name), "robin likes eggs")
 		p.navigate(shopping[i+1])
 		p.waitForText("Nothing to get just now.")

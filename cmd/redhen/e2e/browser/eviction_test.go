@@ -13,9 +13,11 @@ import (
 	"redhen/appliance/health/status"
 )
 
-// TestEviction_KeepsLastCopyAfterHouseLoss has Anna and Ben stop storing Clara's files, after which
-// Dora's house is lost. Clara loses nothing, and everyone is told where her last copy is. Emil, who
-// asked for only one copy, loses his files and resets his space.
+// TestEviction_KeepsLastCopyAfterHouseLoss has the keepers Anna and Ben choose to stop storing the
+// files of Clara and Emil, who own no box. Then the third house, which is the only one still
+// willing to store those files, is lost. Clara loses nothing, because Anna's box keeps her last
+// copy for 30 days, and everyone is told where that copy is. Emil, who asked for only one copy,
+// loses his files and starts again with an empty space.
 func TestEviction_KeepsLastCopyAfterHouseLoss(t *testing.T) {
 	mill, oak, hill := setUpCircleWithBoxlessUsers(t)
 	p := newPhoneBrowser(t, "somebody", "")
@@ -79,8 +81,9 @@ func (p *phoneBrowser) checkLastCopyWarnings(mill, oak *testBox) {
 	p.checkPage("going-circle")
 }
 
-// resetLostSpace has Emil reset his lost space. He must first wait for Ben to agree to store his
-// files. Ben agrees for Clara too, which saves her files.
+// resetLostSpace has Emil, whose only copy was lost with a house, start again with an empty space.
+// That is possible only after Ben has agreed to store Emil's files on his box. Ben also agrees to
+// store Clara's files, which saves them, because their last copy was due to be removed.
 func (p *phoneBrowser) resetLostSpace(oak *testBox) {
 	p.logIn(oak, "emil", claraPassword)
 	p.waitForText("All yours is lost", "No house has your files any more")

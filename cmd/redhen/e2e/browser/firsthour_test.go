@@ -94,7 +94,7 @@ func runFirstHourScenario(t testing.TB, noJS bool) {
 	pictures := writeDistinctPhotos(t, 23)
 	clara.logInAndUpload(oak, pictures[:20])
 	clara.completeChecklist(oak)
-	anna.navigate(mill.URL() + "/circle") // Clara's account is seconds old, and a box reports only copies it has seen
+	anna.navigate(mill.URL() + "/circle") // wait until Anna's box has seen both copies of Clara's files, since her account is only seconds old
 	anna.waitForText("The files of Clara: complete in 2 houses")
 	ben.t.Log("Ben's house burns")
 	oak.destroy(t)
@@ -126,7 +126,7 @@ func (p *phoneBrowser) pairWithFriend(friend *phoneBrowser, at *testBox) {
 	if !strings.HasPrefix(link, "http://redhen.local/p#") {
 		p.t.Fatalf("the code says %q", link)
 	}
-	if friend.noJS { // the camera opens the link, but the page cannot read the fragment
+	if friend.noJS { // without JavaScript the page cannot read the invitation from the URL fragment, so type it in
 		friend.navigate(at.URL() + "/p")
 		friend.waitForText("Join your friend’s circle")
 		friend.fillFields("ticket", link)
@@ -169,7 +169,8 @@ func (p *phoneBrowser) showBoxInvite() {
 	p.checkPage("ticket")
 }
 
-// verificationWords returns the four verification pictures with their names, one per line.
+// verificationWords returns the four pictures on the page with their names, one per line. Two users
+// compare these pictures to verify the pairing of their boxes.
 func (p *phoneBrowser) verificationWords() string {
 	p.t.Helper()
 	return evalJS[string](p, `[...document.querySelectorAll("ol.pictures li")].map(e => e.innerText.replace(/\s+/g, " ") + "\n").join("")`)
@@ -270,12 +271,14 @@ func (p *phoneBrowser) checkFilesAfterHouseLoss(at *testBox, pictures []string) 
 	p.checkPage("circle-fire")
 }
 
-// performTakeover performs a takeover, so that the circle continues without the lost house.
+// performTakeover has Anna declare Ben's house permanently lost in the web UI, so that her box
+// continues the circle alone. This is called a takeover.
 func (p *phoneBrowser) performTakeover(at *testBox) {
 	p.t.Helper()
 	p.logIn(at, "anna", annaPassword)
-	// Until the box has waited a few seconds for the other box, it shows the form for the case that
-	// enough houses remain.
+	// Reload until the page offers to go on without the lost house. For the first few seconds the
+	// box still expects the other box to answer, and shows the ordinary removal form for circles in
+	// which enough houses remain.
 	for deadline := time.Now().Add(pageTimeout); !strings.Contains(p.pageText(), "Go on without a house") && time.Now().Before(deadline); time.Sleep(500 * time.Millisecond) {
 		p.navigate(at.URL() + "/circle/gone?box=Oak%20Street")
 	}

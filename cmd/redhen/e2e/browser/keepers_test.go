@@ -116,7 +116,8 @@ func setUpThreeKeepers(t testing.TB) (mill, oak, hill *testBox) {
 	return mill, oak, hill
 }
 
-// readKeeperCode returns the code that "redhen keeper code" prints in a terminal on the box.
+// readKeeperCode returns the code that "redhen keeper code" prints in a terminal on the box. A
+// keeper enters this code to prove physical presence at the box.
 func (h *testBox) readKeeperCode(t testing.TB) string {
 	t.Helper()
 	var shown api.PresenceCode
@@ -154,8 +155,8 @@ func (p *phoneBrowser) confirmPendingRequest(login, password string, at *testBox
 	p.waitForText(wantText)
 }
 
-// declareHillTopLost signs the removal of the box Hill Top. It first waits for the page to show
-// wantText.
+// declareHillTopLost opens the page that declares the box Hill Top permanently lost, waits for it
+// to show wantText, and confirms the declaration with a keeper's password.
 func (p *phoneBrowser) declareHillTopLost(at *testBox, password, wantText string) {
 	p.t.Helper()
 	p.navigate(at.URL() + "/circle/gone?box=Hill+Top")

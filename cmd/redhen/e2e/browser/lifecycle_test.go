@@ -27,9 +27,10 @@ func (h *testBox) powerOff() {
 	h.Kill()
 }
 
-// TestCircleLifecycle_DrillTakeoverRejoinAndRetire takes two houses through the events that follow
-// the first hour, using only the web pages. They run a fire drill. A house that was declared lost
-// rejoins. Both houses declare each other lost. Finally, one house retires.
+// TestCircleLifecycle_DrillTakeoverRejoinAndRetire takes a circle of two houses through the events
+// that can follow its setup, using only the web pages. The houses run a fire drill, in which one of
+// them simulates an outage. A house that was declared lost rejoins. Both houses declare each other
+// lost. Finally, one house leaves the circle permanently.
 func TestCircleLifecycle_DrillTakeoverRejoinAndRetire(t *testing.T) {
 	dir := t.TempDir()
 	mill, oak := newTestBox(t, dir, "mill"), newTestBox(t, dir, "oak")
@@ -172,7 +173,8 @@ func (p *phoneBrowser) runDrill(at *testBox) {
 	p.waitForText("Last fire drill: Oak Street")
 }
 
-// declareHouseLost performs a takeover that declares an offline house lost.
+// declareHouseLost declares the offline house named lost to be permanently lost, so that the box at
+// continues the circle without it.
 func (p *phoneBrowser) declareHouseLost(at *testBox, lost, password string) {
 	p.t.Helper()
 	p.pollPageForText(at.URL()+"/circle/takeover", "Lost for good? Then type its name: "+lost)
@@ -193,8 +195,9 @@ func (p *phoneBrowser) approveRejoin(at *testBox) {
 	p.waitForText("is home again.")
 }
 
-// chooseWinningSide chooses which house's side continues, once the two boxes have found each other
-// again.
+// chooseWinningSide resolves the conflict that arises when two houses have declared each other
+// lost, continued separately and then reconnected. It has Anna choose the house named side as the
+// one whose version of the circle continues for both.
 func (p *phoneBrowser) chooseWinningSide(at *testBox, side string) {
 	p.t.Helper()
 	p.logIn(at, "anna", annaPassword)

@@ -27,8 +27,8 @@ func callCDP[P, R any](p *phoneBrowser, what string, cmd cdp.Command[P, R], para
 
 // checkPage checks the open page and saves screenshots of it, once for each page name. The axe-core
 // accessibility checker must find no violation, nothing may overflow horizontally, and every touch
-// target must be large enough. The night tier checks the light and dark colour schemes at both
-// phone and desktop size.
+// target must be large enough. With the build tag night, it checks the light and dark colour
+// schemes at both phone and desktop size.
 func (p *phoneBrowser) checkPage(page string) {
 	p.t.Helper()
 	if p.checkedPages[page] {
@@ -103,7 +103,7 @@ func (p *phoneBrowser) checkPageVariant(page string, desktop, dark bool) {
 	if cut := evalJS[string](p, brokenDrawingsJS); cut != "" {
 		p.t.Errorf("%s: cut off or squeezed in a drawing: %s", name, cut)
 	}
-	if p.noJS { // axe-core needs JavaScript; the page's own scripts no longer load
+	if p.noJS { // enable JavaScript for axe-core; the page has already loaded, so its own scripts do not run
 		p.setScriptsEnabled(true)
 		defer p.setScriptsEnabled(false)
 	}

@@ -19,8 +19,8 @@ import (
 )
 
 // TestPhotos_UploadBrowseAndFavourite has Anna upload thirty photos, see them grouped by month,
-// open one, move to the next and mark it as a favourite. The night tier continues with a few
-// hundred photos.
+// open one, move to the next and mark it as a favourite. With the build tag night, the test
+// continues with a few hundred photos.
 func TestPhotos_UploadBrowseAndFavourite(t *testing.T) {
 	p, base := runPhotosScenario(t, false)
 	p.checkEmptySearch(base)
@@ -56,8 +56,8 @@ func runPhotosScenario(t testing.TB, noJS bool) (p *phoneBrowser, base string) {
 	return p, base
 }
 
-// checkPageBriefly runs the full page check in the night tier. In the other tiers it runs only
-// axe-core.
+// checkPageBriefly runs the full layout and accessibility check of the open page if the build tag
+// night is set. Otherwise it runs only the axe-core accessibility checker.
 func (p *phoneBrowser) checkPageBriefly(page string) {
 	p.t.Helper()
 	if testtier.Night {

@@ -20,7 +20,8 @@ var pdfPagePattern = regexp.MustCompile(`/Type\s*/Page\b`)
 
 // checkPrintLayout prints the open page with its print style sheet, and saves the PDF and a
 // screenshot of the print layout. The printout must have at most maxSheets sheets, must show no
-// interactive element, and must not overflow the sheet. The check runs only in the night tier.
+// interactive element, and must not overflow the sheet. The check runs only with the build tag
+// night.
 func (p *phoneBrowser) checkPrintLayout(name string, maxSheets int) {
 	p.t.Helper()
 	if !testtier.Night {

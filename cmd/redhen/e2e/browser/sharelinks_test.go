@@ -109,7 +109,7 @@ func uploadOverFlakyConnection(t testing.TB, to *testBox, link string, pictures 
 		t.Fatal(err)
 	}
 	at := to.HTTPAddr
-	for _, mb := range []int64{3, 11, 20} { // each proxy in the chain breaks once
+	for _, mb := range []int64{3, 11, 20} { // chain three proxies, each of which breaks the connection once after this many MiB
 		l := newFlakyProxy(t, at, mb<<20, time.Second)
 		at = l.listener.Addr().String()
 		t.Cleanup(func() {

@@ -31,7 +31,7 @@ func TestPage_ReportsUnresponsiveBox(t *testing.T) {
 	l.setStalled(true)
 	start := time.Now()
 	p.waitForText(stalledMessage)
-	if took := time.Since(start); took > 30*time.Second { // ten seconds on an otherwise idle machine
+	if took := time.Since(start); took > 30*time.Second { // the message takes ten seconds on an idle machine; the limit allows for a busy one
 		t.Errorf("it is said after %v", took)
 	}
 	p.saveScreenshot("silent")
@@ -72,7 +72,7 @@ func TestUpload_ReportsStallAndResumes(t *testing.T) {
 	start := time.Now()
 	p.uploadFiles([]string{path})
 	p.waitForText("Waiting for the box. This goes on by itself")
-	if took := time.Since(start); took > 30*time.Second { // ten seconds on an otherwise idle machine
+	if took := time.Since(start); took > 30*time.Second { // the message takes ten seconds on an idle machine; the limit allows for a busy one
 		t.Errorf("it is said after %v", took)
 	}
 	p.saveScreenshot("stalled")

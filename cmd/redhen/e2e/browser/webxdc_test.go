@@ -41,8 +41,8 @@ func (s *webxdcHost) VisitorDataView(_ site.Site, who ident.AccountID) *space.FS
 	return space.New(space.Config{Store: s.Store, Account: who})
 }
 
-// restart replaces the webxdc server. The new server acts like another house, which has the same
-// updates ordered by their times.
+// restart replaces the webxdc server with a new one. This imitates switching to another house,
+// which has the same app updates but orders them by their timestamps.
 func (s *webxdcHost) restart() { s.server.Store(webxdc.New(webxdc.Config{Sites: s}, render.New(s))) }
 
 func newWebxdcHost(t testing.TB, app fs.FS, sandbox bool, w *i18n.Translator) *webxdcHost {
@@ -172,7 +172,7 @@ func TestWebxdc_DeliversEachUpdateOnce(t *testing.T) {
 		send("e")
 		p.waitForNotice("Not sent yet")
 		p.saveScreenshot("shared-not-sent")
-		if !sandbox { // in the sandbox, the browser asks before leaving the page
+		if !sandbox { // skip the reload for a sandboxed app, where the browser would ask before leaving the page
 			p.runActions("reload", chromedp.Reload())
 		}
 		s.dropResponses.Store(false)
@@ -195,8 +195,10 @@ func TestWebxdc_DeliversEachUpdateOnce(t *testing.T) {
 	}
 }
 
-// countOutcomesJS feeds all updates of the site to the page's share function in many random orders.
-// It evaluates to the number of distinct results.
+// countOutcomesJS is a script that checks whether a webxdc app's state depends on the order of its
+// updates. It replays all updates, each twice, in 50 random orders through the page's JavaScript
+// function "share", which builds the state from them. It evaluates to the number of distinct
+// resulting states.
 const countOutcomesJS = `webxdc.getAllUpdates().then((all) => {
   const real = webxdc, outcomes = new Set();
   for (let turn = 0; turn < 50; turn++) {

@@ -121,12 +121,12 @@ func (c *testCircle) checkAlbumSync(t testing.TB, program string) {
 			t.Fatalf("%s: anna has %v, mia %v; want %q", what, albumFiles(anna), albumFiles(mia), names)
 		}
 	}
-	syncBothTwice := func() { // a run fails when the box rejects a change
+	syncBothTwice := func() { // errors are ignored, because a sync fails whenever the box rejects a change
 		for _, l := range []*syncLaptop{anna, mia, anna, mia} {
 			_, _ = l.trySync()
 		}
 	}
-	anna.writeFile("own.txt", 1, 100) // the app asks before it deletes the last file
+	anna.writeFile("own.txt", 1, 100) // a file that is never deleted, because the sync client prompts before it deletes the last file
 	mia.writeFile("own.txt", 2, 100)
 	anna.mustSync()
 	mia.mustSync()
@@ -161,7 +161,7 @@ func (c *testCircle) checkAlbumSync(t testing.TB, program string) {
 	mia.mustSync()
 	anna.must(os.Rename(anna.localPath(dir), anna.localPath("mine now")))
 	syncBothTwice()
-	if program != "nextcloudcmd" { // nextcloudcmd renames it back by itself
+	if program != "nextcloudcmd" { // undo the rename of the album folder; nextcloudcmd does that by itself
 		anna.must(os.Rename(anna.localPath("mine now"), anna.localPath(dir)))
 	}
 	anna.mustSync()
@@ -211,7 +211,7 @@ func (c *testCircle) checkAlbumOverWebDAV(t *testing.T) {
 		t.Errorf("%v\n%s", err, out)
 	}
 
-	obscured, _ := runProgram(t, home, c.appPassword, testtier.RequireTool(t, "rclone"), "obscure", "-") // a wrong result fails the steps below
+	obscured, _ := runProgram(t, home, c.appPassword, testtier.RequireTool(t, "rclone"), "obscure", "-") // the error is ignored, because a wrongly obscured password fails the steps below
 	rclone := func(command, root string, args ...string) string {
 		t.Helper()
 		remote := fmt.Sprintf(":webdav,url=%q,user=%s,pass=%s:", c.boxes[0].URL()+root, testUser, strings.TrimSpace(obscured))
@@ -221,7 +221,7 @@ func (c *testCircle) checkAlbumOverWebDAV(t *testing.T) {
 		}
 		return out
 	}
-	rclone("sync", "/remote.php/webdav", t.TempDir()) // syncing an empty folder deletes her own files
+	rclone("sync", "/remote.php/webdav", t.TempDir()) // syncing from an empty folder must delete only the user's own files, not those in the album
 	if out := rclone("lsf", "/dav", "-R"); !strings.Contains(out, "Trip- Rome/one.txt\n") || !strings.Contains(out, "Trip- Rome/two.txt\n") || strings.Contains(out, "mia/own.txt") {
 		t.Errorf("rclone lists:\n%s", out)
 	}
@@ -237,7 +237,7 @@ func (c *testCircle) checkAlbumWhilePartitioned(t *testing.T) {
 	for _, l := range laptops {
 		l.mustSync()
 		l.mustSync()
-		l.resetCookieJar() // after a restart, the app has no read token for the album
+		l.resetCookieJar() // simulates an app restart, which loses the cookie that records which album writes the app has seen
 		l.mustSync()
 	}
 	if code, text := c.appRequest(t, 0, testUser, c.appPassword, "PUT", "/dav/Snow/second.jpg"); code != http.StatusCreated {
@@ -285,7 +285,7 @@ func (c *testCircle) checkHundredAlbums(t testing.TB) {
 	l := c.newLaptop(t, "nextcloudcmd", 1, "")
 	l.resetCookieJar()
 	l.syncUntilSuccess()
-	l.syncUntilSuccess() // a new space changes once on its own
+	l.syncUntilSuccess() // sync again, because a newly created album changes once without any client write
 	if idle := l.mustSync(); idle.countPrefix("PROPFIND ") != 1 {
 		t.Errorf("a run without changes: %q", idle)
 	}

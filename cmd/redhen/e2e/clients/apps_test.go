@@ -109,7 +109,7 @@ func (c *testCircle) checkTwoLaptopSync(t testing.TB, program string) {
 
 // checkRcloneVendor uploads a folder to one house with rclone and downloads it from another.
 func (c *testCircle) checkRcloneVendor(t testing.TB, vendor, root string) {
-	rclone, src := testtier.RequireTool(t, "rclone"), c.newLaptop(t, "nextcloudcmd", 0, "") // only its folder is used
+	rclone, src := testtier.RequireTool(t, "rclone"), c.newLaptop(t, "nextcloudcmd", 0, "") // only the laptop's local folder is used, as the source for rclone
 	obscured, err := runProgram(t, src.homeDir, c.appPassword, rclone, "obscure", "-")
 	src.must(err)
 	remoteFor := func(i int) string {
@@ -205,8 +205,9 @@ func (c *testCircle) checkListingXMLPrefixes(t *testing.T) {
 	}
 }
 
-// checkSyncAfterHouseLoss kills the house behind the proxy and checks that syncing resumes at
-// another house. Then the proxy points to a house that is partitioned and lacks a photo.
+// checkSyncAfterHouseLoss kills the box with which a laptop syncs, and checks that syncing resumes
+// at another house. It then points the laptop at a house that is cut off from the others and lacks
+// a photo. That sync must fail and leave the laptop's files unchanged.
 func (c *testCircle) checkSyncAfterHouseLoss(t testing.TB) {
 	c.makeFolder(t, "fire")
 	l := c.newLaptop(t, "nextcloudcmd", 0, "fire")

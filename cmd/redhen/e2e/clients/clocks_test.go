@@ -77,8 +77,9 @@ func startBoxesWithClocks(t testing.TB, clocks ...time.Time) *testCircle {
 	return c
 }
 
-// webClient is an HTTP client that expires its cookies by the correct time. It reaches all boxes
-// under one host name, as it would with a public name.
+// webClient is an HTTP client that expires its cookies by the real time, whatever the clocks of the
+// boxes say. It reaches all boxes under one host name, as it would through the circle's public
+// domain.
 type webClient struct {
 	c *testCircle
 	http.Client

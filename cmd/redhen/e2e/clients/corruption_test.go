@@ -36,8 +36,8 @@ func flipBit(t testing.TB, file string, offset int64) {
 }
 
 // flipBitInMatches finds the first file that matches the pattern and contains needle, flips one bit
-// in every occurrence, and returns the file's path. Stale occurrences that the file no longer uses
-// are corrupted too, because only the file's owner knows which one is in use.
+// in every occurrence, and returns the file's path. It corrupts every occurrence because the file
+// may also contain stale ones, and only the program that wrote the file knows which one is in use.
 func flipBitInMatches(t testing.TB, pattern string, needle []byte) string {
 	t.Helper()
 	files, err := filepath.Glob(pattern)
@@ -70,7 +70,8 @@ func faultText(f status.Fault) string {
 	return fmt.Sprintf("%s %s %s %s", f.Description, f.DataLossText, f.SelfHealingText, f.Action)
 }
 
-// faultCLIText formats a fault as "redhen status" prints it, with each answer after its question.
+// faultCLIText formats a fault as "redhen status" prints it: the description, followed by labelled
+// lines that say what is lost, what heals by itself and what the user should do.
 func faultCLIText(f status.Fault) string {
 	return fmt.Sprintf("%s\n    Is anything lost? %s\n    What heals by itself: %s\n    The one thing to do: %s\n", f.Description, f.DataLossText, f.SelfHealingText, f.Action)
 }
@@ -132,7 +133,8 @@ func TestCorruption_RepairsChunk(t *testing.T) {
 	c.waitUntilReplicated(1)
 }
 
-// TestCorruption_RepairsCatalog flips one bit of a user's catalog on the disk of one box.
+// TestCorruption_RepairsCatalog flips one bit in the catalog (the file metadata database) of a
+// user's space on the disk of one box.
 func TestCorruption_RepairsCatalog(t *testing.T) {
 	t.Parallel()
 	c := newCircle(t, 3)

@@ -79,7 +79,7 @@ func TestCrash_OfReceivingBoxDuringUpload(t *testing.T) {
 	}
 	t.Logf("the same upload at another box: %v, kept in %d houses", again, again.copies())
 	c.eventually("the file is kept in two houses", func(context.Context) error {
-		for _, s := range c.statusReport(1).Spaces { // the spaces are unordered
+		for _, s := range c.statusReport(1).Spaces { // find the user's space by name, because the list has no fixed order
 			if s.Name == testUser && (s.UnreplicatedWrites > 0 || len(s.HousesWithCompleteCopy) < 2) {
 				return fmt.Errorf("%+v", s)
 			}
@@ -120,7 +120,7 @@ func TestCrash_OfOtherBoxDuringUpload(t *testing.T) {
 			t.Errorf("answered %v after the plug was pulled, at most %v", took, maxFailoverTime)
 		}
 		c.wantFile(0, file, up.hash)
-		if up.response.copies() > 1 { // otherwise the response said that replication is pending
+		if up.response.copies() > 1 { // the other surviving box need only have the file if the response reported more than one copy
 			c.wantFile(3-killed, file, up.hash)
 		}
 		c.restartBox(killed)
@@ -141,7 +141,7 @@ type ackedWrite struct {
 // that were acknowledged with one copy must exist too, because no disk was lost.
 func TestCrash_OfAllBoxesKeepsAcknowledgedWrites(t *testing.T) {
 	t.Parallel()
-	rounds, loadDuration := 3, 4*time.Second // a minimum; writing continues until a write has two copies
+	rounds, loadDuration := 3, 4*time.Second // loadDuration is a minimum; writing continues until some write is stored in two houses
 	c := newCircle(t, 3)
 	all := map[string]ackedWrite{}
 	for round := range rounds {

@@ -52,16 +52,16 @@ func TestDamageTable_MatchesRealBinary(t *testing.T) {
 type damageFixture struct {
 	*testCircle
 	snapshotDir     string
-	replicatedFiles map[string]fileHash // replicatedFiles that all houses have
+	replicatedFiles map[string]fileHash // files that all houses have
 	pendingFiles    map[string]fileHash // files written while the first box was partitioned
 }
 
-// corruptionMarker occurs in the circle state and in the file names. The damage flips bits where
-// this text is stored.
+// corruptionMarker is a text that occurs in the circle state and in the test's file names. To
+// simulate corruption, the test searches the box's files for this text and flips bits there.
 const corruptionMarker = "all her programs"
 
-// yesterdayDir returns the directory that holds the first box's state as it was after the first
-// day.
+// yesterdayDir returns the directory that holds a copy of the first box's state directory, saved
+// after the first simulated day of writes.
 func (c damageFixture) yesterdayDir() string { return filepath.Join(c.snapshotDir, "yesterday") }
 
 func (c damageFixture) replaceDir(to, from string) {
@@ -104,7 +104,7 @@ func (c damageFixture) checkRow(row corrupt.DamageTableRow, h corrupt.Damage) {
 	c.restartBox(0)
 	works := c.probeReadsAndWrites(files)
 	cell := row.Expectations[corrupt.PeersOffline]
-	if i := slices.Index(cell.RequiredFaults, status.CodeDataMissing); i >= 0 { // a box with peers reports this only after five minutes
+	if i := slices.Index(cell.RequiredFaults, status.CodeDataMissing); i >= 0 { // treat this fault as optional, because a box with peers reports it only after five minutes
 		cell.RequiredFaults, cell.OptionalFaults = slices.Delete(slices.Clone(cell.RequiredFaults), i, i+1), append(slices.Clone(cell.OptionalFaults), status.CodeDataMissing)
 	}
 	c.eventually("it is as the table says", func(context.Context) error {

@@ -124,8 +124,8 @@ func TestFullDisk_LosesNoAcknowledgedWrite(t *testing.T) {
 		if err != nil || a.statusCode != http.StatusInsufficientStorage || !strings.Contains(a.body, "There is no room left for this. Nothing was changed or lost.") {
 			t.Errorf("what fits nowhere: %v, %v", a, err)
 		}
-		// Right after a restart, the box has heard from only some houses, and the status summary
-		// reports that instead.
+		// Poll until the status summary says that the disk is full. Right after a restart, the
+		// summary says instead that the box has not yet heard from all houses.
 		c.waitForStatus(0, "the disk is full", func(r status.Report) bool {
 			return strings.Contains(r.SummaryText, "This house is full.") &&
 				slices.ContainsFunc(r.Faults, func(f status.Fault) bool { return f.Code == status.CodeDiskFull })
@@ -160,7 +160,7 @@ func TestFullDisk_LosesNoAcknowledgedWrite(t *testing.T) {
 	wantRejection()
 	c.eventually("a small file is taken again", func(ctx context.Context) error {
 		a, err := c.davRequest(ctx, 0, http.MethodPut, "small too.txt", strings.NewReader("eggs"))
-		if err == nil && a.statusCode == http.StatusInsufficientStorage { // until the box has found its peers
+		if err == nil && a.statusCode == http.StatusInsufficientStorage { // retry, because the full box rejects writes until it has reconnected to its peers
 			return errors.New(a.body)
 		}
 		if err != nil || a.copies() < 2 {

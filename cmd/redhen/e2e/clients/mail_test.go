@@ -131,8 +131,8 @@ func (c *testCircle) formPoster(box int, login string) func(path string, fields 
 }
 
 // TestAlertMail_SentOnceForOutageAndOnceForRecovery checks that a real mail server receives exactly
-// two messages for a house that is lost and then replaced. The test shortens the alert hour to one
-// second.
+// two messages for a house that is lost and then replaced. The test shortens the base delay before
+// an alert is sent from one hour to one second.
 func TestAlertMail_SentOnceForOutageAndOnceForRecovery(t *testing.T) {
 	t.Parallel()
 	m := newMailServer(t)

@@ -26,7 +26,7 @@ func TestMemory_LargeRequestsDoNotKillASmallBox(t *testing.T) {
 	if err := os.WriteFile(capped+".new", []byte(script), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := runProgram(t, t.TempDir(), "", "install", capped+".new", capped); err != nil { // copy it, so that no other test's child process has it open for writing
+	if out, err := runProgram(t, t.TempDir(), "", "install", capped+".new", capped); err != nil { // copy the script in a subprocess, so that no other test's child inherits it open for writing (ETXTBSY)
 		t.Fatal(err, out)
 	}
 	c.boxes[0].Program = capped
@@ -36,7 +36,7 @@ func TestMemory_LargeRequestsDoNotKillASmallBox(t *testing.T) {
 	propfind := func(inner string) string { return `<propfind xmlns="DAV:"><prop>` + inner + `</prop></propfind>` }
 	for _, tc := range []struct {
 		name, method, path, body string
-		want                     int // 503 is also accepted
+		want                     int // the expected HTTP status; 503 is also accepted
 	}{
 		{"many elements", "PROPFIND", book, propfind(strings.Repeat("<a/>", 2_000_000)), http.StatusRequestEntityTooLarge},
 		{"many attributes", "PROPFIND", book, propfind("<a" + strings.Repeat(` b=""`, 1_600_000) + "/>"), http.StatusRequestEntityTooLarge},

@@ -95,7 +95,7 @@ func (c *testCircle) checkSitePublishing(t *testing.T) {
 	c.waitForPageEverywhere("/~eggs/open/hours", "At six")
 
 	home := t.TempDir()
-	obscured, _ := runProgram(t, home, c.appPassword, testtier.RequireTool(t, "rclone"), "obscure", "-") // a wrong result fails the steps below
+	obscured, _ := runProgram(t, home, c.appPassword, testtier.RequireTool(t, "rclone"), "obscure", "-") // the error is ignored, because a wrongly obscured password fails the steps below
 	remote := fmt.Sprintf(":webdav,url=%q,user=%s,pass=%s:", c.boxes[1].URL()+"/dav", testUser, strings.TrimSpace(obscured))
 	more := copyToTempDir(t, mapFSFromTexts(map[string]string{"public/prices.html": "<p>30 cents", "data/notes/a.json": "{}"}))
 	if out, err := runProgram(t, home, "", testtier.RequireTool(t, "rclone"), "copy", "--retries", "1", more, remote+"eggs"); err != nil {

@@ -21,9 +21,9 @@ import (
 )
 
 // TestTakeover_LaptopKeepsTheLastCopies keeps one house offline while a laptop continues to sync
-// with the other two. Those two houses are then lost, and the first house performs a takeover. The
-// status must be accurate at each step, and the laptop must upload the files that only it still
-// has.
+// with the other two. Those two houses are then lost, and the first house declares them lost and
+// continues the circle alone (a takeover). The status must be accurate at each step, and the laptop
+// must upload the files that only it still has.
 func TestTakeover_LaptopKeepsTheLastCopies(t *testing.T) {
 	t.Parallel()
 	c := newCircle(t, 3)
@@ -78,7 +78,7 @@ func TestTakeover_LaptopKeepsTheLastCopies(t *testing.T) {
 	other.mustSync()
 	got := other.fileHashes()
 	for name, want := range localFiles {
-		if name != "/changed.txt" && got[name] != want { // that file stays on the laptop as a conflict copy
+		if name != "/changed.txt" && got[name] != want { // changed.txt is exempt, because the laptop keeps its version as a local conflict copy
 			t.Errorf("%s was not uploaded again", name)
 		}
 	}

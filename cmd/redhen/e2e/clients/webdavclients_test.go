@@ -197,7 +197,7 @@ func (c *testCircle) checkEquivalentNames(t testing.TB) {
 		}
 	}
 	c.putFile(0, "lookalikes/\u00e9t\u00e9.txt", 103, 1000)
-	newer := c.putFile(0, "lookalikes/e\u0301te\u0301.txt", 200, 1000) // the same name, so this is a new version
+	newer := c.putFile(0, "lookalikes/e\u0301te\u0301.txt", 200, 1000) // the same name in decomposed Unicode form, so this overwrites the file
 	want := map[string]fileHash{"lookalikes/Readme.txt": first.hash, "lookalikes/\u00e9t\u00e9.txt": newer.hash}
 	if got := c.hashRemoteTree(0, "lookalikes"); !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)

@@ -26,8 +26,8 @@ func TestOnboarding_LogsInEveryNewUser(t *testing.T) {
 	runOnboardingScenario(t, webdriver.Chromium, webdriver.Config{})
 }
 
-// TestOnboarding_WorksInOtherBrowsers runs the onboarding scenario in the other browsers, and
-// without JavaScript.
+// TestOnboarding_WorksInOtherBrowsers runs the onboarding scenario in Firefox and WebKit, and in
+// Firefox without JavaScript.
 func TestOnboarding_WorksInOtherBrowsers(t *testing.T) {
 	t.Run("Firefox", func(t *testing.T) { runOnboardingScenario(t, webdriver.Firefox, webdriver.Config{}) })
 	t.Run("WebKit", func(t *testing.T) { runOnboardingScenario(t, webdriver.WebKit, webdriver.Config{}) })
@@ -70,8 +70,9 @@ func (b *testBox) createInviteLink() string {
 	return ticket.Link
 }
 
-// startGiftBox has the box from prepare a gift box, and starts the gift box in this home. It
-// returns the code on the printed card that comes with the gift.
+// startGiftBox prepares a new box as a gift on the existing box from, and starts the new box in
+// this home. It returns the code on the gift's printed card, with which the recipient takes
+// ownership of the box.
 func (h *Home) startGiftBox(from *testBox) string {
 	t := h.network.t
 	t.Helper()
@@ -142,7 +143,7 @@ func (p *browserUser) checkWelcomeAndEnter(name, login, host string) {
 }
 
 // waitForStatusSummary waits until the home page shows the given status summary. The page must not
-// warn about copies that are too new to count.
+// show the warning that newly created copies of the data "do not count fully" yet.
 func (p *browserUser) waitForStatusSummary(summary string) {
 	p.t.Helper()
 	p.waitForText(summary)

@@ -48,8 +48,9 @@ func runSandboxScenario(t *testing.T, k webdriver.BrowserKind) {
 		anna.runSandboxProbes(origin)
 	}
 
-	// If Anna passes her URL to a browser in which nobody is logged in, that browser must not be
-	// treated as Anna.
+	// Anna's URL for a non-public site must not give access to a browser in which nobody is logged
+	// in. The test imitates such a browser by opening the URL under another host name, for which
+	// Anna has no cookie.
 	anna.navigate("http://localhost/~nosy/")
 	anna.waitForText("A nosy site")
 	annaURL, err := anna.URL()

@@ -92,7 +92,7 @@ func (p *browserUser) failWithPage(what string) {
 	p.t.Fatalf("%s: %s\n%s says:\n%s", p.browserKind.Name, what, at, boxproc.LastLines(p.pageText(), 25))
 }
 
-// capturePage saves screenshots of the page in out/screens, but only in the night tier. With
+// capturePage saves screenshots of the page in out/screens, but only with the build tag night. With
 // Chromium, they show the entire page in both the light and the dark colour scheme.
 func (p *browserUser) capturePage(page string) {
 	if !testtier.Night {

@@ -253,7 +253,7 @@ func (v *testEnv) getViaIP(address, ip string) (*http.Response, string, error) {
 
 // A circle gets a domain name and a certificate, and serves visitors.
 func TestPublicName_ServesHTTPSAndFailsOver(t *testing.T) {
-	v := newTestEnv(t, 90*time.Second) // renewed one minute after it was issued
+	v := newTestEnv(t, 90*time.Second) // certificates are valid for 90 seconds, so they are renewed after one minute
 	stopCapture := v.capturePackets()
 	v.setPublicName()
 	v.waitForDNS(CircleDomain, "127.0.1.1")

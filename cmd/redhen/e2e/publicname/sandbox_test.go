@@ -141,6 +141,6 @@ func (p *browserUser) checkSiteSandbox(otherSession string) {
 	p.must(err)
 	p.t.Logf("this browser knows passkeys: %v", has)
 
-	p.must(p.Open("https://mill." + CircleDomain + "/login")) // both names share a certificate, and so may share a connection
+	p.must(p.Open("https://mill." + CircleDomain + "/login")) // the house's and the site's host names share a certificate, so the browser may reuse the site's connection
 	p.waitForText("Mill")
 }

@@ -36,7 +36,7 @@ func TestSite_SurvivesHouseLossAndTheft(t *testing.T) { runSiteFailover(t) }
 func BenchmarkSiteFailover(b *testing.B) { runSiteFailover(b) }
 
 func runSiteFailover(t testing.TB) {
-	v := newTestEnv(t, 2*time.Minute) // renewed after 80 seconds
+	v := newTestEnv(t, 2*time.Minute) // certificates are valid for two minutes, so they are renewed after 80 seconds
 	mill := testHouses[1]
 	mill.listensHTTPS = true
 	v.boxes["mill"].Stop()
@@ -209,7 +209,7 @@ func (v *testEnv) waitForNewCertKey(what string, old *x509.Certificate) (cert *x
 // key and that the certificate for the old key is revoked.
 func (v *testEnv) checkRevocationAfterTheft(oldCert *x509.Certificate) {
 	v.t.Helper()
-	for i, keeper := range []string{"mill", "oak"} { // two of the four houses must report it
+	for i, keeper := range []string{"mill", "oak"} { // two of the four houses must report the theft
 		time.Sleep(2 * time.Second) // let the second box learn of the first report
 		agreed, err := v.boxes[keeper].DeclareLost(v.t.Context(), api.DeclareLostRequest{Box: "gatebox", IsStolen: true, Keeper: keeper, Password: password, TypedHouseName: "Gate"})
 		if err != nil || agreed.SignaturesNeeded != 1-i {

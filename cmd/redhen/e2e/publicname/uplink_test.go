@@ -206,7 +206,7 @@ func (v *testEnv) measureLatencies(what string, mia *http.Client, network string
 					v.t.FailNow()
 				}
 			}
-			if ctx.Err() == nil || n == 0 { // otherwise the visitors have already left
+			if ctx.Err() == nil || n == 0 { // except in the first round, discard timings that ended after the visitors stopped loading the site
 				took[i] = append(took[i], time.Since(started))
 			}
 		}

@@ -36,7 +36,8 @@ func (c *testCircle) checkSharingRefused(i int, oldHouse string) {
 	}
 }
 
-// checkSharingWorks checks that the same forms work once every box can read albums and share links.
+// checkSharingWorks checks that an album and a share link can be created at box i once every box
+// runs a release that supports them, and that the album reaches the box with index other.
 func (c *testCircle) checkSharingWorks(i, other int) {
 	c.t.Helper()
 	_, lists := c.tryCreateShares(i)

@@ -108,7 +108,7 @@ func buildUpdatable(t *testing.T) string {
 	current := buildCurrent(t, "")
 	return buildOnce("installed", func(path string) {
 		must(t, os.WriteFile(path+".new", updatetest.StampedExecutable(t, 1, readBinary(t, current)), 0o644))
-		runCommand(t, "", "install", path+".new", path) // copy, so that no other test's child inherits it open for writing
+		runCommand(t, "", "install", path+".new", path) // copy the binary in a subprocess, so that no other test's child inherits it open for writing (ETXTBSY)
 	})
 }
 
@@ -123,8 +123,8 @@ func makeUpdateFile(t *testing.T, program string, level uint64) []byte {
 	return updatetest.BuildUpdateWithStamp(t, s, stamped)
 }
 
-// installUpdate restarts box i as an installed box and sends it the update file of release 0.2, as
-// its keeper would.
+// installUpdate restarts box i with a binary that accepts updates, and uploads the update file of
+// release 0.2 to it, as its keeper would. It waits until the box runs that release.
 func (c *testCircle) installUpdate(i int, file []byte) {
 	c.t.Helper()
 	c.restartBox(i, buildUpdatable(c.t), "--updates")

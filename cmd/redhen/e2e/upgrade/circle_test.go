@@ -93,7 +93,8 @@ func (c *testCircle) joinBox(i int, ticket string) error {
 	return c.boxes[i].JoinCircle(ctx, api.JoinRequest{Ticket: ticket, House: fmt.Sprint("House ", i), Box: fmt.Sprint("box", i), Keeper: who}, func(api.JoinProgress) {})
 }
 
-// startGiftBox starts a box with the settings of a gift from box 0, and returns its index.
+// startGiftBox has box 0 prepare the SD card settings for a gift box, which joins the circle by
+// itself. It starts a new box with those settings and returns its index.
 func (c *testCircle) startGiftBox(program string, flags ...string) int {
 	c.t.Helper()
 	i, bootDir := c.startNewBox(program), c.t.TempDir()
@@ -128,8 +129,8 @@ func (c *testCircle) waitUntilSafe(houses int) {
 	})
 }
 
-// waitForLevel waits until the boxes know that the circle has the given format level. The level
-// never decreases, so a higher one fails the test.
+// waitForLevel waits until the boxes know that the circle has the given format level (data format
+// version). The level never decreases, so a higher one fails the test.
 func (c *testCircle) waitForLevel(level uint64, boxes ...*boxproc.Box) {
 	c.t.Helper()
 	for _, b := range boxes {
@@ -143,8 +144,9 @@ func (c *testCircle) waitForLevel(level uint64, boxes ...*boxproc.Box) {
 	}
 }
 
-// waitForRejoinRequest waits until box i, which was removed from the circle, asks to rejoin. It
-// returns the box that received the request.
+// waitForRejoinRequest waits until box i, which was removed from the circle, asks to rejoin. The
+// parameter tooOld says whether the request must be marked as coming from a release that is too
+// old. It returns the box that received the request.
 func (c *testCircle) waitForRejoinRequest(i int, tooOld bool) (at *boxproc.Box) {
 	c.t.Helper()
 	c.waitUntil(fmt.Sprint("box ", i, " asks to come home; too old: ", tooOld), func() bool {
@@ -157,7 +159,8 @@ func (c *testCircle) waitForRejoinRequest(i int, tooOld bool) (at *boxproc.Box) 
 	return at
 }
 
-// takeOver stops the second of two boxes and has the first take over the circle.
+// takeOver stops the second of two boxes, and has the first declare it lost and continue the circle
+// alone.
 func (c *testCircle) takeOver() {
 	c.t.Helper()
 	c.boxes[1].Stop()

@@ -27,7 +27,7 @@ func TestMigration_ConvertsLargeStateWhileServing(t *testing.T) {
 	old, current, fill := buildFirstRelease(t, "redhen"), buildCurrent(t, ""), buildFirstRelease(t, "card/fill")
 	c := createCircle(t, old, 1)
 	d := c.newDAVClient(0, 0)
-	for range 30 { // the fill program needs this many log entries
+	for range 30 { // the helper program that fills the state file with test files needs this many Raft log entries
 		c.writeFiles(d, "note")
 	}
 	c.boxes[0].Stop()

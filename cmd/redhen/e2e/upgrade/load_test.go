@@ -134,7 +134,8 @@ func (r *writeRound) runStep(want int, change fileContents, method, name, body s
 	return nil
 }
 
-// runAllSteps performs every kind of write, and reports whether all of them were answered.
+// runAllSteps performs every kind of WebDAV write, and reports whether all of them were answered.
+// LOCK and UNLOCK requests are included only if locks is true.
 func (r *writeRound) runAllSteps(locks bool) bool {
 	a, b, c := "a of "+r.dir, "b of "+r.dir, "c of "+r.dir
 	r.runStep(201, nil, "MKCOL", "", "")
@@ -152,7 +153,7 @@ func (r *writeRound) runAllSteps(locks bool) bool {
 		token := r.runStep(200, nil, "LOCK", firstFile, lockRequestBody).Get("Lock-Token")
 		r.runStep(423, nil, "PUT", firstFile, a)
 		r.runStep(204, fileContents{firstFile: c}, "PUT", firstFile, c, "If", "("+token+")")
-		r.runStep(201, fileContents{firstFile: "", scratchFile: c}, "MOVE", firstFile, "", "Destination", r.fileURL(r.dir+scratchFile), "If", "("+token+")") // the format levels differ in what happens to the lock
+		r.runStep(201, fileContents{firstFile: "", scratchFile: c}, "MOVE", firstFile, "", "Destination", r.fileURL(r.dir+scratchFile), "If", "("+token+")") // whether the lock survives this MOVE depends on the circle's data format version
 		token = r.runStep(200, nil, "LOCK", movedFile, lockRequestBody).Get("Lock-Token")
 		r.runStep(204, nil, "UNLOCK", movedFile, "", "Lock-Token", token)
 	}

@@ -53,8 +53,9 @@ func TestLevel_RisesWhenLastOldBoxIsUpgraded(t *testing.T) {
 	c.checkWebxdcAppReplicates(0, 2)
 }
 
-// The circle's format level rises when its last old box leaves. The space that only this box held
-// reaches the other boxes as a snapshot in the format of the first release.
+// The circle's format level (data format version) rises when its last box with an old release
+// leaves. The space that only this box stored reaches the other boxes as a Raft snapshot in the
+// format of the first release.
 func TestLevel_RisesWhenLastOldBoxRetires(t *testing.T) {
 	t.Parallel()
 	old, current := buildFirstRelease(t, "redhen"), buildCurrent(t, "")
@@ -63,7 +64,7 @@ func TestLevel_RisesWhenLastOldBoxRetires(t *testing.T) {
 	l := c.startWorkloadWithNameCollisions()
 	l.restartAndWait(0, current)
 	l.restartAndWait(1, current)
-	c.mustBrowse(2, "/me/copies", url.Values{"copies": {"3"}}) // the first release cannot hand over the only copy of a space
+	c.mustBrowse(2, "/me/copies", url.Values{"copies": {"3"}}) // request more copies first, because the first release cannot hand over the only copy of a space
 	c.waitUntil("the new boxes hold its space", func() bool { return len(stateFilePaths(c.boxes[0])) == 3 && len(stateFilePaths(c.boxes[1])) == 4 })
 	l.checkReplicasIdentical(1, c.boxes...)
 	c.waitUntilSafe(3)
@@ -75,8 +76,9 @@ func TestLevel_RisesWhenLastOldBoxRetires(t *testing.T) {
 	l.stopAndVerify(c.boxes[:2]...)
 }
 
-// The circle's format level rises when its last old box is declared lost. The writes in that box's
-// journal arrive after the migration, once the box has been upgraded and has rejoined.
+// The circle's format level (data format version) rises when its last box with an old release is
+// declared lost. That box's journal holds writes that it has not replicated. They reach the already
+// migrated circle once the box has been upgraded and has rejoined.
 func TestLevel_RisesWhenLastOldBoxIsDeclaredLost(t *testing.T) {
 	t.Parallel()
 	old, current := buildFirstRelease(t, "redhen"), buildCurrent(t, "")
@@ -173,8 +175,9 @@ func (l *workload) checkMigrated(boxes ...*boxproc.Box) {
 	l.checkReplicasIdentical(layout.FormatLevel, boxes...)
 }
 
-// checkRejoinRefusedAsTooOld starts a box that was removed from the circle, with its old program.
-// The box must serve requests from its journal, and the circle must refuse to let it rejoin.
+// checkRejoinRefusedAsTooOld restarts box i, which was removed from the circle, with its old
+// release. The box must keep serving requests and store the writes in its local journal, and the
+// circle must refuse to let it rejoin.
 func (l *workload) checkRejoinRefusedAsTooOld(i int) {
 	c := l.circle
 	c.t.Helper()
@@ -208,7 +211,8 @@ func (l *workload) upgradeAndRejoin(i int) {
 	for _, e := range list {
 		names[c.newDAVClient(0, i).requestFile("GET", e.Name, "").body] = e.Name
 	}
-	// Writes can be reordered, so either of the two colliding files in the journal may become the
+	// The box wrote two files with colliding names while it was removed from the circle. Those
+	// writes can be reordered when it rejoins, so either file may be the one that is renamed as a
 	// conflict copy.
 	for content, want := range map[string]string{"Maße.txt": "Maße.txt", "changed apart": "Masse (", "Floß.txt": "Floß", "Floss.txt": "Floss"} {
 		if !strings.HasPrefix(names[content], want) {

@@ -13,9 +13,10 @@ import (
 	"redhen/images/layout"
 )
 
-// A gift box with the current release gets the next release from its giver, restarts and joins. If
-// the gift box does not accept updates, the giver is notified. A member that finds itself too old
-// gets the release from a peer or from its keeper.
+// A box that was prepared as a gift with the current release downloads the next release from the
+// box that invited it, restarts and joins the circle. If the gift box does not accept updates, the
+// person who gave it is notified. A member box that finds its release too old gets the new one from
+// a peer or from its keeper.
 func TestNextRelease_UpdatesOutdatedBox(t *testing.T) {
 	t.Parallel()
 	current, next := buildUpdatable(t), makeUpdateFile(t, buildCurrent(t, "redhen_next"), layout.FormatLevel+1)

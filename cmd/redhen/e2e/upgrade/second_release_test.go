@@ -31,8 +31,8 @@ func TestSecondRelease_SharesACircleAndUpgrades(t *testing.T) {
 	l.waitForProgress(c.boxes[:2]...)
 	c.restartBox(0, current)
 
-	// The old boxes apply a theft report in the same way as the new ones, although they record
-	// fewer details.
+	// Report a box as stolen. Boxes with the old release must apply that report in the same way as
+	// boxes with the new one, although they record fewer details.
 	stolen := c.boxes[3]
 	c.boxes = c.boxes[:3]
 	defer stolen.Stop()

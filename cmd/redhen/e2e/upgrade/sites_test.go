@@ -23,8 +23,8 @@ func (c *testCircle) publishWebxdcApp(i int) error {
 	return err
 }
 
-// checkSiteRefused checks that no site, and therefore no site record, can be created while the
-// circle has an old box.
+// checkSiteRefused checks that box i refuses to publish a website, and serves no data for it, while
+// the circle has a box whose release is too old for websites.
 func (c *testCircle) checkSiteRefused(i int) {
 	c.t.Helper()
 	c.checkContains(fmt.Sprint(c.publishWebxdcApp(i)), "too old", "update")
@@ -33,8 +33,9 @@ func (c *testCircle) checkSiteRefused(i int) {
 	}
 }
 
-// checkWebxdcAppReplicates checks that the same command works once every box can read sites, and
-// that a webxdc update reaches another house.
+// checkWebxdcAppReplicates checks that box i can publish a webxdc app as a website once every box
+// runs a release that supports websites, and that an update of the app's data reaches the box with
+// index other.
 func (c *testCircle) checkWebxdcAppReplicates(i, other int) {
 	c.t.Helper()
 	must(c.t, c.publishWebxdcApp(i))

@@ -24,7 +24,7 @@ type stateSummary struct {
 	path                string
 	appliedIndex, level uint64
 	hash                [32]byte
-	hasMarker           bool // contains the marker file, which was written last
+	hasMarker           bool // the space contains the marker file that the test wrote last, and so all earlier writes
 }
 
 // stateFilePaths returns the paths of a box's state files, keyed by shard.
@@ -38,8 +38,10 @@ func stateFilePaths(b *boxproc.Box) map[string]string {
 	return all
 }
 
-// readStateFile reads a copy of a state file that is in use. This is necessary because the first
-// release does not expose the hash of its state.
+// readStateFile summarizes the state file of a shard (Raft group) by opening a copy of it, because
+// the box has the original in use. The test must read the file because the first release does not
+// expose the hash of its state. The parameter marker is the name of a file to look for in the
+// shard's space.
 func (c *testCircle) readStateFile(shard, path, marker string) (stateSummary, error) {
 	s, copied := stateSummary{path: path}, filepath.Join(c.dir, "copy.db")
 	b, err := os.ReadFile(path)
@@ -80,7 +82,7 @@ func (l *workload) checkReplicasIdentical(level uint64, boxes ...*boxproc.Box) {
 	c.retryUntilOK(func() error {
 		seen, marked, pairs := map[string]stateSummary{}, map[string]bool{}, 0
 		for _, b := range boxes {
-			if _, err := b.Scrub(c.t.Context(), func(api.ScrubProgress) {}); err != nil { // otherwise a state file may not be flushed for minutes
+			if _, err := b.Scrub(c.t.Context(), func(api.ScrubProgress) {}); err != nil { // a scrub flushes the state files, which might otherwise stay outdated on disk for minutes
 				return err
 			}
 			for shard, path := range stateFilePaths(b) {
@@ -88,7 +90,7 @@ func (l *workload) checkReplicasIdentical(level uint64, boxes ...*boxproc.Box) {
 				other, hasOther := seen[shard]
 				level := level
 				if shard != ident.CircleShard.String() {
-					level = min(level, catalog.Level) // not every level changes the format of spaces
+					level = min(level, catalog.Level) // spaces may stay at a lower format level than the circle, since not every level changes their format
 				}
 				switch {
 				case err != nil:

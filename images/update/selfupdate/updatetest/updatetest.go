@@ -25,8 +25,8 @@ func SigningKey() ed25519.PrivateKey {
 	return ed25519.NewKeyFromSeed(sum[:])
 }
 
-// NewStamp returns the stamp of the test release with the given number. The release is named
-// "0.NUMBER" and trusts [SigningKey].
+// NewStamp returns the metadata that is appended to the executable of the test release with the
+// given number. The release is named "0.NUMBER" and trusts [SigningKey].
 func NewStamp(number uint64) selfupdate.Stamp {
 	return selfupdate.Stamp{
 		ReleaseInfo: layout.ReleaseInfo{Board: layout.AMD64, Release: fmt.Sprint("0.", number), Number: number, FormatLevel: layout.FormatLevel},

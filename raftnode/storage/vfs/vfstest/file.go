@@ -141,7 +141,7 @@ func (n *inode) applyPowerCut(rng *rand.Rand, garbage bool) {
 	if rng.IntN(2) == 0 {
 		size = n.syncedSize
 	}
-	mode := rng.IntN(3) // which sector versions survive: 0 all oldest, 1 all newest, 2 random (which rarely yields 0 or 1)
+	mode := rng.IntN(3) // surviving sector versions: 0 all oldest, 1 all newest, 2 random per sector, which is rarely uniform
 	for _, s := range sortedKeys(n.unsyncedVersions) {
 		versions := append(slices.Clone(n.unsyncedVersions[s]), n.copySector(s))
 		b := versions[pickSectorVersion(rng, mode, len(versions))]

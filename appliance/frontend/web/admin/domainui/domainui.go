@@ -82,7 +82,7 @@ func (p *Pages) renderDomainPage(q *page.Request, f *page.Form, method string) e
 	}
 	if b.SetupMethod == methodNewAccount {
 		b.CaptchaID = p.fetchCaptcha(q)
-		f.Values["letters"] = "" // the solution belonged to the previous CAPTCHA
+		f.Values["letters"] = "" // clear the typed solution, which belonged to the previous CAPTCHA
 	}
 	if b.Domain != "" && f.Values["domain"] == "" {
 		f.Values["domain"] = b.Domain

@@ -15,8 +15,9 @@ type ActionCard struct {
 	// Key identifies the issue that the card is about. It does not depend on the language or the
 	// date.
 	Key, Head, Text, Path, Button string
-	// FaultCode is the kind of fault in the status report that this card stands for, for the spaces
-	// in the Spaces field.
+	// FaultCode is the kind of fault in the status report that is hidden while this card is shown,
+	// because the card covers the same problem. The fault is hidden only for the spaces in the
+	// Spaces field.
 	FaultCode status.FaultCode
 	Spaces    []string
 }
@@ -144,15 +145,15 @@ func isKeeperOfBox(q *page.Request, box ident.BoxID) bool {
 	return b.Keeper == q.User.Account
 }
 
-// lastCopyCard returns the card that warns a keeper that their box is about to evict a last copy of
-// someone else's space.
+// lastCopyCard returns the home page card that warns a keeper that their box is about to delete one
+// of the last copies of s, which is someone else's space. g is the scheduled deletion.
 func lastCopyCard(q *page.Request, s status.Space, g status.PendingEviction) ActionCard {
 	head, text := "going.keeper.head", "going.keeper"
 	if len(s.Evictions) > 1 {
 		head, text = "going.keeper.among.head", "going.keeper.among"
 	}
 	c := ActionCard{Head: head, Text: q.Translate(text, "when", g.DescribeDeadline(q.Translator)), Path: "/box", Button: q.Translate("box.title"), FaultCode: status.CodeLastCopyEvictionPending}
-	if g.Box != q.BoxID { // the keeper can agree to store a user's files only on the settings page of the box concerned
+	if g.Box != q.BoxID { // another box is deleting the copy, and the keeper can prevent that only on that box's settings page
 		c.Path, c.Button, c.FaultCode = status.FaultsPath, q.Translate("home.do.help"), ""
 	}
 	return c

@@ -93,7 +93,7 @@ type ActionCard struct{ Key, Head, Text, Path, Button string }
 func (p *Pages) ActionCards(q *page.Request) (list []ActionCard) {
 	s, err := p.Handover.State()
 	if err != nil {
-		return nil // the page itself reports that the circle state is unavailable
+		return nil // show no cards; the home page itself reports that the circle state is unavailable
 	}
 	me := q.User.Account
 	k, isKeeper := s.FindKeeper(me)
@@ -122,7 +122,7 @@ func transferCard(q *page.Request, m handover.PendingTransfer) ActionCard {
 		c.Button = q.Translate("deed.answer")
 	}
 	if !m.InheritanceDueAt.IsZero() {
-		c.Key += " waits" // once all have signed, a different Key notifies those who already saw the request again
+		c.Key += " waits" // once all have signed a request to inherit a box, a new Key makes apps notify their users again
 	}
 	return c
 }

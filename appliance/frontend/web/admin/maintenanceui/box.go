@@ -187,7 +187,7 @@ func (p *Pages) handleSetRentedRelays(q *page.Request) error {
 	var relays []addrbook.RentedRelay
 	for word := range strings.FieldsSeq(f.Get("relays")) {
 		if !strings.Contains(word, "@") {
-			continue // another word of the pasted command
+			continue // skip the words of a pasted command line that are not relay addresses
 		}
 		r, err := addrbook.ParseRentedRelay(word)
 		if err != nil || len(relays) == addrbook.MaxRentedRelays {

@@ -7,8 +7,8 @@ import (
 	"redhen/appliance/health/status"
 )
 
-// TestDrillCandidates_OnlineHousesFirst checks that the drill form offers houses that can take part
-// before houses that are offline.
+// TestDrillCandidates_OnlineHousesFirst checks the form that selects a house for a simulated outage
+// (a drill). It must list the houses that can take part before those that are offline.
 func TestDrillCandidates_OnlineHousesFirst(t *testing.T) {
 	r := status.Report{Houses: []status.House{
 		{Name: "Dark", Connection: status.Connection{Kind: status.ConnOffline}},

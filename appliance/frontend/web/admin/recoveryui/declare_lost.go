@@ -108,7 +108,7 @@ func (p *Pages) renderDeclareLost(q *page.Request, f *page.Form) error {
 		q.Redirect("/circle")
 		return nil
 	case isPartitioned(r) && !body.Reachable && !body.IsFormerMember && q.R.Method == "GET":
-		q.Redirect("/circle/takeover") // too few houses are online to commit a keeper's signature
+		q.Redirect("/circle/takeover") // too few houses are online to commit the removal, so offer to continue without the offline houses
 		return nil
 	}
 	return q.Render("gone", page.Page{Title: q.Translate("gone.title"), ActiveTab: "circle", Form: f, Body: body})

@@ -121,7 +121,7 @@ func (p *Pages) handleTakeover(q *page.Request) error {
 	if err := p.LossManager.TakeOver(ctx, houses, q.User.LoginName, f.Get("password")); err != nil {
 		return q.RenderFormError(f, err, rerender, "password")
 	}
-	q.WaitUntilVisible(func(ctx context.Context) bool { // the users' spaces recover a moment after the circle state
+	q.WaitUntilVisible(func(ctx context.Context) bool { // wait until the users' spaces have a quorum again, which happens a moment after the circle state has one
 		r, err := p.Status.Report(ctx)
 		return err != nil || !slices.ContainsFunc(r.Spaces, func(s status.Space) bool { return s.Partitioned })
 	})

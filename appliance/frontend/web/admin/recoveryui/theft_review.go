@@ -50,7 +50,7 @@ func (p *Pages) reviewItems(q *page.Request) (items []credentialReviewItem) {
 		switch {
 		case e.Ref.Kind == circlestate.CredBox:
 			items[i].DeclareLostPath = "/circle/gone?box=" + url.QueryEscape(string(e.Ref.ID))
-		case e.Ref.Kind != circlestate.CredAccount || !isKeeper: // a keeper's box must be removed before their account
+		case e.Ref.Kind != circlestate.CredAccount || !isKeeper: // a keeper's account cannot be revoked here, because their box must be removed first
 			items[i].RevokeLabel = q.Translate("review.revoke."+kind, "n", len(items[i].credentials))
 		}
 	}

@@ -7,11 +7,11 @@ import (
 	"redhen/board/wifi/hotspot"
 )
 
-// CaptivePortal acts as a captive portal for requests that arrive through the setup hotspot.
-// Phones probe well-known pages there (captive.apple.com, connectivitycheck.gstatic.com,
+// CaptivePortal acts as a captive portal for requests that arrive through the setup hotspot. Phones
+// probe well-known pages there (captive.apple.com, connectivitycheck.gstatic.com,
 // msftconnecttest.com, detectportal.firefox.com, …). Every request for another host is redirected
-// to the box's page, which the phone then opens on its own. On a claimed box, the hotspot gives
-// access only to the Wi-Fi settings.
+// to the box's page, which the phone then opens on its own. If claimed reports that the box already
+// has a keeper, the hotspot gives access only to the Wi-Fi settings.
 func CaptivePortal(next http.Handler, isHotspotRequest func(*http.Request) bool, claimed func() bool) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !isHotspotRequest(r) {

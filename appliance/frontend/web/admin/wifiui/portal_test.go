@@ -10,8 +10,8 @@ import (
 	"redhen/appliance/system/wifisetup"
 )
 
-// On the setup hotspot, every request of a phone leads to the box's page, or only to the Wi-Fi
-// settings if the box is claimed. Requests from other networks are not affected.
+// On the box's setup hotspot, every request of a phone leads to the box's page, or only to the
+// Wi-Fi settings if the box already has a keeper. Requests from other networks are not affected.
 func TestCaptivePortal_RedirectsHotspotRequests(t *testing.T) {
 	reached := false
 	next := http.HandlerFunc(func(http.ResponseWriter, *http.Request) { reached = true })

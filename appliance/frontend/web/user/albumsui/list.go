@@ -85,7 +85,7 @@ type SharedAlbums struct {
 
 // SharedWithUser returns the albums that are shared with the current user, for the home page.
 func (p *Pages) SharedWithUser(q *page.Request) SharedAlbums {
-	list, _ := p.albums.GetOrLoad(q.User.Account) // the home page has its own message for this read error
+	list, _ := p.albums.GetOrLoad(q.User.Account) // ignore the error, because the home page already reports when the circle state is unreadable
 	list = slices.DeleteFunc(list, func(a album.Album) bool { return a.Owner == q.User.Account })
 	return SharedAlbums{(&pageRequest{p, q}).buildTiles(list[:min(len(list), maxHomePageAlbums)]), len(list) > 0 && q.Now().Sub(list[0].CreatedAt) < newAlbumMaxAge}
 }

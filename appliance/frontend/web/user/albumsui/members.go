@@ -26,7 +26,7 @@ type userRow struct {
 
 	Selected           bool
 	PermissionOptions  []permissionOption
-	RenderedPermission string // "ID permission" as shown, sent back to detect edits; empty for a non-member
+	RenderedPermission string // the account ID and permission that the page showed, submitted with the form to detect edits; empty for a non-member
 }
 
 type permissionOption struct {
@@ -140,7 +140,7 @@ func (a *albumRequest) handleAlbumSettings() error {
 	case "leave":
 		err := a.albums.Leave(ctx, user, a.SpaceName)
 		if errors.Is(err, sharedspace.ErrNoSuccessor) {
-			a.Redirect(here) // no other member can take over, and that page offers to delete the album
+			a.Redirect(here) // no other member can take the album over, so return to the members page, which offers to delete it
 			return nil
 		}
 		return a.redirectWithResult(err, here, "/albums", page.Flash{Text: a.Translate("album.leave.done", "title", a.Title)})

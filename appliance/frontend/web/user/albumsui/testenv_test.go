@@ -29,8 +29,8 @@ import (
 	"redhen/provision/p2p/p2ptest"
 )
 
-// runInCircle runs fn in simulated time, in a circle with the given number of complete boxes. The
-// boxes belong to Ada, Bert, Carl and Dora, in that order.
+// runInCircle runs fn in simulated time, in a circle with the given number of houses, each with a
+// box that runs the full software. The boxes belong to Ada, Bert, Carl and Dora, in that order.
 func runInCircle(t *testing.T, houses int, fn func(*testing.T, *appliancetest.Env, []*testHouse)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 20 * time.Millisecond}})

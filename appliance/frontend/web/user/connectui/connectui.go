@@ -98,7 +98,7 @@ func (kind clientKind) pagePath() string {
 // serverAddress is the server address to enter in a client, and says from where that address works.
 type serverAddress struct {
 	Address      string
-	PublicDomain string // the public name in Address; empty if it works only in this house
+	PublicDomain string // the circle's domain name, if Address uses it; empty if Address works only in this house
 	HouseName    string
 	IsIPAddress  bool // Address has an IP address, which the router may change
 	UserIsKeeper bool // the user can set up a domain name for the circle

@@ -74,8 +74,8 @@ func (p *Pages) describeOtherMembers(q *page.Request, a album.Album) string {
 }
 
 // DescribeOutdatedBoxes describes the boxes whose software is too old for features such as albums
-// and permanent deletion, because they keep the circle's data format at level 1. Each description
-// names the box and the keeper to ask for an update.
+// and permanent deletion, because they support only the first version of the circle's data format
+// (level 1). Each description names the box and the keeper to ask for an update.
 func (p *Pages) DescribeOutdatedBoxes(q *page.Request) (names []string, _ error) {
 	boxes, err := p.cfg.Trash.OutdatedBoxes()
 	if len(boxes) == 0 {

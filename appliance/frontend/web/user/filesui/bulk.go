@@ -15,7 +15,7 @@ const maxSelectedEntries = 500
 // handleBulkAction applies one action to all selected files and folders.
 func (p pathRequest) handleBulkAction(f *page.Form) error {
 	names := p.R.Form["pick"]
-	if joined := f.Get("picks"); joined != "" { // sent by the undo button
+	if joined := f.Get("picks"); joined != "" { // the undo button sends all names in this one field, joined by slashes
 		names = strings.Split(joined, "/")
 	}
 	switch {

@@ -127,7 +127,7 @@ func (p pathRequest) resolveBundleEntry(m uploadBundleEntry, folders *space.Fold
 	var err error
 	a.path, err = space.Clean(p.path + relPath)
 	store := bundleEntryStore{a, m.IsFolder, errors.Join(err, space.CheckName(name))}
-	if p.uploadTarget == nil { // without an upload target the folder is known, so only equal paths can conflict
+	if p.uploadTarget == nil { // the destination folder is already known, so detect conflicts between files by full path rather than by name
 		name = a.path
 	}
 	return upload.BundleFile{Index: m.Index, Size: m.Size, Name: name, Store: store}

@@ -18,8 +18,8 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// buildBundleBody returns the request body of a bundle. The arguments are pairs of path and
-// content. A path that ends in a slash is a folder.
+// buildBundleBody returns the body of a bundle, which is one request that uploads many small files.
+// The arguments are pairs of path and content. A path that ends in a slash is a folder.
 func buildBundleBody(pairs ...string) string {
 	list, bytes := []uploadBundleEntry{}, ""
 	for i := 0; i < len(pairs); i += 2 {
@@ -73,8 +73,9 @@ func TestBundle_ReportsResultPerFile(t *testing.T) {
 	}
 }
 
-// TestBundle_UsesUploadTarget checks that an upload target chooses the folder of each file, and can
-// find a file again by the ID in its thumbnail URL.
+// TestBundle_UsesUploadTarget checks a request that uploads many small files at once (a bundle)
+// through an [UploadTarget]. The target must choose the folder of each file, and each stored file
+// must be retrievable by the upload ID in its thumbnail URL.
 func TestBundle_UsesUploadTarget(t *testing.T) {
 	w, b := newEnvWithBrowser(t)
 	target := &UploadTarget{

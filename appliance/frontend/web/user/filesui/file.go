@@ -26,7 +26,7 @@ type pathRequest struct {
 	fs           *space.FS
 	album        *album.Album  // nil unless the space is an album
 	site         *SiteLink     // nil unless the space is a site
-	uploadTarget *UploadTarget // if nil, uploads are stored at path
+	uploadTarget *UploadTarget // chooses the destination folder of each uploaded file; if nil, uploads are stored at path
 }
 
 // resolvePath resolves the space and path in a URL under /files/, /get/ or /removed/.

@@ -12,7 +12,7 @@ import (
 const (
 	minCachedListingSize = 2000        // listings with at least this many entries are cached
 	maxCachedEntries     = 150_000     // total over all cached listings, at about 200 bytes each
-	listingMaxAge        = time.Minute // listings must expire, because a box without a replica is not told of others' changes
+	listingMaxAge        = time.Minute // cached listings must expire, because a box without a replica of a space is not notified of changes to it
 	staleListingMaxAge   = 10 * listingMaxAge
 )
 

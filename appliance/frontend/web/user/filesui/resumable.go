@@ -151,7 +151,7 @@ func (p pathRequest) beginFileUpload() error {
 	f := upload.FileSpec{Owner: q.User.Account, Space: p.spaceName, Path: p.path, Size: size, DisambiguationKey: q.R.FormValue("key")}
 	a := uploadFileStore{FS: p.fs, path: p.path, uploadTarget: p.uploadTarget, folderCreator: p.fs.NewFolderCreator()}
 	if p.uploadTarget != nil {
-		f.Space = "" // the upload target chooses the folder, so do not match an ordinary upload to this path
+		f.Space = "" // the folder is chosen later, so keep this upload from resuming an ordinary upload to the same path
 	}
 	if ms, err := strconv.ParseInt(q.R.FormValue("modified"), 10, 64); err == nil && ms != 0 {
 		f.ModTimeMillis, a.modTime = ms, time.UnixMilli(ms)

@@ -51,7 +51,7 @@ func (r *rowRenderer) renderRows(entries []entryRow, write func(*entryRow)) (tem
 	r.out.Reset()
 	for i := range entries {
 		if write(&entries[i]); i == 0 {
-			r.out.Grow(r.out.Len() * len(entries)) // the other rows have about the same length
+			r.out.Grow(r.out.Len() * len(entries)) // preallocate for all rows, assuming that each is about as long as the first
 		}
 	}
 	return template.HTML(r.out.String()), r.err

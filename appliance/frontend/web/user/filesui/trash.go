@@ -106,7 +106,7 @@ func (q *pageRequest) handlePurge() error {
 	preview, err := q.cfg.Trash.Preview(q.R.Context(), q.User.Account, p.spaceName, node)
 	switch {
 	case errors.Is(err, space.ErrBoxOutdated):
-		q.Redirect(p.urlFor("/removed", "")) // that page says whose boxes are outdated
+		q.Redirect(p.urlFor("/removed", "")) // return to the trash page, which says whose boxes are outdated
 	case errors.Is(err, space.ErrNotFound):
 		q.RedirectFlash(p.urlFor("/removed", ""), page.Flash{Text: q.Translate("forgood.gone")})
 	case err != nil:

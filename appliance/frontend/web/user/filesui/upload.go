@@ -113,7 +113,7 @@ func (u *uploadSummary) addFile(p pathRequest, a space.WriteResult) {
 		u.minCopies = a.Copies
 	}
 	if u.newCount++; !remembered {
-		u.renamedFiles = nil // too many files to track, so offering to replace could overwrite a file of this upload
+		u.renamedFiles = nil // too many files to track, so do not offer to replace existing files: one of them might be from this same upload
 		return
 	}
 	if u.newPaths == nil {
@@ -157,7 +157,7 @@ func (u *uploadSummary) flashMessage(p pathRequest) page.Flash {
 	if u.newCount > 0 && u.duplicateCount > 0 {
 		n.Details = append(n.Details, p.Translate("upload.same.too", "n", u.duplicateCount))
 	}
-	if p.uploadTarget == nil { // with an upload target, the user did not choose the folder
+	if p.uploadTarget == nil { // offer to replace files of the same name only if the user chose the destination folder
 		u.offerReplace(p, &n)
 	}
 	if n.Details = append(n.Details, u.messages...); u.omittedMessageCount > 0 {

@@ -96,7 +96,8 @@ func (p *Pages) resolveUploadTarget(q *page.Request, target *UploadTarget) (path
 	return req, err
 }
 
-// respondViaTarget responds with the outcome of an upload, through the upload target.
+// respondViaTarget responds with the outcome of an upload that a page of another package accepted,
+// by calling that page's [UploadTarget.Respond] function.
 func (p pathRequest) respondViaTarget(u *uploadSummary) error {
 	a := UploadResult{Files: u.files, NewFileCount: u.newCount}
 	if !u.isEmpty() {

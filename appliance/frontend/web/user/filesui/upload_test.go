@@ -36,7 +36,7 @@ func TestUpload_CreatesFolderTree(t *testing.T) {
 	if code != http.StatusOK || a.FolderUploadURL != "/upload/ada/Holiday%20%282%29/Sea" {
 		t.Fatalf("%d %+v", code, a)
 	}
-	name := strings.Repeat("%E5%A4%8F", 100) + ".jpg" // 100 characters, which other systems allow
+	name := strings.Repeat("%E5%A4%8F", 100) + ".jpg" // 100 characters but 300 bytes, a name length that other systems allow
 	for i, name := range []string{"b.txt", "Icon%0D", name} {
 		f, code := sendUploadRequest(b, "POST", fmt.Sprintf("%s/%s?size=1&key=%d", a.FolderUploadURL, name, i), "")
 		if code != http.StatusOK {

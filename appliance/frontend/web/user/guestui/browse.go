@@ -24,7 +24,7 @@ const pageSize = 200
 func (v *guestRequest) handleLandingPage() error {
 	switch target := v.linkVisit.Target; {
 	case v.linkVisit.SupportsUploads():
-		v.saveGuestCookie(v.linkVisit.Guest.Name) // set the guest ID before uploads start in parallel
+		v.saveGuestCookie(v.linkVisit.Guest.Name) // assign the guest ID on this page, so that parallel uploads do not each generate their own
 		return v.renderAlbumGrid(http.StatusOK, nil)
 	case target.IsDir:
 		return v.renderFolder(target.Path)
@@ -204,7 +204,7 @@ func (v *guestRequest) handleFolder() error {
 	if err != nil {
 		return err
 	}
-	if v.linkVisit.SupportsUploads() { // the album's folder names would reveal the names of guests
+	if v.linkVisit.SupportsUploads() { // hide the folders of an album that accepts uploads, because their names would reveal the names of guests
 		return space.ErrNotFound
 	}
 	return v.renderFolder(path)

@@ -157,7 +157,7 @@ func (v *guestRequest) handleFormUpload() error {
 				continue
 			case part.FileName() == "":
 				continue
-			case first: // check the size before the whole body has been sent
+			case first: // at the first file, check the request's total size, so as to fail before the whole body has been sent
 				if first, err = false, v.linkVisit.CheckUploadSize(v.R.Context(), v.R.ContentLength); err != nil {
 					return err
 				}

@@ -253,7 +253,7 @@ func NewBaseURLs(q *page.Request, publicDomain string) BaseURLs {
 	}
 	label, local := strings.CutSuffix(q.BoxHostName(), ".local")
 	if !local || !slices.Contains(localname.LabelsFor(q.Circle.Roster()).BoxLabels(q.BoxID), label) {
-		return d // no .local names are served here
+		return d // the box does not use its standard .local host name, so leave out the URL at redhen.local
 	}
 	d.AnyHouse = "http://" + page.SharedHostName
 	if _, port, err := net.SplitHostPort(q.R.Host); err == nil && q.R.TLS == nil {

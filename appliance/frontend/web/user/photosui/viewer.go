@@ -190,7 +190,7 @@ func (v *request) setCaptureDate(ph photos.Photo, f *page.Form, photoURL string)
 		v.RedirectFlash(photoURL, page.Flash{IsError: true, Text: v.Translate("photo.date.wrong")})
 		return nil
 	}
-	when = when.Add(time.Duration(ph.Taken.Second()) * time.Second) // keep the order of photos taken within one minute
+	when = when.Add(time.Duration(ph.Taken.Second()) * time.Second) // the form has no seconds, so keep the old ones to preserve the order of photos taken within one minute
 	if err := v.Library.SetDateTaken(v.R.Context(), v.fs, ph.Path, when); err != nil {
 		return err
 	}

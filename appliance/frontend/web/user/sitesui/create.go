@@ -101,7 +101,7 @@ func (q *request) findUserFolder(path string) (userFS *space.FS, dir space.Info,
 func (q *request) sitesCopiedFrom(userFS *space.FS, dir space.Info) (list []filesui.SiteLink) {
 	ctx, cancel := context.WithTimeout(q.R.Context(), siteReadTimeout)
 	defer cancel()
-	all, _ := q.Sites.List() // the user sees this error on trying to create the site
+	all, _ := q.Sites.List() // ignore the error here; the user sees it on trying to create the site
 	for _, s := range all {
 		siteReq, err := q.openSiteAsEditor(s.Name)
 		if err != nil {

@@ -152,7 +152,7 @@ func (q *request) handleSave() error {
 		return err
 	}
 	limit := maxSubmittedTextBytes
-	if q.User.Account == "" { // the request is unauthenticated, so allow less
+	if q.User.Account == "" { // accept a smaller form from a client that is not logged in
 		limit = maxTextBytes
 	}
 	p, err := q.readFormFields(int64(limit))

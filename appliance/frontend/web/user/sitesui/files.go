@@ -148,7 +148,7 @@ func (q *siteRequest) handleRemoveFile() error {
 	}
 	switch {
 	case errors.Is(err, space.ErrNotFound):
-		err = nil // the form was submitted twice
+		err = nil // the file is already gone, because the form was submitted twice
 	case err == nil:
 		_, err = q.fs.Remove(ctx, info.Path, space.WriteOptions{})
 		root, _ := q.fs.Stat(ctx, site.DraftDir) // on error, the undo button will report that the draft is gone

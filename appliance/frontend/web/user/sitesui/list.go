@@ -96,7 +96,7 @@ func (q *request) handleLiveList() error {
 // home page.
 func (p *Pages) HomePageSites(r *page.Request) (entries []filesui.SiteLink) {
 	q := &request{p, r}
-	list, _ := p.Sites.List() // the home page has its own message for this read error
+	list, _ := p.Sites.List() // ignore the error, because the home page already reports when the circle state is unreadable
 	list = slices.DeleteFunc(list, func(s site.Site) bool {
 		return !s.DeletedAt.IsZero() || s.IsDisabledOnThisBox || !s.IsVisibleTo(q.User.Account)
 	})

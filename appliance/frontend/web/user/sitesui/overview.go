@@ -33,7 +33,7 @@ type overviewData struct {
 	HasUnpublishedChanges  bool
 	PreviewURL             string
 	PublishedText          string
-	UndoToken              string // identifies the version to undo; empty if there is none
+	UndoToken              string // identifies the published version that the undo button reverts; empty if there is no such button
 	LastActionWasUndo      bool
 	ConflictCopies         []conflictCopy
 	SourceFolder           string // the requesting user's folder that the site was copied from
@@ -86,9 +86,9 @@ func (q *siteRequest) addDraftState(ctx context.Context, state draft.State, b *o
 	b.HasUnpublishedChanges, b.LastActionWasUndo, b.PreviewURL, b.EditURL = state.DraftDiffers, state.LastChangeWasUndo, access.DraftPath(q.site.Name), q.frontPageEditURL(ctx)
 	b.IsWebxdcApp = q.isWebxdcApp(ctx)
 	if b.IsWebxdcApp {
-		b.OpenURL, b.EditURL = access.IdentifyVisitorPath(q.site.Name), "" // an app's content is entered in the app itself
+		b.OpenURL, b.EditURL = access.IdentifyVisitorPath(q.site.Name), "" // a webxdc app gets no "Edit" button, because its content is entered in the app itself
 	}
-	if state.CanUndo && !state.PreviousWasEmpty && !(state.LastChangeWasUndo && state.DraftDiffers) { // if an undo left the undone version as the draft, "Publish" redoes it, so offer no button
+	if state.CanUndo && !state.PreviousWasEmpty && !(state.LastChangeWasUndo && state.DraftDiffers) { // offer no second undo while the draft holds the undone version, because "Publish" already brings that version back
 		b.UndoToken = state.VersionToken
 	}
 	if !state.PublishedAt.IsZero() {

@@ -231,7 +231,7 @@ func (q *request) redirectWithResult(err error, back, next string, n page.Flash)
 	switch {
 	case err == nil:
 		q.RedirectFlash(next, n)
-	case q.unavailableReason(err) != "": // the page itself shows the reason
+	case q.unavailableReason(err) != "": // a short message suffices, because the page at back explains why sites cannot be changed
 		q.RedirectFlash(back, page.Flash{IsError: true, Text: q.Translate("sites.waits")})
 	case errors.Is(q.R.Context().Err(), context.Canceled):
 		return err

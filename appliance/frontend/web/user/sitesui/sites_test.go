@@ -18,8 +18,9 @@ import (
 	"redhen/provision/ident"
 )
 
-// TestSites_FullLifecycle checks many behaviours in one test environment, because starting complete
-// boxes is expensive. Each step continues from the state that the previous step left.
+// TestSites_FullLifecycle checks many behaviours in one test environment, because starting boxes
+// that run the full software is expensive. Each step continues from the state that the previous
+// step left.
 func TestSites_FullLifecycle(t *testing.T) {
 	runInTestEnv(t, func(c testEnv) {
 		for _, step := range []func(testEnv){

@@ -20,8 +20,8 @@ import (
 	"redhen/provision/p2p/p2ptest"
 )
 
-// testEnv is a circle of three complete boxes that runs in simulated time, with a browser for each
-// keeper.
+// testEnv is a circle of three boxes that run the full software in simulated time, with a browser
+// for each keeper.
 type testEnv struct {
 	*appliancetest.Env
 	t               *testing.T

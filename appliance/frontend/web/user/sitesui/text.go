@@ -100,7 +100,7 @@ func (q *siteRequest) writeTextFile(file, newText, base string) (space.WriteResu
 			return space.WriteResult{}, nil
 		case current.etag != "" && current.contentFingerprint() != base:
 			return space.WriteResult{}, &editConflictError{current}
-		case current.isPublished: // create the draft and reread: a write with the old ETag would fail and go to the trash
+		case current.isPublished: // create the draft and reread, because a write with the published file's ETag would be rejected and end up in the trash
 			if err := q.draftPublisher.BeginDraft(q.R.Context()); err != nil {
 				return space.WriteResult{}, err
 			}
