@@ -12,6 +12,6 @@ func (a *Appliance) repairStateFiles() {
 		a.log.Warn("cannot repair state files", "err", err) // not fatal, because each component copes with a corrupt state file
 	}
 	if len(a.repairedStateFiles) > 0 {
-		a.log.Warn("notes had gone bad, and are mended", "files", a.repairedStateFiles)
+		a.log.Warn("repaired corrupt state files", "files", a.repairedStateFiles)
 	}
 }

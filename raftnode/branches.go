@@ -241,7 +241,7 @@ func (bs *branchMerger) mergeCommand(ctx context.Context, c circlestate.Command)
 	defer cancel()
 	out, err := bs.proposer.ProposeCommand(ctx, c)
 	if err == nil && out.Code != circlestate.Done {
-		err = fmt.Errorf("record of a branch refused: %s", out.Code)
+		err = fmt.Errorf("branch record rejected: %s", out.Code)
 	}
 	return err
 }
@@ -265,10 +265,10 @@ func (bs *branchMerger) removeMerged(b *branch) {
 	}
 	bs.mu.Unlock()
 	if err := errors.Join(b.state.Close(), atomicfile.Remove(b.path)); err != nil {
-		bs.core.log.Warn("end of a branch", "shard", b.shard, "err", err)
+		bs.core.log.Warn("cannot close or remove branch", "shard", b.shard, "err", err)
 		return
 	}
-	bs.core.log.Info("branch is home", "shard", b.shard)
+	bs.core.log.Info("branch merged back", "shard", b.shard)
 }
 
 // visitNeededChunks calls visit for each chunk that is referred to by a branch, that is, by a

@@ -322,7 +322,7 @@ func TestBranch_CorruptStateIsNotFetchedFromOtherSide(t *testing.T) {
 		c.Network.Heal()
 		requireNoErrors(t, a.Start())
 		time.Sleep(time.Second)
-		if logLines := c.Logs.Find("a", "state fetched again"); len(logLines) > 0 || len(c.Logs.Find("a", "shard stops")) == 0 {
+		if logLines := c.Logs.Find("a", "restored state from another box"); len(logLines) > 0 || len(c.Logs.Find("a", "shard stopped")) == 0 {
 			t.Errorf("fetched: %v; want it to wait", logLines)
 		}
 	})

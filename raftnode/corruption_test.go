@@ -409,8 +409,8 @@ func TestBackupCopy_FailureDoesNotBlockCompaction(t *testing.T) {
 		r.blockFileCreation(backupPath)
 		r.changeBothStates(12)
 		first, _ := r.box.RaftLog.ShardStorage(r.space).FirstIndex()
-		if last, _ := r.box.RaftLog.ShardStorage(r.space).LastIndex(); last-first > 5 || len(r.circle.Logs.Find("a", "no second copy")) != 1 {
-			r.Errorf("the log has %d to %d; said %v", first, last, r.circle.Logs.Find("a", "no second copy"))
+		if last, _ := r.box.RaftLog.ShardStorage(r.space).LastIndex(); last-first > 5 || len(r.circle.Logs.Find("a", "cannot write backup copy of state file")) != 1 {
+			r.Errorf("the log has %d to %d; said %v", first, last, r.circle.Logs.Find("a", "cannot write backup copy of state file"))
 		}
 	})
 }

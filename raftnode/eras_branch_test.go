@@ -166,7 +166,7 @@ func TestRejoin_SoleVoterWritesSurviveLogLoss(t *testing.T) {
 						mustGet(t, ctx, at, space, fmt.Sprintf("b%d", i), []byte("at b"))
 					}
 				}
-				if n := len(c.Logs.Find("a", "old era put aside")); n != 1 {
+				if n := len(c.Logs.Find("a", "saved the old era's state as a branch")); n != 1 {
 					t.Errorf("%d states were put aside, want 1", n)
 				}
 			})

@@ -24,7 +24,7 @@ func (e *eraManager) handleDivergence(g *raftGroup, from ident.BoxID, term, minI
 		return
 	}
 	rep := g.localReplica
-	e.core.log.Warn("states have parted", "shard", g.shard, "box", from.Short(), "index", rep.AppliedIndex())
+	e.core.log.Warn("replica states have diverged", "shard", g.shard, "box", from.Short(), "index", rep.AppliedIndex())
 	transition(&g.memberStatus, statusDiverged)
 	rep.publishStatus(g)
 	p := recovery.LogLossRestartPoint{ID: g.id, Term: unusedFutureTerm(max(term, g.rawNode.BasicStatus().GetTerm())), StatePath: e.core.replicaDir.ShardPath(g.shard, statedir.SuffixPeerState)}

@@ -106,7 +106,7 @@ func (s *rollbackFixture) waitForConvergence() {
 
 func (s *rollbackFixture) checkNeverDiverged() {
 	s.Helper()
-	if logLines := s.Logs.Find("", "states have parted"); len(logLines) > 0 {
+	if logLines := s.Logs.Find("", "states have diverged"); len(logLines) > 0 {
 		s.Errorf("states have parted: %v", logLines)
 	}
 }
@@ -303,7 +303,7 @@ func TestDivergence_OutlierAdoptsPeerState(t *testing.T) {
 				requireNoErrors(s.T, s.boxB.Start(), s.boxC.Start())
 			}
 			s.waitForConvergence()
-			if at, all := s.Logs.Find("a", "states have parted"), s.Logs.Find("", "states have parted"); len(at) != 1 || len(all) != 1 {
+			if at, all := s.Logs.Find("a", "states have diverged"), s.Logs.Find("", "states have diverged"); len(at) != 1 || len(all) != 1 {
 				s.Errorf("parted: %v, want a alone", all)
 			}
 		})
@@ -407,7 +407,7 @@ func TestRollback_FormerSoleVoterAdoptsNewerState(t *testing.T) {
 		restoreDisk()
 		s.startAndWait(s.boxB)
 		s.waitForConvergence()
-		if logLines := c.Logs.Find(s.boxA.Name, "states have parted"); len(logLines) > 0 {
+		if logLines := c.Logs.Find(s.boxA.Name, "states have diverged"); len(logLines) > 0 {
 			t.Errorf("the newer side gave way: %v", logLines)
 		}
 	})

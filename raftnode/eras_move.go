@@ -29,7 +29,7 @@ func (e *eraManager) MoveToCircle(ctx context.Context, id ident.ReplicaID, boxes
 	if err := e.prepareMoveToCircle(ctx, id, boxes); err != nil {
 		return fmt.Errorf("move to another circle: %w", err)
 	}
-	e.core.log.Info("moves to another circle", "replica", id)
+	e.core.log.Info("moving to another circle", "replica", id)
 	e.core.loopQueue.put(func() { e.loop.stopWith(ErrRestartRequired) })
 	return nil
 }

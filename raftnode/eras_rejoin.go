@@ -83,7 +83,7 @@ func (e *eraManager) MergeInto(ctx context.Context, id ident.ReplicaID, boxes []
 	if err := e.core.recovery.ScheduleMerge(old.ID, id); err != nil {
 		return fmt.Errorf("merge: %w", err)
 	}
-	e.core.log.Info("gives way", "replica", id)
+	e.core.log.Info("yielding to the other side, merge scheduled", "replica", id)
 	e.core.loopQueue.put(func() { e.loop.stopWith(ErrRestartRequired) })
 	return nil
 }

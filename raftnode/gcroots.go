@@ -187,7 +187,7 @@ func (l *raftLoop) checkTransfers() error {
 	}
 	for shard, rep := range l.core.replicas.all() {
 		if l.groupOf(rep) == nil {
-			return fmt.Errorf("%w: shard %s is between two replicas, or two eras", errRootsUnknown, shard)
+			return fmt.Errorf("%w: shard %s is changing its replica or era", errRootsUnknown, shard)
 		}
 	}
 	if len(l.failedReplicaCreations) > 0 {

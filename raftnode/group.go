@@ -499,7 +499,7 @@ func (g *raftGroup) sleepIfIdle() {
 		}
 	}
 	g.asleep = true
-	g.core.log.Debug("shard sleeps", "shard", g.shard, "term", g.term, "index", last)
+	g.core.log.Debug("shard is idle, sleeping", "shard", g.shard, "term", g.term, "index", last)
 }
 
 // handleSleep stops the group's Raft ticks at the leader's request, provided that the local replica

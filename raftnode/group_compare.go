@@ -140,7 +140,7 @@ func (g *raftGroup) attachFingerprint(m *pb.Message) {
 }
 
 // errDiverged means that the state of another box lacks something that was committed here.
-var errDiverged = errors.New("the states have parted")
+var errDiverged = errors.New("replica states have diverged")
 
 // checkContainedIn returns [errDiverged] unless the state in the file at path contains everything
 // that the local state has.

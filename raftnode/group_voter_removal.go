@@ -62,7 +62,7 @@ func (g *raftGroup) canShrinkTo(target []ident.ReplicaID) bool {
 	}
 	if now := g.core.now(); !slices.Equal(g.writeHold.futureVoters, target) || now.Sub(g.writeHold.startedAt) > g.writeHold.cooldown() {
 		g.writeHold = voterRemovalWriteHold{futureVoters: slices.Clone(target), startIndex: g.lastIndex, startedAt: now}
-		g.core.log.Debug("a voter is to leave", "shard", g.shard, "stay", target, "tail", g.lastIndex)
+		g.core.log.Debug("holding writes before removing a voter", "shard", g.shard, "stay", target, "tail", g.lastIndex)
 	}
 	return false
 }

@@ -180,7 +180,7 @@ func TestVoterSwap_ResumesPromptlyAfterInterruption(t *testing.T) {
 		var once sync.Once
 		onLogLine := func(line string) {
 			id, ok := space.Load().(ident.ShardID)
-			if ok && strings.HasPrefix(line, "a voter is to leave shard="+id.String()) {
+			if ok && strings.HasPrefix(line, "holding writes before removing a voter shard="+id.String()) {
 				once.Do(func() {
 					c.Network.Partition([]ident.BoxID{c.Box("d").Key.BoxID()})
 					close(cut)

@@ -45,7 +45,7 @@ func (w *testEnv) checkFinalInvariants() {
 	if !w.disksRollBack {
 		checkOneLeaderPerTerm(w.T, w.c, w.sharing.albumsCreatedOnBranch()...)
 	}
-	if logLines := w.c.Logs.Find("", "states have parted"); len(logLines) > 0 && !w.disksRollBack && !*lyingDisksFlag {
+	if logLines := w.c.Logs.Find("", "states have diverged"); len(logLines) > 0 && !w.disksRollBack && !*lyingDisksFlag {
 		w.Errorf("states have parted, and no disk forgot: %v", logLines)
 	}
 	w.checkSyncClientsRecover()

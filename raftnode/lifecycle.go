@@ -121,7 +121,7 @@ func (lc *replicaLifecycle) replicaFromFiles(files *replicadir.Replica, found re
 	default:
 		return r
 	}
-	lc.core.log.Error("shard stops", "shard", r.Shard, "replica", r.ID, "err", r.failure())
+	lc.core.log.Error("shard stopped", "shard", r.Shard, "replica", r.ID, "err", r.failure())
 	return r
 }
 
@@ -135,7 +135,7 @@ func (lc *replicaLifecycle) newReplica(files *replicadir.Replica) *replica {
 // addAndStart adds a replica to this box's set and starts it.
 func (lc *replicaLifecycle) addAndStart(rep *replica) error {
 	lc.core.replicas.put(rep)
-	lc.core.log.Info("replica begins", "shard", rep.Shard, "replica", rep.ID)
+	lc.core.log.Info("replica started", "shard", rep.Shard, "replica", rep.ID)
 	return lc.start(rep)
 }
 

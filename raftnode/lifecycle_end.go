@@ -149,7 +149,7 @@ func (lc *replicaLifecycle) convertToBranch(rep *replica) error {
 		lc.loop.stopWith(fmt.Errorf("make a branch of shard %s: %w", rep.Shard, err))
 		return err
 	}
-	lc.core.log.Info("old era put aside", "shard", rep.Shard, "replica", rep.ID)
+	lc.core.log.Info("saved the old era's state as a branch", "shard", rep.Shard, "replica", rep.ID)
 	lc.release(rep, func() {
 		if err := lc.branches.open(rep.BranchPath()); err != nil {
 			lc.core.health.setError(rep.Shard, err)

@@ -105,7 +105,7 @@ func (b *heartbeatTracker) detectOfflineBoxes() {
 	for _, box := range slices.Sorted(maps.Keys(b.peerStates)) {
 		if p := b.peerStates[box]; !p.lastHeartbeat.IsZero() && !b.isOnline(box) {
 			p.lastHeartbeat = time.Time{}
-			b.log.Info("box fell silent", "box", box.Short())
+			b.log.Info("box went offline", "box", box.Short())
 			b.peers.ForgetRTT(box)
 			b.loop.wakeShardsSharedWith(box, true)
 		}
@@ -147,7 +147,7 @@ func (b *heartbeatTracker) handleHeartbeat(from ident.BoxID, hb heartbeat) {
 	if fresh {
 		p.onlineSince = now
 		b.interruptions.count.Add(1)
-		b.log.Info("box is there", "box", from.Short())
+		b.log.Info("box is online", "box", from.Short())
 	}
 	p.heartbeatCodec.recordReceived(hb, fresh)
 	p.lastHeartbeat, p.lastSeen, p.bootID, p.pendingEcho, p.arrivedAt = now, now, hb.BootID, hb.SentAt, now

@@ -101,7 +101,7 @@ func (g *raftGroup) moveLeadershipToFrequentWriter(by ident.BoxID) {
 		return
 	}
 	g.lastLeaderTransfer = now
-	g.core.log.Info("leadership follows the writer", "shard", g.shard, "box", by.Short())
+	g.core.log.Info("transferring leadership to the writing box", "shard", g.shard, "box", by.Short())
 	g.rawNode.TransferLeader(uint64(to))
 }
 

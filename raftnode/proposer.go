@@ -49,7 +49,7 @@ var ErrPartitioned = errors.New("not enough houses are reachable")
 
 // ErrCommitTimeout means that a commit timed out although this box needs no other house to commit,
 // so the cause is not an unreachable house. The request may still take effect.
-var ErrCommitTimeout = errors.New("this box took too long")
+var ErrCommitTimeout = errors.New("commit timed out on this box")
 
 // waiterKey identifies an entry that a caller is waiting for. A box numbers the writes of each
 // space separately, so the key of a write is unique only within its shard.
@@ -261,7 +261,7 @@ func validateProposal(from ident.BoxID, call proposeRequest) error {
 			return err
 		}
 		if call.Key != entry.WriteKey(w.ID) { // w may be another box's write, recovered from a diverged replica, so its box is not checked
-			return errors.New("a write under another name")
+			return errors.New("the proposal key does not match the write ID")
 		}
 	case call.Entry.Kind == entry.KindCommand && circle:
 		c, err := circlestate.DecodeCommand(call.Entry.Body)
@@ -269,7 +269,7 @@ func validateProposal(from ident.BoxID, call proposeRequest) error {
 			return err
 		}
 		if c.Proposer != from || call.Key != entry.CommandKey(c.ID) {
-			return errors.New("a command of another box")
+			return errors.New("the command has another proposer or a mismatched key")
 		}
 	default:
 		return fmt.Errorf("entry of kind %d for shard %s", call.Entry.Kind, call.Shard)

@@ -292,7 +292,7 @@ func (w *testEnv) checkOwnWritesVisible(ctx context.Context, b *raftnodetest.Box
 // entry that adds its new replica.
 func (w *testEnv) isRecoveringLog(ctx context.Context, b *raftnodetest.Box, n *raftnode.Node) bool {
 	st, err := n.Status(ctx)
-	renumbered := len(w.c.Logs.Find(b.Name, "replica begins anew")) > 0
+	renumbered := len(w.c.Logs.Find(b.Name, "restarting replica after log loss")) > 0
 	return err != nil || slices.ContainsFunc(st.Shards, func(sh raftnode.ShardStatus) bool {
 		listsOldReplica := slices.ContainsFunc(sh.Members, func(m raftnode.MemberStatus) bool { return m.Box == st.Box && m.Replica < sh.Replica })
 		return sh.Shard == w.space && (sh.FailureReason == raftnode.ErrLogLost.Error() || renumbered && listsOldReplica)

@@ -111,7 +111,7 @@ func (h *replicaRepairer) installFetchedState(rep *replica, path string, index u
 			err = rep.InstallSnapshot(path, index)
 		}
 		if err == nil {
-			h.core.log.Info("state fetched again", "shard", rep.Shard, "index", index)
+			h.core.log.Info("restored state from another box", "shard", rep.Shard, "index", index)
 			h.core.health.recordRepairs(rep.Shard, repairCounts{states: 1})
 		}
 		return err

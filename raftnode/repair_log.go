@@ -45,7 +45,7 @@ func (h *replicaRepairer) recoverFromLostLog(ctx context.Context, rep *replica) 
 			h.core.loopQueue.put(func() { h.restartReplica(rep, p) })
 			return
 		}
-		h.core.log.Info("cannot begin anew yet", "shard", rep.Shard, "err", err)
+		h.core.log.Info("cannot restart replica after log loss yet", "shard", rep.Shard, "err", err)
 		sleepCtx(ctx, slowRetryDelay)
 	}
 }
@@ -78,7 +78,7 @@ func (h *replicaRepairer) restartReplica(rep *replica, p recovery.LogLossRestart
 }
 
 func (h *replicaRepairer) recordLogRepair(rep *replica, p recovery.LogLossRestartPoint) {
-	h.core.log.Info("replica begins anew", "shard", rep.Shard, "replica", p.ID, "alone", p.MayHaveLostEntries)
+	h.core.log.Info("restarting replica after log loss", "shard", rep.Shard, "replica", p.ID, "alone", p.MayHaveLostEntries)
 	m := repairCounts{logs: 1}
 	if p.MayHaveLostEntries {
 		m.salvagedLogs = 1

@@ -32,7 +32,7 @@ func withCrashedSingleBox(t *testing.T, test func(t *testing.T, ctx context.Cont
 		waitUntil(t, ctx, "it decides again", func() bool { return shardStatusAt(t, ctx, a, space).IsLeader })
 		mustPut(t, ctx, a, space, "new", []byte("goes on"))
 		mustGet(t, ctx, a, space, "new", []byte("goes on"))
-		if len(c.Logs.Find("a", "replica begins anew")) < 2 {
+		if len(c.Logs.Find("a", "restarting replica after log loss")) < 2 {
 			t.Error("not both replicas began anew")
 		}
 		if _, err := c.AddBox(ctx, "b", "b house"); err != nil {

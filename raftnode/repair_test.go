@@ -184,7 +184,7 @@ func TestRepair_NewReplicaIDWaitsForFreeSpace(t *testing.T) {
 			c.Network.CutLink(b.Key.BoxID(), c.Box(o).Key.BoxID())
 		}
 		waitUntil(t, ctx, "the new number waits for room", func() bool {
-			return slices.ContainsFunc(c.Logs.Find("b", "cannot begin anew yet"), func(l raftnodetest.LogLine) bool {
+			return slices.ContainsFunc(c.Logs.Find("b", "cannot restart replica after log loss yet"), func(l raftnodetest.LogLine) bool {
 				return strings.Contains(l.Attrs, space.String()) && strings.Contains(l.Attrs, "no space left")
 			})
 		})

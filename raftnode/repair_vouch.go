@@ -74,7 +74,7 @@ const (
 
 // errOthersHaveQuorum means that a shard can commit without the replica whose Raft log is lost, so
 // that this replica must ask for a new replica ID.
-var errOthersHaveQuorum = errors.New("the others decide without it")
+var errOthersHaveQuorum = errors.New("the other replicas have a quorum without this replica")
 
 // vouchReplies collects the replies that a box whose log is lost gets from the other boxes.
 type vouchReplies struct {
@@ -237,7 +237,7 @@ func (h *replicaRepairer) vouch(ctx context.Context, rep *replica, from ident.Bo
 	if r.Vouched = err == nil; r.Vouched {
 		r.LogEnd, r.Snapshot = entry.Position{Index: s.meta.GetIndex(), Term: s.meta.GetTerm()}, s.ref
 	}
-	h.core.log.Info("vouches for a replica whose log is lost", "shard", q.Shard, "box", from.Short(), "term", r.Term, "index", r.LogEnd.Index, "err", err)
+	h.core.log.Info("handled vouch request for a replica that lost its log", "shard", q.Shard, "box", from.Short(), "term", r.Term, "index", r.LogEnd.Index, "err", err)
 	return r
 }
 

@@ -151,7 +151,7 @@ func (r *replica) fail(err error) {
 	}
 	r.mu.Unlock()
 	if first {
-		r.core.log.Error("shard stops", "shard", r.Shard, "replica", r.ID, "err", err)
+		r.core.log.Error("shard stopped", "shard", r.Shard, "replica", r.ID, "err", err)
 		r.notifyChanged()
 	}
 	if first && errors.Is(err, kv.ErrDamaged) {

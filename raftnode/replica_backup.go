@@ -67,7 +67,7 @@ func (r *replica) writeBackup() {
 		return
 	}
 	if err != nil {
-		r.core.log.Warn("no second copy", "shard", r.Shard, "err", err)
+		r.core.log.Warn("cannot write backup copy of state file", "shard", r.Shard, "err", err)
 	}
 	r.lastBackup.Store(&backupAttempt{time.Now(), err != nil})
 }

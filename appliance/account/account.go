@@ -329,7 +329,7 @@ func (a *Authenticator) readCircleState(fn func(circlestate.View)) error {
 		return v.Err()
 	})
 	if err != nil {
-		return fmt.Errorf("account: look into the directory: %w", err)
+		return fmt.Errorf("account: read circle state: %w", err)
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ func TestSplit_BoxThatMissedItFollows(t *testing.T) {
 			v.t.Errorf("the new circle is not told what it waits for: %+v", reportedFaults(v.t, mill))
 		}
 		oak.Start()
-		v.WaitUntil("oak follows", 2*time.Minute, func() bool { return len(oak.Log.Lines("moves to another circle")) > 0 })
+		v.WaitUntil("oak follows", 2*time.Minute, func() bool { return len(oak.Log.Lines("moving to another circle")) > 0 })
 		time.Sleep(time.Second)
 		oak.Stop()
 		oak.Start()

@@ -259,7 +259,7 @@ func runJoinRefusalCase(t *testing.T, s joinRefusalEnv, c joinRefusalCase) (prob
 	t.Logf("%s: %s", c.name, explanation.English)
 	time.Sleep(10 * time.Second)
 
-	if lines := joinerLog("level=INFO"); len(lines) != 1 || !strings.Contains(lines[0], "circle not joined") {
+	if lines := joinerLog("level=INFO"); len(lines) != 1 || !strings.Contains(lines[0], "cannot join circle") {
 		problems = append(problems, fmt.Sprintf("the asker's log: %q", lines))
 	}
 	refusals := len(oakLog("box refused", joiningBox.ID().Short()))

@@ -48,7 +48,7 @@ func checkRecoveryFromLostFiles(w *appliancetest.Env, b *appliancetest.Box, name
 	}
 	w.WaitForReplication(len(w.Boxes()), 5*time.Minute)
 	b.MustHaveFile(b.KeeperLogin, path, body)
-	if got := len(logged("replica begins anew")) + len(logged("state fetched again")) + len(logged("state restored")); got < shards {
+	if got := len(logged("restarting replica after log loss")) + len(logged("restored state from another box")) + len(logged("state restored")); got < shards {
 		t.Errorf("without %q: %d of %d replicas knew that they had voted before", names, got, shards)
 	}
 }
@@ -91,7 +91,7 @@ func TestJoin_ResumesAfterCrashBeforeCircleState(t *testing.T) {
 		if err := oak.Circle().Inviter().Approve(w.T.Context(), mill.ID()); err != nil {
 			w.T.Fatal(err)
 		}
-		for len(mill.Log.Lines("replica begins")) == 0 {
+		for len(mill.Log.Lines("replica started")) == 0 {
 			time.Sleep(time.Millisecond) // simulated time
 		}
 		attempt.Cancel()

@@ -15,7 +15,7 @@ import (
 // restarts it, as the redhen program does.
 func (v webCircleEnv) restartAfterCircleMove(b *appliancetest.Box) {
 	v.t.Helper()
-	v.WaitUntil(b.Name+" moves", time.Minute, func() bool { return len(b.Log.Lines("moves to another circle")) > 0 })
+	v.WaitUntil(b.Name+" moves", time.Minute, func() bool { return len(b.Log.Lines("moving to another circle")) > 0 })
 	time.Sleep(time.Second)
 	b.Stop()
 	b.Start()

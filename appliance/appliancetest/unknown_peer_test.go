@@ -76,7 +76,7 @@ func TestProtocols_RefuseUnknownPeer(t *testing.T) {
 			if err == nil {
 				t.Errorf("%s let a stranger connect", box.Name)
 			}
-			if n := len(oak.Log.Lines("stranger turned away", string(peer.Self()))); n != 1 {
+			if n := len(oak.Log.Lines("rejected a peer that is not a member", string(peer.Self()))); n != 1 {
 				t.Errorf("oak's log says so %d times, want once", n)
 			}
 		}
@@ -108,7 +108,7 @@ func checkUnknownPeerIsRefused(t *testing.T, w *appliancetest.Env, box *applianc
 			t.Errorf("%s answers a stranger: %x, %v", protocol, got, err)
 		}
 	}
-	if n := len(box.Log.Lines("stranger turned away", string(peer.Self()))); n != 1 {
+	if n := len(box.Log.Lines("rejected a peer that is not a member", string(peer.Self()))); n != 1 {
 		t.Errorf("the log says so %d times, want once", n)
 	}
 	got, err := probeProtocol(ctx, peer, box.ID(), pair.Protocol)

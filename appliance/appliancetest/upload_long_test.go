@@ -51,7 +51,7 @@ func TestUpload_ReplicatesOverSlowUplink(t *testing.T) {
 				t.Errorf("shard %s went from term %d to %d", shard, before[shard], term)
 			}
 		}
-		if silent := log("fell silent"); len(silent) > 0 {
+		if silent := log("went offline"); len(silent) > 0 {
 			t.Errorf("heartbeats did not keep their time: %q", silent)
 		}
 	})

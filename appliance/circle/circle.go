@@ -45,7 +45,7 @@ var (
 	ErrAccountNotFound = errors.New("no account of that name")
 	ErrBoxNotFound     = errors.New("no box of that name")
 	ErrHouseNotFound   = errors.New("no house of that name")
-	ErrNotKeeper       = errors.New("that account keeps no box of this circle")
+	ErrNotKeeper       = errors.New("that account is not the keeper of a box in this circle")
 	ErrOwnHouse        = errors.New("that is the house of this box")
 
 	// ErrNoQuorum means that too few houses are online to commit a command. Nothing was proposed.

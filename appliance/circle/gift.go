@@ -139,7 +139,7 @@ func (c *Circle) JoinGift(ctx context.Context, s bootconfig.Settings, progress f
 		err = c.startAsMember(ctx, w)
 	}
 	if err != nil {
-		c.log.Info("circle not joined", "err", err)
+		c.log.Info("cannot join circle", "err", err)
 		return err
 	}
 	c.waitForCircleState(ctx)

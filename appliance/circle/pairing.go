@@ -83,7 +83,7 @@ func (c *Circle) Join(ctx context.Context, ticketText string, place BoxLocation,
 		err = c.startAsMember(ctx, w)
 	}
 	if err != nil {
-		c.log.Info("circle not joined", "err", err)
+		c.log.Info("cannot join circle", "err", err)
 		return err
 	}
 	c.waitForCircleState(ctx)
@@ -118,7 +118,7 @@ func (c *Circle) startAsMember(ctx context.Context, w pair.Welcome) error {
 		return fmt.Errorf("welcome: %w", err)
 	}
 	if r.Circle() != w.Circle || !r.IsActive(c.cfg.Key.BoxID()) {
-		return errors.New("welcome: of another circle, or for another box")
+		return errors.New("welcome message is from another circle or for another box")
 	}
 	var boxes []ident.BoxID
 	var members []p2p.Member

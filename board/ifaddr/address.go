@@ -59,14 +59,14 @@ func restartIPv6(iface string) error {
 func ClearIPv4(iface string) error {
 	link, err := netlink.LinkByName(iface)
 	if err != nil {
-		return fmt.Errorf("give up the addresses of %s: %w", iface, err)
+		return fmt.Errorf("remove addresses of %s: %w", iface, err)
 	}
 	all, err := netlink.AddrList(link, netlink.FAMILY_V4)
 	for errors.Is(err, netlink.ErrDumpInterrupted) { // an address changed while the kernel was listing them
 		all, err = netlink.AddrList(link, netlink.FAMILY_V4)
 	}
 	if err != nil {
-		return fmt.Errorf("give up the addresses of %s: %w", iface, err)
+		return fmt.Errorf("remove addresses of %s: %w", iface, err)
 	}
 	for _, a := range all {
 		if err := netlink.AddrDel(link, &a); err != nil {

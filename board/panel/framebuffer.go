@@ -25,7 +25,7 @@ type ColorChannel struct{ Offset, Length int }
 
 // ErrUnsupportedPixelFormat means that the framebuffer has a pixel format that this package does
 // not support.
-var ErrUnsupportedPixelFormat = errors.New("the screen has pixels of an unknown kind")
+var ErrUnsupportedPixelFormat = errors.New("unsupported screen pixel format")
 
 func (f PixelFormat) validate() error {
 	ok := f.Width > 0 && f.Width <= 16384 && f.Height > 0 && f.Height <= 16384 && f.StartOffset >= 0 &&

@@ -189,7 +189,7 @@ func openScreenAndLED(log *slog.Logger) (p screen.Panel, release func()) {
 	case err == nil:
 		p.Screen = frame
 	case !errors.Is(err, fs.ErrNotExist):
-		log.Warn("no screen", "err", err)
+		log.Warn("cannot open screen", "err", err)
 	}
 	if led != nil {
 		p.Light = led

@@ -332,7 +332,7 @@ func (m *Machine) WaitUntil(ctx context.Context, cond func() bool) error {
 		}
 		select {
 		case <-m.exited:
-			return errors.New("the machine ended")
+			return errors.New("the machine exited")
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-time.After(pollInterval):

@@ -256,7 +256,7 @@ func (h *Host) requestHolePunch(l *memberLink) {
 		return // the hole punching service is not ready yet
 	}
 	if err := p.DirectConnect(l.peer); err != nil {
-		h.log.Debug("no direct way", "box", l.box.Short(), "err", err)
+		h.log.Debug("cannot connect to box directly", "box", l.box.Short(), "err", err)
 	}
 }
 

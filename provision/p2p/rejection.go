@@ -41,7 +41,7 @@ func (s *rejectionLogLimiter) shouldLog(box ident.BoxID, now time.Time) bool {
 // logRejection logs, with rate limiting, that box was denied what it requested.
 func (h *Host) logRejection(box ident.BoxID, requested string) {
 	if h.rejectionLog.shouldLog(box, time.Now()) {
-		h.log.Info("stranger turned away", "box", box, "wanted", requested)
+		h.log.Info("rejected a peer that is not a member", "box", box, "wanted", requested)
 	}
 }
 

@@ -237,7 +237,7 @@ func (h *Host) syncHostnames(ctx context.Context, r addrbook.RentedRelay) {
 	}
 	err := h.sendHostnames(ctx, r, list)
 	if err != nil {
-		h.log.Info("relay brings no visitors", "relay", r.Box.Short(), "err", err)
+		h.log.Info("cannot register public host names with relay", "relay", r.Box.Short(), "err", err)
 	}
 	if err == nil || errors.Is(err, relayauth.ErrInvalidHostnames) || errors.Is(err, msmux.ErrNotSupported[protocol.ID]{}) {
 		h.mu.Lock()

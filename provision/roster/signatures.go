@@ -49,7 +49,7 @@ func (s *State) MergeSignatures(c Change, copies ...Change) (Change, int, error)
 		}
 	}
 	if len(merged.Sigs) == 0 {
-		return Change{}, 0, fmt.Errorf("%w: none counts", ErrBadSignature)
+		return Change{}, 0, fmt.Errorf("%w: no valid signature", ErrBadSignature)
 	}
 	return merged, r.numMissing(merged.Sigs), nil
 }

@@ -125,7 +125,7 @@ func parseRow(line string, above DamageTableRow) (r DamageTableRow, err error) {
 	named := splitCell(cols[2])
 	r.Damages = slices.DeleteFunc(AllDamages(), func(h Damage) bool { return !slices.Contains(named, string(h)) && !slices.Contains(named, "any") })
 	if len(r.FileGroups) == 0 || len(r.Damages) < max(1, len(named)) {
-		return r, errors.New("want files and harms")
+		return r, errors.New("want files and damage types")
 	}
 	var cell Expectation
 	for i, situation := range AllPeerSituations() {

@@ -35,7 +35,7 @@ func (r *Coordinator) Preview(ctx context.Context, ticketText string) (circlesta
 	if _, refused := errors.AsType[*pair.RefusalError](err); err == nil || refused || permanentRefusal(err) != nil {
 		return a.Preview, err
 	}
-	r.log.Info("inviter does not answer", "err", err)
+	r.log.Info("inviter does not respond", "err", err)
 	if errors.Is(err, errRequestNotAccepted) {
 		if _, err := pair.PreviewTicket(ctx, j); err == nil { // an inviting box that answers the older ticket preview protocol is online but too old to merge
 			return circlestate.MergePreview{}, &RefusedError{Reason: ReasonRemoteOutdated}

@@ -236,7 +236,7 @@ func (p *Manager) createCircle(ctx context.Context, name string, companions BoxL
 		return account.ErrNoKeeperKey
 	}
 	if err == nil {
-		p.cfg.Logger.Info("circle of its own", "boxes", 1+len(companions))
+		p.cfg.Logger.Info("founded a separate circle", "boxes", 1+len(companions))
 	}
 	return err
 }

@@ -122,7 +122,7 @@ func (p *Manager) Run(ctx context.Context) error {
 			err = errors.Join(p.sendPendingChoices(ctx, &retry), p.advanceLeaveTimers(ctx, &timers))
 		}
 		if err != nil && ctx.Err() == nil {
-			p.cfg.Logger.Debug("after a parting", "err", err)
+			p.cfg.Logger.Debug("cannot process pending circle split work", "err", err)
 		}
 	}
 }

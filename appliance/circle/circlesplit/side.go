@@ -130,7 +130,7 @@ type sideChoice struct {
 	Signature []byte                      `cbor:"4,keyasint,omitempty"`
 }
 
-var errUnauthorizedChoice = errors.New("not signed by that person, or not of the other side")
+var errUnauthorizedChoice = errors.New("choice is not signed by that user, or is not from the other side")
 
 // receiveChoice records which side of a circle split a user has chosen, as reported by the box from
 // on the other side. A choice to leave this side leads to the removal of the user's account here,

@@ -70,7 +70,7 @@ func verifyRead(ctx context.Context, fs *space.FS, path, want string) error {
 	defer f.Close()
 	b, err := io.ReadAll(f)
 	if err == nil && string(b) != want {
-		err = errors.New("other bytes")
+		err = errors.New("content differs from what was written")
 	}
 	return err
 }

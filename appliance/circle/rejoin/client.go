@@ -24,7 +24,7 @@ var (
 	errForked            = errors.New("the circle has forked: both sides continued independently")
 	errStolen            = errors.New("this box was marked as stolen")
 	errLeftCircle        = errors.New("this box has left the circle")
-	errUnreachable       = errors.New("not in reach")
+	errUnreachable       = errors.New("unreachable")
 	errNoRelevantChanges = errors.New("no relevant roster changes")
 	errChainTooLong      = errors.New("the roster chain is too long")
 )

@@ -22,7 +22,7 @@ import (
 var (
 	// ErrNotForked means that this box knows of no other group of boxes that has continued the
 	// circle separately.
-	ErrNotForked = errors.New("no other house went on alone")
+	ErrNotForked = errors.New("the circle has not forked")
 	// ErrHouseOnNeitherSide means that the named house belongs to neither of the two groups that
 	// have continued the circle separately.
 	ErrHouseOnNeitherSide = errors.New("that house is on neither side")

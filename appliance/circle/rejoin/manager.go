@@ -35,7 +35,7 @@ import (
 )
 
 // ErrNoSuchRequest means that the box has not asked to rejoin.
-var ErrNoSuchRequest = errors.New("no such box asks to come home")
+var ErrNoSuchRequest = errors.New("no rejoin request from that box")
 
 // Host is the part of the box's network host that this package uses. [*p2p.Host] implements it.
 type Host interface {

@@ -52,7 +52,7 @@ type syncResponse struct {
 	IsReleaseTooOld bool          `cbor:"9,keyasint,omitempty"` // the requester must be updated; set only with AwaitingApproval, and only if the requester sent its format level
 }
 
-var errUnknownRequester = errors.New("of another circle, or of a box that never was in it")
+var errUnknownRequester = errors.New("the request is from another circle, or from a box that was never a member")
 
 // serve handles one request.
 func (h *Manager) serve(ctx context.Context, from ident.BoxID, s p2p.Stream) {

@@ -148,7 +148,7 @@ func (r *Syncer) receiveRoster(_ context.Context, from ident.BoxID, s p2p.Stream
 	defer r.mu.Unlock()
 	known := cmp.Or(r.receivedRoster, mine)
 	if _, isKnown := known.Box(from); !isKnown && isExtensionOf(theirs, known) { // only unknown senders count: a known member needs no repair, and a former one is not trusted
-		r.cfg.Logger.Warn("reminded of a friend that the card does not know", "box", from.Short())
+		r.cfg.Logger.Warn("received a newer roster from a box that the local roster does not list", "box", from.Short())
 		r.setReceivedLocked(theirs)
 	}
 }

@@ -53,7 +53,7 @@ var (
 
 	errEmptyFile = errors.New("an empty file")
 	errTrashed   = errors.New("file is in the trash")
-	errNotMedia  = errors.New("no photo or film")
+	errNotMedia  = errors.New("not a photo or video")
 )
 
 // ID identifies an import. It is derived from the contents of the source, so the same source gives

@@ -33,11 +33,11 @@ const MaxGuestNameLength = 40
 // space.
 var (
 	// ErrNotPhotoOrVideo indicates that the file is neither a photo nor a video.
-	ErrNotPhotoOrVideo = errors.New("link: no photo or film")
+	ErrNotPhotoOrVideo = errors.New("sharelink: not a photo or video")
 	// ErrUploadLimitReached indicates that the link has accepted as many files or bytes as it may.
 	ErrUploadLimitReached = errors.New("sharelink: upload limit reached")
 	// ErrGuestNameMissing indicates that the guest has not given a name.
-	ErrGuestNameMissing = errors.New("link: a guest without a name")
+	ErrGuestNameMissing = errors.New("sharelink: guest name is missing")
 )
 
 // Guest is a visitor who uploads photos through a link.

@@ -78,7 +78,7 @@ func openRevocationQueue(file string, log *slog.Logger) *revocationQueue {
 	e := &revocationQueue{path: file, addedSignal: make(chan struct{}, 1)}
 	b, err := atomicfile.ReadWithBackup(file, int64(maxPendingRevocations*revocationRecordSize))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		log.Warn("the links that were ended here cannot be read", "err", err)
+		log.Warn("cannot read locally revoked links", "err", err)
 	}
 	for ; len(b) >= revocationRecordSize; b = b[revocationRecordSize:] {
 		e.pending = append(e.pending, circlestate.DropShareLink{Space: ident.ShardID(binary.BigEndian.Uint64(b)), Hash: KeyHash(b[8:])})
@@ -125,7 +125,7 @@ func (e *revocationQueue) update(toRemove circlestate.DropShareLink, toAdd ...ci
 		err = atomicfile.WriteWithBackup(e.path, b)
 	}
 	if err != nil {
-		return fmt.Errorf("note an ended link: %w", err)
+		return fmt.Errorf("record revoked link: %w", err)
 	}
 	e.pending = list
 	return nil

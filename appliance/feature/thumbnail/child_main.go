@@ -31,7 +31,7 @@ func RunChild(in io.Reader, out io.Writer) error {
 	case err := <-done:
 		return err
 	case <-time.After(2 * defaultChildTimeout): // the parent must have died, or it would have killed this process by now
-		return errors.New("make a picture: it takes too long")
+		return errors.New("generate thumbnail: timed out")
 	}
 }
 

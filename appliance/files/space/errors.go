@@ -31,7 +31,7 @@ var (
 	// ErrNoLock indicates that the lock does not exist or has ended.
 	ErrNoLock = errors.New("no such lock")
 	// ErrFull indicates that no free space is left.
-	ErrFull = errors.New("no room left")
+	ErrFull = errors.New("no free space")
 	// ErrFullAfterPurge indicates that no free space is left even though files were purged from the
 	// trash.
 	ErrFullAfterPurge = fmt.Errorf("%w even after purging the trash", ErrFull)
@@ -62,14 +62,14 @@ var (
 	ErrBoxBehindClient = errors.New("this box may be behind the client")
 	// ErrNotYetReplicated indicates that the write is stored only in this house, so the client must
 	// not rely on it yet.
-	ErrNotYetReplicated = errors.New("in one house so far")
+	ErrNotYetReplicated = errors.New("stored in only one house so far")
 	// ErrUploadPartsMismatch indicates that the parts of a file are not consecutive or do not add
 	// up to its size.
 	ErrUploadPartsMismatch = errors.New("upload parts do not match")
 	// ErrTooManyUploads indicates that too many uploads are in progress.
 	ErrTooManyUploads = errors.New("too many uploads")
 	// ErrContentUnavailable indicates that no reachable box has the content of this file version.
-	ErrContentUnavailable = errors.New("bytes not in reach")
+	ErrContentUnavailable = errors.New("content is unavailable")
 	// ErrContentLost indicates that the content will remain unavailable because the circle has no
 	// other box to fetch it from.
 	ErrContentLost = fmt.Errorf("%w: lost", ErrContentUnavailable)
@@ -84,14 +84,14 @@ var (
 	// ErrTooDeep indicates that a path has too many directory levels for a new entry.
 	ErrTooDeep = fmt.Errorf("%w: too deep", ErrBadName)
 	// ErrLimitExceeded indicates that a limit of a request, a file or a space was exceeded.
-	ErrLimitExceeded = errors.New("too many")
+	ErrLimitExceeded = errors.New("limit exceeded")
 	// ErrUploadTruncated indicates that an upload ended before its declared length.
 	ErrUploadTruncated = errors.New("upload truncated")
 	// ErrReadOnly indicates that the account may read here but may not write.
 	ErrReadOnly = errors.New("read only")
 	// ErrNotAuthor is the form of ErrReadOnly for an account that may add files but may modify only
 	// those that it wrote itself.
-	ErrNotAuthor = fmt.Errorf("somebody else's: %w", ErrReadOnly)
+	ErrNotAuthor = fmt.Errorf("written by another user: %w", ErrReadOnly)
 )
 
 // NameCollisionError is the form of [ErrNameCollision] that includes both names.

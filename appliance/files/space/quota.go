@@ -14,7 +14,7 @@ var ErrFullExceptKeeperReserve = fmt.Errorf("%w outside the keeper's reserve", E
 
 // ErrKeeperDiskLimit indicates that the disk has free space, but that the box's keeper does not
 // allow more of it to be used.
-var ErrKeeperDiskLimit = fmt.Errorf("%w as far as the keeper gives it", ErrFull)
+var ErrKeeperDiskLimit = fmt.Errorf("%w within the keeper's disk limit", ErrFull)
 
 // ErrQuotaExceeded indicates that the owner of the space has used up the quota that the circle
 // grants them.

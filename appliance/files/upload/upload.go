@@ -56,7 +56,7 @@ var (
 	// ErrBusy indicates that too many uploads are in progress.
 	ErrBusy = errors.New("upload: too many uploads in progress")
 	// ErrWrongOffset indicates that a piece does not start where the previous piece ended.
-	ErrWrongOffset = errors.New("upload: a piece from elsewhere")
+	ErrWrongOffset = errors.New("upload: piece starts at the wrong offset")
 )
 
 // Store is the destination for the content of one file.

@@ -83,7 +83,7 @@ func (g *Gateway) rotateSecretsAfterTheft(ctx context.Context) error {
 	if done, err := g.secretsRotatedSince(theftRev); done || err != nil {
 		return err
 	}
-	g.cfg.Logger.Info("secrets that a stolen box knows are changed")
+	g.cfg.Logger.Info("rotated the secrets known to a stolen box")
 	if err := errors.Join(g.Vault.Rotate(ctx), g.Certs.RotateKeys(ctx)); err != nil {
 		return err
 	}

@@ -56,7 +56,7 @@ func (c *Manager) reloadFromStorage(ctx context.Context) {
 		}
 		if !known {
 			if _, err := magic.CacheManagedCertificate(ctx, name); err != nil {
-				c.cfg.Logger.Debug("certificate of another box not taken over", "name", name, "err", err)
+				c.cfg.Logger.Debug("cannot load a certificate obtained by another box", "name", name, "err", err)
 				continue
 			}
 			c.cfg.Logger.Info("loaded a certificate obtained by another box", "name", name)

@@ -48,7 +48,7 @@ type PendingSignup struct {
 func (d *Manager) NewCaptcha(ctx context.Context) (Captcha, error) {
 	p, err := d.accountClient().fetchCaptcha(ctx)
 	if err != nil {
-		d.cfg.Logger.Info("no picture", "err", err)
+		d.cfg.Logger.Info("cannot fetch captcha", "err", err)
 		return p, newSettingError("silent", "provider", "desec.io")
 	}
 	return p, nil

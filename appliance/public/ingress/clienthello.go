@@ -18,7 +18,7 @@ const maxClientHelloSize = 16 << 10
 
 // errInvalidClientHello means that a connection did not start with a TLS ClientHello, or that the
 // ClientHello has no server name.
-var errInvalidClientHello = errors.New("ingress: no greeting of TLS with a name")
+var errInvalidClientHello = errors.New("ingress: not a TLS ClientHello with a server name")
 
 // clientHello is the information that a client sends before encryption starts.
 type clientHello struct {

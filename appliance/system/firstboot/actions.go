@@ -96,7 +96,7 @@ func (s *Setup) createCircle(ctx context.Context, sd bootconfig.Settings) {
 			s.setStage(StageFailedPermanently, Message{key: "not-founded", reason: &why})
 			return
 		}
-		s.cfg.Logger.Warn("begin a circle by the card", "err", err)
+		s.cfg.Logger.Warn("cannot found circle from card settings", "err", err)
 		if sleep.For(ctx, retryDelay) != nil {
 			return
 		}
@@ -128,7 +128,7 @@ func (s *Setup) handlePasswordResetRequest(ctx context.Context) {
 		if err == nil || ctx.Err() != nil {
 			return
 		}
-		s.cfg.Logger.Warn("new password by the card", "err", err)
+		s.cfg.Logger.Warn("cannot set password from card settings", "err", err)
 		if errors.Is(err, account.ErrWeakPassword) {
 			s.updateImportedSettings(func(sd *bootconfig.Settings) { sd.PasswordReset.NewPassword = "" })
 			s.setStage(StageAwaitingNewPassword, Message{key: "weak-reset"})

@@ -80,7 +80,7 @@ func (box *Identity) loadExistingKey() (err error) {
 	}
 	box.ID = box.Key.BoxID()
 	if box.WasKeyRepaired = !box.KeyFiles.IsPrimaryIntact(box.Key); box.WasKeyRepaired {
-		box.log.Warn("box key was damaged, and is found again")
+		box.log.Warn("box key was corrupt and has been recovered")
 	}
 	if err := box.KeyFiles.Store(box.Key); err != nil {
 		box.log.Warn("cannot store both copies of the box key", "err", err) // not fatal: the next start recovers the key from the same files

@@ -106,7 +106,7 @@ func (b *Box) waitUntilReady(ctx context.Context) error {
 		case <-b.exited:
 			return fmt.Errorf("box exited immediately:\n%s", LogTail(b.LogFile, 8))
 		case <-ctx.Done():
-			return fmt.Errorf("box does not answer: %w; it said last:\n%s", ctx.Err(), LogTail(b.LogFile, 8))
+			return fmt.Errorf("box does not respond: %w; last log lines:\n%s", ctx.Err(), LogTail(b.LogFile, 8))
 		case <-time.After(pollInterval):
 		}
 	}

@@ -94,7 +94,7 @@ func checkVerificationWords(steps []byte, words []api.VerificationWord) error {
 		var step api.JoinProgress
 		err := lines.Decode(&step)
 		if errors.Is(err, io.EOF) {
-			return errors.New("the joining box showed no words")
+			return errors.New("the joining box showed no verification words")
 		}
 		if err != nil {
 			return fmt.Errorf("read what join showed: %w", err)

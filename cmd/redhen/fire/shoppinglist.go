@@ -148,7 +148,7 @@ func (v *shoppingListClient) fetchAccessTicket(ctx context.Context) error {
 }
 
 // errNoResponse means that a box did not respond at all.
-var errNoResponse = errors.New("no answer")
+var errNoResponse = errors.New("cannot answer call")
 
 // request sends a GET request for a path of the site, or a POST request if body is not nil.
 func (v *shoppingListClient) request(ctx context.Context, path string, body []byte) ([]byte, error) {
@@ -255,7 +255,7 @@ func (sh *shoppingList) stopAndReport(ctx context.Context, s *scenario, fireTime
 		}
 	}
 	if durable == 0 {
-		return errors.New("no entry of the list was kept in two houses after the fire")
+		return errors.New("no entry of the list was durable in two houses after the fire")
 	}
 	s.printSeconds("fire_site_seen_elsewhere_after", loaded)
 	s.printSeconds("fire_site_first_entry_answered_after", acked)
@@ -282,7 +282,7 @@ func (sh *shoppingList) verifyItems(ctx context.Context, s *scenario, boxes ...*
 			for _, a := range v.addedItems {
 				mayBeLost := a.copyCount < 2 && a.box != s.boxB && a.box != s.boxC
 				if n := items[a.text]; n > 1 || !mayBeLost && (n == 0 || !old.seenItems[a.text]) {
-					return fmt.Errorf("%s has %q %d times; %s has heard of it: %v", box.URL(), a.text, n, old.login, old.seenItems[a.text])
+					return fmt.Errorf("%s has %q %d times; seen by %s: %v", box.URL(), a.text, n, old.login, old.seenItems[a.text])
 				}
 			}
 		}

@@ -11,7 +11,7 @@ import (
 
 // ErrReadBackMismatch means that the bytes read back from an SD card differ from those that were
 // written.
-var ErrReadBackMismatch = errors.New("the card gives back other bytes than were written")
+var ErrReadBackMismatch = errors.New("data read back from the card differs from what was written")
 
 // ErrCardTooSmall means that an image is larger than the SD card.
 var ErrCardTooSmall = errors.New("the card is too small")

@@ -149,7 +149,7 @@ func readSquashfsSize(r io.ReaderAt) (int64, error) {
 	}
 	size := int64(binary.LittleEndian.Uint64(head[40:]))
 	if string(head[:4]) != "hsqs" || size < int64(len(head)) || size > layout.RootPartitionSize {
-		return 0, errors.New("the root of this box is no squashfs that fits a slot")
+		return 0, errors.New("the root file system of this box is not a squashfs that fits a slot")
 	}
 	return (size + 4095) &^ 4095, nil // mksquashfs pads to 4 KiB
 }

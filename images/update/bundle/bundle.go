@@ -120,7 +120,7 @@ func (h *Header) validate() error {
 	for _, f := range h.Files {
 		name, isBoot := f.BootPath()
 		if key := strings.ToLower(f.Name); seen[key] {
-			return fmt.Errorf("%q is there twice", f.Name)
+			return fmt.Errorf("duplicate file %q", f.Name)
 		} else {
 			seen[key] = true
 		}

@@ -140,7 +140,7 @@ func moduleDependencies(module []byte) ([]string, error) {
 	}
 	section := f.Section(".modinfo")
 	if section == nil {
-		return nil, errors.New("it says nothing of itself")
+		return nil, errors.New("the module has no .modinfo section")
 	}
 	b, err := section.Data()
 	if err != nil {

@@ -84,7 +84,7 @@ func sendQueryOnAllInterfaces(c net.PacketConn, id uint16, label string) error {
 		}
 	}
 	if !sent {
-		return errors.New("no network here carries the question")
+		return errors.New("cannot send the query on any network")
 	}
 	return nil
 }

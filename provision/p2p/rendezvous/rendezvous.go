@@ -36,7 +36,7 @@ const (
 )
 
 // ErrNoDHTPeers indicates that no public DHT peer answered.
-var ErrNoDHTPeers = errors.New("rendezvous: no stranger answers")
+var ErrNoDHTPeers = errors.New("rendezvous: no public DHT peer responds")
 
 // Config configures a [DHTClient].
 type Config struct {

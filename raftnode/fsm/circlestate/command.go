@@ -294,7 +294,7 @@ func (c *Command) check() error {
 		return fmt.Errorf("circlestate: command by %.80q: %w", c.Proposer, ident.ErrInvalidBoxID)
 	}
 	if err := act.check(); err != nil {
-		return fmt.Errorf("directory: command %T: %w", act, err)
+		return fmt.Errorf("circlestate: command %T: %w", act, err)
 	}
 	return nil
 }
@@ -310,7 +310,7 @@ func EncodeCommand(c Command) ([]byte, error) {
 		return nil, fmt.Errorf("circlestate: encode command: %w", err)
 	}
 	if len(b) > MaxCommandSize {
-		return nil, fmt.Errorf("directory: command of %d bytes: %w", len(b), wire.ErrTooLarge)
+		return nil, fmt.Errorf("circlestate: command of %d bytes: %w", len(b), wire.ErrTooLarge)
 	}
 	return b, nil
 }
@@ -318,7 +318,7 @@ func EncodeCommand(c Command) ([]byte, error) {
 // DecodeCommand decodes a command and validates it against all limits.
 func DecodeCommand(b []byte) (Command, error) {
 	if len(b) > MaxCommandSize {
-		return Command{}, fmt.Errorf("directory: command of %d bytes: %w", len(b), wire.ErrTooLarge)
+		return Command{}, fmt.Errorf("circlestate: command of %d bytes: %w", len(b), wire.ErrTooLarge)
 	}
 	var c Command
 	if err := wire.Unmarshal(b, &c); err != nil {

@@ -42,7 +42,7 @@ func (k *Takeover) check() error {
 
 func (b *BeginEra) check() error {
 	if b.Shard == ident.CircleShard || len(b.Voters) == 0 || len(b.Voters) > placement.MaxReplicas {
-		return errors.New("an era of no space, or of no voters")
+		return errors.New("era is not for a space, or has an invalid number of voters")
 	}
 	return placement.ValidateReplicas([]placement.Replica{{ID: b.Replica, Box: b.Box, Role: placement.Voter}}, b.Replica+1)
 }

@@ -37,7 +37,7 @@ import (
 
 // ErrUnknownCommand means that a command is of a kind that this program does not know. The shard
 // must stop instead of skipping the command.
-var ErrUnknownCommand = errors.New("directory: command of an unknown kind")
+var ErrUnknownCommand = errors.New("circlestate: command of an unknown kind")
 
 // ErrCorruptRecord means that a stored record cannot be decoded.
 var ErrCorruptRecord = errors.New("circlestate: corrupt record")

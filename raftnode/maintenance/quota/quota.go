@@ -53,7 +53,7 @@ func (b LimitKind) IsQuota() bool { return b == LimitOthersQuota || b == LimitAc
 // [chunk.ErrDiskFull].
 var (
 	ErrReservedForKeeper = fmt.Errorf("%w except for the keeper's reserve", chunk.ErrDiskFull)
-	ErrQuotaExceeded     = fmt.Errorf("%w as far as its keeper gives it", chunk.ErrDiskFull)
+	ErrQuotaExceeded     = fmt.Errorf("%w up to the limit set by its keeper", chunk.ErrDiskFull)
 )
 
 func (b LimitKind) exceededError(shortfall int64) error {

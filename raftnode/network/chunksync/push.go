@@ -288,7 +288,7 @@ func (x *Syncer) servePut(ctx context.Context, from ident.BoxID, f *watchedStrea
 func (x *Syncer) storeAndAck(from ident.BoxID, f *watchedStream, a chunkHeader, b []byte) {
 	err := x.storeReceivedChunk(a.Space, a.Hash, b)
 	if err != nil && !errors.Is(err, chunk.ErrDiskFull) { // a full disk is not logged, because the box's status reports it
-		x.cfg.Logger.Warn("store chunk of another box", "box", from.Short(), "err", err)
+		x.cfg.Logger.Warn("cannot store chunk from another box", "box", from.Short(), "err", err)
 	}
 	if f.writeMessage(response{Code: codeForError(err), Hash: a.Hash}) != nil {
 		f.stream.Reset()

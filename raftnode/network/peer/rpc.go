@@ -108,7 +108,7 @@ func registerHandler[Q, A any](l RPC, service string, handler func(context.Conte
 			err = write(s, a)
 		}
 		if err != nil {
-			l.Logger.Debug("no answer", "service", service, "err", err)
+			l.Logger.Debug("cannot answer call", "service", service, "err", err)
 		}
 	})
 }

@@ -18,7 +18,7 @@ import (
 const MaxFrameSize = 1<<20 + 64<<10
 
 // ErrUnreachable means that a box cannot be reached at the moment.
-var ErrUnreachable = errors.New("box not in reach")
+var ErrUnreachable = errors.New("box is unreachable")
 
 // ErrServiceNotOffered means that the box was reached but does not offer the service.
 var ErrServiceNotOffered = errors.New("service not offered")

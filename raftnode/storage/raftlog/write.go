@@ -66,7 +66,7 @@ func (l *Log) commitBatchWithRetry(ctx context.Context, ws []Write) error {
 			return full.error
 		default:
 			if l.diskFull.Load() && err == nil {
-				l.cfg.Logger.Info("raft log goes on: there is room again")
+				l.cfg.Logger.Info("raft log resumed: disk space is available again")
 			}
 			return err
 		}

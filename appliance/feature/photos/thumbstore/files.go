@@ -82,7 +82,7 @@ func (p *storeFiles) close() {
 // appendThumbnail appends a thumbnail with its header and returns its location.
 func (p *storeFiles) appendThumbnail(key Key, jpeg []byte) (fileExtent, error) {
 	if len(jpeg) == 0 || len(jpeg) > MaxThumbnailBytes || p.thumbnails.appendOffset/thumbAlignment > math.MaxUint32 {
-		return fileExtent{}, errors.New("it does not fit")
+		return fileExtent{}, errors.New("thumbnail is empty or exceeds a size limit")
 	}
 	at := fileExtent{uint32(p.thumbnails.appendOffset / thumbAlignment), uint32(len(jpeg))}
 	b := make([]byte, 0, at.paddedSize())

@@ -287,7 +287,7 @@ func (s *Store) applyWrite(w catalog.Write) (catalog.Outcome, error) {
 		return out, err
 	}
 	if out.Status == catalog.DependencyPending || out.Status == catalog.TooFewHolders {
-		return out, errors.New("a write of one box waits for nothing")
+		return out, errors.New("a write on a single box unexpectedly waits for a dependency or holders")
 	}
 	s.appliedIndex++
 	close(s.changeSignal)

@@ -212,7 +212,7 @@ func acquireDHCPLease(iface string) (string, error) {
 		return "", err
 	}
 	if len(l.ACK.DNS()) == 0 || len(l.ACK.Router()) == 0 {
-		return "", errors.New("no router and name server were told")
+		return "", errors.New("the DHCP lease lacks a router or name server")
 	}
 	return l.ACK.YourIPAddr.String(), ifaddr.Add(iface, l.ACK.YourIPAddr.String()+"/24")
 }
