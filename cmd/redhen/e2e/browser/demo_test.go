@@ -4,13 +4,10 @@ package browser
 
 import (
 	"bufio"
-	"encoding/base64"
-	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -19,9 +16,8 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// TestDemo_ServesSitesAtThreeHouses opens the sites of the demo at three houses, and saves the
-// picture for the README as out/screens/demo-sites.png. The file cmd/redhen/demo/sites.png is that
-// picture, compressed with pngquant.
+// TestDemo_ServesSitesAtThreeHouses opens the sites of the demo at three houses. It also saves the
+// picture for the README, appliance/frontend/web/home.png, as out/screens/demo-home.png.
 func TestDemo_ServesSitesAtThreeHouses(t *testing.T) {
 	siteURLs := startDemo(t)
 	choir, shopping := siteURLs["choir"], siteURLs["shopping"]
@@ -32,7 +28,6 @@ func TestDemo_ServesSitesAtThreeHouses(t *testing.T) {
 	anna.runActions("screen", chromedp.EmulateViewport(1000, 870))
 	anna.navigate(choir[0])
 	anna.waitForText("Nine voices")
-	desktopShot := anna.screenshotDataURL()
 	for i, p := range []*phoneBrowser{anna, bela} {
 		p.setDesktopMode(false)
 		p.checkedPages["login"] = true // skip the layout and accessibility checks; TestFirstHour_SetupSharingAndHouseLoss runs them
@@ -45,34 +40,18 @@ func TestDemo_ServesSitesAtThreeHouses(t *testing.T) {
 	bela.submitEntries("Lemons")
 	bela.toggleListItem("Milk")
 	anna.waitForText("Lemons", "3 things to get")
-	listShot := bela.screenshotDataURL()
 	anna.setDarkMode(true)
 	anna.navigate(choir[1])
 	anna.waitForText("Nine voices")
-	darkShot := anna.screenshotDataURL()
 
-	anna.runActions("screen", chromedp.EmulateViewport(1200, 620))
-	anna.navigate("about:blank")
-	evalJS[bool](anna, "document.write("+strconv.Quote(fmt.Sprintf(sideBySideHTML, desktopShot, darkShot, listShot))+"), document.close(), "+waitForImagesJS)
-	anna.saveScreenshot("demo-sites")
-}
-
-// sideBySideHTML is the format string of a page that shows three screenshots next to each other.
-const sideBySideHTML = `<body style="margin:0;height:620px;display:flex;gap:28px;align-items:center;justify-content:center;background:#ece6dc;color:#4a423c;font:16px system-ui">
-<style>figure{margin:0;text-align:center} img{display:block;height:520px;margin-bottom:14px;border:6px solid #2b2724;border-radius:22px}</style>
-<figure><img src="%s" style="border-radius:12px"><b>/~choir/</b> at Mill Lane</figure>
-<figure><img src="%s"><b>/~choir/</b> at Oak Street</figure>
-<figure><img src="%s"><b>/~shopping/</b> at Elm Road</figure>`
-
-// screenshotDataURL returns a screenshot as a data URL.
-func (p *phoneBrowser) screenshotDataURL() string {
-	p.t.Helper()
-	evalJS[bool](p, waitForImagesJS)
-	png, err := chromedp.Run(p.ctx, chromedp.CaptureScreenshot())
-	if err != nil {
-		p.failWithPage("take a picture: " + err.Error())
-	}
-	return "data:image/png;base64," + base64.StdEncoding.EncodeToString(png)
+	robin := newPhoneBrowser(t, "Robin", "")
+	robin.checkedPages["login"] = true
+	robin.logInAtURL(strings.TrimSuffix(choir[0], "/~choir/"), "robin", "robin likes eggs")
+	robin.setDesktopMode(true)
+	robin.runActions("screen", chromedp.EmulateViewport(830, 745))
+	robin.waitForText("Backed up in 3 houses")
+	evalJS[bool](robin, waitForImagesJS)
+	robin.saveScreenshot("demo-home")
 }
 
 // startDemo starts the demo as the Makefile does. It returns the URLs that the demo prints, by site
